@@ -11,6 +11,7 @@
 #include "host/loop.h"
 #include "net/socket.h"
 #include "host/state.h"
+#include "host/zone_file.h"
 #include "node/observe/metric.h"
 #include "tls/pki.h"
 
@@ -168,6 +169,11 @@ static sk_packer *face_open_packer(sk_node_host *face, enum sk_codec codec, sk_b
     return sk_packer_open(codec, SK_EFFORT_LEAST, why);
 }
 
+static void face_zone_file(sk_node_host *face, sk_slice name, sk_buffer *out)
+{
+    sk_zone_file_read(name, out);
+}
+
 static const sk_node_host_ops host_ops = {
     .peer_added = face_peer_added,
     .peer_removed = face_peer_removed,
@@ -191,6 +197,7 @@ static const sk_node_host_ops host_ops = {
     .cpu_time = face_cpu_time,
     .metrics = face_metrics,
     .open_packer = face_open_packer,
+    .zone_file = face_zone_file,
 };
 
 // ---- The deadline ----

@@ -1,6 +1,7 @@
 // Every reader of samples from outside. The first byte chooses one; whatever it yields must be fit for TS.INGEST.
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "cli/series/sheet.h"
 #include "host/http/series/lines.h"
@@ -75,7 +76,7 @@ static void read_message(sk_slice input, const char *time)
 {
     sk_readings readings;
     sk_readings_link link = {sk_slice_text("a/+/#"), sk_slice_text("n"), sk_slice_text(time), sk_slice_make("x\0y", 4),
-                             0};
+                             .level = SK_LEVEL_3};
     sk_readings_init(&readings, &link, &(sk_mqtt_message){.topic = sk_slice_text("a/{,/\\"), .payload = input}, 1);
     for (size_t i = 1; i < readings.argc; i += 2) check_batch(readings.argv[i], readings.argv[i + 1]);
     sk_readings_deinit(&readings);

@@ -1,4 +1,5 @@
 // NODE METRICS, which is also /metrics. Labels name spaces, peers and fixed categories, never keys or clients.
+#include "node/command/links.h"
 #include "node/command/family.h"
 
 #include <stdio.h>
@@ -295,6 +296,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_spaces(node, &text);
     sk_rules_append_metrics(&node->rules, &text);
     sk_uplinks_append_metrics(node, &text);
+    sk_links_append_metrics(node, &text);
     write_elections(node, &text);
     write_peers(node, &text);
     sk_broker_append_metrics(&node->broker, &text);

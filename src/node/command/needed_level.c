@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "node/command/family.h"
+#include "redis/mqtt/link_options.h"
 #include "redis/series/payload.h"
 
 // Old programs would not know the new space's protocol.
@@ -26,6 +27,7 @@ static bool needs_level_3(const sk_command *row, const sk_request *request)
 static bool needs_level_4(const sk_command *row, const sk_request *request)
 {
     if (row->flags & SK_COMMAND_LEVEL_4) return true;
+    if (!strcmp(row->name, "mqtt|link")) return sk_link_needs_level_4(request->argc, request->argv);
     return false;
 }
 

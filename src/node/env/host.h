@@ -59,6 +59,8 @@ typedef struct sk_node_host_ops {
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown
     // Appends the host's own metrics (observe/metric.h). May be NULL.
     void (*metrics)(sk_node_host *host, sk_buffer *out);
+    // Appends the TZif file of a zone whose name sk_tz_is_name accepts; nothing if there is none. May be NULL.
+    void (*zone_file)(sk_node_host *host, sk_slice name, sk_buffer *out);
 } sk_node_host_ops;
 
 struct sk_node_host {

@@ -5,6 +5,7 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/link_reports.h"
 #include "node/mqtt/lives.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/peers.h"
@@ -97,6 +98,7 @@ void sk_broker_deinit(sk_broker *broker)
     sk_buffer_deinit(&broker->last_routes.topic);
     sk_buffer_deinit(&broker->last_routes.found);
     shrink_scratch(broker, 0);
+    sk_buffer_deinit(&broker->link_reports);
 }
 
 void sk_broker_stop(sk_broker *broker)
@@ -299,6 +301,7 @@ void sk_broker_turn(sk_broker *broker)
     sk_mqtt_reap(broker);
     sk_mqtt_status_turn(broker);
     sk_mqtt_recent_turn(broker);
+    sk_mqtt_link_reports_turn(broker);
     sk_mqtt_outboxes_turn(broker);
     sk_mqtt_progress_turn(broker);
     if (now >= broker->save_at) sk_mqtt_overlay_save(broker, false);
@@ -333,6 +336,7 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     at = sk_earlier(at, sk_earlier(sk_mqtt_spool_deadline(broker), broker->recent_until));
     if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
     if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
+    at = sk_earlier(at, sk_mqtt_link_reports_deadline(broker));
     if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);
     if (broker->status_filters && broker->status_at == SK_NEVER) return 0;
     at = sk_earlier(at, sk_earlier(broker->save_at, broker->status_at));

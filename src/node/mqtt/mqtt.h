@@ -12,6 +12,7 @@
 //   merged.h          topics of crdt and causal spaces; with spool.h and cut_off.h
 //   writes.h          to other spaces than the default one
 //   limits.h          what a listener allows its connections
+//   link_reports.h    what went wrong with those, into the log
 //   status.h          INFO, metrics and $SYS
 //   recent.h          which topics have had messages, while somebody looks
 //   lanes.h, subscriptions.h, connection.h, state.h   what those share

@@ -270,6 +270,8 @@ struct sk_broker {
 
     sk_mqtt_counts counts;
     sk_mqtt_loads loads;
+    sk_buffer link_reports; // link_reports.h
+    sk_ns link_reports_at;
     sk_ns dropping_until; // the queues have lost a message lately
     sk_mqtt_last_routes last_routes;
     sk_buffer encoded, properties, routes, key, matched, matches, targets, options, ids_sent; // scratch

@@ -2,8 +2,11 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/words.h"
+#include "node/router/link.h"
 #include "redis/cachespace/cachespace.h"
 #include "redis/family/generic.h"
+#include "redis/mqtt/link_health.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 
@@ -17,6 +20,8 @@ void sk_router_deinit(sk_router *router)
 {
     sk_databases_deinit(&router->databases);
     sk_free(router->argv);
+    sk_buffer_deinit(&router->link_argv);
+    sk_buffer_deinit(&router->zone);
 }
 
 // ---- What a space can honour ----
@@ -159,6 +164,10 @@ static enum sk_route_result link_elsewhere(sk_router *router, const sk_space_rec
                         owner->name, series ? "series" : "stream", series ? ", crdt, causal" : "");
         return SK_ROUTE_REFUSED;
     }
+    if (!series && sk_route_link_is_taken(space, sk_text_after(argv[4], owner->prefix.size))) {
+        sk_reply_error(refusal, SK_ERR_LINK_WRONG_TYPE);
+        return SK_ROUTE_REFUSED;
+    }
     out->argv = cut(router, command, argc, argv, 0);
     if (sk_slice_equal_nocase(argv[3], "stream")) router->argv[3] = sk_slice_text("routed-stream");
     if (series) router->argv[3] = sk_slice_text("routed-series");
@@ -207,6 +216,7 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
 enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, const sk_command *command, size_t argc,
                                    const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
+    if (command->run == sk_run_mqtt_link) argv = sk_route_link_zone(router, argc, argv);
     *out = (sk_route){.space = router->spaces->list[SK_SPACE_DEFAULT], .argv = argv};
     if (sk_catalogue_cache_lost(&router->spaces->cache)) return SK_ROUTE_WAIT;
     const sk_catalogue *known = &router->spaces->cache.known;

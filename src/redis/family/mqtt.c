@@ -2,6 +2,7 @@
 #include "redis/family/mqtt.h"
 
 #include "base/glob.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
@@ -374,18 +375,41 @@ static bool read_link(sk_command_call *call, size_t more, sk_mqtt_route_name *ou
 }
 
 // The key's space may have changed since it was linked.
+static sk_mqtt_route_name other_kind(sk_mqtt_route_name route)
+{
+    route.kind = route.kind == SK_MQTT_ROUTE_STREAM           ? SK_MQTT_ROUTE_FOREIGN
+                 : route.kind == SK_MQTT_ROUTE_FOREIGN        ? SK_MQTT_ROUTE_STREAM
+                 : route.kind == SK_MQTT_ROUTE_SERIES         ? SK_MQTT_ROUTE_FOREIGN_SERIES
+                 : route.kind == SK_MQTT_ROUTE_FOREIGN_SERIES ? SK_MQTT_ROUTE_SERIES
+                                                              : route.kind;
+    return route;
+}
+
+static void forget_health(sk_mqtt_change *change, uint64_t link)
+{
+    sk_value row;
+    if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LINK, link), &row))
+        sk_mqtt_remove(change, SK_MQTT_KEY1(LINK_HEALTH, sk_link_id(sk_mqtt_route_parse(row.bytes))));
+}
+
 static bool unlink_route(sk_mqtt_change *change, sk_mqtt_route_name route)
 {
     uint64_t link = sk_mqtt_route_remove(change, &route);
-    if (!link && route.kind != SK_MQTT_ROUTE_CHANNELS) {
-        route.kind = route.kind == SK_MQTT_ROUTE_STREAM    ? SK_MQTT_ROUTE_FOREIGN
-                     : route.kind == SK_MQTT_ROUTE_FOREIGN ? SK_MQTT_ROUTE_STREAM
-                     : route.kind == SK_MQTT_ROUTE_SERIES  ? SK_MQTT_ROUTE_FOREIGN_SERIES
-                                                           : SK_MQTT_ROUTE_SERIES;
-        link = sk_mqtt_route_remove(change, &route);
-    }
+    route = other_kind(route);
+    if (!link) link = sk_mqtt_route_remove(change, &route);
+    forget_health(change, link);
     sk_mqtt_remove(change, SK_MQTT_KEY1(LINK, link));
     return link != 0;
+}
+
+// 0: there is no such link.
+static uint64_t number_of(const sk_keyspace *keyspace, sk_mqtt_route_name route)
+{
+    sk_buffer name = {0};
+    sk_value row;
+    bool found = sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&name, &route)), &row);
+    sk_buffer_deinit(&name);
+    return found ? row.meta : 0;
 }
 
 static bool is_to_series(const sk_mqtt_route_name *route)
@@ -393,21 +417,19 @@ static bool is_to_series(const sk_mqtt_route_name *route)
     return route->kind == SK_MQTT_ROUTE_SERIES || route->kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
 }
 
-// [RETENTION ms] [TIME field] [LABELS name ...]
-static bool read_series_options(sk_command_call *call, int64_t *retention_ms, sk_buffer *options)
+// NULL, or why the link would never store anything. The router judges other spaces (node/router/link.h).
+static const char *find_flaw(const sk_keyspace *keyspace, const sk_mqtt_route_name *route)
 {
-    sk_slice time = {0};
-    size_t at = 5;
-    for (; at + 1 < call->argc && !sk_call_is(call, at, "labels"); at += 2) {
-        if (sk_call_is(call, at, "time") && call->argv[at + 1].size) time = call->argv[at + 1];
-        else if (!sk_call_is(call, at, "retention")) return sk_call_fail(call, SK_ERR_SYNTAX);
-        else if (!read_number(call, at + 1, 0, INT64_MAX, retention_ms)) return false;
-    }
-    if (at + 1 == call->argc) return sk_call_fail(call, SK_ERR_SYNTAX);
-    at += at < call->argc;
-    const char *error =
-        sk_readings_link_spell(options, call->argv[2], call->argv[4], time, call->argc - at, call->argv + at);
-    return !error || sk_call_fail(call, error);
+    sk_value value;
+    if (route->kind == SK_MQTT_ROUTE_CHANNELS) return NULL;
+    if (sk_text_begins(route->filter, sk_slice_text("$share/")))
+        return "ERR no topic begins with $share: a link takes the filter alone";
+    if (sk_text_begins(route->filter, sk_slice_text("$SYS/")) &&
+        !sk_mqtt_matches(sk_slice_text("$SYS/broker/connection/#"), route->filter))
+        return "ERR the broker's own figures reach no link: read them from /metrics, or with INFO mqtt";
+    bool is_taken = route->kind == SK_MQTT_ROUTE_STREAM && sk_keyspace_look(keyspace, route->name, &value) &&
+                    (value.tag & SK_TYPE_MASK) != SK_TYPE_STREAM;
+    return is_taken ? SK_ERR_LINK_WRONG_TYPE : NULL;
 }
 
 // MQTT LINK filter CHANNELS | STREAM key MAXLEN n | SERIES name ...
@@ -420,18 +442,31 @@ void sk_run_mqtt_link(sk_command_call *call)
         !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
           read_number(call, 6, 1, INT64_MAX, &length)))
         return;
-    if (sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)) >= LINKS_MAX) {
+    unsigned level = call->context->level;
+    // A link that is given again keeps its number, by which messages under way know it.
+    uint64_t link = level >= SK_LEVEL_4 ? number_of(call->keyspace, route) : 0, bound = (uint64_t)length;
+    if (!link && sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)) >= LINKS_MAX) {
         sk_reply_errorf(&call->reply, "ERR there are %d links already", LINKS_MAX);
         return;
     }
     sk_buffer options = {0};
-    if (is_to_series(&route) && !read_series_options(call, &length, &options)) return;
+    const char *error = level >= SK_LEVEL_4 ? find_flaw(call->keyspace, &route) : NULL;
+    if (!error && is_to_series(&route)) error = sk_readings_link_spell(&options, level, call->argc, call->argv, &bound);
+    if (error) {
+        sk_reply_error(&call->reply, error);
+        return;
+    }
     sk_mqtt_change change;
     begin_change(call, &change);
-    unlink_route(&change, route);
-    uint64_t link = sk_mqtt_route_add(&change, &route);
+    if (link) {
+        forget_health(&change, link);
+        change.totals.routes_version++; // so that its copies are renewed
+    } else {
+        unlink_route(&change, route);
+        link = sk_mqtt_route_add(&change, &route);
+    }
     if (options.size) route.name = sk_buffer_slice(&options);
-    sk_mqtt_put(&change, SK_MQTT_KEY1(LINK, link), sk_mqtt_route_spell(&change.value, &route), (uint64_t)length);
+    sk_mqtt_put(&change, SK_MQTT_KEY1(LINK, link), sk_mqtt_route_spell(&change.value, &route), bound);
     sk_buffer_deinit(&options);
     sk_mqtt_change_end(&change);
     sk_reply_simple(&call->reply, "OK");
@@ -449,24 +484,50 @@ void sk_run_mqtt_unlink(sk_command_call *call)
     sk_reply_integer(&call->reply, existed);
 }
 
-static void reply_series_link(sk_reply *reply, sk_readings_link link)
+// As the arguments of MQTT LINK.
+static void reply_link(sk_reply *reply, const sk_value *row)
 {
-    size_t labels = 0;
-    for (sk_slice rest = link.labels, name; sk_text_next(&rest, 0, &name);) labels++;
-    sk_reply_array(reply, (link.time.size ? 7 : 5) + (labels ? 1 + labels : 0));
-    sk_reply_bulk(reply, link.filter);
-    sk_reply_text(reply, "SERIES");
-    sk_reply_bulk(reply, link.name);
-    sk_reply_text(reply, "RETENTION");
-    sk_reply_integer(reply, (int64_t)link.retention_ms);
-    if (link.time.size) sk_reply_text(reply, "TIME");
-    if (link.time.size) sk_reply_bulk(reply, link.time);
-    if (labels) sk_reply_text(reply, "LABELS");
-    for (sk_slice name; sk_text_next(&link.labels, 0, &name);) sk_reply_bulk(reply, name);
+    sk_mqtt_route_name route = sk_mqtt_route_parse(row->bytes);
+    if (is_to_series(&route)) {
+        sk_readings_link link = sk_readings_link_of(route, row->meta);
+        sk_readings_link_reply(reply, &link);
+        return;
+    }
+    bool stream = route.kind == SK_MQTT_ROUTE_STREAM || route.kind == SK_MQTT_ROUTE_FOREIGN;
+    sk_reply_array(reply, stream ? 5 : 2);
+    sk_reply_bulk(reply, route.filter);
+    sk_reply_text(reply, stream ? "STREAM" : "CHANNELS");
+    if (!stream) return;
+    sk_reply_bulk(reply, route.name);
+    sk_reply_text(reply, "MAXLEN");
+    sk_reply_integer(reply, (int64_t)row->meta);
 }
 
-// Each as the arguments of MQTT LINK.
 void sk_run_mqtt_links(sk_command_call *call)
+{
+    if (!check_home(call)) return;
+    sk_reply_array(&call->reply, (size_t)sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)));
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);)
+        reply_link(&call->reply, &scan.value);
+}
+
+static void reply_tally(sk_reply *reply, const char *name, const sk_link_tally *tally)
+{
+    sk_reply_text(reply, name);
+    sk_reply_map(reply, tally->count ? 4 : 1);
+    sk_reply_text(reply, "count");
+    sk_reply_integer(reply, (int64_t)tally->count);
+    if (!tally->count) return;
+    sk_reply_text(reply, "time");
+    sk_reply_integer(reply, (int64_t)tally->last_ms);
+    sk_reply_text(reply, "topic");
+    sk_reply_bulk(reply, tally->topic);
+    sk_reply_text(reply, "reason");
+    sk_reply_bulk(reply, tally->reason);
+}
+
+void sk_run_mqtt_linkinfo(sk_command_call *call)
 {
     if (!check_home(call)) return;
     sk_reply *reply = &call->reply;
@@ -474,18 +535,20 @@ void sk_run_mqtt_links(sk_command_call *call)
     sk_mqtt_scan scan;
     for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name route = sk_mqtt_route_parse(scan.value.bytes);
-        if (is_to_series(&route)) {
-            reply_series_link(reply, sk_readings_link_of(route, scan.value.meta));
-            continue;
-        }
-        bool stream = route.kind == SK_MQTT_ROUTE_STREAM || route.kind == SK_MQTT_ROUTE_FOREIGN;
-        sk_reply_array(reply, stream ? 5 : 2);
-        sk_reply_bulk(reply, route.filter);
-        sk_reply_text(reply, stream ? "STREAM" : "CHANNELS");
-        if (!stream) continue;
-        sk_reply_bulk(reply, route.name);
-        sk_reply_text(reply, "MAXLEN");
-        sk_reply_integer(reply, (int64_t)scan.value.meta);
+        sk_link_health health = sk_link_health_of(call->keyspace, sk_link_id(route));
+        sk_reply_map(reply, 8);
+        sk_reply_text(reply, "link");
+        reply_link(reply, &scan.value);
+        sk_reply_text(reply, "number");
+        sk_reply_integer(reply, (int64_t)scan.number);
+        sk_reply_text(reply, "gather");
+        sk_reply_integer(reply, is_to_series(&route) ? sk_readings_link_of(route, 0).gather_ms : 0);
+        sk_reply_text(reply, "state");
+        sk_reply_text(reply, health.is_failing ? "failing" : "ok");
+        reply_tally(reply, "failed", &health.tallies[SK_LINK_FAILED]);
+        reply_tally(reply, "unread", &health.tallies[SK_LINK_UNREAD]);
+        reply_tally(reply, "untimed", &health.tallies[SK_LINK_UNTIMED]);
+        reply_tally(reply, "zoneless", &health.tallies[SK_LINK_ZONELESS]);
     }
 }
 
@@ -505,12 +568,15 @@ void sk_run_mqtt_help(sk_command_call *call)
         "    Closes a client's connection on whichever node. FORGET also ends its session.",
         "LINK <filter> CHANNELS | STREAM <key> MAXLEN <n>",
         "    Makes these topics channels too, or appends their messages to a stream.",
-        "LINK <filter> SERIES <name> [RETENTION <ms>] [TIME <field>] [LABELS <name> ...]",
+        "LINK <filter> SERIES <name> [RETENTION <ms>] [GATHER <ms>] [TIME <path> [ZONE <zone>]] [SEPARATOR <text>] [SORTED]",
+        "     [FIELD <path> [AS <name>]]... [SKIP <path>]... [TAG <label> <path>]... [LABELS <name> ...]",
         "    Makes series of the numbers in their messages. The labels name the filter's wildcards.",
         "UNLINK <filter> CHANNELS | STREAM <key> | SERIES <name>",
         "    Removes a link.",
         "LINKS",
         "    Returns the links.",
+        "LINKINFO",
+        "    Returns each link's state, and the messages that it could not store, read or time: how many, the last, why.",
         "RESTORE <packets> [SESSION <id> <seconds>]",
         "    Adds a retained message or a session, unless it exists. For skein import mosquitto.",
     };

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "redis/device/adopt.h"
 #include "redis/device/apply.h"
+#include "redis/mqtt/link_health.h"
 #include "redis/transaction.h"
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
@@ -206,6 +207,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
         break;
     case SK_MQTT_STEP_PRESENCE:
     case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->life, step); break;
+    case SK_MQTT_STEP_LINK_NEWS: sk_link_take_step(change, step); break;
     case SK_MQTT_STEP_RELAY: relay(in, step); break;
     case SK_MQTT_STEP_MERGED: sk_mqtt_publish_merged(change, step->bytes, step->first); break;
     case SK_MQTT_STEP_SAVE:

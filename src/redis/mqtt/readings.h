@@ -4,30 +4,23 @@
 //     message   site/hall/7  {"temp": 21.5, "battery": {"low": false}, "model": "x"}
 //     samples   air_temp{room=hall,sensor=7} 21.5    air_battery_low{room=hall,sensor=7} 0
 //
-// A bare number goes to air{...}. Without LABELS, the one label is topic=site/hall/7.
+// A bare number goes to air{...}. Without LABELS, the one label is topic=site/hall/7. link_options.h has the other
+// options, field_path.h their paths, and payload.h the times and what is not quite JSON.
 #ifndef SK_REDIS_MQTT_READINGS_H
 #define SK_REDIS_MQTT_READINGS_H
 
+#include "redis/mqtt/link_health.h"
+#include "redis/mqtt/link_options.h"
 #include "redis/mqtt/record.h"
-#include "redis/mqtt/route.h"
 
 enum { SK_READINGS_MAX = 256, SK_READINGS_PAYLOAD_MAX = 64 * 1024 };
-
-// In a link's row, the route's name goes on: name, 0, time, 0, and each label with a 0 behind it.
-typedef struct sk_readings_link {
-    sk_slice filter, name, time, labels;
-    uint64_t retention_ms;
-} sk_readings_link;
-
-// Appends that longer name. NULL, or the error, and then it has appended nothing.
-const char *sk_readings_link_spell(sk_buffer *out, sk_slice filter, sk_slice name, sk_slice time, size_t label_count,
-                                   const sk_slice *labels);
-sk_readings_link sk_readings_link_of(sk_mqtt_route_name row, uint64_t retention_ms);
 
 typedef struct sk_readings {
     size_t argc;
     sk_slice argv[1 + 2 * SK_READINGS_MAX]; // a TS.INGEST
     bool is_whole;                          // it gave samples and lost none, or its payload is empty
+    bool has_own_time;                      // else its samples have `now_ms`
+    sk_link_news news;                      // what its link's owner should know; borrows the topic
     uint64_t work;
     sk_buffer words;
 } sk_readings;

@@ -55,6 +55,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_ENROL = 16,      //                        device   two hashes
     SK_MQTT_STEP_MERGED = 20,     // sequence heard                  message    of a mergeable space's topic
     SK_MQTT_STEP_WRITTEN = 24,    // queue        sequence                      waiting.h
+    SK_MQTT_STEP_LINK_NEWS = 28,  // sk_link_id   kind      topic    count, reason: link_health.h
 
     // In direct batches.
     SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message

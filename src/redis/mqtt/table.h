@@ -40,6 +40,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_MESSAGE = 'M',      // sequence                                   message
     SK_MQTT_ROW_REFERENCES = 'K',   // sequence             how many, if above 1
     SK_MQTT_ROW_RETAINED = 'R',     // topic                stamp's sequence      its tick in 8 bytes, message
+    SK_MQTT_ROW_LINK_HEALTH = 'Y',  // sk_link_id           whether it fails      link_health.h
     SK_MQTT_ROW_LINK = 'L',         // link                 MAXLEN, RETENTION     its route's name; readings.h
     SK_MQTT_ROW_WAITING = 'Q',      // queue, sequence      the link's MAXLEN     waiting.h
     SK_MQTT_ROW_LAST_TIME = 'T',    // queue                the time of its last reading

@@ -1,0 +1,13 @@
+// What the router does for MQTT LINK, which the default space applies and cannot judge alone.
+#ifndef SK_NODE_ROUTER_LINK_H
+#define SK_NODE_ROUTER_LINK_H
+
+#include "node/router/router.h"
+
+// Nodes may differ in their tzdata, so a zone's name gets this node's rule for it: Europe/Berlin=CET-1CEST,... Returns
+// `argv`, or the router's copy of it. A name that is not known stays, and is refused when it is applied.
+const sk_slice *sk_route_link_zone(sk_router *router, size_t argc, const sk_slice *argv);
+// Whether this node's replica of the space has something else than a stream at this key.
+bool sk_route_link_is_taken(const sk_space *space, sk_slice key);
+
+#endif
