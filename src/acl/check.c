@@ -179,6 +179,13 @@ static bool lists_names(const sk_request *request)
     return request->command->run == sk_run_rule_list || request->command->run == sk_run_uplink_list;
 }
 
+// Such a link writes keys that begin with its name, and go on as its messages say.
+static bool links_series(const sk_request *request)
+{
+    return request->command->run == sk_run_mqtt_link && (sk_slice_equal_nocase(request->argv[3], "series") ||
+                                                         sk_slice_equal_nocase(request->argv[3], "routed-series"));
+}
+
 static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scope, const sk_request *request,
                            const sk_key *key)
 {
@@ -190,7 +197,7 @@ static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scop
     if (sk_feed_is_name(name) && is_named(request, "xread")) { // it shows the values of all keys that it selects
         sk_text_next(&name, ':', &(sk_slice){0});
         allows = allows_all_below(selector, NEED_READ, home.prefix, name);
-    } else if (lists_names(request)) {
+    } else if (lists_names(request) || links_series(request)) {
         allows = allows_all_below(selector, needs_of(request, key), home.prefix, name);
     } else {
         allows = allows_key(selector, needs_of(request, key), home.prefix, name);
@@ -293,11 +300,23 @@ static sk_denial check_device(const sk_user *user, const sk_request *request)
     return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
 }
 
+// A link reads every topic of its filter, and one to channels writes them too. Ending it takes the same rights.
+static sk_denial check_link(const sk_user *user, const sk_request *request)
+{
+    if (request->argc < 4 || has_all_topics(user) || !sk_mqtt_filter_valid(request->argv[2])) return allowed;
+    sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
+    bool writes = sk_slice_equal_nocase(request->argv[3], "channels");
+    bool allows = sk_topics_allow_all(&caller, SK_TOPIC_READ, request->argv[2]) &&
+                  (!writes || sk_topics_allow_all(&caller, SK_TOPIC_WRITE, request->argv[2]));
+    return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
+}
+
 // The reply of MQTT GET is not filtered, so a wildcard needs the right to every topic.
 static sk_denial check_topics(const sk_user *user, const sk_request *request)
 {
     if (!strncmp(request->command->name, "device|", 7)) return check_device(user, request);
-    if (is_named(request, "mqtt|topics"))
+    if (is_named(request, "mqtt|link") || is_named(request, "mqtt|unlink")) return check_link(user, request);
+    if (is_named(request, "mqtt|topics") || is_named(request, "mqtt|linkinfo"))
         return has_all_topics(user) ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 1);
     if (request->argc <= 2) return allowed;
     bool writes = is_named(request, "mqtt|publish");

@@ -1,4 +1,5 @@
 // SPACE: creating, altering, dropping and listing spaces.
+#include "node/command/links.h"
 #include "node/command/family.h"
 
 #include <inttypes.h>
@@ -304,6 +305,11 @@ void sk_node_run_space_create(sk_node_call *call)
     const sk_protocol *protocol = sk_protocol_find(args.record.protocol);
     if (protocol->level > call->node->env.level) { // dispatch.c has raised it, unless this command came another way
         sk_reply_errorf(&call->reply, "ERR a %s space needs a higher level: see NODE LEVEL", protocol->name);
+        return;
+    }
+    if (sk_links_write_below(call->node, args.record.prefix)) {
+        sk_reply_error(&call->reply, "ERR an MQTT link writes keys with this prefix into the default space, where the "
+                                     "new space would hide them: UNLINK it, create the space, and LINK it again");
         return;
     }
     args.record.memory_max = protocol->byzantine ? SK_GENESIS_MEMORY_DEFAULT : call->node->env.config.space_memory_max;
