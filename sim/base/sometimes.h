@@ -47,6 +47,11 @@
     X(MQTT_LIFE_LOST, "mqtt-node-closed-its-clients")               \
     X(MQTT_DROPPED, "mqtt-queue-overflowed")                        \
     X(MQTT_CUT_OFF, "mqtt-acknowledged-while-cut-off")              \
+    X(SITE_PUSHED_BACK, "site-publisher-pushed-back")               \
+    X(SITE_CUT_OFF, "site-reading-taken-while-cut-off")             \
+    X(SITE_REPEATED, "site-qos-2-reading-sent-again")               \
+    X(SITE_QUEUE_FULL, "site-absent-subscriber-over-its-bound")     \
+    X(SITE_ALARM, "site-alarm-raised")                              \
     X(RELAYED, "link-relayed")                                      \
     X(DIRECT_AGAIN, "relayed-link-went-direct")                     \
     X(BLOCK_PACKED, "block-packed")                                 \

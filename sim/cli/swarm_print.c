@@ -1,11 +1,25 @@
 #include "sim/cli/swarm_print.h"
 
 #include <inttypes.h>
+#include "sim/invariants/conservation.h"
 #include "sim/workload/workload.h"
 
 static void print_time(FILE *out, const char *name, sk_ns time)
 {
     fprintf(out, " %s=%" PRIu64 ".%03" PRIu64 "ms", name, time / SK_MS, time % SK_MS / SK_US);
+}
+
+static void print_site(FILE *out, const sim_swarm *swarm)
+{
+    const sim_swarm_site *site = &swarm->site;
+    fprintf(out, "\n  site: padding=%" PRIu32 "%s%s%s%s%s%s%s%s%s%s", site->padding, site->json ? " json" : "",
+            site->retention ? " retention" : "", site->edge_topics ? " edge-topics" : "", site->wills ? " wills" : "",
+            site->uplink ? " uplink" : "", site->program ? " program" : "", site->fills ? " fills" : "",
+            site->fills_far ? " fills-far" : "", site->long_range ? " long-range" : "",
+            site->stuck_disk ? " stuck-disk" : "");
+    for (int i = 0; i < SIM_PLACES; i++) {
+        if (sim_swarm_has_place(swarm, (enum sim_place)i)) fprintf(out, ", %s", sim_place_name((enum sim_place)i));
+    }
 }
 
 void sim_swarm_print(const sim_swarm *swarm, FILE *out)
@@ -22,6 +36,7 @@ void sim_swarm_print(const sim_swarm *swarm, FILE *out)
     if (swarm->lone_copy) fputs(" lone-copy", out);
     if (swarm->crowd) fprintf(out, " members=%" PRIu32, swarm->crowd);
     if (*swarm->create) fprintf(out, "\n  space: %s", swarm->create);
+    if (swarm->site.on) print_site(out, swarm);
     fputs("\n  faults:", out);
     for (int i = 0; i < SIM_FAULT_END; i++) {
         if (swarm->fault[i]) fprintf(out, " %s", sim_fault_name((enum sim_fault)i));

@@ -37,6 +37,7 @@ static void wake_within(sim_agents *agents, uint32_t index, sk_ns time)
 
 static const sim_role *role_of(const sim_swarm *swarm)
 {
+    if (swarm->site.on) return &sim_role_site;
     if (swarm->weights[sim_workload_find("queue")]) return &sim_role_queue;
     if (swarm->weights[sim_workload_find("users")]) return &sim_role_users;
     if (swarm->weights[sim_workload_find("transfers")]) return &sim_role_transfers;
@@ -128,19 +129,25 @@ void sim_agents_output(sim_agents *agents, sim_connection *connection, sk_buffer
     call.left = !connection->client_open;
     bool ignored;
     call.moves = call.left ? &ignored : &agents->list[call.agent].moves;
-    while (out->size) {
+    sk_buffer *replies = &connection->replies;
+    sk_buffer_append_slice(replies, sk_buffer_slice(out));
+    sk_buffer_consume(out, out->size);
+    for (int whole = 1; whole && replies->size;) {
         sk_resp_value value;
         size_t used = 0;
-        if (sk_resp_value_parse(sk_buffer_slice(out), &value, &used) != 1) {
+        whole = sk_resp_value_parse(sk_buffer_slice(replies), &value, &used);
+        if (whole < 0) {
             sim_world_fail(agents->world, SIM_VERDICT_WRONG, "agent %u got bytes that are no reply", call.agent);
-            used = out->size;
+            used = replies->size;
+        } else if (!whole) {
+            used = 0; // a long reply comes in parts
         } else if (agents->missing && agents->role->hear(&call, &value) && !call.left) {
             agents->list[call.agent].waiting = false;
             sk_ns pause = sk_prng_chance(&agents->prng, 2, 3) ? 2 * SK_MS : 300 * SK_MS;
             wake_within(agents, call.agent, agents->role->eager && value.type != SK_RESP_FAILURE ? 100 * SK_US : pause);
         }
         sk_resp_value_deinit(&value);
-        sk_buffer_consume(out, used);
+        sk_buffer_consume(replies, used);
     }
 }
 

@@ -41,6 +41,7 @@ sim_clients *sim_clients_open(sim_world *world, sk_prng prng)
     sim_connections_init(&clients->connections, world);
     clients->agents = sim_agents_open(&clients->connections, clients->count);
     clients->devices = sim_devices_open(&clients->connections, clients->count);
+    clients->sensors = sim_sensors_open(&clients->connections, clients->count);
     sim_keys_init(&clients->keys, world->swarm.keys, world->swarm.mergeable);
     clients->keys.prefixed = world->swarm.protocol->created_only;
     if (world->swarm.own_space || world->swarm.crowd) clients->stage = SIM_CLIENTS_FOUND;
@@ -60,6 +61,7 @@ void sim_clients_close(sim_clients *clients)
 {
     sim_agents_close(clients->agents);
     sim_devices_close(clients->devices);
+    sim_sensors_close(clients->sensors);
     sim_connections_deinit(&clients->connections);
     for (uint32_t i = 0; i <= clients->count; i++) {
         sk_ring_deinit(&clients->list[i].waiting);
@@ -578,6 +580,10 @@ static void on_reply(sim_clients *clients, const sim_packet *packet)
         if (packet->end) sim_devices_closed(clients->devices, connection);
         return;
     }
+    if (connection->sensor) {
+        if (packet->end) sim_sensors_closed(clients->sensors, connection);
+        return;
+    }
     if (connection->greedy) {
         if (packet->end) sim_greedy_closed(connection);
         return;
@@ -614,6 +620,7 @@ void sim_clients_event(sim_clients *clients, const sim_event *event)
     case SIM_WORLD_CLIENT:
         if (event->b == SIM_DEVICES_WAKE)
             sim_devices_wake(clients->devices, event, clients->stage != SIM_CLIENTS_FOUND);
+        else if (event->b == SIM_SENSORS_WAKE) sim_sensors_wake(clients->sensors, event);
         else if (event->b) sim_agents_wake(clients->agents, event, clients->stage != SIM_CLIENTS_FOUND);
         else if (clients->list[event->a].wake == event->c) on_client(clients, &clients->list[event->a]);
         break;
@@ -650,7 +657,9 @@ void sim_clients_stage_set(sim_clients *clients, enum sim_clients_stage stage)
         one->audited = 0;
         one->retry = one->again = 0;
         if (stage == SIM_CLIENTS_AUDIT && i < clients->count) continue;
-        if (stage == SIM_CLIENTS_WORK && (spread || clients->world->swarm.own_space) && i == clients->count) continue;
+        if (stage == SIM_CLIENTS_WORK && (spread || clients->world->swarm.own_space || clients->sensors) &&
+            i == clients->count)
+            continue;
         wake_at(clients, one, clients->world->now + 1 + i);
     }
 }

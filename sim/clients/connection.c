@@ -104,7 +104,7 @@ static bool node_end_opens(sim_connections *connections, sim_connection *connect
     char address[32];
     snprintf(address, sizeof address, "10.1.0.%" PRIu32 ":%" PRIu64, connection->client,
              20000 + connection->number % 40000);
-    connection->side = connection->device
+    connection->side = connection->device || connection->sensor
                            ? sk_node_client_open_as(computer->node, &sk_mqtt_dialect, connection, address)
                            : sk_node_client_open(computer->node, connection, address);
     connection->node_open = connection->side != NULL;
@@ -127,7 +127,7 @@ void sim_connection_feed(sim_connections *connections, sim_connection *connectio
         if (connection->device) connection->device->bytes_read += used;
     }
     // A host that does not read a stalled client sees its close only if that is a reset.
-    bool unseen = connection->device && connection->side->stalled && connection->number % 4;
+    bool unseen = (connection->device || connection->sensor) && connection->side->stalled && connection->number % 4;
     if (connection->client_left && !unseen) node_end_gone(connection, computer);
 }
 

@@ -13,7 +13,8 @@ typedef struct sim_connection {
     uint64_t number;
     uint32_t client;
     uint32_t agent;          // sim/clients/agents.h: its number plus 1; 0: it is no agent's
-    struct sim_link *device; // sim/clients/devices.h; NULL: it speaks RESP
+    uint32_t sensor;         // sim/clients/sensors.h: likewise
+    struct sim_link *device; // sim/clients/devices.h; NULL: it is no device's
     sk_node_id to;
     bool client_open; // the client still uses it
     bool node_open;   // the node still knows it (side is set)

@@ -75,7 +75,7 @@ static void wake_within(sim_devices *devices, device *one, sk_ns time)
 sim_devices *sim_devices_open(sim_connections *connections, uint32_t client)
 {
     sim_world *world = connections->world;
-    if (!world->swarm.mqtt.on) return NULL;
+    if (!world->swarm.mqtt.on || world->swarm.site.on) return NULL;
     sim_devices *devices = sk_alloc(sizeof *devices);
     *devices = (sim_devices){.connections = connections, .world = world, .client = client, .missing = "devices work"};
     sk_prng_init(&devices->prng, ~world->swarm.seed ^ world->swarm.vary << 32);

@@ -61,6 +61,7 @@ void sim_clients_output(sim_clients *clients, void *handle, sk_buffer *out)
     note_views(clients, connection, true);
     if (connection->agent) sim_agents_output(clients->agents, connection, out);
     if (connection->device) sim_devices_output(clients->devices, connection, out);
+    if (connection->sensor) sim_sensors_output(clients->sensors, connection, out);
     if (connection->waiting || !out->size) return; // a slow reader has its event scheduled
     if (connection->greedy) {
         sim_greedy_output(connection, out);
@@ -102,6 +103,7 @@ void sim_clients_node_closes(sim_clients *clients, void *handle, sk_buffer *out)
     SK_ASSERT(connection->node_open);
     note_views(clients, connection, true);
     if (connection->device) sim_devices_output(clients->devices, connection, out);
+    if (connection->sensor) sim_sensors_output(clients->sensors, connection, out);
     connection->node_open = false;
     connection->refused = true;
     connection->side = NULL;

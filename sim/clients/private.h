@@ -7,6 +7,7 @@
 #include "sim/clients/clients.h"
 #include "sim/clients/connection.h"
 #include "sim/clients/devices.h"
+#include "sim/clients/sensors.h"
 #include "sim/workload/sessions.h"
 
 typedef struct client {
@@ -34,6 +35,7 @@ struct sim_clients {
     sim_connections connections;
     sim_agents *agents;
     sim_devices *devices;
+    sim_sensors *sensors;
     sim_history history;
     sim_keys keys;
     uint64_t answers[SIM_OUTCOME_END]; // by outcome

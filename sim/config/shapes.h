@@ -14,4 +14,7 @@ void sim_shape_primary(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *
 void sim_shape_pbft(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 void sim_shape_cache(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 
+// The workload `site` changes as much as a protocol does.
+void sim_shape_site(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
+
 #endif

@@ -36,6 +36,7 @@ enum {
     SIM_WORKLOADS_UPLINK = 32,
     SIM_WORKLOADS_OWN = 33,
     SIM_WORKLOADS_ALARMS = 37,
+    SIM_WORKLOADS_SITE = 40,
 };
 
 typedef struct sim_swarm_phase {
@@ -84,6 +85,44 @@ typedef struct sim_swarm_mqtt {
     sk_ns think, progress_interval, save_interval;
 } sim_swarm_mqtt;
 
+// Where a reading of the workload `site` can end up. Besides the default space there are `far` (raft) and `edge` (crdt).
+enum sim_place {
+    SIM_PLACE_STREAM, // or the receiver of its uplink
+    SIM_PLACE_FAR_STREAM,
+    SIM_PLACE_SERIES,
+    SIM_PLACE_FAR_SERIES,
+    SIM_PLACE_EDGE_SERIES,
+    SIM_PLACE_STAMPED_SERIES, // with the payload's time
+    SIM_PLACE_ALARMS,
+    SIM_PLACE_FAR_ALARMS,
+    SIM_PLACE_TWIN,
+    SIM_PLACE_LEDGER,
+    SIM_PLACE_LIST, // a transaction appends to both lists
+    SIM_PLACE_FAR_LIST,
+    SIM_PLACE_FAR_RECEIVER, // of the uplink of far's series. From here on places cannot be read again
+    SIM_PLACE_SUBSCRIBER_A,
+    SIM_PLACE_SUBSCRIBER_B,
+    SIM_PLACE_GROUP,
+    SIM_PLACE_PAGER, // the first subscriber, for the published alarms of the default space
+    SIM_PLACE_FAR_PAGER,
+    SIM_PLACES
+};
+
+typedef struct sim_swarm_site {
+    bool on;
+    uint32_t places;  // a bit for each that this run has
+    bool edge_topics; // some topics work while cut off
+    bool wills;       // and sensors retain their presence there
+    bool uplink;      // of the default space's stream, with TRIM
+    bool json, retention;
+    bool program;          // it publishes by MQTT PUBLISH
+    bool fills, fills_far; // that space is full at times
+    bool long_range;
+    bool stuck_disk; // the only fault: one disk is full for long
+    uint32_t padding;
+    uint32_t far_memory_max;
+} sim_swarm_site;
+
 typedef struct sim_swarm {
     uint64_t seed;
     const sk_protocol *protocol; // of the data
@@ -95,6 +134,7 @@ typedef struct sim_swarm {
     const char *second_protocol;       // of the space that the workload `transfers` adds; NULL: the default
     sim_swarm_copies copies;
     sim_swarm_mqtt mqtt;
+    sim_swarm_site site;
     sim_preset preset;
     enum sim_disaster disaster;
     uint32_t destroyed;        // nodes 1 to this one; at least a majority
@@ -159,6 +199,11 @@ typedef struct sim_swarm {
 static inline bool sim_swarm_is_witness(const sim_swarm *swarm, sk_node_id id)
 {
     return swarm->preset.failure == SIM_FAILURE_WITNESS && id > 1 && id == swarm->node_count;
+}
+
+static inline bool sim_swarm_has_place(const sim_swarm *swarm, enum sim_place place)
+{
+    return swarm->site.places >> place & 1;
 }
 
 void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *given);

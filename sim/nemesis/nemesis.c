@@ -64,6 +64,7 @@ void sim_nemesis_mend_later(sim_nemesis *nemesis, enum sim_fault fault, uint32_t
 static bool strike(sim_nemesis *nemesis, enum sim_fault fault)
 {
     if (!sim_fault_strikes(fault)) return false;
+    if (sim_nemesis_is_for_site(nemesis->world, fault)) return sim_nemesis_strike_site(nemesis, fault);
     if (sim_fault_class_of(fault) == SIM_CLASS_OPERATOR) return sim_nemesis_strike_operator(nemesis, fault);
     if (sim_fault_class_of(fault) == SIM_CLASS_MEMBERS) return sim_nemesis_strike_members(nemesis, fault);
     switch (sim_fault_domain_of(fault)) {

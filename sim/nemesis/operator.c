@@ -18,6 +18,7 @@ bool sim_nemesis_may_touch(const sim_world *world, const sim_computer *computer)
     uint32_t whole = 0;
     if (world->healed || world->computer_count < 3) return false;
     if (!sim_copies_can_spare(world, computer, true)) return false;
+    if (world->conservation && !sim_nemesis_site_can_spare(computer)) return false;
     if (world->swarm.voters_min) return sim_damage_is_alone(world, computer);
     for (sk_node_id id = 1; id <= world->computer_count; id++)
         whole += id != computer->id && !world->computers[id].damaged_boot;

@@ -95,6 +95,11 @@ void sim_nemesis_mend_members(sim_nemesis *nemesis, enum sim_fault fault, sk_nod
 void sim_join_begin(sim_nemesis *nemesis, sk_node_id id, sk_node_id replaces); // id 0: a new computer
 void sim_join_poll(sim_nemesis *nemesis);
 
+// site.c: the faults that take another form in the workload `site`.
+bool sim_nemesis_is_for_site(const sim_world *world, enum sim_fault fault);
+bool sim_nemesis_strike_site(sim_nemesis *nemesis, enum sim_fault fault);
+bool sim_nemesis_site_can_spare(const sim_computer *computer); // its disk has no write that no other has
+
 // loss.c: faults for mergeable spaces only.
 bool sim_nemesis_strike_loss(sim_nemesis *nemesis, enum sim_fault fault);
 void sim_nemesis_back_up(sim_nemesis *nemesis); // takes a backup, if it is time for one

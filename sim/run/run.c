@@ -11,6 +11,7 @@
 #include "sim/host/network.h"
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
+#include "sim/invariants/conservation.h"
 #include "sim/invariants/copies.h"
 #include "sim/invariants/halt.h"
 #include "sim/invariants/merging.h"
@@ -105,6 +106,7 @@ sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t
     world->network = sim_network_open(world, sk_prng_split(&prng));
     world->checks = sim_checks_open(world);
     if (swarm->protocol->primary_backup) world->copies = sim_copies_open(world);
+    if (swarm->site.on) world->conservation = sim_conservation_open(world);
     if (swarm->mergeable) world->merging = sim_merging_open(world);
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         world->computers[id].prng = sk_prng_split(&prng);
@@ -132,6 +134,7 @@ void sim_world_close(sim_world *world)
     sim_checks_close(world->checks);
     sim_copies_close(world->copies);
     sim_merging_close(world->merging);
+    sim_conservation_close(world->conservation);
     sim_circuits_close(world->circuits);
     sk_free(world->wiring);
     sim_network_close(world->network);
@@ -249,7 +252,8 @@ static bool may_hang(const sim_world *world)
     if (world->swarm.protocol->per_key && world->swarm.preset.failure == SIM_FAILURE_WITNESS) return false; // likewise
     if (world->swarm.preset.failure == SIM_FAILURE_BRIEF || world->swarm.preset.failure == SIM_FAILURE_SHORT)
         return false;
-    if (world->liars) return false; // it would be one fault more than f
+    if (world->conservation) return false; // it has such runs of its own
+    if (world->liars) return false;        // it would be one fault more than f
     const sim_swarm_copies *copies = &world->swarm.copies;
     // no backup can take over
     if (world->copies &&
@@ -409,7 +413,9 @@ static bool stage_done(sim_world *world, const course *at, char *why, size_t siz
     case STAGE_AFTER: return clients_done(world, 0, why, size) && sim_checks_converged(world->checks, why, size);
     case STAGE_IDLE: return idle(world, at) && sim_checks_converged(world->checks, why, size);
     case STAGE_AUDIT: return clients_done(world, 0, why, size) && has_dated_deadlines(world, at);
-    case STAGE_FOUND: return sim_checks_founded(world->checks, why, size);
+    case STAGE_FOUND:
+        return world->conservation ? sim_conservation_begins(world->conservation, why, size)
+                                   : sim_checks_founded(world->checks, why, size);
     case STAGE_CROWD: return sim_nemesis_gather(world->nemesis, why, size);
     case STAGE_DISASTER: return probe_disaster(world, at);
     case STAGE_HANG: return world->now - at->since >= HANG_BEFORE; // its memory fills meanwhile
@@ -489,7 +495,7 @@ static void dispatch(sim_world *world, course *at, const sim_event *event)
 enum sim_verdict sim_world_run(sim_world *world)
 {
     course at = {0};
-    if (world->swarm.own_space) enter(world, &at, STAGE_FOUND);
+    if (world->swarm.own_space || world->conservation) enter(world, &at, STAGE_FOUND);
     else if (world->swarm.crowd) enter(world, &at, STAGE_CROWD);
     else sim_world_push(world, world->now, SIM_WORLD_PHASE, 0, 0, 0, NULL);
     sim_event event;

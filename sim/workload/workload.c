@@ -51,6 +51,8 @@ static const sim_workload table[] = {
                               sim_workload_register},
     {"once", "calls that are repeated through ONCE, and late copies of them", sim_workload_register},
     {"bounded", "READMODE bounded misses no write older than its bound", sim_workload_register},
+    [SIM_WORKLOADS_SITE] = {"site", "a whole site, where every acknowledged reading must be wherever it was bound for",
+                            sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");

@@ -129,6 +129,7 @@ typedef struct sim_nemesis sim_nemesis;
 typedef struct sim_copies sim_copies;
 typedef struct sim_merging sim_merging;
 typedef struct sim_mqtt sim_mqtt;
+typedef struct sim_conservation sim_conservation;
 typedef struct sim_trace_tla sim_trace_tla;
 typedef struct sim_recorder sim_recorder;
 
@@ -157,16 +158,17 @@ struct sim_world {
     sim_clients *clients;
     sim_checks *checks;
     sim_nemesis *nemesis;
-    sim_circuits *circuits; // NULL without the preset `relays`,
-    sim_wiring *wiring;     // as is this
-    sim_copies *copies;     // NULL unless the data's protocol is primary_backup. See sim/invariants/copies.h
-    sim_merging *merging;   // NULL: the data's protocol is not mergeable. See sim/invariants/merging.h
-    sim_mqtt *mqtt;         // NULL: there are no devices. See sim/invariants/mqtt.h
-    sk_ns slept;            // total of the jumps by which all clocks were advanced
-    sim_trace_tla *tla;     // NULL: not wanted. See sim/invariants/trace_tla.h
-    sim_recorder *recorder; // NULL: not wanted. See sim/world/recorder.h
-    const sim_plan *plan;   // NULL: the nemesis draws faults. See sim/config/plan.h
-    FILE *plan_notes;       // where it notes what it drew; NULL: nowhere
+    sim_circuits *circuits;         // NULL without the preset `relays`,
+    sim_wiring *wiring;             // as is this
+    sim_copies *copies;             // NULL unless the data's protocol is primary_backup. See sim/invariants/copies.h
+    sim_merging *merging;           // NULL: the data's protocol is not mergeable. See sim/invariants/merging.h
+    sim_mqtt *mqtt;                 // NULL: there are no devices. See sim/invariants/mqtt.h
+    sim_conservation *conservation; // NULL without the workload `site`. See sim/invariants/conservation.h
+    sk_ns slept;                    // total of the jumps by which all clocks were advanced
+    sim_trace_tla *tla;             // NULL: not wanted. See sim/invariants/trace_tla.h
+    sim_recorder *recorder;         // NULL: not wanted. See sim/world/recorder.h
+    const sim_plan *plan;           // NULL: the nemesis draws faults. See sim/config/plan.h
+    FILE *plan_notes;               // where it notes what it drew; NULL: nowhere
     enum sim_plant plant;
     sim_lie lie; // byzantine runs: what the first `liars` computers do to what they send; NULL: nobody lies
     uint32_t liars;

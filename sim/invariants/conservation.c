@@ -1,0 +1,391 @@
+#include "sim/invariants/conservation.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "base/text.h"
+
+#define PLACE(name) (1u << SIM_PLACE_##name)
+
+enum { READINGS_MAX = 1000, WORK_READINGS = 700, WRONG_CLOCKS_MAX = 8 };
+enum { HOT_APART = 8 };          // acknowledged readings of one series
+enum { QUEUED_BYTES_MAX = 200 }; // that a queued message takes besides its payload
+// A node learns the others' clocks from frames that may be late, and cannot know for how long it was off.
+enum { TIME_SLACK_MS = 1000, MISLED_SLACK_MS = 10000 };
+
+static const uint32_t in_default = PLACE(STREAM) | PLACE(SERIES) | PLACE(STAMPED_SERIES) | PLACE(ALARMS) |
+                                   PLACE(SUBSCRIBER_A) | PLACE(SUBSCRIBER_B) | PLACE(GROUP) | PLACE(PAGER);
+static const uint32_t elsewhere = PLACE(FAR_STREAM) | PLACE(FAR_SERIES) | PLACE(EDGE_SERIES) | PLACE(FAR_ALARMS) |
+                                  PLACE(FAR_RECEIVER) | PLACE(FAR_PAGER);
+static const uint32_t of_alarms = PLACE(ALARMS) | PLACE(FAR_ALARMS) | PLACE(PAGER) | PLACE(FAR_PAGER);
+static const uint32_t of_subscribers = PLACE(SUBSCRIBER_A) | PLACE(SUBSCRIBER_B) | PLACE(GROUP);
+
+struct sim_conservation {
+    sim_world *world;
+    bool set_up, begun;
+    sk_ns subscribed_at;
+    const char *waits[SIM_SENSORS + SIM_SUBSCRIBERS];
+    uint32_t cool[SIM_SENSORS + 1][2]; // acknowledged since the last hot one, by sensor and zone
+    uint64_t stamp_ms;
+    uint32_t online[SIM_PLACES]; // a bit for each sensor, as last heard there
+    uint32_t overflowed;         // a bit for each place
+    sim_wrong_clock clocks[WRONG_CLOCKS_MAX];
+    uint32_t clock_count, count;
+    char text[240], name[120];
+    sim_reading list[READINGS_MAX + 1];
+};
+
+const char *sim_place_name(enum sim_place place)
+{
+    static const char *const names[SIM_PLACES] = {
+        "the stream",   "far's stream", "the series",   "far's series",     "edge's series",     "the stamped series",
+        "the alarms",   "far's alarms", "the twin",     "the ledger",       "the list",          "far's list",
+        "far's uplink", "subscriber A", "subscriber B", "the shared group", "the alarms' topic", "far's alarms' topic"};
+    return names[place];
+}
+
+sim_conservation *sim_conservation_open(sim_world *world)
+{
+    sim_conservation *books = sk_alloc_zeroed(sizeof *books);
+    books->world = world;
+    return books;
+}
+
+void sim_conservation_close(sim_conservation *books)
+{
+    sk_free(books);
+}
+
+static const char *name_of(sim_conservation *books, const sim_reading *reading)
+{
+    static const char *const kinds[] = {"plain", "edge", "MQTT PUBLISH", "report", "online", "entry", "transaction"};
+    snprintf(books->name, sizeof books->name, "reading %" PRIu32 " (%s, sensor %" PRIu32 ", QoS %u, sent %" PRIu32 "x)",
+             reading->number, kinds[reading->kind], reading->sensor, reading->qos, reading->sends);
+    return books->name;
+}
+
+static uint32_t bound_for(const sim_conservation *books, const sim_reading *reading)
+{
+    uint32_t places = books->world->swarm.site.places & (reading->hot ? ~0u : ~of_alarms);
+    switch (reading->kind) {
+    case SIM_READING_PLAIN:
+    case SIM_READING_EDGE: return places & (in_default | elsewhere);
+    case SIM_READING_PROGRAM: return places & in_default;
+    case SIM_READING_REPORT: return PLACE(TWIN);
+    case SIM_READING_ENTRY: return PLACE(LEDGER);
+    case SIM_READING_TRANSFER: return PLACE(LIST) | PLACE(FAR_LIST);
+    case SIM_READING_ONLINE: break;
+    }
+    return 0;
+}
+
+// ---- The course of a run ----
+
+void sim_conservation_setting_up(sim_conservation *books, const char *waits_for)
+{
+    books->set_up = !waits_for;
+    if (waits_for) snprintf(books->text, sizeof books->text, "%s", waits_for);
+}
+
+bool sim_conservation_is_set_up(const sim_conservation *books)
+{
+    return books->set_up;
+}
+
+// A subscription counts for a crdt space's topics once the publisher's node knows it.
+bool sim_conservation_begins(sim_conservation *books, char *why, size_t size)
+{
+    bool ready = books->set_up;
+    for (size_t i = 0; i < SIM_SUBSCRIBERS; i++) ready &= !books->waits[SIM_SENSORS + i];
+    snprintf(why, size, "setting up: %.200s", books->set_up ? "a subscriber gets no answer" : books->text);
+    if (!ready) books->subscribed_at = books->world->now;
+    return books->begun = ready && books->world->now >= books->subscribed_at + 300 * SK_MS;
+}
+
+bool sim_conservation_has_begun(const sim_conservation *books)
+{
+    return books->begun;
+}
+
+void sim_conservation_misled(sim_conservation *books, sim_wrong_clock clock, sk_ns length)
+{
+    SK_ASSERT(books->clock_count < WRONG_CLOCKS_MAX);
+    clock.from_ms = sim_world_wall_ms(books->world);
+    clock.until_ms = clock.from_ms + length / SK_MS + 1;
+    books->clocks[books->clock_count++] = clock;
+}
+
+bool sim_conservation_clocks_were_right(const sim_conservation *books, sk_ns span)
+{
+    return !books->clock_count ||
+           books->clocks[books->clock_count - 1].until_ms + span / SK_MS < sim_world_wall_ms(books->world);
+}
+
+void sim_conservation_waits(sim_conservation *books, uint32_t client, const char *what)
+{
+    books->waits[client] = what;
+}
+
+const char *sim_conservation_busy(sim_conservation *books)
+{
+    for (uint32_t i = 0; i < SIM_SENSORS + SIM_SUBSCRIBERS; i++) {
+        if (!books->waits[i]) continue;
+        snprintf(books->text, sizeof books->text, "MQTT client %" PRIu32 " %s", i, books->waits[i]);
+        return books->text;
+    }
+    return NULL;
+}
+
+static bool is_owed(const sim_conservation *books, const sim_reading *reading, enum sim_place place)
+{
+    if (!((bound_for(books, reading) & ~reading->excused) >> place & 1)) return false;
+    if (place == SIM_PLACE_ALARMS) return reading->crosses & PLACE(SERIES);
+    if (place == SIM_PLACE_FAR_ALARMS) return reading->crosses & PLACE(FAR_SERIES);
+    if (place == SIM_PLACE_PAGER) return reading->copies[SIM_PLACE_ALARMS];
+    if (place == SIM_PLACE_FAR_PAGER) return reading->copies[SIM_PLACE_FAR_ALARMS];
+    bool half = reading->copies[SIM_PLACE_LIST] || reading->copies[SIM_PLACE_FAR_LIST];
+    return reading->acknowledged_ms || half;
+}
+
+static const char *missing_presence(sim_conservation *books)
+{
+    const sim_swarm *swarm = &books->world->swarm;
+    for (enum sim_place place = SIM_PLACE_SUBSCRIBER_A; swarm->site.wills && place <= SIM_PLACE_SUBSCRIBER_B; place++) {
+        uint32_t offline = ~books->online[place] & ((1u << SIM_SENSORS) - 1);
+        if (!offline || !sim_swarm_has_place(swarm, place) || books->overflowed >> place & 1) continue;
+        snprintf(books->text, sizeof books->text, "%s has last heard that sensor %d is offline, which is connected",
+                 sim_place_name(place), __builtin_ctz(offline));
+        return books->text;
+    }
+    return NULL;
+}
+
+// It names the first reading that the first such place lacks, and counts those of all.
+const char *sim_conservation_missing(sim_conservation *books)
+{
+    size_t used = 0, size = sizeof books->text;
+    for (enum sim_place place = 0; place < SIM_PLACES && used < size; place++) {
+        const sim_reading *first = NULL;
+        uint32_t count = 0;
+        for (const sim_reading *at = books->list + books->count; at > books->list; at--) {
+            if (at->copies[place] || !is_owed(books, at, place)) continue;
+            first = at;
+            count++;
+        }
+        if (!first) continue;
+        used +=
+            (size_t)snprintf(books->text + used, size - used, "%s %" PRIu32 " in %s%s%s", used ? ";" : "missing", count,
+                             sim_place_name(place), used ? "" : ", first ", used ? "" : name_of(books, first));
+    }
+    return used ? books->text : missing_presence(books);
+}
+
+// ---- Sending ----
+
+sim_reading *sim_conservation_add(sim_conservation *books, enum sim_reading_kind kind, uint32_t sensor, uint8_t qos)
+{
+    bool needed = books->world->healed || kind == SIM_READING_ONLINE;
+    if (books->count >= (needed ? READINGS_MAX : WORK_READINGS)) return NULL;
+    uint64_t now_ms = sim_world_wall_ms(books->world);
+    books->stamp_ms = now_ms > books->stamp_ms ? now_ms : books->stamp_ms + 1;
+    sim_reading *reading = &books->list[++books->count];
+    *reading = (sim_reading){books->count, kind, sensor, qos, .stamp_ms = books->stamp_ms};
+    uint32_t *cool = &books->cool[sensor][kind == SIM_READING_EDGE];
+    reading->hot = kind <= SIM_READING_PROGRAM && *cool >= HOT_APART;
+    if (reading->hot) *cool = 0;
+    return reading;
+}
+
+sk_slice sim_reading_topic(const sim_reading *reading, char text[SIM_TOPIC_SIZE])
+{
+    const char *before = reading->kind == SIM_READING_EDGE     ? "edge/r/"
+                         : reading->kind == SIM_READING_ONLINE ? "edge/on/"
+                         : reading->kind == SIM_READING_REPORT ? "$skein/device/s"
+                                                               : "in/r/";
+    snprintf(text, SIM_TOPIC_SIZE, "%s%u%s", before, (uint8_t)reading->sensor,
+             reading->kind == SIM_READING_REPORT ? "/report" : "");
+    return sk_slice_text(text);
+}
+
+// Its time is text, so that links without TIME make no series of it. The simulated day is the first of 2024.
+void sim_conservation_payload(const sim_conservation *books, const sim_reading *reading, sk_buffer *out)
+{
+    const sim_swarm_site *site = &books->world->swarm.site;
+    uint32_t value = reading->number + (reading->hot ? SIM_HOT : 0), ms = (uint32_t)(reading->stamp_ms % 3600000);
+    if (reading->kind == SIM_READING_ONLINE) sk_buffer_append_text(out, "online");
+    else if (reading->kind == SIM_READING_REPORT) sk_buffer_printf(out, "{\"n%" PRIu32 "\":true}", value);
+    else if (!site->json) sk_buffer_printf(out, "%-*" PRIu32, (int)site->padding, value);
+    else
+        sk_buffer_printf(out,
+                         "{\"v\":%-*" PRIu32 ",\"at\":\"2024-01-01T00:%02" PRIu32 ":%02" PRIu32 ".%03" PRIu32 "Z\"}",
+                         (int)site->padding, value, ms / 60000, ms / 1000 % 60, ms % 1000);
+}
+
+void sim_conservation_sent(sim_conservation *books, sim_reading *reading, sk_node_id node)
+{
+    if (!reading->sends++) reading->sent_ms = sim_world_wall_ms(books->world);
+    else if (reading->qos == 2) sim_world_reach(books->world, SIM_SOMETIMES_SITE_REPEATED);
+    reading->nodes |= 1u << node;
+    SIM_TRACE(&books->world->trace, "%s is sent to node %" PRIu32, name_of(books, reading), node);
+}
+
+void sim_conservation_acknowledged(sim_conservation *books, sim_reading *reading)
+{
+    reading->acknowledged_ms = sim_world_wall_ms(books->world);
+    if (reading->kind <= SIM_READING_PROGRAM) books->cool[reading->sensor][reading->kind == SIM_READING_EDGE]++;
+    SIM_TRACE(&books->world->trace, "%s is acknowledged", name_of(books, reading));
+}
+
+// ---- Finding ----
+
+uint64_t sim_value_in(sk_slice text)
+{
+    uint64_t value = 0;
+    for (size_t i = 0; i < text.size && value <= UINT32_MAX; i++) {
+        if (text.data[i] >= '0' && text.data[i] <= '9') value = 10 * value + (uint64_t)(text.data[i] - '0');
+        else if (value) break;
+    }
+    return value;
+}
+
+sk_slice sim_text_from(sk_slice text, const char *word)
+{
+    while (text.size && !sk_text_begins(text, sk_slice_text(word))) text = sk_slice_make(text.data + 1, text.size - 1);
+    return text;
+}
+
+bool sim_text_has(sk_slice text, const char *word)
+{
+    return sim_text_from(text, word).size;
+}
+
+void sim_conservation_recount(sim_conservation *books, enum sim_place place)
+{
+    for (uint32_t i = 1; i <= books->count; i++) {
+        books->list[i].copies[place] = 0;
+        books->list[i].crosses &= ~(1u << place);
+    }
+}
+
+// NULL: the run has failed.
+static sim_reading *reading_at(sim_conservation *books, enum sim_place place, uint64_t value)
+{
+    uint64_t number = value > SIM_HOT ? value - SIM_HOT : value;
+    sim_reading *reading = number && number <= books->count ? &books->list[number] : NULL;
+    if (reading && reading->sends && reading->hot == (value > SIM_HOT) && bound_for(books, reading) >> place & 1)
+        return reading;
+    sim_world_fail(books->world, SIM_VERDICT_WRONG, "unasked in %s: %" PRIu64 ", which nobody sent there",
+                   sim_place_name(place), value);
+    return NULL;
+}
+
+static bool is_once(const sim_reading *reading)
+{
+    return reading->qos == 2 && reading->kind != SIM_READING_EDGE;
+}
+
+static void count_copy(sim_conservation *books, enum sim_place place, sim_reading *reading)
+{
+    if (++reading->copies[place] > (is_once(reading) ? 1 : reading->sends))
+        sim_world_fail(books->world, SIM_VERDICT_WRONG, "too often in %s: %s is there %u times", sim_place_name(place),
+                       name_of(books, reading), reading->copies[place]);
+}
+
+void sim_conservation_found(sim_conservation *books, enum sim_place place, uint64_t value)
+{
+    sim_reading *reading = reading_at(books, place, value);
+    if (reading) count_copy(books, place, reading);
+    if (of_alarms >> place & 1) sim_world_reach(books->world, SIM_SOMETIMES_SITE_ALARM);
+}
+
+void sim_conservation_arrived(sim_conservation *books, enum sim_place place, uint64_t value)
+{
+    sim_reading *reading = reading_at(books, place, value);
+    if (reading) reading->copies[place] = 1;
+}
+
+// A copy from an earlier sending may arrive after the acknowledgement. No node can know that its clock is ahead while
+// all clocks are, since that is also how the end of a long outage looks; a clock that is behind contradicts the log.
+static bool is_plausible(const sim_conservation *books, const sim_reading *reading, uint64_t time_ms)
+{
+    uint64_t slack_ms = books->clock_count ? MISLED_SLACK_MS : TIME_SLACK_MS;
+    bool known = reading->acknowledged_ms && reading->sends == 1;
+    uint64_t first_ms = reading->sent_ms, last_ms = known ? reading->acknowledged_ms : sim_world_wall_ms(books->world);
+    for (const sim_wrong_clock *clock = books->clocks; clock < books->clocks + books->clock_count; clock++) {
+        bool during = last_ms >= clock->from_ms && first_ms <= clock->until_ms + TIME_SLACK_MS;
+        if (during && clock->all && clock->error_ms > 0 && time_ms > last_ms + slack_ms)
+            time_ms -= (uint64_t)clock->error_ms;
+    }
+    return time_ms + slack_ms >= first_ms && time_ms <= last_ms + slack_ms;
+}
+
+void sim_conservation_sample(sim_conservation *books, enum sim_place place, uint64_t value, uint64_t time_ms,
+                             uint64_t before)
+{
+    sim_reading *reading = reading_at(books, place, value);
+    if (!reading) return;
+    count_copy(books, place, reading);
+    if (reading->hot && before < SIM_HOT) reading->crosses |= 1u << place;
+    if (place == SIM_PLACE_STAMPED_SERIES ? time_ms != reading->stamp_ms : !is_plausible(books, reading, time_ms))
+        sim_world_fail(books->world, SIM_VERDICT_WRONG, "wrong time in %s: %s is %+" PRId64 " ms from its sending",
+                       sim_place_name(place), name_of(books, reading), (int64_t)(time_ms - reading->sent_ms));
+}
+
+void sim_conservation_heard(sim_conservation *books, enum sim_place place, uint64_t value, uint32_t connection)
+{
+    sim_reading *reading = reading_at(books, place, value);
+    if (!reading) return;
+    bool once = is_once(reading) && of_subscribers >> place & 1; // alarms are published at QoS 1
+    if (!once && reading->connections[place] != connection) reading->copies[place] = 0;
+    reading->connections[place] = connection;
+    count_copy(books, place, reading);
+}
+
+void sim_conservation_heard_presence(sim_conservation *books, enum sim_place place, uint64_t sensor, bool online)
+{
+    SK_ASSERT(sensor < SIM_SENSORS);
+    books->online[place] = (books->online[place] & ~(1u << sensor)) | (uint32_t)online << sensor;
+}
+
+// Queues may take a quarter of memory-max together. Half of that is left for what has been delivered and not yet
+// trimmed, and for what was stored without an acknowledgement.
+static bool are_queues_full(const sim_conservation *books)
+{
+    const sim_swarm *swarm = &books->world->swarm;
+    uint64_t bytes = 0;
+    for (const sim_reading *at = books->list + 1; at <= books->list + books->count; at++) {
+        bool waits = false;
+        for (enum sim_place place = SIM_PLACE_SUBSCRIBER_A; place <= SIM_PLACE_GROUP; place++)
+            waits |= !at->copies[place] && at->acknowledged_ms && bound_for(books, at) >> place & 1;
+        bytes += waits ? swarm->site.padding + QUEUED_BYTES_MAX : 0;
+    }
+    return bytes > swarm->space_memory_max / 4 / 2;
+}
+
+static void excuse_backlog(sim_conservation *books, enum sim_place place)
+{
+    uint32_t places = 1u << place | (place == SIM_PLACE_SUBSCRIBER_A ? PLACE(PAGER) | PLACE(FAR_PAGER) : 0);
+    for (uint32_t i = 1; i <= books->count; i++) books->list[i].excused |= places;
+    books->overflowed |= places;
+    sim_world_reach(books->world, SIM_SOMETIMES_SITE_QUEUE_FULL);
+}
+
+static void check_starving(sim_conservation *books, enum sim_place place, sk_ns since)
+{
+    sim_world *world = books->world;
+    sk_ns patience = 10 * world->swarm.request_timeout + SK_S;
+    for (uint32_t i = 1; world->now > since + patience && i <= books->count; i++) {
+        const sim_reading *reading = &books->list[i];
+        if (reading->kind != SIM_READING_PLAIN || reading->copies[place] || !is_owed(books, reading, place)) continue;
+        if (reading->acknowledged_ms + patience / SK_MS < sim_world_wall_ms(world))
+            sim_world_fail(world, SIM_VERDICT_STUCK, "%s stays connected for %" PRIu64 " s without getting %s",
+                           sim_place_name(place), patience / SK_S, name_of(books, reading));
+    }
+}
+
+void sim_conservation_subscriber(sim_conservation *books, enum sim_place place, sk_ns since, bool present)
+{
+    if (!present && are_queues_full(books)) excuse_backlog(books, place);
+    if (since && books->world->swarm.site.stuck_disk && place != SIM_PLACE_GROUP) check_starving(books, place, since);
+}
