@@ -367,6 +367,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
         config->mqtt.on = swarm->mqtt.early;
         config->mqtt.id_range = swarm->mqtt.id_range;
         config->mqtt.window = swarm->mqtt.window;
+        if (swarm->turn_work_max < 1000) config->mqtt.steps_max = 2; // so that six devices are many
         config->mqtt.progress_interval = swarm->mqtt.progress_interval;
         config->mqtt.save_interval = swarm->mqtt.save_interval;
     }

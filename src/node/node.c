@@ -140,7 +140,7 @@ bool sk_node_stopping(sk_node *node)
     if (node->lead.draining || !sk_broker_is_idle(&node->broker)) return false;
     node->env.stopping = true;
     if (!sk_engines_are_idle(&node->engines) || !sk_cluster_is_idle(&node->cluster)) return false;
-    if (!sk_list_empty(&node->clients.dirty)) return false;
+    if (!sk_list_empty(&node->clients.dirty) || !sk_list_empty(&node->clients.later)) return false;
     if (!sk_coordinator_is_idle(&node->coordinator) || !sk_list_empty(&node->parking.locked)) return false;
     if (!sk_scrub_is_idle(&node->scrub) || !sk_devices_are_idle(&node->devices)) return false;
     sk_wal_conclude(node->engines.wal);

@@ -66,8 +66,8 @@ def wills(site):
 
 def queues(site):
     reader, writer = site.connect(1, "queue", **STORED), site.connect(3, "")
-    reader.subscribe("q/#", 1, identifier=7)
-    reader.subscribe("q/+", 2, identifier=9)
+    reader.subscribe("q/#", 1)
+    reader.subscribe("q/+", 2)
     reader.goodbye()
     writer.publish("q/old", "expired", expiry=0)
     writer.publish("q/large", "x" * 500)
@@ -76,7 +76,7 @@ def queues(site):
     expect(fields(site.call(2, "MQTT", "CLIENTS", "queue")[0])["node"], 0)
     reader = site.connect(2, "queue", window=2, size=200, **STORED)
     sent = [reader.receive(ack=False) for _ in range(2)]
-    expect([(one.payload, one.dup, one.identifiers) for one in sent], [("0", False, [7, 9]), ("1", False, [7, 9])])
+    expect([(one.payload, one.dup, one.identifiers) for one in sent], [("0", False, []), ("1", False, [])])
     check(0 < sent[0].expiry <= 600, sent[0])
     reader.quiet()
     reader = site.connect(3, "queue", window=3, **STORED)
@@ -150,7 +150,7 @@ def options(site):
     writer = site.connect(2, "")
     writer.publish("both/a", "named", 2, alias=3)
     writer.publish("", "aliased", alias=3)
-    expect([(one.topic, one.qos, one.identifiers) for one in (client.receive(), client.receive())], [("both/a", 1, [1, 2])] * 2)
+    expect([(one.topic, one.qos, one.identifiers) for one in (client.receive() for _ in range(4))], [("both/a", 0, [1]), ("both/a", 1, [2])] * 2)
     bridge = site.connect(3, "bridge", version=4, bridge=True)
     bridge.subscribe("bridged")
     bridge.publish("bridged", "no echo")

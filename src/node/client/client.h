@@ -149,6 +149,7 @@ typedef struct sk_clients {
     uint32_t count;
     uint64_t next_id;
     sk_list dirty;     // have output, or are to be closed or resumed
+    sk_list later;     // likewise, but they are many, so a turn takes only some
     sk_list working;   // have a wait to poll in this turn, or queued reads
     sk_list idle;      // have a wait that sleeps until a change or its deadline
     sk_ns idle_until;  // no later than the earliest of those deadlines
@@ -159,7 +160,7 @@ typedef struct sk_clients {
     bool pause_all;    // not only writes
     sk_interests interests;
     uint64_t round, round_work; // quota.c
-    size_t memory;              // held by all clients together
+    size_t memory;              // held by all clients together, with what several of them share
     sk_buffer silent;           // takes replies that nobody will read
 
     uint64_t connections, rejected, shed; // for INFO; shed: closed for holding too much memory
@@ -228,6 +229,7 @@ struct sk_client {
     bool stalled;        // input waits: until the slots are empty, half of them are, or `out` has gone
     bool self_resumed;   // its dialect ends a stall, not its slots
     bool paced;          // its dialect has more to send once `out` has gone
+    bool flushed_later;  // `dirty` is in all->later
     bool resume;         // tell the host in this turn
     size_t stalled_at;   // open slots when it stalled
     sk_ns blocked_since; // since when its next request has found the space full; 0: it has not
@@ -282,6 +284,8 @@ struct sk_dialect {
     // client->stalled, and later client->resume. It keeps client->input_left and the memory count current.
     size_t (*receive)(sk_client *client, sk_slice input);
     size_t (*memory)(const sk_client *client); // bytes that the state has allocated
+    // Optional. Bytes that it holds together with others. The dialect counts them in all->memory itself, once.
+    size_t (*shared)(const sk_client *client);
     // Appends to client->out that the connection is closed for holding too much memory.
     void (*farewell)(sk_client *client, const char *why);
     // Appends the last words to a connection that does not become a client.
@@ -298,6 +302,7 @@ sk_client *sk_client_open(sk_clients *clients, const sk_dialect *dialect, void *
 sk_client *sk_clients_find(sk_clients *clients, uint64_t id); // NULL: none that is connected and not being closed
 void sk_client_free(sk_client *client);
 void sk_client_touch(sk_client *client);                                           // flush it at the end of the turn
+void sk_client_touch_later(sk_client *client);                                     // or of a turn soon after
 void sk_client_close(sk_client *client);                                           // once its replies are written
 void sk_client_set_gate(sk_client *client, enum sk_gate_kind kind, sk_gate *gate); // closes the old one; NULL: none
 void sk_wait_end(sk_client *client);            // closes its wait, if any; the slot stays open

@@ -15,6 +15,7 @@ void sk_clients_init(sk_clients *clients, sk_env *env, sk_users *users)
     *clients = (sk_clients){.env = env, .users = users, .next_id = 1, .idle_until = SK_NEVER, .held_until = SK_NEVER};
     sk_list_init(&clients->list);
     sk_list_init(&clients->dirty);
+    sk_list_init(&clients->later);
     sk_list_init(&clients->working);
     sk_list_init(&clients->idle);
     sk_list_init(&clients->blocked);
@@ -139,7 +140,16 @@ void sk_client_free(sk_client *client)
 
 void sk_client_touch(sk_client *client)
 {
+    if (client->flushed_later) sk_list_remove(&client->dirty);
+    client->flushed_later = false;
     if (client->handle && sk_list_empty(&client->dirty)) sk_list_push_back(&client->all->dirty, &client->dirty);
+}
+
+void sk_client_touch_later(sk_client *client)
+{
+    if (!client->handle || !sk_list_empty(&client->dirty)) return;
+    client->flushed_later = true;
+    sk_list_push_back(&client->all->later, &client->dirty);
 }
 
 void sk_client_close(sk_client *client)

@@ -5,6 +5,8 @@
 #include "base/assert.h"
 #include "node/client/dialect.h"
 
+enum { UNITS_OF_WRITE = 32 }; // a system call, and the network stack behind it
+
 static void drop_queued_reads(sk_client *client)
 {
     sk_task read;
@@ -83,12 +85,17 @@ static void hang_up(sk_client *client)
     sk_client_gone(client);
 }
 
+static size_t weight_of(const sk_client *client)
+{
+    return client->memory + (client->handle && client->dialect->shared ? client->dialect->shared(client) : 0);
+}
+
 static void evict(sk_client *client)
 {
     sk_log(
         client->env->sink, SK_LOG_WARN,
         "msg=\"client closed: clients hold too much memory together, and it holds most\" client=%s bytes=%zu limit=%zu",
-        client->address, client->memory, client->env->config.clients_memory_max);
+        client->address, weight_of(client), client->env->config.clients_memory_max);
     bool hears = !client->out.size; // no use telling a client that does not read
     sk_buffer_deinit(&client->out);
     char why[200];
@@ -113,18 +120,32 @@ static sk_client *greatest(sk_clients *clients)
         sk_client *client = SK_CONTAINER(at, sk_client, link);
         if (!client->out.size && !client->draining) sk_buffer_deinit(&client->out);
         sk_client_memory_count(client);
-        if (!found || client->memory > found->memory) found = client;
+        if (client->handle && (!found || weight_of(client) > weight_of(found))) found = client;
     }
     return found;
+}
+
+// A search for each of thousands would take seconds.
+static void shed_from(sk_clients *clients, size_t weight)
+{
+    for (sk_list *at = clients->list.next; at != &clients->list && sk_clients_crowd(clients);) {
+        sk_client *client = SK_CONTAINER(at, sk_client, link);
+        at = at->next;
+        if (!client->handle || weight_of(client) < weight) continue;
+        clients->shed++;
+        evict(client);
+    }
 }
 
 void sk_clients_shed(sk_clients *clients)
 {
     while (sk_clients_crowd(clients)) {
         sk_client *client = greatest(clients);
-        if (!sk_clients_crowd(clients)) return; // the recount found enough
+        if (!client || !sk_clients_crowd(clients)) return; // the recount found enough
+        size_t weight = weight_of(client);
         clients->shed++;
         evict(client);
+        shed_from(clients, weight - weight / 4);
     }
 }
 
@@ -159,6 +180,9 @@ static void flush(sk_client *client)
 void sk_clients_flush(sk_clients *clients)
 {
     if (clients->held_until <= clients->env->now) sk_clients_release(clients);
+    size_t slice = 1 + clients->env->config.turn_work_max / UNITS_OF_WRITE;
+    for (; slice && !sk_list_empty(&clients->later); slice--)
+        sk_client_touch(SK_CONTAINER(clients->later.next, sk_client, dirty));
     while (!sk_list_empty(&clients->dirty)) {
         sk_client *client = SK_CONTAINER(clients->dirty.next, sk_client, dirty);
         flush(client);
@@ -180,6 +204,7 @@ void sk_client_drained(sk_client *client)
 
 sk_ns sk_clients_deadline(const sk_clients *clients)
 {
+    if (!sk_list_empty(&clients->later)) return 0;
     sk_ns at = sk_earlier(clients->idle_until, clients->held_until);
     for (const sk_list *link = clients->working.next; link != &clients->working; link = link->next) {
         const sk_client *client = SK_CONTAINER(link, sk_client, working);

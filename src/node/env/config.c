@@ -28,6 +28,7 @@ void sk_node_config_default(sk_node_config *config)
         .mqtt = {.id_range = 32768,
                  .window = 1024,
                  .subscriptions_max = 16384,
+                 .steps_max = 256 * 1024,
                  .packet_size_max = 8 * 1024 * 1024,
                  .progress_interval = 5 * SK_S,
                  .save_interval = 60 * SK_S},

@@ -67,9 +67,8 @@ void sk_broker_start(sk_broker *broker)
 
 static void shrink_scratch(sk_broker *broker, size_t kept)
 {
-    sk_buffer *buffers[] = {&broker->events,  &broker->encoded, &broker->properties, &broker->routes,
-                            &broker->key,     &broker->matched, &broker->matches,    &broker->targets,
-                            &broker->options, &broker->ids_sent};
+    sk_buffer *buffers[] = {&broker->events,  &broker->encoded, &broker->properties, &broker->routes, &broker->key,
+                            &broker->matched, &broker->matches, &broker->targets,    &broker->options};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) {
         if (!kept) sk_buffer_deinit(buffers[i]);
         else if (buffers[i]->capacity > kept && buffers[i] != &broker->events) sk_buffer_reset(buffers[i], kept);
@@ -89,6 +88,7 @@ void sk_broker_deinit(sk_broker *broker)
     take_writes(broker);
     while (!sk_list_empty(&broker->orphans)) sk_mqtt_batch_free(sk_mqtt_batch_of(broker->orphans.next));
     if (broker->keyspace) broker->keyspace->mqtt_events = NULL;
+    sk_mqtt_deferred_deinit(broker);
     sk_mqtt_trie_deinit(&broker->trie, NULL, NULL);
     sk_tree_drop(&broker->local.recent);
     sk_tree_drop(&broker->local.ids);
@@ -291,6 +291,7 @@ void sk_broker_turn(sk_broker *broker)
         return;
     }
     sk_ns now = broker->env->now;
+    sk_mqtt_deliver_deferred(broker);
     catch_up(broker);
     sk_mqtt_sweep(broker);
     char why[SK_LEVEL_WHY_MAX];
@@ -321,6 +322,7 @@ void sk_broker_end_turn(sk_broker *broker)
     catch_up(broker);
     sk_mqtt_deliver_channels(broker);
     sk_mqtt_outboxes_turn(broker);
+    broker->budget.steps = 0;
     shrink_scratch(broker, SCRATCH_KEPT);
     sk_tree_collect(&broker->garbage, GARBAGE_A_TURN);
 }
@@ -332,7 +334,7 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!sk_list_empty(&broker->closed)) return 0;
     if (!broker->home) return at;
     if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
-    if (!sk_list_empty(&broker->written)) return 0;
+    if (!sk_list_empty(&broker->written) || broker->deferred.posts.count) return 0;
     at = sk_earlier(at, sk_earlier(sk_mqtt_spool_deadline(broker), broker->recent_until));
     if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
     if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;

@@ -3,8 +3,11 @@
 #include "node/client/admission.h"
 #include "node/client/dialect.h"
 #include "node/client/rights.h"
+#include "node/mqtt/items.h"
 
-enum { SHOWN_MAX = 160 };
+enum { SHOWN_MAX = 160, PARTING_SMALL = 4 * 1024 };
+
+static const sk_ns parting_time = 5 * SK_S; // for which the host tries to write a closed connection's output
 
 sk_mqtt_connection *sk_mqtt_find(const sk_broker *broker, sk_slice id)
 {
@@ -47,10 +50,25 @@ void sk_mqtt_lost(sk_mqtt_connection *connection)
     *(sk_mqtt_connection **)sk_client_state(connection->client) = NULL;
     connection->client = NULL;
     connection->phase = SK_MQTT_CLOSED;
+    sk_mqtt_items_abandon(connection);
+    sk_buffer_deinit(&connection->outbox.held);
     sk_list_remove(&connection->sending);
     sk_list_remove(&connection->progress);
     sk_list_remove(&connection->waiting);
     sk_list_push_back(&broker->closed, &connection->waiting);
+}
+
+// The output of closed connections is no client's memory any more, so it has a bound of its own.
+static bool may_part_with(sk_broker *broker, size_t bytes)
+{
+    if (bytes <= PARTING_SMALL) return true;
+    if (broker->env->now >= broker->parting_until) {
+        broker->parting_until = broker->env->now + parting_time;
+        broker->parting_bytes = 0;
+    }
+    if (broker->parting_bytes + bytes > broker->env->config.clients_memory_max / 8) return false;
+    broker->parting_bytes += bytes;
+    return true;
 }
 
 void sk_mqtt_close(sk_mqtt_connection *connection, sk_mqtt_reason reason, const char *why)
@@ -65,8 +83,11 @@ void sk_mqtt_close(sk_mqtt_connection *connection, sk_mqtt_reason reason, const 
     if (open && reason) sk_mqtt_put_disconnect(&client->out, connection->version, reason, (sk_slice){0});
     if (!open && reason) sk_mqtt_put_connack(&client->out, connection->version, false, reason, (sk_slice){0});
     connection->broker->counts.refused += !open;
+    if (!may_part_with(connection->broker, client->out.capacity)) sk_buffer_deinit(&client->out);
     sk_mqtt_lost(connection);
-    sk_client_close(client);
+    sk_client_memory_count(client);
+    client->closing = true;
+    sk_client_touch_later(client);
 }
 
 // Two devices with one id are a common mistake, so the log has both addresses.

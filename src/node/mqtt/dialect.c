@@ -1,12 +1,14 @@
 // Reads a connection's packets, and hands each to the file that has its name.
 #include "node/mqtt/mqtt.h"
 
+#include "node/mqtt/budget.h"
 #include "node/mqtt/connect.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/publish.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
+#include "node/mqtt/subscriptions.h"
 
 enum { PING_SIZE = 2 };
 
@@ -26,17 +28,28 @@ static void open_client(sk_client *client, void *room)
     *(sk_mqtt_connection **)sk_client_state(client) = sk_mqtt_connection_open(broker, client);
 }
 
+// Its memory is free at once, so that no other client is closed for it.
 static void close_client(sk_client *client)
 {
-    if (connection_of(client)) sk_mqtt_lost(connection_of(client));
+    sk_mqtt_connection *connection = connection_of(client);
+    if (!connection) return;
+    sk_mqtt_lost(connection);
+    sk_mqtt_subscriber_remove_all(connection);
 }
 
 static size_t memory(const sk_client *client)
 {
     const sk_mqtt_connection *one = connection_of(client);
     if (!one) return 0;
-    return one->request.capacity + one->id.size + one->filter_bytes + sk_mqtt_inbound_memory(one) +
-           sk_mqtt_outbox_memory(&one->outbox);
+    size_t subscriptions = one->filters.capacity + sk_mqtt_subscriber_count(one) * 2 * sizeof(sk_mqtt_subscriber);
+    return one->request.capacity + one->will.capacity + one->id.size + subscriptions + one->subscribing +
+           sk_mqtt_inbound_memory(one) + sk_mqtt_outbox_memory(&one->outbox);
+}
+
+static size_t shared(const sk_client *client)
+{
+    const sk_mqtt_connection *one = connection_of(client);
+    return one ? one->filter_bytes + one->outbox.shared_bytes : 0;
 }
 
 static void farewell(sk_client *client, const char *why)
@@ -82,6 +95,9 @@ static bool on_frame(sk_mqtt_connection *connection, const sk_mqtt_frame *frame,
 {
     bool first = connection->phase == SK_MQTT_NEW;
     if (!first && connection->phase != SK_MQTT_OPEN) return false;
+    if (!sk_mqtt_budget_admits(connection, frame)) return false;
+    sk_client *client = connection->client;
+    sk_mqtt_bill before = sk_mqtt_bill_begin(connection->broker);
     sk_mqtt_packet packet;
     sk_mqtt_reason reason = sk_mqtt_decode(frame, connection->version, SK_MQTT_FROM_CLIENT, &packet);
     if (first) connection->version = packet.connect.version;
@@ -89,13 +105,15 @@ static bool on_frame(sk_mqtt_connection *connection, const sk_mqtt_frame *frame,
         sk_mqtt_close(connection, !first && frame->type == SK_MQTT_CONNECT ? SK_MQTT_PROTOCOL_ERROR : reason,
                       packet.problem);
     else if (first) sk_mqtt_on_connect(connection, &packet.connect, whole);
-    else return on_packet(connection, &packet, whole);
+    else if (!on_packet(connection, &packet, whole)) return false;
+    sk_mqtt_budget_charge(connection, client, &before, reason ? NULL : &packet, whole.size);
     return true;
 }
 
 static size_t receive(sk_client *client, sk_slice input)
 {
     size_t used = 0;
+    sk_mqtt_connection *own = connection_of(client);
     if (client->stalled && connection_of(client)) connection_of(client)->resumed_at = client->env->now;
     client->stalled = false;
     if (connection_of(client)) sk_mqtt_loads_sample(connection_of(client)->broker);
@@ -120,6 +138,7 @@ static size_t receive(sk_client *client, sk_slice input)
     }
     if (input.size) client->active = client->env->now; // a long packet may take more than its keep-alive
     if (client->closing) used = input.size;
+    if (own && !own->client) sk_mqtt_subscriber_remove_all(own);
     client->input_left = input.size - used;
     sk_client_memory_count(client);
     return used;
@@ -130,6 +149,7 @@ const sk_dialect sk_mqtt_dialect = {.state_size = sizeof(sk_mqtt_connection *),
                                     .open = open_client,
                                     .receive = receive,
                                     .memory = memory,
+                                    .shared = shared,
                                     .farewell = farewell,
                                     .turn_away = turn_away,
                                     .close = close_client};

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "redis/mqtt/apply.h"
 
-enum { BATCH_BYTES = 256 * 1024 }; // a longer one takes no more records
+enum { BATCH_BYTES = 256 * 1024, BATCH_WORK = 32 * 1024 }; // one beyond either takes no more records
 
 void sk_mqtt_lane_init(sk_mqtt_lane *lane)
 {
@@ -39,7 +39,7 @@ sk_mqtt_batch *sk_mqtt_lane_open(const sk_mqtt_lane *lane)
 {
     if (sk_list_empty(&lane->batches)) return NULL;
     sk_mqtt_batch *last = sk_mqtt_batch_of(lane->batches.previous);
-    return last->sealed || last->bytes.size >= BATCH_BYTES ? NULL : last;
+    return last->sealed || last->bytes.size >= BATCH_BYTES || last->work >= BATCH_WORK ? NULL : last;
 }
 
 static sk_mqtt_batch *begin(sk_broker *broker, sk_mqtt_lane *lane)
@@ -137,6 +137,7 @@ void sk_mqtt_lane_complete_first(sk_mqtt_lane *lane)
     SK_ASSERT(first->number == lane->completed + 1 && !first->awaited);
     lane->completed++;
     lane->bytes -= first->bytes.size;
+    lane->work -= first->work;
     sk_mqtt_batch_free(first);
 }
 

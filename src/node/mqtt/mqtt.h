@@ -5,6 +5,8 @@
 //   subscribe.h       SUBSCRIBE, UNSUBSCRIBE
 //   publish.h         PUBLISH, PUBREL: which lane
 //   outbox.h          what is sent to one connection, its answers, its session's progress
+//   items.h, cursor.h, post.h   what waits there: messages, walks, and backlogs that are read from the table
+//   budget.h          how much of all this one packet, one client and one turn may take
 //   broker.c          a turn: what the log has brought, and what waited for that
 //   lives.h           attaching to the cluster, and losing touch with it
 //   peers.h           the direct lane

@@ -1,47 +1,40 @@
 #include "node/mqtt/outbox.h"
 
-#include <stdlib.h>
 #include "base/alloc.h"
+#include "node/mqtt/budget.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/cursor.h"
+#include "node/mqtt/items.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/subscriptions.h"
 
 enum {
-    PACE_BYTES = 256 * 1024, // with more unread output than this, only QoS 0 passes the queue
-    STEPS_A_TURN = 2048,     // of one connection's queue
-    UNLOGGED_MAX = 256,      // finished deliveries; so much progress is worth an entry
-    ALIAS_BYTES = 4,         // the most that an alias adds to a packet's properties and their length
+    PACE_BYTES = 256 * 1024,     // with more unread output than this, only QoS 0 passes the queue
+    PACE_BYTES_TIGHT = 4 * 1024, // the same while memory is tight
+    ITEMS_A_TURN = 2048,         // of one connection's queue
+    WINDOWS_LISTED = 4,          // with so many windows of items in the queue, stored messages become a backlog
+    ITEMS_KEPT = 8 * 1024,       // room that an empty queue may keep
+    UNLOGGED_MAX = 256,          // finished deliveries; so much progress is worth an entry
+    ALIAS_BYTES = 4,             // the most that an alias adds to a packet's properties and their length
     RELEASE_BYTES = 4,
+    FURTHER_SIZE = 1 + 8, // see write_progress
 };
-
-typedef struct retained_walk {
-    sk_buffer filter, from;
-    uint64_t sequence, arrivals; // when it began
-    bool withdrawn;
-} retained_walk;
-
-typedef struct queued {
-    uint64_t sequence; // of a stored message; else 0, and one of:
-    sk_mqtt_copy *copy;
-    retained_walk *walk;
-    sk_mqtt_options options;
-    uint16_t id; // not 0: it is sent again, and has a flight already
-    bool retained;
-    bool more; // the next item only has the options of another subscription
-} queued;
 
 typedef struct flight {
     uint64_t sequence;
+    uint64_t further;    // or the sequence of which it is a further copy
     sk_mqtt_copy *topic; // of a retained message in a stored session, by which it is sent again
-    sk_mqtt_options options;
+    uint32_t options;
     uint16_t id;
-    uint8_t await; // enum sk_mqtt_await
-    bool unsent;   // on this connection
+    uint8_t await;   // enum sk_mqtt_await
+    bool unsent : 1; // on this connection
+    bool fresh : 1;  // nor on an earlier one, as far as the progress shows
+    bool gone : 1;   // no queue of the session lists it
 } flight;
 
-static queued *item_at(const sk_mqtt_outbox *outbox, size_t index)
+static sk_mqtt_item *item_at(const sk_mqtt_outbox *outbox, size_t index)
 {
-    return sk_ring_at(&outbox->queue, index);
+    return sk_mqtt_item_at(&outbox->queue, index);
 }
 
 static flight *flight_at(const sk_mqtt_outbox *outbox, size_t index)
@@ -51,55 +44,9 @@ static flight *flight_at(const sk_mqtt_outbox *outbox, size_t index)
 
 // ---- Memory ----
 
-static sk_mqtt_copy *copy_of(sk_slice bytes)
-{
-    sk_mqtt_copy *copy = sk_alloc(sizeof *copy + bytes.size);
-    *copy = (sk_mqtt_copy){.references = 1, .size = bytes.size};
-    if (bytes.size) memcpy(copy->bytes, bytes.data, bytes.size);
-    return copy;
-}
-
-static void release_copy(sk_mqtt_copy *copy)
-{
-    if (copy && !--copy->references) sk_free(copy);
-}
-
-void sk_mqtt_post_end(sk_mqtt_post *post)
-{
-    release_copy(post->copy);
-    post->copy = NULL;
-}
-
-static size_t weight_of(const queued *one)
-{
-    return sizeof *one + (one->copy ? one->copy->size : 0) +
-           (one->walk ? sizeof(retained_walk) + one->walk->filter.size : 0);
-}
-
-static void push(sk_mqtt_outbox *outbox, queued one)
-{
-    *(queued *)sk_ring_push(&outbox->queue) = one;
-    outbox->queued_bytes += weight_of(&one);
-    outbox->walks += one.walk != NULL;
-}
-
-static void pop(sk_mqtt_outbox *outbox)
-{
-    queued *first = item_at(outbox, 0);
-    outbox->queued_bytes -= weight_of(first);
-    release_copy(first->copy);
-    if (first->walk) {
-        sk_buffer_deinit(&first->walk->filter);
-        sk_buffer_deinit(&first->walk->from);
-        sk_free(first->walk);
-        outbox->walks--;
-    }
-    sk_ring_pop_front(&outbox->queue, 1);
-}
-
 void sk_mqtt_outbox_init(sk_mqtt_outbox *outbox)
 {
-    sk_ring_init(&outbox->queue, sizeof(queued));
+    sk_ring_init(&outbox->queue, sizeof(sk_mqtt_item));
     sk_ring_init(&outbox->flights, sizeof(flight));
 }
 
@@ -107,9 +54,9 @@ void sk_mqtt_outbox_deinit(sk_mqtt_outbox *outbox)
 {
     if (outbox->aliased) sk_buffer_deinit(outbox->aliased);
     sk_free(outbox->aliased);
-    while (outbox->queue.count) pop(outbox);
-    for (size_t i = 0; i < outbox->flights.count; i++) release_copy(flight_at(outbox, i)->topic);
-    sk_ring_deinit(&outbox->queue);
+    sk_mqtt_items_deinit(SK_CONTAINER(outbox, sk_mqtt_connection, outbox));
+    sk_mqtt_cursor_close(outbox->cursor);
+    for (size_t i = 0; i < outbox->flights.count; i++) sk_mqtt_copy_release(flight_at(outbox, i)->topic);
     sk_ring_deinit(&outbox->flights);
     sk_buffer_deinit(&outbox->held);
 }
@@ -124,8 +71,26 @@ void sk_mqtt_outbox_shrink(sk_mqtt_outbox *outbox)
 
 size_t sk_mqtt_outbox_memory(const sk_mqtt_outbox *outbox)
 {
-    return outbox->queued_bytes + outbox->flights.capacity * sizeof(flight) + outbox->held.capacity +
+    size_t items = outbox->queue.capacity + (outbox->later ? outbox->later->capacity : 0);
+    return items * sizeof(sk_mqtt_item) + outbox->own_bytes + outbox->flights.capacity * sizeof(flight) +
+           sk_mqtt_cursor_memory(outbox->cursor) + outbox->held.capacity +
            (outbox->aliased ? outbox->aliased->capacity : 0);
+}
+
+static size_t queued_bytes(const sk_mqtt_outbox *outbox)
+{
+    return outbox->queue.count * sizeof(sk_mqtt_item) + outbox->shared_bytes + outbox->own_bytes;
+}
+
+static bool memory_is_tight(const sk_mqtt_connection *connection)
+{
+    const sk_client *client = connection->client;
+    return client->all->memory > client->env->config.clients_memory_max / 2;
+}
+
+static size_t pace_of(const sk_mqtt_connection *connection)
+{
+    return memory_is_tight(connection) ? PACE_BYTES_TIGHT : PACE_BYTES;
 }
 
 // ---- Flights ----
@@ -135,6 +100,7 @@ static flight *find_flight(sk_mqtt_outbox *outbox, uint16_t id)
 {
     size_t count = outbox->flights.count;
     if (count && flight_at(outbox, 0)->id == id) return flight_at(outbox, outbox->last_found = 0);
+    outbox->searched = true;
     for (size_t i = 0, at = outbox->last_found; i < count; i++, at++) {
         if (at >= count) at = 0;
         if (flight_at(outbox, at)->id != id) continue;
@@ -180,6 +146,7 @@ static void add_flight(sk_mqtt_outbox *outbox, flight one)
     *(flight *)sk_ring_push(&outbox->flights) = one;
     if (!one.sequence) outbox->loose++;
     if (!one.unsent) outbox->used++;
+    if (one.topic) outbox->own_bytes += one.topic->size;
 }
 
 static void note_progress(sk_mqtt_connection *connection, bool urgent)
@@ -210,8 +177,9 @@ static void land(sk_mqtt_connection *connection)
     if (!done.sequence) outbox->loose--;
     if (!done.unsent) outbox->used--;
     // A retained message of QoS 1 is only in the progress if that was logged for another reason.
-    if (done.sequence || (done.topic && outbox->logged_loose)) finish_stored(connection);
-    release_copy(done.topic);
+    if (done.sequence || done.further || (done.topic && outbox->logged_loose)) finish_stored(connection);
+    if (done.topic) outbox->own_bytes -= done.topic->size;
+    sk_mqtt_copy_release(done.topic);
 }
 
 // ---- Sending ----
@@ -222,7 +190,8 @@ static sk_buffer *output_of(sk_mqtt_connection *connection, bool commit_first)
     if (commit_first && !outbox->needs_commit) note_progress(connection, true);
     outbox->needs_commit |= commit_first;
     if (commit_first || outbox->held.size) return &outbox->held;
-    if (sk_list_empty(&connection->client->dirty)) sk_client_touch(connection->client);
+    if (sk_list_empty(&connection->client->dirty) || connection->client->flushed_later)
+        sk_mqtt_budget_touch(connection);
     return &connection->client->out;
 }
 
@@ -231,31 +200,24 @@ static size_t unread(const sk_mqtt_connection *connection)
     return connection->client->out.size + connection->outbox.held.size;
 }
 
-// All matching subscriptions as one: the greatest QoS, and every identifier. False: only No Local ones match.
-static bool merge(sk_mqtt_connection *connection, const sk_mqtt_post *post, const sk_mqtt_options *options,
-                  size_t count, sk_mqtt_publish *out)
+static bool is_wanted(const sk_mqtt_connection *connection, const sk_mqtt_post *post, sk_mqtt_options options)
+{
+    return !(options & SK_MQTT_OPTION_NO_LOCAL) || post->message.publisher != connection->publisher;
+}
+
+// `identifier` is room for the packet's.
+static sk_mqtt_publish packet_of(const sk_mqtt_post *post, sk_mqtt_options options, uint32_t *identifier)
 {
     const sk_mqtt_message *message = &post->message;
-    sk_buffer *ids = &connection->broker->ids_sent;
-    *out = (sk_mqtt_publish){.topic = message->topic,
+    uint8_t qos = options & SK_MQTT_OPTION_QOS;
+    *identifier = (uint32_t)(options >> SK_MQTT_OPTION_ID_SHIFT);
+    return (sk_mqtt_publish){.topic = message->topic,
                              .payload = message->payload,
                              .properties = message->properties,
-                             .retain = post->retained};
-    bool wanted = false;
-    sk_buffer_clear(ids);
-    for (size_t i = 0; i < count; i++) {
-        if ((options[i] & SK_MQTT_OPTION_NO_LOCAL) && message->publisher == connection->publisher) continue;
-        wanted = true;
-        uint8_t qos = options[i] & SK_MQTT_OPTION_QOS;
-        uint32_t id = (uint32_t)(options[i] >> SK_MQTT_OPTION_ID_SHIFT);
-        if (qos > out->qos) out->qos = qos;
-        if (options[i] & SK_MQTT_OPTION_KEEP_RETAIN) out->retain |= message->retain;
-        if (id) sk_buffer_append(ids, &id, sizeof id);
-    }
-    if (message->qos < out->qos) out->qos = message->qos;
-    out->subscription_ids = (const uint32_t *)(const void *)ids->data;
-    out->subscription_id_count = ids->size / sizeof(uint32_t);
-    return wanted;
+                             .qos = message->qos < qos ? message->qos : qos,
+                             .retain = post->retained || (message->retain && (options & SK_MQTT_OPTION_KEEP_RETAIN)),
+                             .subscription_ids = identifier,
+                             .subscription_id_count = *identifier != 0};
 }
 
 // Sets the expiry that is left. A delivery that has begun is finished even if there is none.
@@ -315,6 +277,7 @@ static void put(sk_mqtt_connection *connection, const sk_mqtt_publish *packet, b
     connection->broker->counts.sent++;
     connection->broker->counts.payload_sent += packet->payload.size;
     connection->broker->counts.bytes_sent += out->size - before;
+    connection->broker->budget.steps += (int64_t)sk_mqtt_steps_of(out->size - before);
     if (out->capacity != capacity) sk_client_memory_count(connection->client);
 }
 
@@ -353,12 +316,41 @@ static bool send_new(sk_mqtt_connection *connection, const sk_mqtt_post *post, u
         outbox->free_ids--;
     }
     if (!sequence && connection->stored) {
-        one.topic = copy_of(packet->topic);
-        one.options =
-            packet->subscription_id_count ? (sk_mqtt_options)packet->subscription_ids[0] << SK_MQTT_OPTION_ID_SHIFT : 0;
+        one.topic = sk_mqtt_copy_of(packet->topic);
+        one.options = packet->subscription_id_count ? packet->subscription_ids[0] << SK_MQTT_OPTION_ID_SHIFT : 0;
     }
     add_flight(outbox, one);
     put(connection, packet, packet->qos == 2 && (sequence || connection->stored));
+    return true;
+}
+
+// The further copies get their flights at once, so that any progress that shows the first one shows them all.
+static bool send_stored(sk_mqtt_connection *connection, const sk_mqtt_post *post, uint64_t sequence,
+                        const sk_mqtt_options *options, size_t count)
+{
+    sk_mqtt_outbox *outbox = &connection->outbox;
+    while (count && !is_wanted(connection, post, *options)) options++, count--;
+    if (!count) {
+        pass_over(connection, sequence);
+        return true;
+    }
+    if (count > 1 && outbox->loose && outbox->loose + count > connection->broker->config->id_range) return false;
+    uint32_t identifier;
+    sk_mqtt_publish packet = packet_of(post, options[0], &identifier);
+    size_t flights = outbox->flights.count;
+    if (!send_new(connection, post, sequence, &packet)) return false;
+    for (size_t i = 1; i < count && outbox->flights.count > flights && loose_id(connection); i++) {
+        if (!is_wanted(connection, post, options[i])) continue;
+        bool twice = packet_of(post, options[i], &identifier).qos == 2;
+        add_flight(outbox, (flight){.further = sequence,
+                                    .options = (uint32_t)options[i],
+                                    .id = outbox->next_id++,
+                                    .await = twice ? SK_MQTT_AWAIT_PUBREC : SK_MQTT_AWAIT_PUBACK,
+                                    .unsent = true,
+                                    .fresh = true});
+        outbox->free_ids--;
+        sk_mqtt_outbox_wake(connection);
+    }
     return true;
 }
 
@@ -371,22 +363,51 @@ static void send_release(sk_mqtt_connection *connection, flight *one, bool commi
     sk_mqtt_count_answer(connection, RELEASE_BYTES);
 }
 
-// `packet` is NULL if the message is gone. The client may hold its id all the same, so at QoS 2 that is released.
-static bool send_again(sk_mqtt_connection *connection, const sk_mqtt_post *post, uint16_t id, sk_mqtt_publish *packet)
+// A retained message that has changed since is offered in its turn.
+static bool is_newer(const sk_mqtt_retained *found, uint64_t sequence, uint64_t arrivals)
+{
+    return found->overlaid.size ? sk_get_u64(found->overlaid.data + 24) > arrivals
+                                : !found->stamp.tick && found->stamp.sequence > sequence;
+}
+
+static bool find_stored(const sk_broker *broker, uint64_t sequence, sk_mqtt_post *out)
+{
+    sk_value stored;
+    *out = (sk_mqtt_post){0};
+    return sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(MESSAGE, sequence), &stored) &&
+           sk_mqtt_message_read(stored.bytes, &out->message);
+}
+
+static bool find_message(const sk_mqtt_connection *connection, const flight *one, sk_mqtt_post *out)
+{
+    const sk_broker *broker = connection->broker;
+    if (!one->topic) return !one->gone && find_stored(broker, one->sequence | one->further, out);
+    sk_mqtt_retained found;
+    if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, sk_mqtt_copy_bytes(one->topic), &found)) return false;
+    *out = (sk_mqtt_post){.message = found.message, .retained = true};
+    return !is_newer(&found, connection->outbox.loaded, connection->outbox.arrivals);
+}
+
+// The first flight that is unsent. If its message is gone the client may hold its id all the same, so at QoS 2 that is
+// released. False: it must wait.
+static bool send_again(sk_mqtt_connection *connection)
 {
     sk_mqtt_outbox *outbox = &connection->outbox;
     if (outbox->used >= outbox->window) return false;
-    flight *one = find_flight(outbox, id);
-    if (!one || !one->unsent) return true;
-    if (packet) {
-        packet->qos = one->await == SK_MQTT_AWAIT_PUBACK ? 1 : 2;
-        packet->id = id;
-        packet->dup = true;
-    }
-    if (packet && may_send(connection, &post->message, packet, true)) {
+    for (outbox->last_found = 0; !flight_at(outbox, outbox->last_found)->unsent;) outbox->last_found++;
+    connection->broker->budget.steps += outbox->last_found / SK_MQTT_STEPS_OF_LOOKUP;
+    flight *one = flight_at(outbox, outbox->last_found);
+    sk_mqtt_post post = {0};
+    bool found = find_message(connection, one, &post) && is_wanted(connection, &post, one->options);
+    uint32_t identifier;
+    sk_mqtt_publish packet = packet_of(&post, one->options, &identifier);
+    packet.qos = one->await == SK_MQTT_AWAIT_PUBACK ? 1 : 2;
+    packet.id = one->id;
+    packet.dup = !one->fresh || (packet.qos == 1 && one->further <= outbox->unsure);
+    if (found && may_send(connection, &post.message, &packet, true)) {
         one->unsent = false;
         outbox->used++;
-        put(connection, packet, false);
+        put(connection, &packet, one->fresh && packet.qos == 2);
     } else if (one->await == SK_MQTT_AWAIT_PUBACK) {
         land(connection);
     } else {
@@ -397,67 +418,118 @@ static bool send_again(sk_mqtt_connection *connection, const sk_mqtt_post *post,
 
 void sk_mqtt_outbox_wake(sk_mqtt_connection *connection)
 {
-    if (connection->client && connection->outbox.queue.count && sk_list_empty(&connection->sending))
+    const sk_mqtt_outbox *outbox = &connection->outbox;
+    if (connection->client && (sk_mqtt_outbox_is_behind(outbox) || outbox->later) &&
+        sk_list_empty(&connection->sending))
         sk_list_push_back(&connection->broker->sending, &connection->sending);
 }
 
-static void enqueue(sk_mqtt_connection *connection, sk_mqtt_post *post, uint64_t sequence,
-                    const sk_mqtt_options *options, size_t count)
+static void close_if_overfull(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
-    sk_mqtt_outbox *outbox = &connection->outbox;
-    if (!sequence && !post->copy) {
-        sk_buffer bytes = {0};
-        sk_mqtt_message_write(&bytes, &post->message);
-        post->copy = copy_of(sk_buffer_slice(&bytes));
-        sk_buffer_deinit(&bytes);
-    }
-    bool first = !outbox->queue.count;
-    if (!sequence) post->copy->references++;
-    push(outbox, (queued){sequence, sequence ? NULL : post->copy, .options = options[0], .retained = post->retained,
-                          .more = count > 1});
-    for (size_t i = 1; i < count; i++) push(outbox, (queued){.options = options[i], .more = i + 1 < count});
-    if (first) sk_mqtt_outbox_wake(connection);
-    sk_client_memory_count(connection->client);
-    if (outbox->queued_bytes <= broker->env->config.client_output_max) return;
-    broker->counts.dropped += connection->stored ? 0 : outbox->queue.count;
+    if (queued_bytes(&connection->outbox) <= broker->env->config.client_output_max) return;
+    broker->counts.dropped += connection->stored ? 0 : connection->outbox.queue.count;
     sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "more waits for it than client-output-max");
+}
+
+// A full queue waits for an answer of the client, which wakes it.
+static void note_queued(sk_mqtt_connection *connection, bool was_behind, size_t capacity)
+{
+    connection->broker->budget.steps += SK_MQTT_STEPS_OF_ITEM;
+    if (!was_behind) sk_mqtt_outbox_wake(connection);
+    if (connection->outbox.queue.capacity != capacity) sk_client_memory_count(connection->client);
+}
+
+static void enqueue_stored(sk_mqtt_connection *connection, uint64_t sequence, const sk_mqtt_options *options,
+                           size_t count)
+{
+    sk_mqtt_outbox *outbox = &connection->outbox;
+    size_t length = outbox->queue.count, capacity = outbox->queue.capacity;
+    bool was_behind = sk_mqtt_outbox_is_behind(outbox);
+    bool is_long = length >= (size_t)WINDOWS_LISTED * connection->broker->config->window ||
+                   (length && length == capacity && memory_is_tight(connection));
+    sk_mqtt_item *last = length ? item_at(outbox, length - 1) : NULL;
+    if (last && last->kind == SK_MQTT_ITEM_BACKLOG && (length > 1 || !outbox->cursor)) {
+        last->sequence = sequence;
+    } else if (is_long) {
+        sk_mqtt_item_push(connection, (sk_mqtt_item){.sequence = sequence, .kind = SK_MQTT_ITEM_BACKLOG});
+    } else {
+        for (size_t i = 0; i < count; i++)
+            sk_mqtt_item_push(connection, (sk_mqtt_item){.sequence = sequence,
+                                                         .options = (uint32_t)options[i],
+                                                         .kind = SK_MQTT_ITEM_STORED,
+                                                         .more = i + 1 < count});
+    }
+    note_queued(connection, was_behind, capacity);
+}
+
+static void enqueue_copy(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_mqtt_options options)
+{
+    size_t capacity = connection->outbox.queue.capacity;
+    bool was_behind = sk_mqtt_outbox_is_behind(&connection->outbox);
+    if (!post->copy)
+        connection->broker->budget.steps += (int64_t)sk_mqtt_steps_of(sk_mqtt_message_size(&post->message));
+    sk_mqtt_item_push(connection, (sk_mqtt_item){.copy = sk_mqtt_post_copy(post),
+                                                 .options = (uint32_t)options,
+                                                 .kind = SK_MQTT_ITEM_COPY,
+                                                 .retained = post->retained});
+    note_queued(connection, was_behind, capacity);
+    close_if_overfull(connection);
+}
+
+// A large message is not copied to more connections than the turn has time and the node has memory for.
+static bool must_wait(const sk_mqtt_connection *connection, const sk_mqtt_post *post, bool paced)
+{
+    if (sk_mqtt_outbox_is_behind(&connection->outbox)) return true;
+    if (paced && unread(connection) > PACE_BYTES_TIGHT && unread(connection) > pace_of(connection)) return true;
+    return sk_mqtt_message_size(&post->message) > SK_MQTT_SMALL_SIZE && sk_mqtt_budget_is_spent(connection->broker);
+}
+
+static void offer_unstored(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_mqtt_options options)
+{
+    sk_mqtt_outbox *outbox = &connection->outbox;
+    if (!is_wanted(connection, post, options)) return;
+    uint32_t identifier;
+    sk_mqtt_publish packet = packet_of(post, options, &identifier);
+    if (!packet.qos &&
+        unread(connection) + queued_bytes(outbox) > connection->broker->env->config.client_output_max / 8) {
+        outbox->dropped++;
+        connection->broker->counts.dropped++;
+        connection->broker->budget.steps++;
+    } else if (must_wait(connection, post, packet.qos) || !send_new(connection, post, 0, &packet)) {
+        enqueue_copy(connection, post, options);
+    }
 }
 
 void sk_mqtt_offer(sk_mqtt_connection *connection, sk_mqtt_post *post, const sk_mqtt_options *options, size_t count)
 {
     if (connection->phase != SK_MQTT_OPEN) return;
-    sk_mqtt_outbox *outbox = &connection->outbox;
-    sk_mqtt_publish packet;
-    bool wanted = merge(connection, post, options, count, &packet);
-    uint64_t sequence = 0;
-    if (post->message.qos && (connection->stored || post->shared)) {
-        // Its queue lists the message even where No Local keeps it from being sent.
-        for (size_t i = 0; i < count; i++) sequence = options[i] & SK_MQTT_OPTION_QOS ? post->sequence : sequence;
+    if (connection->outbox.later) sk_mqtt_items_admit(connection, post->number);
+    // Its queue lists the message even where No Local keeps it from being sent.
+    if (post->sequence && post->message.qos && (options[0] & SK_MQTT_OPTION_QOS) &&
+        (connection->stored || post->shared)) {
+        if (must_wait(connection, post, true) || !send_stored(connection, post, post->sequence, options, count))
+            enqueue_stored(connection, post->sequence, options, count);
+        return;
     }
-    if (!wanted && !sequence) return;
-    size_t waiting = unread(connection);
-    if (!packet.qos && !sequence &&
-        waiting + outbox->queued_bytes > connection->broker->env->config.client_output_max / 8) {
-        outbox->dropped++;
-        connection->broker->counts.dropped++;
-    } else if (outbox->queue.count || (packet.qos && waiting > PACE_BYTES)) {
-        enqueue(connection, post, sequence, options, count);
-    } else if (!wanted) {
-        pass_over(connection, sequence);
-    } else if (!send_new(connection, post, sequence, &packet)) {
-        enqueue(connection, post, sequence, options, count);
-    }
+    for (size_t i = 0; i < count && connection->client; i++) offer_unstored(connection, post, options[i]);
 }
 
+// It stays out of the queue while earlier messages for the connection have yet to get there.
 static void push_walk(sk_mqtt_connection *connection, sk_slice filter, sk_slice from, sk_mqtt_options options,
                       uint64_t sequence)
 {
-    retained_walk *one = sk_alloc(sizeof *one);
-    *one = (retained_walk){.sequence = sequence, .arrivals = connection->broker->arrivals};
+    sk_broker *broker = connection->broker;
+    sk_mqtt_walk *one = sk_alloc(sizeof *one);
+    *one = (sk_mqtt_walk){.sequence = sequence,
+                          .arrivals = broker->arrivals,
+                          .number = ++broker->posts,
+                          .removals = connection->outbox.removals};
     sk_buffer_append_slice(&one->filter, filter);
     sk_buffer_append_slice(&one->from, from);
-    push(&connection->outbox, (queued){.walk = one, .options = options});
+    sk_mqtt_item item = {.walk = one, .options = (uint32_t)options, .kind = SK_MQTT_ITEM_WALK};
+    if (connection->outbox.later || sk_mqtt_is_owed(connection)) sk_mqtt_item_push_later(connection, item);
+    else sk_mqtt_item_push(connection, item);
 }
 
 void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options, uint64_t sequence)
@@ -465,29 +537,25 @@ void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_
     if (!connection->client) return;
     push_walk(connection, filter, (sk_slice){0}, options, sequence);
     sk_mqtt_outbox_wake(connection);
-    if (connection->outbox.queued_bytes > connection->broker->env->config.client_output_max)
-        sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "more waits for it than client-output-max");
+    close_if_overfull(connection);
 }
 
+// Each walk looks for its subscription before it goes on.
 void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection, sk_slice filter)
 {
-    for (size_t i = 0, left = connection->outbox.walks; left; i++) {
-        retained_walk *one = item_at(&connection->outbox, i)->walk;
-        if (!one) continue;
-        one->withdrawn |= sk_slice_equal(sk_buffer_slice(&one->filter), filter);
-        left--;
-    }
+    connection->outbox.removals++;
 }
 
 // ---- The queue ----
 
 // These return false if the window or a packet id holds the queue up.
-static bool step_walk(sk_mqtt_connection *connection, const queued *first)
+static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
 {
     sk_broker *broker = connection->broker;
-    retained_walk *one = first->walk;
-    if (one->withdrawn) {
-        pop(&connection->outbox);
+    sk_mqtt_walk *one = first->walk;
+    broker->budget.steps += (int64_t)((one->filter.size + one->from.size) / SK_MQTT_MATCHED_OF_STEP);
+    if (sk_mqtt_walk_is_withdrawn(connection, one)) {
+        sk_mqtt_item_pop(connection);
         return true;
     }
     if ((first->options & SK_MQTT_OPTION_QOS) &&
@@ -496,71 +564,154 @@ static bool step_walk(sk_mqtt_connection *connection, const queued *first)
     sk_mqtt_retained found;
     enum sk_mqtt_walked walked = sk_mqtt_retained_next(connection->cut_off ? NULL : broker->keyspace, &broker->local,
                                                        sk_buffer_slice(&one->filter), &one->from, &found);
-    if (walked == SK_MQTT_WALK_ENDED) pop(&connection->outbox);
+    if (walked == SK_MQTT_WALK_ENDED) sk_mqtt_item_pop(connection);
     if (!connection->outbox.queue.count) sk_ring_deinit(&connection->outbox.queue); // most never need it again
-    if (walked != SK_MQTT_WALK_FOUND) return true;
-    bool newer = found.overlaid.size ? sk_get_u64(found.overlaid.data + 24) > one->arrivals
-                                     : !found.stamp.tick && found.stamp.sequence > one->sequence;
+    if (walked != SK_MQTT_WALK_FOUND || is_newer(&found, one->sequence, one->arrivals)) return true;
     sk_mqtt_post post = {.message = found.message, .retained = true};
-    sk_mqtt_publish packet;
-    if (!newer && merge(connection, &post, &first->options, 1, &packet)) send_new(connection, &post, 0, &packet);
+    uint32_t identifier;
+    sk_mqtt_publish packet = packet_of(&post, first->options, &identifier);
+    if (is_wanted(connection, &post, first->options)) send_new(connection, &post, 0, &packet);
     return true;
 }
 
-static bool step_message(sk_mqtt_connection *connection, const queued *first)
+static bool step_copy(sk_mqtt_connection *connection, const sk_mqtt_item *first)
+{
+    sk_mqtt_post post = {.retained = first->retained};
+    bool good = sk_mqtt_message_read(sk_mqtt_copy_bytes(first->copy), &post.message);
+    SK_ASSERT(good);
+    uint32_t identifier;
+    sk_mqtt_publish packet = packet_of(&post, first->options, &identifier);
+    if (!send_new(connection, &post, 0, &packet)) return false;
+    sk_mqtt_item_pop(connection);
+    return true;
+}
+
+static sk_mqtt_options *options_in(const sk_buffer *buffer)
+{
+    return (sk_mqtt_options *)(void *)buffer->data;
+}
+
+// `listed` has the options of the subscriptions, and then those of the copies.
+static size_t copies_in(const sk_mqtt_connection *connection, const sk_mqtt_post *post, sk_buffer *listed)
+{
+    size_t count = listed->size / sizeof(sk_mqtt_options);
+    if (count > 1) count = sk_mqtt_copies(options_in(listed), count, post->message.publisher == connection->publisher);
+    listed->size = count * sizeof(sk_mqtt_options);
+    return count;
+}
+
+static bool send_listed(sk_mqtt_connection *connection, uint64_t sequence, sk_buffer *listed)
+{
+    sk_mqtt_post post;
+    size_t count = find_stored(connection->broker, sequence, &post) ? copies_in(connection, &post, listed) : 0;
+    connection->broker->budget.steps += (int64_t)(listed->size / sizeof(sk_mqtt_options) * SK_MQTT_STEPS_OF_LOOKUP);
+    return send_stored(connection, &post, sequence, options_in(listed), count);
+}
+
+static bool step_stored(sk_mqtt_connection *connection, const sk_mqtt_item *first)
+{
+    sk_buffer *listed = &connection->broker->options;
+    sk_buffer_clear(listed);
+    size_t count = 0;
+    do
+        sk_buffer_append(listed, &(sk_mqtt_options){item_at(&connection->outbox, count)->options},
+                         sizeof(sk_mqtt_options));
+    while (item_at(&connection->outbox, count++)->more);
+    if (!send_listed(connection, first->sequence, listed)) return false;
+    while (count--) sk_mqtt_item_pop(connection);
+    return true;
+}
+
+static bool step_backlog(sk_mqtt_connection *connection, const sk_mqtt_item *first)
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_outbox *outbox = &connection->outbox;
-    sk_buffer_clear(&broker->options);
-    size_t count = 0;
-    do sk_buffer_append(&broker->options, &item_at(outbox, count)->options, sizeof(sk_mqtt_options));
-    while (item_at(outbox, count++)->more);
-    sk_value stored = {.bytes = first->copy ? sk_slice_make(first->copy->bytes, first->copy->size) : (sk_slice){0}};
-    if (first->sequence) sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(MESSAGE, first->sequence), &stored);
-    sk_mqtt_post post = {.retained = first->retained};
-    sk_mqtt_publish packet;
-    bool sends = sk_mqtt_message_read(stored.bytes, &post.message) &&
-                 merge(connection, &post, (const sk_mqtt_options *)(const void *)broker->options.data, count, &packet);
-    if (first->id) {
-        if (!send_again(connection, &post, first->id, sends ? &packet : NULL)) return false;
-    } else if (!sends) {
-        pass_over(connection, first->sequence);
-    } else if (!send_new(connection, &post, first->sequence, &packet)) {
-        return false;
+    sk_mqtt_session session;
+    if (!outbox->cursor && sk_mqtt_session_get(broker->keyspace, connection->id, &session) &&
+        session.generation == connection->generation) {
+        outbox->cursor = sk_mqtt_cursor_open(broker->keyspace, session.number, outbox->sent, first->sequence);
+        broker->budget.steps += (int64_t)sk_mqtt_subscriber_count(connection) * 2 * SK_MQTT_STEPS_OF_LOOKUP;
     }
-    while (count--) pop(outbox);
+    sk_mqtt_cursor *cursor = outbox->cursor;
+    if (cursor && cursor->sequence) {
+        if (!send_listed(connection, cursor->sequence, &cursor->options)) return false;
+        sk_mqtt_cursor_pass(cursor, broker->keyspace, cursor->sequence);
+        if (cursor->sequence) return true;
+    }
+    sk_mqtt_cursor_close(cursor);
+    outbox->cursor = NULL;
+    sk_mqtt_item_pop(connection);
     return true;
 }
 
-// True: it can go on once the client has read, or in the next turn.
-static bool pump(sk_mqtt_connection *connection)
+static bool step(sk_mqtt_connection *connection)
 {
-    sk_mqtt_outbox *outbox = &connection->outbox;
-    for (size_t steps = 0; outbox->queue.count; steps++) {
-        if (outbox->held.size > PACE_BYTES) return false;
-        if (steps == STEPS_A_TURN || connection->client->out.size > PACE_BYTES) return true;
-        const queued *first = item_at(outbox, 0);
-        if (!(first->walk ? step_walk(connection, first) : step_message(connection, first))) return false;
+    const sk_mqtt_outbox *outbox = &connection->outbox;
+    connection->broker->budget.steps += SK_MQTT_STEPS_OF_LOOKUP;
+    if (outbox->flights.count > outbox->used) return send_again(connection);
+    const sk_mqtt_item *first = item_at(outbox, 0);
+    switch ((enum sk_mqtt_item_kind)first->kind) {
+    case SK_MQTT_ITEM_STORED: return step_stored(connection, first);
+    case SK_MQTT_ITEM_BACKLOG: return step_backlog(connection, first);
+    case SK_MQTT_ITEM_COPY: return step_copy(connection, first);
+    case SK_MQTT_ITEM_WALK: break;
     }
-    return false;
+    return step_walk(connection, first);
 }
 
+// True: it can go on once the client has read, or in the next turn. It takes at least one step, if it can.
+static bool pump(sk_mqtt_connection *connection, int64_t share)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_outbox *outbox = &connection->outbox;
+    if (outbox->later)
+        sk_mqtt_items_admit(connection, broker->deferred.posts.count ? broker->deferred.done : UINT64_MAX);
+    size_t pace = pace_of(connection);
+    int64_t until = broker->budget.steps + share;
+    for (size_t items = 0; sk_mqtt_outbox_is_behind(outbox); items++) {
+        if (outbox->held.size > pace) return false;
+        if (items == ITEMS_A_TURN || broker->budget.steps > until || connection->client->out.size > pace) return true;
+        if (!step(connection)) return false;
+    }
+    if (outbox->queue.capacity > ITEMS_KEPT) sk_ring_deinit(&outbox->queue);
+    return outbox->later != NULL;
+}
+
+static bool can_go_on(const sk_mqtt_connection *connection)
+{
+    const sk_client *client = connection->client;
+    return !client->draining || !client->paced;
+}
+
+// The connections share a budget of their own. Those that get nothing of it come first in the next turn.
 void sk_mqtt_outboxes_turn(sk_broker *broker)
 {
-    for (sk_list *at = broker->sending.next; at != &broker->sending;) {
+    if (sk_list_empty(&broker->sending)) return;
+    int64_t ready = 0, before = broker->budget.steps;
+    for (sk_list *at = broker->sending.next; at != &broker->sending; at = at->next)
+        ready += can_go_on(SK_CONTAINER(at, sk_mqtt_connection, sending));
+    int64_t share = broker->config->steps_max / (ready ? ready : 1);
+    broker->budget.steps = 0;
+    sk_list *at = broker->sending.next;
+    while (at != &broker->sending && !sk_mqtt_budget_is_spent(broker)) {
         sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, sending);
         at = at->next;
-        connection->client->paced = pump(connection);
+        if (!can_go_on(connection)) continue;
+        connection->client->paced = pump(connection, share > SK_MQTT_STEPS_OF_WRITE ? share : SK_MQTT_STEPS_OF_WRITE);
         if (!connection->client->paced) sk_list_remove(&connection->sending);
         sk_client_memory_count(connection->client);
     }
+    if (at != &broker->sending) { // the list begins there
+        sk_list_remove(&broker->sending);
+        sk_list_push_back(at, &broker->sending);
+    }
+    broker->budget.steps = before;
 }
 
 bool sk_mqtt_outboxes_are_due(const sk_broker *broker)
 {
     for (const sk_list *at = broker->sending.next; at != &broker->sending; at = at->next) {
-        const sk_client *client = SK_CONTAINER(at, sk_mqtt_connection, sending)->client;
-        if (!client->draining || !client->paced) return true;
+        if (can_go_on(SK_CONTAINER(at, sk_mqtt_connection, sending))) return true;
     }
     return false;
 }
@@ -586,27 +737,31 @@ void sk_mqtt_on_acknowledgement(sk_mqtt_connection *connection, const sk_mqtt_pa
 
 // ---- Progress ----
 
+// A further copy is listed like a retained message, under a name that no topic has: a zero, and its sequence.
 static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_buffer *out)
 {
     sk_mqtt_outbox *outbox = &connection->outbox;
     uint64_t floor = outbox->sent;
     for (size_t i = 0; floor == outbox->sent && i < outbox->flights.count; i++) {
-        if (flight_at(outbox, i)->sequence) floor = flight_at(outbox, i)->sequence - 1;
+        uint64_t sequence = flight_at(outbox, i)->sequence | flight_at(outbox, i)->further;
+        if (sequence) floor = sequence - 1;
     }
     sk_write_varint(out, floor);
     sk_write_varint(out, outbox->sent);
     outbox->logged_loose = false;
     for (size_t i = 0; i < outbox->flights.count; i++) {
         const flight *one = flight_at(outbox, i);
-        if (!one->sequence && !one->topic) continue;
-        sk_mqtt_open open = {(enum sk_mqtt_await)one->await, one->sequence, one->id, .options = one->options};
-        if (one->topic) open.topic = sk_slice_make(one->topic->bytes, one->topic->size);
+        if (!one->sequence && !one->further && !one->topic) continue;
+        uint8_t name[FURTHER_SIZE] = {0};
+        sk_put_u64(name + 1, one->further);
+        sk_mqtt_open open = {(enum sk_mqtt_await)one->await, one->sequence, one->id, .options = one->options,
+                             .topic = one->further ? sk_slice_make(name, sizeof name) : sk_mqtt_copy_bytes(one->topic)};
         outbox->logged_loose |= !one->sequence;
         sk_mqtt_open_write(out, floor, &open);
     }
     for (size_t i = 0; with_walks && i < outbox->queue.count; i++) {
-        const queued *one = item_at(outbox, i);
-        if (!one->walk || one->walk->withdrawn) continue;
+        const sk_mqtt_item *one = item_at(outbox, i);
+        if (one->kind != SK_MQTT_ITEM_WALK) continue;
         sk_mqtt_open_write(out, floor,
                            &(sk_mqtt_open){SK_MQTT_AWAIT_WALK, .options = one->options,
                                            .topic = sk_buffer_slice(&one->walk->from),
@@ -652,81 +807,50 @@ void sk_mqtt_outbox_release(sk_mqtt_connection *connection, size_t size)
     if (!--outbox->commits && !outbox->needs_commit) size = outbox->held.size; // the rest was only behind it
     sk_buffer_append(&connection->client->out, outbox->held.data, size);
     sk_buffer_consume(&outbox->held, size);
+    if (!outbox->held.size) sk_buffer_reset(&outbox->held, SK_CLIENT_OUTPUT_KEPT);
+    sk_client_memory_count(connection->client);
     sk_client_touch(connection->client);
     sk_mqtt_outbox_wake(connection);
 }
 
 // ---- Taking over ----
 
-typedef struct listed {
-    uint64_t sequence;
-    sk_mqtt_options options;
-} listed;
-
-static int compare_listed(const void *a, const void *b)
+// The options of a stored message's first copy. False: no queue of the session lists it.
+static bool find_options(const sk_mqtt_connection *connection, uint64_t sequence, uint32_t *out)
 {
-    const listed *one = a, *other = b;
-    if (one->sequence != other->sequence) return one->sequence < other->sequence ? -1 : 1;
-    return (one->options > other->options) - (one->options < other->options);
-}
-
-// `options` 0: each row has its own.
-static void collect(const sk_keyspace *keyspace, uint64_t queue, uint64_t after, sk_mqtt_options options,
-                    sk_buffer *out)
-{
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY2(LISTED, queue, after + 1), 1); sk_mqtt_scan_next(&scan);)
-        sk_buffer_append(out, &(listed){scan.number, options ? options : sk_mqtt_value_number(&scan.value)},
-                         sizeof(listed));
-}
-
-// All that the session's queues list above its floor, in order.
-static void collect_all(const sk_keyspace *keyspace, uint64_t session, uint64_t floor, sk_buffer *out)
-{
-    collect(keyspace, session, floor, 0, out);
-    sk_mqtt_scan scan;
-    sk_value holder;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1); sk_mqtt_scan_next(&scan);) {
-        if (sk_mqtt_get(keyspace, SK_MQTT_KEY2(HOLDER, scan.value.meta, session), &holder))
-            collect(keyspace, scan.value.meta, holder.meta > floor ? holder.meta : floor,
-                    sk_mqtt_value_number(&scan.value), out);
+    sk_mqtt_cursor *cursor = connection->outbox.cursor;
+    sk_mqtt_post post;
+    sk_mqtt_cursor_pass(cursor, connection->broker->keyspace, sequence - 1);
+    if (cursor->sequence != sequence || !find_stored(connection->broker, sequence, &post)) return false;
+    for (size_t i = 0, count = copies_in(connection, &post, &cursor->options); i < count; i++) {
+        *out = (uint32_t)options_in(&cursor->options)[i];
+        if (is_wanted(connection, &post, *out)) return true;
     }
-    if (out->size) qsort(out->data, out->size / sizeof(listed), sizeof(listed), compare_listed);
+    return false;
 }
 
-// Queues the message at `at`, and returns what follows it.
-static const listed *push_listed(sk_mqtt_outbox *outbox, const listed *at, const listed *end, uint16_t id)
+static void reopen(sk_mqtt_connection *connection, const sk_mqtt_open *open)
 {
-    for (const listed *first = at;; at++) {
-        bool more = at + 1 < end && at[1].sequence == first->sequence;
-        push(outbox, (queued){.sequence = first->sequence, .options = at->options, .id = id, .more = more});
-        if (!more) return at + 1;
-    }
-}
-
-static void reopen(sk_mqtt_connection *connection, const sk_mqtt_open *open, const listed *at, const listed *end)
-{
-    sk_broker *broker = connection->broker;
     sk_mqtt_outbox *outbox = &connection->outbox;
-    uint16_t id = (uint16_t)(open->sequence ? 1 + open->sequence % broker->config->id_range : open->id);
-    add_flight(outbox, (flight){open->sequence, open->sequence ? NULL : copy_of(open->topic), open->options, id,
-                                (uint8_t)open->await, true});
+    flight one = {.sequence = open->sequence,
+                  .options = (uint32_t)open->options,
+                  .id =
+                      (uint16_t)(open->sequence ? 1 + open->sequence % connection->broker->config->id_range : open->id),
+                  .await = (uint8_t)open->await,
+                  .unsent = true};
+    if (open->sequence) one.gone = !find_options(connection, open->sequence, &one.options);
+    else if (open->topic.size == FURTHER_SIZE && !open->topic.data[0]) one.further = sk_get_u64(open->topic.data + 1);
+    else one.topic = sk_mqtt_copy_of(open->topic);
+    add_flight(outbox, one);
     outbox->logged_loose |= !open->sequence;
-    sk_mqtt_retained retained;
-    if (open->await == SK_MQTT_AWAIT_PUBCOMP) {
+    if (open->await == SK_MQTT_AWAIT_PUBCOMP)
         send_release(connection, flight_at(outbox, outbox->flights.count - 1), false);
-    } else if (at < end && at->sequence == open->sequence) {
-        push_listed(outbox, at, end, id);
-    } else if (!open->sequence && sk_mqtt_retained_get(broker->keyspace, &broker->local, open->topic, &retained)) {
-        push(outbox, (queued){.copy = copy_of(retained.bytes), .options = open->options, .id = id, .retained = true});
-    } else {
-        push(outbox, (queued){.id = id});
-    }
 }
 
 void sk_mqtt_outbox_load(sk_mqtt_connection *connection, const sk_mqtt_session *session)
 {
-    const sk_keyspace *keyspace = connection->broker->keyspace;
+    const sk_broker *broker = connection->broker;
+    const sk_keyspace *keyspace = broker->keyspace;
     sk_mqtt_outbox *outbox = &connection->outbox;
     sk_value row;
     sk_mqtt_progress progress;
@@ -736,21 +860,24 @@ void sk_mqtt_outbox_load(sk_mqtt_connection *connection, const sk_mqtt_session *
     if (!session->resumed && !connection->stored) return;
     outbox->sent = progress.sent;
     outbox->unsure = session->unsure;
-    sk_buffer all = {0};
-    sk_buffer_reserve(&all, sizeof(listed));
-    collect_all(keyspace, session->number, progress.floor, &all);
-    const listed *at = (const listed *)(const void *)all.data, *end = at + all.size / sizeof(listed);
+    outbox->loaded = broker->totals.sequence;
+    outbox->arrivals = broker->arrivals;
+    outbox->cursor = sk_mqtt_cursor_open(keyspace, session->number, progress.floor, outbox->loaded);
     sk_mqtt_progress walks = progress;
     sk_mqtt_open open;
     while (sk_mqtt_open_next(&progress, &open)) {
-        while (at < end && at->sequence < open.sequence) at++;
-        if (open.await != SK_MQTT_AWAIT_WALK) reopen(connection, &open, at, end);
+        if (open.await != SK_MQTT_AWAIT_WALK) reopen(connection, &open);
     }
-    while (at < end) at = at->sequence > progress.sent ? push_listed(outbox, at, end, 0) : at + 1;
+    sk_mqtt_cursor_pass(outbox->cursor, keyspace, progress.sent);
+    if (outbox->cursor->sequence) {
+        sk_mqtt_item_push(connection, (sk_mqtt_item){.sequence = outbox->loaded, .kind = SK_MQTT_ITEM_BACKLOG});
+    } else {
+        sk_mqtt_cursor_close(outbox->cursor);
+        outbox->cursor = NULL;
+    }
     while (sk_mqtt_open_next(&walks, &open)) {
         if (open.await == SK_MQTT_AWAIT_WALK && sk_mqtt_subscriber_find(connection, open.filter))
-            push_walk(connection, open.filter, open.topic, open.options, connection->broker->totals.sequence);
+            push_walk(connection, open.filter, open.topic, open.options, outbox->loaded);
     }
-    sk_buffer_deinit(&all);
     sk_mqtt_outbox_wake(connection);
 }

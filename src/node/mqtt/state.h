@@ -27,26 +27,31 @@ enum sk_mqtt_phase {
 };
 
 typedef struct sk_mqtt_outbox {
-    sk_ring queue;   // what waits for the window, or for the client to read
-    sk_ring flights; // open deliveries, in the order of sending
-    size_t queued_bytes;
-    uint64_t sent;              // the last sequence taken from the session's queues
-    uint64_t unsure;            // see sk_mqtt_session
-    uint32_t packet_size_max;   // 0: any
-    uint32_t unlogged;          // stored messages finished since progress was last logged for trimming
-    uint32_t walks;             // through retained messages, in `queue`
-    uint16_t window, used;      // the client's Receive Maximum, and how much of it flights take
-    uint16_t loose;             // flights whose id does not follow from a sequence
-    uint16_t next_id, free_ids; // for those: from next_id on, so many are known to be free
-    uint16_t last_found;        // index in `flights`
-    bool logged_loose;          // the logged progress lists one of them
-    bool needs_commit;          // `held` has a step of QoS 2 that no logged progress shows yet
-    uint8_t alias_max;          // of the topic aliases that it is sent
-    uint32_t dropped;           // its part of sk_mqtt_counts'
-    uint32_t commits;           // progress entries that `held` waits for
-    size_t promised;            // the bytes of it that they release
-    sk_buffer held;             // packets that must not leave yet
-    sk_buffer *aliased;         // their topics, each behind a byte with its size; NULL: none yet
+    sk_ring queue;                 // what waits for the window, or for the client to read (items.h)
+    sk_ring flights;               // open deliveries, in the order of sending
+    sk_ring *later;                // walks that wait for deferred posts; NULL: none
+    struct sk_mqtt_cursor *cursor; // of the backlog at the head of `queue`; NULL: it has not begun
+    size_t shared_bytes;           // of the copies in `queue`
+    size_t own_bytes;              // of walks, and of the flights' topics
+    uint64_t loaded, arrivals;     // the broker's sequence and arrivals when it took over its session
+    uint64_t sent;                 // the last sequence taken from the session's queues
+    uint64_t unsure;               // see sk_mqtt_session
+    uint32_t packet_size_max;      // 0: any
+    uint32_t unlogged;             // stored messages finished since progress was last logged for trimming
+    uint32_t removals;             // of subscriptions
+    uint16_t window, used;         // the client's Receive Maximum, and how much of it flights take
+    uint16_t loose;                // flights whose id does not follow from a sequence
+    uint16_t next_id, free_ids;    // for those: from next_id on, so many are known to be free
+    uint16_t last_found;           // index in `flights`
+    bool searched;                 // an answer was not for the first flight
+    bool logged_loose;             // the logged progress lists one of them
+    bool needs_commit;             // `held` has a step of QoS 2 that no logged progress shows yet
+    uint8_t alias_max;             // of the topic aliases that it is sent
+    uint32_t dropped;              // its part of sk_mqtt_counts'
+    uint32_t commits;              // progress entries that `held` waits for
+    size_t promised;               // the bytes of it that they release
+    sk_buffer held;                // packets that must not leave yet
+    sk_buffer *aliased;            // their topics, each behind a byte with its size; NULL: none yet
 } sk_mqtt_outbox;
 
 // A write to another space (writes.h).
@@ -108,8 +113,13 @@ typedef struct sk_mqtt_connection {
     uint8_t *unreleased; // a bit for each packet id of QoS 2 that it has not released; NULL: none
     sk_buffer *aliases;  // NULL until it sets one
     size_t alias_bytes;
-    sk_buffer filters; // pointers: subscriptions.c
-    size_t filter_bytes;
+    sk_buffer filters;       // of sk_mqtt_held
+    size_t filter_bytes;     // as if it shared none of them
+    size_t subscribing;      // what its SUBSCRIBE will add to that
+    uint64_t share_deferred; // the last post of a group for it that had to wait
+    uint64_t deferred;       // the last such post that it has published
+    uint64_t logged_work;    // budget.c: of its steps in the log lane,
+    uint64_t work_until;     // up to this batch
 
     sk_slice id;         // owned
     uint64_t token;      // its client's id
@@ -140,6 +150,7 @@ typedef struct sk_mqtt_batch {
     bool resolved;
     // In the log.
     uint64_t actor; // the generation in its last AS step; UINT64_MAX: it needs one
+    uint64_t work;  // units that applying and delivering it will take, by estimate (budget.h)
     size_t ridden;  // bytes of messages that need no entry, but follow one that does
     // On the direct lane.
     bool reliable; // somebody is told that it has arrived everywhere
@@ -156,7 +167,25 @@ typedef struct sk_mqtt_lane {
     sk_ring waiters; // of sk_mqtt_waiter; their batches ascend
     uint64_t last, completed;
     size_t bytes;
+    uint64_t work; // of its batches
 } sk_mqtt_lane;
+
+// Posts that wait for a later turn (deliver.h).
+typedef struct sk_mqtt_deferred {
+    sk_ring posts;
+    size_t bytes;
+    uint64_t steps;
+    uint64_t done; // the number of the last that has been delivered
+} sk_mqtt_deferred;
+
+// budget.h
+typedef struct sk_mqtt_budget {
+    int64_t steps;             // of delivering, spent in this turn
+    uint64_t incurred;         // steps that all messages have caused so far, by estimate
+    uint64_t round, long_work; // units of long packets in that round of the clients' quota
+    uint64_t last_deferred;    // post
+    bool wide;                 // the message that is being delivered has many subscribers
+} sk_mqtt_budget;
 
 // Another attached node.
 typedef struct sk_mqtt_peer {
@@ -257,6 +286,12 @@ struct sk_broker {
     sk_ns progress_at, sweep_at, save_at, status_at, waiting_at;
     sk_tree_garbage garbage;
     sk_mqtt_trie trie;
+    size_t filter_bytes, trie_counted; // subscriptions.c
+    uint64_t posts;                    // numbers posts, subscriptions and walks
+    sk_mqtt_deferred deferred;
+    sk_mqtt_budget budget;
+    sk_ns parting_until; // connection.c
+    size_t parting_bytes;
     size_t open_count, subscription_count, status_filters;
     sk_mqtt_local local;
     sk_ns recent_until; // recent.h
@@ -274,7 +309,7 @@ struct sk_broker {
     sk_ns link_reports_at;
     sk_ns dropping_until; // the queues have lost a message lately
     sk_mqtt_last_routes last_routes;
-    sk_buffer encoded, properties, routes, key, matched, matches, targets, options, ids_sent; // scratch
+    sk_buffer encoded, properties, routes, key, matched, matches, targets, options; // scratch
 };
 
 static inline uint64_t sk_broker_now_ms(const sk_broker *broker)
