@@ -153,7 +153,63 @@ void sk_json_merge(sk_buffer *out, sk_slice target, sk_slice patch)
     sk_buffer_append_byte(out, '}');
 }
 
-void sk_json_lacking(sk_buffer *out, sk_slice wanted, sk_slice have)
+// ---- Comparing ----
+
+// 0.DIGITS times ten to the power of `exponent`. The digits may have a point among them, and no zero at either end.
+typedef struct decimal {
+    bool negative;
+    sk_slice digits; // none: zero
+    int64_t exponent;
+} decimal;
+
+// False: its exponent is absurd.
+static bool read_decimal(sk_slice number, decimal *out)
+{
+    *out = (decimal){.negative = number.data[0] == '-'};
+    size_t begin = out->negative, end = begin;
+    while (end < number.size && (number.data[end] | 0x20) != 'e') end++;
+    for (size_t at = end + 1; at < number.size; at++) {
+        if (number.data[at] >= '0') out->exponent = 10 * out->exponent + (number.data[at] - '0');
+        if (out->exponent > INT32_MAX) return false;
+    }
+    if (end < number.size && number.data[end + 1] == '-') out->exponent = -out->exponent;
+    for (size_t at = begin; at < end && number.data[at] != '.'; at++) out->exponent++;
+    for (; begin < end && number.data[begin] <= '0'; begin++) out->exponent -= number.data[begin] == '0';
+    while (end > begin && number.data[end - 1] <= '0') end--;
+    out->digits = sk_slice_make(number.data + begin, end - begin);
+    return true;
+}
+
+// Exactly, since a double would take two long ids for one.
+static bool numbers_equal(sk_slice first, sk_slice second)
+{
+    decimal a, b;
+    if (!read_decimal(first, &a) || !read_decimal(second, &b)) return false;
+    if (!a.digits.size || !b.digits.size) return a.digits.size == b.digits.size;
+    size_t i = 0, k = 0;
+    for (; i < a.digits.size && k < b.digits.size; i++, k++) {
+        i += a.digits.data[i] == '.';
+        k += b.digits.data[k] == '.';
+        if (a.digits.data[i] != b.digits.data[k]) return false;
+    }
+    return i == a.digits.size && k == b.digits.size && a.exponent == b.exponent && a.negative == b.negative;
+}
+
+static bool values_equal(sk_slice a, sk_slice b)
+{
+    enum sk_json_type type = sk_json_type_of(a);
+    if (sk_slice_equal(a, b)) return true;
+    if (type != sk_json_type_of(b)) return false;
+    if (type != SK_JSON_ARRAY && type != SK_JSON_OBJECT) return type == SK_JSON_NUMBER && numbers_equal(a, b);
+    for (member one, other;;) {
+        bool more = sk_json_next(&a, &one.name, &one.value);
+        if (more != sk_json_next(&b, &other.name, &other.value)) return false;
+        if (!more) return true;
+        if (!sk_slice_equal(one.name, other.name) || !values_equal(one.value, other.value)) return false;
+    }
+}
+
+void sk_json_lacking(sk_buffer *out, sk_slice wanted, sk_slice have, bool by_value)
 {
     sk_buffer_append_byte(out, '{');
     for (two_objects both = side_by_side(wanted, have); next_name(&both);) {
@@ -162,10 +218,11 @@ void sk_json_lacking(sk_buffer *out, sk_slice wanted, sk_slice have)
         begin_member(out, both.name);
         size_t begun = out->size;
         if (sk_json_type_of(both.value[0]) != SK_JSON_OBJECT || sk_json_type_of(both.value[1]) != SK_JSON_OBJECT) {
-            sk_buffer_append_slice(out, both.value[0]);
+            if (by_value && values_equal(both.value[0], both.value[1])) out->size = before;
+            else sk_buffer_append_slice(out, both.value[0]);
             continue;
         }
-        sk_json_lacking(out, both.value[0], both.value[1]);
+        sk_json_lacking(out, both.value[0], both.value[1], by_value);
         if (out->size == begun + 2) out->size = before; // {}
     }
     sk_buffer_append_byte(out, '}');

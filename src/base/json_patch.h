@@ -6,8 +6,9 @@
 
 #include "base/json_read.h"
 
-void sk_json_normalize(sk_buffer *out, sk_slice value);               // of two members with one name, the last counts
-void sk_json_merge(sk_buffer *out, sk_slice target, sk_slice patch);  // `target` may be none
-void sk_json_lacking(sk_buffer *out, sk_slice wanted, sk_slice have); // the members of an object that `have` differs in
+void sk_json_normalize(sk_buffer *out, sk_slice value);              // of two members with one name, the last counts
+void sk_json_merge(sk_buffer *out, sk_slice target, sk_slice patch); // `target` may be none
+// The members of an object that `have` differs in. `by_value`: 1e3 and 1000 are equal; else numbers compare as text.
+void sk_json_lacking(sk_buffer *out, sk_slice wanted, sk_slice have, bool by_value);
 
 #endif

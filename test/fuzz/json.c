@@ -80,10 +80,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         expect_same(&merged, target);
     }
     if (merged.size && !memmem(merged.data, merged.size, "null", 4)) { // who takes what it lacks, lacks nothing
-        sk_json_lacking(&lacking, sk_buffer_slice(&merged), sk_buffer_slice(&document));
+        sk_json_lacking(&lacking, sk_buffer_slice(&merged), sk_buffer_slice(&document), true);
         sk_json_merge(&mended, sk_buffer_slice(&document), sk_buffer_slice(&lacking));
         sk_buffer_clear(&lacking);
-        sk_json_lacking(&lacking, sk_buffer_slice(&merged), sk_buffer_slice(&mended));
+        sk_json_lacking(&lacking, sk_buffer_slice(&merged), sk_buffer_slice(&mended), true);
         SK_ASSERT(lacking.size == 2);
     }
     json_decref(target);

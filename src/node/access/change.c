@@ -4,6 +4,7 @@
 #include "acl/rules.h"
 #include "base/alloc.h"
 #include "node/access/spread.h"
+#include "node/access/topic_copy.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/env/operator.h"
@@ -267,6 +268,7 @@ static const sk_space *space_behind(const user_change *change)
         // Without a copy we cannot see its log. Its primary follows the new rights once that node has confirmed them.
         if (space->status.remote) continue;
         if (!space->closing && space->controls.users_version < change->version) return space;
+        if (sk_topic_copy_lacks(space, change->version)) return space;
     }
     return NULL;
 }

@@ -1,5 +1,6 @@
 #include "node/access/spread.h"
 
+#include "node/access/topic_copy.h"
 #include "node/catalogue/catalogue_machine.h"
 
 // A table of up to this size overtakes the log entries and requests that depend on it.
@@ -84,6 +85,8 @@ static void repair(sk_access *access)
     sk_user_table table = access->users->table;
     for (size_t i = 0; i < access->spaces->count; i++) {
         uint32_t named = access->spaces->list[i]->controls.users_version;
+        uint32_t copied = sk_topic_copy_version(access->spaces->list[i]);
+        if (copied > named) named = copied;
         if (named > table.version) table.version = named;
     }
     access->repair_at = access->env->now + SK_S;

@@ -53,6 +53,11 @@ struct sk_access {
     uint32_t enforced; // the version that connections were last held against
     uint32_t durable;  // the version on disk
     sk_ns repair_at;
+    struct {
+        uint32_t matched; // the version at which it was found to be right
+        uint32_t base;    // its version when a step was last sent,
+        sk_ns again_at;   // and when to repeat that
+    } copy;               // topic_copy.h
 
     sk_list changes;   // the first is under way
     sk_list resolved;  // its future

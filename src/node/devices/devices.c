@@ -8,6 +8,7 @@
 #include "node/devices/login.h"
 #include "node/devices/presence.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/owner.h"
 #include "node/observe/metric.h"
 #include "redis/device/adopt.h"
 #include "redis/device/twin.h"
@@ -22,13 +23,28 @@ static sk_devices *attached(void *owner)
     return devices->life ? devices : NULL;
 }
 
+// It may be that of a device which has been added through another node a moment ago.
+static bool is_unknown(const sk_devices *devices, const sk_client *client, sk_slice name, enum sk_device_field login)
+{
+    sk_device device;
+    return devices->broker->life && sk_device_is_word(name) && sk_admission_knows(client, name) &&
+           !sk_user_by_name(&devices->broker->access->users->table, name) &&
+           !(sk_device_last_known(devices, name, &device) && device.fields[login].size);
+}
+
 static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, const sk_mqtt_connect *connect,
                                    uint32_t *user)
 {
     sk_devices *devices = owner;
+    const sk_client *client = connection->client;
+    bool unknown =
+        (connect->password.size >= SK_DEVICE_SECRET_MIN &&
+         is_unknown(devices, client, connect->user, SK_DEVICE_SHA256)) ||
+        (client->certified && is_unknown(devices, client, sk_slice_text(client->certified), SK_DEVICE_CERTIFICATE));
+    if (unknown && sk_mqtt_awaits_read(connection)) return SK_MQTT_UNDECIDED;
     if (!sk_devices_exist(devices) && !devices->kept.rows.count) return SK_MQTT_NOT_MINE;
     sk_mqtt_connect known = *connect;
-    if (!sk_admission_knows(connection->client, known.user)) known.user = known.password = sk_slice_text("");
+    if (!sk_admission_knows(client, known.user)) known.user = known.password = sk_slice_text("");
     return sk_device_log_in(devices, connection, &known, user);
 }
 

@@ -4,14 +4,13 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "crypto/sha256.h"
-#include "mqtt/topic.h"
 #include "node/client/admission.h"
 #include "node/devices/kept.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/owner.h"
+#include "node/mqtt/refusal.h"
 #include "redis/device/apply.h"
-
-#define OWN_TOPICS "devices/"
 
 // Changes with anything that a login depends on. Never 0.
 static uint64_t credential_of(const sk_device *device)
@@ -40,10 +39,11 @@ static bool knows_secret(const sk_device *device, sk_slice password)
     return knows;
 }
 
-static enum sk_mqtt_verdict refuse(sk_devices *devices, const sk_mqtt_connection *connection, sk_slice id,
-                                   const char *why)
+static enum sk_mqtt_verdict refuse(sk_devices *devices, sk_mqtt_connection *connection, sk_slice id, const char *why)
 {
     char shown[SK_DEVICE_WORD_MAX + 1];
+    if (sk_mqtt_awaits_read(connection)) return SK_MQTT_UNDECIDED;
+    sk_mqtt_refused(connection, SK_MQTT_ACT_DEVICE, id, why);
     devices->refusals++;
     sk_log(devices->broker->env->sink, SK_LOG_INFO, "msg=\"device refused\" id=\"%s\" from=%s why=\"%s\"",
            sk_log_escape(shown, sizeof shown, id), connection->client->address, why);
@@ -66,12 +66,13 @@ static enum sk_mqtt_verdict accept_device(sk_devices *devices, sk_mqtt_connectio
     return SK_MQTT_DECIDED;
 }
 
-// An id brings rights: a gateway's to the topics of its devices, and a user's name those of rules with %u.
+// An id brings rights: a gateway's to the topics of its devices, and a user's name those of rules with %u. And the
+// client that has it would be locked out.
 static bool is_reserved(const sk_broker *broker, sk_slice id)
 {
     uint8_t term[1 + SK_DEVICE_WORD_MAX] = {SK_TERM_VIA};
     memcpy(term + 1, id.data, id.size);
-    return sk_user_by_name(&broker->access->users->table, id) ||
+    return sk_user_by_name(&broker->access->users->table, id) || sk_mqtt_id_is_in_use(broker, id) ||
            sk_device_row_count(broker->keyspace, SK_DEVICE_GROUP(INDEX, sk_slice_make(term, 1 + id.size)));
 }
 
@@ -140,15 +141,8 @@ void sk_device_check_login(sk_devices *devices, sk_slice id)
 bool sk_device_owns(const sk_devices *devices, const sk_mqtt_connection *connection, bool writes, sk_slice topic,
                     sk_slice *owner)
 {
-    enum sk_device_topic kind = sk_device_topic_of(topic, owner);
-    if (kind && writes && kind != SK_DEVICE_TOPIC_REPORT) return false;
-    if (!kind) {
-        if (!sk_text_begins(topic, sk_slice_text(OWN_TOPICS))) return false;
-        topic = sk_text_after(topic, sizeof OWN_TOPICS - 1);
-        sk_mqtt_level_take(&topic, owner);
-    }
     sk_device other;
-    return sk_slice_equal(*owner, connection->id) ||
-           (sk_device_last_known(devices, *owner, &other) && !other.fields[SK_DEVICE_DISABLED].size &&
-            sk_slice_equal(other.fields[SK_DEVICE_VIA], connection->id));
+    return sk_device_owner_of(topic, writes, owner) &&
+           (sk_slice_equal(*owner, connection->id) ||
+            (sk_device_last_known(devices, *owner, &other) && sk_device_is_behind(&other, connection->id)));
 }

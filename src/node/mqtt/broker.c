@@ -8,6 +8,7 @@
 #include "node/mqtt/link_reports.h"
 #include "node/mqtt/lives.h"
 #include "node/mqtt/merged.h"
+#include "node/mqtt/owner.h"
 #include "node/mqtt/peers.h"
 #include "node/mqtt/recent.h"
 #include "node/mqtt/spool.h"
@@ -134,10 +135,12 @@ static void on_session(sk_broker *broker, const sk_mqtt_record *event)
         ours->won |= event->first == broker->life && event->second == ours->token;
     if (!ours || ours->phase != SK_MQTT_OPEN) return;
     bool named = ours->generation == event->first;
+    sk_mqtt_session by;
     switch (event->kind) {
     case SK_MQTT_EVENT_CONNECTED:
-        if (!ours->generation && (event->first != broker->life || event->second != ours->token))
-            sk_mqtt_displace(ours, event->bytes);
+        if (ours->generation || (event->first == broker->life && event->second == ours->token)) break;
+        sk_mqtt_session_get(broker->keyspace, event->name, &by);
+        if (sk_mqtt_gives_way(ours, &by)) sk_mqtt_displace(ours, event->bytes);
         break;
     case SK_MQTT_EVENT_ASKED:
         if (named) sk_mqtt_on_asked(ours, event->bytes);
@@ -225,6 +228,7 @@ static void run_waiters(sk_broker *broker, sk_mqtt_lane *lane)
         case SK_MQTT_THEN_ACKNOWLEDGE: sk_mqtt_acknowledge(connection, waiter.type, waiter.id, waiter.reason); break;
         case SK_MQTT_THEN_RESUME:
             connection->holding = false;
+            broker->stirred |= connection->phase == SK_MQTT_ADMITTING;
             sk_mqtt_resume(connection);
             break;
         case SK_MQTT_THEN_RELEASE: sk_mqtt_outbox_release(connection, waiter.amount); break;

@@ -10,7 +10,9 @@
 #include "node/mqtt/cut_off.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/outbox.h"
+#include "node/mqtt/owner.h"
 #include "node/mqtt/publish.h"
+#include "node/mqtt/refusal.h"
 #include "node/mqtt/subscribe.h"
 #include "node/mqtt/subscriptions.h"
 
@@ -165,24 +167,29 @@ static void accept_connection(sk_mqtt_connection *connection, bool resumed)
 static void log_connect(sk_mqtt_connection *connection, uint64_t generation, bool force)
 {
     sk_broker *broker = connection->broker;
+    enum sk_mqtt_succession succession = sk_mqtt_succession_of(connection);
+    if (!succession) {
+        sk_mqtt_keep_out(connection);
+        return;
+    }
     sk_mqtt_packet packet;
     sk_mqtt_request(connection, &packet);
     const sk_mqtt_connect *connect = &packet.connect;
     sk_buffer will = {0};
-    if (connect->has_will) {
+    if (connect->has_will && !connection->will_refused) {
         sk_mqtt_message message = sk_mqtt_message_of(connection, &connect->will);
         if (connect->will.expires) message.expires_ms = (uint64_t)connect->will.expiry_s * 1000 + 1;
         sk_mqtt_message_write(&will, &message);
     }
+    sk_mqtt_session session = sk_mqtt_session_for(connection);
+    session.expiry_s = connection->expiry_s;
+    session.will_delay_s = connect->will_delay_s;
+    session.will = sk_buffer_slice(&will);
     sk_buffer_clear(&broker->encoded);
-    sk_mqtt_session_write(&broker->encoded, &(sk_mqtt_session){.token = connection->token,
-                                                               .user = connection->client->caller.user,
-                                                               .expiry_s = connection->expiry_s,
-                                                               .will_delay_s = connect->will_delay_s,
-                                                               .address = sk_slice_text(connection->client->address),
-                                                               .will = sk_buffer_slice(&will)});
+    sk_mqtt_session_write(&broker->encoded, &session);
     sk_buffer_deinit(&will);
     uint64_t flags = (connect->clean_start ? SK_MQTT_CONNECT_CLEAN : 0u) | (force ? SK_MQTT_CONNECT_FORCE : 0u);
+    if (succession == SK_MQTT_INHERITS && session.has_name) flags |= SK_MQTT_CONNECT_INHERIT;
     sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, generation, flags, connection->id,
                                               sk_buffer_slice(&broker->encoded)});
     sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});
@@ -244,9 +251,11 @@ static void claim(sk_mqtt_connection *connection)
         sk_mqtt_connect_claimed(connection);
         return;
     }
+    sk_buffer_clear(&broker->encoded);
+    sk_mqtt_claim_write(&broker->encoded, connection);
     sk_mqtt_batch *batch = sk_mqtt_direct_add(
         broker, &(sk_mqtt_record){SK_MQTT_DIRECT_CLAIM, connection->claim.sequence, connection->claim.tick,
-                                  connection->id, sk_slice_text(connection->client->address)});
+                                  connection->id, sk_buffer_slice(&broker->encoded)});
     batch->reliable = batch->needs_read = true;
     sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CLAIMED});
 }
@@ -328,14 +337,18 @@ static bool find_user(sk_mqtt_connection *connection, const sk_mqtt_connect *con
 
 static void refuse_login(sk_mqtt_connection *connection, sk_slice name)
 {
-    const sk_client *client = connection->client;
-    char user[SK_USER_NAME_MAX + 1];
-    sk_users_log_refusal(
-        client->all->users, sk_log_escape(user, sizeof user, name),
-        &(sk_denial){.what = SK_DENIED_LOGIN, .object = sk_slice_text("CONNECT")},
-        &(sk_refusal_source){
-            .context = "toplevel", .address = client->address, .command = "connect", .client = client->id});
-    sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, name.size ? "wrong user or password" : "it must log in");
+    const char *why = name.size ? "wrong user or password" : "it must log in";
+    sk_mqtt_refused(connection, SK_MQTT_ACT_LOGIN, name, why);
+    sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, why);
+}
+
+// As in Mosquitto, it gets in all the same: firmware often names a will that nobody has thought of.
+static void judge_will(sk_mqtt_connection *connection, sk_mqtt_connect *connect)
+{
+    if (!connect->has_will || sk_mqtt_may_publish(connection, connect->will.topic)) return;
+    sk_mqtt_refused(connection, SK_MQTT_ACT_WILL, connect->will.topic, "it may not write this topic");
+    connection->will_refused = true;
+    connect->has_will = false;
 }
 
 static void admit(sk_mqtt_connection *connection)
@@ -345,6 +358,7 @@ static void admit(sk_mqtt_connection *connection)
     sk_mqtt_request(connection, &packet);
     const sk_mqtt_connect *connect = &packet.connect;
     uint32_t user = 0;
+    if (connection->references > 1) return; // it waits for a read or an entry
     sk_ns until = connection->since + takeover_patience(broker);
     // A device's user name will be its id.
     if (awaits_input(broker, sk_mqtt_find(broker, connection->id), until) ||
@@ -356,10 +370,11 @@ static void admit(sk_mqtt_connection *connection)
         return;
     }
     sk_client_log_in(connection->client, user, "mqtt");
-    if (connect->has_will && !sk_mqtt_may_publish(connection, connect->will.topic)) {
-        sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, "it may not write its will's topic");
+    if (!sk_mqtt_succession_of(connection)) {
+        if (!sk_mqtt_awaits_read(connection)) sk_mqtt_keep_out(connection);
         return;
     }
+    judge_will(connection, &packet.connect);
     bool has_row = sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(SESSION, connection->id), &(sk_value){0});
     bool needs_row = connection->stored || connect->has_will;
     if (broker->life && needs_row && !has_row && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals)) {
@@ -394,6 +409,7 @@ static void ask_for_level(sk_mqtt_connection *connection)
 void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
 {
     broker->waiting_at = SK_NEVER;
+    sk_mqtt_follow_users(broker);
     sk_list due;
     sk_list_init(&due);
     if (sk_list_empty(&broker->waiting)) return;

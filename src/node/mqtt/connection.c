@@ -1,5 +1,6 @@
 #include "node/mqtt/connection.h"
 
+#include "acl/indirect.h"
 #include "node/client/admission.h"
 #include "node/client/dialect.h"
 #include "node/client/rights.h"
@@ -158,5 +159,7 @@ bool sk_mqtt_check_rights(sk_mqtt_connection *connection, enum sk_topic_access a
     connection->may_all = !connection->credential && sk_topics_all(caller.user);
     const sk_mqtt_hooks *hooks = &connection->broker->hooks;
     if (connection->credential && hooks->owns(hooks->owner, connection, access == SK_TOPIC_WRITE, topic)) return true;
-    return connection->may_all || sk_topics_allow(&caller, access, topic);
+    if (connection->may_all || sk_topics_allow(&caller, access, topic)) return true;
+    return access == SK_TOPIC_WRITE && !connection->credential && sk_acl_runs_bridge(caller.user, topic) &&
+           !sk_topics_deny_filter(&caller, topic);
 }

@@ -2,6 +2,8 @@
 //
 //   dialect.c         bytes -> packets -> one of the next four
 //   connect.h         CONNECT, DISCONNECT, keep-alive
+//   owner.h           whose a client id is
+//   refusal.h         what a client was refused, and why
 //   subscribe.h       SUBSCRIBE, UNSUBSCRIBE
 //   publish.h         PUBLISH, PUBREL: which lane
 //   outbox.h          what is sent to one connection, its answers, its session's progress

@@ -6,6 +6,7 @@
 #include "node/mqtt/cursor.h"
 #include "node/mqtt/items.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/refusal.h"
 #include "node/mqtt/subscriptions.h"
 
 enum {
@@ -232,7 +233,10 @@ static bool may_send(sk_mqtt_connection *connection, const sk_mqtt_message *mess
         packet->expires = true;
         packet->expiry_s = left_s > UINT32_MAX ? UINT32_MAX : (uint32_t)left_s;
     }
-    if (!sk_mqtt_may(connection, SK_TOPIC_READ, message->topic)) return false;
+    if (!sk_mqtt_may(connection, SK_TOPIC_READ, message->topic)) {
+        sk_mqtt_refused(connection, SK_MQTT_ACT_DELIVERY, message->topic, "it may not read this topic");
+        return false;
+    }
     uint32_t size_max = connection->outbox.packet_size_max;
     if (!size_max || sk_mqtt_publish_size(connection->version, packet) <= size_max) return true;
     broker->counts.dropped++;

@@ -4,6 +4,7 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/owner.h"
 
 typedef struct held_frame {
     sk_list link;
@@ -65,8 +66,10 @@ static void on_claim(sk_broker *broker, const sk_mqtt_record *claim)
 {
     sk_mqtt_connection *ours = sk_mqtt_find(broker, claim->name);
     bool rowless = ours && !ours->generation && (ours->phase == SK_MQTT_OPEN || ours->phase == SK_MQTT_CLAIMING);
-    if (rowless && sk_mqtt_stamp_after((sk_mqtt_stamp){claim->first, claim->second}, ours->claim))
-        sk_mqtt_displace(ours, claim->bytes);
+    sk_mqtt_session by = sk_mqtt_claim_read(claim->bytes);
+    if (!rowless || !sk_mqtt_gives_way(ours, &by)) return;
+    if (sk_mqtt_stamp_after((sk_mqtt_stamp){claim->first, claim->second}, ours->claim))
+        sk_mqtt_displace(ours, by.address);
 }
 
 // Since the origin chose it, it may have left, or another session may have taken its id.

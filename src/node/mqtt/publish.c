@@ -6,9 +6,11 @@
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/merged.h"
+#include "node/mqtt/refusal.h"
 #include "node/mqtt/subscriptions.h"
 #include "node/mqtt/writes.h"
 #include "redis/device/table.h"
+#include "redis/mqtt/readers.h"
 
 enum {
     UNRELEASED_BYTES = (UINT16_MAX + 1) / 8,
@@ -93,9 +95,8 @@ sk_mqtt_message sk_mqtt_message_of(sk_mqtt_connection *connection, const sk_mqtt
 bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
 {
     if (topic.data[0] == '$') {
-        if (sk_mqtt_is_status(topic))
-            return sk_mqtt_matches(sk_slice_text("$SYS/broker/connection/+/state"), topic) &&
-                   sk_mqtt_caller(connection).user && !connection->credential;
+        if (sk_mqtt_is_status(topic) && !sk_mqtt_matches(sk_slice_text("$SYS/broker/connection/+/state"), topic))
+            return false;
         if (sk_device_topic_of(topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED) return false;
         if (sk_mqtt_matches(sk_slice_text("$share/#"), topic)) return false;
     }
@@ -150,10 +151,13 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
     for (size_t i = 0; i < routes.count; i++) {
         uint64_t group = routes.list[i].number;
         sk_value member;
-        if (routes.list[i].kind != SK_MQTT_ROUTE_GROUP ||
-            !sk_mqtt_member_at(broker->keyspace, group, broker->turns[group % SK_MQTT_TURNS]++, &member))
-            continue;
-        if (sk_mqtt_find(broker, member.bytes)) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
+        uint64_t turn = broker->turns[group % SK_MQTT_TURNS];
+        if (routes.list[i].kind != SK_MQTT_ROUTE_GROUP) continue;
+        bool found = sk_mqtt_member_for(broker->keyspace, group, &turn, message, &member);
+        broker->turns[group % SK_MQTT_TURNS] = (uint32_t)turn + 1;
+        if (!found) continue;
+        const sk_mqtt_connection *here = sk_mqtt_find(broker, member.bytes);
+        if (here && here->generation) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
         else
             batch = sk_mqtt_direct_add(
                         broker, &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, member.meta, group, member.bytes, message})
@@ -265,7 +269,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     }
     if (!sk_mqtt_may_publish(connection,
                              message.topic)) { // older clients are acknowledged, or they would retry for ever
-        broker->counts.denied++;
+        sk_mqtt_refused(connection, SK_MQTT_ACT_PUBLISH, message.topic, "it may not write this topic");
         return answer(connection, publish, SK_MQTT_NOT_AUTHORIZED);
     }
     if (sk_mqtt_payload_is_too_large(connection, message.payload))

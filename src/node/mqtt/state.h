@@ -266,7 +266,7 @@ struct sk_broker {
     uint64_t content;      // the hash of the table then
     bool level_wanted;     // by a waiting connection whose login is right
     bool stirred;          // since the waiting connections were looked at
-    uint32_t rights_for;   // the version of the users by which connections were last looked at
+    bool needs_logins;     // when it last looked at the users
     uint64_t tick;         // the logical clock of stamps
     sk_mqtt_lane log, direct;
     uint64_t unconfirmed;      // a completed direct batch that a late node may still get; 0: the log has said so

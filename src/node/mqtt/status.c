@@ -8,6 +8,7 @@
 #include "node/mqtt/subscriptions.h"
 #include "node/observe/metric.h"
 #include "redis/family/mqtt.h"
+#include "redis/mqtt/readers.h"
 
 static const sk_ns status_interval = 10 * SK_S;
 
@@ -231,12 +232,14 @@ bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply)
 {
     const sk_mqtt_connection *one = connection_at(connection);
     if (one->phase != SK_MQTT_OPEN) return false;
-    sk_mqtt_reply_client(reply, &(sk_mqtt_client_facts){.id = one->id,
-                                                        .address = sk_slice_text(one->client->address),
-                                                        .node = one->broker->env->identity.node,
-                                                        .subscriptions = sk_mqtt_subscriber_count(one),
-                                                        .backlog = one->outbox.queue.count + one->outbox.flights.count,
-                                                        .is_here = true,
-                                                        .dropped = one->outbox.dropped});
+    sk_mqtt_reply_client(
+        reply, &(sk_mqtt_client_facts){.id = one->id,
+                                       .address = sk_slice_text(one->client->address),
+                                       .node = one->broker->env->identity.node,
+                                       .subscriptions = sk_mqtt_subscriber_count(one),
+                                       .backlog = one->outbox.queue.count + one->outbox.flights.count,
+                                       .is_here = true,
+                                       .dropped = one->outbox.dropped,
+                                       .user = sk_mqtt_user_name(one->broker->keyspace, one->client->caller.user)});
     return true;
 }

@@ -3,6 +3,8 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/outbox.h"
+#include "node/mqtt/owner.h"
+#include "node/mqtt/refusal.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscriptions.h"
 
@@ -32,6 +34,20 @@ static uint8_t answer_question(sk_mqtt_connection *connection, const sk_mqtt_pac
     return may ? SK_MQTT_IMPLEMENTATION_SPECIFIC : SK_MQTT_NOT_AUTHORIZED;
 }
 
+// As in Mosquitto, a filter is granted even if none of its topics may be read yet. But a group is joined only by those who
+// can take some of its work.
+static bool may_subscribe(sk_mqtt_connection *connection, const sk_mqtt_subscription *one)
+{
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    if (sk_topics_all(caller.user)) return true;
+    bool denied = sk_topics_deny_filter(&caller, one->filter);
+    if (!denied &&
+        (!one->group.size || connection->credential || sk_topics_allow_some(&caller, SK_TOPIC_READ, one->filter)))
+        return true;
+    sk_mqtt_refused(connection, SK_MQTT_ACT_SUBSCRIBE, one->text, "it may read no topic of this filter");
+    return false;
+}
+
 // `room`: how many more subscriptions the session may have.
 static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_mqtt_packet *packet,
                      const sk_mqtt_subscription *one, int64_t *room)
@@ -48,8 +64,7 @@ static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_
     if (packet->type == SK_MQTT_UNSUBSCRIBE) return existed ? (replicated ? EXISTED | LOGGED : EXISTED) : 0;
     uint8_t answer = answer_question(connection, packet, one->filter);
     if (answer) return answer;
-    sk_topic_caller caller = sk_mqtt_caller(connection);
-    if (!sk_topics_all(caller.user) && sk_topics_deny_filter(&caller, one->filter)) return SK_MQTT_NOT_AUTHORIZED;
+    if (!may_subscribe(connection, one)) return SK_MQTT_NOT_AUTHORIZED;
     if (!existed && (--*room < 0 || (replicated && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals))))
         return SK_MQTT_QUOTA_EXCEEDED;
     bool same = existed && (old ? old->options : sk_mqtt_value_number(&row)) == options_of(connection, packet, one);
@@ -97,9 +112,8 @@ static void promote(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
     sk_buffer_clear(&broker->encoded);
-    sk_mqtt_session_write(&broker->encoded, &(sk_mqtt_session){.token = connection->token,
-                                                               .user = connection->client->caller.user,
-                                                               .address = sk_slice_text(connection->client->address)});
+    sk_mqtt_session session = sk_mqtt_session_for(connection);
+    sk_mqtt_session_write(&broker->encoded, &session);
     sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, 0, SK_MQTT_CONNECT_CLEAN, connection->id,
                                               sk_buffer_slice(&broker->encoded)});
     sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});

@@ -1,6 +1,7 @@
 #include "redis/device/adopt.h"
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/device/announcement.h"
@@ -29,6 +30,15 @@ static sk_slice retained_payload(const sk_keyspace *keyspace, sk_slice topic)
     return sk_mqtt_retained_get(keyspace, NULL, topic, &retained) ? retained.message.payload : (sk_slice){0};
 }
 
+// What the other of a device's two topics has retained.
+static enum sk_presence_state other_says(const sk_keyspace *keyspace, sk_slice id, sk_slice topic)
+{
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row)) return SK_PRESENCE_UNKNOWN;
+    sk_availability availability = sk_availability_read(row.bytes);
+    return sk_availability_says(&availability, retained_payload(keyspace, topic));
+}
+
 static void tell_watcher(sk_mqtt_change *change, sk_slice id, sk_slice how, sk_slice payload)
 {
     sk_availability availability = sk_availability_read(how);
@@ -36,6 +46,11 @@ static void tell_watcher(sk_mqtt_change *change, sk_slice id, sk_slice how, sk_s
     if (availability.up.size) state = sk_availability_says(&availability, payload);
     else if (sk_homie_state(payload) != SK_PRESENCE_LOST)
         state = sk_homie_state(retained_payload(change->keyspace, availability.member));
+    if (availability.other.size && state != SK_PRESENCE_LOST) {
+        // A gateway that is up says nothing about the device behind it.
+        enum sk_presence_state other = other_says(change->keyspace, id, availability.other);
+        if (other == SK_PRESENCE_LOST || (availability.is_gateways && state)) state = other;
+    }
     if (state) sk_presence_set(change, id, state, 0);
 }
 
@@ -115,24 +130,75 @@ static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
     sk_buffer_deinit(&other);
 }
 
-// Returns whether it is a new one.
-static bool start_watching(sk_keyspace *keyspace, const sk_announcement *said, sk_device_draft *draft)
+static bool has_room(const sk_keyspace *keyspace, sk_slice topic, sk_slice id)
 {
-    sk_slice id = sk_buffer_slice(&said->id), topic = sk_buffer_slice(&said->says.fields[SK_DEVICE_WATCHED]);
-    sk_slice how = sk_buffer_slice(&said->availability);
+    return sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &(sk_value){0}) ||
+           sk_device_row_count(keyspace, SK_DEVICE_GROUP(WATCHER, topic)) < WATCHERS_MAX;
+}
+
+static bool is_watching(const sk_keyspace *keyspace, sk_slice topic, sk_slice id, const sk_buffer *how)
+{
     sk_value row;
-    bool had = sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row);
-    if (!topic.size || (had ? sk_slice_equal(row.bytes, how)
-                            : sk_device_row_count(keyspace, SK_DEVICE_GROUP(WATCHER, topic)) >= WATCHERS_MAX))
+    return sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row) &&
+           sk_slice_equal(row.bytes, sk_buffer_slice(how));
+}
+
+static void put_watcher(sk_keyspace *keyspace, sk_slice topic, sk_slice id, const sk_buffer *how)
+{
+    sk_device_row_put(keyspace, SK_DEVICE_IN(WATCHER, topic, id), sk_buffer_slice(how), 0);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, 0);
+}
+
+// Returns whether it is a new one. The two ways of reading in `said` are completed with each other's topic.
+static bool start_watching(sk_mqtt_change *change, sk_announcement *said, sk_device_draft *draft)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_slice id = sk_buffer_slice(&said->id), topic = sk_buffer_slice(&said->says.fields[SK_DEVICE_WATCHED]);
+    sk_slice gateway = sk_buffer_slice(&said->gateway_topic);
+    if (!topic.size || !has_room(keyspace, topic, id)) return false;
+    bool both = change->totals.level >= SK_LEVEL_4 && gateway.size && !sk_slice_equal(gateway, topic) &&
+                has_room(keyspace, gateway, id);
+    if (both) {
+        sk_availability_pair(&said->availability, gateway, false);
+        sk_availability_pair(&said->gateway_availability, topic, true);
+    }
+    if (is_watching(keyspace, topic, id, &said->availability) &&
+        (!both || is_watching(keyspace, gateway, id, &said->gateway_availability)))
         return false;
     sk_device_unwatch(keyspace, id, sk_buffer_slice(&draft->fields[SK_DEVICE_WATCHED]));
-    sk_device_row_put(keyspace, SK_DEVICE_IN(WATCHER, topic, id), how, 0);
-    sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, 0);
+    put_watcher(keyspace, topic, id, &said->availability);
+    if (both) put_watcher(keyspace, gateway, id, &said->gateway_availability);
     sk_device_draft_put(draft, SK_DEVICE_WATCHED, topic);
     return true;
 }
 
-static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice topic, const sk_announcement *said)
+// Only a device with a login can have its id as a client id, so the publisher tells who it was.
+static bool may_announce(const sk_mqtt_change *change, sk_slice id, uint64_t publisher)
+{
+    sk_device device, gateway;
+    if (change->totals.level < SK_LEVEL_4 || !sk_device_get(change->keyspace, id, &device) ||
+        !sk_device_has_credential(&device) || publisher == sk_mqtt_publisher(id))
+        return true;
+    sk_slice via = device.fields[SK_DEVICE_VIA];
+    return sk_device_get(change->keyspace, via, &gateway) && sk_device_has_credential(&gateway) &&
+           publisher == sk_mqtt_publisher(via);
+}
+
+void sk_adoption_review(sk_mqtt_change *change, sk_slice id)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    for (sk_slice topic = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &topic, NULL);) {
+        sk_mqtt_retained said;
+        if (may_announce(change, id, sk_mqtt_retained_get(keyspace, NULL, topic, &said) ? said.message.publisher : 0))
+            continue;
+        sk_buffer kept = {0};
+        withdraw(change, copy(&kept, topic), true);
+        sk_buffer_deinit(&kept);
+        return;
+    }
+}
+
+static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice topic, sk_announcement *said)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_slice id = sk_buffer_slice(&said->id);
@@ -157,7 +223,7 @@ static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice
             sk_device_draft_put(&draft, field, sk_buffer_slice(&said->says.fields[field]));
     }
     sk_device_draft_put(&draft, SK_DEVICE_ADOPTED, sk_slice_text(sk_convention_name(convention)));
-    bool watches = start_watching(keyspace, said, &draft);
+    bool watches = start_watching(change, said, &draft);
     if (watches || said->presence) sk_device_draft_put(&draft, SK_DEVICE_TOLD, sk_slice_text("yes"));
     sk_device_save(change, id, &draft);
     if (said->presence) sk_presence_set(change, id, said->presence, 0);
@@ -167,13 +233,15 @@ static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice
     sk_device_draft_deinit(&draft);
 }
 
-void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload)
+void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher)
 {
     sk_slice rest;
     enum sk_convention convention = sk_convention_of(change->keyspace, topic, &rest);
     if (convention && payload.size) {
         sk_announcement said;
-        if (sk_announcement_read(convention, topic, rest, payload, &said)) take(change, convention, topic, &said);
+        if (sk_announcement_read(convention, topic, rest, payload, &said) &&
+            may_announce(change, sk_buffer_slice(&said.id), publisher))
+            take(change, convention, topic, &said);
         sk_announcement_deinit(&said);
         change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
     } else if (convention) { // a Homie device ends with its state
@@ -211,7 +279,8 @@ bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget)
         walked = sk_mqtt_retained_next(keyspace, NULL, sk_buffer_slice(&filter), &from, &found);
         if (walked != SK_MQTT_WALK_FOUND || !sk_convention_of(keyspace, found.message.topic, &(sk_slice){0})) continue;
         uint64_t before = keyspace->machine.work;
-        sk_adoption_hear(change, copy(&topic, found.message.topic), copy(&payload, found.message.payload));
+        sk_adoption_hear(change, copy(&topic, found.message.topic), copy(&payload, found.message.payload),
+                         found.message.publisher);
         *budget -= MESSAGE_COST + (int64_t)(keyspace->machine.work - before);
     }
     if (walked == SK_MQTT_WALK_ENDED) sk_buffer_clear(&from);

@@ -1,4 +1,5 @@
 // Keeps devices in step with their announcements. Those change a description and a presence, never a login or a right.
+// From level 4 on, a device with a secret or a certificate takes them only from itself and from its gateway.
 #ifndef SK_REDIS_DEVICE_ADOPT_H
 #define SK_REDIS_DEVICE_ADOPT_H
 
@@ -8,7 +9,9 @@
 void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention);
 bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget); // false: it is unfinished
 // Neither may be borrowed from a table.
-void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload);
+void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher);
+// After a device has got a secret or a certificate: if others have announced it, all its announcements are forgotten.
+void sk_adoption_review(sk_mqtt_change *change, sk_slice id);
 uint64_t sk_watched_hash(sk_slice payload); // see SK_DEVICE_ROW_WATCHED
 
 #endif

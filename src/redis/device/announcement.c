@@ -31,15 +31,16 @@ static void describe(sk_announcement *out, enum sk_device_field field, sk_slice 
     if (text.size <= SK_DEVICE_TEXT_MAX && sk_mqtt_string_valid(text)) sk_device_draft_put(&out->says, field, text);
 }
 
-static void watch(sk_announcement *out, sk_slice topic, const sk_availability *availability)
+static void watch(sk_buffer *watched, sk_buffer *how, sk_slice topic, const sk_availability *availability)
 {
     if (topic.size > SK_DEVICE_TOPIC_MAX || !sk_mqtt_topic_valid(topic) || sk_text_begins(topic, sk_slice_text("$")) ||
         availability->up.size + availability->down.size + availability->member.size > SK_DEVICE_TOPIC_MAX)
         return;
-    sk_device_draft_put(&out->says, SK_DEVICE_WATCHED, topic);
-    sk_write_sized(&out->availability, availability->up);
-    sk_write_sized(&out->availability, availability->down);
-    sk_write_sized(&out->availability, availability->member);
+    sk_buffer_clear(watched);
+    sk_buffer_append_slice(watched, topic);
+    sk_write_sized(how, availability->up);
+    sk_write_sized(how, availability->down);
+    sk_write_sized(how, availability->member);
 }
 
 // ---- JSON ----
@@ -112,10 +113,10 @@ static sk_slice template_member(sk_slice template)
     return name;
 }
 
-// Of several topics the last counts: Zigbee2MQTT lists its own first, then the device's.
-static void read_availability(sk_announcement *out, sk_slice config)
+// `listed`: an element of the list of topics, or none.
+static void read_topic(sk_buffer *watched, sk_buffer *how, sk_slice config, sk_slice listed)
 {
-    sk_slice listed = element(member(config, "availability", "avty"), true), source = either(listed, config);
+    sk_slice source = either(listed, config);
     sk_buffer text = {0}, base = {0}, topic = {0}, up = {0}, down = {0};
     sk_slice named =
         text_of(&text, listed.size ? member(listed, "topic", "t") : member(config, "availability_topic", "avty_t"));
@@ -126,13 +127,25 @@ static void read_availability(sk_announcement *out, sk_slice config)
     }
     sk_slice template =
         listed.size ? member(listed, "value_template", "val_tpl") : member(config, "availability_template", "avty_tpl");
-    watch(out, sk_buffer_slice(&topic),
+    watch(watched, how, sk_buffer_slice(&topic),
           &(sk_availability){
               either(text_of(&up, member(source, "payload_available", "pl_avail")), sk_slice_text("online")),
               either(text_of(&down, member(source, "payload_not_available", "pl_not_avail")), sk_slice_text("offline")),
               template_member(text_of(&text, template))});
     sk_buffer *buffers[] = {&text, &base, &topic, &up, &down};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
+// Zigbee2MQTT lists its own topic first and the device's last. A gateway that dies can only write the first, by its will.
+static void read_availability(sk_announcement *out, sk_slice config)
+{
+    sk_slice list = member(config, "availability", "avty"), first = element(list, false), last = element(list, true);
+    sk_buffer mode = {0};
+    read_topic(&out->says.fields[SK_DEVICE_WATCHED], &out->availability, config, last);
+    if (out->availability.size && first.data != last.data &&
+        !is(text_of(&mode, member(config, "availability_mode", "avty_mode")), "any"))
+        read_topic(&out->gateway_topic, &out->gateway_availability, config, first);
+    sk_buffer_deinit(&mode);
 }
 
 static void read_components(sk_announcement *out, sk_slice components, sk_buffer *text)
@@ -196,7 +209,8 @@ static void read_description(sk_announcement *out, sk_slice base, sk_slice descr
                      (const char *)text->data);
     sk_buffer_printf(&own, "%.*s%.*s/$state", (int)base.size, (const char *)base.data, (int)out->id.size,
                      (const char *)out->id.data);
-    watch(out, sk_buffer_slice(&root), &(sk_availability){.member = sk_buffer_slice(&own)});
+    watch(&out->says.fields[SK_DEVICE_WATCHED], &out->availability, sk_buffer_slice(&root),
+          &(sk_availability){.member = sk_buffer_slice(&own)});
     sk_buffer_deinit(&root);
     sk_buffer_deinit(&own);
 }
@@ -258,6 +272,8 @@ void sk_announcement_deinit(sk_announcement *announcement)
     sk_buffer_deinit(&announcement->id);
     sk_device_draft_deinit(&announcement->says);
     sk_buffer_deinit(&announcement->availability);
+    sk_buffer_deinit(&announcement->gateway_topic);
+    sk_buffer_deinit(&announcement->gateway_availability);
 }
 
 sk_availability sk_availability_read(sk_slice bytes)
@@ -266,7 +282,16 @@ sk_availability sk_availability_read(sk_slice bytes)
     sk_availability availability = {.up = sk_read_sized(&reader)};
     availability.down = sk_read_sized(&reader);
     availability.member = sk_read_sized(&reader);
+    if (!sk_reader_left(&reader)) return availability;
+    availability.other = sk_read_sized(&reader);
+    availability.is_gateways = sk_read_u8(&reader) != 0;
     return availability;
+}
+
+void sk_availability_pair(sk_buffer *bytes, sk_slice other, bool is_gateways)
+{
+    sk_write_sized(bytes, other);
+    sk_write_u8(bytes, is_gateways);
 }
 
 // A device's "offline" is mostly its will, and the convention has no other word for that.

@@ -50,11 +50,11 @@ void sk_devices_take_step(sk_mqtt_change *change, uint64_t life, const sk_mqtt_r
     else notice(change, life, step->name, step->first);
 }
 
-static void take_message(sk_mqtt_change *change, sk_slice topic, sk_slice payload)
+static void take_message(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher)
 {
     sk_slice id;
     enum sk_device_topic kind = sk_device_topic_of(topic, &id);
-    if (!kind) sk_adoption_hear(change, topic, payload);
+    if (!kind) sk_adoption_hear(change, topic, payload, publisher);
     if (!kind || !payload.size) return; // an empty one clears what was retained by mistake
     const char *error =
         sk_twin_patch(change, id, kind == SK_DEVICE_TOPIC_DESIRE ? SK_TWIN_DESIRED : SK_TWIN_REPORTED, payload);
@@ -68,7 +68,8 @@ void sk_devices_take_messages(sk_mqtt_change *change)
     change->for_devices = (sk_buffer){0};
     for (sk_reader reader = sk_reader_make(sk_buffer_slice(&messages)); sk_reader_left(&reader);) {
         sk_slice topic = sk_read_sized(&reader);
-        take_message(change, topic, sk_read_sized(&reader));
+        sk_slice payload = sk_read_sized(&reader);
+        take_message(change, topic, payload, sk_read_u64(&reader));
     }
     sk_buffer_deinit(&messages);
 }

@@ -48,11 +48,21 @@ bool sk_device_is_word(sk_slice text);                        // an id, kind, ca
 bool sk_device_point(const sk_device *device, sk_geo_point *out);
 uint32_t sk_device_every_s(const sk_device *device); // 0: it does not sleep
 
+static inline bool sk_device_has_credential(const sk_device *device)
+{
+    return device->fields[SK_DEVICE_SHA256].size || device->fields[SK_DEVICE_CERTIFICATE].size;
+}
+
 // Only the device itself may use its id as a client id.
 static inline bool sk_device_has_login(const sk_device *device)
 {
-    const sk_slice *fields = device->fields;
-    return fields[SK_DEVICE_SHA256].size || fields[SK_DEVICE_CERTIFICATE].size || fields[SK_DEVICE_DISABLED].size;
+    return sk_device_has_credential(device) || device->fields[SK_DEVICE_DISABLED].size;
+}
+
+// Whether that gateway may use its topics.
+static inline bool sk_device_is_behind(const sk_device *device, sk_slice gateway)
+{
+    return !device->fields[SK_DEVICE_DISABLED].size && sk_slice_equal(device->fields[SK_DEVICE_VIA], gateway);
 }
 
 // ---- Changing ----

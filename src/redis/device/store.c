@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/words.h"
+#include "redis/device/announcement.h"
 #include "redis/mqtt/session.h"
 
 // ---- The index ----
@@ -152,7 +153,7 @@ void sk_device_save(sk_mqtt_change *change, sk_slice id, const sk_device_draft *
     sk_buffer_deinit(&bytes);
 }
 
-void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
+static void remove_watcher(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
 {
     if (!topic.size) return;
     sk_device_row_remove(keyspace, SK_DEVICE_IN(WATCHER, topic, id));
@@ -160,17 +161,15 @@ void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(WATCHED, topic));
 }
 
-// A later device with this id must not inherit the queue. The will is not published: it would outlast the device.
-static void end_session(sk_mqtt_change *change, sk_slice id)
+void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
 {
-    sk_mqtt_loaded loaded = {0};
-    if (sk_mqtt_session_load(change->keyspace, id, &loaded) && loaded.session.life)
-        sk_mqtt_session_end(change, &loaded, SK_MQTT_ENDING_GOODBYE);
-    if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
-        loaded.session.will = (sk_slice){0};
-        sk_mqtt_session_remove(change, &loaded);
-    }
-    sk_buffer_deinit(&loaded.bytes);
+    sk_value row;
+    sk_buffer other = {0};
+    if (topic.size && sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row))
+        sk_buffer_append_slice(&other, sk_availability_read(row.bytes).other);
+    remove_watcher(keyspace, id, topic);
+    remove_watcher(keyspace, id, sk_buffer_slice(&other));
+    sk_buffer_deinit(&other);
 }
 
 bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
@@ -193,7 +192,8 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(DESIRED, id));
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(REPORTED, id));
     tell_nodes(change, id);
-    if (sk_device_has_login(&old)) end_session(change, id);
+    // A later device with this id must not inherit the queue, and the will would outlast the device.
+    if (sk_device_has_login(&old)) sk_mqtt_session_discard(change, id);
     const char *const leaves[] = {"desired", "delta", "presence"};
     for (size_t i = 0; i < sizeof leaves / sizeof *leaves; i++)
         sk_device_publish(change, id, leaves[i], (sk_slice){0}, true);

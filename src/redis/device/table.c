@@ -142,6 +142,17 @@ enum sk_device_topic sk_device_topic_of(sk_slice topic, sk_slice *id)
     return sk_slice_equal(rest, sk_slice_text("desire")) ? SK_DEVICE_TOPIC_DESIRE : SK_DEVICE_TOPIC_RESERVED;
 }
 
+bool sk_device_owner_of(sk_slice topic, bool writes, sk_slice *id)
+{
+    enum sk_device_topic kind = sk_device_topic_of(topic, id);
+    if (kind) return !writes || kind == SK_DEVICE_TOPIC_REPORT;
+    sk_slice own = sk_slice_text("devices/");
+    if (!sk_text_begins(topic, own)) return false;
+    topic = sk_text_after(topic, own.size);
+    sk_mqtt_level_take(&topic, id);
+    return true;
+}
+
 const char *sk_convention_name(enum sk_convention convention)
 {
     return convention == SK_CONVENTION_HOMIE ? "homie" : "homeassistant";

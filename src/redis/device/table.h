@@ -113,6 +113,8 @@ enum sk_device_topic {
 };
 
 enum sk_device_topic sk_device_topic_of(sk_slice topic, sk_slice *id);
+// The device that may read or write this topic as its own, whether it exists or not. False: none may.
+bool sk_device_owner_of(sk_slice topic, bool writes, sk_slice *id);
 
 enum sk_convention { SK_CONVENTION_NONE, SK_CONVENTION_HOME_ASSISTANT, SK_CONVENTION_HOMIE };
 

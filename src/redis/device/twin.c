@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include "base/json_patch.h"
+#include "base/level.h"
 
 static sk_device_key key_of(sk_slice id, enum sk_twin_side side)
 {
@@ -56,11 +57,11 @@ static void publish(sk_mqtt_change *change, sk_slice id, const char *leaf, uint6
 
 static void replace(sk_mqtt_change *change, sk_slice id, sk_twin twin, enum sk_twin_side side, sk_slice state)
 {
-    bool desires = side == SK_TWIN_DESIRED;
+    bool desires = side == SK_TWIN_DESIRED, by_value = change->totals.level >= SK_LEVEL_4;
     sk_buffer old_delta = {0}, delta = {0};
-    sk_json_lacking(&old_delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED]);
+    sk_json_lacking(&old_delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED], by_value);
     twin.state[side] = state;
-    sk_json_lacking(&delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED]);
+    sk_json_lacking(&delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED], by_value);
     sk_device_key key = key_of(id, side);
     sk_device_row_put(change->keyspace, &key, state, ++twin.version[side]);
     publish(change, id, desires ? "desired" : "reported", twin.version[side], state, desires);

@@ -74,7 +74,9 @@ static void edit(sk_command_call *call, bool adds)
          sk_call_fail(call, SK_ERR_DEVICES_FULL))) {
         sk_mqtt_change change;
         begin_change(call, &change);
+        bool had_credential = sk_device_has_credential(&old);
         sk_device_save(&change, id, &draft);
+        if (!had_credential) sk_adoption_review(&change, id);
         sk_mqtt_finish(&change);
         sk_reply_simple(&call->reply, "OK");
     }
@@ -207,7 +209,8 @@ static void reply_device(sk_command_call *call, sk_device_hit hit, enum detail d
     sk_presence presence = sk_presence_of(call->keyspace, hit.id);
     sk_twin twin = sk_twin_of(call->keyspace, hit.id);
     sk_buffer delta = {0};
-    sk_json_lacking(&delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED]);
+    sk_json_lacking(&delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED],
+                    call->context->level >= SK_LEVEL_4);
     sk_reply_map(reply, PAIRS + more[detail]);
     reply_text(reply, "id", hit.id);
     for (enum sk_device_field field = 0; field < SK_DEVICE_EVERY; field++)

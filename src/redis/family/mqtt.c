@@ -8,6 +8,7 @@
 #include "redis/arguments.h"
 #include "redis/device/table.h"
 #include "redis/mqtt/apply.h"
+#include "redis/mqtt/readers.h"
 #include "redis/mqtt/readings.h"
 #include "redis/mqtt/restore.h"
 #include "redis/table.h"
@@ -247,7 +248,7 @@ void sk_run_mqtt_topics(sk_command_call *call)
 
 void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
 {
-    sk_reply_map(reply, 8);
+    sk_reply_map(reply, 9);
     sk_reply_text(reply, "id");
     sk_reply_bulk(reply, client->id);
     sk_reply_text(reply, "address");
@@ -262,6 +263,8 @@ void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
     sk_reply_text(reply, "dropped");
     if (client->is_here) sk_reply_integer(reply, (int64_t)client->dropped);
     else sk_reply_null(reply);
+    sk_reply_text(reply, "user");
+    sk_reply_bulk(reply, client->user);
 }
 
 static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_session *session, sk_reply *reply)
@@ -274,7 +277,8 @@ static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_sess
     sk_mqtt_reply_client(reply, &(sk_mqtt_client_facts){
                                     id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
                                     session->expiry_s, subscriptions, sk_mqtt_backlog(call->keyspace, session->number),
-                                    session->will.size, is_here, is_here ? local->dropped(here.meta) : 0});
+                                    session->will.size, is_here, is_here ? local->dropped(here.meta) : 0,
+                                    sk_mqtt_user_name(call->keyspace, session->user)});
     call->steps += (size_t)(subscriptions + 2) * SK_WORK_STEPS;
 }
 
@@ -568,7 +572,8 @@ void sk_run_mqtt_help(sk_command_call *call)
         "    Closes a client's connection on whichever node. FORGET also ends its session.",
         "LINK <filter> CHANNELS | STREAM <key> MAXLEN <n>",
         "    Makes these topics channels too, or appends their messages to a stream.",
-        "LINK <filter> SERIES <name> [RETENTION <ms>] [GATHER <ms>] [TIME <path> [ZONE <zone>]] [SEPARATOR <text>] [SORTED]",
+        "LINK <filter> SERIES <name> [RETENTION <ms>] [GATHER <ms>] [TIME <path> [ZONE <zone>]] [SEPARATOR <text>] "
+        "[SORTED]",
         "     [FIELD <path> [AS <name>]]... [SKIP <path>]... [TAG <label> <path>]... [LABELS <name> ...]",
         "    Makes series of the numbers in their messages. The labels name the filter's wildcards.",
         "UNLINK <filter> CHANNELS | STREAM <key> | SERIES <name>",
@@ -576,7 +581,8 @@ void sk_run_mqtt_help(sk_command_call *call)
         "LINKS",
         "    Returns the links.",
         "LINKINFO",
-        "    Returns each link's state, and the messages that it could not store, read or time: how many, the last, why.",
+        "    Returns each link's state, and the messages that it could not store, read or time: how many, the last, "
+        "why.",
         "RESTORE <packets> [SESSION <id> <seconds>]",
         "    Adds a retained message or a session, unless it exists. For skein import mosquitto.",
     };

@@ -5,6 +5,7 @@
 #include "redis/device/adopt.h"
 #include "redis/device/apply.h"
 #include "redis/mqtt/link_health.h"
+#include "redis/mqtt/revoke.h"
 #include "redis/transaction.h"
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
@@ -37,7 +38,9 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
     switch (task) {
     case SK_MQTT_TASK_LIFE: return end_owners(change, number, loaded, budget);
     case SK_MQTT_TASK_DEAL: return sk_mqtt_deal(change, number, budget);
-    case SK_MQTT_TASK_TRIM: return sk_mqtt_trim(change, number, budget);
+    case SK_MQTT_TASK_TRIM:
+        return sk_mqtt_pass_unreadable(change, number, budget) && sk_mqtt_trim(change, number, budget);
+    case SK_MQTT_TASK_RIGHTS: return sk_mqtt_rights_sweep(change, budget);
     case SK_MQTT_TASK_ABSENCE: return sk_devices_mark_absent(change, name, budget);
     case SK_MQTT_TASK_ADOPT: return sk_adoption_walk(change, name, budget);
     case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;
@@ -193,6 +196,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
         else expel(change, step->first);
         in->life = 0; // it may have been this one
     }
+    if (step->kind == SK_MQTT_STEP_RIGHTS) sk_mqtt_rights_take(change, step);
     if (!in->life) return;
     switch (step->kind) {
     case SK_MQTT_STEP_CONNECT:

@@ -1,7 +1,7 @@
 // Applies the broker's entries, and does what has fallen due.
 //
 // An entry counts only if its life is attached and it is the next of that life. So after one is lost, or the node is
-// expelled, nothing more of that life takes effect. Life 0 may only attach and expel.
+// expelled, nothing more of that life takes effect. Life 0 may only attach, expel and copy rights.
 #ifndef SK_REDIS_MQTT_APPLY_H
 #define SK_REDIS_MQTT_APPLY_H
 

@@ -188,6 +188,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool m
     if ((merged || !relayed) && sk_devices_want(change->keyspace, message.topic)) {
         sk_write_sized(&change->for_devices, message.topic);
         sk_write_sized(&change->for_devices, message.payload);
+        sk_write_u64(&change->for_devices, message.publisher);
     }
     if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);

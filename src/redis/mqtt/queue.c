@@ -1,5 +1,8 @@
 #include "redis/mqtt/queue.h"
 
+#include <endian.h>
+#include "redis/mqtt/readers.h"
+
 enum { TRIM_AT_LEAST = 256 }; // rows, however small the budget: finding the bound may have cost more
 
 static void put_message(sk_mqtt_change *change, uint64_t sequence, sk_slice message)
@@ -61,6 +64,7 @@ void sk_mqtt_enqueue(sk_mqtt_change *change, sk_mqtt_routes routes, uint64_t seq
     uint64_t references = 0;
     for (size_t i = 0; i < routes.count; i++) {
         if (routes.list[i].kind != SK_MQTT_ROUTE_QUEUE) continue;
+        if (!sk_mqtt_queue_has_reader(change->keyspace, routes.list[i].number, message)) continue;
         put_listed(change, routes.list[i].number, sequence, 0, 0);
         references++;
     }
@@ -70,19 +74,13 @@ void sk_mqtt_enqueue(sk_mqtt_change *change, sk_mqtt_routes routes, uint64_t seq
 
 // ---- Groups ----
 
-bool sk_mqtt_member_at(const sk_keyspace *keyspace, uint64_t group, uint64_t turn, sk_value *out)
-{
-    uint64_t count = sk_mqtt_count(keyspace, SK_MQTT_KEY1(MEMBER, group));
-    return count && sk_mqtt_at(keyspace, SK_MQTT_KEY1(MEMBER, group), turn % count, out);
-}
-
-// False: no member is connected.
+// False: no connected member may read it.
 static bool deal_one(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_slice message)
 {
     sk_value turn, member;
     if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(TURN, group), &turn)) turn.meta = 0;
     sk_mqtt_session session;
-    if (!sk_mqtt_member_at(change->keyspace, group, turn.meta, &member) ||
+    if (!sk_mqtt_member_for(change->keyspace, group, &turn.meta, message, &member) ||
         !sk_mqtt_session_get(change->keyspace, member.bytes, &session))
         return false;
     uint64_t sequence = qos && (member.meta & SK_MQTT_OPTION_QOS) ? ++change->totals.sequence : 0;
@@ -94,27 +92,57 @@ static bool deal_one(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_sli
     return true;
 }
 
-void sk_mqtt_enqueue_shared(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_slice message)
+// The task's row. Its number is the last message that it has passed over, so planning it again starts it anew.
+static sk_mqtt_key deal_task(uint64_t *name, uint64_t group)
+{
+    *name = htobe64(group);
+    return (sk_mqtt_key){SK_MQTT_ROW_AGENDA, 2, {0, SK_MQTT_TASK_DEAL}, sk_slice_make(name, sizeof *name)};
+}
+
+// What waits while nothing is being dealt is for members that are away, and must not hold up the others.
+static bool is_behind(const sk_keyspace *keyspace, uint64_t group)
 {
     sk_mqtt_scan waiting;
-    bool behind = qos && sk_mqtt_first(&waiting, change->keyspace, SK_MQTT_KEY1(LISTED, group), 1);
+    uint64_t name;
+    sk_mqtt_key task = deal_task(&name, group);
+    return sk_mqtt_first(&waiting, keyspace, SK_MQTT_KEY1(LISTED, group), 1) &&
+           (!sk_mqtt_rights_version(keyspace) || sk_mqtt_get(keyspace, &task, &(sk_value){0}));
+}
+
+void sk_mqtt_enqueue_shared(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_slice message)
+{
+    bool behind = qos && is_behind(change->keyspace, group);
     if ((!behind && deal_one(change, group, qos, message)) || !qos) return;
+    if (!sk_mqtt_queue_has_reader(change->keyspace, group, message)) return;
     put_message(change, ++change->totals.sequence, message);
     put_listed(change, group, change->totals.sequence, 0, 0);
 }
 
 bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget)
 {
-    for (sk_mqtt_scan first; sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY1(LISTED, group), 1); *budget -= 4) {
-        if (*budget <= 0) return false;
-        sk_value stored;
-        if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MESSAGE, first.number), &stored)) {
+    const sk_keyspace *keyspace = change->keyspace;
+    uint64_t name, members = sk_mqtt_count(keyspace, SK_MQTT_KEY1(MEMBER, group));
+    sk_mqtt_key task = deal_task(&name, group);
+    sk_value stored;
+    uint64_t passed = sk_mqtt_get(keyspace, &task, &stored) ? stored.meta : 0;
+    for (sk_mqtt_scan next; sk_mqtt_first(&next, keyspace, SK_MQTT_KEY2(LISTED, group, passed + 1), 1); *budget -= 4) {
+        if (*budget <= 0) {
+            if (passed) sk_mqtt_put(change, &task, (sk_slice){0}, passed);
+            return false;
+        }
+        bool stays = false;
+        if (sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, next.number), &stored)) {
             sk_buffer_clear(&change->value);
             sk_buffer_append_slice(&change->value, stored.bytes);
             *budget -= (int64_t)(stored.bytes.size / SK_WORK_BYTES);
-            if (!deal_one(change, group, 1, sk_buffer_slice(&change->value))) return true;
+            if (!deal_one(change, group, 1, sk_buffer_slice(&change->value))) {
+                if (!sk_mqtt_rights_version(keyspace)) return true;
+                *budget -= 4 * (int64_t)members;
+                stays = sk_mqtt_queue_has_reader(keyspace, group, sk_buffer_slice(&change->value));
+            }
         }
-        sk_mqtt_unlist(change, group, first.number);
+        if (stays) passed = next.number;
+        else sk_mqtt_unlist(change, group, next.number);
     }
     return true;
 }

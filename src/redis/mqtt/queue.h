@@ -17,9 +17,6 @@ void sk_mqtt_enqueue_own(sk_mqtt_change *change, uint64_t session, sk_mqtt_optio
 void sk_mqtt_list(sk_mqtt_change *change, uint64_t queue, uint64_t sequence, sk_mqtt_options options);
 void sk_mqtt_unlist(sk_mqtt_change *change, uint64_t queue, uint64_t sequence);
 
-// The connected member whose turn it is: `meta` has its options, `bytes` its id. False: there is none.
-bool sk_mqtt_member_at(const sk_keyspace *keyspace, uint64_t group, uint64_t turn, sk_value *out);
-
 // Tasks. Each takes from `budget`, and returns false if it is unfinished.
 bool sk_mqtt_trim(sk_mqtt_change *change, uint64_t queue, int64_t *budget);
 bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget);

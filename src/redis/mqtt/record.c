@@ -100,6 +100,7 @@ void sk_mqtt_session_write(sk_buffer *out, const sk_mqtt_session *session)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) sk_write_varint(out, numbers[i]);
     sk_write_sized(out, session->address);
     sk_write_sized(out, session->will);
+    if (session->has_name) sk_write_sized(out, session->name);
 }
 
 bool sk_mqtt_session_read(sk_slice bytes, sk_mqtt_session *out)
@@ -118,6 +119,8 @@ bool sk_mqtt_session_read(sk_slice bytes, sk_mqtt_session *out)
     out->resumed = read_number(&reader) != 0;
     out->address = read_sized(&reader);
     out->will = read_sized(&reader);
+    out->has_name = sk_reader_left(&reader) > 0;
+    out->name = out->has_name ? read_sized(&reader) : (sk_slice){0};
     return !reader.bad;
 }
 

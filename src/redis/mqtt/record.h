@@ -56,6 +56,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_MERGED = 20,     // sequence heard                  message    of a mergeable space's topic
     SK_MQTT_STEP_WRITTEN = 24,    // queue        sequence                      waiting.h
     SK_MQTT_STEP_LINK_NEWS = 28,  // sk_link_id   kind      topic    count, reason: link_health.h
+    SK_MQTT_STEP_RIGHTS = 30,     // version      base               users      revoke.h
 
     // In direct batches.
     SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message
@@ -80,7 +81,11 @@ enum sk_mqtt_record_kind {
 };
 // clang-format on
 
-enum { SK_MQTT_CONNECT_CLEAN = 1, SK_MQTT_CONNECT_FORCE = 2 };
+enum {
+    SK_MQTT_CONNECT_CLEAN = 1,
+    SK_MQTT_CONNECT_FORCE = 2,
+    SK_MQTT_CONNECT_INHERIT = 4, // it resumes the session even if that has another login. Level 4
+};
 
 typedef struct sk_mqtt_record {
     enum sk_mqtt_record_kind kind;
@@ -112,6 +117,8 @@ typedef struct sk_mqtt_session {
     bool resumed;
     sk_slice address;
     sk_slice will; // a message, or empty
+    bool has_name; // from level 4 on
+    sk_slice name; // what %u stands for in its user's rules
 } sk_mqtt_session;
 
 void sk_mqtt_session_write(sk_buffer *out, const sk_mqtt_session *session);

@@ -2,6 +2,7 @@
 
 #include "mqtt/packet.h"
 #include "mqtt/topic.h"
+#include "redis/mqtt/readers.h"
 
 bool sk_mqtt_session_load(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_loaded *out)
 {
@@ -120,7 +121,8 @@ void sk_mqtt_session_subscribe(sk_mqtt_change *change, const sk_mqtt_loaded *loa
         queue = sk_mqtt_route_add(change, &route);
         // A group's queue has only what nobody was given, whenever that came.
         if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY2(HOLDER, queue, session), &(sk_value){0}))
-            sk_mqtt_put(change, SK_MQTT_KEY2(HOLDER, queue, session), (sk_slice){0},
+            sk_mqtt_put(change, SK_MQTT_KEY2(HOLDER, queue, session),
+                        loaded->session.has_name ? loaded->id : (sk_slice){0},
                         shared ? UINT64_MAX - 1 : change->totals.sequence);
     } else {
         sk_mqtt_session_unsubscribe(change, loaded, text);
@@ -180,7 +182,8 @@ static void publish_will(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
     sk_mqtt_session *session = &loaded->session;
     sk_mqtt_plan(change, SK_MQTT_TASK_WILL, loaded->id, session->will_ms, 0);
     sk_mqtt_message will;
-    if (sk_mqtt_message_read(session->will, &will)) {
+    if (sk_mqtt_message_read(session->will, &will) &&
+        sk_mqtt_session_may(change->keyspace, loaded->id, session, SK_TOPIC_WRITE, will.topic)) {
         if (will.expires_ms) will.expires_ms += change->keyspace->clock_ms;
         sk_buffer bytes = {0};
         sk_mqtt_message_write(&bytes, &will);
@@ -239,6 +242,18 @@ void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk
     store(change, loaded->id, session);
 }
 
+void sk_mqtt_session_discard(sk_mqtt_change *change, sk_slice id)
+{
+    sk_mqtt_loaded loaded = {0};
+    if (sk_mqtt_session_load(change->keyspace, id, &loaded) && loaded.session.life)
+        sk_mqtt_session_end(change, &loaded, SK_MQTT_ENDING_GOODBYE);
+    if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
+        loaded.session.will = (sk_slice){0};
+        sk_mqtt_session_remove(change, &loaded);
+    }
+    sk_buffer_deinit(&loaded.bytes);
+}
+
 // ---- Connecting ----
 
 static void begin_progress(sk_mqtt_change *change, const sk_mqtt_session *session)
@@ -258,6 +273,16 @@ void sk_mqtt_session_add(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
     begin_progress(change, session);
 }
 
+// For a session that was made at level 3, or imported.
+static void name_holders(sk_mqtt_change *change, sk_slice id, uint64_t session)
+{
+    sk_value holder;
+    for (subscription at = {0}; next_subscription(change->keyspace, session, "", &at);) {
+        if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY2(HOLDER, at.queue, session), &holder))
+            sk_mqtt_put(change, SK_MQTT_KEY2(HOLDER, at.queue, session), id, holder.meta);
+    }
+}
+
 // `old` is away, or zeroed.
 static void install(sk_mqtt_change *change, sk_slice id, sk_mqtt_session *session, const sk_mqtt_session *old)
 {
@@ -275,6 +300,13 @@ static void install(sk_mqtt_change *change, sk_slice id, sk_mqtt_session *sessio
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         join_group(change, at.queue, session->number, id, at.options);
     if (!session->resumed) begin_progress(change, session);
+    else if (session->has_name && !old->has_name) name_holders(change, id, session->number);
+}
+
+static bool is_anothers(const sk_mqtt_session *old, const sk_mqtt_session *asked, uint64_t flags)
+{
+    if (!old->user || (asked->has_name && (flags & SK_MQTT_CONNECT_INHERIT))) return false;
+    return old->user != asked->user || (old->has_name && asked->has_name && !sk_slice_equal(old->name, asked->name));
 }
 
 static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqtt_session *asked, sk_mqtt_loaded *old)
@@ -291,8 +323,8 @@ static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqt
     // The agenda may be behind.
     if (old->session.will_ms && old->session.will_ms <= keyspace->clock_ms) publish_will(change, old);
     bool expired = old->session.ends_ms && old->session.ends_ms <= keyspace->clock_ms;
-    if (old->session.number && (expired || (step->second & SK_MQTT_CONNECT_CLEAN) ||
-                                (old->session.user && old->session.user != asked->user))) {
+    if (old->session.number &&
+        (expired || (step->second & SK_MQTT_CONNECT_CLEAN) || is_anothers(&old->session, asked, step->second))) {
         sk_mqtt_session_remove(change, old);
         old->session = (sk_mqtt_session){0};
     }

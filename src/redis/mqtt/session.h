@@ -9,6 +9,9 @@
 //
 // The step that ends a connection publishes its will or sets its delay. So a will comes once, and before the
 // successor's CONNACK.
+//
+// Whether a client may have the id of another's session, its node decides (node/mqtt/owner.h), for the generation that it
+// names.
 #ifndef SK_REDIS_MQTT_SESSION_H
 #define SK_REDIS_MQTT_SESSION_H
 
@@ -38,6 +41,8 @@ void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk
 // These two are for a session that is away.
 void sk_mqtt_session_will_due(sk_mqtt_change *change, sk_mqtt_loaded *loaded);
 void sk_mqtt_session_remove(sk_mqtt_change *change, sk_mqtt_loaded *loaded);
+// Ends the session with this id, if there is one, without its will. `id` is not borrowed from the table.
+void sk_mqtt_session_discard(sk_mqtt_change *change, sk_slice id);
 
 // `text` is the filter as the client sent it.
 void sk_mqtt_session_subscribe(sk_mqtt_change *change, const sk_mqtt_loaded *loaded, sk_slice text,

@@ -4,9 +4,11 @@
 //   record.h    entries, events and the values of rows, as bytes
 //   table.h     the rows, and a change in progress
 //   route.h     who wants a topic
+//   readers.h   which sessions may read it
 //   queue.h     stored messages: queues, groups, trimming, the bound
 //   publish.h   what a logged message does; retained messages
 //   session.h   connections, wills, subscriptions, progress
+//   revoke.h    what a change of the users does here
 //   apply.h     an entry's steps, and what falls due
 //
 // One counter, the *sequence*, numbers messages, sessions, generations, queues and lives. A *life* is one attachment of
@@ -33,7 +35,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_UNRELEASED = 'U',   // session, packet id
     SK_MQTT_ROW_SUBSCRIPTION = 'B', // session, filter      queue, or 0           options
     SK_MQTT_ROW_ROUTE = 'F',        // see route.h          queue or link
-    SK_MQTT_ROW_HOLDER = 'H',       // queue, session       sequence at its start
+    SK_MQTT_ROW_HOLDER = 'H',       // queue, session       sequence at its start id, from level 4 on
     SK_MQTT_ROW_MEMBER = 'G',       // queue, session       options               id: connected members of a group
     SK_MQTT_ROW_TURN = 'W',         // queue                messages dealt out
     SK_MQTT_ROW_LISTED = 'I',       // queue, sequence      in a session's own queue: the group's queue or 0; options
@@ -44,6 +46,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_LINK = 'L',         // link                 MAXLEN, RETENTION     its route's name; readings.h
     SK_MQTT_ROW_WAITING = 'Q',      // queue, sequence      the link's MAXLEN     waiting.h
     SK_MQTT_ROW_LAST_TIME = 'T',    // queue                the time of its last reading
+    SK_MQTT_ROW_RIGHTS = 'X',       // see readers.h
     SK_MQTT_ROW_AGENDA = 'A',       // time, task, name. No letter may sort before this one
 };
 // clang-format on
@@ -58,6 +61,7 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_RETAINED,
     SK_MQTT_TASK_ABSENCE, // device/apply.h
     SK_MQTT_TASK_ADOPT,   // device/adopt.h
+    SK_MQTT_TASK_RIGHTS,  // revoke.h
 };
 
 typedef struct sk_mqtt_totals {
