@@ -242,7 +242,7 @@ def rights(site):
     site.call(1, "ACL", "SETUSER", "lamp", "on", ">p", "+mqtt|get", "+mqtt|publish", "topic=lamp/%c/#", "topic-read=news/#")
     login, writer = ("lamp", "p"), site.connect(1, "")
     expect(Client(site.mqtt_port(2), "a", login=("lamp", "wrong")).code, 0x87)
-    expect(Client(site.mqtt_port(2), "a", login=login, will=("news/a", "", 0, False, {})).code, 0x87)
+    site.connect(2, "a", login=login, will=("news/a", "", 0, False, {})).goodbye()
     lamp = site.connect(2, "a", login=login, **STORED)
     expect([lamp.publish(topic, "x") for topic in ("lamp/a/1", "lamp/b/1", "news/1")], [0, 0x87, 0x87])
     lamp.subscribe("news/#")

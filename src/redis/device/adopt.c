@@ -50,6 +50,8 @@ static void tell_watcher(sk_mqtt_change *change, sk_slice id, sk_slice how, sk_s
         // A gateway that is up says nothing about the device behind it.
         enum sk_presence_state other = other_says(change->keyspace, id, availability.other);
         if (other == SK_PRESENCE_LOST || (availability.is_gateways && state)) state = other;
+        // If the other is not retained, its next message is news even if it repeats the last.
+        if (!other) sk_device_row_put(change->keyspace, SK_DEVICE_KEY(WATCHED, availability.other), (sk_slice){0}, 0);
     }
     if (state) sk_presence_set(change, id, state, 0);
 }

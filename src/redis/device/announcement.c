@@ -131,7 +131,7 @@ static void read_topic(sk_buffer *watched, sk_buffer *how, sk_slice config, sk_s
           &(sk_availability){
               either(text_of(&up, member(source, "payload_available", "pl_avail")), sk_slice_text("online")),
               either(text_of(&down, member(source, "payload_not_available", "pl_not_avail")), sk_slice_text("offline")),
-              template_member(text_of(&text, template))});
+              .member = template_member(text_of(&text, template))});
     sk_buffer *buffers[] = {&text, &base, &topic, &up, &down};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
 }
