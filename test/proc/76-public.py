@@ -1,4 +1,5 @@
 # all: starts a cluster with every protocol
+# needs: release libskein.so.0
 """No public name vanishes: every line of test/golden/public.txt is still true of the programs. New names do not matter.
 
 At a release, `python3 test/proc/76-public.py --record` adds its names to the list. No line ever leaves it.
@@ -9,7 +10,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import ROOT, SKEIN, SKEIND, Failure, check, figure, run, wait_for
+from harness import BUILD, ROOT, SKEIN, SKEIND, Failure, check, figure, run, wait_for
+from mqtt import Client
 from nodes import skein
 from owners import Owners
 from web import get, http_port, metrics, status
@@ -17,6 +19,10 @@ from web import get, http_port, metrics, status
 LIST = Path(ROOT, "test/golden/public.txt")
 SPACES = "raft", "paxos", "crdt", "causal", "primary", "ledger"
 REPLIES = "NODE STATUS", "NODE LIST", "NODE LEADERS", "SCRUB STATUS", "SERVICE LIST", "SPACE LIST", "SPACE PROTOCOLS", "SPACE ROUTE key", "HELLO"
+SITE = ("MQTT LINK air/+ SERIES air", "MQTT LINK air/+ STREAM messages MAXLEN 9", "MQTT PUBLISH air/hall 95 RETAIN", "DEVICE ADD valve KIND actuator",
+        "RULE CREATE hot SERIES FILTER __name__=air ABOVE 90", "UPLINK CREATE cloud STREAM messages", "LEDGER.APPEND raft:book entry")
+REPLIES += ("NODE LEVEL", "MQTT CLIENTS", "MQTT LINKS", "MQTT GET air/#", "MQTT TOPICS", "DEVICE GET valve", "DEVICE STATS", "RULE INFO hot", "RULE LIST",
+            "UPLINK INFO cloud", "UPLINK LIST", "UPLINK NEXT cloud", "LEDGER.INFO raft:book")
 VERBS = "status", "leader", "space list", "space route key", "space protocols"
 
 
@@ -101,6 +107,22 @@ def routes(site, recorded):
             yield f"route GET {path}"
     if status(port, "/leader/raft/1", method="POST", headers={"X-Requested-With": "test"}) == 401:
         yield "route POST /leader/raft/1"
+    if status(port, "/ping") == 204:
+        yield "route /ping"
+    for path in "/write", "/api/v2/write", "/api/v1/write", "/api/v1/read", "/browse":
+        if status(port, path, method="POST") not in (404, 405):
+            yield f"route POST {path}"
+
+
+def from_library():
+    """Each symbol with its version, and each declaration and constant of the header."""
+    symbols = subprocess.check_output(["nm", "-D", "--defined-only", Path(BUILD, "libskein.so.0")], text=True)
+    yield from (f"library symbol {name}" for name in re.findall(r" T (\S+)$", symbols, re.M))
+    header = re.sub(r"//.*|\\\n", "", Path(ROOT, "include/skein/skein.h").read_text())
+    yield from (f"library constant {name}" for name in re.findall(r"\bSKEIN_\w+ = -?\d+", header))
+    yield from (f"library macro {name}" for name in re.findall(r"^#define (SKEIN_\w*[A-Z](?:\(.*?\)| \d+))", header, re.M))
+    for text in re.findall(r"^typedef struct \w+ \{.*?^\}|^(?!typedef|extern)\w[^;{}#]*\);", header, re.M | re.S):
+        yield "library declaration " + " ".join(text.split())
 
 
 def from_cluster(site):
@@ -111,16 +133,24 @@ def from_cluster(site):
         yield from paths(json.loads(skein(*words, "--json", "-p", site.port(1))), f"json skein {words[0]} ")
 
 
+class Site(Owners):
+    def start(self, number, *more, **named):
+        super().start(number, *more, *(("--mqtt-port", self.base + 6) if number == 1 else ()), **named)
+
+
 def main():
     recorded = set(LIST.read_text().splitlines())
-    with Owners(4, ["--http-port", 0, "--request-timeout", "20s"]) as site:
+    with Site(4, ["--http-port", 0, "--request-timeout", "20s"]) as site:
         site.create()
         for protocol in SPACES[:-1]:
             site.create_space(protocol, protocol, *(("OPTION", "nodes", "1,2") if protocol == "primary" else ()))
             site.call(1, "SET", protocol + ":key", 1)
         site.call(1, "CONFIG", "SET", "slowlog-log-slower-than", 1)
         site.call(1, "SERVICE", "REGISTER", "job", "COMMAND", "job")
-        found = {*from_help(recorded), *exit_codes(site), *from_cluster(site), *routes(site, recorded)}
+        site.pipeline(1, [words.split() for words in SITE])
+        sensor = wait_for("a device connects", lambda: (client := Client(site.base + 6, "sensor")).code == 0 and client, 60, 0.1)
+        sensor.subscribe("valves/#")
+        found = {*from_library(), *from_help(recorded), *exit_codes(site), *from_cluster(site), *routes(site, recorded)}
 
         def sample():
             return {name for number in site.processes for name in from_node(site, number)}

@@ -8,8 +8,9 @@ import signal
 import struct
 import subprocess
 
+import stored_site
 from harness import ROOT, check, expect, figure, run, wait_for
-from stored import ALONE, Site, serves
+from stored import ALONE, PARTS, Site, serves
 
 # Where a file of this version names its own inode and birth time (src/store/identity.c). Version 1 does not.
 OWN_FILE_AT = {("identity", 2): 40, ("identity", 3): 40, ("identity", 4): 45, ("boot", 2): 20}
@@ -56,6 +57,11 @@ def run_cluster(site, kept, count):
     check(scrubbed["equal"] and not scrubbed["different"], f"the replicas differ: {scrubbed}")
 
 
+def resume(site, kept, number):
+    for part in PARTS if "site" in kept else ():
+        stored_site.resume(site, number, part)
+
+
 def stop(site):
     for number in list(site.processes):
         expect(site.end(number, signal.SIGTERM), 0)
@@ -74,16 +80,18 @@ def open_release(path):
         site.call(1, "NODE", "LEVEL", "RAISE")  # the second start replays the old log at the new level
         stop(site)
         run_cluster(site, kept, 2)
+        resume(site, kept, 2)
         stop(site)
         if "restored" in kept:
             site.restore()
             compare(site, ALONE, kept["questions"], kept["restored"])
+            resume(site, kept, ALONE)  # at the level of its release
         figure(os.path.basename(path), f"{len(kept['answers'])} answers on each of {len(kept['nodes'])} nodes")
 
 
 def main():
     releases = sorted(glob.glob(os.path.join(ROOT, "test", "golden", "release-*.tar.xz")))
-    check(len(releases) >= 2, "a release's directories are missing")
+    check(len(releases) >= 3, "a release's directories are missing")
     for path in releases:
         open_release(path)
 

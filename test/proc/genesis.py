@@ -19,3 +19,9 @@ class Keys:
         """What follows the prefix in SPACE CREATE."""
         signatures = ",".join(skein("trust", "sign", path, name, prefix, self.members).strip() for path in self.paths.values())
         return "PROTOCOL", "pbft", "OPTION", "members", self.members, "signatures", signatures
+
+    def chain(self, name, prefix):
+        """The same for a chain space with quick blocks."""
+        signatures = ",".join(skein("trust", "sign", path, name, prefix, self.members, "--chain", "--block-ms", 50).strip()
+                              for path in self.paths.values())
+        return "PROTOCOL", "chain", "OPTION", "members", self.members, "signatures", signatures, "block-ms", "50"

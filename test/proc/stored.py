@@ -3,6 +3,7 @@
 test/golden/release-COMMIT.tar.xz gets the directories of a cluster, their signing keys, a backup, and what that release
 itself answered to the questions below. A recorded file is never recorded again.
 """
+import lzma
 import os
 import signal
 import socket
@@ -11,12 +12,14 @@ import sys
 import tarfile
 import time
 
+import stored_site
 from genesis import Keys
 from harness import ROOT, SKEIND, RespError, check, run, wait_for
 from nodes import Nodes, fields, skein
 
 BASE = 11000  # Directories remember their peers' ports. These are below the ones that other tests draw.
 ALONE = 9     # the node that is restored from the backup
+PARTS = "snapshot", "log"  # everything is written twice: before the last snapshot, and after it
 SLACK_MS = 600000  # longer than recording takes
 SETTINGS = ["--log-segment-size", "64kb", "--snapshot-entries", 100, "--request-timeout", "5s"]
 LIBRARY = "#!lua name=%s\nredis.register_function('%s_name', function() return 'stored' end)"
@@ -67,9 +70,12 @@ class Site(Nodes):
         super().__exit__(*details)
         self.turn.close()
 
+    def mqtt_port(self, number):
+        return BASE + 20 + number
+
     def start(self, number, *more):
         key = self.path(f"signing-{number}.key")
-        super().start(number, *more, *(["--signing-key", key] if os.path.exists(key) else []))
+        super().start(number, "--mqtt-port", self.mqtt_port(number), *more, *(["--signing-key", key] if os.path.exists(key) else []))
 
     def attempt(self, number, commands):
         with self.client(number, 60) as client:
@@ -103,8 +109,8 @@ class Site(Nodes):
 
 
 def serves(number, key):
-    """A node that joined later is no member of the pbft space."""
-    return number in (1, 2, 3, 4, ALONE) or not key.startswith("pbft:")
+    """A node that joined later is no member of the pbft and chain spaces."""
+    return number in (1, 2, 3, 4, ALONE) or not key.startswith(("pbft:", "chain:"))
 
 
 def lasting(question, reply):
@@ -162,53 +168,49 @@ def change_members(site):
     site.processes.pop(5).wait(60)
 
 
-def found(site, has_everything):
+def found(site):
     """Returns the spaces that it made."""
-    founders = range(1, 5 if has_everything else 4)
-    keys = Keys(site.folder) if has_everything else None
+    founders, keys = range(1, 5), Keys(site.folder)
     peers = ",".join(f"{number}@127.0.0.1:{site.peer_port(number)}" for number in founders)
     for number in founders:
         words = [SKEIND, "init", "--dir", site.path(number), "--node", str(number), "--peers", peers, "--cluster-name", "site"]
         subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
         site.start(number, "--peers", peers)
-    spaces = {"raft": (), "crdt": (), "causal": ()}
-    if keys:
-        spaces |= {"paxos": (), "primary": ("OPTION", "nodes", "1,2,3"), "pbft": keys.space("pbft", "pbft:")[2:]}
+    spaces = {"raft": (), "crdt": (), "causal": (), "paxos": (), "primary": ("OPTION", "nodes", "1,2,3"),
+              "pbft": keys.space("pbft", "pbft:")[2:], "chain": keys.chain("chain", "chain:")[2:], "cache": ()}
     for name, options in spaces.items():
         site.create_space(name, name, *options)
     return list(spaces)
 
 
 def record(commit):
-    has_everything = "backup" in skein("--help")  # 69357f28 had three protocols, and no users, members or backups
     with Site() as site:
-        spaces = found(site, has_everything)
+        spaces = found(site)
         prefixes = ["", *(name + ":" for name in spaces)]
+        stored = [prefix for prefix in prefixes if prefix != "cache:"]
         questions = [["SPACE", "INFO", name] for name in spaces]
-        for part in "snapshot", "log":
-            for prefix in prefixes:
+        for part in PARTS:
+            for prefix in stored:
                 questions += write_data(site, prefix + part + "-")
-            questions += write_system(site, part) if has_everything else []
+            questions += write_system(site, part)
+            questions += stored_site.write(site, part)
             if part == "snapshot":
                 for i in range(120):
                     site.pipeline(1, [("SET", prefix + "filler", i) for prefix in prefixes])
-                if has_everything:
-                    change_members(site)
-        questions += [["ACL", "LIST"], ["FUNCTION", "LIST", "WITHCODE"], ["SERVICE", "LIST"]] if has_everything else []
-        kept = {"nodes": list(site.processes), "prefixes": prefixes, "questions": questions + [["NODE", "LIST"]]}
+                change_members(site)
+        questions += [["ACL", "LIST"], ["FUNCTION", "LIST", "WITHCODE"], ["SERVICE", "LIST"]]
+        kept = {"nodes": list(site.processes), "prefixes": prefixes, "questions": questions + [["NODE", "LIST"]], "site": True}
         kept["answers"] = site.answers(1, kept["questions"])
         for number in site.processes:
             wait_for(f"node {number} agrees", lambda: not site.differences(number, kept["questions"], kept["answers"]), 60, 0.2)
-        if has_everything:
-            skein("backup", site.path("backup"), "--addr", site.address(1))
+        skein("backup", site.path("backup"), "--addr", site.address(1))
         for number in kept["nodes"]:
             site.end(number, signal.SIGTERM if number % 2 else signal.SIGKILL)
-        if has_everything:
-            site.restore()
-            kept["restored"] = site.answers(ALONE, questions)
+        site.restore()
+        kept["restored"] = site.answers(ALONE, questions)
         with open(site.path("answers"), "w") as file:
             file.write(repr(kept))
-        with tarfile.open(os.path.join(ROOT, "test", "golden", f"release-{commit}.tar.xz"), "x:xz") as archive:
+        with tarfile.open(os.path.join(ROOT, "test", "golden", f"release-{commit}.tar.xz"), "x:xz", preset=9 | lzma.PRESET_EXTREME) as archive:
             for name in sorted(os.listdir(site.folder)):
                 if not name.endswith(".log") and (not name.isdigit() or int(name) in kept["nodes"]):
                     archive.add(site.path(name), name)
