@@ -213,21 +213,35 @@ static int start_threads(sk_host_disk *disk)
 
 // ---- Open, close ----
 
+// A node's first start makes the names that lead to its directory durable, whoever has made them. Best effort: we may
+// not have access to the folders above.
+static void sync_folders_above(int directory)
+{
+    enum { DEPTH_MAX = 16 };
+    char above[3 * DEPTH_MAX + 1] = "";
+    struct stat below, found;
+    if (!faccessat(directory, "identity", F_OK, 0) || fstat(directory, &below)) return;
+    for (size_t depth = 0; depth < DEPTH_MAX; depth++) {
+        memcpy(above + 3 * depth, "../", 3);
+        if (fstatat(directory, above, &found, 0) || found.st_dev != below.st_dev || found.st_ino == below.st_ino)
+            return;
+        int fd = openat(directory, above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd >= 0) (void)fsync(fd);
+        if (fd >= 0) (void)close(fd);
+        below = found;
+    }
+}
+
 static int open_directory(const char *path, char *problem, size_t size)
 {
-    bool made = mkdir(path, 0700) == 0;
+    (void)mkdir(path, 0700);
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
         int error = sk_host_disk_error(errno);
         (void)snprintf(problem, size, "cannot open the directory %s: %s", path, strerror(errno));
         return error;
     }
-    // Make the new directory's name durable. Best effort: we may not have access to its parent.
-    int above = made ? openat(fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (above >= 0) {
-        (void)fsync(above);
-        (void)close(above);
-    }
+    sync_folders_above(fd);
     return fd;
 }
 

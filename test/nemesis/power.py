@@ -5,6 +5,7 @@ a sector or a byte; names (create, rename, unlink) are lost from some point on. 
 size) or of the folder (its names) has covered stays, and nothing else is promised.
 """
 import os
+import shutil
 import struct
 
 HEAD = struct.Struct("<8Q")
@@ -70,7 +71,7 @@ def redo_data(fd, change, size):
 def undo_name(directory, kept, change):
     name = os.path.join(directory, change.first.decode())
     if change.kind == CREATE:
-        os.unlink(name)
+        (shutil.rmtree if os.path.isdir(name) else os.unlink)(name)
     elif change.kind == UNLINK:
         os.link(os.path.join(kept, str(change.offset)), name)
     else:

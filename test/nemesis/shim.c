@@ -288,6 +288,28 @@ int openat(int folder, const char *path, int flags, ...)
     return fd;
 }
 
+static int made_folder(int result, int folder, const char *path)
+{
+    int error = errno;
+    pthread_mutex_lock(&lock);
+    if (result == 0 && undo_file >= 0) undo_name(UNDO_CREATE, folder, path, NULL);
+    pthread_mutex_unlock(&lock);
+    errno = error;
+    return result;
+}
+
+int mkdir(const char *path, mode_t mode)
+{
+    REAL(mkdir);
+    return made_folder(real(path, mode), AT_FDCWD, path);
+}
+
+int mkdirat(int folder, const char *path, mode_t mode)
+{
+    REAL(mkdirat);
+    return made_folder(real(folder, path, mode), folder, path);
+}
+
 int close(int fd)
 {
     REAL(close);
