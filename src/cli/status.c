@@ -12,6 +12,7 @@
 #include "cli/poller.h"
 #include "cli/cli.h"
 #include "cli/consumption.h"
+#include "cli/level_advice.h"
 #include "cli/topology.h"
 
 enum { ANSWER_MS = 2000, DEFAULT_SPACE = 1 };
@@ -451,6 +452,7 @@ static int run(const sk_arguments *arguments)
         sk_ask(NULL, &entry, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
         if (sk_cli_value(arguments, "--json")) code = print_json(cluster, report, partitions);
         else print_table(cluster, report, partitions);
+        if (!sk_cli_value(arguments, "--json")) sk_cli_level_advise(&entry);
         if (!code && sk_cli_value(arguments, "--check")) code = verdict(cluster, report);
         json_decref(report);
         json_decref(partitions);

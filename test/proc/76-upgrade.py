@@ -1,113 +1,20 @@
-# all: builds the last release
-"""A cluster of the last release, with a space of each protocol and under load, is upgraded node by node, taken back, and
+# all: builds release 0.2.0
+"""A cluster of release 0.2.0, with a space of each protocol and under load, is upgraded node by node, taken back, and
 upgraded for good. SKEIN_OTHER names a skeind of that release, to save building it.
 """
-import contextlib
-import itertools
 import os
 import shutil
 import signal
-import subprocess
-import threading
-import time
 
-from harness import ROOT, SKEIND, ConnectionLost, RespError, cannot_run, check, expect, figure, run, wait_for
+from harness import SKEIND, RespError, check, expect, figure, run, wait_for
 from mqtt import Brokers, Client
 from nodes import fields, Nodes
 from owners import MEMBERS, Owners
+from upgrade import Cluster, build_release
 
 RELEASE = "7235ef763178afee6d730c42de151a3a35453a59"
 NEWER = ("NODE", "LEVEL", "RAISE")
 PREFIXES = {"raft": "raft:", "paxos": "paxos:", "primary": "primary:", "pbft": Owners.prefix, "crdt": "crdt:", "causal": "causal:"}
-
-
-def build_release():
-    """Without optimisation, which takes a third of the time."""
-    folder = os.path.join(ROOT, f"build-{RELEASE[:8]}")
-    program = os.path.join(folder, "build", "skeind")
-    if os.path.exists(program):
-        return program
-    if not shutil.which("git"):
-        cannot_run("git is not installed")
-    if subprocess.run(["git", "cat-file", "-e", RELEASE + "^{commit}"], cwd=ROOT).returncode:
-        cannot_run(f"this checkout lacks commit {RELEASE[:8]}; git fetch --unshallow brings it")
-    shutil.rmtree(folder, ignore_errors=True)
-    os.makedirs(folder)
-    subprocess.run(["tar", "-x"], cwd=folder, input=subprocess.check_output(["git", "archive", RELEASE], cwd=ROOT), check=True)
-    for command in "meson setup build -Dtests= -Doptimization=0 -Dwerror=false", "ninja -C build -j 2 skeind":
-        done = subprocess.run(["nice", *command.split()], cwd=folder, capture_output=True, text=True)
-        check(done.returncode == 0, f"{command}: {done.stdout[-2000:]}{done.stderr}")
-    return program
-
-
-class Writer(threading.Thread):
-    """Writes new keys to one space, and goes to the next node when one fails."""
-
-    def __init__(self, site, prefix):
-        super().__init__(daemon=True)
-        self.site, self.prefix = site, prefix
-        self.acknowledged, self.pause, self.done = [], 0, threading.Event()
-
-    def run(self):
-        keys, last = (f"{self.prefix}{i}" for i in itertools.count()), time.monotonic()
-        for number in itertools.cycle(MEMBERS):
-            with contextlib.suppress(ConnectionLost, RespError), self.site.client(number, 30) as client:
-                for key in itertools.islice(keys, 20):
-                    client.call("SET", key, key)
-                    self.acknowledged.append(key.encode())
-                    self.pause, last = max(self.pause, time.monotonic() - last), time.monotonic()
-                    self.done.wait(0.01)
-            if self.done.wait(0.01):
-                return
-
-
-class Cluster:
-    def __init__(self, site):
-        self.site, self.typed = site, {}
-        self.writers = {protocol: Writer(site, prefix) for protocol, prefix in PREFIXES.items()}
-        for writer in self.writers.values():
-            writer.start()
-
-    def write(self):
-        """Every space makes progress. The default one gets other types, and enough for a snapshot that the other program installs."""
-        before = {protocol: len(writer.acknowledged) for protocol, writer in self.writers.items()}
-        for number in self.site.processes:
-            for _ in range(10):
-                i = b"%d" % len(self.typed)
-                self.site.pipeline(number, [("SET", i, i, "EX", 5000), ("HSET", "h", i, i), ("ZADD", "z", i + b".5", i),
-                                            ("PFADD", b"p" + i, "a", "b"), ("SADD", "crdt:s", i)])
-                self.typed |= {("GET", i): i, ("HGET", "h", i): i, ("ZSCORE", "z", i): i + b".5", ("PFCOUNT", b"p" + i): 2,
-                               ("SISMEMBER", "crdt:s", i): 1}
-        for protocol, writer in self.writers.items():
-            wait_for(f"{protocol} takes writes", lambda: len(writer.acknowledged) >= before[protocol] + 10, 60)
-
-    def has_everything(self, number):
-        wanted = self.typed | {("GET", key): key for writer in self.writers.values() for key in list(writer.acknowledged)}
-
-        def arrived():
-            for question, reply in list(zip(wanted, self.site.pipeline(number, list(wanted)))):
-                if reply == wanted[question]:
-                    del wanted[question]
-            return not wanted
-        wait_for(f"node {number} has every acknowledged write", arrived, 60, 0.2)
-
-    def replace(self, number, program):
-        expect(self.site.end(number, signal.SIGTERM), 0)
-        self.write()
-        self.site.start(number, *(("--peer-compression", "zstd") if program == SKEIND else ()), program=program)
-        wait_for(f"node {number} serves", lambda: all(space["serving"] for name, space in self.site.spaces(number).items()
-                                                      if name != "primary" or number != 4), 60, 0.05)
-        self.write()
-
-    def check_all(self):
-        for number in MEMBERS:
-            self.has_everything(number)
-        expect(self.site.scrub(1)["different"], 0)
-
-    def stop(self):
-        for writer in self.writers.values():
-            writer.done.set()
-            writer.join()
 
 
 def refused_while_mixed(site, old_number):
@@ -150,7 +57,7 @@ def old_program_stays_out(site, old):
 
     os.rename(site.path(4), site.path("kept"))
     site.start(4, "--node", 4, "--peers", site.peers, program=old)
-    wait_for("the old program says why it is refused", lambda: "this cluster needs level 3: upgrade it" in site.log(4), 60, 0.1)
+    wait_for("the old program says why it is refused", lambda: "this cluster needs level 4: upgrade it" in site.log(4), 60, 0.1)
     check(isinstance(site.once(4, "GET", "raft:0"), RespError), "the old program serves")
     site.end(4)
     shutil.rmtree(site.path(4))
@@ -173,14 +80,14 @@ def no_stranger_raises_the_level(old):
 
 
 def main():
-    old = os.environ.get("SKEIN_OTHER") or build_release()
+    old = os.environ.get("SKEIN_OTHER") or build_release(RELEASE)
     no_stranger_raises_the_level(old)
     with Owners(4, ["--snapshot-entries", 100, "--request-timeout", "5s"], program=old) as site:
         site.create()
         for protocol in "raft", "paxos", "crdt", "causal":
             site.create_space(protocol, protocol)
         site.create_space("primary", "primary", "OPTION", "nodes", "1,2,3")
-        cluster = Cluster(site)
+        cluster = Cluster(site, PREFIXES)
         for number in MEMBERS:
             cluster.replace(number, SKEIND)
         cluster.check_all()
