@@ -7,10 +7,8 @@
 #include "daemon/settings.h"
 #include "host/port_config.h"
 
-enum { SK_LISTENERS_MAX = 9 }; // with mqtt-port, which comes first
-
 typedef struct sk_listeners {
-    sk_port_config ports[SK_LISTENERS_MAX];
+    sk_port_config ports[SK_MQTT_PORTS_MAX]; // mqtt-port comes first, unless a listener has taken its place
     size_t count;
 } sk_listeners;
 

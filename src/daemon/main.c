@@ -14,7 +14,6 @@
 #include "daemon/found.h"
 #include "daemon/join.h"
 #include "daemon/identity_copy.h"
-#include "daemon/listeners.h"
 #include "daemon/node_config.h"
 #include "daemon/notify.h"
 #include "daemon/operator.h"
@@ -22,6 +21,7 @@
 #include "daemon/sandbox.h"
 #include "daemon/security_config.h"
 #include "daemon/recover.h"
+#include "daemon/reload.h"
 #include "host/audit_log.h"
 #include "net/address.h"
 #include "host/clock.h"
@@ -33,7 +33,6 @@
 #include "node/node.h"
 #include "store/snapshot.h"
 #include "tls/pki.h"
-#include "node/mqtt/mqtt.h"
 
 typedef struct daemon_state {
     sk_options options;
@@ -49,7 +48,7 @@ typedef struct daemon_state {
     sk_ns started;
     uint16_t http_port; // 0: none
     char problem[SK_PROBLEM_MAX];
-    sk_listeners listeners;
+    sk_reload reload;
 } daemon_state;
 
 static daemon_state state; // one a process; a signal handler must find it
@@ -261,7 +260,7 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
     const sk_settings *settings = &daemon->options.settings;
     sk_settings_node_config(settings, out);
     if (daemon->identity.witness) sk_node_config_witness(out);
-    out->mqtt.on = daemon->listeners.count > 0;
+    out->mqtt.on = daemon->reload.port_count > 0;
     out->seed = sk_random_u64();
     sk_random_bytes(out->secret, sizeof out->secret);
     out->resp_port = sk_host_client_port(daemon->host);
@@ -474,14 +473,8 @@ static int listen_http(daemon_state *daemon)
 
 static int listen_mqtt(daemon_state *daemon)
 {
-    sk_listeners *listeners = &daemon->listeners;
-    int error = sk_listeners_read(&daemon->options.settings, listeners, daemon->problem, sizeof daemon->problem);
-    for (sk_port_config *port = listeners->ports; !error && port < listeners->ports + listeners->count; port++) {
-        error = sk_host_listen_also(daemon->host, &sk_mqtt_dialect, port, daemon->problem, sizeof daemon->problem);
-        char address[SK_ADDRESS_TEXT_MAX];
-        sk_address_join(port->address.host, port->address.port, address);
-        if (!error) sk_log(daemon->log, SK_LOG_INFO, "msg=\"MQTT\" %s=%s", sk_listener_scheme(port), address);
-    }
+    int error = sk_reload_open(&daemon->reload, &daemon->options, daemon->host, daemon->log, daemon->problem,
+                               sizeof daemon->problem);
     return error ? complain(status_of(error), daemon->problem) : 0;
 }
 

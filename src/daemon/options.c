@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/text_file.h"
@@ -55,26 +56,38 @@ static void set_from_file(sk_settings *settings, const sk_config_line *line, con
     }
 }
 
-static int load_file(sk_options *options, char *problem, size_t problem_size)
+static int load_file(const char *path, sk_settings *settings, char *problem, size_t problem_size)
 {
     sk_buffer text = {0};
     sk_config_line line = {0};
-    const char *wrong = sk_text_file_read(options->config, FILE_SIZE_MAX, &text);
+    const char *wrong = sk_text_file_read(path, FILE_SIZE_MAX, &text);
     if (!wrong && sk_config_is_of_redis(sk_buffer_slice(&text)))
         wrong = "this is a redis.conf, which skeind does not read: write 'key = value' with the settings of 'skeind "
                 "--help' "
                 "(port, bind, dir, requirepass and aclfile have the same names)";
-    if (wrong) snprintf(problem, problem_size, "--config %s: %s", options->config, wrong);
+    if (wrong) snprintf(problem, problem_size, "--config %s: %s", path, wrong);
     size_t number = 0;
     for (sk_slice rest = sk_buffer_slice(&text), one; !*problem && sk_text_next_line(&rest, &one, &number);) {
         char where[SK_PROBLEM_MAX];
-        snprintf(where, sizeof where, "%s:%zu", options->config, number);
+        snprintf(where, sizeof where, "%s:%zu", path, number);
         if ((wrong = sk_config_line_read(&line, one))) snprintf(problem, problem_size, "%s: %s", where, wrong);
-        else if (*line.key) set_from_file(&options->settings, &line, where, (int)number, problem, problem_size);
+        else if (*line.key) set_from_file(settings, &line, where, (int)number, problem, problem_size);
     }
     sk_buffer_deinit(&line.value);
     sk_buffer_deinit(&text);
     return *problem ? SK_EXIT_CONFIG : 0;
+}
+
+int sk_options_read_file(const char *path, sk_settings *out, char *problem, size_t problem_size)
+{
+    *problem = 0;
+    sk_settings_default(out);
+    struct stat status;
+    if (path && !stat(path, &status) && !S_ISREG(status.st_mode)) { // a pipe would block, or be empty
+        snprintf(problem, problem_size, "--config %s: is not a file that can be read again", path);
+        return SK_EXIT_CONFIG;
+    }
+    return path ? load_file(path, out, problem, problem_size) : 0;
 }
 
 // ---- The environment ----
@@ -211,7 +224,7 @@ int sk_options_load(sk_options *options, int argc, char *const *argv, char *cons
     sk_settings_default(&options->settings);
     int status = load_flags(options, argc, argv, false, problem, problem_size);
     if (status || options->verb == SK_VERB_HELP || options->verb == SK_VERB_VERSION) return status;
-    if (options->config) status = load_file(options, problem, problem_size);
+    if (options->config) status = load_file(options->config, &options->settings, problem, problem_size);
     if (!status) status = load_environment(options, environment, problem, problem_size);
     if (!status) status = load_flags(options, argc, argv, true, problem, problem_size);
     if (!status && sk_settings_check(&options->settings, problem, problem_size)) status = SK_EXIT_CONFIG;

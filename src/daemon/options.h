@@ -42,6 +42,8 @@ typedef struct sk_options {
 // `environment` ends with NULL, each "NAME=value". argv must outlive the options.
 int sk_options_load(sk_options *options, int argc, char *const *argv, char *const *environment, char *problem,
                     size_t problem_size);
+// The defaults and what the file says, alone and unchecked; a NULL path says nothing. Results as above.
+int sk_options_read_file(const char *path, sk_settings *out, char *problem, size_t problem_size);
 
 void sk_options_help(sk_buffer *out);
 // All settings as they are in effect, a line each, as the file would hold them, with where each comes from.

@@ -14,6 +14,17 @@ static void set_host(char out[SK_HOST_NAME_MAX], const char *host)
     if (!sk_address_is_any(host) && strlen(host) < SK_HOST_NAME_MAX) memcpy(out, host, strlen(host) + 1);
 }
 
+// Devices are slow and come in crowds, so they have other defaults than programs.
+static sk_budget_limits for_mqtt(const sk_settings *settings, sk_budget_limits limits)
+{
+    limits.queue = (uint32_t)settings->clients_max;
+    if (!sk_settings_is_given(settings, "handshake-percent")) limits.handshake_percent = 100;
+    if (!sk_settings_is_given(settings, "first-byte-timeout")) limits.first_byte = SK_DEVICE_PATIENCE;
+    if (!sk_settings_is_given(settings, "handshake-timeout")) limits.handshake = SK_DEVICE_PATIENCE;
+    if (!sk_settings_is_given(settings, "login-timeout")) limits.login = SK_DEVICE_PATIENCE;
+    return limits;
+}
+
 sk_security_config sk_settings_security_config(const sk_settings *settings)
 {
     uint64_t half = (settings->clients_max + 1) / 2; // the rest is kept for clients that have logged in
@@ -31,6 +42,7 @@ sk_security_config sk_settings_security_config(const sk_settings *settings)
                     .handshake = settings->handshake_timeout,
                     .login = settings->login_timeout},
     };
+    config.mqtt = for_mqtt(settings, config.clients);
     if (!sk_settings_tls_dir(settings, config.tls_dir)) *config.tls_dir = 0;
     sk_address address;
     if (sk_address_parse(settings->advertise, &address)) set_host(config.hosts[0], address.host);

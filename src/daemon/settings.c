@@ -59,18 +59,20 @@ static const sk_setting rows[] = {
      "a batch of fewer bytes is sent as it is"},
 
     {"mqtt-port", SK_SETTING_TEXT, FIELD(mqtt_port), "off", 0, 0, "MQTT",
-     "the port for MQTT, with the client port's address and its rules for TLS and logins: a number, 0 for any free "
-     "one, "
-     "or off"},
+     "the port for MQTT, with the client port's address, certificate and logins, and also TLS 1.2: a number, 0 for any "
+     "free one, or off"},
     {"mqtt-listeners", SK_SETTING_TEXT, FIELD(mqtt_listeners), "", 0, 0, NULL,
      "more ports for MQTT, with commas between them. Each is mqtt, mqtts, ws or wss://ADDRESS:PORT, then any of "
-     "anonymous=no|USER cert=FILE key=FILE ca=FILE login=certificate tls=1.3 origin=URL"},
+     "anonymous=no|USER users=PATTERN cert=FILE key=FILE ca=FILE crl=FILE login=certificate tls=1.3 ciphers=LIST "
+     "ciphersuites=LIST "
+     "record-size=SIZE patience=TIME inflight=N packet-size=SIZE payload-size=SIZE session-expiry=TIME proxy=yes "
+     "origin=URL. SIGHUP reloads this and mqtt-port"},
 
     {"tls-dir", SK_SETTING_TEXT, FIELD(tls_dir), "", 0, 0, "TLS and budgets",
      "holds ca.crt, node.crt and node.key, which SIGHUP reloads; empty: tls in the data directory, and no TLS if that "
      "is missing"},
     {"tls-version-min", SK_SETTING_TEXT, FIELD(tls_version_min), "1.3", 0, 0, NULL,
-     "1.2 admits older clients; nodes always use 1.3"},
+     "1.2 admits older clients; nodes always use 1.3. Unless this is set, mqtt-port takes 1.2"},
     {"tls-on-loopback", SK_SETTING_FLAG, FIELD(tls_on_loopback), "no", 0, 0, NULL,
      "yes: clients on this machine need TLS too"},
     {"tls-auth-clients", SK_SETTING_FLAG, FIELD(tls_auth_clients), "no", 0, 0, NULL,
@@ -80,12 +82,14 @@ static const sk_setting rows[] = {
     {"tls-share-key", SK_SETTING_FLAG, FIELD(tls_share_key), "yes", 0, 0, NULL,
      "no: this node neither gives the authority's key to other voters nor takes it from them"},
     {"logins-max", SK_SETTING_NUMBER, FIELD(logins_max), "512", 1, 1000000, NULL,
-     "client connections that have not logged in yet, at most half of clients-max; the address with the most loses its "
-     "oldest"},
+     "client connections that are logging in, at most half of clients-max; above it the address with the most loses "
+     "one. The ports for MQTT have as many again, and further ones wait there"},
     {"handshake-percent", SK_SETTING_NUMBER, FIELD(handshake_percent), "25", 1, 100, NULL,
-     "the share of a core for TLS handshakes on the client port"},
+     "the share of a core for TLS handshakes on the client port, and on those for MQTT; unless this is set, those have "
+     "100"},
     {"first-byte-timeout", SK_SETTING_TIME, FIELD(first_byte_timeout), "5s", 10 * SK_MS, 3600 * SK_S, NULL,
-     "with TLS or users: how long a new connection may stay silent"},
+     "with TLS or users: how long a new connection may stay silent. Unless they are set, this and the next two are 60s "
+     "on the ports for MQTT"},
     {"handshake-timeout", SK_SETTING_TIME, FIELD(handshake_timeout), "5s", 10 * SK_MS, 3600 * SK_S, NULL,
      "how long its TLS handshake may take"},
     {"login-timeout", SK_SETTING_TIME, FIELD(login_timeout), "10s", 10 * SK_MS, 3600 * SK_S, NULL,
@@ -255,6 +259,11 @@ const sk_setting *sk_settings_find(const char *name)
         if (strcmp(rows[i].name, name) == 0) return &rows[i];
     }
     return NULL;
+}
+
+bool sk_settings_is_given(const sk_settings *settings, const char *name)
+{
+    return settings->origins[sk_settings_find(name) - rows] != SK_ORIGIN_DEFAULT;
 }
 
 // Levenshtein distance, with inputs cut to what a key can be.

@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "store/identity.h"
 
-enum { SK_SETTING_VALUE_MAX = 800, SK_SETTING_COUNT_MAX = 128, SK_PROBLEM_MAX = 600 };
+enum { SK_SETTING_VALUE_MAX = 4096, SK_SETTING_COUNT_MAX = 128, SK_PROBLEM_MAX = 600 };
 
 enum sk_setting_kind {
     SK_SETTING_TEXT,
@@ -28,7 +28,7 @@ enum sk_setting_origin { SK_ORIGIN_DEFAULT, SK_ORIGIN_FILE, SK_ORIGIN_ENVIRONMEN
 typedef struct sk_settings {
     char dir[240];
     uint64_t node;
-    char peers[SK_SETTING_VALUE_MAX];
+    char peers[800];
     char join[SK_ADDRESS_SIZE_MAX];
     char token[200];
     bool witness;
@@ -112,7 +112,8 @@ typedef struct sk_setting {
 } sk_setting;
 
 const sk_setting *sk_settings_rows(size_t *count);
-const sk_setting *sk_settings_find(const char *name); // NULL: no such key
+const sk_setting *sk_settings_find(const char *name);                     // NULL: no such key
+bool sk_settings_is_given(const sk_settings *settings, const char *name); // else it has its default
 // The key that a mistyped one most resembles, or NULL.
 const char *sk_settings_nearest(const char *name);
 

@@ -242,7 +242,8 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
     if (!error) error = check_cluster(settings, problem, size);
     if (!error) error = check_monitoring(settings, problem, size);
     if (!error) error = check_compression(settings, problem, size);
-    if (!error) error = sk_listeners_read(settings, &(sk_listeners){0}, problem, size);
+    sk_listeners listeners;
+    if (!error) error = sk_listeners_read(settings, &listeners, problem, size);
     if (error) return error;
     if (settings->reset_default_user && !*settings->requirepass)
         return refuse(problem, size, "reset-default-user: needs requirepass");

@@ -9,6 +9,7 @@
 #include "host/clock.h"
 #include "host/handle.h"
 #include "host/loop.h"
+#include "host/mqtt_ports.h"
 #include "net/socket.h"
 #include "host/state.h"
 #include "host/zone_file.h"
@@ -326,6 +327,7 @@ static void on_signal(uv_signal_t *handle, int number)
 {
     sk_host *host = handle->data;
     if (number == SIGHUP) {
+        if (host->running && !host->stopping && host->reload) host->reload(host->reload_context);
         if (host->running) reload_certificates(&host->renewal);
         return;
     }
@@ -416,13 +418,6 @@ int sk_host_listen_http(sk_host *host, const char *bind, uint16_t *port, const c
     return 0;
 }
 
-int sk_host_listen_also(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
-                        size_t problem_size)
-{
-    SK_ASSERT(host->listening);
-    return sk_client_port_add(host, dialect, config, problem, problem_size);
-}
-
 void sk_host_close(sk_host *host)
 {
     if (host->http.host) sk_http_port_close(&host->http);
@@ -440,7 +435,7 @@ void sk_host_close(sk_host *host)
     uv_close((uv_handle_t *)&host->stop_timer, NULL);
     for (int i = 0; host->signals_watched && i < 3; i++) uv_close((uv_handle_t *)&host->signals[i], NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
-    sk_client_ports_free(host);
+    sk_mqtt_ports_free(host);
     sk_security_close(&host->security);
     int error = uv_loop_close(&host->loop);
     SK_ASSERT(error == 0);
@@ -486,6 +481,12 @@ void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context)
 {
     host->watch = watch;
     host->watch_context = context;
+}
+
+void sk_host_set_reload(sk_host *host, void (*reload)(void *context), void *context)
+{
+    host->reload = reload;
+    host->reload_context = context;
 }
 
 static void on_watchdog(uv_timer_t *timer)

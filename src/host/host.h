@@ -49,9 +49,6 @@ int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, s
 // Binds the HTTP port as well. `*port` 0 takes a free one. Errors and lifetimes as above.
 int sk_host_listen_http(sk_host *host, const char *bind, uint16_t *port, const char *hosts, char *problem,
                         size_t problem_size);
-// Likewise another port for clients. The config must outlive the host.
-int sk_host_listen_also(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
-                        size_t problem_size);
 // After run has returned (or was never called), and after the disk is closed.
 void sk_host_close(sk_host *host);
 
@@ -70,6 +67,9 @@ typedef bool sk_host_watch(void *context);
 void sk_host_set_watch(sk_host *host, sk_host_watch *watch, void *context);
 // Calls `alive` so often for as long as the loop turns. Interval 0: never.
 void sk_host_set_watchdog(sk_host *host, sk_ns interval, void (*alive)(void));
+
+// Called at SIGHUP, before the certificates are reloaded.
+void sk_host_set_reload(sk_host *host, void (*reload)(void *context), void *context);
 
 // SIGTERM and SIGINT stop the host from now on, the second at once. SIGHUP reloads the certificates.
 int sk_host_watch_signals(sk_host *host);

@@ -18,7 +18,7 @@ static void on_connection(uv_poll_t *handle, int status, int events)
     (void)events;
     sk_listener *listener = handle->data;
     if (status < 0) return;
-    for (int i = 0; i < BURST; i++) {
+    for (int i = 0; i < listener->burst; i++) {
         sk_socket_address from;
         int fd = sk_socket_accept(listener->fd, &from);
         if (fd == SK_EAGAIN) return;
@@ -36,7 +36,8 @@ static void on_connection(uv_poll_t *handle, int status, int events)
 void sk_listener_open(sk_listener *listener, uv_loop_t *loop, int fd, sk_log_sink *sink,
                       void (*accepted)(void *owner, int fd, const sk_socket_address *from), void *owner)
 {
-    *listener = (sk_listener){.fd = fd, .accepted = accepted, .owner = owner, .sink = sink};
+    *listener =
+        (sk_listener){.fd = fd, .accepted = accepted, .owner = owner, .sink = sink, .burst = BURST, .handles = 2};
     int error = uv_poll_init(loop, &listener->poll, fd);
     SK_ASSERT(error == 0);
     uv_timer_init(loop, &listener->pause);
@@ -57,9 +58,29 @@ void sk_listener_stop(sk_listener *listener)
     listener->fd = -1;
 }
 
+void sk_listener_suspend(sk_listener *listener)
+{
+    uv_timer_stop(&listener->pause);
+    uv_poll_stop(&listener->poll);
+    (void)sk_socket_set_listening(listener->fd, false);
+}
+
+bool sk_listener_resume(sk_listener *listener)
+{
+    bool listens = sk_socket_set_listening(listener->fd, true);
+    if (listens) sk_listener_start(listener);
+    return listens;
+}
+
+static void on_released(uv_handle_t *handle)
+{
+    ((sk_listener *)handle->data)->handles--;
+}
+
 void sk_listener_close(sk_listener *listener)
 {
     sk_listener_stop(listener);
-    uv_close((uv_handle_t *)&listener->poll, NULL);
-    uv_close((uv_handle_t *)&listener->pause, NULL);
+    if (uv_is_closing((uv_handle_t *)&listener->poll)) return;
+    uv_close((uv_handle_t *)&listener->poll, on_released);
+    uv_close((uv_handle_t *)&listener->pause, on_released);
 }

@@ -13,6 +13,8 @@ typedef struct sk_listener {
     void (*accepted)(void *owner, int fd, const sk_socket_address *from);
     void *owner;
     sk_log_sink *sink;
+    int burst;   // connections accepted in one turn
+    int handles; // that the loop has not released
     uv_poll_t poll;
     uv_timer_t pause;
 } sk_listener;
@@ -21,7 +23,11 @@ typedef struct sk_listener {
 void sk_listener_open(sk_listener *listener, uv_loop_t *loop, int fd, sk_log_sink *sink,
                       void (*accepted)(void *owner, int fd, const sk_socket_address *from), void *owner);
 void sk_listener_start(sk_listener *listener);
-void sk_listener_stop(sk_listener *listener);  // the port is free again; fine when it is stopped already
-void sk_listener_close(sk_listener *listener); // run the loop afterwards to release the handles
+void sk_listener_stop(sk_listener *listener); // the port is free again; fine when it is stopped already
+// Frees its address for another socket, until it is resumed. False: that one is still there.
+void sk_listener_suspend(sk_listener *listener);
+bool sk_listener_resume(sk_listener *listener);
+void sk_listener_close(
+    sk_listener *listener); // fine when it is closed already; run the loop afterwards to release the handles
 
 #endif

@@ -32,6 +32,11 @@ static client_connection *connection_of(const sk_stream *stream)
     return SK_CONTAINER(stream, client_connection, stream);
 }
 
+static bool is_for_mqtt(const sk_client_port *port)
+{
+    return port->dialect != &sk_resp_dialect;
+}
+
 // Takes over `last`.
 static void finish(client_connection *one, sk_buffer *last)
 {
@@ -66,7 +71,7 @@ static bool is_unwelcome(const sk_stream *stream)
 {
     const sk_client_port *port = connection_of(stream)->port;
     return stream->limits && !is_guarded(port) && !port->host->security.config.allow_open &&
-           !sk_socket_is_local(stream->fd);
+           !sk_stream_is_local(stream);
 }
 
 static void notice_login(sk_stream *stream)
@@ -115,11 +120,14 @@ static void introduce(const client_connection *one)
     const sk_port_config *config = one->port->config;
     sk_certificate shown = one->stream.tls ? sk_tls_other(one->stream.tls) : (sk_certificate){0};
     bool counts = *shown.name && !shown.node && (!*config->authorities || config->certificate_is_login);
-    if (one->port->dialect != &sk_resp_dialect)
+    if (is_for_mqtt(one->port)) {
         sk_admission_set(one->client, counts ? shown.name : "",
                          &(sk_admission_rules){config->anonymous, config->users, config->login_required,
                                                .foreign_authority = *config->authorities});
-    else if (counts) sk_node_client_certified(one->port->host->node, one->client, shown.name);
+        sk_mqtt_limits_set(one->client, &config->limits);
+    } else if (counts) {
+        sk_node_client_certified(one->port->host->node, one->client, shown.name);
+    }
 }
 
 static void on_opened(sk_stream *stream)
@@ -159,6 +167,18 @@ static bool is_full(const sk_stream *stream)
 {
     const sk_client *client = connection_of(stream)->client;
     return client && sk_node_client_stalled(client);
+}
+
+static bool is_serving(const sk_stream *stream)
+{
+    const client_connection *one = connection_of(stream);
+    if (!one->client) return false;
+    return is_for_mqtt(one->port) ? sk_mqtt_has_sent_connect(one->client) : sk_node_client_busy(one->client);
+}
+
+static void on_proxied(sk_stream *stream, const sk_socket_address *from)
+{
+    sk_address_format(from, connection_of(stream)->address);
 }
 
 static bool may_grow(sk_stream *stream)
@@ -201,6 +221,8 @@ static void on_closed(sk_stream *stream, const char *why)
     sk_host *host = one->port->host;
     if (stream->tls_failed)
         sk_log(host->sink, SK_LOG_WARN, "msg=\"TLS with a client failed\" from=%s why=\"%s\"", one->address, why);
+    if (stream->proxy == SK_STREAM_PROXY_FAILED)
+        sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused\" from=%s why=\"%s\"", one->address, why);
     if (one->client && host->node) {
         sk_host_input(host);
         sk_node_client_gone(host->node, one->client);
@@ -221,6 +243,8 @@ static const sk_stream_ops stream_ops = {
     .drained = on_drained,
     .ended = on_ended,
     .hung_up = on_hung_up,
+    .serving = is_serving,
+    .proxied = on_proxied,
     .closed = on_closed,
 };
 
@@ -264,7 +288,8 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_node_lacks_descriptors(host->node);
         return;
     }
-    if (host->connection_count >= host->config.clients_max) {
+    if (host->connection_count >= host->config.clients_max &&
+        !sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT])) {
         sk_buffer words = {0};
         if (port->config->websocket) sk_http_write_refusal(&words, 503, TOO_MANY);
         else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, TOO_MANY);
@@ -277,7 +302,8 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     }
     char address[SK_ADDRESS_TEXT_MAX];
     sk_address_format(from, address);
-    client_connection *one = sk_alloc_zeroed(sizeof *one + strlen(address) + 1);
+    client_connection *one =
+        sk_alloc_zeroed(sizeof *one + (port->config->proxy ? sizeof address : strlen(address) + 1));
     one->handle.ops = &handle_ops;
     one->port = port;
     memcpy(one->address, address, strlen(address) + 1);
@@ -289,7 +315,9 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     host->connection_count++;
     if (port->config->websocket) one->framing = sk_alloc_zeroed(sizeof *one->framing);
     one->stream.owner_keeps_input = port->config->websocket;
-    sk_security_admit_client(&host->security, &one->stream, port->config, port->tls, from);
+    if (is_for_mqtt(port))
+        sk_security_admit_mqtt(&host->security, &one->stream, port->config, port->tls, is_guarded(port), from);
+    else sk_security_admit(&host->security, &one->stream, SK_PORT_CLIENT, from);
 }
 
 void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *dialect, int listener)
@@ -301,43 +329,11 @@ void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *
     sk_listener_open(&port->listener, &host->loop, listener, host->sink, on_accepted, port);
 }
 
-int sk_client_port_add(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
-                       size_t problem_size)
-{
-    sk_tls *tls = NULL;
-    sk_tls_problem why;
-    if (config->tls == SK_PORT_TLS_ALWAYS && !sk_security_load_port(&host->security, config, &tls, &why)) {
-        snprintf(problem, problem_size, "mqtt-listeners: %s", why.text);
-        return SK_EINVAL;
-    }
-    int listener = sk_socket_listen(config->address.host, &config->address.port, problem, problem_size);
-    if (listener < 0) {
-        sk_tls_close(tls);
-        return listener;
-    }
-    sk_client_port *port = sk_alloc(sizeof *port);
-    sk_client_port_open(port, host, dialect, listener);
-    port->config = config;
-    port->tls = tls;
-    return 0;
-}
-
-void sk_client_ports_free(sk_host *host)
-{
-    for (sk_list *at = host->ports.next; at != &host->ports;) {
-        sk_client_port *port = SK_CONTAINER(at, sk_client_port, link);
-        at = at->next;
-        sk_tls_close(port->tls);
-        if (port != &host->clients) sk_free(port);
-    }
-    sk_list_init(&host->ports);
-}
-
 void sk_client_port_reload(sk_client_port *port)
 {
     sk_tls_problem why;
     unsigned number = port->config->address.port;
-    if (!port->tls) return;
+    if (!port->tls || port->listener.fd < 0 || !sk_security_port_has_tls(&port->host->security, port->config)) return;
     if (sk_security_load_port(&port->host->security, port->config, &port->tls, &why))
         sk_log(port->host->sink, SK_LOG_INFO, "msg=\"a listener's certificates loaded\" port=%u", number);
     else
@@ -355,10 +351,15 @@ void sk_client_port_stop(sk_client_port *port)
     sk_listener_stop(&port->listener);
 }
 
+void sk_client_port_cut_all(sk_client_port *port, const char *why)
+{
+    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+        sk_stream_cut(&SK_CONTAINER(at, client_connection, link)->stream, why);
+    }
+}
+
 void sk_client_port_close(sk_client_port *port)
 {
     sk_listener_close(&port->listener);
-    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
-        sk_stream_cut(&SK_CONTAINER(at, client_connection, link)->stream, "this node stops");
-    }
+    sk_client_port_cut_all(port, "its port is closed");
 }

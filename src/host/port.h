@@ -16,7 +16,7 @@ typedef struct sk_client_port {
     sk_host *host;
     const sk_dialect *dialect;
     const sk_port_config *config;
-    sk_tls *tls;  // with SK_PORT_TLS_ALWAYS
+    sk_tls *tls;  // of a port for MQTT; NULL: it has never had TLS
     sk_list link; // host->ports
     sk_listener listener;
     sk_list connections;
@@ -24,14 +24,10 @@ typedef struct sk_client_port {
 
 // Takes over the listening socket. The host starts, stops and closes all its ports together.
 void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *dialect, int listener);
-// Opens a further port, which sk_client_ports_free releases. `config` must outlive it; its port 0 becomes a free one.
-// 0, or as for sk_host_listen.
-int sk_client_port_add(sk_host *host, const sk_dialect *dialect, sk_port_config *config, char *problem,
-                       size_t problem_size);
-void sk_client_ports_free(sk_host *host);         // once the loop has released their handles
-void sk_client_port_reload(sk_client_port *port); // its certificates
-void sk_client_port_start(sk_client_port *port);  // begins to accept
-void sk_client_port_stop(sk_client_port *port);   // stops accepting; existing clients stay
-void sk_client_port_close(sk_client_port *port);  // closes all; run the loop afterwards to release the handles
+void sk_client_port_reload(sk_client_port *port);                   // its certificates
+void sk_client_port_start(sk_client_port *port);                    // begins to accept
+void sk_client_port_stop(sk_client_port *port);                     // stops accepting; existing clients stay
+void sk_client_port_cut_all(sk_client_port *port, const char *why); // its connections; `why` is static text
+void sk_client_port_close(sk_client_port *port); // closes all; run the loop afterwards to release the handles
 
 #endif

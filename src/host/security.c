@@ -47,6 +47,12 @@ static bool load_into(const sk_security *security, const sk_port_config *port, b
         config.authorities = port->authorities;
         config.node = 0;
     }
+    if (port) {
+        config.revoked = *port->revoked ? port->revoked : NULL;
+        config.ciphers = *port->ciphers ? port->ciphers : NULL;
+        config.ciphersuites = *port->ciphersuites ? port->ciphersuites : NULL;
+        config.record_size = port->record_size;
+    }
     if (*tls) return sk_tls_reload(*tls, &config, problem);
     *tls = sk_tls_open(&config, problem);
     return *tls != NULL;
@@ -89,6 +95,11 @@ static void on_review_step(uv_timer_t *timer)
 {
     sk_security *security = timer->data;
     if (!sk_streams_recheck_step(security->streams)) uv_timer_start(timer, on_review, REVIEW_MS, 0);
+}
+
+bool sk_security_port_has_tls(const sk_security *security, const sk_port_config *config)
+{
+    return config->tls == SK_PORT_TLS_ALWAYS || (config->tls == SK_PORT_TLS_AS_CLIENTS && security->tls);
 }
 
 bool sk_security_load_port(sk_security *security, const sk_port_config *config, sk_tls **tls, sk_tls_problem *problem)
@@ -192,7 +203,7 @@ void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port po
 static const char *denies_without_users(sk_security *security, const sk_stream *stream, enum sk_port port,
                                         bool has_users)
 {
-    if (has_users || security->config.allow_open || sk_socket_is_local(stream->fd)) return NULL;
+    if (has_users || security->config.allow_open || sk_stream_is_local(stream)) return NULL;
     sk_budget_count(&security->budgets[port], SK_CLOSE_no_users);
     return "other machines are served only once every client has to log in: from the node's own machine, send ACL "
            "SETUSER default '>PASSWORD'";
@@ -201,7 +212,7 @@ static const char *denies_without_users(sk_security *security, const sk_stream *
 const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users)
 {
     if (security->tls && !stream->tls && !security->config.tls_optional &&
-        (security->config.tls_on_loopback || !sk_socket_is_local(stream->fd))) {
+        (security->config.tls_on_loopback || !sk_stream_is_local(stream))) {
         sk_budget_count(&security->budgets[port], SK_CLOSE_no_tls);
         return port == SK_PORT_HTTP ? "this port needs TLS: use https"
                                     : "this port needs TLS: connect with --tls --cacert ca.crt";
@@ -209,22 +220,25 @@ const char *sk_security_denies(sk_security *security, const sk_stream *stream, e
     return denies_without_users(security, stream, port, has_users);
 }
 
-void sk_security_admit_client(sk_security *security, sk_stream *stream, const sk_port_config *config, sk_tls *tls,
-                              const sk_socket_address *from)
+void sk_security_admit_mqtt(sk_security *security, sk_stream *stream, const sk_port_config *config, sk_tls *tls,
+                            bool guarded, const sk_socket_address *from)
 {
-    if (config->tls == SK_PORT_TLS_AS_CLIENTS) {
-        sk_security_admit(security, stream, SK_PORT_CLIENT, from);
+    sk_stream_limit(stream, &security->budgets[SK_PORT_MQTT], from);
+    sk_stream_set_patience(stream, config->patience);
+    sk_security_notice(security, stream->fd);
+    bool has_tls = sk_security_port_has_tls(security, config);
+    if (!has_tls && !guarded && !config->proxy) {
+        stream->ops->opened(stream);
         return;
     }
-    sk_stream_limit(stream, &security->budgets[SK_PORT_CLIENT], from);
-    sk_security_notice(security, stream->fd);
     enum sk_tls_role role = *config->authorities ? SK_TLS_SERVER_REQUIRED : SK_TLS_SERVER;
     if (!*config->authorities && !*config->certificate) {
         if (security->config.client_certificates) role = SK_TLS_SERVER_REQUIRED;
         else if (!config->websocket) role = SK_TLS_SERVER_OPTIONAL;
     }
-    if (tls) sk_stream_secure(stream, sk_tls_session_open(tls, role, NULL));
-    else stream->ops->opened(stream);
+    sk_stream_secure(stream, has_tls ? sk_tls_session_open(tls, role, NULL) : NULL);
+    stream->plain_allowed = config->tls != SK_PORT_TLS_ALWAYS;
+    if (config->proxy) stream->proxy = SK_STREAM_PROXY_AWAITED;
 }
 
 const char *sk_security_denies_client(sk_security *security, const sk_stream *stream, const sk_port_config *config,
@@ -244,18 +258,20 @@ static sk_ns nanoseconds(int64_t seconds)
 
 void sk_security_metrics(const sk_security *security, sk_buffer *out)
 {
-    static const char *const ports[SK_PORT_COUNT] = {"client", "peer", "http"};
+    static const char *const ports[SK_PORT_MQTT] = {"client", "peer", "http"};
+    const sk_budget *budgets = security->budgets, *mqtt = &budgets[SK_PORT_MQTT]; // which counts as "client"
 #define X(name, text) #name,
     static const char *const reasons[] = {SK_CLOSE_REASONS(X)};
 #undef X
     sk_metric metric = sk_metric_begin(out, "skein_connections_pending", "Connections that have not logged in yet.");
-    for (int port = 0; port < SK_PORT_COUNT; port++)
-        sk_metric_sample(&metric, security->budgets[port].count, "port=\"%s\"", ports[port]);
+    for (int port = 0; port < SK_PORT_MQTT; port++)
+        sk_metric_sample(&metric, budgets[port].count + (port == SK_PORT_CLIENT ? mqtt->count : 0), "port=\"%s\"",
+                         ports[port]);
     metric = sk_metric_begin(out, "skein_connections_refused_total", "Connections closed before they logged in.");
-    for (int port = 0; port < SK_PORT_COUNT; port++) {
+    for (int port = 0; port < SK_PORT_MQTT; port++) {
         for (int i = 0; i < SK_CLOSE_REASON_COUNT; i++)
-            sk_metric_sample(&metric, security->budgets[port].closed[i], "port=\"%s\",reason=\"%s\"", ports[port],
-                             reasons[i]);
+            sk_metric_sample(&metric, budgets[port].closed[i] + (port == SK_PORT_CLIENT ? mqtt->closed[i] : 0),
+                             "port=\"%s\",reason=\"%s\"", ports[port], reasons[i]);
     }
     if (!security->tls) return;
     metric =
@@ -273,8 +289,9 @@ int sk_security_open(sk_security *security, const sk_security_config *config, sk
     sk_budget_limits other = config->clients;
     other.connections = SK_PORT_PENDING_MAX;
     other.handshake_percent = OTHER_HANDSHAKE_PERCENT;
+    const sk_budget_limits *limits[SK_PORT_COUNT] = {&config->clients, &other, &other, &config->mqtt};
     for (int port = 0; port < SK_PORT_COUNT; port++)
-        sk_budget_init(&security->budgets[port], port == SK_PORT_CLIENT ? &config->clients : &other, sk_random_u64());
+        sk_budget_init(&security->budgets[port], limits[port], sk_random_u64());
     sk_tls_problem why = {0};
     if (!*config->tls_dir || load(security, &why)) return 0;
     snprintf(problem, problem_size, "tls-dir: %s%s", why.text,

@@ -9,7 +9,7 @@
 #include "net/stream.h"
 #include "node/env/host.h"
 
-enum sk_port { SK_PORT_CLIENT, SK_PORT_PEER, SK_PORT_HTTP, SK_PORT_COUNT };
+enum sk_port { SK_PORT_CLIENT, SK_PORT_PEER, SK_PORT_HTTP, SK_PORT_MQTT, SK_PORT_COUNT };
 enum { SK_SECURITY_HOSTS = 3 };
 enum { SK_PORT_PENDING_MAX = 32 }; // connections before login, on the peer port and on the HTTP port
 
@@ -24,7 +24,8 @@ typedef struct sk_security_config {
     // Where this node says that it is; some may be empty. If clients are told no address, it is where it is reached.
     char hosts[SK_SECURITY_HOSTS][SK_HOST_NAME_MAX];
     bool follows_address;
-    sk_budget_limits clients; // the other ports have the same deadlines
+    sk_budget_limits clients; // the peer and HTTP ports have the same deadlines
+    sk_budget_limits mqtt;    // of all ports for MQTT together
 } sk_security_config;
 
 typedef struct sk_security {
@@ -58,12 +59,13 @@ void sk_security_notice(sk_security *security, int fd); // a new connection may 
 void sk_security_admit(sk_security *security, sk_stream *stream, enum sk_port port, const sk_socket_address *from);
 // For an opened stream of the client or HTTP port: NULL, or why it is not served and what to do about that.
 const char *sk_security_denies(sk_security *security, const sk_stream *stream, enum sk_port port, bool has_users);
-// The same two for a port of clients, which may have rules and certificates of its own. All share one budget.
-void sk_security_admit_client(sk_security *security, sk_stream *stream, const sk_port_config *config, sk_tls *tls,
-                              const sk_socket_address *from);
+// The same two for a port with rules and certificates of its own. `guarded`: its clients have to log in.
+void sk_security_admit_mqtt(sk_security *security, sk_stream *stream, const sk_port_config *config, sk_tls *tls,
+                            bool guarded, const sk_socket_address *from);
 const char *sk_security_denies_client(sk_security *security, const sk_stream *stream, const sk_port_config *config,
                                       bool has_users);
-// Loads such certificates into `*tls`, which is NULL the first time. After a failure it is unchanged.
+bool sk_security_port_has_tls(const sk_security *security, const sk_port_config *config);
+// Loads its certificates into `*tls`, which is NULL the first time. After a failure it is unchanged.
 bool sk_security_load_port(sk_security *security, const sk_port_config *config, sk_tls **tls, sk_tls_problem *problem);
 
 // The node's calls (node/env/host.h).

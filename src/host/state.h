@@ -40,6 +40,8 @@ struct sk_host {
 
     sk_host_watch *watch;
     void *watch_context;
+    void (*reload)(void *context);
+    void *reload_context;
 
     uint16_t client_port, peer_port;
     sk_streams streams;

@@ -10,7 +10,7 @@
 #include "base/error.h"
 
 enum {
-    BACKLOG = 1024,
+    BACKLOG = 4096,
     CLIENT_KEEPALIVE_S = 300,
     PEER_KEEPALIVE_S = 3,
     PEER_PROBE_S = 1,
@@ -64,6 +64,11 @@ int sk_socket_listen(const char *host, uint16_t *port, char *problem, size_t pro
     memcpy(&any, &bound.bytes, sizeof any);
     *port = ntohs(any.sin_port);
     return fd;
+}
+
+bool sk_socket_set_listening(int listener, bool on)
+{
+    return !(on ? listen(listener, BACKLOG) : shutdown(listener, SHUT_RD));
 }
 
 int sk_socket_accept(int listener, sk_socket_address *from)

@@ -11,6 +11,8 @@
 // A listening descriptor, or SK_EBUSY (the address is taken), SK_EINVAL or SK_EIO; then `problem` says it in
 // plain words. `port` 0 takes a free one; the one taken is left there.
 int sk_socket_listen(const char *host, uint16_t *port, char *problem, size_t problem_size);
+// While it is off, another socket can listen at its address. False: that has happened, or another error.
+bool sk_socket_set_listening(int listener, bool on);
 // The next connection, tuned for a client; `from` says whose. SK_EAGAIN: none waits; SK_ENOMEM: out of
 // descriptors or memory; SK_ECONNECT: one that is gone already.
 int sk_socket_accept(int listener, sk_socket_address *from);

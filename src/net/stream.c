@@ -1,5 +1,6 @@
 #include "net/stream.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -7,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "net/proxy.h"
 #include "net/socket.h"
 
 enum {
@@ -21,10 +23,14 @@ enum {
     CONSUME_MIN = 256 * 1024,
     ENCRYPT_MAX = 96 * 1024, // how far encryption may be ahead of the socket
     RECHECK_STEP = 2,
+    SWEPT_MAX = 512, // closed at once, so that a crowd's deadline does not stall the loop
 };
 
 #define ENDING_MAX    (5 * SK_S)
 #define LINGERING_MAX (1 * SK_S)
+// How long a port's handshakes hold up a turn: a third of what the rest has taken since the last ones, within these.
+#define SLICE_MIN (2 * SK_MS)
+#define SLICE_MAX (10 * SK_MS)
 
 _Static_assert(INPUTS_SIZE >= (int)SK_STREAM_READ_MAX && NEXT_READ <= (int)SK_STREAM_READ_MAX && PREFIX_MAX < NEXT_READ,
                "any read finds room");
@@ -64,6 +70,7 @@ static void want(sk_stream *stream)
     if (entry && (entry->received >= SK_BUDGET_INPUT_MAX || !sk_list_empty(&entry->waiting))) reads = false;
     if (reads) events |= UV_READABLE;
     else if (stream->state == SK_STREAM_OPEN && stream->ops->hung_up && !stream->hung_up) events |= UV_DISCONNECT;
+    else if (entry && !entry->received && stream->tls && stream->state == SK_STREAM_HANDSHAKE) events |= UV_DISCONNECT;
     if (events == stream->events) return;
     stream->events = (uint8_t)events;
     if (!stream->streams->loop) return;
@@ -141,12 +148,15 @@ static void refuse(const sk_budget_entry *entry, enum sk_close_reason reason)
 // Returns how many connections are left in it.
 static uint32_t sweep_budget(sk_budget *budget, sk_ns now)
 {
+    bool crowded = sk_budget_is_crowded(budget);
+    uint32_t before = budget->count;
     for (size_t i = 0; i < SK_BUDGET_SOURCES; i++) {
         sk_list *entries = &budget->sources[i].entries, *next;
-        for (sk_list *at = entries->next; at != entries; at = next) {
+        for (sk_list *at = entries->next; at != entries && before - budget->count < SWEPT_MAX; at = next) {
             next = at->next;
             const sk_budget_entry *entry = SK_CONTAINER(at, sk_budget_entry, link);
             if (entry->until <= now) refuse(entry, entry->timeout);
+            else if (crowded && sk_budget_is_in_the_way(entry, now)) refuse(entry, SK_CLOSE_crowded);
         }
     }
     return budget->count;
@@ -494,6 +504,7 @@ static void received(const sk_read *read, const sk_socket_operation *operation)
     }
     if (stream->limits && got > 0) {
         stream->limits->entry.received += (size_t)got;
+        stream->limits->entry.served = stream->ops->serving && stream->ops->serving(stream);
         if (stream->state == SK_STREAM_OPEN)
             sk_budget_advance(&stream->limits->entry, SK_CLOSE_login_timeout, uv_hrtime());
     }
@@ -512,22 +523,40 @@ static void on_resume(uv_timer_t *timer)
     // Only there to wake the loop.
 }
 
+static void step_handshake(sk_stream *stream)
+{
+    sk_read read;
+    sk_socket_operation operation;
+    if (!stream->tls) {
+        open_now(stream); // it has only waited for a place
+    } else if (prepare_read(stream, stream->streams->inputs, &read, &operation)) {
+        sk_socket_batch_receive(stream->streams->batch, &operation, 1);
+        received(&read, &operation);
+    }
+}
+
+// True: the slice has ended first.
+static bool run_slice(sk_budget *budget)
+{
+    sk_ns now = uv_hrtime(), slice = (now - budget->served_at) / 3;
+    sk_ns end = now + (slice < SLICE_MIN ? SLICE_MIN : slice > SLICE_MAX ? SLICE_MAX : slice);
+    for (const sk_budget_entry *entry; (entry = sk_budget_next(budget, now));) {
+        sk_ns before = processor_time();
+        step_handshake(stream_of(entry));
+        sk_budget_charge(budget, processor_time() - before, now);
+        budget->served_at = uv_hrtime();
+        if (budget->served_at >= end) return budget->waiting_count > 0;
+    }
+    return false;
+}
+
 // Gives accepted handshakes their input, as far as each port's share of time allows.
 static void run_handshakes(sk_streams *streams)
 {
-    bool waiting = false;
+    bool waiting = streams->handshakes_due = false;
     for (sk_list *at = streams->budgets.next; at != &streams->budgets; at = at->next) {
         sk_budget *budget = SK_CONTAINER(at, sk_budget, link);
-        sk_ns now = budget->waiting_count ? uv_hrtime() : 0;
-        for (const sk_budget_entry *entry; (entry = sk_budget_next(budget, now));) {
-            sk_ns before = processor_time();
-            sk_read read;
-            sk_socket_operation operation;
-            if (!prepare_read(stream_of(entry), streams->inputs, &read, &operation)) continue;
-            sk_socket_batch_receive(streams->batch, &operation, 1);
-            received(&read, &operation);
-            sk_budget_charge(budget, processor_time() - before, now);
-        }
+        if (budget->waiting_count && run_slice(budget)) streams->handshakes_due = true;
         waiting = waiting || budget->waiting_count;
     }
     if (waiting) uv_timer_start(&streams->resume, on_resume, 1, 1);
@@ -573,7 +602,7 @@ void sk_streams_receive(sk_streams *streams)
 
 bool sk_streams_wait(const sk_streams *streams)
 {
-    return !sk_list_empty(&streams->offers);
+    return !sk_list_empty(&streams->offers) || streams->handshakes_due;
 }
 
 void sk_stream_offer(sk_stream *stream)
@@ -599,24 +628,49 @@ static void on_connected(sk_stream *stream)
     want(stream);
 }
 
+static void on_proxy_input(sk_stream *stream)
+{
+    sk_proxy_header header;
+    enum sk_proxy_result result = sk_proxy_receive(stream->fd, &stream->in, &header);
+    if (result == SK_PROXY_GONE) sk_stream_cut(stream, broke);
+    if (result == SK_PROXY_BAD) {
+        stream->proxy = SK_STREAM_PROXY_FAILED;
+        refuse(&stream->limits->entry, SK_CLOSE_proxy_header);
+    }
+    if (result != SK_PROXY_DONE) return;
+    stream->proxy = header.from_loopback ? SK_STREAM_DIRECT : SK_STREAM_PROXIED;
+    if (!header.source.size) return;
+    sk_budget_move(&stream->limits->entry, &header.source);
+    stream->ops->proxied(stream, &header.source);
+}
+
 // An accepted stream has input during its handshake. The first byte shows whether it is TLS at all.
 static void on_handshake_input(sk_stream *stream)
 {
     sk_budget_entry *entry = &stream->limits->entry;
     uint8_t first = SK_TLS_FIRST_BYTE;
-    if (!entry->received && recv(stream->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) != 1) {
-        queue(&stream->streams->reads, &stream->reading); // finds the end or the error
-    } else if (first == SK_TLS_FIRST_BYTE) {
-        sk_budget_advance(entry, SK_CLOSE_handshake_timeout, uv_hrtime());
-        sk_budget_wait(entry);
-        want(stream);
-    } else if (stream->plain_allowed) {
+    ssize_t seen = entry->received ? 1 : recv(stream->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
+    if (seen != 1) {
+        if (!seen || (errno != EAGAIN && errno != EINTR))
+            sk_stream_cut(stream, seen ? broke : "it closed the connection");
+        return;
+    }
+    if (first != SK_TLS_FIRST_BYTE && !stream->plain_allowed) {
+        refuse(entry, SK_CLOSE_no_tls);
+        return;
+    }
+    if (first != SK_TLS_FIRST_BYTE) {
         sk_tls_session_close(stream->tls);
         stream->tls = NULL;
-        open_now(stream);
-    } else {
-        refuse(entry, SK_CLOSE_no_tls);
     }
+    sk_ns now = uv_hrtime();
+    sk_budget_advance(entry, stream->tls ? SK_CLOSE_handshake_timeout : SK_CLOSE_login_timeout, now);
+    if (!stream->tls && sk_budget_place(entry, now)) {
+        open_now(stream);
+        return;
+    }
+    sk_budget_wait(entry);
+    want(stream);
 }
 
 static void on_poll(uv_poll_t *handle, int status, int events)
@@ -630,10 +684,13 @@ static void on_poll(uv_poll_t *handle, int status, int events)
         if ((stream->out || encrypted_unsent(stream)) && (events & UV_WRITABLE))
             queue(&stream->streams->sends, &stream->sending);
         bool limited_handshake = stream->state == SK_STREAM_HANDSHAKE && stream->limits;
-        if ((events & UV_READABLE) && limited_handshake) on_handshake_input(stream);
+        if ((events & UV_READABLE) && stream->proxy == SK_STREAM_PROXY_AWAITED) on_proxy_input(stream);
+        else if ((events & UV_READABLE) && limited_handshake) on_handshake_input(stream);
         else if (events & UV_READABLE) queue(&stream->streams->reads, &stream->reading);
     }
-    if (events & UV_DISCONNECT) {
+    if ((events & UV_DISCONNECT) && stream->state == SK_STREAM_HANDSHAKE) {
+        sk_stream_cut(stream, "it gave up waiting"); // before its handshake has cost anything
+    } else if (events & UV_DISCONNECT) {
         on_hang_up(stream);
         want(stream);
     }
@@ -690,13 +747,30 @@ bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops 
 void sk_stream_limit(sk_stream *stream, sk_budget *budget, const sk_socket_address *from)
 {
     SK_ASSERT(stream->state == SK_STREAM_OPEN && !stream->limits);
-    const sk_budget_entry *victim = sk_budget_victim(budget);
+    const sk_budget_entry *victim = sk_budget_victim(budget, uv_hrtime());
     if (victim) refuse(victim, SK_CLOSE_crowded);
     stream->limits = sk_alloc(sizeof *stream->limits);
     stream->limits->stream = stream;
     sk_budget_add(budget, &stream->limits->entry, from, uv_hrtime());
     if (sk_list_empty(&budget->link)) sk_list_push_back(&stream->streams->budgets, &budget->link);
     start_sweeping(stream->streams);
+}
+
+void sk_stream_set_patience(sk_stream *stream, sk_ns patience)
+{
+    sk_budget_set_patience(&stream->limits->entry, patience);
+}
+
+bool sk_stream_close_queued(sk_budget *budget)
+{
+    const sk_budget_entry *spare = sk_budget_spare(budget);
+    if (spare) refuse(spare, SK_CLOSE_crowded);
+    return spare != NULL;
+}
+
+bool sk_stream_is_local(const sk_stream *stream)
+{
+    return stream->proxy == SK_STREAM_DIRECT && sk_socket_is_local(stream->fd);
 }
 
 void sk_stream_secure(sk_stream *stream, sk_tls_session *session)

@@ -6,7 +6,8 @@
 //     CONNECTING --connected--> OPEN --finish--> ENDING --all is sent--> LINGERING --it ended, or a second--> BROKEN
 //                                |--------------------- cut, an error, a deadline ------------------------------^
 //
-// With TLS, HANDSHAKE comes before OPEN, and the owner sees only plain text.
+// With TLS, HANDSHAKE comes before OPEN, and the owner sees only plain text. It is also where an accepted stream waits
+// for a proxy's header, and for a place in its port's budget.
 //
 // All streams of a loop are read together before a turn and written together after it, many with one system call
 // (socket_batch.h). A program without a libuv loop polls the descriptor itself: see the end of this file.
@@ -40,6 +41,7 @@ typedef struct sk_streams {
     uv_timer_t sweep; // runs while any stream has a deadline
     sk_list budgets;
     uv_timer_t resume;          // runs while handshakes wait for their budget
+    bool handshakes_due;        // more could have run, had the turn not been due
     sk_buffer plain;            // where input is decrypted to
     sk_list checked, unchecked; // streams with TLS: see sk_streams_recheck_begin
 } sk_streams;
@@ -58,6 +60,9 @@ typedef struct sk_stream_ops {
     void (*ended)(sk_stream *stream);
     // Optional. The other side has closed its end; unlike `ended`, this comes even while input waits unread.
     void (*hung_up)(sk_stream *stream);
+    // For a stream under a budget: whether it has sent its login, and waits for the owner.
+    bool (*serving)(const sk_stream *stream);
+    void (*proxied)(sk_stream *stream, const sk_socket_address *from); // a proxy's header has named its source
     void (*closed)(sk_stream *stream, const char *why);
 } sk_stream_ops;
 
@@ -71,6 +76,13 @@ enum sk_stream_state {
     SK_STREAM_BROKEN
 };
 
+enum sk_stream_proxy {
+    SK_STREAM_DIRECT, // or through a proxy, from the proxy's own machine
+    SK_STREAM_PROXY_AWAITED,
+    SK_STREAM_PROXY_FAILED,
+    SK_STREAM_PROXIED,
+};
+
 struct sk_stream {
     uv_poll_t poll;
     sk_streams *streams;
@@ -78,6 +90,7 @@ struct sk_stream {
     int fd;
     uint8_t state;  // enum sk_stream_state
     uint8_t events; // polled for
+    uint8_t proxy;  // enum sk_stream_proxy
     bool ended;     // by the other side
     bool hung_up;
     bool tls_failed;                 // that is why it is BROKEN
@@ -98,7 +111,7 @@ void sk_streams_open(sk_streams *streams, uv_loop_t *loop);
 void sk_streams_close(sk_streams *streams);      // cut all streams first, and run the loop afterwards
 void sk_streams_receive(sk_streams *streams);    // before a turn
 void sk_streams_send(sk_streams *streams);       // after it
-bool sk_streams_wait(const sk_streams *streams); // whether a sk_stream_offer is pending
+bool sk_streams_wait(const sk_streams *streams); // whether a sk_stream_offer or a handshake is pending
 
 // Takes over `fd`. False: it cannot be polled and is closed; nothing will be called.
 bool sk_stream_accept(sk_stream *stream, sk_streams *streams, const sk_stream_ops *ops, int fd);
@@ -109,8 +122,12 @@ bool sk_stream_dial(sk_stream *stream, sk_streams *streams, const sk_stream_ops 
 
 // Right after accept: the budget applies until sk_stream_trust. It must outlive the sk_streams.
 void sk_stream_limit(sk_stream *stream, sk_budget *budget, const sk_socket_address *from);
-void sk_stream_trust(sk_stream *stream); // harmless if it is trusted already
-// Right after dial or limit. Takes over the session.
+void sk_stream_trust(sk_stream *stream);                        // harmless if it is trusted already
+void sk_stream_set_patience(sk_stream *stream, sk_ns patience); // right after limit: see sk_budget_entry
+bool sk_stream_close_queued(sk_budget *budget);   // one that waits for a place there, to make room. False: none does
+bool sk_stream_is_local(const sk_stream *stream); // an accepted one: whether it comes from this machine
+// Right after dial or limit. Takes over the session. With NULL and `plain_allowed`, an accepted stream is opened once it
+// has input and a place. Then set `proxy` if it must begin with a header of the PROXY protocol.
 void sk_stream_secure(sk_stream *stream, sk_tls_session *session);
 // Cuts the streams whose certificate is no longer valid. Each step checks a few, and returns whether more are left.
 void sk_streams_recheck_begin(sk_streams *streams);

@@ -17,6 +17,7 @@ enum {
     SK_TLS_NAME_MAX = 65,
     SK_TLS_FINGERPRINT_MAX = 33,
     SK_TLS_PATH_MAX = 300,
+    SK_TLS_CIPHERS_MAX = 1024,
     SK_TLS_DAY_S = 86400,
     SK_TLS_CLOCK_MIN = 1735689600, // 2025-01-01: an earlier clock has not been set
 };

@@ -5,8 +5,23 @@
 
 enum { CHAIN_SIZE_MAX = 16 * 1024 };
 
-// No finite-field groups: a client could choose one that takes this side a tenth of a second.
-#define GROUPS "X25519:P-256:P-384"
+// No finite-field groups: a client could choose one that takes this side a tenth of a second. With TLS 1.2 this list also
+// says which curves a client's certificate may have.
+#define GROUPS "X25519:P-256:P-384:P-521"
+
+static bool choose_ciphers(SSL_CTX *context, const sk_tls_config *config, sk_tls_problem *problem)
+{
+    if (config->ciphersuites && !sk_ssl.SSL_CTX_set_ciphersuites(context, config->ciphersuites))
+        return sk_tls_fail(problem, "ciphersuites=%.300s names no suite of TLS 1.3", config->ciphersuites);
+    if (!config->ciphers) return true;
+    char list[SK_TLS_CIPHERS_MAX + 16];
+    snprintf(list, sizeof list, "%s:!aNULL:!eNULL", config->ciphers);
+    if (!sk_ssl.SSL_CTX_set_cipher_list(context, list))
+        return sk_tls_fail(problem, "ciphers=%.300s names no cipher of TLS 1.2", config->ciphers);
+    sk_ssl.SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
+    sk_ssl.SSL_CTX_set_dh_auto(context, 1);
+    return true;
+}
 
 static bool make_context(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *problem)
 {
@@ -27,7 +42,7 @@ static bool make_context(sk_tls *tls, const sk_tls_config *config, sk_tls_proble
     sk_ssl.SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     sk_ssl.SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     sk_ssl.SSL_CTX_set_max_cert_list(context, CHAIN_SIZE_MAX);
-    return true;
+    return choose_ciphers(context, config, problem);
 }
 
 static bool load_authorities(sk_tls *tls, const char *path, sk_tls_problem *problem)
@@ -87,16 +102,34 @@ static void unload(sk_tls *tls)
     sk_ssl.X509_STORE_free(tls->authorities);
 }
 
+static void take_over(sk_tls *tls, sk_tls next)
+{
+    unload(tls);
+    next.transport = tls->transport;
+    next.loads = tls->loads + 1;
+    *tls = next;
+}
+
 bool sk_tls_reload(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *problem)
 {
-    sk_tls next = {.transport = tls->transport, .pin = config->pin, .time_min = tls->time_min};
+    sk_tls next = {.pin = config->pin,
+                   .revokes = config->revoked != NULL,
+                   .record_size = config->record_size,
+                   .time_min = tls->time_min};
     bool ok = make_context(&next, config, problem) &&
               (config->pin || load_authorities(&next, config->authorities, problem)) &&
+              (!config->revoked || sk_x509_read_revoked(config->revoked, next.authorities, problem)) &&
               (!config->certificate || load_own(&next, config, problem));
     next.time_min = next.own.not_before > SK_TLS_CLOCK_MIN ? next.own.not_before : SK_TLS_CLOCK_MIN;
-    unload(ok ? tls : &next);
-    if (ok) *tls = next;
+    if (ok) take_over(tls, next);
+    else unload(&next);
     return ok;
+}
+
+void sk_tls_replace(sk_tls *tls, sk_tls *fresh)
+{
+    take_over(tls, *fresh);
+    free(fresh);
 }
 
 sk_tls *sk_tls_open(const sk_tls_config *config, sk_tls_problem *problem)

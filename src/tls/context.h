@@ -14,6 +14,9 @@ typedef struct sk_tls_config {
     const char *certificate, *key; // PEM files; NULL: none
     uint32_t node;                 // the certificate must be this node's, and trusted; 0: it is not checked
     bool allow_1_2;
+    const char *revoked;                // a PEM file of revocation lists, for the other side's certificate; NULL: none
+    const char *ciphers, *ciphersuites; // OpenSSL's lists for TLS 1.2 and 1.3; NULL: ECDHE with AEAD
+    uint16_t record_size;               // the most plain text in a record that is sent; 0: 16 KiB
 } sk_tls_config;
 
 typedef struct sk_tls {
@@ -21,6 +24,9 @@ typedef struct sk_tls {
     struct x509_store_st *authorities;
     struct bio_method_st *transport; // made by the first session
     const char *pin;
+    bool revokes;
+    uint16_t record_size;
+    uint32_t loads;                // how often it was reloaded
     int64_t time_min;              // see verify.h
     sk_certificate own, authority; // of a node: its certificate and the root above it
 } sk_tls;
@@ -29,6 +35,7 @@ typedef struct sk_tls {
 sk_tls *sk_tls_open(const sk_tls_config *config, sk_tls_problem *problem);
 // Reads the files again. Open sessions go on. After a failure nothing has changed.
 bool sk_tls_reload(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *problem);
-void sk_tls_close(sk_tls *tls); // after its sessions; NULL is allowed
+void sk_tls_replace(sk_tls *tls, sk_tls *fresh); // likewise, by one that has had no session; frees that
+void sk_tls_close(sk_tls *tls);                  // after its sessions; NULL is allowed
 
 #endif

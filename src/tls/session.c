@@ -64,6 +64,7 @@ static int verify(const sk_tls_session *session, X509 *leaf, sk_x509_list *other
                             .pin = tls->pin,
                             .server = dials(session),
                             .node = between_nodes(session) || tls->pin,
+                            .revokes = tls->revokes,
                             .host = tls->pin ? NULL : session->host,
                             .time_min = tls->time_min};
     return sk_verify_chain(&rules, leaf, others, NULL);
@@ -124,6 +125,7 @@ static bool is_name(const char *host)
 static bool start(sk_tls_session *session)
 {
     sk_ssl.SSL_CTX_set_cert_verify_callback(session->tls->context, on_verify, NULL);
+    session->loads = session->tls->loads;
     SSL *ssl = session->ssl = sk_ssl.SSL_new(session->tls->context);
     BIO *bio = ssl ? make_transport(session->tls) : NULL;
     if (!bio) return false;
@@ -139,6 +141,17 @@ static bool start(sk_tls_session *session)
     return !session->host || !is_name(session->host) || sk_ssl.SSL_set_tlsext_host_name(ssl, session->host);
 }
 
+static bool establish(sk_tls_session *session)
+{
+    session->established = true;
+    // A reload checks established sessions again. This one may have shown its certificate before it.
+    if (session->loads != session->tls->loads) session->failure = sk_tls_recheck(session);
+    // Only from here on: older mbedTLS cannot read a handshake message that is split over records.
+    if (session->tls->record_size) sk_ssl.SSL_set_max_send_fragment(session->ssl, session->tls->record_size);
+    session->established = !session->failure;
+    return session->established;
+}
+
 bool sk_tls_decrypt(sk_tls_session *session, sk_slice input, sk_buffer *plain)
 {
     if (session->failure || (!session->ssl && !start(session))) return fail(session);
@@ -146,7 +159,7 @@ bool sk_tls_decrypt(sk_tls_session *session, sk_slice input, sk_buffer *plain)
     int result = 1;
     if (!session->established) {
         result = sk_ssl.SSL_do_handshake(session->ssl);
-        session->established = result == 1;
+        if (result == 1 && !establish(session)) return false;
     }
     // OpenSSL does not read ahead, and each call has room for a whole record, so no plain text stays behind.
     while (result > 0 && session->input.size) {
@@ -166,7 +179,8 @@ bool sk_tls_encrypt(sk_tls_session *session, sk_slice plain)
     SK_ASSERT(session->established && plain.size <= INT_MAX);
     if (session->failure) return false;
     if (!plain.size) return true;
-    session->records += 1 + (uint32_t)(plain.size / RECORD_MAX);
+    size_t record_size = session->tls->record_size ? session->tls->record_size : RECORD_MAX;
+    session->records += 1 + (uint32_t)(plain.size / record_size);
     if (session->records > SK_TLS_RECORDS_PER_KEY) {
         session->records = 0;
         if (!sk_ssl.SSL_key_update(session->ssl, SSL_KEY_UPDATE_NOT_REQUESTED)) sk_ssl.ERR_clear_error(); // TLS 1.2

@@ -35,6 +35,7 @@ typedef struct sk_tls_session {
     struct ssl_st *ssl;
     sk_slice input;
     uint32_t records; // written with the current key
+    uint32_t loads;   // of `tls`, when the handshake began
 } sk_tls_session;
 
 // `host` is for SK_TLS_CLIENT and must outlive the session.
@@ -50,7 +51,7 @@ void sk_tls_end(sk_tls_session *session);                     // adds close_noti
 sk_certificate sk_tls_other(const sk_tls_session *session);
 // Whether the authorities that it has shown may vouch for these hosts.
 bool sk_tls_other_permits(const sk_tls_session *session, const char *hosts, sk_tls_problem *problem);
-// NULL, or why that certificate would be refused now: it has expired, or its authority was removed.
+// NULL, or why that certificate would be refused now: it has expired or is revoked, or its authority was removed.
 const char *sk_tls_recheck(const sk_tls_session *session);
 
 #endif

@@ -6,7 +6,8 @@ enum { DEPTH_MAX = 4, SECURITY_LEVEL = 2 }; // 112 bits: no SHA-1, no RSA below 
 
 static int allow_too_new(int ok, X509_STORE_CTX *context)
 {
-    return ok || sk_ssl.X509_STORE_CTX_get_error(context) == X509_V_ERR_CERT_NOT_YET_VALID;
+    int error = sk_ssl.X509_STORE_CTX_get_error(context);
+    return ok || error == X509_V_ERR_CERT_NOT_YET_VALID || error == X509_V_ERR_CRL_NOT_YET_VALID;
 }
 
 static X509_STORE *pinned_store(const char *pin, const sk_x509_list *others)
@@ -26,6 +27,7 @@ static bool set_rules(X509_STORE_CTX *context, const sk_trust_rules *rules)
     sk_ssl.X509_VERIFY_PARAM_set_depth(parameters, DEPTH_MAX);
     sk_ssl.X509_VERIFY_PARAM_set_auth_level(parameters, SECURITY_LEVEL);
     sk_ssl.X509_VERIFY_PARAM_set_hostflags(parameters, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+    if (rules->revokes) sk_ssl.X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_CRL_CHECK);
     if (time(NULL) < rules->time_min) {
         sk_ssl.X509_VERIFY_PARAM_set_time(parameters, (time_t)rules->time_min);
         sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
@@ -71,6 +73,8 @@ const char *sk_verify_text(int error)
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY: return "certificate is from an unknown authority";
+    case X509_V_ERR_UNABLE_TO_GET_CRL: return "the listener has no revocation list of the certificate's issuer";
+    case X509_V_ERR_CRL_HAS_EXPIRED: return "the listener's revocation list has expired";
     default: return sk_ssl.X509_verify_cert_error_string(error);
     }
 }

@@ -10,6 +10,7 @@ typedef struct sk_trust_rules {
     const char *pin;  // if set, only the chain's certificate with this fingerprint is trusted
     bool server;      // what it is used as; else a client
     bool node;        // it must be a node's
+    bool revokes;     // `authorities` must have a valid revocation list of its issuer, and that must not name it
     const char *host; // if set, it must have this name or address
     // A time that is known to have passed. While the clock is earlier, expiry is judged by this time instead, and no
     // certificate is too new.

@@ -78,6 +78,22 @@ EVP_PKEY *sk_x509_read_key(const char *path, sk_tls_problem *problem)
     return key;
 }
 
+bool sk_x509_read_revoked(const char *path, X509_STORE *store, sk_tls_problem *problem)
+{
+    FILE *file = open_file(path, problem);
+    if (!file) return false;
+    bool added = false;
+    for (X509_CRL *list; (list = sk_ssl.PEM_read_X509_CRL(file, NULL, NULL, ""));) {
+        added = sk_ssl.X509_STORE_add_crl(store, list);
+        sk_ssl.X509_CRL_free(list);
+        if (!added) break;
+    }
+    fclose(file);
+    bool whole = ERR_GET_REASON(sk_ssl.ERR_peek_error()) == PEM_R_NO_START_LINE;
+    sk_ssl.ERR_clear_error();
+    return (added && whole) || sk_tls_fail(problem, "%s is not a complete PEM file of revocation lists", path);
+}
+
 // ---- Contents ----
 
 // Leaves `out` empty unless the string is printable ASCII and fits.

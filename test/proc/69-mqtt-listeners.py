@@ -50,7 +50,7 @@ def own_certificates(site, ports, admin, authority, server):
                     "-maxfraglen", 1024, "-tlsextdebug", "-CAfile", f"{authority}.crt", data=b"", code=None)
     said = handshake(ports["rsa"])
     check("Cipher is ECDHE-RSA-AES128-GCM-SHA256" in said and "max fragment length" in said and "Verification: OK" in said, said)
-    check("Cipher is (NONE)" in handshake(ports["main"]), "mqtt-port follows tls-version-min")
+    check("Cipher is (NONE)" in handshake(ports["main"]), "the node's own certificate has no RSA")
     trust = ["--cafile", f"{authority}.crt"]
     check(publishes(ports["rsa"], *trust, "-u", "sensor", "-P", "s"), "a login over the listener's own TLS")
     device, stranger = certificate(site.path(""), "lamp", authority), site.user("sensor")

@@ -39,12 +39,12 @@ def packet(kind, body=b"", flags=0):
 
 
 class Client:
-    """`will` is topic, payload, QoS, retain and properties. Other keywords, here and below, are PROPERTIES."""
+    """`will` is topic, payload, QoS, retain and properties; `over` is a socket that is open. Other keywords, here and below, are PROPERTIES."""
 
-    def __init__(self, port, name, clean=True, version=5, will=None, keep_alive=0, login=(), bridge=False, **properties):
+    def __init__(self, port, name, clean=True, version=5, will=None, keep_alive=0, login=(), bridge=False, over=None, **properties):
         self.version, self.input, self.last_id = version, b"", 0
         try:
-            self.socket = socket.create_connection(("127.0.0.1", port), 60)
+            self.socket = over or socket.create_connection(("127.0.0.1", port), 60)
         except OSError as error:
             raise Closed from error
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -54,7 +54,8 @@ class Client:
             rest += self.properties(will[4]) + sized(will[0]) + sized(will[1])
         head = sized("MQIsdp" if version == 3 else "MQTT") + struct.pack("!BBH", version | bridge << 7, flags, keep_alive)
         self.send(packet(CONNECT, head + self.properties(properties) + rest + b"".join(map(sized, login))))
-        self.present, self.code = self.wait(CONNACK)[:2]
+        self.connack = self.wait(CONNACK)
+        self.present, self.code = self.connack[:2]
 
     def properties(self, values):
         data = b"".join(bytes([PROPERTIES[name][0]]) + (struct.pack(PROPERTIES[name][1], value) if PROPERTIES[name][1] else varint(value))

@@ -1,0 +1,21 @@
+// Opens the ports for MQTT, and at SIGHUP reads them again from the settings file. Every other change to that file is
+// named in the log, as one that takes a restart.
+#ifndef SK_DAEMON_RELOAD_H
+#define SK_DAEMON_RELOAD_H
+
+#include "daemon/options.h"
+#include "host/host.h"
+
+typedef struct sk_reload {
+    sk_options *options;
+    sk_host *host;
+    sk_log_sink *log;
+    size_t port_count;
+    uint32_t in_file[SK_SETTING_COUNT_MAX]; // a hash of each setting as the file had it when it took effect
+} sk_reload;
+
+// 0, or as for sk_host_listen. `reload` must outlive the host's run.
+int sk_reload_open(sk_reload *reload, sk_options *options, sk_host *host, sk_log_sink *log, char *problem,
+                   size_t problem_size);
+
+#endif
