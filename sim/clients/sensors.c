@@ -10,11 +10,11 @@
 
 enum { CLIENTS = SIM_SENSORS + SIM_SUBSCRIBERS, FLIGHTS = 8, SUBSCRIBE_ID = 1 };
 
-typedef struct flight {
+typedef struct unanswered {
     sim_reading *reading;
     uint16_t id;
     bool released;
-} flight;
+} unanswered;
 
 typedef struct sensor {
     uint32_t number;
@@ -33,7 +33,7 @@ typedef struct sensor {
     bool subscribed, announced, finished;
     uint32_t failures; // connections since it was last served
     uint16_t last_id;
-    flight flights[FLIGHTS]; // oldest first
+    unanswered flights[FLIGHTS]; // oldest first
     uint32_t flight_count;
     uint8_t unreleased[(UINT16_MAX + 1) / 8]; // ids of QoS 2 that it has received
     uint64_t wake;
@@ -128,7 +128,7 @@ static void put_ack(sim_sensors *sensors, const sensor *one, sk_mqtt_type type, 
     sk_mqtt_put_ack(&sensors->bytes, one->version, type, id, SK_MQTT_SUCCESS);
 }
 
-static void put_flight(sim_sensors *sensors, const sensor *one, const flight *at, bool dup)
+static void put_flight(sim_sensors *sensors, const sensor *one, const unanswered *at, bool dup)
 {
     char topic[SIM_TOPIC_SIZE];
     sk_buffer_clear(&sensors->payload);
@@ -143,7 +143,7 @@ static void put_flight(sim_sensors *sensors, const sensor *one, const flight *at
                                            .dup = dup});
 }
 
-static flight *flight_of(sensor *one, uint16_t id)
+static unanswered *flight_of(sensor *one, uint16_t id)
 {
     for (uint32_t i = 0; i < one->flight_count; i++) {
         if (one->flights[i].id == id) return &one->flights[i];
@@ -151,7 +151,7 @@ static flight *flight_of(sensor *one, uint16_t id)
     return NULL;
 }
 
-static void end_flight(sensor *one, flight *at)
+static void end_flight(sensor *one, unanswered *at)
 {
     memmove(at, at + 1, (size_t)(one->flights + --one->flight_count - at) * sizeof *at);
 }
@@ -165,8 +165,8 @@ static bool publish(sim_sensors *sensors, sensor *one, enum sim_reading_kind kin
     if (one->reuses_ids) one->last_id = 0;
     while (flight_of(one, ++one->last_id)) continue;
     if (!one->flight_count) one->waits_since = sensors->world->now;
-    flight *at = &one->flights[one->flight_count++];
-    *at = (flight){reading, one->last_id, false};
+    unanswered *at = &one->flights[one->flight_count++];
+    *at = (unanswered){reading, one->last_id, false};
     put_flight(sensors, one, at, false);
     return true;
 }
@@ -180,7 +180,7 @@ static enum sim_reading_kind draw_kind(sim_sensors *sensors, const sensor *one)
 // Without its session it forgets QoS 2 [MQTT-3.2.2-5], and sends QoS 1 as new messages.
 static void put_flights_again(sim_sensors *sensors, sensor *one)
 {
-    for (flight *at = one->flights; at < one->flights + one->flight_count;) {
+    for (unanswered *at = one->flights; at < one->flights + one->flight_count;) {
         if (!one->present && at->reading->qos == 2) {
             end_flight(one, at);
             continue;
@@ -326,7 +326,7 @@ static void on_connack(sim_sensors *sensors, sensor *one, bool present)
 // False: nothing waits for it.
 static bool on_answer(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *packet)
 {
-    flight *at = flight_of(one, packet->id);
+    unanswered *at = flight_of(one, packet->id);
     if (!at) return false;
     sim_reading *reading = at->reading;
     if (packet->type != (reading->qos == 1 ? SK_MQTT_PUBACK : at->released ? SK_MQTT_PUBCOMP : SK_MQTT_PUBREC))
