@@ -85,6 +85,15 @@ static void hang_up(sim_agents *agents, agent *one)
     one->waiting = false;
 }
 
+void sim_agents_call_back(sim_agents *agents)
+{
+    agents->missing = "the agents are at work";
+    for (uint32_t i = 0; i < SIM_AGENTS; i++) {
+        hang_up(agents, &agents->list[i]);
+        wake_within(agents, i, SK_S / 2);
+    }
+}
+
 static void ask(sim_agents *agents, uint32_t index)
 {
     agent *one = &agents->list[index];

@@ -12,6 +12,7 @@ typedef struct sim_agents sim_agents;
 // they connect.
 sim_agents *sim_agents_open(sim_connections *connections, uint32_t client);
 void sim_agents_close(sim_agents *agents);
+void sim_agents_call_back(sim_agents *agents); // after they have left: their role is asked again what is missing
 // A SIM_WORLD_CLIENT whose `b` is 1. `founded`: the space of the run exists.
 void sim_agents_wake(sim_agents *agents, const sim_event *event, bool founded);
 void sim_agents_output(sim_agents *agents, sim_connection *connection, sk_buffer *out);

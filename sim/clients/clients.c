@@ -646,6 +646,8 @@ void sim_clients_calm(sim_clients *clients, bool calm)
 void sim_clients_stage_set(sim_clients *clients, enum sim_clients_stage stage)
 {
     bool spread = clients->stage == SIM_CLIENTS_FOUND && clients->world->swarm.crowd;
+    if (clients->sensors && stage == SIM_CLIENTS_PROVE && clients->stage == SIM_CLIENTS_AUDIT)
+        sim_agents_call_back(clients->agents);
     clients->stage = stage;
     for (uint32_t i = 0; i <= clients->count; i++) {
         client *one = &clients->list[i];

@@ -30,7 +30,7 @@ typedef struct sensor {
     sk_ns accepted_at; // 0: not yet
     sk_ns waits_since; // for an answer
     bool present;      // its session
-    bool subscribed, announced, finished;
+    bool subscribed, announced, finished, has_been_away;
     uint32_t failures; // connections since it was last served
     uint16_t last_id;
     unanswered flights[FLIGHTS]; // oldest first
@@ -59,10 +59,15 @@ static bool subscribes(const sensor *one)
     return one->place != SIM_PLACES;
 }
 
+static void wake_after(sim_sensors *sensors, sensor *one, sk_ns time)
+{
+    sim_world_push(sensors->world, sensors->world->now + time, SIM_WORLD_CLIENT, one->number, SIM_SENSORS_WAKE,
+                   ++one->wake, NULL);
+}
+
 static void wake_within(sim_sensors *sensors, sensor *one, sk_ns time)
 {
-    sim_world_push(sensors->world, sensors->world->now + 1 + sk_prng_below(&sensors->prng, time), SIM_WORLD_CLIENT,
-                   one->number, SIM_SENSORS_WAKE, ++one->wake, NULL);
+    wake_after(sensors, one, 1 + sk_prng_below(&sensors->prng, time));
 }
 
 static void draw_sensor(sim_sensors *sensors, sensor *one)
@@ -77,8 +82,8 @@ static void draw_sensor(sim_sensors *sensors, sensor *one)
     one->stored = draw(sensors, 2) || one->qos == 2 || subscribes(one);
     one->registered = !one->number && sim_swarm_has_place(swarm, SIM_PLACE_TWIN);
     one->reuses_ids = draw(sensors, 2);
-    one->edge = swarm->site.edge_topics ? edge[draw(sensors, 3)] : 0;
-    one->restless = swarm->site.stuck_disk && subscribes(one) ? 0 : restless[draw(sensors, 4)];
+    one->edge = swarm->site.edge_topics ? edge[swarm->site.scene == SIM_SCENE_ABSENT_NODE ? 2 : draw(sensors, 3)] : 0;
+    one->restless = swarm->site.scene && subscribes(one) ? 0 : restless[draw(sensors, 4)];
     one->gateway = 1 + draw(sensors, sensors->world->computer_count);
 }
 
@@ -294,11 +299,18 @@ static sk_ns work(sim_sensors *sensors, sensor *one)
 void sim_sensors_wake(sim_sensors *sensors, const sim_event *event)
 {
     sensor *one = &sensors->list[event->a];
-    if (event->c != one->wake || sensors->world->outage_until) return; // the books are closed before the last power cut
+    if (event->c != one->wake) return;
     bool begun = sim_conservation_has_begun(sensors->books), healed = sensors->world->healed;
     sk_ns pause = 200 * SK_MS;
     report(sensors, one);
     if (one->accepted_at && !one->announced) one->announced = publish(sensors, one, SIM_READING_ONLINE);
+    if (begun && subscribes(one) && sensors->world->swarm.site.scene == SIM_SCENE_BACKLOG && !one->has_been_away) {
+        one->has_been_away = true;
+        flush(sensors, one, true);
+        forget_connection(sensors, one);
+        wake_after(sensors, one, sensors->world->swarm.phases[1].length - SK_S);
+        return;
+    }
     if (!one->connection) {
         if (begun || (subscribes(one) && sim_conservation_is_set_up(sensors->books))) come(sensors, one);
     } else if (begun && !healed) {
@@ -378,7 +390,7 @@ static void on_publish(sim_sensors *sensors, sensor *one, const sk_mqtt_publish 
 static bool on_packet(sim_sensors *sensors, sensor *one, const sk_mqtt_packet *packet)
 {
     if ((packet->type == SK_MQTT_CONNACK) == (one->accepted_at != 0)) return false;
-    if (packet->reason == SK_MQTT_QUOTA_EXCEEDED) sim_world_reach(sensors->world, SIM_SOMETIMES_SITE_PUSHED_BACK);
+    if (packet->reason == SK_MQTT_QUOTA_EXCEEDED) sim_conservation_pushed_back(sensors->books, one->number);
     switch (packet->type) {
     case SK_MQTT_CONNACK:
         if (!packet->reason) on_connack(sensors, one, packet->session_present);

@@ -47,6 +47,26 @@ static void draw_memory(sim_swarm *swarm, sk_prng *prng)
     uint32_t stream = site->padding ? 192 << 10 : 64 << 10, rest = one_of(prng, 48 << 10, 64 << 10, 128 << 10);
     swarm->space_memory_max = rest + (site->places & PLACE(STREAM) && !site->uplink ? stream : 0);
     site->far_memory_max = (64 << 10) + (site->places & PLACE(FAR_STREAM) ? stream : 0);
+    site->edge_memory_max = 512 << 10;
+}
+
+// Nothing is full in the last two scenes.
+static void draw_scene(sim_swarm *swarm, sk_prng *prng)
+{
+    sim_swarm_site *site = &swarm->site;
+    enum sim_scene scene = (enum sim_scene)sk_prng_between(prng, SIM_SCENE_STUCK_DISK, SIM_SCENE_BACKLOG);
+    if (!percent(prng, 10) || swarm->node_count < 3 || swarm->preset.failure != SIM_FAILURE_DRAWN) return;
+    site->scene = scene;
+    site->places |= PLACE(SUBSCRIBER_A);
+    if (scene == SIM_SCENE_STUCK_DISK) return;
+    bool absent = scene == SIM_SCENE_ABSENT_NODE;
+    *site = (sim_swarm_site){.on = true,
+                             .scene = scene,
+                             .places = PLACE(SUBSCRIBER_A) | (absent ? PLACE(STREAM) : 0),
+                             .edge_topics = absent,
+                             .far_memory_max = site->far_memory_max,
+                             .edge_memory_max = 32 << 10};
+    swarm->space_memory_max = 2 << 20;
 }
 
 // None of them destroys what only one disk has, which a crdt space does not promise to survive.
@@ -82,20 +102,20 @@ static void draw_faults(sim_swarm *swarm, sk_prng *prng)
         {SIM_FAULT_DISK_SLOW, 10},
     };
     uint32_t density = one_of(prng, 40, 100, 100);
-    swarm->site.stuck_disk = swarm->node_count > 2 && swarm->site.places & PLACE(SUBSCRIBER_A) && percent(prng, 8) &&
-                             sim_preset_allows(&swarm->preset, SIM_FAULT_DISK_FULL);
+    enum sim_scene scene = swarm->site.scene;
     for (int i = 0; i < SIM_FAULT_END; i++) swarm->fault[i] = false;
-    for (size_t i = 0; i < sizeof rows / sizeof *rows && !swarm->site.stuck_disk; i++) {
+    for (size_t i = 0; i < sizeof rows / sizeof *rows && !scene; i++) {
         bool drawn = percent(prng, rows[i].chance * density / 100);
         bool needs_peers = sim_fault_domain_of(rows[i].fault) == SIM_DOMAIN_NETWORK;
         swarm->fault[rows[i].fault] =
             drawn && sim_preset_allows(&swarm->preset, rows[i].fault) && (swarm->node_count > 1 || !needs_peers);
     }
-    swarm->fault[SIM_FAULT_DISK_FULL] |= swarm->site.stuck_disk;
+    swarm->fault[SIM_FAULT_DISK_FULL] |= scene == SIM_SCENE_STUCK_DISK;
+    swarm->fault[SIM_FAULT_KILL] |= scene == SIM_SCENE_ABSENT_NODE;
     swarm->phase_count = 2;
     swarm->phases[0] = (sim_swarm_phase){.length = 500 * SK_MS};
     swarm->phases[1] = (sim_swarm_phase){.length = sk_prng_between(prng, 6 * SK_S, 9 * SK_S), .storm = true};
-    swarm->fault_mean = (swarm->site.stuck_disk ? 200 : one_of(prng, 500, 1000, 2000)) * SK_MS;
+    swarm->fault_mean = (scene ? 200 : one_of(prng, 500, 1000, 2000)) * SK_MS;
     swarm->fault_hold = one_of(prng, 500, 1500, 3000) * SK_MS;
     swarm->delay_mean = (swarm->fault[SIM_FAULT_NET_DELAY] ? one_of(prng, 1000, 5000, 20000) : 200) * SK_US;
     swarm->loss = swarm->fault[SIM_FAULT_NET_LOSS] ? one_of(prng, 1000, 10000, 50000) : 0;
@@ -110,7 +130,7 @@ static void draw_faults(sim_swarm *swarm, sk_prng *prng)
 // Short timeouts, so that a node is cut off within a storm; and few snapshots of whole spaces, which cost the most.
 static void draw_nodes(sim_swarm *swarm, sk_prng *prng)
 {
-    swarm->request_timeout = (swarm->site.stuck_disk ? 300 : one_of(prng, 300, 500, 500)) * SK_MS;
+    swarm->request_timeout = (swarm->site.scene ? 300 : one_of(prng, 300, 500, 500)) * SK_MS;
     swarm->timing.heartbeat_active = 50 * SK_MS;
     swarm->timing.heartbeat_idle = 100 * SK_MS;
     swarm->timing.election_min = 200 * SK_MS;
@@ -119,7 +139,8 @@ static void draw_nodes(sim_swarm *swarm, sk_prng *prng)
     swarm->seat_timeout = 200 * SK_MS;
     swarm->limits.log_entries_max = one_of(prng, 100, 300, 1000);
     swarm->limits.log_bytes_max = one_of(prng, 20000, 100000, 1 << 20);
-    swarm->limits.window_bytes_max = swarm->site.stuck_disk ? 2000 : one_of(prng, 8000, 65536, 1 << 20);
+    swarm->limits.window_bytes_max =
+        swarm->site.scene == SIM_SCENE_STUCK_DISK ? 2000 : one_of(prng, 8000, 65536, 1 << 20);
     swarm->limits.message_bytes_max = one_of(prng, 1000, 4096, 65536);
     swarm->limits.inflight_bytes_max = 8 * swarm->limits.message_bytes_max;
     swarm->limits.pending_max = one_of(prng, 16, 1024, 1024);
@@ -144,6 +165,7 @@ void sim_shape_site(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *giv
     swarm->site.on = true;
     draw_parts(&swarm->site, &prng);
     draw_memory(swarm, &prng);
+    draw_scene(swarm, &prng);
     draw_faults(swarm, &prng);
     draw_nodes(swarm, &prng);
 }

@@ -108,8 +108,17 @@ enum sim_place {
     SIM_PLACES
 };
 
+// A few runs have one lasting trouble in place of a storm, so that it is clear what must go on meanwhile.
+enum sim_scene {
+    SIM_SCENE_STORM,
+    SIM_SCENE_STUCK_DISK,  // one disk takes no writes
+    SIM_SCENE_ABSENT_NODE, // while the crdt space is small
+    SIM_SCENE_BACKLOG,     // the first subscriber is away, and its backlog grows beyond client-output-max
+};
+
 typedef struct sim_swarm_site {
     bool on;
+    enum sim_scene scene;
     uint32_t places;  // a bit for each that this run has
     bool edge_topics; // some topics work while cut off
     bool wills;       // and sensors retain their presence there
@@ -118,9 +127,8 @@ typedef struct sim_swarm_site {
     bool program;          // it publishes by MQTT PUBLISH
     bool fills, fills_far; // that space is full at times
     bool long_range;
-    bool stuck_disk; // the only fault: one disk is full for long
     uint32_t padding;
-    uint32_t far_memory_max;
+    uint32_t far_memory_max, edge_memory_max;
 } sim_swarm_site;
 
 typedef struct sim_swarm {

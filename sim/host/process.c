@@ -371,6 +371,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
         config->mqtt.progress_interval = swarm->mqtt.progress_interval;
         config->mqtt.save_interval = swarm->mqtt.save_interval;
     }
+    if (swarm->site.scene == SIM_SCENE_BACKLOG) config->client_output_max = 4096;
     config->seed = seed;
     config->signer = sim_stub_signer(computer->id);
     config->process_id = computer->id;

@@ -387,5 +387,15 @@ static void check_starving(sim_conservation *books, enum sim_place place, sk_ns 
 void sim_conservation_subscriber(sim_conservation *books, enum sim_place place, sk_ns since, bool present)
 {
     if (!present && are_queues_full(books)) excuse_backlog(books, place);
-    if (since && books->world->swarm.site.stuck_disk && place != SIM_PLACE_GROUP) check_starving(books, place, since);
+    if (since && books->world->swarm.site.scene == SIM_SCENE_STUCK_DISK && place != SIM_PLACE_GROUP)
+        check_starving(books, place, since);
+}
+
+void sim_conservation_pushed_back(sim_conservation *books, uint32_t client)
+{
+    enum sim_scene scene = books->world->swarm.site.scene;
+    sim_world_reach(books->world, SIM_SOMETIMES_SITE_PUSHED_BACK);
+    if (scene == SIM_SCENE_ABSENT_NODE || scene == SIM_SCENE_BACKLOG)
+        sim_world_fail(books->world, SIM_VERDICT_STUCK, "MQTT client %" PRIu32 " is told that a quota is exceeded, %s",
+                       client, scene == SIM_SCENE_BACKLOG ? "though it reads at once" : "though no message waits");
 }

@@ -8,7 +8,7 @@
 //  4. Each sample that crosses a rule's threshold has its alarm, and no other has one.
 //  5. Subscribers have last heard that a connected sensor is online.
 //  6. Nothing stands still: once all is healed, 1 to 5 come true without help. A node whose disk is stuck does not keep
-//     its subscribers waiting.
+//     its subscribers waiting. Neither a long backlog nor an absent node gets a client closed.
 //
 // There is one excuse, a bound that the user set: the queue of a subscriber that is absent while it overflows. The
 // nodes' counters of what they have dropped are not looked at.
@@ -97,5 +97,6 @@ void sim_conservation_heard(sim_conservation *books, enum sim_place place, uint6
 void sim_conservation_heard_presence(sim_conservation *books, enum sim_place place, uint64_t sensor, bool online);
 // A subscriber's state. `since`: when its connection was accepted; 0: it has none. `present`: with its session.
 void sim_conservation_subscriber(sim_conservation *books, enum sim_place place, sk_ns since, bool present);
+void sim_conservation_pushed_back(sim_conservation *books, uint32_t client); // with reason 0x97
 
 #endif

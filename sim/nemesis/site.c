@@ -9,7 +9,7 @@
 
 bool sim_nemesis_is_for_site(const sim_world *world, enum sim_fault fault)
 {
-    return world->swarm.site.stuck_disk || (world->swarm.site.on && sim_fault_class_of(fault) == SIM_CLASS_WALL);
+    return world->swarm.site.scene || (world->swarm.site.on && sim_fault_class_of(fault) == SIM_CLASS_WALL);
 }
 
 static bool clocks_are_settled(const sim_world *world)
@@ -49,18 +49,20 @@ static bool mislead(sim_nemesis *nemesis, enum sim_fault fault)
     return true;
 }
 
-// Until all is healed.
-static bool fill_disk(sim_nemesis *nemesis)
+// It lasts until all is healed.
+static bool set_scene(sim_nemesis *nemesis, enum sim_fault fault)
 {
-    sim_disk *drive = nemesis->world->computers[sim_nemesis_some(nemesis)].drive;
-    if (nemesis->world->faults[SIM_FAULT_DISK_FULL]) return false;
-    sim_disk_rule(drive, SIM_DISK_FAIL, 1u << SK_DISK_WRITE | 1u << SK_DISK_CREATE, 1, SIM_DISK_FOREVER, SK_ENOSPC);
+    sim_computer *computer = &nemesis->world->computers[sim_nemesis_some(nemesis)];
+    unsigned writes = 1u << SK_DISK_WRITE | 1u << SK_DISK_CREATE;
+    if (nemesis->world->faults[fault]) return false;
+    if (fault == SIM_FAULT_KILL) sim_computer_kill(computer, false);
+    else sim_disk_rule(computer->drive, SIM_DISK_FAIL, writes, 1, SIM_DISK_FOREVER, SK_ENOSPC);
     return true;
 }
 
 bool sim_nemesis_strike_site(sim_nemesis *nemesis, enum sim_fault fault)
 {
-    return fault == SIM_FAULT_DISK_FULL ? fill_disk(nemesis) : mislead(nemesis, fault);
+    return nemesis->world->swarm.site.scene ? set_scene(nemesis, fault) : mislead(nemesis, fault);
 }
 
 // The writes that its replica of the crdt space has. NULL: that is not known, or not all are on its disk.

@@ -86,8 +86,8 @@ static void write_setup(const sim_role_call *call, sk_buffer *out)
     const sim_swarm_site *site = &call->world->swarm.site;
     sk_buffer_printf(out, "SPACE CREATE far PREFIX far/ PROTOCOL raft OPTION memory-max %" PRIu32 "\n",
                      site->far_memory_max);
-    sk_buffer_printf(out, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION memory-max 512kb%s\n",
-                     site->edge_topics ? " mqtt yes" : "");
+    sk_buffer_printf(out, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION memory-max %" PRIu32 "%s\n",
+                     site->edge_memory_max, site->edge_topics ? " mqtt yes" : "");
     if (has(call, SIM_PLACE_STREAM)) sk_buffer_append_text(out, "MQTT LINK +/r/+ STREAM all MAXLEN 100000\n");
     if (has(call, SIM_PLACE_FAR_STREAM)) sk_buffer_append_text(out, "MQTT LINK +/r/+ STREAM far/all MAXLEN 100000\n");
     write_series_link(call, SIM_PLACE_SERIES, "", out);
@@ -438,7 +438,12 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
 
 static const char *missing(const sim_role_call *call)
 {
-    const site_state *state = call->state;
+    site_state *state = call->state;
+    if (call->world->outage_until > state->healed_at) { // all power has failed once more
+        state->healed_at = call->world->outage_until;
+        state->whole_rounds = 0;
+        state->place = 0;
+    }
     return state->whole_rounds >= 2 ? NULL : state->missing;
 }
 
