@@ -11,8 +11,9 @@
 enum { READINGS_MAX = 1000, WORK_READINGS = 700, WRONG_CLOCKS_MAX = 8 };
 enum { HOT_APART = 8 };          // acknowledged readings of one series
 enum { QUEUED_BYTES_MAX = 200 }; // that a queued message takes besides its payload
-// A node learns the others' clocks from frames that may be late, and cannot know for how long it was off.
-enum { TIME_SLACK_MS = 1000, MISLED_SLACK_MS = 10000 };
+// Readings that come together take the next free milliseconds of their series. With a wrong clock, a node goes by
+// frames that may be late, and cannot know for how long it was off.
+enum { TIME_SLACK_MS = 2000, MISLED_SLACK_MS = 10000 };
 
 static const uint32_t in_default = PLACE(STREAM) | PLACE(SERIES) | PLACE(STAMPED_SERIES) | PLACE(ALARMS) |
                                    PLACE(SUBSCRIBER_A) | PLACE(SUBSCRIBER_B) | PLACE(GROUP) | PLACE(PAGER);
