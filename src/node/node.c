@@ -8,6 +8,7 @@
 #include "node/client/dialect.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
+#include "node/members/wall.h"
 #include "node/command/report.h"
 #include "node/command/config.h"
 #include "node/command/signed_heads.h"
@@ -502,7 +503,7 @@ bool sk_node_client_stalled(const sk_client *client)
 
 bool sk_node_client_paced(const sk_client *client)
 {
-    return client->paced;
+    return client->paced || client->quota.queue.count || (client->wait && client->wait->when == SK_WAIT_SLICES);
 }
 
 bool sk_node_client_busy(const sk_client *client)

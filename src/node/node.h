@@ -94,7 +94,8 @@ bool sk_node_has_users(const sk_node *node);            // it knows the users, a
 size_t sk_node_client_receive(sk_node *node, sk_client *client, sk_slice input);
 // True: stop reading from this client until client_resume.
 bool sk_node_client_stalled(const sk_client *client);
-bool sk_node_client_paced(const sk_client *client); // more is sent in a turn after sk_node_client_drained
+// True: more is sent in a turn after sk_node_client_drained: messages, the next part of a reply, or queued reads.
+bool sk_node_client_paced(const sk_client *client);
 // Clients are over their memory limit. Do not read long requests until the next turn has closed one.
 bool sk_node_clients_crowd(const sk_node *node);
 // True: a request has no reply yet, or a reply is not written. One made between turns waits for the next.
