@@ -496,6 +496,11 @@ void sk_node_client_gone(sk_node *node, sk_client *client)
     sk_client_gone(client);
 }
 
+uint64_t sk_node_wall_ms(sk_node *node)
+{
+    return sk_wall_look(&node->members).now_ms;
+}
+
 bool sk_node_client_stalled(const sk_client *client)
 {
     return client->stalled;

@@ -74,6 +74,9 @@ void sk_node_peer_seen(sk_node *node, sk_node_id peer, const char *address); // 
 void sk_node_peer_receive(sk_node *node, sk_node_id peer, const sk_frame *frame);
 bool sk_node_peer_shunned(const sk_node *node, sk_node_id peer); // do not dial it now: that link keeps breaking
 
+// The time of day, corrected by the other members' clocks (members/wall.h).
+uint64_t sk_node_wall_ms(sk_node *node);
+
 // The link's side of a circuit (env/host.h). Returns how much it took; the rest waits for circuit_resume.
 size_t sk_node_circuit_write(sk_node *node, sk_node_id peer, sk_slice bytes);
 void sk_node_circuit_end(sk_node *node, sk_node_id peer); // circuit_close follows

@@ -19,9 +19,11 @@
 
 typedef struct sk_own_wall {
     bool known;
-    int64_t ahead_ms; // wall clock minus monotonic clock, at the last reading
-    uint32_t sets;    // how often the wall clock has jumped since the start
-    sk_ns warned;     // when we last logged that it is wrong; 0: never
+    int64_t ahead_ms;  // wall clock minus monotonic clock, at the last reading
+    uint32_t sets;     // how often the wall clock has jumped since the start
+    sk_ns warned;      // when we last logged that it is wrong; 0: never
+    int64_t logged_ms; // the default space's agreed time of day minus the monotonic clock, if `is_logged`
+    bool is_logged;
 } sk_own_wall;
 
 typedef struct sk_peer_wall {

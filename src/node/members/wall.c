@@ -57,7 +57,7 @@ static void warn(sk_members *members, uint64_t own_ms, uint64_t now_ms)
            ((long long)own_ms - (long long)now_ms) / 1000);
 }
 
-sk_wall sk_wall_look(sk_members *members)
+static sk_wall by_clocks(sk_members *members)
 {
     uint64_t own_ms = sk_wall_own_ms(members);
     uint64_t clocks[SK_NODES_MAX];
@@ -76,5 +76,20 @@ sk_wall sk_wall_look(sk_members *members)
     if (wall.own_wrong) warn(members, own_ms, wall.now_ms);
     bool apart = wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
     wall.agreed = !apart && wall.sure_ms >= SK_WALL_BEGIN_MS && wall.most_ms < SK_WALL_END_MS;
+    return wall;
+}
+
+void sk_wall_logged(sk_members *members, int64_t wall_ms)
+{
+    members->wall.logged_ms = wall_ms - (int64_t)(members->env->now / SK_MS);
+    members->wall.is_logged = true;
+}
+
+sk_wall sk_wall_look(sk_members *members)
+{
+    sk_wall wall = by_clocks(members);
+    int64_t logged_ms = members->wall.logged_ms + (int64_t)(members->env->now / SK_MS);
+    if (wall.now_ms < SK_WALL_BEGIN_MS && members->wall.is_logged && logged_ms >= (int64_t)SK_WALL_BEGIN_MS)
+        wall.now_ms = (uint64_t)logged_ms;
     return wall;
 }

@@ -7,6 +7,9 @@
 //   sure   a majority has reached this time
 //   most   a majority has not passed this time
 //
+// A gateway without a clock battery starts in 1970. While `now` would be so certainly wrong, it goes on from the last
+// time that a majority has agreed on in the default space's log, as that space's own time does.
+//
 // Members that we have not heard from since our start do not count.
 //
 // For each peer we keep how far its clock is ahead of ours. A delayed frame can only make that smaller, so the greatest
@@ -37,6 +40,7 @@ typedef struct sk_wall {
 
 uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or wrong
 sk_wall sk_wall_look(sk_members *members);
+void sk_wall_logged(sk_members *members, int64_t wall_ms); // the present, by the default space
 void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets);
 
 #endif

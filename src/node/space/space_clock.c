@@ -78,10 +78,17 @@ static void forget_offsets_to(sk_space_clock *clock, uint64_t position)
         sk_ring_pop_front(&clock->offsets, 1);
 }
 
+static void tell_members(const sk_space_clock *clock)
+{
+    if (clock->id == SK_SPACE_DEFAULT && clock->offset.source == SK_OFFSET_AGREED)
+        sk_wall_logged(clock->members, (int64_t)sk_space_clock_now(clock) + clock->offset.ms);
+}
+
 void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t epoch)
 {
     hear(clock, epoch, clock->applied_ms);
     forget_offsets_to(clock, position);
+    tell_members(clock);
 }
 
 static sk_wall_offset offset_of(const sk_envelope *envelope)
@@ -108,6 +115,7 @@ void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epo
     if (envelope->clock_ms > clock->applied_ms) clock->applied_ms = envelope->clock_ms;
     if (envelope->flags & SK_ENVELOPE_OFFSET) clock->offset = offset_of(envelope);
     forget_offsets_to(clock, position);
+    tell_members(clock);
     // An entry of our term is applied, and so is the offset that it used.
     if (clock->leading && epoch == clock->heard_epoch) clock->whole = true;
     if (!(envelope->flags & SK_ENVELOPE_ORIGIN)) clock->advancing = false;
