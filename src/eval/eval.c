@@ -99,7 +99,7 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
 
 static void run_each(sk_eval_run *run, sk_transaction *transaction, sk_reply *reply)
 {
-    if (!sk_keyspace_admit(run->keyspace, transaction, reply)) return;
+    if (!sk_keyspace_admit(run->keyspace, &run->setup->context, transaction, reply)) return;
     sk_reply_array(reply, transaction->count);
     for (sk_slice command; !run->cancelled && sk_transaction_next(transaction, &command);) run_one(run, command, reply);
 }

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "redis/keyspace/data.h"
+#include "redis/series/room.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
@@ -61,6 +62,8 @@ bool sk_call_has_memory(sk_command_call *call)
 {
     if (!(call->command->flags & SK_COMMAND_DENY_OOM) || call->context->admitted) return true;
     if (!sk_keyspace_is_full(call->keyspace, 0)) return true;
+    if (sk_series_makes_room(call->keyspace, call->context, &(sk_request){call->command, call->argc, call->argv}))
+        return true;
     sk_reply_error(&call->reply, SK_ERR_OOM);
     return false;
 }

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
+#include "base/text.h"
 #include "base/words.h"
 #include "eval/rules/step.h"
 #include "redis/series/text.h"
@@ -45,8 +46,11 @@ static void append_json_text(sk_buffer *out, sk_slice text)
     sk_buffer_append_byte(out, '"');
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
-        if (byte < ' ' || byte == '"' || byte == '\\') sk_buffer_printf(out, "\\u%04x", byte);
-        else sk_buffer_append_byte(out, byte);
+        size_t size = byte < 0x80 ? 1 : sk_text_read_character(sk_text_after(text, i), &(uint32_t){0});
+        if (!size) sk_buffer_printf(out, "\\\\x%02x", byte); // no UTF-8: as the node's other JSON shows it
+        else if (byte < ' ' || byte == '"' || byte == '\\') sk_buffer_printf(out, "\\u%04x", byte);
+        else sk_buffer_append(out, text.data + i, size);
+        i += size ? size - 1 : 0;
     }
     sk_buffer_append_byte(out, '"');
 }

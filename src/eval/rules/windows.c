@@ -1,5 +1,6 @@
 #include <math.h>
 #include "eval/rules/step.h"
+#include "redis/ruleset/arrivals.h"
 #include "redis/series/index.h"
 
 enum { WINDOW_SAMPLES_MAX = 1000 * 1000, VISIT_WORK = 8 };
@@ -13,6 +14,7 @@ typedef struct series_visit {
     sk_series_store store;
     sk_series series;
     sk_series_reader reader;
+    sk_rule_view view;
 } series_visit;
 
 // False: there is no such series. It must be ended either way.
@@ -24,6 +26,9 @@ static bool visit_begin(series_visit *visit, sk_rule_step *step, sk_slice key)
     visit->store = sk_series_store_of(step->run->keyspace);
     sk_series_store_hold(&visit->store);
     sk_series_reader_init(&visit->reader, &visit->series);
+    const sk_command_context *context = &step->run->setup->context;
+    visit->view =
+        (sk_rule_view){step->rule, &visit->track, &visit->reader, step->now_ms, context->clock_ms, context->level};
     step->run->keyspace->machine.work += VISIT_WORK;
     if (sk_series_get(&visit->store, key, &visit->series)) return true;
     visit->series = (sk_series){0};
@@ -46,43 +51,12 @@ static bool emit(series_visit *visit, sk_rule_event event)
 
 // ---- Windows ----
 
-// The first window from track.next on that has a sample.
-static uint64_t find_pending(series_visit *visit)
+// A window or a sample has this value, which makes an event. False: the step is held.
+static bool announce(series_visit *visit, uint64_t time, double value)
 {
-    sk_sample sample;
-    uint64_t next = visit->track.next;
-    if (!sk_rule_has_windows(visit->rule) ||
-        !sk_series_first_from(&visit->reader, sk_rule_window(visit->rule, next).from, &sample))
-        return SK_RULE_NEVER;
-    uint64_t end = sk_rule_first_end(visit->rule, sample.time);
-    return end > next ? end : next;
-}
-
-// Does this value begin or end an alarm? NaN does neither.
-static bool crosses(const sk_rule *rule, bool firing, double value)
-{
-    if (rule->threshold == SK_RULE_ABOVE) return firing ? value <= rule->clear : value > rule->limit;
-    return firing ? value >= rule->clear : value < rule->limit;
-}
-
-// False: the step is held.
-static bool fire(series_visit *visit, uint64_t end)
-{
-    const sk_rule *rule = visit->rule;
-    sk_window window = sk_rule_window(rule, end), rest = window;
-    sk_aggregate aggregate = {0};
-    sk_rule_event event = {.kind = "window", .time = end - !rule->window_ms, .value = NAN};
-    visit->reader.work = 0;
-    if (!sk_series_aggregate(&visit->reader, &rest, 2 * (uint64_t)WINDOW_SAMPLES_MAX, &aggregate) ||
-        aggregate.count > WINDOW_SAMPLES_MAX)
-        event.error = "ERR the window has more than a million samples";
-    visit->step->run->keyspace->machine.work += 1 + (aggregate.count + aggregate.nans) / SK_SERIES_WORK_SAMPLES;
-    if (event.error) return emit(visit, event);
-    if (!sk_aggregate_is_filled(&aggregate, rule->aggregator)) return true;
-    event.value = sk_series_window_value(&visit->reader, window, &aggregate, rule->aggregator);
-    if (!rule->threshold) return emit(visit, event);
+    sk_rule_event event = {.kind = "window", .time = time, .value = value};
+    if (!visit->rule->threshold) return emit(visit, event);
     bool firing = visit->track.flags & SK_TRACK_FIRING;
-    if (!crosses(rule, firing, event.value)) return true;
     event.kind = firing ? "resolved" : "firing";
     event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
     if (!emit(visit, event)) return false;
@@ -90,30 +64,40 @@ static bool fire(series_visit *visit, uint64_t end)
     return true;
 }
 
-// True: no more are due.
-static bool fire_due(series_visit *visit)
+// False: the step is held.
+static bool fire(series_visit *visit, uint64_t end)
+{
+    uint64_t time = end - !visit->rule->window_ms, work = 0;
+    double value;
+    enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
+    visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
+    if (verdict != SK_RULE_TOO_LARGE) return verdict == SK_RULE_QUIET || announce(visit, time, value);
+    const char *error = "ERR the window has more than a million samples";
+    return emit(visit, (sk_rule_event){.kind = "window", .time = time, .value = NAN, .error = error});
+}
+
+// True: no more are due, of those that end by `last`.
+static bool fire_due(series_visit *visit, uint64_t last)
 {
     sk_rule_step *step = visit->step;
     for (uint64_t end;; step->tally.counts[SK_RULE_INPUTS]++) {
-        end = find_pending(visit);
-        if (sk_rule_window_due(visit->rule, end, visit->series.newest.time) > step->now_ms) return true;
+        end = sk_rule_pending(&visit->view, visit->track.next);
+        if (end > last || sk_rule_closes(&visit->view, end) > step->now_ms) return true;
         if (!sk_rule_step_goes_on(step) || !fire(visit, end)) return false;
         visit->track.next = end + sk_rule_every(visit->rule);
+        visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
     }
 }
 
-// ---- Absence ----
-
-static bool is_silent(const series_visit *visit)
-{
-    return visit->track.seen + visit->rule->idle_ms <= visit->step->now_ms;
-}
+// ---- One series ----
 
 static bool change_presence(series_visit *visit, bool absent, double value)
 {
     const sk_rule *rule = visit->rule;
     sk_rule_track *track = &visit->track;
-    if (!rule->idle_ms || absent != is_silent(visit) || absent == ((track->flags & SK_TRACK_ABSENT) != 0)) return true;
+    if (!rule->idle_ms || absent != sk_rule_is_silent(&visit->view) ||
+        absent == ((track->flags & SK_TRACK_ABSENT) != 0))
+        return true;
     sk_rule_event event = {
         .kind = absent ? "absent" : "present", .time = track->seen + (absent ? rule->idle_ms : 0), .value = value};
     if (!rule->threshold) event.patch = absent ? SK_RULE_PATCH_FIRING : SK_RULE_PATCH_RESOLVED;
@@ -122,65 +106,56 @@ static bool change_presence(series_visit *visit, bool absent, double value)
     return true;
 }
 
-static uint64_t presence_due(series_visit *visit)
-{
-    sk_sample sample;
-    if (!visit->rule->idle_ms) return SK_RULE_NEVER;
-    if (!(visit->track.flags & SK_TRACK_ABSENT)) return visit->track.seen + visit->rule->idle_ms;
-    if (!is_silent(visit)) return 0;
-    return sk_series_first_from(&visit->reader, visit->track.seen + 1, &sample) ? sample.time : SK_RULE_NEVER;
-}
-
-// ---- One series ----
-
-static void begin_track(series_visit *visit)
-{
-    sk_rule_track *track = &visit->track;
-    uint64_t now_ms = visit->step->now_ms, from = track->next < now_ms ? track->next : now_ms;
-    track->next = sk_rule_first_end(visit->rule, from > visit->rule->late_ms ? from - visit->rule->late_ms : 0);
-    // A series that has never had a sample is given IDLE from now on.
-    bool filled = sk_series_last_until(&visit->reader, now_ms, &(sk_sample){0});
-    track->seen = filled || (track->flags & SK_TRACK_ABSENT) ? 0 : now_ms;
-    track->flags &= ~(uint64_t)SK_TRACK_FRESH;
-}
-
 static void advance(series_visit *visit)
 {
-    sk_sample last = {.value = NAN};
-    if (visit->track.flags & SK_TRACK_FRESH) begin_track(visit);
-    if (sk_series_last_until(&visit->reader, visit->step->now_ms, &last) && last.time > visit->track.seen)
-        visit->track.seen = last.time;
-    if (change_presence(visit, false, last.value) && fire_due(visit)) change_presence(visit, true, NAN);
+    double last = sk_rule_look(&visit->view);
+    if (change_presence(visit, false, last) && fire_due(visit, SK_RULE_NEVER)) change_presence(visit, true, NAN);
+}
+
+// The first of the rule's queue, after what came before it. False: it must wait for another step.
+static bool take_arrival(series_visit *visit, const sk_rule_arrival *arrival)
+{
+    sk_rule_track *track = &visit->track;
+    if (!change_presence(visit, false, arrival->sample.value) || !fire_due(visit, arrival->after + 1)) return false;
+    if (!sk_rule_arrival_makes_event(visit->rule, track, arrival)) return true;
+    if (!announce(visit, arrival->sample.time, arrival->sample.value)) return false;
+    track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+    if (arrival->is_late && (track->flags & SK_TRACK_FIRING)) track->flags |= SK_TRACK_RAISED_LATE;
+    return true;
 }
 
 // From the series as it is now, since the rule's own effects may have written to it.
-static void plan(series_visit *visit)
+static void plan(series_visit *visit, bool dequeued)
 {
-    sk_rule_track track = visit->track, stored;
+    sk_rule_track *track = &visit->track, stored;
     sk_rule_step *step = visit->step;
+    uint64_t work = 0;
     (void)sk_rule_track_get(step->run->keyspace, visit->rule->id, visit->key, &stored);
-    track.depth = stored.depth;
-    track.flags |= stored.flags & SK_TRACK_GONE;
+    track->depth = stored.depth;
+    track->flags |= stored.flags & SK_TRACK_GONE;
+    track->silent_at = stored.silent_at;
+    track->queued = stored.queued - (dequeued && stored.queued);
     sk_series_store_release(&visit->store);
-    track.due = 0;
-    if (visit_begin(visit, step, visit->key) && !(track.flags & SK_TRACK_GONE)) {
-        track.pending = find_pending(visit);
-        uint64_t of_window = sk_rule_window_due(visit->rule, track.pending, visit->series.newest.time);
-        uint64_t of_presence = presence_due(visit);
-        track.due = of_window < of_presence ? of_window : of_presence;
-    }
-    sk_rule_track_put(&step->editor, visit->rule->id, visit->key, &track);
+    track->due = track->timer = 0;
+    if (visit_begin(visit, step, visit->key) && !(track->flags & SK_TRACK_GONE))
+        step->tally.counts[SK_RULE_INPUTS] += sk_rule_plan(&visit->view, true, &work);
+    step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+    sk_rule_track_put(&step->editor, visit->rule->id, visit->key, track);
 }
 
-static void visit_series(sk_rule_step *step, sk_slice key)
+// With an arrival, only as far as that.
+static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival *arrival)
 {
     series_visit visit;
     sk_rule_track *track = &visit.track;
-    bool exists = visit_begin(&visit, step, key);
+    bool exists = visit_begin(&visit, step, key), dequeued = arrival;
     (void)sk_rule_track_get(step->run->keyspace, step->rule->id, key, track);
-    if (exists && !(track->flags & SK_TRACK_GONE) && may_read(step, key)) {
-        advance(&visit);
-        plan(&visit);
+    if (arrival && !track->queued) {
+        // Its series has been deleted, or hidden from the user.
+    } else if (exists && !(track->flags & SK_TRACK_GONE) && may_read(step, key)) {
+        if (arrival) dequeued = take_arrival(&visit, arrival);
+        else advance(&visit);
+        plan(&visit, dequeued);
     } else if (!(track->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT)) ||
                emit(&visit, (sk_rule_event){.kind = "dropped", .time = step->now_ms, .value = NAN})) {
         // One that the user may not read is looked at again with its next sample.
@@ -189,6 +164,7 @@ static void visit_series(sk_rule_step *step, sk_slice key)
         bool is_hidden = exists && !(track->flags & SK_TRACK_GONE);
         sk_rule_track_put(&step->editor, step->rule->id, key, is_hidden ? &hidden : NULL);
     }
+    if (dequeued) sk_rule_arrival_remove_first(&step->editor, step->rule->id);
     sk_series_store_release(&visit.store);
 }
 
@@ -244,11 +220,16 @@ void sk_rule_windows_step(sk_rule_step *step)
     sk_value position;
     sk_buffer key = {0};
     if (sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = step->rule->id), &position)) scan(step, &position);
-    for (sk_slice first;
-         sk_rule_step_goes_on(step) && sk_rule_agenda_first(keyspace, step->rule->id, &first) <= step->now_ms;) {
+    while (sk_rule_step_goes_on(step)) {
+        sk_slice first;
+        sk_rule_arrival arrival;
+        bool queued = sk_rule_arrival_first(keyspace, step->rule->id, &first, &arrival);
+        if (!queued && sk_rule_agenda_first(keyspace, step->rule->id, &first) > step->now_ms &&
+            sk_rule_timer_first(keyspace, step->rule->id, &first) > step->run->setup->context.clock_ms)
+            break;
         sk_buffer_clear(&key);
         sk_buffer_append_slice(&key, first);
-        visit_series(step, sk_buffer_slice(&key));
+        visit_series(step, sk_buffer_slice(&key), queued ? &arrival : NULL);
     }
     sk_buffer_deinit(&key);
 }
@@ -264,9 +245,13 @@ void sk_rule_windows_try(sk_rule_step *step, uint64_t from, uint64_t to)
         series_visit visit;
         bool exists = visit_begin(&visit, step, walk.search.key);
         visit.track = (sk_rule_track){.next = sk_rule_first_end(step->rule, from)};
-        for (uint64_t end;
-             exists && sk_rule_step_goes_on(step) && (end = find_pending(&visit)) <= last && fire(&visit, end);)
+        while (exists && sk_rule_step_goes_on(step)) {
+            uint64_t end = sk_rule_pending(&visit.view, visit.track.next);
+            if (end > last) break;
+            bool is_to_come = end > step->now_ms && sk_rule_window(step->rule, end).from > visit.series.newest.time;
+            if (is_to_come || !fire(&visit, end)) break;
             visit.track.next = end + sk_rule_every(step->rule);
+        }
         sk_series_store_release(&visit.store);
     }
     sk_series_store_release(&walk.store);

@@ -82,10 +82,11 @@ static void take_replies(rule_runner *runner, sk_ns now)
 
 // ---- What is due. These return when to look again ----
 
-static sk_ns time_of(const sk_space *space, uint64_t due_ms)
+// `offset_ms` is what the time's clock is ahead of the space's.
+static sk_ns time_of(const sk_space *space, uint64_t due_ms, int64_t offset_ms)
 {
     if (due_ms == SK_RULE_NEVER) return SK_NEVER;
-    int64_t wall_ms = (int64_t)sk_space_clock_now(&space->clock) + space->clock.offset.ms;
+    int64_t wall_ms = (int64_t)sk_space_clock_now(&space->clock) + offset_ms;
     uint64_t now_ms = wall_ms > 0 ? (uint64_t)wall_ms : 0, left_ms = due_ms > now_ms ? due_ms - now_ms : 0;
     return space->env->now + (sk_ns)(left_ms < SLEEP_MAX_MS ? left_ms : SLEEP_MAX_MS) * SK_MS;
 }
@@ -99,11 +100,12 @@ static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace 
     uint64_t count = sk_rule_row_count(keyspace, SK_RULE_ROW(RULE, .id = 0));
     for (size_t i = 1; i <= JOBS; i++) {
         size_t job = (runner->job + i) % JOBS;
-        uint64_t due_ms = SK_RULE_NEVER;
-        if (job < count && sk_rule_at(keyspace, job, &rule) && !rule.paused) due_ms = sk_rule_due(keyspace, &rule);
+        bool runs = job < count && sk_rule_at(keyspace, job, &rule) && !rule.paused;
+        uint64_t due_ms = runs ? sk_rule_due(keyspace, &rule) : SK_RULE_NEVER;
+        uint64_t timer_ms = runs ? sk_rule_timer_first(keyspace, rule.id, &(sk_slice){0}) : SK_RULE_NEVER;
         if (job == JOB_SWEEP && sk_rule_row_count(keyspace, SK_RULE_ROW(GARBAGE, .id = 0))) due_ms = 0;
         if (job == JOB_SENT && runner->receipt.size) due_ms = 0;
-        sk_ns at = time_of(space, due_ms);
+        sk_ns at = sk_earlier(time_of(space, due_ms, space->clock.offset.ms), time_of(space, timer_ms, 0));
         if (at < runner->pauses[job].until) at = runner->pauses[job].until;
         first = sk_earlier(first, at);
         if (at > space->env->now) continue;

@@ -140,11 +140,11 @@ static void keep(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice byt
     add_keys(keyspace, SK_TABLE_LOCKED, bytes, name);
 }
 
-static void on_prepare(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes, unsigned level,
-                       sk_reply *reply)
+static void on_prepare(sk_keyspace *keyspace, const sk_commit_step *step, sk_slice bytes,
+                       const sk_command_context *context, sk_reply *reply)
 {
     if (!sk_prepared_has(keyspace, &step->id, step->part)) {
-        if (must_wait(keyspace, step, bytes, level)) {
+        if (must_wait(keyspace, step, bytes, context->level)) {
             claim(keyspace, step, bytes);
             sk_buffer_append_text(reply->out, SK_REPLY_LOCKED);
             return;
@@ -152,7 +152,7 @@ static void on_prepare(sk_keyspace *keyspace, const sk_commit_step *step, sk_sli
         end_claim(keyspace, step);
         sk_transaction transaction = {0};
         sk_transaction_read(bytes, &transaction);
-        if (!sk_keyspace_admit(keyspace, &transaction, reply)) return;
+        if (!sk_keyspace_admit(keyspace, context, &transaction, reply)) return;
         keep(keyspace, step, bytes);
     }
     sk_buffer_append_text(reply->out, SK_REPLY_YES);
@@ -203,7 +203,7 @@ void sk_prepared_apply(sk_keyspace *keyspace, const sk_command_context *context,
     if (!sk_commit_step_read(bytes, &step) || step.kind > SK_STEP_CLAIM) {
         sk_reply_error(&reply, "ERR malformed command");
     } else if (step.kind == SK_STEP_PREPARE) {
-        on_prepare(keyspace, &step, bytes, context->level, &reply);
+        on_prepare(keyspace, &step, bytes, context, &reply);
     } else if (step.kind == SK_STEP_CLAIM) {
         claim(keyspace, &step, bytes);
         sk_buffer_append_text(out, SK_REPLY_DONE);

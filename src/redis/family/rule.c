@@ -73,15 +73,23 @@ static void reply_alarms(sk_command_call *call, const char *name, const char *li
     call->steps += (size_t)listed;
 }
 
+static const char *state_of(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    if (rule->paused) return "paused";
+    if (sk_rule_is_failing(keyspace, rule)) return "failing";
+    bool searches = sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0});
+    bool has_input = rule->of_stream || searches || sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id));
+    return has_input ? "running" : "unmatched";
+}
+
 static void reply_info(sk_command_call *call, const sk_rule *rule)
 {
     static const char *const counts[SK_RULE_COUNTS] = {"inputs", "events", "failed", "late_samples", "lost"};
     const sk_keyspace *keyspace = call->keyspace;
     sk_reply *reply = &call->reply;
-    const char *state = rule->paused ? "paused" : sk_rule_is_failing(keyspace, rule) ? "failing" : "running";
     sk_reply_map(reply, INFO_PAIRS);
     reply_text(reply, "name", rule->name);
-    reply_text(reply, "state", sk_slice_text(state));
+    reply_text(reply, "state", sk_slice_text(state_of(keyspace, rule)));
     reply_definition(reply, rule);
     reply_number(reply, "series", sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id)));
     reply_alarms(call, "firing", "firing_series", SK_RULE_ROW(FIRING, .id = rule->id));

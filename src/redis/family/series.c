@@ -71,6 +71,7 @@ void sk_run_ts_alter(sk_command_call *call)
         sk_series_writes writes;
         sk_series_begin(&writes, call->keyspace, call->context);
         sk_series_open(&writes, call->argv[1]);
+        writes.writer.spares &= options.settings.retention_ms == series.settings.retention_ms;
         writes.writer.series.settings = options.settings;
         writes.altered = true;
         if (options.has_labels) sk_series_writer_set_labels(&writes.writer, sk_buffer_slice(&options.labels));
@@ -161,6 +162,7 @@ void sk_run_ts_ingest(sk_command_call *call)
         sk_batch_open(&batch, call->argv[i + 1]);
         const char *error = open_for_batch(&writes, call->argv[i], &batch.head), *first = error;
         size_t refused = error ? batch.count : 0;
+        if (!error) writes.writer.is_history = batch.head.is_history;
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample); sk_keyspace_pace(call->keyspace, 1)) {
             const char *refusal = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);
             if (refusal && !refused++) first = refusal;

@@ -3,6 +3,7 @@
 #include "redis/keyspace/lock.h"
 #include "redis/keyspace/watch.h"
 #include "redis/request.h"
+#include "redis/series/room.h"
 
 static bool watches_hold(sk_keyspace *keyspace, sk_transaction *transaction)
 {
@@ -29,13 +30,14 @@ static bool adds_memory(sk_slice command)
     return adds;
 }
 
-bool sk_keyspace_admit(sk_keyspace *keyspace, sk_transaction *transaction, sk_reply *reply)
+bool sk_keyspace_admit(sk_keyspace *keyspace, const sk_command_context *context, sk_transaction *transaction,
+                       sk_reply *reply)
 {
     if (!watches_hold(keyspace, transaction)) {
         sk_reply_null_array(reply);
         return false;
     }
-    bool full = sk_keyspace_is_full(keyspace, 0);
+    bool full = sk_keyspace_is_full(keyspace, 0) && !sk_series_make_room(keyspace, context, *transaction);
     sk_transaction rest = *transaction;
     for (sk_slice command, argv[3]; sk_transaction_next(&rest, &command);) {
         bool fenced = sk_command_peek(command, argv, 3) == 3 && sk_slice_equal_nocase(argv[0], "iftoken");

@@ -10,6 +10,7 @@
 #include "redis/transaction.h"
 
 // True: its watches have been taken off `transaction`, and the rest is to run. False: the reply has been appended.
-bool sk_keyspace_admit(sk_keyspace *keyspace, sk_transaction *transaction, sk_reply *reply);
+bool sk_keyspace_admit(sk_keyspace *keyspace, const sk_command_context *context, sk_transaction *transaction,
+                       sk_reply *reply);
 
 #endif

@@ -149,7 +149,7 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         return;
     }
     bool each = transaction.answer == SK_ANSWER_EACH;
-    if (each && !context->admitted && !sk_keyspace_admit(keyspace, &transaction, &reply)) return;
+    if (each && !context->admitted && !sk_keyspace_admit(keyspace, context, &transaction, &reply)) return;
     uint64_t seed = each ? context->seed : transaction.seed;
     size_t begin = out->size;
     if (each) sk_reply_array(&reply, transaction.count);

@@ -2,14 +2,18 @@
 //
 //   definition.h   a rule, and the words of RULE CREATE
 //   track.h        how far a rule has come in a series or a stream, and when it has work
+//   progress.h     which window of a series is next, and what comes of it
 //   watch.h        what writes to series and streams do to that
+//   arrivals.h     silence, late samples, and clocks that are wrong
 //
-// Replicas only note that there is work. The leader does it (eval/rules), and orders the result.
+// Replicas note that there is work, and pass what makes no event. The leader does the rest (eval/rules), and orders
+// the result.
 //
 // Invariants
 //   R1  An input's effects and the progress beyond it are in one entry.
 //   R2  Once a rule has no SCAN row, every series that it matches has a TRACK.
-//   R3  A track has an AGENDA row exactly if it has a due time, and that is never later than its next event.
+//   R3  A track has an AGENDA row exactly if it has a due time, and a TIMER row if it has a timer. The earlier
+//       of the two is never later than its next event, unless the rule's QUEUE holds a sample of the series.
 //   R4  An id is never used again. Rows of an id that no rule has are listed as GARBAGE.
 #ifndef SK_REDIS_RULESET_TABLE_H
 #define SK_REDIS_RULESET_TABLE_H
@@ -35,8 +39,10 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_DERIVED = 'D',    // last id              depth         the id after which rules wrote these entries
     SK_RULE_ROW_FIRING = 'F',     //             series
     SK_RULE_ROW_TRACK = 'K',      //             series                 sk_rule_track
+    SK_RULE_ROW_QUEUE = 'L',      // number      series   it is late    sk_rule_arrival
     SK_RULE_ROW_SCAN = 'S',       //                      it has begun  the last key that it has seen
     SK_RULE_ROW_AGENDA = 'T',     // due         series
+    SK_RULE_ROW_TIMER = 'U',      // timer       series
 };
 // clang-format on
 

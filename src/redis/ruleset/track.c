@@ -16,16 +16,23 @@ uint64_t sk_rule_first_end(const sk_rule *rule, uint64_t time)
     return (time / sk_rule_every(rule) + 1) * sk_rule_every(rule);
 }
 
+uint64_t sk_rule_window_closes(const sk_rule *rule, uint64_t end)
+{
+    return end + rule->late_ms - !rule->window_ms; // a single sample does not wait for the next
+}
+
 uint64_t sk_rule_window_due(const sk_rule *rule, uint64_t end, uint64_t newest)
 {
     if (end == SK_RULE_NEVER) return SK_RULE_NEVER;
-    uint64_t closes = end + rule->late_ms - !rule->window_ms; // a single sample does not wait for the next
+    uint64_t closes = sk_rule_window_closes(rule, end);
     return closes <= newest ? closes : rule->idle_ms ? end + rule->idle_ms : SK_RULE_NEVER;
 }
 
 // ---- Series ----
 
 #define TRACK_FIELDS(X) X(flags) X(next) X(pending) X(seen) X(due) X(depth)
+// Stored only if one is not 0, so that a row of level 3 stays as it is.
+#define LEVEL_4_FIELDS(X) X(silent_at) X(timer) X(written) X(written_at) X(ahead) X(queued)
 
 bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out)
 {
@@ -34,6 +41,7 @@ bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, s
     sk_reader reader = sk_reader_make(row.bytes);
 #define X(field) out->field = sk_read_varint(&reader);
     TRACK_FIELDS(X)
+    LEVEL_4_FIELDS(X)
 #undef X
     if (!found) out->due = SK_RULE_NEVER;
     return found;
@@ -54,11 +62,18 @@ void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const 
     list(editor, &agenda, old.due != SK_RULE_NEVER, old.due == new.due &&old.due != SK_RULE_NEVER);
     agenda.numbers[0] = new.due;
     list(editor, &agenda, false, old.due != new.due &&new.due != SK_RULE_NEVER);
+    sk_rule_row timer = {SK_RULE_ROW_TIMER, id, key, 1, {old.timer}};
+    list(editor, &timer, old.timer && old.timer != new.timer, false);
+    timer.numbers[0] = new.timer;
+    list(editor, &timer, false, new.timer &&old.timer != new.timer);
     list(editor, SK_RULE_ROW(FIRING, .id = id, .name = key), old.flags & SK_TRACK_FIRING, new.flags &SK_TRACK_FIRING);
     list(editor, SK_RULE_ROW(ABSENT, .id = id, .name = key), old.flags & SK_TRACK_ABSENT, new.flags &SK_TRACK_ABSENT);
-    uint8_t bytes[6 * SK_VARINT_SIZE_MAX], *at = bytes;
+    uint8_t bytes[12 * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)
+    if (new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
+        LEVEL_4_FIELDS(X)
+    }
 #undef X
     const sk_rule_row *row = SK_RULE_ROW(TRACK, .id = id, .name = key);
     if (track) sk_rule_row_put(editor, row, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
@@ -68,6 +83,12 @@ void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const 
 uint64_t sk_rule_agenda_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key)
 {
     bool found = sk_rule_row_at(keyspace, SK_RULE_ROW(AGENDA, .id = id), 0, key, &(sk_value){0});
+    return found ? sk_rule_take_number(key) : SK_RULE_NEVER;
+}
+
+uint64_t sk_rule_timer_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key)
+{
+    bool found = sk_rule_row_at(keyspace, SK_RULE_ROW(TIMER, .id = id), 0, key, &(sk_value){0});
     return found ? sk_rule_take_number(key) : SK_RULE_NEVER;
 }
 
@@ -118,6 +139,7 @@ uint64_t sk_rule_due(const sk_keyspace *keyspace, const sk_rule *rule)
 {
     if (rule->of_stream) return sk_rule_waiting(keyspace, rule) ? 0 : SK_RULE_NEVER;
     if (sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0})) return 0;
+    if (sk_rule_row_at(keyspace, SK_RULE_ROW(QUEUE, .id = rule->id), 0, &(sk_slice){0}, &(sk_value){0})) return 0;
     return sk_rule_agenda_first(keyspace, rule->id, &(sk_slice){0});
 }
 

@@ -23,7 +23,8 @@ static inline uint64_t sk_rule_every(const sk_rule *rule)
 }
 
 sk_window sk_rule_window(const sk_rule *rule, uint64_t end);
-uint64_t sk_rule_first_end(const sk_rule *rule, uint64_t time); // of the windows that hold this time
+uint64_t sk_rule_first_end(const sk_rule *rule, uint64_t time);    // of the windows that hold this time
+uint64_t sk_rule_window_closes(const sk_rule *rule, uint64_t end); // a sample with this time closes it
 uint64_t sk_rule_window_due(const sk_rule *rule, uint64_t end, uint64_t newest);
 
 // ---- Series ----
@@ -34,6 +35,8 @@ enum {
     SK_TRACK_GONE = 2,  // its series was deleted
     SK_TRACK_FIRING = 4,
     SK_TRACK_ABSENT = 8,
+    SK_TRACK_SET_BACK = 16,    // its clock was: `seen` is where it is, though there are later samples
+    SK_TRACK_RAISED_LATE = 32, // a late sample has begun the alarm, and no other has come since
 };
 
 typedef struct sk_rule_track {
@@ -43,6 +46,12 @@ typedef struct sk_rule_track {
     uint64_t seen;    // the newest sample that is not from the future
     uint64_t due;
     uint64_t depth; // of the last write: 0 from a client, else one more than the input of the rule that made it
+
+    // From level 4 on (arrivals.h). 0: none.
+    uint64_t silent_at, timer;    // by the space's clock: when it counts as silent, and when that needs a step
+    uint64_t written, written_at; // the time of a recent write's sample, and the space's clock at that write
+    uint64_t ahead;               // its clock of ours
+    uint64_t queued;              // its samples in the rule's queue
 } sk_rule_track;
 
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
@@ -55,6 +64,7 @@ bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, s
 void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *track);
 // The series with the earliest due time.
 uint64_t sk_rule_agenda_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key);
+uint64_t sk_rule_timer_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key); // by the space's clock
 
 // ---- Streams ----
 

@@ -1,7 +1,8 @@
 #include "redis/ruleset/watch.h"
 
+#include "base/level.h"
 #include "redis/keyspace/feed.h"
-#include "redis/ruleset/track.h"
+#include "redis/ruleset/arrivals.h"
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -34,6 +35,22 @@ static void note_samples(sk_rule_editor *editor, const sk_rule *rule, const sk_s
     track->due = least(track->due, sk_rule_window_due(rule, track->pending, event->series->newest.time));
 }
 
+// What a rule has written is left to the leader, whose step may be at this very series.
+static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event,
+                           sk_rule_track *track)
+{
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, event->series);
+    sk_rule_view view = {rule, track, &reader, event->wall_ms, editor->keyspace->clock_ms, event->level};
+    uint64_t work = 0;
+    sk_rule_arrive(editor, &view, event);
+    (void)sk_rule_look(&view);
+    uint64_t passed = sk_rule_plan(&view, !rule->paused && !track->depth, &work);
+    sk_rule_count_add(editor, rule->name, SK_RULE_INPUTS, passed);
+    editor->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
+    sk_keyspace_pace(editor->keyspace, 1 + work / SK_SERIES_WORK_SAMPLES);
+}
+
 static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event)
 {
     const sk_keyspace *keyspace = editor->keyspace;
@@ -43,6 +60,7 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     if (!had && !appeared && !sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0}))
         return; // R2
     sk_rule_track before = track;
+    bool follows = event->level >= SK_LEVEL_4 && (event->kind == SK_SERIES_ADDED || event->kind == SK_SERIES_LATE);
     if (event->kind == SK_SERIES_DROPPING || ((!had || appeared) && !sk_rule_matches(rule, event->series->labels))) {
         if (!had) return;
         track.flags |= SK_TRACK_GONE;
@@ -51,16 +69,18 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
         if (had && !appeared) return; // its labels match no longer
         track = sk_rule_track_fresh(newest_before(event));
         track.flags |= before.flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT);
-    } else if (!appeared && !(track.flags & SK_TRACK_FRESH)) {
+    } else if (!appeared && !follows && !(track.flags & SK_TRACK_FRESH)) {
         note_samples(editor, rule, event, &track);
     }
     track.depth = sk_rule_row_number(keyspace, SK_RULE_ROW(DEPTH, .id = 0));
+    if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
     if (!had || memcmp(&before, &track, sizeof track) != 0) sk_rule_track_put(editor, rule->id, event->key, &track);
 }
 
 void sk_rules_series_event(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_FLUSHING) return;
+    if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_FLUSHING)
+        return;
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         keyspace->machine.work++;

@@ -1,6 +1,7 @@
 #include "redis/series/batch.h"
 
 enum { FLAG_LABELS_IN_KEY = 1, PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
+enum { FLAG_HISTORY = 0x40 };
 
 // The quotient of two exact doubles is rounded alike on every processor.
 static double decimal_of(uint64_t code)
@@ -42,7 +43,7 @@ static inline uint64_t read_short(sk_reader *reader)
 
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
-    sk_write_u8(out, head->labels_in_key ? FLAG_LABELS_IN_KEY : 0);
+    sk_write_u8(out, (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0));
     sk_write_varint(out, head->retention_ms);
     sk_write_sized(out, head->labels);
 }
@@ -61,6 +62,8 @@ bool sk_batch_open(sk_batch *batch, sk_slice bytes)
     *batch = (sk_batch){.rest = sk_reader_make(bytes)};
     uint8_t flags = sk_read_u8(&batch->rest);
     batch->head.labels_in_key = flags & FLAG_LABELS_IN_KEY;
+    batch->head.is_history = flags & FLAG_HISTORY;
+    flags &= (uint8_t)~FLAG_HISTORY;
     batch->head.retention_ms = sk_read_varint(&batch->rest);
     batch->head.labels = sk_read_sized(&batch->rest);
     sk_reader all = batch->rest;

@@ -20,6 +20,9 @@ typedef struct sk_batch_head {
     uint64_t retention_ms;
     sk_slice labels;    // see labels.h
     bool labels_in_key; // before these, those of sk_labels_of_key: they cost no room in the log
+
+    // Not for new series only, and from level 4 on.
+    bool is_history; // the samples are an import, of which rules make no events
 } sk_batch_head;
 
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head);

@@ -10,9 +10,12 @@ enum sk_series_event_kind {
     SK_SERIES_ADDED,    // `count` samples from `from` to `to`, each newer than all before it
     SK_SERIES_LATE,     // `count` samples from `from` to `to` that were not the newest, or changed a value
     SK_SERIES_REMOVING, // retention or TS.DEL is about to take what is from `from` to `to`; it can still be read
+    SK_SERIES_RETURNED, // what a wrong clock had put beyond retention, from `from` to `to`, can be read again
     SK_SERIES_DROPPING, // the key is about to be deleted, expired, evicted, overwritten or renamed
     SK_SERIES_FLUSHING, // so are all keys; without `key` and `series`
 };
+
+enum { SK_SERIES_LISTED_MAX = 128 };
 
 typedef struct sk_series_event {
     enum sk_series_event_kind kind;
@@ -20,6 +23,13 @@ typedef struct sk_series_event {
     const sk_series *series;
     uint64_t from, to; // both included
     uint64_t count;
+
+    // Of ADDED and LATE.
+    uint64_t wall_ms;
+    unsigned level;        // of the entry; 0 for deferred work, which also has no `wall_ms`
+    bool is_history;       // see batch.h
+    const sk_sample *list; // of LATE: the first of them that replaced no other, as they came
+    size_t listed;
 } sk_series_event;
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);

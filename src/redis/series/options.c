@@ -1,5 +1,6 @@
 #include "redis/series/options.h"
 
+#include "base/level.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/collection.h"
 #include "redis/series/query.h"
@@ -112,7 +113,8 @@ bool sk_call_has_batches(sk_command_call *call)
         return false;
     }
     for (size_t i = 2; i < call->argc; i += 2) {
-        if (!sk_batch_open(&batch, call->argv[i])) return sk_call_fail(call, "ERR TSDB: malformed batch");
+        if (!sk_batch_open(&batch, call->argv[i]) || (batch.head.is_history && call->context->level < SK_LEVEL_4))
+            return sk_call_fail(call, "ERR TSDB: malformed batch");
         sk_keyspace_pace(call->keyspace, 1 + batch.count / SK_SERIES_WORK_SAMPLES);
         samples += batch.count;
     }

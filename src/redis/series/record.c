@@ -3,7 +3,7 @@
 #include "redis/series/labels.h"
 #include "wire/codec.h"
 
-enum { FLAG_UNCOMPRESSED = 8, FLAG_DUPLICATES = 7 };
+enum { FLAG_SPARES = 16, FLAG_UNCOMPRESSED = 8, FLAG_DUPLICATES = 7 };
 
 sk_slice sk_time_key(uint8_t room[8], uint64_t time)
 {
@@ -31,6 +31,10 @@ size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series 
     out[0] = (uint8_t)(settings->duplicates | (settings->uncompressed ? FLAG_UNCOMPRESSED : 0));
     sk_sample_put(out + 1, series->newest);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) at = sk_put_varint(at, numbers[i]);
+    if (series->spared_ms) { // only from level 4 on
+        out[0] |= FLAG_SPARES;
+        at = sk_put_varint(sk_put_varint(at, series->spared_ms), series->spared_until);
+    }
     for (size_t i = 0; i < count; i++, at += SK_SAMPLE_SIZE) sk_sample_put(at, tail[i]);
     return (size_t)(at - out);
 }
@@ -50,9 +54,11 @@ bool sk_series_head_read(sk_slice head, sk_series *out)
     out->horizon = sk_read_varint(&in);
     out->stored = sk_read_varint(&in);
     out->sealed_end = sk_read_varint(&in);
+    out->spared_ms = head.data[0] & FLAG_SPARES ? sk_read_varint(&in) : 0;
+    out->spared_until = head.data[0] & FLAG_SPARES ? sk_read_varint(&in) : 0;
     out->tail = sk_slice_make(in.at, sk_reader_left(&in));
     out->filled = out->stored && out->newest.time >= out->horizon;
-    return !in.bad && head.data[0] < 2 * FLAG_UNCOMPRESSED && settings->duplicates < SK_DUPLICATES_KINDS;
+    return !in.bad && head.data[0] < 2 * FLAG_SPARES && settings->duplicates < SK_DUPLICATES_KINDS;
 }
 
 size_t sk_series_tail(const sk_series *series, sk_sample *out)

@@ -6,7 +6,7 @@
 //     text.h        values as text              record.h    how a series is stored
 //
 // A series maps times to values. Samples before its *horizon* are beyond retention: no read shows them. The horizon
-// moves only when the series is written, and never back.
+// moves only when the series is written, and back only if a wrong clock has moved it (retention.h).
 #ifndef SK_REDIS_SERIES_SERIES_H
 #define SK_REDIS_SERIES_SERIES_H
 
@@ -49,8 +49,9 @@ struct sk_series {
     // Adds to `work` the samples that it decoded besides.
     size_t (*load)(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work);
     const sk_branch *branch;
-    uint64_t stored;     // samples, those before the horizon too
-    uint64_t sealed_end; // chunks are before this time, the tail is not
+    uint64_t stored;                  // samples, those before the horizon too
+    uint64_t spared_ms, spared_until; // samples so far before the horizon stay, until it has come to that time
+    uint64_t sealed_end;              // chunks are before this time, the tail is not
     sk_slice tail, rules, source;
     const sk_series_store *store; // in a mergeable space, which also borrows the key
     sk_slice key;

@@ -1,7 +1,9 @@
 #include "redis/series/write.h"
 
+#include "base/level.h"
 #include "redis/keyspace/collection.h"
 #include "redis/series/options.h"
+#include "redis/series/retention.h"
 
 enum { BUCKET_WORK = 8, SERIES_WORK = 256 }; // what these count, in samples
 
@@ -18,6 +20,18 @@ const char *sk_series_create(sk_keyspace *keyspace, sk_slice key, const sk_serie
     keyspace->machine.work += 4 + labels.size / 8;
     sk_keyspace_pace(keyspace, 4 + labels.size / 8);
     return NULL;
+}
+
+// For new samples.
+static void open_writer(sk_series_writes *writes, sk_slice key)
+{
+    sk_series_writer *writer = &writes->writer;
+    sk_series_writer_open(writer, writes->keyspace, key, writes->wall_ms);
+    if (writes->level < SK_LEVEL_4) return;
+    uint64_t horizon = writer->series.horizon;
+    writer->level = writes->level;
+    writer->spares = writes->spares;
+    if (sk_retention_recover(&writer->series, writes->wall_ms)) writer->returned_end = horizon;
 }
 
 // ---- Downsampling ----
@@ -75,13 +89,15 @@ static void catch_up(sk_series_writes *writes, sk_slice key)
     sk_series_reader reader;
     sk_buffer rules = {0};
     sk_downsampling rule;
+    bool is_history = writes->level && writer->is_history; // of the write that has just been closed
     if (!sk_series_get(&store, key, &source)) return;
     source.horizon = 0;
     sk_series_reader_init(&reader, &source);
     for (sk_slice rest = source.rules; sk_downsampling_next(&rest, &rule);) {
         if (!feeds(keyspace, key, rule.destination)) continue;
         if (rule.stale.from < rule.stale.end && reader.work < writes->budget) {
-            sk_series_writer_open(writer, keyspace, rule.destination, writes->wall_ms);
+            open_writer(writes, rule.destination);
+            writer->is_history = is_history;
             refresh(&rule, &reader, writes->budget, writer);
             sk_series_writer_close(writer);
         }
@@ -135,7 +151,7 @@ void sk_series_advance(sk_keyspace *keyspace, uint64_t budget)
     sk_series_writes writes;
     sk_buffer key = {0};
     writes.keyspace = keyspace;
-    writes.wall_ms = 0;
+    writes.wall_ms = writes.level = 0;
     writes.budget = budget;
     for (sk_slice due; writes.budget > SERIES_WORK && next_due(keyspace, &due);) {
         sk_buffer_clear(&key);
@@ -153,6 +169,8 @@ void sk_series_begin(sk_series_writes *writes, sk_keyspace *keyspace, const sk_c
     int64_t wall_ms = (int64_t)keyspace->clock_ms + context->wall_offset_ms;
     writes->keyspace = keyspace;
     writes->wall_ms = wall_ms > 0 ? (uint64_t)wall_ms : 0;
+    writes->level = context->level;
+    writes->spares = context->level >= SK_LEVEL_4 && !sk_keyspace_is_full(keyspace, 0);
     writes->budget = SK_COLLECTION_STEPS_MAX;
     writes->is_open = false;
 }
@@ -164,7 +182,7 @@ enum sk_found sk_series_open(sk_series_writes *writes, sk_slice key)
     sk_series_close(writes);
     if (!sk_keyspace_look(writes->keyspace, key, &value)) return SK_ABSENT;
     if (!sk_is_series(&value)) return SK_WRONG;
-    sk_series_writer_open(&writes->writer, writes->keyspace, key, writes->wall_ms);
+    open_writer(writes, key);
     writes->keyspace->machine.work += 2;
     sk_keyspace_pace(writes->keyspace, 4);
     writes->is_open = true;

@@ -17,6 +17,8 @@ const char *sk_series_create(sk_keyspace *keyspace, sk_slice key, const sk_serie
 typedef struct sk_series_writes {
     sk_keyspace *keyspace;
     uint64_t wall_ms;
+    unsigned level;
+    bool spares;     // not in a full space, which needs the room
     uint64_t budget; // samples that downsampling may still read
     bool is_open;
     bool altered; // set by who changes the open series otherwise than by a sample

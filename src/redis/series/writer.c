@@ -6,6 +6,7 @@
 #include "data/tree_fit.h"
 #include "redis/keyspace/collection.h"
 #include "redis/series/options.h"
+#include "redis/series/retention.h"
 
 enum { FREED_MAX = 64 }; // chunks, each time that a series is closed; decides outcomes
 
@@ -221,11 +222,7 @@ static void widen(sk_series_event *event, uint64_t time)
 // The horizon as the newest sample, the present and the retention put it.
 static uint64_t horizon_of(const sk_series_writer *writer)
 {
-    const sk_series *series = &writer->series;
-    uint64_t retention = series->settings.retention_ms;
-    uint64_t latest = series->newest.time < writer->wall_ms ? series->newest.time : writer->wall_ms;
-    if (!retention || !series->stored || latest < retention) return series->horizon;
-    return latest - retention > series->horizon ? latest - retention : series->horizon;
+    return sk_retention_horizon(&writer->series, writer->series.newest.time, writer->wall_ms);
 }
 
 bool sk_series_ignores(const sk_series *series, sk_sample sample)
@@ -267,6 +264,7 @@ static const char *put_late(sk_series_writer *writer, sk_sample sample, enum sk_
         memmove(samples + at + 1, samples + at, (*count - at) * sizeof *samples);
         ++*count;
         writer->series.stored++;
+        if (writer->late.listed < SK_SERIES_LISTED_MAX) writer->listed[writer->late.listed++] = sample;
     }
     samples[at] = sample;
     writer->chunk_changed |= !in_tail;
@@ -294,6 +292,10 @@ static void tell(sk_series_writer *writer, sk_series_event event)
 {
     event.key = writer->key;
     event.series = &writer->series;
+    event.wall_ms = writer->wall_ms;
+    event.level = writer->level;
+    event.is_history = writer->is_history;
+    event.list = writer->listed;
     sk_series_tell(writer->keyspace, &event);
 }
 
@@ -364,10 +366,10 @@ void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels)
 // A chunk stays while a bucket that may be calculated again has samples in it. True: more could be freed.
 static bool free_chunks(sk_series_writer *writer)
 {
-    uint64_t needed = writer->series.horizon;
+    uint64_t kept = sk_retention_kept(&writer->series), needed = kept;
     for (size_t i = 0; i < writer->rule_count; i++) {
         const sk_downsampling *rule = &writer->rules[i];
-        uint64_t from = sk_bucket_of(writer->series.horizon, rule->duration, rule->alignment).from;
+        uint64_t from = sk_bucket_of(kept, rule->duration, rule->alignment).from;
         if (rule->stale.from < rule->stale.end && rule->stale.from < from) from = rule->stale.from;
         if (from < needed) needed = from;
     }
@@ -385,12 +387,14 @@ static bool free_chunks(sk_series_writer *writer)
 static bool apply_retention(sk_series_writer *writer)
 {
     sk_series *series = &writer->series;
-    uint64_t horizon = horizon_of(writer), stored = series->stored;
+    uint64_t horizon = horizon_of(writer), stored = series->stored, spared_ms = series->spared_ms;
     bool moves = horizon > series->horizon;
     if (moves) tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = series->horizon, .to = horizon - 1});
+    if (writer->spares) sk_retention_spare(series, horizon, writer->wall_ms);
+    else if (writer->level) series->spared_ms = 0;
     series->horizon = horizon;
     bool more = horizon && free_chunks(writer);
-    if (moves || series->stored != stored) flush(writer);
+    if (moves || series->stored != stored || series->spared_ms != spared_ms) flush(writer);
     return more;
 }
 
@@ -414,6 +418,9 @@ bool sk_series_writer_close(sk_series_writer *writer)
     flush(writer);
     if (writer->added.count) tell(writer, writer->added);
     if (writer->late.count) tell(writer, writer->late);
+    if (writer->returned_end)
+        tell(writer, (sk_series_event){
+                         .kind = SK_SERIES_RETURNED, .from = writer->series.horizon, .to = writer->returned_end - 1});
     if (writer->late.count) note_change(writer, writer->late.from, writer->late.to);
     bool due = apply_retention(writer);
     if (writer->rule_count || writer->rules_read.size) due |= store_rules(writer);

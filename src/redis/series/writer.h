@@ -15,6 +15,10 @@ typedef struct sk_series_writer {
     sk_branch *branch;
     sk_series series; // its settings may be changed
     uint64_t wall_ms;
+    unsigned level;              // of the entry; 0 after opening
+    bool is_history;             // see batch.h
+    bool spares;                 // see retention.h
+    uint64_t returned_end;       // the horizon was here, and has moved back
     sk_series_event added, late; // not told yet
     size_t tail_count, chunk_count, rule_count;
     uint64_t chunk_key;
@@ -22,6 +26,7 @@ typedef struct sk_series_writer {
     sk_buffer rules_read; // what `rules` borrow from
     sk_downsampling rules[SK_DOWNSAMPLINGS_MAX];
     sk_sample tail[2 * SK_CHUNK_SAMPLES_MAX], chunk[SK_CHUNK_SAMPLES_MAX];
+    sk_sample listed[SK_SERIES_LISTED_MAX]; // of `late`
 } sk_series_writer;
 
 // The key must hold a series. A `wall_ms` of 0 leaves the horizon where it is.

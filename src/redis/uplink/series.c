@@ -305,6 +305,8 @@ void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event
     sk_uplink uplink;
     row_visit visit = {.keyspace = keyspace, .uplink = &uplink};
     for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        // Which of them it had sent is forgotten, so if it has lost any, they all wait like late ones.
+        if (event->kind == SK_SERIES_RETURNED && !uplink.lost) continue;
         if (uplink.kind == SK_UPLINK_SERIES) hear(keyspace, &uplink, &visit, event);
     }
     end_visit(&visit);

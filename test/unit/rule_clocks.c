@@ -1,0 +1,227 @@
+// Rules on series, on a whole node: what they write, and what they see while clocks are wrong.
+#include "test/support/timed_node.h"
+
+// The first letters of the events so far: "frf" is firing, resolved, firing.
+static const char *events(void)
+{
+    static char letters[400];
+    wait_ms(1);
+    sk_resp_value all = ask_value(&site.w, &site.client, "XRANGE alarms - +");
+    assert_true(all.count < sizeof letters);
+    for (size_t i = 0; i < all.count; i++)
+        letters[i] = (char)sk_resp_field(sk_resp_item(&all.items[i], 1), "event")->text.data[0];
+    letters[all.count] = 0;
+    sk_resp_value_deinit(&all);
+    return letters;
+}
+
+#define EVENTS(letters) assert_string_equal(events(), letters)
+
+static void create(const char *options)
+{
+    MUST("RULE CREATE r SERIES FILTER kind=temp %s", options);
+    MUST("TS.CREATE s DUPLICATE_POLICY LAST LABELS kind temp");
+}
+
+// One a second, by a device's clock with this error.
+static void readings(int count, int64_t error_ms, double value)
+{
+    for (int i = 0; i < count; i++) {
+        MUST("TS.ADD s %" PRId64 " %g", true_ms() + error_ms, value);
+        wait_ms(977);
+    }
+}
+
+static int64_t entries(void)
+{
+    return field_of("SPACE INFO default", "applied");
+}
+
+static void a_quiet_rule_adds_no_entry(void **state)
+{
+    create("ABOVE 90");
+    MUST("RULE CREATE w SERIES FILTER kind=temp WINDOW 3000 EVERY 1000 LATE 500 IDLE 5000 AGGREGATION avg ABOVE 90");
+    MUST("RULE CREATE i SERIES FILTER kind=temp IDLE 4000");
+    MUST("RULE CREATE c SERIES FILTER kind=temp WINDOW 3000 AGGREGATION count BELOW 1");
+    readings(2, 0, 20);
+    int64_t before = entries();
+    readings(20, 0, 20);
+    readings(20, 300, 20);
+    assert_int_equal(entries() - before, 40);
+    assert_int_equal(field_of("RULE INFO r", "inputs"), 41);
+    EVENTS("");
+    readings(1, 300, 95);
+    readings(1, 300, 20);
+    EVENTS("fr");
+}
+
+// The second pass goes over the times of the first, whose alarm must not come again.
+static void the_nodes_clock_is_set_back(void **state)
+{
+    create(*state);
+    readings(30, 0, 20);
+    readings(6, 0, 95);
+    readings(30, 0, 20);
+    EVENTS("fr");
+    site.error_ms = -20 * MINUTE;
+    readings(6, site.error_ms, 120);
+    EVENTS("frf");
+    readings(6, site.error_ms, 20);
+    EVENTS("frfr");
+    site.error_ms = 0;
+    readings(6, 0, 20);
+    EVENTS("frfr");
+    readings(6, 0, 95);
+    EVENTS("frfrf");
+    assert_int_equal(field_of("RULE INFO r", "late_samples"), 0);
+}
+
+static void old_and_new_samples_among_each_other(void **state)
+{
+    create("ABOVE 90");
+    readings(20, 0, 95);
+    readings(20, 0, 20);
+    site.error_ms = -45 * 1000;
+    readings(15, site.error_ms, 20);
+    EVENTS("fr");
+    readings(40, site.error_ms, 99);
+    EVENTS("frf");
+}
+
+static void a_devices_clock_is_wrong(void **state)
+{
+    const int64_t errors[] = {-30 * MINUTE, -EPOCH, 30 * MINUTE, YEAR, -YEAR};
+    create(*state);
+    char wanted[40] = "";
+    for (size_t i = 0; i < 2 * sizeof errors / sizeof *errors; i++) {
+        int64_t error = i % 2 ? errors[i / 2] : 0;
+        readings(8, error, 20);
+        readings(8, error, 95);
+        EVENTS(strcat(wanted, "f"));
+        readings(8, error, 20);
+        EVENTS(strcat(wanted, "r"));
+    }
+}
+
+static void seconds_of_next_year(void **state)
+{
+    create(*state);
+    readings(5, 0, 20);
+    site.error_ms = YEAR;
+    readings(3, YEAR, 20);
+    site.error_ms = 0;
+    readings(6, 0, 95);
+    EVENTS("f");
+    wait_ms(MINUTE);
+    EVENTS("fa");
+}
+
+static void a_late_sample_has_its_alarm(void **state)
+{
+    create("ABOVE 90");
+    int64_t begin = true_ms();
+    readings(10, 0, 20);
+    MUST("TS.MADD s %" PRId64 " 95 s %" PRId64 " 96 s %" PRId64 " 20", begin + 1, begin + 2, begin + 3);
+    EVENTS("fr");
+    MUST("TS.ADD s %" PRId64 " 97", begin + 2); // a correction
+    MUST("TS.ADD s %" PRId64 " 97", begin - 2 * DAY);
+    EVENTS("fr");
+    readings(1, 0, 95);
+    MUST("TS.ADD s %" PRId64 " 20", begin + 4);
+    EVENTS("frf");
+}
+
+static void a_forecast_waits_for_its_time(void **state)
+{
+    create("ABOVE 90");
+    for (int i = 1; i < 9; i++) MUST("TS.ADD s %" PRId64 " %d", true_ms() + i * MINUTE, i == 3 ? 95 : 20);
+    wait_ms(2 * MINUTE);
+    EVENTS("");
+    wait_ms(3 * MINUTE);
+    EVENTS("fr");
+}
+
+static void idle_counts_from_the_arrival(void **state)
+{
+    create("WINDOW 600000 AGGREGATION max ABOVE 0 IDLE 1800000");
+    int64_t begin = EPOCH - 180 * MINUTE;
+    for (int i = 0; i < 60; i++) {
+        MUST("TS.ADD s %" PRId64 " %d", begin + i * MINUTE, i >= 22 && i < 29 ? 15 : -18);
+        wait_ms(i ? 15000 : 50);
+    }
+    EVENTS("fr");
+    assert_int_equal(field_of("RULE INFO r", "late_samples"), 0);
+    wait_ms(30 * MINUTE);
+    EVENTS("fra");
+}
+
+static void an_empty_window_counts_nothing(void **state)
+{
+    create("WINDOW 5000 AGGREGATION count BELOW 1");
+    wait_ms(MINUTE);
+    readings(12, 0, 1);
+    EVENTS("");
+    wait_ms(11000);
+    EVENTS("f");
+    int64_t before = entries();
+    wait_ms(MINUTE);
+    assert_int_equal(entries(), before);
+    readings(7, 0, 1);
+    EVENTS("fr");
+}
+
+static void an_import_raises_no_alarm(void **state)
+{
+    create(*state);
+    for (int day = 30; day > 27; day--)
+        assert_string_equal(ingest("s", (sk_batch_head){.is_history = true}, EPOCH - day * DAY, MINUTE, 500, 95, 20),
+                            "*1\r\n:500\r\n");
+    EVENTS("");
+    ingest("s", (sk_batch_head){0}, EPOCH - DAY, MINUTE, 5, 95, 20); // a gateway's buffer
+    assert_memory_equal(events(), "frfr", 4);
+}
+
+static void a_rule_says_that_it_matches_nothing(void **state)
+{
+    MUST("RULE CREATE r SERIES FILTER kind=temp ABOVE 1");
+    wait_ms(1);
+    assert_non_null(strstr(say("RULE INFO r"), "unmatched"));
+    MUST("TS.CREATE s LABELS kind temp");
+    assert_non_null(strstr(say("RULE INFO r"), "running"));
+}
+
+static void an_alarm_is_json_whatever_the_key(void **state)
+{
+    MUST("MQTT LINK alarm STREAM heard MAXLEN 10");
+    MUST("RULE CREATE r SERIES FILTER kind=temp ABOVE 1 PUBLISH alarm");
+    MUST("TS.ADD \"k\\xc3\\xbc\\xff\\xc3\" * 2 LABELS kind temp");
+    EVENTS("f");
+    assert_non_null(strstr(say("XRANGE heard - +"), "\"series\":\"k\xc3\xbc\\\\xff\\\\xc3\""));
+}
+
+#define TEST(name, options) {#name " " options, name, site_open, site_close, (void *)(uintptr_t)options}
+#define WINDOWS             "WINDOW 2000 AGGREGATION avg ABOVE 90"
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_quiet_rule_adds_no_entry, ""),
+        TEST(the_nodes_clock_is_set_back, "ABOVE 90"),
+        TEST(the_nodes_clock_is_set_back, WINDOWS),
+        TEST(old_and_new_samples_among_each_other, ""),
+        TEST(a_devices_clock_is_wrong, "ABOVE 90"),
+        TEST(a_devices_clock_is_wrong, "ABOVE 90 IDLE 5000"),
+        TEST(a_devices_clock_is_wrong, WINDOWS),
+        TEST(seconds_of_next_year, "ABOVE 90 IDLE 30000"),
+        TEST(seconds_of_next_year, WINDOWS " IDLE 30000"),
+        TEST(a_late_sample_has_its_alarm, ""),
+        TEST(a_forecast_waits_for_its_time, ""),
+        TEST(idle_counts_from_the_arrival, ""),
+        TEST(an_empty_window_counts_nothing, ""),
+        TEST(an_import_raises_no_alarm, "ABOVE 90"),
+        TEST(an_import_raises_no_alarm, WINDOWS),
+        TEST(a_rule_says_that_it_matches_nothing, ""),
+        TEST(an_alarm_is_json_whatever_the_key, ""),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
