@@ -114,10 +114,10 @@ static uint64_t time_alone(const sim_mqtt *mqtt, sk_node_id id)
 {
     const sim_computer *computer = &mqtt->world->computers[id];
     const sk_broker *broker = broker_of(mqtt, id);
-    if (!mqtt->merged || !broker || broker->life || broker->leaving || computer->stopping || computer->replaced ||
-        computer->damaged_boot || !sim_merging_is_seated(computer))
+    if (!mqtt->merged || !broker || broker->life || broker->leaving || broker->stall.stalled || computer->stopping ||
+        computer->replaced || computer->damaged_boot || !sim_merging_is_seated(computer))
         return 0;
-    return computer->boots << 32 | broker->counts.lives_lost;
+    return computer->boots << 32 | (broker->counts.lives_lost + broker->stall.stalls);
 }
 
 // ---- What devices do ----
@@ -660,6 +660,7 @@ bool sim_mqtt_is_empty(const sim_mqtt *mqtt, char *why, size_t size)
         if (!broker) continue;
         uint64_t lasting = sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(TOTALS)) +
                            sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LIFE)) +
+                           sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(MOVED)) +
                            sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(RETAINED));
         snprintf(why, size, "node %" PRIu32 " keeps rows of sessions that have ended", id);
         if (sk_mqtt_table(broker->keyspace)->count > lasting) return false;

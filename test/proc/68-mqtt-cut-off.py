@@ -135,6 +135,12 @@ def devices_are_served(site):
         expect(Client(site.ports[3], name, login=secret).code, 0x87)
 
 
+def left_by_level_3(topic, payload):
+    """A key of the spool that names no origin."""
+    message = b"\1" + bytes(9) + bytes([len(topic)]) + topic.encode() + b"\0" + payload.encode()
+    return bytes([20, 0, 0, 0, len(message)]) + message
+
+
 def cut_off(site):
     logger = site.connect(1, "logger", **STORED)
     logger.subscribe("site/data")
@@ -189,8 +195,9 @@ def cut_off(site):
     expect(centre.receive().payload, "open")
     logger = site.connect(2, "logger", **STORED)
     expect(logger.payloads(10), list("0123456789"))
-    site.call(2, "SET", f"site/#spool/{9:08}/{1:016}/{1:016}", waiting)  # as if left by a node that has died
-    expect(logger.payloads(1), ["0"])
+    site.call(2, "SET", f"site/#spool/{9:08}/{1:016}/{1:016}", waiting)  # as if left by a node that has died after its move
+    site.call(2, "SET", f"site/#spool/{9:08}/{1:016}/{2:016}", left_by_level_3("site/data", "left"))
+    expect(logger.payloads(1), ["left"])
     site.call(2, "DEL", "site/#retained/site/valve")
     expect(centre.receive()[:2], ("site/valve", ""))
     wait_for("the link has the door", lambda: payloads(site, 1, "doors") == ["open"], 60)

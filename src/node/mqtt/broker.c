@@ -11,9 +11,10 @@
 #include "node/mqtt/owner.h"
 #include "node/mqtt/peers.h"
 #include "node/mqtt/recent.h"
-#include "node/mqtt/spool.h"
+#include "node/mqtt/restate.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
+#include "node/mqtt/writes.h"
 #include "redis/mqtt/apply.h"
 
 enum { SCRATCH_KEPT = 64 * 1024, GARBAGE_A_TURN = 1024 };
@@ -47,8 +48,7 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) sk_list_init(lists[i]);
     sk_list_init(&broker->writes);
     sk_list_init(&broker->written);
-    sk_tree_init(&broker->local.merged, &broker->garbage);
-    sk_tree_init(&broker->merged.spool, &broker->garbage);
+    sk_mqtt_merged_init(broker);
     sk_mqtt_lane_init(&broker->log);
     sk_mqtt_lane_init(&broker->direct);
     sk_tree_init(&broker->local.recent, &broker->garbage);
@@ -96,6 +96,7 @@ void sk_broker_deinit(sk_broker *broker)
     sk_tree_drop(&broker->local.overlay);
     sk_tree_garbage_deinit(&broker->garbage);
     sk_buffer_deinit(&broker->control.reply);
+    sk_buffer_deinit(&broker->stall.read.reply);
     sk_buffer_deinit(&broker->last_routes.topic);
     sk_buffer_deinit(&broker->last_routes.found);
     shrink_scratch(broker, 0);
@@ -123,8 +124,9 @@ static void on_message(sk_broker *broker, const sk_mqtt_record *event)
         return;
     }
     if (message.retain) sk_mqtt_overlay_logged(broker, (sk_mqtt_stamp){event->first, 0}, message.topic);
-    if (broker->life)
-        sk_mqtt_deliver(broker, &message, event->first, event->second ? SK_MQTT_TO_STORING : SK_MQTT_TO_ALL);
+    unsigned receivers = event->second ? SK_MQTT_TO_STORING : SK_MQTT_TO_ALL;
+    if (event->second == SK_MQTT_RESTATED) receivers |= SK_MQTT_AS_IF_STORED;
+    if (broker->life) sk_mqtt_deliver(broker, &message, event->first, receivers);
 }
 
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)
@@ -167,6 +169,7 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
     case SK_MQTT_EVENT_RELAYED: sk_mqtt_peers_relayed(broker, event->first, event->second, event->bytes); break;
     case SK_MQTT_EVENT_ATTACHED: sk_mqtt_on_attached(broker, event->first, event->second); break;
     case SK_MQTT_EVENT_EXPELLED: sk_mqtt_on_expelled(broker, event->first); break;
+    case SK_MQTT_EVENT_MOVED: sk_mqtt_restate_on_moved(broker, event); break;
     case SK_MQTT_EVENT_SAVED:
         if ((peer = sk_mqtt_peer_find(broker, event->first))) peer->greeted = true;
         break;
@@ -339,7 +342,7 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!broker->home) return at;
     if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
     if (!sk_list_empty(&broker->written) || broker->deferred.posts.count) return 0;
-    at = sk_earlier(at, sk_earlier(sk_mqtt_spool_deadline(broker), broker->recent_until));
+    at = sk_earlier(at, sk_earlier(sk_mqtt_merged_deadline(broker), broker->recent_until));
     if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
     if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
     at = sk_earlier(at, sk_mqtt_link_reports_deadline(broker));

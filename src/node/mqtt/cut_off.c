@@ -1,14 +1,17 @@
 #include "node/mqtt/cut_off.h"
 
 #include "base/level.h"
+#include "node/members/wall.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/publish.h"
+#include "node/mqtt/replay.h"
 #include "node/mqtt/subscriptions.h"
 
 bool sk_mqtt_serves_cut_off(const sk_broker *broker)
 {
     return broker->merged.spaces.size && !broker->life && !broker->leaving && !broker->stopping &&
-           !broker->home->status.remote && broker->access->users->known && broker->env->level >= SK_LEVEL_3;
+           !broker->stall.stalled && !broker->home->status.remote && broker->access->users->known &&
+           broker->env->level >= SK_LEVEL_3;
 }
 
 // CONNACK says that there is no session, but some devices do not look, and never subscribe again.
@@ -24,12 +27,15 @@ static void recall_subscriptions(sk_mqtt_connection *connection)
         if (!sk_prefix_begins(sk_slice_text("$share/"), scan.name))
             sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
     }
+    sk_mqtt_reader_open(connection, &session);
+    sk_mqtt_replay_begin(connection->reader);
 }
 
 void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
 {
     connection->cut_off = true;
     connection->stored = false;
+    connection->said_ms = sk_wall_look(connection->broker->members).now_ms;
     if (!connect->clean_start) recall_subscriptions(connection);
     if (!connect->has_will || !sk_mqtt_merged_space(connection->broker, connect->will.topic)) return;
     sk_mqtt_message will = sk_mqtt_message_of(connection, &connect->will);
@@ -37,14 +43,30 @@ void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect
     sk_mqtt_message_write(&connection->will, &will);
 }
 
+static bool has_a_successor(const sk_mqtt_connection *connection, const sk_mqtt_message *will)
+{
+    const sk_broker *broker = connection->broker;
+    sk_mqtt_session session;
+    if (broker->life && sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.will.size &&
+        sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LIFE, session.life), &(sk_value){0}))
+        return true;
+    sk_value value;
+    sk_mqtt_message shown;
+    return will->retain && sk_tree_get(&broker->local.merged, will->topic, &value) &&
+           sk_mqtt_message_read(value.bytes, &shown) && shown.publisher == connection->publisher &&
+           shown.arrived_ms > connection->said_ms;
+}
+
 void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_message will;
+    if (connection->reader) sk_mqtt_reader_close(connection);
     if (!connection->goodbye && !broker->env->stopping &&
-        sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will)) {
+        sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will) && !has_a_successor(connection, &will)) {
         sk_space *space = sk_mqtt_merged_space(broker, will.topic);
         if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
+        will.arrived_ms = connection->said_ms;
         if (space) sk_mqtt_merged_publish(broker, NULL, space, will);
     }
     sk_buffer_deinit(&connection->will);

@@ -1,5 +1,10 @@
 // Connections to a node that is not attached. It takes them only if a mergeable space has topics (merged.h), and closes
-// them when it attaches. They have no row: their subscriptions and their will end with them.
+// them when it attaches. They have no row: their subscriptions and their will end with them. One that asks for a
+// stored session is told that there is none, but gets its subscriptions and reads the spool (replay.h).
+//
+// The client may have moved to another node long before this one notices that it is gone. So its will counts from its
+// connection's last word, and loses against whatever the same client id has retained on the topic since: here if this
+// node knows of that, and otherwise when the writes merge (redis/mergespace/news.c). Both need level 4.
 #ifndef SK_NODE_MQTT_CUT_OFF_H
 #define SK_NODE_MQTT_CUT_OFF_H
 

@@ -5,6 +5,7 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/recent.h"
+#include "node/mqtt/replay.h"
 #include "node/mqtt/subscriptions.h"
 
 enum {
@@ -30,9 +31,11 @@ typedef struct deferred_post {
 
 // ---- To the subscribers ----
 
-static bool stores(const sk_mqtt_connection *connection, const sk_mqtt_post *post, sk_mqtt_options options)
+static bool stores(const sk_mqtt_connection *connection, const sk_mqtt_post *post, sk_mqtt_options options,
+                   unsigned receivers)
 {
-    return connection->stored && post->message.qos && (options & SK_MQTT_OPTION_QOS);
+    return connection->stored && (post->message.qos || (receivers & SK_MQTT_AS_IF_STORED)) &&
+           (options & SK_MQTT_OPTION_QOS);
 }
 
 // The copies that its session stores go together.
@@ -42,8 +45,10 @@ static void offer(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_mqtt_op
     if (count > 1) count = sk_mqtt_copies(options, count, post->message.publisher == connection->publisher);
     size_t stored = 0;
     for (size_t i = 0; i < count; i++) {
-        if (stores(connection, post, options[i])) options[stored++] = options[i];
-        else if (receivers & SK_MQTT_TO_OTHERS) sk_mqtt_offer(connection, post, &options[i], 1);
+        if (stores(connection, post, options[i], receivers)) options[stored++] = options[i];
+        else if (!(receivers & SK_MQTT_TO_OTHERS)) continue;
+        else if (connection->cut_off && connection->reader) sk_mqtt_replay_offer(connection->reader, post, options[i]);
+        else sk_mqtt_offer(connection, post, &options[i], 1);
     }
     if (stored && (receivers & SK_MQTT_TO_STORING)) sk_mqtt_offer(connection, post, options, stored);
 }

@@ -13,6 +13,7 @@
 
 // A subscription *stores* a message if both have QoS 1 or 2 and its session is stored.
 enum sk_mqtt_receivers { SK_MQTT_TO_STORING = 1, SK_MQTT_TO_OTHERS = 2, SK_MQTT_TO_CHANNELS = 4, SK_MQTT_TO_ALL = 7 };
+enum { SK_MQTT_AS_IF_STORED = 8 }; // with SK_MQTT_TO_STORING: a message of QoS 0 counts as one of QoS 1
 
 void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, unsigned receivers);
 // To the member of a group that was chosen for it, if that is connected here.

@@ -5,6 +5,8 @@
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/peers.h"
+#include "node/mqtt/received.h"
+#include "node/mqtt/stall.h"
 #include "redis/mqtt/apply.h"
 
 // A healthy node that is idle speaks only when it answers a heartbeat.
@@ -66,6 +68,7 @@ void sk_mqtt_give_up_life(sk_broker *broker, const char *why)
         sk_log(broker->env->sink, SK_LOG_WARN, "msg=\"MQTT clients closed\" clients=%zu why=\"%s\"", broker->open_count,
                why);
         broker->counts.lives_lost++;
+        sk_mqtt_received_note_progress(broker);
     }
     if (broker->life) broker->given_up = broker->life;
     broker->life = broker->token = 0;
@@ -163,6 +166,13 @@ const char *sk_mqtt_life_turn(sk_broker *broker, char *why, size_t why_size)
     if (led) broker->led_at = broker->env->now;
     if (broker->life && broker->env->now >= broker->led_at + cut_off_after(broker))
         sk_mqtt_give_up_life(broker, "this node has no leader");
+    sk_mqtt_stall_turn(broker, led);
+    if (broker->life && broker->stall.stalled) {
+        sk_mqtt_give_up_life(broker, "this node cannot apply the log");
+        // The leader still hears it, and would not publish its clients' wills.
+        if (!broker->controlling)
+            control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = broker->given_up});
+    }
     if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
     else broker->leaving = false;
     if (broker->leaving) {
@@ -170,6 +180,7 @@ const char *sk_mqtt_life_turn(sk_broker *broker, char *why, size_t why_size)
             control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = broker->given_up});
         return "this node is stopping or leaving the cluster";
     }
+    if (broker->stall.stalled) return "this node cannot apply the log";
     if (broker->life || broker->controlling) return NULL;
     if (broker->home->status.remote) return "this node has no copy of the default space";
     // A port alone does not raise the level, so that the node can go back to its old program until a client comes.
@@ -219,12 +230,18 @@ void sk_mqtt_watch_lives(sk_broker *broker)
     }
 }
 
-sk_ns sk_mqtt_life_deadline(const sk_broker *broker)
+static sk_ns own_deadline(const sk_broker *broker)
 {
     if (broker->stopping && !broker->leaving) return 0;
     if (broker->leaving) return broker->life || broker->given_up ? broker->leave_by : SK_NEVER;
+    if (broker->stall.stalled) return SK_NEVER;
     if (!broker->life)
         return broker->env->level >= SK_LEVEL_3 && !broker->controlling && sk_mqtt_has_leader(broker) ? 0 : SK_NEVER;
     if (!sk_mqtt_has_leader(broker)) return broker->led_at + cut_off_after(broker);
     return !sk_list_empty(&broker->waiting) && broker->env->now < greeted_at(broker) ? greeted_at(broker) : SK_NEVER;
+}
+
+sk_ns sk_mqtt_life_deadline(const sk_broker *broker)
+{
+    return sk_earlier(own_deadline(broker), sk_mqtt_stall_deadline(broker));
 }

@@ -2,8 +2,8 @@
 //
 // It *attaches* by an entry and gets a life, which ends the one before. The leader *expels* a life whose node is silent
 // or has restarted, and that ends its connections and publishes their wills. A node gives up its life and closes its
-// connections when it is expelled, has no leader for a while, loses an entry or installs a snapshot: it may have missed
-// messages then.
+// connections when it is expelled, has no leader for a while, cannot apply the log (stall.h), loses an entry or installs
+// a snapshot: it may have missed messages then.
 #ifndef SK_NODE_MQTT_LIVES_H
 #define SK_NODE_MQTT_LIVES_H
 

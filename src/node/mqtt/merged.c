@@ -1,8 +1,13 @@
 #include "node/mqtt/merged.h"
 
+#include "base/level.h"
 #include "mqtt/topic.h"
 #include "node/mqtt/deliver.h"
+#include "node/mqtt/pace.h"
+#include "node/mqtt/replay.h"
+#include "node/mqtt/restate.h"
 #include "node/mqtt/spool.h"
+#include "node/mqtt/unsure.h"
 #include "node/mqtt/writes.h"
 #include "redis/device/table.h"
 #include "redis/mergespace/mergespace.h"
@@ -53,6 +58,7 @@ static void take_removal(sk_broker *broker, sk_slice topic)
     bool shown = sk_mqtt_message_read(old.bytes, &message) && message.payload.size &&
                  (!message.expires_ms || message.expires_ms > sk_broker_now_ms(broker) + CLOCKS_APART_MS);
     sk_tree_remove(&broker->local.merged, topic);
+    sk_mqtt_restate_on_retained(broker, topic, false);
     if (shown) sk_mqtt_deliver(broker, &(sk_mqtt_message){.topic = topic, .retain = true}, 0, SK_MQTT_TO_OTHERS);
 }
 
@@ -74,26 +80,20 @@ static void take_retained(sk_broker *broker, const sk_space *space, const sk_reg
     if (sk_tree_get(&broker->local.merged, topic, &old) && old.meta == news->winner) return;
     sk_tree_put(&broker->local.merged, topic,
                 (sk_value){.bytes = sk_buffer_slice(&broker->encoded), .meta = news->winner});
+    sk_mqtt_restate_on_retained(broker, topic, delivers && !message.qos);
     if (delivers) sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
 }
 
 static void take(sk_broker *broker, const sk_space *space, const sk_register_news *news, bool delivers)
 {
     if (sk_prefix_begins(sk_slice_text(RETAINED), news->key)) take_retained(broker, space, news, delivers);
-    else sk_mqtt_spool_note(broker, space, news->key, news->value.size > 0);
-}
-
-static void forget(sk_broker *broker)
-{
-    sk_tree_drop(&broker->local.merged);
-    sk_tree_drop(&broker->merged.spool);
-    sk_tree_init(&broker->local.merged, &broker->garbage);
-    sk_tree_init(&broker->merged.spool, &broker->garbage);
+    else sk_mqtt_spool_note(broker, space, news->key, news->value);
 }
 
 static void load(sk_broker *broker)
 {
-    forget(broker);
+    sk_tree_drop(&broker->local.merged);
+    sk_mqtt_spool_forget(broker);
     broker->merged.links_for = 0;
     for (size_t i = 0; i < space_count(broker); i++) {
         sk_space *space = space_at(broker, i);
@@ -142,13 +142,20 @@ static bool has_lost_sight(sk_broker *broker)
 static void copy_links(sk_broker *broker)
 {
     uint64_t version = fingerprint(broker->totals.routes_version, broker->totals.routes, broker->life);
+    version = sk_hash_mix(version, broker->env->level);
     if (!sk_mqtt_is_eldest(broker) || broker->merged.links_for == version) return;
     broker->merged.links_for = version;
     sk_buffer all = {0};
     sk_mqtt_scan scan;
+    uint64_t newest = 0;
     for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_write_varint(&all, scan.value.meta);
         sk_write_sized(&all, scan.value.bytes);
+        newest = scan.number;
+    }
+    if (newest && broker->env->level >= SK_LEVEL_4) { // see heard_by_copy
+        sk_write_varint(&all, newest);
+        sk_write_sized(&all, (sk_slice){0});
     }
     for (size_t i = 0; i < space_count(broker); i++) {
         sk_space *space = space_at(broker, i);
@@ -165,9 +172,20 @@ void sk_mqtt_merged_turn(sk_broker *broker)
     uint64_t layout = fingerprint(spaces->cache.known.version, spaces->count, spaces->list[spaces->count - 1]->id);
     if (layout != broker->merged.layout || has_lost_sight(broker)) follow_catalogue(broker);
     broker->merged.layout = layout;
+    sk_mqtt_unsure_turn(broker);
+    sk_mqtt_replay_turn(broker);
+    sk_mqtt_received_turn(broker);
+    sk_mqtt_restate_turn(broker);
     if (!space_count(broker)) return;
     copy_links(broker);
     sk_mqtt_spool_turn(broker);
+}
+
+sk_ns sk_mqtt_merged_deadline(const sk_broker *broker)
+{
+    sk_ns at = sk_earlier(sk_mqtt_spool_deadline(broker), sk_mqtt_unsure_deadline(broker));
+    at = sk_earlier(at, sk_earlier(sk_mqtt_replay_deadline(broker), sk_mqtt_received_deadline(broker)));
+    return sk_earlier(at, sk_mqtt_restate_deadline(broker));
 }
 
 void sk_mqtt_merged_deliver(sk_broker *broker)
@@ -190,12 +208,26 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
     }
 }
 
+void sk_mqtt_merged_init(sk_broker *broker)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    sk_tree *trees[] = {&broker->local.merged, &merged->spool,       &merged->reused,
+                        &merged->passed,       &merged->pace.floors, &merged->told,
+                        &merged->doubts,       &merged->sessions,    &merged->received};
+    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_init(trees[i], &broker->garbage);
+    sk_list_init(&merged->behind);
+}
+
 void sk_mqtt_merged_deinit(sk_broker *broker)
 {
-    sk_tree_drop(&broker->local.merged);
-    sk_tree_drop(&broker->merged.spool);
-    sk_buffer_deinit(&broker->merged.spaces);
-    sk_buffer_deinit(&broker->merged.moving);
+    sk_mqtt_merged *merged = &broker->merged;
+    sk_mqtt_spool_forget(broker);
+    sk_mqtt_pace_end(broker);
+    sk_tree *trees[] = {&broker->local.merged, &merged->told, &merged->doubts, &merged->sessions, &merged->received};
+    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_drop(trees[i]);
+    sk_buffer *buffers[] = {&merged->spaces, &merged->moving, &merged->free_keys, &merged->unsure.held,
+                            &merged->unsure.read.reply};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
 }
 
 // ---- Publishing ----
@@ -218,14 +250,22 @@ static bool follow_copied_links(sk_broker *broker, sk_mqtt_connection *from, sk_
     return wanted;
 }
 
-// The same by the default space's table.
-static bool follow_routes(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message)
+// The copy ends with the number of its newest link, under no name. The log follows newer links.
+static uint64_t heard_by_copy(sk_space *space)
 {
-    sk_mqtt_routes routes = sk_mqtt_routes_of(broker->keyspace, message->topic, &broker->routes, &broker->key);
-    bool wanted = sk_mqtt_routes_store(routes, message->qos);
-    for (size_t i = 0; i < routes.count; i++) wanted |= routes.list[i].kind == SK_MQTT_ROUTE_GROUP;
-    sk_mqtt_append_linked(broker, from, message, routes);
-    return wanted;
+    uint64_t heard = 0;
+    sk_reader links = sk_reader_make(sk_mergespace_register(space->machine, sk_slice_text(LINKS)).value);
+    while (!links.bad && sk_reader_left(&links)) {
+        heard = sk_read_varint(&links);
+        if (sk_read_sized(&links).size) heard = INT64_MAX;
+    }
+    return heard;
+}
+
+// A new directory has no table yet, and after a restart the table is behind what it was.
+static bool knows_routes(const sk_broker *broker)
+{
+    return broker->life || broker->attached_at;
 }
 
 static void retain(sk_broker *broker, sk_mqtt_order order, sk_slice bytes, sk_slice topic, uint64_t deadline_ms)
@@ -248,19 +288,30 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
 {
     sk_mqtt_order order = {from, space, .owed = message.qos > 0};
     if (message.qos > 1) message.qos = 1;
+    uint64_t said_ms = from ? 0 : message.arrived_ms;
+    if (!from) message.arrived_ms = 0;
     sk_mqtt_note_arrival(broker, &message);
+    if (message.arrived_ms) message.heard = knows_routes(broker) ? broker->totals.sequence : heard_by_copy(space);
+    if (from && message.arrived_ms > from->said_ms) from->said_ms = message.arrived_ms;
     uint64_t now_ms = sk_broker_now_ms(broker), wall_ms = sk_wall_look(broker->members).now_ms;
     sk_mqtt_message sent = message;
     if (message.expires_ms) sent.expires_ms = wall_ms + (message.expires_ms > now_ms ? message.expires_ms - now_ms : 0);
     sk_buffer bytes = {0};
     sk_mqtt_message_write(&bytes, &sent);
-    bool wanted = sk_mqtt_is_outdated(broker) ? follow_copied_links(broker, from, space, &message)
-                                              : follow_routes(broker, from, &message);
-    bool hidden =
-        message.retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message.topic), &(sk_value){0});
-    if (wanted || hidden || sk_devices_want(broker->keyspace, message.topic))
-        sk_mqtt_spool_add(broker, order, sk_buffer_slice(&bytes));
+    bool wanted = sk_mqtt_spool_wants(broker, &message);
+    if (knows_routes(broker))
+        sk_mqtt_append_linked(broker, from, &message,
+                              sk_mqtt_routes_of(broker->keyspace, message.topic, &broker->routes, &broker->key));
+    else wanted |= follow_copied_links(broker, from, space, &message);
+    sk_mqtt_unsure_follow(broker);
+    if (wanted) sk_mqtt_spool_add(broker, order, sk_buffer_slice(&bytes));
+    else if (message.qos) sk_mqtt_unsure_add(broker, order, sk_buffer_slice(&bytes));
     if (message.retain) {
+        if (said_ms && sent.arrived_ms) {
+            sent.arrived_ms = said_ms;
+            sk_buffer_clear(&bytes);
+            sk_mqtt_message_write(&bytes, &sent);
+        }
         retain(broker, order, sk_buffer_slice(&bytes), message.topic,
                message.payload.size ? sent.expires_ms : wall_ms + REMOVAL_KEPT_MS);
     } else {

@@ -5,6 +5,14 @@
 //   #spool/NODE/BOOT/COUNT    a step for the default space's log, for stored sessions, groups and links (spool.h)
 //   #links                    the links to streams, for a node that has restarted and cannot apply that log
 //
+// What is stored takes one way, through the spool. These deal with its being later than the space:
+//
+//   cut_off.h    connections to a node that is not attached
+//   unsure.h     a subscription that this node has not heard of yet
+//   replay.h     stored sessions on a node that is cut off; received.h, so that they do not get the same again
+//   restate.h    a retained message that has lost by the time it is logged
+//   pace.h       more than the queues can hold
+//
 // Other messages go by the space's broadcast. Wills of attached connections and MQTT PUBLISH stay in the default space.
 // A retained one there hides the key, until a step from a publisher that knew of it removes it.
 #ifndef SK_NODE_MQTT_MERGED_H
@@ -12,7 +20,9 @@
 
 #include "node/mqtt/state.h"
 
-void sk_mqtt_merged_turn(sk_broker *broker);    // follows the catalogue
+void sk_mqtt_merged_init(sk_broker *broker);
+void sk_mqtt_merged_turn(sk_broker *broker); // follows the catalogue
+sk_ns sk_mqtt_merged_deadline(const sk_broker *broker);
 void sk_mqtt_merged_deliver(sk_broker *broker); // the notices of those spaces
 void sk_mqtt_merged_deinit(sk_broker *broker);
 
@@ -29,7 +39,8 @@ static inline bool sk_mqtt_is_outdated(const sk_broker *broker)
     return !broker->life && broker->home->applied < broker->home->recovered;
 }
 
-// `from` may be NULL. Its answers wait for what this writes.
+// `from` may be NULL. Its answers wait for what this writes. A will comes with the time of its connection's last word as
+// `arrived_ms`, and is retained with that: see cut_off.h.
 void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_space *space, sk_mqtt_message message);
 
 #endif

@@ -5,15 +5,15 @@
 //   owner.h           whose a client id is
 //   refusal.h         what a client was refused, and why
 //   subscribe.h       SUBSCRIBE, UNSUBSCRIBE
-//   publish.h         PUBLISH, PUBREL: which lane
+//   publish.h         PUBLISH, PUBREL: which lane; with forgotten.h
 //   outbox.h          what is sent to one connection, its answers, its session's progress
 //   items.h, cursor.h, post.h   what waits there: messages, walks, and backlogs that are read from the table
 //   budget.h          how much of all this one packet, one client and one turn may take
 //   broker.c          a turn: what the log has brought, and what waited for that
-//   lives.h           attaching to the cluster, and losing touch with it
+//   lives.h           attaching to the cluster, and losing touch with it; with stall.h
 //   peers.h           the direct lane
 //   deliver.h         one message to this node's subscribers; retained messages that are not logged yet
-//   merged.h          topics of crdt and causal spaces; with spool.h and cut_off.h
+//   merged.h          topics of crdt and causal spaces; it lists its parts
 //   writes.h          to other spaces than the default one
 //   limits.h          what a listener allows its connections
 //   link_reports.h    what went wrong with those, into the log

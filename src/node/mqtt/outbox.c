@@ -7,6 +7,7 @@
 #include "node/mqtt/items.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/refusal.h"
+#include "node/mqtt/received.h"
 #include "node/mqtt/subscriptions.h"
 
 enum {
@@ -303,7 +304,8 @@ static bool send_new(sk_mqtt_connection *connection, const sk_mqtt_post *post, u
         packet->id = sequence ? id_of_sequence(connection, sequence) : loose_id(connection);
         if (!packet->id) return false;
     }
-    bool sends = may_send(connection, &post->message, packet, false);
+    bool sends = may_send(connection, &post->message, packet, false) &&
+                 !sk_mqtt_has_received(connection, sequence, &post->message);
     if (!sends || !packet->qos) {
         if (sends) put(connection, packet, false);
         pass_over(connection, sequence);
@@ -324,6 +326,8 @@ static bool send_new(sk_mqtt_connection *connection, const sk_mqtt_post *post, u
         one.options = packet->subscription_id_count ? packet->subscription_ids[0] << SK_MQTT_OPTION_ID_SHIFT : 0;
     }
     add_flight(outbox, one);
+    if (connection->cut_off && connection->reader && !post->retained)
+        sk_mqtt_reader_sent(connection->reader, one.id, &post->message);
     put(connection, packet, packet->qos == 2 && (sequence || connection->stored));
     return true;
 }
@@ -408,7 +412,8 @@ static bool send_again(sk_mqtt_connection *connection)
     packet.qos = one->await == SK_MQTT_AWAIT_PUBACK ? 1 : 2;
     packet.id = one->id;
     packet.dup = !one->fresh || (packet.qos == 1 && one->further <= outbox->unsure);
-    if (found && may_send(connection, &post.message, &packet, true)) {
+    if (found && may_send(connection, &post.message, &packet, true) &&
+        !sk_mqtt_has_received(connection, one->sequence, &post.message)) {
         one->unsent = false;
         outbox->used++;
         put(connection, &packet, one->fresh && packet.qos == 2);
@@ -735,6 +740,7 @@ void sk_mqtt_on_acknowledgement(sk_mqtt_connection *connection, const sk_mqtt_pa
         send_release(connection, one, one->await == SK_MQTT_AWAIT_PUBREC && (one->sequence || connection->stored));
     } else {
         land(connection);
+        if (connection->cut_off && connection->reader) sk_mqtt_reader_acknowledged(connection->reader, packet->id);
         sk_mqtt_outbox_wake(connection);
     }
 }

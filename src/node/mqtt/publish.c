@@ -4,6 +4,7 @@
 #include "mqtt/topic.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/deliver.h"
+#include "node/mqtt/forgotten.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/refusal.h"
@@ -260,6 +261,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     if (connection->last_write && sk_mqtt_writes_are_full(connection)) return false;
     sk_mqtt_message message = sk_mqtt_message_of(connection, publish);
     if (publish->alias && !resolve_alias(connection, publish->alias, &message.topic)) return true;
+    if (publish->qos == 2 && !sk_mqtt_release_forgotten(connection, publish, &message)) return false;
     if (publish->qos == 2 && is_unreleased(connection, publish->id))
         return answer(connection, publish, SK_MQTT_SUCCESS);
     if (publish->qos == 2 && connection->version == SK_MQTT_5 &&

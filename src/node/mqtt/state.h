@@ -65,18 +65,75 @@ typedef struct sk_mqtt_write_state {
     bool owed, retains, removes;
 } sk_mqtt_write_state;
 
+// Where a message is among those that this node has spooled.
+typedef struct sk_mqtt_place {
+    uint64_t boot, number;
+} sk_mqtt_place;
+
+// pace.h
+typedef struct sk_mqtt_pace {
+    uint64_t room;  // bytes left in this round
+    uint64_t began; // the sequence when it began
+    sk_ns again_at;
+    sk_buffer next; // the OWNED row at which the look at the sessions goes on
+    bool waits;     // for one of those before it
+    sk_tree floors; // id -> the floor of a session that was behind, and since when it has that
+} sk_mqtt_pace;
+
+// unsure.h
+typedef struct sk_mqtt_unsure {
+    sk_buffer held;         // of each: varints for its number and space, the sized message
+    uint64_t last, asked;   // numbers: the newest; the newest that the read is for, or 0
+    uint64_t life, routes;  // in which they came; the version of the routes that does not want them
+    uint64_t spooled_bytes; // since the node was last sure
+    sk_future read;
+    sk_list answered; // holds it once it is resolved
+} sk_mqtt_unsure;
+
 // Topics of mergeable spaces (merged.h).
 typedef struct sk_mqtt_merged {
     sk_buffer spaces;   // their ids
     uint64_t layout;    // of the catalogue, when it last looked
     uint64_t links_for; // the routes whose links have been copied
-    sk_tree spool;      // key -> its space
-    uint64_t spooled;   // the number in this node's last key
-    sk_buffer moving;   // keys that are in this batch of this life's log lane
+
+    // spool.h. A message's place is spelled as the key that has its number.
+    sk_tree spool;       // place -> its space in `meta`, and its key if that is another
+    sk_tree reused;      // such a key -> the number, in `meta`
+    sk_tree passed;      // another node -> the last place that this one has moved for it
+    uint64_t spooled;    // the number of this node's last message
+    uint64_t run;        // names this start of the node (redis/mqtt/moved.h)
+    sk_buffer free_keys; // their numbers
+    sk_buffer moving;    // keys that are in this batch of this life's log lane
     uint64_t moving_life, moving_batch;
     sk_ns remove_at;   // when to remove them. 0: the batch is not complete; SK_NEVER: no (more) need
     uint32_t removing; // writes that do so
+    bool removed;      // those have begun
+    bool backlog;      // it is moved at the subscribers' pace
+    sk_mqtt_pace pace;
+    sk_mqtt_unsure unsure;
+
+    // restate.h
+    sk_tree told, doubts;
+    sk_ns restate_at;
+    uint64_t restate_next; // index in `doubts`
+    uint64_t restated_life, restated_batch;
+
+    // received.h, replay.h
+    sk_tree sessions, received;
+    uint64_t tags;
+    sk_list behind;
 } sk_mqtt_merged;
+
+// stall.h
+typedef struct sk_mqtt_stall {
+    bool stalled;
+    uint64_t stalls;  // since the start
+    uint64_t applied; // when it last looked
+    sk_ns since;      // something has waited and nothing was applied; 0: not so
+    sk_ns asked_at;   // 0: no read is under way
+    sk_future read;
+    sk_list answered; // holds it once it is resolved
+} sk_mqtt_stall;
 
 // It outlives its client until no lane refers to it.
 typedef struct sk_mqtt_connection {
@@ -131,7 +188,9 @@ typedef struct sk_mqtt_connection {
     sk_ns resumed_at;  // when its input last went on after a stall
     sk_ns yield_by;    // another node has asked for its session; 0: none has
     sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
-    sk_buffer will;    // only if it is cut off
+    sk_buffer will;    // only if it is cut off; as the next two
+    uint64_t said_ms;  // wall time of its CONNECT or its last message
+    struct sk_mqtt_reader *reader; // received.h; NULL: it resumes no session
     sk_login *login;
     sk_mqtt_limits limits;
     sk_list link;     // broker->connections
@@ -297,6 +356,7 @@ struct sk_broker {
     sk_ns recent_until; // recent.h
     size_t recent_bytes;
     sk_mqtt_merged merged;
+    sk_mqtt_stall stall;
     sk_list writes, written; // all; the futures of those that are resolved
     size_t write_bytes;
     uint64_t arrivals; // of overlaid messages

@@ -383,5 +383,6 @@ sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine)
                                  .expires = state->expiries.count - state->hidden_expiring,
                                  .tombstones = state->keys.count - state->live,
                                  .bytes = sk_mergeable_bytes(state),
+                                 .bytes_max = mergespace_of_const(machine)->options.memory_max,
                                  .index = state->index.count};
 }

@@ -61,7 +61,8 @@ typedef struct sk_mergespace_facts {
     uint64_t expires;    // with a deadline
     uint64_t tombstones; // deleted keys not yet settled
     uint64_t bytes;
-    uint64_t index; // entries in the index of changes
+    uint64_t bytes_max; // 0: no bound
+    uint64_t index;     // entries in the index of changes
 } sk_mergespace_facts;
 sk_mergespace_facts sk_mergespace_facts_of(const sk_machine *machine);
 

@@ -6,6 +6,7 @@
 #include "redis/device/apply.h"
 #include "redis/mqtt/link_health.h"
 #include "redis/mqtt/revoke.h"
+#include "redis/mqtt/moved.h"
 #include "redis/transaction.h"
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
@@ -149,7 +150,10 @@ static void publish(run *in, const sk_mqtt_record *step)
     if (step->first && in->actor.session.number) {
         const sk_mqtt_key *key = SK_MQTT_KEY2(UNRELEASED, in->actor.session.number, step->first);
         if (sk_mqtt_get(in->change.keyspace, key, &(sk_value){0})) return;
-        sk_mqtt_put(&in->change, key, (sk_slice){0}, 0);
+        sk_mqtt_message message;
+        if (in->change.totals.level >= SK_LEVEL_4 && sk_mqtt_message_read(step->bytes, &message))
+            sk_mqtt_put_number(&in->change, key, in->actor.session.generation, sk_mqtt_message_hash(&message));
+        else sk_mqtt_put(&in->change, key, (sk_slice){0}, 0);
     }
     sk_mqtt_publish_logged(&in->change, step->bytes, false);
 }
@@ -213,7 +217,8 @@ static void take_step(run *in, const sk_mqtt_record *step)
     case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->life, step); break;
     case SK_MQTT_STEP_LINK_NEWS: sk_link_take_step(change, step); break;
     case SK_MQTT_STEP_RELAY: relay(in, step); break;
-    case SK_MQTT_STEP_MERGED: sk_mqtt_publish_merged(change, step->bytes, step->first); break;
+    case SK_MQTT_STEP_MERGED:
+    case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->life, step); break;
     case SK_MQTT_STEP_SAVE:
         sk_mqtt_retained_save(change, (sk_mqtt_stamp){step->first, step->second}, step->bytes);
         break;

@@ -37,6 +37,12 @@ uint64_t sk_mqtt_publisher(sk_slice client_id)
     return sk_hash64(0, client_id.data, client_id.size) | 1;
 }
 
+uint64_t sk_mqtt_message_hash(const sk_mqtt_message *message)
+{
+    uint64_t of_topic = sk_hash64(0, message->topic.data, message->topic.size);
+    return sk_hash64(of_topic, message->payload.data, message->payload.size) | 1;
+}
+
 void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message)
 {
     size_t size = message->topic.size + message->properties.size + message->payload.size;

@@ -22,6 +22,7 @@ typedef struct sk_mqtt_message {
 } sk_mqtt_message;
 
 uint64_t sk_mqtt_publisher(sk_slice client_id);
+uint64_t sk_mqtt_message_hash(const sk_mqtt_message *message); // of its topic and payload; never 0
 void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message);
 bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out); // borrows from them
 
@@ -53,7 +54,8 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_SAVED = 14,      //                                            ends a run of those
     SK_MQTT_STEP_PRESENCE = 15,   // notice                 device              device/apply.h
     SK_MQTT_STEP_ENROL = 16,      //                        device   two hashes
-    SK_MQTT_STEP_MERGED = 20,     // sequence heard                  message    of a mergeable space's topic
+    SK_MQTT_STEP_MERGED = 20,     // heard        number    origin   message    of a mergeable space's topic; moved.h
+    SK_MQTT_STEP_RESTATE = 21,    //                                 message    that such a topic retains
     SK_MQTT_STEP_WRITTEN = 24,    // queue        sequence                      waiting.h
     SK_MQTT_STEP_LINK_NEWS = 28,  // sk_link_id   kind      topic    count, reason: link_health.h
     SK_MQTT_STEP_RIGHTS = 30,     // version      base               users      revoke.h
@@ -78,6 +80,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_EVENT_SAVE,           // a stamp                         message
     SK_MQTT_EVENT_SAVED,          // life
     SK_MQTT_EVENT_DEVICE,         //                        device              it has changed, or its presence
+    SK_MQTT_EVENT_MOVED,          // life         sequence           message    a retained one, by MERGED or RESTATE
 };
 // clang-format on
 
@@ -86,6 +89,7 @@ enum {
     SK_MQTT_CONNECT_FORCE = 2,
     SK_MQTT_CONNECT_INHERIT = 4, // it resumes the session even if that has another login. Level 4
 };
+enum { SK_MQTT_RESTATED = 2 }; // in place of `relayed`: only for subscriptions that have a queue, whatever its QoS
 
 typedef struct sk_mqtt_record {
     enum sk_mqtt_record_kind kind;

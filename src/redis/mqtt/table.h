@@ -32,7 +32,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_SESSION = 'S',      // id                                         sk_mqtt_session
     SK_MQTT_ROW_OWNED = 'O',        // life, id
     SK_MQTT_ROW_PROGRESS = 'P',     // session              floor                 sk_mqtt_progress
-    SK_MQTT_ROW_UNRELEASED = 'U',   // session, packet id
+    SK_MQTT_ROW_UNRELEASED = 'U',   // session, packet id   the message's hash    the generation; both from level 4 on
     SK_MQTT_ROW_SUBSCRIPTION = 'B', // session, filter      queue, or 0           options
     SK_MQTT_ROW_ROUTE = 'F',        // see route.h          queue or link
     SK_MQTT_ROW_HOLDER = 'H',       // queue, session       sequence at its start id, from level 4 on
@@ -47,6 +47,7 @@ enum sk_mqtt_row {
     SK_MQTT_ROW_WAITING = 'Q',      // queue, sequence      the link's MAXLEN     waiting.h
     SK_MQTT_ROW_LAST_TIME = 'T',    // queue                the time of its last reading
     SK_MQTT_ROW_RIGHTS = 'X',       // see readers.h
+    SK_MQTT_ROW_MOVED = 'V',        // node                                       ranges of numbers: moved.h
     SK_MQTT_ROW_AGENDA = 'A',       // time, task, name. No letter may sort before this one
 };
 // clang-format on

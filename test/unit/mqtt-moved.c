@@ -1,0 +1,130 @@
+// Messages of mergeable spaces in the log: each counts once however it is moved, and a restated one is only queued.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include "base/level.h"
+#include "base/list.h"
+#include "base/prng.h"
+#include "redis/mqtt/apply.h"
+#include "redis/mqtt/moved.h"
+
+typedef struct site {
+    sk_machine *machine;
+    sk_keyspace *keyspace;
+    uint8_t level;
+    uint64_t life, entries;
+} site;
+
+static void apply(site *one, const sk_mqtt_record *step)
+{
+    sk_buffer entry = {0}, reply = {0};
+    sk_mqtt_entry_begin(&entry, one->life, one->life ? ++one->entries : 0);
+    sk_mqtt_record_write(&entry, step);
+    one->machine->ops->apply(one->machine, &(sk_command_context){.clock_ms = 1, .resp = 2, .level = one->level},
+                             sk_buffer_slice(&entry), &reply);
+    assert_int_equal(reply.data[0], '+');
+    sk_buffer_deinit(&entry);
+    sk_buffer_deinit(&reply);
+}
+
+// It has one queue, and one group without members, for the topic "a".
+static site open_site(uint8_t level)
+{
+    site one = {.machine = sk_keyspace_open(&(sk_keyspace_limits){0}), .level = level};
+    one.keyspace = SK_CONTAINER(one.machine, sk_keyspace, machine);
+    sk_keyspace_set_default(one.machine);
+    apply(&one, &(sk_mqtt_record){.kind = SK_MQTT_STEP_ATTACH, .first = 1, .second = 1});
+    one.life = sk_mqtt_totals_of(one.keyspace).sequence;
+    sk_mqtt_change change;
+    sk_mqtt_change_begin(&change, one.keyspace);
+    sk_mqtt_route_add(&change, &(sk_mqtt_route_name){.kind = SK_MQTT_ROUTE_QUEUE, .filter = sk_slice_text("a")});
+    sk_mqtt_route_add(&change, &(sk_mqtt_route_name){SK_MQTT_ROUTE_GROUP, sk_slice_text("a"), sk_slice_text("g")});
+    sk_mqtt_change_end(&change);
+    return one;
+}
+
+// Returns in how many queues that has put it.
+static uint64_t take(site *one, enum sk_mqtt_record_kind kind, sk_mqtt_origin origin, uint64_t number)
+{
+    uint64_t before = sk_mqtt_count(one->keyspace, SK_MQTT_KEY(LISTED));
+    sk_buffer name = {0}, message = {0};
+    sk_mqtt_origin_write(&name, &origin);
+    sk_mqtt_message_write(&message,
+                          &(sk_mqtt_message){.topic = sk_slice_text("a"), .payload = sk_slice_text("x"), .qos = 1});
+    apply(one, &(sk_mqtt_record){kind, 0, number, sk_buffer_slice(&name), sk_buffer_slice(&message)});
+    sk_buffer_deinit(&name);
+    sk_buffer_deinit(&message);
+    return sk_mqtt_count(one->keyspace, SK_MQTT_KEY(LISTED)) - before;
+}
+
+static bool counts(site *one, sk_mqtt_origin origin, uint64_t number)
+{
+    return take(one, SK_MQTT_STEP_MERGED, origin, number) > 0;
+}
+
+// So few numbers that their ranges always fit the row.
+static void a_message_counts_once_in_any_order(void **state)
+{
+    enum { NODES = 2, RUNS = 2, NUMBERS = SK_MQTT_MOVED_RANGES - 2 };
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    for (int round = 0; round < 30; round++) {
+        site one = open_site(SK_LEVEL_4);
+        bool had[NODES][RUNS][NUMBERS + 1] = {0};
+        for (int i = 0; i < 300; i++) {
+            uint64_t number = 1 + sk_prng_next(&prng) % NUMBERS;
+            sk_mqtt_origin origin = {sk_prng_next(&prng) % NODES, sk_prng_next(&prng) % RUNS, 0};
+            if (sk_prng_next(&prng) % 8 == 0) origin.skipped = sk_prng_next(&prng) % number;
+            bool *of_run = had[origin.node][origin.run], is_new = !of_run[number];
+            assert_int_equal(counts(&one, origin, number), is_new);
+            for (uint64_t n = number - origin.skipped; is_new && n <= number; n++) of_run[n] = true;
+        }
+        sk_mqtt_check(one.keyspace);
+        one.machine->ops->close(one.machine);
+    }
+}
+
+static void the_row_is_bounded_and_loses_no_message(void **state)
+{
+    site one = open_site(SK_LEVEL_4);
+    sk_mqtt_origin origin = {1, 7, 0};
+    for (uint64_t number = 2; number <= 400; number += 2) assert_true(counts(&one, origin, number));
+    sk_value row;
+    assert_true(sk_mqtt_get(one.keyspace, SK_MQTT_KEY1(MOVED, 1), &row));
+    assert_int_equal(row.bytes.size, SK_MQTT_MOVED_RANGES * 3 * 8);
+    assert_false(counts(&one, origin, 400));
+    for (uint64_t number = 1; number < 400; number += 2) assert_true(counts(&one, origin, number));
+    assert_true(counts(&one, (sk_mqtt_origin){1, 7, UINT64_MAX}, UINT64_MAX));
+    assert_true(counts(&one, origin, 500));
+    one.machine->ops->close(one.machine);
+}
+
+static void a_restated_message_goes_to_no_group(void **state)
+{
+    site one = open_site(SK_LEVEL_4);
+    assert_int_equal(take(&one, SK_MQTT_STEP_MERGED, (sk_mqtt_origin){0}, 0), 2);
+    assert_int_equal(take(&one, SK_MQTT_STEP_RESTATE, (sk_mqtt_origin){0}, 0), 1);
+    one.machine->ops->close(one.machine);
+}
+
+static void level_3_knows_neither(void **state)
+{
+    site one = open_site(SK_LEVEL_3);
+    for (int i = 0; i < 2; i++) assert_true(counts(&one, (sk_mqtt_origin){1, 7, 0}, 1));
+    assert_int_equal(sk_mqtt_count(one.keyspace, SK_MQTT_KEY(MOVED)), 0);
+    assert_int_equal(take(&one, SK_MQTT_STEP_RESTATE, (sk_mqtt_origin){0}, 0), 0);
+    one.machine->ops->close(one.machine);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_message_counts_once_in_any_order),
+        cmocka_unit_test(the_row_is_bounded_and_loses_no_message),
+        cmocka_unit_test(a_restated_message_goes_to_no_group),
+        cmocka_unit_test(level_3_knows_neither),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
