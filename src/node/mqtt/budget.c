@@ -1,20 +1,15 @@
 #include "node/mqtt/budget.h"
 
-#include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
-#include "redis/device/twin.h"
 
 enum {
-    STEPS_OF_UNIT = 32,
     ROUNDS_OF_ALL = 4,     // so many times turn_work_max may all clients' input take, and one connection's in the log
     UNITS_WHEN_SPENT = 16, // what each client still gets then
     LONG_FROM = 4 * 1024,  // bytes of a packet
-    // Units for applying it.
-    OF_MESSAGE = 2,
-    OF_ROUTE = 4,
-    OF_FILTER = 16,
-    // Bytes in a unit.
-    PARSED_BYTES = 16,
+    OF_FILTER = 16,        // units, as the next
+    OF_ROUTE = 2,
+    PARSED_OF_UNIT = 64, // bytes of topics and properties
+    FILTER_BYTES_OF_UNIT = 4,
     FLIGHTS_OF_UNIT = 128,
 };
 
@@ -48,7 +43,7 @@ static bool has_too_much_logged(const sk_mqtt_connection *connection)
 {
     const sk_broker *broker = connection->broker;
     return connection->work_until > broker->log.completed && connection->work_until <= broker->log.last &&
-           (connection->logged_work >= work_max(broker) || broker->log.work >= 2 * work_max(broker));
+           (connection->logged_work >= work_max(broker) || broker->log.cost.work >= 2 * work_max(broker));
 }
 
 static bool has_too_much_deferred(const sk_mqtt_connection *connection)
@@ -67,52 +62,34 @@ bool sk_mqtt_budget_admits(sk_mqtt_connection *connection, const sk_mqtt_frame *
         if (has_too_much_logged(connection)) return sk_mqtt_hold_input(connection, &broker->log);
         if (has_too_much_deferred(connection)) return next_turn(connection->client);
     } else if (frame->size >= LONG_FROM && connection->phase == SK_MQTT_OPEN) {
-        if (broker->log.work >= work_max(broker) || sk_mqtt_lane_is_full(broker, &broker->log))
+        if (broker->log.cost.work >= work_max(broker) || sk_mqtt_lane_is_full(broker, &broker->log))
             return sk_mqtt_hold_input(connection, &broker->log);
     }
     bool grows = frame->type == SK_MQTT_SUBSCRIBE || frame->size >= LONG_FROM;
     return !grows || !sk_clients_crowd(connection->client->all) || next_turn(connection->client);
 }
 
-// A patch is merged into one side of the twin, and both are compared.
-static uint64_t twin_work(const sk_broker *broker, sk_slice topic, size_t size)
+bool sk_mqtt_budget_admits_session(const sk_broker *broker)
 {
-    sk_slice id;
-    if (!sk_device_topic_of(topic, &id)) return size / PARSED_BYTES;
-    sk_twin twin = sk_twin_of(broker->keyspace, id);
-    return (size + twin.state[0].size + twin.state[1].size) / PARSED_BYTES;
-}
-
-static uint64_t message_work(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, size_t size)
-{
-    sk_broker *broker = connection->broker;
-    sk_slice topic = publish->topic.size ? publish->topic : sk_buffer_slice(&connection->aliases[publish->alias - 1]);
-    uint64_t copy = size / SK_WORK_BYTES, work = OF_MESSAGE + 4 * copy;
-    size_t subscribers = broker->subscription_count;
-    if (subscribers > (size_t)4 * STEPS_OF_UNIT) subscribers = sk_mqtt_subscribers_of(broker, topic);
-    work += subscribers * sk_mqtt_steps_of(size) / STEPS_OF_UNIT;
-    if (sk_device_table(broker->keyspace)->count && sk_devices_want(broker->keyspace, topic))
-        work += twin_work(broker, topic, size);
-    if (!(publish->qos ? broker->totals.routes : broker->totals.greedy_routes)) return work;
-    sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, topic, &broker->last_routes);
-    for (size_t i = 0; i < routes.count; i++) {
-        enum sk_mqtt_route_kind kind = routes.list[i].kind;
-        work += kind == SK_MQTT_ROUTE_QUEUE    ? 1
-                : kind == SK_MQTT_ROUTE_SERIES ? OF_ROUTE + size / PARSED_BYTES
-                                               : OF_ROUTE + 4 * copy;
-    }
-    return work;
+    return broker->log.cost.connecting < work_max(broker) &&
+           (!broker->log.cost.connecting || broker->log.cost.sessions < broker->env->config.origin_bytes_max);
 }
 
 static void charge_log(sk_mqtt_connection *connection, uint64_t work)
 {
-    sk_mqtt_lane *log = &connection->broker->log;
-    sk_mqtt_batch_of(log->batches.previous)->work += work;
-    log->work += work;
+    const sk_mqtt_lane *log = &connection->broker->log;
     if (connection->work_until <= log->completed) connection->logged_work = 0;
     connection->logged_work += work;
-    if (connection->logged_work > log->work) connection->logged_work = log->work; // its earlier ones are complete
+    if (connection->logged_work > log->cost.work) connection->logged_work = log->cost.work; // the rest is complete
     connection->work_until = log->last;
+}
+
+// The routes of the last search, which was for this message if there are many.
+static uint64_t routes_work(const sk_broker *broker)
+{
+    const sk_mqtt_last_routes *last = &broker->last_routes;
+    if (!last->topic.size) return 0;
+    return last->found.size / sizeof(sk_mqtt_route) * (OF_ROUTE + last->topic.size / PARSED_OF_UNIT);
 }
 
 void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, const sk_mqtt_bill *before,
@@ -120,18 +97,18 @@ void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, co
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_type type = packet ? packet->type : SK_MQTT_CONNECT;
-    bool logged = broker->log.bytes > before->logged_bytes && connection->client;
-    uint64_t work = 1 + (broker->budget.incurred - before->incurred) / STEPS_OF_UNIT;
+    uint64_t work = 1 + (broker->budget.incurred - before->incurred) / SK_MQTT_STEPS_OF_UNIT;
+    if (broker->log.cost.work > before->logged_work)
+        charge_log(connection, broker->log.cost.work - before->logged_work);
     if (type == SK_MQTT_PUBLISH) {
-        work += (size - packet->publish.payload.size) / (8 * PARSED_BYTES) + size / SK_WORK_BYTES;
+        work += (size - packet->publish.payload.size) / PARSED_OF_UNIT + size / SK_WORK_BYTES;
+        if (packet->publish.qos ? broker->totals.routes : broker->totals.greedy_routes) work += routes_work(broker);
         if (broker->budget.last_deferred != before->last_deferred) connection->deferred = broker->budget.last_deferred;
-        if (logged) charge_log(connection, message_work(connection, &packet->publish, size));
     } else if (type == SK_MQTT_SUBSCRIBE || type == SK_MQTT_UNSUBSCRIBE) {
-        uint64_t filters = packet->filters.count * OF_FILTER + size / 2;
-        work += filters;
-        if (logged) charge_log(connection, filters);
+        work += packet->filters.count * OF_FILTER + size / FILTER_BYTES_OF_UNIT;
     } else {
-        work += size / PARSED_BYTES + connection->outbox.flights.count / FLIGHTS_OF_UNIT * connection->outbox.searched;
+        work += size / PARSED_OF_UNIT;
+        if (connection->outbox.searched) work += connection->outbox.flights.count / FLIGHTS_OF_UNIT;
         connection->outbox.searched = false;
     }
     sk_quota_take(client, work);

@@ -2,7 +2,7 @@
 //
 // Input is charged to the clients' quota (client/quota.c), in its units: a packet by its size and kind, a message also
 // by the subscribers that it has here. What goes through the log costs later, and on every node, so it is estimated
-// beforehand: an entry, and what one connection has under way, have a bound in work as well as in bytes.
+// beforehand (cost.h): an entry, and what one connection has under way, have a bound in work as well as in bytes.
 //
 // Delivering is counted in *steps*. One is a small message written to one subscriber. A turn has `steps_max` for new
 // messages, beyond which they are deferred (deliver.h), and as many for the connections' queues (outbox.h).
@@ -12,6 +12,7 @@
 #include "node/mqtt/state.h"
 
 enum {
+    SK_MQTT_STEPS_OF_UNIT = 32,
     SK_MQTT_STEPS_OF_ITEM = 2,    // that is queued
     SK_MQTT_STEPS_OF_LOOKUP = 16, // in the table
     SK_MQTT_STEPS_OF_WRITE = 256, // to a socket
@@ -53,15 +54,18 @@ static inline void sk_mqtt_budget_touch(sk_mqtt_connection *connection)
 // False: the packet must wait, and the connection's input will be resumed.
 bool sk_mqtt_budget_admits(sk_mqtt_connection *connection, const sk_mqtt_frame *frame);
 
+// Sessions are loaded when their CONNECT is applied, so only some may be under way. The others stay ADMITTING.
+bool sk_mqtt_budget_admits_session(const sk_broker *broker);
+
 // What the broker had done before a packet.
 typedef struct sk_mqtt_bill {
     uint64_t incurred, last_deferred;
-    size_t logged_bytes;
+    uint64_t logged_work;
 } sk_mqtt_bill;
 
 static inline sk_mqtt_bill sk_mqtt_bill_begin(const sk_broker *broker)
 {
-    return (sk_mqtt_bill){broker->budget.incurred, broker->budget.last_deferred, broker->log.bytes};
+    return (sk_mqtt_bill){broker->budget.incurred, broker->budget.last_deferred, broker->log.cost.work};
 }
 
 // After the packet, which may have closed the connection. `packet` is NULL if it was malformed.

@@ -6,6 +6,7 @@
 #include "node/client/admission.h"
 #include "node/client/rights.h"
 #include "node/env/secret.h"
+#include "node/mqtt/budget.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/cut_off.h"
 #include "node/mqtt/lanes.h"
@@ -13,6 +14,7 @@
 #include "node/mqtt/owner.h"
 #include "node/mqtt/publish.h"
 #include "node/mqtt/refusal.h"
+#include "node/mqtt/quotas.h"
 #include "node/mqtt/subscribe.h"
 #include "node/mqtt/subscriptions.h"
 
@@ -354,6 +356,7 @@ static void judge_will(sk_mqtt_connection *connection, sk_mqtt_connect *connect)
 static void admit(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
+    if (!sk_mqtt_budget_admits_session(broker)) return;
     sk_mqtt_packet packet;
     sk_mqtt_request(connection, &packet);
     const sk_mqtt_connect *connect = &packet.connect;
@@ -377,7 +380,7 @@ static void admit(sk_mqtt_connection *connection)
     judge_will(connection, &packet.connect);
     bool has_row = sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(SESSION, connection->id), &(sk_value){0});
     bool needs_row = connection->stored || connect->has_will;
-    if (broker->life && needs_row && !has_row && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals)) {
+    if (broker->life && needs_row && !sk_mqtt_connect_has_room(broker, connect, has_row)) {
         sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "sessions take a quarter of the default space's memory-max");
         return;
     }

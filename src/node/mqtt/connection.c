@@ -142,6 +142,7 @@ void sk_mqtt_request_end(sk_mqtt_connection *connection)
     if (connection->request.size) explicit_bzero(connection->request.data, connection->request.size); // a password
     sk_buffer_deinit(&connection->request);
     connection->changing = false;
+    connection->subscribing = 0;
     sk_mqtt_resume(connection);
 }
 

@@ -73,11 +73,6 @@ static audience audience_of(sk_broker *broker, sk_slice topic)
     return found;
 }
 
-size_t sk_mqtt_subscribers_of(sk_broker *broker, sk_slice topic)
-{
-    return audience_of(broker, topic).subscribers;
-}
-
 // Each connection is offered the message once, with all of its filters that match.
 static void offer_merged(sk_broker *broker, sk_mqtt_post *post, audience to, unsigned receivers)
 {
@@ -269,16 +264,34 @@ void sk_mqtt_deliver_channels(sk_broker *broker)
 
 // ---- The overlay. Behind a stamp it has the origin's life, and the number of the arrival ----
 
-static bool overlay_is_after(const sk_broker *broker, sk_slice topic, sk_mqtt_stamp stamp)
+static bool is_after(const sk_value *entry, sk_mqtt_stamp stamp)
 {
-    sk_value old;
-    return sk_tree_get(&broker->local.overlay, topic, &old) &&
-           sk_mqtt_stamp_after((sk_mqtt_stamp){sk_get_u64(old.bytes.data), sk_get_u64(old.bytes.data + 8)}, stamp);
+    return sk_mqtt_stamp_after((sk_mqtt_stamp){sk_get_u64(entry->bytes.data), sk_get_u64(entry->bytes.data + 8)},
+                               stamp);
+}
+
+// An entry's `meta` has the weight of its row, and below that what the entry adds to it.
+static uint64_t weigh(sk_broker *broker, sk_slice bytes, uint64_t old_meta, bool row_is_known)
+{
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(bytes, &message)) return old_meta;
+    uint64_t weight = sk_mqtt_retained_weight(&message), row = old_meta >> 32;
+    sk_mqtt_retained found;
+    if (!row_is_known)
+        row = sk_mqtt_retained_get(broker->keyspace, NULL, message.topic, &found)
+                  ? sk_mqtt_retained_weight(&found.message)
+                  : 0;
+    uint64_t growth = weight > row ? weight - row : 0;
+    broker->overlay_growth += growth - (uint32_t)old_meta;
+    return row << 32 | growth;
 }
 
 void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, sk_slice topic, sk_slice message)
 {
-    if (overlay_is_after(broker, topic, stamp)) return;
+    sk_value old;
+    bool had = sk_tree_get(&broker->local.overlay, topic, &old);
+    if (had && is_after(&old, stamp)) return;
+    uint64_t meta = weigh(broker, message, had ? old.meta : 0, had);
     sk_buffer *value = &broker->env->scratch;
     sk_buffer_clear(value);
     sk_write_u64(value, stamp.sequence);
@@ -286,15 +299,22 @@ void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, 
     sk_write_u64(value, life);
     sk_write_u64(value, ++broker->arrivals);
     sk_buffer_append_slice(value, message);
-    sk_tree_put(&broker->local.overlay, topic, (sk_value){.bytes = sk_buffer_slice(value)});
+    sk_tree_put(&broker->local.overlay, topic, (sk_value){.bytes = sk_buffer_slice(value), .meta = meta});
     if (life == broker->life)
         broker->save_at = sk_earlier(broker->save_at, broker->env->now + broker->config->save_interval);
 }
 
 void sk_mqtt_overlay_logged(sk_broker *broker, sk_mqtt_stamp stamp, sk_slice topic)
 {
-    if (broker->local.overlay.count && !overlay_is_after(broker, topic, stamp))
-        sk_tree_remove(&broker->local.overlay, topic);
+    sk_value old;
+    if (!broker->local.overlay.count || !sk_tree_get(&broker->local.overlay, topic, &old)) return;
+    if (is_after(&old, stamp)) {
+        sk_slice message = {old.bytes.data + SK_MQTT_OVERLAY_HEAD, old.bytes.size - SK_MQTT_OVERLAY_HEAD};
+        sk_tree_set_meta(&broker->local.overlay, topic, weigh(broker, message, old.meta, false));
+        return;
+    }
+    broker->overlay_growth -= (uint32_t)old.meta;
+    sk_tree_remove(&broker->local.overlay, topic);
 }
 
 void sk_mqtt_overlay_save(sk_broker *broker, bool even_if_empty)

@@ -23,7 +23,6 @@ void sk_mqtt_deliver_channels(sk_broker *broker); // what was published to linke
 
 void sk_mqtt_deliver_deferred(sk_broker *broker); // a slice of them
 void sk_mqtt_deferred_deinit(sk_broker *broker);
-size_t sk_mqtt_subscribers_of(sk_broker *broker, sk_slice topic); // on this node
 
 void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, sk_slice topic, sk_slice message);
 void sk_mqtt_overlay_logged(sk_broker *broker, sk_mqtt_stamp stamp, sk_slice topic);

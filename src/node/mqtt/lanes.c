@@ -1,6 +1,7 @@
 #include "node/mqtt/lanes.h"
 
 #include "base/alloc.h"
+#include "node/mqtt/cost.h"
 #include "redis/mqtt/apply.h"
 
 enum { BATCH_BYTES = 256 * 1024, BATCH_WORK = 32 * 1024 }; // one beyond either takes no more records
@@ -39,7 +40,7 @@ sk_mqtt_batch *sk_mqtt_lane_open(const sk_mqtt_lane *lane)
 {
     if (sk_list_empty(&lane->batches)) return NULL;
     sk_mqtt_batch *last = sk_mqtt_batch_of(lane->batches.previous);
-    return last->sealed || last->bytes.size >= BATCH_BYTES || last->work >= BATCH_WORK ? NULL : last;
+    return last->sealed || last->bytes.size >= BATCH_BYTES || last->cost.work >= BATCH_WORK ? NULL : last;
 }
 
 static sk_mqtt_batch *begin(sk_broker *broker, sk_mqtt_lane *lane)
@@ -82,10 +83,19 @@ static sk_mqtt_batch *entry(sk_broker *broker)
     return batch;
 }
 
+static void add_step(sk_broker *broker, sk_mqtt_batch *batch, const sk_mqtt_connection *connection,
+                     const sk_mqtt_record *step)
+{
+    add(&broker->log, batch, step);
+    sk_mqtt_cost cost = sk_mqtt_cost_of(broker, connection, step);
+    sk_mqtt_cost_add(&batch->cost, cost);
+    sk_mqtt_cost_add(&broker->log.cost, cost);
+}
+
 sk_mqtt_batch *sk_mqtt_log_add(sk_broker *broker, const sk_mqtt_record *step)
 {
     sk_mqtt_batch *batch = entry(broker);
-    add(&broker->log, batch, step);
+    add_step(broker, batch, NULL, step);
     if (step->kind == SK_MQTT_STEP_CONNECT) batch->actor = UINT64_MAX;
     return batch;
 }
@@ -101,7 +111,7 @@ sk_mqtt_batch *sk_mqtt_log_as(sk_broker *broker, const sk_mqtt_connection *conne
         add(&broker->log, batch,
             &(sk_mqtt_record){SK_MQTT_STEP_AS, actor, .name = actor ? connection->id : (sk_slice){0}});
     batch->actor = actor;
-    add(&broker->log, batch, step);
+    add_step(broker, batch, connection, step);
     return batch;
 }
 
@@ -137,7 +147,7 @@ void sk_mqtt_lane_complete_first(sk_mqtt_lane *lane)
     SK_ASSERT(first->number == lane->completed + 1 && !first->awaited);
     lane->completed++;
     lane->bytes -= first->bytes.size;
-    lane->work -= first->work;
+    sk_mqtt_cost_subtract(&lane->cost, first->cost);
     sk_mqtt_batch_free(first);
 }
 

@@ -9,6 +9,7 @@
 //   outbox.h          what is sent to one connection, its answers, its session's progress
 //   items.h, cursor.h, post.h   what waits there: messages, walks, and backlogs that are read from the table
 //   budget.h          how much of all this one packet, one client and one turn may take
+//   quotas.h, cost.h  whether the replicated state has room, with what is on its way
 //   broker.c          a turn: what the log has brought, and what waited for that
 //   lives.h           attaching to the cluster, and losing touch with it; with stall.h
 //   peers.h           the direct lane

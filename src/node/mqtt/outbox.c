@@ -8,6 +8,7 @@
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/refusal.h"
 #include "node/mqtt/received.h"
+#include "node/mqtt/quotas.h"
 #include "node/mqtt/subscriptions.h"
 
 enum {
@@ -19,7 +20,9 @@ enum {
     UNLOGGED_MAX = 256,          // finished deliveries; so much progress is worth an entry
     ALIAS_BYTES = 4,             // the most that an alias adds to a packet's properties and their length
     RELEASE_BYTES = 4,
-    FURTHER_SIZE = 1 + 8, // see write_progress
+    PROGRESS_SMALL = 512,                 // bytes of topics and filters that a progress may always have,
+    PROGRESS_NAMES_MAX = 2 * 1024 * 1024, // and at most
+    FURTHER_SIZE = 1 + 8,                 // see write_progress
 };
 
 typedef struct flight {
@@ -759,6 +762,9 @@ static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_b
     sk_write_varint(out, floor);
     sk_write_varint(out, outbox->sent);
     outbox->logged_loose = false;
+    // Without room, retained messages are not resumed on the next connection.
+    bool sparing = outbox->own_bytes > PROGRESS_SMALL && sk_mqtt_sessions_overflow(connection->broker);
+    size_t until = out->size + (sparing ? PROGRESS_SMALL : PROGRESS_NAMES_MAX);
     for (size_t i = 0; i < outbox->flights.count; i++) {
         const flight *one = flight_at(outbox, i);
         if (!one->sequence && !one->further && !one->topic) continue;
@@ -766,10 +772,11 @@ static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_b
         sk_put_u64(name + 1, one->further);
         sk_mqtt_open open = {(enum sk_mqtt_await)one->await, one->sequence, one->id, .options = one->options,
                              .topic = one->further ? sk_slice_make(name, sizeof name) : sk_mqtt_copy_bytes(one->topic)};
+        if (one->topic && out->size > until) open.topic.size = 0;
         outbox->logged_loose |= !one->sequence;
         sk_mqtt_open_write(out, floor, &open);
     }
-    for (size_t i = 0; with_walks && i < outbox->queue.count; i++) {
+    for (size_t i = 0; with_walks && out->size <= until && i < outbox->queue.count; i++) {
         const sk_mqtt_item *one = item_at(outbox, i);
         if (one->kind != SK_MQTT_ITEM_WALK) continue;
         sk_mqtt_open_write(out, floor,

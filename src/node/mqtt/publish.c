@@ -8,6 +8,7 @@
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/refusal.h"
+#include "node/mqtt/quotas.h"
 #include "node/mqtt/subscriptions.h"
 #include "node/mqtt/writes.h"
 #include "redis/device/table.h"
@@ -113,8 +114,7 @@ static bool needs_entry(sk_broker *broker, const sk_mqtt_message *message, sk_mq
     if (sk_device_table(broker->keyspace)->count && broker->hooks.wants &&
         broker->hooks.wants(broker->hooks.owner, message))
         return true;
-    if (message->retain && (message->qos || !message->payload.size ||
-                            !sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0})))
+    if (message->retain && (message->qos || !message->payload.size || !sk_mqtt_may_overlay(broker, message)))
         return true;
     if (!(message->qos ? broker->totals.routes : broker->totals.greedy_routes)) return false;
     *routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
@@ -215,6 +215,15 @@ static bool refuse_retained(sk_mqtt_connection *connection, const sk_mqtt_publis
     return true;
 }
 
+static bool refuse_copies(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+{
+    connection->broker->counts.dropped += !publish->qos;
+    if (connection->version == SK_MQTT_5 || !publish->qos) return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
+    sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED,
+                  "its message's copies for shared subscriptions exceed an eighth of the default space's memory-max");
+    return true;
+}
+
 static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
 {
     connection->broker->counts.dropped += !publish->qos;
@@ -264,8 +273,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     if (publish->qos == 2 && !sk_mqtt_release_forgotten(connection, publish, &message)) return false;
     if (publish->qos == 2 && is_unreleased(connection, publish->id))
         return answer(connection, publish, SK_MQTT_SUCCESS);
-    if (publish->qos == 2 && connection->version == SK_MQTT_5 &&
-        connection->unreleased_count >= broker->config->window) {
+    if (publish->qos == 2 && !sk_mqtt_may_leave_unreleased(connection)) {
         sk_mqtt_close(connection, SK_MQTT_RECEIVE_MAXIMUM_EXCEEDED, "it leaves too many messages unreleased");
         return true;
     }
@@ -280,8 +288,10 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     if (merged) return publish_merged(connection, publish, merged, &message);
     if (connection->cut_off) return refuse_cut_off(connection, publish);
-    if (message.retain && sk_mqtt_retained_is_full(broker->keyspace, &broker->totals, &message))
-        return refuse_retained(connection, publish);
+    enum sk_mqtt_room room = message.retain ? sk_mqtt_room_to_retain(broker, &message) : SK_MQTT_ROOM;
+    if (room == SK_MQTT_ROOM_UNSURE) return sk_mqtt_hold_input(connection, &broker->log);
+    if (room == SK_MQTT_NO_ROOM) return refuse_retained(connection, publish);
+    if (!sk_mqtt_groups_have_room(broker, &message)) return refuse_copies(connection, publish);
 
     sk_mqtt_routes routes = {0};
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id

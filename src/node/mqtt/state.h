@@ -199,6 +199,13 @@ typedef struct sk_mqtt_connection {
     sk_list progress; // broker->progressed or ->urgent
 } sk_mqtt_connection;
 
+// Of steps in the log lane, by estimate (cost.h).
+typedef struct sk_mqtt_cost {
+    uint64_t work;               // units of applying and delivering them
+    uint64_t connecting;         // the part of that for CONNECT
+    uint64_t retained, sessions; // bytes that they add to those quotas
+} sk_mqtt_cost;
+
 typedef struct sk_mqtt_batch {
     sk_list link;
     uint64_t number;
@@ -209,8 +216,8 @@ typedef struct sk_mqtt_batch {
     bool resolved;
     // In the log.
     uint64_t actor; // the generation in its last AS step; UINT64_MAX: it needs one
-    uint64_t work;  // units that applying and delivering it will take, by estimate (budget.h)
-    size_t ridden;  // bytes of messages that need no entry, but follow one that does
+    sk_mqtt_cost cost;
+    size_t ridden; // bytes of messages that need no entry, but follow one that does
     // On the direct lane.
     bool reliable; // somebody is told that it has arrived everywhere
     bool needs_read;
@@ -226,7 +233,7 @@ typedef struct sk_mqtt_lane {
     sk_ring waiters; // of sk_mqtt_waiter; their batches ascend
     uint64_t last, completed;
     size_t bytes;
-    uint64_t work; // of its batches
+    sk_mqtt_cost cost; // of its batches
 } sk_mqtt_lane;
 
 // Posts that wait for a later turn (deliver.h).
@@ -359,7 +366,8 @@ struct sk_broker {
     sk_mqtt_stall stall;
     sk_list writes, written; // all; the futures of those that are resolved
     size_t write_bytes;
-    uint64_t arrivals; // of overlaid messages
+    uint64_t arrivals;       // of overlaid messages
+    uint64_t overlay_growth; // bytes by which they exceed their rows
     uint64_t mark;
     uint32_t turns[SK_MQTT_TURNS]; // of groups at QoS 0, by their number
 

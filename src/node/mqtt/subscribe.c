@@ -5,6 +5,7 @@
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/owner.h"
 #include "node/mqtt/refusal.h"
+#include "node/mqtt/quotas.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscriptions.h"
 
@@ -50,7 +51,7 @@ static bool may_subscribe(sk_mqtt_connection *connection, const sk_mqtt_subscrip
 
 // `room`: how many more subscriptions the session may have.
 static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_mqtt_packet *packet,
-                     const sk_mqtt_subscription *one, int64_t *room)
+                     const sk_mqtt_subscription *one, int64_t *room, size_t *taken)
 {
     sk_broker *broker = connection->broker;
     if (!one->valid) return SK_MQTT_FILTER_INVALID;
@@ -65,7 +66,7 @@ static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_
     uint8_t answer = answer_question(connection, packet, one->filter);
     if (answer) return answer;
     if (!may_subscribe(connection, one)) return SK_MQTT_NOT_AUTHORIZED;
-    if (!existed && (--*room < 0 || (replicated && sk_mqtt_sessions_are_full(broker->keyspace, &broker->totals))))
+    if (!existed && (--*room < 0 || !sk_mqtt_subscription_takes_room(connection, one->text, one->group.size, taken)))
         return SK_MQTT_QUOTA_EXCEEDED;
     bool same = existed && (old ? old->options : sk_mqtt_value_number(&row)) == options_of(connection, packet, one);
     return (uint8_t)((existed ? EXISTED : 0) | (replicated && !same ? LOGGED : 0));
@@ -81,9 +82,10 @@ static bool judge_all(sk_mqtt_connection *connection, const sk_mqtt_packet *pack
                    (int64_t)sk_mqtt_count(broker->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number));
     if (!connection->stored) room -= (int64_t)sk_mqtt_subscriber_count(connection);
     bool logged = false;
+    size_t taken = 0;
     sk_slice rest = packet->filters.rest;
     for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&rest, packet->type, &one);) {
-        uint8_t verdict = judge(connection, session.number, packet, &one, &room);
+        uint8_t verdict = judge(connection, session.number, packet, &one, &room, &taken);
         logged |= !sk_mqtt_failed(verdict) && (verdict & LOGGED);
         sk_buffer_append_byte(&connection->request, verdict);
     }

@@ -114,6 +114,18 @@ void sk_mqtt_subscriber_remove_all(sk_mqtt_connection *connection)
     sk_buffer_deinit(&connection->filters);
 }
 
+static void add_subscribers(void *sum, void *filter)
+{
+    *(size_t *)sum += ((const sk_mqtt_filter *)filter)->count;
+}
+
+size_t sk_mqtt_subscribers_of(const sk_broker *broker, sk_slice topic)
+{
+    size_t sum = 0;
+    sk_mqtt_trie_match(&broker->trie, topic, add_subscribers, &sum);
+    return sum;
+}
+
 bool sk_mqtt_is_owed(const sk_mqtt_connection *connection)
 {
     const sk_mqtt_deferred *deferred = &connection->broker->deferred;

@@ -31,6 +31,7 @@ sk_mqtt_subscriber *sk_mqtt_subscriber_find(const sk_mqtt_connection *connection
 void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options);
 void sk_mqtt_subscriber_remove(sk_mqtt_connection *connection, sk_slice filter);
 void sk_mqtt_subscriber_remove_all(sk_mqtt_connection *connection);
+size_t sk_mqtt_subscribers_of(const sk_broker *broker, sk_slice topic);
 // The memory that a subscription takes if it shares nothing with another.
 size_t sk_mqtt_subscription_bytes(sk_slice filter);
 // Whether a deferred post may be for it. It may err towards yes.

@@ -64,17 +64,24 @@ enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_
     return found ? SK_MQTT_WALK_FOUND : SK_MQTT_WALK_PASSED;
 }
 
-static uint64_t weight_of(const sk_mqtt_message *message)
+uint64_t sk_mqtt_retained_weight(const sk_mqtt_message *message)
 {
     return 2 * message->topic.size + message->properties.size + message->payload.size + 2 * (uint64_t)SK_MQTT_ROW_BYTES;
 }
 
+uint64_t sk_mqtt_retained_growth(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    if (!message->payload.size) return 0;
+    sk_mqtt_retained old;
+    uint64_t weight = sk_mqtt_retained_weight(message);
+    if (!sk_mqtt_retained_get(keyspace, NULL, message->topic, &old)) return weight;
+    return weight > sk_mqtt_retained_weight(&old.message) ? weight - sk_mqtt_retained_weight(&old.message) : 0;
+}
+
 bool sk_mqtt_retained_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_message *message)
 {
-    uint64_t weight = weight_of(message);
-    if (!message->payload.size || totals->retained_bytes + weight <= sk_mqtt_bytes_max(keyspace)) return false;
-    sk_mqtt_retained old;
-    return !sk_mqtt_retained_get(keyspace, NULL, message->topic, &old) || weight_of(&old.message) < weight;
+    return totals->retained_bytes + sk_mqtt_retained_weight(message) > sk_mqtt_bytes_max(keyspace) &&
+           sk_mqtt_retained_growth(keyspace, message);
 }
 
 // An empty payload removes it.
@@ -82,7 +89,7 @@ static void retain(sk_mqtt_change *change, sk_mqtt_stamp stamp, const sk_mqtt_me
 {
     sk_mqtt_retained old;
     bool had = sk_mqtt_retained_get(change->keyspace, NULL, message->topic, &old), has = message->payload.size;
-    if (had) change->totals.retained_bytes -= weight_of(&old.message);
+    if (had) change->totals.retained_bytes -= sk_mqtt_retained_weight(&old.message);
     sk_mqtt_plan(change, SK_MQTT_TASK_RETAINED, message->topic, had ? old.message.expires_ms : 0,
                  has ? message->expires_ms : 0);
     if (!has) {
@@ -93,7 +100,7 @@ static void retain(sk_mqtt_change *change, sk_mqtt_stamp stamp, const sk_mqtt_me
     sk_write_u64(&change->value, stamp.tick);
     sk_buffer_append_slice(&change->value, bytes);
     sk_mqtt_put(change, SK_MQTT_NAME(RETAINED, message->topic), sk_buffer_slice(&change->value), stamp.sequence);
-    change->totals.retained_bytes += weight_of(message);
+    change->totals.retained_bytes += sk_mqtt_retained_weight(message);
 }
 
 void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice bytes)
@@ -105,6 +112,17 @@ void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice
         sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) && sk_mqtt_stamp_after(stamp, old.stamp);
     if (newer) retain(change, stamp, &message, bytes);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, stamp.sequence, stamp.tick, .bytes = bytes});
+}
+
+void sk_mqtt_retained_fit_will(sk_mqtt_change *change, sk_mqtt_message *will)
+{
+    enum { STATE_SIZE_MAX = 64 }; // such as "offline", which may always replace "online"; it decides outcomes
+    if (!will->retain || change->totals.level < SK_LEVEL_4) return;
+    uint64_t growth = sk_mqtt_retained_growth(change->keyspace, will);
+    if (!growth || change->totals.retained_bytes + growth <= sk_mqtt_bytes_max(change->keyspace) / 4 * 5) return;
+    if (growth < sk_mqtt_retained_weight(will) && will->payload.size + will->properties.size <= STATE_SIZE_MAX) return;
+    sk_mqtt_retained_remove(change, will->topic);
+    will->retain = false;
 }
 
 void sk_mqtt_retained_add(sk_mqtt_change *change, sk_slice bytes)
@@ -195,10 +213,12 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool m
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
-        if (route->kind == SK_MQTT_ROUTE_GROUP) sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
+        if (route->kind == SK_MQTT_ROUTE_GROUP && sk_mqtt_may_copy(change, bytes.size))
+            sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
         if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, &message);
         if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, &message);
     }
+    sk_mqtt_make_room_early(change);
 }
 
 void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed)

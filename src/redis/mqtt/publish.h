@@ -53,6 +53,11 @@ bool sk_mqtt_retained_get(const sk_keyspace *keyspace, const sk_mqtt_local *loca
 enum sk_mqtt_walked { SK_MQTT_WALK_ENDED, SK_MQTT_WALK_PASSED, SK_MQTT_WALK_FOUND };
 enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice filter,
                                           sk_buffer *from, sk_mqtt_retained *out);
+uint64_t sk_mqtt_retained_weight(const sk_mqtt_message *message);                              // as the totals count it
+uint64_t sk_mqtt_retained_growth(const sk_keyspace *keyspace, const sk_mqtt_message *message); // beyond its topic's row
+// A will cannot be refused, so it is retained up to a quarter beyond the bound. If it cannot be, it loses its flag, and
+// what it would have replaced is removed.
+void sk_mqtt_retained_fit_will(sk_mqtt_change *change, sk_mqtt_message *will);
 // Whether retaining this would go beyond the bound.
 bool sk_mqtt_retained_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals,
                               const sk_mqtt_message *message);

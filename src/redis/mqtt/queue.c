@@ -1,6 +1,7 @@
 #include "redis/mqtt/queue.h"
 
 #include <endian.h>
+#include "base/level.h"
 #include "redis/mqtt/readers.h"
 
 enum { TRIM_AT_LEAST = 256 }; // rows, however small the budget: finding the bound may have cost more
@@ -202,20 +203,42 @@ typedef struct backlog {
     uint64_t weight; // as if all its messages were like the one in the middle
 } backlog;
 
-// The first queue after backlog->queue that lists anything.
-static bool next_backlog(const sk_keyspace *keyspace, backlog *at)
+enum { SHORT_MAX = 16 };               // a queue with no more rows is counted by reading them
+enum { EXCESS_MAX = 8 * 1024 * 1024 }; // bytes beyond the bound, within an entry; it decides outcomes
+
+static void weigh(const sk_keyspace *keyspace, backlog *one, uint64_t middle)
 {
-    sk_mqtt_scan scan;
-    if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY1(LISTED, at->queue + 1), 0)) return false;
-    at->queue = scan.number;
-    at->count = sk_mqtt_count(keyspace, SK_MQTT_KEY1(LISTED, at->queue));
-    sk_slice key;
     sk_value message = {0};
-    uint64_t middle = sk_mqtt_rank(keyspace, SK_MQTT_KEY1(LISTED, at->queue)) + at->count / 2;
-    if (sk_tree_at(sk_mqtt_table(keyspace), middle, &key, NULL) && key.size == 1 + 2 * 8)
-        sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, sk_mqtt_key_number(key.data + 1 + 8)), &message);
-    at->weight = at->count * (message.bytes.size + 2 * (uint64_t)SK_MQTT_ROW_BYTES);
-    return true;
+    sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, middle), &message);
+    one->weight = one->count * (message.bytes.size + 2 * (uint64_t)SK_MQTT_ROW_BYTES);
+}
+
+static void measure(const sk_keyspace *keyspace, backlog *one)
+{
+    uint64_t first = sk_mqtt_rank(keyspace, SK_MQTT_KEY1(LISTED, one->queue));
+    one->count = sk_mqtt_rank(keyspace, SK_MQTT_KEY1(LISTED, one->queue + 1)) - first;
+    sk_slice key;
+    bool found = sk_tree_at(sk_mqtt_table(keyspace), first + one->count / 2, &key, NULL) && key.size == 1 + 2 * 8;
+    weigh(keyspace, one, found ? sk_mqtt_key_number(key.data + 1 + 8) : 0);
+}
+
+// Of all queues that list anything, in order.
+static void list_backlogs(const sk_keyspace *keyspace, sk_buffer *out)
+{
+    sk_mqtt_scan row;
+    for (bool more = sk_mqtt_first(&row, keyspace, SK_MQTT_KEY(LISTED), 0); more;) {
+        uint64_t sequences[SHORT_MAX];
+        backlog one = {.queue = row.number};
+        for (; more && row.number == one.queue && one.count < SHORT_MAX; more = sk_mqtt_scan_next(&row))
+            sequences[one.count++] = row.name.size == 2 * 8 ? sk_mqtt_key_number(row.name.data + 8) : 0;
+        if (more && row.number == one.queue) {
+            measure(keyspace, &one);
+            more = sk_mqtt_first(&row, keyspace, SK_MQTT_KEY1(LISTED, one.queue + 1), 0);
+        } else {
+            weigh(keyspace, &one, sequences[one.count / 2]);
+        }
+        sk_buffer_append(out, &one, sizeof one);
+    }
 }
 
 static void drop_oldest(sk_mqtt_change *change, uint64_t queue)
@@ -231,23 +254,47 @@ static void drop_oldest(sk_mqtt_change *change, uint64_t queue)
     sk_mqtt_unlist(change, queue, first.number);
 }
 
-// It goes a little below the bound, because each round looks at every queue.
+// It goes a little below the bound, because it has to look at every queue.
 void sk_mqtt_make_room(sk_mqtt_change *change)
 {
     uint64_t bound = sk_mqtt_bytes_max(change->keyspace), slack_max = (uint64_t)1024 * 1024;
     if (change->totals.queued_bytes <= bound) return;
     uint64_t goal = bound - (bound / 16 < slack_max ? bound / 16 : slack_max);
+    sk_buffer all = {0};
+    list_backlogs(change->keyspace, &all);
+    backlog *list = (backlog *)(void *)all.data;
+    size_t count = all.size / sizeof *list;
+    change->keyspace->machine.work += count;
     while (change->totals.queued_bytes > goal) {
         uint64_t heaviest = 0;
-        for (backlog at = {0}; next_backlog(change->keyspace, &at);)
-            heaviest = at.weight > heaviest ? at.weight : heaviest;
-        if (!heaviest) return;
-        for (backlog at = {0}; change->totals.queued_bytes > goal && next_backlog(change->keyspace, &at);) {
-            if (at.weight < heaviest - heaviest / 4) continue;
-            for (uint64_t i = 0; i <= at.count / 64 && change->totals.queued_bytes > goal; i++)
-                drop_oldest(change, at.queue);
+        for (size_t at = 0; at < count; at++) heaviest = list[at].weight > heaviest ? list[at].weight : heaviest;
+        if (!heaviest) break;
+        for (backlog *one = list; change->totals.queued_bytes > goal && one < list + count; one++) {
+            if (one->weight < heaviest - heaviest / 4) continue;
+            for (uint64_t i = 0; i <= one->count / 64 && change->totals.queued_bytes > goal; i++)
+                drop_oldest(change, one->queue);
+            if (one->count > 1) measure(change->keyspace, one);
+            else one->weight = 0;
         }
     }
+    sk_buffer_deinit(&all);
+}
+
+void sk_mqtt_make_room_early(sk_mqtt_change *change)
+{
+    if (change->totals.level >= SK_LEVEL_4 &&
+        change->totals.queued_bytes > sk_mqtt_bytes_max(change->keyspace) + EXCESS_MAX)
+        sk_mqtt_make_room(change);
+}
+
+bool sk_mqtt_may_copy(sk_mqtt_change *change, size_t size)
+{
+    bool may =
+        change->totals.level < SK_LEVEL_4 || change->group_bytes <= sk_mqtt_bytes_max(change->keyspace) + EXCESS_MAX;
+    if (may) change->group_bytes += size;
+    else change->totals.dropped++;
+    change->keyspace->machine.work += may ? size / SK_WORK_BYTES : 0;
+    return may;
 }
 
 static uint64_t listed_after(const sk_keyspace *keyspace, uint64_t queue, uint64_t sequence)

@@ -23,6 +23,17 @@ bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget);
 
 // Above the bound, the longest queues lose their oldest messages.
 void sk_mqtt_make_room(sk_mqtt_change *change);
+// One entry can bring many wills, each for many queues and groups. From level 4 on, the first of these makes room
+// between its messages, and the second ends its copies for groups once they alone exceed the bound.
+void sk_mqtt_make_room_early(sk_mqtt_change *change);
+bool sk_mqtt_may_copy(sk_mqtt_change *change, size_t size); // false: it is counted as dropped
+
+// What the copies of one client's message for its groups may take.
+static inline uint64_t sk_mqtt_group_bytes_max(const sk_keyspace *keyspace)
+{
+    return sk_mqtt_bytes_max(keyspace) / 2;
+}
+
 // Messages that wait for a session. One that several of its filters match counts for each.
 uint64_t sk_mqtt_backlog(const sk_keyspace *keyspace, uint64_t session);
 

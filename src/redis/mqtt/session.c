@@ -185,6 +185,7 @@ static void publish_will(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
     if (sk_mqtt_message_read(session->will, &will) &&
         sk_mqtt_session_may(change->keyspace, loaded->id, session, SK_TOPIC_WRITE, will.topic)) {
         if (will.expires_ms) will.expires_ms += change->keyspace->clock_ms;
+        sk_mqtt_retained_fit_will(change, &will);
         sk_buffer bytes = {0};
         sk_mqtt_message_write(&bytes, &will);
         sk_mqtt_publish_logged(change, sk_buffer_slice(&bytes), false);

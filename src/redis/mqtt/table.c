@@ -141,10 +141,15 @@ uint64_t sk_mqtt_bytes_max(const sk_keyspace *keyspace)
     return keyspace->limits.memory_max ? keyspace->limits.memory_max / 4 : UNBOUNDED_BYTES_MAX;
 }
 
-bool sk_mqtt_sessions_are_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
+uint64_t sk_mqtt_session_bytes(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
 {
     uint64_t messages = totals->queued_bytes + totals->retained_bytes + totals->waiting_bytes;
-    return sk_mqtt_table(keyspace)->bytes > messages + sk_mqtt_bytes_max(keyspace);
+    return sk_mqtt_table(keyspace)->bytes > messages ? sk_mqtt_table(keyspace)->bytes - messages : 0;
+}
+
+bool sk_mqtt_sessions_are_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
+{
+    return sk_mqtt_session_bytes(keyspace, totals) > sk_mqtt_bytes_max(keyspace);
 }
 
 // ---- Changing ----

@@ -132,6 +132,7 @@ sk_mqtt_totals sk_mqtt_totals_of(const sk_keyspace *keyspace);
 bool sk_mqtt_session_get(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_session *out);
 // Queued messages, retained messages, and all the rest may each take this much.
 uint64_t sk_mqtt_bytes_max(const sk_keyspace *keyspace);
+uint64_t sk_mqtt_session_bytes(const sk_keyspace *keyspace, const sk_mqtt_totals *totals); // that rest
 bool sk_mqtt_sessions_are_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals);
 
 // ---- Changing ----
@@ -145,6 +146,7 @@ typedef struct sk_mqtt_change {
     sk_keyspace *keyspace;
     sk_mqtt_totals totals;
     sk_mqtt_last_routes routes;
+    uint64_t group_bytes;  // of messages that it has copied for groups
     sk_buffer value, key;  // scratch
     sk_buffer for_devices; // topics and payloads that the registry has yet to see
 } sk_mqtt_change;
