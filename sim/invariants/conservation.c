@@ -71,8 +71,8 @@ static uint32_t bound_for(const sim_conservation *books, const sim_reading *read
     uint32_t places = books->world->swarm.site.places & (reading->hot ? ~0u : ~of_alarms);
     switch (reading->kind) {
     case SIM_READING_PLAIN:
-    case SIM_READING_EDGE: return places & (in_default | elsewhere);
-    case SIM_READING_PROGRAM: return places & in_default;
+    case SIM_READING_EDGE:
+    case SIM_READING_PROGRAM: return places & (in_default | elsewhere);
     case SIM_READING_REPORT: return PLACE(TWIN);
     case SIM_READING_ENTRY: return PLACE(LEDGER);
     case SIM_READING_TRANSFER: return PLACE(LIST) | PLACE(FAR_LIST);

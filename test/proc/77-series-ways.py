@@ -132,13 +132,14 @@ def topics(site, series):
     site.call(1, "SET", "air{room=taken}", "a string")
     device = site.connect(1, "device")
     for topic, payload in (("site/hall/a/b", " 21.5\r\n"), ("site/a,b", json.dumps({"t": 1, "on": True, "s": "x", "q": "2.5", "n": {"v": [3, None]}})),
-                           ("site/hall", "warm"), ("site/hall", '{"s": "x"}'), ("site/hall", ""), ("site/taken", 1), ("meter/1", '{"at": 1710408600}'),
+                           ("site/hall", "warm"), ("site/hall", '{"s": "x"}'), ("site/hall", ""), ("meter/1", '{"at": 1710408600}'),
                            ("meter/1", '{"kwh": 1, "at": "2024-03-14T10:30:00+01:00"}'), ("meter/1", '{"at": 1710408600.5, "kwh": 2}')):
         expect(device.publish(topic, payload), 0)
+    expect(device.publish("site/taken", 1), 0x83)
     for key, value in (("{room=hall,sensor=a/b}", 21.5), ("_t{room=a\\,b}", 1), ("_on{room=a\\,b}", 1), ("_q{room=a\\,b}", 2.5), ("_n_v_0{room=a\\,b}", 3)):
         expect([found for _, found in series.samples("air" + key)], [value])
     expect(series.samples("own:kwh{topic=meter/1}"), [(T0, 1), (T0 + 500, 2)])
-    expect([site.figures(1)[name] for name in ("messages_unread_total", "queue_dropped_total")], [3, 1])
+    expect([site.figures(1)[name] for name in ("messages_unread_total", "queue_dropped_total")], [3, 0])
     site.create_space("all", "crdt")
     site.call(1, "MQTT", "LINK", "far/+", "SERIES", "all:far", "LABELS", "id")
     device.publish("far/1", 4)

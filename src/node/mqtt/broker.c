@@ -6,6 +6,7 @@
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/link_reports.h"
+#include "node/mqtt/links.h"
 #include "node/mqtt/lives.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/owner.h"
@@ -14,6 +15,7 @@
 #include "node/mqtt/restate.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
+#include "node/mqtt/waiting.h"
 #include "node/mqtt/writes.h"
 #include "redis/mqtt/apply.h"
 
@@ -49,6 +51,7 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
     sk_list_init(&broker->writes);
     sk_list_init(&broker->written);
     sk_mqtt_merged_init(broker);
+    sk_mqtt_links_init(broker);
     sk_mqtt_lane_init(&broker->log);
     sk_mqtt_lane_init(&broker->direct);
     sk_tree_init(&broker->local.recent, &broker->garbage);
@@ -87,6 +90,7 @@ void sk_broker_deinit(sk_broker *broker)
     sk_mqtt_give_up_life(broker, NULL);
     sk_mqtt_writes_abandon(broker);
     take_writes(broker);
+    sk_mqtt_links_deinit(broker);
     while (!sk_list_empty(&broker->orphans)) sk_mqtt_batch_free(sk_mqtt_batch_of(broker->orphans.next));
     if (broker->keyspace) broker->keyspace->mqtt_events = NULL;
     sk_mqtt_deferred_deinit(broker);
@@ -239,6 +243,7 @@ static void run_waiters(sk_broker *broker, sk_mqtt_lane *lane)
         case SK_MQTT_THEN_CONNECTED: sk_mqtt_connect_logged(connection); break;
         case SK_MQTT_THEN_SUBSCRIBE: sk_mqtt_subscribe_finish(connection, broker->totals.sequence); break;
         case SK_MQTT_THEN_END: sk_mqtt_connect_end(connection); break;
+        case SK_MQTT_THEN_LINKED: sk_mqtt_await_queue(connection, (uint32_t)waiter.amount, waiter.type); break;
         }
         sk_mqtt_connection_release(connection);
     }
@@ -272,6 +277,7 @@ static bool is_at_rest(const sk_broker *broker)
 static void catch_up(sk_broker *broker)
 {
     take_events(broker);
+    sk_mqtt_links_take(broker);
     if (is_at_rest(broker)) return;
     take_futures(broker);
     take_writes(broker);
@@ -294,6 +300,7 @@ void sk_broker_turn(sk_broker *broker)
     }
     if (!broker->on) {
         take_futures(broker);
+        sk_mqtt_waiting_turn(broker);
         if (sk_mqtt_table(broker->keyspace)->count) sk_mqtt_watch_lives(broker);
         return;
     }
@@ -314,6 +321,7 @@ void sk_broker_turn(sk_broker *broker)
     sk_mqtt_progress_turn(broker);
     if (now >= broker->save_at) sk_mqtt_overlay_save(broker, false);
     sk_mqtt_peers_send(broker);
+    sk_mqtt_links_turn(broker);
     // Without a leader an entry would time out, and cost this life.
     if (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
     sk_mqtt_watch_lives(broker);
@@ -336,7 +344,7 @@ void sk_broker_end_turn(sk_broker *broker)
 
 sk_ns sk_broker_deadline(const sk_broker *broker)
 {
-    if (!broker->on) return SK_NEVER;
+    if (!broker->on) return broker->home ? sk_mqtt_waiting_deadline(broker) : SK_NEVER;
     sk_ns at = sk_earlier(broker->sweep_at, broker->waiting_at);
     if (!sk_list_empty(&broker->closed)) return 0;
     if (!broker->home) return at;
@@ -345,7 +353,7 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     at = sk_earlier(at, sk_earlier(sk_mqtt_merged_deadline(broker), broker->recent_until));
     if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
     if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
-    at = sk_earlier(at, sk_mqtt_link_reports_deadline(broker));
+    at = sk_earlier(at, sk_earlier(sk_mqtt_links_deadline(broker), sk_mqtt_link_reports_deadline(broker)));
     if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);
     if (broker->status_filters && broker->status_at == SK_NEVER) return 0;
     at = sk_earlier(at, sk_earlier(broker->save_at, broker->status_at));

@@ -13,6 +13,7 @@ enum sk_mqtt_then {
     SK_MQTT_THEN_CONNECTED, // or not: its row tells
     SK_MQTT_THEN_SUBSCRIBE,
     SK_MQTT_THEN_END,
+    SK_MQTT_THEN_LINKED, // at QoS `type`, its next answers wait for the queue `amount` (waiting.h)
 };
 
 typedef struct sk_mqtt_waiter {

@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "mqtt/topic.h"
 #include "node/mqtt/deliver.h"
+#include "node/mqtt/links.h"
 #include "node/mqtt/pace.h"
 #include "node/mqtt/replay.h"
 #include "node/mqtt/restate.h"

@@ -15,7 +15,8 @@
 //   peers.h           the direct lane
 //   deliver.h         one message to this node's subscribers; retained messages that are not logged yet
 //   merged.h          topics of crdt and causal spaces; it lists its parts
-//   writes.h          to other spaces than the default one
+//   links.h           to linked streams and series; with link_queue.h and waiting.h
+//   writes.h          outside the log lane, and the answers that wait for them
 //   limits.h          what a listener allows its connections
 //   link_reports.h    what went wrong with those, into the log
 //   status.h          INFO, metrics and $SYS

@@ -1,10 +1,12 @@
 #include "node/mqtt/peers.h"
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/owner.h"
+#include "redis/mqtt/link_write.h"
 
 typedef struct held_frame {
     sk_list link;
@@ -250,8 +252,9 @@ static bool any_reliable(sk_broker *broker, const sk_mqtt_batch *batch,
 
 static bool is_wanted(sk_broker *broker, const sk_mqtt_record *record, sk_slice topic)
 {
-    return topic.size &&
-           sk_mqtt_routes_store(sk_mqtt_routes_of(broker->keyspace, topic, &broker->routes, &broker->key), 1);
+    if (!topic.size) return false;
+    sk_mqtt_routes routes = sk_mqtt_routes_of(broker->keyspace, topic, &broker->routes, &broker->key);
+    return sk_mqtt_routes_store(routes, 1) || (broker->env->level >= SK_LEVEL_4 && sk_mqtt_routes_write(routes));
 }
 
 static bool keep(sk_broker *broker, const sk_mqtt_record *record, sk_slice topic)

@@ -6,11 +6,11 @@
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/forgotten.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/links.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/refusal.h"
 #include "node/mqtt/quotas.h"
 #include "node/mqtt/subscriptions.h"
-#include "node/mqtt/writes.h"
 #include "redis/device/table.h"
 #include "redis/mqtt/readers.h"
 
@@ -108,8 +108,9 @@ bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
 // ---- Lanes ----
 
 // For a topic of the default space. `routes` is only filled as far as the direct lane needs it.
-static bool needs_entry(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes *routes)
+static bool needs_entry(const sk_mqtt_connection *connection, sk_mqtt_message *message, sk_mqtt_routes *routes)
 {
+    sk_broker *broker = connection->broker;
     *routes = (sk_mqtt_routes){0};
     if (sk_device_table(broker->keyspace)->count && broker->hooks.wants &&
         broker->hooks.wants(broker->hooks.owner, message))
@@ -118,7 +119,9 @@ static bool needs_entry(sk_broker *broker, const sk_mqtt_message *message, sk_mq
         return true;
     if (!(message->qos ? broker->totals.routes : broker->totals.greedy_routes)) return false;
     *routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
-    return sk_mqtt_routes_store(*routes, message->qos);
+    if (!sk_mqtt_routes_store(*routes, message->qos)) return false;
+    message->gathered = sk_mqtt_links_gather(connection, message, *routes);
+    return !message->gathered;
 }
 
 static sk_slice encode(sk_broker *broker, const sk_mqtt_message *message)
@@ -128,13 +131,11 @@ static sk_slice encode(sk_broker *broker, const sk_mqtt_message *message)
     return sk_buffer_slice(&broker->encoded);
 }
 
-static void append_to_foreign_streams(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message)
+static void follow_links(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message)
 {
-    if (!broker->links) return;
-    sk_buffer found = {0}; // the broker's scratch is in use
-    sk_mqtt_append_linked(broker, from, message,
-                          sk_mqtt_routes_of(broker->keyspace, message->topic, &found, &broker->key));
-    sk_buffer_deinit(&found);
+    if (broker->links)
+        sk_mqtt_append_linked(broker, from, message,
+                              sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes));
 }
 
 static uint64_t send_logged(sk_broker *broker, const sk_mqtt_connection *from, const sk_mqtt_message *message,
@@ -193,6 +194,7 @@ static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, s
 static bool answer(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, sk_mqtt_reason reason)
 {
     if (!publish->qos) return true;
+    sk_mqtt_links_end(connection);
     sk_mqtt_type type = publish->qos == 1 ? SK_MQTT_PUBACK : SK_MQTT_PUBREC;
     sk_mqtt_lane *lane = sk_mqtt_lane_of(connection);
     if (!lane) {
@@ -233,10 +235,26 @@ static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish
     return true;
 }
 
+// A client that is refused forgets its message, and one that is closed sends it again. Room may come, so that is better,
+// but its earlier messages are answered first. A wrong type must not keep the client from its other topics.
+static bool refuse_linked(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, enum sk_link_outcome obstacle)
+{
+    if (obstacle == SK_LINK_LOCKED) return false;
+    if (obstacle == SK_LINK_WRONG_TYPE && connection->version == SK_MQTT_5)
+        return answer(connection, publish, SK_MQTT_IMPLEMENTATION_SPECIFIC);
+    sk_mqtt_lane *lane = sk_mqtt_lane_of(connection);
+    if (lane) return sk_mqtt_hold_input(connection, lane);
+    if (connection->last_write) return false;
+    sk_mqtt_push_back(connection, obstacle);
+    return true;
+}
+
 static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, sk_space *space,
-                           const sk_mqtt_message *message)
+                           sk_mqtt_message *message)
 {
     if (connection->retaining && !message->retain) return false; // it would overtake them
+    enum sk_link_outcome obstacle = sk_mqtt_links_admit(connection, message, SK_MQTT_WAY_MERGED);
+    if (sk_link_is_obstacle(obstacle)) return refuse_linked(connection, publish, obstacle);
     connection->broker->counts.received++;
     connection->broker->counts.payload_received += message->payload.size;
     if (publish->qos == 2) sk_mqtt_unreleased_add(connection, publish->id);
@@ -271,8 +289,11 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     sk_mqtt_message message = sk_mqtt_message_of(connection, publish);
     if (publish->alias && !resolve_alias(connection, publish->alias, &message.topic)) return true;
     if (publish->qos == 2 && !sk_mqtt_release_forgotten(connection, publish, &message)) return false;
-    if (publish->qos == 2 && is_unreleased(connection, publish->id))
+    sk_mqtt_links_begin(connection, &message);
+    if (publish->qos == 2 && is_unreleased(connection, publish->id)) {
+        sk_mqtt_links_await(connection, &message, SK_MQTT_WAY_REMEMBERED);
         return answer(connection, publish, SK_MQTT_SUCCESS);
+    }
     if (publish->qos == 2 && !sk_mqtt_may_leave_unreleased(connection)) {
         sk_mqtt_close(connection, SK_MQTT_RECEIVE_MAXIMUM_EXCEEDED, "it leaves too many messages unreleased");
         return true;
@@ -296,18 +317,23 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     sk_mqtt_routes routes = {0};
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
     sk_mqtt_lane *current = sk_mqtt_lane_of(connection);
-    bool logged = needs_entry(broker, &message, &routes) || remembered ||
+    bool logged = needs_entry(connection, &message, &routes) || remembered ||
                   (current == &broker->log && may_ride(connection, &message));
     sk_mqtt_lane *lane = logged ? &broker->log : &broker->direct;
     if (current && current != lane) return sk_mqtt_hold_input(connection, current);
     if (sk_mqtt_lane_is_full(broker, lane)) return sk_mqtt_hold_input(connection, lane);
+    message.gathered &= !logged;
+    enum sk_mqtt_way way = remembered ? SK_MQTT_WAY_REMEMBERED : SK_MQTT_WAY_LANE;
+    enum sk_link_outcome obstacle = sk_mqtt_links_admit(connection, &message, way);
+    if (sk_link_is_obstacle(obstacle)) return refuse_linked(connection, publish, obstacle);
 
     broker->counts.received++;
     broker->counts.payload_received += message.payload.size;
     if (publish->qos == 2) sk_mqtt_unreleased_add(connection, publish->id);
-    append_to_foreign_streams(broker, connection, &message);
+    follow_links(broker, connection, &message);
     if (logged) {
         connection->logged = send_logged(broker, connection, &message, remembered ? publish->id : 0);
+        sk_mqtt_links_await(connection, &message, way);
     } else {
         uint64_t batch = send_direct(broker, &message, routes);
         if (batch) connection->direct = batch;

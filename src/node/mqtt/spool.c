@@ -10,6 +10,7 @@
 #include "redis/device/table.h"
 #include "redis/mergespace/mergespace.h"
 #include "redis/mqtt/moved.h"
+#include "redis/mqtt/waiting.h"
 
 #define SPOOL "#spool/"
 
@@ -346,7 +347,8 @@ static bool move_is_over(const sk_broker *broker)
 static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 {
     return broker->merged.spool.count && broker->life && !broker->leaving &&
-           !sk_mqtt_lane_is_full(broker, &broker->log) && seek_ours(broker, cursor);
+           !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
+           seek_ours(broker, cursor);
 }
 
 // A key that stayed would be moved again after a restart, however much later.

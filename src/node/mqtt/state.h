@@ -54,7 +54,7 @@ typedef struct sk_mqtt_outbox {
     sk_buffer *aliased;            // their topics, each behind a byte with its size; NULL: none yet
 } sk_mqtt_outbox;
 
-// A write to another space (writes.h).
+// A write outside the log lane, or something else that a connection's answers wait for (writes.h).
 typedef struct sk_mqtt_write_state {
     sk_future future;
     sk_list link;
@@ -62,7 +62,7 @@ typedef struct sk_mqtt_write_state {
     struct sk_mqtt_write_state *before, *after; // of that connection
     sk_buffer answers;                          // that wait for it, and for those before it
     size_t size;
-    bool owed, retains, removes;
+    bool owed, retains, removes, linked, aside;
 } sk_mqtt_write_state;
 
 // Where a message is among those that this node has spooled.
@@ -89,6 +89,32 @@ typedef struct sk_mqtt_unsure {
     sk_future read;
     sk_list answered; // holds it once it is resolved
 } sk_mqtt_unsure;
+
+// What a connection's messages have under way to links (links.h).
+typedef struct sk_mqtt_publisher_links {
+    uint64_t written_ahead; // the link that the message which is to be offered again has been written to
+    sk_ns published_at;     // its last message of QoS 1 or 2
+    uint32_t own, foreign;  // writes to the default space, and to others
+    uint32_t held;          // those of them that are gathered while their acknowledgement waits
+    bool holds, was_held;   // the present message's writes may be; one of them is
+    bool paused;            // its input waits
+    bool by_log;            // its last message for another space went through the log
+    bool failed;            // a write has, so its later ones must not be done
+} sk_mqtt_publisher_links;
+
+typedef struct sk_mqtt_links {
+    sk_list targets, answered;      // link_queue.h; the futures of theirs that are resolved
+    sk_list single_answered;        // likewise, of writes that went alone
+    sk_buffer failing;              // ids of links whose last write met an obstacle
+    sk_list pauses;                 // links.h
+    sk_ns resume_at;                // of the first of them
+    sk_ns *paces;                   // NULL until a reading has no time
+    sk_list awaited, senders, sent; // waiting.h; the futures of the senders that are resolved
+    uint64_t content;               // the hash of the table when it last looked
+    sk_ns look_at;
+    bool led;
+    sk_buffer command, needs; // scratch
+} sk_mqtt_links;
 
 // Topics of mergeable spaces (merged.h).
 typedef struct sk_mqtt_merged {
@@ -167,6 +193,7 @@ typedef struct sk_mqtt_connection {
     uint32_t unreleased_count;
     uint32_t retaining; // of its writes to other spaces
     sk_mqtt_write_state *last_write;
+    sk_mqtt_publisher_links links;
     uint8_t *unreleased; // a bit for each packet id of QoS 2 that it has not released; NULL: none
     sk_buffer *aliases;  // NULL until it sets one
     size_t alias_bytes;
@@ -368,6 +395,7 @@ struct sk_broker {
     size_t write_bytes;
     uint64_t arrivals;       // of overlaid messages
     uint64_t overlay_growth; // bytes by which they exceed their rows
+    sk_mqtt_links linking;
     uint64_t mark;
     uint32_t turns[SK_MQTT_TURNS]; // of groups at QoS 0, by their number
 

@@ -11,6 +11,7 @@
 #include "redis/mqtt/readers.h"
 #include "redis/mqtt/readings.h"
 #include "redis/mqtt/restore.h"
+#include "redis/mqtt/waiting.h"
 #include "redis/table.h"
 
 enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
@@ -77,6 +78,11 @@ void sk_run_mqtt_publish(sk_command_call *call)
     sk_mqtt_totals totals = sk_mqtt_totals_of(call->keyspace);
     if (message.retain && sk_mqtt_retained_is_full(call->keyspace, &totals, &message)) {
         sk_reply_error(&call->reply, "OOM retained messages take a quarter of the default space's memory-max");
+        return;
+    }
+    if (sk_mqtt_waiting_refuses(call->keyspace, &totals, message.topic)) {
+        sk_reply_error(&call->reply,
+                       "OOM messages that wait for links take a quarter of the default space's memory-max");
         return;
     }
     sk_mqtt_change change;

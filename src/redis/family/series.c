@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "redis/arguments.h"
+#include "redis/series/free_time.h"
 #include "redis/series/options.h"
 #include "redis/series/query.h"
 #include "redis/series/write.h"
@@ -163,7 +164,9 @@ void sk_run_ts_ingest(sk_command_call *call)
         const char *error = open_for_batch(&writes, call->argv[i], &batch.head), *first = error;
         size_t refused = error ? batch.count : 0;
         if (!error) writes.writer.is_history = batch.head.is_history;
+        sk_free_times times = {.timing = batch.head.timing};
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample); sk_keyspace_pace(call->keyspace, 1)) {
+            sample.time = sk_free_time(&times, &writes.writer, sample.time);
             const char *refusal = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);
             if (refusal && !refused++) first = refusal;
         }

@@ -3,6 +3,7 @@
 #include "redis/keyspace/expiry.h"
 #include "redis/mergespace/data.h"
 #include "redis/mergespace/slices.h"
+#include "redis/series/free_time.h"
 #include "redis/series/options.h"
 #include "redis/series/record.h"
 
@@ -225,7 +226,10 @@ void sk_merge_ts_ingest(sk_command_call *call)
         if (!error) error = open_series(&all, call->argv[i], &card);
         const char *first = error;
         size_t refused = error ? batch.count : 0;
+        sk_free_times times = {.timing = batch.head.timing};
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
+            sk_series_store store = store_of(call);
+            if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) continue;
             const char *refusal = add(&all, sample);
             if (refusal && !refused++) first = refusal;
         }

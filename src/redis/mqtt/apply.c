@@ -4,9 +4,10 @@
 #include "base/level.h"
 #include "redis/device/adopt.h"
 #include "redis/device/apply.h"
-#include "redis/mqtt/link_health.h"
+#include "redis/mqtt/link_entry.h"
 #include "redis/mqtt/revoke.h"
 #include "redis/mqtt/moved.h"
+#include "redis/mqtt/waiting.h"
 #include "redis/transaction.h"
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
@@ -59,6 +60,7 @@ static void do_due(sk_mqtt_change *change, int64_t budget)
     sk_buffer name = {0};
     sk_mqtt_loaded loaded = {0};
     sk_mqtt_scan first;
+    sk_mqtt_waiting_work(change, &(int64_t){budget});
     for (; budget > 0 && sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY(AGENDA), 0); budget--) {
         if (first.number > change->keyspace->clock_ms || first.name.size < 16) break;
         sk_buffer_clear(&name);
@@ -73,7 +75,7 @@ static void do_due(sk_mqtt_change *change, int64_t budget)
     sk_mqtt_make_room(change);
 }
 
-uint64_t sk_mqtt_next_deadline(const sk_keyspace *keyspace)
+static uint64_t next_on_agenda(const sk_keyspace *keyspace)
 {
     sk_slice key; // no row sorts before the agenda
     if (!sk_tree_at(sk_mqtt_table(keyspace), 0, &key, NULL) || key.size < 1 + 8 || key.data[0] != SK_MQTT_ROW_AGENDA)
@@ -82,9 +84,15 @@ uint64_t sk_mqtt_next_deadline(const sk_keyspace *keyspace)
     return due_ms > keyspace->clock_ms ? due_ms : keyspace->clock_ms;
 }
 
+uint64_t sk_mqtt_next_deadline(const sk_keyspace *keyspace)
+{
+    if (!sk_mqtt_table(keyspace)->count) return UINT64_MAX;
+    return sk_mqtt_waiting_is_due(keyspace) ? keyspace->clock_ms : next_on_agenda(keyspace);
+}
+
 void sk_mqtt_advance(sk_keyspace *keyspace, size_t budget)
 {
-    if (sk_mqtt_next_deadline(keyspace) > keyspace->clock_ms) return;
+    if (next_on_agenda(keyspace) > keyspace->clock_ms && !sk_mqtt_waiting_has_own(keyspace)) return;
     sk_mqtt_change change;
     sk_mqtt_change_begin(&change, keyspace);
     do_due(&change, (int64_t)budget * ENDING_COST);
@@ -201,6 +209,8 @@ static void take_step(run *in, const sk_mqtt_record *step)
         in->life = 0; // it may have been this one
     }
     if (step->kind == SK_MQTT_STEP_RIGHTS) sk_mqtt_rights_take(change, step);
+    if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->first, step->second);
+    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_link_take_step(change, step);
     if (!in->life) return;
     switch (step->kind) {
     case SK_MQTT_STEP_CONNECT:
@@ -215,7 +225,6 @@ static void take_step(run *in, const sk_mqtt_record *step)
         break;
     case SK_MQTT_STEP_PRESENCE:
     case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->life, step); break;
-    case SK_MQTT_STEP_LINK_NEWS: sk_link_take_step(change, step); break;
     case SK_MQTT_STEP_RELAY: relay(in, step); break;
     case SK_MQTT_STEP_MERGED:
     case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->life, step); break;
@@ -238,6 +247,7 @@ void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_
     sk_reader reader = sk_reader_make(entry);
     run in = {.life = sk_read_varint(&reader)};
     uint64_t number = sk_read_varint(&reader);
+    if (!reader.bad && !in.life && sk_link_entry_apply(keyspace, context, reader, reply)) return;
     if (reader.bad || !keyspace->is_default || context->level < SK_LEVEL_3) {
         sk_reply_error(reply, "ERR malformed command");
         return;
@@ -271,6 +281,7 @@ static void check_messages(const sk_keyspace *keyspace)
 void sk_mqtt_check(const sk_keyspace *keyspace)
 {
     check_messages(keyspace);
+    sk_mqtt_waiting_check(keyspace);
     sk_devices_check(keyspace);
     uint64_t owned = 0, sessions = 0;
     sk_mqtt_scan scan;

@@ -1,7 +1,8 @@
 // Applies the broker's entries, and does what has fallen due.
 //
 // An entry counts only if its life is attached and it is the next of that life. So after one is lost, or the node is
-// expelled, nothing more of that life takes effect. Life 0 may only attach, expel and copy rights.
+// expelled, nothing more of that life takes effect. Life 0 may only attach, expel, copy rights and report
+// on links; or the entry is one of link_entry.h.
 #ifndef SK_REDIS_MQTT_APPLY_H
 #define SK_REDIS_MQTT_APPLY_H
 

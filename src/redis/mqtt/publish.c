@@ -4,6 +4,7 @@
 #include "mqtt/topic.h"
 #include "redis/device/table.h"
 #include "redis/mqtt/readings.h"
+#include "redis/mqtt/waiting.h"
 #include "resp/number.h"
 
 // ---- Retained messages ----
@@ -137,7 +138,7 @@ void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic)
     retain(change, (sk_mqtt_stamp){0}, &(sk_mqtt_message){.topic = topic}, (sk_slice){0});
 }
 
-// ---- Publishing ----
+// ---- Links below level 4, where a write that cannot be done is dropped ----
 
 // Leaves the reply in change->key.
 static void apply_linked(sk_mqtt_change *change, sk_slice command)
@@ -195,6 +196,17 @@ static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqt
     change->totals.dropped += !change->key.size || change->key.data[0] == '-';
 }
 
+// ---- Publishing ----
+
+static void follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message)
+{
+    // An origin may have heard of the level before the leader has.
+    if (message->arrived_ms && !change->totals.level) change->totals.level = SK_LEVEL_4;
+    if (change->totals.level >= SK_LEVEL_4) sk_mqtt_follow_link(change, route, message);
+    else if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, message);
+    else if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, message);
+}
+
 static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool merged)
 {
     sk_mqtt_message message;
@@ -215,8 +227,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool m
         const sk_mqtt_route *route = &routes.list[i];
         if (route->kind == SK_MQTT_ROUTE_GROUP && sk_mqtt_may_copy(change, bytes.size))
             sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
-        if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, &message);
-        if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, &message);
+        if (sk_link_writes(route->kind)) follow_link(change, route, &message);
     }
     sk_mqtt_make_room_early(change);
 }

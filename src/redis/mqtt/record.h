@@ -56,7 +56,7 @@ enum sk_mqtt_record_kind {
     SK_MQTT_STEP_ENROL = 16,      //                        device   two hashes
     SK_MQTT_STEP_MERGED = 20,     // heard        number    origin   message    of a mergeable space's topic; moved.h
     SK_MQTT_STEP_RESTATE = 21,    //                                 message    that such a topic retains
-    SK_MQTT_STEP_WRITTEN = 24,    // queue        sequence                      waiting.h
+    SK_MQTT_STEP_WRITTEN = 26,    // queue        sequence                      waiting.h
     SK_MQTT_STEP_LINK_NEWS = 28,  // sk_link_id   kind      topic    count, reason: link_health.h
     SK_MQTT_STEP_RIGHTS = 30,     // version      base               users      revoke.h
 

@@ -180,6 +180,9 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
     sk_buffer_deinit(&change->routes.found);
     sk_buffer_deinit(&change->value);
     sk_buffer_deinit(&change->key);
+    sk_buffer_deinit(&change->link);
+    sk_buffer_deinit(&change->command);
+    sk_buffer_deinit(&change->reply);
     sk_buffer_deinit(&change->for_devices);
 }
 

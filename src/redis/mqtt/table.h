@@ -7,6 +7,7 @@
 //   readers.h   which sessions may read it
 //   queue.h     stored messages: queues, groups, trimming, the bound
 //   publish.h   what a logged message does; retained messages
+//   waiting.h   the links that it follows; with link_write.h and link_entry.h
 //   session.h   connections, wills, subscriptions, progress
 //   revoke.h    what a change of the users does here
 //   apply.h     an entry's steps, and what falls due
@@ -146,9 +147,10 @@ typedef struct sk_mqtt_change {
     sk_keyspace *keyspace;
     sk_mqtt_totals totals;
     sk_mqtt_last_routes routes;
-    uint64_t group_bytes;  // of messages that it has copied for groups
-    sk_buffer value, key;  // scratch
-    sk_buffer for_devices; // topics and payloads that the registry has yet to see
+    uint64_t group_bytes;           // of messages that it has copied for groups
+    sk_buffer value, key;           // scratch
+    sk_buffer link, command, reply; // waiting.c's scratch
+    sk_buffer for_devices;          // topics and payloads that the registry has yet to see
 } sk_mqtt_change;
 
 void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace);

@@ -1,7 +1,10 @@
 #include "redis/series/batch.h"
 
-enum { FLAG_LABELS_IN_KEY = 1, PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
-enum { FLAG_HISTORY = 0x40 };
+#include "base/assert.h"
+
+enum { FLAG_LABELS_IN_KEY = 1, FLAG_TIMING = 2, FLAG_HISTORY = 0x40 };
+enum { TIMING_REPEATABLE = 0x80 };
+enum { PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
 
 // The quotient of two exact doubles is rounded alike on every processor.
 static double decimal_of(uint64_t code)
@@ -41,9 +44,23 @@ static inline uint64_t read_short(sk_reader *reader)
     return value;
 }
 
+static void write_flags(sk_buffer *out, uint8_t flags, sk_batch_timing timing)
+{
+    sk_write_u8(out, flags | (timing.step_ms ? FLAG_TIMING : 0));
+    if (timing.step_ms) sk_write_u8(out, timing.step_ms | (timing.repeatable ? TIMING_REPEATABLE : 0));
+}
+
+void sk_batch_copy_timed(sk_buffer *out, sk_slice batch, sk_batch_timing timing)
+{
+    SK_ASSERT(batch.size && !(batch.data[0] & FLAG_TIMING));
+    write_flags(out, batch.data[0], timing);
+    sk_buffer_append(out, batch.data + 1, batch.size - 1);
+}
+
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
-    sk_write_u8(out, (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0));
+    write_flags(out, (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0),
+                head->timing);
     sk_write_varint(out, head->retention_ms);
     sk_write_sized(out, head->labels);
 }
@@ -64,6 +81,12 @@ bool sk_batch_open(sk_batch *batch, sk_slice bytes)
     batch->head.labels_in_key = flags & FLAG_LABELS_IN_KEY;
     batch->head.is_history = flags & FLAG_HISTORY;
     flags &= (uint8_t)~FLAG_HISTORY;
+    if (flags & FLAG_TIMING) {
+        uint8_t timing = sk_read_u8(&batch->rest);
+        batch->head.timing = (sk_batch_timing){timing & (TIMING_REPEATABLE - 1), timing & TIMING_REPEATABLE};
+        if (!batch->head.timing.step_ms) return false;
+        flags &= (uint8_t)~FLAG_TIMING;
+    }
     batch->head.retention_ms = sk_read_varint(&batch->rest);
     batch->head.labels = sk_read_sized(&batch->rest);
     sk_reader all = batch->rest;

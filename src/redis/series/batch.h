@@ -1,7 +1,8 @@
 // The samples of one series as an argument of `TS.INGEST key batch [key batch ...]`, which writes many samples of many
-// series in one entry and parses no text. Absent series are created. A sample overwrites one with the same time.
+// series in one entry and parses no text. Absent series are created. A sample overwrites one with the same time,
+// unless Skein has chosen its time (free_time.h).
 //
-//     flags; retention in a varint; the labels with their size; then for each sample:
+//     flags; its timing in a byte, if it has one; retention in a varint; the labels with their size; then for each sample:
 //     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
 //     A value that is no such decimal has 7 there, and then its eight bytes
 //
@@ -15,8 +16,17 @@
 
 enum { SK_INGEST_SAMPLES = 5000 }; // a command with more runs in slices (keyspace/long_run.h), which costs more
 
-// What a series gets if it is new.
+enum { SK_BATCH_STEP_MAX = 127 };
+
+// From level 4 on. Zeroed: the samples have brought their times.
+typedef struct sk_batch_timing {
+    uint8_t step_ms; // they are those of arrival, and move on by such steps where they are taken
+    bool repeatable; // in a mergeable space: a sample that is there already, with its time and value, is a repeat
+} sk_batch_timing;
+
 typedef struct sk_batch_head {
+    sk_batch_timing timing;
+    // What a series gets if it is new.
     uint64_t retention_ms;
     sk_slice labels;    // see labels.h
     bool labels_in_key; // before these, those of sk_labels_of_key: they cost no room in the log
@@ -26,6 +36,7 @@ typedef struct sk_batch_head {
 } sk_batch_head;
 
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head);
+void sk_batch_copy_timed(sk_buffer *out, sk_slice batch, sk_batch_timing timing); // a whole one that has no timing
 // `before`: the time of the batch's previous sample; 0 for the first.
 void sk_batch_add(sk_buffer *out, uint64_t before, sk_sample sample);
 

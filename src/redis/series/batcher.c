@@ -16,6 +16,7 @@ enum {
 typedef struct series {
     size_t key, key_size, origin;
     uint32_t first, last, count; // of its samples that no command has yet
+    bool untimed;
 } series;
 
 typedef struct linked_sample {
@@ -55,7 +56,7 @@ void sk_key_append_word(sk_buffer *key, sk_slice word)
     key->size = (size_t)(at - key->data);
 }
 
-uint32_t sk_batcher_series(sk_batcher *batcher, sk_slice key, size_t origin)
+static uint32_t find_or_add(sk_batcher *batcher, sk_slice key, size_t origin, bool untimed)
 {
     if (!batcher->table) batcher->table = sk_alloc_zeroed(TABLE_SIZE * sizeof *batcher->table);
     uint64_t hash = sk_hash64(0, key.data, key.size);
@@ -66,12 +67,23 @@ uint32_t sk_batcher_series(sk_batcher *batcher, sk_slice key, size_t origin)
             *slot = fresh + 1;
             break;
         }
-        if (sk_slice_equal(key_of(batcher, series_at(batcher, *slot - 1)), key)) return *slot - 1;
+        const series *known = series_at(batcher, *slot - 1);
+        if (known->untimed == untimed && sk_slice_equal(key_of(batcher, known), key)) return *slot - 1;
     }
-    series added = {.key = batcher->keys.size, .key_size = key.size, .origin = origin};
+    series added = {.key = batcher->keys.size, .key_size = key.size, .origin = origin, .untimed = untimed};
     sk_buffer_append(&batcher->series, &added, sizeof added);
     sk_buffer_append_slice(&batcher->keys, key);
     return fresh;
+}
+
+uint32_t sk_batcher_series(sk_batcher *batcher, sk_slice key, size_t origin)
+{
+    return find_or_add(batcher, key, origin, false);
+}
+
+uint32_t sk_batcher_untimed_series(sk_batcher *batcher, sk_slice key, size_t origin)
+{
+    return find_or_add(batcher, key, origin, true);
 }
 
 void sk_batcher_add(sk_batcher *batcher, uint32_t index, sk_sample sample)
@@ -103,7 +115,9 @@ static size_t write_batch(sk_batcher *batcher, series *one, size_t room, sk_repl
     size_t count = one->count < room ? one->count : room;
     uint64_t before = 0;
     sk_buffer_clear(&batcher->scratch);
-    sk_batch_begin(&batcher->scratch, &(sk_batch_head){.retention_ms = batcher->retention_ms, .labels_in_key = true});
+    sk_batch_begin(
+        &batcher->scratch,
+        &(sk_batch_head){.timing.step_ms = one->untimed, .retention_ms = batcher->retention_ms, .labels_in_key = true});
     for (size_t i = 0; i < count; i++, one->count--) {
         const linked_sample *next = sample_at(batcher, one->first);
         sk_batch_add(&batcher->scratch, before, next->sample);

@@ -18,6 +18,8 @@ void sk_key_append_word(sk_buffer *key, sk_slice word);
 
 // Returns a handle, valid until the batcher is empty again. `origin` is the caller's, such as a line's number.
 uint32_t sk_batcher_series(sk_batcher *batcher, sk_slice key, size_t origin);
+// The same for samples that have the time of their arrival, and must not replace others (free_time.h). Level 4.
+uint32_t sk_batcher_untimed_series(sk_batcher *batcher, sk_slice key, size_t origin);
 void sk_batcher_add(sk_batcher *batcher, uint32_t series, sk_sample sample);
 bool sk_batcher_is_full(const sk_batcher *batcher); // time to take its commands; it takes more all the same
 size_t sk_batcher_memory(const sk_batcher *batcher);

@@ -33,6 +33,7 @@ typedef struct sk_series_writer {
 void sk_series_writer_open(sk_series_writer *writer, sk_keyspace *keyspace, sk_slice key, uint64_t wall_ms);
 // NULL, or the error.
 const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates);
+bool sk_series_writer_has(sk_series_writer *writer, uint64_t time); // a sample with that time
 // The times must be those of the first and the last sample to go, or enclose them. Returns how many were visible.
 uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64_t to);
 void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels);
