@@ -243,6 +243,30 @@ bool sk_acl_allows_channel(const sk_user *user, sk_slice name, bool is_pattern)
     return false;
 }
 
+// MQTT UNLINK names no key, but ends what a key is fed with. A link to channels reads and writes all that it matches.
+static sk_denial check_link_target(const sk_selector *selector, const sk_key_scope *scope, const sk_request *request)
+{
+    if (request->argc == 4) {
+        sk_slice prefix = sk_mqtt_filter_prefix(request->argv[2]);
+        for (sk_slice rest = sk_buffer_slice(&selector->channels), word; sk_text_next_word(&rest, &word);) {
+            if (covers(sk_text_after(word, 1), prefix, (sk_slice){0})) return allowed;
+        }
+        bool is_one = !sk_mqtt_filter_has_wildcard(request->argv[2]) && allows_channel(selector, prefix, false);
+        return is_one ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
+    }
+    sk_slice name = request->argv[4];
+    sk_key_scope home = scope->route ? scope->route(scope->context, name) : *scope;
+    if (scope->route) name = sk_text_after(name, home.prefix.size);
+    if (!allows_space(selector, scope, home.number)) return deny_argument(SK_DENIED_SPACE, request, 4);
+    return allows_key(selector, NEED_WRITE, home.prefix, name) ? allowed : deny_argument(SK_DENIED_KEY, request, 4);
+}
+
+static bool changes_link(const sk_request *request)
+{
+    return (request->command->run == sk_run_mqtt_link || request->command->run == sk_run_mqtt_unlink) &&
+           request->argc >= 4 && sk_mqtt_filter_valid(request->argv[2]);
+}
+
 // ---- A request ----
 
 static sk_denial check_command(sk_selector *selector, const sk_key_scope *scope, const sk_request *request)
@@ -253,6 +277,8 @@ static sk_denial check_command(sk_selector *selector, const sk_key_scope *scope,
         sk_denial denial = check_key(selector, scope, request, &key);
         if (denial.what) return denial;
     }
+    sk_denial target = !has_keys && changes_link(request) ? check_link_target(selector, scope, request) : allowed;
+    if (target.what) return target;
     bool finds = request->command->run == sk_run_ts_mrange;
     if (has_keys || (finds && scope->checks_found)) return allowed;
     if ((finds || lists_names(request)) &&
@@ -303,7 +329,7 @@ static sk_denial check_device(const sk_user *user, const sk_request *request)
 // A link reads every topic of its filter, and one to channels writes them too. Ending it takes the same rights.
 static sk_denial check_link(const sk_user *user, const sk_request *request)
 {
-    if (request->argc < 4 || has_all_topics(user) || !sk_mqtt_filter_valid(request->argv[2])) return allowed;
+    if (has_all_topics(user)) return allowed;
     sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
     bool writes = sk_slice_equal_nocase(request->argv[3], "channels");
     bool allows = sk_topics_allow_all(&caller, SK_TOPIC_READ, request->argv[2]) &&
@@ -315,7 +341,7 @@ static sk_denial check_link(const sk_user *user, const sk_request *request)
 static sk_denial check_topics(const sk_user *user, const sk_request *request)
 {
     if (!strncmp(request->command->name, "device|", 7)) return check_device(user, request);
-    if (is_named(request, "mqtt|link") || is_named(request, "mqtt|unlink")) return check_link(user, request);
+    if (changes_link(request)) return check_link(user, request);
     if (is_named(request, "mqtt|topics") || is_named(request, "mqtt|linkinfo"))
         return has_all_topics(user) ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 1);
     if (request->argc <= 2) return allowed;

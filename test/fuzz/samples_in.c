@@ -2,6 +2,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/level.h"
+#include "base/time_zone.h"
 #include "base/words.h"
 #include "cli/series/sheet.h"
 #include "host/http/series/lines.h"
@@ -72,13 +73,54 @@ static void match(sk_slice input)
     if (sk_pattern_read(&pattern) != SK_PATTERN_UNSUPPORTED) sk_pattern_matches(pattern, input, &(size_t){0});
 }
 
-static void read_message(sk_slice input, const char *time)
+static void follow(const sk_readings_link *link, sk_slice payload)
 {
     sk_readings readings;
+    sk_mqtt_message message = {.topic = sk_slice_text("a/{,/\\"), .payload = payload};
+    bool any = sk_readings_init(&readings, link, &message, UINT64_C(1729990800000));
+    for (size_t i = 1; i < readings.argc; i += 2) check_batch(readings.argv[i], readings.argv[i + 1]);
+    // No payload vanishes without a word.
+    SK_ASSERT(link->level < SK_LEVEL_4 || any || !payload.size || readings.news.kind == SK_LINK_UNREAD);
+    sk_readings_deinit(&readings);
+}
+
+static void read_message(sk_slice input, const char *time)
+{
     sk_readings_link link = {sk_slice_text("a/+/#"), sk_slice_text("n"), sk_slice_text(time), sk_slice_make("x\0y", 4),
                              .level = SK_LEVEL_3};
-    sk_readings_init(&readings, &link, &(sk_mqtt_message){.topic = sk_slice_text("a/{,/\\"), .payload = input}, 1);
-    for (size_t i = 1; i < readings.argc; i += 2) check_batch(readings.argv[i], readings.argv[i + 1]);
+    for (; link.level <= SK_LEVEL_4; link.level++) follow(&link, input);
+}
+
+// The first line has a link's options, and the rest is a payload.
+static void read_linked(sk_slice input)
+{
+    sk_slice words = {0}, argv[128] = {[2] = sk_slice_text("a/+/#"), sk_slice_text("series"), sk_slice_text("n")};
+    size_t argc = 5;
+    sk_text_next(&input, '\n', &words);
+    while (argc < 128 && sk_text_next_word(&words, &argv[argc])) argc++;
+    sk_buffer row = {0}, listed = {0};
+    uint64_t retention_ms;
+    if (sk_readings_link_spell(&row, SK_LEVEL_4, argc, argv, &retention_ms)) return;
+    sk_mqtt_route_name route = {SK_MQTT_ROUTE_SERIES, argv[2], sk_buffer_slice(&row)};
+    sk_readings_link link = sk_readings_link_of(route, retention_ms);
+    follow(&link, input);
+    sk_readings_link_reply(&(sk_reply){.out = &listed, .resp = 2}, &link);
+    sk_resp_value reply;
+    size_t used;
+    SK_ASSERT(sk_resp_value_parse(sk_buffer_slice(&listed), &reply, &used) == 1 && used == listed.size);
+    sk_resp_value_deinit(&reply);
+    sk_buffer_deinit(&row);
+    sk_buffer_deinit(&listed);
+}
+
+// The first line is a link's row as a cut-off gateway may find it.
+static void read_copied(sk_slice input)
+{
+    sk_mqtt_route_name route = {SK_MQTT_ROUTE_FOREIGN_SERIES, .filter = sk_slice_text("a/+/#")};
+    sk_text_next(&input, '\n', &route.name);
+    sk_readings_link link = sk_readings_link_of(route, 0);
+    sk_readings readings;
+    sk_readings_init(&readings, &link, &(sk_mqtt_message){.topic = sk_slice_text("a/b"), .payload = input}, 1);
     sk_readings_deinit(&readings);
 }
 
@@ -136,6 +178,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     case 'p': match(input); break;
     case 'm': read_message(input, ""); break;
     case 't': read_message(input, "at"); break;
+    case 'o': read_linked(input); break;
+    case 'y': read_copied(input); break;
+    case 'Z': sk_tz_rule_of_file(input, 0, &(sk_slice){0}); break;
     case 'z': unpack(input); break;
     default: read_sheet(input);
     }

@@ -26,6 +26,7 @@ ELSEWHERE |= {"log_pinned"}  # 74-missing-spaces
 ELSEWHERE |= {"at_risk"}  # 56-at-risk
 ELSEWHERE |= {"mqtt_dropping"}  # 67-mqtt
 ELSEWHERE |= {"rule_failing"}  # 69-rules
+ELSEWHERE |= {"link_failing", "link_zoneless", "link_hidden"}  # 77-links
 ELSEWHERE |= {"uplink_stalled", "uplink_losing"}  # 69-uplinks
 ELSEWHERE |= {"file_damaged"}  # test/unit/damaged_files.c
 ELSEWHERE |= {"snapshot_failing"}  # test/unit/passing_troubles.c

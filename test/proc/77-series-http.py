@@ -73,6 +73,12 @@ def bad_lines(site, port):
         check(part in text, (part, text))
     expect(samples(site, "ok_v"), [(1, 1), (2, 2), (10, 10)])
     expect([write(port, "a v=1", path)[0] for path in ("/write?db=nowhere", "/write?precision=x", "/write?retention=1d")], [404, 400, 400])
+    twins = "cpu_usage idle=1 1\ncpu usage_idle=2 1\ncpu_usage idle=3 2"
+    code, body = write(port, twins)
+    check(code == 400 and b"line 2: usage_idle: another measurement" in body, body)
+    expect(samples(site, "cpu_usage_idle"), [(1, 1), (2, 3)])
+    expect([write(port, twins, "/write?precision=ms&separator=" + text)[0] for text in (":", "%7B", "12345")], [204, 400, 400])
+    expect([samples(site, key) for key in ("cpu_usage:idle", "cpu:usage_idle")], [[(1, 1), (2, 3)], [(1, 2)]])
     expect(write(port, "a v=1", Content_Encoding="br")[0], 415)
     expect(write(port, "a v=1", Origin="http://page.example")[0], 403)
     expect([status(port, "/write"), status(port, "/ping"), status(port, "/ping", "HEAD")], [405, 204, 204])

@@ -25,10 +25,10 @@ static bool next_link(const sk_node *node, link_walk *walk)
 #define COUNT_OF(kind) walk.health.tallies[SK_LINK_##kind].count
 
 // Name, value for `walk`, help. Filters and keys are not for all who may read metrics, so links go by their numbers.
-#define LINK_METRICS(X)                                                                             \
-    X("failing", walk.health.is_failing, "Whether the link cannot store its messages.")             \
-    X("failed_total", COUNT_OF(FAILED), "Writes of the link that its stream or series refused.")    \
-    X("unread_total", COUNT_OF(UNREAD), "Messages that gave the link no sample, or not all.")       \
+#define LINK_METRICS(X)                                                                              \
+    X("failing", walk.health.is_failing, "Whether the link cannot store its messages.")              \
+    X("failed_total", COUNT_OF(FAILED), "Writes of the link that its stream or series refused.")     \
+    X("unread_total", COUNT_OF(UNREAD), "Messages that gave the link no sample, or not all.")        \
     X("untimed_total", COUNT_OF(UNTIMED), "Messages whose own time was not usable, or is in doubt.") \
     X("zoneless_total", COUNT_OF(ZONELESS), "Messages whose own time was not used for want of a ZONE.")
 

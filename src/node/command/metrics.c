@@ -1,10 +1,10 @@
 // NODE METRICS, which is also /metrics. Labels name spaces, peers and fixed categories, never keys or clients.
-#include "node/command/links.h"
 #include "node/command/family.h"
 
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/version.h"
+#include "node/command/links.h"
 #include "node/command/memory_use.h"
 #include "node/command/trouble.h"
 #include "node/command/uplinks.h"

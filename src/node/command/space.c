@@ -1,9 +1,9 @@
 // SPACE: creating, altering, dropping and listing spaces.
-#include "node/command/links.h"
 #include "node/command/family.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include "node/command/links.h"
 #include "node/engine/byzantine.h"
 #include "resp/number.h"
 

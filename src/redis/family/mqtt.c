@@ -466,6 +466,12 @@ void sk_run_mqtt_link(sk_command_call *call)
         sk_reply_error(&call->reply, error);
         return;
     }
+    sk_value row;
+    if (options.size && sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(LINK, link), &row)) {
+        sk_readings_link old = sk_readings_link_of(sk_mqtt_route_parse(row.bytes), row.meta);
+        int64_t now_ms = sk_call_wall_ms(call);
+        sk_readings_link_succeed(&options, &old, bound, now_ms > 0 ? (uint64_t)now_ms : 0);
+    }
     sk_mqtt_change change;
     begin_change(call, &change);
     if (link) {

@@ -144,6 +144,11 @@ void sk_run_ts_incrby(sk_command_call *call)
 static const char *open_for_batch(sk_series_writes *writes, sk_slice key, const sk_batch_head *head)
 {
     enum sk_found found = sk_series_open(writes, key);
+    sk_series *series = &writes->writer.series;
+    if (found == SK_FOUND && sk_batch_changes_retention(head, series->settings.retention_ms, series->newest.time)) {
+        series->settings.retention_ms = head->retention_ms;
+        writes->altered = true;
+    }
     if (found != SK_ABSENT) return error_of(found);
     sk_series_options options = {.settings = {.retention_ms = head->retention_ms}};
     const char *error = sk_batch_labels(head, key, &options.labels);

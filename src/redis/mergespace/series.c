@@ -210,6 +210,8 @@ void sk_merge_ts_madd(sk_command_call *call)
     close_series(&all);
 }
 
+static void follow_link(adder *all, sk_slice key, const sk_batch_head *head);
+
 void sk_merge_ts_ingest(sk_command_call *call)
 {
     adder all = {.call = call};
@@ -219,6 +221,7 @@ void sk_merge_ts_ingest(sk_command_call *call)
     for (size_t i = 1; i < call->argc; i += 2) {
         sk_batch batch;
         sk_batch_open(&batch, call->argv[i + 1]);
+        if (batch.head.changed_ms) follow_link(&all, call->argv[i], &batch.head);
         options.settings.retention_ms = batch.head.retention_ms;
         const char *error =
             is_absent(call, call->argv[i]) ? sk_batch_labels(&batch.head, call->argv[i], &options.labels) : NULL;
@@ -283,6 +286,25 @@ static bool change_slices(sk_command_call *call, sk_slice series, const sk_serie
                         "Repeat it until it succeeds",
                         SLICES_CHANGED_MAX);
     return whole;
+}
+
+// Takes a link's changed retention. A large series is left to TS.ALTER, which can be repeated until it is done.
+static void follow_link(adder *all, sk_slice key, const sk_batch_head *head)
+{
+    sk_command_call *call = all->call;
+    sk_series_card card;
+    sk_series now;
+    close_series(all);
+    sk_series_store store = store_of(call);
+    if (find_card(call, key, &card) || card.series.settings.retention_ms != head->former_retention_ms) return;
+    sk_series_get(&store, key, &now);
+    if (!sk_batch_changes_retention(head, now.settings.retention_ms, now.newest.time) || is_large(call, key)) return;
+    uint64_t version = sk_merge_wall_ms(call) + VERSION_WITH_SAMPLE + 1;
+    card.version = card.version < version ? version : card.version + 1;
+    card.series.settings.retention_ms = head->retention_ms;
+    card.series.horizon = now.horizon;
+    put_card(call, key, &card);
+    change_slices(call, key, &card.series.settings, &(size_t){SLICES_CHANGED_MAX});
 }
 
 bool sk_merge_clear_slices(sk_command_call *call)

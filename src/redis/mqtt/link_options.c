@@ -48,6 +48,11 @@ static void note_option(sk_readings_link *link, sk_link_option option)
         if (sk_number_parse(option.first, &ms) && ms >= 0 && ms <= SK_LINK_GATHER_MS_MAX)
             link->gather_ms = (uint32_t)ms;
         break;
+    case SK_LINK_CHANGED:
+        if (option.first.size != 8 || option.second.size != 8) break;
+        link->changed_ms = sk_get_u64(option.first.data);
+        link->former_retention_ms = sk_get_u64(option.second.data);
+        break;
     case SK_LINK_ZONE: link->zone = option.first; break;
     case SK_LINK_SEPARATOR: link->separator = option.first; break;
     case SK_LINK_FIELD:
@@ -79,6 +84,17 @@ sk_readings_link sk_readings_link_of(sk_mqtt_route_name row, uint64_t retention_
         note_option(&link, option);
     link.options.size -= rest.size;
     return link;
+}
+
+void sk_readings_link_succeed(sk_buffer *out, const sk_readings_link *old, uint64_t retention_ms, uint64_t now_ms)
+{
+    bool changes = retention_ms != old->retention_ms;
+    if (!changes && !old->changed_ms) return;
+    sk_write_u8(out, SK_LINK_CHANGED);
+    sk_write_varint(out, 8);
+    sk_write_u64(out, changes ? now_ms + 1 : old->changed_ms);
+    sk_write_varint(out, 8);
+    sk_write_u64(out, changes ? old->retention_ms : old->former_retention_ms);
 }
 
 // ---- As typed ----
@@ -253,9 +269,11 @@ const char *sk_readings_link_spell(sk_buffer *out, unsigned level, size_t argc, 
     size_t at = OPTIONS_AT;
     for (typed one; !error && take_typed(argc, argv, &at, &one);) error = gather(&all, level, one);
     if (!error && at < argc && (!sk_slice_equal_nocase(argv[at], "labels") || ++at == argc)) error = SK_ERR_SYNTAX;
-    if (!error && !all.time.size && sk_link_zone_at(argc, argv)) error = "ERR ZONE needs TIME, the field that it is for";
+    if (!error && !all.time.size && sk_link_zone_at(argc, argv))
+        error = "ERR ZONE needs TIME, the field that it is for";
     if (!error)
-        error = check_names(argv[FILTER_AT], argv[NAME_AT], all.time, argc - at, argv + at, sk_buffer_slice(&all.options));
+        error =
+            check_names(argv[FILTER_AT], argv[NAME_AT], all.time, argc - at, argv + at, sk_buffer_slice(&all.options));
     for (size_t i = 0; !error && i < 2 + argc - at; i++) {
         sk_buffer_append_slice(out, i == 0 ? argv[NAME_AT] : i == 1 ? all.time : argv[at + i - 2]);
         sk_buffer_append_byte(out, 0);

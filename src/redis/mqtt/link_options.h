@@ -19,6 +19,7 @@ enum sk_link_option_kind {
     SK_LINK_TAG = 't',       // label, path
     SK_LINK_SEPARATOR = 'p', // text
     SK_LINK_SORTED = 's',
+    SK_LINK_CHANGED = 'c', // nobody types it: when RETENTION was changed, and from what
 };
 
 typedef struct sk_link_option {
@@ -31,6 +32,7 @@ bool sk_link_option_next(sk_slice *options, sk_link_option *out); // takes the f
 typedef struct sk_readings_link {
     sk_slice filter, name, time, labels;
     uint64_t retention_ms;
+    uint64_t changed_ms, former_retention_ms; // see sk_batch_head
     unsigned level;     // by which its messages are read: the caller raises it to the entry's, or to the cluster's
     uint32_t gather_ms; // how long its readings may wait to share a write; 0: not at all
     sk_slice options, zone, separator;
@@ -45,6 +47,8 @@ sk_readings_link sk_readings_link_of(sk_mqtt_route_name row, uint64_t retention_
 // Appends that longer name. NULL, or the error, and then it has appended nothing.
 const char *sk_readings_link_spell(sk_buffer *out, unsigned level, size_t argc, const sk_slice *argv,
                                    uint64_t *retention_ms);
+// Appends to that, at level 4, what the series of the link that it replaces need in order to follow its retention.
+void sk_readings_link_succeed(sk_buffer *out, const sk_readings_link *old, uint64_t retention_ms, uint64_t now_ms);
 bool sk_link_needs_level_4(size_t argc, const sk_slice *argv);
 size_t sk_link_zone_at(size_t argc, const sk_slice *argv); // the index of the zone; 0: there is none
 

@@ -69,7 +69,8 @@ static bool names_zone(sk_slice date)
 static int64_t choose(sk_tz_times times, int64_t arrival_ms, sk_payload_time *out)
 {
     int64_t half_ms = (times.late_ms - times.early_ms) / 2;
-    if (half_ms && (arrival_ms < times.early_ms - half_ms || arrival_ms > times.late_ms + half_ms))
+    out->is_guess = half_ms && (arrival_ms < times.early_ms - half_ms || arrival_ms > times.late_ms + half_ms);
+    if (out->is_guess)
         out->reason = "its time is in the hour that the end of summer time repeats: the nearer one was taken";
     return arrival_ms < times.early_ms + half_ms ? times.early_ms : times.late_ms;
 }

@@ -11,6 +11,7 @@ void sk_payload_mend(sk_slice payload, sk_buffer *out, sk_slice *time);
 
 typedef struct sk_payload_time {
     bool is_known;
+    bool is_guess; // it is one of two, and another reading may have the same
     uint64_t ms;
     enum sk_link_news_kind doubt; // if there is a `reason`
     const char *reason;           // why it is not known, or may be wrong

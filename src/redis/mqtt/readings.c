@@ -85,29 +85,30 @@ static void take_tags(payload_walk *all, sk_slice json)
         enum sk_json_type type = sk_json_type_of(value);
         if (type == SK_JSON_NONE || type == SK_JSON_NULL || type == SK_JSON_ARRAY || type == SK_JSON_OBJECT) continue;
         all->taken[all->taken_count++] = value.data;
-        all->label_count = add_label(all->link, all->labels, all->label_count, (label){tag.first, text_of(value, room)});
+        all->label_count =
+            add_label(all->link, all->labels, all->label_count, (label){tag.first, text_of(value, room)});
     }
 }
 
 // ---- Samples ----
 
 // Which FIELD has chosen a value.
-typedef struct choice {
+typedef struct field_choice {
     sk_slice name; // behind AS
     sk_field_roles roles;
-} choice;
+} field_choice;
 
-static enum sk_field_match choose(payload_walk *all, size_t depth, choice *out)
+static enum sk_field_match choose(payload_walk *all, size_t depth, field_choice *out)
 {
     const sk_readings_link *link = all->link;
     enum sk_field_match best = link->chooses ? SK_FIELD_MISSES : SK_FIELD_MATCHES;
-    *out = (choice){0};
+    *out = (field_choice){0};
     for (size_t i = 0; i < depth; i++) out->roles.is_named[i] = true;
     sk_link_option one;
     for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
         bool skips = one.kind == SK_LINK_SKIP;
         if (!skips && (one.kind != SK_LINK_FIELD || best == SK_FIELD_MATCHES)) continue;
-        choice found = {.name = one.second};
+        field_choice found = {.name = one.second};
         enum sk_field_match match = sk_field_match(one.first, one.second.size, all->path, depth, &found.roles);
         if (skips && match == SK_FIELD_MATCHES) return SK_FIELD_MISSES;
         if (skips || match <= best) continue;
@@ -126,7 +127,7 @@ static void append_part(payload_walk *all, sk_slice part)
 }
 
 // False: it would be too long. That is found before it is copied, since many values may lie below one long name.
-static bool spell_key(payload_walk *all, size_t depth, const choice *chosen)
+static bool spell_key(payload_walk *all, size_t depth, const field_choice *chosen)
 {
     label labels[LABELS_MAX];
     size_t count = all->label_count;
@@ -163,7 +164,7 @@ static bool has_key(const payload_walk *all)
     return false;
 }
 
-static void add(payload_walk *all, size_t depth, const choice *chosen, double value)
+static void add(payload_walk *all, size_t depth, const field_choice *chosen, double value)
 {
     if (all->count == SK_READINGS_MAX || !spell_key(all, depth, chosen)) {
         all->loss = all->count == SK_READINGS_MAX ? "it has more than 256 numbers: choose some with FIELD"
@@ -175,7 +176,10 @@ static void add(payload_walk *all, size_t depth, const choice *chosen, double va
     all->count++;
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->key));
     sk_buffer_clear(&all->batch);
-    sk_batch_begin(&all->batch, &(sk_batch_head){.retention_ms = all->link->retention_ms, .labels_in_key = true});
+    sk_batch_begin(&all->batch, &(sk_batch_head){.retention_ms = all->link->retention_ms,
+                                                 .labels_in_key = true,
+                                                 .changed_ms = all->link->changed_ms,
+                                                 .former_retention_ms = all->link->former_retention_ms});
     sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value});
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
@@ -208,7 +212,7 @@ static void visit(payload_walk *all, sk_slice value, size_t depth)
     for (size_t i = 0; i < all->taken_count; i++) {
         if (value.data == all->taken[i]) return;
     }
-    choice chosen;
+    field_choice chosen;
     enum sk_field_match match = choose(all, depth, &chosen);
     enum sk_json_type type = sk_json_type_of(value);
     if (match == SK_FIELD_MISSES) return;
@@ -226,8 +230,8 @@ static void visit(payload_walk *all, sk_slice value, size_t depth)
     uint8_t digits[SK_NUMBER_SIZE_MAX];
     int64_t index = 0;
     for (sk_slice name, part; sk_json_next(&value, &name, &part); visit(all, part, depth + 1)) {
-        all->path[depth] =
-            name.size ? text_of(name, &all->path_rooms[depth]) : sk_slice_make(digits, sk_number_format(digits, index++));
+        all->path[depth] = name.size ? text_of(name, &all->path_rooms[depth])
+                                     : sk_slice_make(digits, sk_number_format(digits, index++));
     }
     all->path[depth] = (sk_slice){0};
 }
@@ -246,7 +250,7 @@ static bool take_time(payload_walk *all, sk_slice json, sk_slice text)
     sk_payload_time time = sk_payload_time_of(link, without_quotes(text), all->time_ms);
     if (time.is_known) all->time_ms = time.ms;
     if (time.reason) all->out->news = (sk_link_news){time.doubt, .reason = sk_slice_text(time.reason)};
-    all->out->has_own_time = time.is_known;
+    all->out->has_own_time = time.is_known && !time.is_guess;
     return time.is_known || link->level >= SK_LEVEL_4;
 }
 
@@ -261,7 +265,7 @@ static void read_payload(payload_walk *all, sk_slice payload)
 {
     sk_slice json, time = {0};
     double number;
-    choice chosen;
+    field_choice chosen;
     bool is_read = parse(payload, &json, &number);
     if (!is_read && all->link->level >= SK_LEVEL_4) {
         sk_payload_mend(payload, &all->mended, &time);

@@ -19,7 +19,7 @@ typedef struct sk_readings {
     size_t argc;
     sk_slice argv[1 + 2 * SK_READINGS_MAX]; // a TS.INGEST
     bool is_whole;                          // it gave samples and lost none, or its payload is empty
-    bool has_own_time;                      // else its samples have `now_ms`
+    bool has_own_time;                      // else Skein chose it, mostly as `now_ms`: it must replace no sample
     sk_link_news news;                      // what its link's owner should know; borrows the topic
     uint64_t work;
     sk_buffer words;

@@ -2,7 +2,8 @@
 // series in one entry and parses no text. Absent series are created. A sample overwrites one with the same time,
 // unless Skein has chosen its time (free_time.h).
 //
-//     flags; its timing in a byte, if it has one; retention in a varint; the labels with their size; then for each sample:
+//     flags; its timing in a byte, if it has one; retention in a varint; the labels with their size; a change of
+//     retention in two varints, if it has one; then for each sample:
 //     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
 //     A value that is no such decimal has 7 there, and then its eight bytes
 //
@@ -32,8 +33,15 @@ typedef struct sk_batch_head {
     bool labels_in_key; // before these, those of sk_labels_of_key: they cost no room in the log
 
     // Not for new series only, and from level 4 on.
-    bool is_history; // the samples are an import, of which rules make no events
+    bool is_history;                          // the samples are an import, of which rules make no events
+    uint64_t changed_ms, former_retention_ms; // when the retention of the batch's link was changed, and from what
 } sk_batch_head;
+
+// Whether a series that exists takes the batch's retention. It does so once, and not if it was given one of its own.
+static inline bool sk_batch_changes_retention(const sk_batch_head *head, uint64_t retention_ms, uint64_t newest_ms)
+{
+    return newest_ms < head->changed_ms && retention_ms == head->former_retention_ms;
+}
 
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head);
 void sk_batch_copy_timed(sk_buffer *out, sk_slice batch, sk_batch_timing timing); // a whole one that has no timing

@@ -73,6 +73,8 @@ static bool read_head(sk_http_job *job, const sk_http_message *request, sk_buffe
         (!sk_number_parse(sk_buffer_slice(text), &retention_ms) || retention_ms < 0))
         return refuse(refusal, 400, "retention must be a number of milliseconds\n");
     job->intake.batcher.retention_ms = (uint64_t)retention_ms;
+    if (sk_http_parameter(request, "separator", text) && !sk_lines_set_separator(&job->lines, sk_buffer_slice(text)))
+        return refuse(refusal, 400, "separator takes up to 4 bytes, and none of \\ { } , =\n");
     sk_http_parameter(request, "precision", text);
     return sk_lines_set_precision(&job->lines, sk_buffer_slice(text)) ||
            refuse(refusal, 400, "precision must be ns, us, ms, s, m or h\n");

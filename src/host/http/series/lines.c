@@ -37,6 +37,17 @@ bool sk_lines_set_precision(sk_line_reader *lines, sk_slice name)
     return false;
 }
 
+bool sk_lines_set_separator(sk_line_reader *lines, sk_slice text)
+{
+    if (text.size >= sizeof lines->separator) return false;
+    for (size_t i = 0; i < text.size; i++) {
+        if (strchr("\\{},=", text.data[i])) return false;
+        lines->separator[i] = (char)text.data[i];
+    }
+    lines->separator[text.size] = 0;
+    return true;
+}
+
 // ---- Splitting a line ----
 
 static bool is_escape(const uint8_t *at, const uint8_t *end)
@@ -206,13 +217,30 @@ static bool respell_tags(split_line *in, sk_intake *intake)
     return true;
 }
 
+// Equal keys whose measurements differ in size are those of different fields.
+static void add_sample(sk_intake *intake, size_t stem, sk_slice field, sk_sample sample)
+{
+    if (!sk_batcher_memory(&intake->batcher)) sk_buffer_clear(&intake->stems);
+    uint32_t series = sk_batcher_series(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin);
+    uint32_t first = (uint32_t)stem;
+    size_t at = series * sizeof first;
+    if (at == intake->stems.size) sk_buffer_append(&intake->stems, &first, sizeof first);
+    else memcpy(&first, intake->stems.data + at, sizeof first);
+    if (first == stem) sk_batcher_add(&intake->batcher, series, sample);
+    else
+        sk_intake_complain(
+            intake, intake->origin, field,
+            sk_slice_text("another measurement's field has the same key: add separator=: to the address"));
+}
+
 // Returns the size of the keys that it made.
-static size_t store(const split_line *in, sk_intake *intake)
+static size_t store(const split_line *in, const sk_line_reader *lines, sk_intake *intake)
 {
     sk_buffer *key = &intake->key;
     sk_buffer_clear(key);
     append_name(key, in, in->measurement);
-    sk_buffer_append_byte(key, '_');
+    if (lines->separator[0]) sk_buffer_append_text(key, lines->separator);
+    else sk_buffer_append_byte(key, '_');
     size_t stem = key->size, made = 0;
     for (const sk_label *field = in->fields; field < in->fields + in->field_count; field++) {
         sk_sample sample = {.time = in->time_ms};
@@ -231,8 +259,7 @@ static size_t store(const split_line *in, sk_intake *intake)
             room[in->tag_text.size + 1] = '}';
             key->size += in->tag_text.size + 2;
         }
-        sk_batcher_add(&intake->batcher, sk_batcher_series(&intake->batcher, sk_buffer_slice(key), intake->origin),
-                       sample);
+        add_sample(intake, stem, field->name, sample);
         made += key->size;
     }
     return made;
@@ -252,7 +279,7 @@ static size_t read_line(sk_line_reader *lines, sk_intake *intake, split_line *in
         if (in->at == in->end && in->end != end) why = "it is longer than 64 KiB";
         if (!why && !in->plain && !respell_tags(in, intake)) why = "a tag is there twice";
         if (why) sk_intake_complain(intake, intake->origin, (sk_slice){0}, sk_slice_text(why));
-        else work = store(in, intake);
+        else work = store(in, lines, intake);
     }
     const uint8_t *last = memchr(first, '\n', lines->rest.size);
     for (; last && last < in->at; intake->origin++)
