@@ -259,23 +259,56 @@ static void A10_guessing_is_slow_and_holds_nobody_up(void **state)
     sk_ns wrong = time_of(t, AT3, "AUTH app guess", WRONG);
     assert_int_equal(time_of(t, AT3, "AUTH nobody guess", WRONG), wrong);
     assert_true(time_of(t, AT3, "AUTH app secret", "OK") < wrong);
-    talk_send(t, AT3, "AUTH app guess");
+    talk_send(t, AT3, "AUTH app second");
     ASK(ALSO3, "PING", "PONG");
     assert_string_equal(talk_heard(t, AT3), "");
     assert_string_equal(talk_answer(t, AT3), WRONG);
     for (int i = 0; i < 8; i++) { // hanging up at once saves nothing
         talk_run(t, 1001);
-        talk_send(t, AT3, "AUTH app guess");
+        talk_send(t, AT3, "AUTH app third");
         talk_hang_up(t, AT3);
         group_connect(&t->g, 3, &t->list[AT3]);
     }
-    assert_true(time_of(t, AT3, "AUTH app guess", WRONG) >= SK_S);
+    assert_true(time_of(t, AT3, "AUTH app fourth", WRONG) >= SK_S);
     talk_hang_up(t, ALSO3);
     connect_client(&t->g.nodes[3].w, &t->list[ALSO3], "10.0.0.77:1000");
     assert_true(time_of(t, ALSO3, "AUTH app secret", "OK") < wrong);
     assert_true(time_of(t, AT3, "AUTH app secret", "OK") > 900 * SK_MS);
     ASK(AT1, "ACL SETUSER app >other <secret", "OK");
     ASK(ALSO3, "AUTH app secret\r\nAUTH app other", WRONG " OK");
+}
+
+static void come_from(talk *t, int who, const char *address)
+{
+    talk_hang_up(t, who);
+    connect_client(&t->g.nodes[3].w, &t->list[who], address);
+}
+
+static void an_old_password_that_is_repeated_holds_nobody_up(void **state)
+{
+    talk *t = with_app(state);
+    ASK(AT3, "AUTH app secret", "OK");
+    sk_ns hashed = time_of(t, AT3, "AUTH app old", WRONG);
+    for (int i = 0; i < 20; i++) ASK(AT3, "AUTH app old", WRONG);
+    talk_send(t, AT3, "AUTH app old");
+    assert_true(time_of(t, ALSO3, "AUTH app secret", "OK") < hashed);
+    assert_string_equal(talk_answer(t, AT3), WRONG);
+    ASK(AT1, "ACL SETUSER app >old", "OK");
+    ASK(AT3, "AUTH app old", "OK");
+}
+
+static void hosts_without_a_wrong_password_are_hashed_first(void **state)
+{
+    talk *t = with_app(state);
+    ASK(AT3, "AUTH app guess", WRONG);
+    const char *const others[] = {"AUTH app another", "AUTH retired device"};
+    for (size_t i = 0; i < 2; i++) {
+        come_from(t, ALSO3, i ? "10.0.0.78:1000" : "10.0.0.77:1000");
+        talk_send(t, AT3, others[i]);
+        ASK(ALSO3, i ? "AUTH app wrong" : "AUTH app secret", i ? WRONG : "OK");
+        assert_string_equal(talk_heard(t, AT3), "");
+        assert_string_equal(talk_answer(t, AT3), WRONG);
+    }
 }
 
 // Of "secret", by mosquitto_passwd 2.0.
@@ -333,6 +366,8 @@ int main(void)
         TALK_TEST(W07_a_revocation_ends_waits_and_subscriptions),
         TALK_TEST(A01_no_command_reaches_beyond_the_patterns),
         TALK_TEST(A10_guessing_is_slow_and_holds_nobody_up),
+        TALK_TEST(an_old_password_that_is_repeated_holds_nobody_up),
+        TALK_TEST(hosts_without_a_wrong_password_are_hashed_first),
         TALK_TEST(hashes_from_mosquitto_and_topic_rules_reach_all_nodes),
         TALK_TEST(devices_that_share_a_user_cost_one_hash),
     };

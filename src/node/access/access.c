@@ -24,6 +24,7 @@ void sk_access_init(sk_access *access, sk_engines *engines, sk_clients *clients)
     sk_list_init(&access->logins.waiting);
     sk_list_init(&access->logins.hashing);
     sk_list_init(&access->logins.quick);
+    sk_list_init(&access->logins.suspect);
 }
 
 int sk_access_start(sk_access *access, char *problem, size_t problem_size)

@@ -7,6 +7,7 @@
 enum { FREE_FAILURES = 3, FOREIGN_PASSWORD_MAX = 64 * 1024 }; // Mosquitto's are shorter
 
 static const sk_ns pause_min = 50 * SK_MS, pause_max = SK_S, forgiven_after = 60 * SK_S;
+static const sk_ns refusal_pause = 250 * SK_MS; // slows a device that retries at once
 
 static sk_login_tables *tables_of(sk_access *access)
 {
@@ -21,16 +22,23 @@ static sk_login_tables *tables_of(sk_access *access)
 void sk_logins_deinit(sk_logins *logins)
 {
     sk_free(logins->tables);
+    sk_free(logins->wrong);
 }
 
 // ---- Back-off ----
+
+static sk_slice host_of(const char *address)
+{
+    const char *port = strrchr(address, ':');
+    return sk_slice_make(address, port ? (size_t)(port - address) : strlen(address));
+}
 
 // Unknown names share user 0, so inventing names gains nothing.
 static sk_backoff *backoff_of(sk_access *access, const char *address, uint32_t user)
 {
     sk_login_tables *tables = tables_of(access);
-    const char *port = strrchr(address, ':');
-    uint64_t hash = sk_siphash(tables->key, address, port ? (size_t)(port - address) : strlen(address));
+    sk_slice host = host_of(address);
+    uint64_t hash = sk_siphash(tables->key, host.data, host.size);
     return &tables->backoffs[(hash + user) % SK_BACKOFFS];
 }
 
@@ -45,6 +53,40 @@ static void end_hashing(sk_login *login, bool right)
     backoff->not_before = login->access->env->now + pause;
     login->hashing = false;
     if (!sk_list_empty(&login->access->logins.waiting)) login->access->logins.look_at = 0;
+}
+
+// ---- Attempts that were wrong ----
+
+// With the host, since the quick answer would tell others which passwords have been tried. Never 0.
+static uint64_t attempt_of(const sk_login *login, const char *address, sk_slice name)
+{
+    sk_hash_key key = login->access->logins.tables->key;
+    sk_slice host = host_of(address);
+    const uint64_t parts[] = {sk_siphash(key, host.data, host.size), sk_siphash(key, name.data, name.size),
+                              sk_siphash(key, login->derivation.digest.bytes, SK_SHA256_SIZE)};
+    return sk_siphash(key, parts, sizeof parts) | (uint64_t)1 << 63;
+}
+
+static bool was_wrong(const sk_login *login)
+{
+    const sk_wrong_logins *wrong = login->access->logins.wrong;
+    if (!wrong || wrong->version != login->access->users->table.version) return false;
+    for (size_t i = 0; i < SK_WRONG_WAYS; i++) {
+        if (wrong->tags[login->attempt % SK_WRONG_SETS][i] == login->attempt) return true;
+    }
+    return false;
+}
+
+static void remember_wrong(const sk_login *login)
+{
+    sk_logins *logins = &login->access->logins;
+    if (login->version != login->access->users->table.version) return; // it may have become right meanwhile
+    if (!logins->wrong) logins->wrong = sk_alloc_zeroed(sizeof *logins->wrong);
+    else if (logins->wrong->version != login->version) memset(logins->wrong, 0, sizeof *logins->wrong);
+    logins->wrong->version = login->version;
+    uint64_t *set = logins->wrong->tags[login->attempt % SK_WRONG_SETS];
+    memmove(set + 1, set, (SK_WRONG_WAYS - 1) * sizeof *set);
+    set[0] = login->attempt;
 }
 
 // ---- One login ----
@@ -88,12 +130,28 @@ static void finish(sk_login *login, uint32_t user)
     if (login->wait.client) sk_wait_look(&login->wait);
 }
 
+// An unknown name is hashed only to take as long as a wrong password, which is not worth anybody's waiting. Retired
+// devices come by the hundred.
+static bool is_hopeless(const sk_login *login)
+{
+    const sk_access *access = login->access;
+    bool busy = access->env->now < login->backoff->not_before || !sk_list_empty(&access->logins.hashing) ||
+                !sk_list_empty(&access->logins.suspect);
+    return was_wrong(login) || (!login->user && busy);
+}
+
 static void try_waiting(sk_login *login)
 {
     sk_access *access = login->access;
     sk_backoff *backoff = login->backoff;
-    if (access->env->now < backoff->not_before) {
-        access->logins.look_at = sk_earlier(access->logins.look_at, backoff->not_before);
+    if (!login->refuse_at && is_hopeless(login)) login->refuse_at = access->env->now + refusal_pause;
+    sk_ns due = login->refuse_at ? login->refuse_at : backoff->not_before;
+    if (access->env->now < due) {
+        access->logins.look_at = sk_earlier(access->logins.look_at, due);
+        return;
+    }
+    if (login->refuse_at) {
+        finish(login, 0);
         return;
     }
     if (access->env->now - backoff->not_before > forgiven_after) backoff->failures = 0;
@@ -109,8 +167,9 @@ static void try_waiting(sk_login *login)
     login->hashing = true;
     sk_list_remove(&login->link);
     // Devices with quick hashes, which come by the thousand, do not wait behind slow ones.
-    if (login->derivation.salt.rounds > SK_ROUNDS_PER_TURN) sk_list_push_back(&access->logins.hashing, &login->link);
-    else sk_list_push_back(&access->logins.quick, &login->link);
+    if (login->derivation.salt.rounds <= SK_ROUNDS_PER_TURN) sk_list_push_back(&access->logins.quick, &login->link);
+    else if (backoff->failures || !user) sk_list_push_back(&access->logins.suspect, &login->link);
+    else sk_list_push_back(&access->logins.hashing, &login->link);
 }
 
 void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client, sk_slice name, sk_slice password)
@@ -129,13 +188,15 @@ void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client,
         sk_buffer_append(&login->password, password.data,
                          password.size < FOREIGN_PASSWORD_MAX ? password.size : FOREIGN_PASSWORD_MAX);
         login->derivation.password = sk_buffer_slice(&login->password);
+        login->attempt = attempt_of(login, client->address, name);
+        login->version = access->users->table.version;
         try_waiting(login);
     }
 }
 
 bool sk_login_has_failed(const sk_login *login)
 {
-    return login->done ? !login->user : login->hashing;
+    return login->done ? !login->user : login->hashing || login->refuse_at;
 }
 
 void sk_login_end(sk_login *login)
@@ -159,6 +220,7 @@ static void hash_first(sk_logins *logins, const sk_list *queue)
     if (right && !remembered)
         logins->tables->right[logins->tables->right_count++ % SK_REMEMBERED] =
             (sk_remembered){.tag = tag_of(login), .result = login->derivation.result};
+    if (!right) remember_wrong(login);
     end_hashing(login, right);
     finish(login, right ? login->user : 0);
 }
@@ -168,6 +230,7 @@ void sk_logins_turn(sk_access *access)
     sk_logins *logins = &access->logins;
     if (!sk_list_empty(&logins->quick)) hash_first(logins, &logins->quick);
     if (!sk_list_empty(&logins->hashing)) hash_first(logins, &logins->hashing);
+    else if (!sk_list_empty(&logins->suspect)) hash_first(logins, &logins->suspect);
     if (access->env->now < logins->look_at) return;
     logins->look_at = SK_NEVER;
     for (sk_list *at = logins->waiting.next; at != &logins->waiting;) {
@@ -179,5 +242,6 @@ void sk_logins_turn(sk_access *access)
 
 sk_ns sk_logins_deadline(const sk_logins *logins)
 {
-    return sk_list_empty(&logins->hashing) && sk_list_empty(&logins->quick) ? logins->look_at : 0;
+    bool idle = sk_list_empty(&logins->hashing) && sk_list_empty(&logins->suspect) && sk_list_empty(&logins->quick);
+    return idle ? logins->look_at : 0;
 }

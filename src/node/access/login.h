@@ -5,6 +5,8 @@
 //
 // Attempts for one user from one host take turns, and after a few wrong ones each must wait longer. That also holds
 // for right passwords: else a guesser would only have to see whether the answer comes at once.
+//
+// An attempt that its host has made before is no new guess. It is refused after a short pause, and takes no turn.
 #ifndef SK_NODE_ACCESS_LOGIN_H
 #define SK_NODE_ACCESS_LOGIN_H
 
@@ -19,6 +21,9 @@ typedef struct sk_login {
     sk_list link;
     sk_backoff *backoff;
     bool hashing;
+    uint32_t version; // of the users, when it began
+    uint64_t attempt; // see sk_wrong_logins
+    sk_ns refuse_at;  // 0: it is not known to be wrong
     sk_derivation derivation;
     sk_buffer password;
 } sk_login;

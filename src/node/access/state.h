@@ -7,7 +7,7 @@
 // Rounds of a password hash that logins, and changes, may each use in one turn.
 enum { SK_ROUNDS_PER_TURN = 1024 };
 
-enum { SK_BACKOFFS = 1024, SK_REMEMBERED = SK_USERS_MAX };
+enum { SK_BACKOFFS = 1024, SK_REMEMBERED = SK_USERS_MAX, SK_WRONG_SETS = 2048, SK_WRONG_WAYS = 4 };
 
 typedef struct sk_backoff {
     sk_ns not_before; // SK_NEVER: an attempt is being hashed
@@ -28,10 +28,18 @@ typedef struct sk_login_tables {
     size_t right_count; // ever added; the oldest is replaced
 } sk_login_tables;
 
+// Attempts that were wrong, so that a device which repeats its old password costs no hash and makes nobody wait.
+typedef struct sk_wrong_logins {
+    uint32_t version;                            // of the users, by which they were wrong
+    uint64_t tags[SK_WRONG_SETS][SK_WRONG_WAYS]; // keyed hashes of host, name and password; the newest first
+} sk_wrong_logins;
+
 typedef struct sk_logins {
+    sk_wrong_logins *wrong;  // from the first wrong one on
     sk_login_tables *tables; // from the first password on
     sk_list waiting;         // for their back-off
     sk_list hashing;         // the first is under way
+    sk_list suspect;         // likewise, while that is empty: their host has had a wrong one for this user
     sk_list quick;           // likewise, for hashes that take one turn
     sk_ns look_at;           // when one that waits may go on
 } sk_logins;
