@@ -35,6 +35,7 @@ static void face_peer_added(sk_node_host *interface, sk_node_id peer, const char
 static void face_peer_removed(sk_node_host *interface, sk_node_id peer)
 {
     sk_peers_remove(&host_of(interface)->peers, peer);
+    sk_resumption_review(host_of(interface));
 }
 
 static void face_peer_send(sk_node_host *interface, sk_node_id peer, sk_slice frames)
@@ -94,6 +95,7 @@ static void on_look(sk_security *security)
 {
     sk_host *host = SK_CONTAINER(security, sk_host, security);
     if (host->node) sk_renewal_look(&host->renewal);
+    sk_resumption_review(host);
 }
 
 static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
@@ -436,6 +438,7 @@ void sk_host_close(sk_host *host)
     for (int i = 0; host->signals_watched && i < 3; i++) uv_close((uv_handle_t *)&host->signals[i], NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
     sk_mqtt_ports_free(host);
+    sk_resumption_close(&host->resumption);
     sk_security_close(&host->security);
     int error = uv_loop_close(&host->loop);
     SK_ASSERT(error == 0);

@@ -182,10 +182,12 @@ static void on_frame(sk_link *link, const sk_frame *frame)
         link->greeted = true; // only now have both sides accepted the link
         sk_security_notice(&peers->host->security, link->stream.fd);
         sk_renewal_link_up(&peers->host->renewal, link->peer);
+        sk_resumption_link_up(peers->host, link->peer);
     }
     sk_host_input(peers->host);
     if (frame->kind != SK_FRAME_CERTIFICATES) sk_node_peer_receive(peers->host->node, link->peer, frame);
-    else if (link->stream.tls) sk_renewal_receive(&peers->host->renewal, link->peer, frame->payload);
+    else if (link->stream.tls && !sk_resumption_receive(peers->host, frame->payload))
+        sk_renewal_receive(&peers->host->renewal, link->peer, frame->payload);
 }
 
 // While a cluster turns TLS on, the peer may not have it yet.

@@ -318,6 +318,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     if (is_for_mqtt(port))
         sk_security_admit_mqtt(&host->security, &one->stream, port->config, port->tls, is_guarded(port), from);
     else sk_security_admit(&host->security, &one->stream, SK_PORT_CLIENT, from);
+    if (is_for_mqtt(port) && one->stream.tls) sk_resumption_offer(host, one->stream.tls);
 }
 
 void sk_client_port_open(sk_client_port *port, sk_host *host, const sk_dialect *dialect, int listener)

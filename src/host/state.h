@@ -10,6 +10,7 @@
 #include "host/peers.h"
 #include "host/port.h"
 #include "host/renewal.h"
+#include "host/resumption.h"
 #include "host/sensors.h"
 
 struct sk_host {
@@ -47,6 +48,7 @@ struct sk_host {
     sk_streams streams;
     sk_security security;
     sk_renewal renewal;
+    sk_resumption resumption;
     sk_list ports;             // of sk_client_port
     uint32_t connection_count; // of all these
     sk_client_port clients;

@@ -214,6 +214,11 @@ static void receive_members(sk_node *node, sk_slice bytes)
     if (sk_member_table_decode(&table, bytes)) take_members(node, &table);
 }
 
+unsigned sk_node_level(const sk_node *node)
+{
+    return node->env.level;
+}
+
 const sk_member_table *sk_node_members(const sk_node *node)
 {
     return &node->members.table;

@@ -52,6 +52,7 @@ void sk_node_lacks_descriptors(sk_node *node);
 bool sk_node_is_log_failing(const sk_node *node); // the log could not be written when it was last tried
 
 const sk_member_table *sk_node_members(const sk_node *node);
+unsigned sk_node_level(const sk_node *node);  // base/level.h
 bool sk_node_is_removed(const sk_node *node); // from the cluster: the host should stop it
 
 // Switches tracing on (observe/tracer.h). The node owns the tracer, and the host takes spans from it.

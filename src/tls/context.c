@@ -9,6 +9,13 @@ enum { CHAIN_SIZE_MAX = 16 * 1024 };
 // says which curves a client's certificate may have.
 #define GROUPS "X25519:P-256:P-384:P-521"
 
+// FNV-1a: libskein has this file, but not base/hash.c.
+static uint64_t hash_text(uint64_t hash, const char *text)
+{
+    for (; text && *text; text++) hash = (hash ^ (uint8_t)*text) * 0x100000001b3;
+    return hash;
+}
+
 static bool choose_ciphers(SSL_CTX *context, const sk_tls_config *config, sk_tls_problem *problem)
 {
     if (config->ciphersuites && !sk_ssl.SSL_CTX_set_ciphersuites(context, config->ciphersuites))
@@ -42,6 +49,7 @@ static bool make_context(sk_tls *tls, const sk_tls_config *config, sk_tls_proble
     sk_ssl.SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     sk_ssl.SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     sk_ssl.SSL_CTX_set_max_cert_list(context, CHAIN_SIZE_MAX);
+    tls->ciphers = hash_text(hash_text(1, config->ciphers), config->ciphersuites);
     return choose_ciphers(context, config, problem);
 }
 
@@ -51,8 +59,11 @@ static bool load_authorities(sk_tls *tls, const char *path, sk_tls_problem *prob
     if (path && !list) return false;
     tls->authorities = sk_ssl.X509_STORE_new();
     bool ok = tls->authorities && (path || sk_ssl.X509_STORE_set_default_paths(tls->authorities));
-    for (int i = 0; ok && sk_x509_at(list, i); i++)
+    for (int i = 0; ok && sk_x509_at(list, i); i++) {
         ok = sk_ssl.X509_STORE_add_cert(tls->authorities, sk_x509_at(list, i));
+        sk_certificate facts = sk_x509_describe(sk_x509_at(list, i));
+        tls->trusted += hash_text(1, facts.fingerprint);
+    }
     sk_x509_list_free(list);
     return ok || sk_tls_fail(problem, "cannot load the authorities: %s", sk_openssl_reason());
 }

@@ -1,7 +1,7 @@
 // What one side's TLS connections share: its certificate and key, and the authorities that it trusts.
 //
-// TLS 1.3, and 1.2 only on request. There is no resumption, early data or renegotiation, so every connection's
-// certificate is checked against the authorities of the moment.
+// TLS 1.3, and 1.2 only on request. There is no early data or renegotiation. Every connection's certificate is
+// checked against the authorities of the moment, also if its session is resumed (tickets.h).
 #ifndef SK_TLS_CONTEXT_H
 #define SK_TLS_CONTEXT_H
 
@@ -24,6 +24,7 @@ typedef struct sk_tls {
     struct x509_store_st *authorities;
     struct bio_method_st *transport; // made by the first session
     const char *pin;
+    uint64_t trusted, ciphers; // hashes of the authorities, and of the lists of ciphers
     bool revokes;
     uint16_t record_size;
     uint32_t loads;                // how often it was reloaded

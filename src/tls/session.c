@@ -108,6 +108,44 @@ const char *sk_tls_recheck(const sk_tls_session *session)
     return error ? sk_verify_text(error) : NULL;
 }
 
+// ---- Resumption ----
+
+// A ticket is good only where a client is asked for the same certificate, and offered the same ciphers.
+typedef struct ticket_scope {
+    uint8_t bytes[1 + sizeof(uint64_t)];
+} ticket_scope;
+
+static ticket_scope scope_of(const sk_tls_session *session)
+{
+    ticket_scope scope = {{(uint8_t)session->role}};
+    for (size_t i = 1; i < sizeof scope.bytes; i++) scope.bytes[i] = (uint8_t)(session->tls->ciphers >> 8 * (i - 1));
+    return scope;
+}
+
+// The ticket has the client's certificate, which must pass as if it were shown now. If not, the full handshake decides.
+static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *earlier, const unsigned char *name, size_t name_size,
+                                   SSL_TICKET_STATUS status, void *unused)
+{
+    if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) return SSL_TICKET_RETURN_IGNORE_RENEW;
+    const sk_tls_session *session = sk_ssl.BIO_get_data(sk_ssl.SSL_get_rbio(ssl));
+    ticket_scope scope = scope_of(session);
+    unsigned size;
+    const unsigned char *given = sk_ssl.SSL_SESSION_get0_id_context(earlier, &size);
+    X509 *leaf = sk_ssl.SSL_SESSION_get0_peer(earlier);
+    bool good = size == sizeof scope.bytes && !memcmp(given, scope.bytes, size) &&
+                (leaf ? verify(session, leaf, NULL) == X509_V_OK : session->role != SK_TLS_SERVER_REQUIRED);
+    return good ? SSL_TICKET_RETURN_USE_RENEW : SSL_TICKET_RETURN_IGNORE_RENEW;
+}
+
+static bool allow_resumption(sk_tls_session *session)
+{
+    if (!session->tickets->sealing) return true; // it was erased since the connection was accepted
+    ticket_scope scope = scope_of(session);
+    return sk_ssl.SSL_CTX_set_session_ticket_cb(session->tls->context, NULL, on_ticket, NULL) &&
+           sk_ssl.SSL_set_session_id_context(session->ssl, scope.bytes, sizeof scope.bytes) &&
+           sk_tickets_use(session->tickets, session->ssl);
+}
+
 // ---- Bytes ----
 
 static bool fail(sk_tls_session *session)
@@ -137,6 +175,7 @@ static bool start(sk_tls_session *session)
     sk_ssl.SSL_set_verify(ssl, mode, NULL);
     if (dials(session)) sk_ssl.SSL_set_connect_state(ssl);
     else sk_ssl.SSL_set_accept_state(ssl);
+    if (session->tickets) return allow_resumption(session);
     if (between_nodes(session)) return sk_ssl.SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
     return !session->host || !is_name(session->host) || sk_ssl.SSL_set_tlsext_host_name(ssl, session->host);
 }

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "tls/context.h"
+#include "tls/tickets.h"
 
 enum sk_tls_role {
     SK_TLS_CLIENT,          // the server's certificate must name the host
@@ -27,6 +28,7 @@ typedef struct sk_tls_session {
     bool established;    // the handshake is complete
     bool ended;          // the other side has sent close_notify
     const char *failure; // static text; once set, only `wire` is still of use
+    sk_tickets *tickets; // a server's owner may set it before the first input: then sessions can be resumed
 
     // private
     sk_tls *tls;
