@@ -171,6 +171,8 @@ if not get_option('fuzz')
     executable('bench-peers', 'bench/peers.c', 'bench/load_etcd.c', 'bench/load_memcached.c', 'bench/load_nats.c', 'bench/load_zookeeper.c',
                build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
     executable('bench-mqtt', 'bench/mqtt.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
+    executable('bench-storm', 'bench/storm.c', 'bench/storm_tls.c', build_by_default: tests.length() > 0, include_directories: include,
+               dependencies: [cli_dep, crypto])
     executable('bench-forecast', 'bench/forecast.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
 endif
 # Installed because `skein space advise` runs it.

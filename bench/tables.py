@@ -14,6 +14,7 @@ SECTIONS = {
     "compare": "compare --brief --rounds 10 --seconds 1",
     "failover": "failover --kills 20 --freezes 6 --starts 3",
     "mqtt": "mqtt --rounds 3 --seconds 1 --warm-up 0",
+    "storm": "storm --rounds 1",
     "series": "series --rounds 1",
     "memory": "memory --rounds 2 --seconds 0.8",
     "types": "compare --types --rounds 8 --seconds 0.7",

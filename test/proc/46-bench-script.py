@@ -1,6 +1,6 @@
 # all: three minutes of measurements
 # alone: runs benchmarks
-# needs: release bench-peers bench-mqtt
+# needs: release bench-peers bench-mqtt bench-storm
 """script/bench: each part runs, in its shortest form, and says what it promises. The figures themselves are for a quiet machine."""
 import json
 import os
@@ -64,6 +64,9 @@ def main():
 
         text, raw = part(folder, "mqtt", "--only", "stored2", "--rounds", "1", "--seconds", "1", "--warm-up", "0", "--idle", "500")
         check(all(one[0]["messages"] > 0 for one in raw["rounds"]["stored2"].values()) and "| QoS 2, stored sessions | 3 |" in text, raw)
+
+        text, raw = part(folder, "storm", "--rounds", "1", "--devices", "100")
+        check([one[0]["admitted"] for one in raw["rounds"].values()] == [100, 100] and "| Skein | 100 |" in text, raw)
 
         text, raw = part(folder, "against", BUILD, "--jobs", "w64", "--rounds", "2", "--turns", "1", "--warm-up", "1")
         check(all(one[build]["w64"][0]["cpu_us"] > 0 for one in raw["rounds"] for build in ("here", "there")), raw)
