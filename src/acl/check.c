@@ -354,7 +354,8 @@ static sk_denial check_topics(const sk_user *user, const sk_request *request)
     return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
 }
 
-// A space with OPTION mqtt keeps messages in these keys (node/mqtt/merged.h), so they need the right to every topic.
+// A space with OPTION mqtt keeps messages in these keys (node/mqtt/merged.h), so reading them needs every topic. The
+// broker acts on them with its own rights, so only a user who may do everything writes them.
 static sk_denial check_broker_keys(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
 {
     for (sk_key key = {0}; sk_request_next_key(request, &key);) {
@@ -365,7 +366,7 @@ static sk_denial check_broker_keys(const sk_user *user, const sk_key_scope *scop
         bool is_brokers = sk_text_begins(name, sk_slice_text("#retained/")) ||
                           sk_text_begins(name, sk_slice_text("#spool/")) ||
                           sk_slice_equal(name, sk_slice_text("#links"));
-        if (home.prefix.size && is_brokers && !has_all_topics(user))
+        if (home.prefix.size && is_brokers && (!has_all_topics(user) || (needs_of(request, &key) & NEED_WRITE)))
             return deny_argument(SK_DENIED_KEY, request, key.at);
     }
     return allowed;

@@ -56,7 +56,7 @@ def ids_belong_to_their_user(site, a, b):
     expect((logger.present, logger.payloads(1), site.session("logger")["user"]), (1, ["kept"], b"a"))
     expect([site.code(number, "logger", login=heir) for number in (1, 2)], [0x85] * 2)
     logger.goodbye()
-    wait_for("another user with these rights gets an idle id", lambda: site.code(1, "logger", login=heir, **STORED) == 0, 60)
+    expect(site.connect(2, "logger", login=heir, **STORED).present, 0)  # it has these rights, and nothing is queued
     site.call(1, "MQTT", "KICK", "logger", "FORGET")
     site.connect(3, "logger", login=b).goodbye()
 
@@ -65,6 +65,8 @@ def ids_belong_to_their_user(site, a, b):
     site.connect(2, "sensor", login=b).publish("b/1", "")
     site.connect(3, "sensor", login=b, will=("b/will", "", 0, False, {})).publish("b/1", "")
     expect(sensor.publish("a/1", ""), 0)
+    anonymous = site.connect(1, "visitor")
+    expect((site.code(1, "visitor", login=b), anonymous.publish("a/1", "")), (0x85, 0))
 
 
 def guests_roam(site):
@@ -105,6 +107,18 @@ def groups_deal_to_readers(site, a, b):
     for client in (worker, other):
         client.quiet()
         client.unsubscribe(text)
+
+
+def a_narrowed_member_gives_its_share_back(site, a):
+    text = "$share/pair/a/task"
+    slow, other = site.connect(1, "slow", login=site.user("slow", "topic=a/#"), window=1), site.connect(2, "other", login=a)
+    slow.subscribe(text)
+    for at in range(3):
+        site.say("a/task", at)
+    slow.receive(ack=False)
+    other.subscribe(text)
+    site.call(3, "ACL", "SETUSER", "slow", "topic-deny=a/task")
+    expect((slow.reason(), other.payloads(3)), (0x87, list("012")))
 
 
 def queues_follow_rights(site):
@@ -253,6 +267,7 @@ def main():
         ids_belong_to_their_user(site, a, b)
         guests_roam(site)
         groups_deal_to_readers(site, a, b)
+        a_narrowed_member_gives_its_share_back(site, a)
         queues_follow_rights(site)
         wills_follow_rights(site)
         only_bridges_write_their_state(site, a)

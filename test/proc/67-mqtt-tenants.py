@@ -50,6 +50,7 @@ def the_brokers_keys_need_all_topics(site):
         program.call("SET", "site/#1", "x")
         site.call(1, "ACL", "SETUSER", "keys", "alltopics")
         expect(program.call("GET", "site/#retained/site/door"), None)
+        check(refused(program, "SET", "site/#links", "x"), "the broker would follow those links to any key")
 
 
 def passwords_are_not_shown(site):

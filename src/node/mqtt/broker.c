@@ -305,6 +305,7 @@ void sk_broker_turn(sk_broker *broker)
         return;
     }
     sk_ns now = broker->env->now;
+    sk_mqtt_follow_users(broker);
     sk_mqtt_deliver_deferred(broker);
     catch_up(broker);
     sk_mqtt_sweep(broker);

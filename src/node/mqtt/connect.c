@@ -412,7 +412,6 @@ static void ask_for_level(sk_mqtt_connection *connection)
 void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
 {
     broker->waiting_at = SK_NEVER;
-    sk_mqtt_follow_users(broker);
     sk_list due;
     sk_list_init(&due);
     if (sk_list_empty(&broker->waiting)) return;

@@ -97,14 +97,17 @@ static enum sk_mqtt_succession succession(const sk_mqtt_connection *connection, 
     const sk_user_table *users = &broker->access->users->table;
     sk_mqtt_session own = login_of(connection);
     if (connection->credential || is_same_login(&own, held)) return SK_MQTT_INHERITS;
-    if (is_nobodys(held))
-        return may_read(connection, held, false) || !has_backlog(broker, held) ? SK_MQTT_INHERITS : SK_MQTT_KEPT_OUT;
     const sk_user *owner = sk_user_by_id(users, held->user), *user = sk_client_user(connection->client);
+    bool is_administrator = user && user->unrestricted; // it could use MQTT KICK as well
+    if (is_nobodys(held)) {
+        bool is_idle = !(held->life && owner) && !has_backlog(broker, held);
+        return is_idle || is_administrator || may_read(connection, held, false) ? SK_MQTT_INHERITS : SK_MQTT_KEPT_OUT;
+    }
     if (held->user == SK_USER_DEVICE) return SK_MQTT_STARTS_ANEW; // it has lost its login, or we would not be here
     if (!owner) return held->user < users->next_id ? SK_MQTT_STARTS_ANEW : SK_MQTT_KEPT_OUT;
     bool is_guest = held->has_name && (!held->name.size || sk_slice_equal(held->name, own.name));
     if (is_guest && is_covered(connection, held, owner)) return SK_MQTT_INHERITS;
-    if (user && user->unrestricted) return SK_MQTT_STARTS_ANEW; // it could use MQTT KICK as well
+    if (is_administrator) return SK_MQTT_STARTS_ANEW;
     bool is_free = !held->life && !has_backlog(broker, held) && is_covered(connection, held, owner);
     return is_free ? SK_MQTT_STARTS_ANEW : SK_MQTT_KEPT_OUT;
 }
@@ -113,15 +116,18 @@ enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connecti
 {
     const sk_broker *broker = connection->broker;
     const sk_mqtt_connection *earlier = sk_mqtt_find(broker, connection->id);
-    sk_mqtt_session held;
-    if (earlier && earlier != connection && !earlier->generation) {
-        held = login_of(earlier);
-        held.life = 1;
-        if (!succession(connection, &held)) return SK_MQTT_KEPT_OUT;
-    }
+    sk_mqtt_session held, own = login_of(connection);
     // A node that is cut off leaves sessions alone.
-    if (!broker->life || !sk_mqtt_session_get(broker->keyspace, connection->id, &held)) return SK_MQTT_STARTS_ANEW;
-    return succession(connection, &held);
+    bool has_row = broker->life && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
+    if (has_row && is_same_login(&own, &held)) return SK_MQTT_INHERITS;
+    if (earlier && earlier != connection && !earlier->generation) {
+        sk_mqtt_session rowless = login_of(earlier);
+        rowless.life = 1;
+        if (!succession(connection, &rowless)) return SK_MQTT_KEPT_OUT;
+    }
+    // Its connection has just ended here, so it is judged when that is in the log.
+    if (has_row && held.life == broker->life && !earlier) return SK_MQTT_STARTS_ANEW;
+    return has_row ? succession(connection, &held) : SK_MQTT_STARTS_ANEW;
 }
 
 void sk_mqtt_keep_out(sk_mqtt_connection *connection)
@@ -159,15 +165,36 @@ bool sk_mqtt_awaits_read(sk_mqtt_connection *connection)
     return true;
 }
 
+// What has been dealt to it would be passed over. When its connection ends, that goes back to the group.
+static bool may_fail_a_group(const sk_mqtt_connection *connection)
+{
+    const sk_keyspace *keyspace = connection->broker->keyspace;
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    sk_mqtt_session session;
+    sk_mqtt_scan scan;
+    sk_slice group, filter;
+    if (!connection->generation || !sk_mqtt_session_get(keyspace, connection->id, &session)) return false;
+    sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session.number, sk_slice_text("$share/")), 1);
+    while (sk_mqtt_scan_next(&scan) && sk_mqtt_subscription_split(scan.name, &group, &filter) && group.size) {
+        if (!sk_topics_allow_all(&caller, SK_TOPIC_READ, filter)) return true;
+    }
+    return false;
+}
+
 void sk_mqtt_follow_users(sk_broker *broker)
 {
-    const sk_user_table *users = &broker->access->users->table;
-    bool was_open = !broker->needs_logins;
-    broker->needs_logins = !sk_user_by_id(users, SK_USER_ANONYMOUS);
-    if (!was_open || !broker->needs_logins) return;
+    uint32_t before = broker->users_version;
+    broker->users_version = broker->access->users->table.version;
+    if (before == broker->users_version) return;
     for (sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
         sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
-        if (connection->client && connection->phase > SK_MQTT_ADMITTING && !sk_client_user(connection->client))
-            sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, "it has not logged in, and that is needed now");
+        if (!connection->client || connection->phase <= SK_MQTT_ADMITTING) continue;
+        const sk_user *user = sk_client_user(connection->client);
+        const char *why = NULL;
+        if (!user)
+            why = connection->client->caller.user == SK_USER_ANONYMOUS ? "it must log in" : "its user is deleted";
+        else if (user->changed > before && may_fail_a_group(connection))
+            why = "its user has changed, and may not read all topics of a shared subscription";
+        if (why) sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, why);
     }
 }

@@ -4,7 +4,7 @@
 //   it is held by                              the newcomer
 //   the same login; or it is a device's own    resumes the session
 //   a guest                                    resumes it if it may read all that it subscribes to, and write its will
-//   nobody: anonymous, or imported             resumes it if it may read some of that, or nothing is queued
+//   nobody: anonymous, or imported             resumes it if it may read some of that, or if it is away with nothing queued
 //   a deleted user                             gets a fresh one
 //   any other                                  gets a fresh one if it may do everything. Else only if the session is away,
 //                                              nothing is queued, and it may read all that the session subscribes to
@@ -33,7 +33,8 @@ sk_mqtt_session sk_mqtt_claim_read(sk_slice bytes);
 // Before a CONNECT is refused by this node's copy of the default space. True, once: it waits for a read, and is then
 // looked at again.
 bool sk_mqtt_awaits_read(sk_mqtt_connection *connection);
-// Closes the connections that had no login, once one is needed. A client cannot log in a second time.
+// After a change of the users, and before anything is delivered by it. Closes the connections that have no user any more,
+// since a client cannot log in a second time, and those that may have been dealt what they must not read.
 void sk_mqtt_follow_users(sk_broker *broker);
 
 #endif

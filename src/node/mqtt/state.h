@@ -353,14 +353,14 @@ struct sk_broker {
     sk_future control; // of an entry that attaches or expels
     bool controlling;
 
-    sk_buffer events;      // from the key space
-    sk_mqtt_totals totals; // as of the last event
-    uint64_t links;        // as of then
-    uint64_t content;      // the hash of the table then
-    bool level_wanted;     // by a waiting connection whose login is right
-    bool stirred;          // since the waiting connections were looked at
-    bool needs_logins;     // when it last looked at the users
-    uint64_t tick;         // the logical clock of stamps
+    sk_buffer events;       // from the key space
+    sk_mqtt_totals totals;  // as of the last event
+    uint64_t links;         // as of then
+    uint64_t content;       // the hash of the table then
+    bool level_wanted;      // by a waiting connection whose login is right
+    bool stirred;           // since the waiting connections were looked at
+    uint32_t users_version; // when it last looked at them
+    uint64_t tick;          // the logical clock of stamps
     sk_mqtt_lane log, direct;
     uint64_t unconfirmed;      // a completed direct batch that a late node may still get; 0: the log has said so
     sk_list resolved, orphans; // futures; batches of an earlier life whose futures the engine still has
