@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/list.h"
+#include "eval/rules/rights.h"
 #include "eval/run.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
@@ -56,6 +57,12 @@ bool sk_eval_is_scripting(const sk_command *row)
            ((row->flags & SK_COMMAND_PARENT) && (!strcmp(row->family, "scripting") || !strcmp(row->family, "rule")));
 }
 
+// FUNCTION FLUSH needs no Lua, but must leave other users' rules their functions.
+bool sk_eval_is_needed_for(const sk_command *row)
+{
+    return sk_eval_is_scripting(row) || row->run == sk_run_function_flush;
+}
+
 bool sk_eval_is_needed(sk_slice request)
 {
     sk_transaction transaction;
@@ -90,9 +97,12 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
     sk_request_read read;
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
+    sk_buffer guarded = {0};
+    if (row && !strncmp(row->name, "function|", strlen("function|"))) sk_rule_functions_list(run, &guarded);
     if (row && row->run == sk_run_eval) handler_of(row)(run, &read.request, reply);
     else if (row) sk_eval_command(run, row, command, reply);
     else if (!sk_eval_rule_order(run, &read.request, reply)) sk_reply_error(reply, "ERR malformed command");
+    sk_rule_functions_guard(run, &guarded);
     sk_request_read_end(&read);
     sk_eval_check_limits(run, reply->out->size);
 }

@@ -59,6 +59,8 @@ static const char *check_new(const sk_rule_step *step, const sk_rule *rule)
     const sk_keyspace *keyspace = step->run->keyspace;
     sk_slice function = rule->texts[SK_RULE_CALL], stream = rule->texts[rule->of_stream ? SK_RULE_SOURCE : SK_RULE_TO];
     if (step->run->setup->context.level < SK_LEVEL_3) return "ERR rules need cluster level 3: see NODE LEVEL RAISE";
+    if (rule->keys.size && step->run->setup->context.level < SK_LEVEL_4)
+        return "ERR KEYS needs cluster level 4: see NODE LEVEL RAISE";
     if (sk_rule_row_count(keyspace, SK_RULE_ROW(RULE, .id = 0)) >= SK_RULES_MAX)
         return "ERR a space has at most 64 rules";
     if (is_no_stream(keyspace, stream)) return SK_ERR_WRONGTYPE;
@@ -85,6 +87,7 @@ void sk_eval_rule_create(sk_eval_run *run, const sk_request *request, sk_reply *
     }
     rule.user = run->setup->user;
     rule.paused = exists && old.paused;
+    rule.keeps_claims = exists ? old.keeps_claims : run->setup->context.level >= SK_LEVEL_4 && !rule.keys.size;
     rule.id = exists ? old.id : sk_rule_next_serial(&step.editor, 0);
     sk_rule_put(&step.editor, &rule);
     if (!exists && rule.of_stream) sk_rule_cursor_put(&step.editor, rule.id, sk_rule_source_end(run->keyspace, &rule));

@@ -3,7 +3,8 @@
 #include <stdio.h>
 #include "base/text.h"
 #include "base/words.h"
-#include "eval/rules/step.h"
+#include "eval/rules/rights.h"
+#include "redis/ruleset/labels.h"
 #include "redis/series/text.h"
 
 enum { RULE = 1, KIND = 3, SERIES = 5, TIME = 7, VALUE = 9, FIELDS = 10 };
@@ -24,21 +25,12 @@ static bool append(sk_rule_step *step, const sk_slice *fields)
     return sk_rule_input_command(step, argc + FIELDS, argv);
 }
 
-// Puts labels' values in the place of {label}, into step->scratch. False: the series lacks one.
+// Into step->scratch. False: the series lacks a label.
 static bool expand(sk_rule_step *step, sk_slice text, sk_slice labels)
 {
-    sk_buffer_clear(&step->scratch);
-    while (text.size) {
-        const uint8_t *end = text.data[0] == '{' ? memchr(text.data, '}', text.size) : NULL;
-        sk_slice part = sk_slice_make(text.data, end ? (size_t)(end - text.data) + 1 : 1), value = part;
-        if (end && !sk_labels_get(labels, sk_slice_make(part.data + 1, part.size - 2), &value)) {
-            sk_rule_input_refuse(step, "ERR the series lacks a label that PUBLISH or DESIRE names");
-            return false;
-        }
-        sk_buffer_append_slice(&step->scratch, value);
-        text = sk_text_after(text, part.size);
-    }
-    return true;
+    if (sk_rule_expand(text, labels, &step->scratch)) return true;
+    sk_rule_input_refuse(step, "ERR the series lacks a label that PUBLISH or DESIRE names");
+    return false;
 }
 
 static void append_json_text(sk_buffer *out, sk_slice text)
@@ -55,8 +47,10 @@ static void append_json_text(sk_buffer *out, sk_slice text)
     sk_buffer_append_byte(out, '"');
 }
 
-static bool tell_broker(sk_rule_step *step, size_t argc, const sk_slice *argv)
+static bool tell_broker(sk_rule_step *step, const sk_rule_event *event, enum sk_rule_claim which, size_t argc,
+                        const sk_slice *argv)
 {
+    if (!sk_rule_claim_holds(step, event, which, argc, argv)) return false;
     return step->run->keyspace->is_default ? sk_rule_input_command(step, argc, argv)
                                            : sk_rule_outbox_add(step, argc, argv);
 }
@@ -65,6 +59,11 @@ static bool publish(sk_rule_step *step, const sk_rule_event *event, const sk_sli
 {
     // A series that was deleted has no labels.
     if (!expand(step, step->rule->texts[SK_RULE_TOPIC], event->labels)) return !event->labels.size;
+    // Devices act on what comes on the broker's own topics.
+    if (step->scratch.data[0] == '$' && step->rule->texts[SK_RULE_TOPIC].data[0] != '$') {
+        sk_rule_input_refuse(step, "ERR a label must not make a topic begin with $");
+        return false;
+    }
     sk_buffer json = {0};
     for (size_t i = 0; i < FIELDS; i++) {
         sk_buffer_append_text(&json, i == 0 ? "{" : i % 2 ? ":" : ",");
@@ -75,7 +74,7 @@ static bool publish(sk_rule_step *step, const sk_rule_event *event, const sk_sli
     sk_buffer_append_byte(&json, '}');
     const sk_slice argv[] = {sk_slice_text("mqtt"),  sk_slice_text("publish"), sk_buffer_slice(&step->scratch),
                              sk_buffer_slice(&json), sk_slice_text("qos"),     sk_slice_text("1")};
-    bool good = tell_broker(step, sizeof argv / sizeof *argv, argv);
+    bool good = tell_broker(step, event, SK_CLAIM_TOPIC, sizeof argv / sizeof *argv, argv);
     sk_buffer_deinit(&json);
     return good;
 }
@@ -85,7 +84,7 @@ static bool desire(sk_rule_step *step, const sk_rule_event *event)
     if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
     const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),
                              step->rule->texts[event->patch]};
-    return tell_broker(step, sizeof argv / sizeof *argv, argv);
+    return tell_broker(step, event, SK_CLAIM_DEVICE, sizeof argv / sizeof *argv, argv);
 }
 
 // One effect that fails does not keep back the others.

@@ -177,6 +177,12 @@ bool sk_rule_step_may(const sk_rule_step *step, size_t argc, const sk_slice *arg
     return world.check(world.context, argc, argv) == 1;
 }
 
+bool sk_rule_step_may_read(const sk_rule_step *step, sk_slice series)
+{
+    const sk_slice argv[] = {sk_slice_text("ts.range"), series, sk_slice_text("-"), sk_slice_text("+")};
+    return sk_rule_step_may(step, sizeof argv / sizeof *argv, argv);
+}
+
 static void store_tally(sk_rule_step *step)
 {
     const sk_rule_row *row = SK_RULE_ROW(ERROR, .name = step->rule->name);

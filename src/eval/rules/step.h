@@ -5,6 +5,7 @@
 //   step.c       what all inputs share: calling the function, undoing, failures, depth
 //   windows.c    series: windows, thresholds, absence
 //   events.c     what an event does: stream, function, topic, desired state
+//   rights.c     what other users must not choose for a rule
 //   entries.c    streams
 //   outbox.c     commands for the broker, on their way from another space
 #ifndef SK_EVAL_RULES_STEP_H
@@ -62,6 +63,7 @@ bool sk_rule_step_goes_on(const sk_rule_step *step);
 void sk_rule_step_hold(sk_rule_step *step, sk_slice why);
 // Has the rule's user the right to this request?
 bool sk_rule_step_may(const sk_rule_step *step, size_t argc, const sk_slice *argv);
+bool sk_rule_step_may_read(const sk_rule_step *step, sk_slice series);
 
 // ---- One input. Functions that return false leave the error in step->reply ----
 
@@ -83,6 +85,7 @@ bool sk_rule_input_end(sk_rule_step *step);
 typedef struct sk_rule_event {
     const char *kind;
     sk_slice key, labels;
+    const sk_rule_claimed *claims; // of the series' track
     uint64_t time, depth;
     double value;
     enum sk_rule_text patch; // 0: none

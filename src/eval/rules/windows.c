@@ -1,6 +1,7 @@
 #include <math.h>
 #include "eval/rules/step.h"
 #include "redis/ruleset/arrivals.h"
+#include "redis/ruleset/labels.h"
 #include "redis/series/index.h"
 
 enum { WINDOW_SAMPLES_MAX = 1000 * 1000, VISIT_WORK = 8 };
@@ -35,16 +36,11 @@ static bool visit_begin(series_visit *visit, sk_rule_step *step, sk_slice key)
     return false;
 }
 
-static bool may_read(const sk_rule_step *step, sk_slice key)
-{
-    return sk_rule_step_may(step, 4,
-                            (sk_slice[]){sk_slice_text("ts.range"), key, sk_slice_text("-"), sk_slice_text("+")});
-}
-
 static bool emit(series_visit *visit, sk_rule_event event)
 {
     event.key = visit->key;
     event.labels = visit->series.labels;
+    event.claims = visit->track.claims;
     event.depth = visit->track.depth;
     return sk_rule_event_emit(visit->step, &event);
 }
@@ -134,6 +130,7 @@ static void plan(series_visit *visit, bool dequeued)
     track->depth = stored.depth;
     track->flags |= stored.flags & SK_TRACK_GONE;
     track->silent_at = stored.silent_at;
+    memcpy(track->claims, stored.claims, sizeof track->claims);
     track->queued = stored.queued - (dequeued && stored.queued);
     sk_series_store_release(&visit->store);
     track->due = track->timer = 0;
@@ -152,7 +149,7 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
     (void)sk_rule_track_get(step->run->keyspace, step->rule->id, key, track);
     if (arrival && !track->queued) {
         // Its series has been deleted, or hidden from the user.
-    } else if (exists && !(track->flags & SK_TRACK_GONE) && may_read(step, key)) {
+    } else if (exists && !(track->flags & SK_TRACK_GONE) && sk_rule_step_may_read(step, key)) {
         if (arrival) dequeued = take_arrival(&visit, arrival);
         else advance(&visit);
         plan(&visit, dequeued);
@@ -160,6 +157,7 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
                emit(&visit, (sk_rule_event){.kind = "dropped", .time = step->now_ms, .value = NAN})) {
         // One that the user may not read is looked at again with its next sample.
         sk_rule_track hidden = {.next = sk_rule_first_end(step->rule, step->now_ms), .seen = step->now_ms};
+        memcpy(hidden.claims, track->claims, sizeof hidden.claims);
         hidden.pending = hidden.due = SK_RULE_NEVER;
         bool is_hidden = exists && !(track->flags & SK_TRACK_GONE);
         sk_rule_track_put(&step->editor, step->rule->id, key, is_hidden ? &hidden : NULL);
@@ -190,6 +188,8 @@ static bool walk_next(series_walk *walk, const sk_rule_step *step)
     bool found = sk_series_search_next(&walk->search);
     step->run->keyspace->machine.work += walk->search.work;
     walk->search.work = 0;
+    if (found && walk->search.matches && step->rule->keys.size)
+        walk->search.matches = sk_rule_selects(step->rule, walk->search.key, walk->search.series.labels);
     return found;
 }
 
@@ -205,6 +205,7 @@ static void scan(sk_rule_step *step, const sk_value *position)
         sk_rule_track track;
         if (search->matches && !sk_rule_track_get(step->run->keyspace, id, search->key, &track)) {
             track = sk_rule_track_fresh(search->series.filled ? search->series.newest.time : 0);
+            sk_rule_claim(&step->editor, step->rule, search->series.labels, false, &track);
             sk_rule_track_put(&step->editor, id, search->key, &track);
         }
         if (!sk_rule_step_goes_on(step)) break;
@@ -241,7 +242,7 @@ void sk_rule_windows_try(sk_rule_step *step, uint64_t from, uint64_t to)
     uint64_t last = sk_rule_first_end(step->rule, to);
     walk_begin(&walk, step, NULL);
     while (sk_rule_step_goes_on(step) && walk_next(&walk, step)) {
-        if (!walk.search.matches || !may_read(step, walk.search.key)) continue;
+        if (!walk.search.matches || !sk_rule_step_may_read(step, walk.search.key)) continue;
         series_visit visit;
         bool exists = visit_begin(&visit, step, walk.search.key);
         visit.track = (sk_rule_track){.next = sk_rule_first_end(step->rule, from)};

@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "node/command/family.h"
 #include "redis/mqtt/link_options.h"
+#include "redis/ruleset/definition.h"
 #include "redis/series/payload.h"
 
 // Old programs would not know the new space's protocol.
@@ -27,6 +28,8 @@ static bool needs_level_3(const sk_command *row, const sk_request *request)
 static bool needs_level_4(const sk_command *row, const sk_request *request)
 {
     if (row->flags & SK_COMMAND_LEVEL_4) return true;
+    if (!strcmp(row->name, "rule|create"))
+        return sk_rule_needs_level_4(&(sk_request){row, request->argc, request->argv});
     if (!strcmp(row->name, "mqtt|link")) return sk_link_needs_level_4(request->argc, request->argv);
     return false;
 }

@@ -9,13 +9,14 @@
 #include "node/engine/answers.h"
 #include "node/engine/step.h"
 #include "node/space/rights.h"
+#include "node/space/rule_users.h"
 #include "protocol/byzantine.h"
 #include "redis/transaction.h"
 
 static bool is_script(const sk_space *space, const sk_envelope *envelope)
 {
     return !(envelope->flags & SK_ENVELOPE_CONTROL) && space->machine->ops->fork &&
-           (envelope->row ? sk_eval_is_scripting(envelope->row) : sk_eval_is_needed(envelope->command));
+           (envelope->row ? sk_eval_is_needed_for(envelope->row) : sk_eval_is_needed(envelope->command));
 }
 
 // A new leader of the system space may have changes of users in its log that it has not applied yet.
@@ -114,6 +115,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
                            .allows = space->all->users->table.version ? allows_call : NULL,
                            .cpu_ms = cpu_ms,
                            .is_foreign = is_foreign};
+    setup.users = space->all->users->table.version ? &sk_rule_users : NULL;
     setup.may_lose = space->status.may_lose;
     setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;

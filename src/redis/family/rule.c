@@ -5,7 +5,7 @@
 #include "redis/series/text.h"
 #include "redis/table.h"
 
-enum { ALARMS_LISTED = 1000, INFO_PAIRS = 30 };
+enum { ALARMS_LISTED = 1000, INFO_PAIRS = 31 };
 
 static void reply_number(sk_reply *reply, const char *name, uint64_t number)
 {
@@ -101,6 +101,7 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     sk_value error;
     (void)sk_rule_row_get(keyspace, SK_RULE_ROW(ERROR, .name = rule->name), &error);
     reply_text(reply, "error", error.bytes);
+    reply_text(reply, "keys", rule->keys);
 }
 
 void sk_run_rule_info(sk_command_call *call)
@@ -130,7 +131,7 @@ void sk_run_rule_help(sk_command_call *call)
         "RULE <subcommand> [<arg> ...]. Subcommands are:",
         "CREATE <name> SERIES FILTER <condition> ... [WINDOW <ms> AGGREGATION <type> [EVERY <ms>]] [LATE <ms>]",
         "       [IDLE <ms>] [ABOVE|BELOW <value> [CLEAR <value>]] [TO <key>] [MAXLEN <count>] [CALL <function>]",
-        "       [PUBLISH <topic>] [DESIRE <device> <patch when firing> <patch when resolved>]",
+        "       [PUBLISH <topic>] [DESIRE <device> <patch when firing> <patch when resolved>] [KEYS <pattern>]",
         "    Makes events of windows, thresholds and silence.",
         "CREATE <name> STREAM <key> CALL <function>",
         "    Calls the function once for each new entry.",

@@ -70,6 +70,13 @@ static const char *parse_text(sk_slice text, sk_slice *out)
     return NULL;
 }
 
+static const char *parse_keys(sk_rule *rule, sk_slice pattern)
+{
+    if (rule->keys.size || !pattern.size) return "ERR KEYS is given once, and with a pattern";
+    rule->keys = pattern;
+    return NULL;
+}
+
 static const char *parse_desire(sk_rule *rule, const sk_slice *values)
 {
     for (size_t i = 0; i < 2; i++) {
@@ -95,6 +102,7 @@ static const char *parse_option(rule_parser *parser)
     if (is_option(parser, "above", 1, &value)) return parse_threshold(rule, SK_RULE_ABOVE, *value);
     if (is_option(parser, "below", 1, &value)) return parse_threshold(rule, SK_RULE_BELOW, *value);
     if (is_option(parser, "publish", 1, &value)) return parse_text(*value, &rule->texts[SK_RULE_TOPIC]);
+    if (is_option(parser, "keys", 1, &value)) return parse_keys(rule, *value);
     if (is_option(parser, "desire", 3, &value)) return parse_desire(rule, value);
     if (is_option(parser, "to", 1, &value)) {
         parser->key_at = parser->at - 1;
@@ -188,9 +196,15 @@ const char *sk_rule_parse(sk_rule *rule, const sk_request *create)
     if (!error) error = complete_effects(rule);
     if (error) return error;
     if (!keys_agree(&parser)) return "ERR an argument 'to' must come after the option TO";
-    size_t size = 0;
+    size_t size = rule->keys.size;
     for (size_t i = 0; i < SK_RULE_TEXTS; i++) size += rule->texts[i].size;
     return size > SK_RULE_TEXTS_MAX ? "ERR a rule has at most 4096 bytes" : NULL;
+}
+
+bool sk_rule_needs_level_4(const sk_request *create)
+{
+    sk_rule rule;
+    return create->argc > SOURCE_AT && !sk_rule_parse(&rule, create) && rule.keys.size;
 }
 
 void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out)
@@ -209,7 +223,7 @@ bool sk_rule_matches(const sk_rule *rule, sk_slice labels)
 
 // ---- As a row ----
 
-static void encode(const sk_rule *rule, uint32_t user, bool paused, sk_buffer *out)
+static void encode(const sk_rule *rule, uint32_t user, bool paused, bool keeps_claims, sk_buffer *out)
 {
     uint64_t numbers[NUMBERS] = {user,          paused,        rule->of_stream,  rule->window_ms,  rule->every_ms,
                                  rule->late_ms, rule->idle_ms, rule->length_max, rule->aggregator, rule->threshold};
@@ -217,6 +231,9 @@ static void encode(const sk_rule *rule, uint32_t user, bool paused, sk_buffer *o
     memcpy(&numbers[11], &rule->clear, sizeof(double));
     for (size_t i = 0; i < NUMBERS; i++) sk_write_varint(out, numbers[i]);
     for (size_t i = 0; i < SK_RULE_TEXTS; i++) sk_write_sized(out, rule->texts[i]);
+    if (!rule->keys.size && !keeps_claims) return; // as at level 3
+    sk_write_sized(out, rule->keys);
+    sk_write_u8(out, keeps_claims);
 }
 
 static bool keep(sk_rule *rule, size_t *used, sk_slice text, sk_slice *out)
@@ -250,14 +267,17 @@ static bool decode(sk_slice name, const sk_value *row, sk_rule *out)
     memcpy(&out->clear, &numbers[11], sizeof(double));
     bool good = name.size <= SK_RULE_NAME_MAX && keep(out, &used, name, &out->name);
     for (size_t i = 0; good && i < SK_RULE_TEXTS; i++) good = keep(out, &used, sk_read_sized(&reader), &out->texts[i]);
+    bool has_more = sk_reader_left(&reader);
+    good = good && keep(out, &used, has_more ? sk_read_sized(&reader) : (sk_slice){0}, &out->keys);
+    out->keeps_claims = has_more && sk_read_u8(&reader);
     return good && !reader.bad;
 }
 
 bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other)
 {
     sk_buffer bytes[2] = {0};
-    encode(one, 0, false, &bytes[0]);
-    encode(other, 0, false, &bytes[1]);
+    encode(one, 0, false, false, &bytes[0]);
+    encode(other, 0, false, false, &bytes[1]);
     bool same = sk_slice_equal(sk_buffer_slice(&bytes[0]), sk_buffer_slice(&bytes[1]));
     sk_buffer_deinit(&bytes[0]);
     sk_buffer_deinit(&bytes[1]);
@@ -281,7 +301,7 @@ bool sk_rule_at(const sk_keyspace *keyspace, size_t index, sk_rule *out)
 void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule)
 {
     sk_buffer bytes = {0};
-    encode(rule, rule->user, rule->paused, &bytes);
+    encode(rule, rule->user, rule->paused, rule->keeps_claims, &bytes);
     sk_rule_row_put(editor, SK_RULE_ROW(RULE, .name = rule->name), sk_buffer_slice(&bytes), rule->id);
     sk_buffer_deinit(&bytes);
 }

@@ -34,11 +34,14 @@ typedef struct sk_rule {
     enum sk_rule_threshold threshold;
     double limit, clear;
     sk_slice texts[SK_RULE_TEXTS]; // empty: not given
+    sk_slice keys;                 // a pattern; from level 4 on, as is the next
+    bool keeps_claims;             // see labels.h
     uint8_t bytes[SK_RULE_NAME_MAX + SK_RULE_TEXTS_MAX];
 } sk_rule;
 
 // NULL, or the error. The rule borrows from the request.
 const char *sk_rule_parse(sk_rule *rule, const sk_request *create);
+bool sk_rule_needs_level_4(const sk_request *create);
 bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other);
 // `conditions` is room for the filter to borrow from.
 void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out);

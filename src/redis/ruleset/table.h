@@ -3,6 +3,7 @@
 //   definition.h   a rule, and the words of RULE CREATE
 //   track.h        how far a rule has come in a series or a stream, and when it has work
 //   progress.h     which window of a series is next, and what comes of it
+//   labels.h       {room} in a topic or device, and who may choose it
 //   watch.h        what writes to series and streams do to that
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //
@@ -38,6 +39,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_CURSOR = 'C',     //                      read          a stream id
     SK_RULE_ROW_DERIVED = 'D',    // last id              depth         the id after which rules wrote these entries
     SK_RULE_ROW_FIRING = 'F',     //             series
+    SK_RULE_ROW_CLAIM = 'H',      // claim       series
     SK_RULE_ROW_TRACK = 'K',      //             series                 sk_rule_track
     SK_RULE_ROW_QUEUE = 'L',      // number      series   it is late    sk_rule_arrival
     SK_RULE_ROW_SCAN = 'S',       //                      it has begun  the last key that it has seen

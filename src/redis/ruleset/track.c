@@ -33,6 +33,7 @@ uint64_t sk_rule_window_due(const sk_rule *rule, uint64_t end, uint64_t newest)
 #define TRACK_FIELDS(X) X(flags) X(next) X(pending) X(seen) X(due) X(depth)
 // Stored only if one is not 0, so that a row of level 3 stays as it is.
 #define LEVEL_4_FIELDS(X) X(silent_at) X(timer) X(written) X(written_at) X(ahead) X(queued)
+#define CLAIM_FIELDS(X)   X(claims[0].hash) X(claims[0].number) X(claims[1].hash) X(claims[1].number)
 
 bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out)
 {
@@ -42,6 +43,7 @@ bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, s
 #define X(field) out->field = sk_read_varint(&reader);
     TRACK_FIELDS(X)
     LEVEL_4_FIELDS(X)
+    CLAIM_FIELDS(X)
 #undef X
     if (!found) out->due = SK_RULE_NEVER;
     return found;
@@ -51,6 +53,13 @@ static void list(sk_rule_editor *editor, const sk_rule_row *row, bool was, bool 
 {
     if (is && !was) sk_rule_row_put(editor, row, (sk_slice){0}, 0);
     if (was && !is) sk_rule_row_remove(editor, row);
+}
+
+static void move_claim(sk_rule_editor *editor, uint64_t id, sk_slice key, sk_rule_claimed from, sk_rule_claimed to)
+{
+    if (from.hash == to.hash && from.number == to.number) return;
+    list(editor, &(sk_rule_row){SK_RULE_ROW_CLAIM, id, key, 2, {from.hash, from.number}}, from.hash, false);
+    list(editor, &(sk_rule_row){SK_RULE_ROW_CLAIM, id, key, 2, {to.hash, to.number}}, false, to.hash);
 }
 
 void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *track)
@@ -66,13 +75,18 @@ void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const 
     list(editor, &timer, old.timer && old.timer != new.timer, false);
     timer.numbers[0] = new.timer;
     list(editor, &timer, false, new.timer &&old.timer != new.timer);
+    for (size_t i = 0; i < SK_RULE_CLAIMS; i++) move_claim(editor, id, key, old.claims[i], new.claims[i]);
     list(editor, SK_RULE_ROW(FIRING, .id = id, .name = key), old.flags & SK_TRACK_FIRING, new.flags &SK_TRACK_FIRING);
     list(editor, SK_RULE_ROW(ABSENT, .id = id, .name = key), old.flags & SK_TRACK_ABSENT, new.flags &SK_TRACK_ABSENT);
-    uint8_t bytes[12 * SK_VARINT_SIZE_MAX], *at = bytes;
+    uint8_t bytes[16 * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)
-    if (new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
+    bool claims = new.claims[0].hash || new.claims[1].hash;
+    if (claims | new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
         LEVEL_4_FIELDS(X)
+    }
+    if (claims) {
+        CLAIM_FIELDS(X)
     }
 #undef X
     const sk_rule_row *row = SK_RULE_ROW(TRACK, .id = id, .name = key);

@@ -39,6 +39,13 @@ enum {
     SK_TRACK_RAISED_LATE = 32, // a late sample has begun the alarm, and no other has come since
 };
 
+// See labels.h.
+enum sk_rule_claim { SK_CLAIM_TOPIC, SK_CLAIM_DEVICE, SK_RULE_CLAIMS };
+typedef struct sk_rule_claimed {
+    uint64_t hash; // of the name; 0: none
+    uint64_t number;
+} sk_rule_claimed;
+
 typedef struct sk_rule_track {
     uint64_t flags;
     uint64_t next;    // the first window that may still fire
@@ -52,6 +59,7 @@ typedef struct sk_rule_track {
     uint64_t written, written_at; // the time of a recent write's sample, and the space's clock at that write
     uint64_t ahead;               // its clock of ours
     uint64_t queued;              // its samples in the rule's queue
+    sk_rule_claimed claims[SK_RULE_CLAIMS];
 } sk_rule_track;
 
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)

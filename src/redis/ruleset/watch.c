@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "redis/keyspace/feed.h"
 #include "redis/ruleset/arrivals.h"
+#include "redis/ruleset/labels.h"
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -61,7 +62,8 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
         return; // R2
     sk_rule_track before = track;
     bool follows = event->level >= SK_LEVEL_4 && (event->kind == SK_SERIES_ADDED || event->kind == SK_SERIES_LATE);
-    if (event->kind == SK_SERIES_DROPPING || ((!had || appeared) && !sk_rule_matches(rule, event->series->labels))) {
+    if (event->kind == SK_SERIES_DROPPING ||
+        ((!had || appeared) && !sk_rule_selects(rule, event->key, event->series->labels))) {
         if (!had) return;
         track.flags |= SK_TRACK_GONE;
         track.due = 0;
@@ -72,6 +74,8 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     } else if (!appeared && !follows && !(track.flags & SK_TRACK_FRESH)) {
         note_samples(editor, rule, event, &track);
     }
+    if ((!had || appeared) && !(track.flags & SK_TRACK_GONE))
+        sk_rule_claim(editor, rule, event->series->labels, appeared, &track);
     track.depth = sk_rule_row_number(keyspace, SK_RULE_ROW(DEPTH, .id = 0));
     if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
     if (!had || memcmp(&before, &track, sizeof track) != 0) sk_rule_track_put(editor, rule->id, event->key, &track);

@@ -63,6 +63,7 @@ function conditionOf(rule) {
   const source = code([rule.source].flat().join(" "), 120);
   if (rule.type === "stream") return ["each entry of ", source, " calls ", code(rule.call)];
   const words = [
+    rule.keys && `keys ${rule.keys}`,
     rule.window > 0 && `${rule.aggregation} of ${interval(rule.window)}`,
     limitOf(rule) !== null && `${rule.above === null ? "below" : "above"} ${limitOf(rule)}`,
     rule.clear !== limitOf(rule) && `clear at ${rule.clear}`,

@@ -1,0 +1,54 @@
+#include "node/space/rule_users.h"
+
+#include "acl/indirect.h"
+#include "node/space/space.h"
+
+static bool is_administrator(void *owner)
+{
+    const sk_script_owner *script = owner;
+    const sk_space *space = script->space;
+    uint32_t id = script->envelope->caller.user;
+    const sk_user *user = sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
+    return id == SK_USER_NODE || (user && sk_acl_is_administrator(user));
+}
+
+static bool next_database(void *owner, size_t *at, const sk_keyspace **out)
+{
+    const sk_space *space = ((const sk_script_owner *)owner)->space;
+    while (space->id == SK_SPACE_DEFAULT && *at < space->all->count) {
+        const sk_space *other = space->all->list[(*at)++];
+        if (other->id < SK_SPACE_FIRST_ID || other->prefix.size || other->closing) continue;
+        if (other->protocol->leaderless || !sk_protocol_trusts_leader(other->protocol)) continue;
+        *out = other->status.remote ? NULL : sk_keyspace_of(other->machine);
+        return true;
+    }
+    return false;
+}
+
+static bool may_write(const sk_user *user, const sk_key_scope *scope, sk_slice key)
+{
+    static const char *const ways[] = {"ts.add",    "ts.madd",   "ts.ingest", "ts.incrby",
+                                       "ts.decrby", "ts.create", "ts.alter"};
+    for (size_t i = 0; i < sizeof ways / sizeof *ways; i++) {
+        const sk_slice argv[] = {sk_slice_text(ways[i]), key, sk_slice_text("1"), sk_slice_text("1")};
+        const sk_command *row = sk_command_find(argv[0]);
+        if (!sk_acl_check(user, scope, &(sk_request){row, row->arity == -3 ? 3 : 4, argv}).what) return true;
+    }
+    return false;
+}
+
+static bool would_gain(void *owner, sk_slice key, sk_slice other, const sk_request *command)
+{
+    const sk_space *space = ((const sk_script_owner *)owner)->space;
+    const sk_user_table *table = &space->all->users->table;
+    sk_key_scope scope = sk_users_scope(space->all->users, space->id);
+    sk_key_scope broker = sk_users_scope(space->all->users, SK_SPACE_DEFAULT);
+    for (size_t i = 0; i < table->count; i++) {
+        const sk_user *user = &table->users[i];
+        if (user->unrestricted || !may_write(user, &scope, key) || may_write(user, &scope, other)) continue;
+        if (sk_acl_check(user, &broker, command).what) return true;
+    }
+    return false;
+}
+
+const sk_eval_users sk_rule_users = {is_administrator, next_database, would_gain};
