@@ -1,9 +1,11 @@
 // skein device: a front end to the DEVICE command, which makes the secrets so that no node ever stores one.
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/random.h>
 #include "base/json_read.h"
 #include "cli/cli.h"
+#include "cli/terminal.h"
 #include "client/text_file.h"
 #include "crypto/sha256.h"
 #include "redis/device/record.h"
@@ -169,8 +171,10 @@ static void print_json(const sk_resp_value *map, const char *left_out)
         putchar(separator);
         json_dumpf(quoted, stdout, JSON_ENCODE_ANY);
         putchar(':');
-        if (is_one_of(name, "desired reported delta") && json_is_string(value)) fputs(json_string_value(value), stdout);
-        else json_dumpf(value, stdout, JSON_ENCODE_ANY | JSON_COMPACT);
+        bool is_twin = is_one_of(name, "desired reported delta") && json_is_string(value);
+        char *dumped = is_twin ? NULL : json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
+        sk_terminal_print_json(is_twin ? json_string_value(value) : dumped);
+        free(dumped);
         json_decref(quoted);
         separator = ',';
     }

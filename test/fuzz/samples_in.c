@@ -4,7 +4,9 @@
 #include "base/level.h"
 #include "base/time_zone.h"
 #include "base/words.h"
-#include "cli/series/sheet.h"
+#include "cli/series/keys.h"
+#include "cli/series/sources.h"
+#include "cli/series/times.h"
 #include "host/http/series/lines.h"
 #include "host/http/series/pattern.h"
 #include "host/http/series/remote_read.h"
@@ -126,15 +128,24 @@ static void read_copied(sk_slice input)
 
 static void read_sheet(sk_slice input)
 {
-    sk_sheet *sheet = sk_alloc_zeroed(sizeof *sheet);
-    sk_buffer why = {0};
-    bool clear = sk_sheet_survey(sheet, input, &why);
-    SK_ASSERT(clear != (why.size > 0));
-    for (sk_csv csv = sheet->data; clear && sk_csv_next(&csv, &sheet->row);) {
-        int64_t ms = 0;
-        SK_ASSERT(sk_sheet_skips(sheet, &sheet->row) || sk_sheet_time(sheet, &sheet->row, 0, &ms) || ms >= 0);
+    sk_sheet *sheet = sk_alloc(sizeof *sheet);
+    sk_buffer why = {0}, key = {0};
+    for (sk_csv rest = {.rest = input}, table; !why.size && sk_sheet_next_table(&rest, &table);) {
+        memset(sheet, 0, sizeof *sheet);
+        sheet->hints.future_ms = 2000000000000;
+        bool clear = sk_sheet_survey(sheet, table, &why);
+        SK_ASSERT(clear != (why.size > 0));
+        if (!clear) break;
+        sk_sheet_rows rows;
+        sk_sheet_rows_init(&rows, sheet);
+        for (int64_t ms = 0; sk_sheet_rows_next(&rows); sk_buffer_clear(&key)) {
+            SK_ASSERT(sk_times_of_row(sheet, &sheet->row, -1, &ms) || ms >= 0);
+            if (rows.begins_source) sk_sheet_key(sheet, sk_slice_text("k{m=1}"), 0, &sheet->row, &key);
+        }
+        sk_sheet_rows_deinit(&rows);
     }
     sk_buffer_deinit(&why);
+    sk_buffer_deinit(&key);
     sk_free(sheet);
 }
 

@@ -1,12 +1,10 @@
 #include "cli/series/dates.h"
 
 #include <ctype.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <time.h>
 #include <strings.h>
 
 #include "base/text.h"
+#include "cli/series/zones.h"
 
 typedef struct scan {
     sk_slice text;
@@ -54,14 +52,7 @@ static bool add_part(scan *in, int value, size_t digits)
 
 static bool take_offset(scan *in)
 {
-    int sign = peek(in, 0) == '-' ? -1 : 1;
-    in->text = sk_text_after(in->text, 1);
-    size_t count = digits_ahead(in);
-    if (!count || count == 3 || count > 4) return false;
-    int hours = take_number(in, count == 1 ? 1 : 2), minutes = 0;
-    if (take(in, ':') || count == 4) minutes = digits_ahead(in) == 2 ? take_number(in, 2) : 60;
-    in->out->date.offset_minutes = sign * (hours * 60 + minutes);
-    return in->out->has_zone = hours < 15 && minutes < 60;
+    return in->out->has_zone = sk_zone_take_offset(&in->text, &in->out->date.offset_minutes);
 }
 
 // 9:26, 09:26:53.5, 09.26.53, 092653, or 9 before AM.
@@ -109,6 +100,10 @@ static bool take_word(scan *in)
                                 "august september october|oktober november december|dezember");
     if (month) return add_part(in, month, 0);
     if (find_word(word, "z|utc|gmt")) return in->out->has_zone = true;
+    enum sk_zone_kind zone = sk_zone_abbreviation(word, &in->out->date.offset_minutes);
+    in->out->has_zone |= zone == SK_ZONE_KNOWN;
+    in->out->has_unclear_zone |= zone == SK_ZONE_UNCLEAR;
+    if (zone) return true;
     int half = find_word(word, "am|a pm|p");
     if (half) in->half = half;
     return half || find_word(word, "t|at|m|st|nd|rd|th|uhr|monday|tuesday|wednesday|thursday|friday|saturday|sunday");
@@ -120,7 +115,8 @@ static bool take_token(scan *in)
     size_t digits = digits_ahead(in), blank = sk_text_blank_size(in->text);
     if (!in->count && (digits == 8 || digits == 12 || digits == 14))
         return add_part(in, take_number(in, 4), 4) && add_part(in, take_number(in, 2), 2) &&
-               add_part(in, take_number(in, 2), 2) && in->out->parts[0] >= 1970 && in->out->parts[0] < 2100;
+               add_part(in, take_number(in, 2), 2) &&
+               in->out->parts[0] >= (digits == 8 && peek(in, 0) == ' ' ? 1850 : 1970) && in->out->parts[0] < 2100;
     if (digits && (in->count == 3 || peek(in, digits) == ':')) return take_clock(in);
     if (digits) return digits <= 4 && digits != 3 && add_part(in, take_number(in, digits), digits);
     if ((byte == '+' || byte == '-') && in->out->has_clock && (in->count == 3 || byte == '+')) return take_offset(in);
@@ -139,15 +135,13 @@ sk_date sk_written_date_as(const sk_written_date *written, enum sk_date_order or
     return date;
 }
 
-// Nobody writes the month first with dots. With two digits for the year, it comes first only with dashes.
-static unsigned orders_of_form(const scan *in)
+// A year of four digits and a month's name have only one place each.
+static unsigned allowed_orders(const size_t *digits)
 {
-    const size_t *digits = in->digits;
     if (!digits[2] || digits[1] == 4 || (!digits[0] && !digits[1])) return 0;
     if (digits[0] == 4) return digits[2] == 4 ? 0 : SK_YMD;
     if (!digits[0]) return SK_MDY;
-    if (!digits[1] || in->separator == '.') return SK_DMY;
-    return SK_DMY | SK_MDY | (digits[2] != 4 && in->separator == '-' ? SK_YMD : 0);
+    return SK_DMY | (digits[1] ? SK_MDY : 0) | (digits[0] == 2 && digits[2] != 4 ? SK_YMD : 0);
 }
 
 bool sk_written_date_read(sk_slice text, sk_written_date *out)
@@ -159,58 +153,16 @@ bool sk_written_date_read(sk_slice text, sk_written_date *out)
     }
     if (in.count != 3 || (in.half && (out->date.hour < 1 || out->date.hour > 12))) return false;
     if (in.half) out->date.hour = out->date.hour % 12 + (in.half - 1) * 12;
-    unsigned orders = orders_of_form(&in);
-    out->is_certain = !(orders & (orders - 1));
+    out->has_half = in.half;
+    out->has_short_year = in.digits[0] != 4 && in.digits[2] != 4;
+    out->allowed = allowed_orders(in.digits);
+    out->has_month_name = !in.digits[0] || !in.digits[1];
+    bool day_first = (out->allowed & SK_DMY) && (out->has_month_name || in.separator == '.');
+    out->usual = day_first ? SK_DMY : out->allowed;
     for (unsigned order = SK_DMY; order <= SK_YMD; order *= 2) {
         sk_date date = sk_written_date_as(out, (enum sk_date_order)order);
-        if ((orders & order) && sk_date_to_ms(&date, &(int64_t){0})) out->orders |= order;
+        if (date.year < 1970 && date.year >= 1800) date.year += 400; // the calendar repeats, and ours begins in 1969
+        if ((out->allowed & order) && sk_date_to_ms(&date, &(int64_t){0})) out->valid |= order;
     }
-    return out->orders != 0;
-}
-
-// ---- Zones ----
-
-bool sk_zone_set(const char *name)
-{
-    char text[256];
-    sk_written_date offset = {0};
-    scan in = {.text = sk_slice_text(name), .out = &offset};
-    if (*name == '+' || *name == '-') {
-        if (!take_offset(&in) || in.text.size) return false;
-        int minutes = abs(offset.date.offset_minutes);
-        snprintf(text, sizeof text, "UTC%c%d:%02d", *name == '+' ? '-' : '+', minutes / 60,
-                 minutes % 60); // west counts
-    } else if (!strcasecmp(name, "UTC")) {
-        snprintf(text, sizeof text, "UTC0");
-    } else {
-        char magic[4] = {0};
-        snprintf(text, sizeof text, ":/usr/share/zoneinfo/%s", name);
-        FILE *file = fopen(text + 1, "re");
-        bool known =
-            file && fread(magic, 1, sizeof magic, file) == sizeof magic && !memcmp(magic, "TZif", sizeof magic);
-        if (file) fclose(file);
-        if (!known) return false;
-    }
-    setenv("TZ", text, 1);
-    tzset();
-    return true;
-}
-
-static int64_t offset_ms_at(int64_t ms)
-{
-    struct tm parts = {0};
-    localtime_r(&(time_t){(time_t)(ms / 1000)}, &parts);
-    return (int64_t)parts.tm_gmtoff * 1000;
-}
-
-bool sk_zone_to_ms(const sk_date *date, int64_t before_ms, int64_t *ms)
-{
-    enum { DAY_MS = 24 * 3600 * 1000 };
-    int64_t local;
-    if (!sk_date_to_ms(date, &local)) return false;
-    int64_t early = local - offset_ms_at(local - DAY_MS), late = local - offset_ms_at(local + DAY_MS);
-    bool is_early = early == late || early + offset_ms_at(early) == local;
-    bool is_late = early != late && late + offset_ms_at(late) == local;
-    *ms = is_early && (!is_late || early > before_ms) ? early : late;
-    return is_early || is_late;
+    return out->valid != 0;
 }

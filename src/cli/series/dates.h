@@ -9,19 +9,20 @@ enum sk_date_order { SK_DMY = 1, SK_MDY = 2, SK_YMD = 4 };
 
 typedef struct sk_written_date {
     int parts[3];
-    unsigned orders; // those that make it a date
-    bool is_certain; // its form allows only one order, as against its numbers
-    bool has_clock, has_zone;
+    // Sets of orders: those that its form allows, those that people use with this form, and the allowed ones that give
+    // a day of the calendar.
+    unsigned allowed, usual, valid;
+    bool has_month_name, has_short_year, has_clock, has_half; // half: AM or PM
+    bool has_zone, has_unclear_zone;
     sk_date date; // without year, month and day
 } sk_written_date;
 
 bool sk_written_date_read(sk_slice text, sk_written_date *out);
 sk_date sk_written_date_as(const sk_written_date *written, enum sk_date_order order);
 
-// Makes the zone of dates that name none: an offset, or a name from the system's database. False: it is neither.
-bool sk_zone_set(const char *name);
-// A time that a change of the clocks repeats is the earlier one, unless that is not after `before_ms`. False: the clocks
-// skipped it.
-bool sk_zone_to_ms(const sk_date *date, int64_t before_ms, int64_t *ms);
+static inline bool sk_is_one_order(unsigned orders)
+{
+    return orders && !(orders & (orders - 1));
+}
 
 #endif

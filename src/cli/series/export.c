@@ -1,13 +1,18 @@
 // skein series export KEY...: pages through all keys side by side, so its memory does not grow with their length.
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "cli/series/csv.h"
 #include "cli/series/series.h"
+#include "cli/series/zones.h"
+#include "cli/terminal.h"
 #include "redis/series/text.h"
+#include "wire/codec.h"
 
-enum { PAGE_SAMPLES = 5000 };
+enum { PAGE_SAMPLES = 5000, KEYS_MAX = SK_CSV_CELLS_MAX - 1 };
 
 typedef struct pager {
     sk_slice key;
@@ -38,10 +43,23 @@ static int fill(sk_series_session *session, pager *one)
     return 0;
 }
 
-static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t time)
+// With its offset, so that the hour that a change of the clocks repeats stays apart.
+static void append_time(sk_buffer *out, uint64_t time, bool has_zone)
 {
-    char text[SK_TIME_TEXT_MAX], value[SK_SAMPLE_TEXT_MAX];
-    sk_buffer_append_slice(out, sk_series_time(text, time));
+    const uint64_t year_9999_ms = 253370764800000;
+    char text[SK_TIME_TEXT_MAX];
+    int64_t minutes = has_zone && time < year_9999_ms ? sk_zone_offset_ms((int64_t)time) / 60000 : 0;
+    if ((int64_t)time + minutes * 60000 < 0) minutes = 0;
+    sk_slice local = sk_series_time(text, time + (uint64_t)(minutes * 60000));
+    sk_buffer_append(out, local.data, local.size - (minutes != 0));
+    if (minutes)
+        sk_buffer_printf(out, "%c%02d:%02d", minutes < 0 ? '-' : '+', abs((int)minutes) / 60, abs((int)minutes) % 60);
+}
+
+static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t time, bool has_zone)
+{
+    char value[SK_SAMPLE_TEXT_MAX];
+    append_time(out, time, has_zone);
     for (pager *one = pagers; one < pagers + count; one++) {
         sk_buffer_append_byte(out, ',');
         if (one->at == one->count || one->page[one->at].time != time) continue;
@@ -52,18 +70,63 @@ static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t tim
     sk_buffer_append_byte(out, '\n');
 }
 
-int sk_series_export_csv(sk_series_session *session)
+// ---- Keys ----
+
+// Appends the word, or the series that match it if it is a pattern and no key. Each gets its size before it.
+static int find_keys(sk_series_session *session, const char *word, sk_buffer *keys, size_t *count)
 {
-    size_t count = (size_t)session->arguments->count - 1;
+    const sk_resp_value *reply;
+    sk_slice pattern = sk_slice_text(word);
+    bool is_pattern = strpbrk(word, "*?");
+    int code = is_pattern ? sk_series_call(session, 2, (sk_slice[]){sk_slice_text("EXISTS"), pattern}, &reply) : 0;
+    if (code) return code;
+    if (!is_pattern || reply->integer) {
+        sk_write_sized(keys, pattern);
+        ++*count;
+        return 0;
+    }
+    size_t before = *count;
+    sk_buffer cursor = {0};
+    sk_buffer_append_text(&cursor, "0");
+    do {
+        sk_slice argv[] = {
+            sk_slice_text("SCAN"),  sk_buffer_slice(&cursor), sk_slice_text("MATCH"), pattern,
+            sk_slice_text("COUNT"), sk_slice_text("1000"),    sk_slice_text("TYPE"),  sk_slice_text("TSDB-TYPE")};
+        if ((code = sk_series_call(session, sizeof argv / sizeof *argv, argv, &reply))) break;
+        const sk_resp_value *found = sk_resp_item(reply, 1);
+        for (size_t i = 0; i < found->count; i++) sk_write_sized(keys, found->items[i].text);
+        *count += found->count;
+        sk_buffer_clear(&cursor);
+        sk_buffer_append_slice(&cursor, sk_resp_item(reply, 0)->text);
+    } while (*count <= KEYS_MAX && !sk_slice_equal(sk_buffer_slice(&cursor), sk_slice_text("0")));
+    sk_buffer_deinit(&cursor);
+    if (code || (*count > before && *count <= KEYS_MAX)) return code;
+    if (*count == before) fprintf(stderr, "skein series: no series matches %s\n", word);
+    else fprintf(stderr, "skein series: with %s there are more than %d series\n", word, KEYS_MAX);
+    return SK_EXIT_FAILED;
+}
+
+// Devices choose keys, and a terminal would obey their control characters.
+static void append_title(sk_buffer *out, sk_slice key)
+{
+    sk_buffer shown = {0};
+    if (isatty(STDOUT_FILENO)) sk_terminal_append(&shown, key);
+    sk_buffer_append_byte(out, ',');
+    sk_csv_append_text(out, shown.size ? sk_buffer_slice(&shown) : key);
+    sk_buffer_deinit(&shown);
+}
+
+static int export_keys(sk_series_session *session, sk_reader keys, size_t count)
+{
     pager *pagers = sk_alloc_zeroed(count * sizeof *pagers);
+    bool has_zone = sk_cli_value(session->arguments, "--tz");
     sk_buffer out = {0};
     int code = 0;
     sk_buffer_append_text(&out, "time");
     for (size_t i = 0; i < count; i++) {
-        pagers[i].key = sk_slice_text(session->arguments->list[i + 1]);
+        pagers[i].key = sk_read_sized(&keys);
         pagers[i].from = session->from;
-        sk_buffer_append_byte(&out, ',');
-        sk_csv_append_text(&out, pagers[i].key);
+        append_title(&out, pagers[i].key);
     }
     sk_buffer_append_byte(&out, '\n');
     for (uint64_t time = 0; !code && time != UINT64_MAX && !ferror(stdout); sk_buffer_clear(&out)) {
@@ -72,10 +135,22 @@ int sk_series_export_csv(sk_series_session *session)
             code = fill(session, one);
             if (one->at < one->count && one->page[one->at].time < time) time = one->page[one->at].time;
         }
-        if (time != UINT64_MAX) append_row(&out, pagers, count, time);
+        if (time != UINT64_MAX) append_row(&out, pagers, count, time, has_zone);
         if (!code) fwrite(out.data, 1, out.size, stdout);
     }
     sk_buffer_deinit(&out);
     sk_free(pagers);
+    return code;
+}
+
+int sk_series_export_csv(sk_series_session *session)
+{
+    sk_buffer keys = {0};
+    size_t count = 0;
+    int code = 0;
+    for (int i = 1; !code && i < session->arguments->count; i++)
+        code = find_keys(session, session->arguments->list[i], &keys, &count);
+    if (!code) code = export_keys(session, sk_reader_make(sk_buffer_slice(&keys)), count);
+    sk_buffer_deinit(&keys);
     return code;
 }

@@ -9,11 +9,17 @@ enum { NUMBER_SIZE_MAX = 400 };
 
 bool sk_is_missing(sk_slice text)
 {
-    static const char words[][6] = {"", "-", "--", "---", "na", "n/a", "#n/a", "#nv", "null", "none", "\\n"};
+    static const char words[][12] = {"",    "-",    "--",   "---", "na",      "n/a",        "#n/a",
+                                     "#nv", "null", "none", "\\n", "unknown", "unavailable"};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         if (sk_slice_equal_nocase(text, words[i])) return true;
     }
     return false;
+}
+
+bool sk_is_on_or_off(sk_slice text)
+{
+    return sk_slice_equal_nocase(text, "on") || sk_slice_equal_nocase(text, "off");
 }
 
 // The size of what may stand between groups of three digits.
@@ -39,8 +45,8 @@ bool sk_written_number_read(sk_slice text, enum sk_decimal_mark mark, double *ou
     uint8_t plain[NUMBER_SIZE_MAX];
     size_t size = 0, run = 0, groups = 0;
     if (text.size && text.data[0] == '\'') text = sk_text_after(text, 1);
-    *out = sk_slice_equal_nocase(text, "true");
-    if (*out != 0 || sk_slice_equal_nocase(text, "false")) return true;
+    *out = sk_slice_equal_nocase(text, "true") || sk_slice_equal_nocase(text, "on");
+    if (*out != 0 || sk_slice_equal_nocase(text, "false") || sk_slice_equal_nocase(text, "off")) return true;
     if (!text.size || text.size >= sizeof plain) return false;
     if (take_sign(&text)) plain[size++] = '-';
     for (size_t first = size, gap; text.size; text = sk_text_after(text, gap ? gap : 1)) {

@@ -1,4 +1,4 @@
-// Numbers as spreadsheets write them: 1234.5, 1.234,5, 1 234,5, 1'234.5, 1,2E+03, TRUE.
+// Numbers as spreadsheets write them: 1234.5, 1.234,5, 1 234,5, 1'234.5, 1,2E+03, TRUE, off.
 #ifndef SK_CLI_SERIES_NUMBERS_H
 #define SK_CLI_SERIES_NUMBERS_H
 
@@ -10,5 +10,6 @@ enum sk_decimal_mark { SK_POINT = 1, SK_COMMA = 2 };
 unsigned sk_decimal_marks(sk_slice text, bool *differs);
 bool sk_written_number_read(sk_slice text, enum sk_decimal_mark mark, double *out);
 bool sk_is_missing(sk_slice text); // empty, or what programs write for "no value"
+bool sk_is_on_or_off(sk_slice text);
 
 #endif

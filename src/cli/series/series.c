@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "cli/series/dates.h"
+#include "cli/series/zones.h"
 #include "redis/series/text.h"
 
 enum { CALL_TIMEOUT_S = 60 };
@@ -14,12 +15,14 @@ enum { CALL_TIMEOUT_S = 60 };
 static const sk_flag flags[] = {
     {"--from", NULL, "TIME", "export, plot: a date, milliseconds since 1970, or an age such as 90m, 12h, 7d"},
     {"--to", NULL, "TIME", "likewise"},
-    {"--tz", NULL, "ZONE", "of dates that name none, such as Europe/Berlin or +01:00 (default UTC)"},
+    {"--tz", NULL, "ZONE", "of dates that name none, and of an export: Europe/Berlin, +01:00 (default UTC)"},
     {"--time-column", NULL, "C", "import: its name or number (default: the first with dates)"},
-    {"--label-column", NULL, "C", "import: the column that says which sensor a row is from, or none"},
+    {"--label-column", NULL, "C", "import: the columns that say which sensor a row is from, with commas, or none"},
     {"--time-unit", NULL, "UNIT", "import: times are numbers of s, ms, us or ns since 1970, or a spreadsheet's days"},
     {"--dates", NULL, "ORDER", "import: dmy, mdy or ymd, if the file does not show it"},
     {"--decimal", NULL, "MARK", "import: point or comma, if the file does not show it"},
+    {"--missing", NULL, "VALUES", "import: what stands for no value, such as -9999, or none"},
+    {"--dry-run", NULL, NULL, "import: only shows what it understands, and needs no node"},
     {"--alarms", NULL, "STREAM", "plot: where rules append their events (default: alarms, if it exists)"},
     {"--width", NULL, "COLUMNS", "plot: default: the terminal's"},
     SK_FLAGS_SERVER,
@@ -84,10 +87,12 @@ static bool read_bound(const char *text, uint64_t *out)
                                                        : (now_s - number * unit_s[unit - units]) * 1000;
         return number <= SK_TIME_MAX;
     }
-    if (!sk_written_date_read(sk_slice_text(text), &written) || !written.is_certain) return false;
-    sk_date date = sk_written_date_as(&written, (enum sk_date_order)written.orders);
+    if (!sk_written_date_read(sk_slice_text(text), &written) || !sk_is_one_order(written.usual) ||
+        !(written.valid & written.usual))
+        return false;
+    sk_date date = sk_written_date_as(&written, (enum sk_date_order)written.usual);
     int64_t ms = 0;
-    bool exists = written.has_zone ? sk_date_to_ms(&date, &ms) : sk_zone_to_ms(&date, 0, &ms);
+    bool exists = written.has_zone ? sk_date_to_ms(&date, &ms) : sk_zone_to_ms(&date, -1, false, &ms);
     *out = ms < 0 ? 0 : (uint64_t)ms;
     return exists;
 }
@@ -120,12 +125,13 @@ const sk_verb sk_verb_series = {
     .name = "series",
     .usage = "import KEY FILE | export KEY... | plot KEY",
     .summary = "reads series from CSV, writes them as CSV, or draws one",
-    .help = "import reads CSV as loggers and spreadsheets save it; - is standard input. One column of numbers goes to "
-            "KEY,\n"
-            "several to KEY_COLUMN. A key such as 'air{room=hall}' gives labels. Bad lines are named, the others are "
-            "stored,\n"
-            "and the exit code is then 1. An ambiguous file stores nothing. Importing a file again changes nothing.\n"
-            "export prints a column of times in UTC, and one for each key.\n",
+    .help =
+        "import reads CSV as loggers and spreadsheets save it; - is standard input. One column of numbers goes to "
+        "KEY,\n"
+        "several to KEY_COLUMN. A key such as 'air{room=hall}' gives labels. Bad lines are named, the others are "
+        "stored,\n"
+        "and the exit code is then 1. An ambiguous file stores nothing. Importing a file again changes nothing.\n"
+        "export prints a column of times, and one for each key. A key with * or ? stands for all series that match.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

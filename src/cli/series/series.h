@@ -20,7 +20,7 @@ int sk_series_plot(sk_series_session *session);
 
 sk_sample sk_series_row(const sk_resp_value *row, size_t column); // of TS.RANGE; columns count from 1
 
-enum { SK_TIME_TEXT_MAX = 32 };
+enum { SK_TIME_TEXT_MAX = 40 };
 sk_slice sk_series_number(char text[SK_TIME_TEXT_MAX], uint64_t number);
 // RFC 3339 in UTC, with milliseconds if there are any. Beyond the year 9999 the number itself.
 sk_slice sk_series_time(char text[SK_TIME_TEXT_MAX], uint64_t ms);

@@ -1,0 +1,129 @@
+"""CSV as loggers and other stores write it: what a file says is used, what it leaves open gets a question, and an option wins."""
+import os
+import pty
+import subprocess
+import time
+
+from harness import SKEIN, check, expect, run
+from nodes import Nodes, skein
+
+T0, HOUR = 1710408600000, 3600000  # 14 March 2024, 09:30 UTC
+BOTH = [(T0, 1.5), (T0 + 4 * HOUR, 2.5)]
+FLUX = """#group,false,false,true,true,false,false,true,true,true
+#datatype,string,long,dateTime:RFC3339,dateTime:RFC3339,dateTime:RFC3339,{kind},string,string,string
+#default,_result,,,,,,,,
+,result,table,_start,_stop,_time,_value,_field,_measurement,{tag}
+,,0,2024-01-01T00:00:00Z,2024-04-01T00:00:00Z,2024-03-14T09:30:00Z,{first},{field},k,hall
+,,0,2024-01-01T00:00:00Z,2024-04-01T00:00:00Z,2024-03-14T13:30:00Z,{second},{field},k,hall
+
+"""
+# A file, and the series that it gives without an option.
+CLEAR = [
+    ('"#","Date Time, GMT-06:00","T"\n1,03/14/2024 03:30:00 AM,1.5\n2,03/14/2024 07:30:00 AM,2.5\n', {"k_1": [(T0, 1), (T0 + 4 * HOUR, 2)], "k_t": BOTH}),
+    ("serial,7\ntime zone, UTC+0100\ntime,t\n2024-03-14 10:30,1.5\n2024-03-14 14:30,2.5\n", {"k": BOTH}),
+    ("Time (Asia/Tokyo),t\n2024-03-14 18:30,1.5\n2024-03-14 22:30,2.5\n", {"k": BOTH}),
+    ("datetime\ttz_cd\tt\n20d\t6s\t14n\n2024-03-14 04:30\tEST\t1.5\n2024-03-14 09:30\tEDT\t2.5\n", {"k": BOTH}),
+    ("Date,Time,AM/PM,t\n3/14/2024,9:30,AM,1.5\n3/14/2024,1:30,PM,2.5\n", {"k": BOTH}),
+    ("Time;Date;t\n09.30.00;14/03/2024;1,5\n13.30.00;14/03/2024;2,5\n", {"k": BOTH}),
+    ("year,month,day,hour,minute,t\n2024,3,14,9,30,1.5\n2024,3,14,13,30,2.5\n", {"k": BOTH}),
+    ("DATUM;t\n2024031409;1.5\n2024031410;2.5\n", {"k": [(T0 - HOUR // 2, 1.5), (T0 + HOUR // 2, 2.5)]}),
+    ('"date","t"\n"1","2024-03-14 09:30",1.5\n"2","2024-03-14 13:30",2.5\n', {"k": BOTH}),
+    ("wh,time\n1500000001,1710408600\n1500000002,1710423000\n", {"k": [(T0, 1500000001), (T0 + 4 * HOUR, 1500000002)]}),
+    ('"TOA5","Station","CR300","1","Std.1","CPU:a","2","Hourly"\n"TIMESTAMP","T"\n"TS","C"\n"","Avg"\n'
+     '"2024-03-14 09:30:00",1.5\n"2024-03-14 13:30:00",2.5\n', {"k": BOTH}),
+    ("t,v\n24.03.13 23:30,0.5\n24.03.14 00:30,1.5\n", {"k": [(T0 - 10 * HOUR, 0.5), (T0 - 9 * HOUR, 1.5)]}),
+    ('t,v,rgb\n2024-03-14 09:30,1.5,"118,118,118"\n2024-03-14 13:30,2.5,"118,118,118"\n', {"k": BOTH}),
+    ("t,v,fan\n2024-03-14 09:30,1.5,on\n2024-03-14 13:30,2.5,OFF\n", {"k": BOTH, "k_fan": [(T0, 1), (T0 + 4 * HOUR, 0)]}),
+    ("t,Solar,Solar+\n2024-03-14 09:30,1,2\n", {"k_solar": [(T0, 1)], "k_solar_3": [(T0, 2)]}),
+    ("entity_id,state,last_changed\nswitch.a,on,2024-03-14T09:30:00.000Z\nswitch.a,unavailable,2024-03-14T09:31:00.000Z\n"
+     "sensor.b,1.5,2024-03-14T09:30:00.000Z\n", {"k{entity_id=switch.a}": [(T0, 1)], "k{entity_id=sensor.b}": [(T0, 1.5)]}),
+    (FLUX.format(kind="double", tag="Room", field="t", first=1.5, second=2.5) + FLUX.format(kind="string", tag="Room", field="s", first="a", second="b")
+     + FLUX.format(kind="double", tag="site", field="rh", first=1.5, second=2.5), {"k_t{Room=hall}": BOTH, "k_rh{site=hall}": BOTH}),
+]
+TWO_TAGS = "time,room,site,t\n" + "".join(f"{T0 + i},{names},{i}.5\n" for i, names in enumerate(("a,x", "b,x", "a,y")))
+# A file, words of the question, an answer, and the series that follow.
+OPEN = [
+    ("t,v\n24/03/14 09:30,1.5\n", "--dates ymd", "--dates ymd", {"k": BOTH[:1]}),
+    ("t,v\n24.03.14,1\n24.03.15,2\n", "--dates ymd", "--dates ymd", {"k": [(T0 - 19 * HOUR // 2, 1), (T0 + 29 * HOUR // 2, 2)]}),
+    ("t,v\n03.14.24 09:30,1.5\n", "cannot have the day first", "--dates mdy", {"k": BOTH[:1]}),
+    ("Time (CET/CEST),v\n2024-03-14 10:30,1.5\n", "--tz", "--tz +01:00", {"k": BOTH[:1]}),
+    ("t,v\n2024-03-14 03:30 CST,1.5\n", "--tz", "--tz -06:00", {"k": BOTH[:1]}),
+    ("1710408600,1610408600\n", "--time-column 2", "--time-column 1", {"k": [(T0, 1610408600)]}),
+    ("t,v\n99999999999,1\n", "future", "--time-unit ms", {"k": [(99999999999, 1)]}),
+    ("t,v\n2024-03-14 09:30,1.5\n2024-03-14 09:31,-9999.0\n", "--missing -9999", "--missing -9999", {"k": BOTH[:1]}),
+    ("t,v\n" + "2024-03-14 09:30,1.5\n" * 12, "would replace it", "--label-column none", {"k": BOTH[:1]}),
+    (TWO_TAGS, "--label-column 2,3", "--label-column room,site",
+     {"k{room=a,site=x}": [(T0, 0.5)], "k{room=b,site=x}": [(T0 + 1, 1.5)], "k{room=a,site=y}": [(T0 + 2, 2.5)]}),
+]
+
+
+class Tool:
+    def __init__(self, site):
+        self.site = site
+
+    def command(self, *words):
+        return [SKEIN, "series", *words, "--addr", self.site.address(1)]
+
+    def imported(self, text, options="", code=0):
+        """What is stored, and what was said."""
+        self.site.call(1, "FLUSHALL")
+        done = subprocess.run(self.command("import", "k", "-", *options.split()), input=text, capture_output=True, text=True, timeout=120)
+        check(done.returncode == code, (text, options, done.returncode, done.stderr))
+        return {key.decode(): [(at, float(value)) for at, value in self.site.call(1, "TS.RANGE", key, "-", "+")]
+                for key in self.site.call(1, "KEYS", "k*")}, done.stderr
+
+    def exported(self, *words):
+        return subprocess.check_output(self.command("export", *words), text=True, timeout=120)
+
+
+def files(tool):
+    for text, wanted in CLEAR:
+        expect((text, tool.imported(text)[0]), (text, wanted))
+    for text, question, answer, wanted in OPEN:
+        stored, said = tool.imported(text, code=1)
+        check(not stored and question in said, (text, stored, said))
+        expect((text, tool.imported(text, answer)[0]), (text, wanted))
+    check("--label-column 2,3" in tool.imported(TWO_TAGS, "--label-column room", code=1)[1], "a second tag is ignored")
+    expect(len(tool.imported(TWO_TAGS, "--label-column room,none")[0]), 2)
+    expect(tool.imported("Time (UTC),v\n2024-03-14 10:30,1.5\n", "--tz +01:00")[0], {"k": BOTH[:1]})
+    expect(tool.imported("t,v\n03.04.24 09:30,1.5\n", "--dates mdy")[0], {"k": [(T0 - 240 * HOUR, 1.5)]})
+    stored, said = tool.imported("t,v\n2024-03-14 09:30,1.5\n2024-03-14 13:30,2.5\n", "--dry-run")
+    check(not stored and "names no zone" in said and "k: 2 samples from 2024-03-14T09:30:00Z to 2024-03-14T13:30:00Z" in said, said)
+
+
+def the_repeated_hour(tool):
+    rows = [f"27.10.2024 {clock};{i}\n" for i, clock in enumerate(("01:30", "02:00", "02:30", "02:00", "02:30", "03:00"))]
+    wanted = {"k": [(1729985400000 + i * HOUR // 2, i) for i in range(len(rows))]}
+    for order in rows, rows[::-1]:
+        expect(tool.imported("".join(order), "--tz Europe/Berlin")[0], wanted)
+    text = tool.exported("k", "--tz", "Europe/Berlin")
+    check("2024-10-27T02:30:00+02:00,2\n2024-10-27T02:00:00+01:00,3\n" in text, text)
+    expect(tool.imported(text)[0], wanted)
+
+
+def patterns_and_terminals(tool):
+    tool.site.pipeline(1, [("FLUSHALL",), ("TS.ADD", "a{x=1}", 1, 1), ("TS.ADD", "a{x=\x1b[2J\x9b}", 1, 2), ("SET", "a{text}", 1), ("TS.ADD", "b", 1, 3)])
+    expect(sorted(tool.exported("a{*").splitlines()[1].split(",")[1:]), ["1", "2"])
+    screen, terminal = pty.openpty()
+    subprocess.run(tool.command("export", "a{*"), stdout=terminal, check=True, timeout=120)
+    check("a{x=?[2J?}" in os.read(screen, 4096).decode(), "a key steers the terminal")
+    tool.site.pipeline(1, [("DEVICE", "ADD", "d"), ("DEVICE", "REPORT", "d", '{"a":"\x9b2J"}')])
+    check('{"a":"\\u009b2J"}' in skein("device", "get", "d", "--addr", tool.site.address(1)), "a twin steers the terminal")
+
+
+def old_samples_raise_no_alarm(tool):
+    now = int(time.time() * 1000)
+    tool.site.call(1, "RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=oven", "ABOVE", 90)
+    text = "".join(f"{T0 + i},{i % 2 * 100}\n" for i in range(41)) + f"{now - HOUR},99\n"
+    subprocess.run(tool.command("import", "oven{id=1}", "-"), input=text, text=True, check=True, timeout=120)
+    events = tool.site.call(1, "XREAD", "BLOCK", 25000, "STREAMS", "alarms", 0)[0][1]
+    expect([entry[1][-1] for entry in events], [b"99"])
+
+
+def main():
+    with Nodes(1) as site:
+        for part in files, the_repeated_hour, patterns_and_terminals, old_samples_raise_no_alarm:
+            part(Tool(site))
+
+
+run(main)
