@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "node/members/wall.h"
 #include "node/mqtt/merged.h"
+#include "node/mqtt/owner.h"
 #include "node/mqtt/publish.h"
 #include "node/mqtt/replay.h"
 #include "node/mqtt/subscriptions.h"
@@ -18,8 +19,9 @@ bool sk_mqtt_serves_cut_off(const sk_broker *broker)
 static void recall_subscriptions(sk_mqtt_connection *connection)
 {
     const sk_keyspace *keyspace = connection->broker->keyspace;
-    sk_mqtt_session session;
-    if (!sk_mqtt_session_get(keyspace, connection->id, &session) || session.user != connection->client->caller.user)
+    sk_mqtt_session session, own = sk_mqtt_session_for(connection);
+    if (!sk_mqtt_session_get(keyspace, connection->id, &session) || session.user != own.user ||
+        (session.has_name && own.has_name && !sk_slice_equal(session.name, own.name)))
         return;
     sk_mqtt_scan scan;
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number), 1);
@@ -35,6 +37,7 @@ void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect
 {
     connection->cut_off = true;
     connection->stored = false;
+    connection->claim.sequence = connection->broker->totals.sequence;
     connection->said_ms = sk_wall_look(connection->broker->members).now_ms;
     if (!connect->clean_start) recall_subscriptions(connection);
     if (!connect->has_will || !sk_mqtt_merged_space(connection->broker, connect->will.topic)) return;
@@ -43,18 +46,30 @@ void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect
     sk_mqtt_message_write(&connection->will, &will);
 }
 
-static bool has_a_successor(const sk_mqtt_connection *connection, const sk_mqtt_message *will)
+// One that has a will of its own. Until this node is attached, its table may show a connection that has long ended.
+static bool is_connected_elsewhere(const sk_mqtt_connection *connection)
 {
     const sk_broker *broker = connection->broker;
     sk_mqtt_session session;
-    if (broker->life && sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.will.size &&
-        sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LIFE, session.life), &(sk_value){0}))
-        return true;
-    sk_value value;
+    sk_value life;
+    return sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.will.size &&
+           (broker->life || session.generation > connection->claim.sequence) &&
+           sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LIFE, session.life), &life) &&
+           sk_mqtt_value_number(&life) != broker->env->identity.node;
+}
+
+static void publish_will(const sk_mqtt_connection *connection, sk_mqtt_message will)
+{
+    sk_broker *broker = connection->broker;
+    sk_space *space = sk_mqtt_merged_space(broker, will.topic);
     sk_mqtt_message shown;
-    return will->retain && sk_tree_get(&broker->local.merged, will->topic, &value) &&
-           sk_mqtt_message_read(value.bytes, &shown) && shown.publisher == connection->publisher &&
-           shown.arrived_ms > connection->said_ms;
+    if (!space || is_connected_elsewhere(connection)) return;
+    if (will.retain && sk_mqtt_merged_retained(space, will.topic, &shown) && shown.publisher == connection->publisher &&
+        shown.arrived_ms > connection->said_ms)
+        return;
+    if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
+    will.arrived_ms = connection->said_ms;
+    sk_mqtt_merged_publish(broker, NULL, space, will);
 }
 
 void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
@@ -63,11 +78,7 @@ void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
     sk_mqtt_message will;
     if (connection->reader) sk_mqtt_reader_close(connection);
     if (!connection->goodbye && !broker->env->stopping &&
-        sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will) && !has_a_successor(connection, &will)) {
-        sk_space *space = sk_mqtt_merged_space(broker, will.topic);
-        if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
-        will.arrived_ms = connection->said_ms;
-        if (space) sk_mqtt_merged_publish(broker, NULL, space, will);
-    }
+        sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will))
+        publish_will(connection, will);
     sk_buffer_deinit(&connection->will);
 }

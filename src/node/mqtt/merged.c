@@ -269,6 +269,16 @@ static bool knows_routes(const sk_broker *broker)
     return broker->life || broker->attached_at;
 }
 
+bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out)
+{
+    sk_buffer key = {0};
+    sk_buffer_append_text(&key, RETAINED);
+    sk_buffer_append_slice(&key, topic);
+    bool found = sk_mqtt_message_read(sk_mergespace_register(space->machine, sk_buffer_slice(&key)).value, out);
+    sk_buffer_deinit(&key);
+    return found;
+}
+
 static void retain(sk_broker *broker, sk_mqtt_order order, sk_slice bytes, sk_slice topic, uint64_t deadline_ms)
 {
     sk_buffer key = {0};

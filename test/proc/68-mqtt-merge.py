@@ -1,0 +1,273 @@
+# all: cuts a node off, and waits for it to notice
+"""What stored sessions, links and wills make of a gateway that is cut off and comes back, of a member that stays away, and of
+one that cannot apply."""
+import resource
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import check, expect, Playground, RespError, run, wait_for
+from mqtt import Brokers, Client, Closed, PUBACK, PUBCOMP, PUBREC, PUBREL
+from nodes import fields
+
+STORED = {"clean": False, "session": 3600}
+FLOOD = 5000  # messages of 200 bytes; the queues hold 1 MiB
+
+
+class Site:
+    """Node 3 is the gateway."""
+
+    def __init__(self, ground):
+        self.ground = ground
+        self.ports = [0] + [int(word.split(":")[1]) for word in ground.wait_line(r"^mqtt ")[1].split()[1:]]
+
+    def call(self, number, *words):
+        def answered():
+            with self.ground.client(number, 60) as client:
+                reply, = client.pipeline([words])
+            return (not isinstance(reply, RespError) or "already" in str(reply)) and [reply]
+        return wait_for(words, answered, 60, 0.1)[0]
+
+    def attached(self, number):
+        return b"mqtt_attached:1" in self.call(number, "INFO", "mqtt")
+
+    def connect(self, number, name, **options):
+        def accepted():
+            try:
+                client = Client(self.ports[number], name, **options)
+            except Closed:
+                return None
+            return not client.code and client
+        return wait_for(f"node {number} takes {name}", accepted, 60, 0.1)
+
+    def publish(self, number, topic, payload, **options):
+        def taken():
+            try:
+                return self.connect(number, "").publish(topic, payload, **options) == 0
+            except Closed:
+                return False
+        wait_for(f"{topic} is published", taken, 60)
+
+    def subscriber(self, number, name, text, qos=1):
+        client = self.connect(number, name, **STORED)
+        expect(client.subscribe(text, qos), qos)
+        return client
+
+    def wait_retained(self, topic, payload):
+        for number in 1, 2, 3:
+            wait_for((number, topic, payload), lambda: self.call(number, "MQTT", "GET", topic)[1:] == [payload.encode()], 60)
+
+
+def until(client, last):
+    heard = [client.receive().payload]
+    while heard[-1] != last:
+        heard.append(client.receive().payload)
+    return heard
+
+
+# Each story runs up to a `yield` in each phase: before the cut, just after it, once the gateway has noticed, when it is back.
+
+def a_local_session_gets_each_message_once(site):
+    valve = site.subscriber(3, "valve", "site/valve")
+    site.publish(3, "site/valve", "open")
+    expect(valve.payloads(1), ["open"])
+    valve.quiet()
+    yield
+    site.publish(3, "site/valve", "close")
+    yield
+    valve = site.connect(3, "valve", **STORED)
+    site.publish(3, "site/valve", "live")
+    expect(until(valve, "live")[-2:], ["close", "live"])
+    valve.goodbye()
+    site.publish(3, "site/valve", "away")
+    valve = site.connect(3, "valve", **STORED)
+    expect(valve.payloads(1), ["away"])
+    site.publish(3, "site/valve", "unacknowledged")
+    expect(valve.receive(ack=False).payload, "unacknowledged")
+    yield
+    expect(site.connect(3, "valve", **STORED).payloads(1), ["unacknowledged"])
+
+
+def a_session_that_moves_gets_all_again(site):
+    """It could have been sent an older message on the other node."""
+    site.subscriber(3, "rover", "site/rover").goodbye()
+    yield
+    yield
+    rover = site.connect(3, "rover", **STORED)
+    site.publish(3, "site/rover", "go")
+    expect(rover.payloads(1), ["go"])
+    rover.goodbye()
+    site.connect(1, "rover", **STORED).goodbye()
+    yield
+    expect(site.connect(3, "rover", **STORED).payloads(1), ["go"])
+
+
+def a_subscription_counts_that_the_gateway_has_not_heard_of(site):
+    yield
+    site.subscriber(1, "late", "site/late").goodbye()
+    site.publish(3, "site/late", "unnoticed")
+    yield
+    site.publish(3, "site/late", "noticed")
+    yield
+    expect(until(site.connect(2, "late", **STORED), "noticed")[-2:], ["unnoticed", "noticed"])
+
+
+def the_last_retained_message_is_the_winner(site):
+    site.subscriber(1, "dashboard", "site/lamp").goodbye()
+    site.call(1, "MQTT", "LINK", "site/lamp", "STREAM", "lamps", "MAXLEN", 10)
+    yield
+    yield
+    site.publish(3, "site/lamp", "loser", retain=True)
+    site.publish(2, "site/lamp", "winner", retain=True)
+    yield
+    expect(site.connect(1, "dashboard", **STORED).payloads(3), ["winner", "loser", "winner"])
+    expect([entry[1][3] for entry in site.call(1, "XRANGE", "lamps", "-", "+")], [b"winner", b"loser"])
+
+
+def a_will_loses_against_its_successor(site):
+    def online(number, name):
+        client = site.connect(number, name, will=(f"site/state/{name}", "offline", 1, True, {}))
+        expect(client.publish(f"site/state/{name}", "online", retain=True), 0)
+        return client
+    yield
+    yield
+    old = {name: online(3, name) for name in ("noticed", "unnoticed", "dead")}
+    successors = [online(1, name) for name in ("noticed", "unnoticed")]
+    old["noticed"].drop()
+    wait_for("the gateway publishes the will", lambda: b"offline" in site.call(3, "GET", "site/#retained/site/state/noticed"), 60)
+    yield
+    site.wait_retained("site/state/dead", "offline")
+    for name in "noticed", "unnoticed":
+        site.wait_retained(f"site/state/{name}", "online")
+    for client in successors:
+        client.quiet()
+
+
+def a_forgotten_id_begins_a_new_message(site):
+    site.subscriber(1, "billing", "meter").goodbye()
+    meter = site.connect(3, "meter", **STORED)
+    for number in 1, 2, 3:
+        meter.send(meter.publication("meter", "7", 2, number=number))
+        meter.wait(PUBREC)
+    yield
+    yield
+    expect(site.connect(3, "meter", **STORED).present, 0)
+    meter = site.connect(2, "meter", **STORED)
+    for number, payload, dup in (1, "7", 0), (2, "first try was lost", 8), (3, "7", 8), (4, "end", 0):
+        data = meter.publication("meter", payload, 2, number=number)
+        meter.send(bytes([data[0] | dup]) + data[1:])
+        meter.wait(PUBREC)
+        meter.ack(PUBREL, number)
+        meter.wait(PUBCOMP)
+    expect(until(site.connect(1, "billing", **STORED), "end"), ["7"] * 4 + ["first try was lost", "end"])
+    yield
+
+
+def readings_keep_their_time(site):
+    site.call(1, "MQTT", "LINK", "site/air", "SERIES", "air")
+    yield
+    yield
+    sensor = site.connect(3, "air")
+    for value in range(20):
+        expect(sensor.publish("site/air", value), 0)
+    seconds, micros = map(int, site.call(3, "TIME"))
+    yield
+    key, = wait_for("the series exists", lambda: site.call(1, "KEYS", "air*"), 60)
+    samples = wait_for("it has all", lambda: len(found := site.call(1, "TS.RANGE", key, "-", "+")) >= 20 and found, 60)
+    expect([float(value) for _, value in samples], list(range(20)))
+    check(samples[0][0] <= seconds * 1000 + micros // 1000 + 1, f"they have the time of the merge: {samples}")
+
+
+def a_backlog_waits_for_a_connected_subscriber(site):
+    logger = site.connect(1, "logger", window=20, **STORED)
+    logger.subscribe("site/flood")
+    site.subscriber(1, "absent", "site/flood").goodbye()  # its queue stays full, and must hold nothing up
+    yield
+    yield
+    burst(site.connect(3, "flood"), "site/flood", [str(number).ljust(200) for number in range(FLOOD)])
+    yield
+    for number in range(FLOOD):
+        expect(int(logger.receive().payload), number)
+
+
+def burst(client, topic, payloads):
+    for first in range(0, len(payloads), 100):
+        part = payloads[first:first + 100]
+        client.send(b"".join(client.publication(topic, payload, 1) for payload in part))
+        expect([client.wait(PUBACK)[2:] for _ in part], [b""] * len(part))
+
+
+def one_cut():
+    with Playground(cuts=True, settings=["--space-memory-max", "4mb"]) as ground:
+        site = Site(ground)
+        site.call(1, "SPACE", "CREATE", "site", "PREFIX", "site/", "PROTOCOL", "crdt", "OPTION", "mqtt", "yes", "memory-max", "16mb")
+        for number in 1, 2, 3:
+            site.call(number, "DEL", "site/ready")
+            wait_for("the option is known", lambda: "mqtt" in str(site.call(number, "SPACE", "INFO", "site")), 60)
+            wait_for("it attaches", lambda: site.attached(number), 60)
+        stories = [story(site) for story in (
+            a_local_session_gets_each_message_once, a_session_that_moves_gets_all_again,
+            a_subscription_counts_that_the_gateway_has_not_heard_of, the_last_retained_message_is_the_winner,
+            a_will_loses_against_its_successor, a_forgotten_id_begins_a_new_message, readings_keep_their_time,
+            a_backlog_waits_for_a_connected_subscriber)]
+
+        def phase():
+            for story in stories:
+                next(story, None)
+        phase()
+        site.call(3, "SET", "heard", "of all that")
+        wait_for("nothing is left to move", lambda: fields(spaces(site.call(3, "NODE", "STATUS"))[b"site"])["keys"] == 1, 60)
+        ground.act("cut", 3)
+        phase()
+        wait_for("the gateway gives up", lambda: not site.attached(3), 60)
+        phase()
+        ground.act("heal")
+        wait_for("the gateway attaches", lambda: site.attached(3), 60)
+        with ThreadPoolExecutor(len(stories)) as pool:  # the logger must read while the others wait for their messages
+            list(pool.map(lambda story: next(story, None), stories))
+
+
+def spaces(status):
+    return {fields(space)["name"]: space for space in fields(status)["spaces"]}
+
+
+def an_absent_member_does_not_fill_the_space():
+    with Brokers() as site:
+        site.create_space("site", "crdt", "OPTION", "mqtt", "yes", "memory-max", "512kb")
+        site.call(1, "MQTT", "LINK", "site:air", "STREAM", "recent", "MAXLEN", 10)
+        site.wait_all_serve()
+        site.end(3)
+        site.call(1, "SET", "majority", "serves")
+        sensor = site.connect(1, "sensor")
+        for first in range(0, 4000, 200):
+            burst(sensor, "site:air", range(first, first + 200))
+            wait_for("they are moved", lambda: site.spaces(1)["site"]["keys"] <= 1, 60)
+        expect(site.call(2, "XREVRANGE", "recent", "+", "-", "COUNT", 1)[0][1][3], b"3999")
+
+
+def a_node_that_cannot_apply_sends_its_clients_away():
+    with Brokers(3, ["--log-memory-max", "1mb", "--log-segment-size", "1mb"]) as site:
+        site.wait_all_serve()
+        stuck = next(number for number in (1, 2, 3) if site.spaces(number)["default"]["role"] != b"leader")
+        other = stuck % 3 + 1
+        watcher, lamp = site.connect(other, "watcher"), site.connect(stuck, "lamp", will=("state", "lost", 1, False, {}))
+        watcher.subscribe("state")
+        limit = lambda size: resource.prlimit(site.processes[stuck].pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+        limit(256 << 10)
+        for _ in range(20):
+            site.call(other, "SET", "picture", "x" * 200_000)
+        expect(lamp.reason(), 0x89)
+        expect(watcher.payloads(1), ["lost"])
+        expect(Client(site.mqtt_port(stuck), "lamp").code, 0x88)
+        limit(resource.RLIM_INFINITY)
+        site.wait_all_serve()
+
+
+def main():
+    signal.signal(signal.SIGXFSZ, lambda *_: None)
+    with ThreadPoolExecutor(2) as pool:
+        others = pool.submit(lambda: (an_absent_member_does_not_fill_the_space(), a_node_that_cannot_apply_sends_its_clients_away()))
+        one_cut()
+        others.result()
+
+
+run(main)
