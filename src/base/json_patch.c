@@ -156,16 +156,16 @@ void sk_json_merge(sk_buffer *out, sk_slice target, sk_slice patch)
 // ---- Comparing ----
 
 // 0.DIGITS times ten to the power of `exponent`. The digits may have a point among them, and no zero at either end.
-typedef struct decimal {
+typedef struct scientific {
     bool negative;
     sk_slice digits; // none: zero
     int64_t exponent;
-} decimal;
+} scientific;
 
 // False: its exponent is absurd.
-static bool read_decimal(sk_slice number, decimal *out)
+static bool read_scientific(sk_slice number, scientific *out)
 {
-    *out = (decimal){.negative = number.data[0] == '-'};
+    *out = (scientific){.negative = number.data[0] == '-'};
     size_t begin = out->negative, end = begin;
     while (end < number.size && (number.data[end] | 0x20) != 'e') end++;
     for (size_t at = end + 1; at < number.size; at++) {
@@ -183,8 +183,8 @@ static bool read_decimal(sk_slice number, decimal *out)
 // Exactly, since a double would take two long ids for one.
 static bool numbers_equal(sk_slice first, sk_slice second)
 {
-    decimal a, b;
-    if (!read_decimal(first, &a) || !read_decimal(second, &b)) return false;
+    scientific a, b;
+    if (!read_scientific(first, &a) || !read_scientific(second, &b)) return false;
     if (!a.digits.size || !b.digits.size) return a.digits.size == b.digits.size;
     size_t i = 0, k = 0;
     for (; i < a.digits.size && k < b.digits.size; i++, k++) {
