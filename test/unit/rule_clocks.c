@@ -116,6 +116,19 @@ static void seconds_of_next_year(void **state)
     EVENTS("fa");
 }
 
+static void the_clock_is_corrected_before_the_step(void **state)
+{
+    create("ABOVE 90");
+    readings(2, 0, 20);
+    MUST("RULE PAUSE r");
+    site.error_ms = YEAR;
+    readings(1, YEAR, 95);
+    site.error_ms = 0;
+    if (*(const char *)*state) readings(2, 0, 20);
+    MUST("RULE RESUME r");
+    EVENTS(*(const char *)*state ? "fr" : "f");
+}
+
 static void a_late_sample_has_its_alarm(void **state)
 {
     create("ABOVE 90");
@@ -214,6 +227,8 @@ int main(void)
         TEST(a_devices_clock_is_wrong, WINDOWS),
         TEST(seconds_of_next_year, "ABOVE 90 IDLE 30000"),
         TEST(seconds_of_next_year, WINDOWS " IDLE 30000"),
+        TEST(the_clock_is_corrected_before_the_step, ""),
+        TEST(the_clock_is_corrected_before_the_step, "and more samples come"),
         TEST(a_late_sample_has_its_alarm, ""),
         TEST(a_forecast_waits_for_its_time, ""),
         TEST(idle_counts_from_the_arrival, ""),

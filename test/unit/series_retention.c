@@ -32,6 +32,29 @@ static void a_clock_that_is_ahead_erases_nothing(void **state)
     assert_int_equal(samples(), 4004);
 }
 
+static void nor_in_a_mergeable_space(void **state)
+{
+    MUST("SPACE CREATE merged PREFIX m: PROTOCOL crdt");
+    wait_ms(1000);
+    fill("m:s", 30 * DAY, 1000);
+    site.error_ms = YEAR;
+    wait_ms(MINUTE);
+    MUST("TS.ADD m:s * 21");
+    wait_ms(MINUTE);
+    site.error_ms = 0;
+    wait_ms(1000);
+    assert_int_equal(field_of("TS.INFO m:s", "totalSamples"), 1001);
+
+    // A leap that lasts is believed.
+    int64_t before = field_of("SPACE INFO merged", "bytes");
+    site.error_ms = 2 * YEAR;
+    MUST("SET m:a 1");
+    wait_ms(61 * MINUTE);
+    MUST("SET m:a 2");
+    wait_ms(1000);
+    assert_true(field_of("SPACE INFO merged", "bytes") < before - 1000);
+}
+
 static void an_uplink_sends_what_shows_again(void **state)
 {
     MUST("UPLINK CREATE u SERIES");
@@ -131,7 +154,7 @@ int main(void)
         TEST(a_clock_that_is_ahead_erases_nothing), TEST(an_uplink_sends_what_shows_again),
         TEST(a_clock_that_is_behind_drops_nothing), TEST(in_1970_time_goes_on_from_the_log),
         TEST(what_is_spared_goes_in_time),          TEST(a_longer_retention_shows_nothing_again),
-        TEST(a_full_space_admits_what_frees_room),
+        TEST(a_full_space_admits_what_frees_room),  TEST(nor_in_a_mergeable_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,8 +22,11 @@ typedef struct sk_own_wall {
     int64_t ahead_ms;  // wall clock minus monotonic clock, at the last reading
     uint32_t sets;     // how often the wall clock has jumped since the start
     sk_ns warned;      // when we last logged that it is wrong; 0: never
-    int64_t logged_ms; // the default space's agreed time of day minus the monotonic clock, if `is_logged`
+    int64_t logged_ms; // the default space's time of day minus the monotonic clock, if `is_logged`
     bool is_logged;
+    int64_t settled_ms; // the same for sk_wall.settled_ms, if `has_settled`
+    bool has_settled;
+    sk_ns leapt_at; // when the majority's time left that behind; 0: it has not
 } sk_own_wall;
 
 typedef struct sk_peer_wall {

@@ -81,15 +81,36 @@ static sk_wall by_clocks(sk_members *members)
 
 void sk_wall_logged(sk_members *members, int64_t wall_ms)
 {
+    if (wall_ms < (int64_t)SK_WALL_BEGIN_MS) return;
     members->wall.logged_ms = wall_ms - (int64_t)(members->env->now / SK_MS);
     members->wall.is_logged = true;
+}
+
+// What is erased by this time stays erased, so a leap must last. At a start, one from the log's time is a leap too.
+static uint64_t settle(sk_members *members, uint64_t sure_ms)
+{
+    const int64_t leap_ms = 24 * 60 * 60 * 1000;
+    const sk_ns probation = 3600 * SK_S;
+    sk_own_wall *own = &members->wall;
+    int64_t running_ms = (int64_t)(members->env->now / SK_MS), ahead_ms = (int64_t)sure_ms - running_ms;
+    if (sure_ms < SK_WALL_BEGIN_MS) return sure_ms;
+    if (!own->has_settled) own->settled_ms = own->is_logged ? own->logged_ms : ahead_ms;
+    own->has_settled = true;
+    if (!own->leapt_at) own->leapt_at = members->env->now;
+    if (ahead_ms - own->settled_ms <= leap_ms || members->env->now >= own->leapt_at + probation) {
+        own->settled_ms = ahead_ms;
+        own->leapt_at = 0;
+    }
+    return (uint64_t)(own->settled_ms + running_ms);
 }
 
 sk_wall sk_wall_look(sk_members *members)
 {
     sk_wall wall = by_clocks(members);
+    wall.settled_ms = settle(members, wall.sure_ms);
     int64_t logged_ms = members->wall.logged_ms + (int64_t)(members->env->now / SK_MS);
-    if (wall.now_ms < SK_WALL_BEGIN_MS && members->wall.is_logged && logged_ms >= (int64_t)SK_WALL_BEGIN_MS)
-        wall.now_ms = (uint64_t)logged_ms;
+    if (!members->wall.is_logged) return wall;
+    if (wall.now_ms < SK_WALL_BEGIN_MS) wall.now_ms = (uint64_t)logged_ms;
+    if (wall.earliest_ms < SK_WALL_BEGIN_MS) wall.earliest_ms = (uint64_t)logged_ms;
     return wall;
 }

@@ -8,7 +8,7 @@
 //   most   a majority has not passed this time
 //
 // A gateway without a clock battery starts in 1970. While `now` would be so certainly wrong, it goes on from the last
-// time that a majority has agreed on in the default space's log, as that space's own time does.
+// time in the default space's log, as that space's own time does.
 //
 // Members that we have not heard from since our start do not count.
 //
@@ -33,6 +33,7 @@ typedef struct sk_wall {
     uint64_t now_ms;
     uint64_t sure_ms; // 0: fewer than a majority are known
     uint64_t most_ms;
+    uint64_t settled_ms;  // as sure_ms, but it follows a leap of more than a day only when that has lasted for an hour
     uint64_t earliest_ms; // of the known clocks that are set at all: no deadline ends early by it
     bool agreed;          // a majority is known, and sure_ms and most_ms are close and in range
     bool own_wrong;       // a majority contradicts our clock

@@ -80,8 +80,9 @@ static void forget_offsets_to(sk_space_clock *clock, uint64_t position)
 
 static void tell_members(const sk_space_clock *clock)
 {
-    if (clock->id == SK_SPACE_DEFAULT && clock->offset.source == SK_OFFSET_AGREED)
-        sk_wall_logged(clock->members, (int64_t)sk_space_clock_now(clock) + clock->offset.ms);
+    sk_wall_offset offset = last_offset(clock);
+    if (clock->id != SK_SPACE_DEFAULT || offset.source == SK_OFFSET_NONE) return;
+    sk_wall_logged(clock->members, (int64_t)sk_space_clock_now(clock) + offset.ms);
 }
 
 void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t epoch)
@@ -104,10 +105,12 @@ void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_rec
     if (record->kind != SK_RECORD_ENTRY || !sk_envelope_peek(record->payload, &envelope.flags, &envelope.clock_ms))
         return;
     hear(clock, record->epoch, envelope.clock_ms);
+    if (!(envelope.flags & SK_ENVELOPE_OFFSET)) tell_members(clock);
     if (!(envelope.flags & SK_ENVELOPE_OFFSET) || record->position <= applied) return;
     if (sk_envelope_read(record->payload, &envelope) < 0) return;
     *(logged_offset *)sk_ring_push(&clock->offsets) = (logged_offset){record->position, offset_of(&envelope)};
     if (record->epoch == clock->heard_epoch) clock->astray = false;
+    tell_members(clock);
 }
 
 void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epoch, const sk_envelope *envelope)

@@ -169,6 +169,7 @@ void sk_run_ts_ingest(sk_command_call *call)
         const char *error = open_for_batch(&writes, call->argv[i], &batch.head), *first = error;
         size_t refused = error ? batch.count : 0;
         if (!error) writes.writer.is_history = batch.head.is_history;
+        if (!error) writes.writer.has_arrival_times |= batch.head.timing.step_ms != 0;
         sk_free_times times = {.timing = batch.head.timing};
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample); sk_keyspace_pace(call->keyspace, 1)) {
             sample.time = sk_free_time(&times, &writes.writer, sample.time);

@@ -147,6 +147,7 @@ static const char *open_series(adder *self, sk_slice key, const sk_series_card *
     self->series = card.series;
     if (card.series.settings.retention_ms) sk_series_get(&store, key, &self->series);
     id_of(self, 0, id);
+    store.clock_ms = 0; // a tail that has expired but is still there may have done so by a wrong clock
     self->count = sk_slice_read(&store, sk_slice_key(&call->mergespace->more, key, id), self->tail);
     self->key = key;
     self->is_open = true;

@@ -74,26 +74,26 @@ static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice k
 
 // ---- Single samples that are behind the rule ----
 
-// Not if it is old, or belongs to an alarm that the sample before it has had.
-static bool late_one_counts(const sk_rule_view *view, sk_sample sample)
+// Not if it is old and has a time of its own, or belongs to an alarm that the sample before it has had.
+static bool late_one_counts(const sk_rule_view *view, const sk_series_event *event, sk_sample sample)
 {
     const sk_rule *rule = view->rule;
     sk_sample before;
-    if (!rule->threshold || sample.time + DAY_MS < view->track->seen) return false;
+    if (!rule->threshold || (!event->has_arrival_times && sample.time + DAY_MS < view->track->seen)) return false;
     if (!sk_rule_crosses(rule, false, sample.value) || !sample.time) return true;
     return !sk_series_last_until(view->reader, sample.time - 1, &before) || !sk_rule_crosses(rule, false, before.value);
 }
 
 // True: it is the present value, and not late.
-static bool take_sample(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key, sk_sample sample,
-                        uint64_t after)
+static bool take_sample(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
+                        sk_sample sample, uint64_t after)
 {
     sk_rule_track *track = view->track;
     if (sample.time >= reached(view)) return false;
     bool is_late = !(track->flags & SK_TRACK_SET_BACK) || sample.time <= track->seen;
     if (!is_late) track->seen = sample.time;
-    if (is_late && !late_one_counts(view, sample)) return false;
-    return enqueue(editor, view, key, (sk_rule_arrival){sample, after, is_late}) && !is_late;
+    if (is_late && !late_one_counts(view, event, sample)) return false;
+    return enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, is_late}) && !is_late;
 }
 
 // Returns how many are not late.
@@ -103,14 +103,13 @@ static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, c
     uint64_t taken = 0;
     bool listed_all = event->kind == SK_SERIES_LATE && event->listed < SK_SERIES_LISTED_MAX;
     if (listed_all || sk_series_count(event->series, event->from, event->to) != event->count) {
-        for (size_t i = 0; i < event->listed; i++)
-            taken += take_sample(editor, view, event->key, event->list[i], after);
+        for (size_t i = 0; i < event->listed; i++) taken += take_sample(editor, view, event, event->list[i], after);
         return taken;
     }
     uint64_t to = event->to < reached(view) ? event->to : reached(view) - 1;
     for (sk_sample sample = {.time = event->from};
          sk_series_first_from(view->reader, sample.time, &sample) && sample.time <= to; sample.time++)
-        taken += take_sample(editor, view, event->key, sample, after);
+        taken += take_sample(editor, view, event, sample, after);
     return taken;
 }
 
@@ -122,6 +121,22 @@ static bool keeps_pace(const sk_rule_view *view, uint64_t time)
     uint64_t passed = view->clock_ms - track->written_at, moved = time - track->written;
     return track->written_at && passed >= PACE_MS && time > track->written && moved >= passed / 2 &&
            moved <= 2 * passed;
+}
+
+// Samples that only waited for the leader's step, or a moment for their time, would now wait for the wrong time to come again.
+static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_rule_track *track = view->track;
+    uint64_t until = (track->seen > sk_rule_series_now(view) ? track->seen : sk_rule_series_now(view)) + NEAR_MS;
+    sk_sample last;
+    if (view->rule->window_ms || !sk_rule_has_windows(view->rule)) return;
+    if (!sk_series_last_until(view->reader, until, &last) || last.time < reached(view)) return;
+    for (sk_sample sample = {.time = reached(view)};
+         sk_series_first_from(view->reader, sample.time, &sample) && sample.time <= last.time; sample.time++) {
+        bool is_new = sample.time >= event->from && sample.time <= event->to;
+        if (!is_new && !enqueue(editor, view, event->key, (sk_rule_arrival){.sample = sample})) break;
+    }
+    track->next = sk_rule_first_end(view->rule, last.time + 1);
 }
 
 static void set_back(const sk_rule_view *view, uint64_t time)
@@ -144,7 +159,7 @@ static void skip_old_windows(const sk_rule_view *view, uint64_t time)
         track->next = end;
 }
 
-static void follow_clock(const sk_rule_view *view, const sk_series_event *event)
+static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
     uint64_t time = event->to, wall_ms = view->wall_ms;
@@ -155,6 +170,7 @@ static void follow_clock(const sk_rule_view *view, const sk_series_event *event)
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
         follows = is_present ? track->seen > wall_ms : in_1970 || (paced && time + NEAR_MS < track->seen);
+        if (follows) queue_unjudged(editor, view, event);
         if (follows) set_back(view, event->from);
     } else if (track->flags & SK_TRACK_SET_BACK) {
         if (!single) skip_old_windows(view, event->from);
@@ -202,7 +218,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     }
     uint64_t after = track->seen;
     note_presence(view, event);
-    follow_clock(view, event);
+    follow_clock(editor, view, event);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
     uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;
     sk_rule_count_add(editor, view->rule->name, SK_RULE_INPUTS, taken);

@@ -100,6 +100,8 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
     bool set_back = has(view, SK_TRACK_SET_BACK);
     uint64_t newest = set_back ? track->seen : view->reader->series->newest.time;
     uint64_t closes = sk_rule_window_closes(rule, end);
+    // The clock has been there already, and may be set back before the leader's step.
+    if (view->level >= SK_LEVEL_4 && closes <= newest && closes <= track->seen) return 0;
     if (closes <= newest) return less(closes, track->ahead);
     if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return SK_RULE_NEVER;
     if (set_back && less(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;

@@ -304,6 +304,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.wall_ms = writer->wall_ms;
     event.level = writer->level;
     event.is_history = writer->is_history;
+    event.has_arrival_times = writer->has_arrival_times;
     event.list = writer->listed;
     sk_series_tell(writer->keyspace, &event);
 }

@@ -15,11 +15,11 @@ typedef struct sk_series_writer {
     sk_branch *branch;
     sk_series series; // its settings may be changed
     uint64_t wall_ms;
-    unsigned level;              // of the entry; 0 after opening
-    bool is_history;             // see batch.h
-    bool spares;                 // see retention.h
-    uint64_t returned_end;       // the horizon was here, and has moved back
-    sk_series_event added, late; // not told yet
+    unsigned level;                     // of the entry; 0 after opening
+    bool is_history, has_arrival_times; // see batch.h
+    bool spares;                        // see retention.h
+    uint64_t returned_end;              // the horizon was here, and has moved back
+    sk_series_event added, late;        // not told yet
     size_t tail_count, chunk_count, rule_count;
     uint64_t chunk_key;
     bool chunk_is_stored, chunk_changed;
