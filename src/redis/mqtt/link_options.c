@@ -268,7 +268,8 @@ const char *sk_readings_link_spell(sk_buffer *out, unsigned level, size_t argc, 
     const char *error = NULL;
     size_t at = OPTIONS_AT;
     for (typed one; !error && take_typed(argc, argv, &at, &one);) error = gather(&all, level, one);
-    if (!error && at < argc && (!sk_slice_equal_nocase(argv[at], "labels") || ++at == argc)) error = SK_ERR_SYNTAX;
+    if (!error && at < argc && (!sk_slice_equal_nocase(argv[at], "labels") || at + 1 == argc)) error = SK_ERR_SYNTAX;
+    at += at < argc;
     if (!error && !all.time.size && sk_link_zone_at(argc, argv))
         error = "ERR ZONE needs TIME, the field that it is for";
     if (!error)
