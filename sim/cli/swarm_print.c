@@ -11,7 +11,7 @@ static void print_time(FILE *out, const char *name, sk_ns time)
 
 static void print_site(FILE *out, const sim_swarm *swarm)
 {
-    static const char *const scenes[] = {"", " stuck-disk", " absent-node", " backlog"};
+    static const char *const scenes[] = {"", " stuck-disk", " absent-node", " flood", " backlog"};
     const sim_swarm_site *site = &swarm->site;
     fprintf(out, "\n  site: padding=%" PRIu32 "%s%s%s%s%s%s%s%s%s%s", site->padding, site->json ? " json" : "",
             site->retention ? " retention" : "", site->edge_topics ? " edge-topics" : "", site->wills ? " wills" : "",

@@ -82,9 +82,10 @@ static void draw_sensor(sim_sensors *sensors, sensor *one)
     one->stored = draw(sensors, 2) || one->qos == 2 || subscribes(one);
     one->registered = !one->number && sim_swarm_has_place(swarm, SIM_PLACE_TWIN);
     one->reuses_ids = draw(sensors, 2);
-    one->edge = swarm->site.edge_topics ? edge[swarm->site.scene == SIM_SCENE_ABSENT_NODE ? 2 : draw(sensors, 3)] : 0;
+    one->edge = swarm->site.edge_topics ? edge[swarm->site.scene > SIM_SCENE_STUCK_DISK ? 2 : draw(sensors, 3)] : 0;
     one->restless = swarm->site.scene && subscribes(one) ? 0 : restless[draw(sensors, 4)];
     one->gateway = 1 + draw(sensors, sensors->world->computer_count);
+    if (swarm->site.scene == SIM_SCENE_FLOOD) one->gateway = subscribes(one) ? 1 : sensors->world->computer_count;
 }
 
 sim_sensors *sim_sensors_open(sim_connections *connections, uint32_t client)

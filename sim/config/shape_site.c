@@ -40,22 +40,26 @@ static void draw_parts(sim_swarm_site *site, sk_prng *prng)
     site->padding = one_of(prng, 0, 0, 150);
 }
 
-// A space has room for all that stays in it. What passes through it, the queues and a trimmed stream, may not fit.
+// A space has room for all that stays in it. What passes through it, a trimmed stream or an absent subscriber's backlog,
+// may not fit. The queues' quarter does hold what all sensors have unacknowledged, and what they send until a node
+// notices that it is cut off: a slower subscriber would lose to that bound as an absent one does.
 static void draw_memory(sim_swarm *swarm, sk_prng *prng)
 {
     sim_swarm_site *site = &swarm->site;
     uint32_t stream = site->padding ? 192 << 10 : 64 << 10, rest = one_of(prng, 48 << 10, 64 << 10, 128 << 10);
+    if (site->places & (PLACE(SUBSCRIBER_A) | PLACE(SUBSCRIBER_B) | PLACE(GROUP)))
+        rest = site->padding ? 256 << 10 : 128 << 10;
     swarm->space_memory_max = rest + (site->places & PLACE(STREAM) && !site->uplink ? stream : 0);
     site->far_memory_max = (64 << 10) + (site->places & PLACE(FAR_STREAM) ? stream : 0);
     site->edge_memory_max = 512 << 10;
 }
 
-// Nothing is full in the last two scenes.
+// Nothing is full in the later scenes.
 static void draw_scene(sim_swarm *swarm, sk_prng *prng)
 {
     sim_swarm_site *site = &swarm->site;
     enum sim_scene scene = (enum sim_scene)sk_prng_between(prng, SIM_SCENE_STUCK_DISK, SIM_SCENE_BACKLOG);
-    if (!percent(prng, 10) || swarm->node_count < 3 || swarm->preset.failure != SIM_FAILURE_DRAWN) return;
+    if (!percent(prng, 12) || swarm->node_count < 3 || swarm->preset.failure != SIM_FAILURE_DRAWN) return;
     site->scene = scene;
     site->places |= PLACE(SUBSCRIBER_A);
     if (scene == SIM_SCENE_STUCK_DISK) return;
@@ -63,10 +67,10 @@ static void draw_scene(sim_swarm *swarm, sk_prng *prng)
     *site = (sim_swarm_site){.on = true,
                              .scene = scene,
                              .places = PLACE(SUBSCRIBER_A) | (absent ? PLACE(STREAM) : 0),
-                             .edge_topics = absent,
+                             .edge_topics = scene != SIM_SCENE_BACKLOG,
                              .far_memory_max = site->far_memory_max,
-                             .edge_memory_max = 32 << 10};
-    swarm->space_memory_max = 2 << 20;
+                             .edge_memory_max = absent ? 32 << 10 : site->edge_memory_max};
+    swarm->space_memory_max = scene == SIM_SCENE_FLOOD ? 32 << 10 : 2 << 20;
 }
 
 // None of them destroys what only one disk has, which a crdt space does not promise to survive.
@@ -112,6 +116,7 @@ static void draw_faults(sim_swarm *swarm, sk_prng *prng)
     }
     swarm->fault[SIM_FAULT_DISK_FULL] |= scene == SIM_SCENE_STUCK_DISK;
     swarm->fault[SIM_FAULT_KILL] |= scene == SIM_SCENE_ABSENT_NODE;
+    swarm->fault[SIM_FAULT_NET_ISOLATE] |= scene == SIM_SCENE_FLOOD;
     swarm->phase_count = 2;
     swarm->phases[0] = (sim_swarm_phase){.length = 500 * SK_MS};
     swarm->phases[1] = (sim_swarm_phase){.length = sk_prng_between(prng, 6 * SK_S, 9 * SK_S), .storm = true};

@@ -113,6 +113,7 @@ enum sim_scene {
     SIM_SCENE_STORM,
     SIM_SCENE_STUCK_DISK,  // one disk takes no writes
     SIM_SCENE_ABSENT_NODE, // while the crdt space is small
+    SIM_SCENE_FLOOD,       // the last node is cut off, and its spool grows beyond the queues' bound
     SIM_SCENE_BACKLOG,     // the first subscriber is away, and its backlog grows beyond client-output-max
 };
 

@@ -359,7 +359,7 @@ static bool are_queues_full(const sim_conservation *books)
         bool waits = false;
         for (enum sim_place place = SIM_PLACE_SUBSCRIBER_A; place <= SIM_PLACE_GROUP; place++)
             waits |= !at->copies[place] && at->acknowledged_ms && bound_for(books, at) >> place & 1;
-        bytes += waits ? swarm->site.padding + QUEUED_BYTES_MAX : 0;
+        bytes += waits ? (is_once(at) ? 1 : at->sends) * (swarm->site.padding + QUEUED_BYTES_MAX) : 0;
     }
     return bytes > swarm->space_memory_max / 4 / 2;
 }

@@ -56,6 +56,8 @@ static bool set_scene(sim_nemesis *nemesis, enum sim_fault fault)
     unsigned writes = 1u << SK_DISK_WRITE | 1u << SK_DISK_CREATE;
     if (nemesis->world->faults[fault]) return false;
     if (fault == SIM_FAULT_KILL) sim_computer_kill(computer, false);
+    else if (fault == SIM_FAULT_NET_ISOLATE)
+        sim_nemesis_cut_off(nemesis, 1u << nemesis->world->computer_count, 10 * SK_S);
     else sim_disk_rule(computer->drive, SIM_DISK_FAIL, writes, 1, SIM_DISK_FOREVER, SK_ENOSPC);
     return true;
 }
