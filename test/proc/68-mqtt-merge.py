@@ -1,13 +1,16 @@
 # all: cuts a node off, and waits for it to notice
-"""What stored sessions, links and wills make of a gateway that is cut off and comes back, of a member that stays away, and of
-one that cannot apply."""
+"""What stored sessions, links and wills make of a gateway that is cut off and comes back, of a member that stays away, of
+one that cannot apply, and of a new one."""
+import os
+import re
 import resource
+import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import check, expect, Playground, RespError, run, wait_for
+from harness import check, expect, Playground, RespError, run, SKEIND, wait_for
 from mqtt import Brokers, Client, Closed, PUBACK, PUBCOMP, PUBREC, PUBREL
-from nodes import fields
+from nodes import fields, skein
 
 STORED = {"clean": False, "session": 3600}
 FLOOD = 5000  # messages of 200 bytes; the queues hold 1 MiB
@@ -111,6 +114,24 @@ def a_subscription_counts_that_the_gateway_has_not_heard_of(site):
     expect(until(site.connect(2, "late", **STORED), "noticed")[-2:], ["unnoticed", "noticed"])
 
 
+def a_subscription_from_the_cut_lasts(site):
+    site.subscriber(3, "hub", "site/hub/old").goodbye()
+    yield
+    yield
+    hub = site.subscriber(3, "hub", "site/hub/new")
+    hub.subscribe("site/hub/brief")
+    hub.unsubscribe("site/hub/brief")
+    hub.goodbye()
+    yield
+    hub = site.connect(3, "hub", **STORED)
+    expect(hub.present, 1)
+    hub.subscribe("site/hub/logged")  # and so is all before it
+    hub.goodbye()
+    for name in "brief", "new":
+        site.publish(3, f"site/hub/{name}", name)
+    expect(site.connect(1, "hub", **STORED).payloads(1), ["new"])
+
+
 def the_last_retained_message_is_the_winner(site):
     site.subscriber(1, "dashboard", "site/lamp").goodbye()
     site.call(1, "MQTT", "LINK", "site/lamp", "STREAM", "lamps", "MAXLEN", 10)
@@ -206,7 +227,7 @@ def one_cut():
             wait_for("it attaches", lambda: site.attached(number), 60)
         stories = [story(site) for story in (
             a_local_session_gets_each_message_once, a_session_that_moves_gets_all_again,
-            a_subscription_counts_that_the_gateway_has_not_heard_of, the_last_retained_message_is_the_winner,
+            a_subscription_counts_that_the_gateway_has_not_heard_of, a_subscription_from_the_cut_lasts, the_last_retained_message_is_the_winner,
             a_will_loses_against_its_successor, a_forgotten_id_begins_a_new_message, readings_keep_their_time,
             a_backlog_waits_for_a_connected_subscriber)]
 
@@ -262,12 +283,43 @@ def a_node_that_cannot_apply_sends_its_clients_away():
         site.wait_all_serve()
 
 
+def a_new_node_keeps_what_it_cannot_judge():
+    """Its files may not be as large as the default space's snapshot, so it has only the topics' space."""
+    with Brokers(3, ["--snapshot-bytes", "1mb", "--log-size-max", "2mb", "--log-segment-size", "256kb", "--log-memory-max", "256kb"]) as site:
+        site.create_space("site", "crdt", "OPTION", "mqtt", "yes")
+        site.wait_all_serve()
+        logger = site.connect(1, "logger", **STORED)
+        logger.subscribe("site:air")
+        logger.goodbye()
+        for number in range(24):
+            site.call(1, "SET", f"history{number % 12}", os.urandom(200_000))
+        limited = site.path("limited")
+        with open(limited, "w") as script:
+            script.write(f'#!/bin/bash\ntrap "" XFSZ\nulimit -S -f 1024\nexec {SKEIND} "$@"\n')
+        os.chmod(limited, 0o700)
+        site.end(3)
+        shutil.rmtree(site.path(3))
+        site.call(1, "SET", "majority", "serves")
+        token = re.search(r"--token (\S+)", skein("member", "replace", 3, "--addr", site.address(1)))[1]
+        site.start(3, "--join", site.address(1), "--token", token, program=limited)
+
+        def taken():
+            try:
+                sensor = Client(site.mqtt_port(3), "sensor")
+                return not sensor.code and sensor.publish("site:air", "early") == 0
+            except Closed:
+                return False
+        wait_for("the new node takes a message", taken, 60, 0.1)
+        check("serving MQTT" not in site.log(3), "the new node has caught up")
+        resource.prlimit(site.processes[3].pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
+        expect(site.connect(1, "logger", **STORED).payloads(1), ["early"])
+
+
 def main():
     signal.signal(signal.SIGXFSZ, lambda *_: None)
     with ThreadPoolExecutor(2) as pool:
-        others = pool.submit(lambda: (an_absent_member_does_not_fill_the_space(), a_node_that_cannot_apply_sends_its_clients_away()))
-        one_cut()
-        others.result()
+        list(pool.map(lambda test: test(), (one_cut, an_absent_member_does_not_fill_the_space,
+                                            a_node_that_cannot_apply_sends_its_clients_away, a_new_node_keeps_what_it_cannot_judge)))
 
 
 run(main)

@@ -7,6 +7,7 @@
 #include "node/client/rights.h"
 #include "node/env/secret.h"
 #include "node/mqtt/budget.h"
+#include "node/mqtt/added.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/cut_off.h"
 #include "node/mqtt/lanes.h"
@@ -275,6 +276,7 @@ static void load_session(sk_mqtt_connection *connection, const sk_mqtt_session *
     }
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(UNRELEASED, session->number), 1); sk_mqtt_scan_next(&scan);)
         sk_mqtt_unreleased_add(connection, (uint16_t)scan.number);
+    sk_mqtt_added_resume(connection, session);
     sk_mqtt_outbox_load(connection, session);
     sk_client_memory_count(connection->client);
 }

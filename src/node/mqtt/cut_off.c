@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "node/members/wall.h"
+#include "node/mqtt/added.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/owner.h"
 #include "node/mqtt/publish.h"
@@ -29,6 +30,7 @@ static void recall_subscriptions(sk_mqtt_connection *connection)
         if (!sk_prefix_begins(sk_slice_text("$share/"), scan.name))
             sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
     }
+    sk_mqtt_added_resume(connection, &session);
     sk_mqtt_reader_open(connection, &session);
     sk_mqtt_replay_begin(connection->reader);
 }

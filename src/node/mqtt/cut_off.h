@@ -1,6 +1,6 @@
 // Connections to a node that is not attached. It takes them only if a mergeable space has topics (merged.h), and closes
-// them when it attaches. They have no row: their subscriptions and their will end with them. One that asks for a
-// stored session is told that there is none, but gets its subscriptions and reads the spool (replay.h).
+// them when it attaches. They have no row: their will ends with them. One that asks for a stored session is told
+// that there is none, but gets its subscriptions, reads the spool (replay.h), and may add to them (added.h).
 //
 // The client may have moved to another node long before this one notices that it is gone. So its will counts from its
 // connection's last word, and loses against whatever the same client id has retained on the topic since: here if this

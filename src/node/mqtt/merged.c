@@ -212,9 +212,9 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
 void sk_mqtt_merged_init(sk_broker *broker)
 {
     sk_mqtt_merged *merged = &broker->merged;
-    sk_tree *trees[] = {&broker->local.merged, &merged->spool,       &merged->reused,
-                        &merged->passed,       &merged->pace.floors, &merged->told,
-                        &merged->doubts,       &merged->sessions,    &merged->received};
+    sk_tree *trees[] = {&broker->local.merged, &merged->spool, &merged->reused, &merged->passed,
+                        &merged->pace.floors,  &merged->told,  &merged->doubts, &merged->sessions,
+                        &merged->received,     &merged->added};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_init(trees[i], &broker->garbage);
     sk_list_init(&merged->behind);
 }
@@ -224,7 +224,8 @@ void sk_mqtt_merged_deinit(sk_broker *broker)
     sk_mqtt_merged *merged = &broker->merged;
     sk_mqtt_spool_forget(broker);
     sk_mqtt_pace_end(broker);
-    sk_tree *trees[] = {&broker->local.merged, &merged->told, &merged->doubts, &merged->sessions, &merged->received};
+    sk_tree *trees[] = {&broker->local.merged, &merged->told,     &merged->doubts,
+                        &merged->sessions,     &merged->received, &merged->added};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_drop(trees[i]);
     sk_buffer *buffers[] = {&merged->spaces, &merged->moving, &merged->free_keys, &merged->unsure.held,
                             &merged->unsure.read.reply};

@@ -10,6 +10,7 @@
 //   cut_off.h    connections to a node that is not attached
 //   unsure.h     a subscription that this node has not heard of yet
 //   replay.h     stored sessions on a node that is cut off; received.h, so that they do not get the same again
+//   added.h      what they subscribe to there
 //   restate.h    a retained message that has lost by the time it is logged
 //   pace.h       more than the queues can hold
 //

@@ -8,21 +8,21 @@ enum { RECEIVED_MAX = 256 * 1024 }; // messages of all sessions, about 8 MB; lat
 static const sk_ns kept_time = 3600 * SK_S; // after attaching
 
 // In merged.sessions, by the session's number.
-typedef struct note {
+typedef struct session_note {
     uint64_t generation; // of its last connection, as far as this node knows
     uint64_t through;    // it has finished with its queue up to this sequence
     uint64_t tag;        // begins its keys in merged.received
     uint64_t count;      // of its messages there
     sk_mqtt_place place; // it has finished with this node's spool up to here
-} note;
+} session_note;
 
-typedef struct delivery {
+typedef struct open_delivery {
     uint64_t hash, id;
-} delivery;
+} open_delivery;
 
 #define KEY(tag, hash) sk_slice_make((const uint64_t[]){(tag), (hash)}, 2 * sizeof(uint64_t))
 
-static bool note_get(const sk_broker *broker, uint64_t session, note *out)
+static bool note_get(const sk_broker *broker, uint64_t session, session_note *out)
 {
     sk_value value;
     if (!sk_tree_get(&broker->merged.sessions, sk_slice_make(&session, sizeof session), &value)) return false;
@@ -30,17 +30,18 @@ static bool note_get(const sk_broker *broker, uint64_t session, note *out)
     return true;
 }
 
-static void note_put(sk_broker *broker, uint64_t session, const note *one)
+static void note_put(sk_broker *broker, uint64_t session, const session_note *one)
 {
     sk_tree_put(&broker->merged.sessions, sk_slice_make(&session, sizeof session),
                 (sk_value){.bytes = sk_slice_make(one, sizeof *one)});
 }
 
 // `before`: a generation that this one has followed at once.
-static note note_for(sk_broker *broker, uint64_t session, uint64_t generation, uint64_t before)
+static session_note note_for(sk_broker *broker, uint64_t session, uint64_t generation, uint64_t before)
 {
-    note one;
-    if (!note_get(broker, session, &one) || (one.generation != generation && one.generation != before)) one = (note){0};
+    session_note one;
+    if (!note_get(broker, session, &one) || (one.generation != generation && one.generation != before))
+        one = (session_note){0};
     if (!one.count) one.tag = ++broker->merged.tags;
     one.generation = generation;
     return one;
@@ -75,7 +76,7 @@ void sk_mqtt_received_note_progress(sk_broker *broker)
             !sk_mqtt_session_get(broker->keyspace, connection->id, &session) ||
             session.generation != connection->generation)
             continue;
-        note one = note_for(broker, session.number, connection->generation, connection->contended);
+        session_note one = note_for(broker, session.number, connection->generation, connection->contended);
         if (!connection->outbox.flights.count && connection->outbox.sent > one.through)
             one.through = connection->outbox.sent;
         note_put(broker, session.number, &one);
@@ -84,7 +85,10 @@ void sk_mqtt_received_note_progress(sk_broker *broker)
 
 sk_ns sk_mqtt_received_deadline(const sk_broker *broker)
 {
-    return broker->life && broker->merged.sessions.count ? broker->attached_at + kept_time : SK_NEVER;
+    return broker->life &&
+                   (broker->merged.sessions.count || broker->merged.received.count || broker->merged.added.count)
+               ? broker->attached_at + kept_time
+               : SK_NEVER;
 }
 
 void sk_mqtt_received_turn(sk_broker *broker)
@@ -92,21 +96,23 @@ void sk_mqtt_received_turn(sk_broker *broker)
     if (broker->env->now < sk_mqtt_received_deadline(broker)) return;
     sk_tree_drop(&broker->merged.sessions);
     sk_tree_drop(&broker->merged.received);
+    sk_tree_drop(&broker->merged.added);
 }
 
 // ---- While it is cut off ----
 
 void sk_mqtt_reader_open(sk_mqtt_connection *connection, const sk_mqtt_session *session)
 {
-    note one = note_for(connection->broker, session->number, session->generation, session->generation);
+    session_note one = note_for(connection->broker, session->number, session->generation, session->generation);
     note_put(connection->broker, session->number, &one);
     connection->reader = sk_alloc(sizeof *connection->reader);
-    *connection->reader = (sk_mqtt_reader){.connection = connection, .session = session->number, .at = one.place};
+    *connection->reader = (sk_mqtt_spool_reader){
+        .connection = connection, .session = session->number, .generation = session->generation, .at = one.place};
     sk_list_init(&connection->reader->behind);
 }
 
 // With nothing under way it has had all that it was offered.
-static void advance(const sk_mqtt_reader *reader, note *one)
+static void advance(const sk_mqtt_spool_reader *reader, session_note *one)
 {
     const sk_mqtt_outbox *outbox = &reader->connection->outbox;
     if (outbox->queue.count || outbox->flights.count) return;
@@ -115,8 +121,8 @@ static void advance(const sk_mqtt_reader *reader, note *one)
 
 void sk_mqtt_reader_close(sk_mqtt_connection *connection)
 {
-    sk_mqtt_reader *reader = connection->reader;
-    note one;
+    sk_mqtt_spool_reader *reader = connection->reader;
+    session_note one;
     if (note_get(connection->broker, reader->session, &one)) {
         advance(reader, &one);
         note_put(connection->broker, reader->session, &one);
@@ -128,18 +134,18 @@ void sk_mqtt_reader_close(sk_mqtt_connection *connection)
     connection->reader = NULL;
 }
 
-void sk_mqtt_reader_sent(sk_mqtt_reader *reader, uint16_t id, const sk_mqtt_message *message)
+void sk_mqtt_reader_sent(sk_mqtt_spool_reader *reader, uint16_t id, const sk_mqtt_message *message)
 {
-    sk_buffer_append(&reader->open, &(delivery){hash_of(message), id}, sizeof(delivery));
+    sk_buffer_append(&reader->open, &(open_delivery){hash_of(message), id}, sizeof(open_delivery));
 }
 
-void sk_mqtt_reader_acknowledged(sk_mqtt_reader *reader, uint16_t id)
+void sk_mqtt_reader_acknowledged(sk_mqtt_spool_reader *reader, uint16_t id)
 {
     sk_broker *broker = reader->connection->broker;
-    delivery *list = (delivery *)(void *)reader->open.data;
+    open_delivery *list = (open_delivery *)(void *)reader->open.data;
     size_t count = reader->open.size / sizeof *list, at = 0;
     while (at < count && list[at].id != id) at++;
-    note one;
+    session_note one;
     if (at == count) return;
     uint64_t hash = list[at].hash;
     list[at] = list[count - 1];
@@ -153,10 +159,10 @@ void sk_mqtt_reader_acknowledged(sk_mqtt_reader *reader, uint16_t id)
     note_put(broker, reader->session, &one);
 }
 
-bool sk_mqtt_reader_has(const sk_mqtt_reader *reader, const sk_mqtt_message *message)
+bool sk_mqtt_reader_has(const sk_mqtt_spool_reader *reader, const sk_mqtt_message *message)
 {
     const sk_broker *broker = reader->connection->broker;
-    note one;
+    session_note one;
     return note_get(broker, reader->session, &one) && count_of(broker, one.tag, hash_of(message));
 }
 
@@ -166,7 +172,7 @@ bool sk_mqtt_received_take(sk_mqtt_connection *connection, uint64_t sequence, co
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_session session;
-    note one;
+    session_note one;
     if (!sk_mqtt_session_get(broker->keyspace, connection->id, &session) || !note_get(broker, session.number, &one))
         return false;
     bool valid = one.generation == connection->generation || one.generation == connection->contended;

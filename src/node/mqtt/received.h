@@ -10,14 +10,14 @@
 #include "node/mqtt/state.h"
 
 // A cut-off connection of a stored session.
-typedef struct sk_mqtt_reader {
+typedef struct sk_mqtt_spool_reader {
     sk_mqtt_connection *connection;
-    uint64_t session;
+    uint64_t session, generation;
     sk_buffer open;        // its deliveries that are not acknowledged
     sk_list behind;        // in merged.behind while replay.h has messages for it
     sk_mqtt_place at, end; // in the spool, meanwhile
     sk_buffer later;       // what was published meanwhile
-} sk_mqtt_reader;
+} sk_mqtt_spool_reader;
 
 void sk_mqtt_received_note_progress(sk_broker *broker); // of all connections, before they are closed with this life
 void sk_mqtt_received_turn(sk_broker *broker);
@@ -26,9 +26,9 @@ sk_ns sk_mqtt_received_deadline(const sk_broker *broker);
 // Gives the connection a reader, whose `at` is where the session has got to.
 void sk_mqtt_reader_open(sk_mqtt_connection *connection, const sk_mqtt_session *session);
 void sk_mqtt_reader_close(sk_mqtt_connection *connection);
-void sk_mqtt_reader_sent(sk_mqtt_reader *reader, uint16_t id, const sk_mqtt_message *message);
-void sk_mqtt_reader_acknowledged(sk_mqtt_reader *reader, uint16_t id); // after the outbox has finished with it
-bool sk_mqtt_reader_has(const sk_mqtt_reader *reader, const sk_mqtt_message *message);
+void sk_mqtt_reader_sent(sk_mqtt_spool_reader *reader, uint16_t id, const sk_mqtt_message *message);
+void sk_mqtt_reader_acknowledged(sk_mqtt_spool_reader *reader, uint16_t id); // after the outbox has finished with it
+bool sk_mqtt_reader_has(const sk_mqtt_spool_reader *reader, const sk_mqtt_message *message);
 
 bool sk_mqtt_received_take(sk_mqtt_connection *connection, uint64_t sequence, const sk_mqtt_message *message);
 

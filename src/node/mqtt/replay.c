@@ -12,14 +12,14 @@ static sk_mqtt_place spool_end(const sk_broker *broker)
     return (sk_mqtt_place){broker->env->identity.boot, broker->merged.spooled};
 }
 
-void sk_mqtt_replay_begin(sk_mqtt_reader *reader)
+void sk_mqtt_replay_begin(sk_mqtt_spool_reader *reader)
 {
     sk_broker *broker = reader->connection->broker;
     reader->end = spool_end(broker);
     if (sk_mqtt_subscriber_count(reader->connection)) sk_list_push_back(&broker->merged.behind, &reader->behind);
 }
 
-void sk_mqtt_replay_offer(sk_mqtt_reader *reader, sk_mqtt_post *post, sk_mqtt_options options)
+void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_post *post, sk_mqtt_options options)
 {
     sk_mqtt_connection *connection = reader->connection;
     sk_broker *broker = connection->broker;
@@ -48,7 +48,7 @@ static void offer(sk_mqtt_connection *connection, const sk_mqtt_message *message
 }
 
 // Those of its session's subscriptions that store the message. Returns how many it has looked at.
-static size_t find_options(const sk_mqtt_reader *reader, sk_slice topic, sk_buffer *out)
+static size_t find_options(const sk_mqtt_spool_reader *reader, sk_slice topic, sk_buffer *out)
 {
     size_t looks = 0;
     sk_mqtt_scan scan;
@@ -62,7 +62,7 @@ static size_t find_options(const sk_mqtt_reader *reader, sk_slice topic, sk_buff
     return looks;
 }
 
-static void go_live(sk_mqtt_reader *reader)
+static void go_live(sk_mqtt_spool_reader *reader)
 {
     sk_mqtt_connection *connection = reader->connection;
     sk_mqtt_message message;
@@ -74,7 +74,7 @@ static void go_live(sk_mqtt_reader *reader)
     sk_list_remove(&reader->behind);
 }
 
-static bool can_go_on(const sk_mqtt_reader *reader)
+static bool can_go_on(const sk_mqtt_spool_reader *reader)
 {
     return reader->connection->phase == SK_MQTT_OPEN && !reader->connection->outbox.queue.count;
 }
@@ -84,7 +84,7 @@ void sk_mqtt_replay_turn(sk_broker *broker)
     sk_buffer options = {0};
     size_t looks = 0;
     for (sk_list *at = broker->merged.behind.next; at != &broker->merged.behind && looks < LOOKS_A_TURN;) {
-        sk_mqtt_reader *reader = SK_CONTAINER(at, sk_mqtt_reader, behind);
+        sk_mqtt_spool_reader *reader = SK_CONTAINER(at, sk_mqtt_spool_reader, behind);
         at = at->next;
         for (sk_mqtt_message message; can_go_on(reader) && looks++ < LOOKS_A_TURN;) {
             if (!sk_mqtt_spool_next(broker, &reader->at, reader->end, &message)) {
@@ -104,7 +104,7 @@ void sk_mqtt_replay_turn(sk_broker *broker)
 sk_ns sk_mqtt_replay_deadline(const sk_broker *broker)
 {
     for (const sk_list *at = broker->merged.behind.next; at != &broker->merged.behind; at = at->next) {
-        if (can_go_on(SK_CONTAINER(at, sk_mqtt_reader, behind))) return 0;
+        if (can_go_on(SK_CONTAINER(at, sk_mqtt_spool_reader, behind))) return 0;
     }
     return SK_NEVER;
 }

@@ -7,9 +7,9 @@
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/received.h"
 
-void sk_mqtt_replay_begin(sk_mqtt_reader *reader);
+void sk_mqtt_replay_begin(sk_mqtt_spool_reader *reader);
 // In place of sk_mqtt_offer: a live message must not overtake the replay.
-void sk_mqtt_replay_offer(sk_mqtt_reader *reader, sk_mqtt_post *post, sk_mqtt_options options);
+void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_post *post, sk_mqtt_options options);
 void sk_mqtt_replay_turn(sk_broker *broker);
 sk_ns sk_mqtt_replay_deadline(const sk_broker *broker);
 

@@ -144,8 +144,8 @@ typedef struct sk_mqtt_merged {
     uint64_t restate_next; // index in `doubts`
     uint64_t restated_life, restated_batch;
 
-    // received.h, replay.h
-    sk_tree sessions, received;
+    // received.h, replay.h, added.h
+    sk_tree sessions, received, added;
     uint64_t tags;
     sk_list behind;
 } sk_mqtt_merged;
@@ -217,7 +217,7 @@ typedef struct sk_mqtt_connection {
     sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
     sk_buffer will;    // only if it is cut off; as the next two
     uint64_t said_ms;  // wall time of its CONNECT or its last message
-    struct sk_mqtt_reader *reader; // received.h; NULL: it resumes no session
+    struct sk_mqtt_spool_reader *reader; // received.h; NULL: it resumes no session
     sk_login *login;
     sk_mqtt_limits limits;
     sk_list link;     // broker->connections

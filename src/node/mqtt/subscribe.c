@@ -1,3 +1,4 @@
+#include "node/mqtt/added.h"
 #include "node/mqtt/subscribe.h"
 
 #include "node/mqtt/connection.h"
@@ -172,11 +173,13 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
         if (sk_mqtt_failed(*verdict) || one.group.size) continue;
         if (packet.type == SK_MQTT_UNSUBSCRIBE) {
             sk_mqtt_subscriber_remove(connection, one.filter);
+            if (connection->reader) sk_mqtt_added_remove(connection->reader, one.filter);
             sk_mqtt_withdraw_retained(connection, one.filter);
             continue;
         }
         sk_mqtt_options options = options_of(connection, &packet, &one);
         sk_mqtt_subscriber_put(connection, one.filter, options);
+        if (connection->reader) sk_mqtt_added_put(connection->reader, one.filter, options);
         if (one.retain_handling == 2 || (one.retain_handling == 1 && (*verdict & EXISTED))) continue;
         if (sk_mqtt_is_status(one.filter)) sk_mqtt_status_offer(connection, one.filter, options);
         sk_mqtt_offer_retained(connection, one.filter, options, sequence);

@@ -4,9 +4,9 @@
 #include "redis/device/table.h"
 #include "redis/mqtt/publish.h"
 
-typedef struct range {
+typedef struct moved_range {
     uint64_t run, first, last;
-} range;
+} moved_range;
 
 void sk_mqtt_origin_write(sk_buffer *out, const sk_mqtt_origin *origin)
 {
@@ -24,7 +24,7 @@ bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out)
     return !reader.bad;
 }
 
-static bool read_range(sk_reader *reader, range *out)
+static bool read_range(sk_reader *reader, moved_range *out)
 {
     out->run = sk_read_u64(reader);
     out->first = sk_read_u64(reader);
@@ -32,7 +32,7 @@ static bool read_range(sk_reader *reader, range *out)
     return !reader->bad;
 }
 
-static void write_range(sk_buffer *out, const range *one)
+static void write_range(sk_buffer *out, const moved_range *one)
 {
     sk_write_u64(out, one->run);
     sk_write_u64(out, one->first);
@@ -42,13 +42,13 @@ static void write_range(sk_buffer *out, const range *one)
 // False: the log has had this number. `first` is above 0, so subtracting 1 cannot wrap.
 static bool note_number(sk_mqtt_change *change, const sk_mqtt_origin *origin, uint64_t number)
 {
-    range grown = {origin->run, origin->skipped < number ? number - origin->skipped : number, number};
-    range others[SK_MQTT_MOVED_RANGES - 1];
+    moved_range grown = {origin->run, origin->skipped < number ? number - origin->skipped : number, number};
+    moved_range others[SK_MQTT_MOVED_RANGES - 1];
     size_t count = 0;
     sk_value row;
     if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MOVED, origin->node), &row)) row = (sk_value){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    for (range one; read_range(&reader, &one);) {
+    for (moved_range one; read_range(&reader, &one);) {
         if (one.run == grown.run && one.first <= number && number <= one.last) return false;
         if (one.run == grown.run && one.first - 1 <= grown.last && grown.first - 1 <= one.last) {
             if (one.first < grown.first) grown.first = one.first;
