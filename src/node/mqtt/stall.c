@@ -24,7 +24,8 @@ void sk_mqtt_stall_turn(sk_broker *broker, bool has_leader)
     sk_ns now = broker->env->now;
     // A leader that cannot write hands over or commits nothing, so nobody is better off elsewhere.
     bool follows = has_leader && !sk_space_leads(broker->home);
-    if (!follows || stall->applied != broker->home->applied) {
+    bool works = broker->home->rehearsal || broker->home->partly_applied; // on a long entry, as all nodes do
+    if (!follows || works || stall->applied != broker->home->applied) {
         stall->since = 0;
         stall->stalled = false;
     }
