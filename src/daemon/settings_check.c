@@ -122,6 +122,11 @@ static int check_bind(const sk_settings *settings, const char *key, const char *
     if (settings->tls_optional)
         return refuse(problem, size, "tls-optional: lets anybody pose as a node, so it needs allow-open = yes");
     if (sk_settings_tls_dir(settings, dir)) return 0;
+    if (*settings->token && !strchr(settings->token, '.')) // a joiner gets its certificate by the other half
+        return refuse(problem, size,
+                      "token: is incomplete: copy all of it, with the part after the dot. If it has none, the cluster "
+                      "has no TLS, and %s %s needs allow-open = yes",
+                      key, host);
     return refuse(
         problem, size,
         "%s: %s can be reached from other machines, so it needs TLS and users. Run `skein pki init ADDRESS --dir %s`, "

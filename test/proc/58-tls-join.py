@@ -16,6 +16,7 @@ def joining(site, login):
     secret, fingerprint = token.split(".")
     site.refuses_to_start(2, "unknown authority", *join(1, f"{secret}.{'0' * 32}"))
     site.refuses_to_start(2, "incomplete", *join(1, token[:-1]))
+    site.refuses_to_start(2, "with the part after the dot", *join(1, secret), "--bind", "0.0.0.0")
     site.refuses_to_start(2, "lacks the part after the dot", *join(1, secret))
     with site.client(1) as stranger:
         wrong, early = stranger.pipeline([("NODE", "CERTIFY", guess, "nonce", "key", "") for guess in (fingerprint, secret)])
