@@ -71,6 +71,8 @@ def live_and_append_only(ours, redis, folder):
     expect(send(ours, ("GET", "n"), ("GET", "mine"), ("SELECT", 3), ("GET", "n"), ("SELECT", 0)), [b"2", b"1", "OK", b"three", "OK"])
     check(ours.call("XPENDING", "s", "g", "-", "+", 1)[0][2] < 3600000, "a pending entry has lost its time")
     skein(ours, "import", url, "--db", 0, says="left out: 3 keys of other databases")
+    skein(ours, "import", url, "--db", 3, code=1, says="would replace the key that came from database 0")
+    expect(send(ours, ("GET", "n"), ("EXISTS", "moved")), [b"2", 0])
     skein(ours, "import", url, "--resume", "3:0", says="3 keys copied")
     skein(ours, "import", glob.glob(aof + "/*.base.rdb")[0], says="only the base of an AOF")
     redis.client.call("REPLICAOF", "127.0.0.1", redis.port)  # of itself, so the link never comes up

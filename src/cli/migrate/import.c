@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cli/migrate/clash.h"
 #include "cli/migrate/compare.h"
 #include "cli/migrate/source.h"
 #include "cli/mosquitto/import.h"
@@ -133,7 +134,9 @@ static int copy_and_compare(importing *job, const sk_arguments *arguments, sk_im
         if (!job->source.all) sk_buffer_clear(&job->source.databases);
     }
     if (!sk_cli_value(arguments, "--compare-only")) {
-        if (!run_pass(job, true, position)) return report(job);
+        bool moves = job->source.wanted && !space && !is_inside(position);
+        if (moves && sk_import_clashes(&job->source, &job->skein)) return SK_EXIT_FAILED;
+        if (job->source.server.code || job->skein.code || !run_pass(job, true, position)) return report(job);
         printf("%" PRIu64 " keys copied, %" PRIu64 " failed\n", job->good, job->bad);
     }
     uint64_t failed = job->bad;
