@@ -2,27 +2,21 @@
 
 #include <stdio.h>
 #include "base/assert.h"
+#include "cli/terminal.h"
 
 enum { ANSWER_S = 5, WORDS_MAX = 8, TEXT_MAX = 256 };
-
-// Bytes that would confuse a terminal become '?'.
-static const char *printable(sk_slice text, char out[TEXT_MAX])
-{
-    size_t size = text.size < TEXT_MAX ? text.size : TEXT_MAX - 1;
-    for (size_t i = 0; i < size; i++) out[i] = text.data[i] >= ' ' && text.data[i] < 127 ? (char)text.data[i] : '?';
-    out[size] = 0;
-    return out;
-}
 
 static json_t *to_json(const sk_resp_value *value)
 {
     char text[TEXT_MAX];
     if (value->type == SK_RESP_INTEGER) return json_integer(value->integer);
-    if (value->type != SK_RESP_ARRAY) return json_string(printable(value->text, text));
+    if (value->type != SK_RESP_ARRAY) return json_string(sk_terminal_copy(text, sizeof text, value->text));
     bool pairs = value->count && value->count % 2 == 0 && value->items[0].type == SK_RESP_BULK;
     json_t *all = pairs ? json_object() : json_array();
     for (size_t i = 0; i < value->count; i += pairs ? 2 : 1) {
-        if (pairs) json_object_set_new(all, printable(value->items[i].text, text), to_json(&value->items[i + 1]));
+        if (pairs)
+            json_object_set_new(all, sk_terminal_copy(text, sizeof text, value->items[i].text),
+                                to_json(&value->items[i + 1]));
         else json_array_append_new(all, to_json(&value->items[i]));
     }
     return all;
@@ -45,7 +39,8 @@ int sk_ask(const sk_verb *verb, const sk_endpoint *endpoint, const char *const *
     int code = error ? SK_EXIT_UNAVAILABLE : reply->type == SK_RESP_FAILURE ? sk_cli_exit_code(reply->text) : 0;
     char text[TEXT_MAX];
     if (code && verb)
-        fprintf(stderr, "skein %s: %s\n", verb->name, error ? remote.problem : printable(reply->text, text));
+        fprintf(stderr, "skein %s: %s\n", verb->name,
+                error ? remote.problem : sk_terminal_copy(text, sizeof text, reply->text));
     *out = code ? NULL : to_json(reply);
     sk_remote_deinit(&remote);
     return code;

@@ -15,6 +15,16 @@ void sk_terminal_append(sk_buffer *out, sk_slice text)
     }
 }
 
+const char *sk_terminal_copy(char *out, size_t size, sk_slice text)
+{
+    sk_buffer safe = {0};
+    sk_terminal_append(&safe, sk_slice_make(text.data, text.size < size ? text.size : size - 1));
+    if (safe.size) memcpy(out, safe.data, safe.size);
+    out[safe.size] = 0;
+    sk_buffer_deinit(&safe);
+    return out;
+}
+
 void sk_terminal_print_json(const char *json)
 {
     for (const uint8_t *at = (const uint8_t *)json; at && *at; at++) {

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/error.h"
 #include "cli/consumption.h"
+#include "cli/terminal.h"
 
 enum { DEFAULT_SPACE = 1 };
 
@@ -42,13 +43,7 @@ static uint64_t number_of(pairs in, const char *name)
 // Bytes that would confuse a terminal become '?'.
 static void copy_text(const sk_resp_value *value, char *out, size_t size)
 {
-    size_t length = value ? value->text.size : 0;
-    if (length >= size) length = size - 1;
-    for (size_t i = 0; i < length; i++) {
-        uint8_t byte = value->text.data[i];
-        out[i] = byte >= ' ' && byte < 127 ? (char)byte : '?';
-    }
-    out[length] = 0;
+    sk_terminal_copy(out, size, value ? value->text : (sk_slice){0});
 }
 
 static void text_of(pairs in, const char *name, char *out, size_t size)
@@ -112,9 +107,6 @@ static void read_space(pairs row, sk_space_view *out)
     };
     text_of(row, "name", out->name, sizeof out->name);
     text_of(row, "prefix", out->prefix, sizeof out->prefix);
-    for (char *at = out->prefix; *at; at++) { // a prefix may be any bytes
-        if (*at < ' ' || *at > '~') *at = '?';
-    }
     text_of(row, "protocol", out->protocol, sizeof out->protocol);
     text_of(row, "role", out->role, sizeof out->role);
     text_of(row, "why", out->why, sizeof out->why);

@@ -18,8 +18,8 @@ typedef struct sk_space_view {
     uint32_t id;
     char name[SK_VIEW_TEXT_MAX];
     char protocol[16];
-    uint32_t number;               // for SELECT
-    char prefix[SK_VIEW_TEXT_MAX]; // as far as it is text
+    uint32_t number;  // for SELECT
+    char prefix[256]; // as far as it is text
     char role[16];
     uint32_t leader; // 0: none known
     uint64_t epoch;  // raft's term

@@ -109,6 +109,8 @@ def patterns_and_terminals(tool):
     check("a{x=?[2J?}" in os.read(screen, 4096).decode(), "a key steers the terminal")
     tool.site.pipeline(1, [("DEVICE", "ADD", "d"), ("DEVICE", "REPORT", "d", '{"a":"\x9b2J"}')])
     check('{"a":"\\u009b2J"}' in skein("device", "get", "d", "--addr", tool.site.address(1)), "a twin steers the terminal")
+    tool.site.call(1, "SPACE", "CREATE", "meters", "PREFIX", "zähler\x9b/", "PROTOCOL", "raft")
+    check('"zähler?/"' in skein("status", "--json", "--addr", tool.site.address(1)), "status garbles a prefix")
 
 
 def old_samples_raise_no_alarm(tool):
