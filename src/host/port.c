@@ -12,6 +12,7 @@
 #include "host/state.h"
 #include "node/client/admission.h"
 #include "node/client/dialect.h"
+#include "node/mqtt/limits.h"
 
 #define HALF_CLOSED_MAX (10 * SK_S)
 #define TOO_MANY        "max number of clients reached"

@@ -35,9 +35,10 @@ void sk_resumption_review(sk_host *host)
 
 static sk_tickets *tickets_of(sk_host *host)
 {
-    if (!host->resumption.tickets) host->resumption.tickets = sk_alloc_zeroed(sizeof(sk_tickets));
+    sk_tickets *tickets = host->resumption.tickets ? host->resumption.tickets : sk_alloc_zeroed(sizeof *tickets);
+    host->resumption.tickets = tickets;
     sk_resumption_review(host);
-    return host->resumption.tickets;
+    return tickets;
 }
 
 // Peer 0: all of them. False: they may not be told.

@@ -11,6 +11,7 @@
 #include "node/mqtt/connection.h"
 #include "node/mqtt/cut_off.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/limits.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/owner.h"
 #include "node/mqtt/publish.h"

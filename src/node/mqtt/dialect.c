@@ -4,6 +4,7 @@
 #include "node/mqtt/budget.h"
 #include "node/mqtt/connect.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/limits.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/publish.h"
 #include "node/mqtt/status.h"

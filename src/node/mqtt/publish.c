@@ -6,6 +6,7 @@
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/forgotten.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/limits.h"
 #include "node/mqtt/links.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/refusal.h"

@@ -6,7 +6,7 @@
 #include "mqtt/trie.h"
 #include "node/access/login.h"
 #include "node/engine/engine.h"
-#include "node/mqtt/limits.h"
+#include "node/mqtt/port_limits.h"
 #include "node/notify/subscribers.h"
 #include "redis/mqtt/publish.h"
 
