@@ -159,8 +159,12 @@ static bool job_fits(http_connection *one)
 static void step_job(http_connection *one)
 {
     sk_http_route *route = &one->route;
-    sk_job_io io = {sk_buffer_slice(&one->request.body), sk_node_wall_ms(one->port->host->node), &route->command,
-                    &one->reply, &route->response};
+    sk_job_io io = {sk_buffer_slice(&one->request.body),
+                    sk_node_wall_ms(one->port->host->node),
+                    &route->command,
+                    &one->reply,
+                    &route->response,
+                    sk_node_level(one->port->host->node)};
     sk_buffer_clear(&route->command);
     enum sk_job_result result = sk_http_job_step(route->job, &io);
     if (result == SK_JOB_DONE) {

@@ -111,6 +111,7 @@ typedef struct sk_engine {
     sk_backlog backlog;
     sk_buffer envelope; // scratch
     uint64_t refused;   // the last submit that the replica refused
+    sk_ns hold_until;   // hold.h
 
     // confirm.h
     sk_future confirmation;

@@ -7,6 +7,7 @@
 #include "eval/eval.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/engine/answers.h"
+#include "node/engine/hold.h"
 #include "node/engine/step.h"
 #include "node/space/rights.h"
 #include "node/space/rule_users.h"
@@ -281,7 +282,7 @@ void sk_engine_order_waiting(sk_engine *engine)
         sk_engine_refuse_waiting(engine, SK_EBUSY);
         return;
     }
-    if (!space->scripts.waiting.count) return;
+    if (!space->scripts.waiting.count || sk_engine_holds_until(engine)) return;
     sk_script_batch batch = {0};
     sk_envelope next;
     bool good = true;
@@ -332,7 +333,7 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
     } else if (engine->byzantine) {
         order_untried(engine, envelope);
     } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine) ||
-               must_catch_up(space, envelope)) {
+               must_catch_up(space, envelope) || sk_engine_begins_hold(engine, envelope)) {
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);

@@ -5,6 +5,7 @@
 #include "node/engine/byzantine.h"
 #include "node/engine/confirm.h"
 #include "node/engine/durability.h"
+#include "node/engine/hold.h"
 #include "node/engine/log.h"
 #include "node/engine/relog.h"
 #include "node/engine/snapshot_job.h"
@@ -82,8 +83,9 @@ static sk_ns deadline(sk_engine *engine)
     if (space->closing) return SK_NEVER;
     if (sk_answers_ready(engine) || engine->backlog.waiting.count || engine->backlog.partial) return engine->env->now;
     if (sk_confirm_is_ready(engine)) return engine->env->now;
-    if (space->scripts.waiting.count && sk_engine_is_settled(engine)) return engine->env->now;
-    sk_ns at = space->protocol->deadline(space->replica);
+    sk_ns held = sk_engine_holds_until(engine);
+    if (space->scripts.waiting.count && !held && sk_engine_is_settled(engine)) return engine->env->now;
+    sk_ns at = sk_earlier(space->protocol->deadline(space->replica), held ? held : SK_NEVER);
     at = sk_earlier(at, sk_pending_deadline(&engine->pending));
     at = sk_earlier(at, sk_space_clock_deadline(&space->clock));
     if (engine->byzantine) at = sk_earlier(at, sk_byzantine_expiry(engine));

@@ -4,6 +4,7 @@
 
 #include "base/level.h"
 #include "base/text.h"
+#include "redis/mqtt/link_pack.h"
 #include "redis/transaction.h"
 
 enum { REFUSAL_MAX = 1024 }; // with the outcomes it fits into a reply that is kept for repeats
@@ -22,8 +23,16 @@ void sk_link_entry_add(sk_buffer *writes, bool admitted, sk_slice command)
 
 void sk_link_entry_write(sk_buffer *out, bool gathered, sk_slice writes)
 {
+    gathered &= writes.size <= SK_LINK_ENTRY_BYTES;
     begin(out, gathered ? SK_LINK_ENTRY_GATHERED : SK_LINK_ENTRY_FRESH);
-    sk_buffer_append_slice(out, writes);
+    if (gathered) sk_link_pack(out, writes);
+    else sk_buffer_append_slice(out, writes);
+}
+
+bool sk_link_entry_is_gathered(sk_slice entry)
+{
+    static const uint8_t head[] = {0, 0, SK_ANSWER_MQTT, 0, 0, SK_LINK_ENTRY_GATHERED};
+    return entry.size >= sizeof head && !memcmp(entry.data, head, sizeof head);
 }
 
 void sk_link_entry_begin_waiting(sk_buffer *out, uint32_t queue)
@@ -75,6 +84,14 @@ static void apply_fresh(run *in, sk_reader rest)
     }
 }
 
+static void apply_gathered(run *in, sk_reader rest)
+{
+    sk_buffer writes = {0};
+    if (sk_link_unpack(&writes, sk_read_bytes(&rest, sk_reader_left(&rest)), SK_LINK_ENTRY_BYTES))
+        apply_fresh(in, sk_reader_make(sk_buffer_slice(&writes)));
+    sk_buffer_deinit(&writes);
+}
+
 static void apply_waiting(run *in, sk_reader rest)
 {
     char name[32];
@@ -108,6 +125,7 @@ bool sk_link_entry_apply(sk_keyspace *keyspace, const sk_command_context *contex
     // Its origin may have heard of the level before the leader has.
     if (in.context.level < SK_LEVEL_4) in.context.level = SK_LEVEL_4;
     if (kind == SK_LINK_ENTRY_WAITING) apply_waiting(&in, rest);
+    else if (kind == SK_LINK_ENTRY_GATHERED) apply_gathered(&in, rest);
     else apply_fresh(&in, rest);
     sk_buffer_append_byte(&in.outcomes, 0);
     sk_buffer_append_slice(&in.outcomes, sk_buffer_slice(&in.refusal));

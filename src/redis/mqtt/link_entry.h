@@ -2,8 +2,9 @@
 //
 // It is an entry of the broker's (record.h) with life and number 0. In place of steps it has its kind in a byte, and
 //
-//     FRESH, GATHERED   for each write: 1 if its origin has found room for it, else 0; the sized command
-//     WAITING           a queue (waiting.h); for each write: its sequence, its time, the sized command
+//     FRESH      for each write: 1 if its origin has found room for it, else 0; the sized command
+//     GATHERED   the same, packed (link_pack.h). The leader may hold it for those of the other nodes
+//     WAITING    a queue (waiting.h); for each write: its sequence, its time, the sized command
 //
 // The reply is a string: an outcome for each write that was tried, a 0, and the reply of the first that was REFUSED.
 //
@@ -23,6 +24,7 @@ enum { SK_LINK_ENTRY_WRITES_MAX = 1024, SK_LINK_ENTRY_BYTES = 256 * 1024 }; // a
 
 void sk_link_entry_add(sk_buffer *writes, bool admitted, sk_slice command);
 void sk_link_entry_write(sk_buffer *out, bool gathered, sk_slice writes);
+bool sk_link_entry_is_gathered(sk_slice entry);
 void sk_link_entry_begin_waiting(sk_buffer *out, uint32_t queue);
 void sk_link_entry_add_waiting(sk_buffer *out, uint64_t sequence, uint64_t time_ms, sk_slice command);
 

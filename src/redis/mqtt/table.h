@@ -72,7 +72,7 @@ typedef struct sk_mqtt_totals {
     uint64_t routes;
     uint64_t greedy_routes; // those that want QoS 0 too: groups and links
     uint64_t queued_bytes, retained_bytes;
-    uint64_t dropped;       // from queues, for want of room, and by links whose stream refused them
+    uint64_t dropped;       // from queues, for want of room, and below level 4 by links
     uint64_t unread;        // messages that gave a link to series no sample
     int64_t wall_offset_ms; // of the last entry, for what falls due without one
     // From level 4 on.

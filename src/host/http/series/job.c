@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "base/text.h"
 #include "host/http/series/lines.h"
 #include "host/http/series/remote_read.h"
@@ -179,6 +180,7 @@ static enum sk_job_result unpack(sk_http_job *job, const sk_job_io *io)
     if (result == SK_PACKING_MORE) return SK_JOB_GOES_ON;
     job->lines.rest = plain;
     job->lines.now_ms = io->now_ms;
+    job->lines.keeps_untimed = io->level >= SK_LEVEL_4;
     job->write.request = job->read.request = sk_reader_make(plain);
     job->stage = job->kind == REMOTE_READ ? QUERYING : PARSING;
     return SK_JOB_GOES_ON;

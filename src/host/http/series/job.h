@@ -32,6 +32,7 @@ typedef struct sk_job_io {
     sk_buffer *command;
     sk_buffer *reply; // what has come of it, which is no error. The job empties it when it has taken all
     sk_http_response *response;
+    unsigned level; // the cluster's
 } sk_job_io;
 
 enum sk_job_result sk_http_job_step(sk_http_job *job, const sk_job_io *io);

@@ -18,6 +18,7 @@ typedef struct split_line {
     sk_slice measurement, tag_text;
     size_t tag_count, field_count;
     uint64_t time_ms;
+    bool is_untimed;
     sk_label tags[TAGS_MAX], fields[FIELDS_MAX];
 } split_line;
 
@@ -109,6 +110,7 @@ static const char *take_time(split_line *in, const sk_line_reader *lines)
     skip_blanks(in);
     if (in->at < in->end && *in->at != '\n')
         return *first == '-' ? "its time is before 1970" : "its time is no whole number of at most 19 digits";
+    in->is_untimed = at == first && lines->keeps_untimed;
     in->time_ms = at == first ? lines->now_ms : time / lines->per;
     if (at != first && __builtin_mul_overflow(in->time_ms, lines->times, &in->time_ms)) in->time_ms = UINT64_MAX;
     // InfluxDB's own limit, in the year 2262. It catches a precision that is too coarse.
@@ -218,10 +220,12 @@ static bool respell_tags(split_line *in, sk_intake *intake)
 }
 
 // Equal keys whose measurements differ in size are those of different fields.
-static void add_sample(sk_intake *intake, size_t stem, sk_slice field, sk_sample sample)
+static void add_sample(sk_intake *intake, size_t stem, sk_slice field, sk_sample sample, bool is_untimed)
 {
     if (!sk_batcher_memory(&intake->batcher)) sk_buffer_clear(&intake->stems);
-    uint32_t series = sk_batcher_series(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin);
+    uint32_t series = is_untimed
+                          ? sk_batcher_untimed_series(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin)
+                          : sk_batcher_series(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin);
     uint32_t first = (uint32_t)stem;
     size_t at = series * sizeof first;
     if (at == intake->stems.size) sk_buffer_append(&intake->stems, &first, sizeof first);
@@ -259,7 +263,7 @@ static size_t store(const split_line *in, const sk_line_reader *lines, sk_intake
             room[in->tag_text.size + 1] = '}';
             key->size += in->tag_text.size + 2;
         }
-        add_sample(intake, stem, field->name, sample);
+        add_sample(intake, stem, field->name, sample, in->is_untimed);
         made += key->size;
     }
     return made;

@@ -13,6 +13,7 @@ typedef struct sk_line_reader {
     sk_slice rest;
     uint64_t times, per; // a time's unit is times / per milliseconds
     uint64_t now_ms;     // for lines without a time
+    bool keeps_untimed;  // such lines do not replace each other
     char separator[5];   // between measurement and field; empty: _
 } sk_line_reader;
 

@@ -1,0 +1,178 @@
+// Linked writes: entries that are sent again, obstacles, free times against a plain list, and packing.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <cmocka.h>
+#include "base/level.h"
+#include "base/prng.h"
+#include "redis/mqtt/link_entry.h"
+#include "redis/mqtt/link_pack.h"
+#include "redis/series/series.h"
+
+#define NOW_MS ((uint64_t)1700000000000)
+
+typedef struct space {
+    sk_machine *machine;
+    sk_buffer entry, command, reply;
+    uint8_t level;
+} space;
+
+static space open_space(uint64_t memory_max)
+{
+    return (space){sk_keyspace_open(&(sk_keyspace_limits){.memory_max = memory_max}), .level = SK_LEVEL_4};
+}
+
+static void close_space(space *one)
+{
+    one->machine->ops->close(one->machine);
+    sk_buffer_deinit(&one->entry);
+    sk_buffer_deinit(&one->command);
+    sk_buffer_deinit(&one->reply);
+}
+
+static const char *apply(space *one, sk_buffer *bytes)
+{
+    sk_command_context context = {.clock_ms = 1, .wall_offset_ms = (int64_t)NOW_MS, .resp = 2, .level = one->level};
+    sk_buffer_clear(&one->reply);
+    one->machine->ops->apply(one->machine, &context, sk_buffer_slice(bytes), &one->reply);
+    sk_buffer_clear(bytes);
+    sk_buffer_append_byte(&one->reply, 0);
+    return (const char *)one->reply.data;
+}
+
+static const char *outcomes(space *one)
+{
+    sk_link_results results;
+    apply(one, &one->entry);
+    assert_true(sk_link_results_read(sk_buffer_part(&one->reply, 0, one->reply.size - 1), &results));
+    return (const char *)results.outcomes.data;
+}
+
+static const char *call(space *one, const char *name, const char *key, const char *value)
+{
+    const sk_slice argv[] = {sk_slice_text(name), sk_slice_text(key), sk_slice_text(value ? value : "")};
+    sk_buffer_clear(&one->command);
+    sk_command_encode(&one->command, value ? 3 : 2, argv);
+    return apply(one, &one->command);
+}
+
+static sk_slice append_to(space *one, const char *key)
+{
+    sk_link_write write = {{SK_MQTT_ROUTE_STREAM, .name = sk_slice_text(key)}, 1000, .topic = sk_slice_text("t")};
+    sk_link_write_make(&write, &one->command);
+    return sk_buffer_slice(&one->command);
+}
+
+static const char *send_waiting(space *one, uint64_t first, uint64_t last, uint64_t time_ms)
+{
+    sk_link_entry_begin_waiting(&one->entry, 7);
+    for (uint64_t at = first; at <= last; at++)
+        sk_link_entry_add_waiting(&one->entry, at, time_ms, append_to(one, "s"));
+    return outcomes(one);
+}
+
+static void waiting_writes_take_effect_once(void **state)
+{
+    space one = open_space(0);
+    call(&one, "set", "s", "a string");
+    assert_string_equal(send_waiting(&one, 10, 12, NOW_MS), "t");
+    call(&one, "del", "s", NULL);
+    assert_string_equal(send_waiting(&one, 10, 12, NOW_MS), "www");
+    assert_string_equal(send_waiting(&one, 11, 14, NOW_MS), "wwww");
+    assert_string_equal(send_waiting(&one, 10, 11, NOW_MS), "ww"); // from a deposed leader
+    assert_string_equal(call(&one, "xlen", "s", NULL), ":5\r\n");
+    // The default space has gone back to a backup.
+    send_waiting(&one, 3, 4, NOW_MS + 1000);
+    send_waiting(&one, 3, 5, NOW_MS + 1000);
+    assert_string_equal(call(&one, "xlen", "s", NULL), ":8\r\n");
+    close_space(&one);
+}
+
+static void a_full_space_takes_only_what_was_admitted(void **state)
+{
+    for (int gathered = 0; gathered < 2; gathered++) {
+        space one = open_space(1);
+        sk_buffer writes = {0};
+        for (int i = 0; i < 3; i++) sk_link_entry_add(&writes, i == 1, append_to(&one, "s"));
+        sk_link_entry_write(&one.entry, gathered, sk_buffer_slice(&writes));
+        assert_int_equal(sk_link_entry_is_gathered(sk_buffer_slice(&one.entry)), gathered);
+        assert_string_equal(outcomes(&one), "www"); // it had room when the entry began
+        sk_link_entry_write(&one.entry, gathered, sk_buffer_slice(&writes));
+        assert_string_equal(outcomes(&one), "fwf");
+        assert_string_equal(call(&one, "xlen", "s", NULL), ":4\r\n");
+        sk_buffer_deinit(&writes);
+        close_space(&one);
+    }
+}
+
+static const char *ingest(space *one, uint8_t step_ms, sk_sample sample)
+{
+    sk_buffer batch = {0};
+    sk_batch_begin(&batch, &(sk_batch_head){.timing.step_ms = step_ms});
+    sk_batch_add(&batch, 0, sample);
+    sk_buffer_clear(&one->command);
+    sk_command_encode(&one->command, 3,
+                      (sk_slice[]){sk_slice_text("ts.ingest"), sk_slice_text("k"), sk_buffer_slice(&batch)});
+    sk_buffer_deinit(&batch);
+    return apply(one, &one->command);
+}
+
+// Behind a sample from next year, each gets exactly the first free time.
+static void samples_without_a_time_never_replace_another(void **state)
+{
+    enum { SPAN = 3000, COUNT = 2500 };
+    static double wanted[SPAN + COUNT];
+    space one = open_space(0);
+    sk_prng prng;
+    sk_prng_init(&prng, 1);
+    ingest(&one, 0, (sk_sample){NOW_MS + (uint64_t)365 * 86400000, -1});
+    for (int i = 1; i <= COUNT; i++) {
+        uint64_t at = sk_prng_next(&prng) % SPAN;
+        assert_string_equal(ingest(&one, 1, (sk_sample){NOW_MS + at, i}), "*1\r\n:1\r\n");
+        while (wanted[at] > 0) at++;
+        wanted[at] = i;
+    }
+    sk_series_store store = sk_series_store_of(sk_keyspace_of(one.machine));
+    sk_series series;
+    sk_series_reader reader;
+    assert_true(sk_series_get(&store, sk_slice_text("k"), &series));
+    assert_int_equal(series.stored, COUNT + 1);
+    sk_series_reader_init(&reader, &series);
+    sk_sample found;
+    for (uint64_t from = 0; sk_series_first_from(&reader, from, &found) && found.value > 0; from = found.time + 1)
+        assert_int_equal(sk_bits_of(found.value), sk_bits_of(wanted[found.time - NOW_MS]));
+    one.level = SK_LEVEL_3;
+    assert_string_equal(ingest(&one, 1, (sk_sample){NOW_MS, 1}), "-ERR TSDB: malformed batch\r\n");
+    close_space(&one);
+}
+
+static void packing_keeps_the_bytes_and_its_bound(void **state)
+{
+    sk_buffer bytes = {0}, packed = {0}, again = {0};
+    for (int count = 0; count < 200; count++) {
+        sk_buffer_printf(&bytes, "air_temperature{device=sensor-%04d}%d", count * 7, count * count);
+        sk_buffer_clear(&packed);
+        sk_link_pack(&packed, sk_buffer_slice(&bytes));
+        assert_false(sk_link_unpack(&again, sk_buffer_slice(&packed), bytes.size - 1));
+        assert_true(sk_link_unpack(&again, sk_buffer_slice(&packed), bytes.size));
+        assert_true(sk_slice_equal(sk_buffer_slice(&again), sk_buffer_slice(&bytes)));
+    }
+    assert_true(packed.size < bytes.size / 3);
+    assert_false(sk_link_unpack(&again, sk_slice_text("\1a\4\2"), 100)); // it reaches back before the beginning
+    sk_buffer_deinit(&bytes);
+    sk_buffer_deinit(&packed);
+    sk_buffer_deinit(&again);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(waiting_writes_take_effect_once),
+        cmocka_unit_test(a_full_space_takes_only_what_was_admitted),
+        cmocka_unit_test(samples_without_a_time_never_replace_another),
+        cmocka_unit_test(packing_keeps_the_bytes_and_its_bound),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
