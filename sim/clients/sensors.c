@@ -325,11 +325,12 @@ void sim_sensors_wake(sim_sensors *sensors, const sim_event *event)
 
 // ---- Receiving ----
 
+// A subscriber keeps the ids that it has received, even if a node that is cut off knows of no session. No node could
+// tell later that it had forgotten them, and would send again what it has not seen answered.
 static void on_connack(sim_sensors *sensors, sensor *one, bool present)
 {
     one->accepted_at = one->waits_since = sensors->world->now;
     one->present = present;
-    if (!present) memset(one->unreleased, 0, sizeof one->unreleased);
     if (subscribes(one) && (!present || !one->subscribed)) subscribe(sensors, one);
     if (subscribes(one) && present) one->failures = 0;
     put_flights_again(sensors, one);

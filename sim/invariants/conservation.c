@@ -5,6 +5,8 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/text.h"
+#include "node/command/command.h"
+#include "node/members/wall.h"
 
 #define PLACE(name) (1u << SIM_PLACE_##name)
 
@@ -223,11 +225,24 @@ void sim_conservation_payload(const sim_conservation *books, const sim_reading *
                          (int)site->padding, value, ms / 60000, ms / 1000 % 60, ms % 1000);
 }
 
+// The leader gives MQTT PUBLISH its time.
+static uint32_t unchecked_clocks(const sim_world *world, const sim_reading *reading, sk_node_id to)
+{
+    uint32_t nodes = 0;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        const sk_node *node = world->computers[id].node;
+        size_t heard = 0;
+        for (size_t i = 0; node && i < node->members.peer_count; i++) heard += node->members.peers[i].wall.known;
+        if (heard + 1 < world->computer_count && (id == to || reading->kind == SIM_READING_PROGRAM)) nodes |= 1u << id;
+    }
+    return nodes;
+}
+
 void sim_conservation_sent(sim_conservation *books, sim_reading *reading, sk_node_id node)
 {
     if (!reading->sends++) reading->sent_ms = sim_world_wall_ms(books->world);
     else if (reading->qos == 2) sim_world_reach(books->world, SIM_SOMETIMES_SITE_REPEATED);
-    reading->nodes |= 1u << node;
+    reading->unchecked |= unchecked_clocks(books->world, reading, node);
     SIM_TRACE(&books->world->trace, "%s is sent to node %" PRIu32, name_of(books, reading), node);
 }
 
@@ -306,19 +321,24 @@ void sim_conservation_arrived(sim_conservation *books, enum sim_place place, uin
     if (reading) reading->copies[place] = 1;
 }
 
-// A copy from an earlier sending may arrive after the acknowledgement. No node can know that its clock is ahead while
-// all clocks are, since that is also how the end of a long outage looks; a clock that is behind contradicts the log.
+// A copy from an earlier sending may arrive after the acknowledgement.
+//
+// A clock that no majority contradicts must be believed: a leap ahead is also how a long outage ends, and a step back
+// how a fast clock is corrected. That is so if all clocks are wrong, or if a node has not heard all others since its
+// start. Nothing excuses 1970.
 static bool is_plausible(const sim_conservation *books, const sim_reading *reading, uint64_t time_ms)
 {
     uint64_t slack_ms = books->clock_count ? MISLED_SLACK_MS : TIME_SLACK_MS;
     bool known = reading->acknowledged_ms && reading->sends == 1;
     uint64_t first_ms = reading->sent_ms, last_ms = known ? reading->acknowledged_ms : sim_world_wall_ms(books->world);
+    bool plausible = time_ms + slack_ms >= first_ms && time_ms <= last_ms + slack_ms;
     for (const sim_wrong_clock *clock = books->clocks; clock < books->clocks + books->clock_count; clock++) {
+        uint64_t true_ms = time_ms - (uint64_t)clock->error_ms;
+        bool believed = time_ms >= SK_WALL_BEGIN_MS && (clock->all || clock->nodes & reading->unchecked);
         bool during = last_ms >= clock->from_ms && first_ms <= clock->until_ms + TIME_SLACK_MS;
-        if (during && clock->all && clock->error_ms > 0 && time_ms > last_ms + slack_ms)
-            time_ms -= (uint64_t)clock->error_ms;
+        plausible |= believed && during && true_ms + slack_ms >= first_ms && true_ms <= last_ms + slack_ms;
     }
-    return time_ms + slack_ms >= first_ms && time_ms <= last_ms + slack_ms;
+    return plausible;
 }
 
 void sim_conservation_sample(sim_conservation *books, enum sim_place place, uint64_t value, uint64_t time_ms,

@@ -1,5 +1,6 @@
 // The books of the workload `site`: every reading that was sent, and where it has been found. Sensors and subscribers
-// (sim/clients/sensors.h) and programs (sim/roles/site.c) report to it. It knows only what they see.
+// (sim/clients/sensors.h) and programs (sim/roles/site.c) report to it. It looks into the nodes only for
+// the clocks that they have heard.
 //
 //  1. An acknowledged reading is in every place that it was bound for.
 //  2. No place has it more often than it was sent, nor twice if it was sent at QoS 2. A subscriber may get QoS 1 again on
@@ -24,7 +25,7 @@ enum { SIM_HOT = 100000, SIM_TOPIC_SIZE = 32 }; // a hot reading's value is its 
 enum sim_reading_kind {
     SIM_READING_PLAIN,    // on in/r/SENSOR
     SIM_READING_EDGE,     // on edge/r/SENSOR, which works while cut off
-    SIM_READING_PROGRAM,  // by MQTT PUBLISH, which feeds no other space
+    SIM_READING_PROGRAM,  // by MQTT PUBLISH
     SIM_READING_REPORT,   // to its twin
     SIM_READING_ONLINE,   // retained on edge/on/SENSOR
     SIM_READING_ENTRY,    // of the ledger
@@ -38,7 +39,7 @@ typedef struct sim_reading {
     uint8_t qos;
     bool hot;
     uint32_t sends;
-    uint32_t nodes;                    // a bit for each that it was sent to
+    uint32_t unchecked;                // a bit for each node that may have stamped it before it had heard all clocks
     uint64_t stamp_ms;                 // in its payload
     uint64_t sent_ms, acknowledged_ms; // by the true time; 0: not yet
     uint32_t crosses, excused;         // a bit for each place
