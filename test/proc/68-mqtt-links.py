@@ -112,6 +112,16 @@ def locks(site):
     expect([entries(site, "doors"), entries(site, "far:doors")], [sent, sent])
 
 
+def new_links(site):
+    """A link counts from its OK on, even if the publisher's node has not heard of it."""
+    clients = [site.connect(node, f"early{node}") for node in (1, 2, 3)]
+    with site.client(1, 30) as maker:
+        for n in range(30):
+            expect(maker.call("MQTT", "LINK", f"new/{n}", "STREAM", "far:new", "MAXLEN", 100), "OK")
+            expect(clients[n % 3].publish(f"new/{n}", n), 0)
+    wait_for("each once", lambda: sorted(map(int, entries(site, "far:new"))) == list(range(30)))
+
+
 def without_a_client(site):
     site.call(1, "MQTT", "LINK", "told/#", "STREAM", "far:told", "MAXLEN", 1000)
     site.call(1, "MQTT", "LINK", "told/number", "SERIES", "all:told")
@@ -211,7 +221,7 @@ def main():
         site.create_space("far", "raft")
         site.create_space("all", "crdt")
         site.create_space("gw", "primary", "OPTION", "nodes", 3, "failover", "manual")
-        for part in (full_spaces, wrong_type, locks, without_a_client, times):
+        for part in (full_spaces, wrong_type, locks, new_links, without_a_client, times):
             part(site)
         time.sleep(max(0, connected + 5.1 - time.monotonic()))
         gathering(site, quiet)

@@ -60,6 +60,12 @@ static bool origin_follows(enum sk_mqtt_route_kind kind, const sk_mqtt_message *
     return sk_link_is_foreign(kind) || (message->gathered && kind == SK_MQTT_ROUTE_SERIES);
 }
 
+// Between turns the table may be ahead of what the broker has heard.
+static bool is_ours(const sk_mqtt_route *route, const sk_mqtt_message *message)
+{
+    return origin_follows(route->kind, message) && (!message->arrived_ms || route->number <= message->heard);
+}
+
 // ---- Gathering ----
 
 // A publisher that awaits each acknowledgement loses at most a tenth of its speed.
@@ -292,7 +298,7 @@ static bool write_ahead(const admission *in, sk_mqtt_routes routes)
     sk_value row;
     if (!broker->linking.failing.size || !in->message->qos || connection->links.written_ahead) return false;
     for (size_t i = 0; i < routes.count && !connection->links.paused; i++) {
-        if (!origin_follows(routes.list[i].kind, in->message) || !row_of(broker, &routes.list[i], &row)) continue;
+        if (!is_ours(&routes.list[i], in->message) || !row_of(broker, &routes.list[i], &row)) continue;
         linked one = linked_of(broker, in->message, sk_mqtt_route_parse(row.bytes), row.meta);
         if (sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link)))
             follow(broker, connection, in->message, &one, true);
@@ -357,7 +363,7 @@ void sk_mqtt_append_linked(sk_broker *broker, sk_mqtt_connection *from, const sk
 {
     sk_value row;
     for (size_t i = 0; i < routes.count; i++) {
-        if (origin_follows(routes.list[i].kind, message) && row_of(broker, &routes.list[i], &row))
+        if (is_ours(&routes.list[i], message) && row_of(broker, &routes.list[i], &row))
             sk_mqtt_append(broker, from, message, sk_mqtt_route_parse(row.bytes), row.meta);
     }
 }
