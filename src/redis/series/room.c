@@ -12,17 +12,17 @@
 enum { NEW_SERIES_SIZE = 256, CHUNKS_COUNTED = 64 };
 
 // What a request adds to one series.
-typedef struct addition {
+typedef struct added_samples {
     sk_slice key;
     uint64_t count, newest;
     size_t labels_size; // if the series is new
-} addition;
+} added_samples;
 
 typedef struct room_balance {
     uint64_t taken, freed; // bytes
 } room_balance;
 
-static void note(sk_buffer *all, addition one)
+static void note(sk_buffer *all, added_samples one)
 {
     if (one.count) sk_buffer_append(all, &one, sizeof one);
 }
@@ -30,14 +30,14 @@ static void note(sk_buffer *all, addition one)
 static void note_sample(sk_buffer *all, sk_slice key, sk_slice time, sk_slice value, uint64_t wall_ms)
 {
     sk_sample sample;
-    if (!sk_sample_of(time, value, (int64_t)wall_ms, &sample)) note(all, (addition){key, 1, sample.time, 0});
+    if (!sk_sample_of(time, value, (int64_t)wall_ms, &sample)) note(all, (added_samples){key, 1, sample.time, 0});
 }
 
 static void note_batch(sk_buffer *all, sk_slice key, sk_slice bytes)
 {
     sk_batch batch;
     if (!sk_batch_open(&batch, bytes)) return;
-    addition one = {key, batch.count, 0, key.size + batch.head.labels.size};
+    added_samples one = {key, batch.count, 0, key.size + batch.head.labels.size};
     for (sk_sample sample; sk_batch_next(&batch, &sample);)
         one.newest = sample.time > one.newest ? sample.time : one.newest;
     note(all, one);
@@ -87,7 +87,7 @@ static uint64_t bytes_before(const sk_series *series, uint64_t horizon)
 }
 
 // A sample that pushes another beyond the horizon is free, although that one's chunk goes only later.
-static void weigh(const sk_series_store *store, const addition *one, uint64_t wall_ms, room_balance *balance)
+static void weigh(const sk_series_store *store, const added_samples *one, uint64_t wall_ms, room_balance *balance)
 {
     sk_series series;
     sk_series_reader reader;
@@ -111,18 +111,18 @@ static void weigh(const sk_series_store *store, const addition *one, uint64_t wa
 
 static int compare_keys(const void *left, const void *right)
 {
-    return sk_slice_compare(((const addition *)left)->key, ((const addition *)right)->key);
+    return sk_slice_compare(((const added_samples *)left)->key, ((const added_samples *)right)->key);
 }
 
 static bool all_fit(const sk_keyspace *keyspace, sk_buffer *all, uint64_t wall_ms)
 {
-    addition *list = (addition *)(void *)all->data;
+    added_samples *list = (added_samples *)(void *)all->data;
     size_t count = all->size / sizeof *list;
     if (count) qsort(list, count, sizeof *list, compare_keys);
     sk_series_store store = sk_series_store_of(keyspace);
     room_balance balance = {0};
     for (size_t i = 0; i < count;) {
-        addition one = list[i];
+        added_samples one = list[i];
         for (i++; i < count && sk_slice_equal(list[i].key, one.key); i++) {
             one.count += list[i].count;
             one.labels_size += list[i].labels_size;
