@@ -14,7 +14,7 @@ void sk_rule_functions_list(const sk_eval_run *run, sk_buffer *out);
 // Cancels the run if that has changed. Frees `before`.
 void sk_rule_functions_guard(sk_eval_run *run, sk_buffer *before);
 
-// ---- Labels (ruleset/labels.h) ----
+// ---- Labels (redis/ruleset/labels.h) ----
 
 // May the event's series cause this command for the topic or device that it claims? Not if some user may write the
 // series, but neither run the command nor write the series that claimed it first. False: see step->reply.
