@@ -52,6 +52,8 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     out->request_timeout = settings->request_timeout;
     out->space_memory_max = settings->space_memory_max;
     out->request_size_max = sk_setting_size(settings->request_size_max);
+    if (settings->node_memory_max && out->mqtt.packet_size_max > out->request_size_max)
+        out->mqtt.packet_size_max = out->request_size_max;
     out->client_output_max = sk_setting_size(settings->client_output_max);
     if (settings->clients_memory_max) out->clients_memory_max = sk_setting_size(settings->clients_memory_max);
     if (out->reply_size_max > out->clients_memory_max / 4) out->reply_size_max = out->clients_memory_max / 4;

@@ -215,15 +215,19 @@ static const sk_setting rows[] = {
     {"snapshot-inflight-max", SK_SETTING_SIZE, FIELD(snapshot_inflight_max), "512kb", 64 * KB, GB, NULL,
      "bytes of a snapshot sent to a peer and not yet accepted; at most an eighth of peer-output-max"},
 
-    {"space-memory-max", SK_SETTING_SIZE, FIELD(space_memory_max), "0", 0, 1024 * GB, "Bounds",
+    {"node-memory-max", SK_SETTING_SIZE, FIELD(node_memory_max), "0", 0, 1024 * GB, "Bounds",
+     "the memory that this node has for everything, at least 128mb; the bounds that are not set follow from it, so "
+     "that "
+     "all of them can be full at once; 0: each has its own default"},
+    {"space-memory-max", SK_SETTING_SIZE, FIELD(space_memory_max), "0", 0, 1024 * GB, NULL,
      "the initial memory-max of spaces created through this node, above which writes that add data are refused; "
-     "0: a third of the machine's or cgroup's memory"},
+     "0: an eighth of node-memory-max, or else a third of the machine's or cgroup's memory"},
     {"space-pending-max", SK_SETTING_NUMBER, FIELD(space_pending_max), "32768", 16, 16777216, NULL,
      "pending requests in one space's replica"},
     {"clients-max", SK_SETTING_NUMBER, FIELD(clients_max), "10000", 1, 1000000, NULL, "client connections at once"},
     {"clients-memory-max", SK_SETTING_SIZE, FIELD(clients_memory_max), "0", 0, 1024 * GB, NULL,
      "memory for all clients' unfinished requests and unread replies; above it the largest client is closed; 0: "
-     "a quarter of the machine's or cgroup's memory"},
+     "an eighth of node-memory-max, or else a quarter of the machine's or cgroup's memory"},
     {"request-size-max", SK_SETTING_SIZE, FIELD(request_size_max), "64mb", 16 * KB, 64 * MB, NULL,
      "the largest request; by default at most an eighth of clients-memory-max"},
     {"client-output-max", SK_SETTING_SIZE, FIELD(client_output_max), "256mb", 64 * KB, 64 * GB, NULL,

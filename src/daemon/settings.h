@@ -89,7 +89,7 @@ typedef struct sk_settings {
     sk_ns commit_delay;
     uint64_t log_block_size, log_segment_size, log_size_max, log_memory_max;
     uint64_t snapshot_entries, snapshot_bytes, snapshot_inflight_max;
-    uint64_t space_memory_max, space_pending_max;
+    uint64_t node_memory_max, space_memory_max, space_pending_max;
 
     uint64_t clients_max, clients_memory_max, request_size_max, client_output_max, client_pending_max;
     uint64_t forward_pending_max, forward_bytes_max;
@@ -126,8 +126,8 @@ void sk_settings_get(const sk_settings *settings, const sk_setting *row, char *o
 
 // Do the values fit each other? 0, or SK_EINVAL with `problem` in plain words, key and hint included.
 int sk_settings_check(const sk_settings *settings, char *problem, size_t problem_size);
-// Derives space-memory-max, clients-memory-max and the per-client limits from the available memory, unless they were
-// set explicitly.
+// Derives space-memory-max, clients-memory-max and the per-client limits from node-memory-max or else the available
+// memory, unless they were set explicitly.
 void sk_settings_fit_memory(sk_settings *settings, uint64_t memory);
 // "1@host:port,2@host:port,..." in order of id. 0, or SK_EINVAL with `problem`. An empty text has no
 // founders.

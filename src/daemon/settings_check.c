@@ -257,6 +257,9 @@ int sk_settings_check(const sk_settings *settings, char *problem, size_t size)
                       "requirepass: cannot be used with aclfile (set the default user's password there)");
     if (settings->audit_size_max && settings->audit_size_max < 64 * 1024)
         return refuse(problem, size, "audit-size-max: is less than 64kb (0 switches the audit log off)");
+    if (settings->node_memory_max && settings->node_memory_max < (uint64_t)128 * 1024 * 1024)
+        return refuse(problem, size,
+                      "node-memory-max: is less than 128mb (leave it out, and set each bound by itself)");
     if (settings->election_min > settings->election_max) {
         return refuse(problem, size, "election-min: is greater than election-max");
     }
@@ -303,8 +306,24 @@ static void lower(sk_settings *settings, const char *name, uint64_t *value, uint
     if (!chosen && *value > most) *value = most > row->min ? most : row->min;
 }
 
+// The broker and the registry may take one and a half times the default space's bound beside it, and rows of a few
+// bytes take twice their logical size: five eighths for one space. The clients have the sixth, the log and the links
+// the seventh, and the last is for the copies of a large request on its way, and for the heap's holes.
+static void divide_memory(sk_settings *settings, uint64_t memory)
+{
+    enum { CLIENT_BYTES = 4096 }; // twice what an idle one counts
+    if (!settings->space_memory_max) settings->space_memory_max = memory / 8;
+    if (!settings->clients_memory_max) settings->clients_memory_max = memory / 8;
+    lower(settings, "clients-max", &settings->clients_max, settings->clients_memory_max / CLIENT_BYTES);
+    lower(settings, "log-memory-max", &settings->log_memory_max, memory / 32);
+    lower(settings, "peer-output-max", &settings->peer_output_max, memory / 16);
+    lower(settings, "peer-inflight-max", &settings->peer_inflight_max, memory / 128);
+    lower(settings, "forward-bytes-max", &settings->forward_bytes_max, memory / 128);
+}
+
 void sk_settings_fit_memory(sk_settings *settings, uint64_t memory)
 {
+    if (settings->node_memory_max) divide_memory(settings, settings->node_memory_max);
     if (!settings->space_memory_max) settings->space_memory_max = memory / 3;
     if (!settings->clients_memory_max) settings->clients_memory_max = memory / 4;
     lower(settings, "request-size-max", &settings->request_size_max, settings->clients_memory_max / 8);

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "base/version.h"
+#include "node/command/memory_use.h"
 #include "node/command/trouble.h"
 #include "node/command/uplinks.h"
 #include "node/env/audit.h"
@@ -104,6 +105,7 @@ static void section_memory(sk_node *node, sk_buffer *out)
     for (size_t i = 0; i < node->spaces.count; i++)
         ahead += sk_ahead_memory(&sk_engine_of(node->spaces.list[i])->pending.proposals.ahead);
     sk_buffer_printf(out, "mem_clients_normal:%zu\r\nmem_sent_ahead:%zu\r\n", node->clients.memory, ahead);
+    sk_memory_use_append_info(node, out);
     const sk_space_record *record = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
     sk_buffer_printf(out, "maxmemory_policy:%s\r\nmem_allocator:libc\r\n",
                      sk_policy_name(sk_space_record_policy(record)));

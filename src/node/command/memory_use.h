@@ -10,9 +10,15 @@ typedef struct sk_memory_use {
     uint64_t clients;  // their unfinished requests and unread replies
     uint64_t requests; // waiting in a space
     uint64_t peers;    // waiting to be sent
+    // Beside the data, and outside memory-max.
+    uint64_t queued, retained, sessions; // of MQTT; linked writes that wait count as queued
+    uint64_t devices;                    // the registry and the twins
+    uint64_t tables;                     // scripts, functions, the change feed, ONCE, transactions
+    uint64_t transit;                    // MQTT messages that only this node holds, or that are on their way
 } sk_memory_use;
 
 sk_memory_use sk_memory_use_of(const sk_node *node);
-uint64_t sk_memory_limit_of(const sk_space *space); // its memory-max; 0: none
+void sk_memory_use_append_info(const sk_node *node, sk_buffer *out); // the fields beside used_memory
+uint64_t sk_memory_limit_of(const sk_space *space);                  // its memory-max; 0: none
 
 #endif

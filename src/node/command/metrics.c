@@ -47,6 +47,9 @@ static void write_process(sk_node *node, sk_buffer *out)
     sk_metric_sample(&metric, use.clients, "purpose=\"clients\"");
     sk_metric_sample(&metric, use.requests, "purpose=\"requests\"");
     sk_metric_sample(&metric, use.peers, "purpose=\"peers\"");
+    sk_metric_sample(&metric, use.queued + use.retained + use.sessions + use.transit, "purpose=\"mqtt\"");
+    sk_metric_sample(&metric, use.devices, "purpose=\"devices\"");
+    sk_metric_sample(&metric, use.tables, "purpose=\"tables\"");
 
     metric = sk_metric_begin(out, "skein_trouble", "1 while the node has this problem. skein status says what to do.");
 #define X(name, text) sk_metric_sample(&metric, node->troubles.now >> SK_TROUBLE_##name & 1, "trouble=\"" #name "\"");
