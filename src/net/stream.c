@@ -23,7 +23,8 @@ enum {
     CONSUME_MIN = 256 * 1024,
     ENCRYPT_MAX = 96 * 1024, // how far encryption may be ahead of the socket
     RECHECK_STEP = 2,
-    SWEPT_MAX = 512, // closed at once, so that a crowd's deadline does not stall the loop
+    ENDS_A_TURN = 512, // closing a socket takes ten times as long as finding its end
+    SWEPT_MAX = 512,   // closed at once, so that a crowd's deadline does not stall the loop
 };
 
 #define ENDING_MAX    (5 * SK_S)
@@ -216,6 +217,8 @@ void sk_stream_finish(sk_stream *stream, sk_buffer *last)
     *last = (sk_buffer){0};
     if (stream->state == SK_STREAM_BROKEN) return;
     stream->state = SK_STREAM_ENDING;
+    stream->ended |= stream->ending != 0;
+    stream->ending = 0;
     sk_list_remove(&stream->reading);
     sk_list_remove(&stream->offered);
     sk_buffer_deinit(&stream->in);
@@ -412,6 +415,40 @@ static void on_end(sk_stream *stream)
     else sk_stream_cut(stream, "it closed the connection");
 }
 
+enum ending { ENDING_NONE, ENDING_CLOSED, ENDING_BROKE };
+
+static void end_now(sk_stream *stream, enum ending how)
+{
+    stream->streams->ends++;
+    if (how == ENDING_BROKE) sk_stream_cut(stream, broke);
+    else on_end(stream);
+}
+
+// When a switch fails, thousands end at once. Those that have to wait stay polled, since that costs less than to stop it.
+static void end_soon(sk_stream *stream, enum ending how)
+{
+    sk_streams *streams = stream->streams;
+    if (streams->ends < ENDS_A_TURN || !streams->loop) {
+        end_now(stream, how);
+        return;
+    }
+    stream->ending = (uint8_t)how;
+    queue(&streams->endings, &stream->reading);
+}
+
+static void end_some(sk_streams *streams)
+{
+    while (streams->ends < ENDS_A_TURN && !sk_list_empty(&streams->endings)) {
+        sk_stream *stream = SK_CONTAINER(streams->endings.next, sk_stream, reading);
+        enum ending how = stream->ending;
+        sk_list_remove(&stream->reading);
+        stream->ending = ENDING_NONE;
+        end_now(stream, how);
+        want(stream);
+    }
+    streams->ends = 0;
+}
+
 typedef struct sk_read {
     sk_stream *stream;
     uint8_t *start; // in the shared buffer; NULL: the read appends to the stream's own
@@ -491,9 +528,9 @@ static void received(const sk_read *read, const sk_socket_operation *operation)
     if (got == SK_EAGAIN) {
         // nothing came
     } else if (got == SK_EIO) {
-        sk_stream_cut(stream, broke);
+        end_soon(stream, ENDING_BROKE);
     } else if (got == 0 || (stream->tls && stream->tls->ended)) {
-        on_end(stream);
+        end_soon(stream, ENDING_CLOSED);
     } else if (stream->tls) {
         if (stream->state <= SK_STREAM_OPEN) decrypt(stream, sk_slice_make(operation->bytes, (size_t)got));
     } else if (stream->state == SK_STREAM_OPEN && read->start) {
@@ -598,11 +635,12 @@ void sk_streams_receive(sk_streams *streams)
     }
     run_handshakes(streams);
     offer_again(streams);
+    end_some(streams);
 }
 
 bool sk_streams_wait(const sk_streams *streams)
 {
-    return !sk_list_empty(&streams->offers) || streams->handshakes_due;
+    return !sk_list_empty(&streams->endings) || !sk_list_empty(&streams->offers) || streams->handshakes_due;
 }
 
 void sk_stream_offer(sk_stream *stream)
@@ -679,7 +717,9 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     if (stream->state == SK_STREAM_CONNECTING) {
         on_connected(stream);
     } else if (status < 0) {
-        sk_stream_cut(stream, broke);
+        end_soon(stream, ENDING_BROKE);
+    } else if (stream->ending) {
+        return;
     } else {
         if ((stream->out || encrypted_unsent(stream)) && (events & UV_WRITABLE))
             queue(&stream->streams->sends, &stream->sending);
@@ -806,6 +846,7 @@ void sk_streams_open(sk_streams *streams, uv_loop_t *loop)
     sk_list_init(&streams->reads);
     sk_list_init(&streams->sends);
     sk_list_init(&streams->offers);
+    sk_list_init(&streams->endings);
     sk_list_init(&streams->deadlines);
     sk_list_init(&streams->budgets);
     sk_list_init(&streams->checked);

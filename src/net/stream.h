@@ -37,6 +37,8 @@ typedef struct sk_streams {
     uint8_t *inputs;      // where a batch of reads goes
     sk_list reads, sends; // streams in the next batches
     sk_list offers;       // to be offered their input again
+    sk_list endings;      // the other side has gone, with so many others that they are closed in slices
+    uint32_t ends;        // handled since the last turn
     sk_list deadlines;
     uv_timer_t sweep; // runs while any stream has a deadline
     sk_list budgets;
@@ -93,6 +95,7 @@ struct sk_stream {
     uint8_t proxy;  // enum sk_stream_proxy
     bool ended;     // by the other side
     bool hung_up;
+    uint8_t ending;                  // not 0: `reading` is in streams->endings
     bool tls_failed;                 // that is why it is BROKEN
     bool plain_allowed;              // an accepted stream that does not begin like TLS goes on without it
     bool owner_keeps_input;          // so sk_stream_offer calls `receive` even if `in` is empty
