@@ -16,12 +16,23 @@ static size_t character_size(const uint8_t *text, size_t size)
     return point < least[count] || point > 0x10FFFF || surrogate || non_character ? 0 : count;
 }
 
+// No byte of eight is below 0x20 or above 0x7E.
+static bool are_printable(const uint8_t *at)
+{
+    const uint64_t ones = UINT64_MAX / 0xFF;
+    uint64_t word;
+    memcpy(&word, at, sizeof word);
+    return !((word | (word + ones) | (word - 0x20 * ones)) & 0x80 * ones);
+}
+
 bool sk_mqtt_string_valid(sk_slice text)
 {
     if (text.size > SK_MQTT_STRING_SIZE_MAX) return false;
     for (size_t at = 0; at < text.size;) {
         uint8_t byte = text.data[at];
-        size_t size = byte >= 0x20 && byte < 0x7F ? 1 : character_size(text.data + at, text.size - at);
+        size_t size = text.size - at >= 8 && are_printable(text.data + at) ? 8
+                      : byte >= 0x20 && byte < 0x7F                        ? 1
+                                                    : character_size(text.data + at, text.size - at);
         if (size == 0) return false;
         at += size;
     }
@@ -48,9 +59,24 @@ bool sk_mqtt_filter_has_wildcard(sk_slice filter)
     return filter.size > 0 && (memchr(filter.data, '+', filter.size) || memchr(filter.data, '#', filter.size));
 }
 
+size_t sk_mqtt_level_count(sk_slice text)
+{
+    const uint64_t ones = UINT64_MAX / 0xFF, low = 0x7F * ones;
+    size_t levels = 1, at = 0;
+    for (uint64_t word; text.size - at >= sizeof word; at += sizeof word) {
+        memcpy(&word, text.data + at, sizeof word);
+        word ^= '/' * ones;
+        uint64_t zeros = ~(((word & low) + low) | word | low) >> 7; // 1 in each byte that was a separator
+        levels += (size_t)(zeros * ones >> 56);
+    }
+    for (; at < text.size; at++) levels += text.data[at] == '/';
+    return levels;
+}
+
 bool sk_mqtt_filter_valid(sk_slice filter)
 {
     if (filter.size == 0 || !sk_mqtt_string_valid(filter)) return false;
+    if (!sk_mqtt_filter_has_wildcard(filter)) return sk_mqtt_level_count(filter) <= SK_MQTT_LEVELS_MAX;
     for (size_t levels = 1; levels <= SK_MQTT_LEVELS_MAX; levels++) {
         sk_slice level;
         bool more = sk_mqtt_level_take(&filter, &level);

@@ -6,6 +6,7 @@
 
 #define SK_MQTT_STRING_SIZE_MAX 65535
 #define SK_MQTT_LEVELS_MAX      201 // 200 separators, as in Mosquitto
+#define SK_MQTT_LEVEL_SHORT     24  // bytes; a shorter level is not worth a call
 
 // UTF-8 of at most 65,535 bytes, without control characters and non-characters (section 1.5.4).
 bool sk_mqtt_string_valid(sk_slice text);
@@ -22,7 +23,11 @@ bool sk_mqtt_subscription_split(sk_slice text, sk_slice *group, sk_slice *filter
 static inline bool sk_mqtt_level_take(sk_slice *rest, sk_slice *level)
 {
     size_t size = 0;
-    while (size < rest->size && rest->data[size] != '/') size++;
+    while (size < rest->size && rest->data[size] != '/' && size < SK_MQTT_LEVEL_SHORT) size++;
+    if (size == SK_MQTT_LEVEL_SHORT) {
+        const uint8_t *end = memchr(rest->data + size, '/', rest->size - size);
+        size = end ? (size_t)(end - rest->data) : rest->size;
+    }
     *level = sk_slice_make(rest->data, size);
     bool more = size < rest->size;
     *rest = more ? sk_slice_make(rest->data + size + 1, rest->size - size - 1) : sk_slice_make(NULL, 0);
@@ -39,6 +44,7 @@ bool sk_mqtt_matches(sk_slice filter, sk_slice topic);
 // What every matching topic begins with: "a/b/" for a/b/+/c, "a" for a/#, all of a filter without wildcards.
 sk_slice sk_mqtt_filter_prefix(sk_slice filter);
 bool sk_mqtt_filter_has_wildcard(sk_slice filter);
+size_t sk_mqtt_level_count(sk_slice text); // of any bytes
 
 // For a walk over topics in byte order that has met one which `filter` does not match: sets `from` to a greater string
 // such that nothing between the two matches. False if no greater topic matches. So the walk seeks past whole branches.

@@ -8,7 +8,9 @@ enum {
     LONG_FROM = 4 * 1024,  // bytes of a packet
     OF_FILTER = 16,        // units, as the next
     OF_ROUTE = 2,
-    PARSED_OF_UNIT = 64, // bytes of topics and properties
+    ROUTES_FREE = 4,       // part of any message's cost
+    COPIES_OF_MESSAGE = 4, // on its way into a lane
+    PARSED_OF_UNIT = 64,   // bytes of topics and properties
     FILTER_BYTES_OF_UNIT = 4,
     FLIGHTS_OF_UNIT = 128,
 };
@@ -88,8 +90,9 @@ static void charge_log(sk_mqtt_connection *connection, uint64_t work)
 static uint64_t routes_work(const sk_broker *broker)
 {
     const sk_mqtt_last_routes *last = &broker->last_routes;
-    if (!last->topic.size) return 0;
-    return last->found.size / sizeof(sk_mqtt_route) * (OF_ROUTE + last->topic.size / PARSED_OF_UNIT);
+    size_t count = last->found.size / sizeof(sk_mqtt_route);
+    if (!last->topic.size || count <= ROUTES_FREE) return 0;
+    return count * (OF_ROUTE + last->topic.size / PARSED_OF_UNIT);
 }
 
 void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, const sk_mqtt_bill *before,
@@ -101,7 +104,7 @@ void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, co
     if (broker->log.cost.work > before->logged_work)
         charge_log(connection, broker->log.cost.work - before->logged_work);
     if (type == SK_MQTT_PUBLISH) {
-        work += (size - packet->publish.payload.size) / PARSED_OF_UNIT + size / SK_WORK_BYTES;
+        work += (size - packet->publish.payload.size) / PARSED_OF_UNIT + COPIES_OF_MESSAGE * size / SK_WORK_BYTES;
         if (packet->publish.qos ? broker->totals.routes : broker->totals.greedy_routes) work += routes_work(broker);
         if (broker->budget.last_deferred != before->last_deferred) connection->deferred = broker->budget.last_deferred;
     } else if (type == SK_MQTT_SUBSCRIBE || type == SK_MQTT_UNSUBSCRIBE) {

@@ -111,7 +111,9 @@ static void fan_out(sk_broker *broker, sk_mqtt_post *post, audience to, unsigned
     if (to.count > 1) offer_merged(broker, post, to, receivers);
     for (size_t i = 0; to.count == 1 && i < to.subscribers; i++) {
         const sk_mqtt_subscriber *one = &to.filters[0]->list[i];
-        if (one->since < post->number) offer(one->connection, post, &(sk_mqtt_options){one->options}, 1, receivers);
+        sk_mqtt_options options = one->options;
+        unsigned kind = stores(one->connection, post, options) ? SK_MQTT_TO_STORING : SK_MQTT_TO_OTHERS;
+        if (one->since < post->number && (receivers & kind)) sk_mqtt_offer(one->connection, post, &options, 1);
     }
     broker->budget.wide = false;
     broker->budget.steps += (int64_t)to.subscribers / 2; // also for those that get nothing
@@ -291,6 +293,10 @@ void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, 
     sk_value old;
     bool had = sk_tree_get(&broker->local.overlay, topic, &old);
     if (had && is_after(&old, stamp)) return;
+    // If the log has overtaken it, its origin has forgotten it, and no save would ever remove it here.
+    sk_mqtt_retained row;
+    if (!had && (!sk_mqtt_retained_get(broker->keyspace, NULL, topic, &row) || !sk_mqtt_stamp_after(stamp, row.stamp)))
+        return;
     uint64_t meta = weigh(broker, message, had ? old.meta : 0, had);
     sk_buffer *value = &broker->env->scratch;
     sk_buffer_clear(value);

@@ -211,7 +211,7 @@ static bool is_wanted(const sk_mqtt_connection *connection, const sk_mqtt_post *
 }
 
 // `identifier` is room for the packet's.
-static sk_mqtt_publish packet_of(const sk_mqtt_post *post, sk_mqtt_options options, uint32_t *identifier)
+static inline sk_mqtt_publish packet_of(const sk_mqtt_post *post, sk_mqtt_options options, uint32_t *identifier)
 {
     const sk_mqtt_message *message = &post->message;
     uint8_t qos = options & SK_MQTT_OPTION_QOS;
@@ -490,7 +490,7 @@ static void enqueue_copy(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_
 }
 
 // A large message is not copied to more connections than the turn has time and the node has memory for.
-static bool must_wait(const sk_mqtt_connection *connection, const sk_mqtt_post *post, bool paced)
+static inline bool must_wait(const sk_mqtt_connection *connection, const sk_mqtt_post *post, bool paced)
 {
     if (sk_mqtt_outbox_is_behind(&connection->outbox)) return true;
     if (paced && unread(connection) > PACE_BYTES_TIGHT && unread(connection) > pace_of(connection)) return true;

@@ -1,9 +1,10 @@
 #include "node/mqtt/subscriptions.h"
 
 #include "base/alloc.h"
+#include "mqtt/topic.h"
 
 // Bytes besides the text, with the allocator's own: of a filter with its first subscriber, and of a node of the trie.
-enum { OF_EACH = 128, OF_LEVEL = 96 };
+enum { OF_EACH = 128, OF_LEVEL = 96, OF_ALLOCATION = 16 };
 enum { FIRST_BYTES = 2 * sizeof(sk_mqtt_held), LOOKED_AT_MAX = 64 };
 
 static sk_mqtt_held *held_by(const sk_mqtt_connection *connection)
@@ -13,9 +14,7 @@ static sk_mqtt_held *held_by(const sk_mqtt_connection *connection)
 
 size_t sk_mqtt_subscription_bytes(sk_slice filter)
 {
-    size_t levels = 1;
-    for (size_t i = 0; i < filter.size; i++) levels += filter.data[i] == '/';
-    return OF_EACH + 2 * filter.size + levels * OF_LEVEL;
+    return OF_EACH + 2 * filter.size + sk_mqtt_level_count(filter) * OF_LEVEL;
 }
 
 // It searches the shorter of the two lists.
@@ -40,7 +39,7 @@ sk_mqtt_subscriber *sk_mqtt_subscriber_find(const sk_mqtt_connection *connection
 // The trie and the filters belong to all their subscribers, so they count once for all clients together.
 static void count_shared(sk_broker *broker)
 {
-    size_t now = broker->trie.node_count * OF_LEVEL + broker->filter_bytes;
+    size_t now = broker->trie.memory + broker->trie.node_count * OF_ALLOCATION + broker->filter_bytes;
     broker->access->clients->memory += now - broker->trie_counted;
     broker->trie_counted = now;
 }
@@ -60,7 +59,7 @@ void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mq
         memcpy(filter->text, text.data, text.size);
         sk_mqtt_trie_put(&broker->trie, text, filter);
         broker->status_filters += sk_mqtt_is_status(text);
-        broker->filter_bytes += OF_EACH + 2 * text.size;
+        broker->filter_bytes += OF_EACH + text.size;
         count_shared(broker);
     }
     if (filter->count == filter->capacity) {
@@ -95,7 +94,7 @@ static void remove_at(sk_mqtt_connection *connection, size_t index)
         filter->list = sk_realloc(filter->list, (filter->capacity /= 2) * sizeof *filter->list);
     if (filter->count) return;
     broker->status_filters -= sk_mqtt_is_status(text);
-    broker->filter_bytes -= OF_EACH + 2 * text.size;
+    broker->filter_bytes -= OF_EACH + text.size;
     sk_mqtt_trie_remove(&broker->trie, text);
     count_shared(broker);
     sk_free(filter->list);

@@ -134,6 +134,16 @@ static bool read_page(sk_command_call *call, size_t at, sk_buffer *from, int64_t
     return true;
 }
 
+// A walk that runs in slices sees this node's own retained messages as of its start, like the table.
+static sk_mqtt_local snapshot_local(const sk_command_call *call)
+{
+    sk_mqtt_local *own = (sk_mqtt_local *)(uintptr_t)local_of(call), copy = {0};
+    if (own)
+        copy = (sk_mqtt_local){.overlay = sk_tree_snapshot(&own->overlay), .merged = sk_tree_snapshot(&own->merged)};
+    copy.overlay.garbage = copy.merged.garbage = call->keyspace->garbage; // which outlives the walk
+    return copy;
+}
+
 // MQTT GET filter [AFTER topic] [COUNT n]
 void sk_run_mqtt_get(sk_command_call *call)
 {
@@ -141,10 +151,12 @@ void sk_run_mqtt_get(sk_command_call *call)
     int64_t count_max, count = 0;
     if (!check_filter(call, call->argv[2]) || !read_page(call, 3, &from, &count_max)) return;
     sk_reply body = {.out = &pairs, .resp = call->reply.resp, .end = call->context->reply_max};
+    sk_mqtt_local local = snapshot_local(call);
     for (enum sk_mqtt_walked walked = SK_MQTT_WALK_PASSED;
          walked != SK_MQTT_WALK_ENDED && count < count_max && !body.over;) {
         sk_mqtt_retained found;
-        walked = sk_mqtt_retained_next(call->keyspace, local_of(call), call->argv[2], &from, &found);
+        sk_keyspace_pace(call->keyspace, 1 + from.size / SK_WORK_STEPS);
+        walked = sk_mqtt_retained_next(call->keyspace, &local, call->argv[2], &from, &found);
         call->steps += SK_WORK_STEPS;
         if (walked != SK_MQTT_WALK_FOUND ||
             (found.message.expires_ms && found.message.expires_ms <= call->context->clock_ms))
@@ -156,6 +168,8 @@ void sk_run_mqtt_get(sk_command_call *call)
     sk_reply_map(&call->reply, (size_t)count);
     sk_reply_ready(&call->reply, sk_buffer_slice(&pairs));
     call->reply.over |= body.over;
+    sk_tree_drop(&local.overlay);
+    sk_tree_drop(&local.merged);
     sk_buffer_deinit(&from);
     sk_buffer_deinit(&pairs);
 }

@@ -122,6 +122,9 @@ bool sk_keyspace_is_long(const sk_keyspace *keyspace, const sk_request *request)
         return keyspace->series.postings.count > SK_COLLECTION_STEPS_MAX / 4;
     if (inner.command->flags & SK_COMMAND_COUNTED) return has_large_count(&inner);
     if (!(inner.command->flags & SK_COMMAND_WALKS)) return false;
+    if (inner.command->run == sk_run_mqtt_get) // only + makes it pass topics that it does not return
+        return inner.argv[2].size && memchr(inner.argv[2].data, '+', inner.argv[2].size) &&
+               keyspace->metadata.tables[SK_TABLE_MQTT].count > SK_COLLECTION_STEPS_MAX;
     if (!strncmp(inner.command->name, "device|", 7))
         return keyspace->metadata.tables[SK_TABLE_DEVICES].count > SK_COLLECTION_STEPS_MAX;
     if (sk_request_size(&inner) > COMMAND_SIZE_LONG) return true;
