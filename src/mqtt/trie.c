@@ -4,7 +4,8 @@
 #include "base/assert.h"
 #include "mqtt/topic.h"
 
-// Invariant: a node has a value or a child.
+// Invariants: a node has a value or a child. It is in the hash table only once it has had a named sibling, so the long
+// chain of a deep filter costs no hashing; otherwise it is its parent's `plus`, `all` or `newest`.
 struct sk_mqtt_trie_node {
     sk_mqtt_trie_node *parent;
     sk_mqtt_trie_node *next; // in its bucket
@@ -12,16 +13,18 @@ struct sk_mqtt_trie_node {
     sk_mqtt_trie_node *all;    // the child `#`
     sk_mqtt_trie_node *newest; // of the named children, or NULL if that was removed: an only child needs no hashing
     void *value;
-    uint32_t hash; // of its path
+    uint32_t salt; // of its children's hashes
+    uint32_t hash;
     uint32_t named_count;
     uint16_t size;
+    bool hashed;
     uint8_t level[];
 };
 typedef sk_mqtt_trie_node trie_node;
 
 static uint32_t hash_of(const sk_mqtt_trie *trie, const trie_node *parent, sk_slice level)
 {
-    sk_hash_key key = {.k0 = trie->key.k0 ^ parent->hash, .k1 = trie->key.k1};
+    sk_hash_key key = {.k0 = trie->key.k0 ^ parent->salt, .k1 = trie->key.k1};
     return (uint32_t)sk_siphash(key, level.data, level.size);
 }
 
@@ -70,23 +73,31 @@ static void resize(sk_mqtt_trie *trie, size_t count)
     sk_free((void *)old);
 }
 
+static void add_to_table(sk_mqtt_trie *trie, trie_node *node)
+{
+    if (trie->hashed_count == trie->bucket_count) resize(trie, trie->bucket_count > 0 ? 2 * trie->bucket_count : 16);
+    node->hash = hash_of(trie, node->parent, sk_slice_make(node->level, node->size));
+    trie_node **bucket = bucket_of(trie, node->hash);
+    node->next = *bucket;
+    node->hashed = true;
+    *bucket = node;
+    trie->hashed_count++;
+}
+
 static trie_node *add_child(sk_mqtt_trie *trie, trie_node *parent, sk_slice level)
 {
     SK_ASSERT(level.size <= SK_MQTT_STRING_SIZE_MAX);
-    if (trie->node_count == trie->bucket_count) resize(trie, trie->bucket_count > 0 ? 2 * trie->bucket_count : 16);
     trie_node *added = sk_alloc_zeroed(sizeof(trie_node) + level.size);
     added->parent = parent;
-    added->hash = hash_of(trie, parent, level);
+    added->salt = ++trie->salts;
     added->size = (uint16_t)level.size;
     if (level.size > 0) memcpy(added->level, level.data, level.size);
-    trie_node **bucket = bucket_of(trie, added->hash);
-    added->next = *bucket;
-    *bucket = added;
     trie->node_count++;
     trie->memory += sizeof(trie_node) + level.size;
     if (sk_mqtt_level_is(level, '+')) return parent->plus = added;
     if (sk_mqtt_level_is(level, '#')) return parent->all = added;
-    parent->named_count++;
+    if (parent->newest && !parent->newest->hashed) add_to_table(trie, parent->newest);
+    if (parent->named_count++) add_to_table(trie, added);
     return parent->newest = added;
 }
 
@@ -97,9 +108,12 @@ static void remove_leaf(sk_mqtt_trie *trie, trie_node *leaf)
     else if (parent->all == leaf) parent->all = NULL;
     else parent->named_count--;
     if (parent->newest == leaf) parent->newest = NULL;
-    trie_node **link = bucket_of(trie, leaf->hash);
-    while (*link != leaf) link = &(*link)->next;
-    *link = leaf->next;
+    if (leaf->hashed) {
+        trie_node **link = bucket_of(trie, leaf->hash);
+        while (*link != leaf) link = &(*link)->next;
+        *link = leaf->next;
+        trie->hashed_count--;
+    }
     trie->node_count--;
     trie->memory -= sizeof(trie_node) + leaf->size;
     sk_free(leaf);
@@ -123,16 +137,25 @@ void sk_mqtt_trie_init(sk_mqtt_trie *trie, sk_hash_key key)
 
 void sk_mqtt_trie_deinit(sk_mqtt_trie *trie, sk_mqtt_trie_visit *release, void *context)
 {
+    // All nodes are put into one list first, since a parent tells by its child whether that is in the table.
+    trie_node *first = trie->root, *last = first;
     for (size_t i = 0; i < trie->bucket_count; i++) {
-        while (trie->buckets[i]) {
-            trie_node *at = trie->buckets[i];
-            trie->buckets[i] = at->next;
-            if (at->value && release) release(context, at->value);
-            sk_free(at);
+        for (last->next = trie->buckets[i]; last->next;) last = last->next;
+    }
+    for (const trie_node *at = first; at; at = at->next) {
+        trie_node *children[] = {at->plus, at->all, at->newest};
+        for (size_t i = 0; i < 3; i++) {
+            if (!children[i] || children[i]->hashed) continue;
+            last->next = children[i];
+            last = children[i];
         }
     }
+    for (trie_node *next; first; first = next) {
+        next = first->next;
+        if (first->value && release) release(context, first->value);
+        sk_free(first);
+    }
     sk_free((void *)trie->buckets);
-    sk_free(trie->root);
     sk_mqtt_trie_init(trie, trie->key);
 }
 
@@ -176,7 +199,8 @@ void *sk_mqtt_trie_remove(sk_mqtt_trie *trie, sk_slice filter)
         at = parent;
     }
     if (trie->count == 0) sk_mqtt_trie_deinit(trie, NULL, NULL);
-    else if (trie->bucket_count > 16 && trie->node_count < trie->bucket_count / 8) resize(trie, trie->bucket_count / 2);
+    else if (trie->bucket_count > 16 && trie->hashed_count < trie->bucket_count / 8)
+        resize(trie, trie->bucket_count / 2);
     return old;
 }
 

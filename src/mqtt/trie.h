@@ -11,9 +11,10 @@ typedef struct sk_mqtt_trie_node sk_mqtt_trie_node;
 typedef struct sk_mqtt_trie {
     sk_hash_key key;
     sk_mqtt_trie_node *root;     // NULL while it is empty
-    sk_mqtt_trie_node **buckets; // all other nodes, by parent and level
+    sk_mqtt_trie_node **buckets; // nodes with named siblings, by parent and level
     size_t bucket_count;
-    size_t node_count;
+    size_t node_count, hashed_count;
+    uint32_t salts;
     size_t count;  // of filters
     size_t memory; // bytes allocated; 0 while it is empty
 } sk_mqtt_trie;
