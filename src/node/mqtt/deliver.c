@@ -39,8 +39,8 @@ static bool stores(const sk_mqtt_connection *connection, const sk_mqtt_post *pos
 }
 
 // The copies that its session stores go together.
-static void offer(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_mqtt_options *options, size_t count,
-                  unsigned receivers)
+static inline void offer(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_mqtt_options *options, size_t count,
+                         unsigned receivers)
 {
     if (count > 1) count = sk_mqtt_copies(options, count, post->message.publisher == connection->publisher);
     size_t stored = 0;
@@ -111,9 +111,7 @@ static void fan_out(sk_broker *broker, sk_mqtt_post *post, audience to, unsigned
     if (to.count > 1) offer_merged(broker, post, to, receivers);
     for (size_t i = 0; to.count == 1 && i < to.subscribers; i++) {
         const sk_mqtt_subscriber *one = &to.filters[0]->list[i];
-        sk_mqtt_options options = one->options;
-        unsigned kind = stores(one->connection, post, options) ? SK_MQTT_TO_STORING : SK_MQTT_TO_OTHERS;
-        if (one->since < post->number && (receivers & kind)) sk_mqtt_offer(one->connection, post, &options, 1);
+        if (one->since < post->number) offer(one->connection, post, &(sk_mqtt_options){one->options}, 1, receivers);
     }
     broker->budget.wide = false;
     broker->budget.steps += (int64_t)to.subscribers / 2; // also for those that get nothing
