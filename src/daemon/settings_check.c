@@ -306,8 +306,8 @@ static void lower(sk_settings *settings, const char *name, uint64_t *value, uint
     if (!chosen && *value > most) *value = most > row->min ? most : row->min;
 }
 
-// The broker and the registry may take one and a half times the default space's bound beside it, and rows of a few
-// bytes take twice their logical size: five eighths for one space. The clients have the sixth, the log and the links
+// The broker and the registry may take about one and a half times the default space's bound beside it, and small rows
+// take twice their logical size: five eighths for one space. The clients have the sixth, the log and the links
 // the seventh, and the last is for the copies of a large request on its way, and for the heap's holes.
 static void divide_memory(sk_settings *settings, uint64_t memory)
 {

@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "net/endings.h"
 #include "net/proxy.h"
 #include "net/socket.h"
 
@@ -23,8 +24,7 @@ enum {
     CONSUME_MIN = 256 * 1024,
     ENCRYPT_MAX = 96 * 1024, // how far encryption may be ahead of the socket
     RECHECK_STEP = 2,
-    ENDS_A_TURN = 512, // closing a socket takes ten times as long as finding its end
-    SWEPT_MAX = 512,   // closed at once, so that a crowd's deadline does not stall the loop
+    SWEPT_MAX = 512, // closed at once, so that a crowd's deadline does not stall the loop
 };
 
 #define ENDING_MAX    (5 * SK_S)
@@ -415,38 +415,11 @@ static void on_end(sk_stream *stream)
     else sk_stream_cut(stream, "it closed the connection");
 }
 
-enum ending { ENDING_NONE, ENDING_CLOSED, ENDING_BROKE };
-
-static void end_now(sk_stream *stream, enum ending how)
+static void end_soon(sk_stream *stream, enum sk_ending how)
 {
-    stream->streams->ends++;
-    if (how == ENDING_BROKE) sk_stream_cut(stream, broke);
+    if (sk_ending_waits(stream, how)) return;
+    if (how == SK_ENDING_BROKE) sk_stream_cut(stream, broke);
     else on_end(stream);
-}
-
-// When a switch fails, thousands end at once. Those that have to wait stay polled, since that costs less than to stop it.
-static void end_soon(sk_stream *stream, enum ending how)
-{
-    sk_streams *streams = stream->streams;
-    if (streams->ends < ENDS_A_TURN || !streams->loop) {
-        end_now(stream, how);
-        return;
-    }
-    stream->ending = (uint8_t)how;
-    queue(&streams->endings, &stream->reading);
-}
-
-static void end_some(sk_streams *streams)
-{
-    while (streams->ends < ENDS_A_TURN && !sk_list_empty(&streams->endings)) {
-        sk_stream *stream = SK_CONTAINER(streams->endings.next, sk_stream, reading);
-        enum ending how = stream->ending;
-        sk_list_remove(&stream->reading);
-        stream->ending = ENDING_NONE;
-        end_now(stream, how);
-        want(stream);
-    }
-    streams->ends = 0;
 }
 
 typedef struct sk_read {
@@ -528,9 +501,9 @@ static void received(const sk_read *read, const sk_socket_operation *operation)
     if (got == SK_EAGAIN) {
         // nothing came
     } else if (got == SK_EIO) {
-        end_soon(stream, ENDING_BROKE);
+        end_soon(stream, SK_ENDING_BROKE);
     } else if (got == 0 || (stream->tls && stream->tls->ended)) {
-        end_soon(stream, ENDING_CLOSED);
+        end_soon(stream, SK_ENDING_CLOSED);
     } else if (stream->tls) {
         if (stream->state <= SK_STREAM_OPEN) decrypt(stream, sk_slice_make(operation->bytes, (size_t)got));
     } else if (stream->state == SK_STREAM_OPEN && read->start) {
@@ -635,7 +608,8 @@ void sk_streams_receive(sk_streams *streams)
     }
     run_handshakes(streams);
     offer_again(streams);
-    end_some(streams);
+    enum sk_ending how;
+    for (sk_stream *stream; (stream = sk_ending_next(streams, &how)); want(stream)) end_soon(stream, how);
 }
 
 bool sk_streams_wait(const sk_streams *streams)
@@ -717,7 +691,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     if (stream->state == SK_STREAM_CONNECTING) {
         on_connected(stream);
     } else if (status < 0) {
-        end_soon(stream, ENDING_BROKE);
+        end_soon(stream, SK_ENDING_BROKE);
     } else if (stream->ending) {
         return;
     } else {

@@ -38,7 +38,7 @@ typedef struct sk_streams {
     sk_list reads, sends; // streams in the next batches
     sk_list offers;       // to be offered their input again
     sk_list endings;      // the other side has gone, with so many others that they are closed in slices
-    uint32_t ends;        // handled since the last turn
+    uint32_t ends;        // found since the last turn (endings.h)
     sk_list deadlines;
     uv_timer_t sweep; // runs while any stream has a deadline
     sk_list budgets;

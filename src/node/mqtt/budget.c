@@ -81,8 +81,9 @@ static void charge_log(sk_mqtt_connection *connection, uint64_t work)
 {
     const sk_mqtt_lane *log = &connection->broker->log;
     if (connection->work_until <= log->completed) connection->logged_work = 0;
-    connection->logged_work += work;
-    if (connection->logged_work > log->cost.work) connection->logged_work = log->cost.work; // the rest is complete
+    work += connection->logged_work;
+    if (work > log->cost.work) work = log->cost.work; // the rest is complete
+    connection->logged_work = work < UINT32_MAX ? (uint32_t)work : UINT32_MAX;
     connection->work_until = log->last;
 }
 

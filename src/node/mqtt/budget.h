@@ -9,21 +9,7 @@
 #ifndef SK_NODE_MQTT_BUDGET_H
 #define SK_NODE_MQTT_BUDGET_H
 
-#include "node/mqtt/state.h"
-
-enum {
-    SK_MQTT_STEPS_OF_UNIT = 32,
-    SK_MQTT_STEPS_OF_ITEM = 2,    // that is queued
-    SK_MQTT_STEPS_OF_LOOKUP = 16, // in the table
-    SK_MQTT_STEPS_OF_WRITE = 256, // to a socket
-    SK_MQTT_MATCHED_OF_STEP = 8,  // bytes of a filter and a topic
-    SK_MQTT_SMALL_SIZE = 256,     // a message that takes hardly more memory as output than in a queue
-};
-
-static inline uint64_t sk_mqtt_steps_of(size_t size)
-{
-    return 1 + size / 64;
-}
+#include "node/mqtt/cost.h"
 
 // Also while the clients hold too much memory, which the next turn mends.
 static inline bool sk_mqtt_budget_is_spent(const sk_broker *broker)

@@ -1,6 +1,5 @@
 #include "node/mqtt/cost.h"
 
-#include "node/mqtt/budget.h"
 #include "node/mqtt/subscriptions.h"
 #include "redis/device/twin.h"
 

@@ -4,6 +4,21 @@
 
 #include "node/mqtt/state.h"
 
+// Delivering is counted in steps (budget.h).
+enum {
+    SK_MQTT_STEPS_OF_UNIT = 32,
+    SK_MQTT_STEPS_OF_ITEM = 2,    // that is queued
+    SK_MQTT_STEPS_OF_LOOKUP = 16, // in the table
+    SK_MQTT_STEPS_OF_WRITE = 256, // to a socket
+    SK_MQTT_MATCHED_OF_STEP = 8,  // bytes of a filter and a topic
+    SK_MQTT_SMALL_SIZE = 256,     // a message that takes hardly more memory as output than in a queue
+};
+
+static inline uint64_t sk_mqtt_steps_of(size_t size)
+{
+    return 1 + size / 64;
+}
+
 // `connection`: whose step it is, or NULL.
 sk_mqtt_cost sk_mqtt_cost_of(sk_broker *broker, const sk_mqtt_connection *connection, const sk_mqtt_record *step);
 

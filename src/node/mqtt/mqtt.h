@@ -7,6 +7,7 @@
 //   subscribe.h       SUBSCRIBE, UNSUBSCRIBE
 //   publish.h         PUBLISH, PUBREL: which lane; with forgotten.h
 //   outbox.h          what is sent to one connection, its answers, its session's progress
+//   progress.h        its open deliveries, as the log has them
 //   items.h, cursor.h, post.h   what waits there: messages, walks, and backlogs that are read from the table
 //   budget.h          how much of all this one packet, one client and one turn may take
 //   quotas.h, cost.h  whether the replicated state has room, with what is on its way

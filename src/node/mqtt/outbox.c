@@ -8,7 +8,6 @@
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/refusal.h"
 #include "node/mqtt/received.h"
-#include "node/mqtt/quotas.h"
 #include "node/mqtt/subscriptions.h"
 
 enum {
@@ -17,34 +16,20 @@ enum {
     ITEMS_A_TURN = 2048,         // of one connection's queue
     WINDOWS_LISTED = 4,          // with so many windows of items in the queue, stored messages become a backlog
     ITEMS_KEPT = 8 * 1024,       // room that an empty queue may keep
-    UNLOGGED_MAX = 256,          // finished deliveries; so much progress is worth an entry
     ALIAS_BYTES = 4,             // the most that an alias adds to a packet's properties and their length
     RELEASE_BYTES = 4,
-    PROGRESS_SMALL = 512,                 // bytes of topics and filters that a progress may always have,
-    PROGRESS_NAMES_MAX = 2 * 1024 * 1024, // and at most
-    FURTHER_SIZE = 1 + 8,                 // see write_progress
 };
 
-typedef struct flight {
-    uint64_t sequence;
-    uint64_t further;    // or the sequence of which it is a further copy
-    sk_mqtt_copy *topic; // of a retained message in a stored session, by which it is sent again
-    uint32_t options;
-    uint16_t id;
-    uint8_t await;   // enum sk_mqtt_await
-    bool unsent : 1; // on this connection
-    bool fresh : 1;  // nor on an earlier one, as far as the progress shows
-    bool gone : 1;   // no queue of the session lists it
-} flight;
-
-static sk_mqtt_item *item_at(const sk_mqtt_outbox *outbox, size_t index)
-{
-    return sk_mqtt_item_at(&outbox->queue, index);
-}
+typedef sk_mqtt_flight flight;
 
 static flight *flight_at(const sk_mqtt_outbox *outbox, size_t index)
 {
     return sk_ring_at(&outbox->flights, index);
+}
+
+static sk_mqtt_item *item_at(const sk_mqtt_outbox *outbox, size_t index)
+{
+    return sk_mqtt_item_at(&outbox->queue, index);
 }
 
 // ---- Memory ----
@@ -154,22 +139,9 @@ static void add_flight(sk_mqtt_outbox *outbox, flight one)
     if (one.topic) outbox->own_bytes += one.topic->size;
 }
 
-static void note_progress(sk_mqtt_connection *connection, bool urgent)
-{
-    sk_broker *broker = connection->broker;
-    if (urgent) {
-        sk_list_remove(&connection->progress);
-        sk_list_push_back(&broker->urgent, &connection->progress);
-    } else if (sk_list_empty(&connection->progress)) {
-        if (sk_list_empty(&broker->progressed))
-            broker->progress_at = broker->env->now + broker->config->progress_interval;
-        sk_list_push_back(&broker->progressed, &connection->progress);
-    }
-}
-
 static void finish_stored(sk_mqtt_connection *connection)
 {
-    note_progress(connection, ++connection->outbox.unlogged == UNLOGGED_MAX);
+    sk_mqtt_note_progress(connection, ++connection->outbox.unlogged == SK_MQTT_UNLOGGED_MAX);
 }
 
 // Ends the flight that was found last.
@@ -192,7 +164,7 @@ static void land(sk_mqtt_connection *connection)
 static sk_buffer *output_of(sk_mqtt_connection *connection, bool commit_first)
 {
     sk_mqtt_outbox *outbox = &connection->outbox;
-    if (commit_first && !outbox->needs_commit) note_progress(connection, true);
+    if (commit_first && !outbox->needs_commit) sk_mqtt_note_progress(connection, true);
     outbox->needs_commit |= commit_first;
     if (commit_first || outbox->held.size) return &outbox->held;
     if (sk_list_empty(&connection->client->dirty) || connection->client->flushed_later)
@@ -748,74 +720,6 @@ void sk_mqtt_on_acknowledgement(sk_mqtt_connection *connection, const sk_mqtt_pa
     }
 }
 
-// ---- Progress ----
-
-// A further copy is listed like a retained message, under a name that no topic has: a zero, and its sequence.
-static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_buffer *out)
-{
-    sk_mqtt_outbox *outbox = &connection->outbox;
-    uint64_t floor = outbox->sent;
-    for (size_t i = 0; floor == outbox->sent && i < outbox->flights.count; i++) {
-        uint64_t sequence = flight_at(outbox, i)->sequence | flight_at(outbox, i)->further;
-        if (sequence) floor = sequence - 1;
-    }
-    sk_write_varint(out, floor);
-    sk_write_varint(out, outbox->sent);
-    outbox->logged_loose = false;
-    // Without room, retained messages are not resumed on the next connection.
-    bool sparing = outbox->own_bytes > PROGRESS_SMALL && sk_mqtt_sessions_overflow(connection->broker);
-    size_t until = out->size + (sparing ? PROGRESS_SMALL : PROGRESS_NAMES_MAX);
-    for (size_t i = 0; i < outbox->flights.count; i++) {
-        const flight *one = flight_at(outbox, i);
-        if (!one->sequence && !one->further && !one->topic) continue;
-        uint8_t name[FURTHER_SIZE] = {0};
-        sk_put_u64(name + 1, one->further);
-        sk_mqtt_open open = {(enum sk_mqtt_await)one->await, one->sequence, one->id, .options = one->options,
-                             .topic = one->further ? sk_slice_make(name, sizeof name) : sk_mqtt_copy_bytes(one->topic)};
-        if (one->topic && out->size > until) open.topic.size = 0;
-        outbox->logged_loose |= !one->sequence;
-        sk_mqtt_open_write(out, floor, &open);
-    }
-    for (size_t i = 0; with_walks && out->size <= until && i < outbox->queue.count; i++) {
-        const sk_mqtt_item *one = item_at(outbox, i);
-        if (one->kind != SK_MQTT_ITEM_WALK) continue;
-        sk_mqtt_open_write(out, floor,
-                           &(sk_mqtt_open){SK_MQTT_AWAIT_WALK, .options = one->options,
-                                           .topic = sk_buffer_slice(&one->walk->from),
-                                           .filter = sk_buffer_slice(&one->walk->filter)});
-    }
-}
-
-void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_kind kind)
-{
-    sk_broker *broker = connection->broker;
-    sk_mqtt_outbox *outbox = &connection->outbox;
-    sk_buffer_clear(&broker->encoded);
-    write_progress(connection, kind == SK_MQTT_PROGRESS_LAST && connection->stored, &broker->encoded);
-    bool trim = kind != SK_MQTT_PROGRESS_STEP || outbox->unlogged >= UNLOGGED_MAX;
-    sk_mqtt_log_as(broker, connection,
-                   &(sk_mqtt_record){SK_MQTT_STEP_PROGRESS, trim, .bytes = sk_buffer_slice(&broker->encoded)});
-    sk_list_remove(&connection->progress);
-    if (trim) outbox->unlogged = 0;
-    if (!connection->client) return;
-    if (outbox->unlogged) note_progress(connection, false);
-    if (!outbox->needs_commit) return;
-    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .amount = outbox->held.size - outbox->promised,
-                                                .then = SK_MQTT_THEN_RELEASE});
-    outbox->promised = outbox->held.size;
-    outbox->needs_commit = false;
-    outbox->commits++;
-}
-
-void sk_mqtt_progress_turn(sk_broker *broker)
-{
-    while (!sk_list_empty(&broker->urgent))
-        sk_mqtt_log_progress(SK_CONTAINER(broker->urgent.next, sk_mqtt_connection, progress), SK_MQTT_PROGRESS_STEP);
-    while (broker->env->now >= broker->progress_at && !sk_list_empty(&broker->progressed))
-        sk_mqtt_log_progress(SK_CONTAINER(broker->progressed.next, sk_mqtt_connection, progress),
-                             SK_MQTT_PROGRESS_TRIM);
-}
-
 void sk_mqtt_outbox_release(sk_mqtt_connection *connection, size_t size)
 {
     sk_mqtt_outbox *outbox = &connection->outbox;
@@ -856,7 +760,8 @@ static void reopen(sk_mqtt_connection *connection, const sk_mqtt_open *open)
                   .await = (uint8_t)open->await,
                   .unsent = true};
     if (open->sequence) one.gone = !find_options(connection, open->sequence, &one.options);
-    else if (open->topic.size == FURTHER_SIZE && !open->topic.data[0]) one.further = sk_get_u64(open->topic.data + 1);
+    else if (open->topic.size == SK_MQTT_FURTHER_SIZE && !open->topic.data[0])
+        one.further = sk_get_u64(open->topic.data + 1);
     else one.topic = sk_mqtt_copy_of(open->topic);
     add_flight(outbox, one);
     outbox->logged_loose |= !open->sequence;

@@ -12,7 +12,7 @@
 #define SK_NODE_MQTT_OUTBOX_H
 
 #include "node/mqtt/post.h"
-#include "node/mqtt/state.h"
+#include "node/mqtt/progress.h"
 
 void sk_mqtt_outbox_init(sk_mqtt_outbox *outbox);
 void sk_mqtt_outbox_deinit(sk_mqtt_outbox *outbox);
@@ -40,9 +40,6 @@ void sk_mqtt_on_acknowledgement(sk_mqtt_connection *connection,
 
 // Takes over a session's open deliveries and its backlog from the replicated state.
 void sk_mqtt_outbox_load(sk_mqtt_connection *connection, const sk_mqtt_session *session);
-enum sk_mqtt_progress_kind { SK_MQTT_PROGRESS_STEP, SK_MQTT_PROGRESS_TRIM, SK_MQTT_PROGRESS_LAST };
-void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_kind kind);
-void sk_mqtt_progress_turn(sk_broker *broker);
-void sk_mqtt_outbox_release(sk_mqtt_connection *connection, size_t size); // that progress is committed
+void sk_mqtt_outbox_release(sk_mqtt_connection *connection, size_t size); // their progress is committed
 
 #endif

@@ -79,7 +79,7 @@ bool sk_mqtt_subscription_takes_room(sk_mqtt_connection *connection, sk_slice te
     if (connection->filter_bytes + connection->subscribing + bytes >
         (most < FILTER_BYTES_MAX ? most : FILTER_BYTES_MAX))
         return false;
-    connection->subscribing += bytes;
+    connection->subscribing += (uint32_t)bytes;
     *taken += replicated ? sk_mqtt_stored_filter_bytes(text) : 0;
     return true;
 }

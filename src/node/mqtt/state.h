@@ -199,11 +199,11 @@ typedef struct sk_mqtt_connection {
     size_t alias_bytes;
     sk_buffer filters;       // of sk_mqtt_held
     size_t filter_bytes;     // as if it shared none of them
-    size_t subscribing;      // what its SUBSCRIBE will add to that
     uint64_t share_deferred; // the last post of a group for it that had to wait
     uint64_t deferred;       // the last such post that it has published
-    uint64_t logged_work;    // budget.c: of its steps in the log lane,
-    uint64_t work_until;     // up to this batch
+    uint64_t work_until;     // budget.c: the last batch of the log lane with a step of it,
+    uint32_t logged_work;    // and the work of those steps
+    uint32_t subscribing;    // what its SUBSCRIBE will add to `filter_bytes`
 
     sk_slice id;         // owned
     uint64_t token;      // its client's id
