@@ -23,7 +23,8 @@ bool sk_csv_next(sk_csv *csv, sk_csv_row *row); // skips empty rows. False: the 
 
 static inline sk_slice sk_csv_cell(const sk_csv_row *row, size_t column)
 {
-    return column < row->count && column < SK_CSV_CELLS_MAX ? row->cells[column] : (sk_slice){0};
+    size_t count = row->count < SK_CSV_CELLS_MAX ? row->count : SK_CSV_CELLS_MAX;
+    return column < count ? row->cells[column] : (sk_slice){0};
 }
 
 // Appends text as a cell that no spreadsheet takes for a formula, whether it splits at commas or at semicolons.
