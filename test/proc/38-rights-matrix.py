@@ -22,12 +22,14 @@ NOT_QUEUED = {"multi", "exec", "discard", "quit", "reset"}
 FINDERS = {"ts.mget", "ts.mrange", "ts.mrevrange", "ts.queryindex"}
 # These need the right to all names that begin with their argument.
 LISTERS = {"rule|list", "uplink|list"}
+# These need the rights to the topics that they name, or to all.
+TOPIC_COMMANDS = {"mqtt|get", "mqtt|publish", "mqtt|topics", "mqtt|link", "mqtt|unlink", "mqtt|linkinfo", "device|find"}
 # Where the arguments decide, or where we ask for more than the flags say.
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}
 # Redis has more specs for options and shard channels, lets PFCOUNT write its cache, and takes XREADGROUP for a read.
 OTHER_KEY_SPECS = {"georadius", "georadiusbymember", "sort", "sort_ro", "spublish", "ssubscribe", "sunsubscribe", "pfcount", "xreadgroup"}
 WORDS = {"rule|create": "rule create key STREAM key",
-         "uplink|create": "uplink create key STREAM key",
+         "uplink|create": "uplink create key STREAM key", "mqtt|unlink": "mqtt unlink x CHANNELS",
          "xread": "xread STREAMS key x", "xreadgroup": "xreadgroup GROUP x x STREAMS key x", "hello": "hello 9",
          "command|info": "command info x", "command|docs": "command docs x", "node|transfer": "node transfer x x x x"}
 
@@ -68,12 +70,12 @@ def rights_of(commands, categories):
     """Rules, and which commands they allow."""
     everything = "+@all ~* &*"
     rights = [("~* &*", lambda c: False), (everything, lambda c: True), ("+@all ~k?y &x db=0", lambda c: c.name != "flushall"),
-              ("+@all ~other &*", lambda c: not c.uses), ("+@all ~* &other", lambda c: c.name not in CHANNELS),
+              ("+@all ~other &*", lambda c: not c.uses), ("+@all ~* &other", lambda c: c.name not in CHANNELS | {"mqtt|unlink"}),
               ("+@all %R~key &*", lambda c: all(use <= {"R"} for use in c.uses)),
               ("+@all %W~key &*", lambda c: all(use <= {"W"} for use in c.uses)),
               ("(+@all %R~key &*) (+@all %W~key)", lambda c: len(set().union(*c.uses)) < 2),
               (everything + " db=7", lambda c: not c.uses and (not is_data(c) or c.name in CHANNELS)),
-              (everything + " topic-deny=x", lambda c: c.name not in ("mqtt|get", "mqtt|publish", "mqtt|topics", "device|find")),
+              (everything + " topic-deny=x", lambda c: c.name not in TOPIC_COMMANDS),
               (everything + " -@dangerous", lambda c: "@dangerous" not in c.categories)]
     rights += [(f"~* &* +@{name}", lambda c, name=name: f"@{name}" in c.categories) for name in categories]
     # By name. For any two commands, one of these users has just one of them.
