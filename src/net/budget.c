@@ -223,6 +223,16 @@ sk_budget_entry *sk_budget_next(sk_budget *budget, sk_ns now)
     return NULL;
 }
 
+bool sk_budget_is_due(const sk_budget *budget, sk_ns now)
+{
+    if (now < budget->resume_at) return false;
+    for (const sk_budget_source *source = budget->sources; source < budget->sources + SK_BUDGET_SOURCES; source++) {
+        const sk_budget_entry *entry = first_of(source, now);
+        if (entry && (entry->placed || has_place(budget, source))) return true;
+    }
+    return false;
+}
+
 void sk_budget_charge(sk_budget *budget, sk_ns cost, sk_ns now)
 {
     if (budget->resume_at + SAVED_MAX < now) budget->resume_at = now - SAVED_MAX;

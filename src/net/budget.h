@@ -103,6 +103,7 @@ bool sk_budget_is_in_the_way(const sk_budget_entry *entry, sk_ns now);
 
 void sk_budget_wait(sk_budget_entry *entry);                     // it has input, and needs a handshake step or a place
 sk_budget_entry *sk_budget_next(sk_budget *budget, sk_ns now);   // whose turn it is, now with a place; NULL: nobody's
+bool sk_budget_is_due(const sk_budget *budget, sk_ns now);       // whether it is anybody's
 void sk_budget_charge(sk_budget *budget, sk_ns cost, sk_ns now); // processor time of a step that began at `now`
 
 // The group that an address is in.

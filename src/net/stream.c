@@ -545,8 +545,7 @@ static void step_handshake(sk_stream *stream)
     }
 }
 
-// True: the slice has ended first.
-static bool run_slice(sk_budget *budget)
+static void run_slice(sk_budget *budget)
 {
     sk_ns now = uv_hrtime(), slice = (now - budget->served_at) / 3;
     sk_ns end = now + (slice < SLICE_MIN ? SLICE_MIN : slice > SLICE_MAX ? SLICE_MAX : slice);
@@ -555,19 +554,19 @@ static bool run_slice(sk_budget *budget)
         step_handshake(stream_of(entry));
         sk_budget_charge(budget, processor_time() - before, now);
         budget->served_at = uv_hrtime();
-        if (budget->served_at >= end) return budget->waiting_count > 0;
+        if (budget->served_at >= end) return;
     }
-    return false;
 }
 
 // Gives accepted handshakes their input, as far as each port's share of time allows.
 static void run_handshakes(sk_streams *streams)
 {
-    bool waiting = streams->handshakes_due = false;
+    bool waiting = false;
     for (sk_list *at = streams->budgets.next; at != &streams->budgets; at = at->next) {
         sk_budget *budget = SK_CONTAINER(at, sk_budget, link);
-        if (budget->waiting_count && run_slice(budget)) streams->handshakes_due = true;
-        waiting = waiting || budget->waiting_count;
+        if (budget->waiting_count) run_slice(budget);
+        // A place needs no timer: it becomes free in a turn, and sk_streams_wait then asks for another.
+        waiting = waiting || (budget->waiting_count && uv_hrtime() < budget->resume_at);
     }
     if (waiting) uv_timer_start(&streams->resume, on_resume, 1, 1);
     else if (streams->loop) uv_timer_stop(&streams->resume);
@@ -614,7 +613,11 @@ void sk_streams_receive(sk_streams *streams)
 
 bool sk_streams_wait(const sk_streams *streams)
 {
-    return !sk_list_empty(&streams->endings) || !sk_list_empty(&streams->offers) || streams->handshakes_due;
+    for (const sk_list *at = streams->budgets.next; at != &streams->budgets; at = at->next) {
+        const sk_budget *budget = SK_CONTAINER(at, sk_budget, link);
+        if (budget->waiting_count && sk_budget_is_due(budget, uv_hrtime())) return true;
+    }
+    return !sk_list_empty(&streams->endings) || !sk_list_empty(&streams->offers);
 }
 
 void sk_stream_offer(sk_stream *stream)

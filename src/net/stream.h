@@ -43,7 +43,6 @@ typedef struct sk_streams {
     uv_timer_t sweep; // runs while any stream has a deadline
     sk_list budgets;
     uv_timer_t resume;          // runs while handshakes wait for their budget
-    bool handshakes_due;        // more could have run, had the turn not been due
     sk_buffer plain;            // where input is decrypted to
     sk_list checked, unchecked; // streams with TLS: see sk_streams_recheck_begin
 } sk_streams;

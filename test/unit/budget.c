@@ -100,7 +100,9 @@ static void one_address_does_not_take_every_place(void **state)
     for (size_t i = 1; i < CROWD; i++) arrive(&crowd[i], 9, 0);
     for (sk_budget_entry *next; (next = sk_budget_next(&budget, 0));) next->received = 1;
     assert_int_equal(budget.placed, PLACES * 4 / 5);
+    assert_false(sk_budget_is_due(&budget, 0));
     arrive(crowd, 1, 0);
+    assert_true(sk_budget_is_due(&budget, 0));
     assert_ptr_equal(sk_budget_next(&budget, 0), crowd);
     assert_ptr_equal(sk_budget_spare(&budget), &crowd[1 + PLACES * 4 / 5]);
 
