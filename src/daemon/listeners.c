@@ -88,7 +88,7 @@ static const char *add_users(sk_port_config *port, sk_slice pattern)
 static const char unknown[] = "is none of anonymous=no|USER, users=PATTERN|none, cert=FILE, key=FILE, ca=FILE, "
                               "crl=FILE, login=certificate, tls=1.2|1.3, "
                               "ciphers=LIST, ciphersuites=LIST, record-size=SIZE, patience=TIME, inflight=N, "
-                              "packet-size=SIZE, payload-size=SIZE, "
+                              "clients=N, packet-size=SIZE, payload-size=SIZE, "
                               "session-expiry=TIME, proxy=yes|no, origin=URL (put a comma between listeners)";
 
 // Leaves `out` alone unless the value is right.
@@ -115,6 +115,9 @@ static const char *read_limit(sk_slice name, sk_slice value, sk_port_config *por
     } else if (sk_slice_equal_nocase(name, "inflight")) {
         wrong = read_amount(value, sk_units_number, 1, INFLIGHT_MAX, "is out of range: 1 to 1024", &amount);
         limits->inflight = (uint16_t)amount;
+    } else if (sk_slice_equal_nocase(name, "clients")) {
+        wrong = read_amount(value, sk_units_number, 1, 1000000, "is out of range: 1 to 1000000", &amount);
+        port->clients_max = (uint32_t)amount;
     } else if (sk_slice_equal_nocase(name, "packet-size")) {
         wrong = read_amount(value, sk_units_size, 20, PACKET_MAX, "is out of range: 20 to 8mb", &amount);
         limits->packet_size = (uint32_t)amount;

@@ -230,6 +230,7 @@ static void on_closed(sk_stream *stream, const char *why)
     }
     sk_list_remove(&one->link);
     host->connection_count--;
+    one->port->connection_count--;
     if (one->framing) sk_framing_deinit(one->framing);
     sk_free(one->framing);
     sk_free(one);
@@ -289,15 +290,20 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_node_lacks_descriptors(host->node);
         return;
     }
-    if (host->connection_count >= host->config.clients_max &&
-        !sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT])) {
+    bool port_is_full = port->config->clients_max > 0 && port->connection_count >= port->config->clients_max;
+    if (port_is_full || (host->connection_count >= host->config.clients_max &&
+                         !sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT]))) {
         sk_buffer words = {0};
         if (port->config->websocket) sk_http_write_refusal(&words, 503, TOO_MANY);
         else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, TOO_MANY);
         (void)sk_socket_send(fd, words.data, words.size);
         sk_buffer_deinit(&words);
-        sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: clients-max is reached\" clients=%u",
-               host->connection_count);
+        if (port_is_full)
+            sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: its listener is full\" port=%u clients=%u",
+                   (unsigned)port->config->address.port, port->connection_count);
+        else
+            sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: clients-max is reached\" clients=%u",
+                   host->connection_count);
         close(fd);
         return;
     }
@@ -314,6 +320,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     }
     sk_list_push_back(&port->connections, &one->link);
     host->connection_count++;
+    port->connection_count++;
     if (port->config->websocket) one->framing = sk_alloc_zeroed(sizeof *one->framing);
     one->stream.owner_keeps_input = port->config->websocket;
     if (is_for_mqtt(port))

@@ -20,6 +20,7 @@ typedef struct sk_client_port {
     sk_list link; // host->ports
     sk_listener listener;
     sk_list connections;
+    uint32_t connection_count;
 } sk_client_port;
 
 // Takes over the listening socket. The host starts, stops and closes all its ports together.

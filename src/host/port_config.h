@@ -36,6 +36,7 @@ typedef struct sk_port_config {
     bool proxy;     // connections begin with a header of the PROXY protocol
     sk_ns patience; // for the first byte, the handshake and the login, each; 0: as in the budget
     sk_mqtt_limits limits;
+    uint32_t clients_max; // connections at once; 0: only the node's clients-max holds
 
     bool websocket;
     char origins[SK_PORT_ORIGINS_MAX]; // see http/upgrade.h
