@@ -14,7 +14,7 @@ static void read_config(sk_slice text, sk_remarks *remarks)
     sk_mosquitto_config_init(&config);
     while (sk_mosquitto_config_read(&config, &text, &place, remarks).size > 0) continue;
     sk_mosquitto_config_finish(&config, remarks);
-    sk_mosquitto_config_print(&config, &remarks->text);
+    sk_mosquitto_config_print(&config, true, &remarks->text);
     for (size_t i = 0; !remarks->fatal && i < config.bridges.count; i++) {
         sk_buffer name = {0};
         sk_slice mapped = sk_bridge_map(sk_ring_at(&config.bridges, i), SK_BRIDGE_LOCAL, sk_slice_text("a/b"), &name);
@@ -46,7 +46,7 @@ static void read_database(sk_slice bytes, sk_remarks *remarks)
 {
     sk_ring items;
     sk_ring_init(&items, sizeof(sk_mosquitto_item));
-    sk_mosquitto_database_read(&items, bytes, 1700000000, "f", remarks);
+    sk_mosquitto_database_read(&items, bytes, 1700000000, bytes.size % 2 * 3600, "f", remarks);
     for (size_t i = 0; i < items.count; i++) {
         const sk_mosquitto_item *item = sk_ring_at(&items, i);
         sk_mqtt_frame frame;

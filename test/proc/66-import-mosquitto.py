@@ -92,9 +92,9 @@ def sessions_go_on(port):
     check(properties == "k:v" and 3000 < int(left) <= 3600, (properties, left))
 
 
-def files_as_people_save_them(folder, config):
+def files_as_people_save_them(folder, config, port):
     def summary(code=1):
-        return call(SKEIN, "import", "mosquitto", config, "--dry-run", code=code)
+        return call(SKEIN, "import", "mosquitto", config, "--dry-run", "-p", port, code=code)
     plain = summary()
     for encoding, name in (("utf-8-sig", "conf.d/site.conf"), ("utf-16", "acl"), ("utf-8-sig", "passwd")):
         with open(f"{folder}/{name}") as file:
@@ -102,7 +102,7 @@ def files_as_people_save_them(folder, config):
         write(f"{folder}/{name}", text.replace("\n", " \r\n").replace("listener ", "  listener\t"), encoding)
     expect(summary(), plain)
     os.rename(folder, folder + ".copy")  # as if from another machine
-    expect(call(SKEIN, "import", "mosquitto", folder + ".copy/mosquitto.conf", "--dry-run", code=1), plain.replace(folder, folder + ".copy"))
+    expect(call(SKEIN, "import", "mosquitto", folder + ".copy/mosquitto.conf", "--dry-run", "-p", port, code=1), plain.replace(folder, folder + ".copy"))
     os.rename(folder + ".copy", folder)
     os.truncate(f"{folder}/mosquitto.db", os.path.getsize(f"{folder}/mosquitto.db") - 3)
     check("mosquitto.db: error: it is damaged or cut short" in summary(), summary())
@@ -125,8 +125,8 @@ def main():
         with Resp(site.port(1), 60) as client:
             client.call("ACL", "SETUSER", "admin", "on", ">mine", "+@all")
         said = call(SKEIN, "import", "mosquitto", config, "-p", site.port(1), code=1)
-        for wanted in ("mosquitto.conf:1: not needed: user", "site.conf:5: not taken: max_connections", "site.conf:6: not taken: the whole listener",
-                       "acl:14: not taken: nobody", "passwd:4: not taken: admin", "5 users, 12 retained messages, 2 sessions with 6 queued"):
+        for wanted in ("mosquitto.conf:1: not needed: user", "clients=50", "site.conf:6: not taken: the whole listener",
+                       "acl:14: not needed: nobody", "passwd:4: not taken: admin", "5 users, 12 retained messages, 2 sessions with 6 queued"):
             check(wanted in said, f"{wanted!r} is not in: {said}")
         check("14 retained messages and sessions were here already" in call(SKEIN, "import", "mosquitto", config, "-p", site.port(1), code=1), "again")
         site.stop(1)
@@ -136,7 +136,7 @@ def main():
         check(not mosquitto.listens(ports[2]), "the listener with a mount point was taken")
         expect(rights(ports) ^ before, set())
         sessions_go_on(ports[0])
-        files_as_people_save_them(folder, config)
+        files_as_people_save_them(folder, config, site.port(1))
 
 
 run(main)

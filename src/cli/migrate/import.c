@@ -192,7 +192,7 @@ static const sk_flag flags[] = {
     {"--resume", NULL, "POSITION", "go on from a position that an earlier run printed"},
     {"--compare-only", NULL, NULL, "write nothing"},
     {"--bridges", NULL, "FILE", "mosquitto: where its bridges are written, for skein bridge (default bridges.conf)"},
-    {"--dry-run", NULL, NULL, "mosquitto: only read the files and say what would be taken"},
+    {"--dry-run", NULL, NULL, "mosquitto: make every check and say what would be taken, but write nothing"},
 };
 
 const sk_verb sk_verb_import = {

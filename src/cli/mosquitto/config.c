@@ -1,11 +1,23 @@
 // mosquitto.conf: a key, blanks, and the rest of the line. Options belong to the last `listener` above them.
-#include <stdio.h>
-
 #include "base/text.h"
 #include "cli/mosquitto/bridges.h"
-#include "net/address.h"
 
-enum { DEFAULT_PORT = 1883, LISTENERS_MAX = 8 }; // of mqtt-listeners
+enum { DEFAULT_PORT = 1883, DEFAULT_INFLIGHT = 20 };
+enum { INFLIGHT_MAX = 1024, PACKET_MIN = 20, PACKET_MAX = 8 * 1024 * 1024, CLIENTS_MAX = 1000000 }; // Skein's
+
+// Lines that say what Skein does anyway.
+static const char *const usual[][2] = {
+    {"allow_zero_length_clientid retain_available", "true"},
+    {"allow_duplicate_messages disable_client_cert_date_checks enable_control_api proxy_protocol_v2_require_tls "
+     "queue_qos0_messages upgrade_outgoing_qos use_subject_as_username use_username_as_clientid",
+     "false"},
+    {"max_qos maximum_qos", "2"},
+    {"max_keepalive max_inflight_bytes", "0"},
+    {"max_keepalive", "65535"},
+    {"global_max_", "-1"},
+    {"sys_interval", "10"},
+    {"tls_keyform", "pem"},
+};
 
 enum effect { NOT_NEEDED, NOT_TAKEN, LEAVES_OUT };
 
@@ -18,19 +30,21 @@ static const struct other {
     {"autosave_ retained_persistence store_clean_interval", NOT_NEEDED, "what is acknowledged is on disk"},
     {"log_ connection_messages websockets_log_level", NOT_NEEDED, "skeind logs to stderr: see log-level"},
     {"pid_file user", NOT_NEEDED, "that is for the service manager"},
-    {"max_queued_ max_inflight_ memory_limit", NOT_NEEDED, "queues are bounded by the default space's memory-max"},
+    {"max_queued_ memory_limit", NOT_NEEDED, "queues are bounded by the default space's memory-max"},
     {"set_tcp_nodelay retry_interval retain_expiry_interval dhparamfile websockets_headers_size packet_buffer_size",
      NOT_NEEDED, "Skein has no such tuning"},
     {"auth_opt_ plugin_opt_ auth_plugin_", NOT_TAKEN, "Skein has no plug-ins"},
-    {"max_connections global_max_", NOT_TAKEN, "see clients-max, which counts all ports together"},
-    {"capath", NOT_TAKEN, "put the authorities into one file, and name it with ca="},
+    {"max_topic_alias max_topic_alias_broker", NOT_NEEDED, "clients are told how many aliases they may use"},
+    {"max_inflight_bytes", NOT_TAKEN, "Skein bounds messages in flight by their number: see max_inflight_messages"},
+    {"global_max_", NOT_TAKEN, "see clients-max, which counts all ports together"},
+    {"capath", NOT_TAKEN, "put the authorities into one file, and name it with cafile"},
     {"psk_file psk_hint", LEAVES_OUT, "Skein has no TLS with pre-shared keys"},
-    {"crlfile", LEAVES_OUT, "Skein reads no revocation lists"},
+    {"tls_engine tls_engine_ tls_keyform", LEAVES_OUT, "Skein reads keys only from PEM files"},
     {"mount_point", LEAVES_OUT, "Skein has no mount points"},
     {"bind_interface", LEAVES_OUT, "Skein binds to addresses, not to interfaces"},
     {"use_subject_as_username", LEAVES_OUT, "Skein takes only a certificate's common name"},
     {"use_username_as_clientid", LEAVES_OUT, "Skein does not replace client ids"},
-    {"enable_proxy_protocol", LEAVES_OUT, "Skein does not speak the PROXY protocol"},
+    {"proxy_protocol_v2_require_tls", LEAVES_OUT, "Skein takes only the client's address from a proxy"},
     {"clientid_prefixes", LEAVES_OUT, "Skein does not admit by client id"},
 };
 
@@ -65,13 +79,51 @@ static bool flag(const line *in)
     return false;
 }
 
+// UINT64_MAX: it is none, or far too large.
+static uint64_t number_in(sk_slice text)
+{
+    uint64_t number = 0;
+    for (size_t i = 0; i < text.size && number <= UINT32_MAX; i++)
+        number = text.data[i] >= '0' && text.data[i] <= '9' ? 10 * number + text.data[i] - '0' : UINT64_MAX;
+    return text.size > 0 && number <= UINT32_MAX ? number : UINT64_MAX;
+}
+
 static unsigned long port_of(const line *in)
 {
-    unsigned long port = 0;
-    for (size_t i = 0; i < in->word.size && port <= UINT16_MAX; i++)
-        port = in->word.data[i] >= '0' && in->word.data[i] <= '9' ? 10 * port + in->word.data[i] - '0' : UINT32_MAX;
+    uint64_t port = number_in(in->word);
     if (port > UINT16_MAX) wrong(in, "not a port");
-    return port;
+    return (uint16_t)port;
+}
+
+// 0: none, which Mosquitto also writes as -1.
+static unsigned long limit_of(const line *in)
+{
+    uint64_t limit = is(in->word, "-1") ? 0 : number_in(in->word);
+    if (limit > UINT32_MAX) wrong(in, "not a number, or too large");
+    return (uint32_t)limit;
+}
+
+static unsigned long size_of(const line *in)
+{
+    unsigned long size = limit_of(in);
+    if (size <= PACKET_MAX) return size;
+    sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key, "Skein takes packets of at most 8 MiB");
+    return 0;
+}
+
+static unsigned long seconds_of(const line *in)
+{
+    enum { HOUR = 3600, DAY = 24 * HOUR, YEARS_MAX = 100 };
+    static const char units[5] = {'h', 'd', 'w', 'm', 'y'};
+    static const uint64_t lengths[] = {HOUR, DAY, 7 * DAY, 30 * DAY, 365 * DAY};
+    const char *unit = memchr(units, in->word.data[in->word.size - 1], sizeof units);
+    uint64_t count = number_in(sk_slice_make(in->word.data, in->word.size - 1));
+    if (!unit || count == 0 || count > UINT32_MAX) {
+        wrong(in, "not a number with h, d, w, m or y");
+        return 0;
+    }
+    uint64_t seconds = count * lengths[unit - units];
+    return seconds > UINT64_C(365) * DAY * YEARS_MAX ? 0 : (unsigned long)seconds;
 }
 
 static sk_mosquitto_listener *listener_at(const sk_mosquitto_config *config, size_t index)
@@ -89,7 +141,8 @@ static sk_mosquitto_listener *add_listener(sk_mosquitto_config *config, sk_place
 
 void sk_mosquitto_config_init(sk_mosquitto_config *config)
 {
-    *config = (sk_mosquitto_config){.database = sk_slice_text("mosquitto.db")};
+    *config = (sk_mosquitto_config){
+        .database = sk_slice_text("mosquitto.db"), .checks_retained = true, .inflight = DEFAULT_INFLIGHT};
     sk_ring_init(&config->listeners, sizeof(sk_mosquitto_listener));
     sk_ring_init(&config->bridges, sizeof(sk_bridge));
     add_listener(config, (sk_place){0}, DEFAULT_PORT);
@@ -97,7 +150,10 @@ void sk_mosquitto_config_init(sk_mosquitto_config *config)
 
 void sk_mosquitto_config_deinit(sk_mosquitto_config *config)
 {
-    for (size_t i = 0; i < config->listeners.count; i++) sk_buffer_deinit(&listener_at(config, i)->origins);
+    for (size_t i = 0; i < config->listeners.count; i++) {
+        sk_buffer_deinit(&listener_at(config, i)->origins);
+        sk_buffer_deinit(&listener_at(config, i)->users);
+    }
     sk_ring_deinit(&config->listeners);
     sk_bridges_deinit(&config->bridges);
 }
@@ -131,22 +187,33 @@ static bool read_transport(sk_mosquitto_listener *listener, const line *in)
         sk_buffer_append_text(&listener->origins, " origin=");
         sk_buffer_append_slice(&listener->origins, in->word);
     } else if (is(in->key, "socket_domain")) {
-        listener->ipv6 = is(in->word, "ipv6");
-    } else if (is(in->key, "certfile")) {
-        listener->certificate = in->value;
-    } else if (is(in->key, "keyfile")) {
-        listener->key = in->value;
-    } else if (is(in->key, "cafile")) {
-        listener->authorities = in->value;
-    } else if (is(in->key, "require_certificate")) {
-        listener->needs_certificate = flag(in);
-    } else if (is(in->key, "use_identity_as_username")) {
-        listener->identity = flag(in);
-    } else if (is(in->key, "tls_version") && (is(in->word, "tlsv1.2") || is(in->word, "tlsv1.3"))) {
-        listener->only_1_3 = is(in->word, "tlsv1.3");
+        listener->only_ipv4 = is(in->word, "ipv4");
+        listener->only_ipv6 = is(in->word, "ipv6");
+    } else if (is(in->key, "enable_proxy_protocol")) {
+        listener->proxy = true;
+        if (!is(in->word, "1") && !is(in->word, "2")) wrong(in, "neither 1 nor 2");
+    } else if (is(in->key, "max_connections")) {
+        listener->clients_max = limit_of(in) > CLIENTS_MAX ? 0 : limit_of(in);
+        if (is(in->word, "0")) listener->left_out = "with max_connections 0 it takes nobody";
     } else {
         return false;
     }
+    return true;
+}
+
+static bool read_tls(sk_mosquitto_listener *listener, const line *in)
+{
+    if (is(in->key, "certfile")) listener->certificate = in->value;
+    else if (is(in->key, "keyfile")) listener->key = in->value;
+    else if (is(in->key, "cafile")) listener->authorities = in->value;
+    else if (is(in->key, "crlfile")) listener->revoked = in->value;
+    else if (is(in->key, "ciphers")) listener->ciphers = in->value;
+    else if (is(in->key, "ciphers_tls1.3")) listener->ciphersuites = in->value;
+    else if (is(in->key, "require_certificate")) listener->needs_certificate = flag(in);
+    else if (is(in->key, "use_identity_as_username")) listener->identity = flag(in);
+    else if (!is(in->key, "tls_version")) return false;
+    else if (is(in->word, "tlsv1.2") || is(in->word, "tlsv1.3")) listener->only_1_3 = is(in->word, "tlsv1.3");
+    else sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key, "Skein has no TLS below 1.2");
     return true;
 }
 
@@ -178,16 +245,29 @@ static bool read_general(sk_mosquitto_config *config, const line *in)
     else if (is(in->key, "persistence")) config->persistence = flag(in);
     else if (is(in->key, "persistence_location")) config->location = in->value;
     else if (is(in->key, "persistence_file")) config->database = in->value;
+    else if (is(in->key, "check_retain_source")) config->checks_retained = flag(in);
     else return false;
+    return true;
+}
+
+static bool read_limit(sk_mosquitto_config *config, const line *in)
+{
+    if (is(in->key, "max_inflight_messages")) config->inflight = limit_of(in) > INFLIGHT_MAX ? 0 : limit_of(in);
+    else if (is(in->key, "message_size_limit")) config->payload_size = size_of(in);
+    else if (is(in->key, "max_packet_size")) config->packet_size = size_of(in);
+    else if (is(in->key, "persistent_client_expiration")) config->expiry_s = seconds_of(in);
+    else return false;
+    if (config->packet_size > 0 && config->packet_size < PACKET_MIN) wrong(in, "it is below 20");
     return true;
 }
 
 static void read_other(sk_mosquitto_config *config, const line *in)
 {
+    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
+        if (lists(usual[i][0], in->key) && is(in->word, usual[i][1])) return;
     const struct other *found = NULL;
     for (size_t i = 0; !found && i < sizeof others / sizeof *others; i++)
         if (lists(others[i].keys, in->key)) found = &others[i];
-    if (found && found->effect == LEAVES_OUT && is(in->word, "false")) return;
     bool general = is(in->key, "clientid_prefixes") && !config->per_listener;
     if (general) wrong(in, "Skein does not admit by client id, and would admit more. Remove the line if that is right");
     if (found && found->effect == LEAVES_OUT) listener_at(config, config->current)->left_out = found->why;
@@ -208,123 +288,11 @@ sk_slice sk_mosquitto_config_read(sk_mosquitto_config *config, sk_slice *text, s
             sk_remark(remarks, SK_REMARK_FATAL, *place, (sk_slice){0}, "not a key with a value");
         } else if (is(in.key, "include_dir")) {
             return in.value;
-        } else if (!read_listener(config, &in) && !read_transport(listener, &in) &&
-                   !read_access(config, listener, &in) && !read_general(config, &in) &&
+        } else if (!read_listener(config, &in) && !read_transport(listener, &in) && !read_tls(listener, &in) &&
+                   !read_limit(config, &in) && !read_access(config, listener, &in) && !read_general(config, &in) &&
                    !sk_bridges_read(&config->bridges, in.key, value, *place, remarks)) {
             read_other(config, &in);
         }
     }
     return (sk_slice){0};
-}
-
-// ---- Listeners ----
-
-static bool fits_setting(sk_slice text)
-{
-    for (size_t i = 0; i < text.size; i++)
-        if (text.data[i] <= ' ' || text.data[i] == ',' || text.data[i] == '"') return false;
-    return true;
-}
-
-static const char *why_not(const sk_mosquitto_listener *listener)
-{
-    char host[SK_HOST_NAME_MAX] = "";
-    sk_socket_address numeric;
-    if (listener->port == 0) return "Skein has no Unix sockets";
-    if (listener->address.size > 0 && listener->address.size < sizeof host)
-        memcpy(host, listener->address.data, listener->address.size);
-    if (listener->address.size > 0 && !sk_address_numeric(host, 1, &numeric)) return "its address is not an IP address";
-    if ((listener->certificate.size == 0) != (listener->key.size == 0)) return "it lacks certfile or keyfile";
-    if (listener->needs_certificate && (listener->authorities.size == 0 || listener->key.size == 0))
-        return "require_certificate needs cafile and certfile";
-    bool fits =
-        fits_setting(listener->certificate) && fits_setting(listener->key) && fits_setting(listener->authorities);
-    return fits ? NULL : "the name of one of its files has a blank or a comma";
-}
-
-// Users are the cluster's, so all listeners that have any must agree on them.
-static bool has_other_users(const sk_mosquitto_listener *listener, sk_mosquitto_access *chosen, bool *any)
-{
-    const sk_mosquitto_access *own = &listener->access;
-    if (own->password_file.size == 0 && !listener->identity) return false;
-    if (!*any) *chosen = *own;
-    *any = true;
-    if (!sk_slice_equal(own->acl_file, chosen->acl_file) || own->plugin != chosen->plugin) return true;
-    if (chosen->password_file.size == 0) chosen->password_file = own->password_file;
-    return own->password_file.size > 0 && !sk_slice_equal(own->password_file, chosen->password_file);
-}
-
-static void settle(const sk_mosquitto_config *config, sk_mosquitto_listener *listener)
-{
-    sk_mosquitto_access *access = &listener->access, own = *access;
-    if (!config->per_listener) *access = config->access;
-    if (own.anonymous_given) access->anonymous = own.anonymous;
-    access->plugin |= config->access.plugin;
-    listener->identity &= listener->needs_certificate;
-    // Without any listener, Mosquitto 2 serves this machine, and that anonymously.
-    if (config->listeners.count == 1 && !config->first_is_used) {
-        listener->address = sk_slice_text("127.0.0.1");
-        access->anonymous |= !access->anonymous_given && !own.anonymous_given;
-    }
-    if (!listener->left_out) listener->left_out = why_not(listener);
-}
-
-void sk_mosquitto_config_finish(sk_mosquitto_config *config, sk_remarks *remarks)
-{
-    sk_mosquitto_access chosen = {0};
-    bool any = false;
-    size_t taken = 0;
-    for (size_t i = 0; i < config->listeners.count; i++) {
-        sk_mosquitto_listener *listener = listener_at(config, i);
-        settle(config, listener);
-        if (i == 0 && config->listeners.count > 1 && !config->first_is_used) {
-            listener->left_out = "unused";
-            continue;
-        }
-        if (!listener->left_out && taken == LISTENERS_MAX) listener->left_out = "mqtt-listeners takes at most 8";
-        if (!listener->left_out && has_other_users(listener, &chosen, &any))
-            listener->left_out =
-                "its password_file or acl_file differs from an earlier one's, and Skein has one set of users";
-        if (listener->left_out) {
-            sk_remark(remarks, SK_REMARK_NOT_TAKEN, listener->place, sk_slice_text("the whole listener"),
-                      listener->left_out);
-            continue;
-        }
-        taken++;
-        if (listener->identity || listener->access.anonymous)
-            (void)snprintf(listener->guest, sizeof listener->guest, "mqtt-guest-%lu", listener->port);
-        for (size_t k = 0; k < i && *listener->guest; k++) { // the same port at another address
-            if (strcmp(listener_at(config, k)->guest, listener->guest) == 0)
-                (void)snprintf(listener->guest, sizeof listener->guest, "mqtt-guest-%lu-%zu", listener->port, taken);
-        }
-    }
-    sk_bridges_finish(&config->bridges, remarks);
-    config->access = any || config->per_listener ? chosen : config->access;
-}
-
-static void print_option(sk_buffer *out, const char *name, sk_slice value)
-{
-    if (value.size > 0) sk_buffer_printf(out, " %s=%.*s", name, (int)value.size, (const char *)value.data);
-}
-
-void sk_mosquitto_config_print(const sk_mosquitto_config *config, sk_buffer *out)
-{
-    for (size_t i = 0, printed = 0; i < config->listeners.count; i++) {
-        const sk_mosquitto_listener *one = listener_at(config, i);
-        if (one->left_out) continue;
-        sk_slice host = one->address.size > 0 ? one->address : sk_slice_text(one->ipv6 ? "::" : "0.0.0.0");
-        bool bracket = memchr(host.data, ':', host.size) != NULL, tls = one->key.size > 0;
-        sk_buffer_printf(out, "%s%s%s://%s%.*s%s:%lu", printed++ > 0 ? ", " : "", one->websocket ? "ws" : "mqtt",
-                         tls ? "s" : "", bracket ? "[" : "", (int)host.size, (const char *)host.data,
-                         bracket ? "]" : "", one->port);
-        print_option(out, "anonymous", sk_slice_text(*one->guest ? one->guest : "no"));
-        print_option(out, "cert", one->certificate);
-        print_option(out, "key", one->key);
-        if (one->needs_certificate) print_option(out, "ca", one->authorities);
-        if (one->identity) sk_buffer_append_text(out, " login=certificate");
-        if (tls && one->only_1_3) sk_buffer_append_text(out, " tls=1.3");
-        if (one->websocket)
-            sk_buffer_append_slice(out,
-                                   one->origins.size > 0 ? sk_buffer_slice(&one->origins) : sk_slice_text(" origin=*"));
-    }
 }

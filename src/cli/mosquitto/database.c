@@ -1,5 +1,6 @@
 // mosquitto.db, versions 5 and 6 (as in its source): a header, then chunks of a type, a length, a C struct and strings.
 // Numbers are big-endian, but for those of 64 bits, which are in the writer's order.
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/words.h"
@@ -10,6 +11,7 @@
 
 enum { MESSAGE = 2, QUEUED = 3, RETAINED = 4, SUBSCRIPTION = 5, CLIENT = 6 };
 enum { OUTGOING = 1, RESEND_PUBREL = 6, WAIT_FOR_PUBCOMP = 9 };
+enum { PACKET_MAX = 8 * 1024 * 1024, SUBSCRIPTIONS_MAX = 16 * 1024 }; // of MQTT RESTORE
 
 static const char magic[] = "\x00\xB5\x00mosquitto db";
 
@@ -23,7 +25,8 @@ typedef struct db_entry {
 typedef struct db_reader {
     sk_ring *items;
     sk_buffer messages, sessions; // entries; sorted after the first pass
-    uint32_t version;
+    uint32_t version, expiry_max_s;
+    size_t expired, of_broker, orphans; // records that are passed over
     int64_t now_s;
     sk_place place;
     sk_remarks *remarks;
@@ -87,19 +90,21 @@ static sk_mosquitto_item *add_item(db_reader *job, sk_slice name)
 }
 
 // False: it has expired, or is damaged.
-static bool take_message(const db_reader *job, sk_mqtt_reader *in, sk_mqtt_publish *out)
+static bool take_message(const db_reader *job, sk_mqtt_reader *in, sk_mqtt_publish *out, sk_mosquitto_item *source)
 {
     sk_mqtt_take(in, 8);
     int64_t expires_s = take_time(in);
     uint32_t payload_size = sk_mqtt_take_number(in, 4);
     sk_mqtt_take(in, 2); // its publisher's packet id
-    uint32_t source_size = sk_mqtt_take_number(in, 2);
-    source_size += sk_mqtt_take_number(in, 2);
+    uint32_t id_size = sk_mqtt_take_number(in, 2);
+    uint32_t user_size = sk_mqtt_take_number(in, 2);
     uint32_t topic_size = sk_mqtt_take_number(in, 2);
-    sk_mqtt_take(in, 2); // its port
+    source->port = sk_mqtt_take_number(in, 2);
     *out = (sk_mqtt_publish){.id = 1, .expires = expires_s > 0, .expiry_s = seconds_until(job, expires_s)};
     out->qos = (uint8_t)sk_mqtt_take_number(in, 1);
-    sk_mqtt_take(in, 1 + source_size); // retain, then the publisher's id and name
+    sk_mqtt_take(in, 1); // retain
+    source->client_id = sk_mqtt_take(in, id_size);
+    source->user = sk_mqtt_take(in, user_size);
     out->topic = sk_mqtt_take(in, topic_size);
     out->payload = sk_mqtt_take(in, payload_size);
     out->properties = take_properties(in);
@@ -108,12 +113,17 @@ static bool take_message(const db_reader *job, sk_mqtt_reader *in, sk_mqtt_publi
 }
 
 // False: there is nothing to pass on.
-static bool find_message(const db_reader *job, sk_slice id, sk_mqtt_publish *out)
+static bool find_message(db_reader *job, sk_slice id, sk_mqtt_publish *out, sk_mosquitto_item *source)
 {
     const db_entry *found = find(&job->messages, id);
-    if (!found || !take_message(job, &(sk_mqtt_reader){.rest = found->chunk}, out)) return false;
-    if (sk_mqtt_topic_valid(out->topic)) return !sk_text_begins(out->topic, sk_slice_text("$SYS/"));
-    sk_remark(job->remarks, SK_REMARK_NOT_TAKEN, job->place, out->topic, "a message whose topic is not valid");
+    if (!found) job->orphans++;
+    else if (!take_message(job, &(sk_mqtt_reader){.rest = found->chunk}, out, source)) job->expired++;
+    else if (!sk_mqtt_topic_valid(out->topic))
+        sk_remark(job->remarks, SK_REMARK_NOT_TAKEN, job->place, out->topic, "a message whose topic is not valid");
+    else if (sk_mqtt_matches(sk_slice_text("$SYS/#"), out->topic)) job->of_broker++;
+    else if (sk_mqtt_publish_size(SK_MQTT_5, out) > PACKET_MAX - 16) // which leaves room for ids
+        sk_remark(job->remarks, SK_REMARK_NOT_TAKEN, job->place, out->topic, "a message of over 8 MiB");
+    else return true;
     return false;
 }
 
@@ -126,9 +136,10 @@ static void put_message(sk_buffer *out, sk_mqtt_publish message)
     sk_buffer_deinit(&forwarded);
 }
 
-static sk_mosquitto_item *find_session(const db_reader *job, sk_slice id)
+static sk_mosquitto_item *find_session(db_reader *job, sk_slice id)
 {
     const db_entry *found = find(&job->sessions, id);
+    job->orphans += !found;
     return found ? sk_ring_at(job->items, found->item) : NULL;
 }
 
@@ -142,8 +153,11 @@ static void read_client(db_reader *job, sk_mqtt_reader *in)
     size_t name_size = job->version == 6 ? sk_mqtt_take_number(in, 4) & 0xFFFF : 0; // after the port
     sk_mqtt_take(in, in->rest.size - id_size - name_size);
     db_entry added = {.key = sk_mqtt_take(in, id_size), .item = job->items->count};
-    if (expiry_s != SK_MQTT_NEVER && ends_s > 0) expiry_s = seconds_until(job, ends_s);
-    if (in->failed || expiry_s == 0 || id_size == 0) return;
+    if (job->expiry_max_s > 0 && expiry_s > job->expiry_max_s) expiry_s = job->expiry_max_s;
+    if (expiry_s != SK_MQTT_NEVER && ends_s > 0 && seconds_until(job, ends_s) < expiry_s)
+        expiry_s = seconds_until(job, ends_s);
+    job->orphans += id_size == 0;
+    if (in->failed || id_size == 0) return;
     sk_mosquitto_item *item = add_item(job, added.key);
     item->is_session = true;
     item->expiry_s = expiry_s;
@@ -167,6 +181,10 @@ static void read_subscription(db_reader *job, sk_mqtt_reader *in)
         sk_remark(job->remarks, SK_REMARK_NOT_TAKEN, job->place, one.text, "a subscription whose filter is not valid");
         return;
     }
+    if (++session->subscriptions > SUBSCRIPTIONS_MAX) {
+        sk_remark(job->remarks, SK_REMARK_NOT_TAKEN, job->place, one.text, "a session has at most 16384 subscriptions");
+        return;
+    }
     one.no_local = (options & 4) && one.group.size == 0;
     sk_buffer properties = {0};
     if (identifier > 0) sk_mqtt_property_put_number(&properties, SK_MQTT_SUBSCRIPTION_ID, identifier);
@@ -186,10 +204,10 @@ static void read_queued(db_reader *job, sk_mqtt_reader *in)
     uint32_t identifier = sk_mqtt_property_number(take_properties(in), SK_MQTT_SUBSCRIPTION_ID, 0);
     sk_mqtt_publish message;
     in->failed |= qos > 2;
-    if (in->failed || !session || !find_message(job, message_id, &message)) return;
+    if (in->failed || !session || !find_message(job, message_id, &message, &(sk_mosquitto_item){0})) return;
     if (direction != OUTGOING || qos == 0 || state == RESEND_PUBREL || state == WAIT_FOR_PUBCOMP) {
-        sk_remark(job->remarks, SK_REMARK_NOT_TAKEN, job->place, session->name,
-                  qos == 0 ? "a queued message of QoS 0" : "an unfinished exchange of QoS 2");
+        session->of_qos_0 += qos == 0;
+        session->unfinished += qos > 0;
         return;
     }
     message.qos = (uint8_t)qos;
@@ -203,15 +221,18 @@ static void read_queued(db_reader *job, sk_mqtt_reader *in)
 static void read_retained(db_reader *job, sk_mqtt_reader *in)
 {
     sk_mqtt_publish message;
-    if (!find_message(job, sk_mqtt_take(in, 8), &message) || message.payload.size == 0) return;
+    sk_mosquitto_item item = {0};
+    if (!find_message(job, sk_mqtt_take(in, 8), &message, &item) || message.payload.size == 0) return;
     message.retain = true;
-    put_message(&add_item(job, message.topic)->packets, message);
+    item.name = message.topic;
+    put_message(&item.packets, message);
+    *add_item(job, item.name) = item;
 }
 
 static void index_message(db_reader *job, sk_mqtt_reader *in)
 {
     db_entry added = {.chunk = in->rest};
-    take_message(job, in, &(sk_mqtt_publish){0});
+    take_message(job, in, &(sk_mqtt_publish){0}, &(sk_mosquitto_item){0});
     added.key = sk_slice_make(added.chunk.data, 8);
     if (!in->failed) sk_buffer_append(&job->messages, &added, sizeof added);
 }
@@ -227,7 +248,7 @@ static bool read_chunks(db_reader *job, sk_mqtt_reader file, bool first)
         if (!first && type == QUEUED) read_queued(job, &chunk);
         if (!first && type == SUBSCRIPTION) read_subscription(job, &chunk);
         if (!first && type == RETAINED) read_retained(job, &chunk);
-        if (first && type > CLIENT && !file.failed)
+        if (first && (type == 0 || type > CLIENT) && !file.failed)
             sk_remark(job->remarks, SK_REMARK_NOT_TAKEN, job->place, (sk_slice){0}, "a chunk of an unknown kind");
         file.failed |= chunk.failed;
     }
@@ -236,9 +257,18 @@ static bool read_chunks(db_reader *job, sk_mqtt_reader file, bool first)
     return !file.failed;
 }
 
-void sk_mosquitto_database_read(sk_ring *items, sk_slice bytes, int64_t now_s, const char *file, sk_remarks *remarks)
+static void remark_count(const db_reader *job, enum sk_remark_kind kind, size_t count, const char *what)
 {
-    db_reader job = {.items = items, .now_s = now_s, .place = {.file = file}, .remarks = remarks};
+    char why[128];
+    (void)snprintf(why, sizeof why, "%zu %s", count, what);
+    if (count > 0) sk_remark(job->remarks, kind, job->place, (sk_slice){0}, why);
+}
+
+void sk_mosquitto_database_read(sk_ring *items, sk_slice bytes, int64_t now_s, uint32_t expiry_max_s, const char *file,
+                                sk_remarks *remarks)
+{
+    db_reader job = {
+        .items = items, .now_s = now_s, .expiry_max_s = expiry_max_s, .place = {.file = file}, .remarks = remarks};
     sk_mqtt_reader in = {.rest = bytes};
     sk_mqtt_take(&in, sizeof magic - 1 + 4); // and a checksum that is always 0
     job.version = sk_mqtt_take_number(&in, 4);
@@ -248,6 +278,9 @@ void sk_mosquitto_database_read(sk_ring *items, sk_slice bytes, int64_t now_s, c
         why = "its format is not that of Mosquitto 1.6 to 2.1: let one of those load and save it";
     else if (!read_chunks(&job, in, true) || !read_chunks(&job, in, false)) why = "it is damaged or cut short";
     if (why) sk_remark(remarks, SK_REMARK_FATAL, job.place, (sk_slice){0}, why);
+    remark_count(&job, SK_REMARK_NOT_NEEDED, job.expired, "messages that have expired");
+    remark_count(&job, SK_REMARK_NOT_NEEDED, job.of_broker, "messages below $SYS, which were about the old broker");
+    remark_count(&job, SK_REMARK_NOT_TAKEN, job.orphans, "records whose session or message is not in the file");
     sk_buffer_deinit(&job.messages);
     sk_buffer_deinit(&job.sessions);
 }

@@ -7,11 +7,11 @@ enum { SHOWN_MAX = 120 };
 
 void sk_remark(sk_remarks *remarks, enum sk_remark_kind kind, sk_place place, sk_slice what, const char *why)
 {
-    static const char *const verdicts[] = {"not needed", "not taken", "error"};
+    static const char *const verdicts[] = {"not needed", "note", "not taken", "error"};
     sk_buffer *out = &remarks->text;
     if (remarks->fatal) return;
     remarks->fatal = kind == SK_REMARK_FATAL;
-    remarks->losses += kind != SK_REMARK_NOT_NEEDED;
+    remarks->losses += kind >= SK_REMARK_NOT_TAKEN;
     sk_buffer_append_text(out, place.file);
     if (place.line > 0) sk_buffer_printf(out, ":%zu", place.line);
     sk_buffer_printf(out, ": %s: ", verdicts[kind]);

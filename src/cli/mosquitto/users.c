@@ -1,4 +1,4 @@
-// Mosquitto's password and ACL files. A line that is not understood ends the import: guessing could grant too much.
+// Mosquitto's password and ACL files. A rule that is not understood ends the import: guessing could grant too much.
 //
 // There, a user's own lines decide before the patterns, and within each a denial first. Here the last rule decides, so
 // they are written in the opposite order.
@@ -46,8 +46,11 @@ static sk_mosquitto_user *user_named(sk_mosquitto_users *users, sk_slice name, s
     return added;
 }
 
+// Mosquitto passes over a line without a hash. If all are such, it was built without hashes, or this is another file.
 void sk_mosquitto_passwords_read(sk_mosquitto_users *users, sk_slice text, const char *file, sk_remarks *remarks)
 {
+    static const char no_hash[] = "not NAME:HASH (mosquitto_passwd -U turns passwords into hashes)";
+    bool has_hashes = text.size > 0 && memchr(text.data, '$', text.size);
     sk_place place = {.file = file};
     for (sk_slice rest, name; !remarks->fatal && sk_text_next_line(&text, &rest, &place.line);) {
         if (rest.size == 0 || rest.data[0] == '#') continue;
@@ -56,8 +59,8 @@ void sk_mosquitto_passwords_read(sk_mosquitto_users *users, sk_slice text, const
         sk_slice hash = sk_text_trim(rest);
         bool argon = sk_text_begins(hash, sk_slice_text("$argon2"));
         bool known = sk_text_begins(hash, sk_slice_text("$6$")) || sk_text_begins(hash, sk_slice_text("$7$"));
-        if (name.size == 0 || !(argon || known)) {
-            wrong(remarks, place, "not NAME:HASH (mosquitto_passwd -U turns passwords into hashes)");
+        if (name.size == 0 || !(argon || known) || memchr(hash.data, ' ', hash.size)) {
+            sk_remark(remarks, has_hashes ? SK_REMARK_NOT_TAKEN : SK_REMARK_FATAL, place, (sk_slice){0}, no_hash);
         } else if (argon) {
             sk_remark(remarks, SK_REMARK_NOT_TAKEN, place, name, "an Argon2 hash: set its password with ACL SETUSER");
             user_named(users, name, place, remarks)->hash = sk_slice_text("");
@@ -110,6 +113,8 @@ void sk_mosquitto_acl_read(sk_mosquitto_users *users, sk_slice text, const char 
         else if (sk_slice_equal_nocase(key, "pattern")) why = read_rule(&users->patterns, rest, true);
         else why = "not `user NAME`, `topic ...` or `pattern ...`";
         if (why) wrong(remarks, place, why);
+        else
+            users->patterns_have_name |= sk_slice_equal_nocase(key, "pattern") && memmem(rest.data, rest.size, "%u", 2);
     }
 }
 
