@@ -19,10 +19,8 @@ static uint64_t group_of(const sk_host *host)
     return sum;
 }
 
-void sk_resumption_review(sk_host *host)
+static void review(const sk_host *host, sk_tickets *tickets)
 {
-    sk_tickets *tickets = host->resumption.tickets;
-    if (!tickets) return;
     uint64_t group = group_of(host);
     sk_ns now = sk_clock_boot();
     // A key of a third group stays: its maker may have heard of a change that this node has yet to hear of.
@@ -33,12 +31,16 @@ void sk_resumption_review(sk_host *host)
     tickets->group = group;
 }
 
+void sk_resumption_review(sk_host *host)
+{
+    if (host->resumption.tickets) review(host, host->resumption.tickets);
+}
+
 static sk_tickets *tickets_of(sk_host *host)
 {
-    sk_tickets *tickets = host->resumption.tickets ? host->resumption.tickets : sk_alloc_zeroed(sizeof *tickets);
-    host->resumption.tickets = tickets;
-    sk_resumption_review(host);
-    return tickets;
+    if (!host->resumption.tickets) host->resumption.tickets = sk_alloc_zeroed(sizeof(sk_tickets));
+    review(host, host->resumption.tickets);
+    return host->resumption.tickets;
 }
 
 // Peer 0: all of them. False: they may not be told.
