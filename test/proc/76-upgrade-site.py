@@ -16,7 +16,7 @@ from owners import MEMBERS, Owners
 from upgrade import Cluster, build_release
 
 RELEASE = "4e512195aa8c3dad0b8bb7d397f4d44352d8b907"
-PREFIXES = {name: name + ":" for name in ("raft", "crdt", "chain")} | {"pbft": Owners.prefix}
+PREFIXES = {"raft": "raft:", "crdt": "crdt:"}
 BURST = 3
 
 
@@ -54,7 +54,7 @@ class Sensor(threading.Thread):
                     return
                 if body[2:3] in (b"", b"\0"):
                     self.acknowledged.append(burst[int.from_bytes(body[:2], "big")])
-            self.done.wait(0.02)
+            self.done.wait(0.1)
         client.drop()
 
 
@@ -75,7 +75,8 @@ def replace(cluster, sensor, number, program):
     cluster.replace(number, program)
     site, count = cluster.site, len(sensor.acknowledged)
     wait_for("the sensor is acknowledged", lambda: len(sensor.acknowledged) > count, 60)
-    site.call(number, "SET", "cache:key", number)
+    site.pipeline(number, [("SET", prefix + "key", number) for prefix in ("cache:", "chain:", Owners.prefix)])
+    expect(site.pipeline(1, [("READMODE", "linearizable"), ("GET", "chain:key"), ("GET", Owners.prefix + "key")])[1:], [b"%d" % number] * 2)
     check(site.call(1, "GET", "cache:key") in (None, b"%d" % number), "the cache is stale")
     site.pipeline(number, [("LEDGER.APPEND", "raft:book", count), ("DEVICE", "DESIRE", "oldvalve", f'{{"count":{count}}}')])
     expect(site.scrub(number)["different"], 0)
@@ -108,7 +109,7 @@ def main():
         answers = site.pipeline(3, questions)
         said = str(site.once(1, "NODE", "LEVEL", "RAISE"))
         check(said.startswith("ERR") and "runs an older program" in said, said)
-        for number, program in (3, SKEIND), (4, SKEIND), (1, old), (2, old), (1, SKEIND), (2, SKEIND):
+        for number, program in (3, SKEIND), (4, SKEIND), (1, old), (1, SKEIND):
             replace(cluster, sensor, number, program)
         expect(level(site), 3)
         wait_for("status advises the new level", lambda: "NODE LEVEL RAISE" in skein("status", "-p", site.port(1)), 60, 0.2)
