@@ -305,7 +305,19 @@ def try_case(case):
         figure(f"{case.__name__}: ms of processor time that a bystander waited, peak MiB", (round(worst.value), memory_kib(pid, "VmHWM") >> 10))
 
 
+def one_setting_sizes_a_node():
+    with Brokers(1, ("--node-memory-max", "256mb", "--log-memory-max", "1mb")) as site:
+        site.wait_all_serve()
+        names = ("clients-memory-max", "request-size-max", "log-memory-max", "peer-output-max")
+        expect([site.call(1, "CONFIG", "GET", name)[1] for name in names], [b"32mb", b"4mb", b"1mb", b"16mb"])
+        expect((memory(site)["maxmemory"], site.figures(1)["limit_bytes"]), (32 * MB, 8 * MB))
+        client = site.connect(1, "")
+        client.send(client.publication("large", "x" * (4 * MB + 1), 0)[:100])
+        expect(client.reason(), 0x95)
+
+
 def main():
+    one_setting_sizes_a_node()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 65536), most))
     names = sys.argv[1:]
