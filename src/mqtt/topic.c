@@ -29,6 +29,7 @@ bool sk_mqtt_string_valid(sk_slice text)
 {
     if (text.size > SK_MQTT_STRING_SIZE_MAX) return false;
     for (size_t at = 0; at < text.size;) {
+        if (text.size >= 8 && text.size - at < 8 && are_printable(text.data + text.size - 8)) return true;
         uint8_t byte = text.data[at];
         size_t size = text.size - at >= 8 && are_printable(text.data + at) ? 8
                       : byte >= 0x20 && byte < 0x7F                        ? 1
@@ -39,19 +40,15 @@ bool sk_mqtt_string_valid(sk_slice text)
     return true;
 }
 
-// One pass without branches for the usual topic, which is printable ASCII.
+static bool has_few_levels(sk_slice text)
+{
+    return text.size < SK_MQTT_LEVELS_MAX || sk_mqtt_level_count(text) <= SK_MQTT_LEVELS_MAX;
+}
+
 bool sk_mqtt_topic_valid(sk_slice topic)
 {
-    unsigned wild = 0;
-    unsigned unusual = topic.size > SK_MQTT_STRING_SIZE_MAX;
-    size_t levels = 1;
-    for (size_t i = 0; i < topic.size; i++) {
-        uint8_t byte = topic.data[i];
-        wild |= (byte | 0x08) == '+'; // or '#'
-        unusual |= (uint8_t)(byte - 0x20) >= 0x7F - 0x20;
-        levels += byte == '/';
-    }
-    return topic.size > 0 && !wild && levels <= SK_MQTT_LEVELS_MAX && (!unusual || sk_mqtt_string_valid(topic));
+    return topic.size > 0 && sk_mqtt_string_valid(topic) && !sk_mqtt_filter_has_wildcard(topic) &&
+           has_few_levels(topic);
 }
 
 bool sk_mqtt_filter_has_wildcard(sk_slice filter)
@@ -76,7 +73,7 @@ size_t sk_mqtt_level_count(sk_slice text)
 bool sk_mqtt_filter_valid(sk_slice filter)
 {
     if (filter.size == 0 || !sk_mqtt_string_valid(filter)) return false;
-    if (!sk_mqtt_filter_has_wildcard(filter)) return sk_mqtt_level_count(filter) <= SK_MQTT_LEVELS_MAX;
+    if (!sk_mqtt_filter_has_wildcard(filter)) return has_few_levels(filter);
     for (size_t levels = 1; levels <= SK_MQTT_LEVELS_MAX; levels++) {
         sk_slice level;
         bool more = sk_mqtt_level_take(&filter, &level);
