@@ -88,6 +88,8 @@ def simulations(protocol):
     yield run("-debug", "debug", "--seeds", f"1..{20 * times}", quick=False)
     if protocol == "raft":
         yield run("-mqtt", "verify", "--preset", "operator", "--workload", "mqtt", "--seeds", f"1..{100 * times}")
+        yield run("-site", "release", "--workload", "site", "--seeds", f"1..{100 * times}")
+        yield run("-site-verify", "verify", "--workload", "site", "--seeds", f"101..{100 + 20 * times}")
         yield run("-queries", "verify", "--preset", "brief", "--workload", "queries", "--seeds", f"1..{15 * times}")
         for workload in "once", "bounded":
             yield run(f"-{workload}", "verify", "--preset", "short", "--workload", workload, "--seeds", f"1..{20 * times}")

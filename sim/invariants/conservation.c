@@ -30,6 +30,7 @@ struct sim_conservation {
     sk_ns subscribed_at;
     const char *waits[SIM_SENSORS + SIM_SUBSCRIBERS];
     uint32_t cool[SIM_SENSORS + 1][2]; // acknowledged since the last hot one, by sensor and zone
+    uint32_t raised_by[SIM_SENSORS];   // the edge reading whose alarm stands, in the events that are being read
     uint64_t stamp_ms;
     uint32_t online[SIM_PLACES]; // a bit for each sensor, as last heard there
     uint32_t overflowed;         // a bit for each place
@@ -278,6 +279,7 @@ bool sim_text_has(sk_slice text, const char *word)
 
 void sim_conservation_recount(sim_conservation *books, enum sim_place place)
 {
+    memset(books->raised_by, 0, sizeof books->raised_by);
     for (uint32_t i = 1; i <= books->count; i++) {
         books->list[i].copies[place] = 0;
         books->list[i].crosses &= ~(1u << place);
@@ -312,7 +314,26 @@ void sim_conservation_found(sim_conservation *books, enum sim_place place, uint6
 {
     sim_reading *reading = reading_at(books, place, value);
     if (reading) count_copy(books, place, reading);
-    if (of_alarms >> place & 1) sim_world_reach(books->world, SIM_SOMETIMES_SITE_ALARM);
+}
+
+// The cool readings between two hot ones may wait on a node that is cut off. The rule then sees one excursion, and the
+// second hot reading has its alarm if the first one's lasts beyond it.
+void sim_conservation_event(sim_conservation *books, enum sim_place place, uint64_t value, bool firing)
+{
+    enum sim_place series = place == SIM_PLACE_ALARMS ? SIM_PLACE_SERIES : SIM_PLACE_FAR_SERIES;
+    sim_reading *reading = reading_at(books, firing ? place : series, value);
+    if (!reading) return;
+    sim_world_reach(books->world, SIM_SOMETIMES_SITE_ALARM);
+    if (firing) count_copy(books, place, reading);
+    if (reading->kind != SIM_READING_EDGE) return;
+    uint32_t *raised_by = &books->raised_by[reading->sensor];
+    for (uint32_t i = *raised_by + 1; *raised_by && !firing && i < reading->number; i++) {
+        sim_reading *within = &books->list[i];
+        if (!within->hot || within->kind != reading->kind || within->sensor != reading->sensor) continue;
+        within->crosses &= ~(1u << series);
+        break;
+    }
+    *raised_by = firing ? reading->number : 0;
 }
 
 void sim_conservation_arrived(sim_conservation *books, enum sim_place place, uint64_t value)
@@ -374,14 +395,16 @@ void sim_conservation_heard_presence(sim_conservation *books, enum sim_place pla
 static bool are_queues_full(const sim_conservation *books)
 {
     const sim_swarm *swarm = &books->world->swarm;
-    uint64_t bytes = 0;
+    uint64_t copies = 0;
     for (const sim_reading *at = books->list + 1; at <= books->list + books->count; at++) {
-        bool waits = false;
+        uint32_t waits = at->acknowledged_ms ? bound_for(books, at) & of_subscribers : 0;
         for (enum sim_place place = SIM_PLACE_SUBSCRIBER_A; place <= SIM_PLACE_GROUP; place++)
-            waits |= !at->copies[place] && at->acknowledged_ms && bound_for(books, at) >> place & 1;
-        bytes += waits ? (is_once(at) ? 1 : at->sends) * (swarm->site.padding + QUEUED_BYTES_MAX) : 0;
+            waits &= ~((uint32_t)(at->copies[place] > 0) << place);
+        uint64_t stored =
+            (waits & ~PLACE(GROUP) ? 1u : 0) + (waits & PLACE(GROUP) ? 1u : 0); // a group has its own copy
+        copies += stored * (is_once(at) ? 1 : at->sends);
     }
-    return bytes > swarm->space_memory_max / 4 / 2;
+    return copies * (swarm->site.padding + QUEUED_BYTES_MAX) > swarm->space_memory_max / 4 / 2;
 }
 
 static void excuse_backlog(sim_conservation *books, enum sim_place place)

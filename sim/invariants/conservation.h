@@ -94,6 +94,7 @@ void sim_conservation_arrived(sim_conservation *books, enum sim_place place, uin
 // `before`: the value of the sample before it in its series, or 0.
 void sim_conservation_sample(sim_conservation *books, enum sim_place place, uint64_t value, uint64_t time_ms,
                              uint64_t before);
+void sim_conservation_event(sim_conservation *books, enum sim_place place, uint64_t value, bool firing); // or resolved
 void sim_conservation_heard(sim_conservation *books, enum sim_place place, uint64_t value, uint32_t connection);
 void sim_conservation_heard_presence(sim_conservation *books, enum sim_place place, uint64_t sensor, bool online);
 // A subscriber's state. `since`: when its connection was accepted; 0: it has none. `present`: with its session.

@@ -219,6 +219,15 @@ static void take_twin(const sim_role_call *call, sk_slice members)
     }
 }
 
+static void take_event(const sim_role_call *call, enum sim_place place, const sk_resp_value *fields)
+{
+    sk_slice event = sk_resp_field(fields, "event")->text, series = sk_resp_field(fields, "series")->text;
+    uint64_t value = sim_value_in(sk_resp_field(fields, "value")->text);
+    SIM_TRACE(&call->world->trace, "audit: %s have %.*s for %" PRIu64 " of %.*s", sim_place_name(place),
+              (int)event.size, event.data, value, (int)series.size, series.data);
+    sim_conservation_event(call->world->conservation, place, value, sim_text_has(event, "firing"));
+}
+
 static void hear_audit(const sim_role_call *call, const sk_resp_value *value)
 {
     site_state *state = call->state;
@@ -232,8 +241,7 @@ static void hear_audit(const sim_role_call *call, const sk_resp_value *value)
             sim_conservation_found(books, place, sim_value_in(sk_resp_field(fields, "payload")->text));
         else if (place <= SIM_PLACE_STAMPED_SERIES) take_series(call, place, sk_resp_item(item, 2));
         else if (place >= SIM_PLACE_LEDGER) sim_conservation_found(books, place, sim_value_in(item->text));
-        else if (sim_text_has(sk_resp_field(fields, "event")->text, "firing"))
-            sim_conservation_found(books, place, sim_value_in(sk_resp_field(fields, "value")->text));
+        else take_event(call, place, fields);
     }
 }
 
