@@ -32,6 +32,34 @@ static void a_clock_that_is_ahead_erases_nothing(void **state)
     assert_int_equal(samples(), 4004);
 }
 
+static void reading(int64_t time_ms)
+{
+    sk_batch_head head = {.retention_ms = 30 * DAY, .timing.step_ms = 1};
+    assert_true(!strncmp(ingest("s", head, time_ms, 1, 1, 21, 21), "*1\r\n", 4)); // nothing is refused
+}
+
+static void readings_hide_nothing_until_a_leap_has_lasted(void **state)
+{
+    fill("s", 30 * DAY, 100);
+    site.error_ms = YEAR;
+    wait_ms(1000);
+    reading(true_ms() + YEAR);
+    reading(true_ms()); // from a node whose clock is right
+    assert_int_equal(samples(), 102);
+    wait_ms(61 * MINUTE);
+    reading(true_ms() + YEAR);
+    assert_int_equal(samples(), 2);
+}
+
+static void a_series_that_begins_next_year_takes_readings_of_today(void **state)
+{
+    site.error_ms = YEAR;
+    wait_ms(1000);
+    reading(true_ms() + YEAR);
+    reading(true_ms());
+    assert_int_equal(samples(), 2);
+}
+
 static void nor_in_a_mergeable_space(void **state)
 {
     MUST("SPACE CREATE merged PREFIX m: PROTOCOL crdt");
@@ -151,10 +179,16 @@ static void a_full_space_admits_what_frees_room(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_clock_that_is_ahead_erases_nothing), TEST(an_uplink_sends_what_shows_again),
-        TEST(a_clock_that_is_behind_drops_nothing), TEST(in_1970_time_goes_on_from_the_log),
-        TEST(what_is_spared_goes_in_time),          TEST(a_longer_retention_shows_nothing_again),
-        TEST(a_full_space_admits_what_frees_room),  TEST(nor_in_a_mergeable_space),
+        TEST(a_clock_that_is_ahead_erases_nothing),
+        TEST(an_uplink_sends_what_shows_again),
+        TEST(a_clock_that_is_behind_drops_nothing),
+        TEST(in_1970_time_goes_on_from_the_log),
+        TEST(what_is_spared_goes_in_time),
+        TEST(a_longer_retention_shows_nothing_again),
+        TEST(a_full_space_admits_what_frees_room),
+        TEST(nor_in_a_mergeable_space),
+        TEST(readings_hide_nothing_until_a_leap_has_lasted),
+        TEST(a_series_that_begins_next_year_takes_readings_of_today),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

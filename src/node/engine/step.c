@@ -386,7 +386,12 @@ static void step_once(sk_engine *engine, sk_event *event)
         event->wall_ms = wall.now_ms;
         // While the clocks disagree ours may be the fast one, by which EXPIREAT would end a key early.
         if (space->protocol->per_key && !wall.agreed) event->wall_ms = wall.earliest_ms;
-        event->sure_ms = space->protocol->mergeable ? wall.settled_ms : wall.sure_ms;
+        event->sure_ms = wall.sure_ms;
+        if (space->protocol->mergeable) {
+            sk_due due = space->machine->mergeable->next_due(space->machine);
+            event->sure_ms =
+                sk_wall_erases_until(engine->members, wall, due.own_ms < due.others_ms ? due.own_ms : due.others_ms);
+        }
         event->agreed_ms = wall.agreed ? wall.most_ms : 0;
         event->disk_behind = sk_wal_is_behind(engine->all->wal);
     } else if (engine->byzantine && event->kind != SK_EVENT_SUBMIT) {

@@ -86,11 +86,12 @@ void sk_wall_logged(sk_members *members, int64_t wall_ms)
     members->wall.is_logged = true;
 }
 
+static const int64_t leap_ms = 24 * 60 * 60 * 1000;
+static const sk_ns probation = 3600 * SK_S;
+
 // What is erased by this time stays erased, so a leap must last. At a start, one from the log's time is a leap too.
 static uint64_t settle(sk_members *members, uint64_t sure_ms)
 {
-    const int64_t leap_ms = 24 * 60 * 60 * 1000;
-    const sk_ns probation = 3600 * SK_S;
     sk_own_wall *own = &members->wall;
     int64_t running_ms = (int64_t)(members->env->now / SK_MS), ahead_ms = (int64_t)sure_ms - running_ms;
     if (sure_ms < SK_WALL_BEGIN_MS) return sure_ms;
@@ -113,4 +114,14 @@ sk_wall sk_wall_look(sk_members *members)
     if (wall.now_ms < SK_WALL_BEGIN_MS) wall.now_ms = (uint64_t)logged_ms;
     if (wall.earliest_ms < SK_WALL_BEGIN_MS) wall.earliest_ms = (uint64_t)logged_ms;
     return wall;
+}
+
+// The log from which a start takes its time may have followed the leap already, but the deadlines still show it.
+uint64_t sk_wall_erases_until(const sk_members *members, sk_wall wall, uint64_t first_deadline_ms)
+{
+    const uint64_t look_again_ms = 60 * 1000;
+    bool is_young = members->env->now < members->env->started + probation;
+    bool is_long_overdue = first_deadline_ms >= SK_WALL_BEGIN_MS && first_deadline_ms < wall.settled_ms &&
+                           wall.settled_ms - first_deadline_ms > (uint64_t)leap_ms;
+    return is_young && is_long_overdue ? first_deadline_ms - look_again_ms : wall.settled_ms;
 }

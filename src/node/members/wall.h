@@ -41,6 +41,8 @@ typedef struct sk_wall {
 
 uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or wrong
 sk_wall sk_wall_look(sk_members *members);
+// The time by which a mergeable space removes keys: settled_ms, but in the hour after a start none that is a day overdue.
+uint64_t sk_wall_erases_until(const sk_members *members, sk_wall wall, uint64_t first_deadline_ms);
 void sk_wall_logged(sk_members *members, int64_t wall_ms); // the present, by the default space
 void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets);
 

@@ -234,6 +234,7 @@ void sk_merge_ts_ingest(sk_command_call *call)
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
             sk_series_store store = store_of(call);
             if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) continue;
+            if (times.timing.step_ms) all.series.horizon = 0; // a reading is kept, since our clock may be ahead
             const char *refusal = add(&all, sample);
             if (refusal && !refused++) first = refusal;
         }

@@ -1,12 +1,20 @@
 #include "redis/series/retention.h"
 
-enum { LEAP_MS = 60 * 1000, JITTER_MS = 1000, DAY_MS = 24 * 60 * 60 * 1000 }; // decide outcomes
+enum { LEAP_MS = 60 * 1000, JITTER_MS = 1000, HOUR_MS = 60 * 60 * 1000, DAY_MS = 24 * HOUR_MS }; // decide outcomes
 
 uint64_t sk_retention_horizon(const sk_series *series, uint64_t newest, uint64_t wall_ms)
 {
     uint64_t retention = series->settings.retention_ms, latest = newest < wall_ms ? newest : wall_ms;
     if (!retention || !series->stored || latest < retention) return series->horizon;
     return latest - retention > series->horizon ? latest - retention : series->horizon;
+}
+
+bool sk_retention_is_unproven(const sk_series *series, uint64_t from, uint64_t to)
+{
+    uint64_t retention = series->settings.retention_ms, probation = retention / 2 < HOUR_MS ? retention / 2 : HOUR_MS;
+    if (to <= from + DAY_MS) return false;
+    uint64_t first = from + retention + DAY_MS, last = to + retention - probation;
+    return first > last || !sk_series_count(series, first, last);
 }
 
 // Only the greatest leap counts, so a slow sensor, whose every sample is one, keeps one more and not all.

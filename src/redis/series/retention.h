@@ -10,6 +10,9 @@
 
 // As a newest sample, the present and the retention put it; never before the series' own.
 uint64_t sk_retention_horizon(const sk_series *series, uint64_t newest, uint64_t wall_ms);
+// Whether a move of the horizon is a leap of more than a day that the samples have not borne out for an hour, or for
+// half of a shorter retention. Readings to which Skein gave their time move it only then.
+bool sk_retention_is_unproven(const sk_series *series, uint64_t from, uint64_t to);
 // Before the horizon moves there.
 void sk_retention_spare(sk_series *series, uint64_t horizon, uint64_t wall_ms);
 // Moves the horizon back if a later time than the present has put it where it is. True: spared samples show again.

@@ -282,11 +282,23 @@ bool sk_series_writer_has(sk_series_writer *writer, uint64_t time)
     return at < count && samples[at].time == time;
 }
 
+// A reading is not too old if it is the horizon that a wrong clock has put too late.
+static bool takes_reading(sk_series_writer *writer, uint64_t time)
+{
+    sk_series *series = &writer->series;
+    uint64_t retention = series->settings.retention_ms, horizon = time > retention ? time - retention : 0;
+    if (!writer->has_arrival_times || !retention) return false;
+    flush(writer);
+    if (!sk_retention_is_unproven(series, horizon, horizon_of(writer))) return false;
+    if (time < series->horizon) series->horizon = horizon;
+    return true;
+}
+
 const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates)
 {
     sk_series *series = &writer->series;
     SK_ASSERT(sample.time <= SK_TIME_MAX);
-    if (sample.time < horizon_of(writer)) return SK_ERR_TOO_OLD;
+    if (sample.time < horizon_of(writer) && !takes_reading(writer, sample.time)) return SK_ERR_TOO_OLD;
     if (writer->tail_count >= SK_CHUNK_SAMPLES_MAX) seal(writer);
     if (series->stored && sample.time <= series->newest.time) return put_late(writer, sample, duplicates);
     note_newest(writer, sample.time);
@@ -398,6 +410,8 @@ static bool apply_retention(sk_series_writer *writer)
 {
     sk_series *series = &writer->series;
     uint64_t horizon = horizon_of(writer), stored = series->stored, spared_ms = series->spared_ms;
+    if (writer->has_arrival_times && series->horizon && sk_retention_is_unproven(series, series->horizon, horizon))
+        horizon = series->horizon;
     bool moves = horizon > series->horizon;
     if (moves) tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = series->horizon, .to = horizon - 1});
     if (writer->spares) sk_retention_spare(series, horizon, writer->wall_ms);
