@@ -67,7 +67,10 @@ void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_
     sk_mqtt_outbox *outbox = &connection->outbox;
     sk_buffer_clear(&broker->encoded);
     write_progress(connection, kind == SK_MQTT_PROGRESS_LAST && connection->stored, &broker->encoded);
-    bool trim = kind != SK_MQTT_PROGRESS_STEP || outbox->unlogged >= SK_MQTT_UNLOGGED_MAX;
+    // Steady QoS 2 puts the timer off with every step. What has been delivered must not push out what has not.
+    bool crowded = broker->totals.queued_bytes > sk_mqtt_bytes_max(broker->keyspace) / 2;
+    bool trim =
+        kind != SK_MQTT_PROGRESS_STEP || outbox->unlogged >= SK_MQTT_UNLOGGED_MAX || (crowded && outbox->unlogged);
     sk_mqtt_log_as(broker, connection,
                    &(sk_mqtt_record){SK_MQTT_STEP_PROGRESS, trim, .bytes = sk_buffer_slice(&broker->encoded)});
     sk_list_remove(&connection->progress);
