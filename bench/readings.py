@@ -14,11 +14,12 @@ from typing import Any, Callable
 
 import harness
 from harness import bytes_written, check, expect, quantile, wait_for
-from measure import common_flags, Directory, finish, machine, machine_text, say, table
+from measure import common_flags, Directory, finish, machine, machine_text, NOT_QUIET, say, table
 
 # The tests' client, which mqtt.py in this folder hides.
 tests_mqtt = runpy.run_path(os.path.join(os.path.dirname(harness.__file__), "mqtt.py"))
-Brokers, Client, PUBACK = (tests_mqtt[name] for name in ("Brokers", "Client", "PUBACK"))
+Brokers = Any
+Client = Any
 
 NODES = (1, 2, 3)
 MIB, DAY_S, QUIET_S = 1 << 20, 86400, 5.5  # a connection's acknowledgements wait only after five quiet seconds
@@ -76,7 +77,7 @@ def publish(devices: list[tuple[Sensor, Client]], rate: int, seconds: float) -> 
         sensor, client = devices[at % len(devices)]
         client.send(client.publication(f"site/{sensor.name}/air", sensor.payload(), 1))
     for at in range(count):
-        expect(devices[at % len(devices)][1].wait(PUBACK)[2:3] or b"\0", b"\0")
+        expect(devices[at % len(devices)][1].wait(tests_mqtt["PUBACK"])[2:3] or b"\0", b"\0")
 
 
 def wear(site: Brokers, devices: list[tuple[Sensor, Client]], rate: int, seconds: float) -> float:
@@ -136,6 +137,24 @@ def measure(site: Brokers, arguments: argparse.Namespace, raw: dict[str, Any]) -
     wait_for("the rule was watching", lambda: site.call(1, "EXISTS", "alarms"), 30)
 
 
+def report(arguments: argparse.Namespace, raw: dict[str, Any]) -> str:
+    rows = [[label, f"{raw[name]['bytes_a_day'] / 1e9:.2f}", *("{:.1f}, {:.1f}".format(*raw[name][what]) for what in ("writer", "switch"))]
+            for label, name in (("`GATHER 500`, the default", "gathered"), ("`GATHER 0`", "at_once"))]
+    heads = ["link", "GB of log a day and node", "a lone SET, ms: median, 95 %", "a switch to a lamp on another node, ms"]
+    if not raw["quiet"]:
+        say("the machine was busy; these times are left out:\n" + table(heads, rows))
+        heads, rows = heads[:2], [row[:2] for row in rows]
+    log = raw["gathered"]["bytes_a_day"]
+    least, most = (log / every * raw["snapshot_bytes"] for every in (LOG_SIZE_MAX, SNAPSHOT_BYTES))
+    return (f"{machine_text(raw['machine'])}. Three nodes, past the log's first 96 MiB. {arguments.devices:,} devices send {arguments.rate} readings "
+            f"a second in all, at QoS 1: {PAYLOAD_SIZE} bytes of JSON with {len(FIELDS)} numbers. A rule watches them.\n\n"
+            + table(heads, rows) + "\n\n"
+            + ("" if raw["quiet"] else "The machine was busy, so readings shared syncs with `GATHER 0` too. A sync for each is 35 GB at 100 a second.\n\n") +
+            f"A snapshot of {arguments.history:g} minutes of them ({raw['samples']:,} samples) has {raw['snapshot_bytes'] / 1e6:.1f} MB. One is due after "
+            f"48 to 96 MiB of log, so by calculation snapshots add {least / 1e9:.2f} to {most / 1e9:.2f} GB a day, which is "
+            f"{least / (least + log):.0%} to {most / (most + log):.0%} of all. That grows with the history that is kept.")
+
+
 def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="script/bench readings", description=__doc__)
     parser.add_argument("--seconds", type=float, default=60, help="of gathered readings; each other load takes a third")
@@ -147,17 +166,8 @@ def main(words: list[str]) -> int:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     raw: dict[str, Any] = {}
     with Directory(arguments.dir) as directory:
+        raw["quiet"] = NOT_QUIET not in machine_text(machine(directory))
         raw["machine"], tempfile.tempdir = machine(directory, timed=False), directory
-        with Brokers(len(NODES), tuple(arguments.settings.split())) as site:
+        with tests_mqtt["Brokers"](len(NODES), tuple(arguments.settings.split())) as site:
             measure(site, arguments, raw)
-    rows = [[label, f"{raw[name]['bytes_a_day'] / 1e9:.2f}", *("{:.1f}, {:.1f}".format(*raw[name][what]) for what in ("writer", "switch"))]
-            for label, name in (("`GATHER 500`, the default", "gathered"), ("`GATHER 0`", "at_once"))]
-    log = raw["gathered"]["bytes_a_day"]
-    least, most = (log / every * raw["snapshot_bytes"] for every in (LOG_SIZE_MAX, SNAPSHOT_BYTES))
-    text = (f"{machine_text(raw['machine'])}. Three nodes, past the log's first 96 MiB. {arguments.devices:,} devices send {arguments.rate} readings "
-            f"a second in all, at QoS 1: {PAYLOAD_SIZE} bytes of JSON with {len(FIELDS)} numbers. A rule watches them.\n\n"
-            + table(["link", "GB of log a day and node", "a lone SET, ms: median, 95 %", "a switch to a lamp on another node, ms"], rows) + "\n\n"
-            f"A snapshot of {arguments.history:g} minutes of them ({raw['samples']:,} samples) has {raw['snapshot_bytes'] / 1e6:.1f} MB. One is due after "
-            f"48 to 96 MiB of log, so by calculation snapshots add {least / 1e9:.2f} to {most / 1e9:.2f} GB a day, which is "
-            f"{least / (least + log):.0%} to {most / (most + log):.0%} of all. That grows with the history that is kept.")
-    return finish(arguments, "readings", text, raw)
+    return finish(arguments, "readings", report(arguments, raw), raw)

@@ -13,7 +13,7 @@ static const sk_ns no_leader_pause = 20 * SK_MS;
 
 typedef struct queued {
     sk_mqtt_write_state write; // first: writes.c frees it
-    sk_list link;              // in its target's `queue` or `sent`
+    sk_list link;              // in its space's `queue` or `sent`
     uint64_t id;
     sk_ns since, until;
     uint32_t index; // in its entry
@@ -22,7 +22,7 @@ typedef struct queued {
     uint8_t bytes[];
 } queued;
 
-typedef struct target {
+typedef struct space_queue {
     sk_list link;
     uint32_t space;
     sk_list queue, sent;
@@ -33,7 +33,7 @@ typedef struct target {
     sk_ns paused_until;             // after a lock
     sk_ns expire_at;                // not after the first `until`
     uint64_t promised, promised_in; // bytes, and the batch of the log lane that may have the last of them
-} target;
+} space_queue;
 
 static queued *queued_of(const sk_list *link)
 {
@@ -79,30 +79,30 @@ bool sk_mqtt_takes_link_entries(const sk_space *space)
     return is_ordered(space) && space->env->level >= SK_LEVEL_4;
 }
 
-static target *target_of(sk_broker *broker, uint32_t space)
+static space_queue *target_of(sk_broker *broker, uint32_t space)
 {
     sk_list *targets = &broker->linking.targets;
     for (sk_list *at = targets->next; at != targets; at = at->next) {
-        if (SK_CONTAINER(at, target, link)->space == space) return SK_CONTAINER(at, target, link);
+        if (SK_CONTAINER(at, space_queue, link)->space == space) return SK_CONTAINER(at, space_queue, link);
     }
-    target *added = sk_alloc(sizeof *added);
+    space_queue *added = sk_alloc(sizeof *added);
     // It does not expire: only its answer tells that the next entry cannot pass it.
-    *added = (target){.space = space,
-                      .future = {.resolved = &broker->linking.answered, .remote = true},
-                      .due_at = SK_NEVER,
-                      .expire_at = SK_NEVER};
+    *added = (space_queue){.space = space,
+                           .future = {.resolved = &broker->linking.answered, .remote = true},
+                           .due_at = SK_NEVER,
+                           .expire_at = SK_NEVER};
     sk_list_init(&added->queue);
     sk_list_init(&added->sent);
     sk_list_push_back(targets, &added->link);
     return added;
 }
 
-static bool is_idle(const target *to)
+static bool is_idle(const space_queue *to)
 {
     return !to->awaited && sk_list_empty(&to->queue);
 }
 
-static void free_target(target *to)
+static void free_target(space_queue *to)
 {
     sk_list_remove(&to->link);
     sk_buffer_deinit(&to->future.reply);
@@ -111,7 +111,7 @@ static void free_target(target *to)
 
 uint64_t sk_mqtt_link_promised(sk_broker *broker, const sk_space *space)
 {
-    target *to = target_of(broker, space->id);
+    space_queue *to = target_of(broker, space->id);
     bool logged = to->promised_in <= broker->log.completed || broker->log.completed == broker->log.last;
     if (logged && is_idle(to)) to->promised = 0;
     return to->promised;
@@ -119,7 +119,7 @@ uint64_t sk_mqtt_link_promised(sk_broker *broker, const sk_space *space)
 
 void sk_mqtt_link_promise(sk_broker *broker, const sk_space *space, uint64_t bytes)
 {
-    target *to = target_of(broker, space->id);
+    space_queue *to = target_of(broker, space->id);
     to->promised += bytes;
     to->promised_in = broker->log.last + 1;
 }
@@ -172,7 +172,7 @@ static void finish(sk_broker *broker, queued *one, sk_slice reply, bool tried)
     sk_future_resolve(&one->write.future, reply);
 }
 
-static void take_from_queue(target *to, queued *one)
+static void take_from_queue(space_queue *to, queued *one)
 {
     sk_list_remove(&one->link);
     to->count--;
@@ -190,7 +190,7 @@ static bool was_not_applied(sk_slice reply)
 }
 
 // A lock ends, however long that takes. Only memory bounds the wait for it.
-static void put_back(sk_broker *broker, target *to, bool locked)
+static void put_back(sk_broker *broker, space_queue *to, bool locked)
 {
     sk_ns now = broker->env->now;
     bool has_room = broker->write_bytes <= broker->env->config.origin_bytes_max;
@@ -207,7 +207,7 @@ static void put_back(sk_broker *broker, target *to, bool locked)
     }
 }
 
-static void take_reply(sk_broker *broker, target *to)
+static void take_reply(sk_broker *broker, space_queue *to)
 {
     sk_slice reply = sk_buffer_slice(&to->future.reply);
     sk_link_results results = {0};
@@ -228,7 +228,7 @@ void sk_mqtt_link_queues_take(sk_broker *broker)
 {
     sk_mqtt_links *all = &broker->linking;
     while (!sk_list_empty(&all->answered)) {
-        target *to = SK_CONTAINER(all->answered.next, target, future.link);
+        space_queue *to = SK_CONTAINER(all->answered.next, space_queue, future.link);
         sk_list_remove(&to->future.link);
         take_reply(broker, to);
     }
@@ -275,7 +275,7 @@ void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_order *order)
         fail(broker, one, true);
         return;
     }
-    target *to = target_of(broker, order->space->id);
+    space_queue *to = target_of(broker, order->space->id);
     sk_list_push_back(&to->queue, &one->link);
     to->count++;
     to->bytes += one->command_size;
@@ -286,12 +286,12 @@ void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_order *order)
 void sk_mqtt_link_queues_hurry(sk_broker *broker)
 {
     for (sk_list *at = broker->linking.targets.next; at != &broker->linking.targets; at = at->next) {
-        if (SK_CONTAINER(at, target, link)->count) SK_CONTAINER(at, target, link)->due_at = 0;
+        if (SK_CONTAINER(at, space_queue, link)->count) SK_CONTAINER(at, space_queue, link)->due_at = 0;
     }
 }
 
 // `limit`: those that may wait longer stay.
-static void expire(sk_broker *broker, target *to, sk_ns limit)
+static void expire(sk_broker *broker, space_queue *to, sk_ns limit)
 {
     to->expire_at = SK_NEVER;
     for (int sent = 1; sent >= 0; sent--) {
@@ -311,7 +311,7 @@ static void expire(sk_broker *broker, target *to, sk_ns limit)
 }
 
 // NULL: there is none.
-static queued *take_next(sk_broker *broker, target *to)
+static queued *take_next(sk_broker *broker, space_queue *to)
 {
     while (to->count) {
         queued *one = queued_of(to->queue.next);
@@ -322,7 +322,7 @@ static queued *take_next(sk_broker *broker, target *to)
     return NULL;
 }
 
-static void send_entry(sk_broker *broker, target *to, sk_space *space)
+static void send_entry(sk_broker *broker, space_queue *to, sk_space *space)
 {
     sk_buffer writes = {0}, entry = {0};
     bool gathered = to->due_at != 0;
@@ -341,7 +341,7 @@ static void send_entry(sk_broker *broker, target *to, sk_space *space)
     sk_buffer_deinit(&entry);
 }
 
-static void send_singly(sk_broker *broker, target *to, sk_space *space)
+static void send_singly(sk_broker *broker, space_queue *to, sk_space *space)
 {
     for (queued *one; (one = take_next(broker, to));) {
         one->write.future.resolved = &broker->linking.single_answered;
@@ -349,7 +349,7 @@ static void send_singly(sk_broker *broker, target *to, sk_space *space)
     }
 }
 
-static sk_ns send_at(const sk_broker *broker, const target *to)
+static sk_ns send_at(const sk_broker *broker, const space_queue *to)
 {
     if (to->awaited || !to->count) return SK_NEVER;
     sk_ns due_at = broker->stopping ? 0 : to->due_at;
@@ -360,7 +360,7 @@ void sk_mqtt_link_queues_send(sk_broker *broker)
 {
     sk_ns now = broker->env->now;
     for (sk_list *at = broker->linking.targets.next; at != &broker->linking.targets;) {
-        target *to = SK_CONTAINER(at, target, link);
+        space_queue *to = SK_CONTAINER(at, space_queue, link);
         at = at->next;
         sk_space *space = sk_spaces_find(broker->engines->spaces, to->space);
         bool gone = !space || space->closing;
@@ -381,7 +381,7 @@ sk_ns sk_mqtt_link_queues_deadline(const sk_broker *broker)
     if (!sk_list_empty(&all->answered) || !sk_list_empty(&all->single_answered)) return 0;
     sk_ns first = SK_NEVER;
     for (const sk_list *at = all->targets.next; at != &all->targets; at = at->next) {
-        const target *to = SK_CONTAINER(at, target, link);
+        const space_queue *to = SK_CONTAINER(at, space_queue, link);
         if (to->count || !sk_list_empty(&to->sent))
             first = sk_earlier(first, sk_earlier(to->expire_at, send_at(broker, to)));
     }
@@ -391,6 +391,6 @@ sk_ns sk_mqtt_link_queues_deadline(const sk_broker *broker)
 void sk_mqtt_link_queues_deinit(sk_broker *broker)
 {
     while (!sk_list_empty(&broker->linking.targets))
-        free_target(SK_CONTAINER(broker->linking.targets.next, target, link));
+        free_target(SK_CONTAINER(broker->linking.targets.next, space_queue, link));
     sk_buffer_deinit(&broker->linking.failing);
 }

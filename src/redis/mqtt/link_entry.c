@@ -50,18 +50,18 @@ void sk_link_entry_add_waiting(sk_buffer *out, uint64_t sequence, uint64_t time_
 
 // ---- Applying ----
 
-typedef struct run {
+typedef struct entry_run {
     sk_keyspace *keyspace;
     sk_command_context context;
     sk_buffer outcomes, refusal, reply;
-} run;
+} entry_run;
 
-static bool goes_on(const run *in, const sk_reader *rest)
+static bool goes_on(const entry_run *in, const sk_reader *rest)
 {
     return sk_reader_left(rest) && !rest->bad && in->outcomes.size < SK_LINK_ENTRY_WRITES_MAX;
 }
 
-static enum sk_link_outcome try_write(run *in, sk_slice command, bool admitted)
+static enum sk_link_outcome try_write(entry_run *in, sk_slice command, bool admitted)
 {
     if (!command.size) return SK_LINK_WRITTEN;
     in->context.admitted = admitted;
@@ -71,7 +71,7 @@ static enum sk_link_outcome try_write(run *in, sk_slice command, bool admitted)
     return outcome;
 }
 
-static void apply_fresh(run *in, sk_reader rest)
+static void apply_fresh(entry_run *in, sk_reader rest)
 {
     bool had_room = !sk_keyspace_is_full(in->keyspace, 0), found_full = false;
     while (goes_on(in, &rest)) {
@@ -84,7 +84,7 @@ static void apply_fresh(run *in, sk_reader rest)
     }
 }
 
-static void apply_gathered(run *in, sk_reader rest)
+static void apply_gathered(entry_run *in, sk_reader rest)
 {
     sk_buffer writes = {0};
     if (sk_link_unpack(&writes, sk_read_bytes(&rest, sk_reader_left(&rest)), SK_LINK_ENTRY_BYTES))
@@ -92,7 +92,7 @@ static void apply_gathered(run *in, sk_reader rest)
     sk_buffer_deinit(&writes);
 }
 
-static void apply_waiting(run *in, sk_reader rest)
+static void apply_waiting(entry_run *in, sk_reader rest)
 {
     char name[32];
     snprintf(name, sizeof name, "linked-%08x", (unsigned)(uint32_t)sk_read_varint(&rest));
@@ -121,7 +121,7 @@ bool sk_link_entry_apply(sk_keyspace *keyspace, const sk_command_context *contex
 {
     uint8_t kind = sk_read_u8(&rest);
     if (kind < SK_LINK_ENTRY_FRESH || kind > SK_LINK_ENTRY_WAITING) return false;
-    run in = {keyspace, .context = *context};
+    entry_run in = {keyspace, .context = *context};
     // Its origin may have heard of the level before the leader has.
     if (in.context.level < SK_LEVEL_4) in.context.level = SK_LEVEL_4;
     if (kind == SK_LINK_ENTRY_WAITING) apply_waiting(&in, rest);

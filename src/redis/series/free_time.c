@@ -1,13 +1,13 @@
 #include "redis/series/free_time.h"
 
-typedef struct search {
+typedef struct time_search {
     bool filled;
     uint64_t newest;
     bool (*is_taken)(void *series, uint64_t time);
     void *series;
-} search;
+} time_search;
 
-static uint64_t first_free(const search *in, uint64_t step, uint64_t time)
+static uint64_t first_free(const time_search *in, uint64_t step, uint64_t time)
 {
     if (!in->filled || time > in->newest || !in->is_taken(in->series, time)) return time;
     uint64_t after_newest = time + ((in->newest - time) / step + 1) * step;
@@ -19,7 +19,7 @@ static uint64_t first_free(const search *in, uint64_t step, uint64_t time)
     return after_newest;
 }
 
-static uint64_t choose(sk_free_times *times, const search *in, uint64_t time)
+static uint64_t choose(sk_free_times *times, const time_search *in, uint64_t time)
 {
     uint64_t chosen = first_free(in, times->timing.step_ms, times->next && times->asked == time ? times->next : time);
     if (chosen > SK_TIME_MAX) chosen = time;
@@ -36,7 +36,7 @@ static bool is_taken_ordered(void *writer, uint64_t time)
 uint64_t sk_free_time(sk_free_times *times, sk_series_writer *writer, uint64_t time)
 {
     if (!times->timing.step_ms) return time;
-    search in = {writer->series.stored > 0, writer->series.newest.time, is_taken_ordered, writer};
+    time_search in = {writer->series.stored > 0, writer->series.newest.time, is_taken_ordered, writer};
     return choose(times, &in, time);
 }
 
@@ -73,7 +73,7 @@ bool sk_free_time_merged(sk_free_times *times, const sk_series_store *store, sk_
     merged all = {unwritten, count, .step = times->timing.step_ms};
     if (!sk_series_get(store, key, &all.series)) all.series = (sk_series){0};
     sk_series_reader_init(&all.reader, &all.series);
-    search in = {all.series.filled || count, all.series.newest.time, is_taken_merged, &all};
+    time_search in = {all.series.filled || count, all.series.newest.time, is_taken_merged, &all};
     if (count && unwritten[count - 1].time > in.newest) in.newest = unwritten[count - 1].time;
     sk_sample found;
     if (times->timing.repeatable && first_from(&all, sample->time, &found) && found.time == sample->time &&
