@@ -179,9 +179,14 @@ def limits_of_the_cluster(move):
     move.flags = ["--user", "viewer", "--pass", "mine"]
     move.rehearse(text, 77, "the import would stop here")
     move.flags = []
+    move.site.stop(1)
+    move.site.start_all("--request-size-max", "1mb")
+    move.write("data/mosquitto.db", database(*(message(number, "t", bytes(300000)) for number in range(1, 6)), session("long", NEVER, range(1, 6)),
+                                             retained(6, "wide", bytes(2000000))))
+    text = "listener 1 127.0.0.1\nallow_anonymous true\npersistence true\npersistence_location /mosquitto/data\n"
+    move.take(text, 1, "long: 2 messages do not fit", "wide: 1 messages do not fit", " 0 retained messages, 1 sessions with 3 queued")
     expect(move.call("SPACE", "ALTER", "default", "OPTION", "memory-max", "4mb"), "OK")
     move.write("data/mosquitto.db", database(*(retained(number, f"big/{number}", bytes(300000)) for number in range(1, 6))))
-    text = "listener 1 127.0.0.1\nallow_anonymous true\npersistence true\npersistence_location /mosquitto/data\n"
     move.rehearse(text, 1, " 3 retained messages", "OOM")
     said = call(SKEIN, "import", "mosquitto", move.site.path("host/config/mosquitto.conf"), "-p", move.site.port(1), code=1)
     check(" 3 retained messages" in said and "OOM" in said, said)

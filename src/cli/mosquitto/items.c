@@ -6,6 +6,7 @@
 #include "mqtt/topic.h"
 
 enum { BATCH = 256, BATCH_BYTES = 1024 * 1024 };
+enum { REQUEST_WORDS_SIZE = 256, REQUEST_SIZE_SAFE = 16 * 1024 }; // besides packets and id; the least request-size-max
 enum { BYTES_A_MESSAGE = 96, QUOTA_WITHOUT_BOUND = 1024 * 1024 * 1024 }; // as MQTT RESTORE reckons
 
 static void remark(sk_takeover *job, enum sk_remark_kind kind, sk_slice name, const char *why)
@@ -171,6 +172,51 @@ void sk_takeover_plan_items(sk_takeover *job)
     sk_ring_deinit(&all);
 }
 
+// ---- An item is one request, and those have a bound ----
+
+static uint64_t ask_request_size_max(sk_server *skein)
+{
+    sk_server_send(skein, "CONFIG GET proto-max-bulk-len"); // request-size-max, in bytes
+    const sk_resp_value *reply = sk_server_needed_reply(skein);
+    sk_slice text = reply->count == 2 ? reply->items[1].text : (sk_slice){0};
+    return text.size > 0 ? sk_migrate_take_number(&text) : UINT64_MAX;
+}
+
+// Drops the oldest messages, as a full queue does. A retained message that is dropped leaves no packets.
+static void shorten(sk_takeover *job, sk_mosquitto_item *item, uint64_t size_max)
+{
+    sk_buffer kept = {0};
+    sk_mqtt_frame frame;
+    size_t dropped = 0;
+    for (sk_slice rest = sk_buffer_slice(&item->packets); rest.size > 0 && !sk_mqtt_frame_read(rest, SIZE_MAX, &frame);
+         rest = sk_text_after(rest, frame.size)) {
+        if (frame.type == SK_MQTT_PUBLISH && kept.size + rest.size + item->name.size + REQUEST_WORDS_SIZE > size_max)
+            dropped++;
+        else sk_buffer_append(&kept, rest.data, frame.size);
+    }
+    sk_buffer_deinit(&item->packets);
+    item->packets = kept;
+    if (item->is_session) item->queued -= dropped;
+    if (dropped > 0)
+        remark_count(job, SK_REMARK_NOT_TAKEN, item->name, "", dropped,
+                     "messages do not fit into one request: see request-size-max");
+}
+
+static void fit_requests(sk_takeover *job)
+{
+    uint64_t size_max = 0; // not asked yet
+    size_t count = 0;
+    for (size_t i = 0; i < job->items.count; i++) {
+        sk_mosquitto_item item = *(sk_mosquitto_item *)sk_ring_at(&job->items, i);
+        uint64_t size = item.packets.size + item.name.size + REQUEST_WORDS_SIZE;
+        if (size > REQUEST_SIZE_SAFE && size_max == 0) size_max = ask_request_size_max(&job->skein);
+        if (size > REQUEST_SIZE_SAFE && size > size_max) shorten(job, &item, size_max);
+        if (item.is_session || item.packets.size > 0) *(sk_mosquitto_item *)sk_ring_at(&job->items, count++) = item;
+        else sk_buffer_deinit(&item.packets);
+    }
+    sk_ring_pop_back(&job->items, job->items.count - count);
+}
+
 // ---- Writing. A rehearsal asks for each item instead, and adds up the sizes ----
 
 typedef struct item_quota {
@@ -264,6 +310,7 @@ void sk_takeover_write_items(sk_takeover *job)
 {
     for (size_t i = 0; job->offline && i < job->items.count; i++) count_item(job, sk_ring_at(&job->items, i));
     if (job->offline || job->items.count == 0) return;
+    fit_requests(job);
     item_quota quota = job->dry ? ask_quota(&job->skein) : (item_quota){0};
     for (size_t next = 0; next < job->items.count && !job->skein.code;) {
         int attempts = 0;
