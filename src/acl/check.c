@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "redis/device/table.h"
 #include "redis/keyspace/feed.h"
+#include "redis/mqtt/link_maker.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
@@ -243,15 +244,21 @@ bool sk_acl_allows_channel(const sk_user *user, sk_slice name, bool is_pattern)
     return false;
 }
 
+// The leader checks a request again after the router has added its user.
+static sk_slice link_filter(const sk_request *request)
+{
+    return sk_link_filter_split(request->argv[2], &(uint32_t){0});
+}
+
 // MQTT UNLINK names no key, but ends what a key is fed with. A link to channels reads and writes all that it matches.
 static sk_denial check_link_target(const sk_selector *selector, const sk_key_scope *scope, const sk_request *request)
 {
     if (request->argc == 4) {
-        sk_slice prefix = sk_mqtt_filter_prefix(request->argv[2]);
+        sk_slice prefix = sk_mqtt_filter_prefix(link_filter(request));
         for (sk_slice rest = sk_buffer_slice(&selector->channels), word; sk_text_next_word(&rest, &word);) {
             if (covers(sk_text_after(word, 1), prefix, (sk_slice){0})) return allowed;
         }
-        bool is_one = !sk_mqtt_filter_has_wildcard(request->argv[2]) && allows_channel(selector, prefix, false);
+        bool is_one = !sk_mqtt_filter_has_wildcard(link_filter(request)) && allows_channel(selector, prefix, false);
         return is_one ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
     }
     sk_slice name = request->argv[4];
@@ -264,7 +271,7 @@ static sk_denial check_link_target(const sk_selector *selector, const sk_key_sco
 static bool changes_link(const sk_request *request)
 {
     return (request->command->run == sk_run_mqtt_link || request->command->run == sk_run_mqtt_unlink) &&
-           request->argc >= 4 && sk_mqtt_filter_valid(request->argv[2]);
+           request->argc >= 4 && sk_mqtt_filter_valid(link_filter(request));
 }
 
 // ---- A request ----
@@ -332,8 +339,8 @@ static sk_denial check_link(const sk_user *user, const sk_request *request)
     if (has_all_topics(user)) return allowed;
     sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
     bool writes = sk_slice_equal_nocase(request->argv[3], "channels");
-    bool allows = sk_topics_allow_all(&caller, SK_TOPIC_READ, request->argv[2]) &&
-                  (!writes || sk_topics_allow_all(&caller, SK_TOPIC_WRITE, request->argv[2]));
+    bool allows = sk_topics_allow_all(&caller, SK_TOPIC_READ, link_filter(request)) &&
+                  (!writes || sk_topics_allow_all(&caller, SK_TOPIC_WRITE, link_filter(request)));
     return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
 }
 

@@ -1,6 +1,8 @@
 #include "node/access/topic_copy.h"
 
 #include "redis/mqtt/apply.h"
+#include "redis/mqtt/link_maker.h"
+#include "redis/mqtt/link_write.h"
 #include "redis/mqtt/readers.h"
 
 // NULL: the space needs no copy.
@@ -49,6 +51,38 @@ static void write_changes(const sk_keyspace *keyspace, const sk_user_table *tabl
     for (size_t i = 0; i < table->count; i++) put_if_changed(keyspace, table->users[i].id, &table->users[i], out);
 }
 
+// Its options need no rights.
+static bool may_make(const sk_users *users, uint32_t user, sk_mqtt_route_name link)
+{
+    const char *kind = !sk_link_writes(link.kind) ? "channels" : sk_link_makes_series(link.kind) ? "series" : "stream";
+    const sk_slice argv[] = {sk_slice_text("mqtt"), sk_slice_text("link"), link.filter, sk_slice_text(kind),
+                             sk_link_target(link)};
+    size_t argc = sk_link_writes(link.kind) ? 5 : 4;
+    sk_buffer ignored = {0};
+    sk_request request = {sk_command_select(argc, argv, &(sk_reply){.out = &ignored, .resp = 2}), argc, argv};
+    sk_buffer_deinit(&ignored);
+    sk_key_scope scope = sk_users_scope(users, SK_SPACE_DEFAULT);
+    return !sk_acl_check(sk_user_by_id(&users->table, user), &scope, &request).what;
+}
+
+static void write_verdicts(const sk_keyspace *keyspace, const sk_users *users, sk_buffer *out)
+{
+    sk_buffer bytes = {0};
+    sk_mqtt_scan row;
+    for (sk_mqtt_scan_begin(&row, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&row);) {
+        sk_mqtt_route_name link = sk_mqtt_route_parse(row.value.bytes);
+        sk_link_maker maker = sk_link_maker_of(keyspace, link);
+        // A user that this node has not heard of yet is judged with the next version.
+        if (!maker.user || maker.user >= users->table.next_id || maker.is_stopped != may_make(users, maker.user, link))
+            continue;
+        sk_buffer_clear(&bytes);
+        sk_link_maker_write(&bytes, (sk_link_maker){maker.user, !maker.is_stopped});
+        sk_write_varint(out, SK_MQTT_USER_NAMES + row.number);
+        sk_write_sized(out, sk_buffer_slice(&bytes));
+    }
+    sk_buffer_deinit(&bytes);
+}
+
 // NULL: this node has nothing to look at.
 static sk_space *led_space(const sk_access *access)
 {
@@ -75,6 +109,7 @@ void sk_topic_copy_turn(sk_access *access)
     size_t head = changes.size;
     // The users of a cluster that comes from a backup may differ from the copy under the same version.
     write_changes(keyspace_of(home), table, &changes);
+    write_verdicts(keyspace_of(home), access->users, &changes);
     access->copy.base = sk_topic_copy_version(home);
     access->copy.again_at = access->env->now + access->env->config.request_timeout / 4;
     if (access->copy.base == table->version && changes.size == head) {

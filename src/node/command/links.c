@@ -5,6 +5,7 @@
 #include "node/members/wall.h"
 #include "node/observe/metric.h"
 #include "redis/mqtt/link_health.h"
+#include "redis/mqtt/link_maker.h"
 
 typedef struct link_walk {
     uint64_t next, number;
@@ -17,8 +18,9 @@ static bool next_link(const sk_node *node, link_walk *walk)
     const sk_keyspace *keyspace = node->broker.keyspace;
     sk_mqtt_scan scan;
     if (!keyspace || !sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY1(LINK, walk->next), 0)) return false;
-    *walk = (link_walk){scan.number + 1, scan.number,
-                        sk_link_health_of(keyspace, sk_link_id(sk_mqtt_route_parse(scan.value.bytes)))};
+    sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
+    *walk = (link_walk){scan.number + 1, scan.number, sk_link_health_of(keyspace, sk_link_id(link))};
+    walk->health.is_failing |= sk_link_maker_of(keyspace, link).is_stopped;
     return true;
 }
 
@@ -44,31 +46,20 @@ void sk_links_append_metrics(sk_node *node, sk_buffer *out)
 #undef X
 }
 
-static bool any_link(sk_node *node, bool (*is)(const sk_link_health *health, uint64_t now_ms))
+bool sk_links_are_failing(sk_node *node)
 {
-    const sk_keyspace *keyspace = node->broker.keyspace;
-    sk_mqtt_scan scan;
-    if (!keyspace) return false;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LINK_HEALTH), 0); sk_mqtt_scan_next(&scan);) {
-        sk_link_health health = sk_link_health_of(keyspace, scan.number);
-        if (is(&health, sk_wall_look(&node->members).now_ms)) return true;
+    for (link_walk walk = {0}; next_link(node, &walk);) {
+        if (walk.health.is_failing) return true;
     }
     return false;
 }
 
-static bool is_failing(const sk_link_health *health, uint64_t now_ms)
-{
-    return health->is_failing;
-}
-
-bool sk_links_are_failing(sk_node *node)
-{
-    return any_link(node, is_failing);
-}
-
 bool sk_links_lack_zone(sk_node *node)
 {
-    return any_link(node, sk_link_lacks_zone);
+    for (link_walk walk = {0}; next_link(node, &walk);) {
+        if (sk_link_lacks_zone(&walk.health, sk_wall_look(&node->members).now_ms)) return true;
+    }
+    return false;
 }
 
 bool sk_links_write_below(const sk_node *node, sk_slice prefix)

@@ -11,6 +11,7 @@
 #include "node/mqtt/unsure.h"
 #include "node/mqtt/writes.h"
 #include "redis/device/table.h"
+#include "redis/mqtt/link_maker.h"
 #include "redis/mergespace/mergespace.h"
 #include "resp/number.h"
 
@@ -150,9 +151,10 @@ static void copy_links(sk_broker *broker)
     sk_mqtt_scan scan;
     uint64_t newest = 0;
     for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+        newest = scan.number;
+        if (sk_link_maker_of(broker->keyspace, sk_mqtt_route_parse(scan.value.bytes)).is_stopped) continue;
         sk_write_varint(&all, scan.value.meta);
         sk_write_sized(&all, scan.value.bytes);
-        newest = scan.number;
     }
     if (newest && broker->env->level >= SK_LEVEL_4) { // see heard_by_copy
         sk_write_varint(&all, newest);

@@ -1,6 +1,11 @@
 #include "node/router/link.h"
 
+#include "acl/indirect.h"
+#include "base/level.h"
 #include "base/time_zone.h"
+#include "mqtt/topic.h"
+#include "node/client/rights.h"
+#include "redis/mqtt/link_maker.h"
 #include "redis/mqtt/link_options.h"
 
 // Appends NAME=RULE. False: there is no such zone.
@@ -15,16 +20,33 @@ static bool spell_zone(sk_node_host *host, sk_slice name, sk_buffer *out)
     return found;
 }
 
-const sk_slice *sk_route_link_zone(sk_router *router, size_t argc, const sk_slice *argv)
+// 0: the link belongs to the site. Its readings must not end because an administrator leaves.
+static uint32_t maker_of(const sk_router *router, const sk_client *client)
 {
-    size_t at = sk_link_zone_at(argc, argv);
-    if (!at || !sk_tz_is_name(argv[at]) || sk_tz_read(argv[at], &(sk_tz){0})) return argv;
-    sk_buffer_clear(&router->zone);
-    if (!spell_zone(router->env->host, argv[at], &router->zone)) return argv;
+    const sk_user *user = sk_client_user(client);
+    if (router->env->level < SK_LEVEL_4 || !user || user->unrestricted || sk_acl_is_administrator(user)) return 0;
+    return client->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : client->caller.user;
+}
+
+const sk_slice *sk_route_link_words(sk_router *router, const sk_client *client, size_t argc, const sk_slice *argv)
+{
+    sk_buffer *words = &router->link_words;
+    sk_buffer_clear(words);
     sk_buffer_clear(&router->link_argv);
     sk_buffer_append(&router->link_argv, argv, argc * sizeof *argv);
     sk_slice *copy = (sk_slice *)(void *)router->link_argv.data;
-    copy[at] = sk_buffer_slice(&router->zone);
+    size_t at = sk_link_zone_at(argc, argv);
+    bool has_rule = at && sk_tz_is_name(argv[at]) && !sk_tz_read(argv[at], &(sk_tz){0}) &&
+                    spell_zone(router->env->host, argv[at], words);
+    size_t rule_size = words->size;
+    uint32_t maker = maker_of(router, client);
+    if (!sk_mqtt_filter_valid(argv[2])) {
+        copy[2] = sk_slice_text(""); // as invalid, and no client can name a maker
+    } else if (maker) {
+        sk_link_filter_append(words, argv[2], maker);
+        copy[2] = sk_buffer_part(words, rule_size, words->size - rule_size);
+    }
+    if (has_rule) copy[at] = sk_buffer_part(words, 0, rule_size);
     return copy;
 }
 

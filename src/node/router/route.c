@@ -21,7 +21,7 @@ void sk_router_deinit(sk_router *router)
     sk_databases_deinit(&router->databases);
     sk_free(router->argv);
     sk_buffer_deinit(&router->link_argv);
-    sk_buffer_deinit(&router->zone);
+    sk_buffer_deinit(&router->link_words);
 }
 
 // ---- What a space can honour ----
@@ -216,7 +216,7 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
 enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, const sk_command *command, size_t argc,
                                    const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
-    if (command->run == sk_run_mqtt_link) argv = sk_route_link_zone(router, argc, argv);
+    if (command->run == sk_run_mqtt_link) argv = sk_route_link_words(router, client, argc, argv);
     *out = (sk_route){.space = router->spaces->list[SK_SPACE_DEFAULT], .argv = argv};
     if (sk_catalogue_cache_lost(&router->spaces->cache)) return SK_ROUTE_WAIT;
     const sk_catalogue *known = &router->spaces->cache.known;

@@ -21,7 +21,7 @@ typedef struct sk_router {
     sk_databases databases;
     sk_slice *argv; // of the last request whose prefix was cut off
     size_t argv_capacity;
-    sk_buffer link_argv, zone; // link.h
+    sk_buffer link_argv, link_words; // link.h
 } sk_router;
 
 typedef struct sk_route {

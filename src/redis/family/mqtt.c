@@ -8,6 +8,7 @@
 #include "redis/arguments.h"
 #include "redis/device/table.h"
 #include "redis/mqtt/apply.h"
+#include "redis/mqtt/link_maker.h"
 #include "redis/mqtt/readers.h"
 #include "redis/mqtt/readings.h"
 #include "redis/mqtt/restore.h"
@@ -380,9 +381,9 @@ void sk_run_mqtt_kick(sk_command_call *call)
 }
 
 // filter CHANNELS, filter STREAM key and `more` arguments, or filter SERIES name and, if `more`, any.
-static bool read_link(sk_command_call *call, size_t more, sk_mqtt_route_name *out)
+static bool read_link(sk_command_call *call, sk_slice filter, size_t more, sk_mqtt_route_name *out)
 {
-    *out = (sk_mqtt_route_name){.kind = SK_MQTT_ROUTE_CHANNELS, .filter = call->argv[2]};
+    *out = (sk_mqtt_route_name){.kind = SK_MQTT_ROUTE_CHANNELS, .filter = filter};
     if (!check_filter(call, out->filter)) return false;
     if (call->argc == 4 && sk_call_is(call, 3, "channels")) return true;
     bool foreign = sk_call_is(call, 3, "routed-series"); // node/router/route.c
@@ -461,12 +462,15 @@ void sk_run_mqtt_link(sk_command_call *call)
 {
     sk_mqtt_route_name route;
     int64_t length = 0;
-    if (!read_link(call, 2, &route)) return;
+    sk_link_maker maker = {0};
+    unsigned level = call->context->level;
+    if (!read_link(call, level >= SK_LEVEL_4 ? sk_link_filter_split(call->argv[2], &maker.user) : call->argv[2], 2,
+                   &route))
+        return;
     if (route.kind != SK_MQTT_ROUTE_CHANNELS && !is_to_series(&route) &&
         !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
           read_number(call, 6, 1, INT64_MAX, &length)))
         return;
-    unsigned level = call->context->level;
     // A link that is given again keeps its number, by which messages under way know it.
     uint64_t link = level >= SK_LEVEL_4 ? number_of(call->keyspace, route) : 0, bound = (uint64_t)length;
     if (!link && sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)) >= LINKS_MAX) {
@@ -495,6 +499,7 @@ void sk_run_mqtt_link(sk_command_call *call)
         unlink_route(&change, route);
         link = sk_mqtt_route_add(&change, &route);
     }
+    sk_link_maker_set(&change, route, maker);
     if (options.size) route.name = sk_buffer_slice(&options);
     sk_mqtt_put(&change, SK_MQTT_KEY1(LINK, link), sk_mqtt_route_spell(&change.value, &route), bound);
     sk_buffer_deinit(&options);
@@ -506,7 +511,7 @@ void sk_run_mqtt_link(sk_command_call *call)
 void sk_run_mqtt_unlink(sk_command_call *call)
 {
     sk_mqtt_route_name route;
-    if (!read_link(call, 0, &route)) return;
+    if (!read_link(call, call->argv[2], 0, &route)) return;
     sk_mqtt_change change;
     begin_change(call, &change);
     bool existed = unlink_route(&change, route);
@@ -566,7 +571,8 @@ void sk_run_mqtt_linkinfo(sk_command_call *call)
     for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name route = sk_mqtt_route_parse(scan.value.bytes);
         sk_link_health health = sk_link_health_of(call->keyspace, sk_link_id(route));
-        sk_reply_map(reply, 8);
+        sk_link_maker maker = sk_link_maker_of(call->keyspace, route);
+        sk_reply_map(reply, 9);
         sk_reply_text(reply, "link");
         reply_link(reply, &scan.value);
         sk_reply_text(reply, "number");
@@ -574,7 +580,9 @@ void sk_run_mqtt_linkinfo(sk_command_call *call)
         sk_reply_text(reply, "gather");
         sk_reply_integer(reply, is_to_series(&route) ? sk_readings_link_of(route, 0).gather_ms : 0);
         sk_reply_text(reply, "state");
-        sk_reply_text(reply, health.is_failing ? "failing" : "ok");
+        sk_reply_text(reply, maker.is_stopped ? "stopped" : health.is_failing ? "failing" : "ok");
+        sk_reply_text(reply, "user");
+        sk_reply_bulk(reply, sk_mqtt_user_name(call->keyspace, maker.user));
         reply_tally(reply, "failed", &health.tallies[SK_LINK_FAILED]);
         reply_tally(reply, "unread", &health.tallies[SK_LINK_UNREAD]);
         reply_tally(reply, "untimed", &health.tallies[SK_LINK_UNTIMED]);

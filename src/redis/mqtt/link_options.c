@@ -5,6 +5,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/mqtt/field_path.h"
+#include "redis/mqtt/link_maker.h"
 #include "resp/number.h"
 
 enum { FILTER_AT = 2, NAME_AT = 4, OPTIONS_AT = 5 };
@@ -273,8 +274,8 @@ const char *sk_readings_link_spell(sk_buffer *out, unsigned level, size_t argc, 
     if (!error && !all.time.size && sk_link_zone_at(argc, argv))
         error = "ERR ZONE needs TIME, the field that it is for";
     if (!error)
-        error =
-            check_names(argv[FILTER_AT], argv[NAME_AT], all.time, argc - at, argv + at, sk_buffer_slice(&all.options));
+        error = check_names(sk_link_filter_split(argv[FILTER_AT], &(uint32_t){0}), argv[NAME_AT], all.time, argc - at,
+                            argv + at, sk_buffer_slice(&all.options));
     for (size_t i = 0; !error && i < 2 + argc - at; i++) {
         sk_buffer_append_slice(out, i == 0 ? argv[NAME_AT] : i == 1 ? all.time : argv[at + i - 2]);
         sk_buffer_append_byte(out, 0);

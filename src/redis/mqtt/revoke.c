@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "redis/device/table.h"
+#include "redis/mqtt/link_maker.h"
 #include "redis/mqtt/readers.h"
 
 enum { USER_ANONYMOUS = 1 };                // as in acl/user.h. It is gone while a login is needed, and may come back
@@ -44,7 +45,9 @@ void sk_mqtt_rights_take(sk_mqtt_change *change, const sk_mqtt_record *step)
     while (!reader.bad && sk_reader_left(&reader)) {
         uint64_t id = sk_read_varint(&reader);
         sk_slice bytes = sk_read_sized(&reader);
-        if (!reader.bad && id && id < SK_MQTT_USER_NAMES) concerns_sessions |= put_user(change, id, bytes, version);
+        if (reader.bad || !id) continue;
+        if (id < SK_MQTT_USER_NAMES) concerns_sessions |= put_user(change, id, bytes, version);
+        else sk_link_maker_judge(change, id - SK_MQTT_USER_NAMES, sk_link_maker_read(bytes));
     }
     if (base && !concerns_sessions) return;
     sk_value earlier;

@@ -7,7 +7,8 @@
 //   - Groups deal out what a member may read now.
 //
 // The step's bytes: a varint, the id that the next user will get; then for each user that differs from the copy of
-// version `base`, its id as a varint and an sk_mqtt_user, sized. An empty one removes it.
+// version `base`, its id as a varint and an sk_mqtt_user, sized. An empty one removes it. Links that must stop or go
+// on follow in the same form, as SK_MQTT_USER_NAMES plus their number, and an sk_link_maker.
 #ifndef SK_REDIS_MQTT_REVOKE_H
 #define SK_REDIS_MQTT_REVOKE_H
 

@@ -1,6 +1,7 @@
 #include "redis/mqtt/route.h"
 
 #include "mqtt/topic.h"
+#include "redis/mqtt/link_maker.h"
 
 typedef struct search {
     const sk_tree *table;
@@ -24,6 +25,7 @@ static bool take_filter(const search *in, const char *end)
     sk_slice key;
     for (sk_value value; sk_tree_next(&cursor, &key, &value) && begins(key, in->key, size);) {
         if (key.data[size] || key.size < size + 2) return true;
+        if (value.bytes.size && sk_link_maker_read(value.bytes).is_stopped) continue;
         sk_mqtt_route route = {.kind = (enum sk_mqtt_route_kind)key.data[size + 1], .number = value.meta};
         sk_buffer_append(in->found, &route, sizeof route);
     }
