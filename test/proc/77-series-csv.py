@@ -117,7 +117,8 @@ def old_samples_raise_no_alarm(tool):
     now = int(time.time() * 1000)
     tool.site.call(1, "RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=oven", "ABOVE", 90)
     text = "".join(f"{T0 + i},{i % 2 * 100}\n" for i in range(41)) + f"{now - HOUR},99\n"
-    subprocess.run(tool.command("import", "oven{id=1}", "-"), input=text, text=True, check=True, timeout=120)
+    tool.site.call(1, "ACL", "SETUSER", "importer", "on", ">secret", "~oven*", "+ts.ingest")
+    subprocess.run(tool.command("import", "oven{id=1}", "-", "--user", "importer", "--pass", "secret"), input=text, text=True, check=True, timeout=120)
     events = tool.site.call(1, "XREAD", "BLOCK", 25000, "STREAMS", "alarms", 0)[0][1]
     expect([entry[1][-1] for entry in events], [b"99"])
 

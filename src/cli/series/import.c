@@ -4,7 +4,7 @@
 #include <time.h>
 
 #include "base/alloc.h"
-#include "base/level.h"
+#include "base/text.h"
 #include "cli/series/keys.h"
 #include "cli/series/report.h"
 #include "cli/series/series.h"
@@ -79,26 +79,42 @@ static int read_hints(const sk_arguments *arguments, sk_sheet_hints *hints)
     return 0;
 }
 
-// Yesterday's readings can still matter to somebody. An older cluster cannot be told what is history.
-static int find_history(import *job)
+// Yesterday's readings can still matter to somebody.
+static uint64_t history_ends_ms(void)
 {
-    const sk_resp_value *reply;
-    job->session->is_optional = true;
-    int code = sk_series_call(job->session, 2, (sk_slice[]){sk_slice_text("NODE"), sk_slice_text("LEVEL")}, &reply);
-    job->session->is_optional = false;
     uint64_t now_ms = (uint64_t)time(NULL) * 1000;
-    if (!code && sk_resp_item(reply, 1)->integer >= SK_LEVEL_4 && now_ms > 2ULL * DAY_MS)
-        job->history_ms = now_ms - 2ULL * DAY_MS;
-    return code;
+    return now_ms > 2ULL * DAY_MS ? now_ms - 2ULL * DAY_MS : 0;
 }
 
 // ---- Samples ----
 
+static int ingest(import *job, target *to, const sk_resp_value **reply)
+{
+    sk_slice argv[] = {sk_slice_text("TS.INGEST"), sk_buffer_slice(&to->key), sk_buffer_slice(&to->batch)};
+    return sk_series_call(job->session, 3, argv, reply);
+}
+
+// Below level 4 a batch that is marked as history is refused. Only administrators may ask for the level, so we try.
+static int ingest_history(import *job, target *to, const sk_resp_value **reply)
+{
+    job->session->is_optional = true;
+    int code = ingest(job, to, reply);
+    job->session->is_optional = false;
+    if (code || (*reply)->type != SK_RESP_FAILURE) return code;
+    if (!sk_text_begins((*reply)->text, sk_slice_text("ERR TSDB: malformed batch")))
+        return sk_series_refused(sk_buffer_slice(&to->key), *reply);
+    job->history_ms = 0;
+    sk_buffer head = {0}; // of the same size
+    sk_batch_begin(&head, &(sk_batch_head){.labels_in_key = job->labels_in_key});
+    memcpy(to->batch.data, head.data, head.size);
+    sk_buffer_deinit(&head);
+    return ingest(job, to, reply);
+}
+
 static int send_batch(import *job, target *to)
 {
     const sk_resp_value *reply = NULL;
-    sk_slice argv[] = {sk_slice_text("TS.INGEST"), sk_buffer_slice(&to->key), sk_buffer_slice(&to->batch)};
-    int code = to->count && !job->is_dry ? sk_series_call(job->session, 3, argv, &reply) : 0;
+    int code = !to->count || job->is_dry ? 0 : (to->is_history ? ingest_history : ingest)(job, to, &reply);
     if (code || !to->count) return code;
     job->stored += reply ? (uint64_t)sk_resp_item(reply, 0)->integer : to->count;
     if (reply && reply->count >= 4) {
@@ -267,7 +283,8 @@ static int take_tables(import *job, sk_slice text)
         if (!survey(job, table)) return SK_EXIT_FAILED;
     }
     for (size_t i = 0; i < text.size; i++) job->rows_in_all += text.data[i] == '\n';
-    int code = job->is_dry ? 0 : find_history(job);
+    job->history_ms = history_ends_ms();
+    int code = 0;
     for (rest = (sk_csv){.rest = text}; !code && sk_sheet_next_table(&rest, &table);) {
         if (tables == 1 || survey(job, table)) code = take_table(job);
     }

@@ -43,10 +43,14 @@ int sk_series_call(sk_series_session *session, size_t argc, const sk_slice *argv
         fprintf(stderr, "skein series: %s\n", remote->problem);
         return SK_EXIT_UNAVAILABLE;
     }
-    if ((*reply)->type != SK_RESP_FAILURE || session->is_optional) return 0;
-    fprintf(stderr, "skein series: %.*s: %.*s\n", (int)argv[1].size, (const char *)argv[1].data,
-            (int)(*reply)->text.size, (const char *)(*reply)->text.data);
-    return sk_cli_exit_code((*reply)->text);
+    return (*reply)->type != SK_RESP_FAILURE || session->is_optional ? 0 : sk_series_refused(argv[1], *reply);
+}
+
+int sk_series_refused(sk_slice key, const sk_resp_value *reply)
+{
+    fprintf(stderr, "skein series: %.*s: %.*s\n", (int)key.size, (const char *)key.data, (int)reply->text.size,
+            (const char *)reply->text.data);
+    return sk_cli_exit_code(reply->text);
 }
 
 sk_sample sk_series_row(const sk_resp_value *row, size_t column)

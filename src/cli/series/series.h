@@ -14,6 +14,7 @@ typedef struct sk_series_session {
 
 // These return an exit code, and have printed the reason.
 int sk_series_call(sk_series_session *session, size_t argc, const sk_slice *argv, const sk_resp_value **reply);
+int sk_series_refused(sk_slice key, const sk_resp_value *reply);
 int sk_series_import_csv(sk_series_session *session);
 int sk_series_export_csv(sk_series_session *session);
 int sk_series_plot(sk_series_session *session);
