@@ -104,6 +104,10 @@ def export_and_plot(series):
     expect((len(lines), lines[0].split()[0], len(lines[0].split()), lines[-2].split()[0]), (13, "999", 3, "0"))
     check(lines[-1].split()[0] == "2024-03-14T09:30:00Z" and max(map(len, lines)) < 70, lines)
     series("plot", "long", "--from", "1h", code=1)
+    series.site.call(1, "TS.ADD", "long", 4102444800000, 5)
+    drawn, said = series("plot", "long", "--width", "70")
+    check(drawn.splitlines() == lines and "--to 2100-01-01T00:00:00Z shows them" in said, (drawn, said))
+    check(series("plot", "long", "--to", "2100-01-01T00:00:00Z")[0].endswith("2100-01-01T00:00:00Z\n"), "--to is not obeyed")
 
 
 def alarms(series):

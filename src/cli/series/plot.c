@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/text.h"
@@ -34,6 +35,19 @@ static int find_end(plot *chart, const char *command, uint64_t *end)
     int code = sk_series_call(chart->session, 6, argv, &reply);
     if (!code && reply->count) *end = sk_series_row(&reply->items[0], 1).time;
     return code;
+}
+
+// A clock that was a year ahead for a moment would squeeze all else into one column. A forecast is nearer.
+static int leave_out_far_future(plot *chart, uint64_t first, uint64_t *last)
+{
+    const uint64_t month_ms = 31ULL * 24 * 3600 * 1000;
+    uint64_t limit = (uint64_t)time(NULL) * 1000 + month_ms;
+    if (sk_cli_value(chart->session->arguments, "--to") || first > limit || *last <= limit) return 0;
+    char text[SK_TIME_TEXT_MAX];
+    sk_series_time(text, *last);
+    fprintf(stderr, "skein series: samples more than a month ahead are left out; --to %s shows them\n", text);
+    chart->to = chart->session->to = limit;
+    return find_end(chart, "TS.REVRANGE", last);
 }
 
 static int read_extremes(plot *chart, const char *aggregator, double *out)
@@ -138,6 +152,7 @@ int sk_series_plot(sk_series_session *session)
     uint64_t first = UINT64_MAX, last = 0;
     int code = find_end(&chart, "TS.RANGE", &first);
     if (!code) code = find_end(&chart, "TS.REVRANGE", &last);
+    if (!code) code = leave_out_far_future(&chart, first, &last);
     if (!code && first <= last) {
         chart.from = first;
         chart.to = last;
