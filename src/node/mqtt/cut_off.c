@@ -7,6 +7,7 @@
 #include "node/mqtt/owner.h"
 #include "node/mqtt/publish.h"
 #include "node/mqtt/replay.h"
+#include "node/mqtt/spool.h"
 #include "node/mqtt/subscriptions.h"
 
 bool sk_mqtt_serves_cut_off(const sk_broker *broker)
@@ -40,6 +41,7 @@ void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect
     connection->cut_off = true;
     connection->stored = false;
     connection->claim.sequence = connection->broker->totals.sequence;
+    sk_mqtt_spool_recall_time(connection->broker);
     connection->said_ms = sk_wall_look(connection->broker->members).now_ms;
     if (!connect->clean_start) recall_subscriptions(connection);
     if (!connect->has_will || !sk_mqtt_merged_space(connection->broker, connect->will.topic)) return;

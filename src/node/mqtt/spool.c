@@ -179,6 +179,24 @@ static bool find_own(const sk_broker *broker, sk_mqtt_place after, sk_mqtt_place
     return found.boot != after.boot ? found.boot > after.boot : found.number > after.number;
 }
 
+void sk_mqtt_spool_recall_time(sk_broker *broker)
+{
+    if (broker->merged.spooled || sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS) return;
+    char end[KEY_SIZE + 1];
+    spell(end, broker->env->identity.node, UINT64_MAX, UINT64_MAX);
+    uint64_t before = sk_tree_rank(&broker->merged.spool, sk_slice_make(end, KEY_SIZE));
+    sk_slice place;
+    sk_value value;
+    if (!before || !sk_tree_at(&broker->merged.spool, before - 1, &place, &value) ||
+        origin_of(place.data) != broker->env->identity.node)
+        return;
+    moved last = entry_of(place, &value);
+    sk_mqtt_message message;
+    if (read_step(broker, &last, &(sk_mqtt_record){0}, &message) && message.arrived_ms < SK_WALL_END_MS &&
+        message.arrived_ms >= sk_wall_look(broker->members).now_ms)
+        sk_wall_logged(broker->members, (int64_t)message.arrived_ms + 1);
+}
+
 bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number)
 {
     return !find_own(broker, (sk_mqtt_place){0}, (sk_mqtt_place){broker->env->identity.boot, number}, &(moved){0});

@@ -20,6 +20,10 @@ void sk_mqtt_spool_forget(sk_broker *broker); // what it has noted
 void sk_mqtt_spool_turn(sk_broker *broker);
 sk_ns sk_mqtt_spool_deadline(const sk_broker *broker);
 
+// A gateway that starts in 1970 goes on from the default space's last entry, which is as old as the cut. This moves its
+// time on to that of its last message, so that new readings do not land among those that it has kept.
+void sk_mqtt_spool_recall_time(sk_broker *broker);
+
 // Whether the log would do anything with the message, by this node's table.
 bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message);
 // This node's own messages up to this number of the present boot are in the log.
