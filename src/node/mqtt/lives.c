@@ -166,7 +166,10 @@ const char *sk_mqtt_life_turn(sk_broker *broker, char *why, size_t why_size)
     if (led) broker->led_at = broker->env->now;
     if (broker->life && broker->env->now >= broker->led_at + cut_off_after(broker))
         sk_mqtt_give_up_life(broker, "this node has no leader");
+    bool was_stalled = broker->stall.stalled;
     sk_mqtt_stall_turn(broker, led);
+    if (!broker->life && broker->stall.stalled && !was_stalled)
+        sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
     if (broker->life && broker->stall.stalled) {
         sk_mqtt_give_up_life(broker, "this node cannot apply the log");
         // The leader still hears it, and would not publish its clients' wills.

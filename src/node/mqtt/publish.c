@@ -295,7 +295,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         sk_mqtt_links_await(connection, &message, SK_MQTT_WAY_REMEMBERED);
         return answer(connection, publish, SK_MQTT_SUCCESS);
     }
-    if (publish->qos == 2 && !sk_mqtt_may_leave_unreleased(connection)) {
+    if (publish->qos == 2 && !sk_mqtt_may_leave_unreleased(connection, publish->dup)) {
         sk_mqtt_close(connection, SK_MQTT_RECEIVE_MAXIMUM_EXCEEDED, "it leaves too many messages unreleased");
         return true;
     }

@@ -63,10 +63,12 @@ bool sk_mqtt_connect_has_room(const sk_broker *broker, const sk_mqtt_connect *co
     return !connect->has_will || small || !sk_mqtt_sessions_overflow(broker);
 }
 
-bool sk_mqtt_may_leave_unreleased(const sk_mqtt_connection *connection)
+// A repeat cannot show which ids its client has forgotten (forgotten.h), and the client does not count those.
+bool sk_mqtt_may_leave_unreleased(const sk_mqtt_connection *connection, bool dup)
 {
     const sk_broker *broker = connection->broker;
-    if (connection->version == SK_MQTT_5 && connection->unreleased_count >= broker->config->window) return false;
+    bool counts = connection->version == SK_MQTT_5 && !(dup && connection->stored && broker->merged.spaces.size);
+    if (counts && connection->unreleased_count >= broker->config->window) return false;
     return !connection->stored || connection->unreleased_count < UNRELEASED_FEW || !sk_mqtt_sessions_overflow(broker);
 }
 

@@ -1,8 +1,10 @@
 #include "node/mqtt/stall.h"
 
+// A node without a life may be catching up, and serves the topics of mergeable spaces meanwhile if its disk works.
 static bool something_waits(const sk_broker *broker)
 {
     const sk_space *home = broker->home;
+    if (!broker->life) return broker->merged.spaces.size && sk_engine_of(home)->marks.count;
     return sk_engine_of(home)->marks.count || home->status.committed > home->applied || !sk_list_empty(&broker->frames);
 }
 
@@ -31,7 +33,7 @@ void sk_mqtt_stall_turn(sk_broker *broker, bool has_leader)
     }
     stall->applied = broker->home->applied;
     if (stall->asked_at && !sk_list_empty(&stall->answered)) take_answer(broker);
-    if (!follows || !(stall->stalled || (broker->life && something_waits(broker)))) stall->since = 0;
+    if (!follows || !(stall->stalled || something_waits(broker))) stall->since = 0;
     else if (!stall->since) stall->since = now;
     if (stall->asked_at || now < sk_mqtt_stall_deadline(broker)) return;
     stall->asked_at = now;
