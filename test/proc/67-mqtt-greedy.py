@@ -279,7 +279,15 @@ def everybody_hears_and_drops(site):
     wait_for("they are gone", lambda: site.figures(1)["clients"] == 2, 60, 0.2)
 
 
-SHORT = (retained_growing_at_qos_0, retained_under_way, retained_wills, wills_of_old_sessions, deep_filters, large_broadcast,
+def readings_with_many_fields(site):
+    """Half a kilobyte is 256 writes. The bystander's wait is a figure, so the check is on how many shared an entry."""
+    site.call(1, "MQTT", "LINK", "fields", "SERIES", "field", "GATHER", 0)
+    before, client = site.spaces(1)["default"]["applied"], site.connect(1, "")
+    expect(pour(client, [b"".join(client.publication("fields", [1] * 256, 1) for _ in range(100))], 100), [0] * 100)
+    check(site.spaces(1)["default"]["applied"] - before >= 8, "they were applied in a few long entries")
+
+
+SHORT = (readings_with_many_fields, retained_growing_at_qos_0, retained_under_way, retained_wills, wills_of_old_sessions, deep_filters, large_broadcast,
          one_copy_for_slow_readers, many_groups, burst_to_many, logged_burst_to_many, filters_without_an_answer, subscribe_and_unsubscribe)
 LONG = (largest_messages, longest_subscribe, leaving_without_reading, unreleased_ids, many_full_queues, many_publishers, everybody_hears_and_drops)
 

@@ -2,6 +2,7 @@
 
 #include "node/mqtt/subscriptions.h"
 #include "redis/device/twin.h"
+#include "redis/mqtt/readings.h"
 
 // Units of work (protocol/machine.h).
 enum { OF_MESSAGE = 2, OF_QUEUE = 2, OF_ROUTE = 8, OF_FILTER = 16, OF_SESSION = 32, COPIES_OF_MESSAGE = 4 };
@@ -31,7 +32,7 @@ static uint64_t message_work(sk_broker *broker, const sk_mqtt_message *message, 
         enum sk_mqtt_route_kind kind = routes.list[i].kind;
         work += message->topic.size / PARSED_OF_UNIT / COPIES_OF_MESSAGE; // to find it
         if (kind == SK_MQTT_ROUTE_QUEUE) work += OF_QUEUE;
-        else work += OF_ROUTE + (kind == SK_MQTT_ROUTE_SERIES ? size / PARSED_OF_UNIT : copying);
+        else work += OF_ROUTE + (kind == SK_MQTT_ROUTE_SERIES ? sk_readings_work(message->payload) : copying);
     }
     return work;
 }

@@ -3,11 +3,12 @@
 #include "base/alloc.h"
 #include "base/level.h"
 #include "node/members/wall.h"
+#include "node/mqtt/cost.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/link_queue.h"
 #include "node/mqtt/link_reports.h"
 #include "node/mqtt/waiting.h"
-#include "redis/mqtt/link_options.h"
+#include "redis/mqtt/readings.h"
 #include "redis/mqtt/waiting.h"
 #include "redis/request.h"
 #include "redis/series/series.h"
@@ -221,6 +222,8 @@ static enum sk_link_outcome check_write(admission *in, const linked *one, sk_sli
 static enum sk_link_outcome check_link(admission *in, const linked *one)
 {
     sk_broker *broker = in->connection->broker;
+    if (sk_link_makes_series(one->write.link.kind))
+        broker->budget.incurred += sk_readings_work(one->write.payload) * SK_MQTT_STEPS_OF_UNIT;
     sk_link_made made = sk_link_write_make(&one->write, &broker->linking.command);
     sk_slice command = sk_buffer_slice(&broker->linking.command);
     enum sk_link_outcome outcome = command.size ? check_write(in, one, command, made.is_untimed) : SK_LINK_WRITTEN;

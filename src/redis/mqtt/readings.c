@@ -312,6 +312,20 @@ void sk_readings_deinit(sk_readings *readings)
     sk_buffer_deinit(&readings->words);
 }
 
+// Two bytes of payload can be a write to a series of its own. Values lie between commas, or collectd's colons.
+uint64_t sk_readings_work(sk_slice payload)
+{
+    enum { OF_SAMPLE = 16, PARSED_OF_UNIT = 4 };
+    if (payload.size > SK_READINGS_PAYLOAD_MAX) return 0;
+    size_t commas = 0, colons = 0;
+    for (size_t i = 0; i < payload.size; i++) {
+        commas += payload.data[i] == ',';
+        colons += payload.data[i] == ':';
+    }
+    size_t further = commas ? commas : colons;
+    return payload.size / PARSED_OF_UNIT + OF_SAMPLE * (further < SK_READINGS_MAX ? further : SK_READINGS_MAX);
+}
+
 bool sk_readings_were_stored(sk_slice reply)
 {
     return sk_text_begins(reply, sk_slice_text("*1\r\n"));

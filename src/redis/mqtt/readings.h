@@ -29,6 +29,8 @@ typedef struct sk_readings {
 bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const sk_mqtt_message *message,
                       uint64_t now_ms);
 void sk_readings_deinit(sk_readings *readings);
+// At most what it costs to read and store them, in units of work (protocol/machine.h), without parsing.
+uint64_t sk_readings_work(sk_slice payload);
 bool sk_readings_were_stored(sk_slice reply); // all of them
 
 #endif
