@@ -331,7 +331,8 @@ static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mq
         enum sk_link_outcome outcome = check_link(in, &one);
         if (worst != SK_LINK_FULL && sk_link_is_obstacle(outcome)) worst = outcome;
     }
-    if (broker->life && sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic))
+    if (broker->life &&
+        sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic, in->way != SK_MQTT_WAY_MERGED))
         worst = SK_LINK_FULL;
     if (sk_link_is_obstacle(worst) && message->qos) return worst;
     if (in->pause) return pause_input(connection, in->pause);

@@ -5,13 +5,20 @@
 #include "base/level.h"
 #include "redis/series/free_time.h"
 
-enum { WRITE_COST = 16 }; // of a budget that counts rows; it decides outcomes
+enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
+enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these
 
 uint32_t sk_mqtt_queue_of(sk_mqtt_route_name link)
 {
     sk_slice target = sk_link_target(link);
     uint32_t hash = (uint32_t)sk_hash64(link.kind, target.data, target.size);
     return sk_link_is_foreign(link.kind) ? hash | SK_MQTT_QUEUE_FOREIGN : hash & ~SK_MQTT_QUEUE_FOREIGN;
+}
+
+// What holds up one series must not hold up the clients that feed the others, whose writes may be what frees room.
+static uint32_t queue_for(sk_mqtt_route_name link, bool admitted)
+{
+    return sk_mqtt_queue_of(link) ^ (link.kind == SK_MQTT_ROUTE_SERIES && !admitted);
 }
 
 // ---- Rows ----
@@ -89,18 +96,34 @@ bool sk_mqtt_waiting_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *
     return totals->waiting_bytes > sk_mqtt_bytes_max(keyspace);
 }
 
-bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic)
+static bool is_short_of_room(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
 {
-    if (!sk_mqtt_waiting_is_full(keyspace, totals)) return false;
+    return totals->waiting_bytes > sk_mqtt_bytes_max(keyspace) / 4 * 3;
+}
+
+// A link that works has some rows too, for a moment.
+static bool exceeds_share(const sk_keyspace *keyspace, uint32_t queue)
+{
+    uint64_t share = sk_mqtt_bytes_max(keyspace) / SHARES, bytes = 0;
+    if (share > SHARE_BYTES_MAX) share = SHARE_BYTES_MAX;
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(WAITING, queue), 1);
+         bytes <= share && sk_mqtt_scan_next(&scan);)
+        bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
+    return bytes > share;
+}
+
+bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic, bool admitted)
+{
+    if (!is_short_of_room(keyspace, totals)) return false;
     sk_buffer found = {0}, key = {0};
     sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, topic, &found, &key);
     bool refuses = false;
     sk_value row;
     for (size_t i = 0; !refuses && i < routes.count; i++) {
-        refuses =
-            sk_link_writes(routes.list[i].kind) &&
-            sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, routes.list[i].number), &row) &&
-            sk_mqtt_waiting_after(keyspace, sk_mqtt_queue_of(sk_mqtt_route_parse(row.bytes)), 0, &(sk_mqtt_waiting){0});
+        refuses = sk_link_writes(routes.list[i].kind) &&
+                  sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, routes.list[i].number), &row) &&
+                  exceeds_share(keyspace, queue_for(sk_mqtt_route_parse(row.bytes), admitted));
     }
     sk_buffer_deinit(&found);
     sk_buffer_deinit(&key);
@@ -153,7 +176,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                                                           : 0,
                            .timing.step_ms = 1,
                            .level = SK_LEVEL_4};
-    uint32_t queue = sk_mqtt_queue_of(write.link);
+    uint32_t queue = queue_for(write.link, message->admitted);
     bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &(sk_mqtt_waiting){0});
     bool owed = message->arrived_ms && message->qos;
     if (!behind && !sk_link_is_foreign(route->kind)) {
@@ -161,7 +184,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
         // Its origin could not push back on a client's QoS 0, and nobody is told that it is kept.
         if (!sk_link_is_obstacle(outcome) || (outcome != SK_LINK_LOCKED && message->arrived_ms && !owed)) return;
     }
-    if (behind && !owed && sk_mqtt_waiting_is_full(keyspace, &change->totals))
+    if (!owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue))
         sk_link_note(change, write.level, sk_link_id(write.link),
                      (sk_link_news){SK_LINK_FAILED, write.topic, sk_slice_text("too many messages wait for links")});
     else add_row(change, queue, &write, message->admitted);

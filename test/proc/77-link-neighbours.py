@@ -1,0 +1,67 @@
+"""What holds up one link, or one series of a link, holds up no other."""
+import time
+
+from harness import RespError, check, expect, run, wait_for
+from mqtt import Brokers
+
+
+def refusals(site, commands):
+    with site.client(1, 60) as client:
+        return sum(isinstance(reply, RespError) for reply in client.pipeline(commands))
+
+
+def waiting_bytes(site):
+    return int(site.call(1, "INFO", "memory").decode().split("mem_mqtt_queued:")[1].split()[0])
+
+
+def leave_a_will(site, topic):
+    site.connect(1, "", will=(topic, "0", 1, 0, {})).drop()
+    wait_for("the will waits", lambda: waiting_bytes(site), 60)
+
+
+def a_stuck_link_leaves_room_for_others(site):
+    for name in ("ann", "bob"):
+        site.create_space(name, "raft")
+        site.call(1, "MQTT", "LINK", f"{name}/#", "STREAM", f"{name}:log", "MAXLEN", 1000)
+    site.call(1, "SET", "ann:log", "no stream")
+    refused = refusals(site, [("MQTT", "PUBLISH", "ann/1", "x" * 10000)] * 40)
+    check(0 < refused < 40 and waiting_bytes(site) < site.figures(1)["limit_bytes"], refused)
+    expect(refusals(site, [("MQTT", "PUBLISH", "bob/1", "x")] * 30), 0)
+    for client in [site.connect(1, f"bob{number}", will=("bob/will", "off", 1, 0, {})) for number in range(30)]:
+        client.drop()
+    wait_for("all are there", lambda: site.call(1, "XLEN", "bob:log") == 60, 60)
+    site.call(1, "DEL", "ann:log")
+    wait_for("nothing waits", lambda: not waiting_bytes(site), 60)
+    expect(site.call(1, "XLEN", "ann:log"), 40 - refused)
+
+
+def a_stuck_series_holds_up_no_sensor(site):
+    site.call(1, "MQTT", "LINK", "air/+", "SERIES", "air", "GATHER", 0, "LABELS", "id")
+    site.call(1, "SET", "air{id=bad}", "no series")
+    leave_a_will(site, "air/bad")
+    sensor = site.connect(1, "sensor", clean=False, session=60)
+    expect([sensor.publish("air/good", qos, qos) for qos in (1, 2)], [0, 0])
+    expect(len(site.call(1, "TS.RANGE", "air{id=good}", "-", "+")), 2)
+    site.call(1, "DEL", "air{id=bad}")
+    wait_for("the will follows", lambda: site.call(1, "EXISTS", "air{id=bad}"), 60)
+
+
+def a_will_does_not_keep_a_space_full(site):
+    old = int(time.time() * 1000) - 10 ** 6
+    site.call(1, "TS.CREATE", "air{id=old}", "RETENTION", 10 ** 5)
+    site.pipeline(1, [("TS.ADD", "air{id=old}", old + number, number * 1.2345671) for number in range(5000)])
+    check(refusals(site, [("SET", number, "x" * 1000) for number in range(1500)]), "the space is full")
+    leave_a_will(site, "air/new")
+    expect(site.connect(1, "").publish("air/old", 1), 0)
+    wait_for("the will has found room", lambda: site.call(1, "EXISTS", "air{id=new}"), 60)
+
+
+def main():
+    with Brokers(1, ("--space-memory-max", "1mb")) as site:
+        site.wait_all_serve()
+        a_stuck_link_leaves_room_for_others(site)
+        a_stuck_series_holds_up_no_sensor(site)
+        a_will_does_not_keep_a_space_full(site)
+
+
+run(main)
