@@ -83,6 +83,7 @@ extern const sk_verb sk_verb_member;
 extern const sk_verb sk_verb_series;
 extern const sk_verb sk_verb_bench;
 extern const sk_verb sk_verb_doctor;
+extern const sk_verb sk_verb_refusals;
 
 // Sorts a verb's command line into flags and the rest; `list` has room for argc words. 0 or SK_EXIT_USAGE.
 int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, char **list);

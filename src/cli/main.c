@@ -8,12 +8,12 @@
 #include "cli/cli.h"
 
 static const sk_verb *const verbs[] = {
-    &sk_verb_playground, &sk_verb_status, &sk_verb_leader, &sk_verb_top,     &sk_verb_space,   &sk_verb_member,
-    &sk_verb_get,        &sk_verb_put,    &sk_verb_del,    &sk_verb_keys,    &sk_verb_watch,   &sk_verb_query,
-    &sk_verb_pub,        &sk_verb_sub,    &sk_verb_device, &sk_verb_bridge,  &sk_verb_float,   &sk_verb_lock,
-    &sk_verb_service,    &sk_verb_agent,  &sk_verb_backup, &sk_verb_restore, &sk_verb_recover, &sk_verb_import,
-    &sk_verb_export,     &sk_verb_bench,  &sk_verb_check,  &sk_verb_doctor,  &sk_verb_pki,     &sk_verb_trust,
-    &sk_verb_audit,      &sk_verb_ledger, &sk_verb_uplink, &sk_verb_series,
+    &sk_verb_playground, &sk_verb_status, &sk_verb_leader, &sk_verb_top,     &sk_verb_space,    &sk_verb_member,
+    &sk_verb_get,        &sk_verb_put,    &sk_verb_del,    &sk_verb_keys,    &sk_verb_watch,    &sk_verb_query,
+    &sk_verb_pub,        &sk_verb_sub,    &sk_verb_device, &sk_verb_bridge,  &sk_verb_float,    &sk_verb_lock,
+    &sk_verb_service,    &sk_verb_agent,  &sk_verb_backup, &sk_verb_restore, &sk_verb_recover,  &sk_verb_import,
+    &sk_verb_export,     &sk_verb_bench,  &sk_verb_check,  &sk_verb_doctor,  &sk_verb_pki,      &sk_verb_trust,
+    &sk_verb_audit,      &sk_verb_ledger, &sk_verb_uplink, &sk_verb_series,  &sk_verb_refusals,
 };
 enum { VERB_COUNT = sizeof verbs / sizeof verbs[0] };
 

@@ -11,7 +11,9 @@
 #include "host/audit_files.h"
 #include "host/clock.h"
 
-enum { WAITING_MAX = 256 * 1024, TEXT_MAX = 1024, STACK_SIZE = 256 * 1024, ROUTINE_BURST = 200, RETRY_S_MAX = 32 };
+// Pipelines of DEVICE ADD must not outrun a slow sync.
+enum { WAITING_MAX = 2 * 1024 * 1024, ROUTINE_WAITING_MAX = 128 * 1024 };
+enum { TEXT_MAX = 1024, STACK_SIZE = 256 * 1024, ROUTINE_BURST = 200, RETRY_S_MAX = 32 };
 
 static const sk_ns routine_interval = 200 * SK_MS;
 
@@ -154,7 +156,7 @@ static void on_event(sk_audit_sink *sink, const sk_audit_event *event)
     int error = atomic_exchange(&log->error, 0);
     if (error) sk_log(log->sink, SK_LOG_ERROR, "msg=\"the audit log cannot be written\" why=\"%s\"", strerror(error));
     pthread_mutex_lock(&log->lock);
-    if (event->routine ? log->waiting.size < WAITING_MAX / 2 && is_within_rate(log, event)
+    if (event->routine ? log->waiting.size < ROUTINE_WAITING_MAX && is_within_rate(log, event)
                        : log->waiting.size < WAITING_MAX) {
         write_fields(log, event, &log->waiting);
         sk_buffer_append_byte(&log->waiting, '\n');

@@ -51,8 +51,17 @@ static void finish(client_connection *one, sk_buffer *last)
     sk_stream_finish(&one->stream, last);
 }
 
+// True: it is due for the log.
+static bool note_refusal(sk_host *host, const char *action, const char *address, const char *why)
+{
+    if (!host->node) return true;
+    sk_host_input(host);
+    return sk_node_note_refusal(host->node, action, address, why);
+}
+
 static void deny(client_connection *one, enum sk_turned_away reason, const char *why)
 {
+    note_refusal(one->port->host, "connection", one->address, why);
     sk_buffer reply = {0};
     if (one->framing) sk_http_write_refusal(&reply, reason == SK_TURNED_AWAY_FULL ? 503 : 403, why);
     else one->port->dialect->turn_away(&reply, reason, why);
@@ -220,9 +229,15 @@ static void on_closed(sk_stream *stream, const char *why)
 {
     client_connection *one = connection_of(stream);
     sk_host *host = one->port->host;
-    if (stream->tls_failed)
+    if (stream->tls_failed && note_refusal(host, "tls", one->address, why))
         sk_log(host->sink, SK_LOG_WARN, "msg=\"TLS with a client failed\" from=%s why=\"%s\"", one->address, why);
-    if (stream->proxy == SK_STREAM_PROXY_FAILED)
+    // A client that rejects our certificate often hangs up before its alert is read, or sends none.
+    if (stream->handshake_unfinished && !stream->tls_failed) {
+        char text[160];
+        snprintf(text, sizeof text, "the handshake did not finish: %s", why);
+        note_refusal(host, "tls", one->address, text);
+    }
+    if (stream->proxy == SK_STREAM_PROXY_FAILED && note_refusal(host, "connection", one->address, why))
         sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused\" from=%s why=\"%s\"", one->address, why);
     if (one->client && host->node) {
         sk_host_input(host);
@@ -290,6 +305,8 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         sk_node_lacks_descriptors(host->node);
         return;
     }
+    char address[SK_ADDRESS_TEXT_MAX];
+    sk_address_format(from, address);
     bool port_is_full = port->config->clients_max > 0 && port->connection_count >= port->config->clients_max;
     if (port_is_full || (host->connection_count >= host->config.clients_max &&
                          !sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT]))) {
@@ -298,17 +315,17 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
         else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, TOO_MANY);
         (void)sk_socket_send(fd, words.data, words.size);
         sk_buffer_deinit(&words);
-        if (port_is_full)
+        bool is_due =
+            note_refusal(host, "connection", address, port_is_full ? "its listener is full" : "clients-max is reached");
+        if (is_due && port_is_full)
             sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: its listener is full\" port=%u clients=%u",
                    (unsigned)port->config->address.port, port->connection_count);
-        else
+        else if (is_due)
             sk_log(host->sink, SK_LOG_WARN, "msg=\"client refused: clients-max is reached\" clients=%u",
                    host->connection_count);
         close(fd);
         return;
     }
-    char address[SK_ADDRESS_TEXT_MAX];
-    sk_address_format(from, address);
     client_connection *one =
         sk_alloc_zeroed(sizeof *one + (port->config->proxy ? sizeof address : strlen(address) + 1));
     one->handle.ops = &handle_ops;

@@ -126,6 +126,8 @@ void sk_stream_cut(sk_stream *stream, const char *why)
 {
     if (stream->state == SK_STREAM_BROKEN) return;
     end_tls(stream);
+    stream->handshake_unfinished |=
+        stream->state == SK_STREAM_HANDSHAKE && stream->tls && stream->limits && stream->limits->entry.received;
     stream->state = SK_STREAM_BROKEN;
     stream->tls_failed = stream->tls && stream->tls->failure;
     stream->why = stream->tls_failed ? stream->tls->failure : why;
@@ -671,6 +673,7 @@ static void on_handshake_input(sk_stream *stream)
         return;
     }
     if (first != SK_TLS_FIRST_BYTE && !stream->plain_allowed) {
+        stream->handshake_unfinished = true;
         refuse(entry, SK_CLOSE_no_tls);
         return;
     }

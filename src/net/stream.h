@@ -96,6 +96,7 @@ struct sk_stream {
     bool hung_up;
     uint8_t ending;                  // not 0: `reading` is in streams->endings
     bool tls_failed;                 // that is why it is BROKEN
+    bool handshake_unfinished;       // accepted, and BROKEN after its first bytes, before TLS was established
     bool plain_allowed;              // an accepted stream that does not begin like TLS goes on without it
     bool owner_keeps_input;          // so sk_stream_offer calls `receive` even if `in` is empty
     sk_tls_session *tls;             // NULL: plain

@@ -460,6 +460,12 @@ sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void
     return sk_client_open(&node->clients, dialect, handle, address);
 }
 
+bool sk_node_note_refusal(sk_node *node, const char *action, const char *address, const char *why)
+{
+    sk_refused refused = {.action = action, .address = address, .why = why, .unproven = true};
+    return sk_refused_add(&node->users.refused_table, node->env.now, &refused) != 0;
+}
+
 void sk_node_client_certified(sk_node *node, sk_client *client, const char *name)
 {
     const sk_user *user = sk_user_by_name(&node->users.table, sk_slice_text(name));

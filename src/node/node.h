@@ -91,6 +91,8 @@ sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address); // as RESP
 // Before its first request: its verified certificate has this name. Logs it in if there is such a user, and it is on.
 void sk_node_client_certified(sk_node *node, sk_client *client, const char *name);
+// The host has turned a connection away. For NODE REFUSALS; `action` is a constant. True: it is due for the log.
+bool sk_node_note_refusal(sk_node *node, const char *action, const char *address, const char *why);
 bool sk_node_client_logged_in(const sk_client *client); // also true if no login is needed
 bool sk_node_has_users(const sk_node *node);            // it knows the users, and they give no access without a login
 // Pass all unconsumed input; returns how much it consumed. The rest is an unfinished request, or waits for

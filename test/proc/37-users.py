@@ -113,7 +113,7 @@ def A11_the_audit_log(nodes, admin):
         admin.call("SPACE", "CREATE", "s", "PREFIX", "s:", "PROTOCOL", "crdt")
         wait_audited(nodes, r'(?s)event=lost .*what="space\|create s PREFIX')
         with connect(nodes, 1, "app", SECRET) as app:
-            app.pipeline([("GET", "b")] * 2000)
+            app.pipeline([("GET", f"b{number}") for number in range(2000)])
         admin.call("ACL", "GETUSER", "after-the-flood")
         wait_audited(nodes, "after-the-flood")
         check(int(re.search(rb"audit_records_lost:(\d+)", admin.call("INFO", "stats"))[1]) > 1000, "refusals are limited")

@@ -59,6 +59,7 @@ def main():
             fill(client)
             away = connect(ground, 1, MARKUP, clean=False, session=3600)
             away.subscribe("queued")
+            away.publish(f"$SYS/{MARKUP}", "")
             away.goodbye()
             client.pipeline([("MQTT", "PUBLISH", "queued", i, "QOS", 1) for i in range(17)])
         setup = {"browser": shutil.which("chromium"), "skein": SKEIN, "directory": ground.directory, "leader": ground.leader(),

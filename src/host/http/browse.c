@@ -4,14 +4,15 @@
 #include "resp/resp.h"
 
 static const struct {
-    char name[16], subcommand[8];
+    char name[16], subcommand[12];
 } allowed[] = {
-    {"select", ""},      {"space", "list"},   {"info", ""},       {"scan", ""},        {"type", ""},
-    {"pttl", ""},        {"strlen", ""},      {"getrange", ""},   {"hlen", ""},        {"hscan", ""},
-    {"llen", ""},        {"lrange", ""},      {"scard", ""},      {"sscan", ""},       {"zcard", ""},
-    {"zrange", ""},      {"xlen", ""},        {"xrevrange", ""},  {"ledger.info", ""}, {"ledger.range", ""},
-    {"ts.info", ""},     {"ts.get", ""},      {"ts.range", ""},   {"device", "find"},  {"device", "get"},
-    {"device", "stats"}, {"mqtt", "clients"}, {"mqtt", "topics"}, {"uplink", "list"},  {"rule", "list"},
+    {"select", ""},       {"space", "list"},   {"info", ""},       {"scan", ""},        {"type", ""},
+    {"pttl", ""},         {"strlen", ""},      {"getrange", ""},   {"hlen", ""},        {"hscan", ""},
+    {"llen", ""},         {"lrange", ""},      {"scard", ""},      {"sscan", ""},       {"zcard", ""},
+    {"zrange", ""},       {"xlen", ""},        {"xrevrange", ""},  {"ledger.info", ""}, {"ledger.range", ""},
+    {"ts.info", ""},      {"ts.get", ""},      {"ts.range", ""},   {"device", "find"},  {"device", "get"},
+    {"device", "stats"},  {"mqtt", "clients"}, {"mqtt", "topics"}, {"uplink", "list"},  {"rule", "list"},
+    {"node", "refusals"},
 };
 
 static bool is_allowed(size_t argc, const sk_slice *argv)

@@ -106,6 +106,7 @@ typedef struct sk_reply_slot {
     const sk_command *command; // for the statistics; NULL: none ran
     sk_ns since;
     sk_buffer key_prefix; // to put before the keys that the reply names; nearly always empty
+    char *audited;        // client->audited, of its request; nearly always NULL
     bool done, silent;
     bool placed;        // a read that is ordered behind writes
     bool locked;        // it waits for a lock (commit/locked.h)
@@ -260,7 +261,7 @@ struct sk_client {
     sk_list held_link;     // all->held
     uint64_t confirmation; // that its held request needs; 0: none
     sk_list monitor;       // all->monitors
-    sk_buffer audited;     // for the audit record of the admin command that runs: user and command, each with a NUL
+    sk_buffer audited;     // for the audit record of the next slot's request: user and command, each with a NUL
     char address[SK_ADDRESS_SIZE_MAX];
     sk_client_names *names; // NULL: it has given none. See sk_client_names_of
     enum sk_maintenance maintenance;
@@ -317,6 +318,7 @@ uint64_t sk_client_open_slot(sk_client *client, const sk_command *command);
 sk_reply_slot *sk_client_slot(const sk_client *client, uint64_t slot);
 // Append exactly one RESP value to this buffer, then complete the slot.
 sk_buffer *sk_client_reply_at(sk_client *client, uint64_t slot);
+void sk_client_audit(const sk_client *client, const char *audited, sk_slice reply); // writes that record
 void sk_client_complete(sk_client *client, uint64_t slot);
 void sk_client_answer(sk_client *client, uint64_t slot, sk_slice reply); // both at once
 // Answers a request without running it; `command` (or NULL) counts as rejected. False: the request must come again

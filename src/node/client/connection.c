@@ -119,6 +119,7 @@ void sk_client_free(sk_client *client)
         sk_reply_slot *slot = sk_ring_at(&client->slots, i);
         sk_buffer_deinit(&slot->reply);
         sk_buffer_deinit(&slot->key_prefix);
+        sk_free(slot->audited);
     }
     sk_ring_deinit(&client->slots);
     for (size_t i = 0; i < client->quota.queue.count; i++) sk_task_free(sk_ring_at(&client->quota.queue, i));

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include "base/words.h"
 #include "node/client/wait.h"
-#include "node/env/audit.h"
+#include "node/users/audited.h"
 
 enum { SHOWN_SIZE_MAX = 64 * 1024 }; // of one request's arguments, for MONITOR
 
@@ -31,16 +31,8 @@ bool sk_client_allows(sk_client *client, const sk_request *request, const char *
 
 void sk_client_log_in(sk_client *client, uint32_t user, const char *how)
 {
-    const sk_users *users = client->all->users;
     client->caller.user = user;
-    if (user == SK_USER_ANONYMOUS) return;
-    sk_audit(client->env, &(sk_audit_event){.event = "login",
-                                            .user = sk_users_name(users, user),
-                                            .from = client->address,
-                                            .what = how,
-                                            .outcome = "ok",
-                                            .position = *users->position,
-                                            .routine = true});
+    if (user != SK_USER_ANONYMOUS) sk_audited_login(client->all->users, user, client->address, how);
 }
 
 // ---- MONITOR ----

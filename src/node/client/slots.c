@@ -1,6 +1,7 @@
 // Replies in the order of their requests.
 #include "node/client/client.h"
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "node/env/audit.h"
 #include "redis/keyspace/once.h"
@@ -25,6 +26,11 @@ uint64_t sk_client_open_slot(sk_client *client, const sk_command *command)
     *(sk_reply_slot *)sk_ring_push(&client->slots) =
         (sk_reply_slot){.command = command, .since = client->env->now, .silent = silent};
     uint64_t number = client->slot_first + client->slots.count - 1;
+    if (client->audited.size) {
+        sk_client_slot(client, number)->audited =
+            memcpy(sk_alloc(client->audited.size), client->audited.data, client->audited.size);
+        sk_buffer_deinit(&client->audited);
+    }
     if (client->all->tracer && command) sk_tracer_request(client->all->tracer, client->id, number, command);
     return number;
 }
@@ -66,13 +72,13 @@ sk_buffer *sk_client_reply_at(sk_client *client, uint64_t number)
 }
 
 // Of an error only the code is kept, since its text may repeat arguments.
-static void audit(sk_client *client, sk_slice reply)
+void sk_client_audit(const sk_client *client, const char *audited, sk_slice reply)
 {
     char code[SK_ERROR_CODE_SIZE] = "";
     for (size_t i = 1; i < reply.size && i < sizeof code && reply.data[i] > ' '; i++) code[i - 1] = (char)reply.data[i];
     // Anybody can cause refusals of NODE JOIN, so they are rate-limited. One that may have succeeded is not.
     bool is_refusal = reply.size && reply.data[0] == '-' && strcmp(code, "UNKNOWN") != 0;
-    const char *user = (const char *)client->audited.data;
+    const char *user = audited;
     sk_audit(client->env, &(sk_audit_event){.event = "command",
                                             .user = user,
                                             .from = client->address,
@@ -82,11 +88,10 @@ static void audit(sk_client *client, sk_slice reply)
                                                                               : "ok",
                                             .position = *client->all->users->position,
                                             .routine = !*user && is_refusal});
-    sk_buffer_deinit(&client->audited);
 }
 
 // Counts the reply that has just been made.
-static void count(sk_client *client, const sk_reply_slot *at)
+static void count(sk_client *client, sk_reply_slot *at)
 {
     const sk_buffer *in = client->reply_in;
     size_t from = client->reply_from;
@@ -94,7 +99,11 @@ static void count(sk_client *client, const sk_reply_slot *at)
     bool failed = size && in->data[from] == '-';
     if (failed) sk_statistics_error(&client->all->statistics, sk_buffer_part(in, from, size));
     if (in != &client->all->silent) client->all->statistics.total.output_bytes += size;
-    if (client->audited.size) audit(client, sk_buffer_part(in, from, size));
+    if (at->audited) {
+        sk_client_audit(client, at->audited, sk_buffer_part(in, from, size));
+        sk_free(at->audited);
+        at->audited = NULL;
+    }
     if (!at->command) return;
     sk_ns took = client->env->now - at->since;
     sk_statistics_called(&client->all->statistics, at->command, took, failed);

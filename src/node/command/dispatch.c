@@ -99,6 +99,16 @@ static bool has_database(sk_node *node, sk_client *client, sk_request *asked, sk
     return true;
 }
 
+// Of a data command. False: it must come again.
+static bool admit(sk_node *node, sk_client *client, const sk_request *asked, const sk_once *once)
+{
+    sk_guard_audit(node, client, asked);
+    bool admitted = once ? sk_router_admit_once(&node->router, client, asked, once)
+                         : sk_notifier_admit(&node->notifier, client, asked);
+    if (client->audited.size) sk_buffer_deinit(&client->audited); // it got no slot
+    return admitted;
+}
+
 // False: the request must wait for earlier ones. `once`: the ONCE that it came in, or NULL.
 static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slice *argv, const sk_once *once)
 {
@@ -141,8 +151,7 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     } else if (sk_members_is_leaving(&node->members)) {
         sk_reply_error(&reply, SK_ERR_NODE_LEAVING);
         return sk_client_refuse(client, asked.command, refusal);
-    } else if (once ? !sk_router_admit_once(&node->router, client, &asked, once)
-                    : !sk_notifier_admit(&node->notifier, client, &asked)) {
+    } else if (!admit(node, client, &asked, once)) {
         return false;
     }
     if (asked.command && !sk_list_empty(&node->clients.monitors)) sk_guard_monitor(node, client, &asked);

@@ -4,6 +4,7 @@
 #include "base/glob.h"
 #include "node/client/rights.h"
 #include "node/command/family.h"
+#include "node/users/audited.h"
 
 enum { AUDITED_SIZE_MAX = 1024 };
 
@@ -78,11 +79,13 @@ void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_req
 // ---- Audit ----
 
 // All admin commands are audited, except these: they change nothing, and tools repeat them.
-static const char *const unaudited[] = {
-    "acl|dryrun",  "acl|users",    "backup|next",    "backup|sync",       "client|list",     "client|no-evict",
-    "config|get",  "debug",        "latency|doctor", "latency|histogram", "latency|history", "latency|latest",
-    "module|list", "mqtt|clients", "scrub|status",   "service|list",      "slowlog|get",     "slowlog|len",
-    NULL};
+static const char *const unaudited[] = {"acl|dryrun",     "acl|users",         "backup|next",     "backup|sync",
+                                        "client|list",    "client|no-evict",   "config|get",      "debug",
+                                        "latency|doctor", "latency|histogram", "latency|history", "latency|latest",
+                                        "module|list",    "mqtt|clients",      "scrub|status",    "service|list",
+                                        "slowlog|get",    "slowlog|len",       "node|refusals",   NULL};
+// Without arguments, these too.
+static const char *const showing[] = {"node|level", "node|profile", NULL};
 // Only these are recorded with their arguments.
 static const char *const with_arguments[] = {"acl|deluser",
                                              "acl|getuser",
@@ -131,7 +134,11 @@ void sk_guard_audit(const sk_node *node, sk_client *client, const sk_request *re
 {
     if (!node->env.config.audit || (request->command->flags & SK_COMMAND_FAST)) return;
     sk_request resolved = resolve(node, request);
-    if (!(resolved.command->flags & SK_COMMAND_ADMIN) || is_listed(resolved.command, unaudited)) return;
+    if (!(resolved.command->flags & SK_COMMAND_ADMIN)) {
+        sk_audited_describe(&client->audited, &node->users, client->caller.user, client->selected, &resolved);
+        return;
+    }
+    if (is_listed(resolved.command, unaudited) || (request->argc == 2 && is_listed(resolved.command, showing))) return;
     const sk_user *user = resolved.command->flags & SK_COMMAND_NO_AUTH ? NULL : sk_client_user(client);
     sk_buffer *out = &client->audited;
     sk_buffer_printf(out, "%s%c%s", user ? user->name : "", '\0', resolved.command->name);

@@ -18,7 +18,7 @@ static inline bool sk_guard_is_needed(const sk_client *client)
 
 // `scratch` is left as it is if the request passes.
 enum sk_guard_verdict sk_guard(sk_node *node, sk_client *client, const sk_request *request, sk_reply *scratch);
-// Before a node command runs. If it is one to be audited, the record is written with its reply.
+// Before a request gets its slot. If it is one to be audited, the record is written with its reply.
 void sk_guard_audit(const sk_node *node, sk_client *client, const sk_request *request);
 void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_request *request);
 

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "node/client/rights.h"
+#include "node/users/audited.h"
 #include "resp/number.h"
 #include "redis/reply_prefix.h"
 #include "redis/transaction.h"
@@ -188,6 +189,19 @@ static void pass_reply(sk_slice *replies, sk_reply *reply)
     sk_resp_value_deinit(&value);
 }
 
+static void audit(const transaction *multi, const multi_item *one, const sk_client *client, sk_slice reply)
+{
+    if (!client->env->config.audit || (one->row->flags & SK_COMMAND_FAST)) return;
+    sk_request_read read;
+    sk_buffer text = {0};
+    read_item(multi, one, &read);
+    read.request.command = one->row;
+    if (sk_audited_describe(&text, client->all->users, client->caller.user, client->selected, &read.request))
+        sk_client_audit(client, (const char *)text.data, reply);
+    sk_buffer_deinit(&text);
+    sk_request_read_end(&read);
+}
+
 // The reply of EXEC, from those of the data commands.
 static void reply_each(const transaction *multi, sk_client *client, sk_slice replies, sk_reply *reply)
 {
@@ -203,6 +217,7 @@ static void reply_each(const transaction *multi, sk_client *client, sk_slice rep
         else run_local(multi, one, client, out);
         if (one->prefix_size)
             sk_reply_add_prefix(out, before, sk_buffer_part(&multi->prefixes, one->prefix_from, one->prefix_size));
+        audit(multi, one, client, sk_buffer_part(out, before, out->size - before));
         bool failed = out->data[before] == '-';
         if (failed) sk_statistics_error(statistics, sk_buffer_part(out, before, out->size - before));
         sk_statistics_called(statistics, one->row, 0, failed);
@@ -232,6 +247,10 @@ static void on_answer(sk_gate *gate, sk_client *client, sk_slice answer, sk_repl
     } else {
         multi->failed |= multi->state == WATCH_SENT;
         sk_buffer_append_slice(reply->out, answer);
+        // It may have been applied all the same.
+        bool is_error = multi->state == EXEC_SENT && answer.size && answer.data[0] == '-';
+        for (size_t i = multi->watch_count; is_error && i < multi->items.count; i++)
+            audit(multi, sk_ring_at(&multi->items, i), client, answer);
     }
     if (multi->state == WATCH_SENT) multi->state = WATCHING;
     if (multi->state == EXEC_SENT) end(client);

@@ -41,12 +41,9 @@ static bool knows_secret(const sk_device *device, sk_slice password)
 
 static enum sk_mqtt_verdict refuse(sk_devices *devices, sk_mqtt_connection *connection, sk_slice id, const char *why)
 {
-    char shown[SK_DEVICE_WORD_MAX + 1];
     if (sk_mqtt_awaits_read(connection)) return SK_MQTT_UNDECIDED;
     sk_mqtt_refused(connection, SK_MQTT_ACT_DEVICE, id, why);
     devices->refusals++;
-    sk_log(devices->broker->env->sink, SK_LOG_INFO, "msg=\"device refused\" id=\"%s\" from=%s why=\"%s\"",
-           sk_log_escape(shown, sizeof shown, id), connection->client->address, why);
     return SK_MQTT_DECIDED;
 }
 

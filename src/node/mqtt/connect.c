@@ -344,7 +344,7 @@ static void refuse_login(sk_mqtt_connection *connection, sk_slice name)
 {
     const char *why = name.size ? "wrong user or password" : "it must log in";
     sk_mqtt_refused(connection, SK_MQTT_ACT_LOGIN, name, why);
-    sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, why);
+    sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, NULL);
 }
 
 // As in Mosquitto, it gets in all the same: firmware often names a will that nobody has thought of.
@@ -375,7 +375,7 @@ static void admit(sk_mqtt_connection *connection)
         refuse_login(connection, connect->user);
         return;
     }
-    sk_client_log_in(connection->client, user, "mqtt");
+    sk_mqtt_admitted(connection, user);
     if (!sk_mqtt_succession_of(connection)) {
         if (!sk_mqtt_awaits_read(connection)) sk_mqtt_keep_out(connection);
         return;

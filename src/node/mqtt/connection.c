@@ -5,6 +5,7 @@
 #include "node/client/dialect.h"
 #include "node/client/rights.h"
 #include "node/mqtt/items.h"
+#include "node/mqtt/refusal.h"
 
 enum { SHOWN_MAX = 160, PARTING_SMALL = 4 * 1024 };
 
@@ -77,7 +78,9 @@ void sk_mqtt_close(sk_mqtt_connection *connection, sk_mqtt_reason reason, const 
     sk_client *client = connection->client;
     if (!client) return;
     char id[SHOWN_MAX];
-    if (why)
+    if (why && reason && reason != SK_MQTT_KEEP_ALIVE_TIMEOUT && reason != SK_MQTT_ADMINISTRATIVE_ACTION)
+        sk_mqtt_refused(connection, SK_MQTT_ACT_CONNECTION, sk_slice_text(sk_mqtt_reason_text(reason)), why);
+    else if (why)
         sk_log(client->env->sink, SK_LOG_INFO, "msg=\"MQTT client closed\" id=\"%s\" from=%s reason=\"%s\" why=\"%s\"",
                sk_log_escape(id, sizeof id, connection->id), client->address, sk_mqtt_reason_text(reason), why);
     bool open = connection->phase == SK_MQTT_OPEN;

@@ -7,6 +7,7 @@
 #include "node/mqtt/limits.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/publish.h"
+#include "node/mqtt/refusal.h"
 #include "node/mqtt/status.h"
 #include "node/mqtt/subscribe.h"
 #include "node/mqtt/subscriptions.h"
@@ -55,7 +56,9 @@ static size_t shared(const sk_client *client)
 
 static void farewell(sk_client *client, const char *why)
 {
-    const sk_mqtt_connection *one = connection_of(client);
+    sk_mqtt_connection *one = connection_of(client);
+    if (one)
+        sk_mqtt_refused(one, SK_MQTT_ACT_CONNECTION, sk_slice_text(sk_mqtt_reason_text(SK_MQTT_QUOTA_EXCEEDED)), why);
     if (one && one->phase == SK_MQTT_OPEN)
         sk_mqtt_put_disconnect(&client->out, one->version, SK_MQTT_QUOTA_EXCEEDED, (sk_slice){0});
 }
@@ -128,6 +131,8 @@ static size_t receive(sk_client *client, sk_slice input)
         if (first && frame.type != SK_MQTT_CONNECT)
             sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "it does not begin with CONNECT");
         else if (!frame.type) sk_mqtt_close(connection, SK_MQTT_PROTOCOL_ERROR, "a packet of type 0");
+        else if (reason == SK_MQTT_PACKET_TOO_LARGE)
+            sk_mqtt_close(connection, reason, "a packet is above its listener's packet-size");
         else if (reason) sk_mqtt_close(connection, reason, "the length of a packet");
         if (!connection->client || !frame.whole) break;
         client->stalled = !on_frame(connection, &frame, sk_slice_make(input.data + used, frame.size));

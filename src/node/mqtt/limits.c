@@ -6,7 +6,6 @@
 enum {
     CONNECT_SIZE_MAX = 256 * 1024, // what may be claimed before a login
     CONNACK_SIZE_MAX = 64,         // with every property
-    SHOWN_MAX = 160,
 };
 
 static const sk_ns connect_timeout = 10 * SK_S;
@@ -60,12 +59,7 @@ uint16_t sk_mqtt_window_granted(const sk_mqtt_connection *connection, const sk_m
 
 bool sk_mqtt_payload_is_too_large(const sk_mqtt_connection *connection, sk_slice payload)
 {
-    if (!connection->limits.payload_size || payload.size <= connection->limits.payload_size) return false;
-    char id[SHOWN_MAX];
-    sk_log(connection->broker->env->sink, SK_LOG_WARN,
-           "msg=\"MQTT message refused: it is above its listener's payload-size\" id=\"%s\" from=%s bytes=%zu",
-           sk_log_escape(id, sizeof id, connection->id), connection->client->address, payload.size);
-    return true;
+    return connection->limits.payload_size && payload.size > connection->limits.payload_size;
 }
 
 void sk_mqtt_limits_announce(const sk_mqtt_connection *connection, sk_buffer *properties)

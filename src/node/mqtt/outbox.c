@@ -215,6 +215,7 @@ static bool may_send(sk_mqtt_connection *connection, const sk_mqtt_message *mess
     }
     uint32_t size_max = connection->outbox.packet_size_max;
     if (!size_max || sk_mqtt_publish_size(connection->version, packet) <= size_max) return true;
+    sk_mqtt_refused(connection, SK_MQTT_ACT_DELIVERY, message->topic, "the message is above its Maximum Packet Size");
     broker->counts.dropped++;
     connection->outbox.dropped++;
     return false;

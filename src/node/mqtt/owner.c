@@ -134,7 +134,7 @@ void sk_mqtt_keep_out(sk_mqtt_connection *connection)
 {
     const char *why = "another user has this client id: give each its own, or free it with MQTT KICK id FORGET";
     sk_mqtt_refused(connection, SK_MQTT_ACT_CLIENT_ID, connection->id, why);
-    sk_mqtt_close(connection, SK_MQTT_CLIENT_ID_INVALID, why);
+    sk_mqtt_close(connection, SK_MQTT_CLIENT_ID_INVALID, NULL);
 }
 
 bool sk_mqtt_id_is_in_use(const sk_broker *broker, sk_slice id)

@@ -208,32 +208,40 @@ static bool answer(sk_mqtt_connection *connection, const sk_mqtt_publish *publis
     return true;
 }
 
-// Before version 5 a message cannot be refused, only left unacknowledged.
+static sk_slice topic_of(const sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+{
+    return publish->alias ? sk_buffer_slice(&connection->aliases[publish->alias - 1]) : publish->topic;
+}
+
+// Before version 5 a message cannot be refused, only left unacknowledged: its client is closed with `closing`.
+static bool refuse(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, sk_mqtt_reason reason,
+                   sk_mqtt_reason closing, const char *why)
+{
+    sk_mqtt_refused(connection, SK_MQTT_ACT_MESSAGE, topic_of(connection, publish), why);
+    if (connection->version == SK_MQTT_5 || !publish->qos) return answer(connection, publish, reason);
+    sk_mqtt_close(connection, closing, NULL);
+    return true;
+}
+
 static bool refuse_retained(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
 {
     connection->broker->counts.retained_refused++;
-    if (connection->version == SK_MQTT_5 || !publish->qos) return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
-    sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED,
+    return refuse(connection, publish, SK_MQTT_QUOTA_EXCEEDED, SK_MQTT_QUOTA_EXCEEDED,
                   "retained messages take a quarter of the default space's memory-max");
-    return true;
 }
 
 static bool refuse_copies(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
 {
     connection->broker->counts.dropped += !publish->qos;
-    if (connection->version == SK_MQTT_5 || !publish->qos) return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
-    sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED,
+    return refuse(connection, publish, SK_MQTT_QUOTA_EXCEEDED, SK_MQTT_QUOTA_EXCEEDED,
                   "its message's copies for shared subscriptions exceed an eighth of the default space's memory-max");
-    return true;
 }
 
 static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
 {
     connection->broker->counts.dropped += !publish->qos;
-    if (connection->version == SK_MQTT_5 || !publish->qos)
-        return answer(connection, publish, SK_MQTT_IMPLEMENTATION_SPECIFIC);
-    sk_mqtt_close(connection, SK_MQTT_SERVER_UNAVAILABLE, "this node is cut off, and the topic needs a majority");
-    return true;
+    return refuse(connection, publish, SK_MQTT_IMPLEMENTATION_SPECIFIC, SK_MQTT_SERVER_UNAVAILABLE,
+                  "this node is cut off, and the topic needs a majority");
 }
 
 // A client that is refused forgets its message, and one that is closed sends it again. Room may come, so that is better,
@@ -242,11 +250,12 @@ static bool refuse_linked(sk_mqtt_connection *connection, const sk_mqtt_publish 
 {
     if (obstacle == SK_LINK_LOCKED) return false;
     if (obstacle == SK_LINK_WRONG_TYPE && connection->version == SK_MQTT_5)
-        return answer(connection, publish, SK_MQTT_IMPLEMENTATION_SPECIFIC);
+        return refuse(connection, publish, SK_MQTT_IMPLEMENTATION_SPECIFIC, SK_MQTT_IMPLEMENTATION_SPECIFIC,
+                      "a key that its topic is linked to has the wrong type");
     sk_mqtt_lane *lane = sk_mqtt_lane_of(connection);
     if (lane) return sk_mqtt_hold_input(connection, lane);
     if (connection->last_write) return false;
-    sk_mqtt_push_back(connection, obstacle);
+    sk_mqtt_push_back(connection, topic_of(connection, publish), obstacle);
     return true;
 }
 
@@ -301,11 +310,15 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     }
     if (!sk_mqtt_may_publish(connection,
                              message.topic)) { // older clients are acknowledged, or they would retry for ever
-        sk_mqtt_refused(connection, SK_MQTT_ACT_PUBLISH, message.topic, "it may not write this topic");
+        sk_mqtt_refused(connection, SK_MQTT_ACT_PUBLISH, message.topic,
+                        connection->credential ? "a device may write below devices/ID/, and what its USER may"
+                                               : "it may not write this topic");
         return answer(connection, publish, SK_MQTT_NOT_AUTHORIZED);
     }
-    if (sk_mqtt_payload_is_too_large(connection, message.payload))
+    if (sk_mqtt_payload_is_too_large(connection, message.payload)) {
+        sk_mqtt_refused(connection, SK_MQTT_ACT_MESSAGE, message.topic, "it is above its listener's payload-size");
         return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
+    }
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     if (merged) return publish_merged(connection, publish, merged, &message);

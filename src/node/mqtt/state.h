@@ -180,6 +180,7 @@ typedef struct sk_mqtt_connection {
     bool enrolled; // it has asked to be registered as a device
     bool has_read; // since its CONNECT came, this node has caught up with the log
     bool will_refused;
+    bool device_refused; // its login as a device, and NODE REFUSALS has that
     uint16_t keep_alive_s;
     uint32_t expiry_s;
     uint64_t publisher;  // sk_mqtt_publisher of its id

@@ -1,6 +1,7 @@
 #include "node/mqtt/added.h"
 #include "node/mqtt/subscribe.h"
 
+#include "base/words.h"
 #include "node/mqtt/connection.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/outbox.h"
@@ -36,6 +37,13 @@ static uint8_t answer_question(sk_mqtt_connection *connection, const sk_mqtt_pac
     return may ? SK_MQTT_IMPLEMENTATION_SPECIFIC : SK_MQTT_NOT_AUTHORIZED;
 }
 
+// Of a device, by the first level.
+static bool may_cover_own_topics(sk_slice filter)
+{
+    return filter.data[0] == '#' || filter.data[0] == '+' || sk_text_begins(filter, sk_slice_text("devices/")) ||
+           sk_text_begins(filter, sk_slice_text("$skein/"));
+}
+
 // As in Mosquitto, a filter is granted even if none of its topics may be read yet. But a group is joined only by those who
 // can take some of its work.
 static bool may_subscribe(sk_mqtt_connection *connection, const sk_mqtt_subscription *one)
@@ -43,11 +51,13 @@ static bool may_subscribe(sk_mqtt_connection *connection, const sk_mqtt_subscrip
     sk_topic_caller caller = sk_mqtt_caller(connection);
     if (sk_topics_all(caller.user)) return true;
     bool denied = sk_topics_deny_filter(&caller, one->filter);
-    if (!denied &&
-        (!one->group.size || connection->credential || sk_topics_allow_some(&caller, SK_TOPIC_READ, one->filter)))
-        return true;
-    sk_mqtt_refused(connection, SK_MQTT_ACT_SUBSCRIBE, one->text, "it may read no topic of this filter");
-    return false;
+    bool reads = !denied && sk_topics_allow_some(&caller, SK_TOPIC_READ, one->filter);
+    if (reads || (!denied && connection->credential && may_cover_own_topics(one->filter))) return true;
+    bool granted = !denied && (!one->group.size || connection->credential);
+    sk_mqtt_refused(connection, SK_MQTT_ACT_SUBSCRIBE, one->text,
+                    granted ? "it is subscribed, but may read no topic of this filter"
+                            : "it may read no topic of this filter");
+    return granted;
 }
 
 // `room`: how many more subscriptions the session may have.
@@ -55,7 +65,10 @@ static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_
                      const sk_mqtt_subscription *one, int64_t *room, size_t *taken)
 {
     sk_broker *broker = connection->broker;
-    if (!one->valid) return SK_MQTT_FILTER_INVALID;
+    if (!one->valid) {
+        sk_mqtt_refused(connection, SK_MQTT_ACT_FILTER, one->text, "this is no valid filter");
+        return SK_MQTT_FILTER_INVALID;
+    }
     if (connection->cut_off && one->group.size)
         return packet->type == SK_MQTT_SUBSCRIBE ? SK_MQTT_SHARED_NOT_SUPPORTED : 0;
     sk_value row;
@@ -67,8 +80,12 @@ static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_
     uint8_t answer = answer_question(connection, packet, one->filter);
     if (answer) return answer;
     if (!may_subscribe(connection, one)) return SK_MQTT_NOT_AUTHORIZED;
-    if (!existed && (--*room < 0 || !sk_mqtt_subscription_takes_room(connection, one->text, one->group.size, taken)))
+    if (!existed && (--*room < 0 || !sk_mqtt_subscription_takes_room(connection, one->text, one->group.size, taken))) {
+        sk_mqtt_refused(connection, SK_MQTT_ACT_FILTER, one->text,
+                        *room < 0 ? "it has as many subscriptions as a session may"
+                                  : "there is no room for more subscriptions");
         return SK_MQTT_QUOTA_EXCEEDED;
+    }
     bool same = existed && (old ? old->options : sk_mqtt_value_number(&row)) == options_of(connection, packet, one);
     return (uint8_t)((existed ? EXISTED : 0) | (replicated && !same ? LOGGED : 0));
 }

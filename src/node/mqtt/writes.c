@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "node/members/wall.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/refusal.h"
 
 void sk_mqtt_note_arrival(sk_broker *broker, sk_mqtt_message *message)
 {
@@ -61,14 +62,19 @@ bool sk_mqtt_writes_are_full(const sk_mqtt_connection *connection)
                     broker->write_bytes > broker->env->config.origin_bytes_max / 2);
 }
 
-void sk_mqtt_push_back(sk_mqtt_connection *connection, enum sk_link_outcome obstacle)
+void sk_mqtt_push_back(sk_mqtt_connection *connection, sk_slice topic, enum sk_link_outcome obstacle)
 {
-    if (obstacle == SK_LINK_FULL)
-        sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "a space that its message goes to is full");
-    else if (obstacle == SK_LINK_WRONG_TYPE)
-        sk_mqtt_close(connection, SK_MQTT_IMPLEMENTATION_SPECIFIC,
-                      "a key that its topic is linked to has the wrong type");
-    else sk_mqtt_close(connection, SK_MQTT_SERVER_BUSY, "a space that its message goes to takes no writes");
+    if (!connection->client) return;
+    bool full = obstacle == SK_LINK_FULL, wrong_type = obstacle == SK_LINK_WRONG_TYPE;
+    sk_mqtt_refused(connection, SK_MQTT_ACT_MESSAGE, topic,
+                    full         ? "a space that its message goes to is full"
+                    : wrong_type ? "a key that its topic is linked to has the wrong type"
+                                 : "a space that its message goes to takes no writes");
+    sk_mqtt_close(connection,
+                  full         ? SK_MQTT_QUOTA_EXCEEDED
+                  : wrong_type ? SK_MQTT_IMPLEMENTATION_SPECIFIC
+                               : SK_MQTT_SERVER_BUSY,
+                  NULL);
 }
 
 // A message that no space would ever take must not keep its publisher out for good. It is counted instead.
@@ -78,7 +84,7 @@ static void judge(sk_broker *broker, const sk_mqtt_write_state *write)
     if (outcome == SK_LINK_WRITTEN) return;
     bool hopeless = outcome == SK_LINK_REFUSED || (outcome == SK_LINK_WRONG_TYPE && !write->linked);
     if (write->removes) broker->merged.remove_at = broker->env->now + broker->env->config.request_timeout;
-    else if (write->owed && write->from && !hopeless) sk_mqtt_push_back(write->from, outcome);
+    else if (write->owed && write->from && !hopeless) sk_mqtt_push_back(write->from, (sk_slice){0}, outcome);
     else broker->counts.dropped++;
 }
 

@@ -22,7 +22,8 @@ void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk
 // For what is not one command: `size` zeroed bytes that begin with the write, whose future the caller resolves, after
 // which they are freed. It does not look at order.space.
 void *sk_mqtt_write_begin(sk_broker *broker, sk_mqtt_order order, size_t size);
-void sk_mqtt_push_back(sk_mqtt_connection *connection, enum sk_link_outcome obstacle); // closes it, and says why
+// Closes it, and says why. The topic may be empty.
+void sk_mqtt_push_back(sk_mqtt_connection *connection, sk_slice topic, enum sk_link_outcome obstacle);
 bool sk_mqtt_writes_are_full(const sk_mqtt_connection *connection); // its input resumes when one is done
 // Lets the answers go that a finished write has held. Returns its connection, whose reference the caller drops; or NULL
 // when there are no more.

@@ -11,11 +11,17 @@ static bool may_block(const sk_request *request)
     return strcmp(request->command->name, "xread") != 0 || sk_blocking_parse(request, &(sk_blocking){0});
 }
 
+static bool asks_for_refusals(const sk_request *request)
+{
+    return request->argc > 2 && sk_slice_equal_nocase(request->argv[0], "node") &&
+           sk_slice_equal_nocase(request->argv[1], "refusals") && sk_slice_equal_nocase(request->argv[2], "local");
+}
+
 bool sk_query_takes(sk_request *request, sk_reply *refusal)
 {
     const sk_command *row = sk_command_find(request->argv[0]);
     request->command = NULL;
-    if (sk_slice_equal_nocase(request->argv[0], "info")) return true;
+    if (sk_slice_equal_nocase(request->argv[0], "info") || asks_for_refusals(request)) return true;
     if (row && !(request->command = sk_command_select_in(row, request->argc, request->argv, refusal))) return false;
     row = request->command;
     const char *why = !row                                ? "is no read of data"

@@ -1,6 +1,7 @@
 #include "node/space/rights.h"
 
 #include <stdio.h>
+#include "node/users/audited.h"
 #include "redis/transaction.h"
 
 static bool allows(const sk_space *space, uint32_t user, sk_node_id origin, const sk_request *request,
@@ -63,9 +64,13 @@ bool sk_space_allows(const sk_space *space, sk_caller caller, sk_node_id origin,
 
 bool sk_space_allows_call(const sk_space *space, const sk_envelope *script, const sk_request *call, sk_reply *refusal)
 {
-    return script->caller.user == SK_USER_NODE ||
-           allows(space, script->caller.user, script->origin, call,
-                  (sk_refusal_source){.context = "lua", .command = "eval"}, "ERR ACL failure in script:", refusal);
+    if (script->caller.user == SK_USER_NODE) return true;
+    if (!allows(space, script->caller.user, script->origin, call,
+                (sk_refusal_source){.context = "lua", .command = "eval"}, "ERR ACL failure in script:", refusal))
+        return false;
+    // Without a reply it is only a question, from redis.acl_check_cmd.
+    if (refusal) sk_audited_script_call(space->all->users, script->caller.user, script->origin, call);
+    return true;
 }
 
 bool sk_space_allows_request(const sk_space *space, sk_caller caller, const sk_request *request, sk_reply *refusal)

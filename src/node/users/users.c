@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "node/env/audit.h"
+#include "node/users/audited.h"
 
 enum { COMPARED_MAX = 10 }; // of the latest refusals, for one that is equal
 
@@ -19,6 +20,8 @@ void sk_users_init(sk_users *users, sk_env *env, const sk_catalogue *catalogue)
 void sk_users_deinit(sk_users *users)
 {
     sk_users_keep_refusals(users, 0);
+    sk_refused_close(users->refused_table);
+    sk_free(users->logins);
     sk_user_table_deinit(&users->table);
     sk_buffer_deinit(&users->bytes);
 }
@@ -103,7 +106,8 @@ static sk_refusal *take_entry(sk_users *users, const sk_refusal *like)
     return added;
 }
 
-void sk_users_log_refusal(sk_users *users, const char *user, const sk_denial *denial, const sk_refusal_source *source)
+void sk_users_add_to_acl_log(sk_users *users, const char *user, const sk_denial *denial,
+                             const sk_refusal_source *source)
 {
     sk_refusal like = {.what = denial->what, .context = source->context, .first = users->env->now};
     snprintf(like.user, sizeof like.user, "%s", user);
@@ -120,10 +124,27 @@ void sk_users_log_refusal(sk_users *users, const char *user, const sk_denial *de
     sk_list_push_front(&users->refusals, &entry->link);
     sk_users_keep_refusals(users, users->env->config.acl_log_max);
     users->refused[denial->what]++;
+}
 
+void sk_users_log_refusal(sk_users *users, const char *user, const sk_denial *denial, const sk_refusal_source *source)
+{
+    sk_users_add_to_acl_log(users, user, denial, source);
     char what[2 * SK_REFUSAL_TEXT_SIZE];
     bool login = denial->what == SK_DENIED_LOGIN;
-    snprintf(what, sizeof what, "%s: %s %s", source->command, sk_denied_name(denial->what), like.object);
+    int size = denial->object.size < SK_REFUSAL_TEXT_SIZE ? (int)denial->object.size : SK_REFUSAL_TEXT_SIZE - 1;
+    int used = snprintf(what, sizeof what, "%.64s: %s %.*s", source->command, sk_denied_name(denial->what), size,
+                        size ? (const char *)denial->object.data : "");
+    uint64_t count = sk_refused_add(&users->refused_table, users->env->now,
+                                    &(sk_refused){.action = login ? "login" : "command",
+                                                  .user = sk_slice_text(user),
+                                                  .object = sk_slice_text(login ? "" : what),
+                                                  .address = source->address,
+                                                  .why = login ? "wrong user or password" : "its user lacks this right",
+                                                  .unproven = login,
+                                                  .unrationed = true});
+    if (login) sk_audited_wrong_password(users, user); // and each guess is recorded
+    else if (!count) return;
+    if (count > 1) snprintf(what + used, sizeof what - (size_t)used, " (count %" PRIu64 ")", count);
     sk_audit(users->env, &(sk_audit_event){.event = login ? "login" : "denied",
                                            .user = user,
                                            .from = source->address,

@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "node/catalogue/catalogue.h"
 #include "node/env/env.h"
+#include "node/users/refused.h"
 
 #define SK_USERS_KEY "users" // in the system space
 
@@ -46,6 +47,8 @@ typedef struct sk_users {
     size_t refusal_count;
     uint64_t next_refusal;
     uint64_t refused[SK_DENIED_KINDS]; // for INFO
+    sk_refused_table *refused_table;
+    struct sk_recorded_login *logins; // audited.h
 } sk_users;
 
 void sk_users_init(sk_users *users, sk_env *env, const sk_catalogue *catalogue);
@@ -60,7 +63,10 @@ sk_key_scope sk_users_scope(const sk_users *users, uint32_t space);
 bool sk_users_allow(sk_users *users, uint32_t user, const sk_key_scope *scope, const sk_request *request,
                     const sk_refusal_source *source, const char *head, sk_reply *reply);
 
+// Of a Redis client: to ACL LOG, NODE REFUSALS and the audit log.
 void sk_users_log_refusal(sk_users *users, const char *user, const sk_denial *denial, const sk_refusal_source *source);
+void sk_users_add_to_acl_log(sk_users *users, const char *user, const sk_denial *denial,
+                             const sk_refusal_source *source);
 void sk_users_keep_refusals(sk_users *users, size_t count);
 const char *sk_denied_name(enum sk_denied what);
 

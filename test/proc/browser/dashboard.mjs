@@ -82,6 +82,14 @@ async function clients() {
   await shows("#content", "No client found");
 }
 
+async function refusals() {
+  await go("Refusals");
+  await shows("tbody tr", new RegExp(`^${MARKUP}127.*publish.SYS/${MARKUP}it may not write this topic11`));
+  await photograph("refusals");
+  await search("nobody");
+  await shows("#content", "No refusal found");
+}
+
 async function topics() {
   await go("Topics");
   await go("plant/", "#content");
@@ -261,7 +269,7 @@ async function narrowUser() {
 }
 
 try {
-  const views = [devices, clients, topics, series, rules, uplinks, keys, cache];
+  const views = [devices, clients, refusals, topics, series, rules, uplinks, keys, cache];
   for (const scene of [...views, verdicts, healthy, deadLeader, minority, ownNodeRestarts, handover, narrowUser]) await scene();
   assert.deepEqual(problems, []);
 } catch (error) {

@@ -4,13 +4,14 @@ import { clients, topics } from "./broker.js";
 import { devices } from "./devices.js";
 import { address, decode, encode, make, problem, update } from "./elements.js";
 import { keys } from "./keys.js";
+import { refusals } from "./refusals.js";
 import { rules } from "./rules.js";
 import { series } from "./series.js";
 import { uplinks } from "./uplinks.js";
 
 const INTERVAL_MS = 2000;
 
-const views = new Map(Object.entries({ devices, clients, topics, series, rules, uplinks, keys }));
+const views = new Map(Object.entries({ devices, clients, refusals, topics, series, rules, uplinks, keys }));
 const [headline, search, content] = ["headline", "search", "content"].map((id) => document.getElementById(id));
 const settled = new WeakMap(); // what the address has for a field; what is typed over that stays
 let shown = null; // a place

@@ -1,0 +1,138 @@
+#include "node/users/audited.h"
+
+#include <stdio.h>
+#include "acl/category.h"
+#include "base/alloc.h"
+#include "base/hash.h"
+#include "node/env/audit.h"
+
+enum { ARGUMENT_SIZE_MAX = 160, TEXT_SIZE_MAX = 1200, LOGINS_MAX = 128, SIGNED_AT = 5 };
+
+static const sk_ns login_interval = 3600 * SK_S;
+
+// ---- Commands ----
+
+static bool is_named(const sk_request *request, const char *name)
+{
+    return !strcmp(request->command->name, name);
+}
+
+static bool is_device_option(sk_slice word)
+{
+    static const char *const options[] = {"kind",  "name",      "manufacturer", "model",        "firmware",
+                                          "place", "longitude", "latitude",     "capabilities", "label",
+                                          "every", "via",       "user",         "disabled",     "certificate"};
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        if (sk_slice_equal_nocase(word, options[i])) return true;
+    }
+    return false;
+}
+
+// A word that is no option of a device may be a secret in the wrong place, and so may its value.
+static bool is_public(const sk_request *request, size_t at)
+{
+    if (is_named(request, "rule|create")) // a device's desired state may hold a key
+        return request->argv[at].size == 0 || request->argv[at].data[0] != '{';
+    bool invites = is_named(request, "device|invite");
+    if (!invites && !is_named(request, "device|add") && !is_named(request, "device|set")) return true;
+    size_t first = invites ? 5 : 3;
+    if (at < first) return !invites || (at > 2 && request->argv[at].size < 16);
+    if ((at - first) % 2) return is_device_option(request->argv[at - 1]);
+    return is_device_option(request->argv[at]) || sk_slice_equal_nocase(request->argv[at], "sha256");
+}
+
+// The command inside IFTOKEN or SPACE CALL, or the request itself. It has no row if it is not valid.
+static sk_request unwrap(const sk_request *request)
+{
+    size_t at = is_named(request, "iftoken") ? SK_FENCED_AT : is_named(request, "space|call") ? SIGNED_AT : 0;
+    if (!at || at >= request->argc) return *request;
+    sk_request inner = {.argc = request->argc - at, .argv = request->argv + at};
+    sk_buffer ignored = {0};
+    inner.command = sk_command_select(inner.argc, inner.argv, &(sk_reply){.out = &ignored, .resp = 2});
+    sk_buffer_deinit(&ignored);
+    return inner;
+}
+
+static bool is_audited(const sk_request *request)
+{
+    const sk_command *row = request->command;
+    if (!row || (row->flags & SK_COMMAND_NODE) || !strchr(row->name, '|')) return false; // finding categories is slow
+    if (!(row->flags & SK_COMMAND_WRITE)) return is_named(request, "device|export");
+    return !is_named(request, "rule|test") && (sk_categories_of(row) & 1u << SK_CATEGORY_ADMIN);
+}
+
+bool sk_audited_describe(sk_buffer *out, const sk_users *users, uint32_t user, uint32_t database,
+                         const sk_request *request)
+{
+    if (!users->env->config.audit || (request->command->flags & SK_COMMAND_FAST)) return false;
+    sk_request inner = unwrap(request);
+    if (!is_audited(&inner)) return false;
+    sk_buffer_printf(out, "%s%c%s", sk_users_name(users, user), '\0', inner.command->name);
+    size_t end = is_named(&inner, "mqtt|restore") ? 0 : inner.argc; // its arguments are messages
+    for (size_t at = 2; at < end && out->size < TEXT_SIZE_MAX; at++) {
+        sk_slice word = is_public(&inner, at) ? inner.argv[at] : sk_slice_text("(redacted)");
+        if (!word.size) word = sk_slice_text("\"\"");
+        bool is_long = word.size > ARGUMENT_SIZE_MAX; // so that one cannot hide those behind it
+        sk_buffer_printf(out, " %.*s%s", is_long ? ARGUMENT_SIZE_MAX : (int)word.size, (const char *)word.data,
+                         is_long ? "(cut)" : "");
+    }
+    if (database) sk_buffer_printf(out, " (database %u)", database);
+    sk_buffer_append_byte(out, '\0');
+    return true;
+}
+
+void sk_audited_script_call(const sk_users *users, uint32_t user, sk_node_id origin, const sk_request *call)
+{
+    if (call->command->flags & SK_COMMAND_NO_SCRIPT) return; // no call: a rule asks whether its maker has the right
+    sk_buffer text = {0};
+    if (!sk_audited_describe(&text, users, user, 0, call)) return;
+    char from[16];
+    snprintf(from, sizeof from, "node:%u", origin);
+    const char *name = (const char *)text.data;
+    sk_audit(users->env, &(sk_audit_event){.event = "command",
+                                           .user = name,
+                                           .from = from,
+                                           .what = name + strlen(name) + 1,
+                                           .outcome = "script",
+                                           .position = *users->position});
+    sk_buffer_deinit(&text);
+}
+
+// ---- Logins ----
+
+struct sk_recorded_login {
+    uint64_t hash;
+    uint32_t user;
+    sk_ns until; // 0: the place is free
+};
+
+void sk_audited_login(sk_users *users, uint32_t user, const char *address, const char *how)
+{
+    const sk_env *env = users->env;
+    if (!env->config.audit) return;
+    if (!users->logins) users->logins = sk_alloc_zeroed(LOGINS_MAX * sizeof *users->logins);
+    sk_slice host = sk_refused_host(address);
+    uint64_t hash = sk_hash64(sk_hash64(users->table.version, host.data, host.size), how, strlen(how));
+    struct sk_recorded_login *oldest = users->logins;
+    for (struct sk_recorded_login *one = users->logins; one < users->logins + LOGINS_MAX; one++) {
+        if (one->hash == hash && one->user == user && env->now < one->until) return;
+        if (one->until < oldest->until) oldest = one;
+    }
+    size_t lost = env->config.audit->lost;
+    sk_audit(env, &(sk_audit_event){.event = "login",
+                                    .user = sk_users_name(users, user),
+                                    .from = address,
+                                    .what = how,
+                                    .outcome = "ok",
+                                    .position = *users->position,
+                                    .routine = true});
+    if (env->config.audit->lost == lost) *oldest = (struct sk_recorded_login){hash, user, env->now + login_interval};
+}
+
+void sk_audited_wrong_password(sk_users *users, const char *user)
+{
+    const sk_user *found = sk_user_by_name(&users->table, sk_slice_text(user));
+    for (size_t i = 0; found && users->logins && i < LOGINS_MAX; i++) {
+        if (users->logins[i].user == found->id) users->logins[i].until = 0;
+    }
+}
