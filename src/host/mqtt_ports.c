@@ -90,6 +90,17 @@ static int prepare(sk_host *host, const sk_port_config *config, plan *step, uint
     return step->fd < 0 ? step->fd : 0;
 }
 
+// The kernel's refusal would blame another process.
+static void explain_twin(const sk_port_config *wanted, size_t count, size_t failed, char *problem, size_t problem_size)
+{
+    const sk_address *own = &wanted[failed].address;
+    for (size_t i = 0; own->port && i < count; i++) {
+        const sk_address *other = &wanted[i].address;
+        if (i == failed || other->port != own->port || strcmp(other->host, own->host) != 0) continue;
+        snprintf(problem, problem_size, "mqtt-listeners: two listeners have port %u; each needs its own", own->port);
+    }
+}
+
 static void give_up(sk_host *host, const plan *steps, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -143,6 +154,7 @@ int sk_mqtt_ports_set(sk_host *host, const sk_port_config *wanted, size_t count,
     for (size_t i = 0; i < count; i++) {
         int error = prepare(host, &wanted[i], &steps[i], &numbers[i], problem, problem_size);
         if (!error) continue;
+        explain_twin(wanted, count, i, problem, problem_size);
         give_up(host, steps, count);
         return error;
     }

@@ -204,6 +204,7 @@ def main():
     with Site() as site:
         for text, listeners in (("needs ca=", "mqtts://:1 crl=x"), ("only for mqtts", "mqtt://:1 record-size=1kb"), ("is not a time", "ws://:1 patience=9")):
             site.refuses_to_start(1, text, "--mqtt-listeners", listeners)
+        site.refuses_to_start(1, "two listeners have port", "--mqtt-listeners", "mqtt://:{0}, ws://:{0}".format(site.base + 12))
         authority = site.path("authority")
         call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=authority",
              "-keyout", f"{authority}.key", "-out", f"{authority}.crt", "-addext", "keyUsage=keyCertSign,cRLSign")
