@@ -4,7 +4,7 @@ import json
 import threading
 
 from harness import expect, run, wait_for
-from mqtt import Brokers, Client, NEVER
+from mqtt import Brokers, Client, NEVER, packet, PUBLISH, sized
 from nodes import fields
 
 STORED = {"clean": False, "session": 3600}
@@ -67,6 +67,15 @@ def ids_belong_to_their_user(site, a, b):
     expect(sensor.publish("a/1", ""), 0)
     anonymous = site.connect(1, "visitor")
     expect((site.code(1, "visitor", login=b), anonymous.publish("a/1", "")), (0x85, 0))
+
+
+def an_imported_queue_needs_no_subscription(site, a, b):
+    """So comes a worker from Mosquitto, which does not save shared subscriptions."""
+    site.call(1, "MQTT", "RESTORE", packet(PUBLISH, sized("a/job") + b"\0\1\0work", 2), "SESSION", "imported", 3600)
+    expect(site.code(2, "imported", login=b, **STORED), 0x85)
+    worker = site.connect(3, "imported", login=a, **STORED)
+    expect((worker.present, worker.payloads(1)), (1, ["work"]))
+    worker.goodbye()
 
 
 def guests_roam(site):
@@ -265,6 +274,7 @@ def main():
         site.wait_all_serve()
         a, b = site.user("a", "topic=a/#"), site.user("b", "topic=b/#")
         ids_belong_to_their_user(site, a, b)
+        an_imported_queue_needs_no_subscription(site, a, b)
         guests_roam(site)
         groups_deal_to_readers(site, a, b)
         a_narrowed_member_gives_its_share_back(site, a)

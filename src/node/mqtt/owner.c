@@ -5,6 +5,7 @@
 #include "mqtt/topic.h"
 #include "node/client/rights.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/cursor.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/refusal.h"
 
@@ -78,6 +79,21 @@ static bool may_read(const sk_mqtt_connection *connection, const sk_mqtt_session
     return all;
 }
 
+// A queue outlives its subscriptions: UNSUBSCRIBE leaves it, and Mosquitto's database has no shared ones.
+static bool may_read_oldest(const sk_mqtt_connection *connection, const sk_mqtt_session *held)
+{
+    if (!held->number) return false;
+    const sk_broker *broker = connection->broker;
+    sk_mqtt_cursor *cursor = sk_mqtt_cursor_open(broker->keyspace, held->number, 0, broker->totals.sequence);
+    uint64_t oldest = cursor->sequence;
+    sk_mqtt_cursor_close(cursor);
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    sk_value row;
+    sk_mqtt_message message;
+    return sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(MESSAGE, oldest), &row) &&
+           sk_mqtt_message_read(row.bytes, &message) && sk_topics_allow(&caller, SK_TOPIC_READ, message.topic);
+}
+
 // Whether the session holds nothing that the newcomer could not have by itself.
 static bool is_covered(const sk_mqtt_connection *connection, const sk_mqtt_session *held, const sk_user *owner)
 {
@@ -101,7 +117,9 @@ static enum sk_mqtt_succession succession(const sk_mqtt_connection *connection, 
     bool is_administrator = user && user->unrestricted; // it could use MQTT KICK as well
     if (is_nobodys(held)) {
         bool is_idle = !(held->life && owner) && !has_backlog(broker, held);
-        return is_idle || is_administrator || may_read(connection, held, false) ? SK_MQTT_INHERITS : SK_MQTT_KEPT_OUT;
+        if (is_idle || is_administrator) return SK_MQTT_INHERITS;
+        bool is_reader = may_read(connection, held, false) || may_read_oldest(connection, held);
+        return is_reader ? SK_MQTT_INHERITS : SK_MQTT_KEPT_OUT;
     }
     if (held->user == SK_USER_DEVICE) return SK_MQTT_STARTS_ANEW; // it has lost its login, or we would not be here
     if (!owner) return held->user < users->next_id ? SK_MQTT_STARTS_ANEW : SK_MQTT_KEPT_OUT;

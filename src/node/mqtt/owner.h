@@ -4,7 +4,8 @@
 //   it is held by                              the newcomer
 //   the same login; or it is a device's own    resumes the session
 //   a guest                                    resumes it if it may read all that it subscribes to, and write its will
-//   nobody: anonymous, or imported             resumes it if it may read some of that, or if it is away with nothing queued
+//   nobody: anonymous, or imported             resumes it if it may read some of that or its oldest queued message, or if
+//                                              it is away with nothing queued
 //   a deleted user                             gets a fresh one
 //   any other                                  gets a fresh one if it may do everything. Else only if the session is away,
 //                                              nothing is queued, and it may read all that the session subscribes to
