@@ -150,6 +150,32 @@ def queues_follow_rights(site):
     wait_for("it does not keep another's message stored", lambda: site.session("outsider")["backlog"] == 0, 60)
 
 
+def tenants_with_one_filter_have_two_queues(site):
+    def backlogs():
+        return [site.session(name)["backlog"] for name in logins]
+    logins = {name: site.user(name, f"topic=t/{name}/#") for name in ("quiet", "busy")}
+    for name, login in logins.items():
+        site.leave(name, "t/#", login=login)
+    for topic in ("t/quiet/1", "t/busy/1", "t/busy/2", "t/busy/3"):
+        site.say(topic, topic)
+    expect(backlogs(), [1, 3])
+    quiet = site.connect(2, "quiet", login=logins["quiet"], **STORED)
+    expect(quiet.payloads(1), ["t/quiet/1"])
+    site.call(3, "ACL", "SETUSER", "quiet", "topic=t/#")
+    quiet.subscribe("t/#")
+    quiet.goodbye()
+    site.say("t/busy/4", "once")
+    wait_for("a second SUBSCRIBE keeps the queue", lambda: backlogs() == [1, 4], 60)
+    quiet = site.connect(2, "quiet", login=logins["quiet"], **STORED)
+    expect(quiet.payloads(1), ["once"])
+    quiet.unsubscribe("t/#")
+    site.call(3, "MQTT", "KICK", "busy", "FORGET")
+    publisher = site.connect(3, "")
+    before = site.figures(3)["messages_logged_total"]
+    publisher.publish("t/busy/5", "")
+    expect(site.figures(3)["messages_logged_total"], before)  # their routes have gone with them
+
+
 def wills_follow_rights(site):
     watcher = site.connect(1, "")
     watcher.subscribe("w/#")
@@ -273,6 +299,7 @@ def main():
     with Site(3, settings=("--password-rounds", 1000)) as site:
         site.wait_all_serve()
         a, b = site.user("a", "topic=a/#"), site.user("b", "topic=b/#")
+        tenants_with_one_filter_have_two_queues(site)
         ids_belong_to_their_user(site, a, b)
         an_imported_queue_needs_no_subscription(site, a, b)
         guests_roam(site)

@@ -4,6 +4,8 @@
 #include "mqtt/topic.h"
 #include "redis/mqtt/readers.h"
 
+enum { USERS_QUEUES_MAX = 32 }; // of one filter, since each costs a check for every message; it decides outcomes
+
 bool sk_mqtt_session_load(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_loaded *out)
 {
     sk_value value;
@@ -58,6 +60,30 @@ static bool route_of(sk_slice text, sk_mqtt_route_name *out)
     return true;
 }
 
+// A filter's queue drops its oldest messages whoever they are for. So a user that may read only some topics of the filter
+// gets a queue of its own, named by `room`, where no other tenant's messages displace its own.
+static void name_queue(sk_mqtt_change *change, const sk_mqtt_loaded *loaded, sk_mqtt_route_name *route, uint8_t *room)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    if (sk_mqtt_session_may(keyspace, loaded->id, &loaded->session, SK_TOPIC_READ, route->filter)) return;
+    sk_mqtt_route_name own = *route;
+    own.name = sk_slice_make(room, (size_t)(sk_put_varint(room, loaded->session.user) - room));
+    bool exists = sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&change->key, &own)), &(sk_value){0});
+    uint64_t first = sk_mqtt_rank(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&change->key, route)));
+    change->key.data[change->key.size - 1]++; // the next kind
+    uint64_t count = sk_mqtt_rank(keyspace, SK_MQTT_NAME(ROUTE, sk_buffer_slice(&change->key))) - first;
+    if (exists || count < USERS_QUEUES_MAX) *route = own;
+}
+
+// The name that it was given then lies behind the subscription's options.
+static void recall_name(const sk_value *subscribed, sk_mqtt_route_name *route, uint8_t *room)
+{
+    sk_reader in = sk_reader_make(subscribed->bytes);
+    sk_read_varint(&in);
+    if (route->kind == SK_MQTT_ROUTE_QUEUE && sk_reader_left(&in))
+        route->name = sk_slice_make(room, (size_t)(sk_put_varint(room, sk_read_varint(&in)) - room));
+}
+
 static void join_group(sk_mqtt_change *change, uint64_t group, uint64_t session, sk_slice id, sk_mqtt_options options)
 {
     sk_mqtt_put(change, SK_MQTT_KEY2(MEMBER, group, session), id, options);
@@ -105,6 +131,8 @@ void sk_mqtt_session_unsubscribe(sk_mqtt_change *change, const sk_mqtt_loaded *l
     sk_value old;
     if (!route_of(text, &route) || !sk_mqtt_get(change->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session, text), &old))
         return;
+    uint8_t name[SK_VARINT_SIZE_MAX];
+    recall_name(&old, &route, name);
     if (old.meta && route.kind == SK_MQTT_ROUTE_QUEUE) keep_open(change, session, old.meta, sk_mqtt_value_number(&old));
     if (old.meta) leave_queue(change, session, old.meta, &route);
     sk_mqtt_remove(change, SK_MQTT_NAME1(SUBSCRIPTION, session, text));
@@ -117,7 +145,12 @@ void sk_mqtt_session_subscribe(sk_mqtt_change *change, const sk_mqtt_loaded *loa
     sk_mqtt_route_name route;
     if (!route_of(text, &route)) return;
     bool shared = route.kind == SK_MQTT_ROUTE_GROUP;
+    uint8_t name[SK_VARINT_SIZE_MAX];
     if (shared || (options & SK_MQTT_OPTION_QOS)) {
+        sk_value old;
+        if (sk_mqtt_get(change->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session, text), &old) && old.meta)
+            recall_name(&old, &route, name);
+        else if (!shared) name_queue(change, loaded, &route, name);
         queue = sk_mqtt_route_add(change, &route);
         // A group's queue has only what nobody was given, whenever that came.
         if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY2(HOLDER, queue, session), &(sk_value){0}))
@@ -128,7 +161,10 @@ void sk_mqtt_session_subscribe(sk_mqtt_change *change, const sk_mqtt_loaded *loa
         sk_mqtt_session_unsubscribe(change, loaded, text);
     }
     if (shared && loaded->session.life) join_group(change, queue, session, loaded->id, options);
-    sk_mqtt_put_number(change, SK_MQTT_NAME1(SUBSCRIPTION, session, text), options, queue);
+    sk_buffer_clear(&change->value);
+    sk_write_varint(&change->value, options);
+    if (!shared) sk_buffer_append_slice(&change->value, route.name);
+    sk_mqtt_put(change, SK_MQTT_NAME1(SUBSCRIPTION, session, text), sk_buffer_slice(&change->value), queue);
 }
 
 // ---- Progress ----
@@ -207,7 +243,13 @@ void sk_mqtt_session_remove(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
     sk_mqtt_route_name route;
     for (subscription at = {0}; next_subscription(change->keyspace, number, "", &at);) {
         sk_slice text = sk_buffer_slice(&at.text);
-        if (at.queue && route_of(text, &route)) leave_queue(change, number, at.queue, &route);
+        sk_value row;
+        uint8_t name[SK_VARINT_SIZE_MAX];
+        if (at.queue && route_of(text, &route) &&
+            sk_mqtt_get(change->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, number, text), &row)) {
+            recall_name(&row, &route, name);
+            leave_queue(change, number, at.queue, &route);
+        }
         sk_mqtt_remove(change, SK_MQTT_NAME1(SUBSCRIPTION, number, text));
     }
     for (sk_mqtt_scan id; sk_mqtt_first(&id, change->keyspace, SK_MQTT_KEY1(UNRELEASED, number), 1);)
