@@ -46,6 +46,16 @@ def a_stuck_series_holds_up_no_sensor(site):
     wait_for("the will follows", lambda: site.call(1, "EXISTS", "air{id=bad}"), 60)
 
 
+def keys_of_a_rule_fit_any_name(site):
+    site.call(1, "RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=air", "KEYS", "air{id={id}}", "ABOVE", 30, "PUBLISH", "hot/{id}")
+    phone, sensor = site.connect(1, ""), site.connect(1, "")
+    phone.subscribe("hot/#", 0)
+    for name in ("hall, north", "id={7}", "a\\b*"):
+        sensor.publish(f"air/{name}", 40)
+        expect(phone.receive().topic, f"hot/{name}")
+    site.call(1, "RULE", "DROP", "hot")
+
+
 def a_will_does_not_keep_a_space_full(site):
     old = int(time.time() * 1000) - 10 ** 6
     site.call(1, "TS.CREATE", "air{id=old}", "RETENTION", 10 ** 5)
@@ -61,6 +71,7 @@ def main():
         site.wait_all_serve()
         a_stuck_link_leaves_room_for_others(site)
         a_stuck_series_holds_up_no_sensor(site)
+        keys_of_a_rule_fit_any_name(site)
         a_will_does_not_keep_a_space_full(site)
 
 

@@ -14,20 +14,24 @@ static size_t placeholder_size(sk_slice text)
 }
 
 // In a pattern, values stand for themselves, and so do braces around an equals sign, as in the key temp{room=hall}.
+// Between those a value is spelled as links spell it (sk_key_append_word).
 static bool expand(sk_slice text, sk_slice labels, bool is_pattern, sk_buffer *out)
 {
     sk_buffer_clear(out);
-    while (text.size) {
+    for (bool in_braces = false; text.size;) {
         size_t size = placeholder_size(text);
         sk_slice value;
         if (!size || (is_pattern && memchr(text.data, '=', size))) {
+            in_braces = size || (in_braces && text.data[0] != '}');
             sk_buffer_append_byte(out, text.data[0]);
             text = sk_text_after(text, 1);
             continue;
         }
         if (!sk_labels_get(labels, sk_slice_make(text.data + 1, size - 2), &value)) return false;
-        for (size_t i = 0; is_pattern && i < value.size; i++)
+        for (size_t i = 0; is_pattern && i < value.size; i++) {
+            if (in_braces && value.data[i] && strchr("\\{},=", value.data[i])) sk_buffer_append_text(out, "\\\\");
             sk_buffer_append(out, (uint8_t[]){'\\', value.data[i]}, 2);
+        }
         if (!is_pattern) sk_buffer_append_slice(out, value);
         if (is_pattern && out->size > 4 * SK_LABELS_SIZE_MAX) return false;
         text = sk_text_after(text, size);
