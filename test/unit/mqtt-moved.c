@@ -7,6 +7,7 @@
 #include "base/level.h"
 #include "base/list.h"
 #include "base/prng.h"
+#include "redis/device/twin.h"
 #include "redis/mqtt/apply.h"
 #include "redis/mqtt/moved.h"
 
@@ -109,6 +110,32 @@ static void a_restated_message_goes_to_no_group(void **state)
     one.machine->ops->close(one.machine);
 }
 
+static void the_registry_hears_each_restated_message(void **state)
+{
+    static const char *const topics[] = {SK_DEVICE_TOPICS "a/report", SK_DEVICE_TOPICS "b/report"};
+    site one = open_site(SK_LEVEL_4);
+    sk_command_context context = {.clock_ms = 1, .resp = 2, .level = one.level};
+    sk_buffer entry = {0}, bytes = {0}, reply = {0};
+    sk_mqtt_entry_begin(&entry, one.life, ++one.entries);
+    for (size_t i = 0; i < 2; i++) {
+        sk_buffer_clear(&bytes);
+        sk_command_encode(&bytes, 3,
+                          (sk_slice[]){sk_slice_text("device"), sk_slice_text("add"), sk_slice_text(i ? "b" : "a")});
+        one.machine->ops->apply(one.machine, &context, sk_buffer_slice(&bytes), &reply);
+        sk_buffer_clear(&bytes);
+        sk_mqtt_message_write(
+            &bytes, &(sk_mqtt_message){.topic = sk_slice_text(topics[i]), .payload = sk_slice_text("{\"on\":1}")});
+        sk_mqtt_record_write(&entry, &(sk_mqtt_record){SK_MQTT_STEP_RESTATE, .bytes = sk_buffer_slice(&bytes)});
+    }
+    one.machine->ops->apply(one.machine, &context, sk_buffer_slice(&entry), &reply);
+    assert_int_equal(sk_twin_of(one.keyspace, sk_slice_text("a")).version[SK_TWIN_REPORTED], 1);
+    assert_int_equal(sk_twin_of(one.keyspace, sk_slice_text("b")).version[SK_TWIN_REPORTED], 1);
+    sk_buffer_deinit(&entry);
+    sk_buffer_deinit(&bytes);
+    sk_buffer_deinit(&reply);
+    one.machine->ops->close(one.machine);
+}
+
 static void level_3_knows_neither(void **state)
 {
     site one = open_site(SK_LEVEL_3);
@@ -124,6 +151,7 @@ int main(void)
         cmocka_unit_test(a_message_counts_once_in_any_order),
         cmocka_unit_test(the_row_is_bounded_and_loses_no_message),
         cmocka_unit_test(a_restated_message_goes_to_no_group),
+        cmocka_unit_test(the_registry_hears_each_restated_message),
         cmocka_unit_test(level_3_knows_neither),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,6 @@
 #include "redis/mqtt/moved.h"
 
 #include "base/level.h"
-#include "redis/device/table.h"
 #include "redis/mqtt/publish.h"
 
 typedef struct moved_range {
@@ -69,10 +68,7 @@ static void restate(sk_mqtt_change *change, const sk_mqtt_message *message, sk_s
 {
     uint64_t sequence = ++change->totals.sequence;
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, SK_MQTT_RESTATED, .bytes = bytes});
-    if (sk_devices_want(change->keyspace, message->topic)) {
-        sk_write_sized(&change->for_devices, message->topic);
-        sk_write_sized(&change->for_devices, message->payload);
-    }
+    sk_mqtt_tell_devices(change, message);
     if (message->qos)
         sk_mqtt_enqueue(change, sk_mqtt_routes_recall(change->keyspace, message->topic, &change->routes), sequence,
                         bytes);

@@ -207,6 +207,14 @@ static void follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, cons
     else if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, message);
 }
 
+void sk_mqtt_tell_devices(sk_mqtt_change *change, const sk_mqtt_message *message)
+{
+    if (!sk_devices_want(change->keyspace, message->topic)) return;
+    sk_write_sized(&change->for_devices, message->topic);
+    sk_write_sized(&change->for_devices, message->payload);
+    sk_write_u64(&change->for_devices, message->publisher);
+}
+
 static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool merged)
 {
     sk_mqtt_message message;
@@ -215,11 +223,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool m
     if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
-    if ((merged || !relayed) && sk_devices_want(change->keyspace, message.topic)) {
-        sk_write_sized(&change->for_devices, message.topic);
-        sk_write_sized(&change->for_devices, message.payload);
-        sk_write_u64(&change->for_devices, message.publisher);
-    }
+    if (merged || !relayed) sk_mqtt_tell_devices(change, &message);
     if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
