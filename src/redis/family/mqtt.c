@@ -45,6 +45,13 @@ static const sk_mqtt_local *local_of(const sk_command_call *call)
     return call->keyspace->querying ? call->keyspace->mqtt_local : NULL;
 }
 
+// Every replica keeps the reply to an entry, also to a read in a transaction. So below level 4 that must be word for
+// word as an older member gives it.
+static bool answers_as_level_3(const sk_command_call *call)
+{
+    return !call->keyspace->querying && call->context->level < SK_LEVEL_4;
+}
+
 static bool read_publish(sk_command_call *call, sk_mqtt_message *out)
 {
     *out = (sk_mqtt_message){.topic = call->argv[2], .payload = call->argv[3]};
@@ -269,7 +276,7 @@ void sk_run_mqtt_topics(sk_command_call *call)
 
 void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
 {
-    sk_reply_map(reply, 9);
+    sk_reply_map(reply, client->omits_user ? 8 : 9);
     sk_reply_text(reply, "id");
     sk_reply_bulk(reply, client->id);
     sk_reply_text(reply, "address");
@@ -284,6 +291,7 @@ void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
     sk_reply_text(reply, "dropped");
     if (client->is_here) sk_reply_integer(reply, (int64_t)client->dropped);
     else sk_reply_null(reply);
+    if (client->omits_user) return;
     sk_reply_text(reply, "user");
     sk_reply_bulk(reply, client->user);
 }
@@ -299,7 +307,7 @@ static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_sess
                                     id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
                                     session->expiry_s, subscriptions, sk_mqtt_backlog(call->keyspace, session->number),
                                     session->will.size, is_here, is_here ? local->dropped(here.meta) : 0,
-                                    sk_mqtt_user_name(call->keyspace, session->user)});
+                                    sk_mqtt_user_name(call->keyspace, session->user), answers_as_level_3(call)});
     call->steps += (size_t)(subscriptions + 2) * SK_WORK_STEPS;
 }
 
@@ -564,6 +572,10 @@ static void reply_tally(sk_reply *reply, const char *name, const sk_link_tally *
 
 void sk_run_mqtt_linkinfo(sk_command_call *call)
 {
+    if (answers_as_level_3(call)) {
+        sk_reply_errorf(&call->reply, "ERR unknown subcommand '%.*s'. Try MQTT HELP.", SK_QUOTED(call->argv[1]));
+        return;
+    }
     if (!check_home(call)) return;
     sk_reply *reply = &call->reply;
     sk_reply_array(reply, (size_t)sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)));
@@ -606,19 +618,21 @@ void sk_run_mqtt_help(sk_command_call *call)
         "    Closes a client's connection on whichever node. FORGET also ends its session.",
         "LINK <filter> CHANNELS | STREAM <key> MAXLEN <n>",
         "    Makes these topics channels too, or appends their messages to a stream.",
-        "LINK <filter> SERIES <name> [RETENTION <ms>] [GATHER <ms>] [TIME <path> [ZONE <zone>]] [SEPARATOR <text>] "
-        "[SORTED]",
-        "     [FIELD <path> [AS <name>]]... [SKIP <path>]... [TAG <label> <path>]... [LABELS <name> ...]",
+        "LINK <filter> SERIES <name> [RETENTION <ms>] [TIME <field>] [LABELS <name> ...]",
         "    Makes series of the numbers in their messages. The labels name the filter's wildcards.",
         "UNLINK <filter> CHANNELS | STREAM <key> | SERIES <name>",
         "    Removes a link.",
         "LINKS",
         "    Returns the links.",
+        "RESTORE <packets> [SESSION <id> <seconds>]",
+        "    Adds a retained message or a session, unless it exists. For skein import mosquitto.",
+        "LINK <filter> SERIES <name> ... [GATHER <ms>] [TIME <path> [ZONE <zone>]] [SEPARATOR <text>] [SORTED]",
+        "     [FIELD <path> [AS <name>]]... [SKIP <path>]... [TAG <label> <path>]... [LABELS <name> ...]",
+        "    Further options of a link to series: when it writes, which fields it takes, and how it names them.",
         "LINKINFO",
         "    Returns each link's state, and the messages that it could not store, read or time: how many, the last, "
         "why.",
-        "RESTORE <packets> [SESSION <id> <seconds>]",
-        "    Adds a retained message or a session, unless it exists. For skein import mosquitto.",
     };
-    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+    enum { LEVEL_3_LINES = 21 }; // these never change
+    sk_reply_lines(&call->reply, lines, answers_as_level_3(call) ? LEVEL_3_LINES : sizeof lines / sizeof lines[0]);
 }

@@ -12,6 +12,7 @@ typedef struct sk_mqtt_client_facts {
     bool is_here; // connected to this node, which alone knows `dropped`
     uint64_t dropped;
     sk_slice user; // empty: not known
+    bool omits_user;
 } sk_mqtt_client_facts;
 
 void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client);

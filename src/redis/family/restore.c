@@ -6,6 +6,7 @@
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
 #include "redis/series/payload.h"
+#include "redis/series/record.h"
 #include "redis/table.h"
 
 typedef struct restored_value {
@@ -144,7 +145,10 @@ static enum sk_rdb_result read_series(restored_value *job, sk_rdb_reader *reader
     sk_read_u8(&reader->in);
     job->type = SK_TYPE_SERIES;
     job->branch = sk_series_undump(job->call->keyspace, sk_slice_make(reader->in.at, sk_reader_left(&reader->in)));
-    sk_rdb_require(reader, job->branch != NULL);
+    sk_series series = {0};
+    if (job->branch) sk_series_view(job->branch, &series);
+    // An older member cannot read a series that spares samples (series/retention.h).
+    sk_rdb_require(reader, job->branch && (!series.spared_ms || job->call->context->level >= SK_LEVEL_4));
     return sk_rdb_result_of(reader);
 }
 

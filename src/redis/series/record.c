@@ -58,6 +58,7 @@ bool sk_series_head_read(sk_slice head, sk_series *out)
     out->spared_until = head.data[0] & FLAG_SPARES ? sk_read_varint(&in) : 0;
     out->tail = sk_slice_make(in.at, sk_reader_left(&in));
     out->filled = out->stored && out->newest.time >= out->horizon;
+    if ((head.data[0] & FLAG_SPARES) && !out->spared_ms) return false;
     return !in.bad && head.data[0] < 2 * FLAG_SPARES && settings->duplicates < SK_DUPLICATES_KINDS;
 }
 
