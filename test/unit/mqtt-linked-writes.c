@@ -9,6 +9,7 @@
 #include "base/prng.h"
 #include "redis/mqtt/link_entry.h"
 #include "redis/mqtt/link_pack.h"
+#include "redis/series/free_time.h"
 #include "redis/series/series.h"
 
 #define NOW_MS ((uint64_t)1700000000000)
@@ -148,6 +149,36 @@ static void samples_without_a_time_never_replace_another(void **state)
     close_space(&one);
 }
 
+static uint64_t work_of_ingest(space *one, uint8_t step_ms, size_t count, uint64_t period)
+{
+    sk_buffer batch = {0};
+    sk_batch_begin(&batch, &(sk_batch_head){.timing.step_ms = step_ms});
+    for (size_t i = 0; i < count; i++)
+        sk_batch_add(&batch, i ? NOW_MS + (i - 1) % period : 0, (sk_sample){NOW_MS + i % period, 1});
+    sk_buffer_clear(&one->command);
+    sk_command_encode(&one->command, 3,
+                      (sk_slice[]){sk_slice_text("ts.ingest"), sk_slice_text("k"), sk_buffer_slice(&batch)});
+    sk_buffer_deinit(&batch);
+    uint64_t before = one->machine->work;
+    assert_memory_equal(apply(one, &one->command), "*1\r\n", 4); // nothing is refused
+    return one->machine->work - before;
+}
+
+// Each of these samples would search a long run of taken times.
+static void the_search_for_free_times_has_a_bound(void **state)
+{
+    enum { DENSE = SK_FREE_TIME_TRIES + 2 * SK_FREE_TIME_NEAR_MS, FEW = 100, MANY = 2000 };
+    space one = open_space(0);
+    for (int i = 0; i < 4; i++) work_of_ingest(&one, 1, DENSE / 4, 1);
+    uint64_t of_few = work_of_ingest(&one, 1, FEW, 2);
+    assert_in_range(work_of_ingest(&one, 1, MANY, 2), 1, 2 * of_few);
+    sk_series_store store = sk_series_store_of(sk_keyspace_of(one.machine));
+    sk_series series;
+    assert_true(sk_series_get(&store, sk_slice_text("k"), &series));
+    assert_int_equal(series.stored, DENSE + FEW + MANY);
+    close_space(&one);
+}
+
 static void packing_keeps_the_bytes_and_its_bound(void **state)
 {
     sk_buffer bytes = {0}, packed = {0}, again = {0};
@@ -172,6 +203,7 @@ int main(void)
         cmocka_unit_test(waiting_writes_take_effect_once),
         cmocka_unit_test(a_full_space_takes_only_what_was_admitted),
         cmocka_unit_test(samples_without_a_time_never_replace_another),
+        cmocka_unit_test(the_search_for_free_times_has_a_bound),
         cmocka_unit_test(packing_keeps_the_bytes_and_its_bound),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

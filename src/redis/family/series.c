@@ -161,6 +161,7 @@ void sk_run_ts_ingest(sk_command_call *call)
 {
     sk_series_writes writes;
     sk_ingested all = {0};
+    sk_free_times times = {0};
     if (!sk_call_has_batches(call)) return;
     sk_series_begin(&writes, call->keyspace, call->context);
     for (size_t i = 1; i < call->argc; i += 2) {
@@ -170,7 +171,7 @@ void sk_run_ts_ingest(sk_command_call *call)
         size_t refused = error ? batch.count : 0;
         if (!error) writes.writer.is_history = batch.head.is_history;
         if (!error) writes.writer.has_arrival_times |= batch.head.timing.step_ms != 0;
-        sk_free_times times = {.timing = batch.head.timing};
+        sk_free_times_next_batch(&times, batch.head.timing);
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample); sk_keyspace_pace(call->keyspace, 1)) {
             sample.time = sk_free_time(&times, &writes.writer, sample.time);
             const char *refusal = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);

@@ -217,6 +217,7 @@ void sk_merge_ts_ingest(sk_command_call *call)
 {
     adder all = {.call = call};
     sk_ingested ingested = {0};
+    sk_free_times times = {0};
     sk_series_options options = {0};
     if (!sk_call_has_batches(call)) return;
     for (size_t i = 1; i < call->argc; i += 2) {
@@ -230,7 +231,7 @@ void sk_merge_ts_ingest(sk_command_call *call)
         if (!error) error = open_series(&all, call->argv[i], &card);
         const char *first = error;
         size_t refused = error ? batch.count : 0;
-        sk_free_times times = {.timing = batch.head.timing};
+        sk_free_times_next_batch(&times, batch.head.timing);
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
             sk_series_store store = store_of(call);
             if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) continue;

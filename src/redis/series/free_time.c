@@ -7,12 +7,14 @@ typedef struct time_search {
     void *series;
 } time_search;
 
-static uint64_t first_free(const time_search *in, uint64_t step, uint64_t time)
+static uint64_t first_free(sk_free_times *times, const time_search *in, uint64_t time)
 {
+    uint64_t step = times->timing.step_ms;
     if (!in->filled || time > in->newest || !in->is_taken(in->series, time)) return time;
     uint64_t after_newest = time + ((in->newest - time) / step + 1) * step;
     if (in->newest - time <= SK_FREE_TIME_NEAR_MS) return after_newest;
-    for (size_t tries = 0; tries < SK_FREE_TIME_TRIES; tries++) {
+    for (size_t tries = 0; tries < SK_FREE_TIME_TRIES && times->tries < SK_FREE_TIME_COMMAND_TRIES; tries++) {
+        times->tries++;
         time += step;
         if (time > in->newest || !in->is_taken(in->series, time)) return time;
     }
@@ -21,7 +23,7 @@ static uint64_t first_free(const time_search *in, uint64_t step, uint64_t time)
 
 static uint64_t choose(sk_free_times *times, const time_search *in, uint64_t time)
 {
-    uint64_t chosen = first_free(in, times->timing.step_ms, times->next && times->asked == time ? times->next : time);
+    uint64_t chosen = first_free(times, in, times->next && times->asked == time ? times->next : time);
     if (chosen > SK_TIME_MAX) chosen = time;
     times->asked = time;
     times->next = chosen + times->timing.step_ms;

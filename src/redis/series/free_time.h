@@ -13,13 +13,20 @@
 #include "redis/series/batch.h"
 #include "redis/series/writer.h"
 
-enum { SK_FREE_TIME_NEAR_MS = 2000, SK_FREE_TIME_TRIES = 8192 }; // they decide outcomes
+// They decide outcomes. A sample that has used up its tries, or its command's, goes behind the newest.
+enum { SK_FREE_TIME_NEAR_MS = 2000, SK_FREE_TIME_TRIES = 8192, SK_FREE_TIME_COMMAND_TRIES = 256 * 1024 };
 
-// For the samples of one batch. Zero the rest.
+// For the samples of one command. Begin with zeros.
 typedef struct sk_free_times {
     sk_batch_timing timing;
     uint64_t asked, next; // of the sample before, so that many of one time need one search
+    uint64_t tries;
 } sk_free_times;
+
+static inline void sk_free_times_next_batch(sk_free_times *times, sk_batch_timing timing)
+{
+    *times = (sk_free_times){.timing = timing, .tries = times->tries};
+}
 
 // In an ordered space: the time with which to put the sample.
 uint64_t sk_free_time(sk_free_times *times, sk_series_writer *writer, uint64_t time);
