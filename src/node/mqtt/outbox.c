@@ -526,7 +526,7 @@ void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_
 }
 
 // Each walk looks for its subscription before it goes on.
-void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection, sk_slice filter)
+void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection)
 {
     connection->outbox.removals++;
 }

@@ -30,7 +30,7 @@ void sk_mqtt_offer(sk_mqtt_connection *connection, sk_mqtt_post *post, const sk_
 // Queues the retained messages for a filter. Those newer than `sequence` are left out, because they are yet to be offered.
 void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options,
                             uint64_t sequence);
-void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection, sk_slice filter); // those that are not sent yet
+void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection); // the unsent ones of filters that it has left
 void sk_mqtt_outbox_wake(sk_mqtt_connection *connection);
 void sk_mqtt_outboxes_turn(sk_broker *broker);
 bool sk_mqtt_outboxes_are_due(const sk_broker *broker);

@@ -217,7 +217,7 @@ bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
     bool wanted = sk_mqtt_routes_store(routes, message->qos);
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
-        bool foreign = route->kind == SK_MQTT_ROUTE_FOREIGN || route->kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
+        bool foreign = sk_link_is_foreign(route->kind);
         wanted |=
             route->kind == SK_MQTT_ROUTE_GROUP || (foreign && message->arrived_ms && route->number > message->heard);
     }

@@ -191,7 +191,7 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
         if (packet.type == SK_MQTT_UNSUBSCRIBE) {
             sk_mqtt_subscriber_remove(connection, one.filter);
             if (connection->reader) sk_mqtt_added_remove(connection->reader, one.filter);
-            sk_mqtt_withdraw_retained(connection, one.filter);
+            sk_mqtt_withdraw_retained(connection);
             continue;
         }
         sk_mqtt_options options = options_of(connection, &packet, &one);

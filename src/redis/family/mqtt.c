@@ -445,11 +445,6 @@ static uint64_t number_of(const sk_keyspace *keyspace, sk_mqtt_route_name route)
     return found ? row.meta : 0;
 }
 
-static bool is_to_series(const sk_mqtt_route_name *route)
-{
-    return route->kind == SK_MQTT_ROUTE_SERIES || route->kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
-}
-
 // NULL, or why the link would never store anything. The router judges other spaces (node/router/link.h).
 static const char *find_flaw(const sk_keyspace *keyspace, const sk_mqtt_route_name *route)
 {
@@ -475,7 +470,7 @@ void sk_run_mqtt_link(sk_command_call *call)
     if (!read_link(call, level >= SK_LEVEL_4 ? sk_link_filter_split(call->argv[2], &maker.user) : call->argv[2], 2,
                    &route))
         return;
-    if (route.kind != SK_MQTT_ROUTE_CHANNELS && !is_to_series(&route) &&
+    if (route.kind != SK_MQTT_ROUTE_CHANNELS && !sk_link_makes_series(route.kind) &&
         !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
           read_number(call, 6, 1, INT64_MAX, &length)))
         return;
@@ -487,7 +482,8 @@ void sk_run_mqtt_link(sk_command_call *call)
     }
     sk_buffer options = {0};
     const char *error = level >= SK_LEVEL_4 ? find_flaw(call->keyspace, &route) : NULL;
-    if (!error && is_to_series(&route)) error = sk_readings_link_spell(&options, level, call->argc, call->argv, &bound);
+    if (!error && sk_link_makes_series(route.kind))
+        error = sk_readings_link_spell(&options, level, call->argc, call->argv, &bound);
     if (error) {
         sk_reply_error(&call->reply, error);
         return;
@@ -531,7 +527,7 @@ void sk_run_mqtt_unlink(sk_command_call *call)
 static void reply_link(sk_reply *reply, const sk_value *row)
 {
     sk_mqtt_route_name route = sk_mqtt_route_parse(row->bytes);
-    if (is_to_series(&route)) {
+    if (sk_link_makes_series(route.kind)) {
         sk_readings_link link = sk_readings_link_of(route, row->meta);
         sk_readings_link_reply(reply, &link);
         return;
@@ -590,7 +586,7 @@ void sk_run_mqtt_linkinfo(sk_command_call *call)
         sk_reply_text(reply, "number");
         sk_reply_integer(reply, (int64_t)scan.number);
         sk_reply_text(reply, "gather");
-        sk_reply_integer(reply, is_to_series(&route) ? sk_readings_link_of(route, 0).gather_ms : 0);
+        sk_reply_integer(reply, sk_link_makes_series(route.kind) ? sk_readings_link_of(route, 0).gather_ms : 0);
         sk_reply_text(reply, "state");
         sk_reply_text(reply, maker.is_stopped ? "stopped" : health.is_failing ? "failing" : "ok");
         sk_reply_text(reply, "user");
