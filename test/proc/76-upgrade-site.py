@@ -111,6 +111,10 @@ def main():
         check(said.startswith("ERR") and "runs an older program" in said, said)
         for number, program in (3, SKEIND), (4, SKEIND), (1, old), (1, SKEIND):
             replace(cluster, sensor, number, program)
+        with open(site.path("old.csv"), "w") as file:
+            file.write("time,t\n2024-03-14T09:30:00Z,1.5\n")
+        skein("series", "import", "imported", file.name, "-p", site.port(1))  # level 3 takes no history
+        expect(site.call(1, "TS.GET", "imported")[0], 1710408600000)
         expect(level(site), 3)
         wait_for("status advises the new level", lambda: "NODE LEVEL RAISE" in skein("status", "-p", site.port(1)), 60, 0.2)
         site.call(1, "NODE", "LEVEL", "RAISE")

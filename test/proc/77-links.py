@@ -95,6 +95,33 @@ def retention(site):
         site.call(1, "MQTT", "UNLINK", "r/+", "SERIES", name)
 
 
+def a_shorter_retention_makes_room(site):
+    """At once, and also when the space is full already."""
+    def link(days):
+        site.call(1, "MQTT", "LINK", "tight/+", "SERIES", "tight:t", "RETENTION", days * DAY, "GATHER", 0, "LABELS", "id")
+        site.call(1, "MQTT", "LINKS")  # node 1 has applied it
+
+    def memory(key):
+        return pairs(site.call(1, "TS.INFO", key))["memoryUsage"]
+    site.create_space("tight", "raft", "OPTION", "memory-max", "1mb")
+    now, keys = int(site.call(1, "TIME")[0]) * 1000, ("tight:t{id=roomy}", "tight:t{id=full}")
+    for key in keys:
+        site.call(1, "TS.CREATE", key, "RETENTION", 30 * DAY)
+        site.call(1, "TS.MADD", *(word for i in range(2000, 0, -1) for word in (key, now - i * 600000, i / 7)))
+    link(30)
+    link(1)
+    device, before = site.connect(1, "tight"), memory(keys[0])
+    expect(device.publish("tight/roomy", 1), 0)
+    check(memory(keys[0]) < before / 2, "the memory of a shorter retention is kept")
+    for size in 50000, 100:
+        wait_for("the space is full", lambda: refusal(site, "RPUSH", "tight:filler", bytes(size)).startswith("OOM"), 120, 0)
+    site.call(1, "LLEN", "tight:filler")
+    expect(device.publish("tight/full", 1), 0)
+    check(memory(keys[1]) < before / 2, "the reading has made no room")
+    site.call(1, "DEL", "tight:filler")
+    site.call(1, "MQTT", "UNLINK", "tight/+", "SERIES", "tight:t")
+
+
 def refusals(site):
     site.create_space("near", "cache")
     for key in ("text", "own:text"):
@@ -182,6 +209,7 @@ def main():
         site.create_space("own", "raft")
         site.create_space("all", "crdt")
         retention(site)
+        a_shorter_retention_makes_room(site)
         refusals(site)
         rights(site)
         for name in ("here", "own:there"):

@@ -147,6 +147,7 @@ static const char *open_for_batch(sk_series_writes *writes, sk_slice key, const 
     sk_series *series = &writes->writer.series;
     if (found == SK_FOUND && sk_batch_changes_retention(head, series->settings.retention_ms, series->newest.time)) {
         series->settings.retention_ms = head->retention_ms;
+        writes->writer.spares = false; // as after TS.ALTER: the user has moved the horizon, not a clock
         writes->altered = true;
     }
     if (found != SK_ABSENT) return error_of(found);

@@ -16,6 +16,7 @@ typedef struct added_samples {
     sk_slice key;
     uint64_t count, newest;
     size_t labels_size; // if the series is new
+    sk_batch_head head; // zeroed: they change no retention
 } added_samples;
 
 typedef struct room_balance {
@@ -30,14 +31,15 @@ static void note(sk_buffer *all, added_samples one)
 static void note_sample(sk_buffer *all, sk_slice key, sk_slice time, sk_slice value, uint64_t wall_ms)
 {
     sk_sample sample;
-    if (!sk_sample_of(time, value, (int64_t)wall_ms, &sample)) note(all, (added_samples){key, 1, sample.time, 0});
+    if (!sk_sample_of(time, value, (int64_t)wall_ms, &sample))
+        note(all, (added_samples){key, 1, .newest = sample.time});
 }
 
 static void note_batch(sk_buffer *all, sk_slice key, sk_slice bytes)
 {
     sk_batch batch;
     if (!sk_batch_open(&batch, bytes)) return;
-    added_samples one = {key, batch.count, 0, key.size + batch.head.labels.size};
+    added_samples one = {key, batch.count, 0, key.size + batch.head.labels.size, batch.head};
     for (sk_sample sample; sk_batch_next(&batch, &sample);)
         one.newest = sample.time > one.newest ? sample.time : one.newest;
     note(all, one);
@@ -98,6 +100,8 @@ static void weigh(const sk_series_store *store, const added_samples *one, uint64
         return;
     }
     (void)sk_retention_recover(&series, wall_ms);
+    if (sk_batch_changes_retention(&one->head, series.settings.retention_ms, series.newest.time))
+        series.settings.retention_ms = one->head.retention_ms;
     uint64_t newest = one->newest > series.newest.time ? one->newest : series.newest.time;
     uint64_t horizon = sk_retention_horizon(&series, newest, wall_ms);
     sk_series_reader_init(&reader, &series);
@@ -114,6 +118,13 @@ static int compare_keys(const void *left, const void *right)
     return sk_slice_compare(((const added_samples *)left)->key, ((const added_samples *)right)->key);
 }
 
+static bool change_alike(const sk_batch_head *a, const sk_batch_head *b)
+{
+    return a->changed_ms == b->changed_ms && a->former_retention_ms == b->former_retention_ms &&
+           a->retention_ms == b->retention_ms;
+}
+
+// The outcome must not depend on the order that qsort gives equal keys.
 static bool all_fit(const sk_keyspace *keyspace, sk_buffer *all, uint64_t wall_ms)
 {
     added_samples *list = (added_samples *)(void *)all->data;
@@ -124,6 +135,7 @@ static bool all_fit(const sk_keyspace *keyspace, sk_buffer *all, uint64_t wall_m
     for (size_t i = 0; i < count;) {
         added_samples one = list[i];
         for (i++; i < count && sk_slice_equal(list[i].key, one.key); i++) {
+            if (!change_alike(&one.head, &list[i].head)) one.head.changed_ms = 0;
             one.count += list[i].count;
             one.labels_size += list[i].labels_size;
             if (list[i].newest > one.newest) one.newest = list[i].newest;
