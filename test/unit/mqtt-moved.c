@@ -136,6 +136,25 @@ static void the_registry_hears_each_restated_message(void **state)
     one.machine->ops->close(one.machine);
 }
 
+// Its origin has written it to the other space already, and below level 4 notes no arrival that would say so.
+static void what_was_spooled_at_level_3_is_not_linked_again(void **state)
+{
+    site one = open_site(SK_LEVEL_4);
+    const sk_slice argv[] = {
+        sk_slice_text("mqtt"),  sk_slice_text("link"),   sk_slice_text("a"), sk_slice_text("routed-stream"),
+        sk_slice_text("far:s"), sk_slice_text("maxlen"), sk_slice_text("5")};
+    sk_buffer command = {0}, reply = {0};
+    sk_command_encode(&command, sizeof argv / sizeof *argv, argv);
+    one.machine->ops->apply(one.machine, &(sk_command_context){.clock_ms = 1, .resp = 2, .level = one.level},
+                            sk_buffer_slice(&command), &reply);
+    assert_int_equal(reply.data[0], '+');
+    assert_true(counts(&one, (sk_mqtt_origin){0}, 0));
+    assert_int_equal(sk_mqtt_count(one.keyspace, SK_MQTT_KEY(WAITING)), 0);
+    sk_buffer_deinit(&command);
+    sk_buffer_deinit(&reply);
+    one.machine->ops->close(one.machine);
+}
+
 static void level_3_knows_neither(void **state)
 {
     site one = open_site(SK_LEVEL_3);
@@ -152,6 +171,7 @@ int main(void)
         cmocka_unit_test(the_row_is_bounded_and_loses_no_message),
         cmocka_unit_test(a_restated_message_goes_to_no_group),
         cmocka_unit_test(the_registry_hears_each_restated_message),
+        cmocka_unit_test(what_was_spooled_at_level_3_is_not_linked_again),
         cmocka_unit_test(level_3_knows_neither),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

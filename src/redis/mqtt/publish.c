@@ -231,6 +231,8 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool m
         const sk_mqtt_route *route = &routes.list[i];
         if (route->kind == SK_MQTT_ROUTE_GROUP && sk_mqtt_may_copy(change, bytes.size))
             sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
+        // What was spooled below level 4 has no arrival, and its origin has followed these.
+        if (merged && !message.arrived_ms && sk_link_is_foreign(route->kind)) continue;
         if (sk_link_writes(route->kind)) follow_link(change, route, &message);
     }
     sk_mqtt_make_room_early(change);
