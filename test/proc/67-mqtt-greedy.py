@@ -162,6 +162,17 @@ def many_groups(site):
     wait_for("its copies are cut short", lambda: site.figures(1)["queue_dropped_total"], 60)
 
 
+def many_linked_streams(site):
+    site.create_space("far", "raft")
+    for number in range(40):
+        site.call(1, "MQTT", "LINK", "photo", "STREAM", f"far:{number}" if number % 2 else f"near{number}", "MAXLEN", 1)
+    camera = site.connect(1, "")
+    expect([camera.publish("photo", "p" * size) for size in (7 * MB, 100000)], [0x97, 0])
+    with site.client(1, 60) as program:
+        check("linked streams" in str(program.pipeline([("MQTT", "PUBLISH", "photo", "p" * 7 * MB)])[0]), "MQTT PUBLISH is refused too")
+    expect([site.call(1, "XLEN", key) for key in ("near0", "far:1")], [1, 1])
+
+
 # ---- Time ----
 
 def burst_to_many(site, count=500, messages=2000):
@@ -287,7 +298,8 @@ def readings_with_many_fields(site):
     check(site.spaces(1)["default"]["applied"] - before >= 8, "they were applied in a few long entries")
 
 
-SHORT = (readings_with_many_fields, retained_growing_at_qos_0, retained_under_way, retained_wills, wills_of_old_sessions, deep_filters, large_broadcast,
+SHORT = (retained_growing_at_qos_0, retained_under_way, retained_wills, wills_of_old_sessions, deep_filters, large_broadcast,
+         many_linked_streams, readings_with_many_fields,
          one_copy_for_slow_readers, many_groups, burst_to_many, logged_burst_to_many, filters_without_an_answer, subscribe_and_unsubscribe)
 LONG = (largest_messages, longest_subscribe, leaving_without_reading, unreleased_ids, many_full_queues, many_publishers, everybody_hears_and_drops)
 

@@ -15,6 +15,7 @@
 
 enum { HELD_MAX = 8, HELD_MS_MAX = 500 }; // some clients send again after a second
 enum { PACES = 4096, AHEAD_MS_MAX = 1000 };
+enum { LARGE_BYTES = 16 * 1024 };
 enum { NEW_KEY_BYTES = 512 }; // about what a series or a stream takes beside its name
 
 static const sk_ns quiet_time = 5 * SK_S, room_pause = 2 * SK_MS, pace_pause = 50 * SK_MS;
@@ -153,7 +154,8 @@ typedef struct admission {
     sk_mqtt_connection *connection;
     const sk_mqtt_message *message;
     enum sk_mqtt_way way;
-    sk_ns pause; // 0: none is needed
+    sk_ns pause;  // 0: none is needed
+    size_t bytes; // of its writes
 } admission;
 
 // Several nodes may feed it, each at the full pace.
@@ -226,6 +228,7 @@ static enum sk_link_outcome check_link(admission *in, const linked *one)
         broker->budget.incurred += sk_readings_work(one->write.payload) * SK_MQTT_STEPS_OF_UNIT;
     sk_link_made made = sk_link_write_make(&one->write, &broker->linking.command);
     sk_slice command = sk_buffer_slice(&broker->linking.command);
+    in->bytes += command.size;
     enum sk_link_outcome outcome = command.size ? check_write(in, one, command, made.is_untimed) : SK_LINK_WRITTEN;
     if (sk_link_is_obstacle(outcome) && in->message->qos)
         sk_mqtt_link_report(broker, sk_link_id(one->write.link),
@@ -335,6 +338,8 @@ static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mq
         sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic, in->way != SK_MQTT_WAY_MERGED))
         worst = SK_LINK_FULL;
     if (sk_link_is_obstacle(worst) && message->qos) return worst;
+    // Each connection may have one message under way, but not each a large one.
+    if (in->bytes >= LARGE_BYTES && broker->write_bytes > broker->env->config.origin_bytes_max) in->pause = pace_pause;
     if (in->pause) return pause_input(connection, in->pause);
     message->admitted = !sk_link_is_obstacle(worst) && in->way != SK_MQTT_WAY_MERGED;
     if (write_ahead(in, routes)) return SK_LINK_LOCKED;

@@ -237,6 +237,13 @@ static bool refuse_copies(sk_mqtt_connection *connection, const sk_mqtt_publish 
                   "its message's copies for shared subscriptions exceed an eighth of the default space's memory-max");
 }
 
+static bool refuse_linked_copies(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+{
+    connection->broker->counts.dropped += !publish->qos;
+    return refuse(connection, publish, SK_MQTT_QUOTA_EXCEEDED, SK_MQTT_QUOTA_EXCEEDED,
+                  "its message's copies for linked streams exceed an eighth of the default space's memory-max");
+}
+
 static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
 {
     connection->broker->counts.dropped += !publish->qos;
@@ -319,6 +326,8 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         sk_mqtt_refused(connection, SK_MQTT_ACT_MESSAGE, message.topic, "it is above its listener's payload-size");
         return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
     }
+    if (broker->links > 1 && !sk_link_copies_fit(broker->keyspace, &message))
+        return refuse_linked_copies(connection, publish);
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     if (merged) return publish_merged(connection, publish, merged, &message);

@@ -93,6 +93,11 @@ void sk_run_mqtt_publish(sk_command_call *call)
                        "OOM messages that wait for links take a quarter of the default space's memory-max");
         return;
     }
+    if (call->context->level >= SK_LEVEL_4 && !sk_link_copies_fit(call->keyspace, &message)) {
+        sk_reply_error(&call->reply,
+                       "OOM its copies for linked streams exceed an eighth of the default space's memory-max");
+        return;
+    }
     sk_mqtt_change change;
     sk_buffer bytes = {0};
     sk_mqtt_message_write(&bytes, &message);

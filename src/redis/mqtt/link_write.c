@@ -15,6 +15,20 @@ bool sk_mqtt_routes_write(sk_mqtt_routes routes)
     return false;
 }
 
+bool sk_link_copies_fit(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    enum { ALWAYS_FITS = 8 * 1024 * 1024, LINKS_MAX = 256 }; // the first decides outcomes
+    uint64_t size = message->topic.size + message->payload.size, streams = 0;
+    if (size <= ALWAYS_FITS / LINKS_MAX) return true;
+    sk_buffer found = {0}, key = {0};
+    sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, message->topic, &found, &key);
+    for (size_t i = 0; i < routes.count; i++)
+        streams += routes.list[i].kind == SK_MQTT_ROUTE_STREAM || routes.list[i].kind == SK_MQTT_ROUTE_FOREIGN;
+    sk_buffer_deinit(&found);
+    sk_buffer_deinit(&key);
+    return streams < 2 || size * streams <= ALWAYS_FITS || size * streams <= sk_mqtt_bytes_max(keyspace) / 2;
+}
+
 sk_slice sk_link_target(sk_mqtt_route_name link)
 {
     const uint8_t *end =

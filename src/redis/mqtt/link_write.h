@@ -31,6 +31,8 @@ static inline bool sk_link_writes(enum sk_mqtt_route_kind kind)
 }
 
 bool sk_mqtt_routes_write(sk_mqtt_routes routes); // one of them does
+// Each linked stream gets a copy of a message. False: together they are too large for a node to hold on their way.
+bool sk_link_copies_fit(const sk_keyspace *keyspace, const sk_mqtt_message *message);
 sk_slice sk_link_target(sk_mqtt_route_name link); // the stream's key or the series' name, without the link's options
 
 typedef struct sk_link_made {
