@@ -111,6 +111,8 @@ async function series() {
   const points = (await page.locator(".mean").getAttribute("d")).split("L").length;
   assert.ok(points > 300 && points <= 401, `${points} points`);
   await photograph("series");
+  await go("7 days", "#content");
+  await shows(".choices [aria-current]", "7 days");
   await go("single", "#content");
   await shows(".detail", /^single.*Newest-1.7e\+308/);
   assert.doesNotMatch(await page.locator(".plot").innerHTML(), /NaN|Infinity/);

@@ -6,7 +6,7 @@ import { bytes, duration } from "./model.js";
 import { alarmsOf } from "./rules.js";
 
 const BUCKETS = 400, WIDTH = 1000, HEIGHT = 100, LEVELS = 5, ALARMS_LISTED = 10;
-const spans = new Map([["5 min", 3e5], ["1 h", 36e5], ["1 day", 864e5], ["30 days", 2592e6], ["All", Infinity]]);
+const spans = new Map([["5 min", 3e5], ["1 h", 36e5], ["1 day", 864e5], ["7 days", 6048e5], ["30 days", 2592e6], ["All", Infinity]]);
 
 const valueOf = (value) => String(Number.isFinite(+value) ? +(+value).toPrecision(10) : value);
 
