@@ -54,8 +54,9 @@ def a_cut_off_gateway_starts_in_1970(nodes):
     for number in 1, 2, 3:
         nodes.controls[number].set_wall(7200)
         nodes.start(number)
-    wait_for("the readings follow", lambda: nodes.call(1, "EXISTS", "cold{id=freezer}") and len(nodes.call(1, "TS.RANGE", "cold{id=freezer}", "-", "+")) == 4, 60)
-    expect([int(value) for _, value in nodes.call(1, "TS.RANGE", "cold{id=freezer}", "-", "+")], [1, 2, 3, 4])
+    whole = "TS.RANGE", "cold{id=freezer}", "-", "+"
+    wait_for("the readings follow", lambda: len(nodes.call(1, *whole)) == 4, 60)
+    expect([int(value) for _, value in nodes.call(1, *whole)], [1, 2, 3, 4])
 
 
 def main():
