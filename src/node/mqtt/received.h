@@ -9,16 +9,6 @@
 
 #include "node/mqtt/state.h"
 
-// A cut-off connection of a stored session.
-typedef struct sk_mqtt_spool_reader {
-    sk_mqtt_connection *connection;
-    uint64_t session, generation;
-    sk_buffer open;        // its deliveries that are not acknowledged
-    sk_list behind;        // in merged.behind while replay.h has messages for it
-    sk_mqtt_place at, end; // in the spool, meanwhile
-    sk_buffer later;       // what was published meanwhile
-} sk_mqtt_spool_reader;
-
 void sk_mqtt_received_note_progress(sk_broker *broker); // of all connections, before they are closed with this life
 void sk_mqtt_received_turn(sk_broker *broker);
 sk_ns sk_mqtt_received_deadline(const sk_broker *broker);

@@ -161,6 +161,16 @@ typedef struct sk_mqtt_stall {
     sk_list answered; // holds it once it is resolved
 } sk_mqtt_stall;
 
+// A cut-off connection of a stored session (received.h).
+typedef struct sk_mqtt_spool_reader {
+    struct sk_mqtt_connection *connection;
+    uint64_t session, generation;
+    sk_buffer open;        // its deliveries that are not acknowledged
+    sk_list behind;        // in merged.behind while replay.h has messages for it
+    sk_mqtt_place at, end; // in the spool, meanwhile
+    sk_buffer later;       // what was published meanwhile
+} sk_mqtt_spool_reader;
+
 // It outlives its client until no lane refers to it.
 typedef struct sk_mqtt_connection {
     sk_broker *broker;
@@ -218,7 +228,7 @@ typedef struct sk_mqtt_connection {
     sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
     sk_buffer will;    // only if it is cut off; as the next two
     uint64_t said_ms;  // wall time of its CONNECT or its last message
-    struct sk_mqtt_spool_reader *reader; // received.h; NULL: it resumes no session
+    sk_mqtt_spool_reader *reader; // NULL: it resumes no session
     sk_login *login;
     sk_mqtt_limits limits;
     sk_list link;     // broker->connections
