@@ -112,7 +112,7 @@ async function series() {
   assert.ok(points > 300 && points <= 401, `${points} points`);
   await photograph("series");
   await go("7 days", "#content");
-  await shows(".choices [aria-current]", "7 days");
+  await shows(".choices [aria-current=true]", "7 days");
   await go("single", "#content");
   await shows(".detail", /^single.*Newest-1.7e\+308/);
   assert.doesNotMatch(await page.locator(".plot").innerHTML(), /NaN|Infinity/);
