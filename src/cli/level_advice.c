@@ -16,9 +16,8 @@ void sk_cli_level_advise(const sk_endpoint *entry)
         if (own < offered) offered = own;
     }
     if (offered > level)
-        printf(
-            "the cluster is at level %lld, and all nodes offer %lld: finish the upgrade with NODE LEVEL RAISE, after "
-            "which no node can go back\n",
-            level, offered);
+        printf("the cluster is at level %lld, and all nodes offer %lld: the corrections of the newer release wait for "
+               "NODE LEVEL RAISE, after which no node can go back\n",
+               level, offered);
     json_decref(levels);
 }

@@ -165,6 +165,9 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
     sk_wall wall = sk_wall_look(clock->members);
     *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.earliest_ms) - (int64_t)clock_ms,
                             wall.agreed ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
+    // A clock that is far behind what a majority has logged is wrong, if another clock is not.
+    bool is_behind = !wall.agreed && last.source == SK_OFFSET_AGREED && out->ms < last.ms - SK_WALL_APART_MS;
+    if (is_behind && (int64_t)clock_ms + last.ms <= (int64_t)wall.most_ms) out->ms = last.ms;
     int64_t more = out->ms - last.ms;
     if (clock->astray) return true;
     if (last.source == SK_OFFSET_AGREED && out->source == SK_OFFSET_ALONE) return false;
