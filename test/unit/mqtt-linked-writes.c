@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <cmocka.h>
 #include "base/level.h"
+#include "base/list.h"
 #include "base/prng.h"
+#include "redis/mqtt/apply.h"
 #include "redis/mqtt/link_entry.h"
 #include "redis/mqtt/link_pack.h"
 #include "redis/series/free_time.h"
@@ -108,6 +110,48 @@ static void a_full_space_takes_only_what_was_admitted(void **state)
     }
 }
 
+static const char *mqtt(space *one, size_t argc, const char *const *words)
+{
+    sk_slice argv[8] = {sk_slice_text("mqtt")};
+    for (size_t i = 0; i < argc; i++) argv[i + 1] = sk_slice_text(words[i]);
+    sk_command_encode(&one->command, argc + 1, argv);
+    return apply(one, &one->command);
+}
+
+static void a_large_stuck_write_is_seldom_tried(void **state)
+{
+    enum { ENTRIES = 1000 };
+    static char payload[256 * 1024], filler[4 * 1024 * 1024];
+    memset(payload, 'p', sizeof payload - 1);
+    memset(filler, 'f', sizeof filler - 1);
+    for (int full = 0; full < 2; full++) {
+        space one = open_space(sizeof filler);
+        sk_keyspace *keyspace = SK_CONTAINER(one.machine, sk_keyspace, machine);
+        keyspace->is_default = true;
+        assert_int_not_equal(*mqtt(&one, 6, (const char *[]){"link", "t", "stream", "s", "maxlen", "9"}), '-');
+        call(&one, "set", "s", "a string");
+        assert_int_not_equal(*mqtt(&one, 3, (const char *[]){"publish", "t", payload}), '-');
+        if (full) {
+            assert_string_equal(call(&one, "set", "filler", filler), "+OK\r\n");
+            call(&one, "del", "s", NULL);
+        }
+        int tries = 0;
+        for (int i = 0; i < ENTRIES; i++) {
+            keyspace->clock_ms++;
+            assert_int_equal(sk_mqtt_next_deadline(keyspace), UINT64_MAX);
+            uint64_t before = one.machine->work;
+            sk_mqtt_advance(keyspace, 1);
+            tries += one.machine->work > before + 1; // one is for the totals
+        }
+        assert_in_range(tries, full, full * ENTRIES / 20);
+        call(&one, "del", full ? "filler" : "s", NULL);
+        assert_int_equal(sk_mqtt_next_deadline(keyspace), keyspace->clock_ms);
+        sk_mqtt_advance(keyspace, 1);
+        assert_string_equal(call(&one, "xlen", "s", NULL), ":1\r\n");
+        close_space(&one);
+    }
+}
+
 static const char *ingest(space *one, uint8_t step_ms, sk_sample sample)
 {
     sk_buffer batch = {0};
@@ -202,6 +246,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(waiting_writes_take_effect_once),
         cmocka_unit_test(a_full_space_takes_only_what_was_admitted),
+        cmocka_unit_test(a_large_stuck_write_is_seldom_tried),
         cmocka_unit_test(samples_without_a_time_never_replace_another),
         cmocka_unit_test(the_search_for_free_times_has_a_bound),
         cmocka_unit_test(packing_keeps_the_bytes_and_its_bound),

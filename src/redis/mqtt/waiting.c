@@ -7,6 +7,7 @@
 
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
 enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these
+enum { TRIED_BYTES = 4096 };                       // and this: of a stuck payload for each entry, on average
 
 uint32_t sk_mqtt_queue_of(sk_mqtt_route_name link)
 {
@@ -200,19 +201,45 @@ bool sk_mqtt_waiting_has_own(const sk_keyspace *keyspace)
     return first_own(keyspace, 0, &(sk_mqtt_waiting){0});
 }
 
+// A lock or a wrong type; else WRITTEN. A stream's key does not depend on the payload, so that is not copied.
+static enum sk_link_outcome check_keys(const sk_keyspace *keyspace, sk_link_write write, sk_buffer *command)
+{
+    if (!sk_link_makes_series(write.link.kind)) write.payload = sk_slice_text("");
+    sk_link_write_make(&write, command);
+    return sk_link_write_check(keyspace, sk_buffer_slice(command));
+}
+
 bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
 {
     sk_buffer command = {0};
     bool due = false;
     for (sk_mqtt_waiting first = {0};
          !due && first_own(keyspace, first.sequence ? (uint64_t)first.queue + 1 : 0, &first);) {
-        sk_link_write_make(&first.write, &command);
-        enum sk_link_outcome outcome = sk_link_write_check(keyspace, sk_buffer_slice(&command));
-        bool free = !sk_link_is_obstacle(outcome) && (first.admitted || !sk_keyspace_is_full(keyspace, 0));
-        due = free || (outcome != SK_LINK_LOCKED && !sk_mqtt_link_exists(keyspace, first.write.link));
+        bool has_room = first.admitted || !sk_keyspace_is_full(keyspace, 0);
+        bool linked = sk_mqtt_link_exists(keyspace, first.write.link);
+        if (linked && !has_room) continue;
+        enum sk_link_outcome outcome = check_keys(keyspace, first.write, &command);
+        due = linked ? !sk_link_is_obstacle(outcome) : outcome != SK_LINK_LOCKED;
     }
     sk_buffer_deinit(&command);
     return due;
+}
+
+static bool must_wait(const sk_keyspace *keyspace, const sk_mqtt_waiting *row, enum sk_link_outcome outcome)
+{
+    return outcome == SK_LINK_LOCKED ||
+           (sk_link_is_obstacle(outcome) && sk_mqtt_link_exists(keyspace, row->write.link));
+}
+
+// Only trying shows whether a full space takes a write, so a large one is tried in few entries, chosen by their clock.
+static bool is_worth_trying(sk_mqtt_change *change, const sk_mqtt_waiting *row)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    if (!row->admitted && sk_keyspace_is_full(keyspace, 0) && sk_mqtt_link_exists(keyspace, row->write.link) &&
+        sk_hash_mix(keyspace->clock_ms, row->sequence) % (1 + row->write.payload.size / TRIED_BYTES))
+        return false;
+    return sk_link_makes_series(row->write.link.kind) ||
+           !must_wait(keyspace, row, check_keys(keyspace, row->write, &change->command));
 }
 
 // False: the queue is empty, or its first write must go on waiting.
@@ -221,13 +248,12 @@ static bool write_first(sk_mqtt_change *change, uint32_t queue)
     sk_mqtt_scan scan;
     sk_mqtt_waiting first;
     if (!sk_mqtt_first(&scan, change->keyspace, SK_MQTT_KEY1(WAITING, queue), 1)) return false;
+    read_row(queue, scan.number, &scan.value, &first);
+    if (!is_worth_trying(change, &first)) return false;
     sk_buffer_clear(&change->link);
     sk_buffer_append_slice(&change->link, scan.value.bytes);
     read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &first);
-    enum sk_link_outcome outcome = try_write(change, &first.write, first.admitted, false);
-    if (outcome == SK_LINK_LOCKED ||
-        (sk_link_is_obstacle(outcome) && sk_mqtt_link_exists(change->keyspace, first.write.link)))
-        return false;
+    if (must_wait(change->keyspace, &first, try_write(change, &first.write, first.admitted, false))) return false;
     remove_row(change, queue, first.sequence);
     return true;
 }
