@@ -122,6 +122,23 @@ def a_shorter_retention_makes_room(site):
     site.call(1, "MQTT", "UNLINK", "tight/+", "SERIES", "tight:t")
 
 
+def room_ends_a_failure(site):
+    """Without another message."""
+    site.call(1, "MQTT", "LINK", "daily", "STREAM", "tight:daily", "MAXLEN", 9)
+    site.call(1, "MQTT", "LINKS")
+    for size in 50000, 100:
+        wait_for("the space is full", lambda: refusal(site, "RPUSH", "tight:filler", bytes(size)).startswith("OOM"), 120, 0)
+    site.call(1, "LLEN", "tight:filler")
+    device = site.connect(1, "daily")
+    device.send(device.publication("daily", 1, 1))
+    expect(device.reason(), 0x97)
+    wait_for("the trouble is named", lambda: "link_failing" in troubles(site), 60)
+    site.call(1, "DEL", "tight:filler")
+    wait_for("the trouble is over", lambda: "link_failing" not in troubles(site), 60)
+    found = health(site, "daily")
+    expect((found["state"], found["failed"]["count"]), (b"ok", 1))
+
+
 def refusals(site):
     site.create_space("near", "cache")
     for key in ("text", "own:text"):
@@ -210,6 +227,7 @@ def main():
         site.create_space("all", "crdt")
         retention(site)
         a_shorter_retention_makes_room(site)
+        room_ends_a_failure(site)
         refusals(site)
         rights(site)
         for name in ("here", "own:there"):

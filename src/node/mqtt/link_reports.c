@@ -1,8 +1,11 @@
 #include "node/mqtt/link_reports.h"
 
 #include "base/level.h"
+#include "base/words.h"
 #include "node/members/wall.h"
 #include "node/mqtt/lanes.h"
+#include "node/mqtt/link_queue.h"
+#include "redis/mqtt/link_write.h"
 
 enum { REPORTS_MAX = 256 * SK_LINK_NEWS_KINDS }; // for as many links as there can be
 
@@ -68,10 +71,55 @@ void sk_mqtt_link_report(sk_broker *broker, uint64_t id, sk_link_news news)
     if (news.reason.size) memcpy(one->reason, news.reason.data, news.reason.size);
 }
 
+static bool has_failed_for_room(const sk_broker *broker, uint64_t id)
+{
+    sk_link_health health = sk_link_health_of(broker->keyspace, id);
+    return health.is_failing && sk_text_begins(health.tallies[SK_LINK_FAILED].reason, sk_slice_text("OOM"));
+}
+
+// Only its leader says so: another copy may be from before it filled.
+static bool has_room(const sk_broker *broker, sk_mqtt_route_name link)
+{
+    const sk_space *space = sk_mqtt_link_space(broker, link, &(size_t){0});
+    const sk_keyspace *copy = sk_mqtt_link_copy(space);
+    return copy && sk_space_leads(space) && !sk_keyspace_is_full(copy, 0);
+}
+
+// A link that a full space has made fail, and whose space has room again. Its next message may be a day away.
+static bool find_relieved(const sk_broker *broker, uint64_t *from, uint64_t *id)
+{
+    sk_mqtt_scan scan;
+    bool any = false;
+    if (!broker->links) return false;
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LINK_HEALTH), 0); !any && sk_mqtt_scan_next(&scan);)
+        any = scan.value.meta && has_failed_for_room(broker, scan.number);
+    if (!any) return false;
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(LINK, *from), 0); sk_mqtt_scan_next(&scan);) {
+        sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
+        *from = scan.number + 1;
+        *id = sk_link_id(link);
+        if (has_room(broker, link) && has_failed_for_room(broker, *id)) return true;
+    }
+    return false;
+}
+
+static bool send_reliefs(sk_broker *broker)
+{
+    sk_buffer room = {0};
+    bool any = false;
+    for (uint64_t from = 0, id; find_relieved(broker, &from, &id); any = true) {
+        sk_mqtt_record step = sk_link_news_step(id, (sk_link_news){.kind = SK_LINK_STORED}, 1, &room);
+        sk_mqtt_log_add(broker, &step);
+    }
+    sk_buffer_deinit(&room);
+    return any;
+}
+
 sk_ns sk_mqtt_link_reports_deadline(const sk_broker *broker)
 {
     bool may_log = broker->life && !broker->leaving && !sk_mqtt_lane_is_full(broker, &broker->log);
-    return broker->link_reports.size && may_log ? broker->link_reports_at : SK_NEVER;
+    bool due = may_log && (broker->link_reports.size || find_relieved(broker, &(uint64_t){0}, &(uint64_t){0}));
+    return due ? broker->link_reports_at : SK_NEVER;
 }
 
 static bool send_reports(sk_broker *broker, bool of_success)
@@ -95,7 +143,8 @@ static bool send_reports(sk_broker *broker, bool of_success)
 void sk_mqtt_link_reports_turn(sk_broker *broker)
 {
     if (broker->env->now < sk_mqtt_link_reports_deadline(broker)) return;
-    bool any = send_reports(broker, false);
+    bool any = send_reliefs(broker);
+    any |= send_reports(broker, false);
     any |= send_reports(broker, true);
     if (any) broker->link_reports_at = broker->env->now + pause_between;
     else sk_buffer_deinit(&broker->link_reports);
