@@ -7,9 +7,10 @@ import resource
 import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 from harness import check, expect, Playground, RespError, run, SKEIND, wait_for
-from mqtt import Brokers, Client, Closed, PUBACK, PUBCOMP, PUBREC, PUBREL
+from mqtt import Brokers, Client, Closed, DISCONNECT, PUBACK, PUBCOMP, PUBREC, PUBREL
 from nodes import fields, skein
 
 STORED = {"clean": False, "session": 3600}
@@ -247,6 +248,33 @@ def one_cut():
             list(pool.map(lambda story: next(story, None), stories))
 
 
+def the_end_of_a_cut_doubles_nothing():
+    """The sensor always has messages under way, and sends again what was not answered."""
+    with Playground(cuts=True) as ground:
+        site = Site(ground)
+        site.call(1, "SPACE", "CREATE", "site", "PREFIX", "site/", "PROTOCOL", "crdt", "OPTION", "mqtt", "yes")
+        site.call(1, "MQTT", "LINK", "site/count", "STREAM", "counts", "MAXLEN", 1000000)
+        site.call(3, "DEL", "site/ready")
+        wait_for("the gateway has the link", lambda: site.attached(3) and site.call(3, "GET", "site/#links"), 60)
+        ground.act("cut", 3)
+        wait_for("the gateway gives up", lambda: not site.attached(3), 60)
+        sensor, sent, answered = site.connect(3, "sensor"), 0, 0
+        ground.act("heal")
+        while True:
+            with suppress(Closed):  # answers may still be unread
+                while sent < answered + 20:
+                    sensor.send(sensor.publication("site/count", sent, 1))
+                    sent += 1
+            kind, _, body = sensor.read()
+            if kind == DISCONNECT:
+                break
+            expect((kind, body[2:]), (PUBACK, b""))
+            answered += 1
+        burst(site.connect(3, "sensor"), "site/count", [*range(answered, sent), "end"])
+        wait_for("all have followed", lambda: "b'end'" in str(site.call(1, "XREVRANGE", "counts", "+", "-", "COUNT", 1)), 60)
+        expect(site.call(1, "XLEN", "counts"), sent + 1)
+
+
 def spaces(status):
     return {fields(space)["name"]: space for space in fields(status)["spaces"]}
 
@@ -318,7 +346,7 @@ def a_new_node_keeps_what_it_cannot_judge():
 def main():
     signal.signal(signal.SIGXFSZ, lambda *_: None)
     with ThreadPoolExecutor(2) as pool:
-        list(pool.map(lambda test: test(), (one_cut, an_absent_member_does_not_fill_the_space,
+        list(pool.map(lambda test: test(), (one_cut, the_end_of_a_cut_doubles_nothing, an_absent_member_does_not_fill_the_space,
                                             a_node_that_cannot_apply_sends_its_clients_away, a_new_node_keeps_what_it_cannot_judge)))
 
 

@@ -3,6 +3,7 @@
 #include "node/members/level.h"
 #include "node/mqtt/connect.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/cut_off.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/link_reports.h"
@@ -81,7 +82,10 @@ static void shrink_scratch(sk_broker *broker, size_t kept)
 
 static void take_writes(sk_broker *broker)
 {
-    for (sk_mqtt_connection *from; (from = sk_mqtt_writes_next(broker));) sk_mqtt_connection_release(from);
+    for (sk_mqtt_connection *from; (from = sk_mqtt_writes_next(broker));) {
+        sk_mqtt_cut_off_close_if_answered(from);
+        sk_mqtt_connection_release(from);
+    }
 }
 
 void sk_broker_deinit(sk_broker *broker)

@@ -507,6 +507,10 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
         if (connection->phase == SK_MQTT_NEW) sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
         return now + connect_timeout;
     }
+    if (sk_mqtt_cut_off_is_ending(connection)) {
+        sk_mqtt_cut_off_close_if_answered(connection);
+        return now;
+    }
     if (now >= client->active + SK_MQTT_IDLE_AFTER) {
         sk_mqtt_outbox_shrink(&connection->outbox);
         sk_mqtt_inbound_shrink(connection);

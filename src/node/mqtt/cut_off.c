@@ -3,6 +3,8 @@
 #include "base/level.h"
 #include "node/members/wall.h"
 #include "node/mqtt/added.h"
+#include "node/mqtt/connection.h"
+#include "node/mqtt/items.h"
 #include "node/mqtt/merged.h"
 #include "node/mqtt/owner.h"
 #include "node/mqtt/publish.h"
@@ -85,4 +87,28 @@ void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
         sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will))
         publish_will(connection, will);
     sk_buffer_deinit(&connection->will);
+}
+
+// A message that one link has had ahead of the others is still to be taken (links.h).
+void sk_mqtt_cut_off_close_if_answered(sk_mqtt_connection *connection)
+{
+    const sk_broker *broker = connection->broker;
+    if (!sk_mqtt_cut_off_is_ending(connection)) return;
+    bool pending = connection->last_write || connection->links.written_ahead;
+    if (!pending || broker->env->now >= broker->attached_at + 2 * broker->env->config.request_timeout)
+        sk_mqtt_close(connection, SK_MQTT_SERVER_BUSY, NULL);
+}
+
+void sk_mqtt_cut_off_end_all(sk_broker *broker)
+{
+    for (sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
+        sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
+        sk_mqtt_cut_off_close_if_answered(connection);
+        if (!sk_mqtt_cut_off_is_ending(connection)) continue;
+        sk_mqtt_items_abandon(connection);
+        sk_list_remove(&connection->sending);
+        sk_mqtt_subscriber_remove_all(connection);
+        if (connection->reader) sk_mqtt_reader_close(connection);
+        broker->sweep_at = broker->env->now;
+    }
 }

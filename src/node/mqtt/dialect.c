@@ -4,6 +4,7 @@
 #include "node/mqtt/budget.h"
 #include "node/mqtt/connect.h"
 #include "node/mqtt/connection.h"
+#include "node/mqtt/cut_off.h"
 #include "node/mqtt/limits.h"
 #include "node/mqtt/outbox.h"
 #include "node/mqtt/publish.h"
@@ -99,6 +100,7 @@ static bool on_frame(sk_mqtt_connection *connection, const sk_mqtt_frame *frame,
 {
     bool first = connection->phase == SK_MQTT_NEW;
     if (!first && connection->phase != SK_MQTT_OPEN) return false;
+    if (sk_mqtt_cut_off_is_ending(connection) && !connection->links.written_ahead) return false;
     if (!sk_mqtt_budget_admits(connection, frame)) return false;
     sk_client *client = connection->client;
     sk_mqtt_bill before = sk_mqtt_bill_begin(connection->broker);

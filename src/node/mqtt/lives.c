@@ -2,6 +2,7 @@
 
 #include "node/members/level.h"
 #include "node/mqtt/connect.h"
+#include "node/mqtt/cut_off.h"
 #include "node/mqtt/deliver.h"
 #include "node/mqtt/lanes.h"
 #include "node/mqtt/peers.h"
@@ -97,10 +98,10 @@ void sk_mqtt_on_attached(sk_broker *broker, uint64_t life, uint64_t token)
         add_listed(broker, life, life + 1);
         sk_mqtt_overlay_save(broker, true);
     } else if (token && token == broker->token) {
-        sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
         broker->life = life;
         broker->given_up = 0;
         broker->attached_at = broker->led_at = broker->env->now;
+        sk_mqtt_cut_off_end_all(broker);
         add_listed(broker, 0, life);
         sk_mqtt_overlay_save(broker, false);
         sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"serving MQTT\" other_nodes=%zu", broker->peer_count);
