@@ -170,6 +170,7 @@ def tenants_with_one_filter_have_two_queues(site):
     expect(quiet.payloads(1), ["once"])
     quiet.unsubscribe("t/#")
     site.call(3, "MQTT", "KICK", "busy", "FORGET")
+    expect(site.call(3, "MQTT", "CLIENTS", "busy"), [])  # a read, so that this node has applied both
     publisher = site.connect(3, "")
     before = site.figures(3)["messages_logged_total"]
     publisher.publish("t/busy/5", "")
