@@ -41,6 +41,7 @@ def audited(site, admin, marks=iter(range(1000))):
     """All records of node 1 so far."""
     mark = f"mark{next(marks)}."
     admin.call("ACL", "GETUSER", mark)
+
     def records():
         text = "".join(path.read_text() for path in sorted(pathlib.Path(site.path(1, "audit")).glob("*")))
         return mark in text and [line for line in text.splitlines() if "getuser mark" not in line]
@@ -137,6 +138,7 @@ def changes_are_audited(site, admin):
 
 def polling_is_not(site, admin):
     admin.call("ACL", "SETUSER", "viewer", "on", ">word", "+@status")
+
     def poll():
         before = len(audited(site, admin))
         for _ in range(5):

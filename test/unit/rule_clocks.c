@@ -97,9 +97,11 @@ static void a_devices_clock_is_wrong(void **state)
         int64_t error = i % 2 ? errors[i / 2] : 0;
         readings(8, error, 20);
         readings(8, error, 95);
-        EVENTS(strcat(wanted, "f"));
+        wanted[2 * i] = 'f';
+        EVENTS(wanted);
         readings(8, error, 20);
-        EVENTS(strcat(wanted, "r"));
+        wanted[2 * i + 1] = 'r';
+        EVENTS(wanted);
     }
 }
 
@@ -212,7 +214,7 @@ static void an_alarm_is_json_whatever_the_key(void **state)
     assert_non_null(strstr(say("XRANGE heard - +"), "\"series\":\"k\xc3\xbc\\\\xff\\\\xc3\""));
 }
 
-#define TEST(name, options) {#name " " options, name, site_open, site_close, (void *)(uintptr_t)options}
+#define TEST(name, options) {#name " " options, name, site_open, site_close, (void *)(uintptr_t)(options)}
 #define WINDOWS             "WINDOW 2000 AGGREGATION avg ABOVE 90"
 
 int main(void)

@@ -10,6 +10,7 @@
 #ifndef SK_NODE_MQTT_LINK_QUEUE_H
 #define SK_NODE_MQTT_LINK_QUEUE_H
 
+#include "node/mqtt/link_space.h"
 #include "node/mqtt/writes.h"
 
 typedef struct sk_mqtt_link_order {
@@ -21,11 +22,6 @@ typedef struct sk_mqtt_link_order {
     bool owed, admitted;
     bool pauses; // the connection's input until it is done
 } sk_mqtt_link_order;
-
-// The space of a link's key or name, and the size of its prefix. NULL: it is not open.
-sk_space *sk_mqtt_link_space(const sk_broker *broker, sk_mqtt_route_name link, size_t *prefix_size);
-sk_keyspace *sk_mqtt_link_copy(const sk_space *space); // this node's, of an ordered space; else NULL
-bool sk_mqtt_takes_link_entries(const sk_space *space);
 
 void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_order *order);
 void sk_mqtt_link_queues_hurry(sk_broker *broker);                    // what is gathered goes now

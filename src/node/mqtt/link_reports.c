@@ -4,7 +4,7 @@
 #include "base/words.h"
 #include "node/members/wall.h"
 #include "node/mqtt/lanes.h"
-#include "node/mqtt/link_queue.h"
+#include "node/mqtt/link_space.h"
 #include "redis/mqtt/link_write.h"
 
 enum { REPORTS_MAX = 256 * SK_LINK_NEWS_KINDS }; // for as many links as there can be

@@ -5,8 +5,9 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "node/env/audit.h"
+#include "node/users/recorded_login.h"
 
-enum { ARGUMENT_SIZE_MAX = 160, TEXT_SIZE_MAX = 1200, LOGINS_MAX = 128, SIGNED_AT = 5 };
+enum { ARGUMENT_SIZE_MAX = 160, TEXT_SIZE_MAX = 1200, SIGNED_AT = 5 };
 
 static const sk_ns login_interval = 3600 * SK_S;
 
@@ -100,21 +101,15 @@ void sk_audited_script_call(const sk_users *users, uint32_t user, sk_node_id ori
 
 // ---- Logins ----
 
-struct sk_recorded_login {
-    uint64_t hash;
-    uint32_t user;
-    sk_ns until; // 0: the place is free
-};
-
 void sk_audited_login(sk_users *users, uint32_t user, const char *address, const char *how)
 {
     const sk_env *env = users->env;
     if (!env->config.audit) return;
-    if (!users->logins) users->logins = sk_alloc_zeroed(LOGINS_MAX * sizeof *users->logins);
+    if (!users->logins) users->logins = sk_alloc_zeroed(SK_RECORDED_LOGINS * sizeof *users->logins);
     sk_slice host = sk_refused_host(address);
     uint64_t hash = sk_hash64(sk_hash64(users->table.version, host.data, host.size), how, strlen(how));
     struct sk_recorded_login *oldest = users->logins;
-    for (struct sk_recorded_login *one = users->logins; one < users->logins + LOGINS_MAX; one++) {
+    for (struct sk_recorded_login *one = users->logins; one < users->logins + SK_RECORDED_LOGINS; one++) {
         if (one->hash == hash && one->user == user && env->now < one->until) return;
         if (one->until < oldest->until) oldest = one;
     }
@@ -127,12 +122,4 @@ void sk_audited_login(sk_users *users, uint32_t user, const char *address, const
                                     .position = *users->position,
                                     .routine = true});
     if (env->config.audit->lost == lost) *oldest = (struct sk_recorded_login){hash, user, env->now + login_interval};
-}
-
-void sk_audited_wrong_password(sk_users *users, const char *user)
-{
-    const sk_user *found = sk_user_by_name(&users->table, sk_slice_text(user));
-    for (size_t i = 0; found && users->logins && i < LOGINS_MAX; i++) {
-        if (users->logins[i].user == found->id) users->logins[i].until = 0;
-    }
 }

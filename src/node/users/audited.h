@@ -14,6 +14,5 @@ void sk_audited_script_call(const sk_users *users, uint32_t user, sk_node_id ori
 // Dashboards, scrapers and devices log in again and again. So a login is recorded unless the same user has logged in
 // from the same host in the same way within the hour, with no change of the users and no wrong password since.
 void sk_audited_login(sk_users *users, uint32_t user, const char *address, const char *how);
-void sk_audited_wrong_password(sk_users *users, const char *user);
 
 #endif

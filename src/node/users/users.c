@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "node/env/audit.h"
-#include "node/users/audited.h"
+#include "node/users/recorded_login.h"
 
 enum { COMPARED_MAX = 10 }; // of the latest refusals, for one that is equal
 
@@ -142,7 +142,8 @@ void sk_users_log_refusal(sk_users *users, const char *user, const sk_denial *de
                                                   .why = login ? "wrong user or password" : "its user lacks this right",
                                                   .unproven = login,
                                                   .unrationed = true});
-    if (login) sk_audited_wrong_password(users, user); // and each guess is recorded
+    const sk_user *guessed = login ? sk_user_by_name(&users->table, sk_slice_text(user)) : NULL;
+    if (guessed) sk_recorded_logins_forget(users->logins, guessed->id); // and each guess is recorded
     else if (!count) return;
     if (count > 1) snprintf(what + used, sizeof what - (size_t)used, " (count %" PRIu64 ")", count);
     sk_audit(users->env, &(sk_audit_event){.event = login ? "login" : "denied",

@@ -631,8 +631,7 @@ void sk_run_mqtt_help(sk_command_call *call)
         "     [FIELD <path> [AS <name>]]... [SKIP <path>]... [TAG <label> <path>]... [LABELS <name> ...]",
         "    Further options of a link to series: when it writes, which fields it takes, and how it names them.",
         "LINKINFO",
-        "    Returns each link's state, and the messages that it could not store, read or time: how many, the last, "
-        "why.",
+        "    Returns each link's state, and how many messages it could not store, read or time, and why.",
     };
     enum { LEVEL_3_LINES = 21 }; // these never change
     sk_reply_lines(&call->reply, lines, answers_as_level_3(call) ? LEVEL_3_LINES : sizeof lines / sizeof lines[0]);
