@@ -60,12 +60,14 @@ static void release_answers(sk_broker *broker)
 
 // ---- Sending to other spaces ----
 
+enum sender_state { IDLE, WRITING, REMOVING };
+
 // Of one queue. It has one request under way at a time.
 typedef struct sender {
     sk_list link;
     uint32_t queue;
     sk_future future;
-    enum { IDLE, WRITING, REMOVING } doing;
+    enum sender_state doing;
     bool singly;         // it is writing one command, not an entry
     sk_buffer sequences; // of those writes
     uint64_t done_to;
@@ -146,7 +148,7 @@ static void take_replies(sk_broker *broker, sender *one)
     pause_after(broker, one, went_well);
 }
 
-static void submit(sender *one, sk_space *space, int doing, sk_slice command)
+static void submit(sender *one, sk_space *space, enum sender_state doing, sk_slice command)
 {
     one->doing = doing;
     one->future.remote = doing == WRITING;

@@ -146,6 +146,7 @@ void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
     clock->leading = leads;
     if (!leads) return;
     clock->heard_epoch = epoch;
+    clock->inherited = last_offset(clock);
     clock->proposed_ms = clock->applied_ms;
     clock->advancing = clock->entry_wanted = false;
     clock->look_again = 0;
@@ -166,8 +167,9 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
     *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.earliest_ms) - (int64_t)clock_ms,
                             wall.agreed ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
     // A clock that is far behind what a majority has logged is wrong, if another clock is not.
-    bool is_behind = !wall.agreed && last.source == SK_OFFSET_AGREED && out->ms < last.ms - SK_WALL_APART_MS;
-    if (is_behind && (int64_t)clock_ms + last.ms <= (int64_t)wall.most_ms) out->ms = last.ms;
+    int64_t floor = clock->inherited.ms, latest = (int64_t)wall.most_ms - (int64_t)clock_ms;
+    bool is_behind = !wall.agreed && clock->inherited.source == SK_OFFSET_AGREED && out->ms < floor - SK_WALL_APART_MS;
+    if (is_behind && floor <= latest + SK_WALL_APART_MS) out->ms = floor < latest ? floor : latest;
     int64_t more = out->ms - last.ms;
     if (clock->astray) return true;
     if (last.source == SK_OFFSET_AGREED && out->source == SK_OFFSET_ALONE) return false;
