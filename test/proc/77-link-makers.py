@@ -58,6 +58,7 @@ def main():
         expect(stored(site, sensor), [2, 1, 2])
 
         call_as(site, "boss", ("MQTT", "LINK", *LINKS[1]))
+        becomes(site, *["ok"] * 4)
         check(not is_troubled(site), "all links run")
         site.call(1, "ACL", "DELUSER", "ann", "boss")
         site.call(1, "ACL", "SETUSER", "ann", *RIGHTS)

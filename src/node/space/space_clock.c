@@ -65,6 +65,15 @@ static sk_wall_offset last_offset(const sk_space_clock *clock)
     return count ? ((const logged_offset *)sk_ring_at(&clock->offsets, count - 1))->offset : clock->offset;
 }
 
+static sk_wall_offset last_agreed(const sk_space_clock *clock)
+{
+    for (size_t i = clock->offsets.count; i-- > 0;) {
+        sk_wall_offset offset = ((const logged_offset *)sk_ring_at(&clock->offsets, i))->offset;
+        if (offset.source == SK_OFFSET_AGREED) return offset;
+    }
+    return clock->offset.source == SK_OFFSET_AGREED ? clock->offset : clock->agreed;
+}
+
 static void forget_offsets_from(sk_space_clock *clock, uint64_t position)
 {
     for (size_t count; (count = clock->offsets.count) > 0; sk_ring_pop_back(&clock->offsets, 1)) {
@@ -116,6 +125,7 @@ void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_rec
 void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epoch, const sk_envelope *envelope)
 {
     if (envelope->clock_ms > clock->applied_ms) clock->applied_ms = envelope->clock_ms;
+    if (clock->offset.source == SK_OFFSET_AGREED) clock->agreed = clock->offset;
     if (envelope->flags & SK_ENVELOPE_OFFSET) clock->offset = offset_of(envelope);
     forget_offsets_to(clock, position);
     tell_members(clock);
@@ -146,7 +156,6 @@ void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
     clock->leading = leads;
     if (!leads) return;
     clock->heard_epoch = epoch;
-    clock->inherited = last_offset(clock);
     clock->proposed_ms = clock->applied_ms;
     clock->advancing = clock->entry_wanted = false;
     clock->look_again = 0;
@@ -167,8 +176,9 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
     *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.earliest_ms) - (int64_t)clock_ms,
                             wall.agreed ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
     // A clock that is far behind what a majority has logged is wrong, if another clock is not.
-    int64_t floor = clock->inherited.ms, latest = (int64_t)wall.most_ms - (int64_t)clock_ms;
-    bool is_behind = !wall.agreed && clock->inherited.source == SK_OFFSET_AGREED && out->ms < floor - SK_WALL_APART_MS;
+    sk_wall_offset agreed = last_agreed(clock);
+    int64_t floor = agreed.ms, latest = (int64_t)wall.most_ms - (int64_t)clock_ms;
+    bool is_behind = !wall.agreed && agreed.source == SK_OFFSET_AGREED && out->ms < floor - SK_WALL_APART_MS;
     if (is_behind && floor <= latest + SK_WALL_APART_MS) out->ms = floor < latest ? floor : latest;
     int64_t more = out->ms - last.ms;
     if (clock->astray) return true;

@@ -40,15 +40,15 @@ typedef struct sk_space_clock {
     uint64_t applied_ms;
     sk_wall_offset offset;
 
-    uint64_t heard_epoch;     // the epoch of the leader whose count we follow,
-    uint64_t heard_ms;        // its latest count,
-    sk_ns heard_at;           // and when
-    bool leading;             // it is our own
-    bool whole;               // our count matches the committed offset, so no outage is missing
-    bool astray;              // it may match no offset in the log, so our next entry must carry one
-    sk_wall_offset inherited; // the log's last, when we were elected
-    sk_ring offsets;          // logged but not yet applied, by position
-    sk_ring told;             // when each peer was last sent our count; no entry: not on this link
+    uint64_t heard_epoch;  // the epoch of the leader whose count we follow,
+    uint64_t heard_ms;     // its latest count,
+    sk_ns heard_at;        // and when
+    bool leading;          // it is our own
+    bool whole;            // our count matches the committed offset, so no outage is missing
+    bool astray;           // it may match no offset in the log, so our next entry must carry one
+    sk_wall_offset agreed; // the last applied offset of a majority; in no snapshot
+    sk_ring offsets;       // logged but not yet applied, by position
+    sk_ring told;          // when each peer was last sent our count; no entry: not on this link
 
     // While we lead.
     uint64_t proposed_ms;    // the greatest time put into an entry in this term
