@@ -7,8 +7,8 @@
 //   3. After healing, every mergeable replica has every acknowledged sample, unless the node that took it may have lost
 //      it with its disk.
 #include "node/command/command.h"
-#include "redis/mergespace/slices.h"
-#include "redis/series/text.h"
+#include "site/series/state/slices.h"
+#include "site/series/format/text.h"
 #include "sim/invariants/merging.h"
 #include "sim/roles/role.h"
 

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "redis/keyspace/data.h"
-#include "redis/series/room.h"
+#include "site/series/state/room.h"
 #include "resp/number.h"
 #include "redis/table.h"
 

@@ -2,9 +2,9 @@
 // also taken as samples, which must come back from their chunk bit for bit.
 #include "base/assert.h"
 #include "redis/keyspace/data.h"
-#include "redis/series/batch.h"
-#include "redis/series/payload.h"
-#include "redis/series/text.h"
+#include "site/series/format/batch.h"
+#include "site/series/state/payload.h"
+#include "site/series/format/text.h"
 #include "test/support/fuzz.h"
 
 static size_t round_trip(const sk_sample *samples, size_t count, uint8_t chunk[SK_CHUNK_SIZE_MAX])

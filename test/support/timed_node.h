@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include "redis/series/batch.h"
+#include "site/series/format/batch.h"
 #include "test/support/one_node.h"
 
 #define MINUTE ((int64_t)60 * 1000)

@@ -11,8 +11,8 @@
 #include "redis/mqtt/apply.h"
 #include "redis/mqtt/link_entry.h"
 #include "redis/mqtt/link_pack.h"
-#include "redis/series/free_time.h"
-#include "redis/series/series.h"
+#include "site/series/state/free_time.h"
+#include "site/series/state/series.h"
 
 #define NOW_MS ((uint64_t)1700000000000)
 

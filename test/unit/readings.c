@@ -10,7 +10,7 @@
 #include "base/time_zone.h"
 #include "base/words.h"
 #include "redis/mqtt/readings.h"
-#include "redis/series/batch.h"
+#include "site/series/format/batch.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"
 

@@ -11,9 +11,9 @@
 #include "base/hash.h"
 #include "base/prng.h"
 #include "redis/mergespace/data.h"
-#include "redis/mergespace/slices.h"
-#include "redis/series/batch.h"
-#include "redis/series/write.h"
+#include "site/series/state/slices.h"
+#include "site/series/format/batch.h"
+#include "site/series/state/write.h"
 #include "test/support/driver.h"
 #include "test/support/mergespaces.h"
 

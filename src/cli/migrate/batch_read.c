@@ -7,7 +7,7 @@
 #include "cli/migrate/batch.h"
 #include "cli/migrate/series.h"
 #include "rdb/write.h"
-#include "redis/series/payload.h"
+#include "site/series/state/payload.h"
 
 enum { PAGE_COUNT = 1000, ID_TEXT_SIZE = 48 };
 

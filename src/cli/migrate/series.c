@@ -6,9 +6,9 @@
 #include "rdb/read.h"
 #include "rdb/write.h"
 #include "redis/command.h"
-#include "redis/series/batch.h"
-#include "redis/series/labels.h"
-#include "redis/series/text.h"
+#include "site/series/format/batch.h"
+#include "site/series/format/labels.h"
+#include "site/series/format/text.h"
 
 enum series_part { PART_OPTIONS, PART_SAMPLES, PART_FEEDS, PART_FED };
 enum { MODULE_END = 0, MODULE_STRING = 5, FOOTER_VERSION = 9 };

@@ -2,7 +2,7 @@
 // module called skein-tsr, which Redis cannot load. It is a list of strings, each with a first byte that says what it is:
 //
 //     OPTIONS   the arguments of TS.CREATE behind the key, encoded as a command
-//     SAMPLES   a chunk (data/samples.h)
+//     SAMPLES   a chunk (site/series/format/samples.h)
 //     FEEDS     a downsampling rule to another series; FED: one from another. How many bytes of this key's end to
 //               replace, and by what, so that the rule follows a changed prefix; then aggregator, duration, alignment
 #ifndef SK_CLI_MIGRATE_SERIES_H

@@ -9,7 +9,7 @@
 #include "cli/series/series.h"
 #include "cli/series/zones.h"
 #include "cli/terminal.h"
-#include "redis/series/text.h"
+#include "site/series/format/text.h"
 #include "wire/codec.h"
 
 enum { PAGE_SAMPLES = 5000, KEYS_MAX = SK_CSV_CELLS_MAX - 1 };

@@ -12,7 +12,7 @@
 #include "cli/series/times.h"
 #include "cli/series/values.h"
 #include "client/text_file.h"
-#include "redis/series/batch.h"
+#include "site/series/format/batch.h"
 
 enum { FILE_SIZE_MAX = 1 << 30, PENDING_MAX = 256 * 1024, DAY_MS = 24 * 3600 * 1000 };
 

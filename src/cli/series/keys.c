@@ -5,8 +5,8 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "cli/series/layout.h"
-#include "redis/series/batcher.h"
-#include "redis/series/labels.h"
+#include "site/series/format/batcher.h"
+#include "site/series/format/labels.h"
 
 // Names differ by case and blanks from one copy of a file to the next, so those do not count.
 static void append_column_name(const sk_sheet *sheet, size_t column, sk_buffer *key)

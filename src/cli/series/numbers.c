@@ -3,7 +3,7 @@
 #include <ctype.h>
 
 #include "base/text.h"
-#include "redis/series/text.h"
+#include "site/series/format/text.h"
 
 enum { NUMBER_SIZE_MAX = 400 };
 

@@ -8,7 +8,7 @@
 
 #include "cli/series/dates.h"
 #include "cli/series/zones.h"
-#include "redis/series/text.h"
+#include "site/series/format/text.h"
 
 enum { CALL_TIMEOUT_S = 60 };
 

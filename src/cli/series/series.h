@@ -3,7 +3,7 @@
 #define SK_CLI_SERIES_SERIES_H
 
 #include "cli/cli.h"
-#include "data/samples.h"
+#include "site/series/format/samples.h"
 
 typedef struct sk_series_session {
     const sk_arguments *arguments;

@@ -4,7 +4,7 @@
 #include "eval/rules/step.h"
 #include "redis/family/stream_call.h"
 #include "redis/keyspace/feed.h"
-#include "redis/series/query.h"
+#include "site/series/state/query.h"
 
 enum { SWEPT_ROWS = 4096 };
 #define ORDER_WORD " "

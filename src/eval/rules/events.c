@@ -5,7 +5,7 @@
 #include "base/words.h"
 #include "eval/rules/rights.h"
 #include "redis/ruleset/labels.h"
-#include "redis/series/text.h"
+#include "site/series/format/text.h"
 
 enum { RULE = 1, KIND = 3, SERIES = 5, TIME = 7, VALUE = 9, FIELDS = 10 };
 

@@ -2,7 +2,7 @@
 #include "eval/rules/step.h"
 #include "redis/ruleset/arrivals.h"
 #include "redis/ruleset/labels.h"
-#include "redis/series/index.h"
+#include "site/series/state/index.h"
 
 enum { WINDOW_SAMPLES_MAX = 1000 * 1000, VISIT_WORK = 8 };
 

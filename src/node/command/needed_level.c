@@ -4,7 +4,7 @@
 #include "node/command/family.h"
 #include "redis/mqtt/link_options.h"
 #include "redis/ruleset/definition.h"
-#include "redis/series/payload.h"
+#include "site/series/state/payload.h"
 
 // Old programs would not know the new space's protocol.
 static bool creates_newer_space(const sk_command *row, const sk_request *request)

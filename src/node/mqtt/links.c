@@ -11,7 +11,7 @@
 #include "redis/mqtt/readings.h"
 #include "redis/mqtt/waiting.h"
 #include "redis/request.h"
-#include "redis/series/series.h"
+#include "site/series/state/series.h"
 
 enum { HELD_MAX = 8, HELD_MS_MAX = 500 }; // some clients send again after a second
 enum { PACES = 4096, AHEAD_MS_MAX = 1000 };

@@ -12,7 +12,7 @@
 // bounds, a node has no more under way than its share of the room that is left. Where it has no copy it cannot know;
 // but once a write has failed, the next message goes to that link alone before it goes anywhere else.
 //
-// A series takes one sample a millisecond (redis/series/free_time.h). A publisher whose readings have run a second
+// A series takes one sample a millisecond (site/series/state/free_time.h). A publisher whose readings have run a second
 // ahead of the clock is read more slowly.
 #ifndef SK_NODE_MQTT_LINKS_H
 #define SK_NODE_MQTT_LINKS_H

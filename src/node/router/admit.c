@@ -13,7 +13,7 @@
 #include "base/assert.h"
 #include "node/members/level.h"
 #include "node/client/rights.h"
-#include "node/router/series.h"
+#include "site/series/node/search.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 

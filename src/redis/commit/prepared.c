@@ -4,7 +4,7 @@
 #include "redis/commit/footprint.h"
 #include "redis/keyspace/admit.h"
 #include "redis/notice.h"
-#include "redis/series/write.h"
+#include "site/series/state/write.h"
 
 typedef struct part_name {
     uint8_t bytes[SK_COMMIT_ID_SIZE + 1];

@@ -9,8 +9,8 @@
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
 #include "redis/pack.h"
-#include "redis/series/payload.h"
-#include "redis/series/record.h"
+#include "site/series/state/payload.h"
+#include "site/series/state/record.h"
 #include "redis/table.h"
 
 typedef struct dump {

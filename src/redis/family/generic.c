@@ -4,7 +4,7 @@
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/packed.h"
-#include "redis/series/write.h"
+#include "site/series/state/write.h"
 #include "resp/number.h"
 #include "redis/table.h"
 

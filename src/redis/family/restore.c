@@ -5,8 +5,8 @@
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
-#include "redis/series/payload.h"
-#include "redis/series/record.h"
+#include "site/series/state/payload.h"
+#include "site/series/state/record.h"
 #include "redis/table.h"
 
 typedef struct restored_value {

@@ -2,7 +2,7 @@
 #include "base/words.h"
 #include "redis/arguments.h"
 #include "redis/ruleset/track.h"
-#include "redis/series/text.h"
+#include "site/series/format/text.h"
 #include "redis/table.h"
 
 enum { ALARMS_LISTED = 1000, INFO_PAIRS = 31 };

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "redis/family/stream_call.h"
 #include "redis/keyspace/feed.h"
-#include "redis/series/labels.h"
+#include "site/series/format/labels.h"
 #include "redis/table.h"
 #include "redis/uplink/series.h"
 #include "redis/uplink/source.h"

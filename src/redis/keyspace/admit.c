@@ -3,7 +3,7 @@
 #include "redis/keyspace/lock.h"
 #include "redis/keyspace/watch.h"
 #include "redis/request.h"
-#include "redis/series/room.h"
+#include "site/series/state/room.h"
 
 static bool watches_hold(sk_keyspace *keyspace, sk_transaction *transaction)
 {

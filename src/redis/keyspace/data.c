@@ -8,8 +8,8 @@
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
 #include "redis/ruleset/watch.h"
-#include "redis/series/events.h"
-#include "redis/series/record.h"
+#include "site/series/state/events.h"
+#include "site/series/state/record.h"
 #include "redis/uplink/watch.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.

@@ -16,7 +16,7 @@
 #include "redis/keyspace/expiry.h"
 #include "redis/keyspace/keyspace.h"
 #include "redis/keyspace/metadata.h"
-#include "redis/series/index.h"
+#include "site/series/state/index.h"
 
 // A tag: the type in the low four bits, the form of a string in the others. The form only answers OBJECT ENCODING as
 // Redis would.

@@ -9,7 +9,7 @@
 #include "redis/keyspace/stream.h"
 #include "resp/number.h"
 #include "redis/keyspace/zset.h"
-#include "redis/series/record.h"
+#include "site/series/state/record.h"
 
 // In the logical size, beyond an element's own bytes: about what the tree really needs.
 enum { BRANCH_OVERHEAD = 96, ELEMENT_OVERHEAD = 12 };

@@ -9,7 +9,7 @@
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
 #include "redis/pack.h"
-#include "redis/series/record.h"
+#include "site/series/state/record.h"
 #include "wire/codec.h"
 
 static const uint8_t magic[7] = {'S', 'K', 'K', 'E', 'Y', 'S', 0};

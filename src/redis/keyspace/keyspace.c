@@ -20,7 +20,7 @@
 #include "resp/number.h"
 #include "redis/request.h"
 #include "redis/ruleset/definition.h"
-#include "redis/series/write.h"
+#include "site/series/state/write.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 #include "redis/uplink/table.h"

@@ -7,7 +7,7 @@
 #include "redis/keyspace/eviction.h"
 #include "redis/listing.h"
 #include "redis/notice.h"
-#include "redis/series/batch.h"
+#include "site/series/format/batch.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 #include "resp/number.h"

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
-#include "redis/mergespace/slices.h"
+#include "site/series/state/slices.h"
 #include "redis/request.h"
 
 enum { SCRATCH_KEPT_MAX = 64 * 1024, CLEARED_PER_CALL = 256 };

@@ -3,7 +3,7 @@
 #define SK_REDIS_MQTT_LINK_WRITE_H
 
 #include "redis/mqtt/link_health.h"
-#include "redis/series/batch.h"
+#include "site/series/format/batch.h"
 
 typedef struct sk_link_write {
     sk_mqtt_route_name link; // its row

@@ -8,8 +8,8 @@
 #include "mqtt/topic.h"
 #include "redis/mqtt/field_path.h"
 #include "redis/mqtt/payload.h"
-#include "redis/series/batcher.h"
-#include "redis/series/text.h"
+#include "site/series/format/batcher.h"
+#include "site/series/format/text.h"
 #include "resp/number.h"
 
 enum { KEY_SIZE_MAX = 1024, LABELS_MAX = SK_LINK_WILDCARDS_MAX + SK_LINK_TAGS_MAX + SK_FIELD_DEPTH_MAX };

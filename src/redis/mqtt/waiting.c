@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
-#include "redis/series/free_time.h"
+#include "site/series/state/free_time.h"
 
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
 enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these

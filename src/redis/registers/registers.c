@@ -8,7 +8,7 @@
 #include "redis/keyspace/image.h"
 #include "redis/registers/unpacked.h"
 #include "redis/registers/value.h"
-#include "redis/series/payload.h"
+#include "site/series/state/payload.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 

@@ -14,7 +14,7 @@
 #define SK_REDIS_RULESET_ARRIVALS_H
 
 #include "redis/ruleset/progress.h"
-#include "redis/series/events.h"
+#include "site/series/state/events.h"
 
 // For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event);

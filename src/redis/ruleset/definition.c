@@ -5,7 +5,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/keyspace/feed.h"
-#include "redis/series/text.h"
+#include "site/series/format/text.h"
 #include "resp/number.h"
 #include "wire/codec.h"
 

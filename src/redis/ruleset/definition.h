@@ -4,8 +4,8 @@
 
 #include "redis/request.h"
 #include "redis/ruleset/table.h"
-#include "redis/series/aggregate.h"
-#include "redis/series/labels.h"
+#include "site/series/state/aggregate.h"
+#include "site/series/format/labels.h"
 
 enum { SK_RULES_MAX = 64, SK_RULE_NAME_MAX = 64, SK_RULE_TEXTS_MAX = 4096 };
 

@@ -2,7 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/words.h"
-#include "redis/series/record.h"
+#include "site/series/state/record.h"
 
 enum { WITH_ID = 'r', HEAD_SIZE_MAX = 2 + 3 * 8 };
 

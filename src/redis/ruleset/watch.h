@@ -3,7 +3,7 @@
 #define SK_REDIS_RULESET_WATCH_H
 
 #include "redis/ruleset/table.h"
-#include "redis/series/events.h"
+#include "site/series/state/events.h"
 
 void sk_rules_series_event(sk_keyspace *keyspace, const sk_series_event *event);
 void sk_rules_key_leaves(sk_keyspace *keyspace, sk_slice key, const sk_value *value); // of any type; it is still there

@@ -14,8 +14,8 @@
 
 #include "base/hash.h"
 #include "redis/arguments.h"
-#include "redis/series/index.h"
-#include "redis/series/text.h"
+#include "site/series/state/index.h"
+#include "site/series/format/text.h"
 #include "redis/uplink/source.h"
 #include "wire/codec.h"
 

@@ -2,7 +2,7 @@
 #ifndef SK_REDIS_UPLINK_SERIES_H
 #define SK_REDIS_UPLINK_SERIES_H
 
-#include "redis/series/events.h"
+#include "site/series/state/events.h"
 #include "redis/uplink/table.h"
 
 const char *sk_uplink_filter_error(const sk_uplink *uplink); // NULL: its source is a good filter

@@ -1,0 +1,128 @@
+#include "site/series/format/batch.h"
+
+#include "base/assert.h"
+
+enum { FLAG_LABELS_IN_KEY = 1, FLAG_TIMING = 2, FLAG_CHANGED = 4, FLAG_HISTORY = 0x40 };
+enum { TIMING_REPEATABLE = 0x80 };
+enum { PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
+
+// The quotient of two exact doubles is rounded alike on every processor.
+static double decimal_of(uint64_t code)
+{
+    static const double powers[] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7};
+    return (double)(int64_t)sk_unzigzag(code >> 3) / powers[code & 7];
+}
+
+// Batches fill the log, in memory and on flash, and most sensors give short decimals.
+static uint64_t code_of(double value)
+{
+    if (!(value > -1e9 && value < 1e9)) return NO_DECIMAL;
+    int64_t digits = (int64_t)(value * 1e6 + (value < 0 ? -0.5 : 0.5));
+    uint64_t places = PLACES_MAX;
+    for (; places && digits % 10 == 0; places--) digits /= 10;
+    uint64_t code = sk_zigzag((uint64_t)digits) << 3 | places;
+    return sk_bits_of(decimal_of(code)) == sk_bits_of(value) ? code : NO_DECIMAL;
+}
+
+// Nearly all steps and codes have at most three bytes, and a batch is read three times.
+static inline uint64_t read_short(sk_reader *reader)
+{
+    const uint8_t *at = reader->at;
+    size_t left = sk_reader_left(reader);
+    if (left > 0 && at[0] < 0x80) return *reader->at++;
+    if (left > 1 && at[1] < 0x80) {
+        reader->at += 2;
+        return (at[0] & 0x7fu) | (uint32_t)at[1] << 7;
+    }
+    if (left > 2 && at[2] < 0x80) {
+        reader->at += 3;
+        return (at[0] & 0x7fu) | (at[1] & 0x7fu) << 7 | (uint32_t)at[2] << 14;
+    }
+    sk_reader copy = *reader; // so that the caller's can stay in registers
+    uint64_t value = sk_read_varint(&copy);
+    *reader = copy;
+    return value;
+}
+
+static void write_flags(sk_buffer *out, uint8_t flags, sk_batch_timing timing)
+{
+    sk_write_u8(out, flags | (timing.step_ms ? FLAG_TIMING : 0));
+    if (timing.step_ms) sk_write_u8(out, timing.step_ms | (timing.repeatable ? TIMING_REPEATABLE : 0));
+}
+
+void sk_batch_copy_timed(sk_buffer *out, sk_slice batch, sk_batch_timing timing)
+{
+    SK_ASSERT(batch.size && !(batch.data[0] & FLAG_TIMING));
+    write_flags(out, batch.data[0], timing);
+    sk_buffer_append(out, batch.data + 1, batch.size - 1);
+}
+
+void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
+{
+    uint8_t flags = (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0);
+    write_flags(out, flags | (head->changed_ms ? FLAG_CHANGED : 0), head->timing);
+    sk_write_varint(out, head->retention_ms);
+    sk_write_sized(out, head->labels);
+    if (head->changed_ms) sk_write_varint(out, head->changed_ms);
+    if (head->changed_ms) sk_write_varint(out, head->former_retention_ms);
+}
+
+void sk_batch_add(sk_buffer *out, uint64_t before, sk_sample sample)
+{
+    uint64_t code = code_of(sample.value);
+    uint8_t *at = sk_buffer_reserve(out, SAMPLE_SIZE_MAX);
+    at = sk_put_varint(sk_put_varint(at, sk_zigzag(sample.time - before)), code);
+    if (code == NO_DECIMAL) at = sk_put_u64(at, sk_bits_of(sample.value));
+    out->size = (size_t)(at - out->data);
+}
+
+bool sk_batch_open(sk_batch *batch, sk_slice bytes)
+{
+    *batch = (sk_batch){.rest = sk_reader_make(bytes)};
+    uint8_t flags = sk_read_u8(&batch->rest);
+    batch->head.labels_in_key = flags & FLAG_LABELS_IN_KEY;
+    batch->head.is_history = flags & FLAG_HISTORY;
+    flags &= (uint8_t)~FLAG_HISTORY;
+    if (flags & FLAG_TIMING) {
+        uint8_t timing = sk_read_u8(&batch->rest);
+        batch->head.timing = (sk_batch_timing){timing & (TIMING_REPEATABLE - 1), timing & TIMING_REPEATABLE};
+        if (!batch->head.timing.step_ms) return false;
+        flags &= (uint8_t)~FLAG_TIMING;
+    }
+    batch->head.retention_ms = sk_read_varint(&batch->rest);
+    batch->head.labels = sk_read_sized(&batch->rest);
+    if (flags & FLAG_CHANGED) {
+        batch->head.changed_ms = sk_read_varint(&batch->rest);
+        batch->head.former_retention_ms = sk_read_varint(&batch->rest);
+        if (batch->head.changed_ms) flags ^= FLAG_CHANGED; // else it is malformed
+    }
+    sk_reader all = batch->rest;
+    for (uint64_t time = 0; sk_reader_left(&all); batch->count++) {
+        time += sk_unzigzag(read_short(&all));
+        size_t bits = read_short(&all) == NO_DECIMAL ? sizeof(double) : 0;
+        if (time > SK_TIME_MAX || all.bad || sk_reader_left(&all) < bits) return false;
+        all.at += bits;
+    }
+    return sk_reader_done(&all) && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
+}
+
+bool sk_batch_next(sk_batch *batch, sk_sample *out)
+{
+    if (!sk_reader_left(&batch->rest)) return false;
+    out->time = batch->time += sk_unzigzag(read_short(&batch->rest));
+    uint64_t code = read_short(&batch->rest);
+    out->value = code == NO_DECIMAL ? sk_double_of(sk_read_u64(&batch->rest)) : decimal_of(code);
+    if (out->time > SK_TIME_MAX) batch->rest.bad = true;
+    return !batch->rest.bad;
+}
+
+size_t sk_batches_samples(size_t argc, const sk_slice *argv)
+{
+    size_t count = 0;
+    for (size_t i = 2; i < argc && count <= SK_INGEST_SAMPLES; i += 2) {
+        sk_batch batch = {.count = argv[i].size / SAMPLE_SIZE_MAX};
+        if (batch.count <= SK_INGEST_SAMPLES) sk_batch_open(&batch, argv[i]);
+        count += batch.count ? batch.count : 1;
+    }
+    return count;
+}

@@ -1,0 +1,62 @@
+// The samples of one series as an argument of `TS.INGEST key batch [key batch ...]`, which writes many samples of many
+// series in one entry and parses no text. Absent series are created. A sample overwrites one with the same time,
+// unless Skein has chosen its time (free_time.h).
+//
+//     flags; its timing in a byte, if it has one; retention in a varint; the labels with their size; a change of
+//     retention in two varints, if it has one; then for each sample:
+//     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
+//     A value that is no such decimal has 7 there, and then its eight bytes
+//
+// The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
+// index, how many of its samples were refused, and the first error as a string.
+#ifndef SK_SITE_SERIES_FORMAT_BATCH_H
+#define SK_SITE_SERIES_FORMAT_BATCH_H
+
+#include "site/series/format/samples.h"
+#include "wire/codec.h"
+
+enum { SK_INGEST_SAMPLES = 5000 }; // a command with more runs in slices (keyspace/long_run.h), which costs more
+
+enum { SK_BATCH_STEP_MAX = 127 };
+
+// From level 4 on. Zeroed: the samples have brought their times.
+typedef struct sk_batch_timing {
+    uint8_t step_ms; // they are those of arrival, and move on by such steps where they are taken
+    bool repeatable; // in a mergeable space: a sample that is there already, with its time and value, is a repeat
+} sk_batch_timing;
+
+typedef struct sk_batch_head {
+    sk_batch_timing timing;
+    // What a series gets if it is new.
+    uint64_t retention_ms;
+    sk_slice labels;    // see labels.h
+    bool labels_in_key; // before these, those of sk_labels_of_key: they cost no room in the log
+
+    // Not for new series only, and from level 4 on.
+    bool is_history;                          // the samples are an import, of which rules make no events
+    uint64_t changed_ms, former_retention_ms; // when the retention of the batch's link was changed, and from what
+} sk_batch_head;
+
+// Whether a series that exists takes the batch's retention. It does so once, and not if it was given one of its own.
+static inline bool sk_batch_changes_retention(const sk_batch_head *head, uint64_t retention_ms, uint64_t newest_ms)
+{
+    return newest_ms < head->changed_ms && retention_ms == head->former_retention_ms;
+}
+
+void sk_batch_begin(sk_buffer *out, const sk_batch_head *head);
+void sk_batch_copy_timed(sk_buffer *out, sk_slice batch, sk_batch_timing timing); // a whole one that has no timing
+// `before`: the time of the batch's previous sample; 0 for the first.
+void sk_batch_add(sk_buffer *out, uint64_t before, sk_sample sample);
+
+typedef struct sk_batch {
+    sk_batch_head head;
+    size_t count;
+    sk_reader rest;
+    uint64_t time;
+} sk_batch;
+
+bool sk_batch_open(sk_batch *batch, sk_slice bytes); // false: some part of it is malformed
+bool sk_batch_next(sk_batch *batch, sk_sample *out);
+size_t sk_batches_samples(size_t argc, const sk_slice *argv); // of a TS.INGEST; stops counting beyond SK_INGEST_SAMPLES
+
+#endif

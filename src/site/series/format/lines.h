@@ -1,0 +1,25 @@
+// InfluxDB's line protocol. Each field is a sample of the series `measurement_field{tag=value,...}`.
+//
+//     measurement[,tag=value...] field=value[,field=value...] [time]
+//
+// A malformed line is left out whole. A field that no double can hold is left out alone, and so is one
+// whose key another measurement has just made, as `cpu usage_idle` after `cpu_usage idle`.
+#ifndef SK_SITE_SERIES_FORMAT_LINES_H
+#define SK_SITE_SERIES_FORMAT_LINES_H
+
+#include "site/series/format/intake.h"
+
+typedef struct sk_line_reader {
+    sk_slice rest;
+    uint64_t times, per; // a time's unit is times / per milliseconds
+    uint64_t now_ms;     // for lines without a time
+    bool keeps_untimed;  // such lines do not replace each other
+    char separator[5];   // between measurement and field; empty: _
+} sk_line_reader;
+
+bool sk_lines_set_separator(sk_line_reader *lines, sk_slice text); // False: it is too long, or unfit for a name
+bool sk_lines_set_precision(sk_line_reader *lines, sk_slice name); // empty: nanoseconds. False: it is unknown
+// Reads one slice, or until the batcher is full. False: the text is used up.
+bool sk_lines_read(sk_line_reader *lines, sk_intake *intake);
+
+#endif

@@ -1,0 +1,12 @@
+// Values of samples as text that reads back as the same number. NaN and the infinities are values too.
+#ifndef SK_SITE_SERIES_FORMAT_TEXT_H
+#define SK_SITE_SERIES_FORMAT_TEXT_H
+
+#include "base/bytes.h"
+
+enum { SK_SAMPLE_TEXT_MAX = 32 };
+
+size_t sk_sample_format(char text[SK_SAMPLE_TEXT_MAX], double value); // as few digits as do, terminated; the size
+bool sk_sample_parse(sk_slice text, double *out);
+
+#endif

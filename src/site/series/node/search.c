@@ -1,0 +1,203 @@
+#include "site/series/node/search.h"
+
+#include "base/alloc.h"
+#include "node/client/rights.h"
+#include "node/client/wait.h"
+#include "node/pending/query.h"
+#include "redis/commit/prepared.h"
+#include "site/series/state/slices.h"
+#include "site/series/state/answer.h"
+
+enum { BUDGET = 1000 };
+static const sk_ns look_again = 5 * SK_MS;
+
+typedef struct series_search {
+    sk_errand errand; // first
+    sk_series_answer_rights rights;
+    sk_spaces *spaces;
+    const sk_command *command;
+    sk_series_answer *answer;
+    sk_ns give_up_at;
+    uint32_t id;    // of the space that is being brought up to date; 0: none yet
+    uint64_t needs; // of its session reads
+    uint64_t since; // its clock when it had caught up; UINT64_MAX: not yet
+    uint32_t held[SK_SPACES_MAX];
+    size_t held_count, told;
+    bool found_all;
+} series_search;
+
+static bool covers(const sk_client *client, const sk_space *space)
+{
+    if (space->closing || space->status.remote || !(sk_keyspace_of(space->machine) || space->machine->mergeable))
+        return false;
+    return client->bound ? space->id == client->bound : space->id == SK_SPACE_DEFAULT || space->prefix.size;
+}
+
+static sk_space *next_space(const series_search *self, uint32_t after)
+{
+    for (size_t i = SK_SPACE_DEFAULT; i < self->spaces->count; i++) {
+        sk_space *space = self->spaces->list[i];
+        if (space->id > after && covers(self->errand.wait.client, space)) return space;
+    }
+    return NULL;
+}
+
+static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
+{
+    const series_search *self = SK_CONTAINER(rights, series_search, rights);
+    const sk_client *client = self->errand.wait.client;
+    sk_key_scope scope = sk_users_scope(client->all->users, self->held[store]);
+    return sk_acl_allows_found(sk_client_user(client), &scope, self->command, key);
+}
+
+// ---- Catching up ----
+
+static void begin_space(series_search *self, sk_space *space)
+{
+    const sk_client *client = self->errand.wait.client;
+    enum sk_reads_mode mode = client->read_mode == SK_READS_DEFAULT ? space->read_mode : client->read_mode;
+    bool session = mode == SK_READS_SESSION && !space->protocol->leaderless;
+    self->id = space->id;
+    self->needs = session ? sk_pending_session_needs(&sk_engine_of(space)->pending) : 0;
+    self->since = UINT64_MAX;
+    if (mode == SK_READS_LINEARIZABLE && !space->protocol->mergeable) sk_errand_catch_up(&self->errand, space);
+}
+
+// A transaction across spaces may have been acknowledged while its part here is only prepared.
+static bool is_ready(series_search *self, const sk_space *space)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    if (!sk_local_reads_ready(space, self->needs)) return false;
+    if (keyspace && self->since == UINT64_MAX) self->since = keyspace->clock_ms;
+    sk_value part;
+    for (uint64_t i = 0;
+         keyspace && sk_tree_at(&keyspace->metadata.tables[SK_TABLE_PREPARED], i, &(sk_slice){0}, &part); i++) {
+        if (part.meta <= self->since) return false;
+    }
+    return true;
+}
+
+// False: a space cannot be read now, and the error has been replied.
+static bool hold_spaces(series_search *self, sk_reply *reply)
+{
+    sk_client *client = self->errand.wait.client;
+    for (const sk_space *space = next_space(self, 0); space; space = next_space(self, space->id)) {
+        sk_command_context context;
+        sk_series_store store;
+        if (sk_space_is_loading(space)) {
+            sk_buffer_append_text(reply->out, SK_REPLY_LOADING);
+            return false;
+        }
+        sk_space_context(space, client->resp, &context);
+        if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) continue;
+        if (sk_space_needs_token(space)) sk_used_spaces_add(&client->used, space->id);
+        sk_series_answer_add_store(self->answer, &store,
+                                   client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
+        self->held[self->held_count++] = space->id;
+    }
+    client->space = SK_SPACE_EVERY;
+    return true;
+}
+
+static enum sk_wait_result poll_spaces(series_search *self, sk_reply *reply)
+{
+    sk_wait *wait = &self->errand.wait;
+    sk_ns now = wait->client->env->now;
+    for (;;) {
+        sk_space *space = self->id ? sk_spaces_find(self->spaces, self->id) : NULL;
+        bool open = space && !space->closing, failed = !self->errand.asking && self->errand.future.reply.size;
+        bool waits = self->errand.asking || (open && !is_ready(self, space));
+        if ((open && failed) || (waits && now >= self->give_up_at)) {
+            sk_reply_errorf(reply,
+                            "CLUSTERDOWN this node could not catch up with space '%s': try again, SELECT one space, or "
+                            "use READMODE local",
+                            space ? space->name : "");
+            return SK_WAIT_DONE;
+        }
+        wait->deadline = self->errand.asking ? self->give_up_at : now + look_again;
+        if (waits) return SK_WAIT_ON;
+        sk_buffer_clear(&self->errand.future.reply);
+        if (!(space = next_space(self, self->id))) break;
+        begin_space(self, space);
+    }
+    if (!hold_spaces(self, reply)) return SK_WAIT_DONE;
+    wait->when = SK_WAIT_SLICES;
+    wait->deadline = SK_NEVER;
+    return SK_WAIT_ON;
+}
+
+// ---- Replying ----
+
+static enum sk_wait_result poll_answer(series_search *self, sk_reply *reply)
+{
+    sk_client *client = self->errand.wait.client;
+    uint64_t work = 0;
+    bool finds = !self->found_all;
+    if (finds) self->found_all = !sk_series_answer_step(self->answer, &self->rights, BUDGET, &work);
+    sk_quota_take(client, work);
+    if (!self->found_all) return SK_WAIT_ON;
+    const sk_buffer *body = sk_series_answer_body(self->answer);
+    if (!body) {
+        sk_client_reply_too_large(client, reply->out);
+        return SK_WAIT_DONE;
+    }
+    if (finds) sk_series_answer_head(self->answer, reply);
+    size_t left = body->size - self->told, part = left / SK_WORK_BYTES < BUDGET ? left : (size_t)BUDGET * SK_WORK_BYTES;
+    sk_buffer_append_slice(reply->out, sk_buffer_part(body, self->told, part));
+    sk_quota_take(client, part / SK_WORK_BYTES);
+    self->told += part;
+    return part < left ? SK_WAIT_ON : SK_WAIT_DONE;
+}
+
+static enum sk_wait_result poll(sk_wait *wait, sk_reply *reply, bool late)
+{
+    (void)late;
+    series_search *self = SK_CONTAINER(wait, series_search, errand.wait);
+    enum sk_wait_result result = wait->when == SK_WAIT_SLICES ? SK_WAIT_ON : poll_spaces(self, reply);
+    return wait->when == SK_WAIT_SLICES ? poll_answer(self, reply) : result;
+}
+
+static void close_search(sk_wait *wait)
+{
+    series_search *self = SK_CONTAINER(wait, series_search, errand.wait);
+    sk_series_answer_close(self->answer);
+    for (size_t i = 0; i < self->held_count; i++) {
+        sk_space *space = sk_spaces_find(self->spaces, self->held[i]);
+        if (space) sk_space_touch(space); // it has memory to give back
+    }
+    sk_errand_close(wait);
+}
+
+// True: the error has been replied, unless the request may go on as an ordinary read.
+static bool cannot_search(const sk_spaces *spaces, sk_client *client, const sk_request *request, sk_reply *refusal)
+{
+    const sk_space *space = client->bound ? sk_spaces_find(spaces, client->bound) : NULL;
+    if (sk_catalogue_cache_lost(&spaces->cache)) {
+        sk_buffer_append_text(refusal->out, SK_REPLY_SPACES_CHANGING);
+        return true;
+    }
+    if (!client->bound || (space && covers(client, space))) return false;
+    (void)sk_client_allows(client, request, "space", NULL, refusal);
+    return true;
+}
+
+bool sk_series_errand_start(sk_errands *errands, sk_spaces *spaces, sk_client *client, const sk_request *request)
+{
+    static const sk_wait_ops ops = {.poll = poll, .close = close_search};
+    sk_env *env = client->env;
+    sk_reply refusal = {.out = &env->scratch, .resp = client->resp};
+    sk_buffer_clear(refusal.out);
+    sk_series_answer *answer =
+        cannot_search(spaces, client, request, &refusal)
+            ? NULL
+            : sk_series_answer_open(request->argc, request->argv, env->config.reply_size_max, &refusal);
+    if (!answer) return refusal.out->size && sk_client_refuse(client, request->command, refusal.out);
+    series_search *self = sk_alloc_zeroed(sizeof *self);
+    self->rights.may_read = may_read;
+    self->spaces = spaces;
+    self->command = client->last_command = request->command;
+    self->answer = answer;
+    self->give_up_at = env->now + env->config.request_timeout;
+    sk_errand_begin(errands, &self->errand, &ops, client, sk_client_open_slot(client, request->command));
+    return true;
+}

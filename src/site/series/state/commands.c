@@ -1,0 +1,238 @@
+// The commands that write series (series/write.h), in ordered spaces.
+#include <math.h>
+
+#include "redis/arguments.h"
+#include "site/series/state/free_time.h"
+#include "site/series/state/options.h"
+#include "site/series/state/query.h"
+#include "site/series/state/write.h"
+#include "redis/table.h"
+
+static void reply_done(sk_command_call *call, const char *error)
+{
+    if (error) sk_reply_error(&call->reply, error);
+    else sk_reply_simple(&call->reply, "OK");
+}
+
+static void reply_time(sk_command_call *call, const char *error, uint64_t time)
+{
+    if (error) sk_reply_error(&call->reply, error);
+    else sk_reply_integer(&call->reply, (int64_t)time);
+}
+
+static const char *error_of(enum sk_found found)
+{
+    return found == SK_FOUND ? NULL : found == SK_WRONG ? SK_ERR_WRONGTYPE : SK_ERR_NO_SERIES;
+}
+
+static const char *find(const sk_command_call *call, sk_slice key, sk_series *out)
+{
+    sk_value value;
+    if (!sk_keyspace_look(call->keyspace, key, &value)) return SK_ERR_NO_SERIES;
+    if (!sk_is_series(&value)) return SK_ERR_WRONGTYPE;
+    sk_series_view(sk_value_branch(&value), out);
+    return NULL;
+}
+
+static const char *open_or_create(sk_series_writes *writes, sk_slice key, const sk_series_options *options)
+{
+    enum sk_found found = sk_series_open(writes, key);
+    if (found != SK_ABSENT) return error_of(found);
+    const char *error = sk_series_create(writes->keyspace, key, &options->settings, sk_buffer_slice(&options->labels));
+    return error ? error : error_of(sk_series_open(writes, key));
+}
+
+// A sample that IGNORE drops gets the newest one's time.
+static const char *put(sk_series_writer *writer, sk_sample *sample, enum sk_duplicates duplicates)
+{
+    if (duplicates != SK_DUPLICATES_LAST || !sk_series_ignores(&writer->series, *sample))
+        return sk_series_writer_put(writer, *sample, duplicates);
+    sample->time = writer->series.newest.time;
+    return NULL;
+}
+
+void sk_run_ts_create(sk_command_call *call)
+{
+    sk_series_options options = {0};
+    const char *error = sk_series_options_parse(call, 2, &options);
+    if (!error && sk_keyspace_look(call->keyspace, call->argv[1], &(sk_value){0})) error = SK_ERR_SERIES_EXISTS;
+    if (!error)
+        error = sk_series_create(call->keyspace, call->argv[1], &options.settings, sk_buffer_slice(&options.labels));
+    reply_done(call, error);
+    sk_buffer_deinit(&options.labels);
+}
+
+void sk_run_ts_alter(sk_command_call *call)
+{
+    sk_series series = {0};
+    const char *error = find(call, call->argv[1], &series);
+    sk_series_options options = {.settings = series.settings};
+    if (!error) error = sk_series_options_parse(call, 2, &options);
+    if (!error) {
+        sk_series_writes writes;
+        sk_series_begin(&writes, call->keyspace, call->context);
+        sk_series_open(&writes, call->argv[1]);
+        writes.writer.spares &= options.settings.retention_ms == series.settings.retention_ms;
+        writes.writer.series.settings = options.settings;
+        writes.altered = true;
+        if (options.has_labels) sk_series_writer_set_labels(&writes.writer, sk_buffer_slice(&options.labels));
+        sk_series_close(&writes);
+    }
+    reply_done(call, error);
+    sk_buffer_deinit(&options.labels);
+}
+
+void sk_run_ts_add(sk_command_call *call)
+{
+    sk_series_options options = {0};
+    sk_series_writes writes;
+    sk_sample sample = {0};
+    sk_series_begin(&writes, call->keyspace, call->context);
+    const char *error = sk_sample_of(call->argv[2], call->argv[3], sk_call_wall_ms(call), &sample);
+    if (!error) error = sk_series_options_parse(call, 4, &options);
+    if (!error) error = open_or_create(&writes, call->argv[1], &options);
+    if (!error && !options.has_on_duplicate) options.on_duplicate = writes.writer.series.settings.duplicates;
+    if (!error) error = put(&writes.writer, &sample, options.on_duplicate);
+    sk_series_close(&writes);
+    reply_time(call, error, sample.time);
+    sk_buffer_deinit(&options.labels);
+}
+
+void sk_run_ts_madd(sk_command_call *call)
+{
+    sk_series_writes writes;
+    if (!sk_call_has_triples(call)) return;
+    sk_series_begin(&writes, call->keyspace, call->context);
+    sk_reply_array(&call->reply, call->argc / 3);
+    for (size_t i = 1; i < call->argc; i += 3) {
+        sk_sample sample = {0};
+        const char *error = sk_sample_of(call->argv[i + 1], call->argv[i + 2], sk_call_wall_ms(call), &sample);
+        if (!error) error = error_of(sk_series_open(&writes, call->argv[i]));
+        if (!error) error = put(&writes.writer, &sample, writes.writer.series.settings.duplicates);
+        reply_time(call, error, sample.time);
+        sk_keyspace_pace(call->keyspace, 1);
+    }
+    sk_series_close(&writes);
+}
+
+// TS.INCRBY and TS.DECRBY.
+void sk_run_ts_incrby(sk_command_call *call)
+{
+    sk_series_options options = {0};
+    sk_series_writes writes;
+    const sk_series *series = &writes.writer.series;
+    sk_sample sample = {0};
+    sk_series_begin(&writes, call->keyspace, call->context);
+    const char *error = sk_series_options_parse(call, 3, &options);
+    if (!error) error = sk_sample_of(options.time, call->argv[2], sk_call_wall_ms(call), &sample);
+    if (!error && isnan(sample.value)) error = "ERR TSDB: invalid increase/decrease value";
+    if (!error) error = open_or_create(&writes, call->argv[1], &options);
+    if (!error && series->filled && sample.time < series->newest.time)
+        error = "ERR TSDB: timestamp must be equal to or higher than the maximum existing timestamp";
+    if (!error && series->filled && isnan(series->newest.value))
+        error = "ERR TSDB: cannot increment/decrement NaN value";
+    if (!error) {
+        double before = series->filled ? series->newest.value : 0;
+        sample.value = sk_settled(sk_call_is(call, 0, "ts.decrby") ? before - sample.value : before + sample.value);
+        error = put(&writes.writer, &sample, SK_DUPLICATES_LAST);
+    }
+    sk_series_close(&writes);
+    reply_time(call, error, sample.time);
+    sk_buffer_deinit(&options.labels);
+}
+
+static const char *open_for_batch(sk_series_writes *writes, sk_slice key, const sk_batch_head *head)
+{
+    enum sk_found found = sk_series_open(writes, key);
+    sk_series *series = &writes->writer.series;
+    if (found == SK_FOUND && sk_batch_changes_retention(head, series->settings.retention_ms, series->newest.time)) {
+        series->settings.retention_ms = head->retention_ms;
+        writes->writer.spares = false; // as after TS.ALTER: the user has moved the horizon, not a clock
+        writes->altered = true;
+    }
+    if (found != SK_ABSENT) return error_of(found);
+    sk_series_options options = {.settings = {.retention_ms = head->retention_ms}};
+    const char *error = sk_batch_labels(head, key, &options.labels);
+    if (!error) error = open_or_create(writes, key, &options);
+    sk_buffer_deinit(&options.labels);
+    return error;
+}
+
+void sk_run_ts_ingest(sk_command_call *call)
+{
+    sk_series_writes writes;
+    sk_ingested all = {0};
+    sk_free_times times = {0};
+    if (!sk_call_has_batches(call)) return;
+    sk_series_begin(&writes, call->keyspace, call->context);
+    for (size_t i = 1; i < call->argc; i += 2) {
+        sk_batch batch;
+        sk_batch_open(&batch, call->argv[i + 1]);
+        const char *error = open_for_batch(&writes, call->argv[i], &batch.head), *first = error;
+        size_t refused = error ? batch.count : 0;
+        if (!error) writes.writer.is_history = batch.head.is_history;
+        if (!error) writes.writer.has_arrival_times |= batch.head.timing.step_ms != 0;
+        sk_free_times_next_batch(&times, batch.head.timing);
+        for (sk_sample sample; !error && sk_batch_next(&batch, &sample); sk_keyspace_pace(call->keyspace, 1)) {
+            sample.time = sk_free_time(&times, &writes.writer, sample.time);
+            const char *refusal = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);
+            if (refusal && !refused++) first = refusal;
+        }
+        sk_ingested_note(&all, i / 2, batch.count, refused, first);
+    }
+    sk_series_close(&writes);
+    sk_ingested_reply(&all, &call->reply);
+}
+
+void sk_run_ts_del(sk_command_call *call)
+{
+    sk_series series;
+    uint64_t from, to;
+    const char *error = !sk_bound_parse(call->argv[2], &from) ? "ERR TSDB: wrong fromTimestamp"
+                        : !sk_bound_parse(call->argv[3], &to) ? "ERR TSDB: wrong toTimestamp"
+                                                              : find(call, call->argv[1], &series);
+    if (error) {
+        sk_reply_error(&call->reply, error);
+        return;
+    }
+    uint8_t room[8];
+    const sk_tree *chunks = &series.branch->tree[SK_SERIES_CHUNKS];
+    uint64_t first = sk_tree_rank(chunks, sk_time_key(room, from)), end = sk_tree_rank(chunks, sk_time_key(room, to));
+    if (end > first && !sk_collection_allows(call, end - first)) return;
+    sk_series_writes writes;
+    sk_series_begin(&writes, call->keyspace, call->context);
+    sk_series_open(&writes, call->argv[1]);
+    sk_reply_integer(&call->reply, (int64_t)sk_series_delete(&writes, from, to));
+}
+
+static const char *find_both(const sk_command_call *call)
+{
+    sk_series series;
+    const char *error = find(call, call->argv[1], &series);
+    return error ? error : find(call, call->argv[2], &series);
+}
+
+static const char *parse_rule(const sk_command_call *call, sk_downsampling *rule)
+{
+    if (call->argc > 7 || !sk_call_is(call, 3, "aggregation") || !sk_time_parse(call->argv[5], &rule->duration))
+        return "ERR TSDB: Couldn't parse AGGREGATION";
+    if (!sk_aggregator_parse(call->argv[4], &rule->aggregator)) return "ERR TSDB: Unknown aggregation type";
+    if (!rule->duration) return "ERR TSDB: bucketDuration must be greater than zero";
+    if (call->argc == 7 && !sk_time_parse(call->argv[6], &rule->alignment))
+        return "ERR TSDB: Couldn't parse alignTimestamp";
+    return NULL;
+}
+
+void sk_run_ts_createrule(sk_command_call *call)
+{
+    sk_downsampling rule = {.destination = call->argv[2]};
+    const char *error = parse_rule(call, &rule);
+    if (!error) error = find_both(call);
+    reply_done(call, error ? error : sk_series_link(call->keyspace, call->argv[1], &rule));
+}
+
+void sk_run_ts_deleterule(sk_command_call *call)
+{
+    const char *error = find_both(call);
+    reply_done(call, error ? error : sk_series_unlink(call->keyspace, call->argv[1], call->argv[2]));
+}

@@ -1,0 +1,42 @@
+// The one place where other parts of a space's state learn what happens to its series, inside the entry that does it.
+// To listen, add a call to sk_series_tell. A listener may read `series` and change the key space's metadata, but no key.
+#ifndef SK_SITE_SERIES_STATE_EVENTS_H
+#define SK_SITE_SERIES_STATE_EVENTS_H
+
+#include "site/series/state/series.h"
+
+enum sk_series_event_kind {
+    SK_SERIES_APPEARED, // it was created, restored, copied or renamed to this key, or has got other labels
+    SK_SERIES_ADDED,    // `count` samples from `from` to `to`, each newer than all before it
+    SK_SERIES_LATE,     // `count` samples from `from` to `to` that were not the newest, or changed a value
+    SK_SERIES_REMOVING, // retention or TS.DEL is about to take what is from `from` to `to`; it can still be read
+    SK_SERIES_RETURNED, // what a wrong clock had put beyond retention, from `from` to `to`, can be read again
+    SK_SERIES_DROPPING, // the key is about to be deleted, expired, evicted, overwritten or renamed
+    SK_SERIES_FLUSHING, // so are all keys; without `key` and `series`
+};
+
+enum { SK_SERIES_LISTED_MAX = 128 };
+
+typedef struct sk_series_event {
+    enum sk_series_event_kind kind;
+    sk_slice key;
+    const sk_series *series;
+    uint64_t from, to; // both included
+    uint64_t count;
+
+    // Of ADDED and LATE.
+    uint64_t wall_ms;
+    unsigned level;         // of the entry; 0 for deferred work, which also has no `wall_ms`
+    bool is_history;        // see batch.h
+    bool has_arrival_times; // Skein chose them: the samples are readings, however late
+    const sk_sample *list;  // of LATE: the first of them that replaced no other, as they came
+    size_t listed;
+} sk_series_event;
+
+void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);
+
+// For keyspace/data.c: a value that may be a series is stored at a key, or leaves it.
+void sk_series_enter(sk_keyspace *keyspace, sk_slice key, const sk_value *value);
+void sk_series_leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value);
+
+#endif

@@ -1,0 +1,165 @@
+#include "site/series/state/index.h"
+
+#include "base/hash.h"
+#include "site/series/state/record.h"
+
+enum { POSTING_SIZE = 16, POSTING_OVERHEAD = 12, ALL = 0 };
+
+void sk_series_index_init(sk_series_index *index, sk_tree_garbage *garbage)
+{
+    sk_tree_init(&index->postings, garbage);
+    sk_tree_init(&index->due, garbage);
+}
+
+void sk_series_index_drop(sk_series_index *index)
+{
+    sk_tree_drop(&index->postings);
+    sk_tree_drop(&index->due);
+}
+
+sk_series_index sk_series_index_snapshot(sk_series_index *index, sk_tree_garbage *garbage)
+{
+    sk_series_index copy = {sk_tree_snapshot(&index->postings), sk_tree_snapshot(&index->due)};
+    copy.postings.garbage = copy.due.garbage = garbage;
+    return copy;
+}
+
+uint64_t sk_series_index_bytes(const sk_series_index *index)
+{
+    return index->postings.bytes + index->postings.count * POSTING_OVERHEAD;
+}
+
+// Odd, so that it is never ALL; and never the greatest number, so that its postings have an end.
+static uint64_t label_hash(sk_slice name, sk_slice value)
+{
+    return sk_hash64(sk_hash64(0, name.data, name.size), value.data, value.size) >> 1 | 1;
+}
+
+static uint64_t key_hash(sk_slice key)
+{
+    return sk_hash64(0, key.data, key.size) >> 1;
+}
+
+static sk_slice posting(uint8_t room[POSTING_SIZE], uint64_t label, uint64_t key)
+{
+    sk_time_key(room, label);
+    sk_time_key(room + 8, key);
+    return sk_slice_make(room, POSTING_SIZE);
+}
+
+// A posting that is there once has no number, which saves its bytes.
+static void count_posting(sk_tree *postings, sk_slice entry, bool add)
+{
+    sk_tree_place place;
+    sk_value old;
+    bool had = sk_tree_look(postings, entry, &place, &old);
+    if (add) sk_tree_put_at(postings, &place, entry, (sk_value){.meta = had ? old.meta + 1 : 0});
+    else if (had && old.meta) sk_tree_put_at(postings, &place, entry, (sk_value){.meta = old.meta - 1});
+    else if (had) sk_tree_remove_at(postings, &place);
+}
+
+void sk_postings_change(sk_tree *postings, sk_slice key, sk_slice labels, bool add)
+{
+    uint8_t room[POSTING_SIZE];
+    uint64_t hash = key_hash(key);
+    sk_buffer entry = {0};
+    sk_buffer_append_slice(&entry, posting(room, ALL, hash));
+    sk_buffer_append_slice(&entry, key);
+    count_posting(postings, sk_buffer_slice(&entry), add);
+    sk_buffer_deinit(&entry);
+    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);)
+        count_posting(postings, posting(room, label_hash(name, value), hash), add);
+}
+
+void sk_series_index_add(sk_series_index *index, sk_slice key, const sk_value *value)
+{
+    if (!sk_is_series(value)) return;
+    const sk_branch *branch = sk_value_branch(value);
+    sk_postings_change(&index->postings, key, sk_series_part(branch, SK_PART_LABELS), true);
+    if (branch->form & SK_SERIES_DUE) sk_tree_put(&index->due, key, (sk_value){0});
+}
+
+void sk_series_index_remove(sk_series_index *index, sk_slice key, const sk_value *value)
+{
+    if (!sk_is_series(value)) return;
+    sk_postings_change(&index->postings, key, sk_series_part(sk_value_branch(value), SK_PART_LABELS), false);
+    sk_tree_remove(&index->due, key);
+}
+
+// ---- Searching ----
+
+static uint64_t count_postings(const sk_tree *postings, uint64_t label)
+{
+    uint8_t room[POSTING_SIZE];
+    uint64_t first = sk_tree_rank(postings, posting(room, label, 0));
+    return sk_tree_rank(postings, posting(room, label + 1, 0)) - first;
+}
+
+uint64_t sk_series_total(const sk_series_store *store)
+{
+    return count_postings(&store->postings, ALL);
+}
+
+void sk_series_search_begin(sk_series_search *search, const sk_series_store *store, const sk_filter *filter,
+                            const sk_slice *after)
+{
+    *search = (sk_series_search){.store = store, .filter = filter, .begun = after != NULL};
+    if (after) search->key = *after;
+    uint64_t least = sk_series_total(store);
+    for (size_t i = 0; least && i < filter->count; i++) {
+        const sk_matcher *matcher = &filter->matchers[i];
+        uint64_t values = 0, candidates = 0;
+        if (!sk_matcher_requires_value(matcher)) continue;
+        for (sk_slice rest = matcher->values, value; sk_matcher_next(matcher, &rest, &value); values++)
+            candidates += count_postings(&store->postings, label_hash(matcher->name, value));
+        search->work += values;
+        if (candidates * values >= least) continue; // each step looks at every value's postings
+        least = candidates * values;
+        search->guide = matcher;
+    }
+}
+
+// The least hash of a key, from `least` on, that the guide allows. UINT64_MAX: none.
+static uint64_t next_hash(sk_series_search *search, uint64_t least)
+{
+    const sk_matcher *guide = search->guide;
+    uint64_t found = UINT64_MAX;
+    if (!guide) return least;
+    for (sk_slice rest = guide->values, value, entry; sk_matcher_next(guide, &rest, &value); search->work++) {
+        uint8_t room[POSTING_SIZE];
+        sk_tree_cursor cursor;
+        sk_tree_seek(&cursor, &search->store->postings, posting(room, label_hash(guide->name, value), least));
+        if (!sk_tree_next(&cursor, &entry, NULL) || memcmp(entry.data, room, 8) != 0) continue;
+        if (sk_time_of_key(entry.data + 8) < found) found = sk_time_of_key(entry.data + 8);
+    }
+    return found;
+}
+
+// The first series from this hash on. With `twin`, only one that has this hash and a key after that.
+static bool next_key(const sk_tree *postings, uint64_t hash, const sk_slice *twin, sk_slice *key)
+{
+    uint8_t room[POSTING_SIZE];
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, postings, posting(room, ALL, hash));
+    for (sk_slice entry; sk_tree_next(&cursor, &entry, NULL) && !memcmp(entry.data, room, twin ? POSTING_SIZE : 8);) {
+        *key = sk_slice_make(entry.data + POSTING_SIZE, entry.size - POSTING_SIZE);
+        if (!twin || sk_slice_compare(*key, *twin) > 0) return true;
+    }
+    return false;
+}
+
+bool sk_series_search_next(sk_series_search *search)
+{
+    const sk_tree *postings = &search->store->postings;
+    uint64_t hash = search->begun ? key_hash(search->key) : 0;
+    sk_slice key;
+    bool has_twin = search->begun && next_key(postings, hash, &search->key, &key);
+    if (!has_twin && !next_key(postings, next_hash(search, hash + search->begun), NULL, &key)) return false;
+    search->begun = true;
+    search->key = key;
+    search->matches =
+        sk_series_get(search->store, key, &search->series) && sk_filter_matches(search->filter, search->series.labels);
+    search->work += 3;
+    for (size_t i = 0; i < search->filter->count; i++) search->work += search->filter->matchers[i].values.size / 128;
+    return true;
+}

@@ -1,0 +1,48 @@
+// Finds series by their labels. The index is derived from the keys, and rebuilt from images.
+//
+//     postings   0, hash of the key, key -> nothing                  every series
+//                hash of a label, hash of the key -> how many        never 0; hashes have eight bytes
+//     due        key -> nothing                                      series with deferred work (write.h)
+//
+// Hashes keep the index small whatever the keys' lengths. Every candidate is compared with the filter, so collisions
+// only cost time.
+#ifndef SK_SITE_SERIES_STATE_INDEX_H
+#define SK_SITE_SERIES_STATE_INDEX_H
+
+#include "site/series/format/labels.h"
+#include "site/series/state/series.h"
+
+typedef struct sk_series_index {
+    sk_tree postings, due;
+} sk_series_index;
+
+void sk_series_index_init(sk_series_index *index, sk_tree_garbage *garbage);
+void sk_series_index_drop(sk_series_index *index); // empty afterwards
+sk_series_index sk_series_index_snapshot(sk_series_index *index, sk_tree_garbage *garbage);
+uint64_t sk_series_index_bytes(const sk_series_index *index); // logical
+// A value is stored at a key, or leaves it. Other types than series are ignored.
+void sk_series_index_add(sk_series_index *index, sk_slice key, const sk_value *value);
+void sk_series_index_remove(sk_series_index *index, sk_slice key, const sk_value *value);
+void sk_postings_change(sk_tree *postings, sk_slice key, sk_slice labels, bool add);
+uint64_t sk_series_total(const sk_series_store *store); // O(log n)
+
+// Visits the series that may match a filter, in an order that depends only on their keys, but is not alphabetical.
+//
+//     while (sk_series_search_next(&search)) if (search.matches) use(search.key, &search.series);
+typedef struct sk_series_search {
+    const sk_series_store *store;
+    const sk_filter *filter;
+    const sk_matcher *guide; // whose postings are followed; NULL: all series are visited
+    uint64_t work;           // units so far
+    bool begun;
+    bool matches;
+    sk_slice key; // borrowed from the store
+    sk_series series;
+} sk_series_search;
+
+// `after`: NULL, or a key behind which to go on; it need not exist any more, and is borrowed until the first step.
+void sk_series_search_begin(sk_series_search *search, const sk_series_store *store, const sk_filter *filter,
+                            const sk_slice *after);
+bool sk_series_search_next(sk_series_search *search); // one candidate; false: there are no more
+
+#endif

@@ -1,0 +1,424 @@
+// The commands of series in a mergeable space (slices.h).
+#include "site/series/state/read_commands.h"
+#include "redis/keyspace/expiry.h"
+#include "redis/mergespace/data.h"
+#include "site/series/state/slices.h"
+#include "site/series/state/free_time.h"
+#include "site/series/state/options.h"
+#include "site/series/state/record.h"
+
+// Versions of cards: settings that were asked for beat those that a first sample brings.
+enum { VERSION_PLAIN = 0, VERSION_WITH_SAMPLE = 1 };
+enum { COUNTED_EXACTLY_MAX = 256 * 1024, SLICE_OVERHEAD = 256, SLICE_WORK = 8 };
+enum { SLICES_CHANGED_MAX = 16384, DEADLINE_GRAIN_MS = 10 * 60 * 1000 };
+
+static sk_series_store store_of(const sk_command_call *call)
+{
+    return sk_slices_store(&call->mergespace->state, sk_merge_wall_ms(call));
+}
+
+static const char *find_card(sk_command_call *call, sk_slice key, sk_series_card *out)
+{
+    sk_value entry;
+    enum sk_shown shown = sk_merge_find(call, key, &entry);
+    if (shown == SK_SHOWN_SERIES) sk_series_card_read(&entry, out);
+    return shown == SK_SHOWN_SERIES ? NULL : shown == SK_SHOWN_NOTHING ? SK_ERR_NO_SERIES : SK_ERR_WRONGTYPE;
+}
+
+static bool is_absent(sk_command_call *call, sk_slice key)
+{
+    return sk_merge_find(call, key, &(sk_value){0}) == SK_SHOWN_NOTHING;
+}
+
+static void set(sk_command_call *call, sk_slice key, sk_slice value, uint64_t deadline)
+{
+    sk_change_begin(&call->mergespace->writer, key);
+    sk_change_set(&call->mergespace->writer, key, value, deadline);
+}
+
+static void put_card(sk_command_call *call, sk_slice key, const sk_series_card *card)
+{
+    sk_series_card_write(&call->mergespace->text, card);
+    set(call, key, sk_buffer_slice(&call->mergespace->text), 0);
+}
+
+static uint64_t deadline_of(const sk_command_call *call, const sk_series_settings *settings, uint64_t last)
+{
+    uint64_t deadline = (last > sk_merge_wall_ms(call) ? last : sk_merge_wall_ms(call)) + settings->retention_ms + 1;
+    return settings->retention_ms && deadline <= SK_TIME_MAX ? deadline : 0;
+}
+
+static const char *parse_options(sk_command_call *call, size_t first, sk_series_options *options)
+{
+    options->on_duplicate = options->settings.duplicates = SK_DUPLICATES_MAX;
+    const char *error = sk_series_options_parse(call, first, options);
+    if (error) return error;
+    if (options->settings.duplicates == SK_DUPLICATES_MAX && options->on_duplicate == SK_DUPLICATES_MAX &&
+        !options->settings.ignore_ms && options->settings.ignore_difference == 0)
+        return NULL;
+    return "ERR TSDB: a mergeable space has no order of all changes, so its only DUPLICATE_POLICY is MAX, and it has "
+           "no "
+           "IGNORE; use a space of PROTOCOL raft";
+}
+
+static sk_series_card card_of(const sk_series_options *options, uint64_t version)
+{
+    return (sk_series_card){version, {.settings = options->settings, .labels = sk_buffer_slice(&options->labels)}};
+}
+
+// ---- Adding ----
+
+// The samples that one command adds to one series after another.
+typedef struct adder {
+    sk_command_call *call;
+    sk_slice key;
+    bool is_open, changed;
+    bool reminds;     // the card is written again, so that the series outlives a DEL that has not seen these samples
+    sk_series series; // without its labels
+    size_t count;
+    sk_sample tail[SK_CHUNK_SAMPLES_MAX + 1];
+} adder;
+
+static void id_of(const adder *self, uint64_t number, uint8_t id[SK_SLICE_ID_SIZE])
+{
+    sk_time_key(id, self->call->mergespace->state.self);
+    sk_time_key(id + 8, number);
+}
+
+static void put_slice(adder *self, const uint8_t id[SK_SLICE_ID_SIZE], const sk_sample *samples, size_t count)
+{
+    sk_mergespace *space = self->call->mergespace;
+    uint8_t value[SK_MARK_SIZE + SK_CHUNK_SIZE_MAX];
+    memcpy(value, SK_MARK, SK_MARK_SIZE);
+    size_t size = sk_chunk_encode(samples, count, !self->series.settings.uncompressed, value + SK_MARK_SIZE);
+    set(self->call, sk_slice_key(&space->more, self->key, id), sk_slice_make(value, SK_MARK_SIZE + size),
+        deadline_of(self->call, &self->series.settings, samples[count - 1].time));
+    space->machine.work += SLICE_WORK + count / 8;
+}
+
+// Moves all of the tail but its newest sample to a slice. The stored tail keeps them until it is written, so a peer
+// that has only a part of the command's changes lacks nothing.
+static void pack(adder *self)
+{
+    sk_mergespace *space = self->call->mergespace;
+    sk_series_store store = store_of(self->call);
+    sk_sample old[SK_CHUNK_SAMPLES_MAX], merged[SK_CHUNK_SAMPLES_MAX];
+    uint8_t id[SK_SLICE_ID_SIZE];
+    size_t moved = self->count - 1, count = 0;
+    if (sk_slices_roomy(&store, self->key, space->state.self, id))
+        count = sk_slice_read(&store, sk_slice_key(&space->more, self->key, id), old);
+    // A slice that retention has reached takes no more, or its old samples would stay with the new ones.
+    if (!count || count + moved > SK_CHUNK_SAMPLES_MAX || old[0].time < self->series.horizon) {
+        count = 0;
+        id_of(self, sk_vector_get(&space->state.seen, space->state.self) + 1, id);
+    }
+    put_slice(self, id, merged, sk_samples_merge(old, count, self->tail, moved, merged));
+    self->tail[0] = self->tail[moved];
+    self->count = 1;
+    self->reminds = true;
+}
+
+static void close_series(adder *self)
+{
+    uint8_t id[SK_SLICE_ID_SIZE];
+    sk_series_card card;
+    if (self->is_open && self->changed) {
+        if (self->count > SK_TAIL_MAX) pack(self);
+        id_of(self, 0, id);
+        put_slice(self, id, self->tail, self->count);
+        if (self->reminds && !find_card(self->call, self->key, &card)) put_card(self->call, self->key, &card);
+    }
+    self->is_open = false;
+}
+
+// `created`: the card of a series that is absent; NULL: that is an error.
+static const char *open_series(adder *self, sk_slice key, const sk_series_card *created)
+{
+    sk_command_call *call = self->call;
+    if (self->is_open && sk_slice_equal(key, self->key)) return NULL;
+    close_series(self);
+    bool is_new = created && is_absent(call, key);
+    if (is_new) put_card(call, key, created);
+    sk_series_card card;
+    const char *error = find_card(call, key, &card);
+    if (error) return error;
+    sk_series_store store = store_of(call);
+    uint8_t id[SK_SLICE_ID_SIZE];
+    self->series = card.series;
+    if (card.series.settings.retention_ms) sk_series_get(&store, key, &self->series);
+    id_of(self, 0, id);
+    store.clock_ms = 0; // a tail that has expired but is still there may have done so by a wrong clock
+    self->count = sk_slice_read(&store, sk_slice_key(&call->mergespace->more, key, id), self->tail);
+    self->key = key;
+    self->is_open = true;
+    self->changed = false;
+    self->reminds = !self->count && !is_new;
+    return NULL;
+}
+
+static const char *add(adder *self, sk_sample sample)
+{
+    sk_sample merged[2];
+    if (sample.time < self->series.horizon) return SK_ERR_TOO_OLD;
+    self->series.horizon = sk_slices_horizon(&self->series, sample.time, sk_merge_wall_ms(self->call));
+    size_t at = sk_samples_find(self->tail, self->count, sample.time);
+    if (at < self->count && self->tail[at].time == sample.time) {
+        sk_samples_merge(&sample, 1, self->tail + at, 1, merged);
+        sample = merged[0];
+    } else {
+        memmove(self->tail + at + 1, self->tail + at, (self->count++ - at) * sizeof sample);
+    }
+    self->tail[at] = sample;
+    self->changed = true;
+    if (self->count > SK_CHUNK_SAMPLES_MAX) pack(self);
+    return NULL;
+}
+
+static void reply_time(sk_command_call *call, const char *error, uint64_t time)
+{
+    if (error) sk_reply_error(&call->reply, error);
+    else sk_reply_integer(&call->reply, (int64_t)time);
+}
+
+void sk_merge_ts_add(sk_command_call *call)
+{
+    adder all = {.call = call};
+    sk_series_options options = {0};
+    sk_sample sample = {0};
+    const char *error = sk_sample_of(call->argv[2], call->argv[3], (int64_t)sk_merge_wall_ms(call), &sample);
+    if (!error) error = parse_options(call, 4, &options);
+    sk_series_card card = card_of(&options, call->argc > 4 ? VERSION_WITH_SAMPLE : VERSION_PLAIN);
+    if (!error) error = open_series(&all, call->argv[1], &card);
+    if (!error) error = add(&all, sample);
+    close_series(&all);
+    reply_time(call, error, sample.time);
+    sk_buffer_deinit(&options.labels);
+}
+
+void sk_merge_ts_madd(sk_command_call *call)
+{
+    adder all = {.call = call};
+    if (!sk_call_has_triples(call)) return;
+    sk_reply_array(&call->reply, call->argc / 3);
+    for (size_t i = 1; i < call->argc; i += 3) {
+        sk_sample sample = {0};
+        const char *error =
+            sk_sample_of(call->argv[i + 1], call->argv[i + 2], (int64_t)sk_merge_wall_ms(call), &sample);
+        if (!error) error = open_series(&all, call->argv[i], NULL);
+        if (!error) error = add(&all, sample);
+        reply_time(call, error, sample.time);
+    }
+    close_series(&all);
+}
+
+static void follow_link(adder *all, sk_slice key, const sk_batch_head *head);
+
+void sk_merge_ts_ingest(sk_command_call *call)
+{
+    adder all = {.call = call};
+    sk_ingested ingested = {0};
+    sk_free_times times = {0};
+    sk_series_options options = {0};
+    if (!sk_call_has_batches(call)) return;
+    for (size_t i = 1; i < call->argc; i += 2) {
+        sk_batch batch;
+        sk_batch_open(&batch, call->argv[i + 1]);
+        if (batch.head.changed_ms) follow_link(&all, call->argv[i], &batch.head);
+        options.settings.retention_ms = batch.head.retention_ms;
+        const char *error =
+            is_absent(call, call->argv[i]) ? sk_batch_labels(&batch.head, call->argv[i], &options.labels) : NULL;
+        sk_series_card card = card_of(&options, VERSION_WITH_SAMPLE);
+        if (!error) error = open_series(&all, call->argv[i], &card);
+        const char *first = error;
+        size_t refused = error ? batch.count : 0;
+        sk_free_times_next_batch(&times, batch.head.timing);
+        for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
+            sk_series_store store = store_of(call);
+            if (!sk_free_time_merged(&times, &store, all.key, all.tail, all.count, &sample)) continue;
+            if (times.timing.step_ms) all.series.horizon = 0; // a reading is kept, since our clock may be ahead
+            const char *refusal = add(&all, sample);
+            if (refusal && !refused++) first = refusal;
+        }
+        sk_ingested_note(&ingested, i / 2, batch.count, refused, first);
+    }
+    close_series(&all);
+    sk_ingested_reply(&ingested, &call->reply);
+    sk_buffer_deinit(&options.labels);
+}
+
+// ---- Settings, and the end of a series ----
+
+static bool is_large(sk_command_call *call, sk_slice series)
+{
+    sk_slices_cursor cursor;
+    size_t count = 0;
+    sk_slices_begin(&cursor, &call->mergespace->state.derived[SK_DERIVED_SLICES], series);
+    for (sk_slice_entry entry; count <= SLICES_CHANGED_MAX && sk_slices_next(&cursor, &entry);) count++;
+    sk_slices_end(&cursor);
+    return count > SLICES_CHANGED_MAX;
+}
+
+// Gives slices the deadlines of these settings; NULL: clears them. False: the budget is used up, the error has been
+// replied, and the same command will go on from there. So that it knows the slices that are done, the deadlines of a
+// large series are rounded up.
+static bool change_slices(sk_command_call *call, sk_slice series, const sk_series_settings *settings, size_t *budget)
+{
+    sk_mergespace *space = call->mergespace;
+    uint64_t grain = settings && is_large(call, series) ? DEADLINE_GRAIN_MS : 1;
+    sk_tree before = sk_tree_snapshot(&space->state.derived[SK_DERIVED_SLICES]);
+    sk_slices_cursor cursor;
+    bool whole = true;
+    sk_slices_begin(&cursor, &before, series);
+    for (sk_slice_entry entry; sk_slices_next(&cursor, &entry); space->machine.work++) {
+        uint64_t deadline = settings ? (deadline_of(call, settings, entry.head.last) + grain - 1) / grain * grain : 0;
+        if (deadline > SK_TIME_MAX) deadline = 0;
+        if (sk_expired(entry.deadline, sk_merge_wall_ms(call)) || (grain > 1 && deadline == entry.deadline)) continue;
+        whole = *budget > 0;
+        if (!whole) break;
+        --*budget;
+        sk_slice key = sk_slice_key(&space->more, series, entry.id);
+        if (settings) sk_change_expire(&space->writer, key, deadline);
+        else sk_change_clear(&space->writer, key);
+        space->machine.work += SLICE_WORK;
+    }
+    sk_slices_end(&cursor);
+    sk_tree_drop(&before);
+    if (!whole)
+        sk_reply_errorf(&call->reply,
+                        "ERR TSDB: partly done: in a mergeable space a command changes at most %d chunks of samples. "
+                        "Repeat it until it succeeds",
+                        SLICES_CHANGED_MAX);
+    return whole;
+}
+
+// Takes a link's changed retention. A large series is left to TS.ALTER, which can be repeated until it is done.
+static void follow_link(adder *all, sk_slice key, const sk_batch_head *head)
+{
+    sk_command_call *call = all->call;
+    sk_series_card card;
+    sk_series now;
+    close_series(all);
+    sk_series_store store = store_of(call);
+    if (find_card(call, key, &card) || card.series.settings.retention_ms != head->former_retention_ms) return;
+    sk_series_get(&store, key, &now);
+    if (!sk_batch_changes_retention(head, now.settings.retention_ms, now.newest.time) || is_large(call, key)) return;
+    uint64_t version = sk_merge_wall_ms(call) + VERSION_WITH_SAMPLE + 1;
+    card.version = card.version < version ? version : card.version + 1;
+    card.series.settings.retention_ms = head->retention_ms;
+    card.series.horizon = now.horizon;
+    put_card(call, key, &card);
+    change_slices(call, key, &card.series.settings, &(size_t){SLICES_CHANGED_MAX});
+}
+
+bool sk_merge_clear_slices(sk_command_call *call)
+{
+    size_t budget = SLICES_CHANGED_MAX;
+    for (size_t i = 1; i < call->argc && call->mergespace->state.hidden; i++) {
+        if (!change_slices(call, call->argv[i], NULL, &budget)) return false;
+    }
+    return true;
+}
+
+// TS.CREATE and TS.ALTER.
+void sk_merge_ts_create(sk_command_call *call)
+{
+    sk_series_store store = store_of(call);
+    sk_series_card old = {0};
+    sk_slice key = call->argv[1];
+    bool creates = call->command->run == sk_run_ts_create;
+    const char *error = !creates ? find_card(call, key, &old) : is_absent(call, key) ? NULL : SK_ERR_SERIES_EXISTS;
+    if (!error && !creates) sk_series_get(&store, key, &old.series);
+    sk_series_options options = {.settings = old.series.settings};
+    if (!error) error = parse_options(call, 2, &options);
+    if (error) {
+        sk_reply_error(&call->reply, error);
+    } else {
+        uint64_t now = sk_merge_wall_ms(call) + VERSION_WITH_SAMPLE + 1;
+        sk_series_card card = card_of(&options, old.version < now ? now : old.version + 1);
+        card.series.horizon = old.series.horizon;
+        if (!options.has_labels) card.series.labels = old.series.labels;
+        put_card(call, key, &card);
+        bool retimes = options.settings.retention_ms != old.series.settings.retention_ms ||
+                       (options.has_retention && is_large(call, key));
+        if (!retimes || change_slices(call, key, &options.settings, &(size_t){SLICES_CHANGED_MAX}))
+            sk_reply_simple(&call->reply, "OK");
+    }
+    sk_buffer_deinit(&options.labels);
+}
+
+bool sk_merge_guard_series(sk_command_call *call)
+{
+    const sk_command *row = call->command;
+    bool changes = (row->flags & SK_COMMAND_WRITE) && call->mergespace->state.derived[SK_DERIVED_POSTINGS].count &&
+                   row->merge != sk_merge_del && row->merge != sk_merge_none && strcmp(row->family, "timeseries") != 0;
+    for (sk_key key = {0}; sk_command_next_key(row, call->argc, call->argv, &key);) {
+        sk_value entry;
+        if (sk_is_marked(call->argv[key.at])) {
+            sk_reply_error(&call->reply, "ERR keys that begin so are reserved for the samples of series");
+            return false;
+        }
+        if (changes && sk_merge_find(call, call->argv[key.at], &entry) == SK_SHOWN_SERIES) {
+            sk_reply_error(&call->reply, "WRONGTYPE in a mergeable space only TS commands and DEL change a series");
+            return false;
+        }
+    }
+    return true;
+}
+
+// ---- Reading ----
+
+// TS.GET, TS.RANGE and TS.REVRANGE.
+void sk_merge_ts_range(sk_command_call *call)
+{
+    sk_series_store store = store_of(call);
+    const char *error = find_card(call, call->argv[1], &(sk_series_card){0});
+    if (error) sk_reply_error(&call->reply, error);
+    else sk_call_reply_series(call, &call->mergespace->machine, &store);
+}
+
+void sk_merge_ts_mrange(sk_command_call *call)
+{
+    sk_series_store store = store_of(call);
+    sk_call_reply_series(call, &call->mergespace->machine, &store);
+}
+
+// The samples are an upper bound: slices may hold the same times, and reach beyond the horizon.
+static sk_series_sizes sizes_of(sk_command_call *call, sk_slice key, uint64_t horizon)
+{
+    sk_series_store store = store_of(call);
+    sk_series_sizes sizes = {0};
+    sk_slices_cursor cursor;
+    sk_slices_begin(&cursor, &store.slices, key);
+    for (sk_slice_entry entry; sk_slices_next(&cursor, &entry); sizes.chunks++) {
+        sk_value stored = {0};
+        sk_keys_get(&store.keys, sk_slice_key(&call->mergespace->more, key, entry.id), &stored);
+        sizes.bytes += stored.bytes.size + 3 * key.size + SLICE_OVERHEAD;
+        if (entry.head.last >= horizon && !sk_expired(entry.deadline, store.clock_ms))
+            sizes.samples += entry.head.count;
+    }
+    sk_slices_end(&cursor);
+    call->mergespace->machine.work += sizes.chunks;
+    return sizes;
+}
+
+uint64_t sk_merge_slices_bytes(sk_command_call *call, sk_slice key)
+{
+    return call->mergespace->state.hidden ? sizes_of(call, key, 0).bytes : 0;
+}
+
+void sk_merge_ts_info(sk_command_call *call)
+{
+    sk_series_store store = store_of(call);
+    sk_series series;
+    const char *error = find_card(call, call->argv[1], &(sk_series_card){0});
+    if (error || !sk_series_get(&store, call->argv[1], &series)) {
+        sk_reply_error(&call->reply, error ? error : SK_ERR_NO_SERIES);
+        return;
+    }
+    sk_series_sizes sizes = sizes_of(call, call->argv[1], series.horizon);
+    if (sizes.samples <= COUNTED_EXACTLY_MAX) {
+        call->mergespace->machine.work += sizes.samples / SK_SERIES_WORK_SAMPLES;
+        sizes.samples = sk_series_count(&series, 0, SK_TIME_MAX);
+    }
+    sk_call_reply_series_info(call, &store, &series, &sizes);
+}

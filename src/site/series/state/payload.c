@@ -1,0 +1,55 @@
+#include "site/series/state/payload.h"
+
+#include "rdb/write.h"
+#include "redis/keyspace/data.h"
+#include "site/series/state/record.h"
+#include "wire/codec.h"
+
+enum { FOOTER_VERSION = 9, CHUNK_WORK = 8 };
+
+bool sk_request_uses_series(const sk_request *request)
+{
+    const sk_command *row = request->command;
+    size_t at = !strcmp(row->name, "iftoken") ? SK_FENCED_AT : 0;
+    if (at) row = sk_command_find_fenced(request->argc, request->argv);
+    if (!row || !strcmp(row->family, "timeseries")) return row != NULL;
+    return !strcmp(row->name, "restore") && sk_is_series_payload(request->argv[at + 3]);
+}
+
+uint32_t sk_series_dump(const sk_keyspace *keyspace, const sk_branch *series, sk_buffer *out)
+{
+    sk_buffer_clear(out);
+    sk_write_u8(out, SK_PAYLOAD_SERIES);
+    sk_write_u8(out, series->form == SK_SERIES_DUE);
+    for (uint32_t tree = 0; tree < SK_SERIES_TREES; tree++) {
+        sk_tree_cursor cursor;
+        sk_slice key;
+        sk_write_varint(out, series->tree[tree].count);
+        sk_tree_seek_at(&cursor, &series->tree[tree], 0);
+        for (sk_value value; sk_tree_next(&cursor, &key, &value); sk_keyspace_pace(keyspace, 1)) {
+            sk_write_sized(out, key);
+            sk_write_sized(out, value.bytes);
+        }
+    }
+    sk_rdb_write_footer(out, FOOTER_VERSION);
+    return FOOTER_VERSION;
+}
+
+sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body)
+{
+    sk_reader in = sk_reader_make(body);
+    sk_branch *series = sk_branch_open(SK_SERIES_TREES, keyspace->garbage);
+    series->form = sk_read_u8(&in) ? SK_SERIES_DUE : 0;
+    for (uint32_t tree = 0; tree < SK_SERIES_TREES; tree++) {
+        for (uint64_t left = sk_read_varint(&in); left && !in.bad; left--) {
+            sk_slice key = sk_read_sized(&in);
+            sk_value value = {.bytes = sk_read_sized(&in)};
+            if (!sk_series_valid(tree, key, &value) || !sk_collection_put(series, tree, key, value)) in.bad = true;
+            keyspace->machine.work += CHUNK_WORK;
+            sk_keyspace_pace(keyspace, CHUNK_WORK);
+        }
+    }
+    if (sk_reader_done(&in) && sk_series_is_whole(series)) return series;
+    sk_branch_release(series);
+    return NULL;
+}

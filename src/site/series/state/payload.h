@@ -1,0 +1,26 @@
+// A series as DUMP gives it. Redis cannot read it: its type is one that Redis does not have.
+//
+//     SK_PAYLOAD_SERIES; due, in a byte; for each tree (record.h) a count, and the entries' keys and values with their
+//     sizes; Redis's footer
+#ifndef SK_SITE_SERIES_STATE_PAYLOAD_H
+#define SK_SITE_SERIES_STATE_PAYLOAD_H
+
+#include "data/tree.h"
+#include "redis/request.h"
+
+enum { SK_PAYLOAD_SERIES = 166 };
+
+static inline bool sk_is_series_payload(sk_slice payload)
+{
+    return payload.size && payload.data[0] == SK_PAYLOAD_SERIES;
+}
+
+// Is it a command of series, or the RESTORE of one? Also if IFTOKEN wraps it.
+bool sk_request_uses_series(const sk_request *request);
+
+// Replaces `out`. Returns the version in the footer. `keyspace` is for pacing, and may be NULL.
+uint32_t sk_series_dump(const sk_keyspace *keyspace, const sk_branch *series, sk_buffer *out);
+// `body`: behind the type, without the footer. One reference, the caller's. NULL: malformed.
+sk_branch *sk_series_undump(sk_keyspace *keyspace, sk_slice body);
+
+#endif

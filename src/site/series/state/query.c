@@ -1,0 +1,213 @@
+#include "site/series/state/query.h"
+
+#include <stdlib.h>
+
+#include "site/series/format/text.h"
+#include "resp/number.h"
+
+#define WRONG_ARGUMENTS "ERR TSDB: wrong arguments"
+
+bool sk_time_parse(sk_slice text, uint64_t *out)
+{
+    int64_t number;
+    if (!sk_number_parse(text, &number) || number < 0) return false;
+    *out = (uint64_t)number;
+    return true;
+}
+
+static bool is(sk_slice text, const char *word)
+{
+    return sk_slice_equal_nocase(text, word);
+}
+
+bool sk_bound_parse(sk_slice text, uint64_t *out)
+{
+    *out = is(text, "+") ? SK_TIME_MAX : 0;
+    return is(text, "+") || is(text, "-") || sk_time_parse(text, out);
+}
+
+typedef struct parser {
+    sk_series_query *query;
+    const sk_slice *at, *end;
+    const sk_slice *bounds; // from and to, as given
+    const sk_slice *align;
+} parser;
+
+// The next argument; an empty one at the end.
+static sk_slice take(parser *in)
+{
+    return in->at < in->end ? *in->at++ : sk_slice_text("");
+}
+
+static bool is_keyword(sk_slice text)
+{
+    static const char words[][16] = {"filter",     "latest",          "filter_by_ts",   "filter_by_value", "count",
+                                     "align",      "aggregation",     "groupby",        "excludeempty",    "empty",
+                                     "withlabels", "selected_labels", "buckettimestamp"};
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (is(text, words[i])) return true;
+    }
+    return false;
+}
+
+static size_t take_list(parser *in)
+{
+    const sk_slice *first = in->at;
+    while (in->at < in->end && !is_keyword(*in->at)) in->at++;
+    return (size_t)(in->at - first);
+}
+
+static int compare_times(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+    return (left > right) - (left < right);
+}
+
+static const char *parse_times(parser *in)
+{
+    sk_series_query *query = in->query;
+    query->time_count = 0;
+    for (uint64_t time; in->at < in->end && sk_time_parse(*in->at, &time); in->at++) {
+        if (query->time_count == SK_QUERY_TIMES_MAX) return "ERR TSDB: FILTER_BY_TS takes at most 128 timestamps";
+        query->times[query->time_count++] = time;
+    }
+    qsort(query->times, query->time_count, sizeof query->times[0], compare_times);
+    return query->time_count ? NULL : "ERR TSDB: FILTER_BY_TS one or more arguments are missing";
+}
+
+static const char *parse_aggregation(parser *in)
+{
+    sk_series_query *query = in->query;
+    sk_matcher list = {.is_list = true};
+    query->aggregator_count = 0;
+    for (sk_slice rest = take(in), name; sk_matcher_next(&list, &rest, &name);) {
+        if (query->aggregator_count == SK_QUERY_AGGREGATORS_MAX) return "ERR TSDB: at most 16 aggregators";
+        if (!sk_aggregator_parse(name, &query->aggregators[query->aggregator_count++]))
+            return "ERR TSDB: Unknown aggregation type";
+    }
+    if (!query->aggregator_count || !sk_time_parse(take(in), &query->duration))
+        return "ERR TSDB: Couldn't parse AGGREGATION";
+    return query->duration ? NULL : "ERR TSDB: bucketDuration must be greater than zero";
+}
+
+static const char *parse_bucket_time(parser *in)
+{
+    sk_slice word = take(in);
+    if (is(word, "-") || is(word, "start") || is(word, "low")) in->query->bucket_time = SK_BUCKET_START;
+    else if (is(word, "~") || is(word, "mid")) in->query->bucket_time = SK_BUCKET_MIDDLE;
+    else if (is(word, "+") || is(word, "end") || is(word, "high")) in->query->bucket_time = SK_BUCKET_END;
+    else return "ERR TSDB: unknown BUCKETTIMESTAMP parameter";
+    return NULL;
+}
+
+static const char *parse_group(parser *in)
+{
+    sk_series_query *query = in->query;
+    query->group = take(in);
+    if (!query->group.size || !is(take(in), "reduce")) return "ERR TSDB: GROUPBY needs a label, REDUCE and a reducer";
+    bool known = sk_aggregator_parse(take(in), &query->reducer) && query->reducer != SK_AGGREGATE_FIRST &&
+                 query->reducer != SK_AGGREGATE_LAST && query->reducer != SK_AGGREGATE_TWA;
+    return known ? NULL : "ERR TSDB: Invalid reducer type";
+}
+
+static const char *parse_range_option(parser *in, sk_slice word)
+{
+    sk_series_query *query = in->query;
+    if (is(word, "filter_by_ts")) return parse_times(in);
+    if (is(word, "aggregation")) return parse_aggregation(in);
+    if (is(word, "buckettimestamp")) return parse_bucket_time(in);
+    if (is(word, "groupby") && query->many) return parse_group(in);
+    if (is(word, "count"))
+        return sk_time_parse(take(in), &query->rows_max) && query->rows_max ? NULL : "ERR TSDB: Invalid COUNT value";
+    if (is(word, "filter_by_value")) {
+        query->by_value = sk_sample_parse(take(in), &query->value_min) && sk_sample_parse(take(in), &query->value_max);
+        return query->by_value ? NULL : "ERR TSDB: FILTER_BY_VALUE needs a minimum and a maximum";
+    }
+    if (is(word, "align") && in->at < in->end) in->align = in->at++;
+    else if (is(word, "empty")) query->empty_buckets = true;
+    else if (is(word, "excludeempty") && query->many) query->only_filled = true;
+    else return WRONG_ARGUMENTS;
+    return NULL;
+}
+
+static const char *parse_option(parser *in)
+{
+    sk_series_query *query = in->query;
+    sk_slice word = take(in);
+    const sk_slice *list = in->at;
+    if (is(word, "latest")) {
+        query->latest = true;
+    } else if (query->many && is(word, "withlabels")) {
+        query->all_labels = true;
+    } else if (query->many && is(word, "selected_labels")) {
+        if (in->at < in->end && !is(*in->at, "filter")) in->at++; // a label may be called "count"
+        take_list(in);
+        query->selected = list;
+        query->selected_count = (size_t)(in->at - list);
+        if (!query->selected_count || query->selected_count > SK_LABELS_MAX)
+            return "ERR TSDB: SELECTED_LABELS takes 1 to 64 labels";
+    } else if (query->many && is(word, "filter")) {
+        return sk_filter_parse(&query->filter, take_list(in), list);
+    } else {
+        return query->kind == SK_QUERY_RANGE ? parse_range_option(in, word) : WRONG_ARGUMENTS;
+    }
+    return NULL;
+}
+
+static const char *parse_alignment(const parser *in)
+{
+    sk_series_query *query = in->query;
+    if (!query->aggregator_count) return "ERR TSDB: ALIGN parameter can only be used with AGGREGATION";
+    if (is(*in->align, "start") || is(*in->align, "-")) {
+        query->alignment = query->from;
+        return is(in->bounds[0], "-") ? "ERR TSDB: start alignment can only be used with explicit start timestamp"
+                                      : NULL;
+    }
+    if (is(*in->align, "end") || is(*in->align, "+")) {
+        query->alignment = query->to;
+        return is(in->bounds[1], "+") ? "ERR TSDB: end alignment can only be used with explicit end timestamp" : NULL;
+    }
+    return sk_time_parse(*in->align, &query->alignment) ? NULL : "ERR TSDB: unknown ALIGN parameter";
+}
+
+static const char *parse_bounds(parser *in)
+{
+    in->bounds = in->at;
+    if (!sk_bound_parse(take(in), &in->query->from)) return "ERR TSDB: wrong fromTimestamp";
+    if (!sk_bound_parse(take(in), &in->query->to)) return "ERR TSDB: wrong toTimestamp";
+    // Grafana's data source sends the bucket's duration even without an aggregation.
+    if (in->at < in->end && sk_time_parse(*in->at, &(uint64_t){0})) in->at++;
+    return NULL;
+}
+
+static const char *check(const sk_series_query *query)
+{
+    if (query->many && !query->filter.count) return "ERR TSDB: missing FILTER argument";
+    if (query->all_labels && query->selected_count)
+        return "ERR TSDB: cannot accept WITHLABELS and SELECT_LABELS together";
+    if (query->group.size && (query->aggregator_count > 1 || query->only_filled))
+        return "ERR TSDB: GROUPBY takes neither several aggregators nor EXCLUDEEMPTY";
+    if (!query->aggregator_count && (query->empty_buckets || query->bucket_time))
+        return "ERR TSDB: EMPTY and BUCKETTIMESTAMP can only be used with AGGREGATION";
+    return NULL;
+}
+
+const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_slice *argv)
+{
+    bool gets = is(argv[0], "ts.get") || is(argv[0], "ts.mget");
+    *query =
+        (sk_series_query){.kind = gets ? SK_QUERY_GET : SK_QUERY_RANGE,
+                          .many = !is(argv[0], "ts.get") && !is(argv[0], "ts.range") && !is(argv[0], "ts.revrange"),
+                          .to = SK_TIME_MAX,
+                          .rows_max = gets ? 1 : UINT64_MAX,
+                          .back = gets || is(argv[0], "ts.revrange") || is(argv[0], "ts.mrevrange")};
+    if (is(argv[0], "ts.queryindex")) {
+        query->kind = SK_QUERY_KEYS;
+        return sk_filter_parse(&query->filter, argc - 1, argv + 1);
+    }
+    parser in = {.query = query, .at = argv + (query->many ? 1 : 2), .end = argv + argc};
+    const char *error = gets ? NULL : parse_bounds(&in);
+    while (!error && in.at < in.end) error = parse_option(&in);
+    if (!error && in.align && in.bounds) error = parse_alignment(&in);
+    return error ? error : check(query);
+}

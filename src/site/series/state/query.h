@@ -1,0 +1,69 @@
+// The commands that read samples: their arguments, and the rows that they give of one series.
+#ifndef SK_SITE_SERIES_STATE_QUERY_H
+#define SK_SITE_SERIES_STATE_QUERY_H
+
+#include "site/series/format/labels.h"
+#include "site/series/state/record.h"
+
+enum { SK_QUERY_TIMES_MAX = 128, SK_QUERY_AGGREGATORS_MAX = 16 };
+
+enum sk_query_kind { SK_QUERY_RANGE, SK_QUERY_GET, SK_QUERY_KEYS };
+enum sk_bucket_time { SK_BUCKET_START, SK_BUCKET_MIDDLE, SK_BUCKET_END };
+
+typedef struct sk_series_query {
+    enum sk_query_kind kind;
+    bool many; // of all series that match `filter`, not of one key
+    uint64_t from, to, rows_max;
+    bool back, latest;
+    bool by_value;
+    double value_min, value_max;
+    size_t time_count; // 0: any time
+    uint64_t times[SK_QUERY_TIMES_MAX];
+    size_t aggregator_count; // 0: the samples themselves
+    enum sk_aggregator aggregators[SK_QUERY_AGGREGATORS_MAX];
+    uint64_t duration, alignment;
+    enum sk_bucket_time bucket_time;
+    bool empty_buckets;
+
+    sk_filter filter;
+    bool all_labels, only_filled;
+    const sk_slice *selected; // labels to reply
+    size_t selected_count;
+    sk_slice group; // a label; empty: none
+    enum sk_aggregator reducer;
+} sk_series_query;
+
+// TS.GET, RANGE, REVRANGE, MGET, MRANGE, MREVRANGE or QUERYINDEX, with the right arity. Borrows `argv`. NULL, or the
+// error.
+const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_slice *argv);
+bool sk_time_parse(sk_slice text, uint64_t *out);  // a whole number that is not negative
+bool sk_bound_parse(sk_slice text, uint64_t *out); // the same, "-" or "+"
+
+typedef struct sk_row {
+    uint64_t time;
+    size_t count;
+    double values[SK_QUERY_AGGREGATORS_MAX];
+} sk_row;
+
+// Must not be moved once begun.
+typedef struct sk_rows {
+    const sk_series_query *query;
+    sk_series series, plain; // with and without the open bucket that LATEST adds
+    sk_series source;        // of that bucket
+    enum sk_aggregator source_aggregator;
+    bool wants_latest, in_bucket;
+    sk_window left;         // of the query's range
+    sk_window bucket, rest; // under way, and what is not yet in `aggregate`
+    sk_aggregate aggregate;
+    uint64_t given;
+    sk_series_reader reader;
+} sk_rows;
+
+void sk_rows_begin(sk_rows *rows, const sk_series_query *query, const sk_series_store *store, sk_slice key,
+                   const sk_series *series);
+
+enum sk_rows_result { SK_ROWS_ROW, SK_ROWS_PAUSE, SK_ROWS_END };
+// Pauses when rows->reader.work has reached `work_max`.
+enum sk_rows_result sk_rows_next(sk_rows *rows, uint64_t work_max, sk_row *out);
+
+#endif

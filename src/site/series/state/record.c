@@ -1,0 +1,230 @@
+#include "site/series/state/record.h"
+
+#include "site/series/format/labels.h"
+#include "wire/codec.h"
+
+enum { FLAG_SPARES = 16, FLAG_UNCOMPRESSED = 8, FLAG_DUPLICATES = 7 };
+
+sk_slice sk_time_key(uint8_t room[8], uint64_t time)
+{
+    for (int i = 0; i < 8; i++) room[i] = (uint8_t)(time >> (56 - 8 * i));
+    return sk_slice_make(room, 8);
+}
+
+uint64_t sk_time_of_key(const uint8_t *key)
+{
+    uint64_t time = 0;
+    for (int i = 0; i < 8; i++) time = time << 8 | key[i];
+    return time;
+}
+
+// ---- The head ----
+
+size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series *series, const sk_sample *tail,
+                          size_t count)
+{
+    const sk_series_settings *settings = &series->settings;
+    const uint64_t numbers[] = {
+        settings->retention_ms, settings->chunk_size, settings->ignore_ms, sk_bits_of(settings->ignore_difference),
+        series->horizon,        series->stored,       series->sealed_end};
+    uint8_t *at = out + 1 + SK_SAMPLE_SIZE;
+    out[0] = (uint8_t)(settings->duplicates | (settings->uncompressed ? FLAG_UNCOMPRESSED : 0));
+    sk_sample_put(out + 1, series->newest);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) at = sk_put_varint(at, numbers[i]);
+    if (series->spared_ms) { // only from level 4 on
+        out[0] |= FLAG_SPARES;
+        at = sk_put_varint(sk_put_varint(at, series->spared_ms), series->spared_until);
+    }
+    for (size_t i = 0; i < count; i++, at += SK_SAMPLE_SIZE) sk_sample_put(at, tail[i]);
+    return (size_t)(at - out);
+}
+
+bool sk_series_head_read(sk_slice head, sk_series *out)
+{
+    if (head.size < 1 + SK_SAMPLE_SIZE) return false;
+    sk_series_settings *settings = &out->settings;
+    sk_reader in = sk_reader_make(sk_slice_make(head.data + 1 + SK_SAMPLE_SIZE, head.size - 1 - SK_SAMPLE_SIZE));
+    settings->duplicates = head.data[0] & FLAG_DUPLICATES;
+    settings->uncompressed = head.data[0] & FLAG_UNCOMPRESSED;
+    out->newest = sk_sample_get(head.data + 1);
+    settings->retention_ms = sk_read_varint(&in);
+    settings->chunk_size = sk_read_varint(&in);
+    settings->ignore_ms = sk_read_varint(&in);
+    settings->ignore_difference = sk_double_of(sk_read_varint(&in));
+    out->horizon = sk_read_varint(&in);
+    out->stored = sk_read_varint(&in);
+    out->sealed_end = sk_read_varint(&in);
+    out->spared_ms = head.data[0] & FLAG_SPARES ? sk_read_varint(&in) : 0;
+    out->spared_until = head.data[0] & FLAG_SPARES ? sk_read_varint(&in) : 0;
+    out->tail = sk_slice_make(in.at, sk_reader_left(&in));
+    out->filled = out->stored && out->newest.time >= out->horizon;
+    if ((head.data[0] & FLAG_SPARES) && !out->spared_ms) return false;
+    return !in.bad && head.data[0] < 2 * FLAG_SPARES && settings->duplicates < SK_DUPLICATES_KINDS;
+}
+
+size_t sk_series_tail(const sk_series *series, sk_sample *out)
+{
+    size_t count = series->tail.size / SK_SAMPLE_SIZE;
+    for (size_t i = 0; i < count; i++) out[i] = sk_sample_get(series->tail.data + i * SK_SAMPLE_SIZE);
+    return count;
+}
+
+// ---- Chunks ----
+
+bool sk_chunks_seek(sk_tree_cursor *cursor, const sk_tree *chunks, uint64_t time)
+{
+    uint8_t room[8];
+    sk_tree_seek(cursor, chunks, sk_time_key(room, time < SK_TIME_MAX ? time + 1 : UINT64_MAX));
+    return sk_tree_previous(cursor, NULL, NULL);
+}
+
+static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work)
+{
+    sk_tree_cursor cursor;
+    sk_value chunk;
+    if (back && series->tail.size && sk_sample_get(series->tail.data).time <= time)
+        return sk_series_tail(series, block);
+    if (back || time < series->sealed_end) {
+        if (!sk_chunks_seek(&cursor, &series->branch->tree[SK_SERIES_CHUNKS], time) && back) return 0;
+        while (sk_tree_next(&cursor, NULL, &chunk)) {
+            if (back || sk_chunk_peek(chunk.bytes).last >= time) return sk_chunk_decode(chunk.bytes, block);
+        }
+    }
+    return series->newest.time >= time ? sk_series_tail(series, block) : 0;
+}
+
+uint64_t sk_series_skip_chunks(const sk_series *series, uint64_t *from, uint64_t to)
+{
+    uint8_t room[8];
+    uint64_t count = 0;
+    sk_tree_cursor cursor;
+    if (series->load != load) return 0;
+    sk_tree_seek(&cursor, &series->branch->tree[SK_SERIES_CHUNKS], sk_time_key(room, *from));
+    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
+        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+        if (head.last > to) break;
+        count += head.count;
+        *from = head.last + 1;
+    }
+    return count;
+}
+
+// ---- Parts ----
+
+sk_slice sk_series_part(const sk_branch *branch, enum sk_series_part part)
+{
+    sk_value value;
+    uint8_t key = (uint8_t)part;
+    return sk_tree_get(&branch->tree[SK_SERIES_PARTS], sk_slice_make(&key, 1), &value) ? value.bytes : (sk_slice){0};
+}
+
+void sk_series_view(const sk_branch *branch, sk_series *out)
+{
+    sk_tree_cursor cursor;
+    sk_slice key, parts[SK_PARTS] = {0};
+    sk_tree_seek_at(&cursor, &branch->tree[SK_SERIES_PARTS], 0);
+    for (sk_value value; sk_tree_next(&cursor, &key, &value);) parts[key.data[0]] = value.bytes;
+    *out = (sk_series){.load = load,
+                       .branch = branch,
+                       .labels = parts[SK_PART_LABELS],
+                       .rules = parts[SK_PART_RULES],
+                       .source = parts[SK_PART_SOURCE]};
+    sk_series_head_read(parts[SK_PART_HEAD], out);
+}
+
+bool sk_downsampling_next(sk_slice *rules, sk_downsampling *out)
+{
+    if (!rules->size) return false;
+    sk_reader in = sk_reader_make(*rules);
+    *out = (sk_downsampling){.destination = sk_read_sized(&in)};
+    uint8_t aggregator = sk_read_u8(&in);
+    sk_aggregate *part = &out->part;
+    uint64_t *const numbers[] = {&out->duration, &out->alignment, &out->stale.from,  &out->stale.end, &out->reached,
+                                 &part->count,   &part->nans,     &part->first.time, &part->last.time};
+    double *const sums[] = {&part->first.value, &part->last.value, &part->sum,     &part->min,
+                            &part->max,         &part->shifted,    &part->squares, &part->area};
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) *numbers[i] = sk_read_varint(&in);
+    for (size_t i = 0; part->count && i < sizeof sums / sizeof sums[0]; i++) *sums[i] = sk_double_of(sk_read_u64(&in));
+    if (in.bad || aggregator >= SK_AGGREGATORS || !out->duration || out->duration > SK_TIME_MAX) return false;
+    out->aggregator = aggregator;
+    *rules = sk_slice_make(in.at, sk_reader_left(&in));
+    return true;
+}
+
+void sk_downsampling_write(sk_buffer *rules, const sk_downsampling *rule)
+{
+    const sk_aggregate *part = &rule->part;
+    const uint64_t numbers[] = {rule->duration, rule->alignment, rule->stale.from, rule->stale.end, rule->reached,
+                                part->count,    part->nans,      part->first.time, part->last.time};
+    const double sums[] = {part->first.value, part->last.value, part->sum,     part->min,
+                           part->max,         part->shifted,    part->squares, part->area};
+    sk_write_sized(rules, rule->destination);
+    sk_write_u8(rules, (uint8_t)rule->aggregator);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) sk_write_varint(rules, numbers[i]);
+    for (size_t i = 0; part->count && i < sizeof sums / sizeof sums[0]; i++)
+        sk_write_u64(rules, sk_bits_of(sk_settled(sums[i])));
+}
+
+bool sk_downsampling_find(const sk_series *source, sk_slice destination, sk_downsampling *out)
+{
+    for (sk_slice rules = source->rules; sk_downsampling_next(&rules, out);) {
+        if (sk_slice_equal(out->destination, destination)) return true;
+    }
+    return false;
+}
+
+// ---- Checks ----
+
+static bool valid_head(sk_slice head)
+{
+    sk_series series;
+    sk_sample tail[SK_TAIL_MAX];
+    if (!sk_series_head_read(head, &series) || series.tail.size % SK_SAMPLE_SIZE) return false;
+    if (series.tail.size >= sizeof tail || series.newest.time > SK_TIME_MAX) return false;
+    uint64_t least = series.sealed_end;
+    for (size_t i = 0, count = sk_series_tail(&series, tail); i < count; i++) {
+        if (tail[i].time < least || tail[i].time > series.newest.time) return false;
+        least = tail[i].time + 1;
+    }
+    if (series.tail.size && least != series.newest.time + 1) return false;
+    return (series.settings.retention_ms | series.settings.chunk_size | series.settings.ignore_ms | series.horizon) <=
+           SK_TIME_MAX;
+}
+
+static bool valid_rules(sk_slice rules)
+{
+    sk_downsampling rule;
+    for (size_t count = 0; count < SK_DOWNSAMPLINGS_MAX && sk_downsampling_next(&rules, &rule);) count++;
+    return !rules.size;
+}
+
+bool sk_series_valid(uint32_t tree, sk_slice key, const sk_value *value)
+{
+    sk_sample block[SK_CHUNK_SAMPLES_MAX];
+    if (value->meta || value->tag || !value->bytes.size || key.size != (tree == SK_SERIES_CHUNKS ? 8 : 1)) return false;
+    if (tree == SK_SERIES_CHUNKS)
+        return sk_chunk_decode(value->bytes, block) && block[0].time == sk_time_of_key(key.data);
+    switch (key.data[0]) {
+    case SK_PART_HEAD: return valid_head(value->bytes);
+    case SK_PART_LABELS: return !sk_labels_check(value->bytes);
+    case SK_PART_RULES: return valid_rules(value->bytes);
+    default: return key.data[0] == SK_PART_SOURCE;
+    }
+}
+
+bool sk_series_is_whole(const sk_branch *branch)
+{
+    sk_series series;
+    sk_tree_cursor cursor;
+    sk_series_view(branch, &series);
+    uint64_t end = 0, count = series.tail.size / SK_SAMPLE_SIZE;
+    sk_tree_seek_at(&cursor, &branch->tree[SK_SERIES_CHUNKS], 0);
+    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
+        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+        if (head.first < end) return false;
+        end = head.last + 1;
+        count += head.count;
+    }
+    if (count && !series.tail.size && series.newest.time + 1 != end) return false;
+    return sk_series_part(branch, SK_PART_HEAD).size && count == series.stored && end == series.sealed_end;
+}

@@ -1,0 +1,100 @@
+// Reading series. The other headers of this folder:
+//
+//     labels.h      labels and filters          index.h     finds series by a filter
+//     aggregate.h   windows and buckets         write.h     adds and deletes samples
+//     batch.h       many samples in one entry   events.h    tells other parts of the state what happened to samples
+//     text.h        values as text              record.h    how a series is stored
+//
+// A series maps times to values. Samples before its *horizon* are beyond retention: no read shows them. The horizon
+// moves only when the series is written, and back only if a wrong clock has moved it (retention.h).
+#ifndef SK_SITE_SERIES_STATE_SERIES_H
+#define SK_SITE_SERIES_STATE_SERIES_H
+
+#include "site/series/format/samples.h"
+#include "data/tree.h"
+
+// What a sample does to one with the same time. The numbers are stored.
+enum sk_duplicates {
+    SK_DUPLICATES_BLOCK,
+    SK_DUPLICATES_FIRST,
+    SK_DUPLICATES_LAST,
+    SK_DUPLICATES_MIN,
+    SK_DUPLICATES_MAX,
+    SK_DUPLICATES_SUM,
+    SK_DUPLICATES_KINDS,
+};
+
+// All zero: the defaults.
+typedef struct sk_series_settings {
+    uint64_t retention_ms; // 0: for ever
+    uint64_t chunk_size;   // only reported
+    enum sk_duplicates duplicates;
+    bool uncompressed;
+    uint64_t ignore_ms; // IGNORE: with DUPLICATES_LAST, a sample this close to the newest is dropped
+    double ignore_difference;
+} sk_series_settings;
+
+// A view of one series, borrowed from its store.
+typedef struct sk_series sk_series;
+typedef struct sk_series_store sk_series_store;
+struct sk_series {
+    sk_series_settings settings;
+    sk_slice labels; // see labels.h
+    uint64_t horizon;
+    bool filled; // it has a sample at or after the horizon
+    sk_sample newest;
+
+    // The rest is for this folder.
+    // Consecutive samples among which is the first at or after `time` (`back`: the last at or before it). 0: none.
+    // Adds to `work` the samples that it decoded besides.
+    size_t (*load)(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work);
+    const sk_branch *branch;
+    uint64_t stored;                  // samples, those before the horizon too
+    uint64_t spared_ms, spared_until; // samples so far before the horizon stay, until it has come to that time
+    uint64_t sealed_end;              // chunks are before this time, the tail is not
+    sk_slice tail, rules, source;
+    const sk_series_store *store; // in a mergeable space, which also borrows the key
+    sk_slice key;
+};
+
+// The series of one space, borrowed until the space is written. For mergeable spaces see mergespace/slices.h.
+struct sk_series_store {
+    bool (*get)(const sk_series_store *store, sk_slice key, sk_series *out);
+    sk_tree keys, postings, slices;
+    uint64_t clock_ms;
+};
+
+typedef struct sk_keyspace sk_keyspace;
+sk_series_store sk_series_store_of(const sk_keyspace *keyspace);
+// Makes it a snapshot, in O(1), that outlasts writes. Views that it gave stay valid if it is not moved. Release it before its space closes.
+void sk_series_store_hold(sk_series_store *store);
+void sk_series_store_release(sk_series_store *store);
+
+// False: the key is absent or no series.
+static inline bool sk_series_get(const sk_series_store *store, sk_slice key, sk_series *out)
+{
+    return store->get(store, key, out);
+}
+
+// Reads a series in any order, and keeps the block that it decoded last.
+//
+//     for (size_t count; (count = sk_series_read(&reader, from, to, &run)); from = run[count - 1].time + 1) ...
+typedef struct sk_series_reader {
+    const sk_series *series;
+    uint64_t work; // samples decoded so far
+    size_t count, at;
+    sk_sample block[SK_CHUNK_SAMPLES_MAX];
+} sk_series_reader;
+
+enum { SK_SERIES_WORK_SAMPLES = 32 }; // decoded in one unit of work (protocol/machine.h)
+
+void sk_series_reader_init(sk_series_reader *reader, const sk_series *series);
+// The first samples from `from` to `to`, both included; valid until the reader's next use. 0: there are none.
+size_t sk_series_read(sk_series_reader *reader, uint64_t from, uint64_t to, const sk_sample **run);
+bool sk_series_first_from(sk_series_reader *reader, uint64_t time, sk_sample *out); // the first at or after it
+bool sk_series_last_until(sk_series_reader *reader, uint64_t time, sk_sample *out); // the last at or before it
+
+// The samples from `from` to `to`. Takes a step for each chunk between them, and decodes at most two.
+uint64_t sk_series_count(const sk_series *series, uint64_t from, uint64_t to);
+
+#endif

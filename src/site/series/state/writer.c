@@ -1,0 +1,463 @@
+#include "site/series/state/writer.h"
+
+#include <math.h>
+
+#include "base/assert.h"
+#include "data/tree_fit.h"
+#include "redis/keyspace/collection.h"
+#include "site/series/state/options.h"
+#include "site/series/state/retention.h"
+
+enum { FREED_MAX = 64 }; // chunks, each time that a series is closed; decides outcomes
+
+static sk_tree *chunks_of(const sk_series_writer *writer)
+{
+    return &writer->branch->tree[SK_SERIES_CHUNKS];
+}
+
+void sk_series_put_part(sk_branch *branch, enum sk_series_part part, sk_slice bytes)
+{
+    uint8_t key = (uint8_t)part;
+    if (bytes.size) sk_collection_put(branch, SK_SERIES_PARTS, sk_slice_make(&key, 1), (sk_value){.bytes = bytes});
+    else sk_collection_remove(branch, SK_SERIES_PARTS, sk_slice_make(&key, 1));
+}
+
+void sk_series_writer_open(sk_series_writer *writer, sk_keyspace *keyspace, sk_slice key, uint64_t wall_ms)
+{
+    memset(writer, 0, offsetof(sk_series_writer, rules));
+    writer->keyspace = keyspace;
+    writer->key = key;
+    writer->wall_ms = wall_ms;
+    writer->branch = sk_collection_begin(keyspace, key, SK_TYPE_SERIES);
+    writer->added.kind = SK_SERIES_ADDED;
+    writer->late.kind = SK_SERIES_LATE;
+    sk_series_view(writer->branch, &writer->series);
+    writer->tail_count = sk_series_tail(&writer->series, writer->tail);
+    if (!writer->series.rules.size) return;
+    sk_buffer_append_slice(&writer->rules_read, writer->series.rules);
+    for (sk_slice rules = sk_buffer_slice(&writer->rules_read);
+         sk_downsampling_next(&rules, &writer->rules[writer->rule_count]);)
+        writer->rule_count++;
+}
+
+// ---- Chunks ----
+
+static void put_chunk(sk_series_writer *writer, const sk_sample *samples, size_t count)
+{
+    uint8_t room[8], bytes[SK_CHUNK_SIZE_MAX];
+    size_t size = sk_chunk_encode(samples, count, !writer->series.settings.uncompressed, bytes);
+    sk_collection_put(writer->branch, SK_SERIES_CHUNKS, sk_time_key(room, samples[0].time),
+                      (sk_value){.bytes = sk_slice_make(bytes, size)});
+    writer->keyspace->machine.work += 1 + count / 8;
+    sk_keyspace_pace(writer->keyspace, 1 + count / 8);
+}
+
+static void remove_chunk(sk_series_writer *writer, uint64_t first)
+{
+    uint8_t room[8];
+    bool was = sk_collection_remove(writer->branch, SK_SERIES_CHUNKS, sk_time_key(room, first));
+    SK_ASSERT(was);
+    writer->keyspace->machine.work++;
+    sk_keyspace_pace(writer->keyspace, 1);
+}
+
+static void close_chunk(sk_series_writer *writer)
+{
+    if (writer->chunk_changed) {
+        bool keeps_key = writer->chunk_count && writer->chunk[0].time == writer->chunk_key;
+        if (writer->chunk_is_stored && !keeps_key) remove_chunk(writer, writer->chunk_key);
+        if (writer->chunk_count) put_chunk(writer, writer->chunk, writer->chunk_count);
+    }
+    writer->chunk_count = 0;
+    writer->chunk_is_stored = writer->chunk_changed = false;
+}
+
+static void open_chunk(sk_series_writer *writer, sk_slice bytes)
+{
+    writer->chunk_count = sk_chunk_decode(bytes, writer->chunk);
+    SK_ASSERT(writer->chunk_count);
+    writer->chunk_key = writer->chunk[0].time;
+    writer->chunk_is_stored = true;
+    writer->keyspace->machine.work += writer->chunk_count / SK_SERIES_WORK_SAMPLES;
+    sk_keyspace_pace(writer->keyspace, writer->chunk_count / SK_SERIES_WORK_SAMPLES);
+}
+
+// Can the open chunk take this time without overlapping another?
+static bool chunk_fits(const sk_series_writer *writer, uint64_t time)
+{
+    if (!writer->chunk_count) return false;
+    uint64_t first = writer->chunk[0].time, last = writer->chunk[writer->chunk_count - 1].time;
+    if (time >= first && time <= last) return true;
+    if (writer->chunk_count == SK_CHUNK_SAMPLES_MAX) return false;
+    uint64_t low = time < first ? time : last, high = time < first ? first : time;
+    sk_tree_cursor cursor;
+    sk_chunks_seek(&cursor, chunks_of(writer), low);
+    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
+        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+        if (head.last >= low && !(writer->chunk_is_stored && head.first == writer->chunk_key)) return head.first > high;
+    }
+    return true;
+}
+
+// Between two full chunks a new one begins, so that filling a gap in either direction leaves full chunks.
+static void open_chunk_for(sk_series_writer *writer, uint64_t time)
+{
+    if (chunk_fits(writer, time)) return;
+    close_chunk(writer);
+    sk_tree_cursor cursor;
+    sk_chunks_seek(&cursor, chunks_of(writer), time);
+    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
+        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+        if (head.count < SK_CHUNK_SAMPLES_MAX || (head.first <= time && time <= head.last)) {
+            open_chunk(writer, chunk.bytes);
+            return;
+        }
+        if (head.first > time) return;
+    }
+}
+
+static void split_chunk(sk_series_writer *writer, uint64_t time)
+{
+    enum { HALF = SK_CHUNK_SAMPLES_MAX / 2 };
+    writer->chunk_count = HALF;
+    writer->chunk_changed = true;
+    close_chunk(writer); // first: its old key may be that of the upper half
+    put_chunk(writer, writer->chunk + HALF, HALF);
+    open_chunk_for(writer, time);
+}
+
+// Moves the small chunks at the end to the front of the tail, if together they fill a chunk.
+static void gather(sk_series_writer *writer)
+{
+    sk_tree_cursor cursor;
+    sk_value chunk;
+    size_t count = 0, chunks = 0;
+    sk_tree_seek_at(&cursor, chunks_of(writer), chunks_of(writer)->count);
+    for (; sk_tree_previous(&cursor, NULL, &chunk); chunks++) {
+        size_t more = sk_chunk_peek(chunk.bytes).count;
+        if (count + more >= SK_CHUNK_SAMPLES_MAX) break;
+        count += more;
+    }
+    if (count + writer->tail_count < SK_CHUNK_SAMPLES_MAX) return;
+    memmove(writer->tail + count, writer->tail, writer->tail_count * sizeof(sk_sample));
+    writer->tail_count += count;
+    for (; chunks && sk_tree_at(chunks_of(writer), chunks_of(writer)->count - 1, &(sk_slice){0}, &chunk); chunks--) {
+        count -= sk_chunk_peek(chunk.bytes).count;
+        sk_chunk_decode(chunk.bytes, writer->tail + count);
+        remove_chunk(writer, writer->tail[count].time);
+    }
+}
+
+static void seal(sk_series_writer *writer)
+{
+    close_chunk(writer);
+    gather(writer);
+    size_t count = writer->tail_count < SK_CHUNK_SAMPLES_MAX ? writer->tail_count : SK_CHUNK_SAMPLES_MAX;
+    put_chunk(writer, writer->tail, count);
+    sk_tree_fit_last(chunks_of(writer));
+    writer->series.sealed_end = writer->tail[count - 1].time + 1;
+    writer->tail_count -= count;
+    memmove(writer->tail, writer->tail + count, writer->tail_count * sizeof(sk_sample));
+}
+
+// Stores all that the writer holds, so that `series` can be read.
+static void flush(sk_series_writer *writer)
+{
+    uint8_t head[SK_SERIES_HEAD_SIZE_MAX];
+    close_chunk(writer);
+    while (writer->tail_count >= SK_TAIL_MAX) seal(writer);
+    size_t size = sk_series_head_put(head, &writer->series, writer->tail, writer->tail_count);
+    sk_series_put_part(writer->branch, SK_PART_HEAD, sk_slice_make(head, size));
+    sk_series_view(writer->branch, &writer->series);
+}
+
+// ---- Stale buckets ----
+
+static void make_stale(sk_downsampling *rule, uint64_t from, uint64_t to)
+{
+    sk_window stale = {sk_bucket_of(from, rule->duration, rule->alignment).from,
+                       sk_bucket_of(to, rule->duration, rule->alignment).end};
+    bool was_stale = rule->stale.from < rule->stale.end;
+    if (!was_stale || stale.end > rule->stale.end) rule->stale.end = stale.end;
+    if (was_stale && from >= rule->reached) return;
+    if (!was_stale || stale.from < rule->stale.from) rule->stale.from = stale.from;
+    rule->reached = rule->stale.from;
+    rule->part = (sk_aggregate){0};
+}
+
+// Samples from `from` to `to` have changed. A weighted average also depends on the samples next to its bucket.
+static void note_change(sk_series_writer *writer, uint64_t from, uint64_t to)
+{
+    for (size_t i = 0; i < writer->rule_count; i++) {
+        sk_downsampling *rule = &writer->rules[i];
+        sk_sample before = {.time = from}, after = {.time = to};
+        if (rule->aggregator == SK_AGGREGATE_TWA) {
+            sk_series_reader reader;
+            sk_series_reader_init(&reader, &writer->series);
+            if (from) sk_series_last_until(&reader, from - 1, &before);
+            sk_series_first_from(&reader, to + 1, &after);
+        }
+        uint64_t open = sk_bucket_of(writer->series.newest.time, rule->duration, rule->alignment).from;
+        if (before.time < open) make_stale(rule, before.time, after.time < open ? after.time : open - 1);
+    }
+}
+
+static void note_newest(sk_series_writer *writer, uint64_t time)
+{
+    uint64_t before = writer->series.newest.time;
+    for (size_t i = 0; writer->series.filled && i < writer->rule_count; i++) {
+        sk_downsampling *rule = &writer->rules[i];
+        if (time >= sk_bucket_of(before, rule->duration, rule->alignment).end) make_stale(rule, before, before);
+    }
+}
+
+// ---- Samples ----
+
+static void widen(sk_series_event *event, uint64_t time)
+{
+    if (!event->count || time < event->from) event->from = time;
+    if (!event->count++ || time > event->to) event->to = time;
+}
+
+// The horizon as the newest sample, the present and the retention put it.
+static uint64_t horizon_of(const sk_series_writer *writer)
+{
+    return sk_retention_horizon(&writer->series, writer->series.newest.time, writer->wall_ms);
+}
+
+bool sk_series_ignores(const sk_series *series, sk_sample sample)
+{
+    const sk_series_settings *settings = &series->settings;
+    if (settings->duplicates != SK_DUPLICATES_LAST || !series->filled || series->source.size) return false;
+    return sample.time >= series->newest.time && sample.time - series->newest.time <= settings->ignore_ms &&
+           fabs(sample.value - series->newest.value) <= settings->ignore_difference;
+}
+
+static const char *resolve(double old, double *value, enum sk_duplicates duplicates)
+{
+    if (duplicates == SK_DUPLICATES_BLOCK)
+        return "ERR TSDB: Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode";
+    if (duplicates >= SK_DUPLICATES_MIN && !isnan(old) != !isnan(*value))
+        return "ERR TSDB: DUPLICATE_POLICY MIN, MAX and SUM cannot combine a number with NaN";
+    if (duplicates == SK_DUPLICATES_SUM) *value = sk_settled(old + *value);
+    if (duplicates == SK_DUPLICATES_FIRST || (duplicates == SK_DUPLICATES_MIN && old <= *value) ||
+        (duplicates == SK_DUPLICATES_MAX && old >= *value))
+        *value = old;
+    return NULL;
+}
+
+static const char *put_late(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates)
+{
+    bool in_tail = sample.time >= writer->series.sealed_end;
+    if (!in_tail) open_chunk_for(writer, sample.time);
+    sk_sample *samples = in_tail ? writer->tail : writer->chunk;
+    size_t *count = in_tail ? &writer->tail_count : &writer->chunk_count;
+    size_t at = sk_samples_find(samples, *count, sample.time);
+    if (at < *count && samples[at].time == sample.time) {
+        const char *error = resolve(samples[at].value, &sample.value, duplicates);
+        if (error || sk_bits_of(sample.value) == sk_bits_of(samples[at].value)) return error;
+    } else {
+        if (*count == SK_CHUNK_SAMPLES_MAX) {
+            split_chunk(writer, sample.time);
+            at = sk_samples_find(samples, *count, sample.time);
+        }
+        memmove(samples + at + 1, samples + at, (*count - at) * sizeof *samples);
+        ++*count;
+        writer->series.stored++;
+        if (writer->late.listed < SK_SERIES_LISTED_MAX) writer->listed[writer->late.listed++] = sample;
+    }
+    samples[at] = sample;
+    writer->chunk_changed |= !in_tail;
+    if (sample.time == writer->series.newest.time) writer->series.newest = sample;
+    widen(&writer->late, sample.time);
+    return NULL;
+}
+
+bool sk_series_writer_has(sk_series_writer *writer, uint64_t time)
+{
+    bool in_tail = time >= writer->series.sealed_end;
+    if (!in_tail) open_chunk_for(writer, time);
+    const sk_sample *samples = in_tail ? writer->tail : writer->chunk;
+    size_t count = in_tail ? writer->tail_count : writer->chunk_count, at = sk_samples_find(samples, count, time);
+    return at < count && samples[at].time == time;
+}
+
+// A reading is not too old if it is the horizon that a wrong clock has put too late.
+static bool takes_reading(sk_series_writer *writer, uint64_t time)
+{
+    sk_series *series = &writer->series;
+    uint64_t retention = series->settings.retention_ms, horizon = time > retention ? time - retention : 0;
+    if (!writer->has_arrival_times || !retention) return false;
+    flush(writer);
+    if (!sk_retention_is_unproven(series, horizon, horizon_of(writer))) return false;
+    if (time < series->horizon) series->horizon = horizon;
+    return true;
+}
+
+const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates)
+{
+    sk_series *series = &writer->series;
+    SK_ASSERT(sample.time <= SK_TIME_MAX);
+    if (sample.time < horizon_of(writer) && !takes_reading(writer, sample.time)) return SK_ERR_TOO_OLD;
+    if (writer->tail_count >= SK_CHUNK_SAMPLES_MAX) seal(writer);
+    if (series->stored && sample.time <= series->newest.time) return put_late(writer, sample, duplicates);
+    note_newest(writer, sample.time);
+    series->newest = writer->tail[writer->tail_count++] = sample;
+    series->stored++;
+    series->filled = true;
+    widen(&writer->added, sample.time);
+    return NULL;
+}
+
+static void tell(sk_series_writer *writer, sk_series_event event)
+{
+    event.key = writer->key;
+    event.series = &writer->series;
+    event.wall_ms = writer->wall_ms;
+    event.level = writer->level;
+    event.is_history = writer->is_history;
+    event.has_arrival_times = writer->has_arrival_times;
+    event.list = writer->listed;
+    sk_series_tell(writer->keyspace, &event);
+}
+
+static size_t cut(sk_sample *samples, size_t *count, uint64_t from, uint64_t to)
+{
+    size_t first = sk_samples_find(samples, *count, from), end = sk_samples_find(samples, *count, to + 1);
+    memmove(samples + first, samples + end, (*count - end) * sizeof *samples);
+    *count -= end - first;
+    return end - first;
+}
+
+// After samples have gone: finds the end of the chunks and the newest sample again.
+static void find_end(sk_series_writer *writer)
+{
+    sk_series *series = &writer->series;
+    sk_value chunk;
+    bool has_chunk =
+        chunks_of(writer)->count && sk_tree_at(chunks_of(writer), chunks_of(writer)->count - 1, &(sk_slice){0}, &chunk);
+    series->sealed_end = has_chunk ? sk_chunk_peek(chunk.bytes).last + 1 : 0;
+    series->newest = writer->tail_count ? writer->tail[writer->tail_count - 1] : (sk_sample){0};
+    if (writer->tail_count || !has_chunk) return;
+    open_chunk(writer, chunk.bytes);
+    series->newest = writer->chunk[writer->chunk_count - 1];
+}
+
+uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64_t to)
+{
+    flush(writer);
+    if (from < writer->series.horizon) from = writer->series.horizon;
+    if (from > to) return 0;
+    tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = from, .to = to});
+    uint64_t count = cut(writer->tail, &writer->tail_count, from, to);
+    sk_tree_cursor cursor;
+    sk_value chunk;
+    for (uint64_t time = to; sk_chunks_seek(&cursor, chunks_of(writer), time) && sk_tree_next(&cursor, NULL, &chunk);) {
+        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+        if (head.first >= from && head.last <= to) {
+            remove_chunk(writer, head.first);
+            count += head.count;
+        } else if (head.last >= from) {
+            open_chunk(writer, chunk.bytes);
+            count += cut(writer->chunk, &writer->chunk_count, from, to);
+            writer->chunk_changed = writer->chunk_count < head.count;
+            close_chunk(writer);
+        }
+        if (head.first <= from) break;
+        time = head.first - 1;
+    }
+    writer->series.stored -= count;
+    find_end(writer);
+    flush(writer);
+    if (count) note_change(writer, from, to);
+    return count;
+}
+
+void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels)
+{
+    sk_tree *postings = &writer->keyspace->series.postings;
+    sk_postings_change(postings, writer->key, sk_series_part(writer->branch, SK_PART_LABELS), false);
+    sk_postings_change(postings, writer->key, labels, true);
+    sk_series_put_part(writer->branch, SK_PART_LABELS, labels);
+    flush(writer);
+    tell(writer, (sk_series_event){.kind = SK_SERIES_APPEARED, .to = SK_TIME_MAX});
+}
+
+// ---- Closing ----
+
+// A chunk stays while a bucket that may be calculated again has samples in it. True: more could be freed.
+static bool free_chunks(sk_series_writer *writer)
+{
+    uint64_t kept = sk_retention_kept(&writer->series), needed = kept;
+    for (size_t i = 0; i < writer->rule_count; i++) {
+        const sk_downsampling *rule = &writer->rules[i];
+        uint64_t from = sk_bucket_of(kept, rule->duration, rule->alignment).from;
+        if (rule->stale.from < rule->stale.end && rule->stale.from < from) from = rule->stale.from;
+        if (from < needed) needed = from;
+    }
+    size_t freed = 0;
+    for (sk_value chunk; freed < FREED_MAX && sk_tree_at(chunks_of(writer), 0, &(sk_slice){0}, &chunk); freed++) {
+        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+        if (head.last >= needed) break;
+        remove_chunk(writer, head.first);
+        writer->series.stored -= head.count;
+    }
+    if (freed) find_end(writer);
+    return freed == FREED_MAX;
+}
+
+static bool apply_retention(sk_series_writer *writer)
+{
+    sk_series *series = &writer->series;
+    uint64_t horizon = horizon_of(writer), stored = series->stored, spared_ms = series->spared_ms;
+    if (writer->has_arrival_times && series->horizon && sk_retention_is_unproven(series, series->horizon, horizon))
+        horizon = series->horizon;
+    bool moves = horizon > series->horizon;
+    if (moves) tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = series->horizon, .to = horizon - 1});
+    if (writer->spares) sk_retention_spare(series, horizon, writer->wall_ms);
+    else if (writer->level) series->spared_ms = 0;
+    series->horizon = horizon;
+    bool more = horizon && free_chunks(writer);
+    if (moves || series->stored != stored || series->spared_ms != spared_ms) flush(writer);
+    return more;
+}
+
+static bool store_rules(sk_series_writer *writer)
+{
+    sk_buffer rules = {0};
+    bool stale = false;
+    for (size_t i = 0; i < writer->rule_count; i++) {
+        sk_downsampling_write(&rules, &writer->rules[i]);
+        stale |= writer->rules[i].stale.from < writer->rules[i].stale.end;
+    }
+    if (!sk_slice_equal(sk_buffer_slice(&rules), sk_buffer_slice(&writer->rules_read)))
+        sk_series_put_part(writer->branch, SK_PART_RULES, sk_buffer_slice(&rules));
+    sk_buffer_deinit(&rules);
+    sk_buffer_deinit(&writer->rules_read);
+    return stale;
+}
+
+bool sk_series_writer_close(sk_series_writer *writer)
+{
+    flush(writer);
+    if (writer->added.count) tell(writer, writer->added);
+    if (writer->late.count) tell(writer, writer->late);
+    if (writer->returned_end)
+        tell(writer, (sk_series_event){
+                         .kind = SK_SERIES_RETURNED, .from = writer->series.horizon, .to = writer->returned_end - 1});
+    if (writer->late.count) note_change(writer, writer->late.from, writer->late.to);
+    bool due = apply_retention(writer);
+    if (writer->rule_count || writer->rules_read.size) due |= store_rules(writer);
+    sk_tree *all_due = &writer->keyspace->series.due;
+    if (due) sk_tree_put(all_due, writer->key, (sk_value){0});
+    else if (writer->branch->form & SK_SERIES_DUE) sk_tree_remove(all_due, writer->key);
+    writer->branch->form = due ? SK_SERIES_DUE : 0;
+    sk_collection_end(writer->keyspace);
+    return due;
+}
+
+void sk_series_writer_leave(sk_series_writer *writer)
+{
+    sk_buffer_deinit(&writer->rules_read);
+    sk_collection_end(writer->keyspace);
+}

@@ -1,0 +1,49 @@
+// Changes the samples of one series (record.h), and notes which buckets of its rules that makes stale. No other key may
+// be written while a writer is open.
+//
+// Samples newer than all chunks gather in the tail. A full tail becomes a small chunk, and small chunks become one when
+// they fill it, so a sample is encoded twice. A late sample goes into its chunk, which stays decoded for the next.
+#ifndef SK_SITE_SERIES_STATE_WRITER_H
+#define SK_SITE_SERIES_STATE_WRITER_H
+
+#include "site/series/state/events.h"
+#include "site/series/state/record.h"
+
+typedef struct sk_series_writer {
+    sk_keyspace *keyspace;
+    sk_slice key;
+    sk_branch *branch;
+    sk_series series; // its settings may be changed
+    uint64_t wall_ms;
+    unsigned level;                     // of the entry; 0 after opening
+    bool is_history, has_arrival_times; // see batch.h
+    bool spares;                        // see retention.h
+    uint64_t returned_end;              // the horizon was here, and has moved back
+    sk_series_event added, late;        // not told yet
+    size_t tail_count, chunk_count, rule_count;
+    uint64_t chunk_key;
+    bool chunk_is_stored, chunk_changed;
+    sk_buffer rules_read; // what `rules` borrow from
+    sk_downsampling rules[SK_DOWNSAMPLINGS_MAX];
+    sk_sample tail[2 * SK_CHUNK_SAMPLES_MAX], chunk[SK_CHUNK_SAMPLES_MAX];
+    sk_sample listed[SK_SERIES_LISTED_MAX]; // of `late`
+} sk_series_writer;
+
+// The key must hold a series. A `wall_ms` of 0 leaves the horizon where it is.
+void sk_series_writer_open(sk_series_writer *writer, sk_keyspace *keyspace, sk_slice key, uint64_t wall_ms);
+// NULL, or the error.
+const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates);
+bool sk_series_writer_has(sk_series_writer *writer, uint64_t time); // a sample with that time
+// The times must be those of the first and the last sample to go, or enclose them. Returns how many were visible.
+uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64_t to);
+void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels);
+// Applies retention. True: there are stale buckets, or more chunks to free; the series is then marked as due.
+bool sk_series_writer_close(sk_series_writer *writer);
+void sk_series_writer_leave(sk_series_writer *writer); // in its place, if nothing was changed
+
+// An empty part is removed. `bytes` may be borrowed from the branch.
+void sk_series_put_part(sk_branch *branch, enum sk_series_part part, sk_slice bytes);
+// Does IGNORE drop this sample?
+bool sk_series_ignores(const sk_series *series, sk_sample sample);
+
+#endif
