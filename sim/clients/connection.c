@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "node/mqtt/mqtt.h"
+#include "site/broker/node/mqtt.h"
 #include "sim/invariants/mqtt.h"
 #include "sim/world/computer.h"
 #include "sim/world/recorder.h"

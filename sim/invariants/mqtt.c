@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include "base/alloc.h"
 #include "node/command/command.h"
-#include "node/mqtt/lanes.h"
-#include "redis/mqtt/apply.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/state/apply.h"
 #include "resp/number.h"
 #include "sim/invariants/merging.h"
 

@@ -8,7 +8,7 @@
 #include "base/words.h"
 #include "redis/device/table.h"
 #include "redis/keyspace/feed.h"
-#include "redis/mqtt/link_maker.h"
+#include "site/broker/state/link_maker.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
@@ -361,7 +361,7 @@ static sk_denial check_topics(const sk_user *user, const sk_request *request)
     return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
 }
 
-// A space with OPTION mqtt keeps messages in these keys (node/mqtt/merged.h), so reading them needs every topic. The
+// A space with OPTION mqtt keeps messages in these keys (site/broker/node/merged.h), so reading them needs every topic. The
 // broker acts on them with its own rights, so only a user who may do everything writes them.
 static sk_denial check_broker_keys(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
 {

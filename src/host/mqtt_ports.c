@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "host/state.h"
 #include "net/socket.h"
-#include "node/mqtt/mqtt.h"
+#include "site/broker/node/mqtt.h"
 
 enum { ACCEPT_BURST = 64 }; // they can wait here, and need not in the kernel's short queue
 

@@ -12,7 +12,7 @@
 #include "host/state.h"
 #include "node/client/admission.h"
 #include "node/client/dialect.h"
-#include "node/mqtt/limits.h"
+#include "site/broker/node/limits.h"
 
 #define HALF_CLOSED_MAX (10 * SK_S)
 #define TOO_MANY        "max number of clients reached"

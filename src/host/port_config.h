@@ -5,7 +5,7 @@
 #include "acl/user.h"
 #include "base/time.h"
 #include "net/address.h"
-#include "node/mqtt/port_limits.h"
+#include "site/broker/node/port_limits.h"
 #include "tls/certificate.h"
 
 enum { SK_PORT_ORIGINS_MAX = 400, SK_PORT_USERS_MAX = 1024, SK_PORT_SUITES_MAX = 256 };

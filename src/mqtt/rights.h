@@ -6,7 +6,7 @@
 // %c for the client's id: as plain text within one level, and a rule with an empty one matches nothing. %_ is a blank and
 // %% a percent sign. A topic that begins with `$` is matched only by filters that do.
 //
-// Entries are applied by these answers (redis/mqtt/readers.h), so they must never change.
+// Entries are applied by these answers (site/broker/state/readers.h), so they must never change.
 #ifndef SK_MQTT_RIGHTS_H
 #define SK_MQTT_RIGHTS_H
 

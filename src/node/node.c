@@ -16,9 +16,9 @@
 #include "node/commit/locked.h"
 #include "node/members/handshake.h"
 #include "node/members/level.h"
-#include "node/mqtt/broker.h"
-#include "node/mqtt/mqtt.h"
-#include "node/mqtt/peers.h"
+#include "site/broker/node/broker.h"
+#include "site/broker/node/mqtt.h"
+#include "site/broker/node/peers.h"
 #include "node/query/ask.h"
 #include "node/query/serve.h"
 

@@ -10,7 +10,7 @@ enum sk_notice_kind {
     SK_NOTICE_ALL_KEYS,      // any key may have changed
     SK_NOTICE_MESSAGE,       // name: a channel; text: what was published there
     SK_NOTICE_SHARD_MESSAGE, // the same from SPUBLISH
-    SK_NOTICE_TOPIC,         // for the MQTT broker (node/mqtt/merged.h). text: a message
+    SK_NOTICE_TOPIC,         // for the MQTT broker (site/broker/node/merged.h). text: a message
     SK_NOTICE_REGISTER,      // likewise: see sk_register_news
 };
 

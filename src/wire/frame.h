@@ -51,7 +51,7 @@ enum sk_frame_kind {
     SK_FRAME_ASK = 36, // node/query/query.h
     SK_FRAME_TELL = 37,
     SK_FRAME_CERTIFICATES = 47, // between hosts: host/renewal.h
-    SK_FRAME_MQTT_BATCH = 52,   // node/mqtt/peers.h
+    SK_FRAME_MQTT_BATCH = 52,   // site/broker/node/peers.h
     SK_FRAME_MQTT_CONFIRM = 53,
     SK_FRAME_KIND_END = 64,
 };

@@ -3,8 +3,8 @@
 // Beyond not crashing: what is packed unpacks to the same, and the key space keeps its invariants.
 #include "base/assert.h"
 #include "base/level.h"
-#include "redis/mqtt/link_entry.h"
-#include "redis/mqtt/link_pack.h"
+#include "site/broker/state/link_entry.h"
+#include "site/broker/state/link_pack.h"
 #include "redis/transaction.h"
 #include "test/support/fuzz.h"
 

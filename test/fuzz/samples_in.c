@@ -11,7 +11,7 @@
 #include "site/series/format/pattern.h"
 #include "site/series/format/remote_read.h"
 #include "site/series/format/remote_write.h"
-#include "redis/mqtt/readings.h"
+#include "site/broker/state/readings.h"
 #include "resp/resp.h"
 #include "test/support/fuzz.h"
 #include "wire/packing.h"

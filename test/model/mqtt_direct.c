@@ -1,4 +1,4 @@
-// The direct lane of the MQTT broker (src/node/mqtt/peers.h), in every interleaving of a small world.
+// The direct lane of the MQTT broker (src/site/broker/node/peers.h), in every interleaving of a small world.
 //
 //   test-model-mqtt_direct              two messages; then each rule is left out, and something must break
 //   test-model-mqtt_direct MESSAGES     with all rules; 3 has 21 million states, and takes half a minute and 3 GB

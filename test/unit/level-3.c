@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include "base/level.h"
 #include "base/words.h"
-#include "redis/mqtt/apply.h"
+#include "site/broker/state/apply.h"
 
 enum { WORDS_MAX = 8 };
 

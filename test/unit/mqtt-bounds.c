@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include "base/alloc.h"
 #include "mqtt/topic.h"
-#include "node/mqtt/cost.h"
-#include "node/mqtt/items.h"
-#include "node/mqtt/lanes.h"
-#include "node/mqtt/lives.h"
-#include "node/mqtt/mqtt.h"
-#include "node/mqtt/subscriptions.h"
+#include "site/broker/node/cost.h"
+#include "site/broker/node/items.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/lives.h"
+#include "site/broker/node/mqtt.h"
+#include "site/broker/node/subscriptions.h"
 #include "test/support/group.h"
 
 enum { NODES = 3, DEVICES = 24, IDENTIFIERS = 5, KB = 1024 };

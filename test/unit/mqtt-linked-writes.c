@@ -8,9 +8,9 @@
 #include "base/level.h"
 #include "base/list.h"
 #include "base/prng.h"
-#include "redis/mqtt/apply.h"
-#include "redis/mqtt/link_entry.h"
-#include "redis/mqtt/link_pack.h"
+#include "site/broker/state/apply.h"
+#include "site/broker/state/link_entry.h"
+#include "site/broker/state/link_pack.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/series.h"
 

@@ -8,8 +8,8 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "redis/device/twin.h"
-#include "redis/mqtt/apply.h"
-#include "redis/mqtt/moved.h"
+#include "site/broker/state/apply.h"
+#include "site/broker/state/moved.h"
 
 typedef struct site {
     sk_machine *machine;

@@ -8,7 +8,7 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "mqtt/topic.h"
-#include "redis/mqtt/apply.h"
+#include "site/broker/state/apply.h"
 
 typedef struct site {
     sk_machine *machine;

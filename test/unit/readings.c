@@ -9,7 +9,7 @@
 #include "base/level.h"
 #include "base/time_zone.h"
 #include "base/words.h"
-#include "redis/mqtt/readings.h"
+#include "site/broker/state/readings.h"
 #include "site/series/format/batch.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"

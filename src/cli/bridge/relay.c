@@ -125,7 +125,7 @@ static int await_suback(relay *job, sk_ns deadline, sk_mqtt_packet *packet)
     return error;
 }
 
-// Says so if the local user's rights let nothing of this line cross from that side. See node/mqtt/subscribe.c.
+// Says so if the local user's rights let nothing of this line cross from that side. See site/broker/node/subscribe.c.
 static int check_rights(relay *job, const sk_bridge_topic *one, int from, sk_ns deadline)
 {
     if (!one->from[from]) return 0;

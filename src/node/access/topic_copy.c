@@ -1,9 +1,9 @@
 #include "node/access/topic_copy.h"
 
-#include "redis/mqtt/apply.h"
-#include "redis/mqtt/link_maker.h"
-#include "redis/mqtt/link_write.h"
-#include "redis/mqtt/readers.h"
+#include "site/broker/state/apply.h"
+#include "site/broker/state/link_maker.h"
+#include "site/broker/state/link_write.h"
+#include "site/broker/state/readers.h"
 
 // NULL: the space needs no copy.
 static const sk_keyspace *keyspace_of(const sk_space *space)

@@ -18,7 +18,7 @@
 #include "node/lead/lead.h"
 #include "node/devices/devices.h"
 #include "node/rules/rules.h"
-#include "node/mqtt/state.h"
+#include "site/broker/node/state.h"
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"
 #include "node/query/query.h"

@@ -10,7 +10,7 @@
 #include "node/command/uplinks.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
-#include "node/mqtt/status.h"
+#include "site/broker/node/status.h"
 #include "resp/number.h"
 #include "redis/table.h"
 

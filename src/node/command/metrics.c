@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "base/version.h"
-#include "node/command/links.h"
+#include "site/broker/node/link_status.h"
 #include "node/command/memory_use.h"
 #include "node/command/trouble.h"
 #include "node/command/uplinks.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
-#include "node/mqtt/status.h"
+#include "site/broker/node/status.h"
 
 enum { FAMILIES_MAX = 32, WATTS_PER_CORE = 5 };
 

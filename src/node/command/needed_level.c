@@ -2,7 +2,7 @@
 
 #include "base/level.h"
 #include "node/command/family.h"
-#include "redis/mqtt/link_options.h"
+#include "site/broker/state/link_options.h"
 #include "redis/ruleset/definition.h"
 #include "site/series/state/payload.h"
 

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include "node/command/links.h"
+#include "site/broker/node/link_status.h"
 #include "node/engine/byzantine.h"
 #include "resp/number.h"
 

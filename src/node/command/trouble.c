@@ -1,7 +1,7 @@
 #include "node/command/trouble.h"
 
 #include <stdio.h>
-#include "node/command/links.h"
+#include "site/broker/node/link_status.h"
 #include "node/command/memory_use.h"
 #include "node/command/uplinks.h"
 #include "node/engine/durability.h"

@@ -3,7 +3,7 @@
 #include "base/crc.h"
 #include "base/error.h"
 #include "base/hash.h"
-#include "node/mqtt/merged.h"
+#include "site/broker/node/merged.h"
 #include "redis/mergespace/mergespace.h"
 #include "store/small_file.h"
 

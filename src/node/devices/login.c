@@ -6,10 +6,10 @@
 #include "crypto/sha256.h"
 #include "node/client/admission.h"
 #include "node/devices/kept.h"
-#include "node/mqtt/connection.h"
-#include "node/mqtt/lanes.h"
-#include "node/mqtt/owner.h"
-#include "node/mqtt/refusal.h"
+#include "site/broker/node/connection.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/owner.h"
+#include "site/broker/node/refusal.h"
 #include "redis/device/apply.h"
 
 // Changes with anything that a login depends on. Never 0.

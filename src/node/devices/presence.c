@@ -1,8 +1,8 @@
 #include "node/devices/presence.h"
 
 #include "base/words.h"
-#include "node/mqtt/connection.h"
-#include "node/mqtt/lanes.h"
+#include "site/broker/node/connection.h"
+#include "site/broker/node/lanes.h"
 #include "redis/device/apply.h"
 
 enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };

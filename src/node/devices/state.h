@@ -2,7 +2,7 @@
 #ifndef SK_NODE_DEVICES_STATE_H
 #define SK_NODE_DEVICES_STATE_H
 
-#include "node/mqtt/state.h"
+#include "site/broker/node/state.h"
 #include "redis/device/table.h"
 #include "store/replace.h"
 

@@ -1,6 +1,6 @@
 #include "node/engine/hold.h"
 
-#include "redis/mqtt/link_entry.h"
+#include "site/broker/state/link_entry.h"
 
 static const sk_ns hold_time = 50 * SK_MS;
 

@@ -1,4 +1,4 @@
-// All nodes send their gathered readings (node/mqtt/link_queue.h) at about the same moment. The leader holds the first
+// All nodes send their gathered readings (site/broker/node/link_queue.h) at about the same moment. The leader holds the first
 // for a short while, so that they reach every disk in one sync. They wait in the queue of scripts (space/scripts.h), and
 // any other request that joins them there ends the wait at once.
 #ifndef SK_NODE_ENGINE_HOLD_H

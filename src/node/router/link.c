@@ -5,8 +5,8 @@
 #include "base/time_zone.h"
 #include "mqtt/topic.h"
 #include "node/client/rights.h"
-#include "redis/mqtt/link_maker.h"
-#include "redis/mqtt/link_options.h"
+#include "site/broker/state/link_maker.h"
+#include "site/broker/state/link_options.h"
 
 // Appends NAME=RULE. False: there is no such zone.
 static bool spell_zone(sk_node_host *host, sk_slice name, sk_buffer *out)

@@ -6,7 +6,7 @@
 #include "node/router/link.h"
 #include "redis/cachespace/cachespace.h"
 #include "redis/family/generic.h"
-#include "redis/mqtt/link_health.h"
+#include "site/broker/state/link_health.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 

@@ -5,7 +5,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/device/announcement.h"
-#include "redis/mqtt/publish.h"
+#include "site/broker/state/publish.h"
 
 // They decide outcomes. The first two bound what one message can cost.
 enum { ANNOUNCEMENTS_MAX = 512, WATCHERS_MAX = 1024, MESSAGE_COST = 64, BYTES_PER_UNIT = 16 };

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "base/words.h"
 #include "redis/device/announcement.h"
-#include "redis/mqtt/session.h"
+#include "site/broker/state/session.h"
 
 // ---- The index ----
 

@@ -3,7 +3,7 @@
 #define SK_REDIS_DEVICE_STORE_H
 
 #include "redis/device/table.h"
-#include "redis/mqtt/table.h"
+#include "site/broker/state/table.h"
 
 #define SK_ERR_DEVICES_FULL "OOM the device registry takes a quarter of the default space's memory-max"
 

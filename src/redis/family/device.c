@@ -6,7 +6,7 @@
 #include "redis/device/adopt.h"
 #include "redis/device/find.h"
 #include "redis/device/twin.h"
-#include "redis/mqtt/apply.h"
+#include "site/broker/state/apply.h"
 #include "redis/table.h"
 #include "resp/number.h"
 

@@ -16,7 +16,7 @@
 #include "redis/keyspace/once.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
-#include "redis/mqtt/apply.h"
+#include "site/broker/state/apply.h"
 #include "resp/number.h"
 #include "redis/request.h"
 #include "redis/ruleset/definition.h"

@@ -3,7 +3,7 @@
 #include "redis/mergespace/data.h"
 
 #include "base/hash.h"
-#include "redis/mqtt/record.h"
+#include "site/broker/state/record.h"
 #include "wire/codec.h"
 
 static sk_mergespace *mergespace_of(sk_machine *machine) // NULL: it is another kind

@@ -1,0 +1,371 @@
+#include "site/broker/node/broker.h"
+
+#include "node/members/level.h"
+#include "site/broker/node/connect.h"
+#include "site/broker/node/connection.h"
+#include "site/broker/node/cut_off.h"
+#include "site/broker/node/deliver.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/link_reports.h"
+#include "site/broker/node/links.h"
+#include "site/broker/node/lives.h"
+#include "site/broker/node/merged.h"
+#include "site/broker/node/owner.h"
+#include "site/broker/node/peers.h"
+#include "site/broker/node/recent.h"
+#include "site/broker/node/restate.h"
+#include "site/broker/node/status.h"
+#include "site/broker/node/subscribe.h"
+#include "site/broker/node/waiting.h"
+#include "site/broker/node/writes.h"
+#include "site/broker/state/apply.h"
+
+enum { SCRATCH_KEPT = 64 * 1024, GARBAGE_A_TURN = 1024 };
+
+static const sk_ns eager_time = 10 * SK_S, dropping_shown = 600 * SK_S;
+
+void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, sk_subscribers *channels)
+{
+    sk_env *env = engines->env;
+    *broker = (sk_broker){.env = env,
+                          .config = &env->config.mqtt,
+                          .members = engines->members,
+                          .engines = engines,
+                          .access = access,
+                          .channels = channels,
+                          .on = env->config.mqtt.on,
+                          .led_at = env->now,
+                          .control.resolved = &broker->resolved,
+                          .sweep_at = SK_NEVER,
+                          .save_at = SK_NEVER,
+                          .status_at = SK_NEVER,
+                          .waiting_at = SK_NEVER,
+                          .recent_until = SK_NEVER,
+                          .local = {.watch = sk_mqtt_recent_watch,
+                                    .broker = broker,
+                                    .reply_client = sk_mqtt_reply_connection,
+                                    .dropped = sk_mqtt_dropped_for}};
+    sk_list *lists[] = {&broker->resolved,    &broker->orphans,    &broker->frames,
+                        &broker->connections, &broker->waiting,    &broker->closed,
+                        &broker->sending,     &broker->progressed, &broker->urgent};
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) sk_list_init(lists[i]);
+    sk_list_init(&broker->writes);
+    sk_list_init(&broker->written);
+    sk_mqtt_merged_init(broker);
+    sk_mqtt_links_init(broker);
+    sk_mqtt_lane_init(&broker->log);
+    sk_mqtt_lane_init(&broker->direct);
+    sk_tree_init(&broker->local.recent, &broker->garbage);
+    sk_tree_init(&broker->local.ids, &broker->garbage);
+    sk_tree_init(&broker->local.overlay, &broker->garbage);
+    sk_mqtt_trie_init(&broker->trie,
+                      (sk_hash_key){sk_hash_mix(env->config.seed, 'm'), sk_hash_mix(env->config.seed, 'q')});
+}
+
+void sk_broker_start(sk_broker *broker)
+{
+    sk_space *home = sk_spaces_find(broker->engines->spaces, SK_SPACE_DEFAULT);
+    if (!home || !sk_keyspace_of(home->machine) || broker->env->identity.witness) return;
+    broker->home = home;
+    broker->keyspace = SK_CONTAINER(home->machine, sk_keyspace, machine);
+}
+
+static void shrink_scratch(sk_broker *broker, size_t kept)
+{
+    sk_buffer *buffers[] = {&broker->events,  &broker->encoded, &broker->properties, &broker->routes, &broker->key,
+                            &broker->matched, &broker->matches, &broker->targets,    &broker->options};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) {
+        if (!kept) sk_buffer_deinit(buffers[i]);
+        else if (buffers[i]->capacity > kept && buffers[i] != &broker->events) sk_buffer_reset(buffers[i], kept);
+    }
+}
+
+static void take_writes(sk_broker *broker)
+{
+    for (sk_mqtt_connection *from; (from = sk_mqtt_writes_next(broker));) {
+        sk_mqtt_cut_off_close_if_answered(from);
+        sk_mqtt_connection_release(from);
+    }
+}
+
+void sk_broker_deinit(sk_broker *broker)
+{
+    sk_mqtt_merged_deinit(broker); // first, so that no will is written any more
+    sk_mqtt_give_up_life(broker, NULL);
+    sk_mqtt_writes_abandon(broker);
+    take_writes(broker);
+    sk_mqtt_links_deinit(broker);
+    while (!sk_list_empty(&broker->orphans)) sk_mqtt_batch_free(sk_mqtt_batch_of(broker->orphans.next));
+    if (broker->keyspace) broker->keyspace->mqtt_events = NULL;
+    sk_mqtt_deferred_deinit(broker);
+    sk_mqtt_trie_deinit(&broker->trie, NULL, NULL);
+    sk_tree_drop(&broker->local.recent);
+    sk_tree_drop(&broker->local.ids);
+    sk_tree_drop(&broker->local.overlay);
+    sk_tree_garbage_deinit(&broker->garbage);
+    sk_buffer_deinit(&broker->control.reply);
+    sk_buffer_deinit(&broker->stall.read.reply);
+    sk_buffer_deinit(&broker->last_routes.topic);
+    sk_buffer_deinit(&broker->last_routes.found);
+    shrink_scratch(broker, 0);
+    sk_buffer_deinit(&broker->link_reports);
+}
+
+void sk_broker_stop(sk_broker *broker)
+{
+    broker->stopping = true;
+}
+
+bool sk_broker_is_idle(const sk_broker *broker)
+{
+    return !broker->life && !broker->given_up && !broker->open_count && sk_list_empty(&broker->writes);
+}
+
+// ---- Events ----
+
+static void on_message(sk_broker *broker, const sk_mqtt_record *event)
+{
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(event->bytes, &message)) return;
+    if (event->kind == SK_MQTT_EVENT_SAVE) {
+        sk_mqtt_overlay_logged(broker, (sk_mqtt_stamp){event->first, event->second}, message.topic);
+        return;
+    }
+    if (message.retain) sk_mqtt_overlay_logged(broker, (sk_mqtt_stamp){event->first, 0}, message.topic);
+    unsigned receivers = event->second ? SK_MQTT_TO_STORING : SK_MQTT_TO_ALL;
+    if (event->second == SK_MQTT_RESTATED) receivers |= SK_MQTT_AS_IF_STORED;
+    if (broker->life) sk_mqtt_deliver(broker, &message, event->first, receivers);
+}
+
+static void on_session(sk_broker *broker, const sk_mqtt_record *event)
+{
+    sk_mqtt_connection *ours = sk_mqtt_find(broker, event->name);
+    broker->used = true;
+    if (ours && event->kind == SK_MQTT_EVENT_CONNECTED)
+        ours->won |= event->first == broker->life && event->second == ours->token;
+    if (!ours || ours->phase != SK_MQTT_OPEN) return;
+    bool named = ours->generation == event->first;
+    sk_mqtt_session by;
+    switch (event->kind) {
+    case SK_MQTT_EVENT_CONNECTED:
+        if (ours->generation || (event->first == broker->life && event->second == ours->token)) break;
+        sk_mqtt_session_get(broker->keyspace, event->name, &by);
+        if (sk_mqtt_gives_way(ours, &by)) sk_mqtt_displace(ours, event->bytes);
+        break;
+    case SK_MQTT_EVENT_ASKED:
+        if (named) sk_mqtt_on_asked(ours, event->bytes);
+        break;
+    case SK_MQTT_EVENT_ENDED:
+        if (named) sk_mqtt_close(ours, SK_MQTT_SESSION_TAKEN_OVER, NULL);
+        break;
+    case SK_MQTT_EVENT_CHANGED:
+        if (named) sk_mqtt_subscribe_finish(ours, event->second);
+        break;
+    default: sk_mqtt_close(ours, SK_MQTT_ADMINISTRATIVE_ACTION, "MQTT KICK");
+    }
+}
+
+static void on_event(sk_broker *broker, const sk_mqtt_record *event)
+{
+    sk_mqtt_peer *peer;
+    switch (event->kind) {
+    case SK_MQTT_EVENT_MESSAGE:
+    case SK_MQTT_EVENT_SAVE: on_message(broker, event); break;
+    case SK_MQTT_EVENT_SHARE:
+        sk_mqtt_deliver_share(broker, event->name, event->second, event->first, event->bytes);
+        break;
+    case SK_MQTT_EVENT_RELAYED: sk_mqtt_peers_relayed(broker, event->first, event->second, event->bytes); break;
+    case SK_MQTT_EVENT_ATTACHED: sk_mqtt_on_attached(broker, event->first, event->second); break;
+    case SK_MQTT_EVENT_EXPELLED: sk_mqtt_on_expelled(broker, event->first); break;
+    case SK_MQTT_EVENT_MOVED: sk_mqtt_restate_on_moved(broker, event); break;
+    case SK_MQTT_EVENT_SAVED:
+        if ((peer = sk_mqtt_peer_find(broker, event->first))) peer->greeted = true;
+        break;
+    case SK_MQTT_EVENT_DEVICE:
+        if (broker->hooks.record) broker->hooks.record(broker->hooks.owner, event);
+        break;
+    default: on_session(broker, event);
+    }
+}
+
+// Afterwards, and until the engine runs again, the replicated state is exactly what the broker has heard of.
+static void take_events(sk_broker *broker)
+{
+    uint64_t snapshots = sk_engine_of(broker->home)->snapshots_installed;
+    if (broker->snapshots != snapshots)
+        sk_mqtt_give_up_life(broker, "this node was so far behind that it got a snapshot");
+    broker->snapshots = snapshots;
+    if (broker->events.size) {
+        sk_reader reader = sk_reader_make(sk_buffer_slice(&broker->events));
+        for (sk_mqtt_record event; sk_mqtt_record_next(&reader, &event);) on_event(broker, &event);
+        sk_buffer_reset(&broker->events, (size_t)8 * SCRATCH_KEPT);
+    }
+    uint64_t content = broker->keyspace->metadata.content[SK_TABLE_MQTT];
+    if (content == broker->content) return;
+    broker->content = content;
+    sk_buffer_clear(&broker->last_routes.topic);
+    broker->stirred = true;
+    uint64_t dropped = broker->totals.dropped;
+    broker->totals = sk_mqtt_totals_of(broker->keyspace);
+    if (broker->life && broker->totals.dropped > dropped) broker->dropping_until = broker->env->now + dropping_shown;
+    broker->links = broker->totals.greedy_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
+    broker->engines->spaces->overheard = broker->links;
+}
+
+// ---- What has been completed ----
+
+static void take_futures(sk_broker *broker)
+{
+    while (!sk_list_empty(&broker->resolved)) {
+        sk_future *future = SK_CONTAINER(broker->resolved.next, sk_future, link);
+        sk_list_remove(&future->link);
+        broker->stirred = true;
+        if (future == &broker->control) {
+            broker->controlling = false;
+            continue;
+        }
+        sk_mqtt_batch *batch = SK_CONTAINER(future, sk_mqtt_batch, future);
+        batch->awaited = false;
+        batch->resolved = true;
+        if (!batch->number) sk_mqtt_batch_free(batch);
+    }
+}
+
+static void run_waiters(sk_broker *broker, sk_mqtt_lane *lane)
+{
+    for (sk_mqtt_waiter waiter; sk_mqtt_lane_next(lane, &waiter);) {
+        sk_mqtt_connection *connection = waiter.connection;
+        switch ((enum sk_mqtt_then)waiter.then) {
+        case SK_MQTT_THEN_ACKNOWLEDGE: sk_mqtt_acknowledge(connection, waiter.type, waiter.id, waiter.reason); break;
+        case SK_MQTT_THEN_RESUME:
+            connection->holding = false;
+            broker->stirred |= connection->phase == SK_MQTT_ADMITTING;
+            sk_mqtt_resume(connection);
+            break;
+        case SK_MQTT_THEN_RELEASE: sk_mqtt_outbox_release(connection, waiter.amount); break;
+        case SK_MQTT_THEN_CLAIMED: sk_mqtt_connect_claimed(connection); break;
+        case SK_MQTT_THEN_CONNECTED: sk_mqtt_connect_logged(connection); break;
+        case SK_MQTT_THEN_SUBSCRIBE: sk_mqtt_subscribe_finish(connection, broker->totals.sequence); break;
+        case SK_MQTT_THEN_END: sk_mqtt_connect_end(connection); break;
+        case SK_MQTT_THEN_LINKED: sk_mqtt_await_queue(connection, (uint32_t)waiter.amount, waiter.type); break;
+        }
+        sk_mqtt_connection_release(connection);
+    }
+}
+
+static void complete_entries(sk_broker *broker)
+{
+    while (!sk_list_empty(&broker->log.batches)) {
+        const sk_mqtt_batch *first = sk_mqtt_batch_of(broker->log.batches.next);
+        if (!first->resolved) break;
+        if (!first->future.reply.size || first->future.reply.data[0] != '+') {
+            sk_mqtt_give_up_life(broker, "one of its entries did not reach the log");
+            return;
+        }
+        sk_mqtt_lane_complete_first(&broker->log);
+    }
+    run_waiters(broker, &broker->log);
+}
+
+// Nothing is under way for a client of this node or of another, as on a node that has only the port.
+static bool is_at_rest(const sk_broker *broker)
+{
+    for (size_t i = 0; i < broker->peer_count; i++) {
+        if (broker->peers[i].owed || broker->peers[i].blocked) return false;
+    }
+    return sk_list_empty(&broker->connections) && sk_list_empty(&broker->resolved) && sk_list_empty(&broker->written) &&
+           sk_list_empty(&broker->frames) && sk_list_empty(&broker->log.batches) && !broker->log.waiters.count &&
+           sk_list_empty(&broker->direct.batches) && !broker->direct.waiters.count;
+}
+
+static void catch_up(sk_broker *broker)
+{
+    take_events(broker);
+    sk_mqtt_links_take(broker);
+    if (is_at_rest(broker)) return;
+    take_futures(broker);
+    take_writes(broker);
+    complete_entries(broker);
+    sk_mqtt_peers_deliver(broker);
+    sk_mqtt_peers_decide(broker);
+    run_waiters(broker, &broker->direct);
+    sk_mqtt_reap(broker);
+}
+
+// ---- A turn ----
+
+void sk_broker_turn(sk_broker *broker)
+{
+    if (!broker->home) {
+        sk_mqtt_connects_turn(broker, false, "this node is a witness");
+        sk_mqtt_sweep(broker);
+        sk_mqtt_reap(broker);
+        return;
+    }
+    if (!broker->on) {
+        take_futures(broker);
+        sk_mqtt_waiting_turn(broker);
+        if (sk_mqtt_table(broker->keyspace)->count) sk_mqtt_watch_lives(broker);
+        return;
+    }
+    sk_ns now = broker->env->now;
+    sk_mqtt_follow_users(broker);
+    sk_mqtt_deliver_deferred(broker);
+    catch_up(broker);
+    sk_mqtt_sweep(broker);
+    char why[SK_LEVEL_WHY_MAX];
+    const char *refusal = sk_mqtt_life_turn(broker, why, sizeof why);
+    broker->stirred = false;
+    sk_mqtt_merged_turn(broker);
+    sk_mqtt_connects_turn(broker, sk_mqtt_is_ready(broker), refusal);
+    sk_mqtt_reap(broker);
+    sk_mqtt_status_turn(broker);
+    sk_mqtt_recent_turn(broker);
+    sk_mqtt_link_reports_turn(broker);
+    sk_mqtt_outboxes_turn(broker);
+    sk_mqtt_progress_turn(broker);
+    if (now >= broker->save_at) sk_mqtt_overlay_save(broker, false);
+    sk_mqtt_peers_send(broker);
+    sk_mqtt_links_turn(broker);
+    // Without a leader an entry would time out, and cost this life.
+    if (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
+    sk_mqtt_watch_lives(broker);
+    // Batches of other nodes wait here until this one has heard as much of the log as they have.
+    broker->used |= !sk_list_empty(&broker->connections);
+    if (broker->life && broker->used) broker->engines->eager_until = now + eager_time;
+}
+
+void sk_broker_end_turn(sk_broker *broker)
+{
+    if (!broker->on || !broker->home) return;
+    sk_mqtt_merged_deliver(broker); // before the answers to the writes that caused them
+    catch_up(broker);
+    sk_mqtt_deliver_channels(broker);
+    sk_mqtt_outboxes_turn(broker);
+    broker->budget.steps = 0;
+    shrink_scratch(broker, SCRATCH_KEPT);
+    sk_tree_collect(&broker->garbage, GARBAGE_A_TURN);
+}
+
+sk_ns sk_broker_deadline(const sk_broker *broker)
+{
+    if (!broker->on) return broker->home ? sk_mqtt_waiting_deadline(broker) : SK_NEVER;
+    sk_ns at = sk_earlier(broker->sweep_at, broker->waiting_at);
+    if (!sk_list_empty(&broker->closed)) return 0;
+    if (!broker->home) return at;
+    if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
+    if (!sk_list_empty(&broker->written) || broker->deferred.posts.count) return 0;
+    at = sk_earlier(at, sk_earlier(sk_mqtt_merged_deadline(broker), broker->recent_until));
+    if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
+    if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
+    at = sk_earlier(at, sk_earlier(sk_mqtt_links_deadline(broker), sk_mqtt_link_reports_deadline(broker)));
+    if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);
+    if (broker->status_filters && broker->status_at == SK_NEVER) return 0;
+    at = sk_earlier(at, sk_earlier(broker->save_at, broker->status_at));
+    return sk_earlier(at, sk_earlier(sk_mqtt_peers_deadline(broker), sk_mqtt_life_deadline(broker)));
+}
+
+void sk_broker_check(const sk_broker *broker)
+{
+    if (broker->keyspace && sk_mqtt_table(broker->keyspace)->count) sk_mqtt_check(broker->keyspace);
+}

@@ -1,0 +1,114 @@
+#include "site/broker/node/cut_off.h"
+
+#include "base/level.h"
+#include "node/members/wall.h"
+#include "site/broker/node/added.h"
+#include "site/broker/node/connection.h"
+#include "site/broker/node/items.h"
+#include "site/broker/node/merged.h"
+#include "site/broker/node/owner.h"
+#include "site/broker/node/publish.h"
+#include "site/broker/node/replay.h"
+#include "site/broker/node/spool.h"
+#include "site/broker/node/subscriptions.h"
+
+bool sk_mqtt_serves_cut_off(const sk_broker *broker)
+{
+    return broker->merged.spaces.size && !broker->life && !broker->leaving && !broker->stopping &&
+           !broker->stall.stalled && !broker->home->status.remote && broker->access->users->known &&
+           broker->env->level >= SK_LEVEL_3;
+}
+
+// CONNACK says that there is no session, but some devices do not look, and never subscribe again.
+static void recall_subscriptions(sk_mqtt_connection *connection)
+{
+    const sk_keyspace *keyspace = connection->broker->keyspace;
+    sk_mqtt_session session, own = sk_mqtt_session_for(connection);
+    if (!sk_mqtt_session_get(keyspace, connection->id, &session) || session.user != own.user ||
+        (session.has_name && own.has_name && !sk_slice_equal(session.name, own.name)))
+        return;
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number), 1);
+         sk_mqtt_scan_next(&scan);) {
+        if (!sk_prefix_begins(sk_slice_text("$share/"), scan.name))
+            sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
+    }
+    sk_mqtt_added_resume(connection, &session);
+    sk_mqtt_reader_open(connection, &session);
+    sk_mqtt_replay_begin(connection->reader);
+}
+
+void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect *connect)
+{
+    connection->cut_off = true;
+    connection->stored = false;
+    connection->claim.sequence = connection->broker->totals.sequence;
+    sk_mqtt_spool_recall_time(connection->broker);
+    connection->said_ms = sk_wall_look(connection->broker->members).now_ms;
+    if (!connect->clean_start) recall_subscriptions(connection);
+    if (!connect->has_will || !sk_mqtt_merged_space(connection->broker, connect->will.topic)) return;
+    sk_mqtt_message will = sk_mqtt_message_of(connection, &connect->will);
+    if (connect->will.expires) will.expires_ms = (uint64_t)connect->will.expiry_s * 1000 + 1;
+    sk_mqtt_message_write(&connection->will, &will);
+}
+
+// One that has a will of its own. Until this node is attached, its table may show a connection that has long ended.
+static bool is_connected_elsewhere(const sk_mqtt_connection *connection)
+{
+    const sk_broker *broker = connection->broker;
+    sk_mqtt_session session;
+    sk_value life;
+    return sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.will.size &&
+           (broker->life || session.generation > connection->claim.sequence) &&
+           sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LIFE, session.life), &life) &&
+           sk_mqtt_value_number(&life) != broker->env->identity.node;
+}
+
+static void publish_will(const sk_mqtt_connection *connection, sk_mqtt_message will)
+{
+    sk_broker *broker = connection->broker;
+    sk_space *space = sk_mqtt_merged_space(broker, will.topic);
+    sk_mqtt_message shown;
+    if (!space || is_connected_elsewhere(connection)) return;
+    if (will.retain && sk_mqtt_merged_retained(space, will.topic, &shown) && shown.publisher == connection->publisher &&
+        shown.arrived_ms > connection->said_ms)
+        return;
+    if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
+    will.arrived_ms = connection->said_ms;
+    sk_mqtt_merged_publish(broker, NULL, space, will);
+}
+
+void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_message will;
+    if (connection->reader) sk_mqtt_reader_close(connection);
+    if (!connection->goodbye && !broker->env->stopping &&
+        sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will))
+        publish_will(connection, will);
+    sk_buffer_deinit(&connection->will);
+}
+
+// A message that one link has had ahead of the others is still to be taken (links.h).
+void sk_mqtt_cut_off_close_if_answered(sk_mqtt_connection *connection)
+{
+    const sk_broker *broker = connection->broker;
+    if (!sk_mqtt_cut_off_is_ending(connection)) return;
+    bool pending = connection->last_write || connection->links.written_ahead;
+    if (!pending || broker->env->now >= broker->attached_at + 2 * broker->env->config.request_timeout)
+        sk_mqtt_close(connection, SK_MQTT_SERVER_BUSY, NULL);
+}
+
+void sk_mqtt_cut_off_end_all(sk_broker *broker)
+{
+    for (sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
+        sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
+        sk_mqtt_cut_off_close_if_answered(connection);
+        if (!sk_mqtt_cut_off_is_ending(connection)) continue;
+        sk_mqtt_items_abandon(connection);
+        sk_list_remove(&connection->sending);
+        sk_mqtt_subscriber_remove_all(connection);
+        if (connection->reader) sk_mqtt_reader_close(connection);
+        broker->sweep_at = broker->env->now;
+    }
+}

@@ -1,0 +1,339 @@
+#include "site/broker/node/deliver.h"
+
+#include "mqtt/topic.h"
+#include "site/broker/node/budget.h"
+#include "site/broker/node/connection.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/recent.h"
+#include "site/broker/node/replay.h"
+#include "site/broker/node/subscriptions.h"
+
+enum {
+    FEW_MAX = 8,    // subscribers; a message for no more passes the deferred ones, unless that changes their order
+    WIDE_FROM = 64, // subscribers; output for so many is written in slices
+    OVERTIME = 4,   // budgets that a turn may spend on a full list of deferred posts before it drops QoS 0
+};
+
+typedef struct match {
+    sk_mqtt_options options;
+    uint32_t previous; // of the same connection, plus 1
+} match;
+
+typedef struct deferred_post {
+    sk_mqtt_copy *message;
+    uint64_t number, sequence, steps;
+    unsigned receivers;
+    // Only for a member of a group.
+    sk_mqtt_copy *id;
+    uint64_t token;
+    sk_mqtt_options options;
+} deferred_post;
+
+// ---- To the subscribers ----
+
+static bool stores(const sk_mqtt_connection *connection, const sk_mqtt_post *post, sk_mqtt_options options,
+                   unsigned receivers)
+{
+    return connection->stored && (post->message.qos || (receivers & SK_MQTT_AS_IF_STORED)) &&
+           (options & SK_MQTT_OPTION_QOS);
+}
+
+// The copies that its session stores go together.
+static inline void offer(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_mqtt_options *options, size_t count,
+                         unsigned receivers)
+{
+    if (count > 1) count = sk_mqtt_copies(options, count, post->message.publisher == connection->publisher);
+    size_t stored = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (stores(connection, post, options[i], receivers)) options[stored++] = options[i];
+        else if (!(receivers & SK_MQTT_TO_OTHERS)) continue;
+        else if (connection->cut_off && connection->reader) sk_mqtt_replay_offer(connection->reader, post, options[i]);
+        else sk_mqtt_offer(connection, post, &options[i], 1);
+    }
+    if (stored && (receivers & SK_MQTT_TO_STORING)) sk_mqtt_offer(connection, post, options, stored);
+}
+
+static void note_filter(void *context, void *filter)
+{
+    sk_buffer_append(context, (const void *)&filter, sizeof filter);
+}
+
+// Those that match a topic. They are in the broker's scratch.
+typedef struct audience {
+    sk_mqtt_filter *const *filters;
+    size_t count, subscribers;
+} audience;
+
+static audience audience_of(sk_broker *broker, sk_slice topic)
+{
+    sk_buffer_clear(&broker->matched);
+    audience found = {.count = sk_mqtt_trie_match(&broker->trie, topic, note_filter, &broker->matched)};
+    found.filters = (sk_mqtt_filter *const *)(void *)broker->matched.data;
+    for (size_t i = 0; i < found.count; i++) found.subscribers += found.filters[i]->count;
+    return found;
+}
+
+// Each connection is offered the message once, with all of its filters that match.
+static void offer_merged(sk_broker *broker, sk_mqtt_post *post, audience to, unsigned receivers)
+{
+    sk_buffer_clear(&broker->matches);
+    sk_buffer_clear(&broker->targets);
+    uint32_t matches = 0;
+    broker->mark++;
+    for (size_t i = 0; i < to.count; i++) {
+        const sk_mqtt_filter *filter = to.filters[i];
+        for (const sk_mqtt_subscriber *one = filter->list; one < filter->list + filter->count; one++) {
+            if (one->since > post->number) continue;
+            sk_mqtt_connection *connection = one->connection;
+            bool first = connection->mark != broker->mark;
+            if (first) sk_buffer_append(&broker->targets, (const void *)&connection, sizeof(sk_mqtt_connection *));
+            sk_buffer_append(&broker->matches, &(match){one->options, first ? 0 : connection->match}, sizeof(match));
+            connection->mark = broker->mark;
+            connection->match = ++matches;
+        }
+    }
+    broker->budget.steps += matches;
+    const match *list = (const match *)(const void *)broker->matches.data;
+    sk_mqtt_connection *const *targets = (sk_mqtt_connection *const *)(const void *)broker->targets.data;
+    sk_buffer_clear(&broker->options);
+    sk_mqtt_options *options =
+        (sk_mqtt_options *)(void *)sk_buffer_reserve(&broker->options, to.count * sizeof *options);
+    for (size_t i = 0; i < broker->targets.size / sizeof(sk_mqtt_connection *); i++) {
+        size_t from = to.count;
+        for (uint32_t at = targets[i]->match; at; at = list[at - 1].previous) options[--from] = list[at - 1].options;
+        offer(targets[i], post, options + from, to.count - from, receivers);
+    }
+}
+
+static void fan_out(sk_broker *broker, sk_mqtt_post *post, audience to, unsigned receivers)
+{
+    broker->budget.wide = to.subscribers >= WIDE_FROM;
+    if (to.count > 1) offer_merged(broker, post, to, receivers);
+    for (size_t i = 0; to.count == 1 && i < to.subscribers; i++) {
+        const sk_mqtt_subscriber *one = &to.filters[0]->list[i];
+        if (one->since < post->number) offer(one->connection, post, &(sk_mqtt_options){one->options}, 1, receivers);
+    }
+    broker->budget.wide = false;
+    broker->budget.steps += (int64_t)to.subscribers / 2; // also for those that get nothing
+    sk_mqtt_post_end(post);
+}
+
+// ---- Deferred posts ----
+
+static void take_first(sk_broker *broker, deferred_post *out)
+{
+    sk_mqtt_deferred *deferred = &broker->deferred;
+    *out = *(deferred_post *)sk_ring_at(&deferred->posts, 0);
+    sk_ring_pop_front(&deferred->posts, 1);
+    deferred->bytes -= sizeof *out + sizeof *out->message + out->message->size + sk_mqtt_copy_bytes(out->id).size;
+    deferred->steps -= out->steps;
+    deferred->done = out->number;
+    if (!deferred->posts.count) sk_ring_deinit(&deferred->posts);
+}
+
+static void deliver_first(sk_broker *broker)
+{
+    deferred_post first;
+    take_first(broker, &first);
+    sk_mqtt_post post = {
+        .sequence = first.sequence, .number = first.number, .shared = first.id != NULL, .copy = first.message};
+    bool good = sk_mqtt_message_read(sk_mqtt_copy_bytes(first.message), &post.message);
+    SK_ASSERT(good);
+    broker->budget.steps += SK_MQTT_STEPS_OF_LOOKUP;
+    if (!first.id) {
+        fan_out(broker, &post, audience_of(broker, post.message.topic), first.receivers);
+        return;
+    }
+    sk_mqtt_connection *member = sk_mqtt_find(broker, sk_mqtt_copy_bytes(first.id));
+    if (member && member->token == first.token) sk_mqtt_offer(member, &post, &first.options, 1);
+    sk_mqtt_copy_release(first.id);
+    sk_mqtt_post_end(&post);
+}
+
+// The origin's budget keeps the list short, so it fills only if other nodes send more than this one can pass on.
+// False: the message is dropped.
+static bool defer(sk_broker *broker, sk_mqtt_post *post, deferred_post one)
+{
+    sk_mqtt_deferred *deferred = &broker->deferred;
+    while (deferred->bytes > sk_mqtt_deferred_bytes_max(broker)) {
+        if (!post->message.qos && broker->budget.steps > (int64_t)OVERTIME * broker->config->steps_max) return false;
+        deliver_first(broker);
+    }
+    one.message = sk_mqtt_post_copy(post);
+    one.number = post->number;
+    one.sequence = post->sequence;
+    sk_mqtt_post_end(post);
+    if (!deferred->posts.count) sk_ring_init(&deferred->posts, sizeof one);
+    *(deferred_post *)sk_ring_push(&deferred->posts) = one;
+    deferred->bytes += sizeof one + sizeof *one.message + one.message->size + sk_mqtt_copy_bytes(one.id).size;
+    deferred->steps += one.steps;
+    broker->budget.last_deferred = one.number;
+    return true;
+}
+
+static bool must_defer(const sk_broker *broker, audience to)
+{
+    bool few = to.subscribers <= FEW_MAX && to.subscribers <= broker->config->steps_max / 2;
+    if (!few) return broker->deferred.posts.count || sk_mqtt_budget_is_spent(broker);
+    for (size_t i = 0; broker->deferred.posts.count && i < to.count; i++) {
+        for (size_t at = 0; at < to.filters[i]->count; at++) {
+            if (sk_mqtt_is_owed(to.filters[i]->list[at].connection)) return true;
+        }
+    }
+    return false;
+}
+
+void sk_mqtt_deliver_deferred(sk_broker *broker)
+{
+    if (!broker->deferred.posts.count) return;
+    do deliver_first(broker);
+    while (broker->deferred.posts.count && !sk_mqtt_budget_is_spent(broker));
+}
+
+void sk_mqtt_deferred_deinit(sk_broker *broker)
+{
+    for (deferred_post first; broker->deferred.posts.count;) {
+        take_first(broker, &first);
+        sk_mqtt_copy_release(first.message);
+        sk_mqtt_copy_release(first.id);
+    }
+}
+
+// ---- New posts ----
+
+static bool is_linked(sk_broker *broker, sk_slice topic)
+{
+    sk_mqtt_routes routes = sk_mqtt_routes_of(broker->keyspace, topic, &broker->routes, &broker->key);
+    for (size_t i = 0; i < routes.count; i++) {
+        if (routes.list[i].kind == SK_MQTT_ROUTE_CHANNELS) return true;
+    }
+    return false;
+}
+
+void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, unsigned receivers)
+{
+    if (broker->recent_until != SK_NEVER && (receivers & SK_MQTT_TO_CHANNELS)) sk_mqtt_recent_note(broker, message);
+    if (broker->links && (receivers & SK_MQTT_TO_CHANNELS) && is_linked(broker, message->topic))
+        sk_subscribers_deliver(broker->channels,
+                               &(sk_notice){SK_NOTICE_MESSAGE, .name = message->topic, .text = message->payload});
+    audience to = audience_of(broker, message->topic);
+    if (!to.count) return;
+    sk_mqtt_post post = {.message = *message, .sequence = sequence, .number = ++broker->posts};
+    uint64_t steps = to.subscribers * sk_mqtt_steps_of(sk_mqtt_message_size(message));
+    broker->budget.incurred += steps;
+    if (!must_defer(broker, to)) {
+        fan_out(broker, &post, to, receivers);
+        return;
+    }
+    for (size_t i = 0; i < to.count; i++) to.filters[i]->deferred = post.number;
+    if (!defer(broker, &post, (deferred_post){.steps = steps, .receivers = receivers}))
+        broker->counts.dropped += to.subscribers;
+}
+
+void sk_mqtt_deliver_share(sk_broker *broker, sk_slice id, sk_mqtt_options options, uint64_t sequence, sk_slice message)
+{
+    sk_mqtt_connection *connection = sk_mqtt_find(broker, id);
+    sk_mqtt_post post = {.sequence = sequence, .number = ++broker->posts, .shared = true};
+    if (!connection || !connection->generation || !sk_mqtt_message_read(message, &post.message)) return;
+    uint64_t steps = sk_mqtt_steps_of(message.size);
+    broker->budget.incurred += steps;
+    if (sk_mqtt_is_owed(connection)) {
+        deferred_post one = {.steps = steps, .id = sk_mqtt_copy_of(id), .token = connection->token, .options = options};
+        connection->share_deferred = post.number;
+        if (defer(broker, &post, one)) return;
+        sk_mqtt_copy_release(one.id);
+        broker->counts.dropped++;
+        return;
+    }
+    sk_mqtt_offer(connection, &post, &options, 1);
+    sk_mqtt_post_end(&post);
+}
+
+void sk_mqtt_deliver_channels(sk_broker *broker)
+{
+    for (size_t i = 0; broker->links && i < broker->engines->active_count; i++) {
+        sk_slice rest = sk_buffer_slice(&broker->engines->active[i]->notices);
+        for (sk_notice notice; sk_notice_take(&rest, &notice);) {
+            if (notice.kind != SK_NOTICE_MESSAGE || notice.text.size > broker->config->packet_size_max) continue;
+            if (sk_mqtt_topic_valid(notice.name) && is_linked(broker, notice.name))
+                sk_mqtt_deliver(broker, &(sk_mqtt_message){.topic = notice.name, .payload = notice.text}, 0,
+                                SK_MQTT_TO_OTHERS);
+        }
+    }
+}
+
+// ---- The overlay. Behind a stamp it has the origin's life, and the number of the arrival ----
+
+static bool is_after(const sk_value *entry, sk_mqtt_stamp stamp)
+{
+    return sk_mqtt_stamp_after((sk_mqtt_stamp){sk_get_u64(entry->bytes.data), sk_get_u64(entry->bytes.data + 8)},
+                               stamp);
+}
+
+// An entry's `meta` has the weight of its row, and below that what the entry adds to it.
+static uint64_t weigh(sk_broker *broker, sk_slice bytes, uint64_t old_meta, bool row_is_known)
+{
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(bytes, &message)) return old_meta;
+    uint64_t weight = sk_mqtt_retained_weight(&message), row = old_meta >> 32;
+    sk_mqtt_retained found;
+    if (!row_is_known)
+        row = sk_mqtt_retained_get(broker->keyspace, NULL, message.topic, &found)
+                  ? sk_mqtt_retained_weight(&found.message)
+                  : 0;
+    uint64_t growth = weight > row ? weight - row : 0;
+    broker->overlay_growth += growth - (uint32_t)old_meta;
+    return row << 32 | growth;
+}
+
+void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, sk_slice topic, sk_slice message)
+{
+    sk_value old;
+    bool had = sk_tree_get(&broker->local.overlay, topic, &old);
+    if (had && is_after(&old, stamp)) return;
+    // If the log has overtaken it, its origin has forgotten it, and no save would ever remove it here.
+    sk_mqtt_retained row;
+    if (!had && (!sk_mqtt_retained_get(broker->keyspace, NULL, topic, &row) || !sk_mqtt_stamp_after(stamp, row.stamp)))
+        return;
+    uint64_t meta = weigh(broker, message, had ? old.meta : 0, had);
+    sk_buffer *value = &broker->env->scratch;
+    sk_buffer_clear(value);
+    sk_write_u64(value, stamp.sequence);
+    sk_write_u64(value, stamp.tick);
+    sk_write_u64(value, life);
+    sk_write_u64(value, ++broker->arrivals);
+    sk_buffer_append_slice(value, message);
+    sk_tree_put(&broker->local.overlay, topic, (sk_value){.bytes = sk_buffer_slice(value), .meta = meta});
+    if (life == broker->life)
+        broker->save_at = sk_earlier(broker->save_at, broker->env->now + broker->config->save_interval);
+}
+
+void sk_mqtt_overlay_logged(sk_broker *broker, sk_mqtt_stamp stamp, sk_slice topic)
+{
+    sk_value old;
+    if (!broker->local.overlay.count || !sk_tree_get(&broker->local.overlay, topic, &old)) return;
+    if (is_after(&old, stamp)) {
+        sk_slice message = {old.bytes.data + SK_MQTT_OVERLAY_HEAD, old.bytes.size - SK_MQTT_OVERLAY_HEAD};
+        sk_tree_set_meta(&broker->local.overlay, topic, weigh(broker, message, old.meta, false));
+        return;
+    }
+    broker->overlay_growth -= (uint32_t)old.meta;
+    sk_tree_remove(&broker->local.overlay, topic);
+}
+
+void sk_mqtt_overlay_save(sk_broker *broker, bool even_if_empty)
+{
+    broker->save_at = SK_NEVER;
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, &broker->local.overlay, (sk_slice){0});
+    for (sk_value value; sk_tree_next(&cursor, NULL, &value);) {
+        const uint8_t *at = value.bytes.data;
+        bool foreign = false;
+        for (size_t i = 0; i < broker->peer_count; i++) foreign |= broker->peers[i].life == sk_get_u64(at + 16);
+        if (foreign) continue;
+        sk_mqtt_log_add(
+            broker, &(sk_mqtt_record){SK_MQTT_STEP_SAVE, sk_get_u64(at), sk_get_u64(at + 8),
+                                      .bytes = {at + SK_MQTT_OVERLAY_HEAD, value.bytes.size - SK_MQTT_OVERLAY_HEAD}});
+    }
+    if (even_if_empty) sk_mqtt_log_add(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_SAVED});
+}

@@ -1,0 +1,151 @@
+#include "site/broker/node/link_reports.h"
+
+#include "base/level.h"
+#include "base/words.h"
+#include "node/members/wall.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/link_space.h"
+#include "site/broker/state/link_write.h"
+
+enum { REPORTS_MAX = 256 * SK_LINK_NEWS_KINDS }; // for as many links as there can be
+
+static const sk_ns pause_between = 5 * SK_S;
+
+// The news of one kind about one link, with the texts of the last.
+typedef struct report {
+    uint64_t id, count;
+    enum sk_link_news_kind kind;
+    size_t topic_size, reason_size;
+    uint8_t topic[SK_LINK_TEXT_MAX], reason[SK_LINK_TEXT_MAX];
+} report;
+
+static size_t count_of(const sk_broker *broker)
+{
+    return broker->link_reports.size / sizeof(report);
+}
+
+static report *report_at(const sk_broker *broker, size_t index)
+{
+    return (report *)(void *)broker->link_reports.data + index;
+}
+
+static report *find(const sk_broker *broker, uint64_t id, enum sk_link_news_kind kind)
+{
+    for (size_t i = 0; i < count_of(broker); i++) {
+        if (report_at(broker, i)->id == id && report_at(broker, i)->kind == kind) return report_at(broker, i);
+    }
+    return NULL;
+}
+
+// Nearly all writes work, and few of them are news. A failure may still be on its way to the table.
+static bool ends_failure(const sk_broker *broker, uint64_t id, sk_slice topic)
+{
+    const report *failed = find(broker, id, SK_LINK_FAILED);
+    sk_link_health health = sk_link_health_of(broker->keyspace, id);
+    if (!failed && !health.is_failing) return false;
+    uint64_t now_ms = sk_wall_look(broker->members).now_ms;
+    if (failed) {
+        health.is_failing = true;
+        health.tallies[SK_LINK_FAILED] = (sk_link_tally){1, now_ms, .topic = {failed->topic, failed->topic_size}};
+    }
+    return sk_link_is_mended_by(&health, topic, now_ms);
+}
+
+void sk_mqtt_link_report(sk_broker *broker, uint64_t id, sk_link_news news)
+{
+    if (broker->env->level < SK_LEVEL_4 || !broker->keyspace || news.kind == SK_LINK_NO_NEWS) return;
+    if (news.kind == SK_LINK_STORED && !ends_failure(broker, id, news.topic)) return;
+    report *stored = news.kind == SK_LINK_FAILED ? find(broker, id, SK_LINK_STORED) : NULL;
+    if (stored) stored->count = 0;
+    report *one = find(broker, id, news.kind);
+    if (!one && count_of(broker) == REPORTS_MAX) return;
+    if (!one) {
+        sk_buffer_append(&broker->link_reports, &(report){.id = id, .kind = news.kind}, sizeof(report));
+        one = report_at(broker, count_of(broker) - 1);
+    }
+    news = sk_link_news_cut(news);
+    one->count++;
+    one->topic_size = news.topic.size;
+    one->reason_size = news.reason.size;
+    if (news.topic.size) memcpy(one->topic, news.topic.data, news.topic.size);
+    if (news.reason.size) memcpy(one->reason, news.reason.data, news.reason.size);
+}
+
+static bool has_failed_for_room(const sk_broker *broker, uint64_t id)
+{
+    sk_link_health health = sk_link_health_of(broker->keyspace, id);
+    return health.is_failing && sk_text_begins(health.tallies[SK_LINK_FAILED].reason, sk_slice_text("OOM"));
+}
+
+// Only its leader says so: another copy may be from before it filled.
+static bool has_room(const sk_broker *broker, sk_mqtt_route_name link)
+{
+    const sk_space *space = sk_mqtt_link_space(broker, link, &(size_t){0});
+    const sk_keyspace *copy = sk_mqtt_link_copy(space);
+    return copy && sk_space_leads(space) && !sk_keyspace_is_full(copy, 0);
+}
+
+// A link that a full space has made fail, and whose space has room again. Its next message may be a day away.
+static bool find_relieved(const sk_broker *broker, uint64_t *from, uint64_t *id)
+{
+    sk_mqtt_scan scan;
+    bool any = false;
+    if (!broker->links) return false;
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LINK_HEALTH), 0); !any && sk_mqtt_scan_next(&scan);)
+        any = scan.value.meta && has_failed_for_room(broker, scan.number);
+    if (!any) return false;
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(LINK, *from), 0); sk_mqtt_scan_next(&scan);) {
+        sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
+        *from = scan.number + 1;
+        *id = sk_link_id(link);
+        if (has_room(broker, link) && has_failed_for_room(broker, *id)) return true;
+    }
+    return false;
+}
+
+static bool send_reliefs(sk_broker *broker)
+{
+    sk_buffer room = {0};
+    bool any = false;
+    for (uint64_t from = 0, id; find_relieved(broker, &from, &id); any = true) {
+        sk_mqtt_record step = sk_link_news_step(id, (sk_link_news){.kind = SK_LINK_STORED}, 1, &room);
+        sk_mqtt_log_add(broker, &step);
+    }
+    sk_buffer_deinit(&room);
+    return any;
+}
+
+sk_ns sk_mqtt_link_reports_deadline(const sk_broker *broker)
+{
+    bool may_log = broker->life && !broker->leaving && !sk_mqtt_lane_is_full(broker, &broker->log);
+    bool due = may_log && (broker->link_reports.size || find_relieved(broker, &(uint64_t){0}, &(uint64_t){0}));
+    return due ? broker->link_reports_at : SK_NEVER;
+}
+
+static bool send_reports(sk_broker *broker, bool of_success)
+{
+    sk_buffer room = {0};
+    bool any = false;
+    for (size_t i = 0; i < count_of(broker); i++) {
+        report *one = report_at(broker, i);
+        if (!one->count || (one->kind == SK_LINK_STORED) != of_success) continue;
+        sk_link_news news = {one->kind, {one->topic, one->topic_size}, {one->reason, one->reason_size}};
+        sk_mqtt_record step = sk_link_news_step(one->id, news, one->count, &room);
+        sk_mqtt_log_add(broker, &step);
+        one->count = 0;
+        any = true;
+    }
+    sk_buffer_deinit(&room);
+    return any;
+}
+
+// A success that is still counted came after the last failure. What has been sent is kept for one more pause.
+void sk_mqtt_link_reports_turn(sk_broker *broker)
+{
+    if (broker->env->now < sk_mqtt_link_reports_deadline(broker)) return;
+    bool any = send_reliefs(broker);
+    any |= send_reports(broker, false);
+    any |= send_reports(broker, true);
+    if (any) broker->link_reports_at = broker->env->now + pause_between;
+    else sk_buffer_deinit(&broker->link_reports);
+}

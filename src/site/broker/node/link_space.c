@@ -1,0 +1,30 @@
+#include "site/broker/node/link_space.h"
+
+#include "base/level.h"
+#include "site/broker/state/link_write.h"
+
+sk_space *sk_mqtt_link_space(const sk_broker *broker, sk_mqtt_route_name link, size_t *prefix_size)
+{
+    const sk_spaces *spaces = broker->engines->spaces;
+    const sk_space_record *owner =
+        sk_link_is_foreign(link.kind) ? sk_catalogue_owner(&spaces->cache.known, sk_link_target(link)) : NULL;
+    *prefix_size = owner ? owner->prefix.size : 0;
+    sk_space *space = owner ? sk_spaces_find(spaces, owner->id) : broker->home;
+    return space && !space->closing ? space : NULL;
+}
+
+static bool is_ordered(const sk_space *space)
+{
+    return space->protocol->kind == SK_KIND_KEYS && sk_protocol_trusts_leader(space->protocol);
+}
+
+sk_keyspace *sk_mqtt_link_copy(const sk_space *space)
+{
+    if (!space || !is_ordered(space) || space->status.remote || !sk_keyspace_of(space->machine)) return NULL;
+    return SK_CONTAINER(space->machine, sk_keyspace, machine);
+}
+
+bool sk_mqtt_takes_link_entries(const sk_space *space)
+{
+    return is_ordered(space) && space->env->level >= SK_LEVEL_4;
+}

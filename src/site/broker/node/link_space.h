@@ -1,0 +1,12 @@
+// The space that a link writes to, as this node sees it.
+#ifndef SK_SITE_BROKER_NODE_LINK_SPACE_H
+#define SK_SITE_BROKER_NODE_LINK_SPACE_H
+
+#include "site/broker/node/state.h"
+
+// The space of a link's key or name, and the size of its prefix. NULL: it is not open.
+sk_space *sk_mqtt_link_space(const sk_broker *broker, sk_mqtt_route_name link, size_t *prefix_size);
+sk_keyspace *sk_mqtt_link_copy(const sk_space *space); // this node's, of an ordered space; else NULL
+bool sk_mqtt_takes_link_entries(const sk_space *space);
+
+#endif

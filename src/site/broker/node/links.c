@@ -1,0 +1,436 @@
+#include "site/broker/node/links.h"
+
+#include "base/alloc.h"
+#include "base/level.h"
+#include "node/members/wall.h"
+#include "site/broker/node/cost.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/link_queue.h"
+#include "site/broker/node/link_reports.h"
+#include "site/broker/node/waiting.h"
+#include "site/broker/state/readings.h"
+#include "site/broker/state/waiting.h"
+#include "redis/request.h"
+#include "site/series/state/series.h"
+
+enum { HELD_MAX = 8, HELD_MS_MAX = 500 }; // some clients send again after a second
+enum { PACES = 4096, AHEAD_MS_MAX = 1000 };
+enum { LARGE_BYTES = 16 * 1024 };
+enum { NEW_KEY_BYTES = 512 }; // about what a series or a stream takes beside its name
+
+static const sk_ns quiet_time = 5 * SK_S, room_pause = 2 * SK_MS, pace_pause = 50 * SK_MS;
+
+_Static_assert((int)SK_NODES_MAX <= (int)SK_BATCH_STEP_MAX, "each member has a remainder of its own");
+
+typedef struct linked {
+    sk_link_write write;
+    sk_space *space;
+} linked;
+
+static bool row_of(const sk_broker *broker, const sk_mqtt_route *route, sk_value *row)
+{
+    return sk_link_writes(route->kind) && sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LINK, route->number), row);
+}
+
+static uint32_t gather_ms_of(const sk_broker *broker, sk_mqtt_route_name link)
+{
+    if (!sk_link_makes_series(link.kind) || broker->env->level < SK_LEVEL_4) return 0;
+    return sk_readings_link_of(link, 0).gather_ms;
+}
+
+static linked linked_of(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_route_name link, uint64_t bound)
+{
+    linked one = {.write = {.link = link,
+                            .bound = bound,
+                            .topic = message->topic,
+                            .payload = message->payload,
+                            .time_ms = message->arrived_ms ? message->arrived_ms : sk_wall_look(broker->members).now_ms,
+                            .timing.step_ms = 1,
+                            .level = broker->env->level}};
+    one.space = sk_mqtt_link_space(broker, link, &one.write.prefix_size);
+    if (one.space && one.space->protocol->mergeable && one.write.level >= SK_LEVEL_4) {
+        uint64_t step = broker->members->count, own = (uint64_t)(broker->members->self - broker->members->list);
+        one.write.timing.step_ms = (uint8_t)step;
+        one.write.time_ms += (own + step - one.write.time_ms % step) % step;
+    }
+    return one;
+}
+
+static bool origin_follows(enum sk_mqtt_route_kind kind, const sk_mqtt_message *message)
+{
+    if (message->arrived_ms && !message->heard) return false;
+    return sk_link_is_foreign(kind) || (message->gathered && kind == SK_MQTT_ROUTE_SERIES);
+}
+
+// Between turns the table may be ahead of what the broker has heard.
+static bool is_ours(const sk_mqtt_route *route, const sk_mqtt_message *message)
+{
+    return origin_follows(route->kind, message) && (!message->arrived_ms || route->number <= message->heard);
+}
+
+// ---- Gathering ----
+
+// A publisher that awaits each acknowledgement loses at most a tenth of its speed.
+void sk_mqtt_links_begin(sk_mqtt_connection *connection, const sk_mqtt_message *message)
+{
+    sk_mqtt_publisher_links *links = &connection->links;
+    sk_ns last = links->published_at > connection->since ? links->published_at : connection->since;
+    bool quiet = links->held || connection->broker->env->now >= last + quiet_time;
+    links->holds = !message->qos || (message->qos == 1 && quiet && links->held < HELD_MAX);
+    links->was_held = false;
+}
+
+void sk_mqtt_links_end(sk_mqtt_connection *connection)
+{
+    sk_mqtt_publisher_links *links = &connection->links;
+    links->written_ahead = 0;
+    links->published_at = connection->broker->env->now;
+    // Answers leave in order.
+    if (links->held && !links->was_held) sk_mqtt_link_queues_hurry(connection->broker);
+}
+
+bool sk_mqtt_links_gather(const sk_mqtt_connection *connection, const sk_mqtt_message *message, sk_mqtt_routes routes)
+{
+    const sk_broker *broker = connection->broker;
+    if (!connection->links.holds) return false;
+    sk_value row;
+    for (size_t i = 0; i < routes.count; i++) {
+        const sk_mqtt_route *route = &routes.list[i];
+        if (sk_mqtt_routes_store((sk_mqtt_routes){route, 1}, message->qos) &&
+            !(row_of(broker, route, &row) && gather_ms_of(broker, sk_mqtt_route_parse(row.bytes))))
+            return false;
+    }
+    return true;
+}
+
+// ---- Pauses ----
+
+typedef struct paused {
+    sk_mqtt_write_state write; // first: writes.c frees it
+    sk_list link;
+    sk_ns until;
+} paused;
+
+static enum sk_link_outcome pause_input(sk_mqtt_connection *connection, sk_ns time)
+{
+    sk_broker *broker = connection->broker;
+    paused *one = sk_mqtt_write_begin(broker, (sk_mqtt_order){connection, .aside = true}, sizeof *one);
+    one->until = broker->env->now + time;
+    sk_list_push_back(&broker->linking.pauses, &one->link);
+    broker->linking.resume_at = sk_earlier(broker->linking.resume_at, one->until);
+    connection->links.paused = true;
+    sk_mqtt_link_queues_hurry(broker);
+    return SK_LINK_LOCKED;
+}
+
+static void end_pauses(sk_broker *broker)
+{
+    sk_mqtt_links *all = &broker->linking;
+    if (broker->env->now < all->resume_at) return;
+    all->resume_at = SK_NEVER;
+    for (sk_list *at = all->pauses.next; at != &all->pauses;) {
+        paused *one = SK_CONTAINER(at, paused, link);
+        at = at->next;
+        if (one->until > broker->env->now) {
+            all->resume_at = sk_earlier(all->resume_at, one->until);
+            continue;
+        }
+        sk_list_remove(&one->link);
+        one->write.from->links.paused = false;
+        sk_future_resolve(&one->write.future, sk_slice_text("+OK\r\n"));
+    }
+}
+
+// ---- Admitting ----
+
+// What the message will take of a series' times or of a space's room, if all its links admit it.
+typedef struct need {
+    const sk_space *space; // NULL: it is of `pace`
+    size_t pace;
+    uint64_t amount;
+} need;
+
+typedef struct admission {
+    sk_mqtt_connection *connection;
+    const sk_mqtt_message *message;
+    enum sk_mqtt_way way;
+    sk_ns pause;  // 0: none is needed
+    size_t bytes; // of its writes
+} admission;
+
+// Several nodes may feed it, each at the full pace.
+static bool has_run_ahead(const sk_series *series, uint64_t now_ms)
+{
+    enum { DENSE_MS = 64, FAR_MS = 60 * 1000 };
+    uint64_t newest = series->newest.time;
+    return series->filled && newest > now_ms + AHEAD_MS_MAX && newest < now_ms + FAR_MS &&
+           sk_series_count(series, newest - DENSE_MS, newest) > DENSE_MS;
+}
+
+static void check_pace(admission *in, const linked *one, const sk_keyspace *copy, sk_slice key)
+{
+    sk_broker *broker = in->connection->broker;
+    sk_mqtt_links *all = &broker->linking;
+    if (!all->paces) all->paces = sk_alloc_zeroed(PACES * sizeof *all->paces);
+    need time = {.pace = sk_hash64(one->space ? one->space->id : 0, key.data, key.size) % PACES,
+                 .amount = one->write.timing.step_ms * SK_MS};
+    sk_buffer_append(&all->needs, &time, sizeof time);
+    bool ahead = all->paces[time.pace] >= broker->env->now + AHEAD_MS_MAX * SK_MS;
+    if (copy && !ahead) {
+        sk_series_store store = sk_series_store_of(copy);
+        sk_series series;
+        ahead = sk_series_get(&store, key, &series) && has_run_ahead(&series, one->write.time_ms);
+    }
+    if (ahead) in->pause = pace_pause;
+}
+
+// A full space takes some writes, such as those that free room.
+static bool fits_all_the_same(sk_space *space, sk_keyspace *copy, sk_slice command)
+{
+    sk_command_context context;
+    sk_space_context(space, 2, &context);
+    context.level = (uint8_t)space->env->level;
+    sk_buffer reply = {0};
+    sk_keyspace *fork = sk_keyspace_fork(copy, NULL);
+    bool fits = sk_link_write_apply(fork, &context, command, &reply) != SK_LINK_FULL;
+    fork->machine.ops->close(&fork->machine);
+    sk_buffer_deinit(&reply);
+    return fits;
+}
+
+static enum sk_link_outcome check_write(admission *in, const linked *one, sk_slice command, bool is_untimed)
+{
+    sk_broker *broker = in->connection->broker;
+    // What a node without a life knows of the default space is old, and its messages wait in the spool.
+    sk_keyspace *copy = one->space == broker->home && !broker->life ? NULL : sk_mqtt_link_copy(one->space);
+    need room = {one->space, .amount = command.size};
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    for (sk_key key = {0}; sk_request_next_key(&read.request, &key);) {
+        if (is_untimed && one->write.level >= SK_LEVEL_4) check_pace(in, one, copy, read.argv[key.at]);
+        if (copy && !sk_keyspace_look(copy, read.argv[key.at], &(sk_value){0})) room.amount += NEW_KEY_BYTES;
+    }
+    sk_request_read_end(&read);
+    if (!copy) return SK_LINK_WRITTEN;
+    if (sk_link_has_wrong_type(copy, command)) return SK_LINK_WRONG_TYPE;
+    if (sk_keyspace_is_full(copy, 0) && !fits_all_the_same(one->space, copy, command)) return SK_LINK_FULL;
+    if (in->way == SK_MQTT_WAY_MERGED || !copy->limits.memory_max) return SK_LINK_WRITTEN;
+    uint64_t promised = sk_mqtt_link_promised(broker, one->space);
+    if (promised && sk_keyspace_is_full(copy, promised * broker->members->count) && !in->pause) in->pause = room_pause;
+    sk_buffer_append(&broker->linking.needs, &room, sizeof room);
+    return SK_LINK_WRITTEN;
+}
+
+static enum sk_link_outcome check_link(admission *in, const linked *one)
+{
+    sk_broker *broker = in->connection->broker;
+    if (sk_link_makes_series(one->write.link.kind))
+        broker->budget.incurred += sk_readings_work(one->write.payload) * SK_MQTT_STEPS_OF_UNIT;
+    sk_link_made made = sk_link_write_make(&one->write, &broker->linking.command);
+    sk_slice command = sk_buffer_slice(&broker->linking.command);
+    in->bytes += command.size;
+    enum sk_link_outcome outcome = command.size ? check_write(in, one, command, made.is_untimed) : SK_LINK_WRITTEN;
+    if (sk_link_is_obstacle(outcome) && in->message->qos)
+        sk_mqtt_link_report(broker, sk_link_id(one->write.link),
+                            sk_link_news_of_reply(in->message->topic, sk_link_obstacle_reply(outcome)));
+    return outcome;
+}
+
+static void take_needs(sk_broker *broker)
+{
+    sk_mqtt_links *all = &broker->linking;
+    const need *needs = (const need *)(const void *)all->needs.data;
+    for (size_t i = 0; i < all->needs.size / sizeof *needs; i++) {
+        if (needs[i].space) {
+            sk_mqtt_link_promise(broker, needs[i].space, needs[i].amount);
+            continue;
+        }
+        sk_ns *pace = &all->paces[needs[i].pace];
+        *pace = (*pace > broker->env->now ? *pace : broker->env->now) + needs[i].amount;
+    }
+}
+
+// False: its writes could pass those of an earlier message that went the other way. Input resumes when they are done.
+static bool keeps_order(const admission *in, sk_mqtt_routes routes)
+{
+    sk_mqtt_connection *connection = in->connection;
+    sk_mqtt_publisher_links *links = &connection->links;
+    bool by_log = in->message->arrived_ms && !in->message->heard, foreign = false, logs_series = false;
+    for (size_t i = 0; i < routes.count; i++) {
+        foreign |= sk_link_is_foreign(routes.list[i].kind);
+        logs_series |= routes.list[i].kind == SK_MQTT_ROUTE_SERIES && !in->message->gathered;
+    }
+    if ((logs_series && links->own) || (foreign && by_log && links->foreign)) {
+        sk_mqtt_link_queues_hurry(connection->broker);
+        return false;
+    }
+    if (foreign && !by_log && links->by_log) {
+        if (sk_mqtt_lane_of(connection) == &connection->broker->log)
+            return sk_mqtt_hold_input(connection, &connection->broker->log);
+        if (connection->last_write) return false;
+    }
+    if (foreign) links->by_log = by_log;
+    return true;
+}
+
+static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message, const linked *one,
+                   bool ahead)
+{
+    uint64_t id = sk_link_id(one->write.link);
+    if (from && from->links.written_ahead == id) return;
+    sk_link_made made = sk_link_write_make(&one->write, &broker->linking.command);
+    sk_mqtt_link_report(broker, id, made.news);
+    broker->counts.unread += !made.is_whole;
+    if (!broker->linking.command.size) return;
+    uint32_t gather_ms = from && from->links.holds && !ahead ? gather_ms_of(broker, one->write.link) : 0;
+    sk_mqtt_link_queue_add(
+        broker, &(sk_mqtt_link_order){.from = from,
+                                      .space = one->space,
+                                      .link = id,
+                                      .topic = message->topic,
+                                      .command = sk_buffer_slice(&broker->linking.command),
+                                      .gather_ms = message->qos && gather_ms > HELD_MS_MAX ? HELD_MS_MAX : gather_ms,
+                                      .owed = message->qos > 0,
+                                      .admitted = message->admitted && sk_mqtt_link_copy(one->space),
+                                      .pauses = ahead});
+    if (from && ahead) from->links.written_ahead = id;
+}
+
+// True: a link that has failed gets the message first, and input waits for that.
+static bool write_ahead(const admission *in, sk_mqtt_routes routes)
+{
+    sk_mqtt_connection *connection = in->connection;
+    sk_broker *broker = connection->broker;
+    sk_value row;
+    if (!broker->linking.failing.size || !in->message->qos || connection->links.written_ahead) return false;
+    for (size_t i = 0; i < routes.count && !connection->links.paused; i++) {
+        if (!is_ours(&routes.list[i], in->message) || !row_of(broker, &routes.list[i], &row)) continue;
+        linked one = linked_of(broker, in->message, sk_mqtt_route_parse(row.bytes), row.meta);
+        if (sk_mqtt_link_is_failing(broker, sk_link_id(one.write.link)))
+            follow(broker, connection, in->message, &one, true);
+    }
+    return connection->links.paused;
+}
+
+static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mqtt_routes routes)
+{
+    sk_mqtt_connection *connection = in->connection;
+    sk_broker *broker = connection->broker;
+    sk_mqtt_note_arrival(broker, message);
+    if (in->way == SK_MQTT_WAY_REMEMBERED) message->heard = 0;
+    if (!keeps_order(in, routes)) return SK_LINK_LOCKED;
+    if (broker->write_bytes > broker->env->config.origin_bytes_max / 2 &&
+        connection->links.own + connection->links.foreign) {
+        sk_mqtt_link_queues_hurry(broker);
+        return SK_LINK_LOCKED;
+    }
+    enum sk_link_outcome worst = SK_LINK_WRITTEN;
+    sk_buffer_clear(&broker->linking.needs);
+    sk_value row;
+    for (size_t i = 0; i < routes.count; i++) {
+        if (!row_of(broker, &routes.list[i], &row)) continue;
+        linked one = linked_of(broker, message, sk_mqtt_route_parse(row.bytes), row.meta);
+        if (connection->links.written_ahead && connection->links.written_ahead == sk_link_id(one.write.link)) continue;
+        enum sk_link_outcome outcome = check_link(in, &one);
+        if (worst != SK_LINK_FULL && sk_link_is_obstacle(outcome)) worst = outcome;
+    }
+    if (broker->life &&
+        sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic, in->way != SK_MQTT_WAY_MERGED))
+        worst = SK_LINK_FULL;
+    if (sk_link_is_obstacle(worst) && message->qos) return worst;
+    // Each connection may have one message under way, but not each a large one.
+    if (in->bytes >= LARGE_BYTES && broker->write_bytes > broker->env->config.origin_bytes_max) in->pause = pace_pause;
+    if (in->pause) return pause_input(connection, in->pause);
+    message->admitted = !sk_link_is_obstacle(worst) && in->way != SK_MQTT_WAY_MERGED;
+    if (write_ahead(in, routes)) return SK_LINK_LOCKED;
+    take_needs(broker);
+    return SK_LINK_WRITTEN;
+}
+
+enum sk_link_outcome sk_mqtt_links_admit(sk_mqtt_connection *connection, sk_mqtt_message *message, enum sk_mqtt_way way)
+{
+    sk_broker *broker = connection->broker;
+    if (!broker->links) return SK_LINK_WRITTEN;
+    if (connection->links.paused) return SK_LINK_LOCKED;
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
+    return sk_mqtt_routes_write(routes) ? admit(&(admission){connection, message, .way = way}, message, routes)
+                                        : SK_LINK_WRITTEN;
+}
+
+// ---- Following ----
+
+void sk_mqtt_append(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message,
+                    sk_mqtt_route_name link, uint64_t number)
+{
+    if (!origin_follows(link.kind, message)) return;
+    linked one = linked_of(broker, message, link, number);
+    follow(broker, from, message, &one, false);
+}
+
+void sk_mqtt_append_linked(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message,
+                           sk_mqtt_routes routes)
+{
+    sk_value row;
+    for (size_t i = 0; i < routes.count; i++) {
+        if (is_ours(&routes.list[i], message) && row_of(broker, &routes.list[i], &row))
+            sk_mqtt_append(broker, from, message, sk_mqtt_route_parse(row.bytes), row.meta);
+    }
+}
+
+void sk_mqtt_links_await(sk_mqtt_connection *connection, const sk_mqtt_message *message, enum sk_mqtt_way way)
+{
+    sk_broker *broker = connection->broker;
+    if (!broker->links || !message->qos || broker->env->level < SK_LEVEL_4) return;
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
+    sk_value row;
+    for (size_t i = 0; i < routes.count; i++) {
+        if ((way != SK_MQTT_WAY_REMEMBERED && sk_link_is_foreign(routes.list[i].kind)) ||
+            !row_of(broker, &routes.list[i], &row))
+            continue;
+        uint32_t queue = sk_mqtt_queue_of(sk_mqtt_route_parse(row.bytes));
+        if (sk_mqtt_lane_of(connection) != &broker->log) sk_mqtt_await_queue(connection, queue, message->qos);
+        else
+            sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .amount = queue, .then = SK_MQTT_THEN_LINKED,
+                                                        .type = message->qos});
+    }
+}
+
+// ---- The broker's turn ----
+
+void sk_mqtt_links_init(sk_broker *broker)
+{
+    sk_mqtt_links *all = &broker->linking;
+    sk_list *lists[] = {&all->targets, &all->answered, &all->single_answered, &all->pauses, &all->awaited,
+                        &all->senders, &all->sent};
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) sk_list_init(lists[i]);
+    all->resume_at = all->look_at = SK_NEVER;
+}
+
+void sk_mqtt_links_deinit(sk_broker *broker)
+{
+    sk_mqtt_link_queues_deinit(broker);
+    sk_mqtt_waiting_deinit(broker);
+    sk_free(broker->linking.paces);
+    sk_buffer_deinit(&broker->linking.command);
+    sk_buffer_deinit(&broker->linking.needs);
+}
+
+void sk_mqtt_links_take(sk_broker *broker)
+{
+    end_pauses(broker);
+    sk_mqtt_link_queues_take(broker);
+    sk_mqtt_waiting_turn(broker);
+}
+
+void sk_mqtt_links_turn(sk_broker *broker)
+{
+    enum { SCRATCH_KEPT = 64 * 1024 };
+    sk_mqtt_link_queues_send(broker);
+    sk_buffer_reset(&broker->linking.command, SCRATCH_KEPT);
+}
+
+sk_ns sk_mqtt_links_deadline(const sk_broker *broker)
+{
+    return sk_earlier(broker->linking.resume_at,
+                      sk_earlier(sk_mqtt_link_queues_deadline(broker), sk_mqtt_waiting_deadline(broker)));
+}

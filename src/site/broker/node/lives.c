@@ -1,0 +1,251 @@
+#include "site/broker/node/lives.h"
+
+#include "node/members/level.h"
+#include "site/broker/node/connect.h"
+#include "site/broker/node/cut_off.h"
+#include "site/broker/node/deliver.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/peers.h"
+#include "site/broker/node/received.h"
+#include "site/broker/node/stall.h"
+#include "site/broker/state/apply.h"
+
+// A healthy node that is idle speaks only when it answers a heartbeat.
+static sk_ns patience(const sk_broker *broker)
+{
+    sk_ns timeout = broker->env->config.request_timeout, beats = 2 * broker->env->config.timing.heartbeat_idle;
+    return timeout > beats ? timeout : beats;
+}
+
+// A node that is cut off closes its connections before the others publish their wills.
+static sk_ns cut_off_after(const sk_broker *broker)
+{
+    return 2 * patience(broker);
+}
+
+static sk_ns expel_after(const sk_broker *broker)
+{
+    return 5 * patience(broker) / 2;
+}
+
+static sk_ns greeted_at(const sk_broker *broker)
+{
+    return broker->attached_at + broker->env->config.request_timeout / 2;
+}
+
+// Names one start of one data directory.
+static uint64_t run_of(sk_mark mark, uint64_t boot)
+{
+    return sk_hash_mix(mark, boot);
+}
+
+bool sk_mqtt_has_leader(const sk_broker *broker)
+{
+    const sk_space *home = broker->home;
+    if (home->status.remote || !sk_space_is_seated(home)) return false;
+    return sk_space_leads(home) ? sk_members_reach_majority(broker->members)
+                                : sk_peer_linked(broker->members, home->status.leader);
+}
+
+static void control(sk_broker *broker, const sk_mqtt_record *step)
+{
+    sk_buffer entry = {0};
+    sk_mqtt_entry_begin(&entry, 0, 0);
+    sk_mqtt_record_write(&entry, step);
+    broker->controlling = true;
+    sk_engine_submit_future(sk_engine_of(broker->home), &broker->control, 2, sk_buffer_slice(&entry));
+    sk_buffer_deinit(&entry);
+}
+
+static void drop_waiters(sk_mqtt_lane *lane)
+{
+    lane->completed = lane->last;
+    for (sk_mqtt_waiter waiter; sk_mqtt_lane_next(lane, &waiter);) sk_mqtt_connection_release(waiter.connection);
+}
+
+void sk_mqtt_give_up_life(sk_broker *broker, const char *why)
+{
+    if (broker->life && why) {
+        sk_log(broker->env->sink, SK_LOG_WARN, "msg=\"MQTT clients closed\" clients=%zu why=\"%s\"", broker->open_count,
+               why);
+        broker->counts.lives_lost++;
+        sk_mqtt_received_note_progress(broker);
+    }
+    if (broker->life) broker->given_up = broker->life;
+    broker->life = broker->token = 0;
+    sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false);
+    sk_mqtt_reap(broker);
+    drop_waiters(&broker->log);
+    drop_waiters(&broker->direct);
+    sk_mqtt_lane_reset(broker, &broker->log);
+    sk_mqtt_lane_reset(broker, &broker->direct);
+    sk_mqtt_peers_forget(broker);
+    broker->save_at = SK_NEVER;
+}
+
+static void add_listed(sk_broker *broker, uint64_t from, uint64_t to)
+{
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(LIFE, from), 0);
+         sk_mqtt_scan_next(&scan) && scan.number < to;)
+        sk_mqtt_peer_add(broker, scan.number, (sk_node_id)sk_mqtt_value_number(&scan.value),
+                         scan.number > broker->life);
+}
+
+void sk_mqtt_on_attached(sk_broker *broker, uint64_t life, uint64_t token)
+{
+    if (broker->life) {
+        add_listed(broker, life, life + 1);
+        sk_mqtt_overlay_save(broker, true);
+    } else if (token && token == broker->token) {
+        broker->life = life;
+        broker->given_up = 0;
+        broker->attached_at = broker->led_at = broker->env->now;
+        sk_mqtt_cut_off_end_all(broker);
+        add_listed(broker, 0, life);
+        sk_mqtt_overlay_save(broker, false);
+        sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"serving MQTT\" other_nodes=%zu", broker->peer_count);
+    }
+}
+
+void sk_mqtt_on_expelled(sk_broker *broker, uint64_t life)
+{
+    if (life == broker->life) sk_mqtt_give_up_life(broker, "the leader has not heard from this node");
+    if (life == broker->given_up) broker->given_up = 0;
+    sk_mqtt_peer_remove(broker, life);
+    if (broker->life) sk_mqtt_overlay_save(broker, false);
+}
+
+bool sk_mqtt_is_ready(const sk_broker *broker)
+{
+    if (!broker->life || broker->leaving || !broker->access->users->known) return false;
+    for (size_t i = 0; broker->env->now < greeted_at(broker) && i < broker->peer_count; i++) {
+        if (!broker->peers[i].greeted && sk_peer_linked(broker->members, broker->peers[i].node)) return false;
+    }
+    return true;
+}
+
+static bool another_serves(const sk_broker *broker)
+{
+    for (size_t i = 0; i < broker->peer_count; i++) {
+        if (sk_peer_linked(broker->members, broker->peers[i].node)) return true;
+    }
+    return false;
+}
+
+// The ends of its connections are logged first, with their progress.
+static void leave(sk_broker *broker)
+{
+    if (!broker->leaving) {
+        broker->leaving = true;
+        broker->leave_by = broker->env->now + broker->env->config.request_timeout / 2;
+        sk_mqtt_close_all(broker, another_serves(broker) ? SK_MQTT_USE_ANOTHER_SERVER : SK_MQTT_SERVER_SHUTTING_DOWN,
+                          true);
+        sk_mqtt_reap(broker);
+        if (broker->life) sk_mqtt_overlay_save(broker, false);
+    }
+    bool hopeless = broker->env->now >= broker->leave_by || !sk_members_reach_majority(broker->members);
+    bool done = sk_list_empty(&broker->log.batches) && sk_list_empty(&broker->direct.batches);
+    if (broker->life && (done || hopeless)) sk_mqtt_give_up_life(broker, NULL);
+    if (hopeless) broker->given_up = 0;
+}
+
+static void attach(sk_broker *broker)
+{
+    const sk_identity *identity = &broker->env->identity;
+    uint8_t run[SK_VARINT_SIZE_MAX];
+    size_t size = (size_t)(sk_put_varint(run, run_of(identity->mark, identity->boot)) - run);
+    broker->token = sk_prng_next(&broker->env->prng) | 1;
+    broker->keyspace->mqtt_events = &broker->events;
+    broker->keyspace->mqtt_local = &broker->local;
+    control(broker, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, identity->node, broker->token, .bytes = {run, size}});
+}
+
+const char *sk_mqtt_life_turn(sk_broker *broker, char *why, size_t why_size)
+{
+    bool led = sk_mqtt_has_leader(broker);
+    if (led) broker->led_at = broker->env->now;
+    if (broker->life && broker->env->now >= broker->led_at + cut_off_after(broker))
+        sk_mqtt_give_up_life(broker, "this node has no leader");
+    bool was_stalled = broker->stall.stalled;
+    sk_mqtt_stall_turn(broker, led);
+    if (!broker->life && broker->stall.stalled && !was_stalled)
+        sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
+    if (broker->life && broker->stall.stalled) {
+        sk_mqtt_give_up_life(broker, "this node cannot apply the log");
+        // The leader still hears it, and would not publish its clients' wills.
+        if (!broker->controlling)
+            control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = broker->given_up});
+    }
+    if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
+    else broker->leaving = false;
+    if (broker->leaving) {
+        if (broker->given_up && led && !broker->controlling)
+            control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = broker->given_up});
+        return "this node is stopping or leaving the cluster";
+    }
+    if (broker->stall.stalled) return "this node cannot apply the log";
+    if (broker->life || broker->controlling) return NULL;
+    if (broker->home->status.remote) return "this node has no copy of the default space";
+    // A port alone does not raise the level, so that the node can go back to its old program until a client comes.
+    if (broker->env->level < SK_LEVEL_3) {
+        if (sk_list_empty(&broker->waiting)) broker->level_wanted = false;
+        if (!broker->level_wanted) return NULL;
+        enum sk_level_answer answer = sk_level_need(broker->members, SK_LEVEL_3, why, why_size);
+        if (answer != SK_LEVEL_REACHED) return answer == SK_LEVEL_REFUSED ? why : NULL;
+    }
+    if (led) attach(broker);
+    else if (broker->env->now >= broker->led_at + cut_off_after(broker)) return "this node has no leader";
+    return NULL;
+}
+
+static bool is_over(sk_broker *broker, const sk_value *row)
+{
+    sk_reader reader = sk_reader_make(row->bytes);
+    sk_node_id node = (sk_node_id)sk_read_varint(&reader);
+    uint64_t run = sk_read_varint(&reader);
+    const sk_identity *identity = &broker->env->identity;
+    if (node == identity->node) return run != run_of(identity->mark, identity->boot);
+    const sk_peer *peer = sk_members_peer(broker->members, node);
+    if (!peer) return true;
+    bool heard = peer->heard_at > broker->leading_since;
+    if (heard && run != run_of(peer->mark, peer->boot)) return true;
+    return broker->env->now >= (heard ? peer->heard_at : broker->leading_since) + expel_after(broker);
+}
+
+// It needs no wake-up of its own: a leader with peers sends heartbeats.
+void sk_mqtt_watch_lives(sk_broker *broker)
+{
+    sk_ns now = broker->env->now;
+    // After a pause of this process, what the peers have sent meanwhile is still unread.
+    if (!sk_space_leads(broker->home) || now >= broker->watch_at + expel_after(broker) / 2) broker->leading_since = now;
+    if (now < broker->watch_at || broker->controlling) return;
+    broker->watch_at = now + broker->env->config.request_timeout / 8;
+    if (!sk_space_leads(broker->home) || !sk_mqtt_has_leader(broker) || broker->env->stopping ||
+        broker->env->level < SK_LEVEL_3)
+        return;
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LIFE), 0); sk_mqtt_scan_next(&scan);) {
+        if (!is_over(broker, &scan.value)) continue;
+        sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"ending the MQTT connections of a node that has gone\" node=%u",
+               (unsigned)sk_mqtt_value_number(&scan.value));
+        control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = scan.number});
+        return;
+    }
+}
+
+static sk_ns own_deadline(const sk_broker *broker)
+{
+    if (broker->stopping && !broker->leaving) return 0;
+    if (broker->leaving) return broker->life || broker->given_up ? broker->leave_by : SK_NEVER;
+    if (broker->stall.stalled) return SK_NEVER;
+    if (!broker->life)
+        return broker->env->level >= SK_LEVEL_3 && !broker->controlling && sk_mqtt_has_leader(broker) ? 0 : SK_NEVER;
+    if (!sk_mqtt_has_leader(broker)) return broker->led_at + cut_off_after(broker);
+    return !sk_list_empty(&broker->waiting) && broker->env->now < greeted_at(broker) ? greeted_at(broker) : SK_NEVER;
+}
+
+sk_ns sk_mqtt_life_deadline(const sk_broker *broker)
+{
+    return sk_earlier(own_deadline(broker), sk_mqtt_stall_deadline(broker));
+}

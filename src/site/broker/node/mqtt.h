@@ -1,0 +1,34 @@
+// The MQTT broker (docs/internals/mqtt.md). What is replicated lies in site/broker/state; this room has the connections.
+//
+//   dialect.c         bytes -> packets -> one of the next four
+//   connect.h         CONNECT, DISCONNECT, keep-alive
+//   owner.h           whose a client id is
+//   refusal.h         what a client was refused, and why
+//   subscribe.h       SUBSCRIBE, UNSUBSCRIBE
+//   publish.h         PUBLISH, PUBREL: which lane; with forgotten.h
+//   outbox.h          what is sent to one connection, its answers, its session's progress
+//   progress.h        its open deliveries, as the log has them
+//   items.h, cursor.h, post.h   what waits there: messages, walks, and backlogs that are read from the table
+//   budget.h          how much of all this one packet, one client and one turn may take
+//   quotas.h, cost.h  whether the replicated state has room, with what is on its way
+//   broker.c          a turn: what the log has brought, and what waited for that
+//   lives.h           attaching to the cluster, and losing touch with it; with stall.h
+//   peers.h           the direct lane
+//   deliver.h         one message to this node's subscribers; retained messages that are not logged yet
+//   merged.h          topics of crdt and causal spaces; it lists its parts
+//   links.h           to linked streams and series; with link_queue.h and waiting.h
+//   writes.h          outside the log lane, and the answers that wait for them
+//   limits.h          what a listener allows its connections
+//   link_reports.h    what went wrong with those, into the log
+//   status.h          INFO, metrics and $SYS
+//   recent.h          which topics have had messages, while somebody looks
+//   lanes.h, subscriptions.h, connection.h, state.h   what those share
+#ifndef SK_SITE_BROKER_NODE_MQTT_H
+#define SK_SITE_BROKER_NODE_MQTT_H
+
+#include "node/client/dialect.h"
+#include "site/broker/node/state.h"
+
+extern const sk_dialect sk_mqtt_dialect;
+
+#endif

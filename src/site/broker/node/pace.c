@@ -1,0 +1,99 @@
+#include "site/broker/node/pace.h"
+
+enum { LOOKS_A_TURN = 1024 }; // sessions and their subscriptions
+
+static bool lists(const sk_keyspace *keyspace, uint64_t queue, uint64_t after, uint64_t through)
+{
+    sk_mqtt_scan first;
+    return after < through && sk_mqtt_first(&first, keyspace, SK_MQTT_KEY2(LISTED, queue, after + 1), 1) &&
+           first.number <= through;
+}
+
+// Whether a message above its floor and up to `through` waits for the session.
+static bool is_behind(const sk_keyspace *keyspace, uint64_t session, uint64_t floor, uint64_t through, size_t *looks)
+{
+    if (lists(keyspace, session, floor, through)) return true;
+    sk_mqtt_scan scan;
+    sk_value holder;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1); sk_mqtt_scan_next(&scan);
+         ++*looks) {
+        if (sk_mqtt_get(keyspace, SK_MQTT_KEY2(HOLDER, scan.value.meta, session), &holder) &&
+            lists(keyspace, scan.value.meta, holder.meta > floor ? holder.meta : floor, through))
+            return true;
+    }
+    return false;
+}
+
+// Its node logs its progress only so often.
+static sk_ns patience(const sk_broker *broker)
+{
+    return 2 * broker->config->progress_interval + 2 * broker->env->config.request_timeout;
+}
+
+static bool must_wait_for(sk_broker *broker, sk_slice id, size_t *looks)
+{
+    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_mqtt_session session;
+    sk_value progress, known;
+    if (!sk_mqtt_session_get(broker->keyspace, id, &session) ||
+        !sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(PROGRESS, session.number), &progress) ||
+        !is_behind(broker->keyspace, session.number, progress.meta, pace->began, looks))
+        return false;
+    uint64_t seen[2] = {0}; // its floor, and since when
+    if (sk_tree_get(&pace->floors, id, &known)) memcpy(seen, known.bytes.data, sizeof seen);
+    if (seen[0] == progress.meta) return broker->env->now < seen[1] + patience(broker);
+    seen[0] = progress.meta;
+    seen[1] = broker->env->now;
+    sk_tree_put(&pace->floors, id, (sk_value){.bytes = sk_slice_make(seen, sizeof seen)});
+    return true;
+}
+
+// Goes through the connected sessions in slices. True: none must be waited for.
+static bool all_have_caught_up(sk_broker *broker)
+{
+    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_mqtt_scan scan;
+    sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_NAME(OWNED, sk_buffer_slice(&pace->next)), 0);
+    size_t looks = 0;
+    while (sk_mqtt_scan_next(&scan)) {
+        if (scan.name.size <= 8) continue;
+        if (++looks < LOOKS_A_TURN) {
+            pace->waits |= must_wait_for(broker, sk_slice_make(scan.name.data + 8, scan.name.size - 8), &looks);
+            continue;
+        }
+        sk_buffer_clear(&pace->next);
+        sk_buffer_append_slice(&pace->next, scan.name);
+        return false;
+    }
+    bool waits = pace->waits;
+    sk_buffer_clear(&pace->next);
+    pace->waits = false;
+    if (waits) pace->again_at = broker->env->now + broker->env->config.request_timeout / 16;
+    return !waits;
+}
+
+uint64_t sk_mqtt_pace_room(sk_broker *broker)
+{
+    sk_mqtt_pace *pace = &broker->merged.pace;
+    uint64_t bound = sk_mqtt_bytes_max(broker->keyspace);
+    if (pace->room) return pace->room;
+    if (broker->env->now < pace->again_at) return 0;
+    if (broker->totals.queued_bytes > bound / 2 && !all_have_caught_up(broker)) return 0;
+    pace->room = bound / 8 + 1;
+    pace->began = broker->totals.sequence;
+    return pace->room;
+}
+
+void sk_mqtt_pace_spend(sk_broker *broker, uint64_t bytes)
+{
+    sk_mqtt_pace *pace = &broker->merged.pace;
+    pace->room -= bytes < pace->room ? bytes : pace->room;
+}
+
+void sk_mqtt_pace_end(sk_broker *broker)
+{
+    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_tree_drop(&pace->floors);
+    sk_buffer_deinit(&pace->next);
+    *pace = (sk_mqtt_pace){.floors = pace->floors};
+}

@@ -1,0 +1,17 @@
+// A spool that has grown during a cut can hold more than the queues of stored sessions. Moved at once, it would push
+// its own messages out of them. So while the queues are more than half full, such a backlog is moved in rounds of an
+// eighth of their bound, and a round begins when every connected session has finished with the last but one.
+//
+// Sessions that are away, or that have acknowledged nothing for a while, are not waited for: the queues' bound is their
+// limit as for any other message.
+#ifndef SK_SITE_BROKER_NODE_PACE_H
+#define SK_SITE_BROKER_NODE_PACE_H
+
+#include "site/broker/node/state.h"
+
+// How many bytes may be queued now. 0: ask again at broker->merged.pace.again_at.
+uint64_t sk_mqtt_pace_room(sk_broker *broker);
+void sk_mqtt_pace_spend(sk_broker *broker, uint64_t bytes);
+void sk_mqtt_pace_end(sk_broker *broker); // the backlog is gone; frees its memory
+
+#endif

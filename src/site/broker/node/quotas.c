@@ -1,0 +1,87 @@
+#include "site/broker/node/quotas.h"
+
+#include "site/broker/node/cost.h"
+#include "site/broker/node/post.h"
+#include "site/broker/node/subscriptions.h"
+
+enum { FILTER_BYTES_MAX = 32 * 1024 * 1024 };    // of one connection: a turn must be able to make or free them all
+enum { SAVE_TIMEOUTS = 8 };                      // an origin's death, its expulsion and an election
+enum { WILL_SMALL = 1024, UNRELEASED_FEW = 20 }; // what ordinary devices need
+
+// ---- Messages ----
+
+enum sk_mqtt_room sk_mqtt_room_to_retain(const sk_broker *broker, const sk_mqtt_message *message)
+{
+    uint64_t used = broker->totals.retained_bytes + broker->overlay_growth, coming = broker->log.cost.retained;
+    uint64_t bound = sk_mqtt_bytes_max(broker->keyspace);
+    if (used + coming + sk_mqtt_retained_weight(message) <= bound) return SK_MQTT_ROOM;
+    sk_value overlaid;
+    uint64_t growth = sk_mqtt_retained_growth(broker->keyspace, message);
+    uint64_t counted = sk_tree_get(&broker->local.overlay, message->topic, &overlaid) ? (uint32_t)overlaid.meta : 0;
+    if (growth <= counted) return SK_MQTT_ROOM;
+    if (used + growth - counted > bound) return SK_MQTT_NO_ROOM;
+    return used + coming + growth - counted > bound ? SK_MQTT_ROOM_UNSURE : SK_MQTT_ROOM;
+}
+
+bool sk_mqtt_groups_have_room(sk_broker *broker, const sk_mqtt_message *message)
+{
+    if (broker->totals.greedy_routes < 2) return true;
+    uint64_t size = sk_mqtt_message_size(message), bound = sk_mqtt_group_bytes_max(broker->keyspace), groups = 0;
+    if (size * broker->totals.greedy_routes <= bound) return true;
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
+    for (size_t i = 0; i < routes.count; i++) groups += routes.list[i].kind == SK_MQTT_ROUTE_GROUP;
+    return groups < 2 || size * groups <= bound;
+}
+
+bool sk_mqtt_may_overlay(const sk_broker *broker, const sk_mqtt_message *message)
+{
+    sk_mqtt_retained row;
+    if (!sk_mqtt_retained_get(broker->keyspace, NULL, message->topic, &row)) return false;
+    if (!row.message.expires_ms || (message->expires_ms && message->expires_ms <= row.message.expires_ms)) return true;
+    sk_ns saved_in = broker->config->save_interval + SAVE_TIMEOUTS * broker->env->config.request_timeout;
+    return row.message.expires_ms > sk_broker_now_ms(broker) + saved_in / SK_MS;
+}
+
+// ---- Sessions ----
+
+static uint64_t session_bytes(const sk_broker *broker)
+{
+    return sk_mqtt_session_bytes(broker->keyspace, &broker->totals) + broker->log.cost.sessions;
+}
+
+bool sk_mqtt_sessions_overflow(const sk_broker *broker)
+{
+    return session_bytes(broker) > sk_mqtt_bytes_max(broker->keyspace) / 4 * 5;
+}
+
+bool sk_mqtt_connect_has_room(const sk_broker *broker, const sk_mqtt_connect *connect, bool has_row)
+{
+    if (!has_row) return session_bytes(broker) <= sk_mqtt_bytes_max(broker->keyspace);
+    // A small will without a delay takes room only while its client is connected.
+    const sk_mqtt_publish *will = &connect->will;
+    bool small = will->topic.size + will->properties.size + will->payload.size <= WILL_SMALL && !connect->will_delay_s;
+    return !connect->has_will || small || !sk_mqtt_sessions_overflow(broker);
+}
+
+// A repeat cannot show which ids its client has forgotten (forgotten.h), and the client does not count those.
+bool sk_mqtt_may_leave_unreleased(const sk_mqtt_connection *connection, bool dup)
+{
+    const sk_broker *broker = connection->broker;
+    bool counts = connection->version == SK_MQTT_5 && !(dup && connection->stored && broker->merged.spaces.size);
+    if (counts && connection->unreleased_count >= broker->config->window) return false;
+    return !connection->stored || connection->unreleased_count < UNRELEASED_FEW || !sk_mqtt_sessions_overflow(broker);
+}
+
+bool sk_mqtt_subscription_takes_room(sk_mqtt_connection *connection, sk_slice text, bool shared, size_t *taken)
+{
+    const sk_broker *broker = connection->broker;
+    bool replicated = shared || connection->stored;
+    if (replicated && session_bytes(broker) + *taken > sk_mqtt_bytes_max(broker->keyspace)) return false;
+    size_t bytes = shared ? 0 : sk_mqtt_subscription_bytes(text), most = broker->env->config.clients_memory_max / 4;
+    if (connection->filter_bytes + connection->subscribing + bytes >
+        (most < FILTER_BYTES_MAX ? most : FILTER_BYTES_MAX))
+        return false;
+    connection->subscribing += (uint32_t)bytes;
+    *taken += replicated ? sk_mqtt_stored_filter_bytes(text) : 0;
+    return true;
+}

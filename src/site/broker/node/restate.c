@@ -1,0 +1,158 @@
+#include "site/broker/node/restate.h"
+
+#include "base/hash.h"
+#include "base/level.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/spool.h"
+#include "redis/device/table.h"
+#include "redis/mergespace/mergespace.h"
+
+enum { LOOKS_A_TURN = 256 };
+
+// In `told`, by topic.
+typedef struct told {
+    uint64_t payload;  // its hash
+    uint64_t sequence; // of the log then
+    uint64_t expires;
+} told;
+
+// In `doubts`, by topic: what was told is not what is retained.
+typedef struct doubt {
+    sk_ns due;
+    uint64_t spooled; // messages up to this one may still put that right
+} doubt;
+
+static sk_ns grace(const sk_broker *broker)
+{
+    return broker->env->config.request_timeout / 2;
+}
+
+static uint64_t hash_of(sk_slice payload)
+{
+    return payload.size ? sk_hash64(0, payload.data, payload.size) : 0;
+}
+
+static void forget(sk_broker *broker, sk_slice topic)
+{
+    sk_tree_remove(&broker->merged.told, topic);
+    sk_tree_remove(&broker->merged.doubts, topic);
+}
+
+// True: stored sessions have been told something else than `out`. That has no payload if nothing is retained.
+static bool differs(const sk_broker *broker, sk_slice topic, sk_mqtt_message *out)
+{
+    sk_value value;
+    told last;
+    if (!sk_tree_get(&broker->merged.told, topic, &value)) return false;
+    memcpy(&last, value.bytes.data, sizeof last);
+    sk_mqtt_retained found;
+    if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, topic, &found)) {
+        *out = (sk_mqtt_message){.topic = topic, .qos = 1, .retain = true};
+        return last.payload && !last.expires;
+    }
+    *out = found.message;
+    // A later will or MQTT PUBLISH has come through the log.
+    return found.stamp.sequence <= last.sequence && hash_of(out->payload) != last.payload;
+}
+
+static void compare(sk_broker *broker, sk_slice topic)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    sk_mqtt_message retained = {0};
+    if (!differs(broker, topic, &retained)) {
+        if (retained.payload.size) sk_tree_remove(&merged->doubts, topic);
+        else forget(broker, topic);
+        return;
+    }
+    doubt one = {broker->env->now + grace(broker), merged->spooled};
+    if (!merged->doubts.count) merged->restate_at = one.due;
+    sk_tree_put(&merged->doubts, topic, (sk_value){.bytes = sk_slice_make(&one, sizeof one)});
+}
+
+void sk_mqtt_restate_on_moved(sk_broker *broker, const sk_mqtt_record *event)
+{
+    sk_mqtt_message message;
+    if (broker->env->level < SK_LEVEL_4 || !sk_mqtt_message_read(event->bytes, &message)) return;
+    if (event->first != broker->life && event->first != broker->given_up) {
+        forget(broker, message.topic);
+        return;
+    }
+    told last = {hash_of(message.payload), event->second, message.expires_ms};
+    sk_tree_put(&broker->merged.told, message.topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
+    // The write that beats a removal may be yet to arrive.
+    if (message.payload.size || differs(broker, message.topic, &(sk_mqtt_message){0})) compare(broker, message.topic);
+    else sk_tree_remove(&broker->merged.doubts, message.topic);
+}
+
+void sk_mqtt_restate_on_retained(sk_broker *broker, sk_slice topic, bool heard_by_all)
+{
+    if (!broker->merged.told.count) return;
+    if (heard_by_all) forget(broker, topic);
+    else compare(broker, topic);
+}
+
+static bool is_kept(sk_broker *broker, sk_slice topic)
+{
+    sk_mqtt_routes routes = sk_mqtt_routes_of(broker->keyspace, topic, &broker->routes, &broker->key);
+    for (size_t i = 0; i < routes.count; i++) {
+        if (routes.list[i].kind == SK_MQTT_ROUTE_QUEUE) return true;
+    }
+    return sk_devices_want(broker->keyspace, topic);
+}
+
+static void settle(sk_broker *broker, sk_slice topic)
+{
+    const sk_space_record *owner = sk_catalogue_owner(&broker->engines->spaces->cache.known, topic);
+    const sk_space *space = owner ? sk_spaces_find(broker->engines->spaces, owner->id) : NULL;
+    if (space && !sk_mergespace_takes_topics(space->machine)) space = NULL;
+    if (space && sk_space_is_loading(space)) return;
+    sk_mqtt_message message;
+    if (space && differs(broker, topic, &message) && is_kept(broker, topic)) {
+        if (message.qos > 1) message.qos = 1;
+        sk_buffer_clear(&broker->encoded);
+        sk_mqtt_message_write(&broker->encoded, &message);
+        sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_RESTATE, .bytes = sk_buffer_slice(&broker->encoded)});
+        // Its event ends the doubt. If the entry is lost, so is this life, and the next one looks again.
+        doubt again = {broker->env->now + grace(broker), broker->merged.spooled};
+        sk_tree_put(&broker->merged.doubts, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});
+        broker->merged.restated_life = broker->life;
+        broker->merged.restated_batch = broker->log.last;
+    } else {
+        forget(broker, topic);
+    }
+}
+
+void sk_mqtt_restate_turn(sk_broker *broker)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    if (broker->env->now < sk_mqtt_restate_deadline(broker)) return;
+    sk_buffer topic = {0};
+    for (size_t i = 0; i < LOOKS_A_TURN && !sk_mqtt_lane_is_full(broker, &broker->log); i++) {
+        sk_slice key;
+        sk_value value;
+        doubt one;
+        if (!sk_tree_at(&merged->doubts, merged->restate_next, &key, &value)) {
+            merged->restate_next = 0;
+            merged->restate_at = broker->env->now + grace(broker) / 2;
+            break;
+        }
+        memcpy(&one, value.bytes.data, sizeof one);
+        sk_buffer_clear(&topic);
+        sk_buffer_append_slice(&topic, key);
+        uint64_t count = merged->doubts.count;
+        if (broker->env->now >= one.due && sk_mqtt_spool_has_passed(broker, one.spooled))
+            settle(broker, sk_buffer_slice(&topic));
+        merged->restate_next += merged->doubts.count == count;
+    }
+    sk_buffer_deinit(&topic);
+}
+
+sk_ns sk_mqtt_restate_deadline(const sk_broker *broker)
+{
+    const sk_mqtt_merged *merged = &broker->merged;
+    bool under_way = merged->restated_life == broker->life && merged->restated_batch > broker->log.completed;
+    if (!merged->doubts.count || !broker->life || broker->leaving || under_way ||
+        sk_mqtt_lane_is_full(broker, &broker->log))
+        return SK_NEVER;
+    return merged->restate_at;
+}

@@ -1,0 +1,400 @@
+#include "site/broker/node/spool.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include "base/hash.h"
+#include "base/level.h"
+#include "mqtt/topic.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/pace.h"
+#include "redis/device/table.h"
+#include "redis/mergespace/mergespace.h"
+#include "site/broker/state/moved.h"
+#include "site/broker/state/waiting.h"
+
+#define SPOOL "#spool/"
+
+enum { DIGITS = 16, ORIGIN_SIZE = sizeof SPOOL - 1 + 8, KEY_SIZE = ORIGIN_SIZE + 2 * (1 + DIGITS) };
+// At a time. A gap in the numbers takes one of the ranges that the log remembers.
+enum { MOVED_MAX = 1024, MOVED_BYTES_MAX = 256 * 1024, GAPS_MAX = SK_MQTT_MOVED_RANGES / 4 };
+enum { FREE_KEYS_MAX = 64 * 1024 };
+
+typedef struct moved {
+    uint32_t space;
+    bool reusable; // its origin may write the key again
+    bool ours;     // and that is this run of this node
+    uint8_t key[KEY_SIZE], place[KEY_SIZE];
+} moved;
+
+bool sk_mqtt_is_eldest(const sk_broker *broker)
+{
+    for (size_t i = 0; i < broker->peer_count; i++) {
+        if (broker->peers[i].life < broker->life) return false;
+    }
+    return broker->life && !broker->leaving;
+}
+
+uint64_t sk_mqtt_merged_expiry(const sk_broker *broker, uint64_t wall_ms)
+{
+    if (!wall_ms) return 0;
+    uint64_t now_ms = sk_wall_look(broker->members).now_ms;
+    return wall_ms > now_ms ? sk_broker_now_ms(broker) + (wall_ms - now_ms) : 1;
+}
+
+static void spell(char key[KEY_SIZE + 1], sk_node_id node, uint64_t boot, uint64_t count)
+{
+    snprintf(key, KEY_SIZE + 1, SPOOL "%08" PRIx32 "/%016" PRIx64 "/%016" PRIx64, (uint32_t)node, boot, count);
+}
+
+static uint64_t number_at(const uint8_t *digits, size_t count)
+{
+    uint64_t number = 0;
+    for (size_t i = 0; i < count; i++) number = number << 4 | ((digits[i] + (digits[i] > '9' ? 9U : 0U)) & 15);
+    return number;
+}
+
+static sk_node_id origin_of(const uint8_t *key)
+{
+    return (sk_node_id)number_at(key + sizeof SPOOL - 1, 8);
+}
+
+static sk_mqtt_place place_of(const uint8_t *key)
+{
+    return (sk_mqtt_place){number_at(key + ORIGIN_SIZE + 1, DIGITS), number_at(key + KEY_SIZE - DIGITS, DIGITS)};
+}
+
+static sk_slice with_number(char out[KEY_SIZE + 1], sk_slice key, uint64_t number)
+{
+    memcpy(out, key.data, KEY_SIZE - DIGITS);
+    snprintf(out + KEY_SIZE - DIGITS, DIGITS + 1, "%016" PRIx64, number);
+    return sk_slice_make(out, KEY_SIZE);
+}
+
+// ---- What is in it ----
+
+void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_order order, sk_slice message)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    const sk_identity *identity = &broker->env->identity;
+    if (!merged->spooled) {
+        // A new directory counts its boots from the start, while keys of the old one may be left.
+        merged->spooled = sk_wall_look(broker->members).now_ms << 20;
+        merged->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
+    }
+    uint64_t in_key = ++merged->spooled;
+    sk_mqtt_record record = {SK_MQTT_STEP_MERGED, broker->totals.sequence, .bytes = message};
+    sk_buffer origin = {0}, step = {0};
+    if (broker->env->level >= SK_LEVEL_4) {
+        sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, merged->run, 0});
+        record.name = sk_buffer_slice(&origin);
+        record.second = merged->spooled;
+    }
+    if (record.second && merged->free_keys.size) {
+        merged->free_keys.size -= sizeof in_key;
+        memcpy(&in_key, merged->free_keys.data + merged->free_keys.size, sizeof in_key);
+    }
+    char key[KEY_SIZE + 1];
+    spell(key, identity->node, identity->boot, in_key);
+    sk_mqtt_record_write(&step, &record);
+    sk_mqtt_write(broker, order, 3, (sk_slice[]){sk_slice_text("set"), sk_slice_text(key), sk_buffer_slice(&step)});
+    sk_buffer_deinit(&step);
+    sk_buffer_deinit(&origin);
+}
+
+static void forget_key(sk_mqtt_merged *merged, sk_slice key)
+{
+    char place[KEY_SIZE + 1];
+    sk_value number;
+    bool reused = sk_tree_get(&merged->reused, key, &number);
+    sk_tree_remove(&merged->spool, reused ? with_number(place, key, number.meta) : key);
+    if (reused) sk_tree_remove(&merged->reused, key);
+}
+
+void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, sk_slice value)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    if (key.size != KEY_SIZE || !sk_prefix_begins(sk_slice_text(SPOOL), key)) return;
+    sk_reader reader = sk_reader_make(value);
+    sk_mqtt_record step;
+    char spelled[KEY_SIZE + 1];
+    sk_value known;
+    bool reused = sk_tree_get(&merged->reused, key, &known);
+    // A key that was used in one space may be used in another next, and its removal be heard of later.
+    if (!value.size && sk_tree_get(&merged->spool, reused ? with_number(spelled, key, known.meta) : key, &known) &&
+        known.meta != space->id)
+        return;
+    forget_key(merged, key);
+    if (!value.size) return;
+    reused = sk_mqtt_record_next(&reader, &step) && step.second > place_of(key.data).number;
+    sk_slice place = reused ? with_number(spelled, key, step.second) : key, origin = {key.data, ORIGIN_SIZE};
+    if (reused) sk_tree_put(&merged->reused, key, (sk_value){.meta = step.second});
+    sk_tree_put(&merged->spool, place,
+                (sk_value){.bytes = {key.data + KEY_SIZE - DIGITS, reused ? DIGITS : 0}, .meta = space->id});
+    if (sk_tree_get(&merged->passed, origin, &known) && sk_slice_compare(place, known.bytes) <= 0)
+        sk_tree_remove(&merged->passed, origin);
+}
+
+void sk_mqtt_spool_forget(sk_broker *broker)
+{
+    sk_tree_drop(&broker->merged.spool);
+    sk_tree_drop(&broker->merged.reused);
+    sk_tree_drop(&broker->merged.passed);
+}
+
+static moved entry_of(sk_slice place, const sk_value *value)
+{
+    moved one = {.space = (uint32_t)value->meta};
+    memcpy(one.place, place.data, KEY_SIZE);
+    memcpy(one.key, place.data, KEY_SIZE);
+    if (value->bytes.size) memcpy(one.key + KEY_SIZE - DIGITS, value->bytes.data, DIGITS);
+    return one;
+}
+
+// Anybody who may write the space could have made the key. The message's expiry is by the default space's clock.
+static bool read_step(const sk_broker *broker, const moved *one, sk_mqtt_record *step, sk_mqtt_message *message)
+{
+    const sk_space *space = sk_spaces_find(broker->engines->spaces, one->space);
+    if (!space) return false;
+    sk_reader reader = sk_reader_make(sk_mergespace_register(space->machine, sk_slice_make(one->key, KEY_SIZE)).value);
+    if (!sk_mqtt_record_next(&reader, step) || !sk_mqtt_message_read(step->bytes, message) || message->qos > 1 ||
+        !sk_mqtt_topic_valid(message->topic) || !sk_prefix_begins(sk_buffer_slice(&space->prefix), message->topic))
+        return false;
+    message->expires_ms = sk_mqtt_merged_expiry(broker, message->expires_ms);
+    return true;
+}
+
+static bool find_own(const sk_broker *broker, sk_mqtt_place after, sk_mqtt_place end, moved *out)
+{
+    char from[KEY_SIZE + 1], to[KEY_SIZE + 1];
+    spell(from, broker->env->identity.node, after.boot, after.number);
+    spell(to, broker->env->identity.node, end.boot, end.number);
+    sk_tree_cursor cursor;
+    sk_slice place;
+    sk_value value;
+    sk_tree_seek(&cursor, &broker->merged.spool, sk_slice_make(from, sizeof from));
+    if (!sk_tree_next(&cursor, &place, &value) || memcmp(place.data, to, KEY_SIZE) > 0) return false;
+    *out = entry_of(place, &value);
+    // Other characters than digits, in a key that somebody has made up, must not lead back.
+    sk_mqtt_place found = place_of(out->place);
+    return found.boot != after.boot ? found.boot > after.boot : found.number > after.number;
+}
+
+void sk_mqtt_spool_recall_time(sk_broker *broker)
+{
+    if (broker->merged.spooled || sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS) return;
+    char end[KEY_SIZE + 1];
+    spell(end, broker->env->identity.node, UINT64_MAX, UINT64_MAX);
+    uint64_t before = sk_tree_rank(&broker->merged.spool, sk_slice_make(end, KEY_SIZE));
+    sk_slice place;
+    sk_value value;
+    if (!before || !sk_tree_at(&broker->merged.spool, before - 1, &place, &value) ||
+        origin_of(place.data) != broker->env->identity.node)
+        return;
+    moved last = entry_of(place, &value);
+    sk_mqtt_message message;
+    if (read_step(broker, &last, &(sk_mqtt_record){0}, &message) && message.arrived_ms < SK_WALL_END_MS &&
+        message.arrived_ms >= sk_wall_look(broker->members).now_ms)
+        sk_wall_logged(broker->members, (int64_t)message.arrived_ms + 1);
+}
+
+bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number)
+{
+    return !find_own(broker, (sk_mqtt_place){0}, (sk_mqtt_place){broker->env->identity.boot, number}, &(moved){0});
+}
+
+bool sk_mqtt_spool_next(sk_broker *broker, sk_mqtt_place *at, sk_mqtt_place end, sk_mqtt_message *out)
+{
+    moved one;
+    if (!find_own(broker, *at, end, &one)) return false;
+    *at = place_of(one.place);
+    if (!read_step(broker, &one, &(sk_mqtt_record){0}, out)) *out = (sk_mqtt_message){0};
+    return true;
+}
+
+bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
+{
+    sk_mqtt_routes routes = sk_mqtt_routes_of(broker->keyspace, message->topic, &broker->routes, &broker->key);
+    bool wanted = sk_mqtt_routes_store(routes, message->qos);
+    for (size_t i = 0; i < routes.count; i++) {
+        const sk_mqtt_route *route = &routes.list[i];
+        bool foreign = sk_link_is_foreign(route->kind);
+        wanted |=
+            route->kind == SK_MQTT_ROUTE_GROUP || (foreign && message->arrived_ms && route->number > message->heard);
+    }
+    return wanted || sk_devices_want(broker->keyspace, message->topic) ||
+           (message->retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0}));
+}
+
+// ---- Moving ----
+
+static bool is_away(const sk_broker *broker, sk_node_id node)
+{
+    for (size_t i = 0; i < broker->peer_count; i++) {
+        if (broker->peers[i].node == node) return false;
+    }
+    return !sk_peer_linked(broker->members, node);
+}
+
+// Places the cursor at the first message that this node should move. False: there is none.
+static bool seek_ours(const sk_broker *broker, sk_tree_cursor *cursor)
+{
+    const sk_mqtt_merged *merged = &broker->merged;
+    uint8_t from[KEY_SIZE + 1] = {0};
+    for (sk_slice place;; from[ORIGIN_SIZE] = UINT8_MAX) {
+        sk_tree_seek(cursor, &merged->spool, sk_slice_make(from, ORIGIN_SIZE + 1));
+        if (!sk_tree_next(cursor, &place, NULL) || memcmp(place.data, from, ORIGIN_SIZE) == 0) return false;
+        memcpy(from, place.data, KEY_SIZE);
+        sk_node_id origin = origin_of(from);
+        if (origin != broker->env->identity.node && !(sk_mqtt_is_eldest(broker) && is_away(broker, origin))) continue;
+        sk_value last;
+        bool passed = sk_members_peer(broker->members, origin) &&
+                      sk_tree_get(&merged->passed, sk_slice_make(from, ORIGIN_SIZE), &last);
+        if (passed) memcpy(from, last.bytes.data, KEY_SIZE);
+        sk_tree_seek(cursor, &merged->spool, sk_slice_make(from, KEY_SIZE + (size_t)passed));
+        sk_tree_cursor ahead = *cursor;
+        if (sk_tree_next(&ahead, &place, NULL) && memcmp(place.data, from, ORIGIN_SIZE) == 0) return true;
+    }
+}
+
+typedef struct move {
+    uint64_t bytes;                // that the queues may grow by
+    uint64_t run, number, skipped; // of the last message
+    size_t gaps;
+} move;
+
+// What was spooled without knowing who wants it is left out here.
+static void log_step(sk_broker *broker, moved *one, move *all)
+{
+    sk_mqtt_record step;
+    sk_mqtt_message message;
+    sk_mqtt_origin origin = {0};
+    if (!read_step(broker, one, &step, &message)) return;
+    one->reusable = step.second && sk_mqtt_origin_read(step.name, &origin);
+    one->ours = one->reusable && origin.run == broker->merged.run &&
+                origin_of(one->key) == broker->env->identity.node &&
+                place_of(one->key).boot == broker->env->identity.boot;
+    bool follows = origin.run == all->run && step.second == all->number + 1;
+    all->gaps += one->reusable && !follows;
+    origin.skipped = follows ? all->skipped : 0;
+    all->run = origin.run;
+    all->number = step.second;
+    all->skipped = origin.skipped + 1;
+    if (!sk_mqtt_spool_wants(broker, &message)) return;
+    all->skipped = 0;
+    sk_buffer *bytes = &broker->encoded;
+    sk_buffer_clear(bytes);
+    if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
+    size_t named = bytes->size;
+    sk_mqtt_message_write(bytes, &message);
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_MERGED, step.first, one->reusable ? step.second : 0,
+                                              sk_buffer_part(bytes, 0, named),
+                                              sk_buffer_part(bytes, named, bytes->size - named)});
+    broker->counts.logged++;
+    all->bytes += bytes->size + (uint64_t)2 * SK_MQTT_ROW_BYTES;
+}
+
+static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    uint64_t room = merged->backlog ? sk_mqtt_pace_room(broker) : MOVED_BYTES_MAX;
+    if (!room) return;
+    move all = {0};
+    bool ended = false;
+    for (size_t count = 0; count < MOVED_MAX && all.bytes < MOVED_BYTES_MAX && all.bytes < room && all.gaps < GAPS_MAX;
+         count++) {
+        sk_slice place;
+        sk_value value;
+        ended =
+            !sk_tree_next(cursor, &place, &value) ||
+            (count && memcmp(place.data, ((const moved *)(const void *)merged->moving.data)->key, ORIGIN_SIZE) != 0);
+        if (ended) break;
+        moved one = entry_of(place, &value);
+        log_step(broker, &one, &all);
+        sk_buffer_append(&merged->moving, &one, sizeof one);
+    }
+    merged->moving_life = broker->life;
+    merged->moving_batch = broker->log.last;
+    bool foreign = origin_of(((const moved *)(const void *)merged->moving.data)->key) != broker->env->identity.node;
+    merged->backlog = !ended && (merged->backlog || foreign);
+    if (merged->backlog) sk_mqtt_pace_spend(broker, all.bytes);
+    else sk_mqtt_pace_end(broker);
+}
+
+static void end_move(sk_broker *broker)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    const moved *list = (const moved *)(const void *)merged->moving.data;
+    size_t count = merged->moving.size / sizeof *list;
+    sk_node_id origin = origin_of(list->key);
+    bool of_a_member = origin != broker->env->identity.node && sk_members_peer(broker->members, origin);
+    if (of_a_member)
+        sk_tree_put(&merged->passed, sk_slice_make(list->key, ORIGIN_SIZE),
+                    (sk_value){.bytes = sk_slice_make(list[count - 1].place, KEY_SIZE)});
+    sk_buffer words = {0};
+    sk_slice *argv = (sk_slice *)(void *)sk_buffer_reserve(&words, (count + 1) * sizeof *argv);
+    argv[0] = sk_slice_text("del");
+    for (size_t i = 0, argc = 1; i < count; i++) {
+        if (!of_a_member || !list[i].reusable) {
+            argv[argc++] = sk_slice_make(list[i].key, KEY_SIZE);
+            forget_key(merged, argv[argc - 1]);
+        }
+        if (i + 1 < count && list[i + 1].space == list[i].space) continue;
+        sk_space *space = sk_spaces_find(broker->engines->spaces, list[i].space);
+        if (space && argc > 1) sk_mqtt_write(broker, (sk_mqtt_order){.space = space, .removes = true}, argc, argv);
+        argc = 1;
+    }
+    sk_buffer_deinit(&words);
+    merged->removed = true;
+}
+
+static void free_keys(sk_mqtt_merged *merged)
+{
+    const moved *list = (const moved *)(const void *)merged->moving.data;
+    for (size_t i = 0; i < merged->moving.size / sizeof *list; i++) {
+        uint64_t number = place_of(list[i].key).number;
+        if (list[i].ours && merged->free_keys.size < FREE_KEYS_MAX * sizeof number)
+            sk_buffer_append(&merged->free_keys, &number, sizeof number);
+    }
+}
+
+static bool move_is_over(const sk_broker *broker)
+{
+    return broker->merged.moving_life != broker->life || broker->merged.moving_batch <= broker->log.completed;
+}
+
+static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
+{
+    return broker->merged.spool.count && broker->life && !broker->leaving &&
+           !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
+           seek_ours(broker, cursor);
+}
+
+// A key that stayed would be moved again after a restart, however much later.
+void sk_mqtt_spool_turn(sk_broker *broker)
+{
+    sk_mqtt_merged *merged = &broker->merged;
+    if (merged->moving.size && !merged->remove_at && move_is_over(broker))
+        merged->remove_at = merged->moving_life == broker->life ? 1 : SK_NEVER;
+    if (merged->remove_at && broker->env->now >= merged->remove_at && !merged->removing) {
+        merged->remove_at = SK_NEVER;
+        end_move(broker);
+    }
+    if (merged->moving.size && (merged->remove_at != SK_NEVER || merged->removing)) return;
+    if (merged->removed) free_keys(merged);
+    merged->removed = false;
+    merged->backlog |= !broker->life;
+    sk_buffer_deinit(&merged->moving);
+    merged->remove_at = 0;
+    sk_tree_cursor cursor;
+    if (may_begin(broker, &cursor)) begin_move(broker, &cursor);
+}
+
+sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
+{
+    const sk_mqtt_merged *merged = &broker->merged;
+    sk_tree_cursor cursor;
+    if (!merged->spaces.size || merged->removing) return SK_NEVER;
+    if (merged->remove_at) return merged->remove_at == SK_NEVER ? 0 : merged->remove_at;
+    if (merged->moving.size) return move_is_over(broker) ? 0 : SK_NEVER;
+    return may_begin(broker, &cursor) ? merged->pace.again_at : SK_NEVER;
+}

@@ -1,0 +1,207 @@
+#include "site/broker/node/added.h"
+#include "site/broker/node/subscribe.h"
+
+#include "base/words.h"
+#include "site/broker/node/connection.h"
+#include "site/broker/node/lanes.h"
+#include "site/broker/node/outbox.h"
+#include "site/broker/node/owner.h"
+#include "site/broker/node/refusal.h"
+#include "site/broker/node/quotas.h"
+#include "site/broker/node/status.h"
+#include "site/broker/node/subscriptions.h"
+
+// A byte for each filter lies behind the kept request: a refusal's reason, or these bits.
+enum { EXISTED = 1, LOGGED = 2 };
+
+static sk_mqtt_options options_of(const sk_mqtt_connection *connection, const sk_mqtt_packet *packet,
+                                  const sk_mqtt_subscription *one)
+{
+    sk_mqtt_options options = (sk_mqtt_options)packet->filters.subscription_id << SK_MQTT_OPTION_ID_SHIFT | one->qos;
+    if (one->no_local || (connection->bridge && !one->group.size)) options |= SK_MQTT_OPTION_NO_LOCAL;
+    if (one->retain_as_published || connection->bridge) options |= SK_MQTT_OPTION_KEEP_RETAIN;
+    return options;
+}
+
+// MQTT does not tell a client that its deliveries, or its messages of QoS 0, are denied. So `skein bridge` asks, with a
+// SUBSCRIBE whose first user property is skein-may: read or write. That subscribes to nothing. 0: it is no such question.
+static uint8_t answer_question(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice filter)
+{
+    sk_mqtt_property asked;
+    if (!sk_mqtt_property_find(packet->properties, SK_MQTT_USER_PROPERTY, &asked) ||
+        !sk_slice_equal_nocase(asked.name, "skein-may"))
+        return 0;
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    enum sk_topic_access access = sk_slice_equal_nocase(asked.bytes, "write") ? SK_TOPIC_WRITE : SK_TOPIC_READ;
+    bool may = connection->credential || sk_topics_allow_some(&caller, access, filter);
+    return may ? SK_MQTT_IMPLEMENTATION_SPECIFIC : SK_MQTT_NOT_AUTHORIZED;
+}
+
+// Of a device, by the first level.
+static bool may_cover_own_topics(sk_slice filter)
+{
+    return filter.data[0] == '#' || filter.data[0] == '+' || sk_text_begins(filter, sk_slice_text("devices/")) ||
+           sk_text_begins(filter, sk_slice_text("$skein/"));
+}
+
+// As in Mosquitto, a filter is granted even if none of its topics may be read yet. But a group is joined only by those who
+// can take some of its work.
+static bool may_subscribe(sk_mqtt_connection *connection, const sk_mqtt_subscription *one)
+{
+    sk_topic_caller caller = sk_mqtt_caller(connection);
+    if (sk_topics_all(caller.user)) return true;
+    bool denied = sk_topics_deny_filter(&caller, one->filter);
+    bool reads = !denied && sk_topics_allow_some(&caller, SK_TOPIC_READ, one->filter);
+    if (reads || (!denied && connection->credential && may_cover_own_topics(one->filter))) return true;
+    bool granted = !denied && (!one->group.size || connection->credential);
+    sk_mqtt_refused(connection, SK_MQTT_ACT_SUBSCRIBE, one->text,
+                    granted ? "it is subscribed, but may read no topic of this filter"
+                            : "it may read no topic of this filter");
+    return granted;
+}
+
+// `room`: how many more subscriptions the session may have.
+static uint8_t judge(sk_mqtt_connection *connection, uint64_t session, const sk_mqtt_packet *packet,
+                     const sk_mqtt_subscription *one, int64_t *room, size_t *taken)
+{
+    sk_broker *broker = connection->broker;
+    if (!one->valid) {
+        sk_mqtt_refused(connection, SK_MQTT_ACT_FILTER, one->text, "this is no valid filter");
+        return SK_MQTT_FILTER_INVALID;
+    }
+    if (connection->cut_off && one->group.size)
+        return packet->type == SK_MQTT_SUBSCRIBE ? SK_MQTT_SHARED_NOT_SUPPORTED : 0;
+    sk_value row;
+    const sk_mqtt_subscriber *old = one->group.size ? NULL : sk_mqtt_subscriber_find(connection, one->filter);
+    bool existed = old || (one->group.size &&
+                           sk_mqtt_get(broker->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session, one->text), &row));
+    bool replicated = connection->stored || one->group.size;
+    if (packet->type == SK_MQTT_UNSUBSCRIBE) return existed ? (replicated ? EXISTED | LOGGED : EXISTED) : 0;
+    uint8_t answer = answer_question(connection, packet, one->filter);
+    if (answer) return answer;
+    if (!may_subscribe(connection, one)) return SK_MQTT_NOT_AUTHORIZED;
+    if (!existed && (--*room < 0 || !sk_mqtt_subscription_takes_room(connection, one->text, one->group.size, taken))) {
+        sk_mqtt_refused(connection, SK_MQTT_ACT_FILTER, one->text,
+                        *room < 0 ? "it has as many subscriptions as a session may"
+                                  : "there is no room for more subscriptions");
+        return SK_MQTT_QUOTA_EXCEEDED;
+    }
+    bool same = existed && (old ? old->options : sk_mqtt_value_number(&row)) == options_of(connection, packet, one);
+    return (uint8_t)((existed ? EXISTED : 0) | (replicated && !same ? LOGGED : 0));
+}
+
+// True: it needs an entry.
+static bool judge_all(sk_mqtt_connection *connection, const sk_mqtt_packet *packet)
+{
+    const sk_broker *broker = connection->broker;
+    sk_mqtt_session session = {0};
+    if (connection->generation) sk_mqtt_session_get(broker->keyspace, connection->id, &session);
+    int64_t room = (int64_t)broker->config->subscriptions_max -
+                   (int64_t)sk_mqtt_count(broker->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number));
+    if (!connection->stored) room -= (int64_t)sk_mqtt_subscriber_count(connection);
+    bool logged = false;
+    size_t taken = 0;
+    sk_slice rest = packet->filters.rest;
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&rest, packet->type, &one);) {
+        uint8_t verdict = judge(connection, session.number, packet, &one, &room, &taken);
+        logged |= !sk_mqtt_failed(verdict) && (verdict & LOGGED);
+        sk_buffer_append_byte(&connection->request, verdict);
+    }
+    return logged;
+}
+
+void sk_mqtt_subscribe_log(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_packet packet;
+    const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
+    bool adds = packet.type == SK_MQTT_SUBSCRIBE;
+    if (connection->outbox.flights.count) sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_TRIM);
+    // Even those that seem unchanged: a filter may come twice, and the last counts.
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
+        if (sk_mqtt_failed(*verdict) || !(connection->stored || one.group.size)) continue;
+        sk_mqtt_log_as(broker, connection,
+                       &(sk_mqtt_record){adds ? SK_MQTT_STEP_SUBSCRIBE : SK_MQTT_STEP_UNSUBSCRIBE,
+                                         adds ? options_of(connection, &packet, &one) : 0, .name = one.text});
+    }
+    sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_CHANGED});
+}
+
+// A clean session gets a row when it joins a group.
+static void promote(sk_mqtt_connection *connection)
+{
+    sk_broker *broker = connection->broker;
+    sk_buffer_clear(&broker->encoded);
+    sk_mqtt_session session = sk_mqtt_session_for(connection);
+    sk_mqtt_session_write(&broker->encoded, &session);
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, 0, SK_MQTT_CONNECT_CLEAN, connection->id,
+                                              sk_buffer_slice(&broker->encoded)});
+    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});
+}
+
+bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice whole)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_lane *earlier = sk_mqtt_lane_of(connection);
+    if (earlier) return sk_mqtt_hold_input(connection, earlier);
+    if (packet->filters.count > broker->config->subscriptions_max) {
+        sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "one packet has more filters than a session may have");
+        return true;
+    }
+    connection->changing = true;
+    sk_buffer_append_slice(&connection->request, whole);
+    if (judge_all(connection, packet)) {
+        if (connection->generation) sk_mqtt_subscribe_log(connection);
+        else promote(connection);
+    } else if (packet->type == SK_MQTT_UNSUBSCRIBE || connection->cut_off ||
+               (sk_broker_is_alone(broker) && !broker->events.size)) {
+        sk_mqtt_subscribe_finish(connection, broker->totals.sequence);
+    } else {
+        sk_mqtt_batch *batch = sk_mqtt_direct_batch(broker);
+        batch->needs_read = true;
+        sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_SUBSCRIBE});
+    }
+    return true;
+}
+
+static void answer(sk_mqtt_connection *connection, sk_mqtt_packet packet, const uint8_t *verdict)
+{
+    sk_buffer *codes = &connection->broker->encoded;
+    bool adds = packet.type == SK_MQTT_SUBSCRIBE;
+    sk_buffer_clear(codes);
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
+        uint8_t success = adds ? one.qos : *verdict & EXISTED ? SK_MQTT_SUCCESS : SK_MQTT_NO_SUBSCRIPTION_EXISTED;
+        sk_buffer_append_byte(codes, sk_mqtt_failed(*verdict) ? *verdict : success);
+    }
+    size_t before = connection->client->out.size;
+    sk_mqtt_put_suback(&connection->client->out, connection->version, adds ? SK_MQTT_SUBACK : SK_MQTT_UNSUBACK,
+                       packet.id, sk_buffer_slice(codes));
+    sk_mqtt_count_answer(connection, connection->client->out.size - before);
+    sk_client_touch(connection->client);
+}
+
+void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
+{
+    if (!connection->client || !connection->changing) return;
+    sk_mqtt_packet packet;
+    const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
+    answer(connection, packet, verdict);
+    for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
+        if (sk_mqtt_failed(*verdict) || one.group.size) continue;
+        if (packet.type == SK_MQTT_UNSUBSCRIBE) {
+            sk_mqtt_subscriber_remove(connection, one.filter);
+            if (connection->reader) sk_mqtt_added_remove(connection->reader, one.filter);
+            sk_mqtt_withdraw_retained(connection);
+            continue;
+        }
+        sk_mqtt_options options = options_of(connection, &packet, &one);
+        sk_mqtt_subscriber_put(connection, one.filter, options);
+        if (connection->reader) sk_mqtt_added_put(connection->reader, one.filter, options);
+        if (one.retain_handling == 2 || (one.retain_handling == 1 && (*verdict & EXISTED))) continue;
+        if (sk_mqtt_is_status(one.filter)) sk_mqtt_status_offer(connection, one.filter, options);
+        sk_mqtt_offer_retained(connection, one.filter, options, sequence);
+    }
+    sk_mqtt_request_end(connection);
+    sk_mqtt_outbox_wake(connection);
+    if (connection->client) sk_client_memory_count(connection->client);
+}

@@ -1,0 +1,138 @@
+#include "site/broker/node/subscriptions.h"
+
+#include "base/alloc.h"
+#include "mqtt/topic.h"
+
+// Bytes besides the text, with the allocator's own: of a filter with its first subscriber, and of a node of the trie.
+enum { OF_EACH = 128, OF_LEVEL = 96, OF_ALLOCATION = 16 };
+enum { FIRST_BYTES = 2 * sizeof(sk_mqtt_held), LOOKED_AT_MAX = 64 };
+
+static sk_mqtt_held *held_by(const sk_mqtt_connection *connection)
+{
+    return (sk_mqtt_held *)(void *)connection->filters.data;
+}
+
+size_t sk_mqtt_subscription_bytes(sk_slice filter)
+{
+    return OF_EACH + 2 * filter.size + sk_mqtt_level_count(filter) * OF_LEVEL;
+}
+
+// It searches the shorter of the two lists.
+static sk_mqtt_subscriber *find_in(const sk_mqtt_filter *filter, const sk_mqtt_connection *connection)
+{
+    size_t own = sk_mqtt_subscriber_count(connection);
+    if (!filter) return NULL;
+    for (size_t i = own <= filter->count ? own : 0; i-- > 0;) {
+        if (held_by(connection)[i].filter == filter) return &filter->list[held_by(connection)[i].at];
+    }
+    for (size_t i = own > filter->count ? filter->count : 0; i-- > 0;) {
+        if (filter->list[i].connection == connection) return &filter->list[i];
+    }
+    return NULL;
+}
+
+sk_mqtt_subscriber *sk_mqtt_subscriber_find(const sk_mqtt_connection *connection, sk_slice filter)
+{
+    return find_in(sk_mqtt_trie_get(&connection->broker->trie, filter), connection);
+}
+
+// The trie and the filters belong to all their subscribers, so they count once for all clients together.
+static void count_shared(sk_broker *broker)
+{
+    size_t now = broker->trie.memory + broker->trie.node_count * OF_ALLOCATION + broker->filter_bytes;
+    broker->access->clients->memory += now - broker->trie_counted;
+    broker->trie_counted = now;
+}
+
+void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mqtt_options options)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_filter *filter = sk_mqtt_trie_get(&broker->trie, text);
+    sk_mqtt_subscriber *old = find_in(filter, connection);
+    if (old) {
+        old->options = (uint32_t)options;
+        return;
+    }
+    if (!filter) {
+        filter = sk_alloc_zeroed(sizeof *filter + text.size);
+        filter->size = (uint32_t)text.size;
+        memcpy(filter->text, text.data, text.size);
+        sk_mqtt_trie_put(&broker->trie, text, filter);
+        broker->status_filters += sk_mqtt_is_status(text);
+        broker->filter_bytes += OF_EACH + text.size;
+        count_shared(broker);
+    }
+    if (filter->count == filter->capacity) {
+        filter->capacity = filter->capacity ? 2 * filter->capacity : 1;
+        filter->list = sk_realloc(filter->list, filter->capacity * sizeof *filter->list);
+    }
+    filter->list[filter->count] = (sk_mqtt_subscriber){connection, ++broker->posts, (uint32_t)options,
+                                                       (uint32_t)sk_mqtt_subscriber_count(connection)};
+    if (!connection->filters.capacity) // a device has few, and a buffer would begin with room for more
+        connection->filters = (sk_buffer){.data = sk_alloc(FIRST_BYTES), .capacity = FIRST_BYTES};
+    sk_buffer_append(&connection->filters, &(sk_mqtt_held){filter, filter->count++}, sizeof(sk_mqtt_held));
+    connection->filter_bytes += sk_mqtt_subscription_bytes(text);
+    broker->subscription_count++;
+}
+
+// In both lists the last one fills the gap.
+static void remove_at(sk_mqtt_connection *connection, size_t index)
+{
+    sk_broker *broker = connection->broker;
+    sk_mqtt_held *own = held_by(connection), gone = own[index];
+    sk_mqtt_filter *filter = gone.filter;
+    SK_ASSERT(filter->list[gone.at].connection == connection);
+    sk_mqtt_subscriber other = filter->list[gone.at] = filter->list[--filter->count];
+    held_by(other.connection)[other.held_at].at = gone.at;
+    connection->filters.size -= sizeof(sk_mqtt_held);
+    sk_mqtt_held last = own[index] = own[sk_mqtt_subscriber_count(connection)];
+    if (last.filter != filter) last.filter->list[last.at].held_at = (uint32_t)index;
+    sk_slice text = sk_slice_make(filter->text, filter->size);
+    connection->filter_bytes -= sk_mqtt_subscription_bytes(text);
+    broker->subscription_count--;
+    if (filter->count && filter->count <= filter->capacity / 4)
+        filter->list = sk_realloc(filter->list, (filter->capacity /= 2) * sizeof *filter->list);
+    if (filter->count) return;
+    broker->status_filters -= sk_mqtt_is_status(text);
+    broker->filter_bytes -= OF_EACH + text.size;
+    sk_mqtt_trie_remove(&broker->trie, text);
+    count_shared(broker);
+    sk_free(filter->list);
+    sk_free(filter);
+}
+
+void sk_mqtt_subscriber_remove(sk_mqtt_connection *connection, sk_slice text)
+{
+    const sk_mqtt_subscriber *found = sk_mqtt_subscriber_find(connection, text);
+    if (found) remove_at(connection, found->held_at);
+}
+
+void sk_mqtt_subscriber_remove_all(sk_mqtt_connection *connection)
+{
+    while (connection->filters.size) remove_at(connection, sk_mqtt_subscriber_count(connection) - 1);
+    sk_buffer_deinit(&connection->filters);
+}
+
+static void add_subscribers(void *sum, void *filter)
+{
+    *(size_t *)sum += ((const sk_mqtt_filter *)filter)->count;
+}
+
+size_t sk_mqtt_subscribers_of(const sk_broker *broker, sk_slice topic)
+{
+    size_t sum = 0;
+    sk_mqtt_trie_match(&broker->trie, topic, add_subscribers, &sum);
+    return sum;
+}
+
+bool sk_mqtt_is_owed(const sk_mqtt_connection *connection)
+{
+    const sk_mqtt_deferred *deferred = &connection->broker->deferred;
+    size_t count = sk_mqtt_subscriber_count(connection);
+    if (!deferred->posts.count) return false;
+    if (count > LOOKED_AT_MAX || connection->share_deferred > deferred->done) return true;
+    for (size_t i = 0; i < count; i++) {
+        if (held_by(connection)[i].filter->deferred > deferred->done) return true;
+    }
+    return false;
+}

@@ -1,0 +1,281 @@
+#include "site/broker/node/waiting.h"
+
+#include "base/alloc.h"
+#include "site/broker/node/link_queue.h"
+#include "site/broker/state/apply.h"
+#include "site/broker/state/link_entry.h"
+#include "site/broker/state/waiting.h"
+
+static const sk_ns look_every = 250 * SK_MS, pause_min = 2 * SK_MS, pause_max = 2 * SK_S;
+
+// ---- Answers ----
+
+typedef struct awaited {
+    sk_mqtt_write_state write; // first: writes.c frees it
+    sk_list link;
+    uint32_t queue;
+    uint64_t sequence;
+    sk_ns until;
+} awaited;
+
+static uint64_t first_in(const sk_broker *broker, uint32_t queue)
+{
+    sk_mqtt_waiting first;
+    return sk_mqtt_waiting_after(broker->keyspace, queue, 0, &first) ? first.sequence : UINT64_MAX;
+}
+
+void sk_mqtt_await_queue(sk_mqtt_connection *connection, uint32_t queue, uint8_t qos)
+{
+    sk_broker *broker = connection->broker;
+    sk_list *all = &broker->linking.awaited;
+    if (!broker->totals.waiting_bytes || !connection->client || first_in(broker, queue) == UINT64_MAX) return;
+    awaited *last = sk_list_empty(all) ? NULL : SK_CONTAINER(all->previous, awaited, link);
+    if (last && &last->write == connection->last_write && last->queue == queue &&
+        last->sequence == broker->totals.sequence)
+        return;
+    awaited *one = sk_mqtt_write_begin(broker, (sk_mqtt_order){connection, .owed = true}, sizeof *one);
+    one->queue = queue;
+    one->sequence = broker->totals.sequence;
+    one->until = qos == 2 ? broker->env->now + 2 * broker->env->config.request_timeout : SK_NEVER;
+    sk_list_push_back(all, &one->link);
+    broker->linking.look_at = sk_earlier(broker->linking.look_at, broker->env->now + look_every);
+}
+
+static void release_answers(sk_broker *broker)
+{
+    uint64_t queue = UINT64_MAX, first = 0;
+    for (sk_list *at = broker->linking.awaited.next; at != &broker->linking.awaited;) {
+        awaited *one = SK_CONTAINER(at, awaited, link);
+        at = at->next;
+        if (one->queue != queue) first = first_in(broker, one->queue);
+        queue = one->queue;
+        bool written = first > one->sequence;
+        if (!written && one->write.from->client && broker->env->now < one->until) continue;
+        sk_list_remove(&one->link);
+        sk_future_resolve(&one->write.future,
+                          written ? sk_slice_text("+OK\r\n") : sk_link_obstacle_reply(SK_LINK_UNAVAILABLE));
+    }
+    if (!sk_list_empty(&broker->linking.awaited)) broker->linking.look_at = broker->env->now + look_every;
+}
+
+// ---- Sending to other spaces ----
+
+enum sender_state { IDLE, WRITING, REMOVING };
+
+// Of one queue. It has one request under way at a time.
+typedef struct sender {
+    sk_list link;
+    uint32_t queue;
+    sk_future future;
+    enum sender_state doing;
+    bool singly;         // it is writing one command, not an entry
+    sk_buffer sequences; // of those writes
+    uint64_t done_to;
+    sk_buffer steps; // for the default space's log
+    sk_ns pause, again_at;
+} sender;
+
+static void free_sender(sender *one)
+{
+    sk_list_remove(&one->link);
+    sk_buffer_deinit(&one->future.reply);
+    sk_buffer_deinit(&one->sequences);
+    sk_buffer_deinit(&one->steps);
+    sk_free(one);
+}
+
+static void add_sender(sk_broker *broker, uint32_t queue)
+{
+    sk_list *all = &broker->linking.senders;
+    for (sk_list *at = all->next; at != all; at = at->next) {
+        if (SK_CONTAINER(at, sender, link)->queue == queue) return;
+    }
+    sender *one = sk_alloc(sizeof *one);
+    *one = (sender){.queue = queue, .future = {.resolved = &broker->linking.sent, .expires = true}};
+    sk_list_push_back(all, &one->link);
+}
+
+// With the removal, so that a node without MQTT clients can tell too. One of each kind is enough for a run.
+static void tell(sk_broker *broker, sender *one, const sk_link_write *write, sk_link_news news)
+{
+    enum { STEPS_BYTES_MAX = 4096 };
+    uint64_t id = sk_link_id(write->link);
+    bool failing = sk_link_health_of(broker->keyspace, id).is_failing;
+    if (news.kind == SK_LINK_NO_NEWS || one->steps.size > STEPS_BYTES_MAX || (news.kind == SK_LINK_STORED && !failing))
+        return;
+    sk_buffer room = {0};
+    sk_mqtt_record step = sk_link_news_step(id, news, 1, &room);
+    sk_mqtt_record_write(&one->steps, &step);
+    sk_buffer_deinit(&room);
+}
+
+// False: its queue must wait.
+static bool take_outcome(sk_broker *broker, sender *one, uint64_t sequence, sk_slice reply)
+{
+    sk_mqtt_waiting row;
+    enum sk_link_outcome outcome = sk_link_outcome_of(reply);
+    bool there = sk_mqtt_waiting_after(broker->keyspace, one->queue, sequence - 1, &row) && row.sequence == sequence;
+    if (there && sk_link_is_obstacle(outcome) &&
+        (outcome == SK_LINK_LOCKED || sk_mqtt_link_exists(broker->keyspace, row.write.link))) {
+        if (outcome != SK_LINK_LOCKED && !sk_link_health_of(broker->keyspace, sk_link_id(row.write.link)).is_failing)
+            tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
+        return false;
+    }
+    if (there && !sk_link_is_obstacle(outcome)) {
+        sk_mqtt_link_space(broker, row.write.link, &row.write.prefix_size);
+        tell(broker, one, &row.write, sk_link_write_make(&row.write, &broker->linking.command).news);
+        if (broker->linking.command.size) tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
+    }
+    one->done_to = sequence;
+    return true;
+}
+
+static void pause_after(sk_broker *broker, sender *one, bool went_well)
+{
+    one->pause = went_well ? 0 : one->pause ? sk_earlier(2 * one->pause, pause_max) : pause_min;
+    one->again_at = broker->env->now + one->pause;
+}
+
+static void take_replies(sk_broker *broker, sender *one)
+{
+    sk_slice reply = sk_buffer_slice(&one->future.reply);
+    sk_link_results results = {0};
+    if (!one->singly) sk_link_results_read(reply, &results);
+    const uint64_t *sequences = (const uint64_t *)(const void *)one->sequences.data;
+    bool went_well = true;
+    for (size_t i = 0; went_well && i < one->sequences.size / sizeof *sequences; i++)
+        went_well = take_outcome(broker, one, sequences[i], one->singly ? reply : sk_link_results_reply(&results, i));
+    pause_after(broker, one, went_well);
+}
+
+static void submit(sender *one, sk_space *space, enum sender_state doing, sk_slice command)
+{
+    one->doing = doing;
+    one->future.remote = doing == WRITING;
+    sk_engine_submit_future(sk_engine_of(space), &one->future, 2, command);
+}
+
+// Trying would only wear out the flash.
+static enum sk_link_outcome foresee(const sk_space *space, sk_slice command)
+{
+    const sk_keyspace *copy = sk_mqtt_link_copy(space);
+    if (!space) return SK_LINK_UNAVAILABLE;
+    return copy ? sk_link_write_check(copy, command) : SK_LINK_WRITTEN;
+}
+
+static void send_run(sk_broker *broker, sender *one, sk_mqtt_waiting row)
+{
+    size_t prefix_size;
+    sk_space *space = sk_mqtt_link_space(broker, row.write.link, &prefix_size);
+    sk_slice target = sk_link_target(row.write.link);
+    sk_buffer entry = {0}, *command = &broker->linking.command;
+    one->singly = !space || !sk_mqtt_takes_link_entries(space);
+    sk_buffer_clear(&one->sequences);
+    sk_link_entry_begin_waiting(&entry, one->queue);
+    enum sk_link_outcome outcome = SK_LINK_WRITTEN;
+    do {
+        row.write.prefix_size = prefix_size;
+        row.write.timing.repeatable = one->singly;
+        sk_link_write_make(&row.write, command);
+        if (!one->sequences.size) outcome = foresee(space, sk_buffer_slice(command));
+        sk_buffer_append(&one->sequences, &row.sequence, sizeof row.sequence);
+        sk_link_entry_add_waiting(&entry, row.sequence, row.write.time_ms, sk_buffer_slice(command));
+    } while (!one->singly && !sk_link_is_obstacle(outcome) && entry.size < SK_LINK_ENTRY_BYTES &&
+             one->sequences.size < SK_LINK_ENTRY_WRITES_MAX * sizeof row.sequence &&
+             sk_mqtt_waiting_after(broker->keyspace, one->queue, row.sequence, &row) &&
+             sk_slice_equal(sk_link_target(row.write.link), target));
+    if (sk_link_is_obstacle(outcome))
+        pause_after(broker, one, take_outcome(broker, one, row.sequence, sk_link_obstacle_reply(outcome)));
+    else if (one->singly && !command->size) take_outcome(broker, one, row.sequence, sk_slice_text("+"));
+    else submit(one, space, WRITING, sk_buffer_slice(one->singly ? command : &entry));
+    sk_buffer_deinit(&entry);
+}
+
+static void send_removal(sk_broker *broker, sender *one)
+{
+    sk_buffer entry = {0};
+    sk_mqtt_entry_begin(&entry, 0, 0);
+    sk_mqtt_record_write(&entry, &(sk_mqtt_record){SK_MQTT_STEP_WRITTEN, one->queue, .second = one->done_to});
+    sk_buffer_append_slice(&entry, sk_buffer_slice(&one->steps));
+    sk_buffer_clear(&one->steps);
+    submit(one, broker->home, REMOVING, sk_buffer_slice(&entry));
+    sk_buffer_deinit(&entry);
+}
+
+// A mergeable space takes one command at a time, but its writes are removed in runs all the same.
+static void go_on(sk_broker *broker, sender *one)
+{
+    enum { SINGLY_RUN = 64 };
+    sk_mqtt_waiting next;
+    uint64_t first = first_in(broker, one->queue);
+    bool more = sk_mqtt_waiting_after(broker->keyspace, one->queue, one->done_to, &next);
+    bool due = more && broker->env->now >= one->again_at;
+    uint64_t done = first > one->done_to
+                        ? 0
+                        : sk_mqtt_rank(broker->keyspace, SK_MQTT_KEY2(WAITING, one->queue, one->done_to + 1)) -
+                              sk_mqtt_rank(broker->keyspace, SK_MQTT_KEY1(WAITING, one->queue));
+    if ((done || one->steps.size) && !(due && one->singly && done < SINGLY_RUN)) send_removal(broker, one);
+    else if (due) send_run(broker, one, next);
+    else if (!more) free_sender(one);
+}
+
+static bool sends(const sk_broker *broker)
+{
+    return sk_space_leads(broker->home) && !broker->stopping && !broker->env->stopping;
+}
+
+static void senders_turn(sk_broker *broker)
+{
+    sk_mqtt_links *all = &broker->linking;
+    while (!sk_list_empty(&all->sent)) {
+        sender *one = SK_CONTAINER(all->sent.next, sender, future.link);
+        sk_list_remove(&one->future.link);
+        if (one->doing == WRITING) take_replies(broker, one);
+        one->doing = IDLE;
+    }
+    sk_mqtt_waiting first;
+    for (uint64_t from = SK_MQTT_QUEUE_FOREIGN; all->led && sk_mqtt_waiting_first(broker->keyspace, from, &first);
+         from = (uint64_t)first.queue + 1)
+        add_sender(broker, first.queue);
+    for (sk_list *at = all->senders.next; at != &all->senders;) {
+        sender *one = SK_CONTAINER(at, sender, link);
+        at = at->next;
+        if (one->doing == IDLE && all->led) go_on(broker, one);
+        else if (one->doing == IDLE) free_sender(one);
+    }
+    for (sk_list *at = all->senders.next; at != &all->senders; at = at->next) {
+        const sender *one = SK_CONTAINER(at, sender, link);
+        if (one->doing == IDLE) all->look_at = sk_earlier(all->look_at, one->steps.size ? 0 : one->again_at);
+    }
+}
+
+// ---- A turn ----
+
+static bool has_news(const sk_broker *broker)
+{
+    const sk_mqtt_links *all = &broker->linking;
+    return !sk_list_empty(&all->sent) || all->led != sends(broker) ||
+           all->content != broker->keyspace->metadata.content[SK_TABLE_MQTT];
+}
+
+void sk_mqtt_waiting_turn(sk_broker *broker)
+{
+    sk_mqtt_links *all = &broker->linking;
+    if (!has_news(broker) && broker->env->now < all->look_at) return;
+    all->content = broker->keyspace->metadata.content[SK_TABLE_MQTT];
+    all->led = sends(broker);
+    all->look_at = SK_NEVER;
+    release_answers(broker);
+    senders_turn(broker);
+}
+
+sk_ns sk_mqtt_waiting_deadline(const sk_broker *broker)
+{
+    return has_news(broker) ? 0 : broker->linking.look_at;
+}
+
+void sk_mqtt_waiting_deinit(sk_broker *broker)
+{
+    while (!sk_list_empty(&broker->linking.senders))
+        free_sender(SK_CONTAINER(broker->linking.senders.next, sender, link));
+}

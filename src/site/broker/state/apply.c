@@ -1,0 +1,298 @@
+#include "site/broker/state/apply.h"
+
+#include "base/assert.h"
+#include "base/level.h"
+#include "redis/device/adopt.h"
+#include "redis/device/apply.h"
+#include "site/broker/state/link_entry.h"
+#include "site/broker/state/revoke.h"
+#include "site/broker/state/moved.h"
+#include "site/broker/state/waiting.h"
+#include "redis/transaction.h"
+
+enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
+
+void sk_mqtt_entry_begin(sk_buffer *out, uint64_t life, uint64_t number)
+{
+    const uint8_t head[] = {0, 0, SK_ANSWER_MQTT};
+    sk_buffer_append(out, head, sizeof head);
+    sk_write_varint(out, life);
+    sk_write_varint(out, number);
+}
+
+// ---- The agenda ----
+
+static bool end_owners(sk_mqtt_change *change, uint64_t life, sk_mqtt_loaded *loaded, int64_t *budget)
+{
+    for (sk_mqtt_scan owned; sk_mqtt_first(&owned, change->keyspace, SK_MQTT_KEY1(OWNED, life), 1);
+         *budget -= ENDING_COST) {
+        if (*budget <= 0) return false;
+        if (!sk_mqtt_session_load(change->keyspace, owned.name, loaded) || loaded->session.life != life) return true;
+        sk_mqtt_session_end(change, loaded, SK_MQTT_ENDING_UNHEARD);
+    }
+    return true;
+}
+
+// False: it is unfinished.
+static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqtt_loaded *loaded, int64_t *budget)
+{
+    uint64_t number = name.size == 8 ? sk_mqtt_key_number(name.data) : 0;
+    switch (task) {
+    case SK_MQTT_TASK_LIFE: return end_owners(change, number, loaded, budget);
+    case SK_MQTT_TASK_DEAL: return sk_mqtt_deal(change, number, budget);
+    case SK_MQTT_TASK_TRIM:
+        return sk_mqtt_pass_unreadable(change, number, budget) && sk_mqtt_trim(change, number, budget);
+    case SK_MQTT_TASK_RIGHTS: return sk_mqtt_rights_sweep(change, budget);
+    case SK_MQTT_TASK_ABSENCE: return sk_devices_mark_absent(change, name, budget);
+    case SK_MQTT_TASK_ADOPT: return sk_adoption_walk(change, name, budget);
+    case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;
+    default:
+        *budget -= ENDING_COST;
+        if (!sk_mqtt_session_load(change->keyspace, name, loaded) || loaded->session.life) return true;
+        if (task == SK_MQTT_TASK_WILL) sk_mqtt_session_will_due(change, loaded);
+        else sk_mqtt_session_remove(change, loaded);
+        return true;
+    }
+}
+
+static void do_due(sk_mqtt_change *change, int64_t budget)
+{
+    sk_buffer name = {0};
+    sk_mqtt_loaded loaded = {0};
+    sk_mqtt_scan first;
+    sk_mqtt_waiting_work(change, &(int64_t){budget});
+    for (; budget > 0 && sk_mqtt_first(&first, change->keyspace, SK_MQTT_KEY(AGENDA), 0); budget--) {
+        if (first.number > change->keyspace->clock_ms || first.name.size < 16) break;
+        sk_buffer_clear(&name);
+        sk_buffer_append(&name, first.name.data + 16, first.name.size - 16);
+        sk_mqtt_key key = {
+            SK_MQTT_ROW_AGENDA, 2, {first.number, sk_mqtt_key_number(first.name.data + 8)}, sk_buffer_slice(&name)};
+        if (do_task(change, key.numbers[1], key.name, &loaded, &budget)) sk_mqtt_remove(change, &key);
+    }
+    sk_buffer_deinit(&name);
+    sk_buffer_deinit(&loaded.bytes);
+    sk_devices_take_messages(change);
+    sk_mqtt_make_room(change);
+}
+
+static uint64_t next_on_agenda(const sk_keyspace *keyspace)
+{
+    sk_slice key; // no row sorts before the agenda
+    if (!sk_tree_at(sk_mqtt_table(keyspace), 0, &key, NULL) || key.size < 1 + 8 || key.data[0] != SK_MQTT_ROW_AGENDA)
+        return UINT64_MAX;
+    uint64_t due_ms = sk_mqtt_key_number(key.data + 1);
+    return due_ms > keyspace->clock_ms ? due_ms : keyspace->clock_ms;
+}
+
+uint64_t sk_mqtt_next_deadline(const sk_keyspace *keyspace)
+{
+    if (!sk_mqtt_table(keyspace)->count) return UINT64_MAX;
+    return sk_mqtt_waiting_is_due(keyspace) ? keyspace->clock_ms : next_on_agenda(keyspace);
+}
+
+void sk_mqtt_advance(sk_keyspace *keyspace, size_t budget)
+{
+    if (next_on_agenda(keyspace) > keyspace->clock_ms && !sk_mqtt_waiting_has_own(keyspace)) return;
+    sk_mqtt_change change;
+    sk_mqtt_change_begin(&change, keyspace);
+    do_due(&change, (int64_t)budget * ENDING_COST);
+    sk_mqtt_change_end(&change);
+}
+
+void sk_mqtt_finish(sk_mqtt_change *change)
+{
+    do_due(change, DUE_PER_ENTRY);
+    sk_mqtt_change_end(change);
+}
+
+// ---- Lives ----
+
+static void expel(sk_mqtt_change *change, uint64_t life)
+{
+    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LIFE, life), &(sk_value){0})) return;
+    change->totals.sequence++;
+    sk_mqtt_remove(change, SK_MQTT_KEY1(LIFE, life));
+    sk_mqtt_plan_now(change, SK_MQTT_TASK_LIFE, life);
+    sk_devices_plan_absence(change, life);
+    sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_EXPELLED, .first = life});
+}
+
+static void attach(sk_mqtt_change *change, const sk_mqtt_record *step)
+{
+    sk_mqtt_scan scan;
+    sk_mqtt_scan_begin(&scan, change->keyspace, SK_MQTT_KEY(LIFE), 0);
+    while (sk_mqtt_scan_next(&scan)) {
+        if (sk_mqtt_value_number(&scan.value) != step->first) continue;
+        expel(change, scan.number);
+        break;
+    }
+    uint64_t life = ++change->totals.sequence;
+    sk_buffer_clear(&change->value);
+    sk_write_varint(&change->value, step->first);
+    sk_buffer_append_slice(&change->value, step->bytes);
+    sk_mqtt_put(change, SK_MQTT_KEY1(LIFE, life), sk_buffer_slice(&change->value), 0);
+    sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_ATTACHED, .first = life, .second = step->second});
+}
+
+static bool count_entry(sk_mqtt_change *change, uint64_t life, uint64_t number)
+{
+    sk_value row;
+    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LIFE, life), &row) || number != row.meta + 1) return false;
+    sk_buffer_clear(&change->value);
+    sk_buffer_append_slice(&change->value, row.bytes);
+    sk_mqtt_put(change, SK_MQTT_KEY1(LIFE, life), sk_buffer_slice(&change->value), number);
+    return true;
+}
+
+// ---- Steps ----
+
+typedef struct run {
+    sk_mqtt_change change;
+    uint64_t life;
+    sk_mqtt_loaded actor; // zeroed: a connection without a session, or nobody
+    bool outdated;        // the actor's connection has ended, so its steps are void
+} run;
+
+static void publish(run *in, const sk_mqtt_record *step)
+{
+    if (step->first && in->actor.session.number) {
+        const sk_mqtt_key *key = SK_MQTT_KEY2(UNRELEASED, in->actor.session.number, step->first);
+        if (sk_mqtt_get(in->change.keyspace, key, &(sk_value){0})) return;
+        sk_mqtt_message message;
+        if (in->change.totals.level >= SK_LEVEL_4 && sk_mqtt_message_read(step->bytes, &message))
+            sk_mqtt_put_number(&in->change, key, in->actor.session.generation, sk_mqtt_message_hash(&message));
+        else sk_mqtt_put(&in->change, key, (sk_slice){0}, 0);
+    }
+    sk_mqtt_publish_logged(&in->change, step->bytes, false);
+}
+
+static void relay(run *in, const sk_mqtt_record *step)
+{
+    in->change.totals.sequence++; // later batches of this life wait for it
+    sk_mqtt_tell(&in->change, &(sk_mqtt_record){SK_MQTT_EVENT_RELAYED, in->life, step->first, .bytes = step->bytes});
+    sk_reader records = sk_reader_make(step->bytes);
+    sk_mqtt_message message;
+    for (sk_mqtt_record record; sk_mqtt_record_next(&records, &record);) {
+        if (record.kind == SK_MQTT_DIRECT_MESSAGE && sk_mqtt_message_read(record.bytes, &message) && message.qos)
+            sk_mqtt_publish_logged(&in->change, record.bytes, true);
+    }
+}
+
+static void step_of_session(run *in, const sk_mqtt_record *step)
+{
+    sk_mqtt_change *change = &in->change;
+    sk_mqtt_session *session = &in->actor.session;
+    switch (step->kind) {
+    case SK_MQTT_STEP_RELEASE: sk_mqtt_remove(change, SK_MQTT_KEY2(UNRELEASED, session->number, step->first)); break;
+    case SK_MQTT_STEP_SUBSCRIBE: sk_mqtt_session_subscribe(change, &in->actor, step->name, step->first); break;
+    case SK_MQTT_STEP_UNSUBSCRIBE: sk_mqtt_session_unsubscribe(change, &in->actor, step->name); break;
+    case SK_MQTT_STEP_PROGRESS: sk_mqtt_session_progress(change, session->number, step->bytes, step->first); break;
+    case SK_MQTT_STEP_CHANGED:
+        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_CHANGED, session->generation, change->totals.sequence,
+                                               .name = in->actor.id});
+        break;
+    case SK_MQTT_STEP_END:
+        session->expiry_s = (uint32_t)step->second;
+        sk_mqtt_session_end(change, &in->actor, step->first ? SK_MQTT_ENDING_GOODBYE : SK_MQTT_ENDING_BROKEN);
+        in->outdated = true;
+        break;
+    default: break;
+    }
+}
+
+static void take_step(run *in, const sk_mqtt_record *step)
+{
+    sk_mqtt_change *change = &in->change;
+    if (step->kind == SK_MQTT_STEP_ATTACH || step->kind == SK_MQTT_STEP_EXPEL) {
+        if (step->kind == SK_MQTT_STEP_ATTACH) attach(change, step);
+        else expel(change, step->first);
+        in->life = 0; // it may have been this one
+    }
+    if (step->kind == SK_MQTT_STEP_RIGHTS) sk_mqtt_rights_take(change, step);
+    if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->first, step->second);
+    if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_link_take_step(change, step);
+    if (!in->life) return;
+    switch (step->kind) {
+    case SK_MQTT_STEP_CONNECT:
+        sk_mqtt_session_connect(change, in->life, step);
+        in->outdated = true; // it may have displaced the actor, so an AS must follow
+        break;
+    case SK_MQTT_STEP_AS:
+        in->actor.session = (sk_mqtt_session){0};
+        in->outdated =
+            step->first && (!sk_mqtt_session_load(change->keyspace, step->name, &in->actor) ||
+                            in->actor.session.generation != step->first || in->actor.session.life != in->life);
+        break;
+    case SK_MQTT_STEP_PRESENCE:
+    case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->life, step); break;
+    case SK_MQTT_STEP_RELAY: relay(in, step); break;
+    case SK_MQTT_STEP_MERGED:
+    case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->life, step); break;
+    case SK_MQTT_STEP_SAVE:
+        sk_mqtt_retained_save(change, (sk_mqtt_stamp){step->first, step->second}, step->bytes);
+        break;
+    case SK_MQTT_STEP_SAVED:
+        sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_SAVED, .first = in->life});
+        break;
+    case SK_MQTT_STEP_PUBLISH:
+        if (!in->outdated) publish(in, step);
+        break;
+    default:
+        if (!in->outdated && in->actor.session.number) step_of_session(in, step);
+    }
+}
+
+void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply)
+{
+    sk_reader reader = sk_reader_make(entry);
+    run in = {.life = sk_read_varint(&reader)};
+    uint64_t number = sk_read_varint(&reader);
+    if (!reader.bad && !in.life && sk_link_entry_apply(keyspace, context, reader, reply)) return;
+    if (reader.bad || !keyspace->is_default || context->level < SK_LEVEL_3) {
+        sk_reply_error(reply, "ERR malformed command");
+        return;
+    }
+    sk_mqtt_change_begin(&in.change, keyspace);
+    sk_mqtt_change_within(&in.change, context);
+    bool counts = !in.life || count_entry(&in.change, in.life, number);
+    for (sk_mqtt_record step; counts && sk_mqtt_record_next(&reader, &step);) take_step(&in, &step);
+    sk_buffer_deinit(&in.actor.bytes);
+    sk_mqtt_finish(&in.change);
+    if (counts) sk_reply_simple(reply, "OK");
+    else sk_reply_error(reply, "ERR this node is not attached any more");
+}
+
+// ---- Invariants ----
+
+static void check_messages(const sk_keyspace *keyspace)
+{
+    uint64_t listed = sk_mqtt_count(keyspace, SK_MQTT_KEY(LISTED)), bytes = listed * SK_MQTT_ROW_BYTES, references = 0;
+    sk_mqtt_scan scan;
+    sk_value value;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(MESSAGE), 0); sk_mqtt_scan_next(&scan);) {
+        bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
+        references += sk_mqtt_get(keyspace, SK_MQTT_KEY1(REFERENCES, scan.number), &value) ? value.meta : 1;
+    }
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LISTED), 0); sk_mqtt_scan_next(&scan);)
+        SK_ASSERT(sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, sk_mqtt_key_number(scan.name.data + 8)), &value));
+    SK_ASSERT(references == listed && bytes == sk_mqtt_totals_of(keyspace).queued_bytes);
+}
+
+void sk_mqtt_check(const sk_keyspace *keyspace)
+{
+    check_messages(keyspace);
+    sk_mqtt_waiting_check(keyspace);
+    sk_devices_check(keyspace);
+    uint64_t owned = 0, sessions = 0;
+    sk_mqtt_scan scan;
+    sk_mqtt_session session;
+    sk_value value;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(SESSION), 0); sk_mqtt_scan_next(&scan); sessions++) {
+        SK_ASSERT(sk_mqtt_session_read(scan.value.bytes, &session));
+        SK_ASSERT(!session.life || sk_mqtt_get(keyspace, SK_MQTT_NAME1(OWNED, session.life, scan.name), &value));
+        owned += session.life != 0;
+    }
+    SK_ASSERT(owned == sk_mqtt_count(keyspace, SK_MQTT_KEY(OWNED)));
+    SK_ASSERT(sessions == sk_mqtt_count(keyspace, SK_MQTT_KEY(PROGRESS)));
+    SK_ASSERT(sk_mqtt_totals_of(keyspace).routes == sk_mqtt_count(keyspace, SK_MQTT_KEY(ROUTE)));
+}

@@ -1,0 +1,15 @@
+// Packs the writes of a gathered entry (link_entry.h), whose keys and times are much alike, so that half a second of
+// readings fits one block of the log. It is plain LZ77. Applying must not need a library that may be absent, and the
+// same input must give the same bytes, which liblzf does not promise.
+//
+//     again and again: sized bytes; unless they are the last, two varints: how many to copy, and from how far back
+#ifndef SK_SITE_BROKER_STATE_LINK_PACK_H
+#define SK_SITE_BROKER_STATE_LINK_PACK_H
+
+#include "wire/codec.h"
+
+void sk_link_pack(sk_buffer *out, sk_slice bytes); // appends
+// Replaces `out`. False: it is malformed, or has more than `size_max` bytes.
+bool sk_link_unpack(sk_buffer *out, sk_slice packed, size_t size_max);
+
+#endif

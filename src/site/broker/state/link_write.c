@@ -1,0 +1,163 @@
+#include "site/broker/state/link_write.h"
+
+#include "base/level.h"
+#include "base/text.h"
+#include "redis/commit/prepared.h"
+#include "site/broker/state/readings.h"
+#include "redis/request.h"
+#include "resp/number.h"
+
+bool sk_mqtt_routes_write(sk_mqtt_routes routes)
+{
+    for (size_t i = 0; i < routes.count; i++) {
+        if (sk_link_writes(routes.list[i].kind)) return true;
+    }
+    return false;
+}
+
+bool sk_link_copies_fit(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    enum { ALWAYS_FITS = 8 * 1024 * 1024, LINKS_MAX = 256 }; // the first decides outcomes
+    uint64_t size = message->topic.size + message->payload.size, streams = 0;
+    if (size <= ALWAYS_FITS / LINKS_MAX) return true;
+    sk_buffer found = {0}, key = {0};
+    sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, message->topic, &found, &key);
+    for (size_t i = 0; i < routes.count; i++)
+        streams += routes.list[i].kind == SK_MQTT_ROUTE_STREAM || routes.list[i].kind == SK_MQTT_ROUTE_FOREIGN;
+    sk_buffer_deinit(&found);
+    sk_buffer_deinit(&key);
+    return streams < 2 || size * streams <= ALWAYS_FITS || size * streams <= sk_mqtt_bytes_max(keyspace) / 2;
+}
+
+sk_slice sk_link_target(sk_mqtt_route_name link)
+{
+    const uint8_t *end =
+        sk_link_makes_series(link.kind) && link.name.size ? memchr(link.name.data, 0, link.name.size) : NULL;
+    return end ? sk_slice_make(link.name.data, (size_t)(end - link.name.data)) : link.name;
+}
+
+static void make_entry(const sk_link_write *write, sk_slice key, sk_buffer *command)
+{
+    uint8_t length[SK_NUMBER_SIZE_MAX];
+    const sk_slice argv[] = {sk_slice_text("xadd"),
+                             key,
+                             sk_slice_text("maxlen"),
+                             {length, sk_number_format(length, (int64_t)write->bound)},
+                             sk_slice_text("*"),
+                             sk_slice_text("topic"),
+                             write->topic,
+                             sk_slice_text("payload"),
+                             write->payload};
+    sk_command_encode(command, sizeof argv / sizeof *argv, argv);
+}
+
+static sk_link_made make_samples(const sk_link_write *write, sk_mqtt_route_name row, sk_buffer *command)
+{
+    sk_readings_link link = sk_readings_link_of(row, write->bound);
+    link.level = write->level;
+    sk_readings readings;
+    bool any = sk_readings_init(&readings, &link, &(sk_mqtt_message){.topic = write->topic, .payload = write->payload},
+                                write->time_ms);
+    sk_link_made made = {readings.news, readings.is_whole, any && !readings.has_own_time, readings.work};
+    sk_buffer timed = {0};
+    if (made.is_untimed && write->level >= SK_LEVEL_4) {
+        sk_buffer_reserve(&timed, readings.words.size + readings.argc); // so that it does not move
+        for (size_t i = 2; i < readings.argc; i += 2) {
+            size_t from = timed.size;
+            sk_batch_copy_timed(&timed, readings.argv[i], write->timing);
+            readings.argv[i] = sk_buffer_part(&timed, from, timed.size - from);
+        }
+    }
+    if (any) sk_command_encode(command, readings.argc, readings.argv);
+    sk_buffer_deinit(&timed);
+    sk_readings_deinit(&readings);
+    return made;
+}
+
+sk_link_made sk_link_write_make(const sk_link_write *write, sk_buffer *command)
+{
+    sk_mqtt_route_name row = write->link;
+    row.name = sk_text_after(row.name, write->prefix_size);
+    sk_buffer_clear(command);
+    if (sk_link_makes_series(row.kind)) return make_samples(write, row, command);
+    make_entry(write, row.name, command);
+    return (sk_link_made){.is_whole = true};
+}
+
+static bool says(sk_slice reply, const char *text)
+{
+    return sk_text_begins(reply, sk_slice_text(text));
+}
+
+// TS.INGEST lists its errors.
+static enum sk_link_outcome worst_listed(sk_slice reply)
+{
+    for (sk_slice line; sk_text_next(&reply, '\n', &line);) {
+        if (says(line, "WRONGTYPE")) return SK_LINK_WRONG_TYPE;
+        if (says(line, "OOM")) return SK_LINK_FULL;
+    }
+    return SK_LINK_REFUSED;
+}
+
+enum sk_link_outcome sk_link_outcome_of(sk_slice reply)
+{
+    if (says(reply, "$") || says(reply, "+") || says(reply, ":") || sk_readings_were_stored(reply))
+        return SK_LINK_WRITTEN;
+    if (says(reply, "*")) return worst_listed(reply);
+    if (says(reply, "-WRONGTYPE")) return SK_LINK_WRONG_TYPE;
+    if (says(reply, "-OOM")) return SK_LINK_FULL;
+    if (sk_is_locked_reply(reply)) return SK_LINK_LOCKED;
+    return says(reply, "-ERR") ? SK_LINK_REFUSED : SK_LINK_UNAVAILABLE;
+}
+
+sk_slice sk_link_obstacle_reply(enum sk_link_outcome obstacle)
+{
+    switch (obstacle) {
+    case SK_LINK_LOCKED: return sk_slice_text(SK_REPLY_LOCKED);
+    case SK_LINK_FULL: return sk_slice_text("-" SK_ERR_OOM "\r\n");
+    case SK_LINK_WRONG_TYPE: return sk_slice_text("-" SK_ERR_WRONGTYPE "\r\n");
+    default: return sk_slice_text("-CLUSTERDOWN its space takes no writes\r\n");
+    }
+}
+
+bool sk_link_has_wrong_type(const sk_keyspace *keyspace, sk_slice command)
+{
+    sk_request_read read;
+    bool wrong = false;
+    if (sk_request_read_begin(&read, command)) {
+        enum sk_key_type type = sk_slice_equal_nocase(read.argv[0], "xadd") ? SK_TYPE_STREAM : SK_TYPE_SERIES;
+        sk_value value;
+        for (sk_key key = {0}; !wrong && sk_request_next_key(&read.request, &key);)
+            wrong = sk_keyspace_look(keyspace, read.argv[key.at], &value) && (value.tag & SK_TYPE_MASK) != type;
+    }
+    sk_request_read_end(&read);
+    return wrong;
+}
+
+enum sk_link_outcome sk_link_write_check(const sk_keyspace *keyspace, sk_slice command)
+{
+    if (sk_prepared_blocks_entry(keyspace, command, SK_LEVEL_4)) return SK_LINK_LOCKED;
+    return sk_link_has_wrong_type(keyspace, command) ? SK_LINK_WRONG_TYPE : SK_LINK_WRITTEN;
+}
+
+enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command,
+                                         sk_buffer *reply)
+{
+    enum sk_link_outcome outcome = sk_link_write_check(keyspace, command);
+    sk_buffer_clear(reply);
+    if (sk_link_is_obstacle(outcome)) {
+        sk_buffer_append_slice(reply, sk_link_obstacle_reply(outcome));
+        return outcome;
+    }
+    bool has_room = context->admitted || !sk_keyspace_is_full(keyspace, 0);
+    sk_command_context part = {.clock_ms = keyspace->clock_ms,
+                               .wall_offset_ms = context->wall_offset_ms,
+                               .level = context->level,
+                               .resp = 2,
+                               .is_part = true,
+                               .admitted = has_room};
+    keyspace->machine.ops->apply(&keyspace->machine, &part, command, reply);
+    outcome = sk_link_outcome_of(sk_buffer_slice(reply));
+    // Who has found no obstacle must get on, or would try for ever.
+    return outcome == SK_LINK_WRITTEN || (outcome == SK_LINK_FULL && !has_room) ? outcome : SK_LINK_REFUSED;
+}

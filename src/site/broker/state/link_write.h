@@ -1,0 +1,74 @@
+// What one link writes for one message: an XADD or a TS.INGEST. Every way to a link's space makes and applies it here.
+#ifndef SK_SITE_BROKER_STATE_LINK_WRITE_H
+#define SK_SITE_BROKER_STATE_LINK_WRITE_H
+
+#include "site/broker/state/link_health.h"
+#include "site/series/format/batch.h"
+
+typedef struct sk_link_write {
+    sk_mqtt_route_name link; // its row
+    uint64_t bound;          // that row's number: MAXLEN or RETENTION
+    size_t prefix_size;      // of its space
+    sk_slice topic, payload;
+    uint64_t time_ms; // for readings that bring none
+    sk_batch_timing timing;
+    unsigned level;
+} sk_link_write;
+
+static inline bool sk_link_is_foreign(enum sk_mqtt_route_kind kind)
+{
+    return kind == SK_MQTT_ROUTE_FOREIGN || kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
+}
+
+static inline bool sk_link_makes_series(enum sk_mqtt_route_kind kind)
+{
+    return kind == SK_MQTT_ROUTE_SERIES || kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
+}
+
+static inline bool sk_link_writes(enum sk_mqtt_route_kind kind)
+{
+    return kind == SK_MQTT_ROUTE_STREAM || sk_link_is_foreign(kind) || sk_link_makes_series(kind);
+}
+
+bool sk_mqtt_routes_write(sk_mqtt_routes routes); // one of them does
+// Each linked stream gets a copy of a message. False: together they are too large for a node to hold on their way.
+bool sk_link_copies_fit(const sk_keyspace *keyspace, const sk_mqtt_message *message);
+sk_slice sk_link_target(sk_mqtt_route_name link); // the stream's key or the series' name, without the link's options
+
+typedef struct sk_link_made {
+    sk_link_news news; // about the payload
+    bool is_whole;     // see sk_readings
+    bool is_untimed;   // its samples have `time_ms`
+    uint64_t work;
+} sk_link_made;
+
+// Replaces `command`. That is empty if the message holds no reading.
+sk_link_made sk_link_write_make(const sk_link_write *write, sk_buffer *command);
+
+// These letters are in replies.
+enum sk_link_outcome {
+    SK_LINK_WRITTEN = 'w',
+    SK_LINK_REFUSED = 'r', // for what the message holds, such as a time beyond retention: no later try would do better
+    // Obstacles: nothing has been written, and a later try may work.
+    SK_LINK_LOCKED = 'l',
+    SK_LINK_FULL = 'f',
+    SK_LINK_WRONG_TYPE = 't',
+    SK_LINK_UNAVAILABLE = 'u', // except that this one may have been written
+};
+
+static inline bool sk_link_is_obstacle(enum sk_link_outcome outcome)
+{
+    return outcome != SK_LINK_WRITTEN && outcome != SK_LINK_REFUSED;
+}
+
+enum sk_link_outcome sk_link_outcome_of(sk_slice reply);        // to the command, in RESP2
+sk_slice sk_link_obstacle_reply(enum sk_link_outcome obstacle); // and back
+
+bool sk_link_has_wrong_type(const sk_keyspace *keyspace, sk_slice command);
+// A lock or a wrong type; else WRITTEN.
+enum sk_link_outcome sk_link_write_check(const sk_keyspace *keyspace, sk_slice command);
+// Of the context it takes the wall offset, the level and `admitted`. Replaces `reply`.
+enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command,
+                                         sk_buffer *reply);
+
+#endif

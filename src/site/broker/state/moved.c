@@ -1,0 +1,94 @@
+#include "site/broker/state/moved.h"
+
+#include "base/level.h"
+#include "site/broker/state/publish.h"
+
+typedef struct moved_range {
+    uint64_t run, first, last;
+} moved_range;
+
+void sk_mqtt_origin_write(sk_buffer *out, const sk_mqtt_origin *origin)
+{
+    sk_write_varint(out, origin->node);
+    sk_write_u64(out, origin->run);
+    sk_write_varint(out, origin->skipped);
+}
+
+bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    out->node = sk_read_varint(&reader);
+    out->run = sk_read_u64(&reader);
+    out->skipped = sk_read_varint(&reader);
+    return !reader.bad;
+}
+
+static bool read_range(sk_reader *reader, moved_range *out)
+{
+    out->run = sk_read_u64(reader);
+    out->first = sk_read_u64(reader);
+    out->last = sk_read_u64(reader);
+    return !reader->bad;
+}
+
+static void write_range(sk_buffer *out, const moved_range *one)
+{
+    sk_write_u64(out, one->run);
+    sk_write_u64(out, one->first);
+    sk_write_u64(out, one->last);
+}
+
+// False: the log has had this number. `first` is above 0, so subtracting 1 cannot wrap.
+static bool note_number(sk_mqtt_change *change, const sk_mqtt_origin *origin, uint64_t number)
+{
+    moved_range grown = {origin->run, origin->skipped < number ? number - origin->skipped : number, number};
+    moved_range others[SK_MQTT_MOVED_RANGES - 1];
+    size_t count = 0;
+    sk_value row;
+    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(MOVED, origin->node), &row)) row = (sk_value){0};
+    sk_reader reader = sk_reader_make(row.bytes);
+    for (moved_range one; read_range(&reader, &one);) {
+        if (one.run == grown.run && one.first <= number && number <= one.last) return false;
+        if (one.run == grown.run && one.first - 1 <= grown.last && grown.first - 1 <= one.last) {
+            if (one.first < grown.first) grown.first = one.first;
+            if (one.last > grown.last) grown.last = one.last;
+        } else if (count < SK_MQTT_MOVED_RANGES - 1) {
+            others[count++] = one;
+        }
+    }
+    sk_buffer_clear(&change->value);
+    write_range(&change->value, &grown);
+    for (size_t i = 0; i < count; i++) write_range(&change->value, &others[i]);
+    sk_mqtt_put(change, SK_MQTT_KEY1(MOVED, origin->node), sk_buffer_slice(&change->value), 0);
+    return true;
+}
+
+// For those who keep a topic's state. Links and groups have had the message, or will.
+static void restate(sk_mqtt_change *change, const sk_mqtt_message *message, sk_slice bytes)
+{
+    uint64_t sequence = ++change->totals.sequence;
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, SK_MQTT_RESTATED, .bytes = bytes});
+    sk_mqtt_tell_devices(change, message);
+    if (message->qos)
+        sk_mqtt_enqueue(change, sk_mqtt_routes_recall(change->keyspace, message->topic, &change->routes), sequence,
+                        bytes);
+}
+
+void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step)
+{
+    bool at_level_4 = change->totals.level >= SK_LEVEL_4;
+    sk_mqtt_origin origin;
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(step->bytes, &message)) return;
+    if (step->kind == SK_MQTT_STEP_RESTATE) {
+        if (at_level_4) restate(change, &message, step->bytes);
+    } else if (!at_level_4 || !step->second || !sk_mqtt_origin_read(step->name, &origin) ||
+               note_number(change, &origin, step->second)) {
+        sk_mqtt_publish_merged(change, step->bytes, step->first);
+    } else {
+        return;
+    }
+    if (message.retain)
+        sk_mqtt_tell(change,
+                     &(sk_mqtt_record){SK_MQTT_EVENT_MOVED, life, change->totals.sequence, .bytes = step->bytes});
+}

@@ -1,0 +1,255 @@
+#include "site/broker/state/publish.h"
+
+#include "base/level.h"
+#include "mqtt/topic.h"
+#include "redis/device/table.h"
+#include "site/broker/state/readings.h"
+#include "site/broker/state/waiting.h"
+#include "resp/number.h"
+
+// ---- Retained messages ----
+
+static bool read_retained(const sk_value *row, const sk_mqtt_local *local, sk_slice topic, sk_mqtt_retained *out)
+{
+    if (row->bytes.size < 8) return false;
+    *out = (sk_mqtt_retained){.stamp = {row->meta, sk_get_u64(row->bytes.data)},
+                              .bytes = sk_slice_make(row->bytes.data + 8, row->bytes.size - 8)};
+    sk_value newer;
+    if (local && sk_tree_get(&local->overlay, topic, &newer)) {
+        const uint8_t *at = newer.bytes.data;
+        sk_mqtt_stamp stamp = {sk_get_u64(at), sk_get_u64(at + 8)};
+        if (sk_mqtt_stamp_after(stamp, out->stamp))
+            *out = (sk_mqtt_retained){.stamp = stamp,
+                                      .overlaid = newer.bytes,
+                                      .bytes = {at + SK_MQTT_OVERLAY_HEAD, newer.bytes.size - SK_MQTT_OVERLAY_HEAD}};
+    }
+    return sk_mqtt_message_read(out->bytes, &out->message);
+}
+
+static bool read_merged(const sk_value *value, sk_mqtt_retained *out)
+{
+    *out = (sk_mqtt_retained){.bytes = value->bytes};
+    return sk_mqtt_message_read(out->bytes, &out->message) && out->message.payload.size;
+}
+
+bool sk_mqtt_retained_get(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice topic,
+                          sk_mqtt_retained *out)
+{
+    sk_value row;
+    if (sk_mqtt_get(keyspace, SK_MQTT_NAME(RETAINED, topic), &row)) return read_retained(&row, local, topic, out);
+    return local && sk_tree_get(&local->merged, topic, &row) && read_merged(&row, out);
+}
+
+enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice filter,
+                                          sk_buffer *from, sk_mqtt_retained *out)
+{
+    sk_mqtt_scan scan;
+    sk_slice start = from->size ? sk_buffer_slice(from) : sk_mqtt_filter_prefix(filter);
+    bool is_row = keyspace && sk_mqtt_first(&scan, keyspace, SK_MQTT_NAME(RETAINED, start), 0);
+    bool is_merged = false;
+    if (local && local->merged.count) {
+        sk_slice topic;
+        sk_value value;
+        sk_tree_cursor cursor;
+        sk_tree_seek(&cursor, &local->merged, start);
+        is_merged = sk_tree_next(&cursor, &topic, &value) && (!is_row || sk_slice_compare(topic, scan.name) < 0);
+        if (is_merged) scan = (sk_mqtt_scan){.name = topic, .value = value};
+    }
+    if (!is_row && !is_merged) return SK_MQTT_WALK_ENDED;
+    if (!sk_mqtt_matches(filter, scan.name))
+        return sk_mqtt_filter_seek(filter, scan.name, from) ? SK_MQTT_WALK_PASSED : SK_MQTT_WALK_ENDED;
+    sk_buffer_clear(from);
+    sk_buffer_append_slice(from, scan.name);
+    sk_buffer_append_byte(from, 0);
+    bool found = is_merged ? read_merged(&scan.value, out) : read_retained(&scan.value, local, scan.name, out);
+    return found ? SK_MQTT_WALK_FOUND : SK_MQTT_WALK_PASSED;
+}
+
+uint64_t sk_mqtt_retained_weight(const sk_mqtt_message *message)
+{
+    return 2 * message->topic.size + message->properties.size + message->payload.size + 2 * (uint64_t)SK_MQTT_ROW_BYTES;
+}
+
+uint64_t sk_mqtt_retained_growth(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    if (!message->payload.size) return 0;
+    sk_mqtt_retained old;
+    uint64_t weight = sk_mqtt_retained_weight(message);
+    if (!sk_mqtt_retained_get(keyspace, NULL, message->topic, &old)) return weight;
+    return weight > sk_mqtt_retained_weight(&old.message) ? weight - sk_mqtt_retained_weight(&old.message) : 0;
+}
+
+bool sk_mqtt_retained_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, const sk_mqtt_message *message)
+{
+    return totals->retained_bytes + sk_mqtt_retained_weight(message) > sk_mqtt_bytes_max(keyspace) &&
+           sk_mqtt_retained_growth(keyspace, message);
+}
+
+// An empty payload removes it.
+static void retain(sk_mqtt_change *change, sk_mqtt_stamp stamp, const sk_mqtt_message *message, sk_slice bytes)
+{
+    sk_mqtt_retained old;
+    bool had = sk_mqtt_retained_get(change->keyspace, NULL, message->topic, &old), has = message->payload.size;
+    if (had) change->totals.retained_bytes -= sk_mqtt_retained_weight(&old.message);
+    sk_mqtt_plan(change, SK_MQTT_TASK_RETAINED, message->topic, had ? old.message.expires_ms : 0,
+                 has ? message->expires_ms : 0);
+    if (!has) {
+        sk_mqtt_remove(change, SK_MQTT_NAME(RETAINED, message->topic));
+        return;
+    }
+    sk_buffer_clear(&change->value);
+    sk_write_u64(&change->value, stamp.tick);
+    sk_buffer_append_slice(&change->value, bytes);
+    sk_mqtt_put(change, SK_MQTT_NAME(RETAINED, message->topic), sk_buffer_slice(&change->value), stamp.sequence);
+    change->totals.retained_bytes += sk_mqtt_retained_weight(message);
+}
+
+void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice bytes)
+{
+    sk_mqtt_message message;
+    sk_mqtt_retained old;
+    if (!sk_mqtt_message_read(bytes, &message) || !message.payload.size) return;
+    bool newer =
+        sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) && sk_mqtt_stamp_after(stamp, old.stamp);
+    if (newer) retain(change, stamp, &message, bytes);
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, stamp.sequence, stamp.tick, .bytes = bytes});
+}
+
+void sk_mqtt_retained_fit_will(sk_mqtt_change *change, sk_mqtt_message *will)
+{
+    enum { STATE_SIZE_MAX = 64 }; // such as "offline", which may always replace "online"; it decides outcomes
+    if (!will->retain || change->totals.level < SK_LEVEL_4) return;
+    uint64_t growth = sk_mqtt_retained_growth(change->keyspace, will);
+    if (!growth || change->totals.retained_bytes + growth <= sk_mqtt_bytes_max(change->keyspace) / 4 * 5) return;
+    if (growth < sk_mqtt_retained_weight(will) && will->payload.size + will->properties.size <= STATE_SIZE_MAX) return;
+    sk_mqtt_retained_remove(change, will->topic);
+    will->retain = false;
+}
+
+void sk_mqtt_retained_add(sk_mqtt_change *change, sk_slice bytes)
+{
+    sk_mqtt_message message;
+    if (sk_mqtt_message_read(bytes, &message))
+        retain(change, (sk_mqtt_stamp){++change->totals.sequence, 0}, &message, bytes);
+}
+
+void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic)
+{
+    retain(change, (sk_mqtt_stamp){0}, &(sk_mqtt_message){.topic = topic}, (sk_slice){0});
+}
+
+// ---- Links below level 4, where a write that cannot be done is dropped ----
+
+// Leaves the reply in change->key.
+static void apply_linked(sk_mqtt_change *change, sk_slice command)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_command_context context = {.clock_ms = keyspace->clock_ms,
+                                  .wall_offset_ms = change->totals.wall_offset_ms,
+                                  .level = SK_LEVEL_3,
+                                  .resp = 2,
+                                  .is_part = true};
+    sk_buffer_clear(&change->key);
+    keyspace->machine.ops->apply(&keyspace->machine, &context, command, &change->key);
+}
+
+static void add_to_series(sk_mqtt_change *change, uint64_t number, const sk_mqtt_message *message)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, number), &row)) return;
+    sk_readings_link link = sk_readings_link_of(sk_mqtt_route_parse(row.bytes), row.meta);
+    int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
+    sk_readings readings;
+    bool any = sk_readings_init(&readings, &link, message, now_ms > 0 ? (uint64_t)now_ms : 0), locked = false;
+    for (size_t i = 1; any && i < readings.argc; i += 2) locked |= sk_keyspace_is_locked(keyspace, readings.argv[i]);
+    keyspace->machine.work += 1 + readings.work;
+    change->totals.unread += !readings.is_whole;
+    if (any && !locked) {
+        sk_buffer_clear(&change->value);
+        sk_command_encode(&change->value, readings.argc, readings.argv);
+        apply_linked(change, sk_buffer_slice(&change->value));
+    }
+    change->totals.dropped += any && (locked || !sk_readings_were_stored(sk_buffer_slice(&change->key)));
+    sk_readings_deinit(&readings);
+}
+
+static void append_to_stream(sk_mqtt_change *change, uint64_t link, const sk_mqtt_message *message)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (!sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, link), &row)) return;
+    sk_slice key = sk_mqtt_route_parse(row.bytes).name;
+    if (sk_keyspace_is_locked(keyspace, key)) {
+        change->totals.dropped++;
+        return;
+    }
+    uint8_t length[24];
+    const sk_slice argv[] = {sk_slice_text("xadd"),   key,
+                             sk_slice_text("maxlen"), {length, sk_number_format(length, (int64_t)row.meta)},
+                             sk_slice_text("*"),      sk_slice_text("topic"),
+                             message->topic,          sk_slice_text("payload"),
+                             message->payload};
+    sk_buffer_clear(&change->value);
+    sk_command_encode(&change->value, sizeof argv / sizeof *argv, argv);
+    apply_linked(change, sk_buffer_slice(&change->value));
+    change->totals.dropped += !change->key.size || change->key.data[0] == '-';
+}
+
+// ---- Publishing ----
+
+static void follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message)
+{
+    // An origin may have heard of the level before the leader has.
+    if (message->arrived_ms && !change->totals.level) change->totals.level = SK_LEVEL_4;
+    if (change->totals.level >= SK_LEVEL_4) sk_mqtt_follow_link(change, route, message);
+    else if (route->kind == SK_MQTT_ROUTE_STREAM) append_to_stream(change, route->number, message);
+    else if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, message);
+}
+
+void sk_mqtt_tell_devices(sk_mqtt_change *change, const sk_mqtt_message *message)
+{
+    if (!sk_devices_want(change->keyspace, message->topic)) return;
+    sk_write_sized(&change->for_devices, message->topic);
+    sk_write_sized(&change->for_devices, message->payload);
+    sk_write_u64(&change->for_devices, message->publisher);
+}
+
+static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool merged)
+{
+    sk_mqtt_message message;
+    if (!sk_mqtt_message_read(bytes, &message)) return;
+    uint64_t sequence = ++change->totals.sequence;
+    if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
+        retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
+    if (merged || !relayed) sk_mqtt_tell_devices(change, &message);
+    if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
+    if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
+    for (size_t i = 0; i < routes.count; i++) {
+        const sk_mqtt_route *route = &routes.list[i];
+        if (route->kind == SK_MQTT_ROUTE_GROUP && sk_mqtt_may_copy(change, bytes.size))
+            sk_mqtt_enqueue_shared(change, route->number, message.qos, bytes);
+        // What was spooled below level 4 has no arrival, and its origin has followed these.
+        if (merged && !message.arrived_ms && sk_link_is_foreign(route->kind)) continue;
+        if (sk_link_writes(route->kind)) follow_link(change, route, &message);
+    }
+    sk_mqtt_make_room_early(change);
+}
+
+void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed)
+{
+    publish(change, bytes, relayed, false);
+}
+
+void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard)
+{
+    sk_mqtt_message message;
+    sk_mqtt_retained old;
+    if (!sk_mqtt_message_read(bytes, &message)) return;
+    bool replaces = message.retain && sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) &&
+                    old.stamp.sequence <= heard;
+    if (replaces) sk_mqtt_retained_remove(change, message.topic);
+    publish(change, bytes, !replaces, true);
+}

@@ -1,0 +1,119 @@
+#include "site/broker/state/readers.h"
+
+#include "base/words.h"
+#include "redis/device/table.h"
+
+void sk_mqtt_user_write(sk_buffer *out, const sk_mqtt_user *user)
+{
+    sk_write_u8(out, user->unrestricted);
+    sk_write_sized(out, user->name);
+    sk_write_sized(out, user->rules);
+}
+
+sk_mqtt_user sk_mqtt_user_read(sk_slice bytes)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    sk_mqtt_user user = {.unrestricted = sk_read_u8(&reader) != 0};
+    user.name = sk_read_sized(&reader);
+    user.rules = sk_read_sized(&reader);
+    return reader.bad ? (sk_mqtt_user){0} : user;
+}
+
+uint64_t sk_mqtt_rights_version(const sk_keyspace *keyspace)
+{
+    sk_value head;
+    return sk_mqtt_get(keyspace, SK_MQTT_KEY1(RIGHTS, 0), &head) ? head.meta : 0;
+}
+
+static bool find_user(const sk_keyspace *keyspace, uint64_t id, sk_mqtt_user *out)
+{
+    sk_value row;
+    bool found = id && sk_mqtt_get(keyspace, SK_MQTT_KEY1(RIGHTS, id), &row);
+    *out = found ? sk_mqtt_user_read(row.bytes) : (sk_mqtt_user){0};
+    return found;
+}
+
+bool sk_mqtt_user_is_gone(const sk_keyspace *keyspace, uint32_t user)
+{
+    sk_value row;
+    return user && sk_mqtt_get(keyspace, SK_MQTT_KEY1(RIGHTS, 0), &row) && user < sk_mqtt_value_number(&row) &&
+           !sk_mqtt_get(keyspace, SK_MQTT_KEY1(RIGHTS, user), &row);
+}
+
+sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user)
+{
+    sk_mqtt_user found;
+    find_user(keyspace, user, &found);
+    return found.name;
+}
+
+static bool device_may(const sk_keyspace *keyspace, sk_slice id, const sk_device *device, enum sk_topic_access access,
+                       sk_slice topic)
+{
+    sk_slice owner, lender = device->fields[SK_DEVICE_USER];
+    sk_device other;
+    if (sk_device_owner_of(topic, access == SK_TOPIC_WRITE, &owner) &&
+        (sk_slice_equal(owner, id) || (sk_device_get(keyspace, owner, &other) && sk_device_is_behind(&other, id))))
+        return true;
+    sk_value named;
+    sk_mqtt_user user;
+    return lender.size && sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, lender), &named) &&
+           find_user(keyspace, named.meta, &user) &&
+           sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, id, id}, access, topic);
+}
+
+// There is a copy.
+static bool may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session, enum sk_topic_access access,
+                sk_slice topic)
+{
+    sk_device device;
+    if (sk_device_table(keyspace)->count && sk_device_get(keyspace, id, &device) && sk_device_has_login(&device))
+        return device_may(keyspace, id, &device, access, topic);
+    sk_mqtt_user user;
+    if (!find_user(keyspace, session->user, &user)) return !sk_mqtt_user_is_gone(keyspace, session->user);
+    // A row of level 3 lacks the name. And a bridge's state goes by rights to keys, which its node has checked.
+    if (!session->has_name || (access == SK_TOPIC_WRITE && sk_text_begins(topic, sk_slice_text("$SYS/")))) return true;
+    return sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, session->name, id}, access, topic);
+}
+
+bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session,
+                         enum sk_topic_access access, sk_slice topic)
+{
+    return !sk_mqtt_rights_version(keyspace) || may(keyspace, id, session, access, topic);
+}
+
+// There is a copy.
+static bool may_read(const sk_keyspace *keyspace, sk_slice id, sk_slice bytes)
+{
+    sk_mqtt_session session;
+    sk_mqtt_message message;
+    return !id.size || !sk_mqtt_session_get(keyspace, id, &session) || !sk_mqtt_message_read(bytes, &message) ||
+           may(keyspace, id, &session, SK_TOPIC_READ, message.topic);
+}
+
+bool sk_mqtt_client_may_read(const sk_keyspace *keyspace, sk_slice id, sk_slice message)
+{
+    return !sk_mqtt_rights_version(keyspace) || may_read(keyspace, id, message);
+}
+
+bool sk_mqtt_queue_has_reader(const sk_keyspace *keyspace, uint64_t queue, sk_slice message)
+{
+    if (!sk_mqtt_rights_version(keyspace)) return true;
+    sk_mqtt_scan holder;
+    sk_mqtt_scan_begin(&holder, keyspace, SK_MQTT_KEY1(HOLDER, queue), 1);
+    for (size_t asked = 0; sk_mqtt_scan_next(&holder); asked++) {
+        if (asked == SK_MQTT_HOLDERS_ASKED || may_read(keyspace, holder.value.bytes, message)) return true;
+    }
+    return false;
+}
+
+bool sk_mqtt_member_for(const sk_keyspace *keyspace, uint64_t group, uint64_t *turn, sk_slice message, sk_value *out)
+{
+    uint64_t count = sk_mqtt_count(keyspace, SK_MQTT_KEY1(MEMBER, group));
+    for (uint64_t tried = 0; tried < count; tried++, ++*turn) {
+        if (sk_mqtt_at(keyspace, SK_MQTT_KEY1(MEMBER, group), *turn % count, out) &&
+            sk_mqtt_client_may_read(keyspace, out->bytes, message))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,332 @@
+#include "site/broker/state/readings.h"
+
+#include <math.h>
+
+#include "base/json_read.h"
+#include "base/level.h"
+#include "base/text.h"
+#include "mqtt/topic.h"
+#include "site/broker/state/field_path.h"
+#include "site/broker/state/payload.h"
+#include "site/series/format/batcher.h"
+#include "site/series/format/text.h"
+#include "resp/number.h"
+
+enum { KEY_SIZE_MAX = 1024, LABELS_MAX = SK_LINK_WILDCARDS_MAX + SK_LINK_TAGS_MAX + SK_FIELD_DEPTH_MAX };
+
+typedef struct label {
+    sk_slice name, value;
+} label;
+
+typedef struct payload_walk {
+    sk_readings *out;
+    const sk_readings_link *link;
+    uint64_t time_ms;
+    size_t count;
+    const char *loss;                           // why some or all of the payload gave no sample
+    size_t label_count, taken_count;            //
+    label labels[LABELS_MAX];                   // of the whole message
+    const uint8_t *taken[1 + SK_LINK_TAGS_MAX]; // values in the payload that are its time, or labels
+    sk_slice path[SK_FIELD_DEPTH_MAX];          // of the value that is being visited
+    sk_buffer path_rooms[SK_FIELD_DEPTH_MAX], tag_rooms[SK_LINK_TAGS_MAX], key, batch, mended;
+} payload_walk;
+
+static sk_slice without_quotes(sk_slice value)
+{
+    return sk_json_type_of(value) == SK_JSON_STRING ? sk_slice_make(value.data + 1, value.size - 2) : value;
+}
+
+// What a string stands for. Only one with escapes needs `room`.
+static sk_slice text_of(sk_slice value, sk_buffer *room)
+{
+    if (!memchr(value.data, '\\', value.size)) return without_quotes(value);
+    sk_buffer_clear(room);
+    sk_json_append_unquoted(room, value);
+    return sk_buffer_slice(room);
+}
+
+// ---- Labels ----
+
+// An empty value gives no label.
+static size_t add_label(const sk_readings_link *link, label *labels, size_t count, label added)
+{
+    if (!added.value.size || count == LABELS_MAX) return count;
+    size_t at = count;
+    for (; link->is_sorted && at && sk_slice_compare(labels[at - 1].name, added.name) > 0; at--)
+        labels[at] = labels[at - 1];
+    labels[at] = added;
+    return count + 1;
+}
+
+static void take_topic(payload_walk *all, sk_slice topic)
+{
+    const sk_readings_link *link = all->link;
+    sk_slice names = link->labels.size ? link->labels : sk_slice_text("topic");
+    sk_slice filter = link->labels.size ? link->filter : sk_slice_text("#");
+    for (sk_slice level, value, name; filter.size;) {
+        sk_mqtt_level_take(&filter, &level);
+        bool is_rest = sk_mqtt_level_is(level, '#');
+        if (is_rest) value = topic;
+        else sk_mqtt_level_take(&topic, &value);
+        if ((is_rest || sk_mqtt_level_is(level, '+')) && sk_text_next(&names, 0, &name))
+            all->label_count = add_label(link, all->labels, all->label_count, (label){name, value});
+    }
+}
+
+static void take_tags(payload_walk *all, sk_slice json)
+{
+    sk_slice options = all->link->options;
+    sk_link_option tag;
+    for (size_t count = 0; count < SK_LINK_TAGS_MAX && sk_link_option_next(&options, &tag);) {
+        if (tag.kind != SK_LINK_TAG) continue;
+        sk_buffer *room = &all->tag_rooms[count++];
+        sk_slice value = sk_field_find(json, tag.second);
+        all->out->work += json.size / 64;
+        enum sk_json_type type = sk_json_type_of(value);
+        if (type == SK_JSON_NONE || type == SK_JSON_NULL || type == SK_JSON_ARRAY || type == SK_JSON_OBJECT) continue;
+        all->taken[all->taken_count++] = value.data;
+        all->label_count =
+            add_label(all->link, all->labels, all->label_count, (label){tag.first, text_of(value, room)});
+    }
+}
+
+// ---- Samples ----
+
+// Which FIELD has chosen a value.
+typedef struct field_choice {
+    sk_slice name; // behind AS
+    sk_field_roles roles;
+} field_choice;
+
+static enum sk_field_match choose(payload_walk *all, size_t depth, field_choice *out)
+{
+    const sk_readings_link *link = all->link;
+    enum sk_field_match best = link->chooses ? SK_FIELD_MISSES : SK_FIELD_MATCHES;
+    *out = (field_choice){0};
+    for (size_t i = 0; i < depth; i++) out->roles.is_named[i] = true;
+    sk_link_option one;
+    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
+        bool skips = one.kind == SK_LINK_SKIP;
+        if (!skips && (one.kind != SK_LINK_FIELD || best == SK_FIELD_MATCHES)) continue;
+        field_choice found = {.name = one.second};
+        enum sk_field_match match = sk_field_match(one.first, one.second.size, all->path, depth, &found.roles);
+        if (skips && match == SK_FIELD_MATCHES) return SK_FIELD_MISSES;
+        if (skips || match <= best) continue;
+        best = match;
+        *out = found;
+    }
+    all->out->work += link->options.size / 256;
+    return best;
+}
+
+static void append_part(payload_walk *all, sk_slice part)
+{
+    sk_slice separator = all->link->separator;
+    if (all->key.size) sk_buffer_append_slice(&all->key, separator.size ? separator : sk_slice_text("_"));
+    sk_key_append_word(&all->key, part);
+}
+
+// False: it would be too long. That is found before it is copied, since many values may lie below one long name.
+static bool spell_key(payload_walk *all, size_t depth, const field_choice *chosen)
+{
+    label labels[LABELS_MAX];
+    size_t count = all->label_count;
+    memcpy(labels, all->labels, count * sizeof *labels);
+    sk_buffer *key = &all->key;
+    sk_buffer_clear(key);
+    sk_buffer_append_slice(key, all->link->name);
+    if (chosen->name.size) append_part(all, chosen->name);
+    for (size_t i = 0; i < depth; i++) {
+        if (chosen->roles.labels[i].size)
+            count = add_label(all->link, labels, count, (label){chosen->roles.labels[i], all->path[i]});
+        if (!chosen->roles.is_named[i]) continue;
+        if (key->size + all->path[i].size > KEY_SIZE_MAX) return false;
+        append_part(all, all->path[i]);
+    }
+    if (!key->size) sk_buffer_append_text(key, "value");
+    for (size_t i = 0; i < count; i++) {
+        if (key->size + labels[i].value.size > KEY_SIZE_MAX) return false;
+        sk_buffer_append_byte(key, i ? ',' : '{');
+        sk_buffer_append_slice(key, labels[i].name);
+        sk_buffer_append_byte(key, '=');
+        sk_key_append_word(key, labels[i].value);
+    }
+    if (count) sk_buffer_append_byte(key, '}');
+    return key->size <= KEY_SIZE_MAX;
+}
+
+static bool has_key(const payload_walk *all)
+{
+    sk_reader words = sk_reader_make(sk_buffer_slice(&all->out->words));
+    for (size_t i = 0; i < all->count; i++, sk_read_sized(&words)) {
+        if (sk_slice_equal(sk_read_sized(&words), sk_buffer_slice(&all->key))) return true;
+    }
+    return false;
+}
+
+static void add(payload_walk *all, size_t depth, const field_choice *chosen, double value)
+{
+    if (all->count == SK_READINGS_MAX || !spell_key(all, depth, chosen)) {
+        all->loss = all->count == SK_READINGS_MAX ? "it has more than 256 numbers: choose some with FIELD"
+                                                  : "the key of a series would have more than 1024 bytes";
+        return;
+    }
+    if (all->link->level >= SK_LEVEL_4 && has_key(all))
+        all->loss = "two of its fields go to one series: tell them apart with FIELD ... AS, or SEPARATOR";
+    all->count++;
+    sk_write_sized(&all->out->words, sk_buffer_slice(&all->key));
+    sk_buffer_clear(&all->batch);
+    sk_batch_begin(&all->batch, &(sk_batch_head){.retention_ms = all->link->retention_ms,
+                                                 .labels_in_key = true,
+                                                 .changed_ms = all->link->changed_ms,
+                                                 .former_retention_ms = all->link->former_retention_ms});
+    sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value});
+    sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
+}
+
+static bool read_number(sk_slice text, double *out)
+{
+    bool yes = sk_slice_equal_nocase(text, "true") || sk_slice_equal_nocase(text, "on");
+    *out = yes;
+    if (yes || sk_slice_equal_nocase(text, "false") || sk_slice_equal_nocase(text, "off")) return true;
+    bool hexadecimal = text.size && (memchr(text.data, 'x', text.size) || memchr(text.data, 'X', text.size));
+    return !hexadecimal && sk_sample_parse(text, out) && isfinite(*out);
+}
+
+// Such as "26011E23". Programs that print an exponent give it a sign, or the number a point.
+static bool is_hexadecimal_id(sk_slice value)
+{
+    if (sk_json_type_of(value) != SK_JSON_STRING) return false;
+    sk_slice text = without_quotes(value);
+    size_t digits = 0, letters = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        digits += text.data[i] >= '0' && text.data[i] <= '9';
+        letters += text.data[i] == 'e' || text.data[i] == 'E';
+    }
+    return letters && text.size >= 4 && digits + letters == text.size;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): at most SK_FIELD_DEPTH_MAX deep
+static void visit(payload_walk *all, sk_slice value, size_t depth)
+{
+    for (size_t i = 0; i < all->taken_count; i++) {
+        if (value.data == all->taken[i]) return;
+    }
+    field_choice chosen;
+    enum sk_field_match match = choose(all, depth, &chosen);
+    enum sk_json_type type = sk_json_type_of(value);
+    if (match == SK_FIELD_MISSES) return;
+    if (type != SK_JSON_OBJECT && type != SK_JSON_ARRAY) {
+        double number;
+        bool is_id = all->link->level >= SK_LEVEL_4 && is_hexadecimal_id(value);
+        if (match == SK_FIELD_MATCHES && !is_id && read_number(without_quotes(value), &number))
+            add(all, depth, &chosen, number);
+        return;
+    }
+    if (depth == SK_FIELD_DEPTH_MAX) {
+        all->loss = "it has more than 8 levels";
+        return;
+    }
+    uint8_t digits[SK_NUMBER_SIZE_MAX];
+    int64_t index = 0;
+    for (sk_slice name, part; sk_json_next(&value, &name, &part); visit(all, part, depth + 1)) {
+        all->path[depth] = name.size ? text_of(name, &all->path_rooms[depth])
+                                     : sk_slice_make(digits, sk_number_format(digits, index++));
+    }
+    all->path[depth] = (sk_slice){0};
+}
+
+// ---- Messages ----
+
+// False: below level 4 a message without its time has no samples.
+static bool take_time(payload_walk *all, sk_slice json, sk_slice text)
+{
+    const sk_readings_link *link = all->link;
+    if (!text.size && !link->time.size) return true;
+    if (!text.size) {
+        text = link->level >= SK_LEVEL_4 ? sk_field_find(json, link->time) : sk_json_member(json, link->time);
+        all->taken[all->taken_count++] = text.data;
+    }
+    sk_payload_time time = sk_payload_time_of(link, without_quotes(text), all->time_ms);
+    if (time.is_known) all->time_ms = time.ms;
+    if (time.reason) all->out->news = (sk_link_news){time.doubt, .reason = sk_slice_text(time.reason)};
+    all->out->has_own_time = time.is_known && !time.is_guess;
+    return time.is_known || link->level >= SK_LEVEL_4;
+}
+
+// A payload that is one word, such as ON or +5, becomes `number` and leaves `json` empty. False: it is neither.
+static bool parse(sk_slice payload, sk_slice *json, double *number)
+{
+    *json = (sk_slice){0};
+    return read_number(sk_text_trim(payload), number) || sk_json_read(payload, json);
+}
+
+static void read_payload(payload_walk *all, sk_slice payload)
+{
+    sk_slice json, time = {0};
+    double number;
+    field_choice chosen;
+    bool is_read = parse(payload, &json, &number);
+    if (!is_read && all->link->level >= SK_LEVEL_4) {
+        sk_payload_mend(payload, &all->mended, &time);
+        is_read = parse(sk_buffer_slice(&all->mended), &json, &number);
+    }
+    if (!is_read) all->loss = "it is neither a number nor JSON";
+    if (!is_read || !take_time(all, json, time)) return;
+    take_tags(all, json);
+    if (json.size) visit(all, json, 0);
+    else if (choose(all, 0, &chosen) == SK_FIELD_MATCHES) add(all, 0, &chosen, number);
+    if (!all->count && !all->loss)
+        all->loss = all->link->chooses ? "it has no number in a field that FIELD names" : "it has no number";
+}
+
+bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const sk_mqtt_message *message,
+                      uint64_t now_ms)
+{
+    payload_walk all = {readings, link, .time_ms = now_ms};
+    bool fits = message->payload.size <= SK_READINGS_PAYLOAD_MAX;
+    readings->words = (sk_buffer){0};
+    readings->news = (sk_link_news){0};
+    readings->has_own_time = false;
+    readings->work = fits ? message->payload.size / 64 : 0;
+    take_topic(&all, message->topic);
+    if (!fits) all.loss = "it has more than 64 KiB";
+    else if (message->payload.size) read_payload(&all, message->payload);
+    readings->is_whole = !all.loss && (all.count || !message->payload.size);
+    if (all.loss) readings->news = (sk_link_news){SK_LINK_UNREAD, .reason = sk_slice_text(all.loss)};
+    readings->news.topic = message->topic;
+    sk_reader words = sk_reader_make(sk_buffer_slice(&readings->words));
+    readings->argv[0] = sk_slice_text("ts.ingest");
+    for (readings->argc = 1; readings->argc < 1 + 2 * all.count;)
+        readings->argv[readings->argc++] = sk_read_sized(&words);
+    for (size_t i = 0; i < SK_FIELD_DEPTH_MAX; i++) sk_buffer_deinit(&all.path_rooms[i]);
+    for (size_t i = 0; i < SK_LINK_TAGS_MAX; i++) sk_buffer_deinit(&all.tag_rooms[i]);
+    sk_buffer_deinit(&all.key);
+    sk_buffer_deinit(&all.batch);
+    sk_buffer_deinit(&all.mended);
+    return all.count > 0;
+}
+
+void sk_readings_deinit(sk_readings *readings)
+{
+    sk_buffer_deinit(&readings->words);
+}
+
+// Two bytes of payload can be a write to a series of its own. Values lie between commas, or collectd's colons.
+uint64_t sk_readings_work(sk_slice payload)
+{
+    enum { OF_SAMPLE = 16, PARSED_OF_UNIT = 4 };
+    if (payload.size > SK_READINGS_PAYLOAD_MAX) return 0;
+    size_t commas = 0, colons = 0;
+    for (size_t i = 0; i < payload.size; i++) {
+        commas += payload.data[i] == ',';
+        colons += payload.data[i] == ':';
+    }
+    size_t further = commas ? commas : colons;
+    return payload.size / PARSED_OF_UNIT + OF_SAMPLE * (further < SK_READINGS_MAX ? further : SK_READINGS_MAX);
+}
+
+bool sk_readings_were_stored(sk_slice reply)
+{
+    return sk_text_begins(reply, sk_slice_text("*1\r\n"));
+}

@@ -1,0 +1,36 @@
+// What `MQTT LINK filter SERIES name` makes of a message. It runs when an entry is applied, so its limits decide outcomes.
+//
+//     link      site/+/+ SERIES air LABELS room sensor
+//     message   site/hall/7  {"temp": 21.5, "battery": {"low": false}, "model": "x"}
+//     samples   air_temp{room=hall,sensor=7} 21.5    air_battery_low{room=hall,sensor=7} 0
+//
+// A bare number goes to air{...}. Without LABELS, the one label is topic=site/hall/7. link_options.h has the other
+// options, field_path.h their paths, and payload.h the times and what is not quite JSON.
+#ifndef SK_SITE_BROKER_STATE_READINGS_H
+#define SK_SITE_BROKER_STATE_READINGS_H
+
+#include "site/broker/state/link_health.h"
+#include "site/broker/state/link_options.h"
+#include "site/broker/state/record.h"
+
+enum { SK_READINGS_MAX = 256, SK_READINGS_PAYLOAD_MAX = 64 * 1024 };
+
+typedef struct sk_readings {
+    size_t argc;
+    sk_slice argv[1 + 2 * SK_READINGS_MAX]; // a TS.INGEST
+    bool is_whole;                          // it gave samples and lost none, or its payload is empty
+    bool has_own_time;                      // else Skein chose it, mostly as `now_ms`: it must replace no sample
+    sk_link_news news;                      // what its link's owner should know; borrows the topic
+    uint64_t work;
+    sk_buffer words;
+} sk_readings;
+
+// False: there is no sample. Call deinit in either case.
+bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const sk_mqtt_message *message,
+                      uint64_t now_ms);
+void sk_readings_deinit(sk_readings *readings);
+// At most what it costs to read and store them, in units of work (protocol/machine.h), without parsing.
+uint64_t sk_readings_work(sk_slice payload);
+bool sk_readings_were_stored(sk_slice reply); // all of them
+
+#endif

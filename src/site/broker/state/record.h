@@ -1,0 +1,158 @@
+// What the broker puts into entries, frames, rows and events, as bytes. These layouts are stored: only add to them.
+//
+// An entry is a transaction without commands (SK_ANSWER_MQTT), followed by two varints, its node's life and its number
+// in that life, and by steps. Steps, events and the contents of direct batches are all *records*.
+#ifndef SK_SITE_BROKER_STATE_RECORD_H
+#define SK_SITE_BROKER_STATE_RECORD_H
+
+#include "wire/codec.h"
+
+typedef struct sk_mqtt_message {
+    sk_slice topic, payload;
+    sk_slice properties; // those that subscribers get unaltered
+    uint64_t expires_ms; // by the space's clock; 0: never. In a will: counted from its publication
+    uint64_t publisher;  // sk_mqtt_publisher of the client's id; 0: no client
+    uint8_t qos;
+    bool retain;
+    // From level 4 on, its origin says these if it knows a link for the topic, or if a mergeable space has the topic.
+    bool admitted;       // it has found room in the default space
+    bool gathered;       // it follows the links to that space itself, as it does those to other spaces
+    uint64_t heard;      // the sequence that it had heard. The log follows links with a greater number
+    uint64_t arrived_ms; // wall time. 0: it says none of these
+} sk_mqtt_message;
+
+uint64_t sk_mqtt_publisher(sk_slice client_id);
+uint64_t sk_mqtt_message_hash(const sk_mqtt_message *message); // of its topic and payload; never 0
+void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message);
+bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out); // borrows from them
+
+// A subscription's options, and above them its identifier.
+typedef uint64_t sk_mqtt_options;
+enum {
+    SK_MQTT_OPTION_QOS = 3,
+    SK_MQTT_OPTION_NO_LOCAL = 4,
+    SK_MQTT_OPTION_KEEP_RETAIN = 8, // Retain As Published
+    SK_MQTT_OPTION_ID_SHIFT = 4,
+};
+
+// clang-format off
+enum sk_mqtt_record_kind {
+    // Steps.                        first        second    name     bytes
+    SK_MQTT_STEP_ATTACH = 1,      // node         token              boot, as a varint
+    SK_MQTT_STEP_EXPEL = 2,       // life
+    SK_MQTT_STEP_CONNECT = 3,     // generation   flags     id       the session as asked for
+    SK_MQTT_STEP_AS = 4,          // generation             id                  who takes the next steps; 0: nobody
+    SK_MQTT_STEP_END = 5,         // goodbye      expiry_s
+    SK_MQTT_STEP_PUBLISH = 6,     // packet id                       message    the id only at QoS 2 of a stored session
+    SK_MQTT_STEP_RELEASE = 7,     // packet id
+    SK_MQTT_STEP_SUBSCRIBE = 8,   // options                filter
+    SK_MQTT_STEP_UNSUBSCRIBE = 9, //                        filter
+    SK_MQTT_STEP_CHANGED = 10,    //                                            ends a run of those two
+    SK_MQTT_STEP_PROGRESS = 11,   // trim                            progress
+    SK_MQTT_STEP_RELAY = 12,      // batch                           its records
+    SK_MQTT_STEP_SAVE = 13,       // a stamp                         message    retained at QoS 0
+    SK_MQTT_STEP_SAVED = 14,      //                                            ends a run of those
+    SK_MQTT_STEP_PRESENCE = 15,   // notice                 device              device/apply.h
+    SK_MQTT_STEP_ENROL = 16,      //                        device   two hashes
+    SK_MQTT_STEP_MERGED = 20,     // heard        number    origin   message    of a mergeable space's topic; moved.h
+    SK_MQTT_STEP_RESTATE = 21,    //                                 message    that such a topic retains
+    SK_MQTT_STEP_WRITTEN = 26,    // queue        sequence                      waiting.h
+    SK_MQTT_STEP_LINK_NEWS = 28,  // sk_link_id   kind      topic    count, reason: link_health.h
+    SK_MQTT_STEP_RIGHTS = 30,     // version      base               users      revoke.h
+
+    // In direct batches.
+    SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message
+    SK_MQTT_DIRECT_SHARE = 33,    // options      group     id       message    for one member
+    SK_MQTT_DIRECT_CLAIM = 34,    // a stamp                id       address    a connection without a session
+    SK_MQTT_DIRECT_HEARD = 40,    //                        device              a sleeper's sign of life
+
+    // Events, for this node's broker. They are not stored.
+    SK_MQTT_EVENT_ATTACHED = 64,  // life         token
+    SK_MQTT_EVENT_EXPELLED,       // life
+    SK_MQTT_EVENT_ASKED,          // generation             id       address    somebody else wants the session
+    SK_MQTT_EVENT_CONNECTED,      // life         token     id       address
+    SK_MQTT_EVENT_ENDED,          // generation             id
+    SK_MQTT_EVENT_KICKED,         //                        id
+    SK_MQTT_EVENT_CHANGED,        // generation   sequence  id
+    SK_MQTT_EVENT_MESSAGE,        // sequence     relayed            message
+    SK_MQTT_EVENT_SHARE,          // sequence     options   id       message    sequence 0: it is not queued
+    SK_MQTT_EVENT_RELAYED,        // life         batch              its records
+    SK_MQTT_EVENT_SAVE,           // a stamp                         message
+    SK_MQTT_EVENT_SAVED,          // life
+    SK_MQTT_EVENT_DEVICE,         //                        device              it has changed, or its presence
+    SK_MQTT_EVENT_MOVED,          // life         sequence           message    a retained one, by MERGED or RESTATE
+};
+// clang-format on
+
+enum {
+    SK_MQTT_CONNECT_CLEAN = 1,
+    SK_MQTT_CONNECT_FORCE = 2,
+    SK_MQTT_CONNECT_INHERIT = 4, // it resumes the session even if that has another login. Level 4
+};
+enum { SK_MQTT_RESTATED = 2 }; // in place of `relayed`: only for subscriptions that have a queue, whatever its QoS
+
+typedef struct sk_mqtt_record {
+    enum sk_mqtt_record_kind kind;
+    uint64_t first, second;
+    sk_slice name, bytes;
+} sk_mqtt_record;
+
+void sk_mqtt_record_write(sk_buffer *out, const sk_mqtt_record *record);
+bool sk_mqtt_record_next(sk_reader *reader, sk_mqtt_record *out); // false at the end, and at malformed bytes
+
+// Orders what happens outside the log: by how much of the log its node had heard, then by a logical clock.
+typedef struct sk_mqtt_stamp {
+    uint64_t sequence, tick;
+} sk_mqtt_stamp;
+
+static inline bool sk_mqtt_stamp_after(sk_mqtt_stamp a, sk_mqtt_stamp b)
+{
+    return a.sequence != b.sequence ? a.sequence > b.sequence : a.tick > b.tick;
+}
+
+typedef struct sk_mqtt_session {
+    uint64_t number;           // names its other rows and its own queue
+    uint64_t generation;       // of its latest connection
+    uint64_t life;             // of that connection's node; 0: it has ended
+    uint64_t token;            // by which that node knows the connection
+    uint64_t unsure;           // messages up to this sequence may have been sent, whatever its progress says
+    uint64_t ends_ms, will_ms; // while it is away; 0: never
+    uint32_t user, expiry_s, will_delay_s;
+    bool resumed;
+    sk_slice address;
+    sk_slice will; // a message, or empty
+    bool has_name; // from level 4 on
+    sk_slice name; // what %u stands for in its user's rules
+} sk_mqtt_session;
+
+void sk_mqtt_session_write(sk_buffer *out, const sk_mqtt_session *session);
+bool sk_mqtt_session_read(sk_slice bytes, sk_mqtt_session *out);
+
+// ---- Progress: varints floor and sent, then open deliveries ----
+
+// Queued messages up to `floor` are done. So are those up to `sent` that are not open.
+typedef struct sk_mqtt_progress {
+    uint64_t floor, sent;
+    sk_reader open;
+} sk_mqtt_progress;
+
+enum sk_mqtt_await {
+    SK_MQTT_AWAIT_PUBACK = 1,
+    SK_MQTT_AWAIT_PUBREC = 2,
+    SK_MQTT_AWAIT_PUBCOMP = 3,
+    SK_MQTT_AWAIT_WALK = 4, // no delivery: retained messages for `filter`, from `topic` on
+};
+
+typedef struct sk_mqtt_open {
+    enum sk_mqtt_await await;
+    uint64_t sequence; // 0: a retained message, which has the other fields
+    uint16_t id;
+    sk_mqtt_options options;
+    sk_slice topic, filter;
+} sk_mqtt_open;
+
+bool sk_mqtt_progress_read(sk_slice bytes, sk_mqtt_progress *out);
+void sk_mqtt_open_write(sk_buffer *out, uint64_t floor, const sk_mqtt_open *open);
+bool sk_mqtt_open_next(sk_mqtt_progress *progress, sk_mqtt_open *out); // sequences ascend
+
+#endif

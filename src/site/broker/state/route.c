@@ -1,0 +1,142 @@
+#include "site/broker/state/route.h"
+
+#include "mqtt/topic.h"
+#include "site/broker/state/link_maker.h"
+
+typedef struct search {
+    const sk_tree *table;
+    sk_buffer *found, *key;
+} search;
+
+static bool begins(sk_slice key, const sk_buffer *prefix, size_t size)
+{
+    return key.size > size && memcmp(key.data, prefix->data, size) == 0;
+}
+
+// Takes the routes whose filter is the key so far plus `end`. True: a longer filter begins with the same.
+static bool take_filter(const search *in, const char *end)
+{
+    size_t before = in->key->size;
+    sk_buffer_append_text(in->key, end);
+    size_t size = in->key->size;
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, in->table, sk_buffer_slice(in->key));
+    in->key->size = before;
+    sk_slice key;
+    for (sk_value value; sk_tree_next(&cursor, &key, &value) && begins(key, in->key, size);) {
+        if (key.data[size] || key.size < size + 2) return true;
+        if (value.bytes.size && sk_link_maker_read(value.bytes).is_stopped) continue;
+        sk_mqtt_route route = {.kind = (enum sk_mqtt_route_kind)key.data[size + 1], .number = value.meta};
+        sk_buffer_append(in->found, &route, sizeof route);
+    }
+    return false;
+}
+
+// The least row whose filter goes on from the key so far. It comes in as that of a shorter key, and often stays.
+static bool find_least(const search *in, sk_slice *row)
+{
+    if (begins(*row, in->key, in->key->size)) return true;
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, in->table, sk_buffer_slice(in->key));
+    return sk_tree_next(&cursor, row, NULL) && begins(*row, in->key, in->key->size);
+}
+
+// It goes no deeper than the deepest filter. Wildcards sort before most other bytes, so one seek usually rules them out.
+static void descend(const search *in, sk_slice row, sk_slice rest, bool wildcards) // NOLINT(misc-no-recursion)
+{
+    if (!find_least(in, &row)) return;
+    uint8_t least = row.data[in->key->size];
+    if (wildcards && least <= '#') take_filter(in, "#");
+    sk_slice level;
+    bool more = sk_mqtt_level_take(&rest, &level);
+    size_t before = in->key->size;
+    for (int plus = wildcards && least <= '+'; plus >= 0; plus--) {
+        sk_buffer_append_slice(in->key, plus ? sk_slice_text("+") : level);
+        if (more) {
+            sk_buffer_append_byte(in->key, '/');
+            descend(in, row, rest, true);
+        } else if (take_filter(in, "")) {
+            take_filter(in, "/#");
+        }
+        in->key->size = before;
+    }
+}
+
+static sk_mqtt_routes routes_in(const sk_buffer *found)
+{
+    return (sk_mqtt_routes){(const sk_mqtt_route *)(const void *)found->data, found->size / sizeof(sk_mqtt_route)};
+}
+
+sk_mqtt_routes sk_mqtt_routes_of(const sk_keyspace *keyspace, sk_slice topic, sk_buffer *found, sk_buffer *key)
+{
+    sk_buffer_clear(found);
+    sk_buffer_clear(key);
+    sk_buffer_append_byte(key, SK_MQTT_ROW_ROUTE);
+    descend(&(search){sk_mqtt_table(keyspace), found, key}, (sk_slice){0}, topic, topic.data[0] != '$');
+    return routes_in(found);
+}
+
+sk_mqtt_routes sk_mqtt_routes_recall(const sk_keyspace *keyspace, sk_slice topic, sk_mqtt_last_routes *last)
+{
+    if (last->topic.size && sk_slice_equal(sk_buffer_slice(&last->topic), topic)) return routes_in(&last->found);
+    sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, topic, &last->found, &last->topic);
+    sk_buffer_clear(&last->topic);
+    sk_buffer_append_slice(&last->topic, topic);
+    return routes;
+}
+
+bool sk_mqtt_routes_store(sk_mqtt_routes routes, uint8_t qos)
+{
+    for (size_t i = 0; i < routes.count; i++) {
+        enum sk_mqtt_route_kind kind = routes.list[i].kind;
+        if (kind == SK_MQTT_ROUTE_FOREIGN || kind == SK_MQTT_ROUTE_FOREIGN_SERIES) continue;
+        if (kind == SK_MQTT_ROUTE_STREAM || kind == SK_MQTT_ROUTE_SERIES || (qos && kind != SK_MQTT_ROUTE_CHANNELS))
+            return true;
+    }
+    return false;
+}
+
+sk_slice sk_mqtt_route_spell(sk_buffer *out, const sk_mqtt_route_name *route)
+{
+    sk_buffer_clear(out);
+    sk_buffer_append_slice(out, route->filter);
+    sk_buffer_append_byte(out, 0);
+    sk_buffer_append_byte(out, (uint8_t)route->kind);
+    sk_buffer_append_slice(out, route->name);
+    return sk_buffer_slice(out);
+}
+
+sk_mqtt_route_name sk_mqtt_route_parse(sk_slice spelled)
+{
+    size_t size = 0;
+    while (size < spelled.size && spelled.data[size]) size++;
+    if (size + 2 > spelled.size) return (sk_mqtt_route_name){0};
+    return (sk_mqtt_route_name){.kind = (enum sk_mqtt_route_kind)spelled.data[size + 1],
+                                .filter = sk_slice_make(spelled.data, size),
+                                .name = sk_slice_make(spelled.data + size + 2, spelled.size - size - 2)};
+}
+
+uint64_t sk_mqtt_route_add(sk_mqtt_change *change, const sk_mqtt_route_name *route)
+{
+    sk_slice name = sk_mqtt_route_spell(&change->key, route);
+    sk_value value;
+    if (sk_mqtt_get(change->keyspace, SK_MQTT_NAME(ROUTE, name), &value)) return value.meta;
+    sk_buffer_clear(&change->routes.topic);
+    change->totals.routes++;
+    change->totals.greedy_routes += route->kind != SK_MQTT_ROUTE_QUEUE;
+    change->totals.routes_version++;
+    sk_mqtt_put(change, SK_MQTT_NAME(ROUTE, name), (sk_slice){0}, ++change->totals.sequence);
+    return change->totals.sequence;
+}
+
+uint64_t sk_mqtt_route_remove(sk_mqtt_change *change, const sk_mqtt_route_name *route)
+{
+    sk_slice name = sk_mqtt_route_spell(&change->key, route);
+    sk_value value;
+    if (!sk_mqtt_get(change->keyspace, SK_MQTT_NAME(ROUTE, name), &value)) return 0;
+    sk_buffer_clear(&change->routes.topic);
+    change->totals.routes--;
+    change->totals.greedy_routes -= route->kind != SK_MQTT_ROUTE_QUEUE;
+    sk_mqtt_remove(change, SK_MQTT_NAME(ROUTE, name));
+    return value.meta;
+}

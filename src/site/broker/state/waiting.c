@@ -1,0 +1,287 @@
+#include "site/broker/state/waiting.h"
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "base/level.h"
+#include "site/series/state/free_time.h"
+
+enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
+enum { SHARES = 32, SHARE_BYTES_MAX = 64 * 1024 }; // so do these
+enum { TRIED_BYTES = 4096 };                       // and this: of a stuck payload for each entry, on average
+
+uint32_t sk_mqtt_queue_of(sk_mqtt_route_name link)
+{
+    sk_slice target = sk_link_target(link);
+    uint32_t hash = (uint32_t)sk_hash64(link.kind, target.data, target.size);
+    return sk_link_is_foreign(link.kind) ? hash | SK_MQTT_QUEUE_FOREIGN : hash & ~SK_MQTT_QUEUE_FOREIGN;
+}
+
+// What holds up one series must not hold up the clients that feed the others, whose writes may be what frees room.
+static uint32_t queue_for(sk_mqtt_route_name link, bool admitted)
+{
+    return sk_mqtt_queue_of(link) ^ (link.kind == SK_MQTT_ROUTE_SERIES && !admitted);
+}
+
+// ---- Rows ----
+
+static void read_row(uint64_t queue, uint64_t sequence, const sk_value *row, sk_mqtt_waiting *out)
+{
+    sk_reader reader = sk_reader_make(row->bytes);
+    *out = (sk_mqtt_waiting){(uint32_t)queue, sequence,
+                             .write = {.bound = row->meta, .timing.step_ms = 1, .level = SK_LEVEL_4}};
+    out->write.time_ms = sk_read_varint(&reader);
+    out->admitted = sk_read_varint(&reader) != 0;
+    out->write.link = sk_mqtt_route_parse(sk_read_sized(&reader));
+    out->write.topic = sk_read_sized(&reader);
+    out->write.payload = sk_read_bytes(&reader, sk_reader_left(&reader));
+}
+
+bool sk_mqtt_waiting_after(const sk_keyspace *keyspace, uint32_t queue, uint64_t sequence, sk_mqtt_waiting *out)
+{
+    sk_mqtt_scan scan;
+    if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY2(WAITING, queue, sequence + 1), 1)) return false;
+    read_row(queue, scan.number, &scan.value, out);
+    return true;
+}
+
+bool sk_mqtt_waiting_first(const sk_keyspace *keyspace, uint64_t from, sk_mqtt_waiting *out)
+{
+    sk_mqtt_scan scan;
+    if (!sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY1(WAITING, from), 0) || scan.name.size != 16) return false;
+    read_row(scan.number, sk_mqtt_key_number(scan.name.data + 8), &scan.value, out);
+    return true;
+}
+
+static void remove_row(sk_mqtt_change *change, uint32_t queue, uint64_t sequence)
+{
+    change->totals.waiting_bytes -= sk_mqtt_remove(change, SK_MQTT_KEY2(WAITING, queue, sequence)) + SK_MQTT_ROW_BYTES;
+}
+
+// A mergeable space knows a repeat only by its time and value, so readings for other spaces get distinct times here.
+static uint64_t distinct_time(sk_mqtt_change *change, uint32_t queue, uint64_t time_ms)
+{
+    sk_value last;
+    if (sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LAST_TIME, queue), &last) && last.meta >= time_ms &&
+        last.meta - time_ms < SK_FREE_TIME_NEAR_MS / 2)
+        time_ms = last.meta + 1;
+    sk_mqtt_put(change, SK_MQTT_KEY1(LAST_TIME, queue), (sk_slice){0}, time_ms);
+    return time_ms;
+}
+
+static void add_row(sk_mqtt_change *change, uint32_t queue, const sk_link_write *write, bool admitted)
+{
+    sk_buffer *value = &change->value;
+    uint64_t time_ms = write->time_ms;
+    if (write->link.kind == SK_MQTT_ROUTE_FOREIGN_SERIES) time_ms = distinct_time(change, queue, time_ms);
+    sk_buffer_clear(value);
+    sk_write_varint(value, time_ms);
+    sk_write_varint(value, admitted);
+    sk_write_sized(value, sk_mqtt_route_spell(&change->key, &write->link));
+    sk_write_sized(value, write->topic);
+    sk_buffer_append_slice(value, write->payload);
+    sk_mqtt_put(change, SK_MQTT_KEY2(WAITING, queue, ++change->totals.sequence), sk_buffer_slice(value), write->bound);
+    change->totals.waiting_bytes += value->size + SK_MQTT_ROW_BYTES;
+}
+
+bool sk_mqtt_link_exists(const sk_keyspace *keyspace, sk_mqtt_route_name link)
+{
+    sk_buffer name = {0};
+    link.name = sk_link_target(link);
+    bool exists = sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&name, &link)), &(sk_value){0});
+    sk_buffer_deinit(&name);
+    return exists;
+}
+
+bool sk_mqtt_waiting_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
+{
+    return totals->waiting_bytes > sk_mqtt_bytes_max(keyspace);
+}
+
+static bool is_short_of_room(const sk_keyspace *keyspace, const sk_mqtt_totals *totals)
+{
+    return totals->waiting_bytes > sk_mqtt_bytes_max(keyspace) / 4 * 3;
+}
+
+// A link that works has some rows too, for a moment.
+static bool exceeds_share(const sk_keyspace *keyspace, uint32_t queue)
+{
+    uint64_t share = sk_mqtt_bytes_max(keyspace) / SHARES, bytes = 0;
+    if (share > SHARE_BYTES_MAX) share = SHARE_BYTES_MAX;
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(WAITING, queue), 1);
+         bytes <= share && sk_mqtt_scan_next(&scan);)
+        bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
+    return bytes > share;
+}
+
+bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic, bool admitted)
+{
+    if (!is_short_of_room(keyspace, totals)) return false;
+    sk_buffer found = {0}, key = {0};
+    sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, topic, &found, &key);
+    bool refuses = false;
+    sk_value row;
+    for (size_t i = 0; !refuses && i < routes.count; i++) {
+        refuses = sk_link_writes(routes.list[i].kind) &&
+                  sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, routes.list[i].number), &row) &&
+                  exceeds_share(keyspace, queue_for(sk_mqtt_route_parse(row.bytes), admitted));
+    }
+    sk_buffer_deinit(&found);
+    sk_buffer_deinit(&key);
+    return refuses;
+}
+
+// ---- Writing to this space ----
+
+// `write` borrows nothing from the table, which the news change. `tells`: an obstacle is news too.
+static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_write *write, bool admitted, bool tells)
+{
+    sk_buffer *command = &change->command, *reply = &change->reply;
+    sk_link_made made = sk_link_write_make(write, command);
+    sk_command_context context = {
+        .wall_offset_ms = change->totals.wall_offset_ms, .level = (uint8_t)write->level, .admitted = admitted};
+    change->keyspace->machine.work += 1 + made.work;
+    enum sk_link_outcome outcome =
+        command->size ? sk_link_write_apply(change->keyspace, &context, sk_buffer_slice(command), reply)
+                      : SK_LINK_WRITTEN;
+    bool done = !sk_link_is_obstacle(outcome);
+    if (!done && (!tells || outcome == SK_LINK_LOCKED)) return outcome;
+    uint64_t id = sk_link_id(write->link);
+    if (done) sk_link_note(change, write->level, id, made.news);
+    if (command->size)
+        sk_link_note(change, write->level, id, sk_link_news_of_reply(write->topic, sk_buffer_slice(reply)));
+    change->totals.unread += done && !made.is_whole;
+    return outcome;
+}
+
+static bool origin_follows(const sk_mqtt_route *route, const sk_mqtt_message *message)
+{
+    return message->arrived_ms && route->number <= message->heard &&
+           (sk_link_is_foreign(route->kind) || (message->gathered && route->kind == SK_MQTT_ROUTE_SERIES));
+}
+
+void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (origin_follows(route, message) || !sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route->number), &row)) return;
+    int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
+    sk_buffer_clear(&change->link);
+    sk_buffer_append_slice(&change->link, row.bytes);
+    sk_link_write write = {.link = sk_mqtt_route_parse(sk_buffer_slice(&change->link)),
+                           .bound = row.meta,
+                           .topic = message->topic,
+                           .payload = message->payload,
+                           .time_ms = message->arrived_ms ? message->arrived_ms
+                                      : now_ms > 0        ? (uint64_t)now_ms
+                                                          : 0,
+                           .timing.step_ms = 1,
+                           .level = SK_LEVEL_4};
+    uint32_t queue = queue_for(write.link, message->admitted);
+    bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &(sk_mqtt_waiting){0});
+    bool owed = message->arrived_ms && message->qos;
+    if (!behind && !sk_link_is_foreign(route->kind)) {
+        enum sk_link_outcome outcome = try_write(change, &write, message->admitted, true);
+        // Its origin could not push back on a client's QoS 0, and nobody is told that it is kept.
+        if (!sk_link_is_obstacle(outcome) || (outcome != SK_LINK_LOCKED && message->arrived_ms && !owed)) return;
+    }
+    if (!owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue))
+        sk_link_note(change, write.level, sk_link_id(write.link),
+                     (sk_link_news){SK_LINK_FAILED, write.topic, sk_slice_text("too many messages wait for links")});
+    else add_row(change, queue, &write, message->admitted);
+}
+
+static bool first_own(const sk_keyspace *keyspace, uint64_t from, sk_mqtt_waiting *out)
+{
+    return sk_mqtt_waiting_first(keyspace, from, out) && !(out->queue & SK_MQTT_QUEUE_FOREIGN);
+}
+
+bool sk_mqtt_waiting_has_own(const sk_keyspace *keyspace)
+{
+    return first_own(keyspace, 0, &(sk_mqtt_waiting){0});
+}
+
+// A lock or a wrong type; else WRITTEN. A stream's key does not depend on the payload, so that is not copied.
+static enum sk_link_outcome check_keys(const sk_keyspace *keyspace, sk_link_write write, sk_buffer *command)
+{
+    if (!sk_link_makes_series(write.link.kind)) write.payload = sk_slice_text("");
+    sk_link_write_make(&write, command);
+    return sk_link_write_check(keyspace, sk_buffer_slice(command));
+}
+
+bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace)
+{
+    sk_buffer command = {0};
+    bool due = false;
+    for (sk_mqtt_waiting first = {0};
+         !due && first_own(keyspace, first.sequence ? (uint64_t)first.queue + 1 : 0, &first);) {
+        bool has_room = first.admitted || !sk_keyspace_is_full(keyspace, 0);
+        bool linked = sk_mqtt_link_exists(keyspace, first.write.link);
+        if (linked && !has_room) continue;
+        enum sk_link_outcome outcome = check_keys(keyspace, first.write, &command);
+        due = linked ? !sk_link_is_obstacle(outcome) : outcome != SK_LINK_LOCKED;
+    }
+    sk_buffer_deinit(&command);
+    return due;
+}
+
+static bool must_wait(const sk_keyspace *keyspace, const sk_mqtt_waiting *row, enum sk_link_outcome outcome)
+{
+    return outcome == SK_LINK_LOCKED ||
+           (sk_link_is_obstacle(outcome) && sk_mqtt_link_exists(keyspace, row->write.link));
+}
+
+// Only trying shows whether a full space takes a write, so a large one is tried in few entries, chosen by their clock.
+static bool is_worth_trying(sk_mqtt_change *change, const sk_mqtt_waiting *row)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    if (!row->admitted && sk_keyspace_is_full(keyspace, 0) && sk_mqtt_link_exists(keyspace, row->write.link) &&
+        sk_hash_mix(keyspace->clock_ms, row->sequence) % (1 + row->write.payload.size / TRIED_BYTES))
+        return false;
+    return sk_link_makes_series(row->write.link.kind) ||
+           !must_wait(keyspace, row, check_keys(keyspace, row->write, &change->command));
+}
+
+// False: the queue is empty, or its first write must go on waiting.
+static bool write_first(sk_mqtt_change *change, uint32_t queue)
+{
+    sk_mqtt_scan scan;
+    sk_mqtt_waiting first;
+    if (!sk_mqtt_first(&scan, change->keyspace, SK_MQTT_KEY1(WAITING, queue), 1)) return false;
+    read_row(queue, scan.number, &scan.value, &first);
+    if (!is_worth_trying(change, &first)) return false;
+    sk_buffer_clear(&change->link);
+    sk_buffer_append_slice(&change->link, scan.value.bytes);
+    read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &first);
+    if (must_wait(change->keyspace, &first, try_write(change, &first.write, first.admitted, false))) return false;
+    remove_row(change, queue, first.sequence);
+    return true;
+}
+
+void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget)
+{
+    sk_mqtt_waiting first;
+    for (uint64_t from = 0; change->totals.waiting_bytes && *budget > 0 && first_own(change->keyspace, from, &first);
+         from = (uint64_t)first.queue + 1) {
+        while (*budget > 0 && write_first(change, first.queue)) *budget -= WRITE_COST;
+    }
+}
+
+// ---- Other spaces ----
+
+void sk_mqtt_waiting_written(sk_mqtt_change *change, uint64_t queue, uint64_t sequence)
+{
+    sk_mqtt_waiting first;
+    if (queue > UINT32_MAX || !(queue & SK_MQTT_QUEUE_FOREIGN)) return;
+    while (sk_mqtt_waiting_after(change->keyspace, (uint32_t)queue, 0, &first) && first.sequence <= sequence)
+        remove_row(change, first.queue, first.sequence);
+}
+
+void sk_mqtt_waiting_check(const sk_keyspace *keyspace)
+{
+    uint64_t bytes = 0;
+    sk_mqtt_scan scan;
+    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);)
+        bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
+    SK_ASSERT(bytes == sk_mqtt_totals_of(keyspace).waiting_bytes);
+}

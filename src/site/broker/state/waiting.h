@@ -1,0 +1,47 @@
+// The links that a logged message follows, from level 4 on. A write that cannot be done within its entry waits in a row:
+//
+//     its key is locked, or has the wrong type, or the space is full     a later entry does it
+//     it is for another space                                            the leader sends it (site/broker/node/waiting.h)
+//
+// The writes to one stream, or to the series of one name, form a *queue* and keep their order. Series of this space
+// have a second one, for messages that no origin has admitted. A row has all that its write needs, so it outlives its
+// link. Only if it meets an obstacle after that is it dropped.
+//
+//     WAITING   queue, sequence -> varints: time, admitted; sized: the link's row, the topic; the payload
+//
+// The rows' quota is a quarter of memory-max. From three quarters of it on, a queue that has more than a small share
+// refuses those who can be told so (sk_mqtt_waiting_refuses); the rest is for the other queues, and for spools. What has
+// been or will be acknowledged is never dropped for room; a will is.
+#ifndef SK_SITE_BROKER_STATE_WAITING_H
+#define SK_SITE_BROKER_STATE_WAITING_H
+
+#include "site/broker/state/link_write.h"
+
+#define SK_MQTT_QUEUE_FOREIGN ((uint32_t)1 << 31) // set in the queues for other spaces
+
+uint32_t sk_mqtt_queue_of(sk_mqtt_route_name link); // that of admitted messages
+
+typedef struct sk_mqtt_waiting {
+    uint32_t queue;
+    uint64_t sequence;
+    bool admitted;
+    sk_link_write write; // borrows from the table
+} sk_mqtt_waiting;
+
+// The first of this queue behind the sequence, and the first of the first queue from `from` on.
+bool sk_mqtt_waiting_after(const sk_keyspace *keyspace, uint32_t queue, uint64_t sequence, sk_mqtt_waiting *out);
+bool sk_mqtt_waiting_first(const sk_keyspace *keyspace, uint64_t from, sk_mqtt_waiting *out);
+bool sk_mqtt_link_exists(const sk_keyspace *keyspace, sk_mqtt_route_name link);
+bool sk_mqtt_waiting_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals *totals);
+// Room is short, and a link of this topic has a part in that.
+bool sk_mqtt_waiting_refuses(const sk_keyspace *keyspace, const sk_mqtt_totals *totals, sk_slice topic, bool admitted);
+
+void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, const sk_mqtt_message *message);
+bool sk_mqtt_waiting_is_due(const sk_keyspace *keyspace); // a write to this space could be done now
+bool sk_mqtt_waiting_has_own(const sk_keyspace *keyspace);
+void sk_mqtt_waiting_work(sk_mqtt_change *change, int64_t *budget); // does those
+void sk_mqtt_waiting_written(sk_mqtt_change *change, uint64_t queue,
+                             uint64_t sequence); // in another space, up to there
+void sk_mqtt_waiting_check(const sk_keyspace *keyspace);
+
+#endif
