@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/glob.h"
 #include "base/words.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "redis/keyspace/feed.h"
 #include "site/broker/state/link_maker.h"
 #include "resp/number.h"

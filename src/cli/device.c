@@ -8,7 +8,7 @@
 #include "cli/terminal.h"
 #include "client/text_file.h"
 #include "crypto/sha256.h"
-#include "redis/device/record.h"
+#include "site/registry/state/record.h"
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,

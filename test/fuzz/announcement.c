@@ -4,7 +4,7 @@
 #include "base/list.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
-#include "redis/device/announcement.h"
+#include "site/registry/state/announcement.h"
 #include "redis/keyspace/keyspace.h"
 #include "test/support/fuzz.h"
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 #include "base/level.h"
 #include "base/words.h"
-#include "redis/device/store.h"
+#include "site/registry/state/store.h"
 
 enum { WORDS_MAX = 32 };
 

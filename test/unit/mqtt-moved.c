@@ -7,7 +7,7 @@
 #include "base/level.h"
 #include "base/list.h"
 #include "base/prng.h"
-#include "redis/device/twin.h"
+#include "site/registry/state/twin.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/moved.h"
 

@@ -16,7 +16,7 @@
 #include "node/cluster/cluster.h"
 #include "node/commit/recovery.h"
 #include "node/lead/lead.h"
-#include "node/devices/devices.h"
+#include "site/registry/node/devices.h"
 #include "node/rules/rules.h"
 #include "site/broker/node/state.h"
 #include "node/notify/notify.h"

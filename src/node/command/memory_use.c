@@ -1,7 +1,7 @@
 #include "node/command/memory_use.h"
 
 #include <inttypes.h>
-#include "redis/device/store.h"
+#include "site/registry/state/store.h"
 
 static void add_tables(const sk_keyspace *keyspace, sk_memory_use *use)
 {

@@ -1,7 +1,7 @@
 #include "site/broker/node/cost.h"
 
 #include "site/broker/node/subscriptions.h"
-#include "redis/device/twin.h"
+#include "site/registry/state/twin.h"
 #include "site/broker/state/readings.h"
 
 // Units of work (protocol/machine.h).

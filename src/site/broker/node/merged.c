@@ -10,7 +10,7 @@
 #include "site/broker/node/spool.h"
 #include "site/broker/node/unsure.h"
 #include "site/broker/node/writes.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "site/broker/state/link_maker.h"
 #include "redis/mergespace/mergespace.h"
 #include "resp/number.h"

@@ -12,7 +12,7 @@
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/quotas.h"
 #include "site/broker/node/subscriptions.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "site/broker/state/readers.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include "base/level.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/spool.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "redis/mergespace/mergespace.h"
 
 enum { LOOKS_A_TURN = 256 };

@@ -7,7 +7,7 @@
 #include "mqtt/topic.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/pace.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "redis/mergespace/mergespace.h"
 #include "site/broker/state/moved.h"
 #include "site/broker/state/waiting.h"

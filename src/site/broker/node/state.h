@@ -330,7 +330,7 @@ typedef struct sk_mqtt_loads {
 
 enum sk_mqtt_verdict { SK_MQTT_NOT_MINE, SK_MQTT_UNDECIDED, SK_MQTT_DECIDED };
 
-// The device registry's part (node/devices/devices.h). Each may be NULL.
+// The device registry's part (site/registry/node/devices.h). Each may be NULL.
 typedef struct sk_mqtt_hooks {
     void *owner;
     // Asked before the users, and again while it is undecided. Then `*user` has the rights of the client; 0: it is refused.

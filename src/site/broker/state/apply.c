@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "base/level.h"
-#include "redis/device/adopt.h"
-#include "redis/device/apply.h"
+#include "site/registry/state/adopt.h"
+#include "site/registry/state/apply.h"
 #include "site/broker/state/link_entry.h"
 #include "site/broker/state/revoke.h"
 #include "site/broker/state/moved.h"

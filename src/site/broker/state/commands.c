@@ -6,7 +6,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/readers.h"

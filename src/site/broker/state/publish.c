@@ -2,7 +2,7 @@
 
 #include "base/level.h"
 #include "mqtt/topic.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
 #include "resp/number.h"

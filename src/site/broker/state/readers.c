@@ -1,7 +1,7 @@
 #include "site/broker/state/readers.h"
 
 #include "base/words.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 
 void sk_mqtt_user_write(sk_buffer *out, const sk_mqtt_user *user)
 {

@@ -1,7 +1,7 @@
 #include "site/broker/state/revoke.h"
 
 #include "base/level.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/readers.h"
 

@@ -3,10 +3,10 @@
 // Each term lists its devices in the order of their ids, so the lists are intersected by leaping: each in turn skips to
 // the greatest id so far. That takes at most one seek in each list for each entry of the shortest. Around a point, a
 // circle is widened until it holds enough; if a term has fewer devices than the circle, those are measured instead.
-#ifndef SK_REDIS_DEVICE_FIND_H
-#define SK_REDIS_DEVICE_FIND_H
+#ifndef SK_SITE_REGISTRY_STATE_FIND_H
+#define SK_SITE_REGISTRY_STATE_FIND_H
 
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 
 enum { SK_SEARCH_TERMS_MAX = 16 };
 

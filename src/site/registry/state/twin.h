@@ -1,9 +1,9 @@
 // A device's twin: two JSON objects, each with a version that counts its changes. The *delta* is what is desired and not
 // reported.
-#ifndef SK_REDIS_DEVICE_TWIN_H
-#define SK_REDIS_DEVICE_TWIN_H
+#ifndef SK_SITE_REGISTRY_STATE_TWIN_H
+#define SK_SITE_REGISTRY_STATE_TWIN_H
 
-#include "redis/device/store.h"
+#include "site/registry/state/store.h"
 
 enum sk_twin_side { SK_TWIN_DESIRED, SK_TWIN_REPORTED };
 

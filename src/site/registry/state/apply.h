@@ -1,8 +1,8 @@
 // What the broker's entries and agenda (mqtt/apply.h) do to the registry.
-#ifndef SK_REDIS_DEVICE_APPLY_H
-#define SK_REDIS_DEVICE_APPLY_H
+#ifndef SK_SITE_REGISTRY_STATE_APPLY_H
+#define SK_SITE_REGISTRY_STATE_APPLY_H
 
-#include "redis/device/store.h"
+#include "site/registry/state/store.h"
 
 // What a node has noticed about a device, in SK_MQTT_STEP_PRESENCE. A step is void if the presence is no longer what the
 // notice is about. The numbers are stored.

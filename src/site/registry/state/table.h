@@ -12,10 +12,10 @@
 //
 // Invariants (sk_devices_check): the index lists exactly the terms of each device, its presence among them; a device has
 // a CONNECTED row exactly while its presence names a life.
-#ifndef SK_REDIS_DEVICE_TABLE_H
-#define SK_REDIS_DEVICE_TABLE_H
+#ifndef SK_SITE_REGISTRY_STATE_TABLE_H
+#define SK_SITE_REGISTRY_STATE_TABLE_H
 
-#include "redis/device/record.h"
+#include "site/registry/state/record.h"
 #include "redis/keyspace/data.h"
 
 // A key is the row's letter, a group and a zero byte, and a name. A group of digits has them in hexadecimal.

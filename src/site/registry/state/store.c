@@ -1,8 +1,8 @@
-#include "redis/device/store.h"
+#include "site/registry/state/store.h"
 
 #include "base/assert.h"
 #include "base/words.h"
-#include "redis/device/announcement.h"
+#include "site/registry/state/announcement.h"
 #include "site/broker/state/session.h"
 
 // ---- The index ----

@@ -2,14 +2,14 @@
 // been revoked since. So while a mergeable space has topics (mqtt/merged.h), each node keeps the logins in a file:
 //
 //   logins   magic, format version u32, cluster 16, position u64 in the default space; for each device with a login or
-//            a gateway its id and those fields (redis/device/record.h), both sized; CRC-32C
+//            a gateway its id and those fields (site/registry/state/record.h), both sized; CRC-32C
 //
 // Of the file and the space, the one at the later position counts. An outdated space without a file has no devices.
 // The file is written only when a login has changed, and looked at once a second, and a second more for each 256 KiB.
-#ifndef SK_NODE_DEVICES_KEPT_H
-#define SK_NODE_DEVICES_KEPT_H
+#ifndef SK_SITE_REGISTRY_NODE_KEPT_H
+#define SK_SITE_REGISTRY_NODE_KEPT_H
 
-#include "node/devices/state.h"
+#include "site/registry/node/state.h"
 
 void sk_kept_logins_load(sk_devices *devices); // at the start, synchronously
 void sk_kept_logins_turn(sk_devices *devices);

@@ -1,8 +1,8 @@
-#include "redis/device/apply.h"
+#include "site/registry/state/apply.h"
 
 #include "base/words.h"
-#include "redis/device/adopt.h"
-#include "redis/device/twin.h"
+#include "site/registry/state/adopt.h"
+#include "site/registry/state/twin.h"
 
 enum { ABSENCE_COST = 16 }; // it decides outcomes
 

@@ -1,6 +1,6 @@
 // What the registry knows about one device, apart from its twin and its presence. Every field is text; empty: not set.
-#ifndef SK_REDIS_DEVICE_RECORD_H
-#define SK_REDIS_DEVICE_RECORD_H
+#ifndef SK_SITE_REGISTRY_STATE_RECORD_H
+#define SK_SITE_REGISTRY_STATE_RECORD_H
 
 #include "redis/family/geohash.h"
 #include "wire/codec.h"

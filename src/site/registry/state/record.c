@@ -1,4 +1,4 @@
-#include "redis/device/record.h"
+#include "site/registry/state/record.h"
 
 #include "base/text.h"
 #include "mqtt/topic.h"

@@ -1,4 +1,4 @@
-#include "redis/device/find.h"
+#include "site/registry/state/find.h"
 
 #include <stdlib.h>
 #include "base/words.h"

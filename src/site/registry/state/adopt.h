@@ -1,9 +1,9 @@
 // Keeps devices in step with their announcements. Those change a description and a presence, never a login or a right.
 // From level 4 on, a device with a secret or a certificate takes them only from itself and from its gateway.
-#ifndef SK_REDIS_DEVICE_ADOPT_H
-#define SK_REDIS_DEVICE_ADOPT_H
+#ifndef SK_SITE_REGISTRY_STATE_ADOPT_H
+#define SK_SITE_REGISTRY_STATE_ADOPT_H
 
-#include "redis/device/store.h"
+#include "site/registry/state/store.h"
 
 // Starts or, with SK_CONVENTION_NONE, stops adopting below a prefix. What is retained there is taken in later steps.
 void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention);

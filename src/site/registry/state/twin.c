@@ -1,4 +1,4 @@
-#include "redis/device/twin.h"
+#include "site/registry/state/twin.h"
 
 #include <inttypes.h>
 #include "base/json_patch.h"

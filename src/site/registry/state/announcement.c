@@ -1,4 +1,4 @@
-#include "redis/device/announcement.h"
+#include "site/registry/state/announcement.h"
 
 #include "base/json_read.h"
 #include "base/text.h"

@@ -1,16 +1,16 @@
-#include "node/devices/login.h"
+#include "site/registry/node/login.h"
 
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/words.h"
 #include "crypto/sha256.h"
 #include "node/client/admission.h"
-#include "node/devices/kept.h"
+#include "site/registry/node/kept.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"
 #include "site/broker/node/refusal.h"
-#include "redis/device/apply.h"
+#include "site/registry/state/apply.h"
 
 // Changes with anything that a login depends on. Never 0.
 static uint64_t credential_of(const sk_device *device)

@@ -1,11 +1,11 @@
-// DEVICE (docs/using/devices.md). These commands run on the registry's replicated state: redis/device/table.h.
+// DEVICE (docs/using/devices.md). These commands run on the registry's replicated state: site/registry/state/table.h.
 #include "base/json_patch.h"
 #include "base/text.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
-#include "redis/device/adopt.h"
-#include "redis/device/find.h"
-#include "redis/device/twin.h"
+#include "site/registry/state/adopt.h"
+#include "site/registry/state/find.h"
+#include "site/registry/state/twin.h"
 #include "site/broker/state/apply.h"
 #include "redis/table.h"
 #include "resp/number.h"

@@ -1,9 +1,9 @@
 // The registry's state on one node. devices.h has the map of this room.
-#ifndef SK_NODE_DEVICES_STATE_H
-#define SK_NODE_DEVICES_STATE_H
+#ifndef SK_SITE_REGISTRY_NODE_STATE_H
+#define SK_SITE_REGISTRY_NODE_STATE_H
 
 #include "site/broker/node/state.h"
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "store/replace.h"
 
 enum { SK_DEVICES_UNDER_WAY = 64 };

@@ -1,9 +1,9 @@
 // What one message says about a device, by Home Assistant's MQTT discovery (for an entity or a whole device) or by the
 // Homie convention (versions 3 to 5). What is missing, too long or of the wrong type is left out.
-#ifndef SK_REDIS_DEVICE_ANNOUNCEMENT_H
-#define SK_REDIS_DEVICE_ANNOUNCEMENT_H
+#ifndef SK_SITE_REGISTRY_STATE_ANNOUNCEMENT_H
+#define SK_SITE_REGISTRY_STATE_ANNOUNCEMENT_H
 
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 
 // How to read a topic that tells a device's presence.
 typedef struct sk_availability {

@@ -1,8 +1,8 @@
 // Changes devices, and keeps the index and their retained topics in step. No id here may be borrowed from the table.
-#ifndef SK_REDIS_DEVICE_STORE_H
-#define SK_REDIS_DEVICE_STORE_H
+#ifndef SK_SITE_REGISTRY_STATE_STORE_H
+#define SK_SITE_REGISTRY_STATE_STORE_H
 
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 #include "site/broker/state/table.h"
 
 #define SK_ERR_DEVICES_FULL "OOM the device registry takes a quarter of the default space's memory-max"

@@ -1,4 +1,4 @@
-#include "redis/device/table.h"
+#include "site/registry/state/table.h"
 
 #include "base/assert.h"
 #include "base/words.h"

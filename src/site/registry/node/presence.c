@@ -1,9 +1,9 @@
-#include "node/devices/presence.h"
+#include "site/registry/node/presence.h"
 
 #include "base/words.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
-#include "redis/device/apply.h"
+#include "site/registry/state/apply.h"
 
 enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
 

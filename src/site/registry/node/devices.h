@@ -1,4 +1,4 @@
-// The device registry's part on a node (docs/internals/mqtt.md). What is replicated lies in redis/device. This room stands
+// The device registry's part on a node (docs/internals/mqtt.md). What is replicated lies in site/registry/state. This room stands
 // above the broker, whose hooks it fills.
 //
 //   devices.c    the hooks; which messages need an entry; INFO and metrics
@@ -6,10 +6,10 @@
 //   kept.h       logins for a node that restarts while it is cut off
 //   presence.h   which changes of presence to log, and when
 //   state.h      what those share
-#ifndef SK_NODE_DEVICES_DEVICES_H
-#define SK_NODE_DEVICES_DEVICES_H
+#ifndef SK_SITE_REGISTRY_NODE_DEVICES_H
+#define SK_SITE_REGISTRY_NODE_DEVICES_H
 
-#include "node/devices/state.h"
+#include "site/registry/node/state.h"
 
 void sk_devices_init(sk_devices *devices, sk_broker *broker);
 void sk_devices_start(sk_devices *devices);  // after the broker

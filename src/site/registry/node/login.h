@@ -3,10 +3,10 @@
 //
 // A device that is not registered yet may log in with TOKEN:RANDOM, where TOKEN is an invitation's. An entry registers
 // it, with that whole password as its secret. So it learns nothing from us, and a lost CONNACK does no harm.
-#ifndef SK_NODE_DEVICES_LOGIN_H
-#define SK_NODE_DEVICES_LOGIN_H
+#ifndef SK_SITE_REGISTRY_NODE_LOGIN_H
+#define SK_SITE_REGISTRY_NODE_LOGIN_H
 
-#include "node/devices/state.h"
+#include "site/registry/node/state.h"
 
 enum sk_mqtt_verdict sk_device_log_in(sk_devices *devices, sk_mqtt_connection *connection,
                                       const sk_mqtt_connect *connect, uint32_t *user);

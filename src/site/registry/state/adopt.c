@@ -1,10 +1,10 @@
-#include "redis/device/adopt.h"
+#include "site/registry/state/adopt.h"
 
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
-#include "redis/device/announcement.h"
+#include "site/registry/state/announcement.h"
 #include "site/broker/state/publish.h"
 
 // They decide outcomes. The first two bound what one message can cost.

@@ -1,17 +1,17 @@
-#include "node/devices/devices.h"
+#include "site/registry/node/devices.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include "base/hash.h"
 #include "node/client/admission.h"
-#include "node/devices/kept.h"
-#include "node/devices/login.h"
-#include "node/devices/presence.h"
+#include "site/registry/node/kept.h"
+#include "site/registry/node/login.h"
+#include "site/registry/node/presence.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"
 #include "node/observe/metric.h"
-#include "redis/device/adopt.h"
-#include "redis/device/twin.h"
+#include "site/registry/state/adopt.h"
+#include "site/registry/state/twin.h"
 
 // ---- The broker's hooks ----
 

@@ -1,4 +1,4 @@
-#include "node/devices/kept.h"
+#include "site/registry/node/kept.h"
 
 #include "base/crc.h"
 #include "base/error.h"
