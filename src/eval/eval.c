@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/list.h"
-#include "eval/rules/rights.h"
+#include "site/rules/step/rights.h"
 #include "eval/run.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"

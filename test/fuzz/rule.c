@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "redis/rule/rule.h"
+#include "redis/conflict/rule.h"
 #include "test/support/fuzz.h"
 
 enum { VALUES_MAX = 16, STEPS_HARD_MAX = 8 * 1000 * 1000, NEAR_A_LIMIT = 200 * 1000 };

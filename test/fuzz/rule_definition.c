@@ -2,7 +2,7 @@
 #include "base/assert.h"
 #include "base/list.h"
 #include "base/words.h"
-#include "redis/ruleset/track.h"
+#include "site/rules/state/track.h"
 #include "test/support/fuzz.h"
 
 enum { WORDS_MAX = 100 };

@@ -10,7 +10,7 @@
 
 #include "base/prng.h"
 #include "redis/mergespace/data.h"
-#include "redis/rule/rule.h"
+#include "redis/conflict/rule.h"
 #include "test/support/mergespaces.h"
 
 static const char failure[] = "-ERR the concurrent values could not be resolved: ";

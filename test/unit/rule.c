@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/alloc.h"
-#include "redis/rule/rule.h"
+#include "redis/conflict/rule.h"
 
 enum { VALUES_MAX = 64 };
 

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/alloc.h"
-#include "redis/rule/rule.h"
+#include "redis/conflict/rule.h"
 
 static long calls, fails_from, fails_times;
 

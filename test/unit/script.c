@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "eval/lua/compile.h"
-#include "redis/rule/rule.h"
+#include "redis/conflict/rule.h"
 #include "test/support/script_world.h"
 
 static const sk_script_limits limits = {

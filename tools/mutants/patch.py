@@ -21,7 +21,7 @@ AREAS = (
     ("src/node/commit/", True, ("unit/commit",)),
     ("src/redis/commit/", True, ("unit/commit",)),
     ("src/eval/eval.c", True, ("unit/eval",)),
-    ("src/eval/rules/", True, ("unit/rule",)),
+    ("src/site/rules/step/", True, ("unit/rule",)),
     ("src/trust/", True, ("paper/pbft",)),
     ("src/wire/", True, ("unit/codec", "unit/peer_link")),
     ("src/clock/", False, ("unit/clock", "unit/mergeable", "unit/mergespace", "paper/crdt")),

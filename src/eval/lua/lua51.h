@@ -2,7 +2,7 @@
 // without scripts neither needs nor maps it. Names are the manual's without their prefix (lua_pushnil is
 // sk_lua.pushnil), luaL_error is sk_lua.L_error.
 //
-// Conflict rules (redis/rule/rule.c) are in Lua 5.4, whose functions have the same names. Nothing here is linked by
+// Conflict rules (redis/conflict/rule.c) are in Lua 5.4, whose functions have the same names. Nothing here is linked by
 // name, 5.4 is linked statically and hides its own: the two never meet.
 #ifndef SK_SCRIPT_LUA51_H
 #define SK_SCRIPT_LUA51_H

@@ -50,7 +50,7 @@
 enum {
     SK_SPACE_NAME_MAX = 63,
     SK_SPACE_PREFIX_MAX = 255,
-    SK_SPACE_OPTIONS_MAX = 8192, // bytes, encoded: a rule (redis/rule/rule.h) and others
+    SK_SPACE_OPTIONS_MAX = 8192, // bytes, encoded: a rule (redis/conflict/rule.h) and others
     SK_SPACES_CREATED_MAX = 254, // not counting the system and default spaces
     SK_SPACE_NUMBER_MAX = 1000 * 1000,
     SK_OUTCOMES_MAX = 16,

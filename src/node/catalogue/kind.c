@@ -5,7 +5,7 @@
 #include "redis/command.h"
 #include "redis/mergespace/mergespace.h"
 #include "redis/registers/registers.h"
-#include "redis/rule/rule.h"
+#include "redis/conflict/rule.h"
 #include "resp/number.h"
 
 static sk_machine *open_keyspace(sk_node_id node, sk_slice options)

@@ -17,7 +17,7 @@
 #include "node/commit/recovery.h"
 #include "node/lead/lead.h"
 #include "site/registry/node/devices.h"
-#include "node/rules/rules.h"
+#include "site/rules/node/rules.h"
 #include "site/broker/node/state.h"
 #include "node/notify/notify.h"
 #include "node/observe/reports.h"

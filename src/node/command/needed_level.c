@@ -3,7 +3,7 @@
 #include "base/level.h"
 #include "node/command/family.h"
 #include "site/broker/state/link_options.h"
-#include "redis/ruleset/definition.h"
+#include "site/rules/state/definition.h"
 #include "site/series/state/payload.h"
 
 // Old programs would not know the new space's protocol.

@@ -7,7 +7,7 @@
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
-#include "redis/ruleset/watch.h"
+#include "site/rules/state/watch.h"
 #include "site/series/state/events.h"
 #include "site/series/state/record.h"
 #include "redis/uplink/watch.h"

@@ -19,7 +19,7 @@
 #include "site/broker/state/apply.h"
 #include "resp/number.h"
 #include "redis/request.h"
-#include "redis/ruleset/definition.h"
+#include "site/rules/state/definition.h"
 #include "site/series/state/write.h"
 #include "redis/table.h"
 #include "redis/transaction.h"

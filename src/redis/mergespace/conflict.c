@@ -5,7 +5,7 @@
 #include "base/alloc.h"
 #include "redis/mergespace/data.h"
 #include "resp/number.h"
-#include "redis/rule/rule.h"
+#include "redis/conflict/rule.h"
 #include "redis/table.h"
 
 // ---- The values of a register: ascending, each once ----

@@ -1,0 +1,221 @@
+#include "site/rules/node/rules.h"
+
+#include "base/alloc.h"
+#include "site/rules/step/orders.h"
+#include "site/rules/state/track.h"
+
+enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 5000, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
+// A space's jobs take turns: a step of each rule, by its index, and these.
+enum { JOB_SWEEP = SK_RULES_MAX, JOB_SENT, JOBS };
+
+typedef struct order_pause {
+    sk_ns until;
+    uint64_t ms;
+} order_pause;
+
+typedef struct rule_runner {
+    sk_list link;
+    uint32_t space;
+    uint64_t applied; // when `due` was calculated
+    sk_ns due;
+    sk_future work, delivery;
+    bool working, delivering;
+    size_t job;        // the last that was ordered
+    sk_buffer receipt; // of a delivery, until the outbox knows
+    order_pause pauses[JOBS], delivery_pause;
+} rule_runner;
+
+// NULL: its rules do not run here now.
+static const sk_keyspace *led(const sk_space *space)
+{
+    if (!space || space->closing || space->status.role != SK_ROLE_LEADER || space->env->stopping) return NULL;
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    return keyspace && sk_rule_table(keyspace)->count && sk_protocol_trusts_leader(space->protocol) ? keyspace : NULL;
+}
+
+// ---- Orders and their replies ----
+
+static void give(sk_space *space, sk_future *future, uint32_t user, enum sk_rule_order kind, sk_slice argument)
+{
+    sk_buffer order = {0};
+    sk_rule_order_write(&order, kind, argument);
+    sk_buffer_clear(&future->reply);
+    future->caller = (sk_caller){user, space->all->users->table.version};
+    sk_engine_submit_future(sk_engine_of(space), future, 2, sk_buffer_slice(&order));
+    sk_buffer_deinit(&order);
+}
+
+static void note_outcome(order_pause *pause, bool good, sk_ns now)
+{
+    pause->ms = good ? 0 : !pause->ms ? PAUSE_MIN_MS : 2 * pause->ms < PAUSE_MAX_MS ? 2 * pause->ms : PAUSE_MAX_MS;
+    pause->until = now + (sk_ns)pause->ms * SK_MS;
+}
+
+// A future is in the list `resolved` from its reply until this.
+static bool take_reply(sk_future *future, bool *asking)
+{
+    if (!*asking || sk_list_empty(&future->link)) return false;
+    sk_list_remove(&future->link);
+    sk_list_init(&future->link);
+    *asking = false;
+    return true;
+}
+
+static void take_replies(rule_runner *runner, sk_ns now)
+{
+    if (take_reply(&runner->work, &runner->working)) {
+        bool good = sk_slice_equal(sk_buffer_slice(&runner->work.reply), sk_slice_text(":1\r\n"));
+        note_outcome(&runner->pauses[runner->job], good, now);
+        if (good && runner->job == JOB_SENT) sk_buffer_clear(&runner->receipt);
+        runner->due = 0;
+    }
+    if (take_reply(&runner->delivery, &runner->delivering)) {
+        sk_resp_value value;
+        bool good = sk_resp_value_parse(sk_buffer_slice(&runner->delivery.reply), &value, &(size_t){0}) == 1 &&
+                    value.type == SK_RESP_BULK;
+        if (good) sk_buffer_append_slice(&runner->receipt, value.text);
+        sk_resp_value_deinit(&value);
+        note_outcome(&runner->delivery_pause, good, now);
+        runner->due = 0;
+    }
+}
+
+// ---- What is due. These return when to look again ----
+
+// `offset_ms` is what the time's clock is ahead of the space's.
+static sk_ns time_of(const sk_space *space, uint64_t due_ms, int64_t offset_ms)
+{
+    if (due_ms == SK_RULE_NEVER) return SK_NEVER;
+    int64_t wall_ms = (int64_t)sk_space_clock_now(&space->clock) + offset_ms;
+    uint64_t now_ms = wall_ms > 0 ? (uint64_t)wall_ms : 0, left_ms = due_ms > now_ms ? due_ms - now_ms : 0;
+    return space->env->now + (sk_ns)(left_ms < SLEEP_MAX_MS ? left_ms : SLEEP_MAX_MS) * SK_MS;
+}
+
+static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace *keyspace)
+{
+    sk_ns first = SK_NEVER;
+    sk_rule rule;
+    rule.name = (sk_slice){0};
+    rule.user = SK_USER_NODE;
+    uint64_t count = sk_rule_row_count(keyspace, SK_RULE_ROW(RULE, .id = 0));
+    for (size_t i = 1; i <= JOBS; i++) {
+        size_t job = (runner->job + i) % JOBS;
+        bool runs = job < count && sk_rule_at(keyspace, job, &rule) && !rule.paused;
+        uint64_t due_ms = runs ? sk_rule_due(keyspace, &rule) : SK_RULE_NEVER;
+        uint64_t timer_ms = runs ? sk_rule_timer_first(keyspace, rule.id, &(sk_slice){0}) : SK_RULE_NEVER;
+        if (job == JOB_SWEEP && sk_rule_row_count(keyspace, SK_RULE_ROW(GARBAGE, .id = 0))) due_ms = 0;
+        if (job == JOB_SENT && runner->receipt.size) due_ms = 0;
+        sk_ns at = sk_earlier(time_of(space, due_ms, space->clock.offset.ms), time_of(space, timer_ms, 0));
+        if (at < runner->pauses[job].until) at = runner->pauses[job].until;
+        first = sk_earlier(first, at);
+        if (at > space->env->now) continue;
+        runner->job = job;
+        runner->working = true;
+        if (job == JOB_SWEEP) give(space, &runner->work, SK_USER_NODE, SK_RULE_ORDER_SWEEP, (sk_slice){0});
+        else if (job == JOB_SENT)
+            give(space, &runner->work, SK_USER_NODE, SK_RULE_ORDER_SENT, sk_buffer_slice(&runner->receipt));
+        else give(space, &runner->work, rule.user, SK_RULE_ORDER_STEP, rule.name);
+        return SK_NEVER;
+    }
+    return first;
+}
+
+static sk_ns order_delivery(rule_runner *runner, sk_space *space, const sk_keyspace *keyspace)
+{
+    if (runner->delivery_pause.until > space->env->now) return runner->delivery_pause.until;
+    sk_buffer batch = {0};
+    uint32_t user;
+    runner->delivering = sk_rule_outbox_batch(keyspace, space->id, &batch, &user);
+    if (runner->delivering)
+        give(space->all->list[SK_SPACE_DEFAULT], &runner->delivery, user, SK_RULE_ORDER_DELIVER,
+             sk_buffer_slice(&batch));
+    sk_buffer_deinit(&batch);
+    return SK_NEVER;
+}
+
+static void run(rule_runner *runner, sk_space *space, const sk_keyspace *keyspace)
+{
+    if (runner->applied == space->applied && runner->due > space->env->now) return;
+    runner->applied = space->applied;
+    runner->due = SK_NEVER;
+    if (!space->all->users->known) { // a rule has its user's rights
+        runner->due = space->env->now + SK_S;
+        return;
+    }
+    if (!runner->working) runner->due = order_work(runner, space, keyspace);
+    if (!runner->delivering && !runner->receipt.size)
+        runner->due = sk_earlier(runner->due, order_delivery(runner, space, keyspace));
+}
+
+// ---- All spaces ----
+
+void sk_rules_init(sk_rules *rules, sk_engines *engines)
+{
+    rules->engines = engines;
+    sk_list_init(&rules->runners);
+    sk_list_init(&rules->resolved);
+}
+
+static void close_runner(rule_runner *runner)
+{
+    sk_list_remove(&runner->link);
+    sk_buffer_deinit(&runner->work.reply);
+    sk_buffer_deinit(&runner->delivery.reply);
+    sk_buffer_deinit(&runner->receipt);
+    sk_free(runner);
+}
+
+void sk_rules_deinit(sk_rules *rules)
+{
+    for (sk_list *at = rules->runners.next, *next; at != &rules->runners; at = next) {
+        next = at->next;
+        close_runner(SK_CONTAINER(at, rule_runner, link));
+    }
+}
+
+// Only a space that takes part in this turn can have got rules or a leader.
+static const sk_space *find_unserved(const sk_rules *rules)
+{
+    for (size_t i = 0; i < rules->engines->active_count; i++) {
+        const sk_space *space = rules->engines->active[i];
+        bool served = !led(space);
+        for (sk_list *at = rules->runners.next; !served && at != &rules->runners; at = at->next)
+            served = SK_CONTAINER(at, rule_runner, link)->space == space->id;
+        if (!served) return space;
+    }
+    return NULL;
+}
+
+void sk_rules_turn(sk_rules *rules)
+{
+    for (const sk_space *space; (space = find_unserved(rules));) {
+        rule_runner *runner = sk_alloc_zeroed(sizeof *runner);
+        runner->space = space->id;
+        runner->work = (sk_future){.resolved = &rules->resolved, .expires = true};
+        runner->delivery = (sk_future){.resolved = &rules->resolved, .expires = true, .remote = true};
+        sk_list_init(&runner->work.link);
+        sk_list_init(&runner->delivery.link);
+        sk_list_push_back(&rules->runners, &runner->link);
+    }
+    for (sk_list *at = rules->runners.next, *next; at != &rules->runners; at = next) {
+        rule_runner *runner = SK_CONTAINER(at, rule_runner, link);
+        sk_space *space = sk_spaces_find(rules->engines->spaces, runner->space);
+        const sk_keyspace *keyspace = led(space);
+        next = at->next;
+        take_replies(runner, rules->engines->env->now);
+        if (keyspace) run(runner, space, keyspace);
+        else if (!runner->working && !runner->delivering) close_runner(runner);
+    }
+}
+
+sk_ns sk_rules_deadline(const sk_rules *rules)
+{
+    sk_ns first = SK_NEVER;
+    if (!sk_list_empty(&rules->resolved)) return 0;
+    for (const sk_list *at = rules->runners.next; at != &rules->runners; at = at->next) {
+        const rule_runner *runner = SK_CONTAINER(at, rule_runner, link);
+        const sk_space *space = sk_spaces_find(rules->engines->spaces, runner->space);
+        if (led(space)) first = sk_earlier(first, runner->applied == space->applied ? runner->due : 0);
+    }
+    return first;
+}

@@ -1,0 +1,228 @@
+#include "site/rules/state/arrivals.h"
+
+#include "wire/codec.h"
+
+// All of these decide outcomes.
+enum {
+    NEAR_MS = 5000,           // times this close are of one clock
+    PACE_MS = 200,            // writes that are closer show no pace
+    FIRST_SILENCE_MS = 10000, // see note_presence
+    QUEUE_MAX = 10000,
+};
+#define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
+
+// The times before this have had their turn.
+static uint64_t reached(const sk_rule_view *view)
+{
+    return view->track->next - sk_rule_every(view->rule);
+}
+
+static uint64_t late_count(const sk_rule_view *view, const sk_series_event *event)
+{
+    if (event->from >= reached(view)) return 0;
+    if (event->to < reached(view)) return event->count;
+    uint64_t count = sk_series_count(event->series, event->from, reached(view) - 1);
+    return count < event->count ? count : event->count;
+}
+
+// ---- The queue ----
+
+bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key, sk_rule_arrival *out)
+{
+    sk_value row;
+    if (!sk_rule_row_at(keyspace, SK_RULE_ROW(QUEUE, .id = id), 0, key, &row)) return false;
+    (void)sk_rule_take_number(key);
+    sk_reader reader = sk_reader_make(row.bytes);
+    out->sample.time = sk_read_u64(&reader);
+    out->sample.value = sk_double_of(sk_read_u64(&reader));
+    out->after = sk_read_u64(&reader);
+    out->is_late = row.meta;
+    return true;
+}
+
+void sk_rule_arrival_remove_first(sk_rule_editor *editor, uint64_t id)
+{
+    sk_slice rest;
+    if (sk_rule_row_at(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id), 0, &rest, &(sk_value){0}))
+        sk_rule_row_remove(editor, SK_RULE_ROW(QUEUE, .id = id, .name = rest));
+}
+
+bool sk_rule_arrival_makes_event(const sk_rule *rule, const sk_rule_track *track, const sk_rule_arrival *arrival)
+{
+    bool firing = track->flags & SK_TRACK_FIRING;
+    if (!rule->threshold) return !arrival->is_late;
+    if (firing && arrival->is_late && !(track->flags & SK_TRACK_RAISED_LATE)) return false;
+    return sk_rule_crosses(rule, firing, arrival->sample.value);
+}
+
+// False: the queue is full.
+static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key, sk_rule_arrival arrival)
+{
+    uint64_t id = view->rule->id;
+    bool is_behind = view->track->queued || view->track->due <= view->wall_ms; // so its flags may still change
+    if (!is_behind && !sk_rule_arrival_makes_event(view->rule, view->track, &arrival)) return true;
+    if (sk_rule_row_count(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id)) >= QUEUE_MAX) return false;
+    uint8_t bytes[24];
+    sk_put_u64(sk_put_u64(sk_put_u64(bytes, arrival.sample.time), sk_bits_of(arrival.sample.value)), arrival.after);
+    uint64_t number = sk_rule_next_serial(editor, 0);
+    sk_rule_row_put(editor, SK_RULE_ROW(QUEUE, .id = id, .name = key, .count = 1, .numbers = {number}),
+                    sk_slice_make(bytes, sizeof bytes), arrival.is_late);
+    view->track->queued++;
+    editor->keyspace->machine.work += 2;
+    return true;
+}
+
+// ---- Single samples that are behind the rule ----
+
+// Not if it is old and has a time of its own, or belongs to an alarm that the sample before it has had.
+static bool late_one_counts(const sk_rule_view *view, const sk_series_event *event, sk_sample sample)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample before;
+    if (!rule->threshold || (!event->has_arrival_times && sample.time + DAY_MS < view->track->seen)) return false;
+    if (!sk_rule_crosses(rule, false, sample.value) || !sample.time) return true;
+    return !sk_series_last_until(view->reader, sample.time - 1, &before) || !sk_rule_crosses(rule, false, before.value);
+}
+
+// True: it is the present value, and not late.
+static bool take_sample(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
+                        sk_sample sample, uint64_t after)
+{
+    sk_rule_track *track = view->track;
+    if (sample.time >= reached(view)) return false;
+    bool is_late = !(track->flags & SK_TRACK_SET_BACK) || sample.time <= track->seen;
+    if (!is_late) track->seen = sample.time;
+    if (is_late && !late_one_counts(view, event, sample)) return false;
+    return enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, is_late}) && !is_late;
+}
+
+// Returns how many are not late.
+static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
+                             uint64_t after)
+{
+    uint64_t taken = 0;
+    bool listed_all = event->kind == SK_SERIES_LATE && event->listed < SK_SERIES_LISTED_MAX;
+    if (listed_all || sk_series_count(event->series, event->from, event->to) != event->count) {
+        for (size_t i = 0; i < event->listed; i++) taken += take_sample(editor, view, event, event->list[i], after);
+        return taken;
+    }
+    uint64_t to = event->to < reached(view) ? event->to : reached(view) - 1;
+    for (sk_sample sample = {.time = event->from};
+         sk_series_first_from(view->reader, sample.time, &sample) && sample.time <= to; sample.time++)
+        taken += take_sample(editor, view, event, sample, after);
+    return taken;
+}
+
+// ---- Clocks ----
+
+static bool keeps_pace(const sk_rule_view *view, uint64_t time)
+{
+    const sk_rule_track *track = view->track;
+    uint64_t passed = view->clock_ms - track->written_at, moved = time - track->written;
+    return track->written_at && passed >= PACE_MS && time > track->written && moved >= passed / 2 &&
+           moved <= 2 * passed;
+}
+
+// Samples that only waited for the leader's step, or a moment for their time, would now wait for the wrong time to come again.
+static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_rule_track *track = view->track;
+    uint64_t until = (track->seen > sk_rule_series_now(view) ? track->seen : sk_rule_series_now(view)) + NEAR_MS;
+    sk_sample last;
+    if (view->rule->window_ms || !sk_rule_has_windows(view->rule)) return;
+    if (!sk_series_last_until(view->reader, until, &last) || last.time < reached(view)) return;
+    for (sk_sample sample = {.time = reached(view)};
+         sk_series_first_from(view->reader, sample.time, &sample) && sample.time <= last.time; sample.time++) {
+        bool is_new = sample.time >= event->from && sample.time <= event->to;
+        if (!is_new && !enqueue(editor, view, event->key, (sk_rule_arrival){.sample = sample})) break;
+    }
+    track->next = sk_rule_first_end(view->rule, last.time + 1);
+}
+
+static void set_back(const sk_rule_view *view, uint64_t time)
+{
+    sk_rule_track *track = view->track;
+    uint64_t end = sk_rule_first_end(view->rule, time);
+    track->flags |= SK_TRACK_SET_BACK;
+    track->seen = time ? time - 1 : 0;
+    if (view->rule->window_ms && end < track->next) track->next = end;
+}
+
+// The windows that a clock jumps over on its way forward again have had their turn.
+static void skip_old_windows(const sk_rule_view *view, uint64_t time)
+{
+    sk_rule_track *track = view->track;
+    sk_sample old;
+    uint64_t end = sk_rule_first_end(view->rule, time), passed = view->clock_ms - track->written_at;
+    bool jumps = time > track->seen + 2 * passed + NEAR_MS;
+    if (jumps && end > track->next && sk_series_first_from(view->reader, track->seen + 1, &old) && old.time < time)
+        track->next = end;
+}
+
+static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_rule_track *track = view->track;
+    uint64_t time = event->to, wall_ms = view->wall_ms;
+    bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
+    bool is_present = time <= wall_ms + NEAR_MS && wall_ms <= time + NEAR_MS;
+    bool is_ahead = time > sk_rule_series_now(view) + NEAR_MS;
+    bool follows = is_ahead && (paced || (single && time > wall_ms + 31 * DAY_MS));
+    if (time < track->seen && (time < reached(view) || track->seen > wall_ms + NEAR_MS)) {
+        bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
+        follows = is_present ? track->seen > wall_ms : in_1970 || (paced && time + NEAR_MS < track->seen);
+        if (follows) queue_unjudged(editor, view, event);
+        if (follows) set_back(view, event->from);
+    } else if (track->flags & SK_TRACK_SET_BACK) {
+        if (!single) skip_old_windows(view, event->from);
+        // Beyond all that was there, the series is in order again.
+        if (time >= reached(view) && (single || event->kind == SK_SERIES_ADDED))
+            track->flags &= ~(uint64_t)SK_TRACK_SET_BACK;
+    }
+    if (follows || is_present) track->ahead = time > wall_ms && !is_present ? time - wall_ms : 0;
+    if (track->written_at && time > track->written && view->clock_ms - track->written_at < PACE_MS) return;
+    track->written = time;
+    track->written_at = view->clock_ms ? view->clock_ms : 1;
+}
+
+// A series that begins with old samples is a dead sensor's, unless more follow soon.
+static void note_presence(const sk_rule_view *view, const sk_series_event *event)
+{
+    uint64_t patience = sk_rule_patience(view);
+    if (!patience) return;
+    bool begins_old = event->series->stored == event->count && event->to + patience <= view->wall_ms;
+    view->track->silent_at = view->clock_ms + (begins_old && patience > FIRST_SILENCE_MS ? FIRST_SILENCE_MS : patience);
+}
+
+// The rule moves past it, unless earlier samples still wait for their event.
+static void skip_history(const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_sample waiting;
+    uint64_t from = sk_rule_window(view->rule, view->track->next).from;
+    uint64_t last = event->to + (view->rule->window_ms ? view->rule->window_ms : 1); // of the windows that hold it
+    uint64_t next = sk_rule_first_end(view->rule, last < view->wall_ms ? last : view->wall_ms);
+    bool waits = view->track->due <= view->wall_ms && sk_series_first_from(view->reader, from, &waiting) &&
+                 waiting.time < event->from;
+    if (!waits && event->kind == SK_SERIES_ADDED && next > view->track->next) view->track->next = next;
+}
+
+void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    sk_rule_track *track = view->track;
+    if (track->flags & SK_TRACK_FRESH) {
+        (void)sk_rule_look(view);
+        track->due = SK_RULE_NEVER;
+    }
+    if (event->is_history) {
+        skip_history(view, event);
+        return;
+    }
+    uint64_t after = track->seen;
+    note_presence(view, event);
+    follow_clock(editor, view, event);
+    uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
+    uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;
+    sk_rule_count_add(editor, view->rule->name, SK_RULE_INPUTS, taken);
+    sk_rule_count_add(editor, view->rule->name, SK_RULE_LATE, late > taken ? late - taken : 0);
+    bool is_stray = event->to > sk_rule_series_now(view) + NEAR_MS;
+    if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray) track->seen = event->to;
+}

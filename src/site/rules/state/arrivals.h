@@ -1,0 +1,34 @@
+// What the arrival of samples tells a rule beyond their times, from level 4 on: that the series is not silent, and
+// that the clock which gives it its times is wrong or was set. That may be a device's clock, or the nodes'.
+//
+// A sample that is far from where the series should be is a *stray*. The rule follows the stray's clock if
+//
+//   - it is the present, and the rule has come further than that: a wrong clock has been corrected, or ours set back;
+//   - it keeps pace with the write before it, which an upload of stored samples does not; or
+//   - the rule has no WINDOW, and the time is absurd: 1970, or more than a month ahead.
+//
+// Ahead of ours, the track notes by how much. After a step back, windows begin again at the stray. A rule without
+// WINDOW keeps its place instead, since old and new samples now lie among each other and none may count twice. Samples
+// behind that place wait for the leader in the rule's *queue*, if they can make an event. So do merely late ones.
+#ifndef SK_SITE_RULES_STATE_ARRIVALS_H
+#define SK_SITE_RULES_STATE_ARRIVALS_H
+
+#include "site/rules/state/progress.h"
+#include "site/series/state/events.h"
+
+// For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
+void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event);
+
+typedef struct sk_rule_arrival {
+    sk_sample sample;
+    uint64_t after; // the samples up to this time came before it
+    bool is_late;   // else it is the series' present value
+} sk_rule_arrival;
+
+// The oldest in the rule's queue. `key` is borrowed from the table.
+bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key, sk_rule_arrival *out);
+void sk_rule_arrival_remove_first(sk_rule_editor *editor, uint64_t id);
+// A late sample may begin an alarm, but it ends none that a newer one has begun.
+bool sk_rule_arrival_makes_event(const sk_rule *rule, const sk_rule_track *track, const sk_rule_arrival *arrival);
+
+#endif

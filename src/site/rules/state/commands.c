@@ -1,0 +1,150 @@
+// RULE INFO, LIST and HELP (docs/using/rules.md). The other subcommands run at the leader: see site/rules/step.
+#include "base/words.h"
+#include "redis/arguments.h"
+#include "site/rules/state/track.h"
+#include "site/series/format/text.h"
+#include "redis/table.h"
+
+enum { ALARMS_LISTED = 1000, INFO_PAIRS = 31 };
+
+static void reply_number(sk_reply *reply, const char *name, uint64_t number)
+{
+    sk_reply_text(reply, name);
+    sk_reply_integer(reply, (int64_t)number);
+}
+
+static void reply_text(sk_reply *reply, const char *name, sk_slice text)
+{
+    sk_reply_text(reply, name);
+    if (text.size) sk_reply_bulk(reply, text);
+    else sk_reply_null(reply);
+}
+
+static void reply_limit(sk_reply *reply, const char *name, bool given, double limit)
+{
+    char text[SK_SAMPLE_TEXT_MAX];
+    reply_text(reply, name, sk_slice_make(text, given ? sk_sample_format(text, limit) : 0));
+}
+
+static void reply_source(sk_reply *reply, const sk_rule *rule)
+{
+    sk_slice conditions[SK_MATCHERS_MAX], source = rule->texts[SK_RULE_SOURCE];
+    reply_text(reply, "type", sk_slice_text(rule->of_stream ? "stream" : "series"));
+    sk_reply_text(reply, "source");
+    if (rule->of_stream) {
+        sk_reply_bulk(reply, source);
+        return;
+    }
+    size_t count = sk_command_peek(source, conditions, SK_MATCHERS_MAX);
+    sk_reply_array(reply, count);
+    for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, conditions[i]);
+}
+
+static void reply_definition(sk_reply *reply, const sk_rule *rule)
+{
+    reply_source(reply, rule);
+    reply_number(reply, "window", rule->window_ms);
+    reply_number(reply, "every", rule->every_ms);
+    reply_number(reply, "late", rule->late_ms);
+    reply_number(reply, "idle", rule->idle_ms);
+    reply_text(reply, "aggregation", sk_slice_text(rule->window_ms ? sk_aggregator_name(rule->aggregator) : ""));
+    reply_limit(reply, "above", rule->threshold == SK_RULE_ABOVE, rule->limit);
+    reply_limit(reply, "below", rule->threshold == SK_RULE_BELOW, rule->limit);
+    reply_limit(reply, "clear", rule->threshold != SK_RULE_NO_THRESHOLD, rule->clear);
+    reply_text(reply, "to", rule->texts[SK_RULE_TO]);
+    reply_number(reply, "maxlen", rule->length_max);
+    reply_text(reply, "call", rule->texts[SK_RULE_CALL]);
+    reply_text(reply, "publish", rule->texts[SK_RULE_TOPIC]);
+    sk_reply_text(reply, "desire");
+    sk_reply_array(reply, rule->texts[SK_RULE_DEVICE].size ? 3 : 0);
+    for (size_t i = SK_RULE_DEVICE; rule->texts[SK_RULE_DEVICE].size && i <= SK_RULE_PATCH_RESOLVED; i++)
+        sk_reply_bulk(reply, rule->texts[i]);
+}
+
+static void reply_alarms(sk_command_call *call, const char *name, const char *list, const sk_rule_row *group)
+{
+    uint64_t count = sk_rule_row_count(call->keyspace, group), listed = count < ALARMS_LISTED ? count : ALARMS_LISTED;
+    reply_number(&call->reply, name, count);
+    sk_reply_text(&call->reply, list);
+    sk_reply_array(&call->reply, (size_t)listed);
+    sk_slice key;
+    for (uint64_t i = 0; i < listed && sk_rule_row_at(call->keyspace, group, i, &key, &(sk_value){0}); i++)
+        sk_reply_bulk(&call->reply, key);
+    call->steps += (size_t)listed;
+}
+
+static const char *state_of(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    if (rule->paused) return "paused";
+    if (sk_rule_is_failing(keyspace, rule)) return "failing";
+    bool searches = sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0});
+    bool has_input = rule->of_stream || searches || sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id));
+    return has_input ? "running" : "unmatched";
+}
+
+static void reply_info(sk_command_call *call, const sk_rule *rule)
+{
+    static const char *const counts[SK_RULE_COUNTS] = {"inputs", "events", "failed", "late_samples", "lost"};
+    const sk_keyspace *keyspace = call->keyspace;
+    sk_reply *reply = &call->reply;
+    sk_reply_map(reply, INFO_PAIRS);
+    reply_text(reply, "name", rule->name);
+    reply_text(reply, "state", sk_slice_text(state_of(keyspace, rule)));
+    reply_definition(reply, rule);
+    reply_number(reply, "series", sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id)));
+    reply_alarms(call, "firing", "firing_series", SK_RULE_ROW(FIRING, .id = rule->id));
+    reply_alarms(call, "absent", "absent_series", SK_RULE_ROW(ABSENT, .id = rule->id));
+    reply_number(reply, "waiting", sk_rule_waiting(keyspace, rule));
+    reply_number(reply, "outbox", sk_rule_row_count(keyspace, SK_RULE_ROW(OUTBOX, .id = 0)));
+    for (enum sk_rule_count i = 0; i < SK_RULE_COUNTS; i++)
+        reply_number(reply, counts[i], sk_rule_count(keyspace, rule->name, i));
+    sk_value error;
+    (void)sk_rule_row_get(keyspace, SK_RULE_ROW(ERROR, .name = rule->name), &error);
+    reply_text(reply, "error", error.bytes);
+    reply_text(reply, "keys", rule->keys);
+}
+
+void sk_run_rule_info(sk_command_call *call)
+{
+    sk_rule rule;
+    if (sk_rule_get(call->keyspace, call->argv[2], &rule)) reply_info(call, &rule);
+    else sk_reply_errorf(&call->reply, "ERR there is no rule '%.*s'", SK_QUOTED(call->argv[2]));
+}
+
+// RULE LIST [prefix]
+void sk_run_rule_list(sk_command_call *call)
+{
+    if (call->argc > 3 && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    size_t begin = call->reply.out->size, count = 0;
+    sk_rule rule;
+    for (size_t i = 0; sk_rule_at(call->keyspace, i, &rule); i++) {
+        if (call->argc > 2 && !sk_text_begins(rule.name, call->argv[2])) continue;
+        reply_info(call, &rule);
+        count++;
+    }
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
+}
+
+void sk_run_rule_help(sk_command_call *call)
+{
+    static const char *const lines[] = {
+        "RULE <subcommand> [<arg> ...]. Subcommands are:",
+        "CREATE <name> SERIES FILTER <condition> ... [WINDOW <ms> AGGREGATION <type> [EVERY <ms>]] [LATE <ms>]",
+        "       [IDLE <ms>] [ABOVE|BELOW <value> [CLEAR <value>]] [TO <key>] [MAXLEN <count>] [CALL <function>]",
+        "       [PUBLISH <topic>] [DESIRE <device> <patch when firing> <patch when resolved>] [KEYS <pattern>]",
+        "    Makes events of windows, thresholds and silence.",
+        "CREATE <name> STREAM <key> CALL <function>",
+        "    Calls the function once for each new entry.",
+        "INFO <name>",
+        "    Returns its definition, its alarms, its counts and its last error.",
+        "LIST [<prefix>]",
+        "    The same for all rules of one space.",
+        "PAUSE <name>",
+        "RESUME <name>",
+        "    Its input waits in between.",
+        "TEST <name> <from> <to>",
+        "    Returns what it would make of stored data, and changes nothing.",
+        "DROP <name>",
+    };
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+}

@@ -1,0 +1,312 @@
+#include "site/rules/state/definition.h"
+
+#include <math.h>
+#include "base/json_read.h"
+#include "base/words.h"
+#include "mqtt/topic.h"
+#include "redis/keyspace/feed.h"
+#include "site/series/format/text.h"
+#include "resp/number.h"
+#include "wire/codec.h"
+
+enum { SOURCE_AT = 3, OVERLAP_MAX = 1000, ALARMS_KEPT = 10000, NUMBERS = 12 };
+#define DURATION_MAX ((uint64_t)1 << 40)
+
+// ---- Parsing ----
+
+typedef struct rule_parser {
+    sk_rule *rule;
+    const sk_request *request;
+    size_t at;
+    size_t key_at; // of the stream that it reads or writes
+    bool has_aggregator, has_clear;
+} rule_parser;
+
+// Names stand in metrics and in INFO without escapes.
+static bool name_valid(sk_slice name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        uint8_t byte = name.data[i], lower = byte | 0x20;
+        if ((lower < 'a' || lower > 'z') && (byte < '-' || byte > ':') && byte != '_') return false;
+    }
+    return name.size && name.size <= SK_RULE_NAME_MAX;
+}
+
+// If so, passes the word and points `values` at its arguments.
+static bool is_option(rule_parser *parser, const char *word, size_t count, const sk_slice **values)
+{
+    const sk_request *request = parser->request;
+    if (parser->at + count >= request->argc || !sk_slice_equal_nocase(request->argv[parser->at], word)) return false;
+    *values = request->argv + parser->at + 1;
+    parser->at += 1 + count;
+    return true;
+}
+
+static const char *parse_duration(sk_slice text, int64_t least, uint64_t *out)
+{
+    int64_t number;
+    if (!sk_number_parse(text, &number) || number < least || (uint64_t)number > DURATION_MAX)
+        return "ERR WINDOW, EVERY, LATE and IDLE are positive numbers of milliseconds, and MAXLEN is a count";
+    *out = (uint64_t)number;
+    return NULL;
+}
+
+static const char *parse_limit(sk_slice text, double *out)
+{
+    return sk_sample_parse(text, out) && isfinite(*out) ? NULL : "ERR ABOVE, BELOW and CLEAR are numbers";
+}
+
+static const char *parse_threshold(sk_rule *rule, enum sk_rule_threshold threshold, sk_slice text)
+{
+    if (rule->threshold) return "ERR a rule has one threshold: ABOVE or BELOW";
+    rule->threshold = threshold;
+    return parse_limit(text, &rule->limit);
+}
+
+static const char *parse_text(sk_slice text, sk_slice *out)
+{
+    if (out->size || !text.size) return "ERR TO, CALL, PUBLISH and DESIRE are given once each, and with a name";
+    *out = text;
+    return NULL;
+}
+
+static const char *parse_keys(sk_rule *rule, sk_slice pattern)
+{
+    if (rule->keys.size || !pattern.size) return "ERR KEYS is given once, and with a pattern";
+    rule->keys = pattern;
+    return NULL;
+}
+
+static const char *parse_desire(sk_rule *rule, const sk_slice *values)
+{
+    for (size_t i = 0; i < 2; i++) {
+        sk_slice patch;
+        if (!sk_json_read(values[1 + i], &patch) || sk_json_type_of(patch) != SK_JSON_OBJECT)
+            return "ERR DESIRE takes a device and two JSON objects: for when the alarm begins, and for when it ends";
+        rule->texts[SK_RULE_PATCH_FIRING + i] = patch;
+    }
+    return parse_text(values[0], &rule->texts[SK_RULE_DEVICE]);
+}
+
+static const char *parse_option(rule_parser *parser)
+{
+    sk_rule *rule = parser->rule;
+    const sk_slice *value;
+    if (is_option(parser, "call", 1, &value)) return parse_text(*value, &rule->texts[SK_RULE_CALL]);
+    if (rule->of_stream) return "ERR a rule on a stream takes CALL function, and nothing else";
+    if (is_option(parser, "window", 1, &value)) return parse_duration(*value, 1, &rule->window_ms);
+    if (is_option(parser, "every", 1, &value)) return parse_duration(*value, 1, &rule->every_ms);
+    if (is_option(parser, "late", 1, &value)) return parse_duration(*value, 0, &rule->late_ms);
+    if (is_option(parser, "idle", 1, &value)) return parse_duration(*value, 1, &rule->idle_ms);
+    if (is_option(parser, "maxlen", 1, &value)) return parse_duration(*value, 1, &rule->length_max);
+    if (is_option(parser, "above", 1, &value)) return parse_threshold(rule, SK_RULE_ABOVE, *value);
+    if (is_option(parser, "below", 1, &value)) return parse_threshold(rule, SK_RULE_BELOW, *value);
+    if (is_option(parser, "publish", 1, &value)) return parse_text(*value, &rule->texts[SK_RULE_TOPIC]);
+    if (is_option(parser, "keys", 1, &value)) return parse_keys(rule, *value);
+    if (is_option(parser, "desire", 3, &value)) return parse_desire(rule, value);
+    if (is_option(parser, "to", 1, &value)) {
+        parser->key_at = parser->at - 1;
+        return parse_text(*value, &rule->texts[SK_RULE_TO]);
+    }
+    if (is_option(parser, "clear", 1, &value)) {
+        parser->has_clear = true;
+        return parse_limit(*value, &rule->clear);
+    }
+    if (!is_option(parser, "aggregation", 1, &value)) return SK_ERR_SYNTAX;
+    parser->has_aggregator = true;
+    return sk_aggregator_parse(*value, &rule->aggregator) ? NULL : "ERR unknown AGGREGATION: use one of TS.RANGE";
+}
+
+// Each condition has an equals sign, and no option has.
+static const char *parse_source(rule_parser *parser)
+{
+    sk_rule *rule = parser->rule;
+    const sk_request *request = parser->request;
+    const sk_slice *value;
+    if (is_option(parser, "stream", 1, &value)) {
+        rule->of_stream = true;
+        rule->texts[SK_RULE_SOURCE] = *value;
+        parser->key_at = parser->at - 1;
+        return NULL;
+    }
+    if (!is_option(parser, "series", 0, &value) || !is_option(parser, "filter", 1, &value))
+        return "ERR a rule reads SERIES FILTER condition ..., or STREAM key";
+    sk_request conditions = {.argv = value};
+    for (parser->at--; parser->at < request->argc; parser->at++, conditions.argc++) {
+        sk_slice word = request->argv[parser->at];
+        if (!word.size || !memchr(word.data, '=', word.size)) break;
+    }
+    sk_filter filter;
+    const char *error = conditions.argc ? sk_filter_parse(&filter, conditions.argc, value)
+                                        : "ERR FILTER needs conditions such as kind=temp";
+    rule->texts[SK_RULE_SOURCE] = sk_slice_make(rule->bytes, sk_request_size(&conditions));
+    if (!error && rule->texts[SK_RULE_SOURCE].size <= SK_RULE_TEXTS_MAX) sk_request_put(rule->bytes, &conditions);
+    return error;
+}
+
+static const char *complete_windows(const rule_parser *parser)
+{
+    sk_rule *rule = parser->rule;
+    if (!rule->window_ms != !parser->has_aggregator) return "ERR WINDOW and AGGREGATION need each other";
+    if (rule->every_ms > rule->window_ms) return "ERR EVERY needs a WINDOW that is at least as long";
+    if (!rule->every_ms) rule->every_ms = rule->window_ms;
+    if (rule->window_ms > rule->every_ms * OVERLAP_MAX) return "ERR EVERY is at least a thousandth of WINDOW";
+    if (rule->idle_ms && rule->idle_ms <= rule->late_ms) return "ERR IDLE must be longer than LATE";
+    if (!rule->window_ms) rule->aggregator = SK_AGGREGATE_LAST;
+    if (!parser->has_clear) rule->clear = rule->limit;
+    else if (!rule->threshold) return "ERR CLEAR needs ABOVE or BELOW";
+    bool beyond = rule->threshold == SK_RULE_ABOVE ? rule->clear > rule->limit : rule->clear < rule->limit;
+    return beyond ? "ERR CLEAR must not be beyond the threshold, or the alarm would end as it begins" : NULL;
+}
+
+static const char *complete_effects(sk_rule *rule)
+{
+    sk_slice *texts = rule->texts;
+    if (rule->of_stream) return texts[SK_RULE_CALL].size ? NULL : "ERR a rule on a stream needs CALL function";
+    if (!texts[SK_RULE_TO].size && !texts[SK_RULE_CALL].size) {
+        texts[SK_RULE_TO] = sk_slice_text("alarms");
+        if (!rule->length_max) rule->length_max = ALARMS_KEPT;
+    }
+    if (rule->length_max && !texts[SK_RULE_TO].size) return "ERR MAXLEN needs TO";
+    if (sk_feed_is_name(texts[SK_RULE_TO])) return "ERR the change feed cannot be written";
+    if (texts[SK_RULE_TOPIC].size && !sk_mqtt_topic_valid(texts[SK_RULE_TOPIC]))
+        return "ERR invalid topic: it must be text without + and #";
+    if (texts[SK_RULE_DEVICE].size && !rule->threshold && !rule->idle_ms)
+        return "ERR DESIRE needs ABOVE, BELOW or IDLE";
+    return NULL;
+}
+
+// The router and the check of rights must have taken the same argument for a key.
+static bool keys_agree(const rule_parser *parser)
+{
+    size_t last = 0;
+    for (sk_key key = {0}; sk_request_next_key(parser->request, &key);) last = key.at;
+    return last == parser->key_at;
+}
+
+const char *sk_rule_parse(sk_rule *rule, const sk_request *create)
+{
+    rule_parser parser = {.rule = rule, .request = create, .at = SOURCE_AT, .key_at = SOURCE_AT - 1};
+    memset(rule, 0, offsetof(sk_rule, bytes));
+    rule->name = create->argv[2];
+    if (!name_valid(rule->name)) return "ERR a rule's name has 1 to 64 letters, digits and - . / : _";
+    const char *error = parse_source(&parser);
+    while (!error && parser.at < create->argc) error = parse_option(&parser);
+    if (!error && !rule->of_stream) error = complete_windows(&parser);
+    if (!error) error = complete_effects(rule);
+    if (error) return error;
+    if (!keys_agree(&parser)) return "ERR an argument 'to' must come after the option TO";
+    size_t size = rule->keys.size;
+    for (size_t i = 0; i < SK_RULE_TEXTS; i++) size += rule->texts[i].size;
+    return size > SK_RULE_TEXTS_MAX ? "ERR a rule has at most 4096 bytes" : NULL;
+}
+
+bool sk_rule_needs_level_4(const sk_request *create)
+{
+    sk_rule rule;
+    return create->argc > SOURCE_AT && !sk_rule_parse(&rule, create) && rule.keys.size;
+}
+
+void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out)
+{
+    size_t count = sk_command_peek(rule->texts[SK_RULE_SOURCE], conditions, SK_MATCHERS_MAX);
+    if (sk_filter_parse(out, count, conditions)) out->count = 0;
+}
+
+bool sk_rule_matches(const sk_rule *rule, sk_slice labels)
+{
+    sk_slice conditions[SK_MATCHERS_MAX];
+    sk_filter filter;
+    sk_rule_filter(rule, conditions, &filter);
+    return sk_filter_matches(&filter, labels);
+}
+
+// ---- As a row ----
+
+static void encode(const sk_rule *rule, uint32_t user, bool paused, bool keeps_claims, sk_buffer *out)
+{
+    uint64_t numbers[NUMBERS] = {user,          paused,        rule->of_stream,  rule->window_ms,  rule->every_ms,
+                                 rule->late_ms, rule->idle_ms, rule->length_max, rule->aggregator, rule->threshold};
+    memcpy(&numbers[10], &rule->limit, sizeof(double));
+    memcpy(&numbers[11], &rule->clear, sizeof(double));
+    for (size_t i = 0; i < NUMBERS; i++) sk_write_varint(out, numbers[i]);
+    for (size_t i = 0; i < SK_RULE_TEXTS; i++) sk_write_sized(out, rule->texts[i]);
+    if (!rule->keys.size && !keeps_claims) return; // as at level 3
+    sk_write_sized(out, rule->keys);
+    sk_write_u8(out, keeps_claims);
+}
+
+static bool keep(sk_rule *rule, size_t *used, sk_slice text, sk_slice *out)
+{
+    if (text.size > sizeof rule->bytes - *used) return false;
+    if (text.size) memcpy(rule->bytes + *used, text.data, text.size);
+    *out = sk_slice_make(rule->bytes + *used, text.size);
+    *used += text.size;
+    return true;
+}
+
+static bool decode(sk_slice name, const sk_value *row, sk_rule *out)
+{
+    sk_reader reader = sk_reader_make(row->bytes);
+    uint64_t numbers[NUMBERS];
+    size_t used = 0;
+    for (size_t i = 0; i < NUMBERS; i++) numbers[i] = sk_read_varint(&reader);
+    if (!row->meta || numbers[8] >= SK_AGGREGATORS || numbers[9] > SK_RULE_BELOW) return false;
+    out->id = row->meta;
+    out->user = (uint32_t)numbers[0];
+    out->paused = numbers[1];
+    out->of_stream = numbers[2];
+    out->window_ms = numbers[3];
+    out->every_ms = numbers[4];
+    out->late_ms = numbers[5];
+    out->idle_ms = numbers[6];
+    out->length_max = numbers[7];
+    out->aggregator = (enum sk_aggregator)numbers[8];
+    out->threshold = (enum sk_rule_threshold)numbers[9];
+    memcpy(&out->limit, &numbers[10], sizeof(double));
+    memcpy(&out->clear, &numbers[11], sizeof(double));
+    bool good = name.size <= SK_RULE_NAME_MAX && keep(out, &used, name, &out->name);
+    for (size_t i = 0; good && i < SK_RULE_TEXTS; i++) good = keep(out, &used, sk_read_sized(&reader), &out->texts[i]);
+    bool has_more = sk_reader_left(&reader);
+    good = good && keep(out, &used, has_more ? sk_read_sized(&reader) : (sk_slice){0}, &out->keys);
+    out->keeps_claims = has_more && sk_read_u8(&reader);
+    return good && !reader.bad;
+}
+
+bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other)
+{
+    sk_buffer bytes[2] = {0};
+    encode(one, 0, false, false, &bytes[0]);
+    encode(other, 0, false, false, &bytes[1]);
+    bool same = sk_slice_equal(sk_buffer_slice(&bytes[0]), sk_buffer_slice(&bytes[1]));
+    sk_buffer_deinit(&bytes[0]);
+    sk_buffer_deinit(&bytes[1]);
+    return same;
+}
+
+bool sk_rule_get(const sk_keyspace *keyspace, sk_slice name, sk_rule *out)
+{
+    sk_value row;
+    return sk_rule_row_get(keyspace, SK_RULE_ROW(RULE, .name = name), &row) && decode(name, &row, out);
+}
+
+bool sk_rule_at(const sk_keyspace *keyspace, size_t index, sk_rule *out)
+{
+    sk_slice key;
+    sk_value row;
+    return index < SK_RULES_MAX && sk_tree_at(sk_rule_table(keyspace), index, &key, &row) && key.size &&
+           key.data[0] == SK_RULE_ROW_RULE && decode(sk_text_after(key, 1), &row, out);
+}
+
+void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule)
+{
+    sk_buffer bytes = {0};
+    encode(rule, rule->user, rule->paused, rule->keeps_claims, &bytes);
+    sk_rule_row_put(editor, SK_RULE_ROW(RULE, .name = rule->name), sk_buffer_slice(&bytes), rule->id);
+    sk_buffer_deinit(&bytes);
+}
+
+bool sk_rules_have_prefix(const sk_keyspace *keyspace, sk_slice prefix)
+{
+    return sk_rule_row_at(keyspace, SK_RULE_ROW(RULE, .name = prefix), 0, &(sk_slice){0}, &(sk_value){0});
+}

@@ -1,0 +1,55 @@
+// A rule as RULE CREATE defines it.
+#ifndef SK_SITE_RULES_STATE_DEFINITION_H
+#define SK_SITE_RULES_STATE_DEFINITION_H
+
+#include "redis/request.h"
+#include "site/rules/state/table.h"
+#include "site/series/state/aggregate.h"
+#include "site/series/format/labels.h"
+
+enum { SK_RULES_MAX = 64, SK_RULE_NAME_MAX = 64, SK_RULE_TEXTS_MAX = 4096 };
+
+// The numbers of these two are stored.
+enum sk_rule_threshold { SK_RULE_NO_THRESHOLD, SK_RULE_ABOVE, SK_RULE_BELOW };
+enum sk_rule_text {
+    SK_RULE_SOURCE, // a stream's key, or conditions encoded as a command's arguments
+    SK_RULE_TO,
+    SK_RULE_CALL,
+    SK_RULE_TOPIC,
+    SK_RULE_DEVICE,
+    SK_RULE_PATCH_FIRING,
+    SK_RULE_PATCH_RESOLVED,
+    SK_RULE_TEXTS,
+};
+
+// A copy that outlasts writes to the table. Its slices point into itself, so it must not be moved.
+typedef struct sk_rule {
+    sk_slice name;
+    uint64_t id;   // of its progress; another one when its source is deleted
+    uint32_t user; // whose rights it has
+    bool paused, of_stream;
+    uint64_t window_ms, every_ms, late_ms, idle_ms; // a window of 0: each sample
+    uint64_t length_max;                            // of SK_RULE_TO; 0: none
+    enum sk_aggregator aggregator;
+    enum sk_rule_threshold threshold;
+    double limit, clear;
+    sk_slice texts[SK_RULE_TEXTS]; // empty: not given
+    sk_slice keys;                 // a pattern; from level 4 on, as is the next
+    bool keeps_claims;             // see labels.h
+    uint8_t bytes[SK_RULE_NAME_MAX + SK_RULE_TEXTS_MAX];
+} sk_rule;
+
+// NULL, or the error. The rule borrows from the request.
+const char *sk_rule_parse(sk_rule *rule, const sk_request *create);
+bool sk_rule_needs_level_4(const sk_request *create);
+bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other);
+// `conditions` is room for the filter to borrow from.
+void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out);
+bool sk_rule_matches(const sk_rule *rule, sk_slice labels);
+
+bool sk_rule_get(const sk_keyspace *keyspace, sk_slice name, sk_rule *out);
+bool sk_rule_at(const sk_keyspace *keyspace, size_t index, sk_rule *out); // by name; false: there are no more
+void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule);
+bool sk_rules_have_prefix(const sk_keyspace *keyspace, sk_slice prefix); // in a name
+
+#endif

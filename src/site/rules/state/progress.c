@@ -1,0 +1,160 @@
+#include "site/rules/state/progress.h"
+
+#include <math.h>
+#include "base/level.h"
+
+// In samples; these decide outcomes. What lies beyond them is left to the leader.
+enum { QUIET_WORK_MAX = 32 * 1024, WINDOW_WORK = 4 };
+
+static uint64_t less(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+static bool has(const sk_rule_view *view, uint64_t flag)
+{
+    return view->track->flags & flag;
+}
+
+bool sk_rule_crosses(const sk_rule *rule, bool firing, double value)
+{
+    if (rule->threshold == SK_RULE_ABOVE) return firing ? value <= rule->clear : value > rule->limit;
+    return firing ? value >= rule->clear : value < rule->limit;
+}
+
+// To a threshold on a count, a window without samples is worth 0.
+static bool counts_empty(const sk_rule_view *view)
+{
+    enum sk_aggregator how = view->rule->aggregator;
+    return view->level >= SK_LEVEL_4 && view->rule->threshold &&
+           (how == SK_AGGREGATE_COUNT || how == SK_AGGREGATE_COUNT_NAN || how == SK_AGGREGATE_COUNT_ALL);
+}
+
+// ---- Silence ----
+
+uint64_t sk_rule_patience(const sk_rule_view *view)
+{
+    const sk_rule *rule = view->rule;
+    if (rule->idle_ms) return rule->idle_ms;
+    return counts_empty(view) && rule->threshold == SK_RULE_BELOW ? rule->window_ms + rule->late_ms : 0;
+}
+
+bool sk_rule_is_silent(const sk_rule_view *view)
+{
+    const sk_rule_track *track = view->track;
+    return track->silent_at ? track->silent_at <= view->clock_ms : track->seen + view->rule->idle_ms <= view->wall_ms;
+}
+
+static uint64_t presence_due(const sk_rule_view *view)
+{
+    const sk_rule_track *track = view->track;
+    sk_sample sample;
+    if (!view->rule->idle_ms) return SK_RULE_NEVER;
+    if (track->silent_at) return has(view, SK_TRACK_ABSENT) != sk_rule_is_silent(view) ? 0 : SK_RULE_NEVER;
+    if (!has(view, SK_TRACK_ABSENT)) return track->seen + view->rule->idle_ms;
+    if (!sk_rule_is_silent(view)) return 0;
+    return sk_series_first_from(view->reader, track->seen + 1, &sample) ? sample.time : SK_RULE_NEVER;
+}
+
+static void begin_track(const sk_rule_view *view)
+{
+    sk_rule_track *track = view->track;
+    uint64_t now_ms = view->wall_ms, from = track->next < now_ms ? track->next : now_ms;
+    track->next = sk_rule_first_end(view->rule, less(from, view->rule->late_ms));
+    // A series that has never had a sample is given IDLE from now on.
+    bool filled = sk_series_last_until(view->reader, now_ms, &(sk_sample){0});
+    track->seen = filled || has(view, SK_TRACK_ABSENT) ? 0 : now_ms;
+    track->flags &= ~(uint64_t)SK_TRACK_FRESH;
+}
+
+double sk_rule_look(const sk_rule_view *view)
+{
+    sk_sample last;
+    if (has(view, SK_TRACK_FRESH)) begin_track(view);
+    uint64_t until = has(view, SK_TRACK_SET_BACK) ? view->track->seen : sk_rule_series_now(view);
+    if (!sk_series_last_until(view->reader, until, &last)) return NAN;
+    if (last.time > view->track->seen) view->track->seen = last.time;
+    return last.value;
+}
+
+// ---- Windows ----
+
+uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample sample;
+    bool has_begun = next > sk_rule_every(rule);
+    if (counts_empty(view) && has_begun && sk_rule_crosses(rule, has(view, SK_TRACK_FIRING), 0)) return next;
+    if (!sk_rule_has_windows(rule) || !sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample))
+        return SK_RULE_NEVER;
+    uint64_t end = sk_rule_first_end(rule, sample.time);
+    return end > next ? end : next;
+}
+
+uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
+{
+    const sk_rule *rule = view->rule;
+    const sk_rule_track *track = view->track;
+    if (end == SK_RULE_NEVER) return SK_RULE_NEVER;
+    // After a clock was set back, the samples beyond `seen` are from before that, and close nothing.
+    bool set_back = has(view, SK_TRACK_SET_BACK);
+    uint64_t newest = set_back ? track->seen : view->reader->series->newest.time;
+    uint64_t closes = sk_rule_window_closes(rule, end);
+    // The clock has been there already, and may be set back before the leader's step.
+    if (view->level >= SK_LEVEL_4 && closes <= newest && closes <= track->seen) return 0;
+    if (closes <= newest) return less(closes, track->ahead);
+    if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return SK_RULE_NEVER;
+    if (set_back && less(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
+    return less(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead);
+}
+
+enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint64_t samples_max, double *value,
+                                   uint64_t *work)
+{
+    const sk_rule *rule = view->rule;
+    sk_window window = sk_rule_window(rule, end), rest = window;
+    sk_aggregate aggregate = {0};
+    view->reader->work = 0;
+    bool whole = sk_series_aggregate(view->reader, &rest, 2 * samples_max, &aggregate);
+    *work += aggregate.count + aggregate.nans;
+    if (!whole || aggregate.count > samples_max) return SK_RULE_TOO_LARGE;
+    if (!sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view)) return SK_RULE_QUIET;
+    *value = sk_series_window_value(view->reader, window, &aggregate, rule->aggregator);
+    return !rule->threshold || sk_rule_crosses(rule, has(view, SK_TRACK_FIRING), *value) ? SK_RULE_EVENT
+                                                                                         : SK_RULE_QUIET;
+}
+
+// ---- Planning ----
+
+// Returns when the first window closes that is not known to be quiet. Quiet ones that only wait for the clock need no
+// step: the next write passes them.
+static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t *work)
+{
+    sk_rule_track *track = view->track;
+    uint64_t end = track->pending, due, work_end = *work + QUIET_WORK_MAX;
+    for (; (due = sk_rule_closes(view, end)) != SK_RULE_NEVER && *work < work_end; *work += WINDOW_WORK) {
+        if (sk_rule_judge(view, end, QUIET_WORK_MAX, &(double){0}, work) != SK_RULE_QUIET) break;
+        uint64_t next = end + sk_rule_every(view->rule);
+        bool passes = due <= view->wall_ms && end == track->pending;
+        end = sk_rule_pending(view, next);
+        if (!passes) continue;
+        track->next = next;
+        track->pending = end;
+        track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+        ++*passed;
+    }
+    return due;
+}
+
+uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
+{
+    sk_rule_track *track = view->track;
+    uint64_t passed = 0;
+    track->pending = sk_rule_pending(view, track->next);
+    passes &= view->level >= SK_LEVEL_4 && view->rule->threshold && !track->queued;
+    uint64_t of_window = passes ? pass_quiet(view, &passed, work) : sk_rule_closes(view, track->pending);
+    uint64_t of_presence = presence_due(view);
+    track->due = of_window < of_presence ? of_window : of_presence;
+    track->timer = track->silent_at > view->clock_ms ? track->silent_at : 0;
+    return passed;
+}

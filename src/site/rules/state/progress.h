@@ -1,0 +1,45 @@
+// What a rule makes of one series: which window is next, when it closes, and whether it makes an event.
+//
+// The leader's steps (site/rules/step) make the events. From level 4 on, every replica passes the *quiet* windows itself,
+// in the entry that closes them (watch.h), so a rule that has nothing to say adds nothing to the log.
+#ifndef SK_SITE_RULES_STATE_PROGRESS_H
+#define SK_SITE_RULES_STATE_PROGRESS_H
+
+#include "site/rules/state/track.h"
+
+typedef struct sk_rule_view {
+    const sk_rule *rule;
+    sk_rule_track *track;
+    sk_series_reader *reader;
+    uint64_t wall_ms, clock_ms; // the time of day, and the space's clock, which is never set
+    unsigned level;
+} sk_rule_view;
+
+// The time of day by the clock that gives the series its times.
+static inline uint64_t sk_rule_series_now(const sk_rule_view *view)
+{
+    return view->wall_ms + view->track->ahead;
+}
+
+// Does this value begin or end an alarm? NaN does neither.
+bool sk_rule_crosses(const sk_rule *rule, bool firing, double value);
+// How long a series must be silent for its windows to close. 0: they wait for its next sample.
+uint64_t sk_rule_patience(const sk_rule_view *view);
+bool sk_rule_is_silent(const sk_rule_view *view); // for a rule with IDLE
+
+// Ends SK_TRACK_FRESH, and brings `seen` up to date. Returns that sample's value, or NaN.
+double sk_rule_look(const sk_rule_view *view);
+// The first window from `next` on that may make an event.
+uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next);
+uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end); // a wall time
+
+enum sk_rule_verdict { SK_RULE_QUIET, SK_RULE_EVENT, SK_RULE_TOO_LARGE };
+// Adds its cost to `work`, in samples.
+enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint64_t samples_max, double *value,
+                                   uint64_t *work);
+
+// Sets the track's `pending`, `due` and `timer`. With `passes` it first moves over a bounded number of quiet windows,
+// and returns how many.
+uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work);
+
+#endif

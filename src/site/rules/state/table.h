@@ -1,0 +1,91 @@
+// The rules of a key space (docs/using/rules.md) and their progress, as rows of one metadata table.
+//
+//   definition.h   a rule, and the words of RULE CREATE
+//   track.h        how far a rule has come in a series or a stream, and when it has work
+//   progress.h     which window of a series is next, and what comes of it
+//   labels.h       {room} in a topic or device, and who may choose it
+//   watch.h        what writes to series and streams do to that
+//   arrivals.h     silence, late samples, and clocks that are wrong
+//
+// Replicas note that there is work, and pass what makes no event. The leader does the rest (site/rules/step), and orders
+// the result.
+//
+// Invariants
+//   R1  An input's effects and the progress beyond it are in one entry.
+//   R2  Once a rule has no SCAN row, every series that it matches has a TRACK.
+//   R3  A track has an AGENDA row exactly if it has a due time, and a TIMER row if it has a timer. The earlier
+//       of the two is never later than its next event, unless the rule's QUEUE holds a sample of the series.
+//   R4  An id is never used again. Rows of an id that no rule has are listed as GARBAGE.
+#ifndef SK_SITE_RULES_STATE_TABLE_H
+#define SK_SITE_RULES_STATE_TABLE_H
+
+#include "redis/keyspace/data.h"
+
+// A key is 'r' and the id if there is one, the row's letter, its numbers, and its name.
+// clang-format off
+enum sk_rule_row_kind {
+    SK_RULE_ROW_ANY = 0,          // all rows of an id
+    //                               numbers     name     number        bytes
+    SK_RULE_ROW_RULE = 'a',       //             rule     id            sk_rule; first in the table
+    SK_RULE_ROW_DEPTH = 'c',      //                      of the writes that follow; only within an entry
+    SK_RULE_ROW_ERROR = 'e',      //             rule     it is failing the last error
+    SK_RULE_ROW_GARBAGE = 'g',    // id
+    SK_RULE_ROW_DELIVERED = 'm',  // space                the last number of its outbox that has taken effect here
+    SK_RULE_ROW_COUNT = 'n',      // which       rule     count
+    SK_RULE_ROW_OUTBOX = 'o',     // number               user          the rule's name, sized; a command
+    SK_RULE_ROW_SERIAL = 's',     //                      the last id, or number in the outbox
+    // With an id:
+    SK_RULE_ROW_ABSENT = 'B',     //             series
+    SK_RULE_ROW_CURSOR = 'C',     //                      read          a stream id
+    SK_RULE_ROW_DERIVED = 'D',    // last id              depth         the id after which rules wrote these entries
+    SK_RULE_ROW_FIRING = 'F',     //             series
+    SK_RULE_ROW_CLAIM = 'H',      // claim       series
+    SK_RULE_ROW_TRACK = 'K',      //             series                 sk_rule_track
+    SK_RULE_ROW_QUEUE = 'L',      // number      series   it is late    sk_rule_arrival
+    SK_RULE_ROW_SCAN = 'S',       //                      it has begun  the last key that it has seen
+    SK_RULE_ROW_AGENDA = 'T',     // due         series
+    SK_RULE_ROW_TIMER = 'U',      // timer       series
+};
+// clang-format on
+
+typedef struct sk_rule_row {
+    enum sk_rule_row_kind kind;
+    uint64_t id;
+    sk_slice name;
+    size_t count;
+    uint64_t numbers[2];
+} sk_rule_row;
+
+#define SK_RULE_ROW(kind_, ...) (&(sk_rule_row){.kind = SK_RULE_ROW_##kind_, __VA_ARGS__})
+
+// With `edit`, changes go there instead of directly into the table.
+typedef struct sk_rule_editor sk_rule_editor;
+struct sk_rule_editor {
+    sk_keyspace *keyspace;
+    void (*edit)(sk_rule_editor *editor, sk_metadata_edit edit);
+};
+
+static inline const sk_tree *sk_rule_table(const sk_keyspace *keyspace)
+{
+    return &keyspace->metadata.tables[SK_TABLE_RULES];
+}
+
+// Results are borrowed until the table changes. A name may be borrowed from the table; `bytes` may not.
+bool sk_rule_row_get(const sk_keyspace *keyspace, const sk_rule_row *row, sk_value *out); // zeroed if there is none
+uint64_t sk_rule_row_number(const sk_keyspace *keyspace, const sk_rule_row *row);
+// Among the rows whose keys begin as that of `group`. `rest` is what follows in the key.
+bool sk_rule_row_at(const sk_keyspace *keyspace, const sk_rule_row *group, uint64_t index, sk_slice *rest,
+                    sk_value *value);
+uint64_t sk_rule_row_count(const sk_keyspace *keyspace, const sk_rule_row *group); // which has no numbers or name
+uint64_t sk_rule_take_number(sk_slice *rest);
+void sk_rule_row_put(sk_rule_editor *editor, const sk_rule_row *row, sk_slice bytes, uint64_t number);
+void sk_rule_row_remove(sk_rule_editor *editor, const sk_rule_row *row);
+uint64_t sk_rule_next_serial(sk_rule_editor *editor, uint64_t least);
+
+// The numbers are stored.
+enum sk_rule_count { SK_RULE_INPUTS, SK_RULE_EVENTS, SK_RULE_FAILED, SK_RULE_LATE, SK_RULE_LOST, SK_RULE_COUNTS };
+
+uint64_t sk_rule_count(const sk_keyspace *keyspace, sk_slice rule, enum sk_rule_count which);
+void sk_rule_count_add(sk_rule_editor *editor, sk_slice rule, enum sk_rule_count which, uint64_t more);
+
+#endif

@@ -1,0 +1,97 @@
+// How far a rule has come in each series, or in its stream, and when it has work. Times are wall times in milliseconds.
+//
+// A window is known by its end, a multiple of EVERY. It is *due* LATE after that if the series has a sample so new, and
+// else IDLE after it. So a sample from the future closes no window before its time.
+#ifndef SK_SITE_RULES_STATE_TRACK_H
+#define SK_SITE_RULES_STATE_TRACK_H
+
+#include "redis/keyspace/stream.h"
+#include "site/rules/state/definition.h"
+
+#define SK_RULE_NEVER UINT64_MAX
+
+// ---- Windows. Without WINDOW each sample is one ----
+
+static inline bool sk_rule_has_windows(const sk_rule *rule)
+{
+    return rule->window_ms || rule->threshold || !rule->idle_ms;
+}
+
+static inline uint64_t sk_rule_every(const sk_rule *rule)
+{
+    return rule->every_ms ? rule->every_ms : 1;
+}
+
+sk_window sk_rule_window(const sk_rule *rule, uint64_t end);
+uint64_t sk_rule_first_end(const sk_rule *rule, uint64_t time);    // of the windows that hold this time
+uint64_t sk_rule_window_closes(const sk_rule *rule, uint64_t end); // a sample with this time closes it
+uint64_t sk_rule_window_due(const sk_rule *rule, uint64_t end, uint64_t newest);
+
+// ---- Series ----
+
+// The numbers are stored.
+enum {
+    SK_TRACK_FRESH = 1, // no step has seen it: `next` is the time of the newest sample from before the rule
+    SK_TRACK_GONE = 2,  // its series was deleted
+    SK_TRACK_FIRING = 4,
+    SK_TRACK_ABSENT = 8,
+    SK_TRACK_SET_BACK = 16,    // its clock was: `seen` is where it is, though there are later samples
+    SK_TRACK_RAISED_LATE = 32, // a late sample has begun the alarm, and no other has come since
+};
+
+// See labels.h.
+enum sk_rule_claim { SK_CLAIM_TOPIC, SK_CLAIM_DEVICE, SK_RULE_CLAIMS };
+typedef struct sk_rule_claimed {
+    uint64_t hash; // of the name; 0: none
+    uint64_t number;
+} sk_rule_claimed;
+
+typedef struct sk_rule_track {
+    uint64_t flags;
+    uint64_t next;    // the first window that may still fire
+    uint64_t pending; // the first of those with a sample, or an earlier one
+    uint64_t seen;    // the newest sample that is not from the future
+    uint64_t due;
+    uint64_t depth; // of the last write: 0 from a client, else one more than the input of the rule that made it
+
+    // From level 4 on (arrivals.h). 0: none.
+    uint64_t silent_at, timer;    // by the space's clock: when it counts as silent, and when that needs a step
+    uint64_t written, written_at; // the time of a recent write's sample, and the space's clock at that write
+    uint64_t ahead;               // its clock of ours
+    uint64_t queued;              // its samples in the rule's queue
+    sk_rule_claimed claims[SK_RULE_CLAIMS];
+} sk_rule_track;
+
+static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
+{
+    return (sk_rule_track){.flags = SK_TRACK_FRESH, .next = newest};
+}
+
+bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out);
+// Keeps the agenda and the lists of alarms. NULL removes it. `key` is not borrowed from the table.
+void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *track);
+// The series with the earliest due time.
+uint64_t sk_rule_agenda_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key);
+uint64_t sk_rule_timer_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key); // by the space's clock
+
+// ---- Streams ----
+
+typedef struct sk_rule_cursor {
+    sk_stream_id last;
+    uint64_t read; // how many entries were ever added up to there; for the change feed, its revision
+} sk_rule_cursor;
+
+const sk_branch *sk_rule_stream(const sk_keyspace *keyspace, const sk_rule *rule); // NULL: absent, or the feed
+sk_rule_cursor sk_rule_source_end(const sk_keyspace *keyspace, const sk_rule *rule);
+sk_rule_cursor sk_rule_cursor_get(const sk_keyspace *keyspace, uint64_t id);
+void sk_rule_cursor_put(sk_rule_editor *editor, uint64_t id, sk_rule_cursor cursor);
+
+// ---- Both ----
+
+uint64_t sk_rule_due(const sk_keyspace *keyspace, const sk_rule *rule);     // whether it is paused or not
+uint64_t sk_rule_waiting(const sk_keyspace *keyspace, const sk_rule *rule); // entries of a stream
+bool sk_rule_is_failing(const sk_keyspace *keyspace, const sk_rule *rule);
+// Leaves the rule's progress to be swept.
+void sk_rule_forget(sk_rule_editor *editor, const sk_rule *rule);
+
+#endif

@@ -1,0 +1,133 @@
+#include "site/rules/state/watch.h"
+
+#include "base/level.h"
+#include "redis/keyspace/feed.h"
+#include "site/rules/state/arrivals.h"
+#include "site/rules/state/labels.h"
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+// ---- Series ----
+
+static uint64_t newest_before(const sk_series_event *event)
+{
+    sk_series_reader reader;
+    sk_sample sample;
+    if (event->kind != SK_SERIES_ADDED) return event->series->filled ? event->series->newest.time : 0;
+    sk_series_reader_init(&reader, event->series);
+    return event->from && sk_series_last_until(&reader, event->from - 1, &sample) ? sample.time : 0;
+}
+
+static void note_samples(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event,
+                         sk_rule_track *track)
+{
+    if (track->flags & SK_TRACK_ABSENT) track->due = least(track->due, event->from);
+    if (!sk_rule_has_windows(rule)) return;
+    uint64_t fired = track->next - sk_rule_every(rule), end = sk_rule_first_end(rule, event->from);
+    if (event->from < fired) {
+        uint64_t late = event->to < fired ? event->count : sk_series_count(event->series, event->from, fired - 1);
+        sk_rule_count_add(editor, rule->name, SK_RULE_LATE, least(late, event->count));
+    }
+    if (event->to >= sk_rule_window(rule, track->next).from)
+        track->pending = least(track->pending, end > track->next ? end : track->next);
+    track->due = least(track->due, sk_rule_window_due(rule, track->pending, event->series->newest.time));
+}
+
+// What a rule has written is left to the leader, whose step may be at this very series.
+static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event,
+                           sk_rule_track *track)
+{
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, event->series);
+    sk_rule_view view = {rule, track, &reader, event->wall_ms, editor->keyspace->clock_ms, event->level};
+    uint64_t work = 0;
+    sk_rule_arrive(editor, &view, event);
+    (void)sk_rule_look(&view);
+    uint64_t passed = sk_rule_plan(&view, !rule->paused && !track->depth, &work);
+    sk_rule_count_add(editor, rule->name, SK_RULE_INPUTS, passed);
+    editor->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
+    sk_keyspace_pace(editor->keyspace, 1 + work / SK_SERIES_WORK_SAMPLES);
+}
+
+static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event)
+{
+    const sk_keyspace *keyspace = editor->keyspace;
+    sk_rule_track track;
+    bool had = sk_rule_track_get(keyspace, rule->id, event->key, &track);
+    bool appeared = event->kind == SK_SERIES_APPEARED;
+    if (!had && !appeared && !sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0}))
+        return; // R2
+    sk_rule_track before = track;
+    bool follows = event->level >= SK_LEVEL_4 && (event->kind == SK_SERIES_ADDED || event->kind == SK_SERIES_LATE);
+    if (event->kind == SK_SERIES_DROPPING ||
+        ((!had || appeared) && !sk_rule_selects(rule, event->key, event->series->labels))) {
+        if (!had) return;
+        track.flags |= SK_TRACK_GONE;
+        track.due = 0;
+    } else if (!had || (track.flags & SK_TRACK_GONE)) {
+        if (had && !appeared) return; // its labels match no longer
+        track = sk_rule_track_fresh(newest_before(event));
+        track.flags |= before.flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT);
+    } else if (!appeared && !follows && !(track.flags & SK_TRACK_FRESH)) {
+        note_samples(editor, rule, event, &track);
+    }
+    if ((!had || appeared) && !(track.flags & SK_TRACK_GONE))
+        sk_rule_claim(editor, rule, event->series->labels, appeared, &track);
+    track.depth = sk_rule_row_number(keyspace, SK_RULE_ROW(DEPTH, .id = 0));
+    if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
+    if (!had || memcmp(&before, &track, sizeof track) != 0) sk_rule_track_put(editor, rule->id, event->key, &track);
+}
+
+void sk_rules_series_event(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_FLUSHING)
+        return;
+    sk_rule rule;
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        keyspace->machine.work++;
+        if (!rule.of_stream) note_series(&(sk_rule_editor){.keyspace = keyspace}, &rule, event);
+    }
+}
+
+// ---- Sources that go ----
+
+// Whatever comes next under that name is read from its beginning.
+static void begin_anew(sk_keyspace *keyspace, sk_rule *rule, const sk_value *stream)
+{
+    sk_rule_editor editor = {.keyspace = keyspace};
+    uint64_t added = stream ? sk_stream_get_head(sk_value_branch(stream)).added : 0;
+    uint64_t read = sk_rule_cursor_get(keyspace, rule->id).read;
+    if (added > read) sk_rule_count_add(&editor, rule->name, SK_RULE_LOST, added - read);
+    sk_rule_forget(&editor, rule);
+    rule->id = sk_rule_next_serial(&editor, 0);
+    sk_rule_put(&editor, rule);
+}
+
+static bool is_stream(const sk_value *value)
+{
+    return (value->tag & SK_TYPE_MASK) == SK_TYPE_STREAM;
+}
+
+void sk_rules_key_leaves(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    sk_rule rule;
+    if (!is_stream(value) || sk_feed_is_name(key)) return;
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        if (rule.of_stream && sk_slice_equal(key, rule.texts[SK_RULE_SOURCE])) begin_anew(keyspace, &rule, value);
+    }
+}
+
+void sk_rules_all_keys_leave(sk_keyspace *keyspace)
+{
+    sk_rule rule;
+    sk_value value;
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        sk_slice source = rule.texts[SK_RULE_SOURCE];
+        if (!rule.of_stream) begin_anew(keyspace, &rule, NULL);
+        else if (!sk_feed_is_name(source) && sk_tree_get(&keyspace->keys, source, &value) && is_stream(&value))
+            begin_anew(keyspace, &rule, &value);
+    }
+}

@@ -1,0 +1,123 @@
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include "base/text.h"
+#include "base/words.h"
+#include "site/rules/step/rights.h"
+#include "site/rules/state/labels.h"
+#include "site/series/format/text.h"
+
+enum { RULE = 1, KIND = 3, SERIES = 5, TIME = 7, VALUE = 9, FIELDS = 10 };
+
+static bool append(sk_rule_step *step, const sk_slice *fields)
+{
+    char length[24];
+    sk_slice argv[6 + FIELDS] = {sk_slice_text("xadd"), step->rule->texts[SK_RULE_TO]};
+    size_t argc = 2;
+    if (step->rule->length_max) {
+        snprintf(length, sizeof length, "%" PRIu64, step->rule->length_max);
+        argv[argc++] = sk_slice_text("maxlen");
+        argv[argc++] = sk_slice_text("~"); // in steps, however long the stream is
+        argv[argc++] = sk_slice_text(length);
+    }
+    argv[argc++] = sk_slice_text("*");
+    memcpy(argv + argc, fields, FIELDS * sizeof *fields);
+    return sk_rule_input_command(step, argc + FIELDS, argv);
+}
+
+// Into step->scratch. False: the series lacks a label.
+static bool expand(sk_rule_step *step, sk_slice text, sk_slice labels)
+{
+    if (sk_rule_expand(text, labels, &step->scratch)) return true;
+    sk_rule_input_refuse(step, "ERR the series lacks a label that PUBLISH or DESIRE names");
+    return false;
+}
+
+static void append_json_text(sk_buffer *out, sk_slice text)
+{
+    sk_buffer_append_byte(out, '"');
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i];
+        size_t size = byte < 0x80 ? 1 : sk_text_read_character(sk_text_after(text, i), &(uint32_t){0});
+        if (!size) sk_buffer_printf(out, "\\\\x%02x", byte); // no UTF-8: as the node's other JSON shows it
+        else if (byte < ' ' || byte == '"' || byte == '\\') sk_buffer_printf(out, "\\u%04x", byte);
+        else sk_buffer_append(out, text.data + i, size);
+        i += size ? size - 1 : 0;
+    }
+    sk_buffer_append_byte(out, '"');
+}
+
+static bool tell_broker(sk_rule_step *step, const sk_rule_event *event, enum sk_rule_claim which, size_t argc,
+                        const sk_slice *argv)
+{
+    if (!sk_rule_claim_holds(step, event, which, argc, argv)) return false;
+    return step->run->keyspace->is_default ? sk_rule_input_command(step, argc, argv)
+                                           : sk_rule_outbox_add(step, argc, argv);
+}
+
+static bool publish(sk_rule_step *step, const sk_rule_event *event, const sk_slice *fields)
+{
+    // A series that was deleted has no labels.
+    if (!expand(step, step->rule->texts[SK_RULE_TOPIC], event->labels)) return !event->labels.size;
+    // Devices act on what comes on the broker's own topics.
+    if (step->scratch.data[0] == '$' && step->rule->texts[SK_RULE_TOPIC].data[0] != '$') {
+        sk_rule_input_refuse(step, "ERR a label must not make a topic begin with $");
+        return false;
+    }
+    sk_buffer json = {0};
+    for (size_t i = 0; i < FIELDS; i++) {
+        sk_buffer_append_text(&json, i == 0 ? "{" : i % 2 ? ":" : ",");
+        if (i == VALUE && !isfinite(event->value)) sk_buffer_append_text(&json, "null");
+        else if (i == TIME || i == VALUE) sk_buffer_append_slice(&json, fields[i]);
+        else append_json_text(&json, fields[i]);
+    }
+    sk_buffer_append_byte(&json, '}');
+    const sk_slice argv[] = {sk_slice_text("mqtt"),  sk_slice_text("publish"), sk_buffer_slice(&step->scratch),
+                             sk_buffer_slice(&json), sk_slice_text("qos"),     sk_slice_text("1")};
+    bool good = tell_broker(step, event, SK_CLAIM_TOPIC, sizeof argv / sizeof *argv, argv);
+    sk_buffer_deinit(&json);
+    return good;
+}
+
+static bool desire(sk_rule_step *step, const sk_rule_event *event)
+{
+    if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
+    const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),
+                             step->rule->texts[event->patch]};
+    return tell_broker(step, event, SK_CLAIM_DEVICE, sizeof argv / sizeof *argv, argv);
+}
+
+// One effect that fails does not keep back the others.
+static void take_effect(sk_rule_step *step, const sk_rule_event *event, const sk_slice *fields)
+{
+    const sk_slice *texts = step->rule->texts;
+    const sk_slice arguments[] = {fields[KIND], fields[TIME], fields[VALUE], fields[RULE]};
+    bool calls = texts[SK_RULE_CALL].size;
+    if (calls && !sk_rule_input_call(step, fields[SERIES], sizeof arguments / sizeof *arguments, arguments))
+        sk_rule_input_failed(step, FIELDS, fields);
+    if (step->trial) {
+        sk_rule_input_show(step, FIELDS, fields, calls);
+        return;
+    }
+    step->tally.counts[SK_RULE_EVENTS]++;
+    if (texts[SK_RULE_TO].size && !append(step, fields)) sk_rule_input_failed(step, FIELDS, fields);
+    if (texts[SK_RULE_TOPIC].size && !publish(step, event, fields)) sk_rule_input_failed(step, FIELDS, fields);
+    if (texts[SK_RULE_DEVICE].size && event->patch && !desire(step, event)) sk_rule_input_failed(step, FIELDS, fields);
+}
+
+bool sk_rule_event_emit(sk_rule_step *step, const sk_rule_event *event)
+{
+    char time[24], value[SK_SAMPLE_TEXT_MAX];
+    snprintf(time, sizeof time, "%" PRIu64, event->time);
+    sk_sample_format(value, event->value);
+    const sk_slice fields[FIELDS] = {sk_slice_text("rule"),      step->rule->name,        sk_slice_text("event"),
+                                     sk_slice_text(event->kind), sk_slice_text("series"), event->key,
+                                     sk_slice_text("time"),      sk_slice_text(time),     sk_slice_text("value"),
+                                     sk_slice_text(value)};
+    bool shallow = sk_rule_input_begin(step, event->depth);
+    if (event->error) sk_rule_input_refuse(step, event->error);
+    if (shallow && !event->error) take_effect(step, event, fields);
+    else if (step->trial) sk_rule_input_show(step, FIELDS, fields, true);
+    else sk_rule_input_failed(step, FIELDS, fields);
+    return sk_rule_input_end(step);
+}

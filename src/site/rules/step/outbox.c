@@ -1,0 +1,122 @@
+// See orders.h.
+//
+//     batch     the space; then for each command its number, and the command with its size
+//     receipt   the last number; then for each command that failed its number, and the error with its size
+#include "site/rules/step/orders.h"
+#include "site/rules/step/step.h"
+#include "wire/codec.h"
+
+enum { OUTBOX_MAX = 10000, BATCH_MAX = 256, BATCH_SIZE = 64 * 1024, BATCH_WORK = 20 * 1000 };
+
+typedef struct outbox_item {
+    uint64_t number;
+    uint32_t user;
+    sk_slice key, rule, command;
+} outbox_item;
+
+static bool item_at(const sk_keyspace *keyspace, uint64_t index, outbox_item *out)
+{
+    sk_value row;
+    if (!sk_rule_row_at(keyspace, SK_RULE_ROW(OUTBOX, .id = 0), index, &out->key, &row)) return false;
+    sk_slice key = out->key;
+    sk_reader reader = sk_reader_make(row.bytes);
+    out->number = sk_rule_take_number(&key);
+    out->user = (uint32_t)row.meta;
+    out->rule = sk_read_sized(&reader);
+    out->command = sk_read_bytes(&reader, sk_reader_left(&reader));
+    return true;
+}
+
+bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    sk_buffer bytes = {0};
+    sk_write_sized(&bytes, step->rule->name);
+    sk_command_encode(&bytes, argc, argv);
+    // By the clock, so that numbers also ascend when a failover or a restore has taken the space back.
+    uint64_t number = sk_rule_next_serial(&step->editor, step->now_ms * 1000);
+    sk_rule_row_put(&step->editor, SK_RULE_ROW(OUTBOX, .count = 1, .numbers = {number}), sk_buffer_slice(&bytes),
+                    step->rule->user);
+    sk_buffer_deinit(&bytes);
+    outbox_item oldest;
+    if (!item_at(keyspace, OUTBOX_MAX, &oldest) || !item_at(keyspace, 0, &oldest)) return true;
+    sk_rule_row_remove(&step->editor, SK_RULE_ROW(OUTBOX, .name = oldest.key));
+    sk_rule_input_refuse(step, "ERR 10,000 messages wait for the default space: the oldest was dropped");
+    return false;
+}
+
+bool sk_rule_outbox_batch(const sk_keyspace *keyspace, uint32_t space, sk_buffer *batch, uint32_t *user)
+{
+    outbox_item item;
+    if (!item_at(keyspace, 0, &item)) return false;
+    *user = item.user;
+    sk_write_varint(batch, space);
+    for (uint64_t i = 0; i < BATCH_MAX && batch->size < BATCH_SIZE && item_at(keyspace, i, &item) && item.user == *user;
+         i++) {
+        sk_write_varint(batch, item.number);
+        sk_write_sized(batch, item.command);
+    }
+    return true;
+}
+
+void sk_rule_outbox_deliver(sk_eval_run *run, sk_slice batch, sk_reply *reply)
+{
+    sk_rule_step step;
+    sk_rule_step_init(&step, run);
+    sk_reader reader = sk_reader_make(batch);
+    const sk_rule_row *row = SK_RULE_ROW(DELIVERED, .count = 1, .numbers = {sk_read_varint(&reader)});
+    uint64_t delivered = sk_rule_row_number(run->keyspace, row), number = 0;
+    sk_buffer receipt = {0}, errors = {0};
+    uint64_t work_end = run->keyspace->machine.work + BATCH_WORK;
+    while (sk_reader_left(&reader) && !run->cancelled && run->keyspace->machine.work < work_end) {
+        sk_request_read read;
+        number = sk_read_varint(&reader);
+        run->admitted = true;
+        if (sk_request_read_begin(&read, sk_read_sized(&reader)) && number > delivered &&
+            !sk_rule_input_command(&step, read.request.argc, read.argv)) {
+            sk_write_varint(&errors, number);
+            sk_write_sized(&errors, sk_buffer_slice(&step.reply));
+        }
+        sk_request_read_end(&read);
+    }
+    if (number > delivered) sk_rule_row_put(&step.editor, row, (sk_slice){0}, number);
+    sk_write_varint(&receipt, number);
+    sk_buffer_append_slice(&receipt, sk_buffer_slice(&errors));
+    sk_reply_bulk(reply, sk_buffer_slice(&receipt));
+    sk_buffer_deinit(&receipt);
+    sk_buffer_deinit(&errors);
+    sk_buffer_deinit(&step.reply);
+}
+
+static void report(sk_eval_run *run, const outbox_item *item, sk_slice error)
+{
+    sk_rule rule;
+    sk_rule_step step;
+    sk_slice argv[4] = {0};
+    if (!sk_rule_get(run->keyspace, item->rule, &rule)) return;
+    sk_rule_step_begin(&step, run, &rule);
+    sk_buffer_append_slice(&step.scratch, item->command);
+    (void)sk_command_peek(sk_buffer_slice(&step.scratch), argv, 4);
+    (void)sk_rule_input_begin(&step, 0);
+    sk_buffer_append_slice(&step.reply, error);
+    sk_rule_input_failed(&step, 4, (sk_slice[]){argv[1], argv[2], sk_slice_text("payload"), argv[3]});
+    (void)sk_rule_input_end(&step);
+    (void)sk_rule_step_end(&step);
+}
+
+void sk_rule_outbox_sent(sk_eval_run *run, sk_slice receipt)
+{
+    sk_rule_step step;
+    sk_rule_step_init(&step, run);
+    sk_reader reader = sk_reader_make(receipt);
+    uint64_t last = sk_read_varint(&reader), failed = 0;
+    sk_slice error = {0};
+    for (outbox_item item; item_at(run->keyspace, 0, &item) && item.number <= last;) {
+        while (failed < item.number && sk_reader_left(&reader)) {
+            failed = sk_read_varint(&reader);
+            error = sk_read_sized(&reader);
+        }
+        if (failed == item.number) report(run, &item, error);
+        if (item_at(run->keyspace, 0, &item)) sk_rule_row_remove(&step.editor, SK_RULE_ROW(OUTBOX, .name = item.key));
+    }
+}

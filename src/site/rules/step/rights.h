@@ -1,0 +1,24 @@
+// A rule acts with its user's rights. These keep other users from choosing what it does with them.
+#ifndef SK_SITE_RULES_STEP_RIGHTS_H
+#define SK_SITE_RULES_STEP_RIGHTS_H
+
+#include "site/rules/step/step.h"
+
+// ---- Functions ----
+//
+// Only its rule's user, or an administrator, may change a function that a rule calls. There are several ways to do
+// that, so a command is run first and then judged by its outcome.
+
+// Appends what identifies the code of the functions that the run's user may not change.
+void sk_rule_functions_list(const sk_eval_run *run, sk_buffer *out);
+// Cancels the run if that has changed. Frees `before`.
+void sk_rule_functions_guard(sk_eval_run *run, sk_buffer *before);
+
+// ---- Labels (site/rules/state/labels.h) ----
+
+// May the event's series cause this command for the topic or device that it claims? Not if some user may write the
+// series, but neither run the command nor write the series that claimed it first. False: see step->reply.
+bool sk_rule_claim_holds(sk_rule_step *step, const sk_rule_event *event, enum sk_rule_claim which, size_t argc,
+                         const sk_slice *argv);
+
+#endif

@@ -1,0 +1,259 @@
+#include <math.h>
+#include "site/rules/step/step.h"
+#include "site/rules/state/arrivals.h"
+#include "site/rules/state/labels.h"
+#include "site/series/state/index.h"
+
+enum { WINDOW_SAMPLES_MAX = 1000 * 1000, VISIT_WORK = 8 };
+
+// A rule at one series. It holds a snapshot, since effects write to the key space.
+typedef struct series_visit {
+    sk_rule_step *step;
+    const sk_rule *rule;
+    sk_slice key;
+    sk_rule_track track;
+    sk_series_store store;
+    sk_series series;
+    sk_series_reader reader;
+    sk_rule_view view;
+} series_visit;
+
+// False: there is no such series. It must be ended either way.
+static bool visit_begin(series_visit *visit, sk_rule_step *step, sk_slice key)
+{
+    visit->step = step;
+    visit->rule = step->rule;
+    visit->key = key;
+    visit->store = sk_series_store_of(step->run->keyspace);
+    sk_series_store_hold(&visit->store);
+    sk_series_reader_init(&visit->reader, &visit->series);
+    const sk_command_context *context = &step->run->setup->context;
+    visit->view =
+        (sk_rule_view){step->rule, &visit->track, &visit->reader, step->now_ms, context->clock_ms, context->level};
+    step->run->keyspace->machine.work += VISIT_WORK;
+    if (sk_series_get(&visit->store, key, &visit->series)) return true;
+    visit->series = (sk_series){0};
+    return false;
+}
+
+static bool emit(series_visit *visit, sk_rule_event event)
+{
+    event.key = visit->key;
+    event.labels = visit->series.labels;
+    event.claims = visit->track.claims;
+    event.depth = visit->track.depth;
+    return sk_rule_event_emit(visit->step, &event);
+}
+
+// ---- Windows ----
+
+// A window or a sample has this value, which makes an event. False: the step is held.
+static bool announce(series_visit *visit, uint64_t time, double value)
+{
+    sk_rule_event event = {.kind = "window", .time = time, .value = value};
+    if (!visit->rule->threshold) return emit(visit, event);
+    bool firing = visit->track.flags & SK_TRACK_FIRING;
+    event.kind = firing ? "resolved" : "firing";
+    event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
+    if (!emit(visit, event)) return false;
+    visit->track.flags ^= SK_TRACK_FIRING;
+    return true;
+}
+
+// False: the step is held.
+static bool fire(series_visit *visit, uint64_t end)
+{
+    uint64_t time = end - !visit->rule->window_ms, work = 0;
+    double value;
+    enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
+    visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
+    if (verdict != SK_RULE_TOO_LARGE) return verdict == SK_RULE_QUIET || announce(visit, time, value);
+    const char *error = "ERR the window has more than a million samples";
+    return emit(visit, (sk_rule_event){.kind = "window", .time = time, .value = NAN, .error = error});
+}
+
+// True: no more are due, of those that end by `last`.
+static bool fire_due(series_visit *visit, uint64_t last)
+{
+    sk_rule_step *step = visit->step;
+    for (uint64_t end;; step->tally.counts[SK_RULE_INPUTS]++) {
+        end = sk_rule_pending(&visit->view, visit->track.next);
+        if (end > last || sk_rule_closes(&visit->view, end) > step->now_ms) return true;
+        if (!sk_rule_step_goes_on(step) || !fire(visit, end)) return false;
+        visit->track.next = end + sk_rule_every(visit->rule);
+        visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+    }
+}
+
+// ---- One series ----
+
+static bool change_presence(series_visit *visit, bool absent, double value)
+{
+    const sk_rule *rule = visit->rule;
+    sk_rule_track *track = &visit->track;
+    if (!rule->idle_ms || absent != sk_rule_is_silent(&visit->view) ||
+        absent == ((track->flags & SK_TRACK_ABSENT) != 0))
+        return true;
+    sk_rule_event event = {
+        .kind = absent ? "absent" : "present", .time = track->seen + (absent ? rule->idle_ms : 0), .value = value};
+    if (!rule->threshold) event.patch = absent ? SK_RULE_PATCH_FIRING : SK_RULE_PATCH_RESOLVED;
+    if (!emit(visit, event)) return false;
+    track->flags ^= SK_TRACK_ABSENT;
+    return true;
+}
+
+static void advance(series_visit *visit)
+{
+    double last = sk_rule_look(&visit->view);
+    if (change_presence(visit, false, last) && fire_due(visit, SK_RULE_NEVER)) change_presence(visit, true, NAN);
+}
+
+// The first of the rule's queue, after what came before it. False: it must wait for another step.
+static bool take_arrival(series_visit *visit, const sk_rule_arrival *arrival)
+{
+    sk_rule_track *track = &visit->track;
+    if (!change_presence(visit, false, arrival->sample.value) || !fire_due(visit, arrival->after + 1)) return false;
+    if (!sk_rule_arrival_makes_event(visit->rule, track, arrival)) return true;
+    if (!announce(visit, arrival->sample.time, arrival->sample.value)) return false;
+    track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+    if (arrival->is_late && (track->flags & SK_TRACK_FIRING)) track->flags |= SK_TRACK_RAISED_LATE;
+    return true;
+}
+
+// From the series as it is now, since the rule's own effects may have written to it.
+static void plan(series_visit *visit, bool dequeued)
+{
+    sk_rule_track *track = &visit->track, stored;
+    sk_rule_step *step = visit->step;
+    uint64_t work = 0;
+    (void)sk_rule_track_get(step->run->keyspace, visit->rule->id, visit->key, &stored);
+    track->depth = stored.depth;
+    track->flags |= stored.flags & SK_TRACK_GONE;
+    track->silent_at = stored.silent_at;
+    memcpy(track->claims, stored.claims, sizeof track->claims);
+    track->queued = stored.queued - (dequeued && stored.queued);
+    sk_series_store_release(&visit->store);
+    track->due = track->timer = 0;
+    if (visit_begin(visit, step, visit->key) && !(track->flags & SK_TRACK_GONE))
+        step->tally.counts[SK_RULE_INPUTS] += sk_rule_plan(&visit->view, true, &work);
+    step->run->keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+    sk_rule_track_put(&step->editor, visit->rule->id, visit->key, track);
+}
+
+// With an arrival, only as far as that.
+static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival *arrival)
+{
+    series_visit visit;
+    sk_rule_track *track = &visit.track;
+    bool exists = visit_begin(&visit, step, key), dequeued = arrival;
+    (void)sk_rule_track_get(step->run->keyspace, step->rule->id, key, track);
+    if (arrival && !track->queued) {
+        // Its series has been deleted, or hidden from the user.
+    } else if (exists && !(track->flags & SK_TRACK_GONE) && sk_rule_step_may_read(step, key)) {
+        if (arrival) dequeued = take_arrival(&visit, arrival);
+        else advance(&visit);
+        plan(&visit, dequeued);
+    } else if (!(track->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT)) ||
+               emit(&visit, (sk_rule_event){.kind = "dropped", .time = step->now_ms, .value = NAN})) {
+        // One that the user may not read is looked at again with its next sample.
+        sk_rule_track hidden = {.next = sk_rule_first_end(step->rule, step->now_ms), .seen = step->now_ms};
+        memcpy(hidden.claims, track->claims, sizeof hidden.claims);
+        hidden.pending = hidden.due = SK_RULE_NEVER;
+        bool is_hidden = exists && !(track->flags & SK_TRACK_GONE);
+        sk_rule_track_put(&step->editor, step->rule->id, key, is_hidden ? &hidden : NULL);
+    }
+    if (dequeued) sk_rule_arrival_remove_first(&step->editor, step->rule->id);
+    sk_series_store_release(&visit.store);
+}
+
+// ---- All series ----
+
+typedef struct series_walk {
+    sk_slice conditions[SK_MATCHERS_MAX];
+    sk_filter filter;
+    sk_series_store store;
+    sk_series_search search;
+} series_walk;
+
+static void walk_begin(series_walk *walk, const sk_rule_step *step, const sk_slice *after)
+{
+    sk_rule_filter(step->rule, walk->conditions, &walk->filter);
+    walk->store = sk_series_store_of(step->run->keyspace);
+    sk_series_store_hold(&walk->store);
+    sk_series_search_begin(&walk->search, &walk->store, &walk->filter, after);
+}
+
+static bool walk_next(series_walk *walk, const sk_rule_step *step)
+{
+    bool found = sk_series_search_next(&walk->search);
+    step->run->keyspace->machine.work += walk->search.work;
+    walk->search.work = 0;
+    if (found && walk->search.matches && step->rule->keys.size)
+        walk->search.matches = sk_rule_selects(step->rule, walk->search.key, walk->search.series.labels);
+    return found;
+}
+
+// Gives a track to each series that was there before the rule.
+static void scan(sk_rule_step *step, const sk_value *position)
+{
+    series_walk walk;
+    const sk_series_search *search = &walk.search;
+    uint64_t id = step->rule->id;
+    bool more;
+    walk_begin(&walk, step, position->meta ? &position->bytes : NULL);
+    while ((more = walk_next(&walk, step))) {
+        sk_rule_track track;
+        if (search->matches && !sk_rule_track_get(step->run->keyspace, id, search->key, &track)) {
+            track = sk_rule_track_fresh(search->series.filled ? search->series.newest.time : 0);
+            sk_rule_claim(&step->editor, step->rule, search->series.labels, false, &track);
+            sk_rule_track_put(&step->editor, id, search->key, &track);
+        }
+        if (!sk_rule_step_goes_on(step)) break;
+    }
+    if (more) sk_rule_row_put(&step->editor, SK_RULE_ROW(SCAN, .id = id), search->key, 1);
+    else sk_rule_row_remove(&step->editor, SK_RULE_ROW(SCAN, .id = id));
+    sk_series_store_release(&walk.store);
+}
+
+void sk_rule_windows_step(sk_rule_step *step)
+{
+    const sk_keyspace *keyspace = step->run->keyspace;
+    sk_value position;
+    sk_buffer key = {0};
+    if (sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = step->rule->id), &position)) scan(step, &position);
+    while (sk_rule_step_goes_on(step)) {
+        sk_slice first;
+        sk_rule_arrival arrival;
+        bool queued = sk_rule_arrival_first(keyspace, step->rule->id, &first, &arrival);
+        if (!queued && sk_rule_agenda_first(keyspace, step->rule->id, &first) > step->now_ms &&
+            sk_rule_timer_first(keyspace, step->rule->id, &first) > step->run->setup->context.clock_ms)
+            break;
+        sk_buffer_clear(&key);
+        sk_buffer_append_slice(&key, first);
+        visit_series(step, sk_buffer_slice(&key), queued ? &arrival : NULL);
+    }
+    sk_buffer_deinit(&key);
+}
+
+// The windows from the one that holds `from` to the one that holds `to`, whether they are closed or not.
+void sk_rule_windows_try(sk_rule_step *step, uint64_t from, uint64_t to)
+{
+    series_walk walk;
+    uint64_t last = sk_rule_first_end(step->rule, to);
+    walk_begin(&walk, step, NULL);
+    while (sk_rule_step_goes_on(step) && walk_next(&walk, step)) {
+        if (!walk.search.matches || !sk_rule_step_may_read(step, walk.search.key)) continue;
+        series_visit visit;
+        bool exists = visit_begin(&visit, step, walk.search.key);
+        visit.track = (sk_rule_track){.next = sk_rule_first_end(step->rule, from)};
+        while (exists && sk_rule_step_goes_on(step)) {
+            uint64_t end = sk_rule_pending(&visit.view, visit.track.next);
+            if (end > last) break;
+            bool is_to_come = end > step->now_ms && sk_rule_window(step->rule, end).from > visit.series.newest.time;
+            if (is_to_come || !fire(&visit, end)) break;
+            visit.track.next = end + sk_rule_every(step->rule);
+        }
+        sk_series_store_release(&visit.store);
+    }
+    sk_series_store_release(&walk.store);
+}
