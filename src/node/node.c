@@ -11,7 +11,7 @@
 #include "node/members/wall.h"
 #include "node/command/report.h"
 #include "node/command/config.h"
-#include "node/command/signed_heads.h"
+#include "site/ledger/node/signed_heads.h"
 #include "node/command/trouble.h"
 #include "node/commit/locked.h"
 #include "node/members/handshake.h"

@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "cli/uplink/formats.h"
-#include "redis/uplink/source.h"
+#include "site/uplinks/state/source.h"
 #include "test/support/driver.h"
 #include "test/support/fuzz.h"
 

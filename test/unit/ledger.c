@@ -9,7 +9,7 @@
 
 #include "base/words.h"
 #include "redis/keyspace/eviction.h"
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 #include "sim/base/stub_signer.h"
 #include "test/support/driver.h"
 #include "tlog/policy.h"

@@ -1,8 +1,8 @@
-// Uplinks: the commands on three nodes, and U1 of redis/uplink/table.h under random commands.
+// Uplinks: the commands on three nodes, and U1 of site/uplinks/state/table.h under random commands.
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "redis/uplink/table.h"
+#include "site/uplinks/state/table.h"
 #include "test/support/driver.h"
 #include "test/support/talk.h"
 

@@ -7,7 +7,7 @@
 #include "base/version.h"
 #include "node/command/memory_use.h"
 #include "node/command/trouble.h"
-#include "node/command/uplinks.h"
+#include "site/uplinks/node/status.h"
 #include "node/env/audit.h"
 #include "node/members/wall.h"
 #include "site/broker/node/status.h"

@@ -9,9 +9,9 @@
 #include "base/alloc.h"
 #include "base/error.h"
 #include "base/words.h"
-#include "node/command/signed_heads.h"
+#include "site/ledger/node/signed_heads.h"
 #include "node/members/wall.h"
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 #include "resp/number.h"
 #include "tlog/checkpoint.h"
 

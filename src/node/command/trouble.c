@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include "site/broker/node/link_status.h"
 #include "node/command/memory_use.h"
-#include "node/command/uplinks.h"
+#include "site/uplinks/node/status.h"
 #include "node/engine/durability.h"
 #include "node/engine/snapshot_job.h"
 #include "node/engine/transfer.h"

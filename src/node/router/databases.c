@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/words.h"
 #include "node/members/level.h"
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 #include "resp/number.h"
 
 static const sk_ns make_pause = 200 * SK_MS;

@@ -1,6 +1,6 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/using/locks.md says what they promise.
 #include "redis/arguments.h"
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 #include "redis/keyspace/lock.h"
 #include "resp/number.h"
 #include "redis/table.h"

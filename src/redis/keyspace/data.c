@@ -10,7 +10,7 @@
 #include "site/rules/state/watch.h"
 #include "site/series/state/events.h"
 #include "site/series/state/record.h"
-#include "redis/uplink/watch.h"
+#include "site/uplinks/state/watch.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
 enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };

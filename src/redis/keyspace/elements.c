@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "data/mergeable.h"
 #include "redis/keyspace/hash.h"
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
 #include "resp/number.h"

@@ -4,7 +4,7 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 #include "redis/keyspace/lock.h"
 #include "redis/pack.h"
 

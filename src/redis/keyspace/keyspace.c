@@ -11,7 +11,7 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/image.h"
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 #include "redis/keyspace/long_run.h"
 #include "redis/keyspace/once.h"
 #include "redis/keyspace/recent.h"
@@ -23,7 +23,7 @@
 #include "site/series/state/write.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
-#include "redis/uplink/table.h"
+#include "site/uplinks/state/table.h"
 
 // Expired entries removed by one ordered command, and by one advance, which has nothing else to do.
 enum { EXPIRED_PER_APPLY = 32, EXPIRED_PER_ADVANCE = 1024 };

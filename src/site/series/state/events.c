@@ -3,7 +3,7 @@
 #include "redis/keyspace/data.h"
 #include "site/rules/state/watch.h"
 #include "site/series/state/record.h"
-#include "redis/uplink/series.h"
+#include "site/uplinks/state/series.h"
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
 {

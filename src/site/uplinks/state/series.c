@@ -10,13 +10,13 @@
 // read, and the digests.
 // A sample that lands in a span after NEXT has read there changes the version and widens `touched`; ACK then makes
 // that part wait again. `depth` is the sum of the rows' counts. They count an overwritten sample twice until the row ends.
-#include "redis/uplink/series.h"
+#include "site/uplinks/state/series.h"
 
 #include "base/hash.h"
 #include "redis/arguments.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
-#include "redis/uplink/source.h"
+#include "site/uplinks/state/source.h"
 #include "wire/codec.h"
 
 enum { BY_KEY = 'k', BY_AGE = 'q', BY_NUMBER = 'r' };

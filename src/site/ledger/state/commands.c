@@ -1,5 +1,5 @@
 // LEDGER.*, but for the commands that need a node's keys (node/command/ledger.c). An absent key is an empty ledger.
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 
 #include <inttypes.h>
 #include "base/level.h"

@@ -1,9 +1,9 @@
 // What the key space tells its uplinks, so that no unsent record goes without being counted (U1 in table.h). All of it
 // is skipped in a space that has none.
-#ifndef SK_REDIS_UPLINK_WATCH_H
-#define SK_REDIS_UPLINK_WATCH_H
+#ifndef SK_SITE_UPLINKS_STATE_WATCH_H
+#define SK_SITE_UPLINKS_STATE_WATCH_H
 
-#include "redis/uplink/table.h"
+#include "site/uplinks/state/table.h"
 
 // ---- Whole keys; from data.c ----
 

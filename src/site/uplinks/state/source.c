@@ -1,4 +1,4 @@
-#include "redis/uplink/source.h"
+#include "site/uplinks/state/source.h"
 
 #include <inttypes.h>
 

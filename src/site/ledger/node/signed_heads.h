@@ -4,8 +4,8 @@
 //
 // Invariant: no signature leaves before the file has that tree or a larger one that extends it. Heads are never forgotten,
 // not even those of dropped spaces: the list of spaces is another node's word too.
-#ifndef SK_NODE_COMMAND_SIGNED_HEADS_H
-#define SK_NODE_COMMAND_SIGNED_HEADS_H
+#ifndef SK_SITE_LEDGER_NODE_SIGNED_HEADS_H
+#define SK_SITE_LEDGER_NODE_SIGNED_HEADS_H
 
 #include "node/client/future.h"
 #include "store/replace.h"

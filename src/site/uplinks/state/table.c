@@ -1,4 +1,4 @@
-#include "redis/uplink/table.h"
+#include "site/uplinks/state/table.h"
 
 #include "base/assert.h"
 #include "redis/notice.h"

@@ -1,10 +1,10 @@
-#include "node/command/uplinks.h"
+#include "site/uplinks/node/status.h"
 
 #include <inttypes.h>
 
 #include "node/members/wall.h"
 #include "node/observe/metric.h"
-#include "redis/uplink/source.h"
+#include "site/uplinks/state/source.h"
 
 enum { STALLED_MS = 60000 };
 

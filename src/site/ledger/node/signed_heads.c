@@ -1,4 +1,4 @@
-#include "node/command/signed_heads.h"
+#include "site/ledger/node/signed_heads.h"
 
 #include "base/alloc.h"
 #include "base/assert.h"

@@ -1,4 +1,4 @@
-#include "redis/keyspace/ledger.h"
+#include "site/ledger/state/ledger.h"
 
 #include "base/assert.h"
 #include "redis/keyspace/list.h"

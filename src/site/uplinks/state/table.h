@@ -8,8 +8,8 @@
 //   U2  A cursor is good for one ACK. It begins with `serial`, which changes whenever a cursor that was given out could
 //       pass over a record that its holder has not seen.
 //   U3  Within one `epoch`, a record's id is never used again.
-#ifndef SK_REDIS_UPLINK_TABLE_H
-#define SK_REDIS_UPLINK_TABLE_H
+#ifndef SK_SITE_UPLINKS_STATE_TABLE_H
+#define SK_SITE_UPLINKS_STATE_TABLE_H
 
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/stream.h"

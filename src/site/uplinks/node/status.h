@@ -1,6 +1,6 @@
 // The uplinks of all spaces of which this node has a copy, for INFO, metrics and troubles.
-#ifndef SK_NODE_COMMAND_UPLINKS_H
-#define SK_NODE_COMMAND_UPLINKS_H
+#ifndef SK_SITE_UPLINKS_NODE_STATUS_H
+#define SK_SITE_UPLINKS_NODE_STATUS_H
 
 #include "node/command/command.h"
 

@@ -1,8 +1,8 @@
 // What differs between an uplink of a stream and one of series.
-#ifndef SK_REDIS_UPLINK_SOURCE_H
-#define SK_REDIS_UPLINK_SOURCE_H
+#ifndef SK_SITE_UPLINKS_STATE_SOURCE_H
+#define SK_SITE_UPLINKS_STATE_SOURCE_H
 
-#include "redis/uplink/table.h"
+#include "site/uplinks/state/table.h"
 
 enum { SK_UPLINK_COUNT_MAX = 10000, SK_UPLINK_BATCH_BYTES = 1024 * 1024 }; // a single record may be larger
 

@@ -2,8 +2,8 @@
 // the digests.
 #include "base/hash.h"
 #include "redis/family/stream_call.h"
-#include "redis/uplink/source.h"
-#include "redis/uplink/watch.h"
+#include "site/uplinks/state/source.h"
+#include "site/uplinks/state/watch.h"
 
 static bool reads(const sk_uplink *uplink, sk_slice key)
 {

@@ -6,9 +6,9 @@
 #include "redis/keyspace/feed.h"
 #include "site/series/format/labels.h"
 #include "redis/table.h"
-#include "redis/uplink/series.h"
-#include "redis/uplink/source.h"
-#include "redis/uplink/watch.h"
+#include "site/uplinks/state/series.h"
+#include "site/uplinks/state/source.h"
+#include "site/uplinks/state/watch.h"
 
 enum { COUNT_DEFAULT = 500 };
 enum { REJECTED_KEPT = 1000, REJECTED_SIZE_MAX = 4096 }; // decide outcomes

@@ -1,7 +1,7 @@
-#include "redis/uplink/watch.h"
+#include "site/uplinks/state/watch.h"
 
 #include "base/alloc.h"
-#include "redis/uplink/source.h"
+#include "site/uplinks/state/source.h"
 
 static bool is_stream(const sk_value *value)
 {

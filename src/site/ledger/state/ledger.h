@@ -9,8 +9,8 @@
 //
 // Nothing but an append changes a ledger's key. sk_ledger_allows refuses other commands with a reason; data.c leaves the
 // key alone whoever asks.
-#ifndef SK_REDIS_KEYSPACE_LEDGER_H
-#define SK_REDIS_KEYSPACE_LEDGER_H
+#ifndef SK_SITE_LEDGER_STATE_LEDGER_H
+#define SK_SITE_LEDGER_STATE_LEDGER_H
 
 #include "redis/keyspace/collection.h"
 #include "tlog/merkle.h"
