@@ -20,7 +20,7 @@ static const struct row_text {
 } rows[] = {
 #include "redis/commands.def"
 // Data commands come first.
-#include "node/command/commands.def"
+#include "server/command/commands.def"
 };
 
 static bool has_rights(const struct row_text *row)

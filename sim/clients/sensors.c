@@ -4,7 +4,7 @@
 #include "base/alloc.h"
 #include "base/text.h"
 #include "mqtt/packet.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/invariants/conservation.h"
 #include "sim/world/computer.h"
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/host/packing.h"
 #include "sim/world/computer.h"
 

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 #include "base/alloc.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "wire/codec.h"
 
 // ---- The codec: its number, then sized bytes as they are and varint length and distance of a copy, in turn ----

@@ -1,7 +1,7 @@
 #include "sim/invariants/changes.h"
 
 #include <inttypes.h>
-#include "node/command/command.h"
+#include "server/command/command.h"
 
 // Does the space have exactly the members of the table (R19)?
 static bool follows_table(const sk_space *space, const sk_member_table *table)

@@ -5,7 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/invariants/cache.h"
 #include "sim/invariants/copies.h"
 #include "sim/invariants/merging.h"

@@ -5,7 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/text.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "node/members/wall.h"
 
 #define PLACE(name) (1u << SIM_PLACE_##name)

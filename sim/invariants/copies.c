@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 #include "base/alloc.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/world/computer.h"
 
 typedef struct reign {

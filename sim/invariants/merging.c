@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "base/alloc.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/invariants/changes.h"
 #include "sim/invariants/loss.h"
 #include "sim/invariants/synced.h"

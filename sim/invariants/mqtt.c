@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 #include "base/alloc.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/state/apply.h"
 #include "resp/number.h"

@@ -1,7 +1,7 @@
 #include "sim/invariants/scrub.h"
 
 #include <inttypes.h>
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "store/snapshot_format.h"
 #include "store/wal_format.h"
 

@@ -1,7 +1,7 @@
 #include "sim/invariants/tokens.h"
 
 #include <inttypes.h>
-#include "node/command/token.h"
+#include "server/command/token.h"
 #include "sim/invariants/merging.h"
 
 // A node that refills after a loss is sent settled writes without their dots. Every other node has those on disk.

@@ -1,7 +1,7 @@
 #include "sim/nemesis/lies.h"
 
 #include "base/hash.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "node/engine/byzantine.h"
 #include "sim/base/liar.h"
 

@@ -3,7 +3,7 @@
 #include "sim/nemesis/private.h"
 
 #include <inttypes.h>
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/host/process.h"
 #include "sim/invariants/conservation.h"
 

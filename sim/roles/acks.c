@@ -2,7 +2,7 @@
 //
 // A write may be confirmed and still be lost, if its copies fail together. But a node that knows of a new primary must
 // not confirm what that one lacks.
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "redis/keyspace/data.h"
 #include "sim/history/keys.h"
 #include "sim/roles/role.h"

@@ -3,7 +3,7 @@
 //   - One agent flushes a space under IFTOKEN. A transaction whose own token was good at its vote must not find it
 //     stale at its commit.
 //   - Two agents move elements by BLMOVE to a list that the transactions lock. They must not fill the log meanwhile.
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/roles/role.h"
 
 enum { FLUSHER = 0, MOVERS = 2, ENTRIES_A_REQUEST = 20 };

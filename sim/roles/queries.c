@@ -3,7 +3,7 @@
 // Every target must be accounted for: by its own answer to this very query, or by an error that names it. Once all is
 // healed, all must answer.
 #include <stdio.h>
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/roles/role.h"
 
 typedef struct querier {

@@ -3,7 +3,7 @@
 // No number may be handed out twice, nor one whose push was refused. In the end every acknowledged number must have
 // been handed out. One is excused for each pop that was unanswered when its node died, and each that a node counts as
 // lost. In runs of a primary space the keys are in that one, and nobody may stay blocked where its copy has gone.
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/history/keys.h"
 #include "sim/roles/role.h"
 

@@ -6,7 +6,7 @@
 //   2. On every replica, a closed bucket of the downsampled series is the sum of its source's samples.
 //   3. After healing, every mergeable replica has every acknowledged sample, unless the node that took it may have lost
 //      it with its disk.
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "site/series/state/slices.h"
 #include "site/series/format/text.h"
 #include "sim/invariants/merging.h"

@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "crypto/sha256.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/invariants/conservation.h"
 #include "sim/roles/role.h"
 

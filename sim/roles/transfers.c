@@ -7,7 +7,7 @@
 //   - Nothing comes between a WATCH and its transfer.
 //   - A transaction that nobody waits for any more gives up its place at its node.
 //   - In the end no node has a lock or a decision left.
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/roles/role.h"
 
 enum { ACCOUNTS = 6, DIGITS = 3, TRANSFERS_MAX = 999 };

@@ -4,7 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/clients/clients.h"
 #include "sim/clients/connection.h"
 #include "sim/host/circuits.h"

@@ -3,7 +3,7 @@
 #ifndef SIM_STUDY_SITE_H
 #define SIM_STUDY_SITE_H
 
-#include "node/node.h"
+#include "server/node.h"
 #include "sim/base/queue.h"
 #include "sim/disk/disk.h"
 

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 #include "base/alloc.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 
 static const double RADIO_W = 0.6, TURN_J = 0.0002, SYNC_J = 0.003;
 static const double PANEL_PEAK_W[SIM_SOLAR_NODES] = {3, 3, 1.2}, CHARGE_AT_NOON[SIM_SOLAR_NODES] = {1, 1, 0.6};

@@ -9,7 +9,7 @@
 #ifndef SIM_WORLD_WORLD_H
 #define SIM_WORLD_WORLD_H
 
-#include "node/node.h"
+#include "server/node.h"
 #include "sim/base/queue.h"
 #include "sim/base/sometimes.h"
 #include "sim/base/trace.h"

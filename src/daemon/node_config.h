@@ -3,7 +3,7 @@
 #define SK_DAEMON_NODE_CONFIG_H
 
 #include "daemon/settings.h"
-#include "node/node.h"
+#include "server/node.h"
 
 void sk_settings_node_config(const sk_settings *settings, sk_node_config *out);
 

@@ -23,8 +23,8 @@
 #include "host/disk.h"
 #include "node/backup/restore.h"
 #include "node/backup/salvage.h"
-#include "node/command/command.h"
-#include "node/node.h"
+#include "server/command/command.h"
+#include "server/node.h"
 #include "tls/pki.h"
 
 #define MARKER "restoring"

@@ -16,7 +16,7 @@
 #include "host/port_config.h"
 #include "host/security.h"
 #include "net/address.h"
-#include "node/node.h"
+#include "server/node.h"
 
 typedef struct sk_host sk_host;
 

@@ -20,7 +20,7 @@
 #include "host/listener.h"
 #include "host/lookup.h"
 #include "host/tunnel.h"
-#include "node/node.h"
+#include "server/node.h"
 
 typedef struct sk_host sk_host;
 typedef struct sk_peers sk_peers;

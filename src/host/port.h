@@ -8,7 +8,7 @@
 #include "host/listener.h"
 #include "host/port_config.h"
 #include "net/stream.h"
-#include "node/node.h"
+#include "server/node.h"
 
 typedef struct sk_host sk_host;
 

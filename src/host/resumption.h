@@ -13,7 +13,7 @@
 #include "base/bytes.h"
 #include "base/time.h"
 #include "tls/session.h"
-#include "node/node.h"
+#include "server/node.h"
 
 typedef struct sk_host sk_host;
 

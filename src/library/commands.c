@@ -13,7 +13,7 @@ static const struct named_command {
 #include "redis/commands.def"
 #undef COMMAND
 #define COMMAND(name, ...) {name, NULL},
-#include "node/command/commands.def"
+#include "server/command/commands.def"
 #undef COMMAND
 };
 _Static_assert(sizeof rows / sizeof *rows < SK_TRAITS_PLACES / 2, "the table stays sparse");

@@ -2,7 +2,7 @@
 //
 // Two kinds of function, two tables of the same row:
 //   data families   (src/redis/family/*.c)      run on a key space alone, inside apply or query
-//   node families   (src/node/command/*.c)      need the node: run at once where the client is
+//   node families   (src/server/command/*.c)      need the node: run at once where the client is
 #ifndef SK_REDIS_COMMAND_H
 #define SK_REDIS_COMMAND_H
 

@@ -1,4 +1,4 @@
-// Short words for the rows of commands, for the two tables alone (redis/table.c and node/command/table.c).
+// Short words for the rows of commands, for the two tables alone (redis/table.c and server/command/table.c).
 #ifndef SK_REDIS_ROW_H
 #define SK_REDIS_ROW_H
 

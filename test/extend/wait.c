@@ -1,7 +1,7 @@
 // A new kind of waiting. ZZAWAIT space ms: answers 1 as soon as this node knows the space, or 0 after the timeout.
 #include "base/alloc.h"
 #include "node/client/wait.h"
-#include "node/command/family.h"
+#include "server/command/family.h"
 #include "resp/number.h"
 
 typedef struct await {

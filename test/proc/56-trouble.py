@@ -1,6 +1,6 @@
 """O24: each trouble that people can mend is named by INFO, and `skein status` and the log say what to do; when it passes, so does what is said.
 
-The table of src/node/command/trouble.h is what is tested: a trouble that is added there needs its row here.
+The table of src/server/report/trouble.h is what is tested: a trouble that is added there needs its row here.
 """
 import os
 import random

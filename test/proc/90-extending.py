@@ -137,7 +137,7 @@ def main():
         add(copy, "src/protocol/zzflood/flood.c", "leaderless.c", "src/protocol/protocols.def", "PROTOCOL(zzflood)")
         add(copy, "src/redis/family/string.c", "command.c", "src/redis/commands.def",
             'COMMAND("zzbits", 2, READ | FAST, KEY(LOOK), "string", sk_run_zzbits, sk_merge_none, "0.1.0", "Counts bits")')
-        add(copy, "src/node/command/await.c", "wait.c", "src/node/command/commands.def",
+        add(copy, "src/server/command/await.c", "wait.c", "src/server/command/commands.def",
             'COMMAND("zzawait", 3, OPEN, NO_KEYS, "connection", sk_node_run_zzawait, "0.1.0", "Waits for a space")')
         copy.compile_touched()
         use_in_daemon(copy)

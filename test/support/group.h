@@ -5,7 +5,7 @@
 #ifndef SK_TEST_SUPPORT_GROUP_H
 #define SK_TEST_SUPPORT_GROUP_H
 
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "test/support/one_node.h"
 
 enum { GROUP_MAX = 5 };

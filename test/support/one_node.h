@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 #include "node/client/client.h"
-#include "node/node.h"
+#include "server/node.h"
 #include "sim/disk/disk.h"
 
 typedef struct connection {

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/study/site.h"
 #include "sim/study/warnings.h"
 

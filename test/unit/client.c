@@ -8,7 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "base/prng.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "test/support/driver.h"
 #include "test/support/one_node.h"
 

@@ -1,6 +1,6 @@
 // The dialect of test/extend, which the node's sources know nothing of, beside RESP on one node.
 #include "test/extend/dialect.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "test/support/one_node.h"
 
 static void open_with(world *w, tally *room, connection *to, size_t clients_memory_max)

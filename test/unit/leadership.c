@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "sim/study/solar.h"
 
 static const char *text_of_replies(sim_gateway *gateway)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
-#include "node/command/family.h"
+#include "server/command/family.h"
 #include "test/support/one_node.h"
 
 #define EXPECT(line, reply)  assert_string_equal(ask(&w, &c, line), reply)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <cmocka.h>
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "test/support/one_node.h"
 
 // Turns only when the node or the disk wants one.

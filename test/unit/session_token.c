@@ -1,6 +1,6 @@
 // SESSION TOKEN and USE: on one node; the text of tokens, whole and damaged.
-#include "node/command/token.h"
-#include "node/command/command.h"
+#include "server/command/token.h"
+#include "server/command/command.h"
 #include "redis/command.h"
 #include "test/support/one_node.h"
 

@@ -1,5 +1,5 @@
 // A space on one node: its clock, and what its snapshots and its log give back after a restart.
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "test/support/one_node.h"
 
 typedef struct space_world {

@@ -7,7 +7,7 @@
 #include "node/catalogue/catalogue.h"
 #include "node/catalogue/internal_reply.h"
 #include "node/space/controls.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "redis/command.h"
 #include "test/support/one_node.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "node/client/wait.h"
-#include "node/command/command.h"
+#include "server/command/command.h"
 #include "test/support/one_node.h"
 
 typedef struct toy {

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from tools.manual.source import TEXT, TableError, read, table, unquote
 
-DATA_TABLE, NODE_TABLE = "src/redis/commands.def", "src/node/command/commands.def"
+DATA_TABLE, NODE_TABLE = "src/redis/commands.def", "src/server/command/commands.def"
 SYNTAX = "tools/manual/syntax.txt"
 DIFFERENCES, SPACES = "differences.md", "../using/spaces.md#what-works-where"
 ROW = re.compile(rf'^COMMAND\("([\w|.-]+)",\s+(-?\d+),\s+([^,]+),\s+([^"]+),\s+"([\w-]+)",([^"]+)"[\d.]+",\s+({TEXT})\)$', re.M)

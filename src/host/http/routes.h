@@ -4,7 +4,7 @@
 #define SK_HOST_HTTP_ROUTES_H
 
 #include "host/http/series/job.h"
-#include "node/node.h"
+#include "server/node.h"
 
 typedef struct sk_http_route {
     sk_http_response response; // with a command: its reply is the body; if endless, it is repeated as events

@@ -2,7 +2,7 @@
 #ifndef SK_SITE_BROKER_NODE_LINK_STATUS_H
 #define SK_SITE_BROKER_NODE_LINK_STATUS_H
 
-#include "node/command/command.h"
+#include "server/command/command.h"
 
 void sk_links_append_metrics(sk_node *node, sk_buffer *out);
 bool sk_links_are_failing(sk_node *node);

@@ -1,4 +1,4 @@
-// LEDGER.*, but for the commands that need a node's keys (node/command/ledger.c). An absent key is an empty ledger.
+// LEDGER.*, but for the commands that need a node's keys (server/command/ledger.c). An absent key is an empty ledger.
 #include "site/ledger/state/ledger.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #ifndef SK_SITE_UPLINKS_NODE_STATUS_H
 #define SK_SITE_UPLINKS_NODE_STATUS_H
 
-#include "node/command/command.h"
+#include "server/command/command.h"
 
 void sk_uplinks_append_info(sk_node *node, sk_buffer *out);
 void sk_uplinks_append_metrics(sk_node *node, sk_buffer *out);

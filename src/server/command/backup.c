@@ -1,0 +1,145 @@
+// BACKUP: hands a backup to a client, piece by piece (backup/export.h).
+#include "server/command/family.h"
+
+#include "node/catalogue/catalogue_machine.h"
+#include "redis/commit/decisions.h"
+#include "resp/number.h"
+
+static const sk_ns reader_patience = 60 * SK_S;
+
+static sk_space *named_space(sk_node_call *call)
+{
+    const sk_spaces *spaces = &call->node->spaces;
+    for (size_t i = 0; i < spaces->count; i++) {
+        if (!spaces->list[i]->closing && sk_slice_equal(call->argv[2], sk_slice_text(spaces->list[i]->name)))
+            return spaces->list[i];
+    }
+    sk_reply_error(&call->reply, "ERR no such space");
+    return NULL;
+}
+
+static bool refuses_as_witness(sk_node_call *call)
+{
+    if (!call->node->env.identity.witness) return false;
+    sk_reply_error(&call->reply, "ERR a witness has no data: ask another node");
+    return true;
+}
+
+static bool lacks_copy(sk_node_call *call, const sk_space *space)
+{
+    if (!space->status.remote && !sk_facts_of_space(call->node, space->index, false).outsider) return false;
+    sk_reply_errorf(&call->reply, "ERR this node has no copy of space '%s': ask a node that has one, or use --without",
+                    space->name);
+    return true;
+}
+
+void sk_node_run_backup_sync(sk_node_call *call)
+{
+    if (refuses_as_witness(call)) return;
+    sk_space *space = named_space(call);
+    const sk_slice read = sk_slice_text("DBSIZE");
+    if (!space || lacks_copy(call, space)) return;
+    if (space->protocol->mergeable) sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
+    else if (space->protocol->kind == SK_KIND_CACHE) sk_reply_integer(&call->reply, 0); // its image is empty
+    else sk_call_read(call, space, 1, &read);
+}
+
+// In a cluster that has never committed across spaces, a backup writes nothing.
+void sk_node_run_backup_hold(sk_node_call *call)
+{
+    sk_space *system = call->node->spaces.list[SK_SPACE_SYSTEM];
+    int64_t lease_ms;
+    if (!sk_number_parse(call->argv[2], &lease_ms) || lease_ms < 0 || lease_ms > SK_STEP_LEASE_MS_MAX) {
+        sk_reply_error(&call->reply, SK_ERR_NOT_INTEGER);
+    } else if (!sk_decisions_changes(sk_catalogue_machine_keyspace(system->machine))) {
+        sk_reply_integer(&call->reply, 0);
+    } else {
+        sk_buffer step = {0};
+        sk_commit_step_write(&step, &(sk_commit_step){.kind = SK_STEP_HOLD, .lease_ms = (uint64_t)lease_ms});
+        call->deferred = true;
+        sk_engine_submit_encoded(sk_engine_of(system), call->client, call->slot, 2, sk_buffer_slice(&step));
+        sk_buffer_deinit(&step);
+    }
+}
+
+static bool has_opened_all(const sk_spaces *spaces)
+{
+    const sk_catalogue *known = &spaces->cache.known;
+    for (size_t i = 0; i < known->count; i++) {
+        if (sk_space_record_is_open(&known->records[i]) && !sk_spaces_find(spaces, known->records[i].id)) return false;
+    }
+    return !sk_catalogue_cache_lost(&spaces->cache);
+}
+
+static bool is_loaded(const sk_space *space)
+{
+    if (sk_space_is_loading(space) || space->status.recovering) return false;
+    if (space->status.leader) return true;
+    if (space->protocol->byzantine && !space->applied) return false; // it has never run here
+    return space->applied >= space->recovered;
+}
+
+// A backup must not leave out a chosen space, or a part of one. The state of the others does not matter.
+static bool lacks_data(sk_node_call *call, sk_backup_choice choice)
+{
+    const sk_spaces *spaces = &call->node->spaces;
+    if (!has_opened_all(spaces)) {
+        sk_reply_error(&call->reply, "LOADING this node has not loaded all data yet: ask another, or try again");
+        return true;
+    }
+    for (size_t i = 0; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        if (space->closing || !sk_backup_includes(choice, sk_slice_text(space->name))) continue;
+        if (lacks_copy(call, space)) return true;
+        if (is_loaded(space)) continue;
+        sk_reply_errorf(&call->reply, "LOADING this node has not loaded space '%s' yet: ask another, or try again%s",
+                        space->name,
+                        space->status.leader ? ""
+                                             : ". After a start that needs a majority. Without one, stop the node, "
+                                               "copy its directory, and use skein recover");
+        return true;
+    }
+    return false;
+}
+
+static void reply_piece(sk_node_call *call, const sk_buffer *piece, bool more)
+{
+    call->node->backup.client = call->client->id;
+    call->node->backup.expires = call->node->env.now + reader_patience;
+    sk_reply_array(&call->reply, 2);
+    sk_reply_bulk(&call->reply, sk_buffer_slice(piece));
+    sk_reply_integer(&call->reply, more);
+}
+
+void sk_node_run_backup_begin(sk_node_call *call)
+{
+    sk_node *node = call->node;
+    sk_backup_choice choice = {0};
+    if (refuses_as_witness(call)) return;
+    if (call->argc == 3) choice.only = call->argv[2];
+    if (call->argc == 4) choice.without = call->argv[3];
+    if (call->argc > 4 || (call->argc == 4 && !sk_slice_equal_nocase(call->argv[2], "without"))) {
+        sk_reply_error(&call->reply, SK_ERR_SYNTAX);
+    } else if (!lacks_data(call, choice) && (call->argc != 3 || named_space(call))) {
+        sk_buffer piece = {0};
+        sk_export_begin(&node->backup, &node->spaces, choice, &piece);
+        reply_piece(call, &piece, true);
+        sk_buffer_deinit(&piece);
+    }
+}
+
+void sk_node_run_backup_next(sk_node_call *call)
+{
+    sk_export *backup = &call->node->backup;
+    if (!backup->spaces || backup->client != call->client->id) {
+        sk_reply_error(&call->reply,
+                       "ERR this connection has no backup: another has begun, or it was idle for a minute");
+        return;
+    }
+    sk_buffer piece = {0};
+    int result = sk_export_next(backup, &piece);
+    if (result < 0) sk_reply_error(&call->reply, "TRYAGAIN a space was dropped during the backup");
+    else reply_piece(call, &piece, result);
+    if (result <= 0) sk_export_end(backup);
+    sk_buffer_deinit(&piece);
+}

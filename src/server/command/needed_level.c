@@ -1,0 +1,44 @@
+#include "server/command/needed_level.h"
+
+#include "base/level.h"
+#include "server/command/family.h"
+#include "site/broker/state/link_options.h"
+#include "site/rules/state/definition.h"
+#include "site/series/state/payload.h"
+
+// Old programs would not know the new space's protocol.
+static bool creates_newer_space(const sk_command *row, const sk_request *request)
+{
+    for (size_t i = 3; row->name[0] == 's' && !strcmp(row->name, "space|create") && i + 1 < request->argc; i++) {
+        const sk_protocol *protocol = sk_protocol_named(request->argv[i + 1]);
+        if (protocol && protocol->level >= SK_LEVEL_3 && sk_slice_equal_nocase(request->argv[i], "protocol"))
+            return true;
+    }
+    return false;
+}
+
+static bool needs_level_3(const sk_command *row, const sk_request *request)
+{
+    bool writes_series = !(row->flags & (SK_COMMAND_READ | SK_COMMAND_NODE)) && sk_request_uses_series(request);
+    return (row->flags & SK_COMMAND_LEVEL_3) || writes_series || sk_request_sets_policy(row, request) ||
+           sk_request_places_service(row, request) || creates_newer_space(row, request);
+}
+
+// New commands have the flag. New words of older commands are recognised here, and refused where they are applied.
+static bool needs_level_4(const sk_command *row, const sk_request *request)
+{
+    if (row->flags & SK_COMMAND_LEVEL_4) return true;
+    if (!strcmp(row->name, "rule|create"))
+        return sk_rule_needs_level_4(&(sk_request){row, request->argc, request->argv});
+    if (!strcmp(row->name, "mqtt|link")) return sk_link_needs_level_4(request->argc, request->argv);
+    return false;
+}
+
+unsigned sk_needed_level(const sk_node *node, const sk_request *request, bool once)
+{
+    const sk_command *row = request->command;
+    if (row && (row->flags & SK_COMMAND_NODE)) row = sk_row_of_request(node->commands, request->argc, request->argv);
+    if (!row) return SK_LEVEL_FIRST;
+    if (needs_level_4(row, request)) return SK_LEVEL_4;
+    return once || needs_level_3(row, request) ? SK_LEVEL_3 : SK_LEVEL_FIRST;
+}

@@ -1,0 +1,228 @@
+#include "server/report/trouble.h"
+
+#include <stdio.h>
+#include "site/broker/node/link_status.h"
+#include "server/report/memory_use.h"
+#include "site/uplinks/node/status.h"
+#include "node/engine/durability.h"
+#include "node/engine/snapshot_job.h"
+#include "node/engine/transfer.h"
+#include "node/env/audit_sink.h"
+#include "node/members/wall.h"
+#include "protocol/mining.h"
+
+static const sk_ns look_pause = 1 * SK_S, disk_patience = 2 * SK_S, descriptors_shown = 60 * SK_S;
+static const sk_ns start_patience = 5 * SK_S; // for nodes that start together
+
+static const struct {
+    const char *name, *text;
+} table[] = {
+#define X(name, text) {#name, text},
+    SK_TROUBLES(X)
+#undef X
+};
+
+static bool disk_hangs(const sk_node *node)
+{
+    return sk_wal_busy(node->engines.wal) && node->env.now >= node->troubles.disk_since + disk_patience;
+}
+
+static bool any_space(const sk_node *node, bool (*is)(const sk_space *space))
+{
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        if (!node->spaces.list[i]->closing && is(node->spaces.list[i])) return true;
+    }
+    return false;
+}
+
+static bool is_recovering(const sk_space *space)
+{
+    return space->status.recovering;
+}
+
+static bool is_disputed(const sk_space *space)
+{
+    sk_mining_facts facts;
+    if (!space->protocol->mining) return false;
+    space->protocol->mining->facts(space->replica, &facts);
+    return facts.disputed_by != 0;
+}
+
+static bool lacks_snapshot(const sk_space *space)
+{
+    return sk_snapshot_job_is_failing(sk_engine_of(space)) || sk_transfer_is_failing(sk_engine_of(space));
+}
+
+bool sk_troubles_snapshot_fails(const sk_node *node)
+{
+    return any_space(node, lacks_snapshot);
+}
+
+static bool keeps_log(const sk_space *space)
+{
+    return sk_engine_keeps_log(sk_engine_of(space));
+}
+
+// No snapshot can cover entries that are not applied, and segments are only freed in order. The log gets this far
+// only if the entries cannot be copied forward (engine/relog.h).
+static bool pins_log(const sk_space *space)
+{
+    const sk_engine *engine = sk_engine_of(space);
+    bool unavailable = !space->status.leader || space->status.why;
+    return unavailable && space->applied <= engine->snapshot.position && sk_wal_is_far_over(engine->all->wal) &&
+           sk_wal_pressed(engine->all->wal, space->id);
+}
+
+static bool is_full(const sk_space *space)
+{
+    uint64_t most = sk_memory_limit_of(space);
+    return most && space->kind->facts(space->machine).bytes >= most - most / 32;
+}
+
+static bool has_absent_voter(const sk_space *space)
+{
+    for (size_t i = 0; sk_space_leads(space) && i < space->members->peer_count; i++) {
+        sk_peer_status peer = space->protocol->peer_status(space->replica, space->members->peers[i].id);
+        if (peer.absent && !peer.remote) return true;
+    }
+    return false;
+}
+
+static bool reaches_majority(const sk_node *node)
+{
+    return sk_members_reach_majority(&node->members);
+}
+
+// This directory still has its seat, so no new founding can begin, and too few others have theirs for an election.
+static bool majority_replaced(const sk_node *node)
+{
+    const sk_space *system = node->spaces.list[SK_SPACE_SYSTEM];
+    size_t original = sk_member_is_voting(node->members.self);
+    for (size_t i = 0; i < node->members.peer_count; i++) {
+        const sk_peer *peer = &node->members.peers[i];
+        if (!peer->votes) continue;
+        original += !peer->linked || system->protocol->peer_status(system->replica, peer->id).seat == peer->mark;
+    }
+    return system->status.founding && system->status.seated && !system->status.leader &&
+           original < sk_members_majority(&node->members);
+}
+
+static bool clocks_differ(sk_node *node)
+{
+    sk_wall wall = sk_wall_look(&node->members);
+    return wall.sure_ms && wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
+}
+
+static bool certificate_expiring(sk_node *node)
+{
+    sk_tls_facts tls = sk_node_host_tls(node->env.host);
+    if (!tls.on) return false;
+    int64_t soon = (int64_t)(sk_wall_look(&node->members).now_ms / 1000) + 30 * 86400;
+    return tls.certificate_expires < soon || tls.authority_expires < soon;
+}
+
+static bool is_there(sk_node *node, enum sk_trouble trouble)
+{
+    sk_wal_stats log = sk_wal_stats_of(node->engines.wal);
+    switch (trouble) {
+    case SK_TROUBLE_disk_full: return log.full;
+    case SK_TROUBLE_disk_failing: return sk_wal_is_failing(node->engines.wal) && !log.full && !log.no_descriptors;
+    case SK_TROUBLE_disk_hanging: return disk_hangs(node);
+    case SK_TROUBLE_at_risk: return sk_health_own(&node->health)->risk.cause != SK_RISK_NONE;
+    case SK_TROUBLE_snapshot_failing: return sk_troubles_snapshot_fails(node);
+    case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
+    case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ || any_space(node, is_disputed);
+    case SK_TROUBLE_refilling:
+        return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
+    case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;
+    case SK_TROUBLE_majority_replaced: return majority_replaced(node);
+    case SK_TROUBLE_voter_absent: return any_space(node, has_absent_voter);
+    case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).own_wrong;
+    case SK_TROUBLE_clocks_differ: return clocks_differ(node);
+    case SK_TROUBLE_certificate_expiring: return certificate_expiring(node);
+    case SK_TROUBLE_certificate_refused: return sk_node_host_tls(node->env.host).reload_failed;
+    case SK_TROUBLE_clients_memory:
+        return node->clients.memory >= node->env.config.clients_memory_max - node->env.config.clients_memory_max / 8;
+    case SK_TROUBLE_clients_max: return node->clients.count >= node->env.config.clients_max;
+    case SK_TROUBLE_no_descriptors:
+        return log.no_descriptors ||
+               (node->troubles.descriptors_at && node->env.now < node->troubles.descriptors_at + descriptors_shown);
+    case SK_TROUBLE_log_unread: return node->env.sink->losing;
+    case SK_TROUBLE_audit_failing: return node->env.config.audit && node->env.config.audit->failing;
+    case SK_TROUBLE_space_full: return any_space(node, is_full);
+    case SK_TROUBLE_mqtt_dropping: return node->env.now < node->broker.dropping_until;
+    case SK_TROUBLE_link_failing: return sk_links_are_failing(node);
+    case SK_TROUBLE_link_zoneless: return sk_links_lack_zone(node);
+    case SK_TROUBLE_link_hidden: return sk_links_are_hidden(node);
+    case SK_TROUBLE_rule_failing: return sk_rules_are_failing(&node->rules);
+    case SK_TROUBLE_uplink_stalled: return sk_uplinks_are_stalled(node);
+    case SK_TROUBLE_uplink_losing: return sk_uplinks_are_losing(node);
+    case SK_TROUBLE_log_pinned: return any_space(node, pins_log);
+    case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
+    case SK_TROUBLE_COUNT: break;
+    }
+    return false;
+}
+
+void sk_troubles_look(sk_node *node)
+{
+    sk_troubles *troubles = &node->troubles;
+    for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
+        uint64_t bit = 1ull << i;
+        bool there = is_there(node, (enum sk_trouble)i), was = troubles->now & bit;
+        if (there == was) continue;
+        troubles->now ^= bit;
+        if (there) sk_log(node->env.sink, SK_LOG_WARN, "msg=\"trouble: %s\" trouble=%s", table[i].text, table[i].name);
+        else sk_log(node->env.sink, SK_LOG_INFO, "msg=\"trouble is over\" trouble=%s", table[i].name);
+    }
+    sk_vitals *own = sk_health_own(&node->health);
+    // A log that found no room for its next segment goes on in the current one, and stays `full` until that ends.
+    const sk_wal *wal = node->engines.wal;
+    bool stopped = sk_wal_is_resting(wal) || sk_wal_is_failing(wal) || (own->disk_fails && sk_wal_busy(wal));
+    bool fails = (troubles->now & (1ull << SK_TROUBLE_disk_failing | 1ull << SK_TROUBLE_disk_hanging)) ||
+                 ((troubles->now & 1ull << SK_TROUBLE_disk_full) && stopped);
+    node->health.news |= fails != own->disk_fails;
+    own->disk_fails = fails;
+}
+
+void sk_troubles_turn(sk_node *node)
+{
+    sk_troubles *troubles = &node->troubles;
+    uint64_t durable = sk_wal_durable(node->engines.wal);
+    if (!sk_wal_busy(node->engines.wal) || durable != troubles->disk_durable) {
+        troubles->disk_durable = durable;
+        troubles->disk_since = node->env.now;
+        if (troubles->now & 1ull << SK_TROUBLE_disk_hanging) troubles->look_at = 0; // there may be no later turn
+    }
+    if (node->env.now < troubles->look_at && !sk_health_own(&node->health)->disk_fails) return;
+    troubles->look_at = node->env.now + look_pause;
+    sk_troubles_look(node);
+}
+
+void sk_troubles_names(const sk_node *node, sk_buffer *out)
+{
+    const char *between = "";
+    for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
+        if (!(node->troubles.now & 1ull << i)) continue;
+        sk_buffer_printf(out, "%s%s", between, table[i].name);
+        between = ",";
+    }
+}
+
+const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX])
+{
+    char risk[SK_RISK_TEXT_MAX];
+    if (trouble != SK_TROUBLE_at_risk) return table[trouble].text;
+    (void)snprintf(room, SK_TROUBLE_TEXT_MAX, "%s; %s", table[trouble].text,
+                   sk_risk_text(node->health.list[0].vitals.risk, risk));
+    return room;
+}
+
+void sk_troubles_reply(const sk_node *node, sk_reply *reply)
+{
+    char room[SK_TROUBLE_TEXT_MAX];
+    sk_reply_array(reply, (size_t)__builtin_popcountll(node->troubles.now));
+    for (int i = 0; i < SK_TROUBLE_COUNT; i++) {
+        if (node->troubles.now & 1ull << i) sk_reply_text(reply, sk_trouble_text(node, (enum sk_trouble)i, room));
+    }
+}

@@ -1,0 +1,70 @@
+// Problems of this node that an operator can fix. INFO names them; `skein status` and the log say what to do. They are
+// checked at most once a second, and never wake the node.
+#ifndef SK_NODE_TROUBLE_H
+#define SK_NODE_TROUBLE_H
+
+#include "server/command/command.h"
+
+// Name and message.
+#define SK_TROUBLES(X)                                                                                                 \
+    X(disk_full, "its disk is full: make room there, and it resumes by itself")                                        \
+    X(disk_failing, "its disk refuses writes: see what the kernel says (dmesg); it keeps trying; replace the disk if " \
+                    "that does not end")                                                                               \
+    X(disk_hanging, "its disk does not answer: see what the kernel says (dmesg); replace it if that does not end")     \
+    X(at_risk, "it is at risk, so leadership and services move away: make room, or look at its disk or its link")      \
+    X(snapshot_failing,                                                                                                \
+      "it cannot store a snapshot, so its log grows or it stays behind the others: its log says why; it keeps trying") \
+    X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
+    X(replicas_differ,                                                                                                 \
+      "a peer holds other data than it does: its log says where; see 'The scrub' in docs/operating/recovery.md")       \
+    X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \
+                 "and still elect no leader, see 'A lost majority' in docs/operating/recovery.md")                     \
+    X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \
+    X(majority_replaced,                                                                                               \
+      "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \
+      "this node and run 'skein recover --dir DIR' on it (writes that only the originals had are "                     \
+      "lost)")                                                                                                         \
+    X(voter_absent, "writes are acknowledged without an absent node, so there may be only one copy: bring it back "    \
+                    "before stopping another")                                                                         \
+    X(clock_wrong, "its clock is wrong according to most other nodes: set it, preferably with NTP")                    \
+    X(clocks_differ, "the nodes' clocks differ and no majority says which is right: set them, preferably with NTP")    \
+    X(certificate_expiring, "its certificate or its authority expires within 30 days: renew it (skein help pki)")      \
+    X(certificate_refused, "it could not reload its certificates and uses the old ones: its log says why")             \
+    X(clients_memory,                                                                                                  \
+      "its clients are close to their memory limit: find them with CLIENT LIST, or raise clients-memory-max")          \
+    X(clients_max, "it has reached its connection limit: close some, or raise clients-max")                            \
+    X(no_descriptors,                                                                                                  \
+      "it had no file descriptor left: close some connections, or raise the limit (LimitNOFILE, ulimit -n)")           \
+    X(log_unread, "nobody reads its log (standard error): lines are lost; read it, or write it to a file")             \
+    X(audit_failing,                                                                                                   \
+      "it cannot write its audit log, so records are lost: make room, or repair the folder 'audit' in its directory")  \
+    X(space_full, "a space has reached its memory limit: delete keys, or SPACE ALTER name OPTION memory-max size")     \
+    X(mqtt_dropping, "stored MQTT sessions lose messages for want of room: see MQTT CLIENTS, and KICK id FORGET")      \
+    X(link_failing, "an MQTT link cannot store its messages: MQTT LINKINFO says which, and why")                       \
+    X(link_zoneless, "an MQTT link gets times without a zone and cannot use them: see MQTT LINKINFO; give it a ZONE")  \
+    X(link_hidden, "an MQTT link is older than the space that its keys belong to: give its MQTT LINK again")           \
+    X(rule_failing, "a rule fails or cannot go on: see INFO rules, and RULE INFO name for its error")                  \
+    X(uplink_stalled, "an uplink has delivered nothing for a minute: see INFO uplinks, and its sender's log")          \
+    X(uplink_losing, "an uplink has lost records, or its receiver has rejected some: see INFO uplinks")                \
+    X(log_pinned, "its log cannot be shortened while a space is unavailable, and will fill the disk: repair that "     \
+                  "space (skein status)")                                                                              \
+    X(peer_behind,                                                                                                     \
+      "old log is being kept for a node that is far behind: check its link; it gets a snapshot if it lags further")
+
+enum sk_trouble {
+#define X(name, text) SK_TROUBLE_##name,
+    SK_TROUBLES(X)
+#undef X
+        SK_TROUBLE_COUNT
+};
+
+bool sk_troubles_snapshot_fails(const sk_node *node);
+enum { SK_TROUBLE_TEXT_MAX = 320 };
+// Its message, with what else is known. May use `room`.
+const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX]);
+void sk_troubles_turn(sk_node *node);
+void sk_troubles_look(sk_node *node);                         // checks now
+void sk_troubles_names(const sk_node *node, sk_buffer *out);  // with commas between them
+void sk_troubles_reply(const sk_node *node, sk_reply *reply); // an array of texts
+
+#endif
