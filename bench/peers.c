@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "bench/peers.h"
-#include "cli/bench.h"
+#include "cli/bench/bench.h"
 
 static const struct {
     const char *name;

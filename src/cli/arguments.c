@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "cli/login.h"
+#include "cli/connect/login.h"
 
 int sk_cli_usage(const sk_verb *verb, const char *format, ...)
 {

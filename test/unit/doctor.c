@@ -14,8 +14,8 @@
 
 #include "base/alloc.h"
 #include "base/error.h"
-#include "cli/disk_probe.h"
-#include "cli/doctor.h"
+#include "cli/cluster/disk_probe.h"
+#include "cli/cluster/doctor.h"
 
 static void test_forecast(void **state)
 {

@@ -10,7 +10,7 @@
 
 #include "base/alloc.h"
 #include "cli/bridge/relay.h"
-#include "cli/service/claim.h"
+#include "cli/connect/claim.h"
 #include "client/text_file.h"
 
 enum { TEXT_MAX = 16 * 1024 * 1024, PLAIN_PORT = 1883, TLS_PORT = 8883 };

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "cli/float/interface.h"
-#include "cli/service/claim.h"
+#include "cli/connect/claim.h"
 
 enum { LIFE_S = SK_CLAIM_HOLD / SK_S, ANNOUNCEMENTS = 4, ANNOUNCE_EVERY = 120, LEFTOVER_LOOKS = 50 }; // in steps
 

@@ -3,7 +3,7 @@
 #ifndef SK_CLI_MIGRATE_AOF_H
 #define SK_CLI_MIGRATE_AOF_H
 
-#include "cli/migrate/server.h"
+#include "cli/connect/server.h"
 
 typedef struct sk_aof_losses {
     uint64_t functions; // commands that load a library

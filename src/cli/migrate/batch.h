@@ -2,7 +2,7 @@
 #ifndef SK_CLI_MIGRATE_BATCH_H
 #define SK_CLI_MIGRATE_BATCH_H
 
-#include "cli/migrate/server.h"
+#include "cli/connect/server.h"
 
 typedef struct sk_dumped_key {
     sk_slice name;

@@ -10,7 +10,7 @@
 #ifndef SK_CLI_MOSQUITTO_TAKEOVER_H
 #define SK_CLI_MOSQUITTO_TAKEOVER_H
 
-#include "cli/migrate/server.h"
+#include "cli/connect/server.h"
 #include "cli/mosquitto/bridges.h"
 
 // A user that Skein is to have.

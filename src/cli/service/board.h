@@ -3,7 +3,7 @@
 #define SK_CLI_SERVICE_BOARD_H
 
 #include "cli/placement/placer.h"
-#include "cli/service/lease.h"
+#include "cli/connect/lease.h"
 #include "cli/service/survey.h"
 
 // Zero-initialised is valid.

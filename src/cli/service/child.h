@@ -5,7 +5,7 @@
 #include <signal.h>
 #include "cli/service/descendants.h"
 #include "cli/service/guard.h"
-#include "cli/service/lease.h"
+#include "cli/connect/lease.h"
 
 typedef struct sk_child {
     pid_t pid;       // of the guard; 0: no process of the program is left

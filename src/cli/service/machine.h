@@ -4,7 +4,7 @@
 
 #include "base/labels.h"
 #include "cli/service/definition.h"
-#include "cli/service/lease.h"
+#include "cli/connect/lease.h"
 
 // What is kept over a reboot, in the file .machine of the state directory.
 typedef struct sk_machine_memory {

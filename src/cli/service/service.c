@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
-#include "cli/migrate/server.h"
+#include "cli/connect/server.h"
 #include "cli/service/explain.h"
 
 // The first OPTION_COUNT are options of SERVICE REGISTER, under the same names.
