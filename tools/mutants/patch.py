@@ -14,6 +14,8 @@ AREAS = (
     ("src/store/", True, ("unit/wal", "unit/snapshot", "unit/identity", "unit/golden")),
     ("src/node/", True, ("unit/session", "unit/node", "unit/client", "unit/space")),
     ("src/redis/", True, ("unit/keyspace", "unit/commands", "unit/node", "unit/resp", "unit/client")),
+    ("src/server/", True, ("unit/session", "unit/node", "unit/client", "unit/space")),
+    ("src/site/", True, ("unit/keyspace", "unit/commands", "unit/node", "unit/session", "unit/client", "unit/space")),
     ("src/node/notify/", True, ("unit/blocking", "unit/pubsub")),
     ("src/node/pending/broadcast", True, ("unit/pubsub",)),
     ("src/redis/family/feed", True, ("unit/feed",)),
