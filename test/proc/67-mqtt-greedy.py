@@ -330,7 +330,7 @@ def one_setting_sizes_a_node():
         site.wait_all_serve()
         names = ("clients-memory-max", "request-size-max", "log-memory-max", "peer-output-max")
         expect([site.call(1, "CONFIG", "GET", name)[1] for name in names], [b"32mb", b"4mb", b"1mb", b"16mb"])
-        expect((memory(site)["maxmemory"], site.figures(1)["limit_bytes"]), (32 * MB, 8 * MB))
+        wait_for("the default space is sized", lambda: (memory(site)["maxmemory"], site.figures(1)["limit_bytes"]) == (32 * MB, 8 * MB))
         client = site.connect(1, "")
         client.send(client.publication("large", "x" * (4 * MB + 1), 0)[:100])
         expect(client.reason(), 0x95)
