@@ -1,27 +1,20 @@
 #include "base/json_patch.h"
 
 #include <stdlib.h>
+#include "base/json_write.h"
 #include "base/words.h"
 
 // ---- The normal form ----
 
 static void normalize_string(sk_buffer *out, sk_slice string)
 {
-    static const char escapes[] = "\"\\bfnrt", meanings[] = "\"\\\b\f\n\r\t";
     if (!memchr(string.data, '\\', string.size)) {
         sk_buffer_append_slice(out, string);
         return;
     }
     sk_buffer text = {0};
     sk_json_append_unquoted(&text, string);
-    sk_buffer_append_byte(out, '"');
-    for (size_t i = 0; i < text.size; i++) {
-        const char *meaning = memchr(meanings, text.data[i], sizeof meanings - 1);
-        if (meaning) sk_buffer_printf(out, "\\%c", escapes[meaning - meanings]);
-        else if (text.data[i] < ' ') sk_buffer_printf(out, "\\u%04x", text.data[i]);
-        else sk_buffer_append_byte(out, text.data[i]);
-    }
-    sk_buffer_append_byte(out, '"');
+    sk_json_append_string(out, sk_buffer_slice(&text), SK_JSON_SHORTEST);
     sk_buffer_deinit(&text);
 }
 

@@ -24,6 +24,12 @@ size_t sk_text_read_character(sk_slice text, uint32_t *point)
     return *point < least[size] || *point > 0x10ffff || is_surrogate(*point) ? 0 : size;
 }
 
+bool sk_text_is_utf8(sk_slice text)
+{
+    for (size_t size; (size = sk_text_read_character(text, &(uint32_t){0}));) text = sk_text_after(text, size);
+    return !text.size;
+}
+
 void sk_text_append_character(sk_buffer *out, uint32_t point)
 {
     static const uint8_t lead[] = {0, 0xc0, 0xe0, 0xf0};

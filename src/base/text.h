@@ -33,6 +33,7 @@ bool sk_text_read_pasted_hex(sk_slice text, uint8_t *out, size_t size); // exact
 
 // The size of the valid UTF-8 character with which `text` begins, and its code point; 0 if there is none.
 size_t sk_text_read_character(sk_slice text, uint32_t *point);
+bool sk_text_is_utf8(sk_slice text);
 void sk_text_append_character(sk_buffer *out, uint32_t point);
 
 #endif

@@ -1,4 +1,5 @@
 // Rules on series, on a whole node: what they write, and what they see while clocks are wrong.
+#include "server/command/command.h"
 #include "test/support/timed_node.h"
 
 // The first letters of the events so far: "frf" is firing, resolved, firing.
@@ -205,13 +206,26 @@ static void a_rule_says_that_it_matches_nothing(void **state)
     assert_non_null(strstr(say("RULE INFO r"), "running"));
 }
 
-static void an_alarm_is_json_whatever_the_key(void **state)
+static const char *alarm_of_an_odd_key(void)
 {
     MUST("MQTT LINK alarm STREAM heard MAXLEN 10");
     MUST("RULE CREATE r SERIES FILTER kind=temp ABOVE 1 PUBLISH alarm");
     MUST("TS.ADD \"k\\xc3\\xbc\\xff\\xc3\" * 2 LABELS kind temp");
     EVENTS("f");
-    assert_non_null(strstr(say("XRANGE heard - +"), "\"series\":\"k\xc3\xbc\\\\xff\\\\xc3\""));
+    return say("XRANGE heard - +");
+}
+
+static void an_alarm_is_json_whatever_the_key(void **state)
+{
+    assert_non_null(strstr(alarm_of_an_odd_key(), "\"series\":\"k\xc3\xbc\\\\xff\\\\xc3\""));
+}
+
+// A replica that runs 0.3.0 stores these bytes.
+static void an_alarm_copies_the_key_at_level_3(void **state)
+{
+    site.w.node->env.level = site.w.node->spaces.cache.known.level = SK_LEVEL_3;
+    assert_non_null(strstr(alarm_of_an_odd_key(), "\"series\":\"k\xc3\xbc\xff\xc3\""));
+    assert_int_equal(field_of("NODE LEVEL", "level"), 3);
 }
 
 #define TEST(name, options) {#name " " options, name, site_open, site_close, (void *)(uintptr_t)(options)}
@@ -239,6 +253,7 @@ int main(void)
         TEST(an_import_raises_no_alarm, WINDOWS),
         TEST(a_rule_says_that_it_matches_nothing, ""),
         TEST(an_alarm_is_json_whatever_the_key, ""),
+        TEST(an_alarm_copies_the_key_at_level_3, ""),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 #include "base/error.h"
+#include "base/json_write.h"
 #include "base/text.h"
 
 #define BYTES(literal) sk_slice_make(literal, sizeof(literal) - 1)
@@ -99,6 +100,31 @@ static void every_character_comes_back(void **state)
     sk_buffer_deinit(&out);
 }
 
+static void writes(sk_slice text, enum sk_json_style style, const char *wanted)
+{
+    sk_buffer json = {0};
+    sk_json_append_string(&json, text, style);
+    expect(sk_buffer_slice(&json), wanted);
+    sk_buffer_deinit(&json);
+}
+
+// Twins, alarms and scripts store these bytes while an entry is applied.
+static void json_strings_keep_their_bytes(void **state)
+{
+    sk_slice valid = BYTES("a\"\\/\b\f\n\r\t\0\x1f\x7f\xc2\x85\xc3\xbc"), broken = BYTES("\xc3\xbc\xff\xe2\x82");
+    writes(valid, SK_JSON_SHORTEST, "\"a\\\"\\\\/\\b\\f\\n\\r\\t\\u0000\\u001f\x7f\xc2\x85\xc3\xbc\"");
+    writes(valid, SK_JSON_CJSON, "\"a\\\"\\\\\\/\\b\\f\\n\\r\\t\\u0000\\u001f\\u007f\xc2\x85\xc3\xbc\"");
+    writes(valid, SK_JSON_NUMBERED,
+           "\"a\\u0022\\u005c/\\u0008\\u000c\\u000a\\u000d\\u0009\\u0000\\u001f\x7f\xc2\x85\xc3\xbc\"");
+    writes(valid, SK_JSON_PRINTABLE,
+           "\"a\\\"\\\\/\\\\x08\\\\x0c\\\\x0a\\\\x0d\\\\x09\\\\x00\\\\x1f\\\\x7f\\\\xc2\\\\x85\xc3\xbc\"");
+    writes(broken, SK_JSON_SHORTEST, "\"\\u00c3\\u00bc\\u00ff\\u00e2\\u0082\"");
+    writes(broken, SK_JSON_CJSON, "\"\xc3\xbc\xff\xe2\x82\"");
+    writes(broken, SK_JSON_NUMBERED, "\"\xc3\xbc\xff\xe2\x82\"");
+    writes(broken, SK_JSON_PRINTABLE, "\"\xc3\xbc\\\\xff\\\\xe2\\\\x82\"");
+    writes((sk_slice){0}, SK_JSON_SHORTEST, "\"\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -106,6 +132,7 @@ int main(void)
         cmocka_unit_test(lines_fields_and_quotes),
         cmocka_unit_test(arguments),
         cmocka_unit_test(every_character_comes_back),
+        cmocka_unit_test(json_strings_keep_their_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

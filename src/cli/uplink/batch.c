@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "base/json_write.h"
 #include "base/text.h"
 #include "crypto/base64.h"
 
@@ -136,39 +137,16 @@ const sk_slice *sk_uplink_batch_ack(sk_uplink_batch *batch, const char *name, si
 
 // ---- JSON ----
 
-static bool is_utf8(sk_slice text)
-{
-    uint32_t point;
-    for (size_t size; text.size; text = sk_slice_make(text.data + size, text.size - size)) {
-        if (!(size = sk_text_read_character(text, &point))) return false;
-    }
-    return true;
-}
-
-// Bytes that are no UTF-8 are taken for Latin-1.
-static void put_string(sk_buffer *out, sk_slice text)
-{
-    bool utf8 = is_utf8(text);
-    sk_buffer_append_byte(out, '"');
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t byte = text.data[i];
-        if (byte == '"' || byte == '\\') sk_buffer_append_byte(out, '\\');
-        if (byte < ' ' || (byte > 127 && !utf8)) sk_buffer_printf(out, "\\u%04x", byte);
-        else sk_buffer_append_byte(out, byte);
-    }
-    sk_buffer_append_byte(out, '"');
-}
-
 static void put_fields(sk_buffer *out, const sk_resp_value *fields)
 {
     sk_buffer_append_byte(out, '{');
     for (size_t i = 0; i + 1 < fields->count; i += 2) {
         sk_slice value = fields->items[i + 1].text;
         if (i) sk_buffer_append_byte(out, ',');
-        put_string(out, fields->items[i].text);
+        sk_json_append_string(out, fields->items[i].text, SK_JSON_SHORTEST);
         sk_buffer_append_byte(out, ':');
-        if (is_utf8(value)) {
-            put_string(out, value);
+        if (sk_text_is_utf8(value)) {
+            sk_json_append_string(out, value, SK_JSON_SHORTEST);
             continue;
         }
         sk_buffer_append_text(out, "{\"base64\":\"");
@@ -181,13 +159,13 @@ static void put_fields(sk_buffer *out, const sk_resp_value *fields)
 void sk_uplink_record_json(const sk_uplink_record *record, bool series, sk_buffer *out)
 {
     sk_buffer_append_text(out, "{\"id\":");
-    put_string(out, sk_slice_text(record->id));
+    sk_json_append_string(out, sk_slice_text(record->id), SK_JSON_SHORTEST);
     sk_buffer_append_text(out, series ? ",\"series\":" : ",\"stream\":");
-    put_string(out, record->key);
+    sk_json_append_string(out, record->key, SK_JSON_SHORTEST);
     if (series) sk_buffer_printf(out, ",\"time\":%" PRId64 ",\"value\":", record->time_ms);
     else sk_buffer_append_text(out, ",\"entry\":");
     if (series && isfinite(record->value)) sk_buffer_append_slice(out, record->text);
-    else put_string(out, record->text);
+    else sk_json_append_string(out, record->text, SK_JSON_SHORTEST);
     sk_buffer_append_text(out, series ? ",\"labels\":" : ",\"fields\":");
     put_fields(out, record->fields);
     sk_buffer_append_byte(out, '}');

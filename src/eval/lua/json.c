@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json_write.h"
 #include "eval/lua/engine.h"
 
 enum { NUMBER_SIZE_MAX = 40, ARRAY_NOT = -1 };
@@ -34,23 +35,10 @@ static void refuse(json_writer *to, int at, const char *why)
 
 static void write_text(json_writer *to, int at)
 {
-    static const char letters[] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r'};
     size_t size;
     const uint8_t *text = (const uint8_t *)sk_lua.tolstring(to->lua, at, &size);
     sk_script_charge(to->lua, to->engine, size / 4);
-    sk_buffer_append_byte(to->out, '"');
-    size_t plain = 0;
-    for (size_t i = 0; i < size; i++) {
-        uint8_t c = text[i];
-        if (c >= ' ' && c != '"' && c != '\\' && c != '/' && c != 0x7f) continue;
-        sk_buffer_append(to->out, text + plain, i - plain);
-        plain = i + 1;
-        if (c < sizeof letters && letters[c]) sk_buffer_printf(to->out, "\\%c", letters[c]);
-        else if (c < ' ' || c == 0x7f) sk_buffer_printf(to->out, "\\u%04x", c);
-        else sk_buffer_printf(to->out, "\\%c", c);
-    }
-    sk_buffer_append(to->out, text + plain, size - plain);
-    sk_buffer_append_byte(to->out, '"');
+    sk_json_append_string(to->out, sk_slice_make(text, size), SK_JSON_CJSON);
 }
 
 static void write_number(json_writer *to, int at)

@@ -1,7 +1,7 @@
 #include "node/observe/json.h"
 
 #include <inttypes.h>
-#include "base/text.h"
+#include "base/json_write.h"
 
 void sk_json_name(sk_buffer *out, const char *name)
 {
@@ -36,21 +36,7 @@ void sk_json_flag(sk_buffer *out, const char *name, bool value)
 void sk_json_bytes(sk_buffer *out, const char *name, sk_slice value)
 {
     sk_json_name(out, name);
-    sk_buffer_append_byte(out, '"');
-    for (size_t i = 0; i < value.size; i++) {
-        uint32_t point;
-        size_t size = sk_text_read_character(sk_text_after(value, i), &point);
-        if (size && point >= 0xa0) { // beyond ASCII and the control characters
-            sk_buffer_append(out, value.data + i, size);
-            i += size - 1;
-            continue;
-        }
-        uint8_t byte = value.data[i];
-        if (byte == '"' || byte == '\\') sk_buffer_append_byte(out, '\\');
-        if (byte < ' ' || byte > '~') sk_buffer_printf(out, "\\\\x%02x", byte);
-        else sk_buffer_append_byte(out, byte);
-    }
-    sk_buffer_append_byte(out, '"');
+    sk_json_append_string(out, value, SK_JSON_PRINTABLE);
 }
 
 void sk_json_text(sk_buffer *out, const char *name, const char *value)

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/alloc.h"
+#include "base/json_write.h"
 #include "base/level.h"
 #include "base/text.h"
 #include "site/series/format/lines.h"
@@ -115,12 +116,11 @@ size_t sk_http_job_memory(const sk_http_job *job)
 
 // ---- Responses ----
 
-static void append_printable(sk_buffer *out, sk_slice text, bool for_json)
+static void append_printable(sk_buffer *out, sk_slice text)
 {
     for (size_t size; text.size; text = sk_text_after(text, size ? size : 1)) {
         uint32_t point = 0;
         size = sk_text_read_character(text, &point);
-        if (size && for_json && (point == '"' || point == '\\')) sk_buffer_append_byte(out, '\\');
         if (size && point >= ' ') sk_buffer_append(out, text.data, size);
         else sk_buffer_append_byte(out, '?');
     }
@@ -131,12 +131,14 @@ static enum sk_job_result fail(sk_http_job *job, const sk_job_io *io, unsigned s
 {
     sk_buffer body = {0};
     if (job->kind == LINES) {
-        sk_buffer_printf(&body, "{\"code\":\"%s\",\"message\":\"", status < 500 ? "invalid" : "unavailable");
-        append_printable(&body, why, true);
-        sk_buffer_append_text(&body, "\",\"error\":\"");
+        sk_buffer_printf(&body, "{\"code\":\"%s\",\"message\":", status < 500 ? "invalid" : "unavailable");
+        sk_json_append_string(&body, why, SK_JSON_PRINTABLE);
+        sk_buffer_append_text(&body, ",\"error\":");
+        sk_json_append_string(&body, why, SK_JSON_PRINTABLE);
+    } else {
+        append_printable(&body, why);
     }
-    append_printable(&body, why, job->kind == LINES);
-    sk_buffer_append_text(&body, job->kind == LINES ? "\"}\n" : "\n");
+    sk_buffer_append_text(&body, job->kind == LINES ? "}\n" : "\n");
     sk_buffer_deinit(&job->answer); // `why` may have been there
     job->answer = body;
     *io->response = (sk_http_response){.status = status,

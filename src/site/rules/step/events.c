@@ -1,8 +1,8 @@
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
-#include "base/text.h"
-#include "base/words.h"
+#include "base/json_write.h"
+#include "base/level.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/state/labels.h"
 #include "site/series/format/text.h"
@@ -33,20 +33,6 @@ static bool expand(sk_rule_step *step, sk_slice text, sk_slice labels)
     return false;
 }
 
-static void append_json_text(sk_buffer *out, sk_slice text)
-{
-    sk_buffer_append_byte(out, '"');
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t byte = text.data[i];
-        size_t size = byte < 0x80 ? 1 : sk_text_read_character(sk_text_after(text, i), &(uint32_t){0});
-        if (!size) sk_buffer_printf(out, "\\\\x%02x", byte); // no UTF-8: as the node's other JSON shows it
-        else if (byte < ' ' || byte == '"' || byte == '\\') sk_buffer_printf(out, "\\u%04x", byte);
-        else sk_buffer_append(out, text.data + i, size);
-        i += size ? size - 1 : 0;
-    }
-    sk_buffer_append_byte(out, '"');
-}
-
 static bool tell_broker(sk_rule_step *step, const sk_rule_event *event, enum sk_rule_claim which, size_t argc,
                         const sk_slice *argv)
 {
@@ -64,12 +50,13 @@ static bool publish(sk_rule_step *step, const sk_rule_event *event, const sk_sli
         sk_rule_input_refuse(step, "ERR a label must not make a topic begin with $");
         return false;
     }
+    enum sk_json_style style = step->run->setup->context.level >= SK_LEVEL_4 ? SK_JSON_PRINTABLE : SK_JSON_NUMBERED;
     sk_buffer json = {0};
     for (size_t i = 0; i < FIELDS; i++) {
         sk_buffer_append_text(&json, i == 0 ? "{" : i % 2 ? ":" : ",");
         if (i == VALUE && !isfinite(event->value)) sk_buffer_append_text(&json, "null");
         else if (i == TIME || i == VALUE) sk_buffer_append_slice(&json, fields[i]);
-        else append_json_text(&json, fields[i]);
+        else sk_json_append_string(&json, fields[i], style);
     }
     sk_buffer_append_byte(&json, '}');
     const sk_slice argv[] = {sk_slice_text("mqtt"),  sk_slice_text("publish"), sk_buffer_slice(&step->scratch),
