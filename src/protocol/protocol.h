@@ -467,22 +467,35 @@ typedef struct sk_refusals {
     const char *linearizable_reads;               // "a NAME space ..."
     const char *transactions;                     // "transactions need ..., which this space does not have"
     const char *vote;                             // in a transaction across spaces: "it cannot take part: ..."
+    const char *messages;                         // never shown: PUBLISH goes to the default space instead
+    const char *leader;                           // a sentence; such a space has no terms either
     const char *chosen_leader;                    // "this node ..."
     const char *changed_limit;                    // "memory-max ..."
     const char *drop_without_force;               // a sentence
     const char *members_without_majority;         // "the space ...": a member is removed while most are away
+    const char *removal_of_copy;                  // "move it first, with SPACE ALTER NAME ...": a member holds a copy
 } sk_refusals;
 
 // Words that several protocols share.
 #define SK_NOT_TAKEN \
     "-TRYAGAIN this node did not come to it within request-timeout: certainly not applied, try again\r\n"
-#define SK_MUST_SYNC "must sync before it answers, or a power cut could lose committed writes. Use DURABILITY always"
+#define SK_NO_LEADER   "its protocol needs no leader"
+#define SK_NO_MESSAGES "it has no order that a message could follow"
+#define SK_MUST_SYNC   "must sync before it answers, or a power cut could lose committed writes. Use DURABILITY always"
 #define SK_MUST_KEEP_VOTES \
     "without a disk would forget its votes in a power cut and could elect two leaders. Use DURABILITY always"
 #define SK_REFUSALS_OF_MERGING                             \
     {.linearizable_reads = "has no total order of writes", \
      .transactions = "one order of all changes",           \
+     .leader = SK_NO_LEADER,                               \
      .vote = "its nodes accept writes without asking each other, so it cannot lock a key"}
+
+// What a connection's session token holds for a space that it has used (server/command/session.c).
+enum sk_token_kind {
+    SK_TOKEN_NONE,     // nothing: any node can wait for the connection's writes by itself
+    SK_TOKEN_VECTOR,   // the machine's version vector
+    SK_TOKEN_POSITION, // the epoch and position applied
+};
 
 typedef struct sk_protocol {
     const char *name;    // as in SPACE CREATE ... PROTOCOL name
@@ -493,16 +506,17 @@ typedef struct sk_protocol {
     const sk_protocol_variant *variants;
 
     enum sk_machine_kind kind;
+    enum sk_token_kind token;
     sk_refusals refuses;
     // The error reply for a request that timed out and was certainly not applied. NULL: it lacked a leader.
     const char *timed_out;
     const char *restore_note; // what a space needs after a restore; NULL: nothing
     const char *why_leader;   // how its leader comes about, if not by election
 
-    // How it works, for the parts of the node that must do something else for it.
-    bool causal_order; // of a mergeable protocol: nothing is shown before what it depends on
-    // Only some nodes hold a copy, and a new leader may lack entries that others have applied.
-    bool primary_backup;
+    // How it works, for the few files that drive a replica. Other code asks a field or a call above or below, or the
+    // row of the space's kind.
+    bool causal_order;   // of a mergeable protocol: nothing is shown before what it depends on
+    bool primary_backup; // only some nodes hold a copy
     // Runs commands on its machine inside step, on every node, and merges what others ran (machine.h): submits end in
     // answers.
     bool mergeable;
@@ -540,7 +554,11 @@ typedef struct sk_protocol {
     sk_status (*status)(const sk_replica *replica);
     // What is known of `peer`; zeros for a non-member. For ourselves only the seat is set.
     sk_peer_status (*peer_status)(const sk_replica *replica, sk_node_id peer);
-    bool failover_may_lose; // WAIT must heed sk_status.lost_at
+    // A new leader may lack entries that others have applied, so one position can hold different entries in different
+    // epochs. WAIT must heed sk_status.lost_at.
+    bool failover_may_lose;
+    // Why `peer` cannot be made the leader now, as "this node ..."; NULL: it can. May be NULL.
+    const char *(*cannot_lead)(const sk_replica *replica, sk_node_id peer);
     // For WAIT on a node that does not lead: how many other nodes certainly hold a write that this one has answered.
     // NULL: the rest of a majority of the cluster's voters.
     uint32_t (*other_copies)(const sk_replica *replica);

@@ -203,9 +203,7 @@ static void note_saved_members(sk_node *node)
     const sk_catalogue_cache *cache = &node->spaces.cache;
     if (cache->known.members.roles_version <= node->engines.roles_saved || !sk_catalogue_cache_current(cache)) return;
     node->engines.roles_saved = cache->known.members.roles_version;
-    for (size_t i = 0; i < node->spaces.count; i++) {
-        if (node->spaces.list[i]->protocol->mergeable) sk_engine_tell_members(sk_engine_of(node->spaces.list[i]));
-    }
+    for (size_t i = 0; i < node->spaces.count; i++) sk_engine_members_saved(sk_engine_of(node->spaces.list[i]));
 }
 
 static void receive_members(sk_node *node, sk_slice bytes)

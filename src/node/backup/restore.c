@@ -186,7 +186,7 @@ static int restore_space(restore_job *job)
     if (!error && order->report) {
         sk_buffer_printf(order->report, "  %-16s %-7s %9" PRIu64 " keys", name, protocol->name,
                          (uint64_t)kind->facts(machine).keys);
-        if (!protocol->leaderless)
+        if (!protocol->refuses.leader)
             sk_buffer_printf(order->report, ", term %" PRIu64 ", position %" PRIu64, info.epoch, info.position);
         if (protocol->restore_note) sk_buffer_printf(order->report, "; %s", protocol->restore_note);
         sk_buffer_append_byte(order->report, '\n');

@@ -71,13 +71,13 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
         sk_space *space = engines->spaces->list[i];
         sk_wal_read read = {
             .space = space->id, .to = space->recovered, .bytes_max = READ_BYTES, .done = on_read, .owner = space};
-        if (space->protocol->byzantine) apply_certified(sk_engine_of(space), warnings);
+        if (sk_engine_of(space)->byzantine) apply_certified(sk_engine_of(space), warnings);
         while (sk_protocol_trusts_leader(space->protocol) && space->applied < read.to && !read.error) {
             read.from = space->applied + 1;
             sk_wal_read_start(engines->wal, &read);
             sk_serial_disk_drain(disk);
         }
-        if (space->protocol->primary_backup) warn_of_copy(space, warnings);
+        if (space->protocol->failover_may_lose) warn_of_copy(space, warnings);
         if (read.error || engines->found.damaged || space->status.recovering)
             sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n",
                              space->name);

@@ -46,6 +46,7 @@ static const sk_space_kind ordered_kind = {
     .facts = sk_keyspace_facts_of,
     .has_prefix = sk_keyspace_has_prefix,
     .weight = sk_keyspace_weight,
+    .votes = sk_keyspace_of,
     .set_memory_max = sk_keyspace_set_memory_max,
     .options = keyspace_options,
     .options_help = "has the options memory-max, " SK_OPTION_POLICY " and " SK_OPTION_DELAY,
@@ -62,6 +63,10 @@ static sk_machine *open_registers(sk_node_id node, sk_slice options)
 static const sk_space_kind register_kind = {
     .open = open_registers,
     .facts = sk_registers_facts,
+    .unsupported = sk_registers_unsupported,
+    .votes = sk_registers_votes,
+    .votes_by_key = true,
+    .answers_late = true,
     .set_memory_max = sk_registers_set_memory_max,
     .options = register_options,
     .options_help = "has the options memory-max and " SK_OPTION_DELAY,
@@ -88,6 +93,9 @@ static sk_machine *open_cachespace(sk_node_id node, sk_slice options)
 static const sk_space_kind cache_kind = {
     .open = open_cachespace,
     .facts = sk_cachespace_facts,
+    .unsupported = sk_cachespace_unsupported,
+    .answers_late = true,
+    .transient = true,
     .set_memory_max = sk_cachespace_set_memory_max,
     .set_options = set_cachespace_options,
 };
@@ -278,7 +286,7 @@ uint32_t sk_durability_window_ms(enum sk_durability durability, uint32_t group_m
 const char *sk_durability_loss(const sk_protocol *protocol, enum sk_durability durability, uint32_t group_ms, char *out,
                                size_t size)
 {
-    if (protocol && protocol->kind == SK_KIND_CACHE) snprintf(out, size, "any key at any time");
+    if (protocol && sk_space_kind_of(protocol)->transient) snprintf(out, size, "any key at any time");
     else if (durability == SK_DURABILITY_ALWAYS) snprintf(out, size, "none");
     else if (durability == SK_DURABILITY_GROUP) snprintf(out, size, "%u ms", (unsigned)group_ms);
     else snprintf(out, size, "no bound (written about every %d ms)", SK_VOLATILE_WRITTEN_MS);

@@ -7,6 +7,7 @@
 #include "protocol/protocol.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/keyspace.h"
+#include "redis/request.h"
 
 enum sk_durability { SK_DURABILITY_ALWAYS, SK_DURABILITY_GROUP, SK_DURABILITY_VOLATILE };
 enum { SK_SPACE_OPTION_WORDS_MAX = 128 }; // names plus values
@@ -23,6 +24,13 @@ typedef struct sk_space_kind {
     // What a write costs beyond its own bytes (keyspace.h). NULL: no command does.
     uint64_t (*weight)(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv,
                        uint64_t ahead);
+    // What a command needs that this machine lacks, for an error reply; NULL: nothing. NULL: the machine replies itself.
+    const char *(*unsupported)(const sk_request *request);
+    // Its locks and prepared parts of transactions across spaces. NULL: it takes no part in them.
+    const sk_keyspace *(*votes)(const sk_machine *machine);
+    bool votes_by_key; // each key is a part of a transaction by itself, and cannot be claimed
+    bool answers_late; // a write that the replica has taken may not show in the machine yet, and still succeed
+    bool transient;    // it may forget any key, and its images are empty
     void (*set_memory_max)(sk_machine *machine, uint64_t bytes); // logical bytes; 0: no bound
     const char *const *options; // names, lower case, NULL at the end; memory-max, which every kind has, apart
     const char *options_help;   // what there is, for an error reply

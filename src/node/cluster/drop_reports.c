@@ -61,7 +61,7 @@ static bool report_to_give(const sk_cluster *cluster, sk_drop_report *out)
         const sk_space *space = record->phase == SK_PHASE_DROPPING ? sk_spaces_find(cluster->spaces, record->id) : NULL;
         if (!space || !space->closed_for || space->status.loading) continue;
         // A write that is still under way may yet be answered.
-        if (space->protocol->per_key && !sk_pending_is_empty(&sk_engine_of(space)->pending)) continue;
+        if (space->kind->answers_late && !sk_pending_is_empty(&sk_engine_of(space)->pending)) continue;
         out->drop = space->closed_for;
         out->keys = space->kind->facts(space->machine).keys + sk_commit_unfinished(space);
         out->digest = space->machine->ops->digest(space->machine);

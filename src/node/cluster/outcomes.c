@@ -8,7 +8,7 @@ static void write_kept(const sk_cluster *cluster, const sk_outcome *outcome, sk_
 {
     const sk_space *space = sk_spaces_find(cluster->spaces, outcome->id);
     sk_drop_reports reports = sk_drop_reports_of(cluster, outcome->version);
-    if (space && space->protocol->leaderless && reports.missing)
+    if (space && space->protocol->refuses.leader && reports.missing)
         sk_reply_errorf(reply, SK_ERR_SPACE_MISSES_NODE, reports.missing);
     else sk_reply_error(reply, SK_ERR_SPACE_HOLDS_KEYS);
 }

@@ -10,19 +10,6 @@
 #include "node/pending/query.h"
 #include "store/snapshot_format.h"
 
-// An ordered space gets its memory limit through its log. A leaderless one takes it straight from the catalogue.
-static void take_limit(sk_space *space, const sk_space_record *record)
-{
-    if (space->protocol->leaderless) space->kind->set_memory_max(space->machine, record->memory_max);
-}
-
-// A leaderless space is closed while the catalogue says that it is being dropped, and no longer.
-static void take_phase(sk_space *space, const sk_space_record *record)
-{
-    bool closed = space->protocol->leaderless && record->phase == SK_PHASE_DROPPING;
-    space->closed_for = closed ? record->fence_version : 0;
-}
-
 static sk_space *add_recorded(sk_cluster *cluster, const sk_space_record *record)
 {
     const sk_protocol *protocol = sk_protocol_find(record->protocol);
@@ -37,8 +24,7 @@ static sk_space *add_recorded(sk_cluster *cluster, const sk_space_record *record
     space->read_mode = record->reads ? record->reads : sk_reads_mode_default(protocol);
     sk_engine_set_durability(sk_engine_of(space), record->durability, record->durability_ms);
     space->number = record->number;
-    take_limit(space, record);
-    take_phase(space, record);
+    sk_space_follow(space, record);
     return space;
 }
 
@@ -161,8 +147,7 @@ static void learn(sk_cluster *cluster)
         sk_engine_of(space)->commit_delay = sk_space_options_delay(sk_space_options_decode(record->options, words));
         if (space->id < SK_SPACE_FIRST_ID) continue;
         sk_engine_set_durability(sk_engine_of(space), record->durability, record->durability_ms);
-        take_limit(space, record);
-        take_phase(space, record);
+        sk_space_follow(space, record);
         if (space->kind->set_options) space->kind->set_options(space->machine, record->options);
         sk_engine_tell_options(sk_engine_of(space));
         sk_space_rename(space, record->name);

@@ -24,7 +24,7 @@ static void claim(sk_space *space, const sk_task *task)
     sk_ns now = space->env->now, since = sk_client_slot(client, task->slot)->since;
     uint64_t lease_ms = 2 + 2 * (now - (client->retried_at > since ? client->retried_at : since)) / SK_MS;
     client->retried_at = now;
-    if (now - since < CLAIM_AFTER_MS * SK_MS || space->protocol->per_key) return;
+    if (now - since < CLAIM_AFTER_MS * SK_MS || space->kind->votes_by_key) return;
     sk_buffer keys = {0}, bytes = {0};
     write_keys(task->command, &keys);
     sk_commit_step_write(&bytes, &(sk_commit_step){.kind = SK_STEP_CLAIM,

@@ -2,7 +2,6 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
-#include "redis/registers/registers.h"
 #include "redis/transaction.h"
 #include "redis/table.h"
 
@@ -43,9 +42,7 @@ sk_part *sk_plan_part(sk_plan *plan, uint32_t space, const sk_slice *key)
 
 const sk_keyspace *sk_votes_of(const sk_space *space)
 {
-    if (space->closing || space->status.remote) return NULL;
-    return space->protocol->kind == SK_KIND_REGISTERS ? sk_registers_votes(space->machine)
-                                                      : sk_keyspace_of(space->machine);
+    return space->closing || space->status.remote || !space->kind->votes ? NULL : space->kind->votes(space->machine);
 }
 
 // NULL if the space can vote, else the reason.
@@ -73,7 +70,7 @@ static bool add(sk_plan *plan, const sk_space *space, const sk_request *request,
         name = request->argv[key.at];
         sk_write_u64(&plan->keys, sk_hash64(space->id, name.data, name.size));
     }
-    sk_part *part = sk_plan_part(plan, space->id, space->protocol->per_key ? &name : NULL);
+    sk_part *part = sk_plan_part(plan, space->id, space->kind->votes_by_key ? &name : NULL);
     plan->bytes += sk_request_size(request);
     if (!part || plan->bytes > SK_PLAN_BYTES_MAX) return false;
     part->routing = sk_space_routing(space);

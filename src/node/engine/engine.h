@@ -183,8 +183,9 @@ sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, con
                          sk_slice options);
 void sk_engine_open_replica(sk_engine *engine, bool first_choice); // see sk_setup
 void sk_engine_recover(sk_engine *engine, const sk_record *record);
-void sk_engine_tell_members(sk_engine *engine); // after the wanted roles have changed
-void sk_engine_tell_options(sk_engine *engine); // after the catalogue has changed
+void sk_engine_tell_members(sk_engine *engine);  // after the wanted roles have changed
+void sk_engine_members_saved(sk_engine *engine); // after a restart can no longer forget them
+void sk_engine_tell_options(sk_engine *engine);  // after the catalogue has changed
 sk_membership sk_wanted_members(const sk_members *members, sk_member list[SK_NODES_MAX]);
 // The space has been dropped: ends its requests, snapshots and transfers. Close it once it is quiet.
 void sk_engine_abort(sk_engine *engine);

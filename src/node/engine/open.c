@@ -91,6 +91,11 @@ void sk_engine_tell_members(sk_engine *engine)
     sk_engine_tell_seats(engine);
 }
 
+void sk_engine_members_saved(sk_engine *engine)
+{
+    if (engine->space.protocol->mergeable) sk_engine_tell_members(engine);
+}
+
 static sk_space_options known_options(const sk_engine *engine, sk_slice words[SK_SPACE_OPTION_WORDS_MAX])
 {
     const sk_space_record *record = sk_catalogue_by_id(&engine->all->spaces->cache.known, engine->space.id);

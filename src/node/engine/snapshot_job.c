@@ -255,6 +255,11 @@ static int on_chunk(void *context, sk_slice bytes)
     return sk_snapshot_head_read(&state->head, bytes, state->info);
 }
 
+bool sk_snapshot_is_foreign(const sk_space *space, sk_node_id author)
+{
+    return space->protocol->leaderless && author != space->env->identity.node;
+}
+
 int sk_snapshot_job_restore(sk_engine *engine)
 {
     sk_space *space = &engine->space;
@@ -262,8 +267,7 @@ int sk_snapshot_job_restore(sk_engine *engine)
     int error = sk_snapshot_find(engine->env->disk, &engine->env->identity, space->id, engine->env->sink, &info);
     if (error == SK_ENOENT) return 0;
     if (error) return error;
-    // Leaderless snapshots are never transferred. Another node's would lack writes that this one acknowledged.
-    if (space->protocol->leaderless && info.node != engine->env->identity.node) {
+    if (sk_snapshot_is_foreign(space, info.node)) {
         error = sk_snapshot_set_aside(engine->env->disk, &info, engine->env->sink);
         return error ? error : SK_ECORRUPT;
     }

@@ -32,6 +32,8 @@ sk_ns sk_snapshot_pause(uint32_t failures, sk_ns took, uint64_t wasted);
 bool sk_snapshot_job_work(sk_engine *engine, bool may_start);
 sk_ns sk_snapshot_job_deadline(const sk_engine *engine);
 bool sk_snapshot_job_is_failing(const sk_engine *engine); // the last one failed, and one is still needed
+// Leaderless snapshots are never transferred: one by another `author` would lack writes that this node acknowledged.
+bool sk_snapshot_is_foreign(const sk_space *space, sk_node_id author);
 // Restores the newest intact snapshot, if any. 0 or the store's error.
 int sk_snapshot_job_restore(sk_engine *engine);
 

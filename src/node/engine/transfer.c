@@ -265,7 +265,7 @@ static bool would_follow(const sk_engine *engine)
 static bool is_deposed(const sk_engine *engine, sk_node_id from)
 {
     const sk_status *status = &engine->space.status;
-    return engine->space.protocol->primary_backup && status->leader != from;
+    return engine->space.protocol->failover_may_lose && status->leader != from;
 }
 
 // Swaps in the restored state, unless the log has overtaken it meanwhile.

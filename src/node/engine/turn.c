@@ -68,7 +68,7 @@ static void turn(sk_engine *engine)
     for (int i = 0; i < TICKS_A_TURN_MAX && space->protocol->deadline(space->replica) <= engine->env->now; i++) {
         sk_engine_step(engine, (sk_event){.kind = SK_EVENT_TICK});
     }
-    if (space->protocol->primary_backup) sk_remote_reads_turn(&engine->pending.remote_reads);
+    sk_remote_reads_turn(&engine->pending.remote_reads);
     sk_answers_release(engine);
     space->status = space->protocol->status(space->replica);
     sk_meter_turn(&engine->meter, space, &engine->all->commits);

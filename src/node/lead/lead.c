@@ -84,11 +84,7 @@ const sk_tenure *sk_lead_tenure(const sk_lead *lead, const sk_space *space)
 const char *sk_lead_exclusion(const sk_space *space, sk_node_id to)
 {
     if (space->protocol->refuses.chosen_leader) return space->protocol->refuses.chosen_leader;
-    if (!space->protocol->primary_backup) return NULL;
-    sk_peer_status status = space->protocol->peer_status(space->replica, to);
-    if (status.votes) return NULL;
-    if (status.absent) return status.remote ? "has no copy" : "is not in sync";
-    return "must be named by SPACE ALTER ... OPTION primary";
+    return space->protocol->cannot_lead ? space->protocol->cannot_lead(space->replica, to) : NULL;
 }
 
 const char *sk_lead_obstacle(const sk_lead *lead, const sk_space *space, sk_node_id to)
@@ -131,7 +127,7 @@ static const sk_vitals *find_successor(const sk_lead *lead, const sk_space *spac
 
 void sk_lead_transfer(sk_lead *lead, sk_space *space, sk_node_id to, enum sk_handover reason)
 {
-    SK_ASSERT(reason != SK_HANDOVER_NONE && !space->protocol->leaderless);
+    SK_ASSERT(reason != SK_HANDOVER_NONE && !space->protocol->refuses.leader);
     const sk_node_config *config = &lead->env->config;
     sk_vitals *own = sk_health_own(lead->health);
     if (own->successor != to || own->reason != reason) {
@@ -173,11 +169,11 @@ static bool consider_handover(sk_lead *lead, sk_space *space, sk_tenure *tenure)
 void sk_lead_why(const sk_lead *lead, const sk_space *space, char *out, size_t size)
 {
     const sk_health *health = lead->health;
-    if (space->protocol->leaderless || !space->status.leader) {
+    if (space->protocol->refuses.leader || !space->status.leader) {
         snprintf(out, size, "%s",
-                 space->protocol->leaderless ? "its protocol needs no leader"
-                 : health->partitions.quorum ? "no leader is known here"
-                                             : "this side has no quorum");
+                 space->protocol->refuses.leader ? space->protocol->refuses.leader
+                 : health->partitions.quorum     ? "no leader is known here"
+                                                 : "this side has no quorum");
         return;
     }
     if (space->protocol->why_leader) {
@@ -224,7 +220,7 @@ static sk_policy choose_policy(sk_lead *lead)
 // Returns whether a hand-over by this node is wanted or under way.
 static bool steer(sk_lead *lead, sk_space *space, sk_tenure *tenure, sk_policy policy)
 {
-    if (space->closing || space->protocol->leaderless) return false;
+    if (space->closing || space->protocol->refuses.leader) return false;
     follow_leader(lead, space, tenure);
     if (policy.campaign != tenure->policy.campaign || policy.lazy != tenure->policy.lazy) {
         tenure->policy = policy;

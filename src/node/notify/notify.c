@@ -51,7 +51,7 @@ static bool publish(sk_notifier *notifier, sk_client *client, sk_space *space, c
         client->publishing = space->id;
         client->last_command = request->command;
         sk_client_open_slot(client, request->command);
-    } else if (space->protocol->mergeable || !sk_router_admit(notifier->router, client, request)) {
+    } else if (!sk_keyspace_of(space->machine) || !sk_router_admit(notifier->router, client, request)) {
         return false;
     }
     uint64_t steps = notifier->subscribers.audience.steps;
@@ -87,7 +87,8 @@ bool sk_notifier_admit(sk_notifier *notifier, sk_client *client, const sk_reques
     if (result == SK_ROUTE_WAIT) sk_buffer_append_text(refusal, SK_REPLY_SPACES_CHANGING);
     if (result != SK_ROUTE_GO) return sk_client_refuse(client, command, refusal);
     if (!blocks) return publish(notifier, client, route.space, request);
-    if (route.space->protocol->mergeable) return sk_router_admit(notifier->router, client, request); // is refused there
+    if (!sk_keyspace_of(route.space->machine))
+        return sk_router_admit(notifier->router, client, request); // is refused there
     if (route.space->status.remote) {
         sk_buffer_printf(refusal,
                          "-ERR this node has no copy of space '%s': send blocking commands to a node that has one\r\n",

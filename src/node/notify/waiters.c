@@ -542,7 +542,7 @@ static void begin(sk_waiters *waiters, sk_client *client, uint64_t slot, sk_spac
     if (!is_reader(one)) sk_adverts_set(waiters->adverts, sk_slice_make(&(uint8_t){SK_ADVERT_QUEUE}, 1), one->ticket);
     add_interests(one);
     client->exclusive = true;
-    if (space->protocol->primary_backup) sk_used_spaces_add(&client->used, space->id);
+    if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
     if (!is_reader(one)) sk_used_spaces_add(&client->written, space->id);
     sk_wait_begin(&one->wait, client, slot);
     // XREADGROUP registers its consumer even if there is nothing to read; an owner gets the lock that it holds.

@@ -115,7 +115,7 @@ static ahead_parcel *find(const sk_ahead *ahead, sk_node_id from, uint64_t id)
 
 static bool is_of_one_log(const sk_space *space)
 {
-    return sk_protocol_trusts_leader(space->protocol) && !space->protocol->primary_backup &&
+    return sk_protocol_trusts_leader(space->protocol) && !space->protocol->failover_may_lose &&
            space->id != SK_SPACE_SYSTEM;
 }
 

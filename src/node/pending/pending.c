@@ -32,7 +32,7 @@ bool sk_pending_is_empty(const sk_pending *pending)
 sk_ns sk_pending_deadline(const sk_pending *pending)
 {
     sk_ns at = sk_earlier(sk_proposals_deadline(&pending->proposals), sk_reads_deadline(&pending->reads));
-    if (pending->space->protocol->primary_backup) at = sk_earlier(at, sk_remote_reads_deadline(&pending->remote_reads));
+    at = sk_earlier(at, sk_remote_reads_deadline(&pending->remote_reads));
     at = sk_earlier(at, sk_broadcast_deadline(&pending->broadcast));
     return sk_earlier(at, sk_local_reads_deadline(&pending->local_reads));
 }
@@ -47,12 +47,19 @@ uint64_t sk_pending_session_needs(sk_pending *pending)
 {
     sk_proposals *proposals = &pending->proposals;
     const sk_space *space = pending->space;
-    if (space->protocol->primary_backup && proposals->answered_max && proposals->epoch != space->status.epoch &&
+    if (space->protocol->leaderless) return 0; // it has applied whatever it has answered
+    if (space->protocol->failover_may_lose && proposals->answered_max && proposals->epoch != space->status.epoch &&
         !proposals->waiting.count && !proposals->sent.count) {
         (void)sk_proposals_add(proposals, &(sk_proposal){.task.resp = 2, .read = true}, NULL);
         proposals->turn_due = true;
     }
     return proposals->answered_max;
+}
+
+bool sk_pending_session_ready(const sk_pending *pending)
+{
+    const sk_space *space = pending->space;
+    return space->protocol->leaderless || sk_local_reads_ready(space, pending->proposals.answered_max);
 }
 
 void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *client, uint64_t slot, size_t argc,
@@ -75,7 +82,6 @@ void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *cl
     // A watch only sees later changes, so what is read under it must be at least as new as its entry.
     if (mode >= SK_READS_LOCAL && client->gates[SK_GATE_TRANSACTION]) mode = SK_READS_SESSION;
     read.tentative = mode == SK_READS_TENTATIVE && space->protocol->mining;
-    // A leaderless space has applied whatever it has answered.
     bool session = mode == SK_READS_SESSION && !space->protocol->leaderless;
     bool bounded = mode == SK_READS_LINEARIZABLE && client->staleness_ms && !space->protocol->leaderless &&
                    !client->gates[SK_GATE_TRANSACTION];

@@ -41,6 +41,7 @@ void sk_pending_read(sk_pending *pending, enum sk_reads_mode mode, sk_client *cl
                      const sk_slice *argv);
 // The greatest number of this node's requests that a session read must see.
 uint64_t sk_pending_session_needs(sk_pending *pending);
+bool sk_pending_session_ready(const sk_pending *pending); // would a session read run at once?
 // Passes the result of an entry to whoever waits for it. `ordered_here`: this node put the entry in the log.
 void sk_pending_applied(sk_pending *pending, const sk_applied *applied, bool ordered_here);
 // The space has been dropped. Requests that certainly did not run are parked, the others get UNKNOWN.

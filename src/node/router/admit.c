@@ -153,7 +153,7 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     sk_buffer_clear(prefix);
     sk_buffer_append_slice(prefix, route->reply_prefix);
     client->space = space->id;
-    if (sk_space_needs_token(space)) sk_used_spaces_add(&client->used, space->id);
+    if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
     else if (request->command->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&client->written, space->id);
     if (space->protocol->failover_may_lose && (request->command->flags & SK_COMMAND_WRITE))
         sk_client_may_lose_write(client);
@@ -195,7 +195,7 @@ bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request
     if (router->env->level < SK_LEVEL_3 && waits_for_level(space, client, &routed)) return false;
     // These run alone.
     bool sliced = (command->flags & SK_COMMAND_SLICED) || (!write && (space->status.remote || is_long(space, &routed)));
-    sliced |= (command->flags & SK_COMMAND_WHOLE_SPACE) && space->protocol->kind == SK_KIND_CACHE;
+    sliced |= (command->flags & SK_COMMAND_WHOLE_SPACE) && space->kind->transient;
     bool quick = (command->flags & SK_COMMAND_FAST) && argc <= QUICK_ARGUMENTS_MAX;
     bool busy = client->slots.count > 0;
     if (busy && (client->exclusive || space->id != client->space || sliced)) return false;

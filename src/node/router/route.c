@@ -4,10 +4,8 @@
 #include "base/assert.h"
 #include "base/words.h"
 #include "node/router/link.h"
-#include "redis/cachespace/cachespace.h"
 #include "redis/family/generic.h"
 #include "site/broker/state/link_health.h"
-#include "redis/registers/registers.h"
 #include "redis/table.h"
 
 void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking)
@@ -63,11 +61,10 @@ static bool honoured(const sk_space *space, const sk_command *command, size_t ar
 {
     if (command->family[0] == 'l' && !strcmp(command->family, "ledger")) return suits_ledger(space, command, refusal);
     if (command->family[0] == 'r' && !strcmp(command->family, "rule")) return suits_rules(space, refusal);
-    bool cache = space->protocol->kind == SK_KIND_CACHE;
-    if (!cache && space->protocol->kind != SK_KIND_REGISTERS) return true; // a mergeable machine decides for itself
-    const char *need = sk_command_has_key_patterns(command, argc, argv) ? "several keys in one step"
-                       : cache ? sk_cachespace_unsupported(&(sk_request){command, argc, argv})
-                               : sk_registers_unsupported(&(sk_request){command, argc, argv});
+    if (!space->kind->unsupported) return true;
+    const char *need = sk_command_has_key_patterns(command, argc, argv)
+                           ? "several keys in one step"
+                           : space->kind->unsupported(&(sk_request){command, argc, argv});
     if (need) refuse_need(command, need, space, refusal);
     return !need;
 }
@@ -238,8 +235,7 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
     enum sk_route_result result = client->bound ? bound_space(router, client, out, refusal)
                                                 : routed_space(router, command, argc, argv, out, refusal);
     if (result != SK_ROUTE_GO) return result;
-    // Such a space has no order that a message could follow.
-    if (out->space->protocol->per_key && (command->flags & SK_COMMAND_PUBLISH))
+    if (out->space->protocol->refuses.messages && (command->flags & SK_COMMAND_PUBLISH))
         out->space = router->spaces->list[SK_SPACE_DEFAULT];
     if (client->bound == SK_SPACE_DEFAULT && !own_keys(router, command, argc, argv, refusal)) return SK_ROUTE_REFUSED;
     if (out->space->protocol->refuses.linearizable_reads && client->read_mode == SK_READS_LINEARIZABLE &&
@@ -252,7 +248,7 @@ enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, c
         return SK_ROUTE_REFUSED;
     }
     const sk_space *space = out->space;
-    if (space->protocol->byzantine && space->status.role == SK_ROLE_HALTED &&
+    if (sk_engine_of(space)->byzantine && space->status.role == SK_ROLE_HALTED &&
         (client->read_mode != SK_READS_LOCAL || !space->applied || (command->flags & SK_COMMAND_WRITE))) {
         sk_reply_errorf(refusal, "CLUSTERDOWN space '%s' does not run here, certainly not applied: %s", space->name,
                         space->status.why);

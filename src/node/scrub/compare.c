@@ -29,7 +29,7 @@ static sk_stamped_digest mergeable_now(const sk_machine *machine)
 // After an asynchronous failover, two copies can be at the same position of different histories.
 static uint64_t stamp_at(const sk_space *space, uint64_t position, uint64_t epoch)
 {
-    return stamp_of(space->protocol->primary_backup ? sk_hash_mix(sk_hash_mix(0, epoch), position) : position);
+    return stamp_of(space->protocol->failover_may_lose ? sk_hash_mix(sk_hash_mix(0, epoch), position) : position);
 }
 
 static sk_stamped_digest digest_now(const sk_space *space)
@@ -119,8 +119,9 @@ void sk_comparison_hear(sk_comparison *comparison, const sk_space *space, sk_nod
     }
 }
 
-bool sk_comparison_outvoted(const sk_comparison *comparison)
+bool sk_comparison_outvoted(const sk_comparison *comparison, const sk_space *space)
 {
+    if (space->protocol->leaderless) return false; // it may have taken writes since, which only it has
     const sk_compared_peer *end = comparison->peers + comparison->count;
     for (const sk_compared_peer *peer = comparison->peers; peer < end; peer++) {
         size_t alike = 0;

@@ -41,7 +41,7 @@ bool sk_comparison_ask(sk_comparison *comparison, sk_space *space);
 void sk_comparison_answer(const sk_space *space, sk_node_id to);
 void sk_comparison_hear(sk_comparison *comparison, const sk_space *space, sk_node_id from, sk_slice answer);
 // Do more than half of all replicas have one digest that is not ours?
-bool sk_comparison_outvoted(const sk_comparison *comparison);
+bool sk_comparison_outvoted(const sk_comparison *comparison, const sk_space *space);
 // A replica that discards its copy has no vote until it is refilled. Can the other voters commit meanwhile?
 bool sk_comparison_others_suffice(const sk_comparison *comparison, const sk_space *space);
 

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include "base/assert.h"
+#include "node/engine/snapshot_job.h"
 
 // One piece of 64 KiB in 16 ms is 4 MB/s, which leaves most of an SD card's bandwidth to the log.
 static const sk_ns piece_pause = 16 * SK_MS, round_pause = 100 * SK_MS, stop_patience = 60 * SK_S;
@@ -104,9 +105,7 @@ static void judge_file(sk_scrub *scrub, const sk_verify_result *result)
     bool segment = scrub->phase == SK_SCRUB_LOG;
     const sk_space *space = segment ? NULL : current_space(scrub);
     int error = result->error;
-    // Another node's snapshot of a leaderless space lacks this node's writes.
-    if (!error && space && space->protocol->leaderless && result->node != scrub->env->identity.node)
-        error = SK_ECORRUPT;
+    if (!error && space && sk_snapshot_is_foreign(space, result->node)) error = SK_ECORRUPT;
     scrub->counts.bytes += result->bytes;
     scrub->counts.unreadable += error && error != SK_ECORRUPT;
     if (error != SK_ECORRUPT && error != SK_EIO) return;
@@ -143,8 +142,7 @@ static void judge_digests(sk_scrub *scrub, const sk_space *space)
         sk_log(scrub->env->sink, SK_LOG_ERROR, "msg=\"replicas hold different data\" space=%s peer=%u", space->name,
                peer->id);
     }
-    // A leaderless replica may have taken writes since, which only it has.
-    if (space->protocol->leaderless || !sk_comparison_outvoted(&scrub->comparison)) return;
+    if (!sk_comparison_outvoted(&scrub->comparison, space)) return;
     if (!sk_comparison_others_suffice(&scrub->comparison, space)) return;
     sk_log(scrub->env->sink, SK_LOG_ERROR,
            "msg=\"a majority agrees on other data: this node stops, and is refilled at its next start\" space=%s",

@@ -117,7 +117,7 @@ bool sk_space_execute(sk_space *space, const sk_effect *effect, sk_applied *out)
     out->gap = false;
     out->reply = (sk_slice){0};
     if (has_origin) {
-        if (space->protocol->primary_backup) sk_dedup_skip_lost(&space->dedup, envelope);
+        if (space->protocol->failover_may_lose) sk_dedup_skip_lost(&space->dedup, envelope);
         switch (sk_dedup_judge(&space->dedup, envelope, &out->reply)) {
         case SK_DEDUP_EXECUTE: break;
         case SK_DEDUP_REPEAT: space->repeats++; return true;

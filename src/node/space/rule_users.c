@@ -18,7 +18,7 @@ static bool next_database(void *owner, size_t *at, const sk_keyspace **out)
     while (space->id == SK_SPACE_DEFAULT && *at < space->all->count) {
         const sk_space *other = space->all->list[(*at)++];
         if (other->id < SK_SPACE_FIRST_ID || other->prefix.size || other->closing) continue;
-        if (other->protocol->leaderless || !sk_protocol_trusts_leader(other->protocol)) continue;
+        if (!sk_protocol_trusts_leader(other->protocol)) continue;
         *out = other->status.remote ? NULL : sk_keyspace_of(other->machine);
         return true;
     }

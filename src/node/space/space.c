@@ -149,3 +149,22 @@ bool sk_space_is_seated(const sk_space *space)
     return space->protocol->leaderless || !space->protocol->seats ||
            (space->members->count == 1 && !space->members->table.roles_version) || space->status.seated;
 }
+
+bool sk_space_is_loading(const sk_space *space)
+{
+    return space->status.loading || (space->protocol->mergeable && !space->status.seated);
+}
+
+void sk_space_follow(sk_space *space, const sk_space_record *record)
+{
+    if (!space->protocol->leaderless) return;
+    space->kind->set_memory_max(space->machine, record->memory_max);
+    space->closed_for = record->phase == SK_PHASE_DROPPING ? record->fence_version : 0;
+}
+
+uint64_t sk_space_memory_max(const sk_space *space)
+{
+    if (!space->protocol->leaderless) return space->controls.memory_max;
+    const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
+    return record ? record->memory_max : 0;
+}

@@ -129,6 +129,12 @@ uint64_t sk_space_life(const sk_space *space, sk_node_id id, uint64_t boot);
 uint64_t sk_space_own_life(const sk_space *space);
 // False while another directory holds this node's seat. Our requests cannot be ordered then.
 bool sk_space_is_seated(const sk_space *space);
+// A half-merged state is not shown, nor that of a mergeable space in a directory that still waits for its seat.
+bool sk_space_is_loading(const sk_space *space);
+
+// An ordered space gets its memory limit and its closing through its log. A leaderless one takes them from `record`.
+void sk_space_follow(sk_space *space, const sk_space_record *record);
+uint64_t sk_space_memory_max(const sk_space *space); // 0: no limit
 
 // ---- apply.c ----
 
@@ -144,11 +150,5 @@ bool sk_space_apply(sk_space *space, const sk_effect *effect, const sk_envelope 
 // Its last part, for one of several requests at a position: deduplicates and runs out->envelope.
 bool sk_space_execute(sk_space *space, const sk_effect *effect, sk_applied *out);
 void sk_space_choose_notices(sk_space *space); // before that, if clients may have come since sk_space_apply
-
-// A half-merged state is not shown, nor that of a mergeable space in a directory that still waits for its seat.
-static inline bool sk_space_is_loading(const sk_space *space)
-{
-    return space->status.loading || (space->protocol->mergeable && !space->status.seated);
-}
 
 #endif

@@ -277,6 +277,7 @@ const sk_protocol sk_causal = {
     .promise = "causal: every node takes writes at once; no node shows a write without all that its writer had seen",
     .causal_order = true,
     .kind = SK_KIND_MERGEABLE,
+    .token = SK_TOKEN_VECTOR,
     .refuses = SK_REFUSALS_OF_MERGING,
     .timed_out = SK_NOT_TAKEN,
     .mergeable = true,

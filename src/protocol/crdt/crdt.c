@@ -296,6 +296,7 @@ const sk_protocol sk_crdt = {
     .number = 2,
     .promise = "strong eventual: every node takes writes at once; nodes that have seen the same writes show the same",
     .kind = SK_KIND_MERGEABLE,
+    .token = SK_TOKEN_VECTOR,
     .refuses = SK_REFUSALS_OF_MERGING,
     .timed_out = SK_NOT_TAKEN,
     .mergeable = true,

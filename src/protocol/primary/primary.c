@@ -326,6 +326,14 @@ static uint64_t fingerprint(const sk_replica *base)
     return hash;
 }
 
+static const char *cannot_lead(const sk_replica *replica, sk_node_id peer)
+{
+    sk_peer_status status = peer_status(replica, peer);
+    if (status.votes) return NULL;
+    if (status.absent) return status.remote ? "has no copy" : "is not in sync";
+    return "must be named by SPACE ALTER ... OPTION primary";
+}
+
 static uint32_t other_copies(const sk_replica *replica)
 {
     return 1; // the primary
@@ -368,7 +376,10 @@ const sk_protocol sk_primary = {
     .promise =
         "linearizable, with copies on chosen nodes; with replication async a failover loses up to max-lag writes",
     .variants = variants,
-    .refuses = {.group_durability = SK_MUST_SYNC, .no_durability = SK_MUST_KEEP_VOTES},
+    .token = SK_TOKEN_POSITION,
+    .refuses = {.group_durability = SK_MUST_SYNC,
+                .no_durability = SK_MUST_KEEP_VOTES,
+                .removal_of_copy = "OPTION nodes"},
     .restore_note = "will need OPTION force-primary",
     .created_only = true,
     .primary_backup = true,
@@ -387,6 +398,7 @@ const sk_protocol sk_primary = {
     .status = status_of,
     .peer_status = peer_status,
     .failover_may_lose = true,
+    .cannot_lead = cannot_lead,
     .other_copies = other_copies,
     .seats = seats,
     .check = check,

@@ -39,8 +39,9 @@ void sk_node_run_backup_sync(sk_node_call *call)
     sk_space *space = named_space(call);
     const sk_slice read = sk_slice_text("DBSIZE");
     if (!space || lacks_copy(call, space)) return;
-    if (space->protocol->mergeable) sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
-    else if (space->protocol->kind == SK_KIND_CACHE) sk_reply_integer(&call->reply, 0); // its image is empty
+    if (space->protocol->refuses.linearizable_reads)
+        sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
+    else if (space->kind->transient) sk_reply_integer(&call->reply, 0); // its image is empty
     else sk_call_read(call, space, 1, &read);
 }
 
@@ -75,7 +76,7 @@ static bool is_loaded(const sk_space *space)
 {
     if (sk_space_is_loading(space) || space->status.recovering) return false;
     if (space->status.leader) return true;
-    if (space->protocol->byzantine && !space->applied) return false; // it has never run here
+    if (sk_engine_of(space)->byzantine && !space->applied) return false; // it has never run here
     return space->applied >= space->recovered;
 }
 

@@ -62,8 +62,8 @@ static void reply_leader(sk_reply *reply, const sk_node *node, const sk_space *s
     sk_lead_why(&node->lead, space, why, sizeof why);
     sk_reply_map(reply, 7);
     sk_pair_text(reply, "name", space->name);
-    sk_pair_integer(reply, "ordered", !space->protocol->leaderless);
-    sk_pair_integer(reply, "leader", space->protocol->leaderless ? 0 : space->status.leader);
+    sk_pair_integer(reply, "ordered", !space->protocol->refuses.leader);
+    sk_pair_integer(reply, "leader", space->protocol->refuses.leader ? 0 : space->status.leader);
     sk_pair_integer(reply, "for_ms", tenure ? (node->env.now - tenure->since) / SK_MS : 0);
     sk_pair_integer(reply, "lazy", tenure && sk_space_leads(space) ? tenure->policy.lazy : 0);
     sk_pair_text(reply, "why", why);
@@ -91,7 +91,7 @@ void sk_node_run_node_leaders(sk_node_call *call)
 // Without a name, all spaces whose protocol lets `to` lead are meant.
 static bool is_meant(const sk_node_call *call, const sk_space *space, sk_node_id to)
 {
-    if (space->closing || space->protocol->leaderless) return false;
+    if (space->closing || space->protocol->refuses.leader) return false;
     return call->argc == 3 ? !sk_lead_exclusion(space, to) : sk_slice_equal(call->argv[3], sk_slice_text(space->name));
 }
 
@@ -175,7 +175,7 @@ static void pair_spaces(sk_reply *reply, const sk_spaces *spaces, bool led)
     sk_buffer names = {0};
     for (size_t i = 0; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
-        if (has_copy(space) && (!led || space->protocol->leaderless || sk_space_leads(space)))
+        if (has_copy(space) && (!led || space->protocol->refuses.leader || sk_space_leads(space)))
             sk_buffer_printf(&names, "%s%s", names.size ? "," : "", space->name);
     }
     sk_reply_text(reply, led ? "writes" : "holds");

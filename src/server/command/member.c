@@ -106,10 +106,10 @@ static bool holds_no_copy(sk_node_call *call, sk_node_id id)
                             space->name, why);
             return false;
         }
-        if (!space->protocol->primary_backup || space->protocol->peer_status(space->replica, id).remote) continue;
-        sk_reply_errorf(&call->reply,
-                        "ERR that node holds a copy of space '%s': move it first, with SPACE ALTER %s OPTION nodes",
-                        space->name, space->name);
+        const char *how = space->protocol->refuses.removal_of_copy;
+        if (!how || space->protocol->peer_status(space->replica, id).remote) continue;
+        sk_reply_errorf(&call->reply, "ERR that node holds a copy of space '%s': move it first, with SPACE ALTER %s %s",
+                        space->name, space->name, how);
         return false;
     }
     return true;

@@ -46,7 +46,8 @@ static bool capture(sk_node *node, sk_token *token)
     for (size_t i = 0; i < token->count; i++) {
         const sk_space *space = sk_spaces_find(&node->spaces, token->parts[i].space);
         if (!space || space->closing) continue;
-        if (space->protocol->primary_backup ? !has_own_writes(space) : space->protocol->deadline(space->replica) == 0)
+        if (space->protocol->token == SK_TOKEN_POSITION ? !has_own_writes(space)
+                                                        : space->protocol->deadline(space->replica) == 0)
             return false;
     }
     size_t kept = 0;
@@ -55,7 +56,7 @@ static bool capture(sk_node *node, sk_token *token)
         if (!space || space->closing) continue; // dropped
         sk_token_part *part = &token->parts[kept++];
         part->space = space->id;
-        if (space->protocol->primary_backup) {
+        if (space->protocol->token == SK_TOKEN_POSITION) {
             if (space->applied) sk_vector_raise(&part->seen, sk_actor_make(1, space->applied_epoch), space->applied);
             continue;
         }
@@ -131,7 +132,7 @@ static bool has_reached(const sk_space *space, const sk_vector *seen)
 static bool is_here(sk_node *node, const sk_token_part *part)
 {
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
-    if (space && space->protocol->primary_backup) return has_reached(space, &part->seen);
+    if (space && space->protocol->token == SK_TOKEN_POSITION) return has_reached(space, &part->seen);
     if (!space || space->closing || !space->machine->mergeable || space->status.loading) return false;
     return sk_vector_covers(space->machine->mergeable->seen(space->machine), &part->seen);
 }

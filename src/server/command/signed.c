@@ -11,7 +11,7 @@ static sk_engine *named_engine(sk_node_call *call)
 {
     const sk_space_record *record = sk_catalogue_by_name(&call->node->spaces.cache.known, call->argv[2]);
     sk_space *space = record ? sk_spaces_find(&call->node->spaces, record->id) : NULL;
-    if (!space || space->closing || !space->protocol->byzantine) {
+    if (!space || space->closing || !sk_engine_of(space)->byzantine) {
         sk_reply_errorf(&call->reply, "ERR there is no space '%.*s' with a signed genesis",
                         SK_CALL_TEXT(call->argv[2]));
         return NULL;

@@ -468,7 +468,7 @@ static void pair_bytes(sk_reply *reply, const char *name, sk_slice value)
 static void pair_durability(sk_reply *reply, const sk_space_record *record)
 {
     const sk_protocol *protocol = sk_protocol_find(record->protocol);
-    bool keeps_nothing = protocol && protocol->kind == SK_KIND_CACHE;
+    bool keeps_nothing = protocol && sk_space_kind_of(protocol)->transient;
     char text[32];
     snprintf(text, sizeof text, "%s", keeps_nothing ? "none" : sk_durability_name(record->durability));
     if (record->durability == SK_DURABILITY_GROUP)
@@ -526,7 +526,7 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
     sk_pair_integer(&call->reply, "writable", !why);
     sk_pair_integer(&call->reply, "readable", facts.readable);
     sk_pair_text(&call->reply, "why", why ? why : "");
-    sk_pair_integer(&call->reply, "transient", protocol && protocol->kind == SK_KIND_CACHE);
+    sk_pair_integer(&call->reply, "transient", protocol && sk_space_kind_of(protocol)->transient);
 }
 
 void sk_node_run_space_list(sk_node_call *call)

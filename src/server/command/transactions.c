@@ -318,7 +318,7 @@ static bool add_request(entry *made, sk_space *space, const sk_request *request,
     if (made->plan) return sk_plan_add(made->plan, space, request, one->space ? &one->ticket : NULL, reply);
     sk_key key = {0};
     uint64_t key_hash = 0;
-    if (space->protocol->kind == SK_KIND_REGISTERS && sk_request_next_key(request, &key))
+    if (space->kind->votes_by_key && sk_request_next_key(request, &key))
         key_hash = sk_hash64(0, request->argv[key.at].data, request->argv[key.at].size);
     made->needs_plan = made->space && (space != made->space || key_hash != made->key_hash);
     made->key_hash = key_hash;
@@ -336,7 +336,7 @@ static bool add_routed(entry *made, transaction *multi, multi_item *one, sk_node
     read_item(multi, one, &read);
     enum sk_route_result result =
         sk_route_find(&call->node->router, call->client, one->row, read.request.argc, read.argv, &route, &call->reply);
-    if (result == SK_ROUTE_GO && route.space->protocol->primary_backup)
+    if (result == SK_ROUTE_GO && route.space->protocol->token == SK_TOKEN_POSITION)
         sk_used_spaces_add(&call->client->used, route.space->id);
     if (result == SK_ROUTE_WAIT)
         sk_reply_error(&call->reply,

@@ -9,7 +9,7 @@
 // Our disk only matters in a space that is leaderless or that we lead.
 static const char *why_disk(const sk_node *node, const sk_space *space)
 {
-    if (!space->protocol->leaderless && !sk_space_leads(space)) return NULL;
+    if (!space->protocol->refuses.leader && !sk_space_leads(space)) return NULL;
     if (node->troubles.now & 1ull << SK_TROUBLE_disk_full && sk_wal_is_resting(node->engines.wal))
         return "cannot be written: this node's disk is full";
     if (sk_wal_stats_of(node->engines.wal).no_descriptors)
@@ -27,7 +27,7 @@ static const char *why_no_leader(const sk_node *node, const sk_space *space, con
             return "only another node's disk has the latest writes, so the witness elects nobody else: bring that "
                    "one back, or see skein help recover";
     }
-    if (status->last || space->protocol->leaderless) return "no leader is known";
+    if (status->last || space->protocol->refuses.leader) return "no leader is known";
     const sk_seat *seat = sk_catalogue_seat(&node->spaces.cache.known, node->env.identity.node);
     if (seat && (seat->times || seat->mark != node->env.identity.mark))
         return "this node has a new data directory, and no node with the data leads: see what those say";
@@ -89,8 +89,7 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
     facts.outsider = is_outsider(engine);
     facts.serving = !facts.why_not;
     bool local = space->read_mode == SK_READS_SESSION || space->read_mode == SK_READS_LOCAL;
-    if (space->read_mode == SK_READS_SESSION && !space->protocol->leaderless)
-        local = sk_local_reads_ready(space, engine->pending.proposals.answered_max);
+    if (space->read_mode == SK_READS_SESSION) local = sk_pending_session_ready(&engine->pending);
     facts.readable = facts.serving || (local && !facts.status.remote && facts.status.role != SK_ROLE_WITNESS &&
                                        !sk_space_is_loading(space));
     if (with_digest && !sk_engine_of(space)->backlog.partial) {

@@ -54,10 +54,3 @@ void sk_memory_use_append_info(const sk_node *node, sk_buffer *out)
     }
     sk_buffer_printf(out, "used_memory_all:%" PRIu64 "\r\n", all);
 }
-
-uint64_t sk_memory_limit_of(const sk_space *space)
-{
-    if (!space->protocol->leaderless) return space->controls.memory_max;
-    const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
-    return record ? record->memory_max : 0;
-}

@@ -19,6 +19,5 @@ typedef struct sk_memory_use {
 
 sk_memory_use sk_memory_use_of(const sk_node *node);
 void sk_memory_use_append_info(const sk_node *node, sk_buffer *out); // the fields beside used_memory
-uint64_t sk_memory_limit_of(const sk_space *space);                  // its memory-max; 0: none
 
 #endif

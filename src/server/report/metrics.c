@@ -187,21 +187,21 @@ typedef struct space_figures {
 } space_figures;
 
 // Name, value for the space_figures `one`, help.
-#define SPACE_METRICS(X)                                                                                           \
-    X("writable", one->facts.serving, "1 if the space takes writes through this node.")                            \
-    X("readable", one->facts.readable, "1 if the space can be read here in its default read mode.")                \
-    X("leader", one->engine->space.protocol->leaderless ? 0 : one->facts.status.leader, "The leading node, or 0.") \
-    X("copies_in_sync", one->facts.status.copies, "In a primary space, the copies that are in sync; else 0.")      \
-    X("term", one->facts.status.epoch, "The current term.")                                                        \
-    X("committed_position", one->facts.status.committed, "The last committed position.")                           \
-    X("applied_position", one->facts.applied, "The last applied position.")                                        \
-    X("keys", one->facts.keys, "Keys in the space.")                                                               \
-    X("size_bytes", one->facts.bytes, "The logical size of its data.")                                             \
-    X("limit_bytes", sk_memory_limit_of(&one->engine->space), "Its memory-max, or 0.")                             \
-    X("unsynced_records", one->facts.not_synced, "Records that are not on this node's disk yet.")                  \
-    X("unsent_changes", one->unsent.count, "Changes from this node that the slowest peer has not confirmed.")      \
-    X("oldest_unsent_seconds", one->unsent.age, "The age of the oldest such change.")                              \
-    X("snapshots_taken_total", one->engine->snapshots_taken, "Snapshots written.")                                 \
+#define SPACE_METRICS(X)                                                                                               \
+    X("writable", one->facts.serving, "1 if the space takes writes through this node.")                                \
+    X("readable", one->facts.readable, "1 if the space can be read here in its default read mode.")                    \
+    X("leader", one->engine->space.protocol->refuses.leader ? 0 : one->facts.status.leader, "The leading node, or 0.") \
+    X("copies_in_sync", one->facts.status.copies, "In a primary space, the copies that are in sync; else 0.")          \
+    X("term", one->facts.status.epoch, "The current term.")                                                            \
+    X("committed_position", one->facts.status.committed, "The last committed position.")                               \
+    X("applied_position", one->facts.applied, "The last applied position.")                                            \
+    X("keys", one->facts.keys, "Keys in the space.")                                                                   \
+    X("size_bytes", one->facts.bytes, "The logical size of its data.")                                                 \
+    X("limit_bytes", sk_space_memory_max(&one->engine->space), "Its memory-max, or 0.")                                \
+    X("unsynced_records", one->facts.not_synced, "Records that are not on this node's disk yet.")                      \
+    X("unsent_changes", one->unsent.count, "Changes from this node that the slowest peer has not confirmed.")          \
+    X("oldest_unsent_seconds", one->unsent.age, "The age of the oldest such change.")                                  \
+    X("snapshots_taken_total", one->engine->snapshots_taken, "Snapshots written.")                                     \
     X("snapshots_installed_total", one->engine->snapshots_installed, "Snapshots received from a peer.")
 
 static void write_spaces(const sk_node *node, sk_buffer *out)
@@ -231,7 +231,7 @@ static void write_elections(const sk_node *node, sk_buffer *out)
     for (size_t i = 0; i < node->lead.count; i++) {
         const sk_tenure *tenure = &node->lead.tenures[i];
         const sk_space *space = sk_spaces_find(&node->spaces, tenure->space);
-        if (!space || space->closing || space->protocol->leaderless) continue;
+        if (!space || space->closing || space->protocol->refuses.leader) continue;
         for (enum sk_election_cause cause = 0; cause < SK_ELECTION_CAUSES; cause++)
             sk_metric_sample(&metric, tenure->elections.counts[cause], "space=\"%s\",cause=\"%s\"", space->name,
                              sk_election_cause_name(cause));

@@ -61,9 +61,9 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     if (facts.why_not && facts.status.role != SK_ROLE_WITNESS) sk_json_text(out, "why_not", facts.why_not);
     sk_json_number(out, "keys", facts.keys);
     sk_json_number(out, "bytes", facts.bytes);
-    sk_json_number(out, "bytes_max", sk_memory_limit_of(space));
+    sk_json_number(out, "bytes_max", sk_space_memory_max(space));
     if (space->protocol->mining) write_mining(space, out);
-    else if (!space->protocol->leaderless) write_leader(node, space, out);
+    else if (!space->protocol->refuses.leader) write_leader(node, space, out);
     sk_json_number(out, "unsent_ms", sk_meter_unsent(meter, space).age / SK_MS);
     sk_json_open(out, "lags", '['); // in the order of "links"
     for (size_t i = 0; i < node->members.peer_count; i++)

@@ -75,7 +75,7 @@ static bool pins_log(const sk_space *space)
 
 static bool is_full(const sk_space *space)
 {
-    uint64_t most = sk_memory_limit_of(space);
+    uint64_t most = sk_space_memory_max(space);
     return most && space->kind->facts(space->machine).bytes >= most - most / 32;
 }
 

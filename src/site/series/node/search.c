@@ -56,11 +56,11 @@ static void begin_space(series_search *self, sk_space *space)
 {
     const sk_client *client = self->errand.wait.client;
     enum sk_reads_mode mode = client->read_mode == SK_READS_DEFAULT ? space->read_mode : client->read_mode;
-    bool session = mode == SK_READS_SESSION && !space->protocol->leaderless;
     self->id = space->id;
-    self->needs = session ? sk_pending_session_needs(&sk_engine_of(space)->pending) : 0;
+    self->needs = mode == SK_READS_SESSION ? sk_pending_session_needs(&sk_engine_of(space)->pending) : 0;
     self->since = UINT64_MAX;
-    if (mode == SK_READS_LINEARIZABLE && !space->protocol->mergeable) sk_errand_catch_up(&self->errand, space);
+    if (mode == SK_READS_LINEARIZABLE && !space->protocol->refuses.linearizable_reads)
+        sk_errand_catch_up(&self->errand, space);
 }
 
 // A transaction across spaces may have been acknowledged while its part here is only prepared.
@@ -90,7 +90,7 @@ static bool hold_spaces(series_search *self, sk_reply *reply)
         }
         sk_space_context(space, client->resp, &context);
         if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) continue;
-        if (sk_space_needs_token(space)) sk_used_spaces_add(&client->used, space->id);
+        if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
         sk_series_answer_add_store(self->answer, &store,
                                    client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
         self->held[self->held_count++] = space->id;

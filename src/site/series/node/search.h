@@ -8,12 +8,6 @@
 
 #include "node/router/errand.h"
 
-// Whether even a read of it counts for a connection's session token and for WAIT.
-static inline bool sk_space_needs_token(const sk_space *space)
-{
-    return space->protocol->mergeable || space->protocol->primary_backup;
-}
-
 // The client must be idle. False: it is an ordinary read, of a selected space that this node has no copy of.
 bool sk_series_errand_start(sk_errands *errands, sk_spaces *spaces, sk_client *client, const sk_request *request);
 
