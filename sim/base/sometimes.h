@@ -43,8 +43,8 @@
     X(FAILOVER_LOST, "failover-lost-acknowledged-writes")           \
     X(OWN_RESUMED, "own-space-resumed-its-epoch")                   \
     X(UPLINK_LOST, "uplink-counted-a-loss")                         \
-    X(MQTT_RELAYED, "mqtt-batch-relayed")                           \
-    X(MQTT_LIFE_LOST, "mqtt-node-closed-its-clients")               \
+    X(MQTT_FALLBACK, "mqtt-batch-relayed")                          \
+    X(MQTT_DETACHED, "mqtt-node-closed-its-clients")                \
     X(MQTT_DROPPED, "mqtt-queue-overflowed")                        \
     X(MQTT_CUT_OFF, "mqtt-acknowledged-while-cut-off")              \
     X(SITE_PUSHED_BACK, "site-publisher-pushed-back")               \

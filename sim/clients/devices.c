@@ -105,7 +105,7 @@ void sim_devices_close(sim_devices *devices)
 
 // ---- Sending ----
 
-static void trace(const sim_devices *devices, const sim_link *link, sk_mqtt_sender sender, const sk_mqtt_packet *packet)
+static void trace(const sim_devices *devices, const sim_link *link, sk_mqtt_direction sender, const sk_mqtt_packet *packet)
 {
     const sim_trace *lines = &devices->world->trace;
     if (!lines->lines) return;
@@ -127,7 +127,7 @@ static void trace(const sim_devices *devices, const sim_link *link, sk_mqtt_send
                    packet->id, (unsigned)packet->reason, rest);
 }
 
-static bool next_packet(sk_slice *rest, const sim_link *link, sk_mqtt_sender sender, sk_mqtt_packet *packet)
+static bool next_packet(sk_slice *rest, const sim_link *link, sk_mqtt_direction sender, sk_mqtt_packet *packet)
 {
     sk_mqtt_frame frame;
     if (!rest->size || sk_mqtt_frame_read(*rest, SIZE_MAX, &frame) || !frame.whole ||
@@ -259,12 +259,13 @@ static void forget_link(sim_devices *devices, device *one)
     if (one->kind != SIM_DEVICE_STORED) memset(one->flights, 0, sizeof one->flights);
 }
 
-enum parting { PARTING_GOODBYE, PARTING_CLOSE, PARTING_SILENCE, PARTINGS };
+enum parting { PARTING_DISCONNECT, PARTING_CLOSE, PARTING_SILENCE, PARTINGS };
 
 static void go(sim_devices *devices, device *one, enum parting parting)
 {
-    one->link->goodbye = parting == PARTING_GOODBYE && one->link->accepted;
-    if (one->link->goodbye) sk_mqtt_put_disconnect(&devices->bytes, one->link->version, SK_MQTT_SUCCESS, (sk_slice){0});
+    one->link->clean_disconnect = parting == PARTING_DISCONNECT && one->link->accepted;
+    if (one->link->clean_disconnect)
+        sk_mqtt_put_disconnect(&devices->bytes, one->link->version, SK_MQTT_SUCCESS, (sk_slice){0});
     flush(devices, one->link, parting != PARTING_SILENCE);
     forget_link(devices, one);
 }
@@ -326,7 +327,7 @@ static void publish_some(sim_devices *devices, device *one)
 static void change(sim_devices *devices, device *one, enum sim_filter filter)
 {
     bool lasting = filter == SIM_FILTER_SHARED || filter == SIM_FILTER_WILL;
-    if (one->kind == SIM_DEVICE_STORED && !one->link->life) return; // it would not last
+    if (one->kind == SIM_DEVICE_STORED && !one->link->attachment) return; // it would not last
     bool has = sim_mqtt_is_subscribed(devices->mqtt, one->number, filter);
     if (one->changing || (has && lasting) || (filter <= SIM_FILTER_PLAIN_A && one->kind != SIM_DEVICE_CLEAN)) return;
     sk_mqtt_subscription wanted = {.text = sk_slice_text(sim_filter_names[filter]),
@@ -397,7 +398,7 @@ static bool is_busy(const device *one)
     for (size_t i = 0; i < FLIGHTS; i++) {
         if (one->flights[i].message) return true;
     }
-    return !one->link || !one->link->life || one->changing;
+    return !one->link || !one->link->attachment || one->changing;
 }
 
 static bool has_stray_link(sim_devices *devices)
@@ -450,11 +451,11 @@ static void advance(sim_devices *devices)
 // Nobody gives up any more, so a packet that is never answered makes the run stuck.
 static void finish(sim_devices *devices, device *one)
 {
-    if (!one->link->life) return;
+    if (!one->link->attachment) return;
     put_answers(devices, one);
     if (one->finished) return;
     one->finished = devices->stage == STAGE_CLEAR || publish(devices, one, SIM_MQTT_TOPIC_PLAIN_A, 1);
-    if (devices->stage == STAGE_CLEAR) go(devices, one, PARTING_GOODBYE);
+    if (devices->stage == STAGE_CLEAR) go(devices, one, PARTING_DISCONNECT);
 }
 
 void sim_devices_wake(sim_devices *devices, const sim_event *event, bool founded)

@@ -1,8 +1,8 @@
 // MQTT clients, for the workload `mqtt`; sim/invariants/mqtt.h judges what they get. They publish, change their
-// subscriptions, acknowledge late, and leave with a goodbye, by closing, or by falling silent, to return at any node.
+// subscriptions, acknowledge late, and leave by DISCONNECT, by closing, or by falling silent, to return at any node.
 //
-// Once all is healed they stay until nothing is owed any more. Then all but the first go away, so that their wills come,
-// and at last the sessions end.
+// Once all is healed they stay until nothing is owed any more. Then all but the first go away, so that their wills
+// come, and at last the sessions end.
 #ifndef SIM_CLIENTS_DEVICES_H
 #define SIM_CLIENTS_DEVICES_H
 

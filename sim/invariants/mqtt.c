@@ -109,15 +109,15 @@ static bool is_retained(const sim_message *message)
     return message->topic == SIM_MQTT_TOPIC_RETAINED || message->topic == SIM_MQTT_TOPIC_REMOVED;
 }
 
-// Not 0 while the node should serve without a life. It changes if the node has had one meanwhile.
+// Not 0 while the node should serve while detached. It changes if the node has had one meanwhile.
 static uint64_t time_alone(const sim_mqtt *mqtt, sk_node_id id)
 {
     const sim_computer *computer = &mqtt->world->computers[id];
     const sk_broker *broker = broker_of(mqtt, id);
-    if (!mqtt->merged || !broker || broker->life || broker->leaving || broker->stall.stalled || computer->stopping ||
-        computer->replaced || computer->damaged_boot || !sim_merging_is_seated(computer))
+    if (!mqtt->merged || !broker || broker->attachment || broker->leaving || broker->stall.stalled ||
+        computer->stopping || computer->replaced || computer->damaged_boot || !sim_merging_is_seated(computer))
         return 0;
-    return computer->boots << 32 | (broker->counts.lives_lost + broker->stall.stalls);
+    return computer->boots << 32 | (broker->counts.detachments + broker->stall.stalls);
 }
 
 // ---- What devices do ----
@@ -146,7 +146,8 @@ static void release_from(sim_mqtt *mqtt, uint32_t device, unsigned filters)
 
 static void will_is_due(sim_mqtt *mqtt, const sim_link *link)
 {
-    if (link->will && link->will->qos && link->accepted && !link->goodbye) link->will->acknowledged = ++mqtt->now;
+    if (link->will && link->will->qos && link->accepted && !link->clean_disconnect)
+        link->will->acknowledged = ++mqtt->now;
 }
 
 void sim_mqtt_leave(sim_mqtt *mqtt, sim_link *link)
@@ -271,11 +272,11 @@ void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
 {
     device_view *own = &mqtt->subscribers[link->device];
     link->accepted = ++mqtt->now;
-    link->life = broker_of(mqtt, link->node)->life;
+    link->attachment = broker_of(mqtt, link->node)->attachment;
     if (link->left && (!link->will_delay_s || !link->stored)) will_is_due(mqtt, link);
-    if (link->life) mqtt->knows[link->node] = link->opened;
+    if (link->attachment) mqtt->knows[link->node] = link->opened;
     if (!link->left) own->link = link;
-    if (link->left || mqtt->sessions_end || !link->life) return;
+    if (link->left || mqtt->sessions_end || !link->attachment) return;
     if (own->kind == SIM_DEVICE_CLEAN ? present : own->kind == SIM_DEVICE_STORED && own->has_session && !present)
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "device %" PRIu32 " %s", link->device,
                        present ? "finds a session after Clean Start" : "has lost its session");
@@ -301,7 +302,7 @@ void sim_mqtt_on_acknowledged(sim_mqtt *mqtt, const sim_link *link, sim_message 
     message->acknowledged = ++mqtt->now;
     message->expired_ms = sk_broker_now_ms(broker_of(mqtt, link->node)) + 1000 * SIM_MQTT_SOON_S + 1;
     note_visible(mqtt, message);
-    if (!link->life) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_CUT_OFF);
+    if (!link->attachment) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_CUT_OFF);
     // The node that has taken it may know less than the one that was asked first.
     for (size_t i = 0; mqtt->merged && link != message->link && i < SIM_DEVICES; i++) message->receipts[i].owed = 0;
 }
@@ -321,7 +322,7 @@ void sim_mqtt_on_release(sim_mqtt *mqtt, sim_link *link, uint16_t id)
 static bool ended_in_order(const sim_mqtt *mqtt, const sim_link *link, sk_node_id at)
 {
     return link->accepted && mqtt->subscribers[link->device].forced < link->opened &&
-           sk_mqtt_get(broker_of(mqtt, at)->keyspace, SK_MQTT_KEY1(LIFE, link->life), &(sk_value){0});
+           sk_mqtt_get(broker_of(mqtt, at)->keyspace, SK_MQTT_KEY1(ATTACHMENT, link->attachment), &(sk_value){0});
 }
 
 static bool replaces(const sim_link *later, const sim_link *earlier)
@@ -382,7 +383,7 @@ static void check_will(const sim_mqtt *mqtt, const sim_link *link, sim_message *
 {
     const sim_link *owner = will->link;
     will->in_order |= ended_in_order(mqtt, owner, link->node);
-    if (owner->goodbye && owner->bytes_read == owner->bytes_sent && will->in_order)
+    if (owner->clean_disconnect && owner->bytes_read == owner->bytes_sent && will->in_order)
         fail(mqtt, link, will, "is the will of a connection that said goodbye", NULL);
     if (mqtt->subscribers[owner->device].kind == SIM_DEVICE_STORED && owner->will_delay_s == SIM_MQTT_NEVER_S &&
         !mqtt->sessions_end)
@@ -497,7 +498,7 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
     if (message->expires && !mqtt->merged && message->expired_ms && message->sends == 1 && !publish->dup &&
         !link->holds && sk_broker_now_ms(broker_of(mqtt, link->node)) > message->expired_ms)
         fail(mqtt, link, message, "has expired", NULL);
-    if (publish->retain && !publish->dup && !link->left && !link->holds && link->life &&
+    if (publish->retain && !publish->dup && !link->left && !link->holds && link->attachment &&
         !(mqtt->subscribers[link->device].maybe & BIT(RETAINED)))
         fail(mqtt, link, message, "comes as retained after UNSUBACK", NULL);
     if (publish->retain) check_retained(mqtt, link, message);
@@ -509,7 +510,7 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
         mqtt->subscribers[link->device].last_retained = message;
     }
     sim_receipt *receipt = &message->receipts[link->device];
-    if (!receipt->allowed && !is_renewed(publish) && link->life)
+    if (!receipt->allowed && !is_renewed(publish) && link->attachment)
         fail(mqtt, link, message, "comes without a subscription", NULL);
     if (publish->retain) return;
     check_repeat(mqtt, link, message, publish);
@@ -525,7 +526,7 @@ static void note_forced(sim_mqtt *mqtt, const sk_mqtt_batch *entry)
     sk_reader reader = sk_reader_make(sk_buffer_slice(&entry->bytes));
     for (int head = 0; head < 5; head++) sk_read_varint(&reader); // see sk_mqtt_entry_begin
     for (sk_mqtt_record step; sk_mqtt_record_next(&reader, &step);) {
-        if (step.kind == SK_MQTT_STEP_CONNECT && (step.second & SK_MQTT_CONNECT_FORCE))
+        if (step.kind == SK_MQTT_STEP_CONNECT && (step.flags & SK_MQTT_CONNECT_FORCE))
             mqtt->subscribers[step.name.data[step.name.size - 1] - '0'].forced = ++mqtt->now;
     }
 }
@@ -538,11 +539,12 @@ void sim_mqtt_turned(sim_mqtt *mqtt, const sim_computer *computer)
     if (broker->counts.logged && mqtt->world->swarm.mqtt.plain)
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " logs a message that nobody stores",
                        computer->id);
-    if (broker->life && !broker->events.size && broker->snapshots == sk_engine_of(broker->home)->snapshots_installed &&
-        !sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LIFE, broker->life), &(sk_value){0}))
+    if (broker->attachment && !broker->events.size &&
+        broker->snapshots == sk_engine_of(broker->home)->snapshots_installed &&
+        !sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, broker->attachment), &(sk_value){0}))
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " serves after its expulsion", computer->id);
-    if (broker->counts.relayed) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_RELAYED);
-    if (broker->counts.lives_lost) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_LIFE_LOST);
+    if (broker->counts.fell_back) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_FALLBACK);
+    if (broker->counts.detachments) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_DETACHED);
     if (broker->totals.dropped) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_DROPPED);
 }
 
@@ -659,7 +661,7 @@ bool sim_mqtt_is_empty(const sim_mqtt *mqtt, char *why, size_t size)
         const sk_broker *broker = broker_of(mqtt, id);
         if (!broker) continue;
         uint64_t lasting = sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(TOTALS)) +
-                           sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LIFE)) +
+                           sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(ATTACHMENT)) +
                            sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(MOVED)) +
                            sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(RETAINED));
         snprintf(why, size, "node %" PRIu32 " keeps rows of sessions that have ended", id);

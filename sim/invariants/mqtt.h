@@ -16,7 +16,7 @@
 // loses anything; 2 on that node; 4 within a connection, for what is not retained. A node that is cut off refuses
 // nobody. In the end all nodes retain the same, and a clean subscriber has heard that last.
 //
-// It looks into the nodes only for their clocks, lives, forced takeovers and the final state.
+// It looks into the nodes only for their clocks, attachments, forced takeovers and the final state.
 #ifndef SIM_INVARIANTS_MQTT_H
 #define SIM_INVARIANTS_MQTT_H
 
@@ -70,11 +70,11 @@ typedef struct sim_link {
     uint16_t window;
     bool stored;
     bool left; // its device does not listen any more
-    bool goodbye;
+    bool clean_disconnect;
     bool holds; // the node may have held packets back for a commit
     uint64_t bytes_sent, bytes_read;
-    uint64_t life;      // of its node; 0: that was cut off
-    uint64_t waited_in; // the node's history of lives when it was opened, if that should serve it alone; else 0
+    uint64_t attachment; // of its node; 0: that was cut off
+    uint64_t waited_in;  // the node's history of attachments when it was opened, if that should serve it alone; else 0
     sim_moment opened, accepted, asked_retained;
     struct sim_message *will;
     uint32_t will_delay_s;

@@ -44,7 +44,7 @@ static const struct packet_rule {
 typedef struct decoder {
     sk_mqtt_reader in;
     sk_mqtt_version version;
-    sk_mqtt_sender sender;
+    sk_mqtt_direction sender;
     sk_mqtt_reason reason;
     sk_mqtt_packet *packet;
 } decoder;
@@ -330,7 +330,7 @@ static void check_header(decoder *d, const sk_mqtt_frame *frame)
         forbidden(d, "a packet that this side cannot send");
 }
 
-sk_mqtt_reason sk_mqtt_decode(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_sender sender,
+sk_mqtt_reason sk_mqtt_decode(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_direction sender,
                               sk_mqtt_packet *packet)
 {
     SK_ASSERT(frame->whole && frame->type <= SK_MQTT_AUTH);

@@ -17,7 +17,7 @@
 
 typedef enum sk_mqtt_version { SK_MQTT_3_1 = 3, SK_MQTT_3_1_1 = 4, SK_MQTT_5 = 5 } sk_mqtt_version;
 
-typedef enum sk_mqtt_sender { SK_MQTT_FROM_CLIENT, SK_MQTT_FROM_SERVER } sk_mqtt_sender;
+typedef enum sk_mqtt_direction { SK_MQTT_FROM_CLIENT, SK_MQTT_FROM_SERVER } sk_mqtt_direction;
 
 typedef enum sk_mqtt_type {
     SK_MQTT_CONNECT = 1,
@@ -125,7 +125,7 @@ sk_mqtt_reason sk_mqtt_frame_read(sk_slice input, size_t size_max, sk_mqtt_frame
 
 // Decodes a whole frame; a CONNECT ignores `version`. A failure is the reason to send before closing. `type` and
 // `problem` are then set, and for a CONNECT `connect.version`: in which to answer, or 0 if this is not MQTT at all.
-sk_mqtt_reason sk_mqtt_decode(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_sender sender,
+sk_mqtt_reason sk_mqtt_decode(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_direction sender,
                               sk_mqtt_packet *packet);
 
 // Takes the next filter off a copy of a decoded packet's `filters.rest`. False at the end.
@@ -143,7 +143,7 @@ void sk_mqtt_put_publish(sk_buffer *out, sk_mqtt_version version, const sk_mqtt_
 void sk_mqtt_put_ack(sk_buffer *out, sk_mqtt_version version, sk_mqtt_type type, uint16_t id, sk_mqtt_reason reason);
 // PINGREQ or PINGRESP.
 void sk_mqtt_put_ping(sk_buffer *out, sk_mqtt_type type);
-// Before version 5 only a client says goodbye, so there a reason other than SK_MQTT_SUCCESS appends nothing.
+// Before version 5 only a client sends DISCONNECT, so there a reason other than SK_MQTT_SUCCESS appends nothing.
 void sk_mqtt_put_disconnect(sk_buffer *out, sk_mqtt_version version, sk_mqtt_reason reason, sk_slice properties);
 
 // Appends nothing for version 0, nor before version 5 for a fault in the packet, which has no return code there.

@@ -52,7 +52,7 @@ static void read_database(sk_slice bytes, sk_remarks *remarks)
         sk_mqtt_frame frame;
         for (sk_slice rest = sk_buffer_slice(&item->packets); rest.size > 0; rest = sk_text_after(rest, frame.size)) {
             SK_ASSERT(!sk_mqtt_frame_read(rest, SIZE_MAX, &frame) && frame.whole);
-            sk_mqtt_sender sender = frame.type == SK_MQTT_PUBLISH ? SK_MQTT_FROM_SERVER : SK_MQTT_FROM_CLIENT;
+            sk_mqtt_direction sender = frame.type == SK_MQTT_PUBLISH ? SK_MQTT_FROM_SERVER : SK_MQTT_FROM_CLIENT;
             SK_ASSERT(!sk_mqtt_decode(&frame, SK_MQTT_5, sender, &(sk_mqtt_packet){0}));
         }
     }

@@ -31,7 +31,7 @@ static void encode_publish(sk_buffer *out, sk_mqtt_version version, sk_mqtt_publ
 }
 
 // False: the packet is refused.
-static bool encode_again(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_sender sender, sk_buffer *out)
+static bool encode_again(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_direction sender, sk_buffer *out)
 {
     sk_mqtt_packet packet;
     sk_mqtt_reason reason = sk_mqtt_decode(frame, version, sender, &packet);
@@ -56,7 +56,7 @@ static bool encode_again(const sk_mqtt_frame *frame, sk_mqtt_version version, sk
     return true;
 }
 
-static void check(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_sender sender)
+static void check(const sk_mqtt_frame *frame, sk_mqtt_version version, sk_mqtt_direction sender)
 {
     sk_buffer first = {0}, second = {0};
     if (encode_again(frame, version, sender, &first)) {
@@ -73,7 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     sk_mqtt_frame frame;
     for (sk_slice rest = sk_slice_make(data, size); !sk_mqtt_frame_read(rest, size, &frame) && frame.whole;) {
-        for (unsigned i = 0; i < 6; i++) check(&frame, (sk_mqtt_version)(3 + i / 2), (sk_mqtt_sender)(i % 2));
+        for (unsigned i = 0; i < 6; i++) check(&frame, (sk_mqtt_version)(3 + i / 2), (sk_mqtt_direction)(i % 2));
         rest = sk_text_after(rest, frame.size);
     }
     return 0;

@@ -4,10 +4,10 @@
 //   test-model-mqtt_direct MESSAGES     with all rules; 3 has 21 million states, and takes half a minute and 3 GB
 //   test-model-mqtt_direct RULE         prints a shortest run that goes wrong without it
 //
-// An origin has one publisher, and each direct message is a batch. Another node attaches, gets a clean subscriber, and may
-// be expelled. A stored subscription is made at any time. Both nodes apply one committed log at their own pace. Frames are
-// lost, repeated and reordered, and the other node may be taken for late at any time. The origin's death is a run in which
-// it takes no more steps. Claims to client ids, and a third node, are left to the simulator.
+// An origin has one publisher, and each direct message is a batch. Another node attaches, gets a clean subscriber, and
+// may be expelled. A stored subscription is made at any time. Both nodes apply one committed log at their own pace.
+// Frames are lost, repeated and reordered, and the other node may be taken for late at any time. The origin's death is
+// a run in which it takes no more steps. Claims to client ids, and a third node, are left to the simulator.
 //
 // Always: nobody gets a message twice, out of order, or after a gap in what is owed. An acknowledged message is in the
 // log if the stored subscription is owed it. If the clean one is, it has it once its node has applied the log, or is
@@ -21,20 +21,43 @@
 
 enum { MESSAGES_MAX = 3, LOG_MAX = 2 * MESSAGES_MAX + 3 };
 
-enum rule { CONFIRM, LATE, NEWCOMER, READ, WANTED, ONCE, SEQUENCE, RELAY_COUNTS, AFTER, IN_TURN, LANE, CLOSE, RULES };
-static const char *const rule_names[RULES] = {"confirm",  "late",         "newcomer", "read",    "wanted", "once",
-                                              "sequence", "relay-counts", "after",    "in-turn", "lane",   "close"};
+enum rule {
+    CONFIRM,
+    LATE,
+    NEWCOMER,
+    READ,
+    WANTED,
+    ONCE,
+    SEQUENCE,
+    FALLBACK_COUNTS,
+    AFTER,
+    IN_TURN,
+    LANE,
+    CLOSE,
+    RULES
+};
+static const char *const rule_names[RULES] = {"confirm", "late",    "newcomer", "read",
+                                              "wanted",  "once",    "sequence", "fallback-counts",
+                                              "after",   "in-turn", "lane",     "close"};
 
 enum kind { QOS_0, QOS_1, LOGGED }; // the last needs an entry whoever subscribes, as a retained message or a will does
 
 // An entry is one of these, plus a message's number.
-enum { PUBLISH = 0x10, RELAY = 0x20, EMPTY_RELAY = 0x30, ATTACH = 0x40, EXPEL = 0x50, STORE = 0x60, NUMBER = 0x0f };
+enum {
+    PUBLISH = 0x10,
+    FALLBACK = 0x20,
+    EMPTY_FALLBACK = 0x30,
+    ATTACH = 0x40,
+    EXPEL = 0x50,
+    STORE = 0x60,
+    NUMBER = 0x0f
+};
 
 typedef struct message {
     uint8_t kind;
     bool direct, framed; // it is a batch; that was sent to the other node
     uint8_t sequence, after, read_at;
-    bool decided, relayed, unconfirmed, complete;
+    bool decided, fell_back, unconfirmed, complete;
     bool owed_clean, owed_stored;
 } message;
 
@@ -63,7 +86,7 @@ typedef struct search {
     uint64_t *seen; // hashes
     size_t count, capacity, at, steps;
     const char *wrong, *last_step;
-    size_t relays, direct_acknowledgements;
+    size_t fallbacks, direct_acknowledgements;
 } search;
 
 static bool has(const search *in, enum rule rule)
@@ -85,7 +108,7 @@ static uint8_t sequence_of(const search *in, const world *w, uint8_t applied)
 {
     uint8_t sequence = 0;
     for (uint8_t i = 0; i < applied; i++) {
-        if (has(in, RELAY_COUNTS) || (w->log[i] & ~NUMBER) != RELAY) sequence++;
+        if (has(in, FALLBACK_COUNTS) || (w->log[i] & ~NUMBER) != FALLBACK) sequence++;
     }
     return sequence;
 }
@@ -158,7 +181,7 @@ static void deliver(search *in, world *w, uint8_t number, bool has_message)
 static void append(search *in, world w, uint8_t entry, const char *step)
 {
     int kind = entry & ~NUMBER;
-    if ((kind == PUBLISH || kind == RELAY) && among(&w, w.length, STORE))
+    if ((kind == PUBLISH || kind == FALLBACK) && among(&w, w.length, STORE))
         give(in, &w, &w.stored, entry & NUMBER, false);
     w.log[w.length++] = entry;
     reach(in, &w, step);
@@ -182,8 +205,8 @@ static void other_applies(search *in, world w)
 {
     uint8_t entry = w.log[w.other_applied++], number = entry & NUMBER;
     int kind = entry & ~NUMBER;
-    if (is_attached(&w, w.other_applied) && (kind == RELAY || kind == EMPTY_RELAY))
-        deliver(in, &w, number, kind == RELAY);
+    if (is_attached(&w, w.other_applied) && (kind == FALLBACK || kind == EMPTY_FALLBACK))
+        deliver(in, &w, number, kind == FALLBACK);
     if (kind == EXPEL) w.subscribed = false;
     if (kind == PUBLISH && w.subscribed) give(in, &w, &w.heard, number, true);
     reach(in, &w, "the other node applies an entry");
@@ -214,9 +237,9 @@ static void submit(world *w, int entry)
     w->submitted[w->submitted_count++] = (uint8_t)entry;
 }
 
-static bool is_relaying(const world *w, uint8_t number)
+static bool is_falling_back(const world *w, uint8_t number)
 {
-    return w->messages[number].relayed && !among(w, w->origin_applied, RELAY | number);
+    return w->messages[number].fell_back && !among(w, w->origin_applied, FALLBACK | number);
 }
 
 static void publish(search *in, world w, enum kind kind)
@@ -231,13 +254,13 @@ static void publish(search *in, world w, enum kind kind)
     for (uint8_t n = 1; n <= w.count; n++) {
         const message *earlier = &w.messages[n];
         if (!earlier->complete && earlier->direct != direct && has(in, LANE)) return;
-        if (made.framed && earlier->direct && earlier->kind == QOS_1 && (!earlier->decided || is_relaying(&w, n)))
+        if (made.framed && earlier->direct && earlier->kind == QOS_1 && (!earlier->decided || is_falling_back(&w, n)))
             made.after = n;
     }
     if (made.framed) made.sequence = sequence_of(in, &w, w.origin_applied);
     if (direct && kind == QOS_1 && has(in, READ)) made.read_at = w.length;
     w.messages[++w.count] = made;
-    if (!direct && w.unconfirmed && has(in, CLOSE)) submit(&w, EMPTY_RELAY | w.unconfirmed);
+    if (!direct && w.unconfirmed && has(in, CLOSE)) submit(&w, EMPTY_FALLBACK | w.unconfirmed);
     if (!direct) {
         w.unconfirmed = 0;
         submit(&w, PUBLISH | w.count);
@@ -252,27 +275,28 @@ static void decide(search *in, world w, uint8_t number, bool late)
     bool missed = lacking && (batch->framed ? late : has(in, NEWCOMER));
     if (late && (!lacking || !batch->framed)) return;
     if (batch->kind == QOS_1 && missed && (!late || has(in, LATE))) {
-        batch->relayed = true;
+        batch->fell_back = true;
     } else {
         if ((lacking && batch->framed && !late && has(in, CONFIRM)) || w.origin_applied < batch->read_at) return;
-        batch->relayed = batch->kind == QOS_1 && among(&w, w.origin_applied, STORE) && has(in, WANTED);
+        batch->fell_back = batch->kind == QOS_1 && among(&w, w.origin_applied, STORE) && has(in, WANTED);
         batch->unconfirmed = missed && batch->kind == QOS_0;
     }
     batch->decided = true;
     batch->read_at = 0;
-    if (batch->relayed) submit(&w, RELAY | number);
-    in->relays += batch->relayed;
-    in->direct_acknowledgements += batch->owed_clean && !batch->relayed;
+    if (batch->fell_back) submit(&w, FALLBACK | number);
+    in->fallbacks += batch->fell_back;
+    in->direct_acknowledgements += batch->owed_clean && !batch->fell_back;
     reach(in, &w,
-          batch->relayed ? "a batch is relayed"
-          : late         ? "a batch goes on without the late node"
-                         : "a batch is decided");
+          batch->fell_back ? "a batch falls back"
+          : late           ? "a batch goes on without the late node"
+                           : "a batch is decided");
 }
 
 static void complete(search *in, world w, uint8_t number)
 {
     message *one = &w.messages[number];
-    if (one->direct ? !one->decided || is_relaying(&w, number) : !among(&w, w.origin_applied, PUBLISH | number)) return;
+    if (one->direct ? !one->decided || is_falling_back(&w, number) : !among(&w, w.origin_applied, PUBLISH | number))
+        return;
     one->complete = true;
     if (one->unconfirmed) w.unconfirmed = number;
     reach(in, &w, "a message is complete");
@@ -325,7 +349,7 @@ static bool explore(enum rule without, int messages, bool verbose)
         tell(&in, in.at);
         printf("    %s\n", in.last_step ? in.last_step : "nothing more can happen");
     }
-    if (!in.wrong && (!in.relays || !in.direct_acknowledgements)) in.wrong = "one way is never taken";
+    if (!in.wrong && (!in.fallbacks || !in.direct_acknowledgements)) in.wrong = "one way is never taken";
     sk_free(in.visits);
     sk_free(in.seen);
     return !in.wrong;

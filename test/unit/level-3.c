@@ -1,5 +1,5 @@
-// An entry of level 3 must do and reply what it did in the last release of that level. Every replica keeps the reply for
-// repeats, so that is part of the digest too, also for a read in a transaction.
+// An entry of level 3 must do and reply what it did in the last release of that level. Every replica keeps the reply
+// for repeats, so that is part of the digest too, also for a read in a transaction.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -60,7 +60,7 @@ static void a_client_has_no_user(void **state)
 {
     sk_buffer entry = {0}, session = {0};
     sk_mqtt_entry_begin(&entry, 0, 0);
-    sk_mqtt_record_write(&entry, &(sk_mqtt_record){.kind = SK_MQTT_STEP_ATTACH, .first = 1, .second = 1});
+    sk_mqtt_record_write(&entry, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, .node = 1, .token = 1});
     apply(SK_LEVEL_3, &entry);
     sk_mqtt_session_write(&session, &(sk_mqtt_session){.token = 1, .address = sk_slice_text("there")});
     sk_mqtt_entry_begin(&entry, sk_mqtt_totals_of(sk_keyspace_of(machine)).sequence, 1);

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include "base/alloc.h"
 #include "mqtt/topic.h"
+#include "site/broker/node/attachment.h"
 #include "site/broker/node/cost.h"
 #include "site/broker/node/items.h"
 #include "site/broker/node/lanes.h"
-#include "site/broker/node/lives.h"
 #include "site/broker/node/mqtt.h"
 #include "site/broker/node/subscriptions.h"
 #include "test/support/group.h"
@@ -207,7 +207,7 @@ static size_t bytes_of_distinct_copies(const sk_broker *broker)
 {
     sk_buffer all = {0};
     for (const sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
-        const sk_ring *queue = &SK_CONTAINER(at, sk_mqtt_connection, link)->outbox.queue;
+        const sk_ring *queue = &SK_CONTAINER(at, sk_mqtt_connection, link)->sender.queue;
         for (size_t i = 0; i < queue->count; i++) {
             const sk_mqtt_item *item = sk_mqtt_item_at(queue, i);
             if (item->kind == SK_MQTT_ITEM_COPY) sk_buffer_append(&all, (const void *)&item->copy, sizeof(uintptr_t));
@@ -461,14 +461,14 @@ static void a_deferred_message_does_not_follow_a_newer_retained_one(void **state
     early->hear = late->hear = hear_no_older;
     other->hear = hear_in_order;
     for (uint32_t number = 1; number <= COUNT; number++) publish_number(writer, "state", number, 1, true);
-    UNTIL(s, node_of(s, 2)->broker.deferred.posts.count > COUNT / 2);
+    UNTIL(s, node_of(s, 2)->broker.deferred.messages.count > COUNT / 2);
     // Who has no part in them is not held up.
     publish_number(other, other->id, 1, 0, false);
     UNTIL(s, other->heard[0]);
     subscribe(s, early, "state", 0, 0);
     subscribe(s, late, "state", 0, 0);
-    assert_true(node_of(s, 2)->broker.deferred.posts.count > 0);
-    UNTIL(s, early->messages == COUNT && late->heard[0] == COUNT && !node_of(s, 2)->broker.deferred.posts.count);
+    assert_true(node_of(s, 2)->broker.deferred.messages.count > 0);
+    UNTIL(s, early->messages == COUNT && late->heard[0] == COUNT && !node_of(s, 2)->broker.deferred.messages.count);
     close_site(s);
 }
 

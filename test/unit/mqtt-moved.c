@@ -15,13 +15,13 @@ typedef struct site {
     sk_machine *machine;
     sk_keyspace *keyspace;
     uint8_t level;
-    uint64_t life, entries;
+    uint64_t attachment, entries;
 } site;
 
 static void apply(site *one, const sk_mqtt_record *step)
 {
     sk_buffer entry = {0}, reply = {0};
-    sk_mqtt_entry_begin(&entry, one->life, one->life ? ++one->entries : 0);
+    sk_mqtt_entry_begin(&entry, one->attachment, one->attachment ? ++one->entries : 0);
     sk_mqtt_record_write(&entry, step);
     one->machine->ops->apply(one->machine, &(sk_command_context){.clock_ms = 1, .resp = 2, .level = one->level},
                              sk_buffer_slice(&entry), &reply);
@@ -36,8 +36,8 @@ static site open_site(uint8_t level)
     site one = {.machine = sk_keyspace_open(&(sk_keyspace_limits){0}), .level = level};
     one.keyspace = SK_CONTAINER(one.machine, sk_keyspace, machine);
     sk_keyspace_set_default(one.machine);
-    apply(&one, &(sk_mqtt_record){.kind = SK_MQTT_STEP_ATTACH, .first = 1, .second = 1});
-    one.life = sk_mqtt_totals_of(one.keyspace).sequence;
+    apply(&one, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, .node = 1, .token = 1});
+    one.attachment = sk_mqtt_totals_of(one.keyspace).sequence;
     sk_mqtt_change change;
     sk_mqtt_change_begin(&change, one.keyspace);
     sk_mqtt_route_add(&change, &(sk_mqtt_route_name){.kind = SK_MQTT_ROUTE_QUEUE, .filter = sk_slice_text("a")});
@@ -54,7 +54,8 @@ static uint64_t take(site *one, enum sk_mqtt_record_kind kind, sk_mqtt_origin or
     sk_mqtt_origin_write(&name, &origin);
     sk_mqtt_message_write(&message,
                           &(sk_mqtt_message){.topic = sk_slice_text("a"), .payload = sk_slice_text("x"), .qos = 1});
-    apply(one, &(sk_mqtt_record){kind, 0, number, sk_buffer_slice(&name), sk_buffer_slice(&message)});
+    apply(one, &(sk_mqtt_record){kind, .number = number, .name = sk_buffer_slice(&name),
+                                 .bytes = sk_buffer_slice(&message)});
     sk_buffer_deinit(&name);
     sk_buffer_deinit(&message);
     return sk_mqtt_count(one->keyspace, SK_MQTT_KEY(LISTED)) - before;
@@ -116,7 +117,7 @@ static void the_registry_hears_each_restated_message(void **state)
     site one = open_site(SK_LEVEL_4);
     sk_command_context context = {.clock_ms = 1, .resp = 2, .level = one.level};
     sk_buffer entry = {0}, bytes = {0}, reply = {0};
-    sk_mqtt_entry_begin(&entry, one.life, ++one.entries);
+    sk_mqtt_entry_begin(&entry, one.attachment, ++one.entries);
     for (size_t i = 0; i < 2; i++) {
         sk_buffer_clear(&bytes);
         sk_command_encode(&bytes, 3,

@@ -32,7 +32,7 @@ static sk_slice spell(const char *words)
     return sk_buffer_slice(&bytes);
 }
 
-static sk_mqtt_reason decode(sk_slice input, int version, sk_mqtt_sender sender, sk_mqtt_packet *packet)
+static sk_mqtt_reason decode(sk_slice input, int version, sk_mqtt_direction sender, sk_mqtt_packet *packet)
 {
     sk_mqtt_frame frame;
     assert_int_equal(sk_mqtt_frame_read(input, SIZE_MAX, &frame), 0);
@@ -40,7 +40,7 @@ static sk_mqtt_reason decode(sk_slice input, int version, sk_mqtt_sender sender,
     return sk_mqtt_decode(&frame, (sk_mqtt_version)version, sender, packet);
 }
 
-static sk_mqtt_packet good(const char *words, int version, sk_mqtt_sender sender)
+static sk_mqtt_packet good(const char *words, int version, sk_mqtt_direction sender)
 {
     sk_mqtt_packet packet;
     if (decode(spell(words), version, sender, &packet)) fail_msg("%s: %s", words, packet.problem);

@@ -35,18 +35,19 @@ static void close_site(site *one)
 static void add_step(site *one, enum sk_mqtt_record_kind kind, uint64_t first, uint64_t second, const char *name,
                      sk_buffer *bytes)
 {
-    sk_mqtt_record_write(&one->steps, &(sk_mqtt_record){kind, first, second, sk_slice_text(name),
-                                                        bytes ? sk_buffer_slice(bytes) : (sk_slice){0}});
+    sk_mqtt_record_write(&one->steps,
+                         &(sk_mqtt_record){kind, .numbers[0] = first, .numbers[1] = second, .name = sk_slice_text(name),
+                                           .bytes = bytes ? sk_buffer_slice(bytes) : (sk_slice){0}});
     if (bytes) sk_buffer_deinit(bytes);
 }
 
-// Applies the steps as the life's next entry, or `skip` later. True: it counted.
-static bool apply_steps(site *one, uint64_t life, uint64_t skip)
+// Applies the steps as the attachment's next entry, or `skip` later. True: it counted.
+static bool apply_steps(site *one, uint64_t attachment, uint64_t skip)
 {
     sk_value row = {0};
-    sk_mqtt_get(one->keyspace, SK_MQTT_KEY1(LIFE, life), &row);
+    sk_mqtt_get(one->keyspace, SK_MQTT_KEY1(ATTACHMENT, attachment), &row);
     sk_buffer entry = {0}, reply = {0};
-    sk_mqtt_entry_begin(&entry, life, row.meta + 1 + skip);
+    sk_mqtt_entry_begin(&entry, attachment, row.meta + 1 + skip);
     sk_buffer_append_slice(&entry, sk_buffer_slice(&one->steps));
     sk_buffer_clear(&one->steps);
     sk_buffer_clear(&one->events);
@@ -59,12 +60,12 @@ static bool apply_steps(site *one, uint64_t life, uint64_t skip)
     return counted;
 }
 
-static size_t told(const site *one, enum sk_mqtt_record_kind kind, uint64_t *first)
+static size_t told(const site *one, enum sk_mqtt_record_kind kind, uint64_t *attachment)
 {
     size_t count = 0;
     sk_reader reader = sk_reader_make(sk_buffer_slice(&one->events));
     for (sk_mqtt_record event; sk_mqtt_record_next(&reader, &event);) {
-        if (event.kind == kind && first) *first = event.first;
+        if (event.kind == kind && attachment) *attachment = event.attachment;
         count += event.kind == kind;
     }
     return count;
@@ -72,11 +73,11 @@ static size_t told(const site *one, enum sk_mqtt_record_kind kind, uint64_t *fir
 
 static uint64_t attach(site *one, uint64_t node)
 {
-    uint64_t life = 0;
+    uint64_t attachment = 0;
     add_step(one, SK_MQTT_STEP_ATTACH, node, 1, "", NULL);
     apply_steps(one, 0, 0);
-    told(one, SK_MQTT_EVENT_ATTACHED, &life);
-    return life;
+    told(one, SK_MQTT_EVENT_ATTACHED, &attachment);
+    return attachment;
 }
 
 static sk_mqtt_session session_of(const site *one, const char *id)
@@ -174,7 +175,7 @@ static void outdated_steps_are_void_and_wills_come_once(void **state)
     add_connect(&one, "id", generation, 0, 60, 0);
     apply_steps(&one, second, 0);
     assert_int_equal(told(&one, SK_MQTT_EVENT_ASKED, NULL), 1);
-    assert_int_equal(session_of(&one, "id").life, first);
+    assert_int_equal(session_of(&one, "id").attachment, first);
     add_connect(&one, "id", generation, SK_MQTT_CONNECT_FORCE, 60, 5);
     apply_steps(&one, second, 0);
     assert_int_equal(told(&one, SK_MQTT_EVENT_MESSAGE, NULL), 1);
@@ -199,25 +200,25 @@ static void a_message_for_many_is_stored_once(void **state)
 {
     site one;
     open_site(&one, 0);
-    uint64_t life = attach(&one, 1);
+    uint64_t attachment = attach(&one, 1);
     char id[16];
     for (int i = 0; i < 100; i++) {
         snprintf(id, sizeof id, "%d", i);
         add_connect(&one, id, 0, 0, 60, 0);
-        apply_steps(&one, life, 0);
+        apply_steps(&one, attachment, 0);
         add_step(&one, SK_MQTT_STEP_AS, session_of(&one, id).generation, 0, id, NULL);
         add_step(&one, SK_MQTT_STEP_SUBSCRIBE, 1, 0, "t", NULL);
-        apply_steps(&one, life, 0);
+        apply_steps(&one, attachment, 0);
     }
     uint64_t rows = sk_mqtt_table(one.keyspace)->count;
     add_publish(&one, "t", 0);
-    apply_steps(&one, life, 0);
+    apply_steps(&one, attachment, 0);
     for (int i = 0; i < 100; i++) {
         assert_int_equal(sk_mqtt_table(one.keyspace)->count, rows + 2);
         snprintf(id, sizeof id, "%d", i);
         add_step(&one, SK_MQTT_STEP_AS, session_of(&one, id).generation, 0, id, NULL);
         add_progress(&one, sk_mqtt_totals_of(one.keyspace).sequence);
-        apply_steps(&one, life, 0);
+        apply_steps(&one, attachment, 0);
     }
     assert_int_equal(sk_mqtt_table(one.keyspace)->count, rows);
     close_site(&one);
@@ -265,18 +266,18 @@ static void random_entries_leave_nothing_behind(void **state)
         sk_prng_init(&prng, seed);
         site one;
         open_site(&one, seed % 2 ? 2048 : 0);
-        uint64_t life = attach(&one, 1);
+        uint64_t attachment = attach(&one, 1);
         for (int i = 0; i < 400; i++) {
             for (uint64_t left = 1 + sk_prng_next(&prng) % 4; left--;) add_random_step(&one, &prng);
             if (i % 50 == 48) one.steps.size -= sk_prng_next(&prng) % one.steps.size; // malformed
             one.clock_ms += sk_prng_next(&prng) % 100;
-            assert_true(apply_steps(&one, life, 0));
+            assert_true(apply_steps(&one, attachment, 0));
             assert_true(sk_mqtt_totals_of(one.keyspace).queued_bytes <= sk_mqtt_bytes_max(one.keyspace));
             if (i % 100 == 50) restore(&one);
-            if (i % 100 == 99) life = attach(&one, 1);
+            if (i % 100 == 99) attachment = attach(&one, 1);
         }
         one.machine->ops->advance(one.machine, one.clock_ms + 10000);
-        assert_int_equal(sk_mqtt_table(one.keyspace)->count, 2); // the totals and the life
+        assert_int_equal(sk_mqtt_table(one.keyspace)->count, 2); // the totals and the attachment
         assert_int_equal(sk_mqtt_totals_of(one.keyspace).queued_bytes, 0);
         close_site(&one);
     }

@@ -124,7 +124,7 @@ static void owners_of_random_keys(void **state)
         key[size] = 0;
         const char *expected = "";
         for (size_t k = 0; k < catalogue.count; k++) {
-            if (sk_prefix_begins(catalogue.records[k].prefix, sk_slice_text(key))) expected = catalogue.records[k].name;
+            if (sk_text_begins(sk_slice_text(key), catalogue.records[k].prefix)) expected = catalogue.records[k].name;
         }
         assert_string_equal(owner(&catalogue, key), expected);
     }

@@ -117,8 +117,8 @@ void sk_topic_copy_turn(sk_access *access)
         access->copy.again_at = 0;
     } else {
         sk_mqtt_entry_begin(&entry, 0, 0);
-        sk_mqtt_record_write(&entry, &(sk_mqtt_record){SK_MQTT_STEP_RIGHTS, table->version, access->copy.base,
-                                                       .bytes = sk_buffer_slice(&changes)});
+        sk_mqtt_record_write(&entry, &(sk_mqtt_record){SK_MQTT_STEP_RIGHTS, .version = table->version,
+                                                       .base = access->copy.base, .bytes = sk_buffer_slice(&changes)});
         sk_engine_submit_future(sk_engine_of(home), NULL, 2, sk_buffer_slice(&entry));
     }
     sk_buffer_deinit(&changes);

@@ -75,11 +75,6 @@ const sk_space_record *sk_catalogue_by_number(const sk_catalogue *catalogue, uin
     return NULL;
 }
 
-bool sk_prefix_begins(sk_slice prefix, sk_slice key)
-{
-    return key.size >= prefix.size && (!prefix.size || memcmp(prefix.data, key.data, prefix.size) == 0);
-}
-
 // No prefix begins another, so the only one that can begin the key is the last that sorts at or before it.
 const sk_space_record *sk_catalogue_owner(const sk_catalogue *catalogue, sk_slice key)
 {
@@ -91,7 +86,7 @@ const sk_space_record *sk_catalogue_owner(const sk_catalogue *catalogue, sk_slic
     }
     if (!low) return NULL;
     const sk_space_record *record = catalogue->by_prefix[low - 1];
-    return sk_prefix_begins(record->prefix, key) ? record : NULL;
+    return sk_text_begins(key, record->prefix) ? record : NULL;
 }
 
 static bool is_under_way(const sk_space_record *record)
@@ -537,7 +532,7 @@ void sk_catalogue_check(const sk_catalogue *catalogue)
             const sk_space_record *other = &catalogue->records[k];
             SK_ASSERT(strcmp(one->name, other->name) != 0 && one->number != other->number);
             if (!one->prefix.size || !other->prefix.size) continue;
-            SK_ASSERT(!sk_prefix_begins(one->prefix, other->prefix) && !sk_prefix_begins(other->prefix, one->prefix));
+            SK_ASSERT(!sk_text_begins(other->prefix, one->prefix) && !sk_text_begins(one->prefix, other->prefix));
         }
     }
     SK_ASSERT(under_way <= 1);

@@ -43,6 +43,7 @@
 #define SK_NODE_CATALOGUE_H
 
 #include "base/bytes.h"
+#include "base/words.h"
 #include "node/catalogue/kind.h"
 #include "node/catalogue/member_change.h"
 #include "wire/codec.h"
@@ -219,6 +220,5 @@ uint32_t sk_catalogue_number_lowest(const sk_catalogue *catalogue);
 void sk_catalogue_number_use(sk_catalogue *catalogue, uint32_t number);
 void sk_space_record_write(sk_buffer *out, const sk_space_record *record);
 bool sk_space_record_read(sk_reader *reader, sk_space_record *out); // prefix and options borrowed
-bool sk_prefix_begins(sk_slice prefix, sk_slice key);
 
 #endif

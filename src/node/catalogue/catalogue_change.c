@@ -261,8 +261,7 @@ static bool collides(const sk_catalogue *catalogue, const sk_space_record *wante
     for (size_t i = 0; i < catalogue->count; i++) {
         const sk_space_record *other = &catalogue->records[i];
         if (!other->prefix.size) continue;
-        if (!sk_prefix_begins(other->prefix, wanted->prefix) && !sk_prefix_begins(wanted->prefix, other->prefix))
-            continue;
+        if (!sk_text_begins(wanted->prefix, other->prefix) && !sk_text_begins(other->prefix, wanted->prefix)) continue;
         if (other->phase == SK_PHASE_UNHEARD) unheard(other, &reply);
         else
             sk_reply_errorf(&reply, "ERR no prefix may begin another's: space '%s' has '%.*s'", other->name,

@@ -19,7 +19,7 @@ static size_t count_services(const sk_keyspace *keyspace)
     size_t count = 0;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, sk_slice_text(definitions));
-    for (sk_slice key; sk_tree_next(&cursor, &key, NULL) && sk_prefix_begins(sk_slice_text(definitions), key);) count++;
+    for (sk_slice key; sk_tree_next(&cursor, &key, NULL) && sk_text_begins(key, sk_slice_text(definitions));) count++;
     return count;
 }
 
@@ -98,7 +98,7 @@ static void reply_service(const sk_keyspace *keyspace, sk_slice name, sk_slice d
     sk_value failure;
     bool failed = sk_keyspace_look(keyspace, key_of(room, failures, name), &failure);
     bool task = is_task(count, words);
-    bool done = task && failed && sk_prefix_begins(sk_slice_text("status 0 "), failure.bytes);
+    bool done = task && failed && sk_text_begins(failure.bytes, sk_slice_text("status 0 "));
     sk_reply_array(reply, count + (task ? 6 : 4));
     sk_reply_text(reply, "name");
     sk_reply_bulk(reply, name);

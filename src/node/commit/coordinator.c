@@ -44,7 +44,7 @@ static commit *commit_of(const sk_list *link)
 
 static bool replied(const sk_part *part, const char *beginning)
 {
-    return sk_prefix_begins(sk_slice_text(beginning), sk_buffer_slice(&part->future.reply));
+    return sk_text_begins(sk_buffer_slice(&part->future.reply), sk_slice_text(beginning));
 }
 
 // ---- This node's queues ----

@@ -63,7 +63,7 @@ bool sk_adverts_have_room(const sk_adverts *adverts, size_t count, size_t bytes)
 bool sk_adverts_next(sk_tree_cursor *cursor, sk_slice prefix, sk_slice *name, uint64_t *number)
 {
     sk_value value;
-    if (!sk_tree_next(cursor, name, &value) || !sk_prefix_begins(prefix, *name)) return false;
+    if (!sk_tree_next(cursor, name, &value) || !sk_text_begins(*name, prefix)) return false;
     if (number) *number = value.meta;
     return true;
 }

@@ -90,7 +90,7 @@ static void invalidate(sk_tracker *one, sk_interest *interest, uint64_t after)
 static bool follows(const sk_tracker *one, sk_slice key)
 {
     for (sk_reader prefixes = sk_reader_make(sk_buffer_slice(&one->prefixes)); sk_reader_left(&prefixes);) {
-        if (sk_prefix_begins(sk_read_sized(&prefixes), key)) return true;
+        if (sk_text_begins(key, sk_read_sized(&prefixes))) return true;
     }
     return false;
 }

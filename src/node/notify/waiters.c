@@ -62,7 +62,7 @@ static sk_space *space_of(const waiter *one)
 
 static bool is_error(sk_slice reply, const char *code)
 {
-    return sk_prefix_begins(sk_slice_text(code), reply);
+    return sk_text_begins(reply, sk_slice_text(code));
 }
 
 static void note_deadlines(waiter *one, const sk_space *space)

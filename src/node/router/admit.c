@@ -169,7 +169,7 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
     if (sk_databases_concern(client, command) && sk_databases_start(&router->databases, client, request)) return true;
     if (command->run == sk_run_ts_mrange) {
         if (!sk_client_idle(client)) return false;
-        if (sk_series_errand_start(&router->databases.errands, router->spaces, client, request)) return true;
+        if (sk_series_search_start(&router->databases.subrequests, router->spaces, client, request)) return true;
     }
     return sk_router_admit_once(router, client, request, NULL);
 }

@@ -11,13 +11,13 @@ static const sk_ns make_pause = 200 * SK_MS;
 void sk_databases_init(sk_databases *databases, sk_clients *clients, sk_spaces *spaces)
 {
     *databases = (sk_databases){.clients = clients, .spaces = spaces, .future.resolved = &databases->resolved};
-    sk_errands_init(&databases->errands);
+    sk_subrequests_init(&databases->subrequests);
     sk_list_init(&databases->resolved);
 }
 
 void sk_databases_deinit(sk_databases *databases)
 {
-    sk_errands_deinit(&databases->errands);
+    sk_subrequests_deinit(&databases->subrequests);
     sk_buffer_deinit(&databases->future.reply);
 }
 
@@ -166,7 +166,8 @@ static bool limits_are_told(const sk_databases *databases)
     return true;
 }
 
-// SPACE ALTER and CONFIG SET maxmemory look their space up here, where it may be missing in a cluster's first moments too.
+// SPACE ALTER and CONFIG SET maxmemory look their space up here, where it may be missing in a cluster's first moments
+// too.
 static bool alters_unknown(const sk_catalogue *known, const sk_request *request)
 {
     if (request->argc < 4) return false;
@@ -279,7 +280,7 @@ static void answer_empty(sk_client *client, const sk_request *request)
 }
 
 typedef struct flushing {
-    sk_errand errand;
+    sk_subrequest subrequest;
     sk_spaces *spaces;
     uint32_t id; // of the last space that was asked; 0: none yet
 } flushing;
@@ -295,17 +296,17 @@ static const sk_space_record *next_to_flush(const flushing *flush)
 
 static enum sk_wait_result poll_flush(sk_wait *wait, sk_reply *reply, bool late)
 {
-    flushing *flush = SK_CONTAINER(wait, flushing, errand.wait);
-    if (flush->errand.asking && !late) return SK_WAIT_ON;
-    sk_slice answer = sk_buffer_slice(&flush->errand.future.reply);
-    bool good = !flush->errand.asking && (!flush->id || sk_slice_equal(answer, sk_slice_text("+OK\r\n")));
+    flushing *flush = SK_CONTAINER(wait, flushing, subrequest.wait);
+    if (flush->subrequest.asking && !late) return SK_WAIT_ON;
+    sk_slice answer = sk_buffer_slice(&flush->subrequest.future.reply);
+    bool good = !flush->subrequest.asking && (!flush->id || sk_slice_equal(answer, sk_slice_text("+OK\r\n")));
     const sk_space_record *next = next_to_flush(flush);
     sk_space *space = next ? sk_spaces_find(flush->spaces, next->id) : NULL;
     if (good && !next) {
         sk_reply_simple(reply, "OK");
         return SK_WAIT_DONE;
     }
-    if (!flush->errand.asking && sk_text_begins(answer, sk_slice_text("-" SK_ERR_FLUSH_LEDGERS))) {
+    if (!flush->subrequest.asking && sk_text_begins(answer, sk_slice_text("-" SK_ERR_FLUSH_LEDGERS))) {
         sk_reply_error(reply,
                        SK_ERR_FLUSH_LEDGERS ": FLUSHALL has stopped there, and may have emptied other databases");
         return SK_WAIT_DONE;
@@ -319,14 +320,14 @@ static enum sk_wait_result poll_flush(sk_wait *wait, sk_reply *reply, bool late)
     sk_command_encode(&command, 1, &name);
     flush->id = space->id;
     sk_used_spaces_add(&wait->client->written, space->id);
-    sk_errand_submit(&flush->errand, space, sk_buffer_slice(&command));
+    sk_subrequest_submit(&flush->subrequest, space, sk_buffer_slice(&command));
     sk_buffer_deinit(&command);
     return SK_WAIT_ON;
 }
 
 static bool start_flush(sk_databases *databases, sk_client *client, const sk_request *request)
 {
-    static const sk_wait_ops ops = {.poll = poll_flush, .close = sk_errand_close};
+    static const sk_wait_ops ops = {.poll = poll_flush, .close = sk_subrequest_close};
     if (sk_catalogue_created(known_by(databases)) || !sk_catalogue_has_databases(known_by(databases))) return false;
     if (request->argc > 2 || (request->argc == 2 && !sk_slice_equal_nocase(request->argv[1], "sync") &&
                               !sk_slice_equal_nocase(request->argv[1], "async"))) {
@@ -336,7 +337,8 @@ static bool start_flush(sk_databases *databases, sk_client *client, const sk_req
     flushing *flush = sk_alloc_zeroed(sizeof *flush);
     flush->spaces = databases->spaces;
     client->last_command = request->command;
-    sk_errand_begin(&databases->errands, &flush->errand, &ops, client, sk_client_open_slot(client, request->command));
+    sk_subrequest_begin(&databases->subrequests, &flush->subrequest, &ops, client,
+                        sk_client_open_slot(client, request->command));
     return true;
 }
 
@@ -361,7 +363,7 @@ static uint64_t progress_of(const sk_databases *databases)
 
 void sk_databases_turn(sk_databases *databases)
 {
-    sk_errands_turn(&databases->errands);
+    sk_subrequests_turn(&databases->subrequests);
     if (!sk_list_empty(&databases->resolved)) {
         sk_list_remove(&databases->future.link);
         databases->asking = false;
@@ -380,7 +382,7 @@ void sk_databases_turn(sk_databases *databases)
 
 sk_ns sk_databases_deadline(const sk_databases *databases)
 {
-    if (!sk_list_empty(&databases->resolved) || !sk_list_empty(&databases->errands.resolved)) return 0;
+    if (!sk_list_empty(&databases->resolved) || !sk_list_empty(&databases->subrequests.resolved)) return 0;
     if (!databases->asking && databases->wanted > databases->asked) return 0;
     return !sk_list_empty(&databases->clients->held) && databases->seen != progress_of(databases) ? 0 : SK_NEVER;
 }

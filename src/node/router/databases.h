@@ -12,7 +12,7 @@
 #ifndef SK_NODE_ROUTER_DATABASES_H
 #define SK_NODE_ROUTER_DATABASES_H
 
-#include "node/router/errand.h"
+#include "node/router/subrequest.h"
 
 #define SK_REPLY_LIST_LOST                                                                                             \
     "-TRYAGAIN this node lost its list of spaces and has not heard it from the others yet, so it cannot tell where a " \
@@ -21,7 +21,7 @@
 typedef struct sk_databases {
     sk_clients *clients;
     sk_spaces *spaces;
-    sk_errands errands;
+    sk_subrequests subrequests;
     // Confirmations are numbered. One serves all requests that came before it was asked for.
     uint64_t wanted, asked, confirmed;
     bool asking;

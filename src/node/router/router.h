@@ -3,7 +3,7 @@
 //   route.c    which space. Normally a key's prefix picks the space and is cut off, and requests without keys go to the
 //              default space. After SELECT n a connection sees that one space, with keys as they are
 //   databases.h  what SELECT chooses; requests that need a newer catalogue, or a database that is no space yet
-//   errand.h   a command that asks several spaces in turn
+//   subrequest.h   a command that asks several spaces in turn
 //   series.h   the commands that find series in all spaces
 //   admit.c    when: keeps a connection's requests in order, and routes parked requests again
 //   rounds.c   serves clients with queued reads or waits, in turns

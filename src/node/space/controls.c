@@ -84,7 +84,7 @@ static const sk_fence *fence_of(const sk_controls *controls, sk_slice key)
         if (sk_slice_compare(controls->fences[middle].prefix, key) <= 0) low = middle + 1;
         else high = middle;
     }
-    return low && sk_prefix_begins(controls->fences[low - 1].prefix, key) ? &controls->fences[low - 1] : NULL;
+    return low && sk_text_begins(key, controls->fences[low - 1].prefix) ? &controls->fences[low - 1] : NULL;
 }
 
 static uint64_t turn_one_away(const sk_controls *controls, uint64_t routing, sk_slice command)
@@ -258,7 +258,7 @@ static void on_fence(sk_controls *controls, const sk_space_kind *kind, sk_machin
     // An overlapping fence belongs to a dropped space, or the catalogue would have refused.
     for (size_t i = controls->fence_count; i-- > 0;) {
         const sk_fence *other = &controls->fences[i];
-        if (sk_prefix_begins(other->prefix, prefix) || sk_prefix_begins(prefix, other->prefix))
+        if (sk_text_begins(prefix, other->prefix) || sk_text_begins(other->prefix, prefix))
             fence_remove(controls, other->id);
     }
     fence_add(controls, (uint32_t)id, version, prefix);

@@ -23,7 +23,7 @@ static sk_replica *open_replica(const sk_setup *setup)
     sk_ring_init(&r->log, sizeof(sk_chain_block *));
     sk_ring_init(&r->side, sizeof(sk_chain_block *));
     sk_ring_init(&r->orphans, sizeof(sk_chain_block *));
-    sk_ring_init(&r->outbox.reads, sizeof(uint64_t));
+    sk_ring_init(&r->pending.reads, sizeof(uint64_t));
     for (unsigned i = 0; i < SK_GENESIS_MEMBERS_MAX; i++) sk_ring_init(&r->members[i].pool, sizeof(sk_chain_pooled));
     sk_slice trails = {0};
     if (r->snapshot && !sk_chain_state_read(setup->recovery.snapshot_seats, &r->base, &trails))
@@ -46,8 +46,8 @@ static void close_replica(sk_replica *replica)
         sk_chain_pool_clear(r, i);
         sk_ring_deinit(&r->members[i].pool);
     }
-    sk_ring_deinit(&r->outbox.reads);
-    sk_buffer_deinit(&r->outbox.requests);
+    sk_ring_deinit(&r->pending.reads);
+    sk_buffer_deinit(&r->pending.requests);
     sk_buffer_deinit(&r->miner.body);
     sk_buffer_deinit(&r->proof);
     sk_buffer_deinit(&r->trails);
@@ -299,7 +299,7 @@ static void check(const sk_replica *replica)
 {
     const sk_chain_replica *r = chain_of(replica);
     SK_ASSERT(r->base.point.height <= r->snapshot && r->snapshot <= r->applied && r->applied <= r->final.height);
-    SK_ASSERT(sk_chain_holds(r, &r->final) && r->outbox.reads_sealed <= r->outbox.reads.count);
+    SK_ASSERT(sk_chain_holds(r, &r->final) && r->pending.reads_sealed <= r->pending.reads.count);
     for (size_t i = 0; i < r->side.count; i++) {
         const sk_chain_header *header = &sk_chain_block_at(&r->side, i)->header;
         SK_ASSERT(!r->running || !sk_chain_better(&header->point, &sk_chain_tip(r)->point));

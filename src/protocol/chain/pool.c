@@ -92,17 +92,18 @@ static bool refuses(sk_chain_replica *r, uint64_t request, bool full)
 
 void sk_chain_on_submit(sk_chain_replica *r, uint64_t request, sk_slice command)
 {
-    sk_chain_outbox *outbox = &r->outbox;
+    sk_chain_pending *pending = &r->pending;
     SK_ASSERT(command.size + SK_VARINT_SIZE_MAX <= SK_BUNDLE_SIZE_MAX);
-    if (refuses(r, request, outbox->count >= r->limits.pending_max || outbox->requests.size > WAITING_SIZE_MAX)) return;
-    sk_write_sized(&outbox->requests, command);
-    outbox->count++;
+    if (refuses(r, request, pending->count >= r->limits.pending_max || pending->requests.size > WAITING_SIZE_MAX))
+        return;
+    sk_write_sized(&pending->requests, command);
+    pending->count++;
 }
 
 void sk_chain_on_read(sk_chain_replica *r, uint64_t request)
 {
-    if (refuses(r, request, r->outbox.reads.count >= r->limits.pending_max)) return;
-    *(uint64_t *)sk_ring_push(&r->outbox.reads) = request;
+    if (refuses(r, request, r->pending.reads.count >= r->limits.pending_max)) return;
+    *(uint64_t *)sk_ring_push(&r->pending.reads) = request;
 }
 
 size_t sk_chain_pool_send(sk_chain_replica *r, unsigned to, uint64_t above)
@@ -131,37 +132,37 @@ static void make_own(sk_chain_replica *r, sk_slice requests, size_t reads)
 
 sk_ns sk_chain_seal_at(const sk_chain_replica *r)
 {
-    const sk_chain_outbox *outbox = &r->outbox;
-    bool wanted = outbox->count || outbox->reads.count > outbox->reads_sealed;
+    const sk_chain_pending *pending = &r->pending;
+    bool wanted = pending->count || pending->reads.count > pending->reads_sealed;
     bool may = !r->recovering && r->members[r->self].pool_size < SK_CHAIN_POOL_SIZE_MAX;
-    return wanted && may ? outbox->seal_at : SK_NEVER;
+    return wanted && may ? pending->seal_at : SK_NEVER;
 }
 
 void sk_chain_seal(sk_chain_replica *r)
 {
-    sk_chain_outbox *outbox = &r->outbox;
-    sk_reader reader = sk_reader_make(sk_buffer_slice(&outbox->requests));
+    sk_chain_pending *pending = &r->pending;
+    sk_reader reader = sk_reader_make(sk_buffer_slice(&pending->requests));
     size_t size = 0;
-    for (size_t sealed = 0; outbox->count && sealed < SK_BUNDLE_COUNT_MAX; sealed++, outbox->count--) {
+    for (size_t sealed = 0; pending->count && sealed < SK_BUNDLE_COUNT_MAX; sealed++, pending->count--) {
         sk_read_sized(&reader);
-        size_t end = outbox->requests.size - sk_reader_left(&reader);
+        size_t end = pending->requests.size - sk_reader_left(&reader);
         if (end > SK_BUNDLE_SIZE_MAX) break;
         size = end;
     }
-    make_own(r, sk_buffer_part(&outbox->requests, 0, size), outbox->reads.count - outbox->reads_sealed);
-    outbox->reads_sealed = outbox->reads.count;
-    outbox->seal_at = outbox->count ? r->now : r->now + sk_chain_beat(r);
-    if (outbox->count) sk_buffer_consume(&outbox->requests, size);
-    else sk_buffer_reset(&outbox->requests, BYTES_KEPT);
+    make_own(r, sk_buffer_part(&pending->requests, 0, size), pending->reads.count - pending->reads_sealed);
+    pending->reads_sealed = pending->reads.count;
+    pending->seal_at = pending->count ? r->now : r->now + sk_chain_beat(r);
+    if (pending->count) sk_buffer_consume(&pending->requests, size);
+    else sk_buffer_reset(&pending->requests, BYTES_KEPT);
 }
 
 static void answer_reads(sk_chain_replica *r, size_t count)
 {
-    for (; count; count--, r->outbox.reads_sealed--) {
+    for (; count; count--, r->pending.reads_sealed--) {
         sk_effect *effect = sk_effects_add(r->out, SK_EFFECT_QUERY);
-        effect->query.request = *(uint64_t *)sk_ring_at(&r->outbox.reads, 0);
+        effect->query.request = *(uint64_t *)sk_ring_at(&r->pending.reads, 0);
         effect->query.position = r->applied;
-        sk_ring_pop_front(&r->outbox.reads, 1);
+        sk_ring_pop_front(&r->pending.reads, 1);
     }
 }
 

@@ -65,13 +65,13 @@ typedef struct sk_chain_member {
 } sk_chain_member;
 
 // This node's requests.
-typedef struct sk_chain_outbox {
+typedef struct sk_chain_pending {
     sk_buffer requests; // sized; not in a bundle yet
     size_t count;
     sk_ring reads;       // request numbers
     size_t reads_sealed; // the first so many belong to bundles
     sk_ns seal_at;
-} sk_chain_outbox;
+} sk_chain_pending;
 
 typedef struct sk_chain_miner {
     sk_buffer body; // of the next block
@@ -114,7 +114,7 @@ typedef struct sk_chain_replica {
     uint64_t applied;
     uint64_t saving, saving_record; // this height may be applied once that record is durable
     uint64_t final_record;
-    sk_chain_outbox outbox;
+    sk_chain_pending pending;
     sk_chain_miner miner;
     sk_chain_transfer transfer;
     uint64_t snapshot;                    // the height of ours
@@ -250,7 +250,8 @@ void sk_chain_apply(sk_chain_replica *r);
 
 // ---- accept.c: checking blocks, and orphans ----
 
-// False: it was refused. Else `point` names it, whether it was known, added, kept as an orphan or below the final block.
+// False: it was refused. Else `point` names it, whether it was known, added, kept as an orphan or below the final
+// block.
 bool sk_chain_accept(sk_chain_replica *r, unsigned from, sk_slice bytes, sk_chain_point *point);
 
 // ---- mine.c ----

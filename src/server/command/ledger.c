@@ -46,7 +46,8 @@ static void write_origin(const sk_node *node, const sk_space *space, sk_slice ke
     sk_text_append_hex(out, hash, sizeof hash);
 }
 
-// The node as the log, or as a cosigner. Each name has a key pair of its own, since a cosignature does not cover the name.
+// The node as the log, or as a cosigner. Each name has a key pair of its own, since a cosignature does not cover the
+// name.
 typedef struct ledger_signer {
     sk_buffer name;
     sk_tlog_key key;
@@ -124,7 +125,7 @@ void sk_node_run_ledger_keys(sk_node_call *call)
 // ---- Checkpoints ----
 
 typedef struct signing {
-    sk_errand errand; // first
+    sk_subrequest subrequest; // first
     sk_node *node;
     uint32_t space;
     sk_buffer key, origin;
@@ -170,7 +171,8 @@ static bool choose_head(signing *self, sk_reply *reply)
         sk_reply_errorf(reply, "ERR a node signs at most %d different ledgers", SK_SIGNED_HEADS_MAX);
         return false;
     }
-    // A cosignature says that this was the largest head that we had seen at its time. For a smaller one we name no time.
+    // A cosignature says that this was the largest head that we had seen at its time. For a smaller one we name no
+    // time.
     if (self->head.size >= last.size) self->time_s = sk_wall_look(&self->node->members).now_ms / 1000;
     self->version = heads->version;
     return true;
@@ -196,11 +198,11 @@ static void reply_signed(const signing *self, sk_reply *reply)
 
 static enum sk_wait_result poll_signing(sk_wait *wait, sk_reply *reply, bool late)
 {
-    signing *self = SK_CONTAINER(wait, signing, errand.wait);
+    signing *self = SK_CONTAINER(wait, signing, subrequest.wait);
     sk_signed_heads *heads = self->node->signed_heads;
     bool has_waited = self->version != 0;
-    if (self->errand.asking && !late) return SK_WAIT_ON;
-    if (!has_waited && (self->errand.asking || self->errand.future.reply.size)) {
+    if (self->subrequest.asking && !late) return SK_WAIT_ON;
+    if (!has_waited && (self->subrequest.asking || self->subrequest.future.reply.size)) {
         sk_reply_error(reply, "CLUSTERDOWN this node could not learn whether its copy is up to date: try again, or "
                               "use READMODE local");
         return SK_WAIT_DONE;
@@ -212,8 +214,8 @@ static enum sk_wait_result poll_signing(sk_wait *wait, sk_reply *reply, bool lat
         sk_reply_errorf(reply, "TRYAGAIN this node cannot write down what it signs: %s",
                         late ? "its disk is too slow" : sk_error_text(heads->error));
     } else {
-        self->errand.asking = true;
-        sk_signed_heads_write(heads, &self->errand.future);
+        self->subrequest.asking = true;
+        sk_signed_heads_write(heads, &self->subrequest.future);
         return SK_WAIT_ON;
     }
     return SK_WAIT_DONE;
@@ -221,10 +223,10 @@ static enum sk_wait_result poll_signing(sk_wait *wait, sk_reply *reply, bool lat
 
 static void close_signing(sk_wait *wait)
 {
-    signing *self = SK_CONTAINER(wait, signing, errand.wait);
+    signing *self = SK_CONTAINER(wait, signing, subrequest.wait);
     sk_buffer_deinit(&self->key);
     sk_buffer_deinit(&self->origin);
-    sk_errand_close(wait);
+    sk_subrequest_close(wait);
 }
 
 // LEDGER.CHECKPOINT key [SIZE n]
@@ -252,9 +254,9 @@ void sk_node_run_ledger_checkpoint(sk_node_call *call)
     *self = (signing){.node = node, .space = route.space->id, .head.size = (uint64_t)size};
     sk_buffer_append_slice(&self->key, route.argv[1]);
     write_origin(node, route.space, route.argv[1], &self->origin);
-    sk_errand_begin(&node->router.databases.errands, &self->errand, &ops, call->client, call->slot);
+    sk_subrequest_begin(&node->router.databases.subrequests, &self->subrequest, &ops, call->client, call->slot);
     // Mining for each signature would take seconds, so there it must be asked for.
     enum sk_reads_mode mode = call->client->read_mode;
     if (route.space->protocol->mining ? mode == SK_READS_LINEARIZABLE : mode < SK_READS_LOCAL)
-        sk_errand_catch_up(&self->errand, route.space);
+        sk_subrequest_catch_up(&self->subrequest, route.space);
 }

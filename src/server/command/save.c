@@ -45,7 +45,7 @@ void sk_node_run_bgrewriteaof(sk_node_call *call)
 enum { MARK_SIZE = 40, SLICE_BYTES = 64 * 1024, WITH_FUNCTIONS = 10, WITH_FIELD_DEADLINES = 12 };
 
 typedef struct rdb_transfer {
-    sk_errand errand;
+    sk_subrequest subrequest;
     sk_spaces *spaces;
     uint32_t id; // of the space that is being asked or written; 0: none yet
     char mark[MARK_SIZE + 1];
@@ -105,7 +105,7 @@ static void begin_file(rdb_transfer *transfer, sk_buffer *out)
 
 static void begin_space(rdb_transfer *transfer, sk_space *space, sk_buffer *out)
 {
-    transfer->errand.wait.client->space = space->id; // dropping it closes this client
+    transfer->subrequest.wait.client->space = space->id; // dropping it closes this client
     transfer->keys = sk_tree_snapshot(&keyspace_of(space)->keys);
     transfer->has_keys = true;
     sk_tree_seek_at(&transfer->cursor, &transfer->keys, 0);
@@ -150,7 +150,7 @@ static bool write_slice(rdb_transfer *transfer, sk_buffer *out)
 
 static enum sk_wait_result poll_file(rdb_transfer *transfer, sk_buffer *out)
 {
-    sk_client *client = transfer->errand.wait.client;
+    sk_client *client = transfer->subrequest.wait.client;
     size_t from = out->size;
     sk_space *next = transfer->has_keys ? NULL : next_space(transfer);
     if (next) begin_space(transfer, next, out);
@@ -170,16 +170,16 @@ static enum sk_wait_result poll_file(rdb_transfer *transfer, sk_buffer *out)
 
 static enum sk_wait_result poll_transfer(sk_wait *wait, sk_reply *reply, bool late)
 {
-    rdb_transfer *transfer = SK_CONTAINER(wait, rdb_transfer, errand.wait);
+    rdb_transfer *transfer = SK_CONTAINER(wait, rdb_transfer, subrequest.wait);
     if (wait->when == SK_WAIT_SLICES) return poll_file(transfer, reply->out);
-    if (late || (!transfer->errand.asking && transfer->errand.future.reply.size)) {
+    if (late || (!transfer->subrequest.asking && transfer->subrequest.future.reply.size)) {
         sk_reply_error(reply, "CLUSTERDOWN this node could not catch up with every space: try again, or elsewhere");
         return SK_WAIT_DONE;
     }
-    if (transfer->errand.asking) return SK_WAIT_ON;
+    if (transfer->subrequest.asking) return SK_WAIT_ON;
     sk_space *next = next_space(transfer);
     if (next) {
-        sk_errand_catch_up(&transfer->errand, next);
+        sk_subrequest_catch_up(&transfer->subrequest, next);
         return SK_WAIT_ON;
     }
     begin_file(transfer, reply->out);
@@ -191,11 +191,11 @@ static enum sk_wait_result poll_transfer(sk_wait *wait, sk_reply *reply, bool la
 
 static void close_transfer(sk_wait *wait)
 {
-    rdb_transfer *transfer = SK_CONTAINER(wait, rdb_transfer, errand.wait);
+    rdb_transfer *transfer = SK_CONTAINER(wait, rdb_transfer, subrequest.wait);
     end_space(transfer);
     sk_buffer_deinit(&transfer->name);
     sk_buffer_deinit(&transfer->payload);
-    sk_errand_close(wait);
+    sk_subrequest_close(wait);
 }
 
 // A file must not lack keys in silence.
@@ -236,7 +236,7 @@ void sk_node_run_sync(sk_node_call *call)
     rdb_transfer *transfer = sk_alloc_zeroed(sizeof *transfer);
     transfer->spaces = &node->spaces;
     for (size_t i = 0; i < MARK_SIZE; i++) transfer->mark[i] = "0123456789abcdef"[sk_prng_below(&node->env.prng, 16)];
-    sk_errand_begin(&node->router.databases.errands, &transfer->errand, &ops, call->client, call->slot);
+    sk_subrequest_begin(&node->router.databases.subrequests, &transfer->subrequest, &ops, call->client, call->slot);
 }
 
 void sk_node_run_replconf(sk_node_call *call)

@@ -61,7 +61,7 @@ static const char *check_mode(const tracking_request *asked, const sk_tracker *n
 
 static bool overlap(sk_node_call *call, sk_slice prefix, sk_slice other, const char *which)
 {
-    if (!sk_prefix_begins(prefix, other) && !sk_prefix_begins(other, prefix)) return false;
+    if (!sk_text_begins(other, prefix) && !sk_text_begins(prefix, other)) return false;
     sk_reply_errorf(&call->reply,
                     "ERR Prefix '%.*s' overlaps with %s prefix '%.*s'. Prefixes for a single client must not overlap.",
                     SK_CALL_TEXT(prefix), which, SK_CALL_TEXT(other));

@@ -1,6 +1,7 @@
 #include "site/broker/node/broker.h"
 
 #include "node/members/level.h"
+#include "site/broker/node/attachment.h"
 #include "site/broker/node/connect.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/cut_off.h"
@@ -8,7 +9,6 @@
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/link_reports.h"
 #include "site/broker/node/links.h"
-#include "site/broker/node/lives.h"
 #include "site/broker/node/merged.h"
 #include "site/broker/node/owner.h"
 #include "site/broker/node/peers.h"
@@ -91,7 +91,7 @@ static void take_writes(sk_broker *broker)
 void sk_broker_deinit(sk_broker *broker)
 {
     sk_mqtt_merged_deinit(broker); // first, so that no will is written any more
-    sk_mqtt_give_up_life(broker, NULL);
+    sk_mqtt_detach(broker, NULL);
     sk_mqtt_writes_abandon(broker);
     take_writes(broker);
     sk_mqtt_links_deinit(broker);
@@ -118,7 +118,7 @@ void sk_broker_stop(sk_broker *broker)
 
 bool sk_broker_is_idle(const sk_broker *broker)
 {
-    return !broker->life && !broker->given_up && !broker->open_count && sk_list_empty(&broker->writes);
+    return !broker->attachment && !broker->given_up && !broker->open_count && sk_list_empty(&broker->writes);
 }
 
 // ---- Events ----
@@ -128,13 +128,13 @@ static void on_message(sk_broker *broker, const sk_mqtt_record *event)
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(event->bytes, &message)) return;
     if (event->kind == SK_MQTT_EVENT_SAVE) {
-        sk_mqtt_overlay_logged(broker, (sk_mqtt_stamp){event->first, event->second}, message.topic);
+        sk_mqtt_overlay_logged(broker, event->stamp, message.topic);
         return;
     }
-    if (message.retain) sk_mqtt_overlay_logged(broker, (sk_mqtt_stamp){event->first, 0}, message.topic);
-    unsigned receivers = event->second ? SK_MQTT_TO_STORING : SK_MQTT_TO_ALL;
-    if (event->second == SK_MQTT_RESTATED) receivers |= SK_MQTT_AS_IF_STORED;
-    if (broker->life) sk_mqtt_deliver(broker, &message, event->first, receivers);
+    if (message.retain) sk_mqtt_overlay_logged(broker, (sk_mqtt_stamp){event->sequence, 0}, message.topic);
+    unsigned receivers = event->receivers ? SK_MQTT_TO_STORING : SK_MQTT_TO_ALL;
+    if (event->receivers == SK_MQTT_RESTATED) receivers |= SK_MQTT_AS_IF_STORED;
+    if (broker->attachment) sk_mqtt_deliver(broker, &message, event->sequence, receivers);
 }
 
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)
@@ -142,13 +142,13 @@ static void on_session(sk_broker *broker, const sk_mqtt_record *event)
     sk_mqtt_connection *ours = sk_mqtt_find(broker, event->name);
     broker->used = true;
     if (ours && event->kind == SK_MQTT_EVENT_CONNECTED)
-        ours->won |= event->first == broker->life && event->second == ours->token;
+        ours->won |= event->attachment == broker->attachment && event->token == ours->token;
     if (!ours || ours->phase != SK_MQTT_OPEN) return;
-    bool named = ours->generation == event->first;
+    bool named = ours->generation == event->generation;
     sk_mqtt_session by;
     switch (event->kind) {
     case SK_MQTT_EVENT_CONNECTED:
-        if (ours->generation || (event->first == broker->life && event->second == ours->token)) break;
+        if (ours->generation || (event->attachment == broker->attachment && event->token == ours->token)) break;
         sk_mqtt_session_get(broker->keyspace, event->name, &by);
         if (sk_mqtt_gives_way(ours, &by)) sk_mqtt_displace(ours, event->bytes);
         break;
@@ -159,7 +159,7 @@ static void on_session(sk_broker *broker, const sk_mqtt_record *event)
         if (named) sk_mqtt_close(ours, SK_MQTT_SESSION_TAKEN_OVER, NULL);
         break;
     case SK_MQTT_EVENT_CHANGED:
-        if (named) sk_mqtt_subscribe_finish(ours, event->second);
+        if (named) sk_mqtt_subscribe_finish(ours, event->sequence);
         break;
     default: sk_mqtt_close(ours, SK_MQTT_ADMINISTRATIVE_ACTION, "MQTT KICK");
     }
@@ -172,14 +172,16 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
     case SK_MQTT_EVENT_MESSAGE:
     case SK_MQTT_EVENT_SAVE: on_message(broker, event); break;
     case SK_MQTT_EVENT_SHARE:
-        sk_mqtt_deliver_share(broker, event->name, event->second, event->first, event->bytes);
+        sk_mqtt_deliver_share(broker, event->name, event->options, event->sequence, event->bytes);
         break;
-    case SK_MQTT_EVENT_RELAYED: sk_mqtt_peers_relayed(broker, event->first, event->second, event->bytes); break;
-    case SK_MQTT_EVENT_ATTACHED: sk_mqtt_on_attached(broker, event->first, event->second); break;
-    case SK_MQTT_EVENT_EXPELLED: sk_mqtt_on_expelled(broker, event->first); break;
+    case SK_MQTT_EVENT_FALLBACK:
+        sk_mqtt_peers_on_fallback(broker, event->attachment, event->number, event->bytes);
+        break;
+    case SK_MQTT_EVENT_ATTACHED: sk_mqtt_on_attached(broker, event->attachment, event->token); break;
+    case SK_MQTT_EVENT_EXPELLED: sk_mqtt_on_expelled(broker, event->attachment); break;
     case SK_MQTT_EVENT_MOVED: sk_mqtt_restate_on_moved(broker, event); break;
     case SK_MQTT_EVENT_SAVED:
-        if ((peer = sk_mqtt_peer_find(broker, event->first))) peer->greeted = true;
+        if ((peer = sk_mqtt_peer_find(broker, event->attachment))) peer->has_saved = true;
         break;
     case SK_MQTT_EVENT_DEVICE:
         if (broker->hooks.record) broker->hooks.record(broker->hooks.owner, event);
@@ -192,8 +194,7 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
 static void take_events(sk_broker *broker)
 {
     uint64_t snapshots = sk_engine_of(broker->home)->snapshots_installed;
-    if (broker->snapshots != snapshots)
-        sk_mqtt_give_up_life(broker, "this node was so far behind that it got a snapshot");
+    if (broker->snapshots != snapshots) sk_mqtt_detach(broker, "this node was so far behind that it got a snapshot");
     broker->snapshots = snapshots;
     if (broker->events.size) {
         sk_reader reader = sk_reader_make(sk_buffer_slice(&broker->events));
@@ -204,11 +205,12 @@ static void take_events(sk_broker *broker)
     if (content == broker->content) return;
     broker->content = content;
     sk_buffer_clear(&broker->last_routes.topic);
-    broker->stirred = true;
+    broker->changed = true;
     uint64_t dropped = broker->totals.dropped;
     broker->totals = sk_mqtt_totals_of(broker->keyspace);
-    if (broker->life && broker->totals.dropped > dropped) broker->dropping_until = broker->env->now + dropping_shown;
-    broker->links = broker->totals.greedy_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
+    if (broker->attachment && broker->totals.dropped > dropped)
+        broker->dropping_until = broker->env->now + dropping_shown;
+    broker->links = broker->totals.qos0_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
     broker->engines->spaces->overheard = broker->links;
 }
 
@@ -219,7 +221,7 @@ static void take_futures(sk_broker *broker)
     while (!sk_list_empty(&broker->resolved)) {
         sk_future *future = SK_CONTAINER(broker->resolved.next, sk_future, link);
         sk_list_remove(&future->link);
-        broker->stirred = true;
+        broker->changed = true;
         if (future == &broker->control) {
             broker->controlling = false;
             continue;
@@ -239,10 +241,10 @@ static void run_waiters(sk_broker *broker, sk_mqtt_lane *lane)
         case SK_MQTT_THEN_ACKNOWLEDGE: sk_mqtt_acknowledge(connection, waiter.type, waiter.id, waiter.reason); break;
         case SK_MQTT_THEN_RESUME:
             connection->holding = false;
-            broker->stirred |= connection->phase == SK_MQTT_ADMITTING;
+            broker->changed |= connection->phase == SK_MQTT_ADMITTING;
             sk_mqtt_resume(connection);
             break;
-        case SK_MQTT_THEN_RELEASE: sk_mqtt_outbox_release(connection, waiter.amount); break;
+        case SK_MQTT_THEN_RELEASE: sk_mqtt_sender_release(connection, waiter.amount); break;
         case SK_MQTT_THEN_CLAIMED: sk_mqtt_connect_claimed(connection); break;
         case SK_MQTT_THEN_CONNECTED: sk_mqtt_connect_logged(connection); break;
         case SK_MQTT_THEN_SUBSCRIBE: sk_mqtt_subscribe_finish(connection, broker->totals.sequence); break;
@@ -259,7 +261,7 @@ static void complete_entries(sk_broker *broker)
         const sk_mqtt_batch *first = sk_mqtt_batch_of(broker->log.batches.next);
         if (!first->resolved) break;
         if (!first->future.reply.size || first->future.reply.data[0] != '+') {
-            sk_mqtt_give_up_life(broker, "one of its entries did not reach the log");
+            sk_mqtt_detach(broker, "one of its entries did not reach the log");
             return;
         }
         sk_mqtt_lane_complete_first(&broker->log);
@@ -271,7 +273,7 @@ static void complete_entries(sk_broker *broker)
 static bool is_at_rest(const sk_broker *broker)
 {
     for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].owed || broker->peers[i].blocked) return false;
+        if (broker->peers[i].confirm_due || broker->peers[i].blocked) return false;
     }
     return sk_list_empty(&broker->connections) && sk_list_empty(&broker->resolved) && sk_list_empty(&broker->written) &&
            sk_list_empty(&broker->frames) && sk_list_empty(&broker->log.batches) && !broker->log.waiters.count &&
@@ -305,7 +307,7 @@ void sk_broker_turn(sk_broker *broker)
     if (!broker->on) {
         take_futures(broker);
         sk_mqtt_waiting_turn(broker);
-        if (sk_mqtt_table(broker->keyspace)->count) sk_mqtt_watch_lives(broker);
+        if (sk_mqtt_table(broker->keyspace)->count) sk_mqtt_expel_absent(broker);
         return;
     }
     sk_ns now = broker->env->now;
@@ -314,25 +316,25 @@ void sk_broker_turn(sk_broker *broker)
     catch_up(broker);
     sk_mqtt_sweep(broker);
     char why[SK_LEVEL_WHY_MAX];
-    const char *refusal = sk_mqtt_life_turn(broker, why, sizeof why);
-    broker->stirred = false;
+    const char *refusal = sk_mqtt_attachment_turn(broker, why, sizeof why);
+    broker->changed = false;
     sk_mqtt_merged_turn(broker);
     sk_mqtt_connects_turn(broker, sk_mqtt_is_ready(broker), refusal);
     sk_mqtt_reap(broker);
     sk_mqtt_status_turn(broker);
     sk_mqtt_recent_turn(broker);
     sk_mqtt_link_reports_turn(broker);
-    sk_mqtt_outboxes_turn(broker);
+    sk_mqtt_senders_turn(broker);
     sk_mqtt_progress_turn(broker);
     if (now >= broker->save_at) sk_mqtt_overlay_save(broker, false);
     sk_mqtt_peers_send(broker);
     sk_mqtt_links_turn(broker);
-    // Without a leader an entry would time out, and cost this life.
+    // Without a leader an entry would time out, and cost this attachment.
     if (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
-    sk_mqtt_watch_lives(broker);
+    sk_mqtt_expel_absent(broker);
     // Batches of other nodes wait here until this one has heard as much of the log as they have.
     broker->used |= !sk_list_empty(&broker->connections);
-    if (broker->life && broker->used) broker->engines->eager_until = now + eager_time;
+    if (broker->attachment && broker->used) broker->engines->eager_until = now + eager_time;
 }
 
 void sk_broker_end_turn(sk_broker *broker)
@@ -341,7 +343,7 @@ void sk_broker_end_turn(sk_broker *broker)
     sk_mqtt_merged_deliver(broker); // before the answers to the writes that caused them
     catch_up(broker);
     sk_mqtt_deliver_channels(broker);
-    sk_mqtt_outboxes_turn(broker);
+    sk_mqtt_senders_turn(broker);
     broker->budget.steps = 0;
     shrink_scratch(broker, SCRATCH_KEPT);
     sk_tree_collect(&broker->garbage, GARBAGE_A_TURN);
@@ -354,15 +356,15 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!sk_list_empty(&broker->closed)) return 0;
     if (!broker->home) return at;
     if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
-    if (!sk_list_empty(&broker->written) || broker->deferred.posts.count) return 0;
+    if (!sk_list_empty(&broker->written) || broker->deferred.messages.count) return 0;
     at = sk_earlier(at, sk_earlier(sk_mqtt_merged_deadline(broker), broker->recent_until));
-    if (broker->stirred && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
-    if (sk_mqtt_outboxes_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
+    if (broker->changed && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
+    if (sk_mqtt_senders_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
     at = sk_earlier(at, sk_earlier(sk_mqtt_links_deadline(broker), sk_mqtt_link_reports_deadline(broker)));
     if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);
     if (broker->status_filters && broker->status_at == SK_NEVER) return 0;
     at = sk_earlier(at, sk_earlier(broker->save_at, broker->status_at));
-    return sk_earlier(at, sk_earlier(sk_mqtt_peers_deadline(broker), sk_mqtt_life_deadline(broker)));
+    return sk_earlier(at, sk_earlier(sk_mqtt_peers_deadline(broker), sk_mqtt_attachment_deadline(broker)));
 }
 
 void sk_broker_check(const sk_broker *broker)

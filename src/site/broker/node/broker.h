@@ -1,4 +1,4 @@
-// The broker's part in the life of a node. mqtt.h has the map of this room.
+// The broker's part in a node's start, turns and stop. mqtt.h has the map of this room.
 #ifndef SK_SITE_BROKER_NODE_BROKER_H
 #define SK_SITE_BROKER_NODE_BROKER_H
 

@@ -12,7 +12,7 @@ enum {
     COPIES_OF_MESSAGE = 4, // on its way into a lane
     PARSED_OF_UNIT = 64,   // bytes of topics and properties
     FILTER_BYTES_OF_UNIT = 4,
-    FLIGHTS_OF_UNIT = 128,
+    INFLIGHT_OF_UNIT = 128,
 };
 
 static uint64_t work_max(const sk_broker *broker)
@@ -51,7 +51,7 @@ static bool has_too_much_logged(const sk_mqtt_connection *connection)
 static bool has_too_much_deferred(const sk_mqtt_connection *connection)
 {
     const sk_broker *broker = connection->broker;
-    return broker->deferred.posts.count && connection->deferred > broker->deferred.done &&
+    return broker->deferred.messages.count && connection->deferred > broker->deferred.done &&
            (broker->deferred.steps >= broker->config->steps_max ||
             broker->deferred.bytes >= sk_mqtt_deferred_bytes_max(broker) / 2);
 }
@@ -96,7 +96,7 @@ static uint64_t routes_work(const sk_broker *broker)
     return count * (OF_ROUTE + last->topic.size / PARSED_OF_UNIT);
 }
 
-void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, const sk_mqtt_bill *before,
+void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, const sk_mqtt_usage *before,
                            const sk_mqtt_packet *packet, size_t size)
 {
     sk_broker *broker = connection->broker;
@@ -106,14 +106,14 @@ void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, co
         charge_log(connection, broker->log.cost.work - before->logged_work);
     if (type == SK_MQTT_PUBLISH) {
         work += (size - packet->publish.payload.size) / PARSED_OF_UNIT + COPIES_OF_MESSAGE * size / SK_WORK_BYTES;
-        if (packet->publish.qos ? broker->totals.routes : broker->totals.greedy_routes) work += routes_work(broker);
+        if (packet->publish.qos ? broker->totals.routes : broker->totals.qos0_routes) work += routes_work(broker);
         if (broker->budget.last_deferred != before->last_deferred) connection->deferred = broker->budget.last_deferred;
     } else if (type == SK_MQTT_SUBSCRIBE || type == SK_MQTT_UNSUBSCRIBE) {
         work += packet->filters.count * OF_FILTER + size / FILTER_BYTES_OF_UNIT;
     } else {
         work += size / PARSED_OF_UNIT;
-        if (connection->outbox.searched) work += connection->outbox.flights.count / FLIGHTS_OF_UNIT;
-        connection->outbox.searched = false;
+        if (connection->sender.searched) work += connection->sender.inflight.count / INFLIGHT_OF_UNIT;
+        connection->sender.searched = false;
     }
     sk_quota_take(client, work);
     if (size < LONG_FROM) return;

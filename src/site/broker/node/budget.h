@@ -5,7 +5,7 @@
 // beforehand (cost.h): an entry, and what one connection has under way, have a bound in work as well as in bytes.
 //
 // Delivering is counted in *steps*. One is a small message written to one subscriber. A turn has `steps_max` for new
-// messages, beyond which they are deferred (deliver.h), and as many for the connections' queues (outbox.h).
+// messages, beyond which they are deferred (deliver.h), and as many for the connections' queues (sender.h).
 #ifndef SK_SITE_BROKER_NODE_BUDGET_H
 #define SK_SITE_BROKER_NODE_BUDGET_H
 
@@ -44,18 +44,18 @@ bool sk_mqtt_budget_admits(sk_mqtt_connection *connection, const sk_mqtt_frame *
 bool sk_mqtt_budget_admits_session(const sk_broker *broker);
 
 // What the broker had done before a packet.
-typedef struct sk_mqtt_bill {
+typedef struct sk_mqtt_usage {
     uint64_t incurred, last_deferred;
     uint64_t logged_work;
-} sk_mqtt_bill;
+} sk_mqtt_usage;
 
-static inline sk_mqtt_bill sk_mqtt_bill_begin(const sk_broker *broker)
+static inline sk_mqtt_usage sk_mqtt_usage_of(const sk_broker *broker)
 {
-    return (sk_mqtt_bill){broker->budget.incurred, broker->budget.last_deferred, broker->log.cost.work};
+    return (sk_mqtt_usage){broker->budget.incurred, broker->budget.last_deferred, broker->log.cost.work};
 }
 
 // After the packet, which may have closed the connection. `packet` is NULL if it was malformed.
-void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, const sk_mqtt_bill *before,
+void sk_mqtt_budget_charge(sk_mqtt_connection *connection, sk_client *client, const sk_mqtt_usage *before,
                            const sk_mqtt_packet *packet, size_t size);
 
 #endif

@@ -6,17 +6,17 @@
 #include "node/client/admission.h"
 #include "node/client/rights.h"
 #include "node/env/secret.h"
-#include "site/broker/node/budget.h"
 #include "site/broker/node/added.h"
+#include "site/broker/node/budget.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/cut_off.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/limits.h"
-#include "site/broker/node/outbox.h"
 #include "site/broker/node/owner.h"
 #include "site/broker/node/publish.h"
-#include "site/broker/node/refusal.h"
 #include "site/broker/node/quotas.h"
+#include "site/broker/node/refusal.h"
+#include "site/broker/node/sender.h"
 #include "site/broker/node/subscribe.h"
 #include "site/broker/node/subscriptions.h"
 
@@ -27,7 +27,7 @@ sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client
     sk_mqtt_connection *connection = sk_alloc(sizeof *connection);
     *connection = (sk_mqtt_connection){
         .broker = broker, .client = client, .references = 1, .token = client->id, .since = broker->env->now};
-    sk_mqtt_outbox_init(&connection->outbox);
+    sk_mqtt_sender_init(&connection->sender);
     sk_list_init(&connection->waiting);
     sk_list_init(&connection->sending);
     sk_list_init(&connection->progress);
@@ -39,7 +39,7 @@ sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client
 void sk_mqtt_connection_release(sk_mqtt_connection *connection)
 {
     if (--connection->references) return;
-    sk_mqtt_outbox_deinit(&connection->outbox);
+    sk_mqtt_sender_deinit(&connection->sender);
     sk_mqtt_inbound_deinit(connection);
     sk_free((void *)(uintptr_t)connection->id.data);
     sk_free(connection);
@@ -56,7 +56,7 @@ static void wait_as(sk_mqtt_connection *connection, enum sk_mqtt_phase phase)
 
 // ---- Takeovers ----
 
-// A device that says goodbye and connects again may overtake its own DISCONNECT, if that lies behind stalled input. So
+// A device that disconnects and connects again may overtake its own DISCONNECT, if that lies behind stalled input. So
 // its successor waits a little, though not so long that it would force its way.
 static const sk_ns reading_time = 10 * SK_MS; // for what the host has left in the socket during a stall
 
@@ -109,7 +109,7 @@ static void take_id(sk_mqtt_connection *connection, sk_slice id)
     connection->publisher = sk_mqtt_publisher(id);
 }
 
-// The rest happens in the turn, so that a goodbye which the id's last connection has sent is read first.
+// The rest happens in the turn, so that a DISCONNECT which the id's last connection has sent is read first.
 void sk_mqtt_on_connect(sk_mqtt_connection *connection, const sk_mqtt_connect *connect, sk_slice whole)
 {
     if (connect->has_authentication_method) {
@@ -135,10 +135,10 @@ void sk_mqtt_on_connect(sk_mqtt_connection *connection, const sk_mqtt_connect *c
     connection->keep_alive_s = connect->keep_alive_s;
     connection->expiry_s = sk_mqtt_expiry_granted(connection, connect->session_expiry_s);
     connection->stored = connect->session_expiry_s > 0;
-    connection->outbox.window = sk_mqtt_window_granted(connection, connect);
-    connection->outbox.alias_max =
+    connection->sender.window = sk_mqtt_window_granted(connection, connect);
+    connection->sender.alias_max =
         connect->alias_max < SK_MQTT_ALIASES_SENT ? (uint8_t)connect->alias_max : SK_MQTT_ALIASES_SENT;
-    connection->outbox.packet_size_max =
+    connection->sender.packet_size_max =
         connect->packet_size_max < SK_MQTT_REMAINING_MAX ? connect->packet_size_max : 0;
     sk_buffer_append_slice(&connection->request, whole);
     wait_as(connection, SK_MQTT_ADMITTING);
@@ -173,7 +173,7 @@ static void log_connect(sk_mqtt_connection *connection, uint64_t generation, boo
     sk_broker *broker = connection->broker;
     enum sk_mqtt_succession succession = sk_mqtt_succession_of(connection);
     if (!succession) {
-        sk_mqtt_keep_out(connection);
+        sk_mqtt_refuse_id(connection);
         return;
     }
     sk_mqtt_packet packet;
@@ -194,20 +194,20 @@ static void log_connect(sk_mqtt_connection *connection, uint64_t generation, boo
     sk_buffer_deinit(&will);
     uint64_t flags = (connect->clean_start ? SK_MQTT_CONNECT_CLEAN : 0u) | (force ? SK_MQTT_CONNECT_FORCE : 0u);
     if (succession == SK_MQTT_INHERITS && session.has_name) flags |= SK_MQTT_CONNECT_INHERIT;
-    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, generation, flags, connection->id,
-                                              sk_buffer_slice(&broker->encoded)});
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, .generation = generation, .flags = flags,
+                                              .name = connection->id, .bytes = sk_buffer_slice(&broker->encoded)});
     sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});
     connection->contended = generation;
     wait_as(connection, SK_MQTT_CONNECTING);
 }
 
 // Whether the owner's node could hear that it should leave.
-static bool owner_listens(const sk_broker *broker, uint64_t life)
+static bool owner_listens(const sk_broker *broker, uint64_t attachment)
 {
     for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].life == life) return sk_peer_linked(broker->members, broker->peers[i].node);
+        if (broker->peers[i].attachment == attachment) return sk_peer_linked(broker->members, broker->peers[i].node);
     }
-    return life == broker->life;
+    return attachment == broker->attachment;
 }
 
 // An owner on this node has been closed already, and its end is on the way.
@@ -216,12 +216,12 @@ static void ask_for_session(sk_mqtt_connection *connection)
     sk_broker *broker = connection->broker;
     sk_mqtt_session session;
     sk_mqtt_session_get(broker->keyspace, connection->id, &session);
-    bool listens = session.life && owner_listens(broker, session.life);
-    if (listens && (session.life == broker->life || session.generation == connection->contended)) {
+    bool listens = session.attachment && owner_listens(broker, session.attachment);
+    if (listens && (session.attachment == broker->attachment || session.generation == connection->contended)) {
         connection->contended = session.generation;
         wait_as(connection, SK_MQTT_CONTENDING);
     } else {
-        log_connect(connection, session.generation, session.life && !listens);
+        log_connect(connection, session.generation, session.attachment && !listens);
     }
 }
 
@@ -231,9 +231,10 @@ static void contend(sk_mqtt_connection *connection)
     sk_mqtt_session session;
     sk_mqtt_session_get(broker->keyspace, connection->id, &session);
     // This node's own end waits for the connection's last messages, and is sure to come.
-    sk_ns force_at = session.life == broker->life ? connection->since + broker->env->config.request_timeout
-                                                  : connection->since + broker->env->config.request_timeout / 8;
-    if (!session.life || session.generation != connection->contended) ask_for_session(connection);
+    sk_ns force_at = session.attachment == broker->attachment
+                         ? connection->since + broker->env->config.request_timeout
+                         : connection->since + broker->env->config.request_timeout / 8;
+    if (!session.attachment || session.generation != connection->contended) ask_for_session(connection);
     else if (broker->env->now >= force_at) log_connect(connection, session.generation, true);
     else broker->waiting_at = sk_earlier(broker->waiting_at, force_at);
 }
@@ -258,8 +259,8 @@ static void claim(sk_mqtt_connection *connection)
     sk_buffer_clear(&broker->encoded);
     sk_mqtt_claim_write(&broker->encoded, connection);
     sk_mqtt_batch *batch = sk_mqtt_direct_add(
-        broker, &(sk_mqtt_record){SK_MQTT_DIRECT_CLAIM, connection->claim.sequence, connection->claim.tick,
-                                  connection->id, sk_buffer_slice(&broker->encoded)});
+        broker, &(sk_mqtt_record){SK_MQTT_DIRECT_CLAIM, .stamp = connection->claim, .name = connection->id,
+                                  .bytes = sk_buffer_slice(&broker->encoded)});
     batch->reliable = batch->needs_read = true;
     sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CLAIMED});
 }
@@ -278,7 +279,7 @@ static void load_session(sk_mqtt_connection *connection, const sk_mqtt_session *
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(UNRELEASED, session->number), 1); sk_mqtt_scan_next(&scan);)
         sk_mqtt_unreleased_add(connection, (uint16_t)scan.number);
     sk_mqtt_added_resume(connection, session);
-    sk_mqtt_outbox_load(connection, session);
+    sk_mqtt_sender_load(connection, session);
     sk_client_memory_count(connection->client);
 }
 
@@ -286,8 +287,8 @@ void sk_mqtt_connect_logged(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
     sk_mqtt_session session;
-    bool won = sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.life == broker->life &&
-               session.token == connection->token;
+    bool won = sk_mqtt_session_get(broker->keyspace, connection->id, &session) &&
+               session.attachment == broker->attachment && session.token == connection->token;
     if (won) connection->generation = session.generation;
     if (connection->phase == SK_MQTT_CLOSED) {
         sk_mqtt_connect_end(connection);
@@ -377,20 +378,20 @@ static void admit(sk_mqtt_connection *connection)
     }
     sk_mqtt_admitted(connection, user);
     if (!sk_mqtt_succession_of(connection)) {
-        if (!sk_mqtt_awaits_read(connection)) sk_mqtt_keep_out(connection);
+        if (!sk_mqtt_awaits_read(connection)) sk_mqtt_refuse_id(connection);
         return;
     }
     judge_will(connection, &packet.connect);
     bool has_row = sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(SESSION, connection->id), &(sk_value){0});
     bool needs_row = connection->stored || connect->has_will;
-    if (broker->life && needs_row && !sk_mqtt_connect_has_room(broker, connect, has_row)) {
+    if (broker->attachment && needs_row && !sk_mqtt_connect_has_room(broker, connect, has_row)) {
         sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "sessions take a quarter of the default space's memory-max");
         return;
     }
     sk_mqtt_connection *earlier = sk_mqtt_find(broker, connection->id);
     if (earlier) sk_mqtt_displace(earlier, sk_slice_text(connection->client->address));
     sk_mqtt_enter(connection);
-    if (!broker->life) {
+    if (!broker->attachment) {
         sk_mqtt_reap(broker); // the earlier one's will comes first
         sk_mqtt_cut_off_begin(connection, connect);
         accept_connection(connection, false);
@@ -408,7 +409,7 @@ static void ask_for_level(sk_mqtt_connection *connection)
     sk_mqtt_request(connection, &packet);
     uint32_t user = 0;
     if (!find_user(connection, &packet.connect, &user)) return;
-    if (user) connection->broker->level_wanted = connection->broker->stirred = true;
+    if (user) connection->broker->level_wanted = connection->broker->changed = true;
     else refuse_login(connection, packet.connect.user);
 }
 
@@ -451,25 +452,25 @@ void sk_mqtt_on_disconnect(sk_mqtt_connection *connection, const sk_mqtt_packet 
         return;
     }
     connection->expiry_s = sk_mqtt_expiry_granted(connection, expiry_s);
-    connection->goodbye = packet->reason == SK_MQTT_SUCCESS;
+    connection->clean_disconnect = packet->reason == SK_MQTT_SUCCESS;
     sk_mqtt_close(connection, SK_MQTT_SUCCESS, NULL);
 }
 
 void sk_mqtt_connect_end(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
-    if (!connection->generation || !broker->life) return;
+    if (!connection->generation || !broker->attachment) return;
     // Otherwise it is closed but not reaped yet, or its will would overtake its last messages.
     if (!sk_list_empty(&connection->waiting)) return;
     if (sk_mqtt_lane_of(connection) == &broker->direct) {
         sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_END});
         return;
     }
-    if (connection->loaded && (connection->stored || connection->outbox.sent))
+    if (connection->loaded && (connection->stored || connection->sender.sent))
         sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_LAST);
-    sk_mqtt_log_as(
-        broker, connection,
-        &(sk_mqtt_record){.kind = SK_MQTT_STEP_END, .first = connection->goodbye, .second = connection->expiry_s});
+    sk_mqtt_log_as(broker, connection,
+                   &(sk_mqtt_record){SK_MQTT_STEP_END, .clean_disconnect = connection->clean_disconnect,
+                                     .expiry_s = connection->expiry_s});
     connection->generation = 0;
 }
 
@@ -512,7 +513,7 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
         return now;
     }
     if (now >= client->active + SK_MQTT_IDLE_AFTER) {
-        sk_mqtt_outbox_shrink(&connection->outbox);
+        sk_mqtt_sender_shrink(&connection->sender);
         sk_mqtt_inbound_shrink(connection);
         if (!client->out.size && !client->draining) sk_buffer_deinit(&client->out);
         sk_client_memory_count(client);

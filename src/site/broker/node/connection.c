@@ -7,9 +7,9 @@
 #include "site/broker/node/items.h"
 #include "site/broker/node/refusal.h"
 
-enum { SHOWN_MAX = 160, PARTING_SMALL = 4 * 1024 };
+enum { SHOWN_MAX = 160, LINGER_SMALL = 4 * 1024 };
 
-static const sk_ns parting_time = 5 * SK_S; // for which the host tries to write a closed connection's output
+static const sk_ns linger_time = 5 * SK_S; // for which the host tries to write a closed connection's output
 
 sk_mqtt_connection *sk_mqtt_find(const sk_broker *broker, sk_slice id)
 {
@@ -30,12 +30,12 @@ static void check_will(sk_mqtt_connection *connection)
 {
     sk_mqtt_session session;
     sk_mqtt_message will;
-    if (!connection->goodbye && sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will))
-        connection->goodbye = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
-    if (connection->generation && !connection->goodbye &&
+    if (!connection->clean_disconnect && sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will))
+        connection->clean_disconnect = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
+    if (connection->generation && !connection->clean_disconnect &&
         sk_mqtt_session_get(connection->broker->keyspace, connection->id, &session) &&
         sk_mqtt_message_read(session.will, &will))
-        connection->goodbye = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
+        connection->clean_disconnect = !sk_mqtt_may(connection, SK_TOPIC_WRITE, will.topic);
 }
 
 void sk_mqtt_lost(sk_mqtt_connection *connection)
@@ -53,7 +53,7 @@ void sk_mqtt_lost(sk_mqtt_connection *connection)
     connection->client = NULL;
     connection->phase = SK_MQTT_CLOSED;
     sk_mqtt_items_abandon(connection);
-    sk_buffer_deinit(&connection->outbox.held);
+    sk_buffer_deinit(&connection->sender.held);
     sk_list_remove(&connection->sending);
     sk_list_remove(&connection->progress);
     sk_list_remove(&connection->waiting);
@@ -61,15 +61,15 @@ void sk_mqtt_lost(sk_mqtt_connection *connection)
 }
 
 // The output of closed connections is no client's memory any more, so it has a bound of its own.
-static bool may_part_with(sk_broker *broker, size_t bytes)
+static bool may_linger(sk_broker *broker, size_t bytes)
 {
-    if (bytes <= PARTING_SMALL) return true;
-    if (broker->env->now >= broker->parting_until) {
-        broker->parting_until = broker->env->now + parting_time;
-        broker->parting_bytes = 0;
+    if (bytes <= LINGER_SMALL) return true;
+    if (broker->env->now >= broker->linger_until) {
+        broker->linger_until = broker->env->now + linger_time;
+        broker->linger_bytes = 0;
     }
-    if (broker->parting_bytes + bytes > broker->env->config.clients_memory_max / 8) return false;
-    broker->parting_bytes += bytes;
+    if (broker->linger_bytes + bytes > broker->env->config.clients_memory_max / 8) return false;
+    broker->linger_bytes += bytes;
     return true;
 }
 
@@ -87,7 +87,7 @@ void sk_mqtt_close(sk_mqtt_connection *connection, sk_mqtt_reason reason, const 
     if (open && reason) sk_mqtt_put_disconnect(&client->out, connection->version, reason, (sk_slice){0});
     if (!open && reason) sk_mqtt_put_connack(&client->out, connection->version, false, reason, (sk_slice){0});
     connection->broker->counts.refused += !open;
-    if (!may_part_with(connection->broker, client->out.capacity)) sk_buffer_deinit(&client->out);
+    if (!may_linger(connection->broker, client->out.capacity)) sk_buffer_deinit(&client->out);
     sk_mqtt_lost(connection);
     sk_client_memory_count(client);
     client->closing = true;

@@ -26,7 +26,7 @@ static uint64_t message_work(sk_broker *broker, const sk_mqtt_message *message, 
     work += subscribers * sk_mqtt_steps_of(size) / SK_MQTT_STEPS_OF_UNIT;
     if (sk_device_table(broker->keyspace)->count && sk_devices_want(broker->keyspace, message->topic))
         work += twin_work(broker, message->topic, size);
-    if (!(message->qos ? broker->totals.routes : broker->totals.greedy_routes)) return work;
+    if (!(message->qos ? broker->totals.routes : broker->totals.qos0_routes)) return work;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     for (size_t i = 0; i < routes.count; i++) {
         enum sk_mqtt_route_kind kind = routes.list[i].kind;
@@ -78,14 +78,14 @@ sk_mqtt_cost sk_mqtt_cost_of(sk_broker *broker, const sk_mqtt_connection *connec
         return (sk_mqtt_cost){work, work, .sessions = step->name.size + (size > old_size ? size - old_size : 0)};
     }
     case SK_MQTT_STEP_END:
-        return (sk_mqtt_cost){.work = session_work(broker, connection->id, !step->second, &old_size)};
+        return (sk_mqtt_cost){.work = session_work(broker, connection->id, !step->expiry_s, &old_size)};
     case SK_MQTT_STEP_SUBSCRIBE:
         return (sk_mqtt_cost){.work = filter_work(step->name), .sessions = sk_mqtt_stored_filter_bytes(step->name)};
     case SK_MQTT_STEP_UNSUBSCRIBE:
-        return (sk_mqtt_cost){.work = filter_work(step->name) + connection->outbox.flights.count};
+        return (sk_mqtt_cost){.work = filter_work(step->name) + connection->sender.inflight.count};
     case SK_MQTT_STEP_PROGRESS:
         return (sk_mqtt_cost){.work = OF_MESSAGE + step->bytes.size / SK_WORK_BYTES +
-                                      (step->first ? OF_QUEUE * sk_mqtt_subscriber_count(connection) : 0),
+                                      (step->trim ? OF_QUEUE * sk_mqtt_subscriber_count(connection) : 0),
                               .sessions = step->bytes.size};
     case SK_MQTT_STEP_PRESENCE: return (sk_mqtt_cost){.work = OF_SESSION};
     default: return (sk_mqtt_cost){.work = 1 + step->bytes.size / SK_WORK_BYTES};

@@ -14,7 +14,7 @@
 
 bool sk_mqtt_serves_cut_off(const sk_broker *broker)
 {
-    return broker->merged.spaces.size && !broker->life && !broker->leaving && !broker->stopping &&
+    return broker->merged.spaces.size && !broker->attachment && !broker->leaving && !broker->stopping &&
            !broker->stall.stalled && !broker->home->status.remote && broker->access->users->known &&
            broker->env->level >= SK_LEVEL_3;
 }
@@ -30,7 +30,7 @@ static void recall_subscriptions(sk_mqtt_connection *connection)
     sk_mqtt_scan scan;
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number), 1);
          sk_mqtt_scan_next(&scan);) {
-        if (!sk_prefix_begins(sk_slice_text("$share/"), scan.name))
+        if (!sk_text_begins(scan.name, sk_slice_text("$share/")))
             sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
     }
     sk_mqtt_added_resume(connection, &session);
@@ -44,7 +44,7 @@ void sk_mqtt_cut_off_begin(sk_mqtt_connection *connection, const sk_mqtt_connect
     connection->stored = false;
     connection->claim.sequence = connection->broker->totals.sequence;
     sk_mqtt_spool_recall_time(connection->broker);
-    connection->said_ms = sk_wall_look(connection->broker->members).now_ms;
+    connection->last_packet_ms = sk_wall_look(connection->broker->members).now_ms;
     if (!connect->clean_start) recall_subscriptions(connection);
     if (!connect->has_will || !sk_mqtt_merged_space(connection->broker, connect->will.topic)) return;
     sk_mqtt_message will = sk_mqtt_message_of(connection, &connect->will);
@@ -57,11 +57,11 @@ static bool is_connected_elsewhere(const sk_mqtt_connection *connection)
 {
     const sk_broker *broker = connection->broker;
     sk_mqtt_session session;
-    sk_value life;
+    sk_value attachment;
     return sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.will.size &&
-           (broker->life || session.generation > connection->claim.sequence) &&
-           sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(LIFE, session.life), &life) &&
-           sk_mqtt_value_number(&life) != broker->env->identity.node;
+           (broker->attachment || session.generation > connection->claim.sequence) &&
+           sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, session.attachment), &attachment) &&
+           sk_mqtt_value_number(&attachment) != broker->env->identity.node;
 }
 
 static void publish_will(const sk_mqtt_connection *connection, sk_mqtt_message will)
@@ -71,10 +71,10 @@ static void publish_will(const sk_mqtt_connection *connection, sk_mqtt_message w
     sk_mqtt_message shown;
     if (!space || is_connected_elsewhere(connection)) return;
     if (will.retain && sk_mqtt_merged_retained(space, will.topic, &shown) && shown.publisher == connection->publisher &&
-        shown.arrived_ms > connection->said_ms)
+        shown.arrived_ms > connection->last_packet_ms)
         return;
     if (will.expires_ms) will.expires_ms += sk_broker_now_ms(broker);
-    will.arrived_ms = connection->said_ms;
+    will.arrived_ms = connection->last_packet_ms;
     sk_mqtt_merged_publish(broker, NULL, space, will);
 }
 
@@ -83,7 +83,7 @@ void sk_mqtt_cut_off_end(sk_mqtt_connection *connection)
     sk_broker *broker = connection->broker;
     sk_mqtt_message will;
     if (connection->reader) sk_mqtt_reader_close(connection);
-    if (!connection->goodbye && !broker->env->stopping &&
+    if (!connection->clean_disconnect && !broker->env->stopping &&
         sk_mqtt_message_read(sk_buffer_slice(&connection->will), &will))
         publish_will(connection, will);
     sk_buffer_deinit(&connection->will);

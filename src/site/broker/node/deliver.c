@@ -11,7 +11,7 @@
 enum {
     FEW_MAX = 8,    // subscribers; a message for no more passes the deferred ones, unless that changes their order
     WIDE_FROM = 64, // subscribers; output for so many is written in slices
-    OVERTIME = 4,   // budgets that a turn may spend on a full list of deferred posts before it drops QoS 0
+    OVERTIME = 4,   // budgets that a turn may spend on a full list of deferred messages before it drops QoS 0
 };
 
 typedef struct match {
@@ -19,7 +19,7 @@ typedef struct match {
     uint32_t previous; // of the same connection, plus 1
 } match;
 
-typedef struct deferred_post {
+typedef struct deferred_message {
     sk_mqtt_copy *message;
     uint64_t number, sequence, steps;
     unsigned receivers;
@@ -27,30 +27,31 @@ typedef struct deferred_post {
     sk_mqtt_copy *id;
     uint64_t token;
     sk_mqtt_options options;
-} deferred_post;
+} deferred_message;
 
 // ---- To the subscribers ----
 
-static bool stores(const sk_mqtt_connection *connection, const sk_mqtt_post *post, sk_mqtt_options options,
+static bool stores(const sk_mqtt_connection *connection, const sk_mqtt_outgoing *outgoing, sk_mqtt_options options,
                    unsigned receivers)
 {
-    return connection->stored && (post->message.qos || (receivers & SK_MQTT_AS_IF_STORED)) &&
+    return connection->stored && (outgoing->message.qos || (receivers & SK_MQTT_AS_IF_STORED)) &&
            (options & SK_MQTT_OPTION_QOS);
 }
 
 // The copies that its session stores go together.
-static inline void offer(sk_mqtt_connection *connection, sk_mqtt_post *post, sk_mqtt_options *options, size_t count,
-                         unsigned receivers)
+static inline void offer(sk_mqtt_connection *connection, sk_mqtt_outgoing *outgoing, sk_mqtt_options *options,
+                         size_t count, unsigned receivers)
 {
-    if (count > 1) count = sk_mqtt_copies(options, count, post->message.publisher == connection->publisher);
+    if (count > 1) count = sk_mqtt_copies(options, count, outgoing->message.publisher == connection->publisher);
     size_t stored = 0;
     for (size_t i = 0; i < count; i++) {
-        if (stores(connection, post, options[i], receivers)) options[stored++] = options[i];
+        if (stores(connection, outgoing, options[i], receivers)) options[stored++] = options[i];
         else if (!(receivers & SK_MQTT_TO_OTHERS)) continue;
-        else if (connection->cut_off && connection->reader) sk_mqtt_replay_offer(connection->reader, post, options[i]);
-        else sk_mqtt_offer(connection, post, &options[i], 1);
+        else if (connection->cut_off && connection->reader)
+            sk_mqtt_replay_offer(connection->reader, outgoing, options[i]);
+        else sk_mqtt_offer(connection, outgoing, &options[i], 1);
     }
-    if (stored && (receivers & SK_MQTT_TO_STORING)) sk_mqtt_offer(connection, post, options, stored);
+    if (stored && (receivers & SK_MQTT_TO_STORING)) sk_mqtt_offer(connection, outgoing, options, stored);
 }
 
 static void note_filter(void *context, void *filter)
@@ -74,7 +75,7 @@ static audience audience_of(sk_broker *broker, sk_slice topic)
 }
 
 // Each connection is offered the message once, with all of its filters that match.
-static void offer_merged(sk_broker *broker, sk_mqtt_post *post, audience to, unsigned receivers)
+static void offer_merged(sk_broker *broker, sk_mqtt_outgoing *outgoing, audience to, unsigned receivers)
 {
     sk_buffer_clear(&broker->matches);
     sk_buffer_clear(&broker->targets);
@@ -83,7 +84,7 @@ static void offer_merged(sk_broker *broker, sk_mqtt_post *post, audience to, uns
     for (size_t i = 0; i < to.count; i++) {
         const sk_mqtt_filter *filter = to.filters[i];
         for (const sk_mqtt_subscriber *one = filter->list; one < filter->list + filter->count; one++) {
-            if (one->since > post->number) continue;
+            if (one->since > outgoing->number) continue;
             sk_mqtt_connection *connection = one->connection;
             bool first = connection->mark != broker->mark;
             if (first) sk_buffer_append(&broker->targets, (const void *)&connection, sizeof(sk_mqtt_connection *));
@@ -101,70 +102,72 @@ static void offer_merged(sk_broker *broker, sk_mqtt_post *post, audience to, uns
     for (size_t i = 0; i < broker->targets.size / sizeof(sk_mqtt_connection *); i++) {
         size_t from = to.count;
         for (uint32_t at = targets[i]->match; at; at = list[at - 1].previous) options[--from] = list[at - 1].options;
-        offer(targets[i], post, options + from, to.count - from, receivers);
+        offer(targets[i], outgoing, options + from, to.count - from, receivers);
     }
 }
 
-static void fan_out(sk_broker *broker, sk_mqtt_post *post, audience to, unsigned receivers)
+static void fan_out(sk_broker *broker, sk_mqtt_outgoing *outgoing, audience to, unsigned receivers)
 {
     broker->budget.wide = to.subscribers >= WIDE_FROM;
-    if (to.count > 1) offer_merged(broker, post, to, receivers);
+    if (to.count > 1) offer_merged(broker, outgoing, to, receivers);
     for (size_t i = 0; to.count == 1 && i < to.subscribers; i++) {
         const sk_mqtt_subscriber *one = &to.filters[0]->list[i];
-        if (one->since < post->number) offer(one->connection, post, &(sk_mqtt_options){one->options}, 1, receivers);
+        if (one->since < outgoing->number)
+            offer(one->connection, outgoing, &(sk_mqtt_options){one->options}, 1, receivers);
     }
     broker->budget.wide = false;
     broker->budget.steps += (int64_t)to.subscribers / 2; // also for those that get nothing
-    sk_mqtt_post_end(post);
+    sk_mqtt_outgoing_end(outgoing);
 }
 
-// ---- Deferred posts ----
+// ---- Deferred messages ----
 
-static void take_first(sk_broker *broker, deferred_post *out)
+static void take_first(sk_broker *broker, deferred_message *out)
 {
     sk_mqtt_deferred *deferred = &broker->deferred;
-    *out = *(deferred_post *)sk_ring_at(&deferred->posts, 0);
-    sk_ring_pop_front(&deferred->posts, 1);
+    *out = *(deferred_message *)sk_ring_at(&deferred->messages, 0);
+    sk_ring_pop_front(&deferred->messages, 1);
     deferred->bytes -= sizeof *out + sizeof *out->message + out->message->size + sk_mqtt_copy_bytes(out->id).size;
     deferred->steps -= out->steps;
     deferred->done = out->number;
-    if (!deferred->posts.count) sk_ring_deinit(&deferred->posts);
+    if (!deferred->messages.count) sk_ring_deinit(&deferred->messages);
 }
 
 static void deliver_first(sk_broker *broker)
 {
-    deferred_post first;
+    deferred_message first;
     take_first(broker, &first);
-    sk_mqtt_post post = {
+    sk_mqtt_outgoing outgoing = {
         .sequence = first.sequence, .number = first.number, .shared = first.id != NULL, .copy = first.message};
-    bool good = sk_mqtt_message_read(sk_mqtt_copy_bytes(first.message), &post.message);
+    bool good = sk_mqtt_message_read(sk_mqtt_copy_bytes(first.message), &outgoing.message);
     SK_ASSERT(good);
     broker->budget.steps += SK_MQTT_STEPS_OF_LOOKUP;
     if (!first.id) {
-        fan_out(broker, &post, audience_of(broker, post.message.topic), first.receivers);
+        fan_out(broker, &outgoing, audience_of(broker, outgoing.message.topic), first.receivers);
         return;
     }
     sk_mqtt_connection *member = sk_mqtt_find(broker, sk_mqtt_copy_bytes(first.id));
-    if (member && member->token == first.token) sk_mqtt_offer(member, &post, &first.options, 1);
+    if (member && member->token == first.token) sk_mqtt_offer(member, &outgoing, &first.options, 1);
     sk_mqtt_copy_release(first.id);
-    sk_mqtt_post_end(&post);
+    sk_mqtt_outgoing_end(&outgoing);
 }
 
 // The origin's budget keeps the list short, so it fills only if other nodes send more than this one can pass on.
 // False: the message is dropped.
-static bool defer(sk_broker *broker, sk_mqtt_post *post, deferred_post one)
+static bool defer(sk_broker *broker, sk_mqtt_outgoing *outgoing, deferred_message one)
 {
     sk_mqtt_deferred *deferred = &broker->deferred;
     while (deferred->bytes > sk_mqtt_deferred_bytes_max(broker)) {
-        if (!post->message.qos && broker->budget.steps > (int64_t)OVERTIME * broker->config->steps_max) return false;
+        if (!outgoing->message.qos && broker->budget.steps > (int64_t)OVERTIME * broker->config->steps_max)
+            return false;
         deliver_first(broker);
     }
-    one.message = sk_mqtt_post_copy(post);
-    one.number = post->number;
-    one.sequence = post->sequence;
-    sk_mqtt_post_end(post);
-    if (!deferred->posts.count) sk_ring_init(&deferred->posts, sizeof one);
-    *(deferred_post *)sk_ring_push(&deferred->posts) = one;
+    one.message = sk_mqtt_outgoing_copy(outgoing);
+    one.number = outgoing->number;
+    one.sequence = outgoing->sequence;
+    sk_mqtt_outgoing_end(outgoing);
+    if (!deferred->messages.count) sk_ring_init(&deferred->messages, sizeof one);
+    *(deferred_message *)sk_ring_push(&deferred->messages) = one;
     deferred->bytes += sizeof one + sizeof *one.message + one.message->size + sk_mqtt_copy_bytes(one.id).size;
     deferred->steps += one.steps;
     broker->budget.last_deferred = one.number;
@@ -174,10 +177,10 @@ static bool defer(sk_broker *broker, sk_mqtt_post *post, deferred_post one)
 static bool must_defer(const sk_broker *broker, audience to)
 {
     bool few = to.subscribers <= FEW_MAX && to.subscribers <= broker->config->steps_max / 2;
-    if (!few) return broker->deferred.posts.count || sk_mqtt_budget_is_spent(broker);
-    for (size_t i = 0; broker->deferred.posts.count && i < to.count; i++) {
+    if (!few) return broker->deferred.messages.count || sk_mqtt_budget_is_spent(broker);
+    for (size_t i = 0; broker->deferred.messages.count && i < to.count; i++) {
         for (size_t at = 0; at < to.filters[i]->count; at++) {
-            if (sk_mqtt_is_owed(to.filters[i]->list[at].connection)) return true;
+            if (sk_mqtt_has_deferred(to.filters[i]->list[at].connection)) return true;
         }
     }
     return false;
@@ -185,21 +188,21 @@ static bool must_defer(const sk_broker *broker, audience to)
 
 void sk_mqtt_deliver_deferred(sk_broker *broker)
 {
-    if (!broker->deferred.posts.count) return;
+    if (!broker->deferred.messages.count) return;
     do deliver_first(broker);
-    while (broker->deferred.posts.count && !sk_mqtt_budget_is_spent(broker));
+    while (broker->deferred.messages.count && !sk_mqtt_budget_is_spent(broker));
 }
 
 void sk_mqtt_deferred_deinit(sk_broker *broker)
 {
-    for (deferred_post first; broker->deferred.posts.count;) {
+    for (deferred_message first; broker->deferred.messages.count;) {
         take_first(broker, &first);
         sk_mqtt_copy_release(first.message);
         sk_mqtt_copy_release(first.id);
     }
 }
 
-// ---- New posts ----
+// ---- New messages ----
 
 static bool is_linked(sk_broker *broker, sk_slice topic)
 {
@@ -218,35 +221,36 @@ void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t
                                &(sk_notice){SK_NOTICE_MESSAGE, .name = message->topic, .text = message->payload});
     audience to = audience_of(broker, message->topic);
     if (!to.count) return;
-    sk_mqtt_post post = {.message = *message, .sequence = sequence, .number = ++broker->posts};
+    sk_mqtt_outgoing outgoing = {.message = *message, .sequence = sequence, .number = ++broker->numbered};
     uint64_t steps = to.subscribers * sk_mqtt_steps_of(sk_mqtt_message_size(message));
     broker->budget.incurred += steps;
     if (!must_defer(broker, to)) {
-        fan_out(broker, &post, to, receivers);
+        fan_out(broker, &outgoing, to, receivers);
         return;
     }
-    for (size_t i = 0; i < to.count; i++) to.filters[i]->deferred = post.number;
-    if (!defer(broker, &post, (deferred_post){.steps = steps, .receivers = receivers}))
+    for (size_t i = 0; i < to.count; i++) to.filters[i]->deferred = outgoing.number;
+    if (!defer(broker, &outgoing, (deferred_message){.steps = steps, .receivers = receivers}))
         broker->counts.dropped += to.subscribers;
 }
 
 void sk_mqtt_deliver_share(sk_broker *broker, sk_slice id, sk_mqtt_options options, uint64_t sequence, sk_slice message)
 {
     sk_mqtt_connection *connection = sk_mqtt_find(broker, id);
-    sk_mqtt_post post = {.sequence = sequence, .number = ++broker->posts, .shared = true};
-    if (!connection || !connection->generation || !sk_mqtt_message_read(message, &post.message)) return;
+    sk_mqtt_outgoing outgoing = {.sequence = sequence, .number = ++broker->numbered, .shared = true};
+    if (!connection || !connection->generation || !sk_mqtt_message_read(message, &outgoing.message)) return;
     uint64_t steps = sk_mqtt_steps_of(message.size);
     broker->budget.incurred += steps;
-    if (sk_mqtt_is_owed(connection)) {
-        deferred_post one = {.steps = steps, .id = sk_mqtt_copy_of(id), .token = connection->token, .options = options};
-        connection->share_deferred = post.number;
-        if (defer(broker, &post, one)) return;
+    if (sk_mqtt_has_deferred(connection)) {
+        deferred_message one = {
+            .steps = steps, .id = sk_mqtt_copy_of(id), .token = connection->token, .options = options};
+        connection->share_deferred = outgoing.number;
+        if (defer(broker, &outgoing, one)) return;
         sk_mqtt_copy_release(one.id);
         broker->counts.dropped++;
         return;
     }
-    sk_mqtt_offer(connection, &post, &options, 1);
-    sk_mqtt_post_end(&post);
+    sk_mqtt_offer(connection, &outgoing, &options, 1);
+    sk_mqtt_outgoing_end(&outgoing);
 }
 
 void sk_mqtt_deliver_channels(sk_broker *broker)
@@ -262,7 +266,7 @@ void sk_mqtt_deliver_channels(sk_broker *broker)
     }
 }
 
-// ---- The overlay. Behind a stamp it has the origin's life, and the number of the arrival ----
+// ---- The overlay. Behind a stamp it has the origin's attachment, and the number of the arrival ----
 
 static bool is_after(const sk_value *entry, sk_mqtt_stamp stamp)
 {
@@ -286,7 +290,7 @@ static uint64_t weigh(sk_broker *broker, sk_slice bytes, uint64_t old_meta, bool
     return row << 32 | growth;
 }
 
-void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, sk_slice topic, sk_slice message)
+void sk_mqtt_overlay_put(sk_broker *broker, uint64_t attachment, sk_mqtt_stamp stamp, sk_slice topic, sk_slice message)
 {
     sk_value old;
     bool had = sk_tree_get(&broker->local.overlay, topic, &old);
@@ -300,11 +304,11 @@ void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, 
     sk_buffer_clear(value);
     sk_write_u64(value, stamp.sequence);
     sk_write_u64(value, stamp.tick);
-    sk_write_u64(value, life);
+    sk_write_u64(value, attachment);
     sk_write_u64(value, ++broker->arrivals);
     sk_buffer_append_slice(value, message);
     sk_tree_put(&broker->local.overlay, topic, (sk_value){.bytes = sk_buffer_slice(value), .meta = meta});
-    if (life == broker->life)
+    if (attachment == broker->attachment)
         broker->save_at = sk_earlier(broker->save_at, broker->env->now + broker->config->save_interval);
 }
 
@@ -329,10 +333,10 @@ void sk_mqtt_overlay_save(sk_broker *broker, bool even_if_empty)
     for (sk_value value; sk_tree_next(&cursor, NULL, &value);) {
         const uint8_t *at = value.bytes.data;
         bool foreign = false;
-        for (size_t i = 0; i < broker->peer_count; i++) foreign |= broker->peers[i].life == sk_get_u64(at + 16);
+        for (size_t i = 0; i < broker->peer_count; i++) foreign |= broker->peers[i].attachment == sk_get_u64(at + 16);
         if (foreign) continue;
         sk_mqtt_log_add(
-            broker, &(sk_mqtt_record){SK_MQTT_STEP_SAVE, sk_get_u64(at), sk_get_u64(at + 8),
+            broker, &(sk_mqtt_record){SK_MQTT_STEP_SAVE, .stamp = {sk_get_u64(at), sk_get_u64(at + 8)},
                                       .bytes = {at + SK_MQTT_OVERLAY_HEAD, value.bytes.size - SK_MQTT_OVERLAY_HEAD}});
     }
     if (even_if_empty) sk_mqtt_log_add(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_SAVED});

@@ -4,12 +4,13 @@
 // single copy. Later ones for any of those connections wait behind it, so each connection sees the same order as
 // without that. A subscription gets no message that was deferred before it was made.
 //
-// Retained ones lie in an *overlay* on every attached node. Their origin logs them once a minute, when another node attaches and
-// before it stops; the others do so if it is expelled. The first message for a topic, and its removal, are logged at once.
+// Retained ones lie in an *overlay* on every attached node. Their origin logs them once a minute, when another node
+// attaches and before it stops; the others do so if it is expelled. The first message for a topic, and its removal, are
+// logged at once.
 #ifndef SK_SITE_BROKER_NODE_DELIVER_H
 #define SK_SITE_BROKER_NODE_DELIVER_H
 
-#include "site/broker/node/outbox.h"
+#include "site/broker/node/sender.h"
 
 // A subscription *stores* a message if both have QoS 1 or 2 and its session is stored.
 enum sk_mqtt_receivers { SK_MQTT_TO_STORING = 1, SK_MQTT_TO_OTHERS = 2, SK_MQTT_TO_CHANNELS = 4, SK_MQTT_TO_ALL = 7 };
@@ -24,7 +25,7 @@ void sk_mqtt_deliver_channels(sk_broker *broker); // what was published to linke
 void sk_mqtt_deliver_deferred(sk_broker *broker); // a slice of them
 void sk_mqtt_deferred_deinit(sk_broker *broker);
 
-void sk_mqtt_overlay_put(sk_broker *broker, uint64_t life, sk_mqtt_stamp stamp, sk_slice topic, sk_slice message);
+void sk_mqtt_overlay_put(sk_broker *broker, uint64_t attachment, sk_mqtt_stamp stamp, sk_slice topic, sk_slice message);
 void sk_mqtt_overlay_logged(sk_broker *broker, sk_mqtt_stamp stamp, sk_slice topic);
 void sk_mqtt_overlay_save(sk_broker *broker, bool even_if_empty);
 

@@ -6,9 +6,9 @@
 #include "site/broker/node/connection.h"
 #include "site/broker/node/cut_off.h"
 #include "site/broker/node/limits.h"
-#include "site/broker/node/outbox.h"
 #include "site/broker/node/publish.h"
 #include "site/broker/node/refusal.h"
+#include "site/broker/node/sender.h"
 #include "site/broker/node/status.h"
 #include "site/broker/node/subscribe.h"
 #include "site/broker/node/subscriptions.h"
@@ -46,13 +46,13 @@ static size_t memory(const sk_client *client)
     if (!one) return 0;
     size_t subscriptions = one->filters.capacity + sk_mqtt_subscriber_count(one) * 2 * sizeof(sk_mqtt_subscriber);
     return one->request.capacity + one->will.capacity + one->id.size + subscriptions + one->subscribing +
-           sk_mqtt_inbound_memory(one) + sk_mqtt_outbox_memory(&one->outbox);
+           sk_mqtt_inbound_memory(one) + sk_mqtt_sender_memory(&one->sender);
 }
 
 static size_t shared(const sk_client *client)
 {
     const sk_mqtt_connection *one = connection_of(client);
-    return one ? one->filter_bytes + one->outbox.shared_bytes : 0;
+    return one ? one->filter_bytes + one->sender.shared_bytes : 0;
 }
 
 static void farewell(sk_client *client, const char *why)
@@ -103,7 +103,7 @@ static bool on_frame(sk_mqtt_connection *connection, const sk_mqtt_frame *frame,
     if (sk_mqtt_cut_off_is_ending(connection) && !connection->links.written_ahead) return false;
     if (!sk_mqtt_budget_admits(connection, frame)) return false;
     sk_client *client = connection->client;
-    sk_mqtt_bill before = sk_mqtt_bill_begin(connection->broker);
+    sk_mqtt_usage before = sk_mqtt_usage_of(connection->broker);
     sk_mqtt_packet packet;
     sk_mqtt_reason reason = sk_mqtt_decode(frame, connection->version, SK_MQTT_FROM_CLIENT, &packet);
     if (first) connection->version = packet.connect.version;

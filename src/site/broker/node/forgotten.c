@@ -12,7 +12,7 @@ static void release(sk_mqtt_connection *connection, uint16_t id)
     if (!holds(connection, id)) return;
     connection->unreleased[id / 8] &= (uint8_t)~(1 << id % 8);
     connection->unreleased_count--;
-    sk_mqtt_log_as(connection->broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_RELEASE, .first = id});
+    sk_mqtt_log_as(connection->broker, connection, &(sk_mqtt_record){SK_MQTT_STEP_RELEASE, .packet_id = id});
 }
 
 // A client sends what it has left unfinished before anything new [MQTT-4.4.0-1, MQTT-4.6.0-1].

@@ -1,15 +1,15 @@
-// What waits in a connection's queue (outbox.h), and the memory that it takes.
+// What waits in a connection's queue (sender.h), and the memory that it takes.
 #ifndef SK_SITE_BROKER_NODE_ITEMS_H
 #define SK_SITE_BROKER_NODE_ITEMS_H
 
-#include "site/broker/node/post.h"
+#include "site/broker/node/outgoing.h"
 #include "site/broker/node/state.h"
 
 // Through the retained messages of a filter.
 typedef struct sk_mqtt_walk {
     sk_buffer filter, from;
     uint64_t sequence, arrivals; // when it began
-    uint64_t number;             // as a post's
+    uint64_t number;             // as an outgoing message's
     uint32_t removals;           // of the connection's subscriptions, when it last found its own
 } sk_mqtt_walk;
 
@@ -42,7 +42,7 @@ bool sk_mqtt_walk_is_withdrawn(const sk_mqtt_connection *connection, sk_mqtt_wal
 // Each takes over the item's copy or walk.
 void sk_mqtt_item_push(sk_mqtt_connection *connection, sk_mqtt_item item);
 void sk_mqtt_item_push_later(sk_mqtt_connection *connection, sk_mqtt_item walk);
-// Moves the walks that began before this post from `later` to the queue.
+// Moves the walks that began before this outgoing message from `later` to the queue.
 void sk_mqtt_items_admit(sk_mqtt_connection *connection, uint64_t number);
 void sk_mqtt_item_pop(sk_mqtt_connection *connection);
 // For a closed connection. The walks stay, for its last progress. It must still have its subscriptions.

@@ -45,7 +45,7 @@ sk_mqtt_batch *sk_mqtt_lane_open(const sk_mqtt_lane *lane)
 
 static sk_mqtt_batch *begin(sk_broker *broker, sk_mqtt_lane *lane)
 {
-    SK_ASSERT(broker->life);
+    SK_ASSERT(broker->attachment);
     sk_mqtt_batch *batch = sk_alloc(sizeof *batch);
     *batch = (sk_mqtt_batch){
         .number = ++lane->last, .future.resolved = &broker->resolved, .routes_version = broker->totals.routes_version};
@@ -78,7 +78,7 @@ static sk_mqtt_batch *entry(sk_broker *broker)
     sk_mqtt_batch *batch = sk_mqtt_lane_open(&broker->log);
     if (batch) return batch;
     batch = begin(broker, &broker->log);
-    sk_mqtt_entry_begin(&batch->bytes, broker->life, batch->number);
+    sk_mqtt_entry_begin(&batch->bytes, broker->attachment, batch->number);
     broker->log.bytes += batch->bytes.size;
     return batch;
 }
@@ -103,13 +103,13 @@ sk_mqtt_batch *sk_mqtt_log_add(sk_broker *broker, const sk_mqtt_record *step)
 sk_mqtt_batch *sk_mqtt_log_as(sk_broker *broker, const sk_mqtt_connection *connection, const sk_mqtt_record *step)
 {
     sk_mqtt_batch *batch = entry(broker);
-    if (broker->unconfirmed) // an empty relay: it must not be delivered after this step
-        add(&broker->log, batch, &(sk_mqtt_record){.kind = SK_MQTT_STEP_RELAY, .first = broker->unconfirmed});
+    if (broker->unconfirmed) // an empty fallback: it must not be delivered after this step
+        add(&broker->log, batch, &(sk_mqtt_record){SK_MQTT_STEP_FALLBACK, .batch = broker->unconfirmed});
     broker->unconfirmed = 0;
     uint64_t actor = connection ? connection->generation : 0;
     if (batch->actor != actor)
         add(&broker->log, batch,
-            &(sk_mqtt_record){SK_MQTT_STEP_AS, actor, .name = actor ? connection->id : (sk_slice){0}});
+            &(sk_mqtt_record){SK_MQTT_STEP_AS, .generation = actor, .name = actor ? connection->id : (sk_slice){0}});
     batch->actor = actor;
     add_step(broker, batch, connection, step);
     return batch;

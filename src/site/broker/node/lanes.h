@@ -8,7 +8,7 @@
 enum sk_mqtt_then {
     SK_MQTT_THEN_ACKNOWLEDGE,
     SK_MQTT_THEN_RESUME,  // its input
-    SK_MQTT_THEN_RELEASE, // `amount` bytes that its outbox holds
+    SK_MQTT_THEN_RELEASE, // `amount` bytes that its sender holds
     SK_MQTT_THEN_CLAIMED,
     SK_MQTT_THEN_CONNECTED, // or not: its row tells
     SK_MQTT_THEN_SUBSCRIBE,

@@ -140,7 +140,7 @@ static void finish(sk_broker *broker, queued *one, sk_slice reply, bool tried)
         *(one->own ? &links->own : &links->foreign) -= 1;
         links->held -= one->held;
         links->paused &= !one->pauses;
-        links->failed |= failed && one->write.owed;
+        links->failed |= failed && one->write.needs_ack;
     }
     one->write.future.resolved = &broker->written;
     sk_future_resolve(&one->write.future, reply);
@@ -218,38 +218,39 @@ void sk_mqtt_link_queues_take(sk_broker *broker)
 
 // ---- Sending ----
 
-void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_order *order)
+void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec)
 {
     sk_ns now = broker->env->now;
-    bool gathered = order->gather_ms > 0;
-    queued *one = sk_mqtt_write_begin(
-        broker, (sk_mqtt_order){order->from, .owed = order->owed, .linked = true, .aside = gathered && !order->owed},
-        sizeof *one + order->topic.size + order->command.size);
-    sk_ns due_at = gathered ? now + (order->gather_ms - sk_broker_now_ms(broker) % order->gather_ms) * SK_MS : 0;
-    one->id = order->link;
+    bool gathered = spec->gather_ms > 0;
+    queued *one = sk_mqtt_write_begin(broker,
+                                      (sk_mqtt_write_spec){spec->from, .needs_ack = spec->needs_ack, .linked = true,
+                                                           .unawaited = gathered && !spec->needs_ack},
+                                      sizeof *one + spec->topic.size + spec->command.size);
+    sk_ns due_at = gathered ? now + (spec->gather_ms - sk_broker_now_ms(broker) % spec->gather_ms) * SK_MS : 0;
+    one->id = spec->link;
     one->since = now;
     one->until = (gathered ? due_at : now) + patience(broker);
-    one->own = order->space == broker->home;
-    one->held = gathered && order->owed;
+    one->own = spec->space == broker->home;
+    one->held = gathered && spec->needs_ack;
     one->gathered = gathered;
-    one->admitted = order->admitted;
-    one->pauses = order->pauses;
-    one->topic_size = order->topic.size;
-    one->command_size = order->command.size;
-    memcpy(one->bytes, order->topic.data, order->topic.size);
-    memcpy(one->bytes + order->topic.size, order->command.data, order->command.size);
-    if (order->from) {
-        sk_mqtt_publisher_links *links = &order->from->links;
+    one->admitted = spec->admitted;
+    one->pauses = spec->pauses;
+    one->topic_size = spec->topic.size;
+    one->command_size = spec->command.size;
+    memcpy(one->bytes, spec->topic.data, spec->topic.size);
+    memcpy(one->bytes + spec->topic.size, spec->command.data, spec->command.size);
+    if (spec->from) {
+        sk_mqtt_publisher_links *links = &spec->from->links;
         *(one->own ? &links->own : &links->foreign) += 1;
         links->held += one->held;
         links->was_held |= one->held;
         links->paused |= one->pauses;
     }
-    if (!order->space) {
+    if (!spec->space) {
         fail(broker, one, true);
         return;
     }
-    space_queue *to = target_of(broker, order->space->id);
+    space_queue *to = target_of(broker, spec->space->id);
     sk_list_push_back(&to->queue, &one->link);
     to->count++;
     to->bytes += one->command_size;

@@ -1,9 +1,9 @@
 // The linked writes that this node does itself (links.h), in a queue for each space.
 //
-// An ordered space has one entry of them under way at a time (site/broker/state/link_entry.h), and the next takes all that have
-// come meanwhile. So when a write fails, none of its connection's later ones has left, and they are dropped: the stream
-// gets them in order when the client sends them again. A write that finds a lock, or no leader, goes back to the front.
-// Other spaces, and all below level 4, get each write as a command of its own.
+// An ordered space has one entry of them under way at a time (site/broker/state/link_entry.h), and the next takes all
+// that have come meanwhile. So when a write fails, none of its connection's later ones has left, and they are dropped:
+// the stream gets them in order when the client sends them again. A write that finds a lock, or no leader, goes back to
+// the front. Other spaces, and all below level 4, get each write as a command of its own.
 //
 // A write may be *gathered*: it waits for the next multiple of its link's time on the default space's clock, when all
 // nodes send theirs. Any other write to that space takes the gathered ones along at once.
@@ -13,17 +13,17 @@
 #include "site/broker/node/link_space.h"
 #include "site/broker/node/writes.h"
 
-typedef struct sk_mqtt_link_order {
+typedef struct sk_mqtt_link_spec {
     sk_mqtt_connection *from; // may be NULL
     sk_space *space;          // NULL: it is not open, so the write fails
     uint64_t link;            // sk_link_id
     sk_slice topic, command;
     uint32_t gather_ms; // 0: at once
-    bool owed, admitted;
+    bool needs_ack, admitted;
     bool pauses; // the connection's input until it is done
-} sk_mqtt_link_order;
+} sk_mqtt_link_spec;
 
-void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_order *order);
+void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec);
 void sk_mqtt_link_queues_hurry(sk_broker *broker);                    // what is gathered goes now
 bool sk_mqtt_link_is_failing(const sk_broker *broker, uint64_t link); // the last write from this node met an obstacle
 

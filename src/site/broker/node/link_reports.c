@@ -117,7 +117,7 @@ static bool send_reliefs(sk_broker *broker)
 
 sk_ns sk_mqtt_link_reports_deadline(const sk_broker *broker)
 {
-    bool may_log = broker->life && !broker->leaving && !sk_mqtt_lane_is_full(broker, &broker->log);
+    bool may_log = broker->attachment && !broker->leaving && !sk_mqtt_lane_is_full(broker, &broker->log);
     bool due = may_log && (broker->link_reports.size || find_relieved(broker, &(uint64_t){0}, &(uint64_t){0}));
     return due ? broker->link_reports_at : SK_NEVER;
 }

@@ -70,7 +70,7 @@ bool sk_links_write_below(const sk_node *node, sk_slice prefix)
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
         if (link.kind != SK_MQTT_ROUTE_STREAM && link.kind != SK_MQTT_ROUTE_SERIES) continue;
-        if (sk_prefix_begins(prefix, link.name)) return true;
+        if (sk_text_begins(link.name, prefix)) return true;
     }
     return false;
 }

@@ -114,7 +114,7 @@ typedef struct paused {
 static enum sk_link_outcome pause_input(sk_mqtt_connection *connection, sk_ns time)
 {
     sk_broker *broker = connection->broker;
-    paused *one = sk_mqtt_write_begin(broker, (sk_mqtt_order){connection, .aside = true}, sizeof *one);
+    paused *one = sk_mqtt_write_begin(broker, (sk_mqtt_write_spec){connection, .unawaited = true}, sizeof *one);
     one->until = broker->env->now + time;
     sk_list_push_back(&broker->linking.pauses, &one->link);
     broker->linking.resume_at = sk_earlier(broker->linking.resume_at, one->until);
@@ -201,8 +201,8 @@ static bool fits_all_the_same(sk_space *space, sk_keyspace *copy, sk_slice comma
 static enum sk_link_outcome check_write(admission *in, const linked *one, sk_slice command, bool is_untimed)
 {
     sk_broker *broker = in->connection->broker;
-    // What a node without a life knows of the default space is old, and its messages wait in the spool.
-    sk_keyspace *copy = one->space == broker->home && !broker->life ? NULL : sk_mqtt_link_copy(one->space);
+    // What a node that is detached knows of the default space is old, and its messages wait in the spool.
+    sk_keyspace *copy = one->space == broker->home && !broker->attachment ? NULL : sk_mqtt_link_copy(one->space);
     need room = {one->space, .amount = command.size};
     sk_request_read read;
     sk_request_read_begin(&read, command);
@@ -284,15 +284,15 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
     if (!broker->linking.command.size) return;
     uint32_t gather_ms = from && from->links.holds && !ahead ? gather_ms_of(broker, one->write.link) : 0;
     sk_mqtt_link_queue_add(
-        broker, &(sk_mqtt_link_order){.from = from,
-                                      .space = one->space,
-                                      .link = id,
-                                      .topic = message->topic,
-                                      .command = sk_buffer_slice(&broker->linking.command),
-                                      .gather_ms = message->qos && gather_ms > HELD_MS_MAX ? HELD_MS_MAX : gather_ms,
-                                      .owed = message->qos > 0,
-                                      .admitted = message->admitted && sk_mqtt_link_copy(one->space),
-                                      .pauses = ahead});
+        broker, &(sk_mqtt_link_spec){.from = from,
+                                     .space = one->space,
+                                     .link = id,
+                                     .topic = message->topic,
+                                     .command = sk_buffer_slice(&broker->linking.command),
+                                     .gather_ms = message->qos && gather_ms > HELD_MS_MAX ? HELD_MS_MAX : gather_ms,
+                                     .needs_ack = message->qos > 0,
+                                     .admitted = message->admitted && sk_mqtt_link_copy(one->space),
+                                     .pauses = ahead});
     if (from && ahead) from->links.written_ahead = id;
 }
 
@@ -334,7 +334,7 @@ static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mq
         enum sk_link_outcome outcome = check_link(in, &one);
         if (worst != SK_LINK_FULL && sk_link_is_obstacle(outcome)) worst = outcome;
     }
-    if (broker->life &&
+    if (broker->attachment &&
         sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic, in->way != SK_MQTT_WAY_MERGED))
         worst = SK_LINK_FULL;
     if (sk_link_is_obstacle(worst) && message->qos) return worst;
@@ -400,8 +400,8 @@ void sk_mqtt_links_await(sk_mqtt_connection *connection, const sk_mqtt_message *
 void sk_mqtt_links_init(sk_broker *broker)
 {
     sk_mqtt_links *all = &broker->linking;
-    sk_list *lists[] = {&all->targets, &all->answered, &all->single_answered, &all->pauses, &all->awaited,
-                        &all->senders, &all->sent};
+    sk_list *lists[] = {&all->targets,    &all->answered, &all->single_answered, &all->pauses, &all->awaited,
+                        &all->forwarders, &all->sent};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) sk_list_init(lists[i]);
     all->resume_at = all->look_at = SK_NEVER;
 }

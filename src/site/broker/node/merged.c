@@ -2,18 +2,18 @@
 
 #include "base/level.h"
 #include "mqtt/topic.h"
+#include "redis/mergespace/mergespace.h"
+#include "resp/number.h"
 #include "site/broker/node/deliver.h"
 #include "site/broker/node/links.h"
 #include "site/broker/node/pace.h"
 #include "site/broker/node/replay.h"
 #include "site/broker/node/restate.h"
 #include "site/broker/node/spool.h"
-#include "site/broker/node/unsure.h"
+#include "site/broker/node/unrouted.h"
 #include "site/broker/node/writes.h"
-#include "site/registry/state/table.h"
 #include "site/broker/state/link_maker.h"
-#include "redis/mergespace/mergespace.h"
-#include "resp/number.h"
+#include "site/registry/state/table.h"
 
 #define RETAINED "#retained/"
 #define LINKS    "#links"
@@ -44,7 +44,7 @@ sk_space *sk_mqtt_merged_find(const sk_broker *broker, sk_slice topic)
 {
     for (size_t i = 0; i < space_count(broker); i++) {
         sk_space *space = space_at(broker, i);
-        if (takes_topics(space) && sk_prefix_begins(sk_buffer_slice(&space->prefix), topic)) return space;
+        if (takes_topics(space) && sk_text_begins(topic, sk_buffer_slice(&space->prefix))) return space;
     }
     return NULL;
 }
@@ -68,7 +68,7 @@ static void take_removal(sk_broker *broker, sk_slice topic)
 static void take_retained(sk_broker *broker, const sk_space *space, const sk_register_news *news, bool delivers)
 {
     sk_slice topic = {news->key.data + sizeof RETAINED - 1, news->key.size - (sizeof RETAINED - 1)};
-    if (!sk_mqtt_topic_valid(topic) || !sk_prefix_begins(sk_buffer_slice(&space->prefix), topic)) return;
+    if (!sk_mqtt_topic_valid(topic) || !sk_text_begins(topic, sk_buffer_slice(&space->prefix))) return;
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(news->value, &message) || !sk_slice_equal(message.topic, topic) || message.qos > 1) {
         take_removal(broker, topic);
@@ -88,7 +88,7 @@ static void take_retained(sk_broker *broker, const sk_space *space, const sk_reg
 
 static void take(sk_broker *broker, const sk_space *space, const sk_register_news *news, bool delivers)
 {
-    if (sk_prefix_begins(sk_slice_text(RETAINED), news->key)) take_retained(broker, space, news, delivers);
+    if (sk_text_begins(news->key, sk_slice_text(RETAINED))) take_retained(broker, space, news, delivers);
     else sk_mqtt_spool_note(broker, space, news->key, news->value);
 }
 
@@ -140,12 +140,12 @@ static bool has_lost_sight(sk_broker *broker)
     return lost;
 }
 
-// The lowest life keeps the copies of the links.
+// The oldest attachment keeps the copies of the links.
 static void copy_links(sk_broker *broker)
 {
-    uint64_t version = fingerprint(broker->totals.routes_version, broker->totals.routes, broker->life);
+    uint64_t version = fingerprint(broker->totals.routes_version, broker->totals.routes, broker->attachment);
     version = sk_hash_mix(version, broker->env->level);
-    if (!sk_mqtt_is_eldest(broker) || broker->merged.links_for == version) return;
+    if (!sk_mqtt_is_oldest(broker) || broker->merged.links_for == version) return;
     broker->merged.links_for = version;
     sk_buffer all = {0};
     sk_mqtt_scan scan;
@@ -164,7 +164,7 @@ static void copy_links(sk_broker *broker)
         sk_space *space = space_at(broker, i);
         const sk_slice argv[] = {sk_slice_text("set"), sk_slice_text(LINKS), sk_buffer_slice(&all)};
         if (!sk_slice_equal(sk_mergespace_register(space->machine, argv[1]).value, argv[2]))
-            sk_mqtt_write(broker, (sk_mqtt_order){.space = space}, 3, argv);
+            sk_mqtt_write(broker, (sk_mqtt_write_spec){.space = space}, 3, argv);
     }
     sk_buffer_deinit(&all);
 }
@@ -175,7 +175,7 @@ void sk_mqtt_merged_turn(sk_broker *broker)
     uint64_t layout = fingerprint(spaces->cache.known.version, spaces->count, spaces->list[spaces->count - 1]->id);
     if (layout != broker->merged.layout || has_lost_sight(broker)) follow_catalogue(broker);
     broker->merged.layout = layout;
-    sk_mqtt_unsure_turn(broker);
+    sk_mqtt_unrouted_turn(broker);
     sk_mqtt_replay_turn(broker);
     sk_mqtt_received_turn(broker);
     sk_mqtt_restate_turn(broker);
@@ -186,7 +186,7 @@ void sk_mqtt_merged_turn(sk_broker *broker)
 
 sk_ns sk_mqtt_merged_deadline(const sk_broker *broker)
 {
-    sk_ns at = sk_earlier(sk_mqtt_spool_deadline(broker), sk_mqtt_unsure_deadline(broker));
+    sk_ns at = sk_earlier(sk_mqtt_spool_deadline(broker), sk_mqtt_unrouted_deadline(broker));
     at = sk_earlier(at, sk_earlier(sk_mqtt_replay_deadline(broker), sk_mqtt_received_deadline(broker)));
     return sk_earlier(at, sk_mqtt_restate_deadline(broker));
 }
@@ -214,8 +214,8 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
 void sk_mqtt_merged_init(sk_broker *broker)
 {
     sk_mqtt_merged *merged = &broker->merged;
-    sk_tree *trees[] = {&broker->local.merged, &merged->spool, &merged->reused, &merged->passed,
-                        &merged->pace.floors,  &merged->told,  &merged->doubts, &merged->sessions,
+    sk_tree *trees[] = {&broker->local.merged, &merged->spool, &merged->reused,     &merged->passed,
+                        &merged->pace.floors,  &merged->told,  &merged->mismatches, &merged->sessions,
                         &merged->received,     &merged->added};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_init(trees[i], &broker->garbage);
     sk_list_init(&merged->behind);
@@ -226,11 +226,11 @@ void sk_mqtt_merged_deinit(sk_broker *broker)
     sk_mqtt_merged *merged = &broker->merged;
     sk_mqtt_spool_forget(broker);
     sk_mqtt_pace_end(broker);
-    sk_tree *trees[] = {&broker->local.merged, &merged->told,     &merged->doubts,
+    sk_tree *trees[] = {&broker->local.merged, &merged->told,     &merged->mismatches,
                         &merged->sessions,     &merged->received, &merged->added};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_drop(trees[i]);
-    sk_buffer *buffers[] = {&merged->spaces, &merged->moving, &merged->free_keys, &merged->unsure.held,
-                            &merged->unsure.read.reply};
+    sk_buffer *buffers[] = {&merged->spaces, &merged->moving, &merged->free_keys, &merged->unrouted.held,
+                            &merged->unrouted.read.reply};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
 }
 
@@ -269,7 +269,7 @@ static uint64_t heard_by_copy(sk_space *space)
 // A new directory has no table yet, and after a restart the table is behind what it was.
 static bool knows_routes(const sk_broker *broker)
 {
-    return broker->life || broker->attached_at;
+    return broker->attachment || broker->attached_at;
 }
 
 bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out)
@@ -282,7 +282,7 @@ bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *o
     return found;
 }
 
-static void retain(sk_broker *broker, sk_mqtt_order order, sk_slice bytes, sk_slice topic, uint64_t deadline_ms)
+static void retain(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice bytes, sk_slice topic, uint64_t deadline_ms)
 {
     sk_buffer key = {0};
     sk_buffer_append_text(&key, RETAINED);
@@ -293,20 +293,20 @@ static void retain(sk_broker *broker, sk_mqtt_order order, sk_slice bytes, sk_sl
                              bytes,
                              sk_slice_text("pxat"),
                              {deadline, sk_number_format(deadline, (int64_t)deadline_ms)}};
-    order.retains = true;
-    sk_mqtt_write(broker, order, deadline_ms ? 5 : 3, argv);
+    spec.retains = true;
+    sk_mqtt_write(broker, spec, deadline_ms ? 5 : 3, argv);
     sk_buffer_deinit(&key);
 }
 
 void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_space *space, sk_mqtt_message message)
 {
-    sk_mqtt_order order = {from, space, .owed = message.qos > 0};
+    sk_mqtt_write_spec spec = {from, space, .needs_ack = message.qos > 0};
     if (message.qos > 1) message.qos = 1;
-    uint64_t said_ms = from ? 0 : message.arrived_ms;
+    uint64_t last_packet_ms = from ? 0 : message.arrived_ms;
     if (!from) message.arrived_ms = 0;
     sk_mqtt_note_arrival(broker, &message);
     if (message.arrived_ms) message.heard = knows_routes(broker) ? broker->totals.sequence : heard_by_copy(space);
-    if (from && message.arrived_ms > from->said_ms) from->said_ms = message.arrived_ms;
+    if (from && message.arrived_ms > from->last_packet_ms) from->last_packet_ms = message.arrived_ms;
     uint64_t now_ms = sk_broker_now_ms(broker), wall_ms = sk_wall_look(broker->members).now_ms;
     sk_mqtt_message sent = message;
     if (message.expires_ms) sent.expires_ms = wall_ms + (message.expires_ms > now_ms ? message.expires_ms - now_ms : 0);
@@ -317,16 +317,16 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
         sk_mqtt_append_linked(broker, from, &message,
                               sk_mqtt_routes_of(broker->keyspace, message.topic, &broker->routes, &broker->key));
     else wanted |= follow_copied_links(broker, from, space, &message);
-    sk_mqtt_unsure_follow(broker);
-    if (wanted) sk_mqtt_spool_add(broker, order, sk_buffer_slice(&bytes));
-    else if (message.qos) sk_mqtt_unsure_add(broker, order, sk_buffer_slice(&bytes));
+    sk_mqtt_unrouted_follow(broker);
+    if (wanted) sk_mqtt_spool_add(broker, spec, sk_buffer_slice(&bytes));
+    else if (message.qos) sk_mqtt_unrouted_add(broker, spec, sk_buffer_slice(&bytes));
     if (message.retain) {
-        if (said_ms && sent.arrived_ms) {
-            sent.arrived_ms = said_ms;
+        if (last_packet_ms && sent.arrived_ms) {
+            sent.arrived_ms = last_packet_ms;
             sk_buffer_clear(&bytes);
             sk_mqtt_message_write(&bytes, &sent);
         }
-        retain(broker, order, sk_buffer_slice(&bytes), message.topic,
+        retain(broker, spec, sk_buffer_slice(&bytes), message.topic,
                message.payload.size ? sent.expires_ms : wall_ms + REMOVAL_KEPT_MS);
     } else {
         sk_broadcast_tell(&sk_engine_of(space)->pending.broadcast,

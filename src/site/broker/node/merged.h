@@ -8,7 +8,7 @@
 // What is stored takes one way, through the spool. These deal with its being later than the space:
 //
 //   cut_off.h    connections to a node that is not attached
-//   unsure.h     a subscription that this node has not heard of yet
+//   unrouted.h   a subscription that this node has not heard of yet
 //   replay.h     stored sessions on a node that is cut off; received.h, so that they do not get the same again
 //   added.h      what they subscribe to there
 //   restate.h    a retained message that has lost by the time it is logged
@@ -37,14 +37,14 @@ static inline sk_space *sk_mqtt_merged_space(const sk_broker *broker, sk_slice t
 // It has not heard since its start which of its log's entries are committed, so it knows less than it once did.
 static inline bool sk_mqtt_is_outdated(const sk_broker *broker)
 {
-    return !broker->life && broker->home->applied < broker->home->recovered;
+    return !broker->attachment && broker->home->applied < broker->home->recovered;
 }
 
 // What the replica shows now, which this node's subscribers may not have heard yet. `out` borrows from the space.
 bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out);
 
-// `from` may be NULL. Its answers wait for what this writes. A will comes with the time of its connection's last word as
-// `arrived_ms`, and is retained with that: see cut_off.h.
+// `from` may be NULL. Its answers wait for what this writes. A will comes with the time of its connection's last word
+// as `arrived_ms`, and is retained with that: see cut_off.h.
 void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_space *space, sk_mqtt_message message);
 
 #endif

@@ -1,4 +1,5 @@
-// The MQTT broker (docs/internals/mqtt.md). What is replicated lies in site/broker/state; this room has the connections.
+// The MQTT broker (docs/internals/mqtt.md). What is replicated lies in site/broker/state; this room has the
+// connections.
 //
 //   dialect.c         bytes -> packets -> one of the next four
 //   connect.h         CONNECT, DISCONNECT, keep-alive
@@ -6,13 +7,13 @@
 //   refusal.h         what a client was refused, and why
 //   subscribe.h       SUBSCRIBE, UNSUBSCRIBE
 //   publish.h         PUBLISH, PUBREL: which lane; with forgotten.h
-//   outbox.h          what is sent to one connection, its answers, its session's progress
+//   sender.h          what is sent to one connection, its answers, its session's progress
 //   progress.h        its open deliveries, as the log has them
-//   items.h, cursor.h, post.h   what waits there: messages, walks, and backlogs that are read from the table
+//   items.h, cursor.h, outgoing.h   what waits there: messages, walks, and backlogs that are read from the table
 //   budget.h          how much of all this one packet, one client and one turn may take
 //   quotas.h, cost.h  whether the replicated state has room, with what is on its way
 //   broker.c          a turn: what the log has brought, and what waited for that
-//   lives.h           attaching to the cluster, and losing touch with it; with stall.h
+//   attachment.h      attaching to the cluster, and losing touch with it; with stall.h
 //   peers.h           the direct lane
 //   deliver.h         one message to this node's subscribers; retained messages that are not logged yet
 //   merged.h          topics of crdt and causal spaces; it lists its parts

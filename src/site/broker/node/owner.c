@@ -116,18 +116,18 @@ static enum sk_mqtt_succession succession(const sk_mqtt_connection *connection, 
     const sk_user *owner = sk_user_by_id(users, held->user), *user = sk_client_user(connection->client);
     bool is_administrator = user && user->unrestricted; // it could use MQTT KICK as well
     if (is_nobodys(held)) {
-        bool is_idle = !(held->life && owner) && !has_backlog(broker, held);
+        bool is_idle = !(held->attachment && owner) && !has_backlog(broker, held);
         if (is_idle || is_administrator) return SK_MQTT_INHERITS;
         bool is_reader = may_read(connection, held, false) || may_read_oldest(connection, held);
-        return is_reader ? SK_MQTT_INHERITS : SK_MQTT_KEPT_OUT;
+        return is_reader ? SK_MQTT_INHERITS : SK_MQTT_ID_REFUSED;
     }
     if (held->user == SK_USER_DEVICE) return SK_MQTT_STARTS_ANEW; // it has lost its login, or we would not be here
-    if (!owner) return held->user < users->next_id ? SK_MQTT_STARTS_ANEW : SK_MQTT_KEPT_OUT;
+    if (!owner) return held->user < users->next_id ? SK_MQTT_STARTS_ANEW : SK_MQTT_ID_REFUSED;
     bool is_guest = held->has_name && (!held->name.size || sk_slice_equal(held->name, own.name));
     if (is_guest && is_covered(connection, held, owner)) return SK_MQTT_INHERITS;
     if (is_administrator) return SK_MQTT_STARTS_ANEW;
-    bool is_free = !held->life && !has_backlog(broker, held) && is_covered(connection, held, owner);
-    return is_free ? SK_MQTT_STARTS_ANEW : SK_MQTT_KEPT_OUT;
+    bool is_free = !held->attachment && !has_backlog(broker, held) && is_covered(connection, held, owner);
+    return is_free ? SK_MQTT_STARTS_ANEW : SK_MQTT_ID_REFUSED;
 }
 
 enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connection)
@@ -136,19 +136,19 @@ enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connecti
     const sk_mqtt_connection *earlier = sk_mqtt_find(broker, connection->id);
     sk_mqtt_session held, own = login_of(connection);
     // A node that is cut off leaves sessions alone.
-    bool has_row = broker->life && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
+    bool has_row = broker->attachment && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
     if (has_row && is_same_login(&own, &held)) return SK_MQTT_INHERITS;
     if (earlier && earlier != connection && !earlier->generation) {
         sk_mqtt_session rowless = login_of(earlier);
-        rowless.life = 1;
-        if (!succession(connection, &rowless)) return SK_MQTT_KEPT_OUT;
+        rowless.attachment = 1;
+        if (!succession(connection, &rowless)) return SK_MQTT_ID_REFUSED;
     }
     // Its connection has just ended here, so it is judged when that is in the log.
-    if (has_row && held.life == broker->life && !earlier) return SK_MQTT_STARTS_ANEW;
+    if (has_row && held.attachment == broker->attachment && !earlier) return SK_MQTT_STARTS_ANEW;
     return has_row ? succession(connection, &held) : SK_MQTT_STARTS_ANEW;
 }
 
-void sk_mqtt_keep_out(sk_mqtt_connection *connection)
+void sk_mqtt_refuse_id(sk_mqtt_connection *connection)
 {
     const char *why = "another user has this client id: give each its own, or free it with MQTT KICK id FORGET";
     sk_mqtt_refused(connection, SK_MQTT_ACT_CLIENT_ID, connection->id, why);
@@ -176,7 +176,7 @@ bool sk_mqtt_gives_way(const sk_mqtt_connection *connection, const sk_mqtt_sessi
 bool sk_mqtt_awaits_read(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
-    if (connection->has_read || !broker->life || sk_broker_is_alone(broker)) return connection->references > 1;
+    if (connection->has_read || !broker->attachment || sk_broker_is_alone(broker)) return connection->references > 1;
     connection->has_read = true;
     sk_mqtt_direct_batch(broker)->needs_read = true;
     sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_RESUME});

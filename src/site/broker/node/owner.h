@@ -16,11 +16,11 @@
 
 #include "site/broker/node/state.h"
 
-enum sk_mqtt_succession { SK_MQTT_KEPT_OUT, SK_MQTT_STARTS_ANEW, SK_MQTT_INHERITS };
+enum sk_mqtt_succession { SK_MQTT_ID_REFUSED, SK_MQTT_STARTS_ANEW, SK_MQTT_INHERITS };
 
 // For a connection that has logged in: by its id's session, and by this node's other connection with that id.
 enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connection);
-void sk_mqtt_keep_out(sk_mqtt_connection *connection);           // closes it
+void sk_mqtt_refuse_id(sk_mqtt_connection *connection);          // closes it
 bool sk_mqtt_id_is_in_use(const sk_broker *broker, sk_slice id); // by a user, or for messages that are queued
 
 // A connection without a session is known to its own node only, so elsewhere another login gets the id too. Then both
@@ -34,8 +34,8 @@ sk_mqtt_session sk_mqtt_claim_read(sk_slice bytes);
 // Before a CONNECT is refused by this node's copy of the default space. True, once: it waits for a read, and is then
 // looked at again.
 bool sk_mqtt_awaits_read(sk_mqtt_connection *connection);
-// After a change of the users, and before anything is delivered by it. Closes the connections that have no user any more,
-// since a client cannot log in a second time, and those that may have been dealt what they must not read.
+// After a change of the users, and before anything is delivered by it. Closes the connections that have no user any
+// more, since a client cannot log in a second time, and those that may have been dealt what they must not read.
 void sk_mqtt_follow_users(sk_broker *broker);
 
 #endif

@@ -11,7 +11,7 @@
 typedef struct held_frame {
     sk_list link;
     sk_node_id from;
-    uint64_t life, number, sequence, after;
+    uint64_t attachment, number, sequence, after;
     sk_slice records; // behind this struct
 } held_frame;
 
@@ -20,29 +20,29 @@ static sk_ns late_after(const sk_broker *broker)
     return broker->env->config.request_timeout / 2;
 }
 
-sk_mqtt_peer *sk_mqtt_peer_find(sk_broker *broker, uint64_t life)
+sk_mqtt_peer *sk_mqtt_peer_find(sk_broker *broker, uint64_t attachment)
 {
     for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].life == life) return &broker->peers[i];
+        if (broker->peers[i].attachment == attachment) return &broker->peers[i];
     }
     return NULL;
 }
 
-void sk_mqtt_peer_add(sk_broker *broker, uint64_t life, sk_node_id node, bool greeted)
+void sk_mqtt_peer_add(sk_broker *broker, uint64_t attachment, sk_node_id node, bool has_saved)
 {
-    if (sk_mqtt_peer_find(broker, life)) return;
+    if (sk_mqtt_peer_find(broker, attachment)) return;
     uint64_t first = broker->direct.last + 1;
     for (const sk_list *at = broker->direct.batches.previous;
          at != &broker->direct.batches && !sk_mqtt_batch_of(at)->sealed; at = at->previous)
         first--;
     broker->peers = sk_realloc(broker->peers, (broker->peer_count + 1) * sizeof *broker->peers);
     broker->peers[broker->peer_count++] =
-        (sk_mqtt_peer){.life = life, .node = node, .first = first, .greeted = greeted};
+        (sk_mqtt_peer){.attachment = attachment, .node = node, .first = first, .has_saved = has_saved};
 }
 
-void sk_mqtt_peer_remove(sk_broker *broker, uint64_t life)
+void sk_mqtt_peer_remove(sk_broker *broker, uint64_t attachment)
 {
-    sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, life);
+    sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, attachment);
     if (peer) *peer = broker->peers[--broker->peer_count];
 }
 
@@ -70,8 +70,7 @@ static void on_claim(sk_broker *broker, const sk_mqtt_record *claim)
     bool rowless = ours && !ours->generation && (ours->phase == SK_MQTT_OPEN || ours->phase == SK_MQTT_CLAIMING);
     sk_mqtt_session by = sk_mqtt_claim_read(claim->bytes);
     if (!rowless || !sk_mqtt_gives_way(ours, &by)) return;
-    if (sk_mqtt_stamp_after((sk_mqtt_stamp){claim->first, claim->second}, ours->claim))
-        sk_mqtt_displace(ours, by.address);
+    if (sk_mqtt_stamp_after(claim->stamp, ours->claim)) sk_mqtt_displace(ours, by.address);
 }
 
 // Since the origin chose it, it may have left, or another session may have taken its id.
@@ -84,22 +83,20 @@ static bool is_member(const sk_broker *broker, sk_slice id, uint64_t group)
 
 static void deliver(sk_broker *broker, sk_mqtt_peer *peer, uint64_t number, sk_slice records)
 {
-    peer->owed = true;
+    peer->confirm_due = true;
     if (number <= peer->delivered) return;
     peer->delivered = number;
     sk_reader reader = sk_reader_make(records);
     sk_mqtt_message message;
     for (sk_mqtt_record record; sk_mqtt_record_next(&reader, &record);) {
-        if (record.second > broker->tick) broker->tick = record.second;
+        if (record.stamp.tick > broker->tick) broker->tick = record.stamp.tick;
         if (record.kind == SK_MQTT_DIRECT_CLAIM) on_claim(broker, &record);
         if (record.kind == SK_MQTT_DIRECT_HEARD && broker->hooks.record)
             broker->hooks.record(broker->hooks.owner, &record);
-        if (record.kind == SK_MQTT_DIRECT_SHARE && is_member(broker, record.name, record.second))
-            sk_mqtt_deliver_share(broker, record.name, record.first, 0, record.bytes);
+        if (record.kind == SK_MQTT_DIRECT_SHARE && is_member(broker, record.name, record.group))
+            sk_mqtt_deliver_share(broker, record.name, record.options, 0, record.bytes);
         if (record.kind != SK_MQTT_DIRECT_MESSAGE || !sk_mqtt_message_read(record.bytes, &message)) continue;
-        if (message.retain)
-            sk_mqtt_overlay_put(broker, peer->life, (sk_mqtt_stamp){record.first, record.second}, message.topic,
-                                record.bytes);
+        if (message.retain) sk_mqtt_overlay_put(broker, peer->attachment, record.stamp, message.topic, record.bytes);
         sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
     }
 }
@@ -107,8 +104,8 @@ static void deliver(sk_broker *broker, sk_mqtt_peer *peer, uint64_t number, sk_s
 // False: it must wait.
 static bool take(sk_broker *broker, const held_frame *frame)
 {
-    if (!broker->life || frame->sequence > broker->totals.sequence) return false;
-    sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, frame->life);
+    if (!broker->attachment || frame->sequence > broker->totals.sequence) return false;
+    sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, frame->attachment);
     if (!peer || peer->node != frame->from) return true;
     if (frame->after > peer->delivered || (peer->blocked && frame->number > peer->delivered)) {
         peer->blocked = true;
@@ -120,15 +117,15 @@ static bool take(sk_broker *broker, const held_frame *frame)
 
 static void on_batch(sk_broker *broker, sk_node_id from, sk_reader *reader)
 {
-    held_frame frame = {.from = from, .life = sk_read_varint(reader)};
+    held_frame frame = {.from = from, .attachment = sk_read_varint(reader)};
     frame.number = sk_read_varint(reader);
     frame.sequence = sk_read_varint(reader);
     frame.after = sk_read_varint(reader);
     frame.records = sk_read_bytes(reader, sk_reader_left(reader));
-    if (reader->bad || (!broker->life && !broker->controlling)) return;
+    if (reader->bad || (!broker->attachment && !broker->controlling)) return;
     broker->used = true;
     if (sk_list_empty(&broker->frames) && take(broker, &frame)) return;
-    if (broker->frame_bytes > broker->env->config.peer_output_max / 2) { // what is reliable will be relayed
+    if (broker->frame_bytes > broker->env->config.peer_output_max / 2) { // what is reliable will come through the log
         broker->counts.batches_dropped++;
         return;
     }
@@ -144,7 +141,7 @@ static void on_confirm(sk_broker *broker, sk_node_id from, sk_reader *reader)
     uint64_t ours = sk_read_varint(reader);
     sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, sk_read_varint(reader));
     uint64_t number = sk_read_varint(reader);
-    if (reader->bad || ours != broker->life || !peer || peer->node != from) return;
+    if (reader->bad || ours != broker->attachment || !peer || peer->node != from) return;
     if (number <= peer->confirmed || number > broker->direct.last) return;
     peer->confirmed = number;
     peer->late = false;
@@ -158,14 +155,14 @@ void sk_mqtt_peers_receive(sk_broker *broker, sk_node_id from, const sk_frame *f
 }
 
 // Frames up to this one need not wait any more, and they have the messages of QoS 0 too.
-void sk_mqtt_peers_relayed(sk_broker *broker, uint64_t life, uint64_t number, sk_slice records)
+void sk_mqtt_peers_on_fallback(sk_broker *broker, uint64_t attachment, uint64_t number, sk_slice records)
 {
-    sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, life);
+    sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, attachment);
     if (!peer) return;
     for (sk_list *at = broker->frames.next; at != &broker->frames;) {
         held_frame *frame = SK_CONTAINER(at, held_frame, link);
         at = at->next;
-        if (frame->life != life || frame->number > number) continue;
+        if (frame->attachment != attachment || frame->number > number) continue;
         deliver(broker, peer, frame->number, frame->records);
         free_frame(broker, frame);
     }
@@ -181,10 +178,11 @@ void sk_mqtt_peers_deliver(sk_broker *broker)
         if (take(broker, frame)) free_frame(broker, frame);
     }
     for (sk_mqtt_peer *peer = broker->peers; peer && peer < broker->peers + broker->peer_count; peer++) {
-        if (!peer->owed) continue;
-        peer->owed = false;
+        if (!peer->confirm_due) continue;
+        peer->confirm_due = false;
         uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
-        uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, peer->life), broker->life), peer->delivered);
+        uint8_t *end =
+            sk_put_varint(sk_put_varint(sk_put_varint(bytes, peer->attachment), broker->attachment), peer->delivered);
         sk_peer_queue(broker->members, peer->node, SK_FRAME_MQTT_CONFIRM, SK_SPACE_DEFAULT,
                       sk_slice_make(bytes, (size_t)(end - bytes)), true);
     }
@@ -204,7 +202,7 @@ static void send_batch(sk_broker *broker, const sk_mqtt_batch *batch, uint64_t a
 {
     sk_buffer *frame = &broker->env->scratch;
     sk_buffer_clear(frame);
-    sk_write_varint(frame, broker->life);
+    sk_write_varint(frame, broker->attachment);
     sk_write_varint(frame, batch->number);
     sk_write_varint(frame, broker->totals.sequence);
     sk_write_varint(frame, after);
@@ -232,7 +230,7 @@ void sk_mqtt_peers_send(sk_broker *broker)
             if (batch->bytes.size && broker->peer_count) send_batch(broker, batch, after);
             if (batch->needs_read) ask(broker, batch);
         }
-        if (batch->reliable && (!batch->decided || batch->relay > broker->log.completed)) after = batch->number;
+        if (batch->reliable && (!batch->decided || batch->fallback > broker->log.completed)) after = batch->number;
     }
 }
 
@@ -243,9 +241,9 @@ static bool any_reliable(sk_broker *broker, const sk_mqtt_batch *batch,
     sk_reader reader = sk_reader_make(sk_buffer_slice(&batch->bytes));
     for (sk_mqtt_record record; sk_mqtt_record_next(&reader, &record);) {
         sk_mqtt_message message = {0};
-        bool owed =
+        bool needs_ack =
             record.kind == SK_MQTT_DIRECT_MESSAGE && sk_mqtt_message_read(record.bytes, &message) && message.qos;
-        if ((owed || record.kind == SK_MQTT_DIRECT_CLAIM) && found(broker, &record, message.topic)) return true;
+        if ((needs_ack || record.kind == SK_MQTT_DIRECT_CLAIM) && found(broker, &record, message.topic)) return true;
     }
     return false;
 }
@@ -260,17 +258,17 @@ static bool is_wanted(sk_broker *broker, const sk_mqtt_record *record, sk_slice 
 static bool keep(sk_broker *broker, const sk_mqtt_record *record, sk_slice topic)
 {
     sk_mqtt_record_write(&broker->encoded, record);
-    broker->counts.relayed += topic.size != 0;
+    broker->counts.fell_back += topic.size != 0;
     return false;
 }
 
-static void relay(sk_broker *broker, sk_mqtt_batch *batch)
+static void fall_back(sk_broker *broker, sk_mqtt_batch *batch)
 {
     sk_buffer_clear(&broker->encoded);
     any_reliable(broker, batch, keep);
-    batch->relay = sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_RELAY, batch->number,
-                                                             .bytes = sk_buffer_slice(&broker->encoded)})
-                       ->number;
+    batch->fallback = sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_FALLBACK, .batch = batch->number,
+                                                                .bytes = sk_buffer_slice(&broker->encoded)})
+                          ->number;
 }
 
 // False: it is too early to tell.
@@ -285,14 +283,14 @@ static bool decide(sk_broker *broker, sk_mqtt_batch *batch)
         else waits = true;
     }
     if (batch->reliable && missed) {
-        relay(broker, batch);
+        fall_back(broker, batch);
         return true;
     }
     if (waits || (batch->needs_read && !batch->resolved)) return false;
     batch->unconfirmed = missed;
     if (batch->reliable && batch->routes_version != broker->totals.routes_version &&
         any_reliable(broker, batch, is_wanted))
-        relay(broker, batch);
+        fall_back(broker, batch);
     return true;
 }
 
@@ -308,7 +306,7 @@ void sk_mqtt_peers_decide(sk_broker *broker)
     }
     while (!sk_list_empty(head)) {
         const sk_mqtt_batch *first = sk_mqtt_batch_of(head->next);
-        if (!first->decided || first->awaited || first->relay > broker->log.completed) return;
+        if (!first->decided || first->awaited || first->fallback > broker->log.completed) return;
         if (first->unconfirmed) broker->unconfirmed = first->number;
         sk_mqtt_lane_complete_first(&broker->direct);
     }

@@ -7,9 +7,9 @@
 // Bytes of topics and filters that a progress may always have, and at most.
 enum { PROGRESS_SMALL = 512, PROGRESS_NAMES_MAX = 2 * 1024 * 1024 };
 
-static const sk_mqtt_flight *flight_of(const sk_mqtt_outbox *outbox, size_t index)
+static const sk_mqtt_delivery *inflight_at(const sk_mqtt_sender *sender, size_t index)
 {
-    return sk_ring_at(&outbox->flights, index);
+    return sk_ring_at(&sender->inflight, index);
 }
 
 void sk_mqtt_note_progress(sk_mqtt_connection *connection, bool urgent)
@@ -28,31 +28,31 @@ void sk_mqtt_note_progress(sk_mqtt_connection *connection, bool urgent)
 // A further copy is listed like a retained message, under a name that no topic has: a zero, and its sequence.
 static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_buffer *out)
 {
-    sk_mqtt_outbox *outbox = &connection->outbox;
-    uint64_t floor = outbox->sent;
-    for (size_t i = 0; floor == outbox->sent && i < outbox->flights.count; i++) {
-        uint64_t sequence = flight_of(outbox, i)->sequence | flight_of(outbox, i)->further;
+    sk_mqtt_sender *sender = &connection->sender;
+    uint64_t floor = sender->sent;
+    for (size_t i = 0; floor == sender->sent && i < sender->inflight.count; i++) {
+        uint64_t sequence = inflight_at(sender, i)->sequence | inflight_at(sender, i)->further;
         if (sequence) floor = sequence - 1;
     }
     sk_write_varint(out, floor);
-    sk_write_varint(out, outbox->sent);
-    outbox->logged_loose = false;
+    sk_write_varint(out, sender->sent);
+    sender->logged_unsequenced = false;
     // Without room, retained messages are not resumed on the next connection.
-    bool sparing = outbox->own_bytes > PROGRESS_SMALL && sk_mqtt_sessions_overflow(connection->broker);
+    bool sparing = sender->own_bytes > PROGRESS_SMALL && sk_mqtt_sessions_overflow(connection->broker);
     size_t until = out->size + (sparing ? PROGRESS_SMALL : PROGRESS_NAMES_MAX);
-    for (size_t i = 0; i < outbox->flights.count; i++) {
-        const sk_mqtt_flight *one = flight_of(outbox, i);
+    for (size_t i = 0; i < sender->inflight.count; i++) {
+        const sk_mqtt_delivery *one = inflight_at(sender, i);
         if (!one->sequence && !one->further && !one->topic) continue;
         uint8_t name[SK_MQTT_FURTHER_SIZE] = {0};
         sk_put_u64(name + 1, one->further);
         sk_mqtt_open open = {(enum sk_mqtt_await)one->await, one->sequence, one->id, .options = one->options,
                              .topic = one->further ? sk_slice_make(name, sizeof name) : sk_mqtt_copy_bytes(one->topic)};
         if (one->topic && out->size > until) open.topic.size = 0;
-        outbox->logged_loose |= !one->sequence;
+        sender->logged_unsequenced |= !one->sequence;
         sk_mqtt_open_write(out, floor, &open);
     }
-    for (size_t i = 0; with_walks && out->size <= until && i < outbox->queue.count; i++) {
-        const sk_mqtt_item *one = sk_mqtt_item_at(&outbox->queue, i);
+    for (size_t i = 0; with_walks && out->size <= until && i < sender->queue.count; i++) {
+        const sk_mqtt_item *one = sk_mqtt_item_at(&sender->queue, i);
         if (one->kind != SK_MQTT_ITEM_WALK) continue;
         sk_mqtt_open_write(out, floor,
                            &(sk_mqtt_open){SK_MQTT_AWAIT_WALK, .options = one->options,
@@ -64,25 +64,25 @@ static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_b
 void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_kind kind)
 {
     sk_broker *broker = connection->broker;
-    sk_mqtt_outbox *outbox = &connection->outbox;
+    sk_mqtt_sender *sender = &connection->sender;
     sk_buffer_clear(&broker->encoded);
     write_progress(connection, kind == SK_MQTT_PROGRESS_LAST && connection->stored, &broker->encoded);
     // Steady QoS 2 puts the timer off with every step. What has been delivered must not push out what has not.
     bool crowded = broker->totals.queued_bytes > sk_mqtt_bytes_max(broker->keyspace) / 2;
     bool trim =
-        kind != SK_MQTT_PROGRESS_STEP || outbox->unlogged >= SK_MQTT_UNLOGGED_MAX || (crowded && outbox->unlogged);
+        kind != SK_MQTT_PROGRESS_STEP || sender->unlogged >= SK_MQTT_UNLOGGED_MAX || (crowded && sender->unlogged);
     sk_mqtt_log_as(broker, connection,
-                   &(sk_mqtt_record){SK_MQTT_STEP_PROGRESS, trim, .bytes = sk_buffer_slice(&broker->encoded)});
+                   &(sk_mqtt_record){SK_MQTT_STEP_PROGRESS, .trim = trim, .bytes = sk_buffer_slice(&broker->encoded)});
     sk_list_remove(&connection->progress);
-    if (trim) outbox->unlogged = 0;
+    if (trim) sender->unlogged = 0;
     if (!connection->client) return;
-    if (outbox->unlogged) sk_mqtt_note_progress(connection, false);
-    if (!outbox->needs_commit) return;
-    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .amount = outbox->held.size - outbox->promised,
+    if (sender->unlogged) sk_mqtt_note_progress(connection, false);
+    if (!sender->needs_commit) return;
+    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .amount = sender->held.size - sender->promised,
                                                 .then = SK_MQTT_THEN_RELEASE});
-    outbox->promised = outbox->held.size;
-    outbox->needs_commit = false;
-    outbox->commits++;
+    sender->promised = sender->held.size;
+    sender->needs_commit = false;
+    sender->commits++;
 }
 
 void sk_mqtt_progress_turn(sk_broker *broker)

@@ -1,8 +1,8 @@
-// A connection's open deliveries, and how its session's progress gets into the log (outbox.h says why and when).
+// A connection's open deliveries, and how its session's progress gets into the log (sender.h says why and when).
 #ifndef SK_SITE_BROKER_NODE_PROGRESS_H
 #define SK_SITE_BROKER_NODE_PROGRESS_H
 
-#include "site/broker/node/post.h"
+#include "site/broker/node/outgoing.h"
 #include "site/broker/node/state.h"
 
 enum {
@@ -10,7 +10,7 @@ enum {
     SK_MQTT_FURTHER_SIZE = 1 + 8, // of a further copy's name in a progress
 };
 
-typedef struct sk_mqtt_flight {
+typedef struct sk_mqtt_delivery {
     uint64_t sequence;
     uint64_t further;    // or the sequence of which it is a further copy
     sk_mqtt_copy *topic; // of a retained message in a stored session, by which it is sent again
@@ -20,7 +20,7 @@ typedef struct sk_mqtt_flight {
     bool unsent : 1; // on this connection
     bool fresh : 1;  // nor on an earlier one, as far as the progress shows
     bool gone : 1;   // no queue of the session lists it
-} sk_mqtt_flight;
+} sk_mqtt_delivery;
 
 void sk_mqtt_note_progress(sk_mqtt_connection *connection, bool urgent); // it is to be logged soon, or in this turn
 enum sk_mqtt_progress_kind { SK_MQTT_PROGRESS_STEP, SK_MQTT_PROGRESS_TRIM, SK_MQTT_PROGRESS_LAST };

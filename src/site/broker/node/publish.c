@@ -18,7 +18,7 @@
 enum {
     UNRELEASED_BYTES = (UINT16_MAX + 1) / 8,
     // Of an entry: messages that need none, but would otherwise wait for their publisher's earlier ones in it.
-    RIDDEN_MAX = 16 * 1024,
+    PIGGYBACKED_MAX = 16 * 1024,
 };
 
 // ---- What a connection remembers ----
@@ -118,7 +118,7 @@ static bool needs_entry(const sk_mqtt_connection *connection, sk_mqtt_message *m
         return true;
     if (message->retain && (message->qos || !message->payload.size || !sk_mqtt_may_overlay(broker, message)))
         return true;
-    if (!(message->qos ? broker->totals.routes : broker->totals.greedy_routes)) return false;
+    if (!(message->qos ? broker->totals.routes : broker->totals.qos0_routes)) return false;
     *routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     if (!sk_mqtt_routes_store(*routes, message->qos)) return false;
     message->gathered = sk_mqtt_links_gather(connection, message, *routes);
@@ -143,7 +143,8 @@ static uint64_t send_logged(sk_broker *broker, const sk_mqtt_connection *from, c
                             uint16_t id)
 {
     broker->counts.logged++;
-    return sk_mqtt_log_as(broker, from, &(sk_mqtt_record){SK_MQTT_STEP_PUBLISH, id, .bytes = encode(broker, message)})
+    return sk_mqtt_log_as(broker, from,
+                          &(sk_mqtt_record){SK_MQTT_STEP_PUBLISH, .packet_id = id, .bytes = encode(broker, message)})
         ->number;
 }
 
@@ -162,9 +163,10 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
         const sk_mqtt_connection *here = sk_mqtt_find(broker, member.bytes);
         if (here && here->generation) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
         else
-            batch = sk_mqtt_direct_add(
-                        broker, &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, member.meta, group, member.bytes, message})
-                        ->number;
+            batch =
+                sk_mqtt_direct_add(broker, &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, .options = member.meta,
+                                                             .group = group, .name = member.bytes, .bytes = message})
+                    ->number;
     }
     return batch;
 }
@@ -176,8 +178,8 @@ static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, s
     uint64_t number = 0;
     if (leaves || message->retain || routes.count) {
         sk_mqtt_stamp stamp = message->retain ? sk_broker_stamp(broker) : (sk_mqtt_stamp){0};
-        sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, stamp.sequence, stamp.tick, .bytes = encode(broker, message)};
-        if (message->retain) sk_mqtt_overlay_put(broker, broker->life, stamp, message->topic, record.bytes);
+        sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, .stamp = stamp, .bytes = encode(broker, message)};
+        if (message->retain) sk_mqtt_overlay_put(broker, broker->attachment, stamp, message->topic, record.bytes);
         number = share_out(broker, routes, record.bytes);
         if (leaves) {
             sk_mqtt_batch *batch = sk_mqtt_direct_add(broker, &record);
@@ -251,8 +253,8 @@ static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish
                   "this node is cut off, and the topic needs a majority");
 }
 
-// A client that is refused forgets its message, and one that is closed sends it again. Room may come, so that is better,
-// but its earlier messages are answered first. A wrong type must not keep the client from its other topics.
+// A client that is refused forgets its message, and one that is closed sends it again. Room may come, so that is
+// better, but its earlier messages are answered first. A wrong type must not keep the client from its other topics.
 static bool refuse_linked(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, enum sk_link_outcome obstacle)
 {
     if (obstacle == SK_LINK_LOCKED) return false;
@@ -262,7 +264,7 @@ static bool refuse_linked(sk_mqtt_connection *connection, const sk_mqtt_publish 
     sk_mqtt_lane *lane = sk_mqtt_lane_of(connection);
     if (lane) return sk_mqtt_hold_input(connection, lane);
     if (connection->last_write) return false;
-    sk_mqtt_push_back(connection, topic_of(connection, publish), obstacle);
+    sk_mqtt_close_for_obstacle(connection, topic_of(connection, publish), obstacle);
     return true;
 }
 
@@ -279,12 +281,12 @@ static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish
     return answer(connection, publish, SK_MQTT_SUCCESS);
 }
 
-static bool may_ride(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
+static bool may_piggyback(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
 {
     sk_mqtt_batch *entry = sk_mqtt_lane_open(&connection->broker->log);
     size_t size = message->topic.size + message->properties.size + message->payload.size + SK_MQTT_ROW_BYTES;
-    if (!entry || entry->number != connection->logged || entry->ridden + size > RIDDEN_MAX) return false;
-    entry->ridden += size;
+    if (!entry || entry->number != connection->logged || entry->piggybacked + size > PIGGYBACKED_MAX) return false;
+    entry->piggybacked += size;
     return true;
 }
 
@@ -333,7 +335,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     if (merged) return publish_merged(connection, publish, merged, &message);
     if (connection->cut_off) return refuse_cut_off(connection, publish);
     enum sk_mqtt_room room = message.retain ? sk_mqtt_room_to_retain(broker, &message) : SK_MQTT_ROOM;
-    if (room == SK_MQTT_ROOM_UNSURE) return sk_mqtt_hold_input(connection, &broker->log);
+    if (room == SK_MQTT_ROOM_UNKNOWN) return sk_mqtt_hold_input(connection, &broker->log);
     if (room == SK_MQTT_NO_ROOM) return refuse_retained(connection, publish);
     if (!sk_mqtt_groups_have_room(broker, &message)) return refuse_copies(connection, publish);
 
@@ -341,7 +343,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
     sk_mqtt_lane *current = sk_mqtt_lane_of(connection);
     bool logged = needs_entry(connection, &message, &routes) || remembered ||
-                  (current == &broker->log && may_ride(connection, &message));
+                  (current == &broker->log && may_piggyback(connection, &message));
     sk_mqtt_lane *lane = logged ? &broker->log : &broker->direct;
     if (current && current != lane) return sk_mqtt_hold_input(connection, current);
     if (sk_mqtt_lane_is_full(broker, lane)) return sk_mqtt_hold_input(connection, lane);
@@ -376,7 +378,7 @@ bool sk_mqtt_on_release(sk_mqtt_connection *connection, uint16_t id)
         connection->unreleased_count--;
     }
     if (known && connection->stored)
-        sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_RELEASE, .first = id});
+        sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){SK_MQTT_STEP_RELEASE, .packet_id = id});
     // A repeat waits too: the release before it may be under way.
     if (connection->stored && broker->log.last > broker->log.completed)
         sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .id = id, .then = SK_MQTT_THEN_ACKNOWLEDGE,

@@ -1,7 +1,7 @@
 #include "site/broker/node/quotas.h"
 
 #include "site/broker/node/cost.h"
-#include "site/broker/node/post.h"
+#include "site/broker/node/outgoing.h"
 #include "site/broker/node/subscriptions.h"
 
 enum { FILTER_BYTES_MAX = 32 * 1024 * 1024 };    // of one connection: a turn must be able to make or free them all
@@ -20,14 +20,14 @@ enum sk_mqtt_room sk_mqtt_room_to_retain(const sk_broker *broker, const sk_mqtt_
     uint64_t counted = sk_tree_get(&broker->local.overlay, message->topic, &overlaid) ? (uint32_t)overlaid.meta : 0;
     if (growth <= counted) return SK_MQTT_ROOM;
     if (used + growth - counted > bound) return SK_MQTT_NO_ROOM;
-    return used + coming + growth - counted > bound ? SK_MQTT_ROOM_UNSURE : SK_MQTT_ROOM;
+    return used + coming + growth - counted > bound ? SK_MQTT_ROOM_UNKNOWN : SK_MQTT_ROOM;
 }
 
 bool sk_mqtt_groups_have_room(sk_broker *broker, const sk_mqtt_message *message)
 {
-    if (broker->totals.greedy_routes < 2) return true;
+    if (broker->totals.qos0_routes < 2) return true;
     uint64_t size = sk_mqtt_message_size(message), bound = sk_mqtt_group_bytes_max(broker->keyspace), groups = 0;
-    if (size * broker->totals.greedy_routes <= bound) return true;
+    if (size * broker->totals.qos0_routes <= bound) return true;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     for (size_t i = 0; i < routes.count; i++) groups += routes.list[i].kind == SK_MQTT_ROUTE_GROUP;
     return groups < 2 || size * groups <= bound;

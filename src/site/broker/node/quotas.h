@@ -8,7 +8,7 @@
 
 enum sk_mqtt_room {
     SK_MQTT_ROOM,
-    SK_MQTT_ROOM_UNSURE, // until the log lane has completed what it has
+    SK_MQTT_ROOM_UNKNOWN, // until the log lane has completed what it has
     SK_MQTT_NO_ROOM,
 };
 

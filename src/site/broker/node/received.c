@@ -77,15 +77,15 @@ void sk_mqtt_received_note_progress(sk_broker *broker)
             session.generation != connection->generation)
             continue;
         session_note one = note_for(broker, session.number, connection->generation, connection->contended);
-        if (!connection->outbox.flights.count && connection->outbox.sent > one.through)
-            one.through = connection->outbox.sent;
+        if (!connection->sender.inflight.count && connection->sender.sent > one.through)
+            one.through = connection->sender.sent;
         note_put(broker, session.number, &one);
     }
 }
 
 sk_ns sk_mqtt_received_deadline(const sk_broker *broker)
 {
-    return broker->life &&
+    return broker->attachment &&
                    (broker->merged.sessions.count || broker->merged.received.count || broker->merged.added.count)
                ? broker->attached_at + kept_time
                : SK_NEVER;
@@ -114,8 +114,8 @@ void sk_mqtt_reader_open(sk_mqtt_connection *connection, const sk_mqtt_session *
 // With nothing under way it has had all that it was offered.
 static void advance(const sk_mqtt_spool_reader *reader, session_note *one)
 {
-    const sk_mqtt_outbox *outbox = &reader->connection->outbox;
-    if (outbox->queue.count || outbox->flights.count) return;
+    const sk_mqtt_sender *sender = &reader->connection->sender;
+    if (sender->queue.count || sender->inflight.count) return;
     one->place = sk_list_empty(&reader->behind) ? reader->end : reader->at;
 }
 

@@ -1,4 +1,4 @@
-// What stored sessions have received on this node without the log knowing: before it lost its life, and while it was
+// What stored sessions have received on this node without the log knowing: before it was detached, and while it was
 // cut off. If such a session is next resumed here, its queue passes over those messages. The notes are in memory only;
 // without them the session gets the messages again, in order.
 //
@@ -9,7 +9,8 @@
 
 #include "site/broker/node/state.h"
 
-void sk_mqtt_received_note_progress(sk_broker *broker); // of all connections, before they are closed with this life
+void sk_mqtt_received_note_progress(
+    sk_broker *broker); // of all connections, before they are closed with this attachment
 void sk_mqtt_received_turn(sk_broker *broker);
 sk_ns sk_mqtt_received_deadline(const sk_broker *broker);
 
@@ -17,7 +18,7 @@ sk_ns sk_mqtt_received_deadline(const sk_broker *broker);
 void sk_mqtt_reader_open(sk_mqtt_connection *connection, const sk_mqtt_session *session);
 void sk_mqtt_reader_close(sk_mqtt_connection *connection);
 void sk_mqtt_reader_sent(sk_mqtt_spool_reader *reader, uint16_t id, const sk_mqtt_message *message);
-void sk_mqtt_reader_acknowledged(sk_mqtt_spool_reader *reader, uint16_t id); // after the outbox has finished with it
+void sk_mqtt_reader_acknowledged(sk_mqtt_spool_reader *reader, uint16_t id); // after the sender has finished with it
 bool sk_mqtt_reader_has(const sk_mqtt_spool_reader *reader, const sk_mqtt_message *message);
 
 bool sk_mqtt_received_take(sk_mqtt_connection *connection, uint64_t sequence, const sk_mqtt_message *message);

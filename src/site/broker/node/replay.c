@@ -19,18 +19,18 @@ void sk_mqtt_replay_begin(sk_mqtt_spool_reader *reader)
     if (sk_mqtt_subscriber_count(reader->connection)) sk_list_push_back(&broker->merged.behind, &reader->behind);
 }
 
-void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_post *post, sk_mqtt_options options)
+void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_outgoing *outgoing, sk_mqtt_options options)
 {
     sk_mqtt_connection *connection = reader->connection;
     sk_broker *broker = connection->broker;
     if (connection->phase != SK_MQTT_OPEN) return;
     if (sk_list_empty(&reader->behind)) {
-        if (!broker->deferred.posts.count) reader->end = spool_end(broker);
-        sk_mqtt_offer(connection, post, &options, 1);
+        if (!broker->deferred.messages.count) reader->end = spool_end(broker);
+        sk_mqtt_offer(connection, outgoing, &options, 1);
         return;
     }
     sk_buffer message = {0};
-    sk_mqtt_message_write(&message, &post->message);
+    sk_mqtt_message_write(&message, &outgoing->message);
     sk_write_varint(&reader->later, options);
     sk_write_sized(&reader->later, sk_buffer_slice(&message));
     sk_buffer_deinit(&message);
@@ -41,10 +41,10 @@ void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_post *post, sk_m
 static void offer(sk_mqtt_connection *connection, const sk_mqtt_message *message, sk_mqtt_options *options,
                   size_t count)
 {
-    sk_mqtt_post post = {.message = *message};
+    sk_mqtt_outgoing outgoing = {.message = *message};
     if (count > 1) count = sk_mqtt_copies(options, count, message->publisher == connection->publisher);
-    if (count) sk_mqtt_offer(connection, &post, options, count);
-    sk_mqtt_post_end(&post);
+    if (count) sk_mqtt_offer(connection, &outgoing, options, count);
+    sk_mqtt_outgoing_end(&outgoing);
 }
 
 // Those of its session's subscriptions that store the message. Returns how many it has looked at.
@@ -76,7 +76,7 @@ static void go_live(sk_mqtt_spool_reader *reader)
 
 static bool can_go_on(const sk_mqtt_spool_reader *reader)
 {
-    return reader->connection->phase == SK_MQTT_OPEN && !reader->connection->outbox.queue.count;
+    return reader->connection->phase == SK_MQTT_OPEN && !reader->connection->sender.queue.count;
 }
 
 void sk_mqtt_replay_turn(sk_broker *broker)

@@ -17,10 +17,10 @@ typedef struct told {
 } told;
 
 // In `doubts`, by topic: what was told is not what is retained.
-typedef struct doubt {
+typedef struct mismatch {
     sk_ns due;
     uint64_t spooled; // messages up to this one may still put that right
-} doubt;
+} mismatch;
 
 static sk_ns grace(const sk_broker *broker)
 {
@@ -35,7 +35,7 @@ static uint64_t hash_of(sk_slice payload)
 static void forget(sk_broker *broker, sk_slice topic)
 {
     sk_tree_remove(&broker->merged.told, topic);
-    sk_tree_remove(&broker->merged.doubts, topic);
+    sk_tree_remove(&broker->merged.mismatches, topic);
 }
 
 // True: stored sessions have been told something else than `out`. That has no payload if nothing is retained.
@@ -60,28 +60,28 @@ static void compare(sk_broker *broker, sk_slice topic)
     sk_mqtt_merged *merged = &broker->merged;
     sk_mqtt_message retained = {0};
     if (!differs(broker, topic, &retained)) {
-        if (retained.payload.size) sk_tree_remove(&merged->doubts, topic);
+        if (retained.payload.size) sk_tree_remove(&merged->mismatches, topic);
         else forget(broker, topic);
         return;
     }
-    doubt one = {broker->env->now + grace(broker), merged->spooled};
-    if (!merged->doubts.count) merged->restate_at = one.due;
-    sk_tree_put(&merged->doubts, topic, (sk_value){.bytes = sk_slice_make(&one, sizeof one)});
+    mismatch one = {broker->env->now + grace(broker), merged->spooled};
+    if (!merged->mismatches.count) merged->restate_at = one.due;
+    sk_tree_put(&merged->mismatches, topic, (sk_value){.bytes = sk_slice_make(&one, sizeof one)});
 }
 
 void sk_mqtt_restate_on_moved(sk_broker *broker, const sk_mqtt_record *event)
 {
     sk_mqtt_message message;
     if (broker->env->level < SK_LEVEL_4 || !sk_mqtt_message_read(event->bytes, &message)) return;
-    if (event->first != broker->life && event->first != broker->given_up) {
+    if (event->attachment != broker->attachment && event->attachment != broker->given_up) {
         forget(broker, message.topic);
         return;
     }
-    told last = {hash_of(message.payload), event->second, message.expires_ms};
+    told last = {hash_of(message.payload), event->sequence, message.expires_ms};
     sk_tree_put(&broker->merged.told, message.topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
     // The write that beats a removal may be yet to arrive.
     if (message.payload.size || differs(broker, message.topic, &(sk_mqtt_message){0})) compare(broker, message.topic);
-    else sk_tree_remove(&broker->merged.doubts, message.topic);
+    else sk_tree_remove(&broker->merged.mismatches, message.topic);
 }
 
 void sk_mqtt_restate_on_retained(sk_broker *broker, sk_slice topic, bool heard_by_all)
@@ -112,10 +112,10 @@ static void settle(sk_broker *broker, sk_slice topic)
         sk_buffer_clear(&broker->encoded);
         sk_mqtt_message_write(&broker->encoded, &message);
         sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_RESTATE, .bytes = sk_buffer_slice(&broker->encoded)});
-        // Its event ends the doubt. If the entry is lost, so is this life, and the next one looks again.
-        doubt again = {broker->env->now + grace(broker), broker->merged.spooled};
-        sk_tree_put(&broker->merged.doubts, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});
-        broker->merged.restated_life = broker->life;
+        // Its event ends the doubt. If the entry is lost, so is this attachment, and the next one looks again.
+        mismatch again = {broker->env->now + grace(broker), broker->merged.spooled};
+        sk_tree_put(&broker->merged.mismatches, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});
+        broker->merged.restated_attachment = broker->attachment;
         broker->merged.restated_batch = broker->log.last;
     } else {
         forget(broker, topic);
@@ -130,8 +130,8 @@ void sk_mqtt_restate_turn(sk_broker *broker)
     for (size_t i = 0; i < LOOKS_A_TURN && !sk_mqtt_lane_is_full(broker, &broker->log); i++) {
         sk_slice key;
         sk_value value;
-        doubt one;
-        if (!sk_tree_at(&merged->doubts, merged->restate_next, &key, &value)) {
+        mismatch one;
+        if (!sk_tree_at(&merged->mismatches, merged->restate_next, &key, &value)) {
             merged->restate_next = 0;
             merged->restate_at = broker->env->now + grace(broker) / 2;
             break;
@@ -139,10 +139,10 @@ void sk_mqtt_restate_turn(sk_broker *broker)
         memcpy(&one, value.bytes.data, sizeof one);
         sk_buffer_clear(&topic);
         sk_buffer_append_slice(&topic, key);
-        uint64_t count = merged->doubts.count;
+        uint64_t count = merged->mismatches.count;
         if (broker->env->now >= one.due && sk_mqtt_spool_has_passed(broker, one.spooled))
             settle(broker, sk_buffer_slice(&topic));
-        merged->restate_next += merged->doubts.count == count;
+        merged->restate_next += merged->mismatches.count == count;
     }
     sk_buffer_deinit(&topic);
 }
@@ -150,8 +150,9 @@ void sk_mqtt_restate_turn(sk_broker *broker)
 sk_ns sk_mqtt_restate_deadline(const sk_broker *broker)
 {
     const sk_mqtt_merged *merged = &broker->merged;
-    bool under_way = merged->restated_life == broker->life && merged->restated_batch > broker->log.completed;
-    if (!merged->doubts.count || !broker->life || broker->leaving || under_way ||
+    bool under_way =
+        merged->restated_attachment == broker->attachment && merged->restated_batch > broker->log.completed;
+    if (!merged->mismatches.count || !broker->attachment || broker->leaving || under_way ||
         sk_mqtt_lane_is_full(broker, &broker->log))
         return SK_NEVER;
     return merged->restate_at;

@@ -26,12 +26,12 @@ typedef struct moved {
     uint8_t key[KEY_SIZE], place[KEY_SIZE];
 } moved;
 
-bool sk_mqtt_is_eldest(const sk_broker *broker)
+bool sk_mqtt_is_oldest(const sk_broker *broker)
 {
     for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].life < broker->life) return false;
+        if (broker->peers[i].attachment < broker->attachment) return false;
     }
-    return broker->life && !broker->leaving;
+    return broker->attachment && !broker->leaving;
 }
 
 uint64_t sk_mqtt_merged_expiry(const sk_broker *broker, uint64_t wall_ms)
@@ -72,7 +72,7 @@ static sk_slice with_number(char out[KEY_SIZE + 1], sk_slice key, uint64_t numbe
 
 // ---- What is in it ----
 
-void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_order order, sk_slice message)
+void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice message)
 {
     sk_mqtt_merged *merged = &broker->merged;
     const sk_identity *identity = &broker->env->identity;
@@ -82,21 +82,21 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_order order, sk_slice message)
         merged->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
     }
     uint64_t in_key = ++merged->spooled;
-    sk_mqtt_record record = {SK_MQTT_STEP_MERGED, broker->totals.sequence, .bytes = message};
+    sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
         sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, merged->run, 0});
         record.name = sk_buffer_slice(&origin);
-        record.second = merged->spooled;
+        record.number = merged->spooled;
     }
-    if (record.second && merged->free_keys.size) {
+    if (record.number && merged->free_keys.size) {
         merged->free_keys.size -= sizeof in_key;
         memcpy(&in_key, merged->free_keys.data + merged->free_keys.size, sizeof in_key);
     }
     char key[KEY_SIZE + 1];
     spell(key, identity->node, identity->boot, in_key);
     sk_mqtt_record_write(&step, &record);
-    sk_mqtt_write(broker, order, 3, (sk_slice[]){sk_slice_text("set"), sk_slice_text(key), sk_buffer_slice(&step)});
+    sk_mqtt_write(broker, spec, 3, (sk_slice[]){sk_slice_text("set"), sk_slice_text(key), sk_buffer_slice(&step)});
     sk_buffer_deinit(&step);
     sk_buffer_deinit(&origin);
 }
@@ -113,7 +113,7 @@ static void forget_key(sk_mqtt_merged *merged, sk_slice key)
 void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, sk_slice value)
 {
     sk_mqtt_merged *merged = &broker->merged;
-    if (key.size != KEY_SIZE || !sk_prefix_begins(sk_slice_text(SPOOL), key)) return;
+    if (key.size != KEY_SIZE || !sk_text_begins(key, sk_slice_text(SPOOL))) return;
     sk_reader reader = sk_reader_make(value);
     sk_mqtt_record step;
     char spelled[KEY_SIZE + 1];
@@ -125,9 +125,9 @@ void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, 
         return;
     forget_key(merged, key);
     if (!value.size) return;
-    reused = sk_mqtt_record_next(&reader, &step) && step.second > place_of(key.data).number;
-    sk_slice place = reused ? with_number(spelled, key, step.second) : key, origin = {key.data, ORIGIN_SIZE};
-    if (reused) sk_tree_put(&merged->reused, key, (sk_value){.meta = step.second});
+    reused = sk_mqtt_record_next(&reader, &step) && step.number > place_of(key.data).number;
+    sk_slice place = reused ? with_number(spelled, key, step.number) : key, origin = {key.data, ORIGIN_SIZE};
+    if (reused) sk_tree_put(&merged->reused, key, (sk_value){.meta = step.number});
     sk_tree_put(&merged->spool, place,
                 (sk_value){.bytes = {key.data + KEY_SIZE - DIGITS, reused ? DIGITS : 0}, .meta = space->id});
     if (sk_tree_get(&merged->passed, origin, &known) && sk_slice_compare(place, known.bytes) <= 0)
@@ -157,7 +157,7 @@ static bool read_step(const sk_broker *broker, const moved *one, sk_mqtt_record 
     if (!space) return false;
     sk_reader reader = sk_reader_make(sk_mergespace_register(space->machine, sk_slice_make(one->key, KEY_SIZE)).value);
     if (!sk_mqtt_record_next(&reader, step) || !sk_mqtt_message_read(step->bytes, message) || message->qos > 1 ||
-        !sk_mqtt_topic_valid(message->topic) || !sk_prefix_begins(sk_buffer_slice(&space->prefix), message->topic))
+        !sk_mqtt_topic_valid(message->topic) || !sk_text_begins(message->topic, sk_buffer_slice(&space->prefix)))
         return false;
     message->expires_ms = sk_mqtt_merged_expiry(broker, message->expires_ms);
     return true;
@@ -245,7 +245,7 @@ static bool seek_ours(const sk_broker *broker, sk_tree_cursor *cursor)
         if (!sk_tree_next(cursor, &place, NULL) || memcmp(place.data, from, ORIGIN_SIZE) == 0) return false;
         memcpy(from, place.data, KEY_SIZE);
         sk_node_id origin = origin_of(from);
-        if (origin != broker->env->identity.node && !(sk_mqtt_is_eldest(broker) && is_away(broker, origin))) continue;
+        if (origin != broker->env->identity.node && !(sk_mqtt_is_oldest(broker) && is_away(broker, origin))) continue;
         sk_value last;
         bool passed = sk_members_peer(broker->members, origin) &&
                       sk_tree_get(&merged->passed, sk_slice_make(from, ORIGIN_SIZE), &last);
@@ -269,15 +269,15 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     sk_mqtt_message message;
     sk_mqtt_origin origin = {0};
     if (!read_step(broker, one, &step, &message)) return;
-    one->reusable = step.second && sk_mqtt_origin_read(step.name, &origin);
+    one->reusable = step.number && sk_mqtt_origin_read(step.name, &origin);
     one->ours = one->reusable && origin.run == broker->merged.run &&
                 origin_of(one->key) == broker->env->identity.node &&
                 place_of(one->key).boot == broker->env->identity.boot;
-    bool follows = origin.run == all->run && step.second == all->number + 1;
+    bool follows = origin.run == all->run && step.number == all->number + 1;
     all->gaps += one->reusable && !follows;
     origin.skipped = follows ? all->skipped : 0;
     all->run = origin.run;
-    all->number = step.second;
+    all->number = step.number;
     all->skipped = origin.skipped + 1;
     if (!sk_mqtt_spool_wants(broker, &message)) return;
     all->skipped = 0;
@@ -286,9 +286,10 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
     size_t named = bytes->size;
     sk_mqtt_message_write(bytes, &message);
-    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_MERGED, step.first, one->reusable ? step.second : 0,
-                                              sk_buffer_part(bytes, 0, named),
-                                              sk_buffer_part(bytes, named, bytes->size - named)});
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_MERGED, .heard = step.heard,
+                                              .number = one->reusable ? step.number : 0,
+                                              .name = sk_buffer_part(bytes, 0, named),
+                                              .bytes = sk_buffer_part(bytes, named, bytes->size - named)});
     broker->counts.logged++;
     all->bytes += bytes->size + (uint64_t)2 * SK_MQTT_ROW_BYTES;
 }
@@ -312,7 +313,7 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
         log_step(broker, &one, &all);
         sk_buffer_append(&merged->moving, &one, sizeof one);
     }
-    merged->moving_life = broker->life;
+    merged->moving_attachment = broker->attachment;
     merged->moving_batch = broker->log.last;
     bool foreign = origin_of(((const moved *)(const void *)merged->moving.data)->key) != broker->env->identity.node;
     merged->backlog = !ended && (merged->backlog || foreign);
@@ -340,7 +341,7 @@ static void end_move(sk_broker *broker)
         }
         if (i + 1 < count && list[i + 1].space == list[i].space) continue;
         sk_space *space = sk_spaces_find(broker->engines->spaces, list[i].space);
-        if (space && argc > 1) sk_mqtt_write(broker, (sk_mqtt_order){.space = space, .removes = true}, argc, argv);
+        if (space && argc > 1) sk_mqtt_write(broker, (sk_mqtt_write_spec){.space = space, .removes = true}, argc, argv);
         argc = 1;
     }
     sk_buffer_deinit(&words);
@@ -359,12 +360,13 @@ static void free_keys(sk_mqtt_merged *merged)
 
 static bool move_is_over(const sk_broker *broker)
 {
-    return broker->merged.moving_life != broker->life || broker->merged.moving_batch <= broker->log.completed;
+    return broker->merged.moving_attachment != broker->attachment ||
+           broker->merged.moving_batch <= broker->log.completed;
 }
 
 static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 {
-    return broker->merged.spool.count && broker->life && !broker->leaving &&
+    return broker->merged.spool.count && broker->attachment && !broker->leaving &&
            !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
            seek_ours(broker, cursor);
 }
@@ -374,7 +376,7 @@ void sk_mqtt_spool_turn(sk_broker *broker)
 {
     sk_mqtt_merged *merged = &broker->merged;
     if (merged->moving.size && !merged->remove_at && move_is_over(broker))
-        merged->remove_at = merged->moving_life == broker->life ? 1 : SK_NEVER;
+        merged->remove_at = merged->moving_attachment == broker->attachment ? 1 : SK_NEVER;
     if (merged->remove_at && broker->env->now >= merged->remove_at && !merged->removing) {
         merged->remove_at = SK_NEVER;
         end_move(broker);
@@ -382,7 +384,7 @@ void sk_mqtt_spool_turn(sk_broker *broker)
     if (merged->moving.size && (merged->remove_at != SK_NEVER || merged->removing)) return;
     if (merged->removed) free_keys(merged);
     merged->removed = false;
-    merged->backlog |= !broker->life;
+    merged->backlog |= !broker->attachment;
     sk_buffer_deinit(&merged->moving);
     merged->remove_at = 0;
     sk_tree_cursor cursor;

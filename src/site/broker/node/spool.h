@@ -1,7 +1,7 @@
-// Messages of a mergeable space's topics (merged.h) on their way to the default space's log. Each is a key of that space
-// until an entry has it. Its origin moves it, in order, when it is attached; the eldest node does so for an origin that
-// is unreachable. A node that stops between the entry and the key's removal moves it again, and from level 4 on the log
-// takes it only once (site/broker/state/moved.h).
+// Messages of a mergeable space's topics (merged.h) on their way to the default space's log. Each is a key of that
+// space until an entry has it. Its origin moves it, in order, when it is attached; the oldest node does so for an
+// origin that is unreachable. A node that stops between the entry and the key's removal moves it again, and from level
+// 4 on the log takes it only once (site/broker/state/moved.h).
 //
 // A removed key stays as a tombstone for as long as any member is away. So from level 4 on a node uses its keys again,
 // and the number that orders a message is in the value. While that node is a member, no other may remove such a key:
@@ -13,7 +13,7 @@
 #include "site/broker/node/writes.h"
 
 // `message`: encoded, with its expiry in wall time.
-void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_order order, sk_slice message);
+void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice message);
 // Of any key that has changed. No value: it is gone.
 void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, sk_slice value);
 void sk_mqtt_spool_forget(sk_broker *broker); // what it has noted
@@ -32,7 +32,7 @@ bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number);
 // topic if the key holds no message.
 bool sk_mqtt_spool_next(sk_broker *broker, sk_mqtt_place *at, sk_mqtt_place end, sk_mqtt_message *out);
 
-bool sk_mqtt_is_eldest(const sk_broker *broker); // of the attached nodes
+bool sk_mqtt_is_oldest(const sk_broker *broker); // of the attached nodes
 // From wall time to the default space's clock. 0 stays 0.
 uint64_t sk_mqtt_merged_expiry(const sk_broker *broker, uint64_t wall_ms);
 

@@ -1,10 +1,10 @@
 #include "site/broker/node/stall.h"
 
-// A node without a life may be catching up, and serves the topics of mergeable spaces meanwhile if its disk works.
+// A node that is detached may be catching up, and serves the topics of mergeable spaces meanwhile if its disk works.
 static bool something_waits(const sk_broker *broker)
 {
     const sk_space *home = broker->home;
-    if (!broker->life) return broker->merged.spaces.size && sk_engine_of(home)->marks.count;
+    if (!broker->attachment) return broker->merged.spaces.size && sk_engine_of(home)->marks.count;
     return sk_engine_of(home)->marks.count || home->status.committed > home->applied || !sk_list_empty(&broker->frames);
 }
 

@@ -26,25 +26,25 @@ enum sk_mqtt_phase {
     SK_MQTT_CLOSED,
 };
 
-typedef struct sk_mqtt_outbox {
+typedef struct sk_mqtt_sender {
     sk_ring queue;                 // what waits for the window, or for the client to read (items.h)
-    sk_ring flights;               // open deliveries, in the order of sending
-    sk_ring *later;                // walks that wait for deferred posts; NULL: none
+    sk_ring inflight;              // open deliveries, in the order of sending
+    sk_ring *later;                // walks that wait for deferred messages; NULL: none
     struct sk_mqtt_cursor *cursor; // of the backlog at the head of `queue`; NULL: it has not begun
     size_t shared_bytes;           // of the copies in `queue`
-    size_t own_bytes;              // of walks, and of the flights' topics
+    size_t own_bytes;              // of walks, and of the deliveries' topics
     uint64_t loaded, arrivals;     // the broker's sequence and arrivals when it took over its session
     uint64_t sent;                 // the last sequence taken from the session's queues
-    uint64_t unsure;               // see sk_mqtt_session
+    uint64_t maybe_sent;           // see sk_mqtt_session
     uint32_t packet_size_max;      // 0: any
     uint32_t unlogged;             // stored messages finished since progress was last logged for trimming
     uint32_t removals;             // of subscriptions
-    uint16_t window, used;         // the client's Receive Maximum, and how much of it flights take
-    uint16_t loose;                // flights whose id does not follow from a sequence
+    uint16_t window, used;         // the client's Receive Maximum, and how much of it deliveries take
+    uint16_t unsequenced;          // deliveries whose id does not follow from a sequence
     uint16_t next_id, free_ids;    // for those: from next_id on, so many are known to be free
-    uint16_t last_found;           // index in `flights`
-    bool searched;                 // an answer was not for the first flight
-    bool logged_loose;             // the logged progress lists one of them
+    uint16_t last_found;           // index in `inflight`
+    bool searched;                 // an answer was not for the first delivery
+    bool logged_unsequenced;       // the logged progress lists one of them
     bool needs_commit;             // `held` has a step of QoS 2 that no logged progress shows yet
     uint8_t alias_max;             // of the topic aliases that it is sent
     uint32_t dropped;              // its part of sk_mqtt_counts'
@@ -52,7 +52,7 @@ typedef struct sk_mqtt_outbox {
     size_t promised;               // the bytes of it that they release
     sk_buffer held;                // packets that must not leave yet
     sk_buffer *aliased;            // their topics, each behind a byte with its size; NULL: none yet
-} sk_mqtt_outbox;
+} sk_mqtt_sender;
 
 // A write outside the log lane, or something else that a connection's answers wait for (writes.h).
 typedef struct sk_mqtt_write_state {
@@ -62,7 +62,7 @@ typedef struct sk_mqtt_write_state {
     struct sk_mqtt_write_state *before, *after; // of that connection
     sk_buffer answers;                          // that wait for it, and for those before it
     size_t size;
-    bool owed, retains, removes, linked, aside;
+    bool needs_ack, retains, removes, linked, unawaited;
 } sk_mqtt_write_state;
 
 // Where a message is among those that this node has spooled.
@@ -80,15 +80,15 @@ typedef struct sk_mqtt_pace {
     sk_tree floors; // id -> the floor of a session that was behind, and since when it has that
 } sk_mqtt_pace;
 
-// unsure.h
-typedef struct sk_mqtt_unsure {
-    sk_buffer held;         // of each: varints for its number and space, the sized message
-    uint64_t last, asked;   // numbers: the newest; the newest that the read is for, or 0
-    uint64_t life, routes;  // in which they came; the version of the routes that does not want them
-    uint64_t spooled_bytes; // since the node was last sure
+// unrouted.h
+typedef struct sk_mqtt_unrouted {
+    sk_buffer held;              // of each: varints for its number and space, the sized message
+    uint64_t last, asked;        // numbers: the newest; the newest that the read is for, or 0
+    uint64_t attachment, routes; // in which they came; the version of the routes that does not want them
+    uint64_t spooled_bytes;      // since the node was last sure
     sk_future read;
     sk_list answered; // holds it once it is resolved
-} sk_mqtt_unsure;
+} sk_mqtt_unrouted;
 
 // What a connection's messages have under way to links (links.h).
 typedef struct sk_mqtt_publisher_links {
@@ -103,14 +103,14 @@ typedef struct sk_mqtt_publisher_links {
 } sk_mqtt_publisher_links;
 
 typedef struct sk_mqtt_links {
-    sk_list targets, answered;      // link_queue.h; the futures of theirs that are resolved
-    sk_list single_answered;        // likewise, of writes that went alone
-    sk_buffer failing;              // ids of links whose last write met an obstacle
-    sk_list pauses;                 // links.h
-    sk_ns resume_at;                // of the first of them
-    sk_ns *paces;                   // NULL until a reading has no time
-    sk_list awaited, senders, sent; // waiting.h; the futures of the senders that are resolved
-    uint64_t content;               // the hash of the table when it last looked
+    sk_list targets, answered;         // link_queue.h; the futures of theirs that are resolved
+    sk_list single_answered;           // likewise, of writes that went alone
+    sk_buffer failing;                 // ids of links whose last write met an obstacle
+    sk_list pauses;                    // links.h
+    sk_ns resume_at;                   // of the first of them
+    sk_ns *paces;                      // NULL until a reading has no time
+    sk_list awaited, forwarders, sent; // waiting.h; the futures of the forwarders that are resolved
+    uint64_t content;                  // the hash of the table when it last looked
     sk_ns look_at;
     bool led;
     sk_buffer command, needs; // scratch
@@ -129,20 +129,20 @@ typedef struct sk_mqtt_merged {
     uint64_t spooled;    // the number of this node's last message
     uint64_t run;        // names this start of the node (site/broker/state/moved.h)
     sk_buffer free_keys; // their numbers
-    sk_buffer moving;    // keys that are in this batch of this life's log lane
-    uint64_t moving_life, moving_batch;
+    sk_buffer moving;    // keys that are in this batch of this attachment's log lane
+    uint64_t moving_attachment, moving_batch;
     sk_ns remove_at;   // when to remove them. 0: the batch is not complete; SK_NEVER: no (more) need
     uint32_t removing; // writes that do so
     bool removed;      // those have begun
     bool backlog;      // it is moved at the subscribers' pace
     sk_mqtt_pace pace;
-    sk_mqtt_unsure unsure;
+    sk_mqtt_unrouted unrouted;
 
     // restate.h
-    sk_tree told, doubts;
+    sk_tree told, mismatches;
     sk_ns restate_at;
     uint64_t restate_next; // index in `doubts`
-    uint64_t restated_life, restated_batch;
+    uint64_t restated_attachment, restated_batch;
 
     // received.h, replay.h, added.h
     sk_tree sessions, received, added;
@@ -177,18 +177,18 @@ typedef struct sk_mqtt_connection {
     sk_client *client; // NULL: closed
     enum sk_mqtt_phase phase;
     sk_mqtt_version version;
-    bool stored;   // its session outlives it
-    bool bridge;   // Mosquitto's: no echo, and retain as published
-    bool assigned; // we chose its id
-    bool goodbye;  // its will is not to be published
-    bool won;      // its CONNECT has taken effect, so its will is in the table or published
-    bool loaded;   // its outbox has its session's progress
-    bool changing; // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
-    bool cut_off;  // see cut_off.h
-    bool holding;  // input waits for a lane
-    bool may_all;  // topics
-    bool enrolled; // it has asked to be registered as a device
-    bool has_read; // since its CONNECT came, this node has caught up with the log
+    bool stored;           // its session outlives it
+    bool bridge;           // Mosquitto's: no echo, and retain as published
+    bool assigned;         // we chose its id
+    bool clean_disconnect; // its will is not to be published
+    bool won;              // its CONNECT has taken effect, so its will is in the table or published
+    bool loaded;           // its sender has its session's progress
+    bool changing;         // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
+    bool cut_off;          // see cut_off.h
+    bool holding;          // input waits for a lane
+    bool may_all;          // topics
+    bool enrolled;         // it has asked to be registered as a device
+    bool has_read;         // since its CONNECT came, this node has caught up with the log
     bool will_refused;
     bool device_refused; // its login as a device, and NODE REFUSALS has that
     uint16_t keep_alive_s;
@@ -197,7 +197,7 @@ typedef struct sk_mqtt_connection {
     uint64_t mark;       // deliver.c: the last message that matched,
     uint32_t match;      // and its last match for that
     uint32_t rights_for; // 1 + the version of the users by which `may_all` was found
-    sk_mqtt_outbox outbox;
+    sk_mqtt_sender sender;
 
     uint64_t logged, direct; // the last batch in each lane with a message of it
     uint32_t references;     // by waiters, and 1 until it is reaped
@@ -208,10 +208,10 @@ typedef struct sk_mqtt_connection {
     uint8_t *unreleased; // a bit for each packet id of QoS 2 that it has not released; NULL: none
     sk_buffer *aliases;  // NULL until it sets one
     size_t alias_bytes;
-    sk_buffer filters;       // of sk_mqtt_held
+    sk_buffer filters;       // of sk_mqtt_filter_ref
     size_t filter_bytes;     // as if it shared none of them
-    uint64_t share_deferred; // the last post of a group for it that had to wait
-    uint64_t deferred;       // the last such post that it has published
+    uint64_t share_deferred; // the last outgoing message of a group for it that had to wait
+    uint64_t deferred;       // the last such outgoing message that it has published
     uint64_t work_until;     // budget.c: the last batch of the log lane with a step of it,
     uint32_t logged_work;    // and the work of those steps
     uint32_t subscribing;    // what its SUBSCRIBE will add to `filter_bytes`
@@ -227,7 +227,7 @@ typedef struct sk_mqtt_connection {
     sk_ns yield_by;    // another node has asked for its session; 0: none has
     sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
     sk_buffer will;    // only if it is cut off; as the next two
-    uint64_t said_ms;  // wall time of its CONNECT or its last message
+    uint64_t last_packet_ms;      // wall time of its CONNECT or its last message
     sk_mqtt_spool_reader *reader; // NULL: it resumes no session
     sk_login *login;
     sk_mqtt_limits limits;
@@ -255,14 +255,14 @@ typedef struct sk_mqtt_batch {
     // In the log.
     uint64_t actor; // the generation in its last AS step; UINT64_MAX: it needs one
     sk_mqtt_cost cost;
-    size_t ridden; // bytes of messages that need no entry, but follow one that does
+    size_t piggybacked; // bytes of messages that need no entry, but follow one that does
     // On the direct lane.
     bool reliable; // somebody is told that it has arrived everywhere
     bool needs_read;
     bool decided;
     bool unconfirmed;        // it is not reliable, and did not wait for all nodes
     uint64_t routes_version; // by which its first message needed no entry
-    uint64_t relay;          // the entry that relays it; 0: none
+    uint64_t fallback;       // the entry by which it falls back; 0: none
     sk_ns sent_at;
 } sk_mqtt_batch;
 
@@ -274,9 +274,9 @@ typedef struct sk_mqtt_lane {
     sk_mqtt_cost cost; // of its batches
 } sk_mqtt_lane;
 
-// Posts that wait for a later turn (deliver.h).
+// Messages that wait for a later turn (deliver.h).
 typedef struct sk_mqtt_deferred {
-    sk_ring posts;
+    sk_ring messages;
     size_t bytes;
     uint64_t steps;
     uint64_t done; // the number of the last that has been delivered
@@ -287,21 +287,21 @@ typedef struct sk_mqtt_budget {
     int64_t steps;             // of delivering, spent in this turn
     uint64_t incurred;         // steps that all messages have caused so far, by estimate
     uint64_t round, long_work; // units of long packets in that round of the clients' quota
-    uint64_t last_deferred;    // post
+    uint64_t last_deferred;    // outgoing message
     bool wide;                 // the message that is being delivered has many subscribers
 } sk_mqtt_budget;
 
 // Another attached node.
 typedef struct sk_mqtt_peer {
-    uint64_t life;
+    uint64_t attachment;
     sk_node_id node;
     uint64_t first;     // of our batches that it was sent
     uint64_t confirmed; // of ours
     uint64_t delivered; // of its batches
     bool late;          // our batches do not wait for it
-    bool owed;          // a confirmation
-    bool blocked;       // one of its frames waits for a relay, and later ones with it
-    bool greeted;       // it has saved its retained messages since we attached
+    bool confirm_due;   // we owe it a confirmation
+    bool blocked;       // one of its frames waits for a fallback, and later ones with it
+    bool has_saved;     // it has saved its retained messages since we attached
 } sk_mqtt_peer;
 
 typedef struct sk_mqtt_counts {
@@ -311,12 +311,12 @@ typedef struct sk_mqtt_counts {
     uint64_t received, sent; // PUBLISH packets
     uint64_t payload_received, payload_sent;
     uint64_t answers, answer_bytes; // other packets sent
-    uint64_t logged, relayed;
+    uint64_t logged, fell_back;
     uint64_t dropped;         // for subscribers that read too slowly, or took no packet so large
     uint64_t batches_dropped; // direct ones, for a node that is far behind
     uint64_t unread;          // as sk_mqtt_totals has it, for links to other spaces
     uint64_t denied, retained_refused;
-    uint64_t lives_lost;
+    uint64_t detachments;
 } sk_mqtt_counts;
 
 enum { SK_MQTT_LOADS = 9, SK_MQTT_LOAD_SPANS = 3 };
@@ -333,7 +333,8 @@ enum sk_mqtt_verdict { SK_MQTT_NOT_MINE, SK_MQTT_UNDECIDED, SK_MQTT_DECIDED };
 // The device registry's part (site/registry/node/devices.h). Each may be NULL.
 typedef struct sk_mqtt_hooks {
     void *owner;
-    // Asked before the users, and again while it is undecided. Then `*user` has the rights of the client; 0: it is refused.
+    // Asked before the users, and again while it is undecided. Then `*user` has the rights of the client; 0: it is
+    // refused.
     enum sk_mqtt_verdict (*log_in)(void *owner, sk_mqtt_connection *connection, const sk_mqtt_connect *connect,
                                    uint32_t *user);
     void (*presence)(void *owner, const sk_mqtt_connection *connection, bool connected);
@@ -356,10 +357,10 @@ struct sk_broker {
     bool on;                // it has a port, or has had a client
     bool stopping, leaving; // it is told to; it has begun to
     sk_ns leave_by;
-    uint64_t life;      // 0: not attached
-    uint64_t given_up;  // an earlier life that is still listed
-    uint64_t token;     // of the last ATTACH
-    uint64_t snapshots; // installed, when it last looked
+    uint64_t attachment; // 0: not attached
+    uint64_t given_up;   // an earlier attachment that is still listed
+    uint64_t token;      // of the last ATTACH
+    uint64_t snapshots;  // installed, when it last looked
     sk_ns attached_at, led_at, leading_since, watch_at;
     sk_future control; // of an entry that attaches or expels
     bool controlling;
@@ -369,12 +370,12 @@ struct sk_broker {
     uint64_t links;         // as of then
     uint64_t content;       // the hash of the table then
     bool level_wanted;      // by a waiting connection whose login is right
-    bool stirred;           // since the waiting connections were looked at
+    bool changed;           // since the waiting connections were looked at
     uint32_t users_version; // when it last looked at them
     uint64_t tick;          // the logical clock of stamps
     sk_mqtt_lane log, direct;
     uint64_t unconfirmed;      // a completed direct batch that a late node may still get; 0: the log has said so
-    sk_list resolved, orphans; // futures; batches of an earlier life whose futures the engine still has
+    sk_list resolved, orphans; // futures; batches of an earlier attachment whose futures the engine still has
     sk_mqtt_peer *peers;
     size_t peer_count;
     sk_list frames; // that wait for their turn
@@ -391,11 +392,11 @@ struct sk_broker {
     sk_tree_garbage garbage;
     sk_mqtt_trie trie;
     size_t filter_bytes, trie_counted; // subscriptions.c
-    uint64_t posts;                    // numbers posts, subscriptions and walks
+    uint64_t numbered;                 // numbers outgoing messages, subscriptions and walks
     sk_mqtt_deferred deferred;
     sk_mqtt_budget budget;
-    sk_ns parting_until; // connection.c
-    size_t parting_bytes;
+    sk_ns linger_until; // connection.c
+    size_t linger_bytes;
     size_t open_count, subscription_count, status_filters;
     sk_mqtt_local local;
     sk_ns recent_until; // recent.h

@@ -29,8 +29,8 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
     uint64_t sessions = sk_mqtt_count(keyspace, SK_MQTT_KEY(SESSION)),
              away = sessions - sk_mqtt_count(keyspace, SK_MQTT_KEY(OWNED));
     const figure list[] = {
-        {"attached", NULL, broker->life != 0, "Whether this node serves MQTT."},
-        {"nodes", NULL, sk_mqtt_count(keyspace, SK_MQTT_KEY(LIFE)), "Nodes that serve MQTT."},
+        {"attached", NULL, broker->attachment != 0, "Whether this node serves MQTT."},
+        {"nodes", NULL, sk_mqtt_count(keyspace, SK_MQTT_KEY(ATTACHMENT)), "Nodes that serve MQTT."},
         {"clients", "clients/connected", broker->open_count, "MQTT clients connected to this node."},
         {"subscriptions", "subscriptions/count", broker->subscription_count,
          "Their subscriptions, without shared ones."},
@@ -53,7 +53,7 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
         {"messages_sent_total", "publish/messages/sent", counts->sent, "Messages sent to subscribers."},
         {"sent_bytes_total", NULL, counts->bytes_sent, "Their size."},
         {"messages_logged_total", NULL, counts->logged, "Messages that this node put in the log."},
-        {"messages_relayed_total", NULL, counts->relayed,
+        {"messages_relayed_total", NULL, counts->fell_back,
          "Messages that it logged afterwards, mostly because a node was late."},
         {"messages_denied_total", NULL, counts->denied, "Messages whose publisher lacked the right."},
         {"messages_dropped_total", "publish/messages/dropped", counts->dropped,
@@ -65,7 +65,7 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
         {"retained_refused_total", NULL, counts->retained_refused, "Retained messages refused for want of room."},
         {"batches_dropped_total", NULL, counts->batches_dropped,
          "Batches of messages not passed between nodes; only those of QoS 0 are lost."},
-        {"detachments_total", NULL, counts->lives_lost,
+        {"detachments_total", NULL, counts->detachments,
          "How often this node lost touch with the cluster and closed its MQTT clients."},
         {NULL, "clients/active", broker->open_count, NULL},
         {NULL, "clients/total", broker->open_count + away, NULL},
@@ -173,11 +173,12 @@ static void tell(sk_broker *broker, const newcomer *to, const char *name, const 
 {
     char topic[TEXT_MAX];
     snprintf(topic, sizeof topic, "$SYS/broker/%s", name);
-    sk_mqtt_post post = {.message = {.topic = sk_slice_text(topic), .payload = sk_slice_text(text), .retain = true},
-                         .retained = true};
-    if (!to) sk_mqtt_deliver(broker, &post.message, 0, SK_MQTT_TO_OTHERS);
-    else if (sk_mqtt_matches(to->filter, post.message.topic)) sk_mqtt_offer(to->connection, &post, &to->options, 1);
-    sk_mqtt_post_end(&post);
+    sk_mqtt_outgoing outgoing = {
+        .message = {.topic = sk_slice_text(topic), .payload = sk_slice_text(text), .retain = true}, .retained = true};
+    if (!to) sk_mqtt_deliver(broker, &outgoing.message, 0, SK_MQTT_TO_OTHERS);
+    else if (sk_mqtt_matches(to->filter, outgoing.message.topic))
+        sk_mqtt_offer(to->connection, &outgoing, &to->options, 1);
+    sk_mqtt_outgoing_end(&outgoing);
 }
 
 static void tell_all(sk_broker *broker, const newcomer *to)
@@ -225,7 +226,7 @@ static const sk_mqtt_connection *connection_at(uint64_t address)
 
 uint64_t sk_mqtt_dropped_for(uint64_t connection)
 {
-    return connection_at(connection)->outbox.dropped;
+    return connection_at(connection)->sender.dropped;
 }
 
 bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply)
@@ -237,9 +238,9 @@ bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply)
                                        .address = sk_slice_text(one->client->address),
                                        .node = one->broker->env->identity.node,
                                        .subscriptions = sk_mqtt_subscriber_count(one),
-                                       .backlog = one->outbox.queue.count + one->outbox.flights.count,
+                                       .backlog = one->sender.queue.count + one->sender.inflight.count,
                                        .is_here = true,
-                                       .dropped = one->outbox.dropped,
+                                       .dropped = one->sender.dropped,
                                        .user = sk_mqtt_user_name(one->broker->keyspace, one->client->caller.user)});
     return true;
 }

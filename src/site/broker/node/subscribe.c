@@ -4,10 +4,10 @@
 #include "base/words.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
-#include "site/broker/node/outbox.h"
 #include "site/broker/node/owner.h"
-#include "site/broker/node/refusal.h"
 #include "site/broker/node/quotas.h"
+#include "site/broker/node/refusal.h"
+#include "site/broker/node/sender.h"
 #include "site/broker/node/status.h"
 #include "site/broker/node/subscriptions.h"
 
@@ -24,7 +24,8 @@ static sk_mqtt_options options_of(const sk_mqtt_connection *connection, const sk
 }
 
 // MQTT does not tell a client that its deliveries, or its messages of QoS 0, are denied. So `skein bridge` asks, with a
-// SUBSCRIBE whose first user property is skein-may: read or write. That subscribes to nothing. 0: it is no such question.
+// SUBSCRIBE whose first user property is skein-may: read or write. That subscribes to nothing. 0: it is no such
+// question.
 static uint8_t answer_question(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice filter)
 {
     sk_mqtt_property asked;
@@ -44,8 +45,8 @@ static bool may_cover_own_topics(sk_slice filter)
            sk_text_begins(filter, sk_slice_text("$skein/"));
 }
 
-// As in Mosquitto, a filter is granted even if none of its topics may be read yet. But a group is joined only by those who
-// can take some of its work.
+// As in Mosquitto, a filter is granted even if none of its topics may be read yet. But a group is joined only by those
+// who can take some of its work.
 static bool may_subscribe(sk_mqtt_connection *connection, const sk_mqtt_subscription *one)
 {
     sk_topic_caller caller = sk_mqtt_caller(connection);
@@ -116,13 +117,14 @@ void sk_mqtt_subscribe_log(sk_mqtt_connection *connection)
     sk_mqtt_packet packet;
     const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
     bool adds = packet.type == SK_MQTT_SUBSCRIBE;
-    if (connection->outbox.flights.count) sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_TRIM);
+    if (connection->sender.inflight.count) sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_TRIM);
     // Even those that seem unchanged: a filter may come twice, and the last counts.
     for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
         if (sk_mqtt_failed(*verdict) || !(connection->stored || one.group.size)) continue;
         sk_mqtt_log_as(broker, connection,
                        &(sk_mqtt_record){adds ? SK_MQTT_STEP_SUBSCRIBE : SK_MQTT_STEP_UNSUBSCRIBE,
-                                         adds ? options_of(connection, &packet, &one) : 0, .name = one.text});
+                                         .options = adds ? options_of(connection, &packet, &one) : 0,
+                                         .name = one.text});
     }
     sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_CHANGED});
 }
@@ -134,8 +136,8 @@ static void promote(sk_mqtt_connection *connection)
     sk_buffer_clear(&broker->encoded);
     sk_mqtt_session session = sk_mqtt_session_for(connection);
     sk_mqtt_session_write(&broker->encoded, &session);
-    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, 0, SK_MQTT_CONNECT_CLEAN, connection->id,
-                                              sk_buffer_slice(&broker->encoded)});
+    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, .flags = SK_MQTT_CONNECT_CLEAN,
+                                              .name = connection->id, .bytes = sk_buffer_slice(&broker->encoded)});
     sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});
 }
 
@@ -202,6 +204,6 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
         sk_mqtt_offer_retained(connection, one.filter, options, sequence);
     }
     sk_mqtt_request_end(connection);
-    sk_mqtt_outbox_wake(connection);
+    sk_mqtt_sender_wake(connection);
     if (connection->client) sk_client_memory_count(connection->client);
 }

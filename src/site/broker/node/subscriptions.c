@@ -5,11 +5,11 @@
 
 // Bytes besides the text, with the allocator's own: of a filter with its first subscriber, and of a node of the trie.
 enum { OF_EACH = 128, OF_LEVEL = 96, OF_ALLOCATION = 16 };
-enum { FIRST_BYTES = 2 * sizeof(sk_mqtt_held), LOOKED_AT_MAX = 64 };
+enum { FIRST_BYTES = 2 * sizeof(sk_mqtt_filter_ref), LOOKED_AT_MAX = 64 };
 
-static sk_mqtt_held *held_by(const sk_mqtt_connection *connection)
+static sk_mqtt_filter_ref *refs_of(const sk_mqtt_connection *connection)
 {
-    return (sk_mqtt_held *)(void *)connection->filters.data;
+    return (sk_mqtt_filter_ref *)(void *)connection->filters.data;
 }
 
 size_t sk_mqtt_subscription_bytes(sk_slice filter)
@@ -23,7 +23,7 @@ static sk_mqtt_subscriber *find_in(const sk_mqtt_filter *filter, const sk_mqtt_c
     size_t own = sk_mqtt_subscriber_count(connection);
     if (!filter) return NULL;
     for (size_t i = own <= filter->count ? own : 0; i-- > 0;) {
-        if (held_by(connection)[i].filter == filter) return &filter->list[held_by(connection)[i].at];
+        if (refs_of(connection)[i].filter == filter) return &filter->list[refs_of(connection)[i].at];
     }
     for (size_t i = own > filter->count ? filter->count : 0; i-- > 0;) {
         if (filter->list[i].connection == connection) return &filter->list[i];
@@ -66,11 +66,11 @@ void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mq
         filter->capacity = filter->capacity ? 2 * filter->capacity : 1;
         filter->list = sk_realloc(filter->list, filter->capacity * sizeof *filter->list);
     }
-    filter->list[filter->count] = (sk_mqtt_subscriber){connection, ++broker->posts, (uint32_t)options,
+    filter->list[filter->count] = (sk_mqtt_subscriber){connection, ++broker->numbered, (uint32_t)options,
                                                        (uint32_t)sk_mqtt_subscriber_count(connection)};
     if (!connection->filters.capacity) // a device has few, and a buffer would begin with room for more
         connection->filters = (sk_buffer){.data = sk_alloc(FIRST_BYTES), .capacity = FIRST_BYTES};
-    sk_buffer_append(&connection->filters, &(sk_mqtt_held){filter, filter->count++}, sizeof(sk_mqtt_held));
+    sk_buffer_append(&connection->filters, &(sk_mqtt_filter_ref){filter, filter->count++}, sizeof(sk_mqtt_filter_ref));
     connection->filter_bytes += sk_mqtt_subscription_bytes(text);
     broker->subscription_count++;
 }
@@ -79,14 +79,14 @@ void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mq
 static void remove_at(sk_mqtt_connection *connection, size_t index)
 {
     sk_broker *broker = connection->broker;
-    sk_mqtt_held *own = held_by(connection), gone = own[index];
+    sk_mqtt_filter_ref *own = refs_of(connection), gone = own[index];
     sk_mqtt_filter *filter = gone.filter;
     SK_ASSERT(filter->list[gone.at].connection == connection);
     sk_mqtt_subscriber other = filter->list[gone.at] = filter->list[--filter->count];
-    held_by(other.connection)[other.held_at].at = gone.at;
-    connection->filters.size -= sizeof(sk_mqtt_held);
-    sk_mqtt_held last = own[index] = own[sk_mqtt_subscriber_count(connection)];
-    if (last.filter != filter) last.filter->list[last.at].held_at = (uint32_t)index;
+    refs_of(other.connection)[other.ref_at].at = gone.at;
+    connection->filters.size -= sizeof(sk_mqtt_filter_ref);
+    sk_mqtt_filter_ref last = own[index] = own[sk_mqtt_subscriber_count(connection)];
+    if (last.filter != filter) last.filter->list[last.at].ref_at = (uint32_t)index;
     sk_slice text = sk_slice_make(filter->text, filter->size);
     connection->filter_bytes -= sk_mqtt_subscription_bytes(text);
     broker->subscription_count--;
@@ -104,7 +104,7 @@ static void remove_at(sk_mqtt_connection *connection, size_t index)
 void sk_mqtt_subscriber_remove(sk_mqtt_connection *connection, sk_slice text)
 {
     const sk_mqtt_subscriber *found = sk_mqtt_subscriber_find(connection, text);
-    if (found) remove_at(connection, found->held_at);
+    if (found) remove_at(connection, found->ref_at);
 }
 
 void sk_mqtt_subscriber_remove_all(sk_mqtt_connection *connection)
@@ -125,14 +125,14 @@ size_t sk_mqtt_subscribers_of(const sk_broker *broker, sk_slice topic)
     return sum;
 }
 
-bool sk_mqtt_is_owed(const sk_mqtt_connection *connection)
+bool sk_mqtt_has_deferred(const sk_mqtt_connection *connection)
 {
     const sk_mqtt_deferred *deferred = &connection->broker->deferred;
     size_t count = sk_mqtt_subscriber_count(connection);
-    if (!deferred->posts.count) return false;
+    if (!deferred->messages.count) return false;
     if (count > LOOKED_AT_MAX || connection->share_deferred > deferred->done) return true;
     for (size_t i = 0; i < count; i++) {
-        if (held_by(connection)[i].filter->deferred > deferred->done) return true;
+        if (refs_of(connection)[i].filter->deferred > deferred->done) return true;
     }
     return false;
 }

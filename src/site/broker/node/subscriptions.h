@@ -7,25 +7,25 @@
 
 typedef struct sk_mqtt_subscriber {
     sk_mqtt_connection *connection;
-    uint64_t since; // it gets the posts with a greater number
+    uint64_t since; // it gets the outgoing messages with a greater number
     uint32_t options;
-    uint32_t held_at; // index in its connection's `filters`
+    uint32_t ref_at; // index in its connection's `filters`
 } sk_mqtt_subscriber;
 
 // A value of the trie.
 typedef struct sk_mqtt_filter {
     sk_mqtt_subscriber *list;
-    uint64_t deferred; // the last post for it that had to wait (deliver.h)
+    uint64_t deferred; // the last outgoing message for it that had to wait (deliver.h)
     uint32_t count, capacity;
     uint32_t size;
     uint8_t text[];
 } sk_mqtt_filter;
 
 // An element of a connection's `filters`.
-typedef struct sk_mqtt_held {
+typedef struct sk_mqtt_filter_ref {
     sk_mqtt_filter *filter;
     uint32_t at; // index in its list
-} sk_mqtt_held;
+} sk_mqtt_filter_ref;
 
 sk_mqtt_subscriber *sk_mqtt_subscriber_find(const sk_mqtt_connection *connection, sk_slice filter); // or NULL
 void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options);
@@ -34,12 +34,12 @@ void sk_mqtt_subscriber_remove_all(sk_mqtt_connection *connection);
 size_t sk_mqtt_subscribers_of(const sk_broker *broker, sk_slice topic);
 // The memory that a subscription takes if it shares nothing with another.
 size_t sk_mqtt_subscription_bytes(sk_slice filter);
-// Whether a deferred post may be for it. It may err towards yes.
-bool sk_mqtt_is_owed(const sk_mqtt_connection *connection);
+// Whether a deferred message may be for it. It may err towards yes.
+bool sk_mqtt_has_deferred(const sk_mqtt_connection *connection);
 
 static inline size_t sk_mqtt_subscriber_count(const sk_mqtt_connection *connection)
 {
-    return connection->filters.size / sizeof(sk_mqtt_held);
+    return connection->filters.size / sizeof(sk_mqtt_filter_ref);
 }
 
 static inline bool sk_mqtt_is_status(sk_slice topic) // or filter

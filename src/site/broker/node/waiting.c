@@ -33,7 +33,7 @@ void sk_mqtt_await_queue(sk_mqtt_connection *connection, uint32_t queue, uint8_t
     if (last && &last->write == connection->last_write && last->queue == queue &&
         last->sequence == broker->totals.sequence)
         return;
-    awaited *one = sk_mqtt_write_begin(broker, (sk_mqtt_order){connection, .owed = true}, sizeof *one);
+    awaited *one = sk_mqtt_write_begin(broker, (sk_mqtt_write_spec){connection, .needs_ack = true}, sizeof *one);
     one->queue = queue;
     one->sequence = broker->totals.sequence;
     one->until = qos == 2 ? broker->env->now + 2 * broker->env->config.request_timeout : SK_NEVER;
@@ -60,22 +60,22 @@ static void release_answers(sk_broker *broker)
 
 // ---- Sending to other spaces ----
 
-enum sender_state { IDLE, WRITING, REMOVING };
+enum forwarder_state { IDLE, WRITING, REMOVING };
 
 // Of one queue. It has one request under way at a time.
-typedef struct sender {
+typedef struct forwarder {
     sk_list link;
     uint32_t queue;
     sk_future future;
-    enum sender_state doing;
+    enum forwarder_state doing;
     bool singly;         // it is writing one command, not an entry
     sk_buffer sequences; // of those writes
     uint64_t done_to;
     sk_buffer steps; // for the default space's log
     sk_ns pause, again_at;
-} sender;
+} forwarder;
 
-static void free_sender(sender *one)
+static void free_forwarder(forwarder *one)
 {
     sk_list_remove(&one->link);
     sk_buffer_deinit(&one->future.reply);
@@ -84,19 +84,19 @@ static void free_sender(sender *one)
     sk_free(one);
 }
 
-static void add_sender(sk_broker *broker, uint32_t queue)
+static void add_forwarder(sk_broker *broker, uint32_t queue)
 {
-    sk_list *all = &broker->linking.senders;
+    sk_list *all = &broker->linking.forwarders;
     for (sk_list *at = all->next; at != all; at = at->next) {
-        if (SK_CONTAINER(at, sender, link)->queue == queue) return;
+        if (SK_CONTAINER(at, forwarder, link)->queue == queue) return;
     }
-    sender *one = sk_alloc(sizeof *one);
-    *one = (sender){.queue = queue, .future = {.resolved = &broker->linking.sent, .expires = true}};
+    forwarder *one = sk_alloc(sizeof *one);
+    *one = (forwarder){.queue = queue, .future = {.resolved = &broker->linking.sent, .expires = true}};
     sk_list_push_back(all, &one->link);
 }
 
 // With the removal, so that a node without MQTT clients can tell too. One of each kind is enough for a run.
-static void tell(sk_broker *broker, sender *one, const sk_link_write *write, sk_link_news news)
+static void tell(sk_broker *broker, forwarder *one, const sk_link_write *write, sk_link_news news)
 {
     enum { STEPS_BYTES_MAX = 4096 };
     uint64_t id = sk_link_id(write->link);
@@ -110,7 +110,7 @@ static void tell(sk_broker *broker, sender *one, const sk_link_write *write, sk_
 }
 
 // False: its queue must wait.
-static bool take_outcome(sk_broker *broker, sender *one, uint64_t sequence, sk_slice reply)
+static bool take_outcome(sk_broker *broker, forwarder *one, uint64_t sequence, sk_slice reply)
 {
     sk_mqtt_waiting row;
     enum sk_link_outcome outcome = sk_link_outcome_of(reply);
@@ -130,13 +130,13 @@ static bool take_outcome(sk_broker *broker, sender *one, uint64_t sequence, sk_s
     return true;
 }
 
-static void pause_after(sk_broker *broker, sender *one, bool went_well)
+static void pause_after(sk_broker *broker, forwarder *one, bool went_well)
 {
     one->pause = went_well ? 0 : one->pause ? sk_earlier(2 * one->pause, pause_max) : pause_min;
     one->again_at = broker->env->now + one->pause;
 }
 
-static void take_replies(sk_broker *broker, sender *one)
+static void take_replies(sk_broker *broker, forwarder *one)
 {
     sk_slice reply = sk_buffer_slice(&one->future.reply);
     sk_link_results results = {0};
@@ -148,7 +148,7 @@ static void take_replies(sk_broker *broker, sender *one)
     pause_after(broker, one, went_well);
 }
 
-static void submit(sender *one, sk_space *space, enum sender_state doing, sk_slice command)
+static void submit(forwarder *one, sk_space *space, enum forwarder_state doing, sk_slice command)
 {
     one->doing = doing;
     one->future.remote = doing == WRITING;
@@ -163,7 +163,7 @@ static enum sk_link_outcome foresee(const sk_space *space, sk_slice command)
     return copy ? sk_link_write_check(copy, command) : SK_LINK_WRITTEN;
 }
 
-static void send_run(sk_broker *broker, sender *one, sk_mqtt_waiting row)
+static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
 {
     size_t prefix_size;
     sk_space *space = sk_mqtt_link_space(broker, row.write.link, &prefix_size);
@@ -191,11 +191,12 @@ static void send_run(sk_broker *broker, sender *one, sk_mqtt_waiting row)
     sk_buffer_deinit(&entry);
 }
 
-static void send_removal(sk_broker *broker, sender *one)
+static void send_removal(sk_broker *broker, forwarder *one)
 {
     sk_buffer entry = {0};
     sk_mqtt_entry_begin(&entry, 0, 0);
-    sk_mqtt_record_write(&entry, &(sk_mqtt_record){SK_MQTT_STEP_WRITTEN, one->queue, .second = one->done_to});
+    sk_mqtt_record_write(&entry,
+                         &(sk_mqtt_record){SK_MQTT_STEP_WRITTEN, .queue = one->queue, .sequence = one->done_to});
     sk_buffer_append_slice(&entry, sk_buffer_slice(&one->steps));
     sk_buffer_clear(&one->steps);
     submit(one, broker->home, REMOVING, sk_buffer_slice(&entry));
@@ -203,7 +204,7 @@ static void send_removal(sk_broker *broker, sender *one)
 }
 
 // A mergeable space takes one command at a time, but its writes are removed in runs all the same.
-static void go_on(sk_broker *broker, sender *one)
+static void go_on(sk_broker *broker, forwarder *one)
 {
     enum { SINGLY_RUN = 64 };
     sk_mqtt_waiting next;
@@ -216,7 +217,7 @@ static void go_on(sk_broker *broker, sender *one)
                               sk_mqtt_rank(broker->keyspace, SK_MQTT_KEY1(WAITING, one->queue));
     if ((done || one->steps.size) && !(due && one->singly && done < SINGLY_RUN)) send_removal(broker, one);
     else if (due) send_run(broker, one, next);
-    else if (!more) free_sender(one);
+    else if (!more) free_forwarder(one);
 }
 
 static bool sends(const sk_broker *broker)
@@ -224,11 +225,11 @@ static bool sends(const sk_broker *broker)
     return sk_space_leads(broker->home) && !broker->stopping && !broker->env->stopping;
 }
 
-static void senders_turn(sk_broker *broker)
+static void forwarders_turn(sk_broker *broker)
 {
     sk_mqtt_links *all = &broker->linking;
     while (!sk_list_empty(&all->sent)) {
-        sender *one = SK_CONTAINER(all->sent.next, sender, future.link);
+        forwarder *one = SK_CONTAINER(all->sent.next, forwarder, future.link);
         sk_list_remove(&one->future.link);
         if (one->doing == WRITING) take_replies(broker, one);
         one->doing = IDLE;
@@ -236,15 +237,15 @@ static void senders_turn(sk_broker *broker)
     sk_mqtt_waiting first;
     for (uint64_t from = SK_MQTT_QUEUE_FOREIGN; all->led && sk_mqtt_waiting_first(broker->keyspace, from, &first);
          from = (uint64_t)first.queue + 1)
-        add_sender(broker, first.queue);
-    for (sk_list *at = all->senders.next; at != &all->senders;) {
-        sender *one = SK_CONTAINER(at, sender, link);
+        add_forwarder(broker, first.queue);
+    for (sk_list *at = all->forwarders.next; at != &all->forwarders;) {
+        forwarder *one = SK_CONTAINER(at, forwarder, link);
         at = at->next;
         if (one->doing == IDLE && all->led) go_on(broker, one);
-        else if (one->doing == IDLE) free_sender(one);
+        else if (one->doing == IDLE) free_forwarder(one);
     }
-    for (sk_list *at = all->senders.next; at != &all->senders; at = at->next) {
-        const sender *one = SK_CONTAINER(at, sender, link);
+    for (sk_list *at = all->forwarders.next; at != &all->forwarders; at = at->next) {
+        const forwarder *one = SK_CONTAINER(at, forwarder, link);
         if (one->doing == IDLE) all->look_at = sk_earlier(all->look_at, one->steps.size ? 0 : one->again_at);
     }
 }
@@ -266,7 +267,7 @@ void sk_mqtt_waiting_turn(sk_broker *broker)
     all->led = sends(broker);
     all->look_at = SK_NEVER;
     release_answers(broker);
-    senders_turn(broker);
+    forwarders_turn(broker);
 }
 
 sk_ns sk_mqtt_waiting_deadline(const sk_broker *broker)
@@ -276,6 +277,6 @@ sk_ns sk_mqtt_waiting_deadline(const sk_broker *broker)
 
 void sk_mqtt_waiting_deinit(sk_broker *broker)
 {
-    while (!sk_list_empty(&broker->linking.senders))
-        free_sender(SK_CONTAINER(broker->linking.senders.next, sender, link));
+    while (!sk_list_empty(&broker->linking.forwarders))
+        free_forwarder(SK_CONTAINER(broker->linking.forwarders.next, forwarder, link));
 }

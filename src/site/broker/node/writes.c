@@ -11,28 +11,28 @@ void sk_mqtt_note_arrival(sk_broker *broker, sk_mqtt_message *message)
     if (broker->env->level < SK_LEVEL_4 || message->arrived_ms) return;
     uint64_t now_ms = sk_wall_look(broker->members).now_ms;
     message->arrived_ms = now_ms ? now_ms : 1;
-    // Without a life it may go by a copy of the links, which has no numbers.
-    message->heard = broker->life ? broker->totals.sequence : INT64_MAX;
+    // While detached it may go by a copy of the links, which has no numbers.
+    message->heard = broker->attachment ? broker->totals.sequence : INT64_MAX;
 }
 
-void *sk_mqtt_write_begin(sk_broker *broker, sk_mqtt_order order, size_t size)
+void *sk_mqtt_write_begin(sk_broker *broker, sk_mqtt_write_spec spec, size_t size)
 {
-    sk_mqtt_connection *from = order.from;
+    sk_mqtt_connection *from = spec.from;
     sk_mqtt_write_state *write = sk_alloc_zeroed(size);
     *write = (sk_mqtt_write_state){.future = {.resolved = &broker->written, .remote = true, .expires = true},
                                    .from = from,
                                    .size = size,
-                                   .owed = order.owed,
-                                   .retains = order.retains,
-                                   .removes = order.removes,
-                                   .linked = order.linked,
-                                   .aside = order.aside};
-    broker->merged.removing += order.removes;
+                                   .needs_ack = spec.needs_ack,
+                                   .retains = spec.retains,
+                                   .removes = spec.removes,
+                                   .linked = spec.linked,
+                                   .unawaited = spec.unawaited};
+    broker->merged.removing += spec.removes;
     sk_list_push_back(&broker->writes, &write->link);
     broker->write_bytes += size;
     if (from) from->references++;
-    if (from && !order.aside) {
-        from->retaining += order.retains;
+    if (from && !spec.unawaited) {
+        from->retaining += spec.retains;
         write->before = from->last_write;
         if (write->before) write->before->after = write;
         from->last_write = write;
@@ -40,15 +40,15 @@ void *sk_mqtt_write_begin(sk_broker *broker, sk_mqtt_order order, size_t size)
     return write;
 }
 
-void sk_mqtt_write(sk_broker *broker, sk_mqtt_order order, size_t argc, const sk_slice *argv)
+void sk_mqtt_write(sk_broker *broker, sk_mqtt_write_spec spec, size_t argc, const sk_slice *argv)
 {
     sk_buffer command = {0};
     sk_command_encode(&command, argc, argv);
-    sk_mqtt_write_state *write = sk_mqtt_write_begin(broker, order, sizeof *write);
+    sk_mqtt_write_state *write = sk_mqtt_write_begin(broker, spec, sizeof *write);
     write->size += command.size;
     broker->write_bytes += command.size;
-    if (order.space && !order.space->closing && !broker->env->stopping)
-        sk_engine_submit_future(sk_engine_of(order.space), &write->future, 2, sk_buffer_slice(&command));
+    if (spec.space && !spec.space->closing && !broker->env->stopping)
+        sk_engine_submit_future(sk_engine_of(spec.space), &write->future, 2, sk_buffer_slice(&command));
     else sk_future_resolve(&write->future, sk_slice_text(SK_REPLY_SPACE_MOVED));
     sk_buffer_deinit(&command);
 }
@@ -62,7 +62,7 @@ bool sk_mqtt_writes_are_full(const sk_mqtt_connection *connection)
                     broker->write_bytes > broker->env->config.origin_bytes_max / 2);
 }
 
-void sk_mqtt_push_back(sk_mqtt_connection *connection, sk_slice topic, enum sk_link_outcome obstacle)
+void sk_mqtt_close_for_obstacle(sk_mqtt_connection *connection, sk_slice topic, enum sk_link_outcome obstacle)
 {
     if (!connection->client) return;
     bool full = obstacle == SK_LINK_FULL, wrong_type = obstacle == SK_LINK_WRONG_TYPE;
@@ -84,7 +84,8 @@ static void judge(sk_broker *broker, const sk_mqtt_write_state *write)
     if (outcome == SK_LINK_WRITTEN) return;
     bool hopeless = outcome == SK_LINK_REFUSED || (outcome == SK_LINK_WRONG_TYPE && !write->linked);
     if (write->removes) broker->merged.remove_at = broker->env->now + broker->env->config.request_timeout;
-    else if (write->owed && write->from && !hopeless) sk_mqtt_push_back(write->from, (sk_slice){0}, outcome);
+    else if (write->needs_ack && write->from && !hopeless)
+        sk_mqtt_close_for_obstacle(write->from, (sk_slice){0}, outcome);
     else broker->counts.dropped++;
 }
 
@@ -111,7 +112,7 @@ sk_mqtt_connection *sk_mqtt_writes_next(sk_broker *broker)
         broker->merged.removing -= write->removes;
         judge(broker, write);
         from = write->from;
-        if (from && !write->aside) pass_answers_on(write);
+        if (from && !write->unawaited) pass_answers_on(write);
         if (from) sk_mqtt_resume(from);
         sk_buffer_deinit(&write->answers);
         sk_buffer_deinit(&write->future.reply);

@@ -12,22 +12,23 @@
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
 
-void sk_mqtt_entry_begin(sk_buffer *out, uint64_t life, uint64_t number)
+void sk_mqtt_entry_begin(sk_buffer *out, uint64_t attachment, uint64_t number)
 {
     const uint8_t head[] = {0, 0, SK_ANSWER_MQTT};
     sk_buffer_append(out, head, sizeof head);
-    sk_write_varint(out, life);
+    sk_write_varint(out, attachment);
     sk_write_varint(out, number);
 }
 
 // ---- The agenda ----
 
-static bool end_owners(sk_mqtt_change *change, uint64_t life, sk_mqtt_loaded *loaded, int64_t *budget)
+static bool end_owners(sk_mqtt_change *change, uint64_t attachment, sk_mqtt_loaded *loaded, int64_t *budget)
 {
-    for (sk_mqtt_scan owned; sk_mqtt_first(&owned, change->keyspace, SK_MQTT_KEY1(OWNED, life), 1);
+    for (sk_mqtt_scan owned; sk_mqtt_first(&owned, change->keyspace, SK_MQTT_KEY1(OWNED, attachment), 1);
          *budget -= ENDING_COST) {
         if (*budget <= 0) return false;
-        if (!sk_mqtt_session_load(change->keyspace, owned.name, loaded) || loaded->session.life != life) return true;
+        if (!sk_mqtt_session_load(change->keyspace, owned.name, loaded) || loaded->session.attachment != attachment)
+            return true;
         sk_mqtt_session_end(change, loaded, SK_MQTT_ENDING_UNHEARD);
     }
     return true;
@@ -38,7 +39,7 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
 {
     uint64_t number = name.size == 8 ? sk_mqtt_key_number(name.data) : 0;
     switch (task) {
-    case SK_MQTT_TASK_LIFE: return end_owners(change, number, loaded, budget);
+    case SK_MQTT_TASK_DETACHED: return end_owners(change, number, loaded, budget);
     case SK_MQTT_TASK_DEAL: return sk_mqtt_deal(change, number, budget);
     case SK_MQTT_TASK_TRIM:
         return sk_mqtt_pass_unreadable(change, number, budget) && sk_mqtt_trim(change, number, budget);
@@ -48,7 +49,7 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
     case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;
     default:
         *budget -= ENDING_COST;
-        if (!sk_mqtt_session_load(change->keyspace, name, loaded) || loaded->session.life) return true;
+        if (!sk_mqtt_session_load(change->keyspace, name, loaded) || loaded->session.attachment) return true;
         if (task == SK_MQTT_TASK_WILL) sk_mqtt_session_will_due(change, loaded);
         else sk_mqtt_session_remove(change, loaded);
         return true;
@@ -105,42 +106,43 @@ void sk_mqtt_finish(sk_mqtt_change *change)
     sk_mqtt_change_end(change);
 }
 
-// ---- Lives ----
+// ---- Attachments ----
 
-static void expel(sk_mqtt_change *change, uint64_t life)
+static void expel(sk_mqtt_change *change, uint64_t attachment)
 {
-    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LIFE, life), &(sk_value){0})) return;
+    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(ATTACHMENT, attachment), &(sk_value){0})) return;
     change->totals.sequence++;
-    sk_mqtt_remove(change, SK_MQTT_KEY1(LIFE, life));
-    sk_mqtt_plan_now(change, SK_MQTT_TASK_LIFE, life);
-    sk_devices_plan_absence(change, life);
-    sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_EXPELLED, .first = life});
+    sk_mqtt_remove(change, SK_MQTT_KEY1(ATTACHMENT, attachment));
+    sk_mqtt_plan_now(change, SK_MQTT_TASK_DETACHED, attachment);
+    sk_devices_plan_absence(change, attachment);
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_EXPELLED, .attachment = attachment});
 }
 
 static void attach(sk_mqtt_change *change, const sk_mqtt_record *step)
 {
     sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, change->keyspace, SK_MQTT_KEY(LIFE), 0);
+    sk_mqtt_scan_begin(&scan, change->keyspace, SK_MQTT_KEY(ATTACHMENT), 0);
     while (sk_mqtt_scan_next(&scan)) {
-        if (sk_mqtt_value_number(&scan.value) != step->first) continue;
+        if (sk_mqtt_value_number(&scan.value) != step->node) continue;
         expel(change, scan.number);
         break;
     }
-    uint64_t life = ++change->totals.sequence;
+    uint64_t attachment = ++change->totals.sequence;
     sk_buffer_clear(&change->value);
-    sk_write_varint(&change->value, step->first);
+    sk_write_varint(&change->value, step->node);
     sk_buffer_append_slice(&change->value, step->bytes);
-    sk_mqtt_put(change, SK_MQTT_KEY1(LIFE, life), sk_buffer_slice(&change->value), 0);
-    sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_ATTACHED, .first = life, .second = step->second});
+    sk_mqtt_put(change, SK_MQTT_KEY1(ATTACHMENT, attachment), sk_buffer_slice(&change->value), 0);
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ATTACHED, .attachment = attachment, .token = step->token});
 }
 
-static bool count_entry(sk_mqtt_change *change, uint64_t life, uint64_t number)
+static bool count_entry(sk_mqtt_change *change, uint64_t attachment, uint64_t number)
 {
     sk_value row;
-    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(LIFE, life), &row) || number != row.meta + 1) return false;
+    if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(ATTACHMENT, attachment), &row) || number != row.meta + 1)
+        return false;
     sk_buffer_clear(&change->value);
     sk_buffer_append_slice(&change->value, row.bytes);
-    sk_mqtt_put(change, SK_MQTT_KEY1(LIFE, life), sk_buffer_slice(&change->value), number);
+    sk_mqtt_put(change, SK_MQTT_KEY1(ATTACHMENT, attachment), sk_buffer_slice(&change->value), number);
     return true;
 }
 
@@ -148,15 +150,15 @@ static bool count_entry(sk_mqtt_change *change, uint64_t life, uint64_t number)
 
 typedef struct run {
     sk_mqtt_change change;
-    uint64_t life;
+    uint64_t attachment;
     sk_mqtt_loaded actor; // zeroed: a connection without a session, or nobody
     bool outdated;        // the actor's connection has ended, so its steps are void
 } run;
 
 static void publish(run *in, const sk_mqtt_record *step)
 {
-    if (step->first && in->actor.session.number) {
-        const sk_mqtt_key *key = SK_MQTT_KEY2(UNRELEASED, in->actor.session.number, step->first);
+    if (step->packet_id && in->actor.session.number) {
+        const sk_mqtt_key *key = SK_MQTT_KEY2(UNRELEASED, in->actor.session.number, step->packet_id);
         if (sk_mqtt_get(in->change.keyspace, key, &(sk_value){0})) return;
         sk_mqtt_message message;
         if (in->change.totals.level >= SK_LEVEL_4 && sk_mqtt_message_read(step->bytes, &message))
@@ -166,10 +168,11 @@ static void publish(run *in, const sk_mqtt_record *step)
     sk_mqtt_publish_logged(&in->change, step->bytes, false);
 }
 
-static void relay(run *in, const sk_mqtt_record *step)
+static void take_fallback(run *in, const sk_mqtt_record *step)
 {
-    in->change.totals.sequence++; // later batches of this life wait for it
-    sk_mqtt_tell(&in->change, &(sk_mqtt_record){SK_MQTT_EVENT_RELAYED, in->life, step->first, .bytes = step->bytes});
+    in->change.totals.sequence++; // later batches of this attachment wait for it
+    sk_mqtt_tell(&in->change, &(sk_mqtt_record){SK_MQTT_EVENT_FALLBACK, .attachment = in->attachment,
+                                                .number = step->batch, .bytes = step->bytes});
     sk_reader records = sk_reader_make(step->bytes);
     sk_mqtt_message message;
     for (sk_mqtt_record record; sk_mqtt_record_next(&records, &record);) {
@@ -183,17 +186,19 @@ static void step_of_session(run *in, const sk_mqtt_record *step)
     sk_mqtt_change *change = &in->change;
     sk_mqtt_session *session = &in->actor.session;
     switch (step->kind) {
-    case SK_MQTT_STEP_RELEASE: sk_mqtt_remove(change, SK_MQTT_KEY2(UNRELEASED, session->number, step->first)); break;
-    case SK_MQTT_STEP_SUBSCRIBE: sk_mqtt_session_subscribe(change, &in->actor, step->name, step->first); break;
+    case SK_MQTT_STEP_RELEASE:
+        sk_mqtt_remove(change, SK_MQTT_KEY2(UNRELEASED, session->number, step->packet_id));
+        break;
+    case SK_MQTT_STEP_SUBSCRIBE: sk_mqtt_session_subscribe(change, &in->actor, step->name, step->options); break;
     case SK_MQTT_STEP_UNSUBSCRIBE: sk_mqtt_session_unsubscribe(change, &in->actor, step->name); break;
-    case SK_MQTT_STEP_PROGRESS: sk_mqtt_session_progress(change, session->number, step->bytes, step->first); break;
+    case SK_MQTT_STEP_PROGRESS: sk_mqtt_session_progress(change, session->number, step->bytes, step->trim); break;
     case SK_MQTT_STEP_CHANGED:
-        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_CHANGED, session->generation, change->totals.sequence,
-                                               .name = in->actor.id});
+        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_CHANGED, .generation = session->generation,
+                                               .sequence = change->totals.sequence, .name = in->actor.id});
         break;
     case SK_MQTT_STEP_END:
-        session->expiry_s = (uint32_t)step->second;
-        sk_mqtt_session_end(change, &in->actor, step->first ? SK_MQTT_ENDING_GOODBYE : SK_MQTT_ENDING_BROKEN);
+        session->expiry_s = (uint32_t)step->expiry_s;
+        sk_mqtt_session_end(change, &in->actor, step->clean_disconnect ? SK_MQTT_ENDING_CLEAN : SK_MQTT_ENDING_BROKEN);
         in->outdated = true;
         break;
     default: break;
@@ -205,34 +210,32 @@ static void take_step(run *in, const sk_mqtt_record *step)
     sk_mqtt_change *change = &in->change;
     if (step->kind == SK_MQTT_STEP_ATTACH || step->kind == SK_MQTT_STEP_EXPEL) {
         if (step->kind == SK_MQTT_STEP_ATTACH) attach(change, step);
-        else expel(change, step->first);
-        in->life = 0; // it may have been this one
+        else expel(change, step->attachment);
+        in->attachment = 0; // it may have been this one
     }
     if (step->kind == SK_MQTT_STEP_RIGHTS) sk_mqtt_rights_take(change, step);
-    if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->first, step->second);
+    if (step->kind == SK_MQTT_STEP_WRITTEN) sk_mqtt_waiting_written(change, step->queue, step->sequence);
     if (step->kind == SK_MQTT_STEP_LINK_NEWS) sk_link_take_step(change, step);
-    if (!in->life) return;
+    if (!in->attachment) return;
     switch (step->kind) {
     case SK_MQTT_STEP_CONNECT:
-        sk_mqtt_session_connect(change, in->life, step);
+        sk_mqtt_session_connect(change, in->attachment, step);
         in->outdated = true; // it may have displaced the actor, so an AS must follow
         break;
     case SK_MQTT_STEP_AS:
         in->actor.session = (sk_mqtt_session){0};
-        in->outdated =
-            step->first && (!sk_mqtt_session_load(change->keyspace, step->name, &in->actor) ||
-                            in->actor.session.generation != step->first || in->actor.session.life != in->life);
+        in->outdated = step->generation && (!sk_mqtt_session_load(change->keyspace, step->name, &in->actor) ||
+                                            in->actor.session.generation != step->generation ||
+                                            in->actor.session.attachment != in->attachment);
         break;
     case SK_MQTT_STEP_PRESENCE:
-    case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->life, step); break;
-    case SK_MQTT_STEP_RELAY: relay(in, step); break;
+    case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->attachment, step); break;
+    case SK_MQTT_STEP_FALLBACK: take_fallback(in, step); break;
     case SK_MQTT_STEP_MERGED:
-    case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->life, step); break;
-    case SK_MQTT_STEP_SAVE:
-        sk_mqtt_retained_save(change, (sk_mqtt_stamp){step->first, step->second}, step->bytes);
-        break;
+    case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->attachment, step); break;
+    case SK_MQTT_STEP_SAVE: sk_mqtt_retained_save(change, step->stamp, step->bytes); break;
     case SK_MQTT_STEP_SAVED:
-        sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_SAVED, .first = in->life});
+        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVED, .attachment = in->attachment});
         break;
     case SK_MQTT_STEP_PUBLISH:
         if (!in->outdated) publish(in, step);
@@ -245,16 +248,16 @@ static void take_step(run *in, const sk_mqtt_record *step)
 void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply)
 {
     sk_reader reader = sk_reader_make(entry);
-    run in = {.life = sk_read_varint(&reader)};
+    run in = {.attachment = sk_read_varint(&reader)};
     uint64_t number = sk_read_varint(&reader);
-    if (!reader.bad && !in.life && sk_link_entry_apply(keyspace, context, reader, reply)) return;
+    if (!reader.bad && !in.attachment && sk_link_entry_apply(keyspace, context, reader, reply)) return;
     if (reader.bad || !keyspace->is_default || context->level < SK_LEVEL_3) {
         sk_reply_error(reply, "ERR malformed command");
         return;
     }
     sk_mqtt_change_begin(&in.change, keyspace);
     sk_mqtt_change_within(&in.change, context);
-    bool counts = !in.life || count_entry(&in.change, in.life, number);
+    bool counts = !in.attachment || count_entry(&in.change, in.attachment, number);
     for (sk_mqtt_record step; counts && sk_mqtt_record_next(&reader, &step);) take_step(&in, &step);
     sk_buffer_deinit(&in.actor.bytes);
     sk_mqtt_finish(&in.change);
@@ -289,8 +292,9 @@ void sk_mqtt_check(const sk_keyspace *keyspace)
     sk_value value;
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(SESSION), 0); sk_mqtt_scan_next(&scan); sessions++) {
         SK_ASSERT(sk_mqtt_session_read(scan.value.bytes, &session));
-        SK_ASSERT(!session.life || sk_mqtt_get(keyspace, SK_MQTT_NAME1(OWNED, session.life, scan.name), &value));
-        owned += session.life != 0;
+        SK_ASSERT(!session.attachment ||
+                  sk_mqtt_get(keyspace, SK_MQTT_NAME1(OWNED, session.attachment, scan.name), &value));
+        owned += session.attachment != 0;
     }
     SK_ASSERT(owned == sk_mqtt_count(keyspace, SK_MQTT_KEY(OWNED)));
     SK_ASSERT(sessions == sk_mqtt_count(keyspace, SK_MQTT_KEY(PROGRESS)));

@@ -1,14 +1,14 @@
 // Applies the broker's entries, and does what has fallen due.
 //
-// An entry counts only if its life is attached and it is the next of that life. So after one is lost, or the node is
-// expelled, nothing more of that life takes effect. Life 0 may only attach, expel, copy rights and report
+// An entry counts only if its attachment is listed and it is the next of that one. So after one is lost, or the node is
+// expelled, nothing more of that attachment takes effect. Attachment 0 may only attach, expel, copy rights and report
 // on links; or the entry is one of link_entry.h.
 #ifndef SK_SITE_BROKER_STATE_APPLY_H
 #define SK_SITE_BROKER_STATE_APPLY_H
 
 #include "site/broker/state/session.h"
 
-void sk_mqtt_entry_begin(sk_buffer *out, uint64_t life, uint64_t number); // steps follow
+void sk_mqtt_entry_begin(sk_buffer *out, uint64_t attachment, uint64_t number); // steps follow
 // `entry`: what follows SK_ANSWER_MQTT. Replies OK, or an error if it does not count.
 void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply);
 void sk_mqtt_advance(sk_keyspace *keyspace, size_t budget);

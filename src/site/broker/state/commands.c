@@ -1,4 +1,5 @@
-// MQTT PUBLISH, GET, TOPICS, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated state.
+// MQTT PUBLISH, GET, TOPICS, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated
+// state.
 #include "site/broker/state/commands.h"
 
 #include "base/glob.h"
@@ -303,13 +304,13 @@ void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
 
 static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_session *session, sk_reply *reply)
 {
-    sk_value life, here;
+    sk_value attachment, here;
     const sk_mqtt_local *local = local_of(call);
     bool is_here = local && sk_tree_get(&local->ids, id, &here);
-    bool connected = sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(LIFE, session->life), &life);
+    bool connected = sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(ATTACHMENT, session->attachment), &attachment);
     uint64_t subscriptions = sk_mqtt_count(call->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number));
     sk_mqtt_reply_client(reply, &(sk_mqtt_client_facts){
-                                    id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
+                                    id, session->address, connected ? sk_mqtt_value_number(&attachment) : 0,
                                     session->expiry_s, subscriptions, sk_mqtt_backlog(call->keyspace, session->number),
                                     session->will.size, is_here, is_here ? local->dropped(here.meta) : 0,
                                     sk_mqtt_user_name(call->keyspace, session->user), answers_as_level_3(call)});
@@ -383,8 +384,8 @@ void sk_run_mqtt_kick(sk_command_call *call)
     sk_mqtt_change change;
     sk_mqtt_loaded loaded = {0};
     begin_change(call, &change);
-    sk_mqtt_tell(&change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_KICKED, .name = call->argv[2]});
-    if (sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded) && loaded.session.life)
+    sk_mqtt_tell(&change, &(sk_mqtt_record){SK_MQTT_EVENT_KICKED, .name = call->argv[2]});
+    if (sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded) && loaded.session.attachment)
         sk_mqtt_session_end(&change, &loaded, SK_MQTT_ENDING_UNHEARD);
     if (forget && sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded))
         sk_mqtt_session_remove(&change, &loaded);

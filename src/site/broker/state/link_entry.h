@@ -1,6 +1,6 @@
 // Linked writes (link_write.h) that a node sends to an ordered space in one entry. From level 4 on.
 //
-// It is an entry of the broker's (record.h) with life and number 0. In place of steps it has its kind in a byte, and
+// It is an entry of the broker's (record.h) with attachment and number 0. For steps it has its kind in a byte, and
 //
 //     FRESH      for each write: 1 if its origin has found room for it, else 0; the sized command
 //     GATHERED   the same, packed (link_pack.h). The leader may hold it for those of the other nodes
@@ -28,7 +28,7 @@ bool sk_link_entry_is_gathered(sk_slice entry);
 void sk_link_entry_begin_waiting(sk_buffer *out, uint32_t queue);
 void sk_link_entry_add_waiting(sk_buffer *out, uint64_t sequence, uint64_t time_ms, sk_slice command);
 
-// `rest`: what follows life and number. False: it is no such entry.
+// `rest`: what follows attachment and number. False: it is no such entry.
 bool sk_link_entry_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_reader rest, sk_reply *reply);
 
 typedef struct sk_link_results {

@@ -114,7 +114,8 @@ sk_mqtt_record sk_link_news_step(uint64_t id, sk_link_news news, uint64_t count,
     sk_buffer_clear(room);
     sk_write_varint(room, count);
     sk_write_sized(room, news.reason);
-    return (sk_mqtt_record){SK_MQTT_STEP_LINK_NEWS, id, news.kind, news.topic, sk_buffer_slice(room)};
+    return (sk_mqtt_record){SK_MQTT_STEP_LINK_NEWS, .link = id, .news_kind = news.kind, .name = news.topic,
+                            .bytes = sk_buffer_slice(room)};
 }
 
 static bool exists(sk_keyspace *keyspace, uint64_t id)
@@ -132,7 +133,8 @@ void sk_link_take_step(sk_mqtt_change *change, const sk_mqtt_record *step)
     sk_reader in = sk_reader_make(step->bytes);
     uint64_t count = sk_read_varint(&in);
     sk_slice reason = sk_read_sized(&in);
-    if (change->totals.level < SK_LEVEL_4 || in.bad || !step->second || step->second >= SK_LINK_NEWS_KINDS) return;
-    if (exists(change->keyspace, step->first))
-        note(change, step->first, (sk_link_news){(enum sk_link_news_kind)step->second, step->name, reason}, count);
+    if (change->totals.level < SK_LEVEL_4 || in.bad || !step->news_kind || step->news_kind >= SK_LINK_NEWS_KINDS)
+        return;
+    if (exists(change->keyspace, step->link))
+        note(change, step->link, (sk_link_news){(enum sk_link_news_kind)step->news_kind, step->name, reason}, count);
 }

@@ -24,7 +24,7 @@ enum sk_link_option_kind {
 
 typedef struct sk_link_option {
     enum sk_link_option_kind kind;
-    sk_slice first, second;
+    sk_slice first, second; // its arguments, as listed above
 } sk_link_option;
 
 bool sk_link_option_next(sk_slice *options, sk_link_option *out); // takes the first off

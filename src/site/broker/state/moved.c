@@ -67,14 +67,15 @@ static bool note_number(sk_mqtt_change *change, const sk_mqtt_origin *origin, ui
 static void restate(sk_mqtt_change *change, const sk_mqtt_message *message, sk_slice bytes)
 {
     uint64_t sequence = ++change->totals.sequence;
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, SK_MQTT_RESTATED, .bytes = bytes});
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, .sequence = sequence, .receivers = SK_MQTT_RESTATED,
+                                           .bytes = bytes});
     sk_mqtt_tell_devices(change, message);
     if (message->qos)
         sk_mqtt_enqueue(change, sk_mqtt_routes_recall(change->keyspace, message->topic, &change->routes), sequence,
                         bytes);
 }
 
-void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step)
+void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     bool at_level_4 = change->totals.level >= SK_LEVEL_4;
     sk_mqtt_origin origin;
@@ -82,13 +83,13 @@ void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t life, const sk_mqtt_rec
     if (!sk_mqtt_message_read(step->bytes, &message)) return;
     if (step->kind == SK_MQTT_STEP_RESTATE) {
         if (at_level_4) restate(change, &message, step->bytes);
-    } else if (!at_level_4 || !step->second || !sk_mqtt_origin_read(step->name, &origin) ||
-               note_number(change, &origin, step->second)) {
-        sk_mqtt_publish_merged(change, step->bytes, step->first);
+    } else if (!at_level_4 || !step->number || !sk_mqtt_origin_read(step->name, &origin) ||
+               note_number(change, &origin, step->number)) {
+        sk_mqtt_publish_merged(change, step->bytes, step->heard);
     } else {
         return;
     }
     if (message.retain)
-        sk_mqtt_tell(change,
-                     &(sk_mqtt_record){SK_MQTT_EVENT_MOVED, life, change->totals.sequence, .bytes = step->bytes});
+        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MOVED, .attachment = attachment,
+                                               .sequence = change->totals.sequence, .bytes = step->bytes});
 }

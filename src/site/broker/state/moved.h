@@ -1,9 +1,9 @@
 // Steps that bring messages of mergeable spaces into the log (site/broker/node/spool.h, site/broker/node/restate.h).
 //
-// A node that dies or loses its life during a move cannot know whether its entry counted, so the messages are moved
-// again. From level 4 on each has an *origin*: a node, one run of that node, and a number that counts up in the run. The
-// node's MOVED row lists the ranges of numbers that the log has had, and a repeat is void. The row keeps the ranges that
-// grew last; forgetting one can cause a repeat, but no loss.
+// A node that dies or is detached during a move cannot know whether its entry counted, so the messages are moved
+// again. From level 4 on each has an *origin*: a node, one run of that node, and a number that counts up in the run.
+// The node's MOVED row lists the ranges of numbers that the log has had, and a repeat is void. The row keeps the ranges
+// that grew last; forgetting one can cause a repeat, but no loss.
 #ifndef SK_SITE_BROKER_STATE_MOVED_H
 #define SK_SITE_BROKER_STATE_MOVED_H
 
@@ -20,6 +20,6 @@ typedef struct sk_mqtt_origin {
 void sk_mqtt_origin_write(sk_buffer *out, const sk_mqtt_origin *origin);
 bool sk_mqtt_origin_read(sk_slice bytes, sk_mqtt_origin *out);
 
-void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step); // MERGED or RESTATE
+void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step); // MERGED or RESTATE
 
 #endif

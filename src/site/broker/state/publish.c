@@ -112,7 +112,7 @@ void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice
     bool newer =
         sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) && sk_mqtt_stamp_after(stamp, old.stamp);
     if (newer) retain(change, stamp, &message, bytes);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, stamp.sequence, stamp.tick, .bytes = bytes});
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, .stamp = stamp, .bytes = bytes});
 }
 
 void sk_mqtt_retained_fit_will(sk_mqtt_change *change, sk_mqtt_message *will)
@@ -215,16 +215,17 @@ void sk_mqtt_tell_devices(sk_mqtt_change *change, const sk_mqtt_message *message
     sk_write_u64(&change->for_devices, message->publisher);
 }
 
-static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool merged)
+static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, bool merged)
 {
     sk_mqtt_message message;
     if (!sk_mqtt_message_read(bytes, &message)) return;
     uint64_t sequence = ++change->totals.sequence;
     if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, sequence, relayed, .bytes = bytes});
-    if (merged || !relayed) sk_mqtt_tell_devices(change, &message);
-    if (!(message.qos ? change->totals.routes : change->totals.greedy_routes)) return;
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly,
+                                           .bytes = bytes});
+    if (merged || !sent_directly) sk_mqtt_tell_devices(change, &message);
+    if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);
     for (size_t i = 0; i < routes.count; i++) {
@@ -238,9 +239,9 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool relayed, bool m
     sk_mqtt_make_room_early(change);
 }
 
-void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool relayed)
+void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice bytes, bool sent_directly)
 {
-    publish(change, bytes, relayed, false);
+    publish(change, bytes, sent_directly, false);
 }
 
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice bytes, uint64_t heard)

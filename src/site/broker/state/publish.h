@@ -5,8 +5,8 @@
 #include "site/broker/state/queue.h"
 
 // Retains it, queues it, appends it to linked streams and tells the broker. `message` is not borrowed from the table.
-// `relayed`: it has gone directly to the subscribers that need no queue.
-void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool relayed);
+// `sent_directly`: it has gone directly to the subscribers that need no queue.
+void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool sent_directly);
 // The same for one that another space retains and has delivered. It removes a retained message here that its origin had
 // heard of, and then goes to all subscribers, because new ones were shown that.
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice message, uint64_t heard);

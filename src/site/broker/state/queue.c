@@ -85,7 +85,8 @@ static bool deal_one(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_sli
         !sk_mqtt_session_get(change->keyspace, member.bytes, &session))
         return false;
     uint64_t sequence = qos && (member.meta & SK_MQTT_OPTION_QOS) ? ++change->totals.sequence : 0;
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SHARE, sequence, member.meta, member.bytes, message});
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SHARE, .sequence = sequence, .options = member.meta,
+                                           .name = member.bytes, .bytes = message});
     sk_mqtt_put(change, SK_MQTT_KEY1(TURN, group), (sk_slice){0}, turn.meta + 1);
     if (!sequence) return true;
     put_message(change, sequence, message);

@@ -81,7 +81,7 @@ void sk_mqtt_record_write(sk_buffer *out, const sk_mqtt_record *record)
 {
     uint8_t *at = sk_buffer_reserve(out, 1 + 4 * SK_VARINT_SIZE_MAX + record->name.size + record->bytes.size);
     *at++ = (uint8_t)record->kind;
-    at = put_number(put_number(at, record->first), record->second);
+    at = put_number(put_number(at, record->numbers[0]), record->numbers[1]);
     at = put_bytes(put_number(at, record->name.size), record->name);
     at = put_bytes(put_number(at, record->bytes.size), record->bytes);
     out->size = (size_t)(at - out->data);
@@ -91,8 +91,8 @@ bool sk_mqtt_record_next(sk_reader *reader, sk_mqtt_record *out)
 {
     if (!sk_reader_left(reader)) return false;
     out->kind = (enum sk_mqtt_record_kind) * reader->at++;
-    out->first = read_number(reader);
-    out->second = read_number(reader);
+    out->numbers[0] = read_number(reader);
+    out->numbers[1] = read_number(reader);
     out->name = read_sized(reader);
     out->bytes = read_sized(reader);
     return !reader->bad;
@@ -100,9 +100,9 @@ bool sk_mqtt_record_next(sk_reader *reader, sk_mqtt_record *out)
 
 void sk_mqtt_session_write(sk_buffer *out, const sk_mqtt_session *session)
 {
-    const uint64_t numbers[] = {session->number,   session->generation,   session->life,    session->token,
-                                session->unsure,   session->ends_ms,      session->will_ms, session->user,
-                                session->expiry_s, session->will_delay_s, session->resumed};
+    const uint64_t numbers[] = {session->number,     session->generation,   session->attachment, session->token,
+                                session->maybe_sent, session->ends_ms,      session->will_ms,    session->user,
+                                session->expiry_s,   session->will_delay_s, session->resumed};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) sk_write_varint(out, numbers[i]);
     sk_write_sized(out, session->address);
     sk_write_sized(out, session->will);
@@ -114,9 +114,9 @@ bool sk_mqtt_session_read(sk_slice bytes, sk_mqtt_session *out)
     sk_reader reader = sk_reader_make(bytes);
     out->number = read_number(&reader);
     out->generation = read_number(&reader);
-    out->life = read_number(&reader);
+    out->attachment = read_number(&reader);
     out->token = read_number(&reader);
-    out->unsure = read_number(&reader);
+    out->maybe_sent = read_number(&reader);
     out->ends_ms = read_number(&reader);
     out->will_ms = read_number(&reader);
     out->user = (uint32_t)read_number(&reader);

@@ -1,7 +1,7 @@
 // What the broker puts into entries, frames, rows and events, as bytes. These layouts are stored: only add to them.
 //
-// An entry is a transaction without commands (SK_ANSWER_MQTT), followed by two varints, its node's life and its number
-// in that life, and by steps. Steps, events and the contents of direct batches are all *records*.
+// An entry is a transaction without commands (SK_ANSWER_MQTT), followed by two varints, its node's attachment and its
+// number in that attachment, and by steps. Steps, events and the contents of direct batches are all *records*.
 #ifndef SK_SITE_BROKER_STATE_RECORD_H
 #define SK_SITE_BROKER_STATE_RECORD_H
 
@@ -37,50 +37,50 @@ enum {
 
 // clang-format off
 enum sk_mqtt_record_kind {
-    // Steps.                        first        second    name     bytes
-    SK_MQTT_STEP_ATTACH = 1,      // node         token              boot, as a varint
-    SK_MQTT_STEP_EXPEL = 2,       // life
-    SK_MQTT_STEP_CONNECT = 3,     // generation   flags     id       the session as asked for
-    SK_MQTT_STEP_AS = 4,          // generation             id                  who takes the next steps; 0: nobody
-    SK_MQTT_STEP_END = 5,         // goodbye      expiry_s
-    SK_MQTT_STEP_PUBLISH = 6,     // packet id                       message    the id only at QoS 2 of a stored session
-    SK_MQTT_STEP_RELEASE = 7,     // packet id
-    SK_MQTT_STEP_SUBSCRIBE = 8,   // options                filter
-    SK_MQTT_STEP_UNSUBSCRIBE = 9, //                        filter
-    SK_MQTT_STEP_CHANGED = 10,    //                                            ends a run of those two
-    SK_MQTT_STEP_PROGRESS = 11,   // trim                            progress
-    SK_MQTT_STEP_RELAY = 12,      // batch                           its records
-    SK_MQTT_STEP_SAVE = 13,       // a stamp                         message    retained at QoS 0
-    SK_MQTT_STEP_SAVED = 14,      //                                            ends a run of those
-    SK_MQTT_STEP_PRESENCE = 15,   // notice                 device              device/apply.h
-    SK_MQTT_STEP_ENROL = 16,      //                        device   two hashes
-    SK_MQTT_STEP_MERGED = 20,     // heard        number    origin   message    of a mergeable space's topic; moved.h
-    SK_MQTT_STEP_RESTATE = 21,    //                                 message    that such a topic retains
-    SK_MQTT_STEP_WRITTEN = 26,    // queue        sequence                      waiting.h
-    SK_MQTT_STEP_LINK_NEWS = 28,  // sk_link_id   kind      topic    count, reason: link_health.h
-    SK_MQTT_STEP_RIGHTS = 30,     // version      base               users      revoke.h
+    // Steps.                        numbers                      name     bytes
+    SK_MQTT_STEP_ATTACH = 1,      // node              token               boot, as a varint
+    SK_MQTT_STEP_EXPEL = 2,       // attachment
+    SK_MQTT_STEP_CONNECT = 3,     // generation        flags      id       the session as asked for
+    SK_MQTT_STEP_AS = 4,          // generation                   id                  acts in the next steps; 0: nobody
+    SK_MQTT_STEP_END = 5,         // clean_disconnect  expiry_s
+    SK_MQTT_STEP_PUBLISH = 6,     // packet_id                             message    an id at QoS 2 of a stored session
+    SK_MQTT_STEP_RELEASE = 7,     // packet_id
+    SK_MQTT_STEP_SUBSCRIBE = 8,   // options                      filter
+    SK_MQTT_STEP_UNSUBSCRIBE = 9, //                              filter
+    SK_MQTT_STEP_CHANGED = 10,    //                                                  ends a run of those two
+    SK_MQTT_STEP_PROGRESS = 11,   // trim                                  progress
+    SK_MQTT_STEP_FALLBACK = 12,   // batch                                 its records
+    SK_MQTT_STEP_SAVE = 13,       // stamp                                 message    retained at QoS 0
+    SK_MQTT_STEP_SAVED = 14,      //                                                  ends a run of those
+    SK_MQTT_STEP_PRESENCE = 15,   // notice                       device              device/apply.h
+    SK_MQTT_STEP_ENROL = 16,      //                              device   two hashes
+    SK_MQTT_STEP_MERGED = 20,     // heard             number     origin   message    of a mergeable space; moved.h
+    SK_MQTT_STEP_RESTATE = 21,    //                                       message    that such a topic retains
+    SK_MQTT_STEP_WRITTEN = 26,    // queue             sequence                       waiting.h
+    SK_MQTT_STEP_LINK_NEWS = 28,  // link              news_kind  topic    count, reason: link_health.h
+    SK_MQTT_STEP_RIGHTS = 30,     // version           base                users      revoke.h
 
     // In direct batches.
-    SK_MQTT_DIRECT_MESSAGE = 32,  // a stamp, if retained            message
-    SK_MQTT_DIRECT_SHARE = 33,    // options      group     id       message    for one member
-    SK_MQTT_DIRECT_CLAIM = 34,    // a stamp                id       address    a connection without a session
-    SK_MQTT_DIRECT_HEARD = 40,    //                        device              a sleeper's sign of life
+    SK_MQTT_DIRECT_MESSAGE = 32,  // stamp                                 message
+    SK_MQTT_DIRECT_SHARE = 33,    // options           group      id       message    for one member
+    SK_MQTT_DIRECT_CLAIM = 34,    // stamp                        id       address    a connection with no session
+    SK_MQTT_DIRECT_HEARD = 40,    //                              device              a sleeper's sign of life
 
     // Events, for this node's broker. They are not stored.
-    SK_MQTT_EVENT_ATTACHED = 64,  // life         token
-    SK_MQTT_EVENT_EXPELLED,       // life
-    SK_MQTT_EVENT_ASKED,          // generation             id       address    somebody else wants the session
-    SK_MQTT_EVENT_CONNECTED,      // life         token     id       address
-    SK_MQTT_EVENT_ENDED,          // generation             id
-    SK_MQTT_EVENT_KICKED,         //                        id
-    SK_MQTT_EVENT_CHANGED,        // generation   sequence  id
-    SK_MQTT_EVENT_MESSAGE,        // sequence     relayed            message
-    SK_MQTT_EVENT_SHARE,          // sequence     options   id       message    sequence 0: it is not queued
-    SK_MQTT_EVENT_RELAYED,        // life         batch              its records
-    SK_MQTT_EVENT_SAVE,           // a stamp                         message
-    SK_MQTT_EVENT_SAVED,          // life
-    SK_MQTT_EVENT_DEVICE,         //                        device              it has changed, or its presence
-    SK_MQTT_EVENT_MOVED,          // life         sequence           message    a retained one, by MERGED or RESTATE
+    SK_MQTT_EVENT_ATTACHED = 64,  // attachment        token
+    SK_MQTT_EVENT_EXPELLED,       // attachment
+    SK_MQTT_EVENT_ASKED,          // generation                   id       address    somebody else wants the session
+    SK_MQTT_EVENT_CONNECTED,      // attachment        token      id       address
+    SK_MQTT_EVENT_ENDED,          // generation                   id
+    SK_MQTT_EVENT_KICKED,         //                              id
+    SK_MQTT_EVENT_CHANGED,        // generation        sequence   id
+    SK_MQTT_EVENT_MESSAGE,        // receivers         sequence            message
+    SK_MQTT_EVENT_SHARE,          // options           sequence   id       message    sequence 0: it is not queued
+    SK_MQTT_EVENT_FALLBACK,       // attachment        number              its records
+    SK_MQTT_EVENT_SAVE,           // stamp                                 message
+    SK_MQTT_EVENT_SAVED,          // attachment
+    SK_MQTT_EVENT_DEVICE,         //                              device              it or its presence has changed
+    SK_MQTT_EVENT_MOVED,          // attachment        sequence            message    retained, by MERGED or RESTATE
 };
 // clang-format on
 
@@ -89,16 +89,7 @@ enum {
     SK_MQTT_CONNECT_FORCE = 2,
     SK_MQTT_CONNECT_INHERIT = 4, // it resumes the session even if that has another login. Level 4
 };
-enum { SK_MQTT_RESTATED = 2 }; // in place of `relayed`: only for subscriptions that have a queue, whatever its QoS
-
-typedef struct sk_mqtt_record {
-    enum sk_mqtt_record_kind kind;
-    uint64_t first, second;
-    sk_slice name, bytes;
-} sk_mqtt_record;
-
-void sk_mqtt_record_write(sk_buffer *out, const sk_mqtt_record *record);
-bool sk_mqtt_record_next(sk_reader *reader, sk_mqtt_record *out); // false at the end, and at malformed bytes
+enum { SK_MQTT_RESTATED = 2 }; // `receivers` is 0 for all, 1 for those that store it, or this: those, at any QoS
 
 // Orders what happens outside the log: by how much of the log its node had heard, then by a logical clock.
 typedef struct sk_mqtt_stamp {
@@ -110,12 +101,34 @@ static inline bool sk_mqtt_stamp_after(sk_mqtt_stamp a, sk_mqtt_stamp b)
     return a.sequence != b.sequence ? a.sequence > b.sequence : a.tick > b.tick;
 }
 
+// Each kind has two numbers at most. The list above says by which names it knows them.
+typedef struct sk_mqtt_record {
+    enum sk_mqtt_record_kind kind;
+    union {
+        uint64_t numbers[2]; // as they are encoded
+        sk_mqtt_stamp stamp;
+        struct {
+            union {
+                uint64_t node, attachment, generation, clean_disconnect, packet_id, options, trim, batch, notice, heard;
+                uint64_t queue, link, version, receivers;
+            };
+            union {
+                uint64_t token, flags, expiry_s, number, sequence, news_kind, base, group;
+            };
+        };
+    };
+    sk_slice name, bytes;
+} sk_mqtt_record;
+
+void sk_mqtt_record_write(sk_buffer *out, const sk_mqtt_record *record);
+bool sk_mqtt_record_next(sk_reader *reader, sk_mqtt_record *out); // false at the end, and at malformed bytes
+
 typedef struct sk_mqtt_session {
     uint64_t number;           // names its other rows and its own queue
     uint64_t generation;       // of its latest connection
-    uint64_t life;             // of that connection's node; 0: it has ended
+    uint64_t attachment;       // of that connection's node; 0: it has ended
     uint64_t token;            // by which that node knows the connection
-    uint64_t unsure;           // messages up to this sequence may have been sent, whatever its progress says
+    uint64_t maybe_sent;       // messages up to this sequence may have been sent, whatever its progress says
     uint64_t ends_ms, will_ms; // while it is away; 0: never
     uint32_t user, expiry_s, will_delay_s;
     bool resumed;

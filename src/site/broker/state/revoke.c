@@ -35,7 +35,7 @@ static bool put_user(sk_mqtt_change *change, uint64_t id, sk_slice bytes, uint64
 
 void sk_mqtt_rights_take(sk_mqtt_change *change, const sk_mqtt_record *step)
 {
-    uint64_t version = step->first, base = step->second;
+    uint64_t version = step->version, base = step->base;
     if (change->totals.level < SK_LEVEL_4 || !version || version < base ||
         base != sk_mqtt_rights_version(change->keyspace))
         return;
@@ -143,7 +143,7 @@ bool sk_mqtt_pass_unreadable(sk_mqtt_change *change, uint64_t queue, int64_t *bu
         sk_mqtt_session session;
         sk_value progress;
         sk_slice id = holder.value.bytes;
-        if (!id.size || !sk_mqtt_session_get(keyspace, id, &session) || session.life ||
+        if (!id.size || !sk_mqtt_session_get(keyspace, id, &session) || session.attachment ||
             session.user == USER_ANONYMOUS || !sk_mqtt_get(keyspace, SK_MQTT_KEY1(PROGRESS, holder.number), &progress))
             continue;
         uint64_t from = progress.meta > holder.value.meta ? progress.meta : holder.value.meta;

@@ -41,7 +41,8 @@ static bool find_least(const search *in, sk_slice *row)
     return sk_tree_next(&cursor, row, NULL) && begins(*row, in->key, in->key->size);
 }
 
-// It goes no deeper than the deepest filter. Wildcards sort before most other bytes, so one seek usually rules them out.
+// It goes no deeper than the deepest filter. Wildcards sort before most other bytes, so one seek usually rules them
+// out.
 static void descend(const search *in, sk_slice row, sk_slice rest, bool wildcards) // NOLINT(misc-no-recursion)
 {
     if (!find_least(in, &row)) return;
@@ -123,7 +124,7 @@ uint64_t sk_mqtt_route_add(sk_mqtt_change *change, const sk_mqtt_route_name *rou
     if (sk_mqtt_get(change->keyspace, SK_MQTT_NAME(ROUTE, name), &value)) return value.meta;
     sk_buffer_clear(&change->routes.topic);
     change->totals.routes++;
-    change->totals.greedy_routes += route->kind != SK_MQTT_ROUTE_QUEUE;
+    change->totals.qos0_routes += route->kind != SK_MQTT_ROUTE_QUEUE;
     change->totals.routes_version++;
     sk_mqtt_put(change, SK_MQTT_NAME(ROUTE, name), (sk_slice){0}, ++change->totals.sequence);
     return change->totals.sequence;
@@ -136,7 +137,7 @@ uint64_t sk_mqtt_route_remove(sk_mqtt_change *change, const sk_mqtt_route_name *
     if (!sk_mqtt_get(change->keyspace, SK_MQTT_NAME(ROUTE, name), &value)) return 0;
     sk_buffer_clear(&change->routes.topic);
     change->totals.routes--;
-    change->totals.greedy_routes -= route->kind != SK_MQTT_ROUTE_QUEUE;
+    change->totals.qos0_routes -= route->kind != SK_MQTT_ROUTE_QUEUE;
     sk_mqtt_remove(change, SK_MQTT_NAME(ROUTE, name));
     return value.meta;
 }

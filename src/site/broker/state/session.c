@@ -60,8 +60,8 @@ static bool route_of(sk_slice text, sk_mqtt_route_name *out)
     return true;
 }
 
-// A filter's queue drops its oldest messages whoever they are for. So a user that may read only some topics of the filter
-// gets a queue of its own, named by `room`, where no other tenant's messages displace its own.
+// A filter's queue drops its oldest messages whoever they are for. So a user that may read only some topics of the
+// filter gets a queue of its own, named by `room`, where no other tenant's messages displace its own.
 static void name_queue(sk_mqtt_change *change, const sk_mqtt_loaded *loaded, sk_mqtt_route_name *route, uint8_t *room)
 {
     const sk_keyspace *keyspace = change->keyspace;
@@ -160,7 +160,7 @@ void sk_mqtt_session_subscribe(sk_mqtt_change *change, const sk_mqtt_loaded *loa
     } else {
         sk_mqtt_session_unsubscribe(change, loaded, text);
     }
-    if (shared && loaded->session.life) join_group(change, queue, session, loaded->id, options);
+    if (shared && loaded->session.attachment) join_group(change, queue, session, loaded->id, options);
     sk_buffer_clear(&change->value);
     sk_write_varint(&change->value, options);
     if (!shared) sk_buffer_append_slice(&change->value, route.name);
@@ -192,7 +192,8 @@ void sk_mqtt_session_progress(sk_mqtt_change *change, uint64_t session, sk_slice
 
 // ---- Ending ----
 
-// What a member has not acknowledged goes back to its group. At QoS 2 only if the delivery has not begun [MQTT-4.8.2-5].
+// What a member has not acknowledged goes back to its group. At QoS 2 only if the delivery has not begun
+// [MQTT-4.8.2-5].
 static void give_back(sk_mqtt_change *change, uint64_t session)
 {
     sk_buffer bytes = {0};
@@ -264,14 +265,14 @@ void sk_mqtt_session_remove(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
 void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk_mqtt_ending ending)
 {
     sk_mqtt_session *session = &loaded->session;
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ENDED, session->generation, .name = loaded->id});
-    sk_mqtt_remove(change, SK_MQTT_NAME1(OWNED, session->life, loaded->id));
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ENDED, .generation = session->generation, .name = loaded->id});
+    sk_mqtt_remove(change, SK_MQTT_NAME1(OWNED, session->attachment, loaded->id));
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         sk_mqtt_remove(change, SK_MQTT_KEY2(MEMBER, at.queue, session->number));
     give_back(change, session->number);
-    session->life = session->token = 0;
-    if (ending == SK_MQTT_ENDING_UNHEARD) session->unsure = change->totals.sequence;
-    if (ending == SK_MQTT_ENDING_GOODBYE) session->will = (sk_slice){0};
+    session->attachment = session->token = 0;
+    if (ending == SK_MQTT_ENDING_UNHEARD) session->maybe_sent = change->totals.sequence;
+    if (ending == SK_MQTT_ENDING_CLEAN) session->will = (sk_slice){0};
     if (!session->expiry_s) {
         sk_mqtt_session_remove(change, loaded);
         return;
@@ -288,8 +289,8 @@ void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk
 void sk_mqtt_session_discard(sk_mqtt_change *change, sk_slice id)
 {
     sk_mqtt_loaded loaded = {0};
-    if (sk_mqtt_session_load(change->keyspace, id, &loaded) && loaded.session.life)
-        sk_mqtt_session_end(change, &loaded, SK_MQTT_ENDING_GOODBYE);
+    if (sk_mqtt_session_load(change->keyspace, id, &loaded) && loaded.session.attachment)
+        sk_mqtt_session_end(change, &loaded, SK_MQTT_ENDING_CLEAN);
     if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
         loaded.session.will = (sk_slice){0};
         sk_mqtt_session_remove(change, &loaded);
@@ -332,14 +333,14 @@ static void install(sk_mqtt_change *change, sk_slice id, sk_mqtt_session *sessio
     session->generation = ++change->totals.sequence;
     session->resumed = old->number != 0;
     session->number = session->resumed ? old->number : session->generation;
-    session->unsure = old->unsure;
+    session->maybe_sent = old->maybe_sent;
     session->ends_ms = session->will_ms = 0;
     sk_mqtt_plan(change, SK_MQTT_TASK_WILL, id, old->will_ms, 0);
     sk_mqtt_plan(change, SK_MQTT_TASK_SESSION, id, old->ends_ms, 0);
     store(change, id, session);
-    sk_mqtt_put(change, SK_MQTT_NAME1(OWNED, session->life, id), (sk_slice){0}, 0);
-    sk_mqtt_tell(change,
-                 &(sk_mqtt_record){SK_MQTT_EVENT_CONNECTED, session->life, session->token, id, session->address});
+    sk_mqtt_put(change, SK_MQTT_NAME1(OWNED, session->attachment, id), (sk_slice){0}, 0);
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_CONNECTED, .attachment = session->attachment,
+                                           .token = session->token, .name = id, .bytes = session->address});
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         join_group(change, at.queue, session->number, id, at.options);
     if (!session->resumed) begin_progress(change, session);
@@ -355,11 +356,12 @@ static bool is_anothers(const sk_mqtt_session *old, const sk_mqtt_session *asked
 static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqtt_session *asked, sk_mqtt_loaded *old)
 {
     const sk_keyspace *keyspace = change->keyspace;
-    if (old->session.life) {
-        bool lives = sk_mqtt_get(keyspace, SK_MQTT_KEY1(LIFE, old->session.life), &(sk_value){0});
-        if (lives)
-            sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ASKED, step->first, 0, step->name, asked->address});
-        if (lives && !(step->second & SK_MQTT_CONNECT_FORCE)) return;
+    if (old->session.attachment) {
+        bool attached = sk_mqtt_get(keyspace, SK_MQTT_KEY1(ATTACHMENT, old->session.attachment), &(sk_value){0});
+        if (attached)
+            sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ASKED, .generation = step->generation,
+                                                   .name = step->name, .bytes = asked->address});
+        if (attached && !(step->flags & SK_MQTT_CONNECT_FORCE)) return;
         sk_mqtt_session_end(change, old, SK_MQTT_ENDING_UNHEARD);
         sk_mqtt_session_load(keyspace, step->name, old);
     }
@@ -367,21 +369,21 @@ static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqt
     if (old->session.will_ms && old->session.will_ms <= keyspace->clock_ms) publish_will(change, old);
     bool expired = old->session.ends_ms && old->session.ends_ms <= keyspace->clock_ms;
     if (old->session.number &&
-        (expired || (step->second & SK_MQTT_CONNECT_CLEAN) || is_anothers(&old->session, asked, step->second))) {
+        (expired || (step->flags & SK_MQTT_CONNECT_CLEAN) || is_anothers(&old->session, asked, step->flags))) {
         sk_mqtt_session_remove(change, old);
         old->session = (sk_mqtt_session){0};
     }
     install(change, step->name, asked, &old->session);
 }
 
-void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step)
+void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     sk_mqtt_session asked;
     if (!sk_mqtt_session_read(step->bytes, &asked) || !step->name.size) return;
-    asked.life = life;
+    asked.attachment = attachment;
     sk_mqtt_loaded old = {0};
     // Without a row there is nobody to displace.
-    if (!sk_mqtt_session_load(change->keyspace, step->name, &old) || old.session.generation == step->first)
+    if (!sk_mqtt_session_load(change->keyspace, step->name, &old) || old.session.generation == step->generation)
         take_over(change, step, &asked, &old);
     sk_buffer_deinit(&old.bytes);
 }

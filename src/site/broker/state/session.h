@@ -1,17 +1,18 @@
 // Sessions that have a row: stored ones, and clean ones with a will or a shared subscription.
 //
-//     none --CONNECT--> owned --END, a forced CONNECT, its life is expelled--> away --expiry, Clean Start--> none
+//     none --CONNECT--> owned --END, a forced CONNECT, its attachment is expelled--> away --expiry, Clean Start--> none
 //                         ^------------------------CONNECT----------------------'
 //
-// A CONNECT names the generation that its node has seen. If that is outdated it is void, so that an abandoned one cannot
-// displace its client's next connection. While the session has an owner it only asks that one to leave, unless it is
-// forced: the owner's node may hold progress, or a goodbye. The node repeats a void CONNECT while its client waits.
+// A CONNECT names the generation that its node has seen. If that is outdated it is void, so that an abandoned one
+// cannot displace its client's next connection. While the session has an owner it only asks that one to leave, unless
+// it is forced: the owner's node may hold progress or a DISCONNECT. The node repeats a void CONNECT while its client
+// waits.
 //
 // The step that ends a connection publishes its will or sets its delay. So a will comes once, and before the
 // successor's CONNACK.
 //
-// Whether a client may have the id of another's session, its node decides (site/broker/node/owner.h), for the generation that it
-// names.
+// Whether a client may have the id of another's session, its node decides (site/broker/node/owner.h), for the
+// generation that it names.
 #ifndef SK_SITE_BROKER_STATE_SESSION_H
 #define SK_SITE_BROKER_STATE_SESSION_H
 
@@ -26,12 +27,12 @@ typedef struct sk_mqtt_loaded {
 
 bool sk_mqtt_session_load(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_loaded *out); // reuses out->bytes
 
-void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step);
+void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step);
 // Makes a session that is away, from an id and an expiry. It has user 0, so it goes to whoever resumes it first.
 void sk_mqtt_session_add(sk_mqtt_change *change, sk_mqtt_loaded *loaded);
 
 enum sk_mqtt_ending {
-    SK_MQTT_ENDING_GOODBYE, // no will
+    SK_MQTT_ENDING_CLEAN, // no will
     SK_MQTT_ENDING_BROKEN,
     SK_MQTT_ENDING_UNHEARD, // not by its own node, so its last progress is missing
 };

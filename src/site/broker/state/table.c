@@ -116,7 +116,7 @@ sk_mqtt_totals sk_mqtt_totals_of(const sk_keyspace *keyspace)
     totals.sequence = sk_read_varint(&reader);
     totals.routes_version = sk_read_varint(&reader);
     totals.routes = sk_read_varint(&reader);
-    totals.greedy_routes = sk_read_varint(&reader);
+    totals.qos0_routes = sk_read_varint(&reader);
     totals.queued_bytes = sk_read_varint(&reader);
     totals.retained_bytes = sk_read_varint(&reader);
     totals.dropped = sk_read_varint(&reader);
@@ -169,7 +169,7 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
 {
     const sk_mqtt_totals *totals = &change->totals;
     const uint64_t numbers[] = {
-        totals->sequence,     totals->routes_version, totals->routes,       totals->greedy_routes,
+        totals->sequence,     totals->routes_version, totals->routes,       totals->qos0_routes,
         totals->queued_bytes, totals->retained_bytes, totals->dropped,      (uint64_t)totals->wall_offset_ms,
         totals->unread,       totals->level,          totals->waiting_bytes};
     size_t count = totals->level ? sizeof numbers / sizeof *numbers : LEVEL_3_TOTALS;

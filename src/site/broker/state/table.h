@@ -12,12 +12,13 @@
 //   revoke.h    what a change of the users does here
 //   apply.h     an entry's steps, and what falls due
 //
-// One counter, the *sequence*, numbers messages, sessions, generations, queues and lives. A *life* is one attachment of
-// a node. A message is stored once and is listed in one *queue* for each distinct filter that wants it, however many
-// sessions *hold* that queue. Each session also has a queue of its own, for its share of shared subscriptions.
+// One counter, the *sequence*, numbers messages, sessions, generations, queues and attachments. An *attachment* is the
+// time for which a node serves MQTT without a gap. A message is stored once and is listed in one *queue* for each
+// distinct filter that wants it, however many sessions *hold* that queue. Each session also has a queue of its own, for
+// its share of shared subscriptions.
 //
 // Invariants (sk_mqtt_check): a message is listed as often as its references say, and at least once; the totals are the
-// sums of the rows; a session has an OWNED row exactly while it has a life.
+// sums of the rows; a session has an OWNED row exactly while it has an attachment.
 #ifndef SK_SITE_BROKER_STATE_TABLE_H
 #define SK_SITE_BROKER_STATE_TABLE_H
 
@@ -29,9 +30,9 @@
 enum sk_mqtt_row {
     //                                 key                  number                bytes
     SK_MQTT_ROW_TOTALS = 'C',       //                                            sk_mqtt_totals
-    SK_MQTT_ROW_LIFE = 'N',         // life                 its last entry        node, boot
+    SK_MQTT_ROW_ATTACHMENT = 'N',   // attachment           its last entry        node, boot
     SK_MQTT_ROW_SESSION = 'S',      // id                                         sk_mqtt_session
-    SK_MQTT_ROW_OWNED = 'O',        // life, id
+    SK_MQTT_ROW_OWNED = 'O',        // attachment, id
     SK_MQTT_ROW_PROGRESS = 'P',     // session              floor                 sk_mqtt_progress
     SK_MQTT_ROW_UNRELEASED = 'U',   // session, packet id   the message's hash    the generation; both from level 4 on
     SK_MQTT_ROW_SUBSCRIPTION = 'B', // session, filter      queue, or 0           options
@@ -55,7 +56,7 @@ enum sk_mqtt_row {
 
 // What is done when its time has come. The name is a client's id, or else a number.
 enum sk_mqtt_task {
-    SK_MQTT_TASK_LIFE,
+    SK_MQTT_TASK_DETACHED,
     SK_MQTT_TASK_DEAL,
     SK_MQTT_TASK_TRIM,
     SK_MQTT_TASK_WILL,
@@ -70,7 +71,7 @@ typedef struct sk_mqtt_totals {
     uint64_t sequence;
     uint64_t routes_version; // rises when a route is added
     uint64_t routes;
-    uint64_t greedy_routes; // those that want QoS 0 too: groups and links
+    uint64_t qos0_routes; // those that want QoS 0 too: groups and links
     uint64_t queued_bytes, retained_bytes;
     uint64_t dropped;       // from queues, for want of room, and below level 4 by links
     uint64_t unread;        // messages that gave a link to series no sample

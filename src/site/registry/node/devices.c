@@ -19,15 +19,15 @@
 static sk_devices *attached(void *owner)
 {
     sk_devices *devices = owner;
-    sk_presence_follow_life(devices);
-    return devices->life ? devices : NULL;
+    sk_presence_follow_attachment(devices);
+    return devices->attachment ? devices : NULL;
 }
 
 // It may be that of a device which has been added through another node a moment ago.
 static bool is_unknown(const sk_devices *devices, const sk_client *client, sk_slice name, enum sk_device_field login)
 {
     sk_device device;
-    return devices->broker->life && sk_device_is_word(name) && sk_admission_knows(client, name) &&
+    return devices->broker->attachment && sk_device_is_word(name) && sk_admission_knows(client, name) &&
            !sk_user_by_name(&devices->broker->access->users->table, name) &&
            !(sk_device_last_known(devices, name, &device) && device.fields[login].size);
 }
@@ -100,7 +100,7 @@ static bool wants(void *owner, const sk_mqtt_message *message)
     const sk_broker *broker = devices->broker;
     if ((message->topic.data[0] != '$' && !adopts(devices)) || !sk_devices_want(broker->keyspace, message->topic))
         return false;
-    sk_presence_follow_life(devices);
+    sk_presence_follow_attachment(devices);
     uint64_t *last = &devices->under_way[sk_hash64(0, message->topic.data, message->topic.size) % SK_DEVICES_UNDER_WAY];
     if (changes_nothing(broker->keyspace, message)) return *last > broker->log.completed;
     *last = broker->log.last + !sk_mqtt_lane_open(&broker->log);
@@ -135,7 +135,7 @@ void sk_devices_deinit(sk_devices *devices)
 
 void sk_devices_turn(sk_devices *devices)
 {
-    sk_presence_follow_life(devices);
+    sk_presence_follow_attachment(devices);
     sk_kept_logins_turn(devices);
     sk_presence_turn(devices);
 }

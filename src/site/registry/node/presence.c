@@ -16,7 +16,7 @@ typedef struct note {
     sk_ns left;      // its connection here has ended, and that is not logged yet
     sk_ns heard;     // of a sleeper
     sk_ns listening; // since it has known it to be asleep
-    uint64_t goodbye;
+    uint64_t clean_disconnect;
     uint64_t seen_ms;
 } note;
 
@@ -57,14 +57,14 @@ static void look_soon(sk_devices *devices, sk_slice id, note *kept)
     keep(devices, id, kept, 1);
 }
 
-void sk_presence_follow_life(sk_devices *devices)
+void sk_presence_follow_attachment(sk_devices *devices)
 {
-    if (devices->life == devices->broker->life) return;
-    devices->life = devices->broker->life;
+    if (devices->attachment == devices->broker->attachment) return;
+    devices->attachment = devices->broker->attachment;
     sk_tree_drop(&devices->notes);
     sk_tree_drop(&devices->due);
     sk_buffer_deinit(&devices->cursor);
-    devices->scanning = devices->life && sk_devices_exist(devices);
+    devices->scanning = devices->attachment && sk_devices_exist(devices);
     memset(devices->under_way, 0, sizeof devices->under_way);
 }
 
@@ -80,8 +80,7 @@ void sk_presence_heard(sk_devices *devices, sk_slice id, bool here)
     kept.heard = broker->env->now;
     kept.seen_ms = sk_broker_now_ms(broker);
     keep(devices, id, &kept, here ? 1 : kept.due);
-    if (here && broker->peer_count)
-        sk_mqtt_direct_add(broker, &(sk_mqtt_record){.kind = SK_MQTT_DIRECT_HEARD, .name = id});
+    if (here && broker->peer_count) sk_mqtt_direct_add(broker, &(sk_mqtt_record){SK_MQTT_DIRECT_HEARD, .name = id});
 }
 
 void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected)
@@ -89,10 +88,10 @@ void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *conne
     sk_broker *broker = devices->broker;
     if (!sk_device_get(broker->keyspace, connection->id, &(sk_device){0})) return;
     // A keep-alive that runs out is no sign of life.
-    if (connected || connection->goodbye) sk_presence_heard(devices, connection->id, true);
+    if (connected || connection->clean_disconnect) sk_presence_heard(devices, connection->id, true);
     note kept = note_of(devices, connection->id);
     kept.left = connected ? 0 : broker->env->now;
-    kept.goodbye = connection->goodbye;
+    kept.clean_disconnect = connection->clean_disconnect;
     look_soon(devices, connection->id, &kept);
 }
 
@@ -108,14 +107,14 @@ void sk_presence_changed(sk_devices *devices, sk_slice id)
 static void log_notice(sk_devices *devices, sk_slice id, enum sk_device_notice notice)
 {
     devices->notices++;
-    sk_mqtt_log_add(devices->broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_PRESENCE, .first = notice, .name = id});
+    sk_mqtt_log_add(devices->broker, &(sk_mqtt_record){SK_MQTT_STEP_PRESENCE, .notice = notice, .name = id});
 }
 
 static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)
 {
     sk_ns now = devices->broker->env->now, awake = sk_earlier(every, awake_max);
     const sk_mqtt_connection *connection = sk_mqtt_find(devices->broker, id);
-    bool here = presence.life == devices->life;
+    bool here = presence.attachment == devices->attachment;
     if (connection && connection->phase == SK_MQTT_OPEN) {
         if (!here && every && connection->client->active < connection->since + awake) return now + awake;
         if (!here) log_notice(devices, id, SK_DEVICE_CONNECTED);
@@ -124,8 +123,8 @@ static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence pr
     if (kept->left && now < kept->left + grace && (here || !every)) return kept->left + grace;
     if (here && connection) return now + grace; // it is on its way in
     // Its CONNECTED may still be under way.
-    bool under_way = kept->left && !every && !presence.life;
-    if (here || under_way) log_notice(devices, id, kept->goodbye ? SK_DEVICE_LEFT : SK_DEVICE_BROKEN);
+    bool under_way = kept->left && !every && !presence.attachment;
+    if (here || under_way) log_notice(devices, id, kept->clean_disconnect ? SK_DEVICE_LEFT : SK_DEVICE_BROKEN);
     kept->left = 0;
     return SK_NEVER;
 }
@@ -133,7 +132,8 @@ static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence pr
 static bool is_oldest(const sk_devices *devices)
 {
     sk_mqtt_scan first;
-    return sk_mqtt_first(&first, devices->broker->keyspace, SK_MQTT_KEY(LIFE), 0) && first.number == devices->life;
+    return sk_mqtt_first(&first, devices->broker->keyspace, SK_MQTT_KEY(ATTACHMENT), 0) &&
+           first.number == devices->attachment;
 }
 
 static sk_ns look_at_sleeper(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)
@@ -157,7 +157,7 @@ static void look(sk_devices *devices, sk_slice id)
     sk_ns every = (sk_ns)sk_device_every_s(&device) * SK_S, due = SK_NEVER;
     if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept);
     bool lately = kept.heard && devices->broker->env->now < kept.heard + 2 * every;
-    if (lately && !told && !presence.life && presence.state != SK_PRESENCE_SLEEPING)
+    if (lately && !told && !presence.attachment && presence.state != SK_PRESENCE_SLEEPING)
         log_notice(devices, id, SK_DEVICE_HEARD);
     if (every) due = sk_earlier(due, look_at_sleeper(devices, id, presence, every, &kept));
     else kept.heard = 0;
@@ -197,8 +197,8 @@ sk_ns sk_presence_deadline(const sk_devices *devices)
     const sk_broker *broker = devices->broker;
     sk_slice key;
     sk_value first;
-    if (devices->life != broker->life) return 0;
-    if (!devices->life || sk_mqtt_lane_is_full(broker, &broker->log)) return SK_NEVER;
+    if (devices->attachment != broker->attachment) return 0;
+    if (!devices->attachment || sk_mqtt_lane_is_full(broker, &broker->log)) return SK_NEVER;
     if (devices->scanning) return 0;
     return sk_tree_at(&devices->due, 0, &key, &first) ? first.meta : SK_NEVER;
 }

@@ -1,18 +1,19 @@
-// Only changes of presence are logged. A node compares what it knows with the replicated presence whenever either changes,
-// and logs a notice where they differ (site/registry/state/apply.h). So a notice that is void or overtaken is made good.
+// Only changes of presence are logged. A node compares what it knows with the replicated presence whenever either
+// changes, and logs a notice where they differ (site/registry/state/apply.h). So a notice that is void or overtaken is
+// made good.
 //
-//     a connection opens                      online, at this node's life
-//     it ends, and none follows for 3 s       offline after a goodbye, else lost
+//     a connection opens                      online, at this node's attachment
+//     it ends, and none follows for 3 s       offline after a clean disconnect, else lost
 //
 // A device with EVERY *sleeps* between short connections. Those are signs of life, which go to the other nodes on the
-// direct lane and are never logged. The oldest attached node logs that it is lost after 2.5 periods without one, counted
-// from when that node began to listen. A node that has had one within 2 periods objects.
+// direct lane and are never logged. The oldest attached node logs that it is lost after 2.5 periods without one,
+// counted from when that node began to listen. A node that has had one within 2 periods objects.
 #ifndef SK_SITE_REGISTRY_NODE_PRESENCE_H
 #define SK_SITE_REGISTRY_NODE_PRESENCE_H
 
 #include "site/registry/node/state.h"
 
-void sk_presence_follow_life(sk_devices *devices); // forgets all if the broker's life is another
+void sk_presence_follow_attachment(sk_devices *devices); // forgets all if the broker's attachment is another
 void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected);
 void sk_presence_heard(sk_devices *devices, sk_slice id, bool here);
 void sk_presence_changed(sk_devices *devices, sk_slice id); // in the replicated state

@@ -23,12 +23,12 @@ typedef struct sk_kept_logins {
 typedef struct sk_devices {
     sk_broker *broker;
     sk_kept_logins kept;
-    uint64_t life; // of the broker, to which all below belongs
+    uint64_t attachment; // of the broker, to which all below belongs
 
     sk_tree_garbage garbage;
     sk_tree notes;    // id -> what presence.c remembers; in `meta` the space's clock at its last sign of life
     sk_tree due;      // time, id: when to look at it again
-    bool scanning;    // for devices that were asleep when this life began,
+    bool scanning;    // for devices that were asleep when this attachment began,
     sk_buffer cursor; // behind this id
 
     uint64_t under_way[SK_DEVICES_UNDER_WAY]; // by a topic's hash: the last entry with a message for the registry

@@ -6,7 +6,7 @@
 
 enum { ABSENCE_COST = 16 }; // it decides outcomes
 
-static void notice(sk_mqtt_change *change, uint64_t life, sk_slice id, uint64_t what)
+static void notice(sk_mqtt_change *change, uint64_t attachment, sk_slice id, uint64_t what)
 {
     sk_device device;
     if (!sk_device_get(change->keyspace, id, &device)) return;
@@ -15,10 +15,10 @@ static void notice(sk_mqtt_change *change, uint64_t life, sk_slice id, uint64_t 
     enum sk_presence_state away = sleeps                   ? SK_PRESENCE_SLEEPING
                                   : what == SK_DEVICE_LEFT ? SK_PRESENCE_OFFLINE
                                                            : SK_PRESENCE_LOST;
-    if (what == SK_DEVICE_CONNECTED && !told) sk_presence_set(change, id, SK_PRESENCE_ONLINE, life);
-    else if ((what == SK_DEVICE_LEFT || what == SK_DEVICE_BROKEN) && presence.life == life)
+    if (what == SK_DEVICE_CONNECTED && !told) sk_presence_set(change, id, SK_PRESENCE_ONLINE, attachment);
+    else if ((what == SK_DEVICE_LEFT || what == SK_DEVICE_BROKEN) && presence.attachment == attachment)
         sk_presence_set(change, id, away, 0);
-    else if (what == SK_DEVICE_HEARD && sleeps && !told && !presence.life)
+    else if (what == SK_DEVICE_HEARD && sleeps && !told && !presence.attachment)
         sk_presence_set(change, id, SK_PRESENCE_SLEEPING, 0);
     else if (what == SK_DEVICE_OVERDUE && sleeps && presence.state == SK_PRESENCE_SLEEPING)
         sk_presence_set(change, id, SK_PRESENCE_LOST, 0);
@@ -44,10 +44,10 @@ static void enrol(sk_mqtt_change *change, sk_slice id, sk_slice hashes)
     sk_device_draft_deinit(&draft);
 }
 
-void sk_devices_take_step(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step)
+void sk_devices_take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     if (step->kind == SK_MQTT_STEP_ENROL) enrol(change, step->name, step->bytes);
-    else notice(change, life, step->name, step->first);
+    else notice(change, attachment, step->name, step->notice);
 }
 
 static void take_message(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher)
@@ -74,23 +74,24 @@ void sk_devices_take_messages(sk_mqtt_change *change)
     sk_buffer_deinit(&messages);
 }
 
-void sk_devices_plan_absence(sk_mqtt_change *change, uint64_t life)
+void sk_devices_plan_absence(sk_mqtt_change *change, uint64_t attachment)
 {
     char digits[SK_DEVICE_DIGITS];
-    sk_slice name = sk_device_digits(digits, life);
+    sk_slice name = sk_device_digits(digits, attachment);
     if (sk_device_row_count(change->keyspace, SK_DEVICE_GROUP(CONNECTED, name)))
         sk_mqtt_plan(change, SK_MQTT_TASK_ABSENCE, name, 0, change->keyspace->clock_ms + SK_PRESENCE_GRACE_MS);
 }
 
-bool sk_devices_mark_absent(sk_mqtt_change *change, sk_slice life, int64_t *budget)
+bool sk_devices_mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t *budget)
 {
     sk_buffer kept = {0};
-    for (sk_slice id; *budget > 0 && sk_device_row_from(change->keyspace, SK_DEVICE_GROUP(CONNECTED, life), &id, NULL);
+    for (sk_slice id;
+         *budget > 0 && sk_device_row_from(change->keyspace, SK_DEVICE_GROUP(CONNECTED, attachment), &id, NULL);
          *budget -= ABSENCE_COST) {
         sk_buffer_clear(&kept);
         sk_buffer_append_slice(&kept, id);
         id = sk_buffer_slice(&kept);
-        notice(change, sk_presence_of(change->keyspace, id).life, id, SK_DEVICE_BROKEN);
+        notice(change, sk_presence_of(change->keyspace, id).attachment, id, SK_DEVICE_BROKEN);
     }
     sk_buffer_deinit(&kept);
     return *budget > 0;

@@ -4,11 +4,11 @@
 
 #include "site/registry/state/store.h"
 
-// What a node has noticed about a device, in SK_MQTT_STEP_PRESENCE. A step is void if the presence is no longer what the
-// notice is about. The numbers are stored.
+// What a node has noticed about a device, in SK_MQTT_STEP_PRESENCE. A step is void if the presence is no longer what
+// the notice is about. The numbers are stored.
 enum sk_device_notice {
     SK_DEVICE_CONNECTED = 1,
-    SK_DEVICE_LEFT = 2,    // with a goodbye, from this node
+    SK_DEVICE_LEFT = 2,    // with a clean disconnect, from this node
     SK_DEVICE_BROKEN = 3,  // without
     SK_DEVICE_HEARD = 4,   // one that sleeps
     SK_DEVICE_OVERDUE = 5, // likewise
@@ -16,10 +16,10 @@ enum sk_device_notice {
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret
 
-void sk_devices_take_step(sk_mqtt_change *change, uint64_t life, const sk_mqtt_record *step);
+void sk_devices_take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step);
 void sk_devices_take_messages(sk_mqtt_change *change); // those in change->for_devices
-// A life has ended. Its devices have a while to turn up elsewhere; then the task runs. False: it is unfinished.
-void sk_devices_plan_absence(sk_mqtt_change *change, uint64_t life);
-bool sk_devices_mark_absent(sk_mqtt_change *change, sk_slice life, int64_t *budget);
+// An attachment has ended. Its devices have a while to turn up elsewhere; then the task runs. False: it is unfinished.
+void sk_devices_plan_absence(sk_mqtt_change *change, uint64_t attachment);
+bool sk_devices_mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t *budget);
 
 #endif

@@ -75,32 +75,33 @@ void sk_device_publish(sk_mqtt_change *change, sk_slice id, const char *leaf, sk
 
 static void tell_nodes(sk_mqtt_change *change, sk_slice id)
 {
-    sk_mqtt_tell(change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_DEVICE, .name = id});
+    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_DEVICE, .name = id});
 }
 
 static void visit_presence(const listing *in, sk_presence presence)
 {
     char digits[SK_DEVICE_DIGITS];
     in->visit(in->context, SK_DEVICE_IN(INDEX, sk_presence_term(presence.state), in->id), 0);
-    if (presence.life)
-        in->visit(in->context, SK_DEVICE_IN(CONNECTED, sk_device_digits(digits, presence.life), in->id), 0);
+    if (presence.attachment)
+        in->visit(in->context, SK_DEVICE_IN(CONNECTED, sk_device_digits(digits, presence.attachment), in->id), 0);
 }
 
 static void put_presence(sk_mqtt_change *change, sk_slice id, sk_presence presence)
 {
     uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
     if (!presence.since_ms) presence.since_ms = change->keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms;
-    uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), presence.since_ms), presence.life);
+    uint8_t *end =
+        sk_put_varint(sk_put_varint(sk_put_varint(bytes, presence.state), presence.since_ms), presence.attachment);
     sk_device_row_put(change->keyspace, SK_DEVICE_KEY(PRESENCE, id), sk_slice_make(bytes, (size_t)(end - bytes)), 0);
     visit_presence(&(listing){put_row, change->keyspace, id}, presence);
 }
 
-void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t life)
+void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t attachment)
 {
     sk_presence old = sk_presence_of(change->keyspace, id);
-    if (old.state == state && old.life == life) return;
+    if (old.state == state && old.attachment == attachment) return;
     visit_presence(&(listing){remove_row, change->keyspace, id}, old);
-    put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, life});
+    put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment});
     if (old.state != state) sk_device_publish(change, id, "presence", sk_slice_text(sk_presence_name(state)), true);
     tell_nodes(change, id);
 }

@@ -12,7 +12,7 @@ bool sk_devices_are_full(const sk_keyspace *keyspace);
 void sk_device_save(sk_mqtt_change *change, sk_slice id, const sk_device_draft *draft); // adds or replaces it
 bool sk_device_remove(sk_mqtt_change *change, sk_slice id);                             // false: there is none
 void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic);
-void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t life);
+void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t attachment);
 // To $skein/device/ID/LEAF, at QoS 1.
 void sk_device_publish(sk_mqtt_change *change, sk_slice id, const char *leaf, sk_slice payload, bool retain);
 

@@ -127,7 +127,7 @@ sk_presence sk_presence_of(const sk_keyspace *keyspace, sk_slice id)
     sk_reader reader = sk_reader_make(row.bytes);
     sk_presence presence = {.state = (enum sk_presence_state)(sk_read_varint(&reader) % SK_PRESENCE_STATES)};
     presence.since_ms = sk_read_varint(&reader);
-    presence.life = sk_read_varint(&reader);
+    presence.attachment = sk_read_varint(&reader);
     return presence;
 }
 

@@ -1,5 +1,5 @@
-// The device registry's replicated state: rows in one table of the default space, beside the broker's (mqtt/table.h). It
-// changes within the broker's changes, so a change and the messages that tell of it are one entry.
+// The device registry's replicated state: rows in one table of the default space, beside the broker's (mqtt/table.h).
+// It changes within the broker's changes, so a change and the messages that tell of it are one entry.
 //
 //   record.h        a device's description and login, and the options that set them
 //   table.h         the rows, and which topics concern them
@@ -10,8 +10,8 @@
 //   adopt.h         making devices of those
 //   apply.h         what the broker's entries do here
 //
-// Invariants (sk_devices_check): the index lists exactly the terms of each device, its presence among them; a device has
-// a CONNECTED row exactly while its presence names a life.
+// Invariants (sk_devices_check): the index lists exactly the terms of each device, its presence among them; a device
+// has a CONNECTED row exactly while its presence names an attachment.
 #ifndef SK_SITE_REGISTRY_STATE_TABLE_H
 #define SK_SITE_REGISTRY_STATE_TABLE_H
 
@@ -28,7 +28,7 @@ enum sk_device_row {
     SK_DEVICE_ROW_REPORTED = 'R',     //            id        version           likewise
     SK_DEVICE_ROW_INDEX = 'I',        // term       id
     SK_DEVICE_ROW_LOCATED = 'G',      // geohash    id        geohash
-    SK_DEVICE_ROW_CONNECTED = 'O',    // life       id
+    SK_DEVICE_ROW_CONNECTED = 'O',    // attachment id
     SK_DEVICE_ROW_INVITATION = 'K',   //            SHA-256   its end           varint: how many more; sk_device
     SK_DEVICE_ROW_ADOPTION = 'A',     //            prefix    sk_convention     where the walk over retained topics is
     SK_DEVICE_ROW_ANNOUNCER = 'E',    //            topic                       id
@@ -91,8 +91,8 @@ enum sk_presence_state {
 
 typedef struct sk_presence {
     enum sk_presence_state state;
-    uint64_t since_ms; // wall time
-    uint64_t life;     // of the node to which it is connected, or 0
+    uint64_t since_ms;   // wall time
+    uint64_t attachment; // of the node to which it is connected, or 0
 } sk_presence;
 
 enum { SK_PRESENCE_GRACE_MS = 3000 }; // to come back after a connection has ended

@@ -12,7 +12,7 @@ enum { BUDGET = 1000 };
 static const sk_ns look_again = 5 * SK_MS;
 
 typedef struct series_search {
-    sk_errand errand; // first
+    sk_subrequest subrequest; // first
     sk_series_answer_rights rights;
     sk_spaces *spaces;
     const sk_command *command;
@@ -37,7 +37,7 @@ static sk_space *next_space(const series_search *self, uint32_t after)
 {
     for (size_t i = SK_SPACE_DEFAULT; i < self->spaces->count; i++) {
         sk_space *space = self->spaces->list[i];
-        if (space->id > after && covers(self->errand.wait.client, space)) return space;
+        if (space->id > after && covers(self->subrequest.wait.client, space)) return space;
     }
     return NULL;
 }
@@ -45,7 +45,7 @@ static sk_space *next_space(const series_search *self, uint32_t after)
 static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
 {
     const series_search *self = SK_CONTAINER(rights, series_search, rights);
-    const sk_client *client = self->errand.wait.client;
+    const sk_client *client = self->subrequest.wait.client;
     sk_key_scope scope = sk_users_scope(client->all->users, self->held[store]);
     return sk_acl_allows_found(sk_client_user(client), &scope, self->command, key);
 }
@@ -54,13 +54,13 @@ static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_sli
 
 static void begin_space(series_search *self, sk_space *space)
 {
-    const sk_client *client = self->errand.wait.client;
+    const sk_client *client = self->subrequest.wait.client;
     enum sk_reads_mode mode = client->read_mode == SK_READS_DEFAULT ? space->read_mode : client->read_mode;
     self->id = space->id;
     self->needs = mode == SK_READS_SESSION ? sk_pending_session_needs(&sk_engine_of(space)->pending) : 0;
     self->since = UINT64_MAX;
     if (mode == SK_READS_LINEARIZABLE && !space->protocol->refuses.linearizable_reads)
-        sk_errand_catch_up(&self->errand, space);
+        sk_subrequest_catch_up(&self->subrequest, space);
 }
 
 // A transaction across spaces may have been acknowledged while its part here is only prepared.
@@ -80,7 +80,7 @@ static bool is_ready(series_search *self, const sk_space *space)
 // False: a space cannot be read now, and the error has been replied.
 static bool hold_spaces(series_search *self, sk_reply *reply)
 {
-    sk_client *client = self->errand.wait.client;
+    sk_client *client = self->subrequest.wait.client;
     for (const sk_space *space = next_space(self, 0); space; space = next_space(self, space->id)) {
         sk_command_context context;
         sk_series_store store;
@@ -101,12 +101,12 @@ static bool hold_spaces(series_search *self, sk_reply *reply)
 
 static enum sk_wait_result poll_spaces(series_search *self, sk_reply *reply)
 {
-    sk_wait *wait = &self->errand.wait;
+    sk_wait *wait = &self->subrequest.wait;
     sk_ns now = wait->client->env->now;
     for (;;) {
         sk_space *space = self->id ? sk_spaces_find(self->spaces, self->id) : NULL;
-        bool open = space && !space->closing, failed = !self->errand.asking && self->errand.future.reply.size;
-        bool waits = self->errand.asking || (open && !is_ready(self, space));
+        bool open = space && !space->closing, failed = !self->subrequest.asking && self->subrequest.future.reply.size;
+        bool waits = self->subrequest.asking || (open && !is_ready(self, space));
         if ((open && failed) || (waits && now >= self->give_up_at)) {
             sk_reply_errorf(reply,
                             "CLUSTERDOWN this node could not catch up with space '%s': try again, SELECT one space, or "
@@ -114,9 +114,9 @@ static enum sk_wait_result poll_spaces(series_search *self, sk_reply *reply)
                             space ? space->name : "");
             return SK_WAIT_DONE;
         }
-        wait->deadline = self->errand.asking ? self->give_up_at : now + look_again;
+        wait->deadline = self->subrequest.asking ? self->give_up_at : now + look_again;
         if (waits) return SK_WAIT_ON;
-        sk_buffer_clear(&self->errand.future.reply);
+        sk_buffer_clear(&self->subrequest.future.reply);
         if (!(space = next_space(self, self->id))) break;
         begin_space(self, space);
     }
@@ -130,7 +130,7 @@ static enum sk_wait_result poll_spaces(series_search *self, sk_reply *reply)
 
 static enum sk_wait_result poll_answer(series_search *self, sk_reply *reply)
 {
-    sk_client *client = self->errand.wait.client;
+    sk_client *client = self->subrequest.wait.client;
     uint64_t work = 0;
     bool finds = !self->found_all;
     if (finds) self->found_all = !sk_series_answer_step(self->answer, &self->rights, BUDGET, &work);
@@ -152,20 +152,20 @@ static enum sk_wait_result poll_answer(series_search *self, sk_reply *reply)
 static enum sk_wait_result poll(sk_wait *wait, sk_reply *reply, bool late)
 {
     (void)late;
-    series_search *self = SK_CONTAINER(wait, series_search, errand.wait);
+    series_search *self = SK_CONTAINER(wait, series_search, subrequest.wait);
     enum sk_wait_result result = wait->when == SK_WAIT_SLICES ? SK_WAIT_ON : poll_spaces(self, reply);
     return wait->when == SK_WAIT_SLICES ? poll_answer(self, reply) : result;
 }
 
 static void close_search(sk_wait *wait)
 {
-    series_search *self = SK_CONTAINER(wait, series_search, errand.wait);
+    series_search *self = SK_CONTAINER(wait, series_search, subrequest.wait);
     sk_series_answer_close(self->answer);
     for (size_t i = 0; i < self->held_count; i++) {
         sk_space *space = sk_spaces_find(self->spaces, self->held[i]);
         if (space) sk_space_touch(space); // it has memory to give back
     }
-    sk_errand_close(wait);
+    sk_subrequest_close(wait);
 }
 
 // True: the error has been replied, unless the request may go on as an ordinary read.
@@ -181,7 +181,8 @@ static bool cannot_search(const sk_spaces *spaces, sk_client *client, const sk_r
     return true;
 }
 
-bool sk_series_errand_start(sk_errands *errands, sk_spaces *spaces, sk_client *client, const sk_request *request)
+bool sk_series_search_start(sk_subrequests *subrequests, sk_spaces *spaces, sk_client *client,
+                            const sk_request *request)
 {
     static const sk_wait_ops ops = {.poll = poll, .close = close_search};
     sk_env *env = client->env;
@@ -198,6 +199,6 @@ bool sk_series_errand_start(sk_errands *errands, sk_spaces *spaces, sk_client *c
     self->command = client->last_command = request->command;
     self->answer = answer;
     self->give_up_at = env->now + env->config.request_timeout;
-    sk_errand_begin(errands, &self->errand, &ops, client, sk_client_open_slot(client, request->command));
+    sk_subrequest_begin(subrequests, &self->subrequest, &ops, client, sk_client_open_slot(client, request->command));
     return true;
 }

@@ -6,9 +6,10 @@
 #ifndef SK_SITE_SERIES_NODE_SEARCH_H
 #define SK_SITE_SERIES_NODE_SEARCH_H
 
-#include "node/router/errand.h"
+#include "node/router/subrequest.h"
 
 // The client must be idle. False: it is an ordinary read, of a selected space that this node has no copy of.
-bool sk_series_errand_start(sk_errands *errands, sk_spaces *spaces, sk_client *client, const sk_request *request);
+bool sk_series_search_start(sk_subrequests *subrequests, sk_spaces *spaces, sk_client *client,
+                            const sk_request *request);
 
 #endif

@@ -1,4 +1,4 @@
-#include "site/broker/node/post.h"
+#include "site/broker/node/outgoing.h"
 
 #include <stdlib.h>
 #include "base/alloc.h"
@@ -19,24 +19,24 @@ void sk_mqtt_copy_release(sk_mqtt_copy *copy)
     sk_free(copy);
 }
 
-sk_mqtt_copy *sk_mqtt_post_copy(sk_mqtt_post *post)
+sk_mqtt_copy *sk_mqtt_outgoing_copy(sk_mqtt_outgoing *outgoing)
 {
-    if (!post->copy) {
+    if (!outgoing->copy) {
         // The message is written behind the head, so that a large one is not in memory twice.
         sk_buffer bytes = {0};
         sk_buffer_append(&bytes, &(sk_mqtt_copy){.references = 1}, offsetof(sk_mqtt_copy, bytes));
-        sk_mqtt_message_write(&bytes, &post->message);
-        post->copy = sk_realloc(bytes.data, bytes.size);
-        post->copy->size = bytes.size - offsetof(sk_mqtt_copy, bytes);
+        sk_mqtt_message_write(&bytes, &outgoing->message);
+        outgoing->copy = sk_realloc(bytes.data, bytes.size);
+        outgoing->copy->size = bytes.size - offsetof(sk_mqtt_copy, bytes);
     }
-    post->copy->references++;
-    return post->copy;
+    outgoing->copy->references++;
+    return outgoing->copy;
 }
 
-void sk_mqtt_post_end(sk_mqtt_post *post)
+void sk_mqtt_outgoing_end(sk_mqtt_outgoing *outgoing)
 {
-    sk_mqtt_copy_release(post->copy);
-    post->copy = NULL;
+    sk_mqtt_copy_release(outgoing->copy);
+    outgoing->copy = NULL;
 }
 
 static int compare_options(const void *a, const void *b)

@@ -1,4 +1,4 @@
-#include "site/broker/node/lives.h"
+#include "site/broker/node/attachment.h"
 
 #include "node/members/level.h"
 #include "site/broker/node/connect.h"
@@ -28,7 +28,7 @@ static sk_ns expel_after(const sk_broker *broker)
     return 5 * patience(broker) / 2;
 }
 
-static sk_ns greeted_at(const sk_broker *broker)
+static sk_ns saves_due_at(const sk_broker *broker)
 {
     return broker->attached_at + broker->env->config.request_timeout / 2;
 }
@@ -63,16 +63,16 @@ static void drop_waiters(sk_mqtt_lane *lane)
     for (sk_mqtt_waiter waiter; sk_mqtt_lane_next(lane, &waiter);) sk_mqtt_connection_release(waiter.connection);
 }
 
-void sk_mqtt_give_up_life(sk_broker *broker, const char *why)
+void sk_mqtt_detach(sk_broker *broker, const char *why)
 {
-    if (broker->life && why) {
+    if (broker->attachment && why) {
         sk_log(broker->env->sink, SK_LOG_WARN, "msg=\"MQTT clients closed\" clients=%zu why=\"%s\"", broker->open_count,
                why);
-        broker->counts.lives_lost++;
+        broker->counts.detachments++;
         sk_mqtt_received_note_progress(broker);
     }
-    if (broker->life) broker->given_up = broker->life;
-    broker->life = broker->token = 0;
+    if (broker->attachment) broker->given_up = broker->attachment;
+    broker->attachment = broker->token = 0;
     sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false);
     sk_mqtt_reap(broker);
     drop_waiters(&broker->log);
@@ -86,41 +86,41 @@ void sk_mqtt_give_up_life(sk_broker *broker, const char *why)
 static void add_listed(sk_broker *broker, uint64_t from, uint64_t to)
 {
     sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(LIFE, from), 0);
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, from), 0);
          sk_mqtt_scan_next(&scan) && scan.number < to;)
         sk_mqtt_peer_add(broker, scan.number, (sk_node_id)sk_mqtt_value_number(&scan.value),
-                         scan.number > broker->life);
+                         scan.number > broker->attachment);
 }
 
-void sk_mqtt_on_attached(sk_broker *broker, uint64_t life, uint64_t token)
+void sk_mqtt_on_attached(sk_broker *broker, uint64_t attachment, uint64_t token)
 {
-    if (broker->life) {
-        add_listed(broker, life, life + 1);
+    if (broker->attachment) {
+        add_listed(broker, attachment, attachment + 1);
         sk_mqtt_overlay_save(broker, true);
     } else if (token && token == broker->token) {
-        broker->life = life;
+        broker->attachment = attachment;
         broker->given_up = 0;
         broker->attached_at = broker->led_at = broker->env->now;
         sk_mqtt_cut_off_end_all(broker);
-        add_listed(broker, 0, life);
+        add_listed(broker, 0, attachment);
         sk_mqtt_overlay_save(broker, false);
         sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"serving MQTT\" other_nodes=%zu", broker->peer_count);
     }
 }
 
-void sk_mqtt_on_expelled(sk_broker *broker, uint64_t life)
+void sk_mqtt_on_expelled(sk_broker *broker, uint64_t attachment)
 {
-    if (life == broker->life) sk_mqtt_give_up_life(broker, "the leader has not heard from this node");
-    if (life == broker->given_up) broker->given_up = 0;
-    sk_mqtt_peer_remove(broker, life);
-    if (broker->life) sk_mqtt_overlay_save(broker, false);
+    if (attachment == broker->attachment) sk_mqtt_detach(broker, "the leader has not heard from this node");
+    if (attachment == broker->given_up) broker->given_up = 0;
+    sk_mqtt_peer_remove(broker, attachment);
+    if (broker->attachment) sk_mqtt_overlay_save(broker, false);
 }
 
 bool sk_mqtt_is_ready(const sk_broker *broker)
 {
-    if (!broker->life || broker->leaving || !broker->access->users->known) return false;
-    for (size_t i = 0; broker->env->now < greeted_at(broker) && i < broker->peer_count; i++) {
-        if (!broker->peers[i].greeted && sk_peer_linked(broker->members, broker->peers[i].node)) return false;
+    if (!broker->attachment || broker->leaving || !broker->access->users->known) return false;
+    for (size_t i = 0; broker->env->now < saves_due_at(broker) && i < broker->peer_count; i++) {
+        if (!broker->peers[i].has_saved && sk_peer_linked(broker->members, broker->peers[i].node)) return false;
     }
     return true;
 }
@@ -142,11 +142,11 @@ static void leave(sk_broker *broker)
         sk_mqtt_close_all(broker, another_serves(broker) ? SK_MQTT_USE_ANOTHER_SERVER : SK_MQTT_SERVER_SHUTTING_DOWN,
                           true);
         sk_mqtt_reap(broker);
-        if (broker->life) sk_mqtt_overlay_save(broker, false);
+        if (broker->attachment) sk_mqtt_overlay_save(broker, false);
     }
     bool hopeless = broker->env->now >= broker->leave_by || !sk_members_reach_majority(broker->members);
     bool done = sk_list_empty(&broker->log.batches) && sk_list_empty(&broker->direct.batches);
-    if (broker->life && (done || hopeless)) sk_mqtt_give_up_life(broker, NULL);
+    if (broker->attachment && (done || hopeless)) sk_mqtt_detach(broker, NULL);
     if (hopeless) broker->given_up = 0;
 }
 
@@ -158,34 +158,35 @@ static void attach(sk_broker *broker)
     broker->token = sk_prng_next(&broker->env->prng) | 1;
     broker->keyspace->mqtt_events = &broker->events;
     broker->keyspace->mqtt_local = &broker->local;
-    control(broker, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, identity->node, broker->token, .bytes = {run, size}});
+    control(broker, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, .node = identity->node, .token = broker->token,
+                                      .bytes = {run, size}});
 }
 
-const char *sk_mqtt_life_turn(sk_broker *broker, char *why, size_t why_size)
+const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_size)
 {
     bool led = sk_mqtt_has_leader(broker);
     if (led) broker->led_at = broker->env->now;
-    if (broker->life && broker->env->now >= broker->led_at + cut_off_after(broker))
-        sk_mqtt_give_up_life(broker, "this node has no leader");
+    if (broker->attachment && broker->env->now >= broker->led_at + cut_off_after(broker))
+        sk_mqtt_detach(broker, "this node has no leader");
     bool was_stalled = broker->stall.stalled;
     sk_mqtt_stall_turn(broker, led);
-    if (!broker->life && broker->stall.stalled && !was_stalled)
+    if (!broker->attachment && broker->stall.stalled && !was_stalled)
         sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
-    if (broker->life && broker->stall.stalled) {
-        sk_mqtt_give_up_life(broker, "this node cannot apply the log");
+    if (broker->attachment && broker->stall.stalled) {
+        sk_mqtt_detach(broker, "this node cannot apply the log");
         // The leader still hears it, and would not publish its clients' wills.
         if (!broker->controlling)
-            control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = broker->given_up});
+            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->given_up});
     }
     if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
     else broker->leaving = false;
     if (broker->leaving) {
         if (broker->given_up && led && !broker->controlling)
-            control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = broker->given_up});
+            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->given_up});
         return "this node is stopping or leaving the cluster";
     }
     if (broker->stall.stalled) return "this node cannot apply the log";
-    if (broker->life || broker->controlling) return NULL;
+    if (broker->attachment || broker->controlling) return NULL;
     if (broker->home->status.remote) return "this node has no copy of the default space";
     // A port alone does not raise the level, so that the node can go back to its old program until a client comes.
     if (broker->env->level < SK_LEVEL_3) {
@@ -214,7 +215,7 @@ static bool is_over(sk_broker *broker, const sk_value *row)
 }
 
 // It needs no wake-up of its own: a leader with peers sends heartbeats.
-void sk_mqtt_watch_lives(sk_broker *broker)
+void sk_mqtt_expel_absent(sk_broker *broker)
 {
     sk_ns now = broker->env->now;
     // After a pause of this process, what the peers have sent meanwhile is still unread.
@@ -225,11 +226,11 @@ void sk_mqtt_watch_lives(sk_broker *broker)
         broker->env->level < SK_LEVEL_3)
         return;
     sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LIFE), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(ATTACHMENT), 0); sk_mqtt_scan_next(&scan);) {
         if (!is_over(broker, &scan.value)) continue;
         sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"ending the MQTT connections of a node that has gone\" node=%u",
                (unsigned)sk_mqtt_value_number(&scan.value));
-        control(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_EXPEL, .first = scan.number});
+        control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = scan.number});
         return;
     }
 }
@@ -237,15 +238,16 @@ void sk_mqtt_watch_lives(sk_broker *broker)
 static sk_ns own_deadline(const sk_broker *broker)
 {
     if (broker->stopping && !broker->leaving) return 0;
-    if (broker->leaving) return broker->life || broker->given_up ? broker->leave_by : SK_NEVER;
+    if (broker->leaving) return broker->attachment || broker->given_up ? broker->leave_by : SK_NEVER;
     if (broker->stall.stalled) return SK_NEVER;
-    if (!broker->life)
+    if (!broker->attachment)
         return broker->env->level >= SK_LEVEL_3 && !broker->controlling && sk_mqtt_has_leader(broker) ? 0 : SK_NEVER;
     if (!sk_mqtt_has_leader(broker)) return broker->led_at + cut_off_after(broker);
-    return !sk_list_empty(&broker->waiting) && broker->env->now < greeted_at(broker) ? greeted_at(broker) : SK_NEVER;
+    return !sk_list_empty(&broker->waiting) && broker->env->now < saves_due_at(broker) ? saves_due_at(broker)
+                                                                                       : SK_NEVER;
 }
 
-sk_ns sk_mqtt_life_deadline(const sk_broker *broker)
+sk_ns sk_mqtt_attachment_deadline(const sk_broker *broker)
 {
     return sk_earlier(own_deadline(broker), sk_mqtt_stall_deadline(broker));
 }

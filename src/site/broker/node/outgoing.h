@@ -1,6 +1,6 @@
 // A message on its way to this node's subscribers, and the copies that one connection gets of it.
-#ifndef SK_SITE_BROKER_NODE_POST_H
-#define SK_SITE_BROKER_NODE_POST_H
+#ifndef SK_SITE_BROKER_NODE_OUTGOING_H
+#define SK_SITE_BROKER_NODE_OUTGOING_H
 
 #include "site/broker/state/record.h"
 
@@ -19,17 +19,17 @@ static inline sk_slice sk_mqtt_copy_bytes(const sk_mqtt_copy *copy)
     return copy ? sk_slice_make(copy->bytes, copy->size) : (sk_slice){0};
 }
 
-typedef struct sk_mqtt_post {
+typedef struct sk_mqtt_outgoing {
     sk_mqtt_message message;
-    uint64_t sequence;  // under which it is queued for those that store it; 0: it is not
-    uint64_t number;    // orders it among this node's posts and subscriptions; 0: it is for a newcomer alone
-    bool shared;        // it is queued for its one receiver, whose session may be clean
-    bool retained;      // it is sent because of a SUBSCRIBE
-    sk_mqtt_copy *copy; // made for the first that must wait; see sk_mqtt_post_end
-} sk_mqtt_post;
+    uint64_t sequence; // under which it is queued for those that store it; 0: it is not
+    uint64_t number;   // orders it among this node's outgoing messages and subscriptions; 0: it is for a newcomer alone
+    bool shared;       // it is queued for its one receiver, whose session may be clean
+    bool retained;     // it is sent because of a SUBSCRIBE
+    sk_mqtt_copy *copy; // made for the first that must wait; see sk_mqtt_outgoing_end
+} sk_mqtt_outgoing;
 
-sk_mqtt_copy *sk_mqtt_post_copy(sk_mqtt_post *post); // a new reference to the encoded message
-void sk_mqtt_post_end(sk_mqtt_post *post);
+sk_mqtt_copy *sk_mqtt_outgoing_copy(sk_mqtt_outgoing *outgoing); // a new reference to the encoded message
+void sk_mqtt_outgoing_end(sk_mqtt_outgoing *outgoing);
 
 static inline size_t sk_mqtt_message_size(const sk_mqtt_message *message)
 {
