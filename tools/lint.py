@@ -1,9 +1,9 @@
-"""Runs clang-tidy on C, shellcheck on shell, flake8 on Python, and mypy on Python that is not a test.
+"""Runs clang-tidy on C, shellcheck on shell, flake8 on Python, mypy on Python that is not a test, and eslint on the dashboard.
 
     script/lint             every file that git does not ignore and test/lint/exempt does not list
     script/lint FILE...     these files, unless they are exempt
 
-.clang-tidy and .flake8 choose the checks. Who moves an exempt file changes its line in the list.
+.clang-tidy, .flake8 and .eslintrc.json choose the checks. Who moves an exempt file changes its line in the list.
 """
 import functools
 import os
@@ -15,6 +15,8 @@ from typing import Callable
 from tools.common import PYTHON, ROOT, in_parallel, read
 
 CLANG_TIDY = "clang-tidy-19"
+# Debian's eslint. A Node.js from elsewhere does not look for Debian's modules by itself.
+ESLINT = ("env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix")
 FIXTURES = "test/tidy/"  # wrong on purpose
 
 
@@ -36,6 +38,8 @@ def language(path: str) -> str:
     ending = os.path.splitext(path)[1]
     if ending in (".c", ".h"):
         return "c"
+    if ending == ".js" and path.startswith("src/"):
+        return "javascript"
     with open(path, "rb") as file:
         first = file.readline(100)
     if ending == ".py" or re.match(rb"#!.*\bpython3", first):
@@ -82,7 +86,8 @@ def main() -> int:
         listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], text=True)
         paths = [path for path in listed.split("\0") if os.path.isfile(path) and not path.startswith(FIXTURES)]
     exempt = set(read("test/lint/exempt").splitlines())
-    c, shell, python = ([path for path in paths if path not in exempt and language(path) == name] for name in ("c", "shell", "python"))
+    c, shell, python, javascript = ([path for path in paths if path not in exempt and language(path) == name]
+                                    for name in ("c", "shell", "python", "javascript"))
     typed = [path for path in python if not path.startswith("test/")]
 
     jobs: list[Callable[[], str]] = []
@@ -92,10 +97,13 @@ def main() -> int:
         jobs.append(functools.partial(complaints, PYTHON, "-m", "flake8", "--jobs=1", *python))
     if shell:
         jobs.append(functools.partial(complaints, "shellcheck", "--format=gcc", *shell))
+    if javascript:
+        jobs.append(functools.partial(complaints, *ESLINT, *javascript))
     flags = compiler_flags() if c else []
     jobs += [functools.partial(lint_c, path, flags, exempt) for path in c]
     found = "".join(in_parallel(lambda job: job(), jobs, len(os.sched_getaffinity(0))))
-    print(f"{found}lint: {len(c)} C, {len(shell)} shell and {len(python)} Python files: {'FAILED' if found else 'clean'}")
+    counts = f"{len(c)} C, {len(shell)} shell, {len(python)} Python and {len(javascript)} JavaScript files"
+    print(f"{found}lint: {counts}: {'FAILED' if found else 'clean'}")
     return 1 if found else 0
 
 

@@ -13,6 +13,8 @@ FILES = {
     "script/list": ("#!/bin/sh\nls $1\n", "SC2086", '#!/bin/sh\nls "$1"\n'),
     "test/unused.py": ("import os\n", "F401", "def tests_need_no(types):\n    return types\n"),
     "tools/typed.py": ('COUNT: int = "1"\n', "[assignment]", "COUNT: int = 1\n"),
+    "src/page.js": ("export const f = (x) => x?.y ?? z;\n", "no-undef", "export const f = (x) => x?.y ?? document;\n"),
+    "src/markup.js": ("document.body.innerHTML = location.hash;\n", "no-restricted-properties", "document.body.textContent = location.hash;\n"),
     "script/bare": ("#!/usr/bin/python3\ndef f(x):\n    return x\n", "[no-untyped-def]", "#!/usr/bin/python3\ndef f(x: int) -> int:\n    return x\n"),
 }
 
@@ -30,7 +32,7 @@ def main():
     assert "\nscript/lint\n" in (ROOT / ".ci/run").read_text()
     with tempfile.TemporaryDirectory(prefix="skein-test.") as folder:
         tree = Path(folder)
-        for path in "script/lint tools/lint.py tools/common.py test/lint/exempt .clang-tidy .flake8 .gitignore meson.build".split():
+        for path in "script/lint tools/lint.py tools/common.py test/lint/exempt .clang-tidy .flake8 .eslintrc.json .gitignore meson.build".split():
             (tree / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / path, tree / path)
         subprocess.run(["git", "init", "-q"], cwd=tree, check=True)
