@@ -114,7 +114,7 @@ static uint64_t time_alone(const sim_mqtt *mqtt, sk_node_id id)
 {
     const sim_computer *computer = &mqtt->world->computers[id];
     const sk_broker *broker = broker_of(mqtt, id);
-    if (!mqtt->merged || !broker || broker->attachment || broker->leaving || broker->stall.stalled ||
+    if (!mqtt->merged || !broker || broker->attachment.id || broker->attachment.leaving || broker->stall.stalled ||
         computer->stopping || computer->replaced || computer->damaged_boot || !sim_merging_is_seated(computer))
         return 0;
     return computer->boots << 32 | (broker->counts.detachments + broker->stall.stalls);
@@ -272,7 +272,7 @@ void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
 {
     device_view *own = &mqtt->subscribers[link->device];
     link->accepted = ++mqtt->now;
-    link->attachment = broker_of(mqtt, link->node)->attachment;
+    link->attachment = broker_of(mqtt, link->node)->attachment.id;
     if (link->left && (!link->will_delay_s || !link->stored)) will_is_due(mqtt, link);
     if (link->attachment) mqtt->knows[link->node] = link->opened;
     if (!link->left) own->link = link;
@@ -539,9 +539,9 @@ void sim_mqtt_turned(sim_mqtt *mqtt, const sim_computer *computer)
     if (broker->counts.logged && mqtt->world->swarm.mqtt.plain)
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " logs a message that nobody stores",
                        computer->id);
-    if (broker->attachment && !broker->events.size &&
-        broker->snapshots == sk_engine_of(broker->home)->snapshots_installed &&
-        !sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, broker->attachment), &(sk_value){0}))
+    if (broker->attachment.id && !broker->events.records.size &&
+        broker->events.snapshots == sk_engine_of(broker->home)->snapshots_installed &&
+        !sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, broker->attachment.id), &(sk_value){0}))
         sim_world_fail(mqtt->world, SIM_VERDICT_WRONG, "node %" PRIu32 " serves after its expulsion", computer->id);
     if (broker->counts.fell_back) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_FALLBACK);
     if (broker->counts.detachments) sim_world_reach(mqtt->world, SIM_SOMETIMES_MQTT_DETACHED);
@@ -627,7 +627,7 @@ bool sim_mqtt_is_settled(const sim_mqtt *mqtt, char *why, size_t size)
         snprintf(why, size, "node %" PRIu32 " still stores messages", id);
         if (sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(MESSAGE))) return false;
         snprintf(why, size, "node %" PRIu32 " keeps messages in its spool", id);
-        if (broker->merged.spool.count) return false;
+        if (broker->spool.messages.count) return false;
         for (enum sim_mqtt_topic topic = SIM_MQTT_TOPIC_RETAINED; topic <= SIM_MQTT_TOPIC_REMOVED; topic++) {
             int64_t number = retained_at(broker, topic, false);
             snprintf(why, size, "node %" PRIu32 " retains message %" PRId64 " for %s", id, number,

@@ -66,7 +66,8 @@ static site *open_site(uint64_t seed)
     }
     group_open(&s->g);
     for (sk_node_id id = 1; id <= NODES; id++)
-        GROUP_UNTIL(&s->g, node_of(s, id)->broker.peer_count == NODES - 1 && sk_mqtt_is_ready(&node_of(s, id)->broker));
+        GROUP_UNTIL(&s->g,
+                    node_of(s, id)->broker.peers.count == NODES - 1 && sk_mqtt_is_ready(&node_of(s, id)->broker));
     for (size_t i = 0; i < DEVICES; i++) snprintf(s->devices[i].id, sizeof s->devices[i].id, "device%zu", i);
     return s;
 }
@@ -206,7 +207,7 @@ static int compare_addresses(const void *a, const void *b)
 static size_t bytes_of_distinct_copies(const sk_broker *broker)
 {
     sk_buffer all = {0};
-    for (const sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
+    for (const sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
         const sk_ring *queue = &SK_CONTAINER(at, sk_mqtt_connection, link)->sender.queue;
         for (size_t i = 0; i < queue->count; i++) {
             const sk_mqtt_item *item = sk_mqtt_item_at(queue, i);
@@ -252,8 +253,8 @@ static void check_accounts(const sk_node *node, peaks *seen)
         assert_true(client->memory >= client->out.capacity);
         own += client->memory;
     }
-    assert_int_equal(node->clients.memory, own + bytes_of_distinct_copies(broker) + broker->trie_counted);
-    assert_true(broker->trie_counted >= broker->trie.memory);
+    assert_int_equal(node->clients.memory, own + bytes_of_distinct_copies(broker) + broker->subscriptions.counted);
+    assert_true(broker->subscriptions.counted >= broker->subscriptions.trie.memory);
     sk_mqtt_cost cost = {0};
     for (const sk_list *at = broker->log.batches.next; at != &broker->log.batches; at = at->next)
         sk_mqtt_cost_add(&cost, sk_mqtt_batch_of(at)->cost);
@@ -330,7 +331,7 @@ static bool holds_nothing(site *s)
 {
     for (sk_node_id id = 1; id <= NODES; id++) {
         const sk_broker *broker = &node_of(s, id)->broker;
-        if (node_of(s, id)->clients.memory || broker->deferred.bytes || broker->overlay_growth ||
+        if (node_of(s, id)->clients.memory || broker->deferred.bytes || broker->overlay.growth ||
             broker->log.cost.work || broker->local.overlay.count || broker->totals.queued_bytes ||
             broker->totals.routes)
             return false;

@@ -30,7 +30,7 @@ static void a_broker_without_clients_costs_nothing(void **state)
     group_prepare(&g, 3);
     for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].config.mqtt.on = true;
     group_open(&g);
-    GROUP_UNTIL(&g, g.nodes[2].w.node->broker.life && g.nodes[3].w.node->broker.life);
+    GROUP_UNTIL(&g, g.nodes[2].w.node->broker.attachment.id && g.nodes[3].w.node->broker.attachment.id);
     expect_frames(&g, 2, 1);
     group_close(&g);
 }

@@ -20,7 +20,7 @@ static void add_tables(const sk_keyspace *keyspace, sk_memory_use *use)
 static uint64_t in_transit(const sk_broker *broker)
 {
     return broker->local.overlay.bytes + broker->local.merged.bytes + broker->local.recent.bytes + broker->log.bytes +
-           broker->direct.bytes + broker->frame_bytes + broker->deferred.bytes + broker->write_bytes;
+           broker->direct.bytes + broker->peers.frame_bytes + broker->deferred.bytes + broker->writes.bytes;
 }
 
 sk_memory_use sk_memory_use_of(const sk_node *node)

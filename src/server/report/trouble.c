@@ -150,7 +150,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_log_unread: return node->env.sink->losing;
     case SK_TROUBLE_audit_failing: return node->env.config.audit && node->env.config.audit->failing;
     case SK_TROUBLE_space_full: return any_space(node, is_full);
-    case SK_TROUBLE_mqtt_dropping: return node->env.now < node->broker.dropping_until;
+    case SK_TROUBLE_mqtt_dropping: return node->env.now < node->broker.events.dropping_until;
     case SK_TROUBLE_link_failing: return sk_links_are_failing(node);
     case SK_TROUBLE_link_zoneless: return sk_links_lack_zone(node);
     case SK_TROUBLE_link_hidden: return sk_links_are_hidden(node);

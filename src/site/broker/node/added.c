@@ -16,11 +16,11 @@ static sk_slice key_of(sk_buffer *key, uint64_t session, sk_slice filter)
 void sk_mqtt_added_put(const sk_mqtt_spool_reader *reader, sk_slice filter, sk_mqtt_options options)
 {
     sk_broker *broker = reader->connection->broker;
-    if (broker->merged.added.bytes + filter.size > BYTES_MAX ||
+    if (broker->added.bytes + filter.size > BYTES_MAX ||
         sk_mqtt_get(broker->keyspace, SK_MQTT_NAME1(SUBSCRIPTION, reader->session, filter), &(sk_value){0}))
         return;
     sk_buffer key = {0};
-    sk_tree_put(&broker->merged.added, key_of(&key, reader->session, filter),
+    sk_tree_put(&broker->added, key_of(&key, reader->session, filter),
                 (sk_value){.bytes = sk_slice_make(&options, sizeof options), .meta = reader->generation});
     sk_buffer_deinit(&key);
 }
@@ -28,7 +28,7 @@ void sk_mqtt_added_put(const sk_mqtt_spool_reader *reader, sk_slice filter, sk_m
 void sk_mqtt_added_remove(const sk_mqtt_spool_reader *reader, sk_slice filter)
 {
     sk_buffer key = {0};
-    sk_tree_remove(&reader->connection->broker->merged.added, key_of(&key, reader->session, filter));
+    sk_tree_remove(&reader->connection->broker->added, key_of(&key, reader->session, filter));
     sk_buffer_deinit(&key);
 }
 
@@ -47,7 +47,7 @@ static void subscribe(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_o
 
 void sk_mqtt_added_resume(sk_mqtt_connection *connection, const sk_mqtt_session *session)
 {
-    sk_tree *added = &connection->broker->merged.added;
+    sk_tree *added = &connection->broker->added;
     if (!added->count) return;
     // What the client did elsewhere since then counts instead.
     uint64_t generation = connection->cut_off ? session->generation : connection->contended;

@@ -30,7 +30,7 @@ static sk_ns expel_after(const sk_broker *broker)
 
 static sk_ns saves_due_at(const sk_broker *broker)
 {
-    return broker->attached_at + broker->env->config.request_timeout / 2;
+    return broker->attachment.since + broker->env->config.request_timeout / 2;
 }
 
 // Names one start of one data directory.
@@ -52,8 +52,8 @@ static void control(sk_broker *broker, const sk_mqtt_record *step)
     sk_buffer entry = {0};
     sk_mqtt_entry_begin(&entry, 0, 0);
     sk_mqtt_record_write(&entry, step);
-    broker->controlling = true;
-    sk_engine_submit_future(sk_engine_of(broker->home), &broker->control, 2, sk_buffer_slice(&entry));
+    broker->attachment.controlling = true;
+    sk_engine_submit_future(sk_engine_of(broker->home), &broker->attachment.control, 2, sk_buffer_slice(&entry));
     sk_buffer_deinit(&entry);
 }
 
@@ -65,14 +65,14 @@ static void drop_waiters(sk_mqtt_lane *lane)
 
 void sk_mqtt_detach(sk_broker *broker, const char *why)
 {
-    if (broker->attachment && why) {
-        sk_log(broker->env->sink, SK_LOG_WARN, "msg=\"MQTT clients closed\" clients=%zu why=\"%s\"", broker->open_count,
-               why);
+    if (broker->attachment.id && why) {
+        sk_log(broker->env->sink, SK_LOG_WARN, "msg=\"MQTT clients closed\" clients=%zu why=\"%s\"",
+               broker->connections.open_count, why);
         broker->counts.detachments++;
         sk_mqtt_received_note_progress(broker);
     }
-    if (broker->attachment) broker->given_up = broker->attachment;
-    broker->attachment = broker->token = 0;
+    if (broker->attachment.id) broker->attachment.given_up = broker->attachment.id;
+    broker->attachment.id = broker->attachment.token = 0;
     sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false);
     sk_mqtt_reap(broker);
     drop_waiters(&broker->log);
@@ -80,7 +80,7 @@ void sk_mqtt_detach(sk_broker *broker, const char *why)
     sk_mqtt_lane_reset(broker, &broker->log);
     sk_mqtt_lane_reset(broker, &broker->direct);
     sk_mqtt_peers_forget(broker);
-    broker->save_at = SK_NEVER;
+    broker->overlay.save_at = SK_NEVER;
 }
 
 static void add_listed(sk_broker *broker, uint64_t from, uint64_t to)
@@ -89,46 +89,47 @@ static void add_listed(sk_broker *broker, uint64_t from, uint64_t to)
     for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, from), 0);
          sk_mqtt_scan_next(&scan) && scan.number < to;)
         sk_mqtt_peer_add(broker, scan.number, (sk_node_id)sk_mqtt_value_number(&scan.value),
-                         scan.number > broker->attachment);
+                         scan.number > broker->attachment.id);
 }
 
 void sk_mqtt_on_attached(sk_broker *broker, uint64_t attachment, uint64_t token)
 {
-    if (broker->attachment) {
+    if (broker->attachment.id) {
         add_listed(broker, attachment, attachment + 1);
         sk_mqtt_overlay_save(broker, true);
-    } else if (token && token == broker->token) {
-        broker->attachment = attachment;
-        broker->given_up = 0;
-        broker->attached_at = broker->led_at = broker->env->now;
+    } else if (token && token == broker->attachment.token) {
+        broker->attachment.id = attachment;
+        broker->attachment.given_up = 0;
+        broker->attachment.since = broker->attachment.led_at = broker->env->now;
         sk_mqtt_cut_off_end_all(broker);
         add_listed(broker, 0, attachment);
         sk_mqtt_overlay_save(broker, false);
-        sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"serving MQTT\" other_nodes=%zu", broker->peer_count);
+        sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"serving MQTT\" other_nodes=%zu", broker->peers.count);
     }
 }
 
 void sk_mqtt_on_expelled(sk_broker *broker, uint64_t attachment)
 {
-    if (attachment == broker->attachment) sk_mqtt_detach(broker, "the leader has not heard from this node");
-    if (attachment == broker->given_up) broker->given_up = 0;
+    if (attachment == broker->attachment.id) sk_mqtt_detach(broker, "the leader has not heard from this node");
+    if (attachment == broker->attachment.given_up) broker->attachment.given_up = 0;
     sk_mqtt_peer_remove(broker, attachment);
-    if (broker->attachment) sk_mqtt_overlay_save(broker, false);
+    if (broker->attachment.id) sk_mqtt_overlay_save(broker, false);
 }
 
 bool sk_mqtt_is_ready(const sk_broker *broker)
 {
-    if (!broker->attachment || broker->leaving || !broker->access->users->known) return false;
-    for (size_t i = 0; broker->env->now < saves_due_at(broker) && i < broker->peer_count; i++) {
-        if (!broker->peers[i].has_saved && sk_peer_linked(broker->members, broker->peers[i].node)) return false;
+    if (!broker->attachment.id || broker->attachment.leaving || !broker->access->users->known) return false;
+    for (size_t i = 0; broker->env->now < saves_due_at(broker) && i < broker->peers.count; i++) {
+        if (!broker->peers.list[i].has_saved && sk_peer_linked(broker->members, broker->peers.list[i].node))
+            return false;
     }
     return true;
 }
 
 static bool another_serves(const sk_broker *broker)
 {
-    for (size_t i = 0; i < broker->peer_count; i++) {
-        if (sk_peer_linked(broker->members, broker->peers[i].node)) return true;
+    for (size_t i = 0; i < broker->peers.count; i++) {
+        if (sk_peer_linked(broker->members, broker->peers.list[i].node)) return true;
     }
     return false;
 }
@@ -136,18 +137,18 @@ static bool another_serves(const sk_broker *broker)
 // The ends of its connections are logged first, with their progress.
 static void leave(sk_broker *broker)
 {
-    if (!broker->leaving) {
-        broker->leaving = true;
-        broker->leave_by = broker->env->now + broker->env->config.request_timeout / 2;
+    if (!broker->attachment.leaving) {
+        broker->attachment.leaving = true;
+        broker->attachment.leave_by = broker->env->now + broker->env->config.request_timeout / 2;
         sk_mqtt_close_all(broker, another_serves(broker) ? SK_MQTT_USE_ANOTHER_SERVER : SK_MQTT_SERVER_SHUTTING_DOWN,
                           true);
         sk_mqtt_reap(broker);
-        if (broker->attachment) sk_mqtt_overlay_save(broker, false);
+        if (broker->attachment.id) sk_mqtt_overlay_save(broker, false);
     }
-    bool hopeless = broker->env->now >= broker->leave_by || !sk_members_reach_majority(broker->members);
+    bool hopeless = broker->env->now >= broker->attachment.leave_by || !sk_members_reach_majority(broker->members);
     bool done = sk_list_empty(&broker->log.batches) && sk_list_empty(&broker->direct.batches);
-    if (broker->attachment && (done || hopeless)) sk_mqtt_detach(broker, NULL);
-    if (hopeless) broker->given_up = 0;
+    if (broker->attachment.id && (done || hopeless)) sk_mqtt_detach(broker, NULL);
+    if (hopeless) broker->attachment.given_up = 0;
 }
 
 static void attach(sk_broker *broker)
@@ -155,48 +156,48 @@ static void attach(sk_broker *broker)
     const sk_identity *identity = &broker->env->identity;
     uint8_t run[SK_VARINT_SIZE_MAX];
     size_t size = (size_t)(sk_put_varint(run, run_of(identity->mark, identity->boot)) - run);
-    broker->token = sk_prng_next(&broker->env->prng) | 1;
-    broker->keyspace->mqtt_events = &broker->events;
+    broker->attachment.token = sk_prng_next(&broker->env->prng) | 1;
+    broker->keyspace->mqtt_events = &broker->events.records;
     broker->keyspace->mqtt_local = &broker->local;
-    control(broker, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, .node = identity->node, .token = broker->token,
+    control(broker, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, .node = identity->node, .token = broker->attachment.token,
                                       .bytes = {run, size}});
 }
 
 const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_size)
 {
     bool led = sk_mqtt_has_leader(broker);
-    if (led) broker->led_at = broker->env->now;
-    if (broker->attachment && broker->env->now >= broker->led_at + cut_off_after(broker))
+    if (led) broker->attachment.led_at = broker->env->now;
+    if (broker->attachment.id && broker->env->now >= broker->attachment.led_at + cut_off_after(broker))
         sk_mqtt_detach(broker, "this node has no leader");
     bool was_stalled = broker->stall.stalled;
     sk_mqtt_stall_turn(broker, led);
-    if (!broker->attachment && broker->stall.stalled && !was_stalled)
+    if (!broker->attachment.id && broker->stall.stalled && !was_stalled)
         sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
-    if (broker->attachment && broker->stall.stalled) {
+    if (broker->attachment.id && broker->stall.stalled) {
         sk_mqtt_detach(broker, "this node cannot apply the log");
         // The leader still hears it, and would not publish its clients' wills.
-        if (!broker->controlling)
-            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->given_up});
+        if (!broker->attachment.controlling)
+            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->attachment.given_up});
     }
     if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
-    else broker->leaving = false;
-    if (broker->leaving) {
-        if (broker->given_up && led && !broker->controlling)
-            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->given_up});
+    else broker->attachment.leaving = false;
+    if (broker->attachment.leaving) {
+        if (broker->attachment.given_up && led && !broker->attachment.controlling)
+            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->attachment.given_up});
         return "this node is stopping or leaving the cluster";
     }
     if (broker->stall.stalled) return "this node cannot apply the log";
-    if (broker->attachment || broker->controlling) return NULL;
+    if (broker->attachment.id || broker->attachment.controlling) return NULL;
     if (broker->home->status.remote) return "this node has no copy of the default space";
     // A port alone does not raise the level, so that the node can go back to its old program until a client comes.
     if (broker->env->level < SK_LEVEL_3) {
-        if (sk_list_empty(&broker->waiting)) broker->level_wanted = false;
+        if (sk_list_empty(&broker->connections.waiting)) broker->level_wanted = false;
         if (!broker->level_wanted) return NULL;
         enum sk_level_answer answer = sk_level_need(broker->members, SK_LEVEL_3, why, why_size);
         if (answer != SK_LEVEL_REACHED) return answer == SK_LEVEL_REFUSED ? why : NULL;
     }
     if (led) attach(broker);
-    else if (broker->env->now >= broker->led_at + cut_off_after(broker)) return "this node has no leader";
+    else if (broker->env->now >= broker->attachment.led_at + cut_off_after(broker)) return "this node has no leader";
     return NULL;
 }
 
@@ -209,9 +210,9 @@ static bool is_over(sk_broker *broker, const sk_value *row)
     if (node == identity->node) return run != run_of(identity->mark, identity->boot);
     const sk_peer *peer = sk_members_peer(broker->members, node);
     if (!peer) return true;
-    bool heard = peer->heard_at > broker->leading_since;
+    bool heard = peer->heard_at > broker->attachment.leading_since;
     if (heard && run != run_of(peer->mark, peer->boot)) return true;
-    return broker->env->now >= (heard ? peer->heard_at : broker->leading_since) + expel_after(broker);
+    return broker->env->now >= (heard ? peer->heard_at : broker->attachment.leading_since) + expel_after(broker);
 }
 
 // It needs no wake-up of its own: a leader with peers sends heartbeats.
@@ -219,9 +220,10 @@ void sk_mqtt_expel_absent(sk_broker *broker)
 {
     sk_ns now = broker->env->now;
     // After a pause of this process, what the peers have sent meanwhile is still unread.
-    if (!sk_space_leads(broker->home) || now >= broker->watch_at + expel_after(broker) / 2) broker->leading_since = now;
-    if (now < broker->watch_at || broker->controlling) return;
-    broker->watch_at = now + broker->env->config.request_timeout / 8;
+    if (!sk_space_leads(broker->home) || now >= broker->attachment.watch_at + expel_after(broker) / 2)
+        broker->attachment.leading_since = now;
+    if (now < broker->attachment.watch_at || broker->attachment.controlling) return;
+    broker->attachment.watch_at = now + broker->env->config.request_timeout / 8;
     if (!sk_space_leads(broker->home) || !sk_mqtt_has_leader(broker) || broker->env->stopping ||
         broker->env->level < SK_LEVEL_3)
         return;
@@ -237,14 +239,18 @@ void sk_mqtt_expel_absent(sk_broker *broker)
 
 static sk_ns own_deadline(const sk_broker *broker)
 {
-    if (broker->stopping && !broker->leaving) return 0;
-    if (broker->leaving) return broker->attachment || broker->given_up ? broker->leave_by : SK_NEVER;
+    if (broker->stopping && !broker->attachment.leaving) return 0;
+    if (broker->attachment.leaving)
+        return broker->attachment.id || broker->attachment.given_up ? broker->attachment.leave_by : SK_NEVER;
     if (broker->stall.stalled) return SK_NEVER;
-    if (!broker->attachment)
-        return broker->env->level >= SK_LEVEL_3 && !broker->controlling && sk_mqtt_has_leader(broker) ? 0 : SK_NEVER;
-    if (!sk_mqtt_has_leader(broker)) return broker->led_at + cut_off_after(broker);
-    return !sk_list_empty(&broker->waiting) && broker->env->now < saves_due_at(broker) ? saves_due_at(broker)
-                                                                                       : SK_NEVER;
+    if (!broker->attachment.id)
+        return broker->env->level >= SK_LEVEL_3 && !broker->attachment.controlling && sk_mqtt_has_leader(broker)
+                   ? 0
+                   : SK_NEVER;
+    if (!sk_mqtt_has_leader(broker)) return broker->attachment.led_at + cut_off_after(broker);
+    return !sk_list_empty(&broker->connections.waiting) && broker->env->now < saves_due_at(broker)
+               ? saves_due_at(broker)
+               : SK_NEVER;
 }
 
 sk_ns sk_mqtt_attachment_deadline(const sk_broker *broker)

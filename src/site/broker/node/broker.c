@@ -1,5 +1,6 @@
 #include "site/broker/node/broker.h"
 
+#include "base/alloc.h"
 #include "node/members/level.h"
 #include "site/broker/node/attachment.h"
 #include "site/broker/node/connect.h"
@@ -7,6 +8,7 @@
 #include "site/broker/node/cut_off.h"
 #include "site/broker/node/deliver.h"
 #include "site/broker/node/lanes.h"
+#include "site/broker/node/link_queue.h"
 #include "site/broker/node/link_reports.h"
 #include "site/broker/node/links.h"
 #include "site/broker/node/merged.h"
@@ -24,6 +26,17 @@ enum { SCRATCH_KEPT = 64 * 1024, GARBAGE_A_TURN = 1024 };
 
 static const sk_ns eager_time = 10 * SK_S, dropping_shown = 600 * SK_S;
 
+// NULL behind the last.
+static sk_tree *tree_at(sk_broker *broker, size_t index)
+{
+    sk_tree *trees[] = {
+        &broker->local.recent,   &broker->local.ids,          &broker->local.overlay,     &broker->local.merged,
+        &broker->spool.messages, &broker->spool.reused,       &broker->spool.passed,      &broker->pace.floors,
+        &broker->restate.told,   &broker->restate.mismatches, &broker->received.sessions, &broker->received.messages,
+        &broker->added};
+    return index < sizeof trees / sizeof *trees ? trees[index] : NULL;
+}
+
 void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, sk_subscribers *channels)
 {
     sk_env *env = engines->env;
@@ -34,31 +47,27 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
                           .access = access,
                           .channels = channels,
                           .on = env->config.mqtt.on,
-                          .led_at = env->now,
-                          .control.resolved = &broker->resolved,
-                          .sweep_at = SK_NEVER,
-                          .save_at = SK_NEVER,
-                          .status_at = SK_NEVER,
-                          .waiting_at = SK_NEVER,
-                          .recent_until = SK_NEVER,
+                          .attachment = {.led_at = env->now, .control.resolved = &broker->resolved},
                           .local = {.watch = sk_mqtt_recent_watch,
                                     .broker = broker,
                                     .reply_client = sk_mqtt_reply_connection,
                                     .dropped = sk_mqtt_dropped_for}};
-    sk_list *lists[] = {&broker->resolved,    &broker->orphans,    &broker->frames,
-                        &broker->connections, &broker->waiting,    &broker->closed,
-                        &broker->sending,     &broker->progressed, &broker->urgent};
+    broker->connections.sweep_at = broker->connections.waiting_at = broker->overlay.save_at = SK_NEVER;
+    broker->status.due_at = broker->recent.until = broker->links.resume_at = broker->waiting.look_at = SK_NEVER;
+    sk_mqtt_link_queues *queues = &broker->link_queues;
+    sk_mqtt_connections *connections = &broker->connections;
+    sk_list *lists[] = {&connections->all,          &connections->waiting,       &connections->closed,
+                        &broker->progress.unlogged, &broker->progress.urgent,    &broker->sending,
+                        &queues->targets,           &queues->answered,           &queues->single_answered,
+                        &broker->waiting.awaited,   &broker->waiting.forwarders, &broker->waiting.sent,
+                        &broker->writes.resolved,   &broker->writes.all,         &broker->links.pauses,
+                        &broker->peers.frames,      &broker->resolved,           &broker->orphans,
+                        &broker->replaying};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) sk_list_init(lists[i]);
-    sk_list_init(&broker->writes);
-    sk_list_init(&broker->written);
-    sk_mqtt_merged_init(broker);
-    sk_mqtt_links_init(broker);
     sk_mqtt_lane_init(&broker->log);
     sk_mqtt_lane_init(&broker->direct);
-    sk_tree_init(&broker->local.recent, &broker->garbage);
-    sk_tree_init(&broker->local.ids, &broker->garbage);
-    sk_tree_init(&broker->local.overlay, &broker->garbage);
-    sk_mqtt_trie_init(&broker->trie,
+    for (size_t i = 0; tree_at(broker, i); i++) sk_tree_init(tree_at(broker, i), &broker->garbage);
+    sk_mqtt_trie_init(&broker->subscriptions.trie,
                       (sk_hash_key){sk_hash_mix(env->config.seed, 'm'), sk_hash_mix(env->config.seed, 'q')});
 }
 
@@ -72,11 +81,13 @@ void sk_broker_start(sk_broker *broker)
 
 static void shrink_scratch(sk_broker *broker, size_t kept)
 {
-    sk_buffer *buffers[] = {&broker->events,  &broker->encoded, &broker->properties, &broker->routes, &broker->key,
-                            &broker->matched, &broker->matches, &broker->targets,    &broker->options};
+    sk_buffer *buffers[] = {&broker->events.records, &broker->encoded, &broker->properties,
+                            &broker->routes,         &broker->key,     &broker->matched,
+                            &broker->matches,        &broker->targets, &broker->options};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) {
         if (!kept) sk_buffer_deinit(buffers[i]);
-        else if (buffers[i]->capacity > kept && buffers[i] != &broker->events) sk_buffer_reset(buffers[i], kept);
+        else if (buffers[i]->capacity > kept && buffers[i] != &broker->events.records)
+            sk_buffer_reset(buffers[i], kept);
     }
 }
 
@@ -90,25 +101,33 @@ static void take_writes(sk_broker *broker)
 
 void sk_broker_deinit(sk_broker *broker)
 {
-    sk_mqtt_merged_deinit(broker); // first, so that no will is written any more
+    sk_buffer_deinit(&broker->merged.spaces); // first, so that no will is written any more
     sk_mqtt_detach(broker, NULL);
     sk_mqtt_writes_abandon(broker);
     take_writes(broker);
-    sk_mqtt_links_deinit(broker);
+    sk_mqtt_link_queues_deinit(broker);
+    sk_mqtt_waiting_deinit(broker);
+    sk_free(broker->links.paces);
     while (!sk_list_empty(&broker->orphans)) sk_mqtt_batch_free(sk_mqtt_batch_of(broker->orphans.next));
     if (broker->keyspace) broker->keyspace->mqtt_events = NULL;
     sk_mqtt_deferred_deinit(broker);
-    sk_mqtt_trie_deinit(&broker->trie, NULL, NULL);
-    sk_tree_drop(&broker->local.recent);
-    sk_tree_drop(&broker->local.ids);
-    sk_tree_drop(&broker->local.overlay);
+    sk_mqtt_trie_deinit(&broker->subscriptions.trie, NULL, NULL);
+    for (size_t i = 0; tree_at(broker, i); i++) sk_tree_drop(tree_at(broker, i));
     sk_tree_garbage_deinit(&broker->garbage);
-    sk_buffer_deinit(&broker->control.reply);
-    sk_buffer_deinit(&broker->stall.read.reply);
-    sk_buffer_deinit(&broker->last_routes.topic);
-    sk_buffer_deinit(&broker->last_routes.found);
+    sk_buffer *buffers[] = {&broker->attachment.control.reply,
+                            &broker->stall.read.reply,
+                            &broker->last_routes.topic,
+                            &broker->last_routes.found,
+                            &broker->link_reports.list,
+                            &broker->command,
+                            &broker->links.needs,
+                            &broker->spool.moving,
+                            &broker->spool.free_keys,
+                            &broker->pace.next,
+                            &broker->unrouted.held,
+                            &broker->unrouted.read.reply};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
     shrink_scratch(broker, 0);
-    sk_buffer_deinit(&broker->link_reports);
 }
 
 void sk_broker_stop(sk_broker *broker)
@@ -118,7 +137,8 @@ void sk_broker_stop(sk_broker *broker)
 
 bool sk_broker_is_idle(const sk_broker *broker)
 {
-    return !broker->attachment && !broker->given_up && !broker->open_count && sk_list_empty(&broker->writes);
+    return !broker->attachment.id && !broker->attachment.given_up && !broker->connections.open_count &&
+           sk_list_empty(&broker->writes.all);
 }
 
 // ---- Events ----
@@ -134,7 +154,7 @@ static void on_message(sk_broker *broker, const sk_mqtt_record *event)
     if (message.retain) sk_mqtt_overlay_logged(broker, (sk_mqtt_stamp){event->sequence, 0}, message.topic);
     unsigned receivers = event->receivers ? SK_MQTT_TO_STORING : SK_MQTT_TO_ALL;
     if (event->receivers == SK_MQTT_RESTATED) receivers |= SK_MQTT_AS_IF_STORED;
-    if (broker->attachment) sk_mqtt_deliver(broker, &message, event->sequence, receivers);
+    if (broker->attachment.id) sk_mqtt_deliver(broker, &message, event->sequence, receivers);
 }
 
 static void on_session(sk_broker *broker, const sk_mqtt_record *event)
@@ -142,13 +162,13 @@ static void on_session(sk_broker *broker, const sk_mqtt_record *event)
     sk_mqtt_connection *ours = sk_mqtt_find(broker, event->name);
     broker->used = true;
     if (ours && event->kind == SK_MQTT_EVENT_CONNECTED)
-        ours->won |= event->attachment == broker->attachment && event->token == ours->token;
+        ours->won |= event->attachment == broker->attachment.id && event->token == ours->token;
     if (!ours || ours->phase != SK_MQTT_OPEN) return;
     bool named = ours->generation == event->generation;
     sk_mqtt_session by;
     switch (event->kind) {
     case SK_MQTT_EVENT_CONNECTED:
-        if (ours->generation || (event->attachment == broker->attachment && event->token == ours->token)) break;
+        if (ours->generation || (event->attachment == broker->attachment.id && event->token == ours->token)) break;
         sk_mqtt_session_get(broker->keyspace, event->name, &by);
         if (sk_mqtt_gives_way(ours, &by)) sk_mqtt_displace(ours, event->bytes);
         break;
@@ -194,24 +214,25 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
 static void take_events(sk_broker *broker)
 {
     uint64_t snapshots = sk_engine_of(broker->home)->snapshots_installed;
-    if (broker->snapshots != snapshots) sk_mqtt_detach(broker, "this node was so far behind that it got a snapshot");
-    broker->snapshots = snapshots;
-    if (broker->events.size) {
-        sk_reader reader = sk_reader_make(sk_buffer_slice(&broker->events));
+    if (broker->events.snapshots != snapshots)
+        sk_mqtt_detach(broker, "this node was so far behind that it got a snapshot");
+    broker->events.snapshots = snapshots;
+    if (broker->events.records.size) {
+        sk_reader reader = sk_reader_make(sk_buffer_slice(&broker->events.records));
         for (sk_mqtt_record event; sk_mqtt_record_next(&reader, &event);) on_event(broker, &event);
-        sk_buffer_reset(&broker->events, (size_t)8 * SCRATCH_KEPT);
+        sk_buffer_reset(&broker->events.records, (size_t)8 * SCRATCH_KEPT);
     }
     uint64_t content = broker->keyspace->metadata.content[SK_TABLE_MQTT];
-    if (content == broker->content) return;
-    broker->content = content;
+    if (content == broker->events.content) return;
+    broker->events.content = content;
     sk_buffer_clear(&broker->last_routes.topic);
     broker->changed = true;
     uint64_t dropped = broker->totals.dropped;
     broker->totals = sk_mqtt_totals_of(broker->keyspace);
-    if (broker->attachment && broker->totals.dropped > dropped)
-        broker->dropping_until = broker->env->now + dropping_shown;
-    broker->links = broker->totals.qos0_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
-    broker->engines->spaces->overheard = broker->links;
+    if (broker->attachment.id && broker->totals.dropped > dropped)
+        broker->events.dropping_until = broker->env->now + dropping_shown;
+    broker->link_count = broker->totals.qos0_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
+    broker->engines->spaces->overheard = broker->link_count;
 }
 
 // ---- What has been completed ----
@@ -222,8 +243,8 @@ static void take_futures(sk_broker *broker)
         sk_future *future = SK_CONTAINER(broker->resolved.next, sk_future, link);
         sk_list_remove(&future->link);
         broker->changed = true;
-        if (future == &broker->control) {
-            broker->controlling = false;
+        if (future == &broker->attachment.control) {
+            broker->attachment.controlling = false;
             continue;
         }
         sk_mqtt_batch *batch = SK_CONTAINER(future, sk_mqtt_batch, future);
@@ -272,11 +293,12 @@ static void complete_entries(sk_broker *broker)
 // Nothing is under way for a client of this node or of another, as on a node that has only the port.
 static bool is_at_rest(const sk_broker *broker)
 {
-    for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].confirm_due || broker->peers[i].blocked) return false;
+    for (size_t i = 0; i < broker->peers.count; i++) {
+        if (broker->peers.list[i].confirm_due || broker->peers.list[i].blocked) return false;
     }
-    return sk_list_empty(&broker->connections) && sk_list_empty(&broker->resolved) && sk_list_empty(&broker->written) &&
-           sk_list_empty(&broker->frames) && sk_list_empty(&broker->log.batches) && !broker->log.waiters.count &&
+    return sk_list_empty(&broker->connections.all) && sk_list_empty(&broker->resolved) &&
+           sk_list_empty(&broker->writes.resolved) && sk_list_empty(&broker->peers.frames) &&
+           sk_list_empty(&broker->log.batches) && !broker->log.waiters.count &&
            sk_list_empty(&broker->direct.batches) && !broker->direct.waiters.count;
 }
 
@@ -326,15 +348,15 @@ void sk_broker_turn(sk_broker *broker)
     sk_mqtt_link_reports_turn(broker);
     sk_mqtt_senders_turn(broker);
     sk_mqtt_progress_turn(broker);
-    if (now >= broker->save_at) sk_mqtt_overlay_save(broker, false);
+    if (now >= broker->overlay.save_at) sk_mqtt_overlay_save(broker, false);
     sk_mqtt_peers_send(broker);
     sk_mqtt_links_turn(broker);
     // Without a leader an entry would time out, and cost this attachment.
     if (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
     sk_mqtt_expel_absent(broker);
     // Batches of other nodes wait here until this one has heard as much of the log as they have.
-    broker->used |= !sk_list_empty(&broker->connections);
-    if (broker->attachment && broker->used) broker->engines->eager_until = now + eager_time;
+    broker->used |= !sk_list_empty(&broker->connections.all);
+    if (broker->attachment.id && broker->used) broker->engines->eager_until = now + eager_time;
 }
 
 void sk_broker_end_turn(sk_broker *broker)
@@ -352,18 +374,19 @@ void sk_broker_end_turn(sk_broker *broker)
 sk_ns sk_broker_deadline(const sk_broker *broker)
 {
     if (!broker->on) return broker->home ? sk_mqtt_waiting_deadline(broker) : SK_NEVER;
-    sk_ns at = sk_earlier(broker->sweep_at, broker->waiting_at);
-    if (!sk_list_empty(&broker->closed)) return 0;
+    sk_ns at = sk_earlier(broker->connections.sweep_at, broker->connections.waiting_at);
+    if (!sk_list_empty(&broker->connections.closed)) return 0;
     if (!broker->home) return at;
-    if (broker->events.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->urgent)) return 0;
-    if (!sk_list_empty(&broker->written) || broker->deferred.messages.count) return 0;
-    at = sk_earlier(at, sk_earlier(sk_mqtt_merged_deadline(broker), broker->recent_until));
-    if (broker->changed && (!sk_list_empty(&broker->waiting) || broker->leaving)) return 0;
+    if (broker->events.records.size || !sk_list_empty(&broker->resolved) || !sk_list_empty(&broker->progress.urgent))
+        return 0;
+    if (!sk_list_empty(&broker->writes.resolved) || broker->deferred.messages.count) return 0;
+    at = sk_earlier(at, sk_earlier(sk_mqtt_merged_deadline(broker), broker->recent.until));
+    if (broker->changed && (!sk_list_empty(&broker->connections.waiting) || broker->attachment.leaving)) return 0;
     if (sk_mqtt_senders_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
     at = sk_earlier(at, sk_earlier(sk_mqtt_links_deadline(broker), sk_mqtt_link_reports_deadline(broker)));
-    if (!sk_list_empty(&broker->progressed)) at = sk_earlier(at, broker->progress_at);
-    if (broker->status_filters && broker->status_at == SK_NEVER) return 0;
-    at = sk_earlier(at, sk_earlier(broker->save_at, broker->status_at));
+    if (!sk_list_empty(&broker->progress.unlogged)) at = sk_earlier(at, broker->progress.due_at);
+    if (broker->subscriptions.status_filters && broker->status.due_at == SK_NEVER) return 0;
+    at = sk_earlier(at, sk_earlier(broker->overlay.save_at, broker->status.due_at));
     return sk_earlier(at, sk_earlier(sk_mqtt_peers_deadline(broker), sk_mqtt_attachment_deadline(broker)));
 }
 

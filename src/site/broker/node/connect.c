@@ -31,8 +31,8 @@ sk_mqtt_connection *sk_mqtt_connection_open(sk_broker *broker, sk_client *client
     sk_list_init(&connection->waiting);
     sk_list_init(&connection->sending);
     sk_list_init(&connection->progress);
-    sk_list_push_back(&broker->connections, &connection->link);
-    broker->sweep_at = sk_earlier(broker->sweep_at, broker->env->now + SK_MQTT_IDLE_AFTER);
+    sk_list_push_back(&broker->connections.all, &connection->link);
+    sk_mqtt_sweep_by(broker, broker->env->now + SK_MQTT_IDLE_AFTER);
     return connection;
 }
 
@@ -51,7 +51,7 @@ static void wait_as(sk_mqtt_connection *connection, enum sk_mqtt_phase phase)
     connection->since = connection->broker->env->now;
     sk_list_remove(&connection->waiting);
     if (phase == SK_MQTT_ADMITTING || phase == SK_MQTT_CONTENDING)
-        sk_list_push_back(&connection->broker->waiting, &connection->waiting);
+        sk_list_push_back(&connection->broker->connections.waiting, &connection->waiting);
 }
 
 // ---- Takeovers ----
@@ -71,7 +71,7 @@ static bool awaits_input(sk_broker *broker, const sk_mqtt_connection *earlier, s
     sk_ns now = broker->env->now;
     if (!earlier || earlier->phase != SK_MQTT_OPEN || now >= until) return false;
     if (!earlier->client->stalled && (!earlier->resumed_at || now >= earlier->resumed_at + reading_time)) return false;
-    broker->waiting_at = sk_earlier(broker->waiting_at, now + reading_time / 2);
+    broker->connections.waiting_at = sk_earlier(broker->connections.waiting_at, now + reading_time / 2);
     return true;
 }
 
@@ -87,7 +87,7 @@ void sk_mqtt_on_asked(sk_mqtt_connection *connection, sk_slice by_address)
     if (connection->yield_by) return;
     sk_mqtt_note_takeover(connection, by_address);
     connection->yield_by = broker->env->now + takeover_patience(broker);
-    sk_list_push_back(&broker->waiting, &connection->waiting);
+    sk_list_push_back(&broker->connections.waiting, &connection->waiting);
     yield(connection);
 }
 
@@ -161,8 +161,9 @@ static void accept_connection(sk_mqtt_connection *connection, bool resumed)
     sk_client_touch(connection->client);
     wait_as(connection, SK_MQTT_OPEN);
     connection->client->active = broker->env->now;
-    broker->sweep_at = sk_earlier(broker->sweep_at, broker->env->now + SK_S);
-    if (++broker->open_count > broker->counts.open_most) broker->counts.open_most = broker->open_count;
+    sk_mqtt_sweep_by(broker, broker->env->now + SK_S);
+    if (++broker->connections.open_count > broker->counts.open_most)
+        broker->counts.open_most = broker->connections.open_count;
     broker->counts.connections++;
     sk_mqtt_request_end(connection);
     if (broker->hooks.presence && !connection->cut_off) broker->hooks.presence(broker->hooks.owner, connection, true);
@@ -204,10 +205,11 @@ static void log_connect(sk_mqtt_connection *connection, uint64_t generation, boo
 // Whether the owner's node could hear that it should leave.
 static bool owner_listens(const sk_broker *broker, uint64_t attachment)
 {
-    for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].attachment == attachment) return sk_peer_linked(broker->members, broker->peers[i].node);
+    for (size_t i = 0; i < broker->peers.count; i++) {
+        if (broker->peers.list[i].attachment == attachment)
+            return sk_peer_linked(broker->members, broker->peers.list[i].node);
     }
-    return attachment == broker->attachment;
+    return attachment == broker->attachment.id;
 }
 
 // An owner on this node has been closed already, and its end is on the way.
@@ -217,7 +219,7 @@ static void ask_for_session(sk_mqtt_connection *connection)
     sk_mqtt_session session;
     sk_mqtt_session_get(broker->keyspace, connection->id, &session);
     bool listens = session.attachment && owner_listens(broker, session.attachment);
-    if (listens && (session.attachment == broker->attachment || session.generation == connection->contended)) {
+    if (listens && (session.attachment == broker->attachment.id || session.generation == connection->contended)) {
         connection->contended = session.generation;
         wait_as(connection, SK_MQTT_CONTENDING);
     } else {
@@ -231,12 +233,12 @@ static void contend(sk_mqtt_connection *connection)
     sk_mqtt_session session;
     sk_mqtt_session_get(broker->keyspace, connection->id, &session);
     // This node's own end waits for the connection's last messages, and is sure to come.
-    sk_ns force_at = session.attachment == broker->attachment
+    sk_ns force_at = session.attachment == broker->attachment.id
                          ? connection->since + broker->env->config.request_timeout
                          : connection->since + broker->env->config.request_timeout / 8;
     if (!session.attachment || session.generation != connection->contended) ask_for_session(connection);
     else if (broker->env->now >= force_at) log_connect(connection, session.generation, true);
-    else broker->waiting_at = sk_earlier(broker->waiting_at, force_at);
+    else broker->connections.waiting_at = sk_earlier(broker->connections.waiting_at, force_at);
 }
 
 void sk_mqtt_connect_claimed(sk_mqtt_connection *connection)
@@ -288,7 +290,7 @@ void sk_mqtt_connect_logged(sk_mqtt_connection *connection)
     sk_broker *broker = connection->broker;
     sk_mqtt_session session;
     bool won = sk_mqtt_session_get(broker->keyspace, connection->id, &session) &&
-               session.attachment == broker->attachment && session.token == connection->token;
+               session.attachment == broker->attachment.id && session.token == connection->token;
     if (won) connection->generation = session.generation;
     if (connection->phase == SK_MQTT_CLOSED) {
         sk_mqtt_connect_end(connection);
@@ -384,14 +386,14 @@ static void admit(sk_mqtt_connection *connection)
     judge_will(connection, &packet.connect);
     bool has_row = sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(SESSION, connection->id), &(sk_value){0});
     bool needs_row = connection->stored || connect->has_will;
-    if (broker->attachment && needs_row && !sk_mqtt_connect_has_room(broker, connect, has_row)) {
+    if (broker->attachment.id && needs_row && !sk_mqtt_connect_has_room(broker, connect, has_row)) {
         sk_mqtt_close(connection, SK_MQTT_QUOTA_EXCEEDED, "sessions take a quarter of the default space's memory-max");
         return;
     }
     sk_mqtt_connection *earlier = sk_mqtt_find(broker, connection->id);
     if (earlier) sk_mqtt_displace(earlier, sk_slice_text(connection->client->address));
     sk_mqtt_enter(connection);
-    if (!broker->attachment) {
+    if (!broker->attachment.id) {
         sk_mqtt_reap(broker); // the earlier one's will comes first
         sk_mqtt_cut_off_begin(connection, connect);
         accept_connection(connection, false);
@@ -415,17 +417,17 @@ static void ask_for_level(sk_mqtt_connection *connection)
 
 void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
 {
-    broker->waiting_at = SK_NEVER;
+    broker->connections.waiting_at = SK_NEVER;
     sk_list due;
     sk_list_init(&due);
-    if (sk_list_empty(&broker->waiting)) return;
+    if (sk_list_empty(&broker->connections.waiting)) return;
     // One may close another, so each is moved back before it is looked at.
-    sk_list_push_back(&broker->waiting, &due);
-    sk_list_remove(&broker->waiting);
+    sk_list_push_back(&broker->connections.waiting, &due);
+    sk_list_remove(&broker->connections.waiting);
     while (!sk_list_empty(&due)) {
         sk_mqtt_connection *connection = SK_CONTAINER(due.next, sk_mqtt_connection, waiting);
         sk_list_remove(&connection->waiting);
-        sk_list_push_back(&broker->waiting, &connection->waiting);
+        sk_list_push_back(&broker->connections.waiting, &connection->waiting);
         sk_ns give_up_at = connection->since + 3 * broker->env->config.request_timeout / 2;
         bool alone = (refusal || broker->env->now >= give_up_at) && sk_mqtt_serves_cut_off(broker);
         if (connection->phase == SK_MQTT_OPEN) yield(connection);
@@ -435,10 +437,10 @@ void sk_mqtt_connects_turn(sk_broker *broker, bool ready, const char *refusal)
         else if (!refusal && broker->env->level < SK_LEVEL_3 && !broker->level_wanted) ask_for_level(connection);
         else if (!ready && (refusal || broker->env->now >= give_up_at))
             sk_mqtt_close(connection, SK_MQTT_SERVER_UNAVAILABLE, refusal ? refusal : "this node has no leader");
-        else if (!ready) broker->waiting_at = sk_earlier(broker->waiting_at, give_up_at);
+        else if (!ready) broker->connections.waiting_at = sk_earlier(broker->connections.waiting_at, give_up_at);
         if (connection->phase == SK_MQTT_CONTENDING)
-            broker->waiting_at =
-                sk_earlier(broker->waiting_at, broker->env->now + broker->env->config.request_timeout / 8);
+            broker->connections.waiting_at =
+                sk_earlier(broker->connections.waiting_at, broker->env->now + broker->env->config.request_timeout / 8);
     }
 }
 
@@ -459,7 +461,7 @@ void sk_mqtt_on_disconnect(sk_mqtt_connection *connection, const sk_mqtt_packet 
 void sk_mqtt_connect_end(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
-    if (!connection->generation || !broker->attachment) return;
+    if (!connection->generation || !broker->attachment.id) return;
     // Otherwise it is closed but not reaped yet, or its will would overtake its last messages.
     if (!sk_list_empty(&connection->waiting)) return;
     if (sk_mqtt_lane_of(connection) == &broker->direct) {
@@ -476,8 +478,8 @@ void sk_mqtt_connect_end(sk_mqtt_connection *connection)
 
 void sk_mqtt_reap(sk_broker *broker)
 {
-    while (!sk_list_empty(&broker->closed)) {
-        sk_mqtt_connection *connection = SK_CONTAINER(broker->closed.next, sk_mqtt_connection, waiting);
+    while (!sk_list_empty(&broker->connections.closed)) {
+        sk_mqtt_connection *connection = SK_CONTAINER(broker->connections.closed.next, sk_mqtt_connection, waiting);
         sk_list_remove(&connection->waiting);
         sk_list_remove(&connection->link);
         end_login(connection);
@@ -491,7 +493,7 @@ void sk_mqtt_reap(sk_broker *broker)
 
 void sk_mqtt_close_all(sk_broker *broker, sk_mqtt_reason reason, bool waiting_too)
 {
-    for (sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
+    for (sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
         sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
         if (waiting_too || connection->phase > SK_MQTT_ADMITTING)
             sk_mqtt_close(connection, connection->phase == SK_MQTT_OPEN ? reason : SK_MQTT_SERVER_UNAVAILABLE, NULL);
@@ -528,10 +530,10 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
 void sk_mqtt_sweep(sk_broker *broker)
 {
     sk_ns now = broker->env->now, next = SK_NEVER;
-    if (now < broker->sweep_at) return;
-    for (sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
+    if (now < broker->connections.sweep_at) return;
+    for (sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
         sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
         if (connection->client) next = sk_earlier(next, look_at(connection, now));
     }
-    broker->sweep_at = next < now + sweep_pause ? now + sweep_pause : next;
+    broker->connections.sweep_at = next < now + sweep_pause ? now + sweep_pause : next;
 }

@@ -1,8 +1,8 @@
 // The beginning and the end of a connection: login, its client id in the whole cluster, its session.
 //
-// A connection with a stored session or a will takes its id by an entry (site/broker/state/session.h). Any other *claims* it on
-// the direct lane, where the later claim closes the earlier connection; if the id turns out to have a session, it needs
-// the entry after all.
+// A connection with a stored session or a will takes its id by an entry (site/broker/state/session.h). Any other
+// *claims* it on the direct lane, where the later claim closes the earlier connection; if the id turns out to have a
+// session, it needs the entry after all.
 #ifndef SK_SITE_BROKER_NODE_CONNECT_H
 #define SK_SITE_BROKER_NODE_CONNECT_H
 

@@ -44,7 +44,7 @@ void sk_mqtt_lost(sk_mqtt_connection *connection)
     SK_ASSERT(connection->phase != SK_MQTT_CLOSED);
     check_will(connection);
     if (connection->phase == SK_MQTT_OPEN) {
-        broker->open_count--;
+        broker->connections.open_count--;
         if (broker->hooks.presence && !connection->cut_off)
             broker->hooks.presence(broker->hooks.owner, connection, false);
     }
@@ -57,19 +57,19 @@ void sk_mqtt_lost(sk_mqtt_connection *connection)
     sk_list_remove(&connection->sending);
     sk_list_remove(&connection->progress);
     sk_list_remove(&connection->waiting);
-    sk_list_push_back(&broker->closed, &connection->waiting);
+    sk_list_push_back(&broker->connections.closed, &connection->waiting);
 }
 
 // The output of closed connections is no client's memory any more, so it has a bound of its own.
 static bool may_linger(sk_broker *broker, size_t bytes)
 {
     if (bytes <= LINGER_SMALL) return true;
-    if (broker->env->now >= broker->linger_until) {
-        broker->linger_until = broker->env->now + linger_time;
-        broker->linger_bytes = 0;
+    if (broker->env->now >= broker->connections.linger_until) {
+        broker->connections.linger_until = broker->env->now + linger_time;
+        broker->connections.linger_bytes = 0;
     }
-    if (broker->linger_bytes + bytes > broker->env->config.clients_memory_max / 8) return false;
-    broker->linger_bytes += bytes;
+    if (broker->connections.linger_bytes + bytes > broker->env->config.clients_memory_max / 8) return false;
+    broker->connections.linger_bytes += bytes;
     return true;
 }
 

@@ -21,6 +21,11 @@ void sk_mqtt_acknowledge(sk_mqtt_connection *connection, sk_mqtt_type type, uint
 sk_slice sk_mqtt_request(const sk_mqtt_connection *connection, sk_mqtt_packet *out);
 void sk_mqtt_request_end(sk_mqtt_connection *connection);
 
+static inline void sk_mqtt_sweep_by(sk_broker *broker, sk_ns at) // a deadline of some connection
+{
+    broker->connections.sweep_at = sk_earlier(broker->connections.sweep_at, at);
+}
+
 // Of a packet other than PUBLISH.
 static inline void sk_mqtt_count_answer(const sk_mqtt_connection *connection, size_t size)
 {

@@ -21,7 +21,7 @@ static uint64_t twin_work(const sk_broker *broker, sk_slice topic, size_t size)
 static uint64_t message_work(sk_broker *broker, const sk_mqtt_message *message, size_t size)
 {
     uint64_t copying = COPIES_OF_MESSAGE * size / SK_WORK_BYTES, work = OF_MESSAGE + copying;
-    size_t subscribers = broker->subscription_count;
+    size_t subscribers = broker->subscriptions.count;
     if (subscribers > FEW_SUBSCRIPTIONS) subscribers = sk_mqtt_subscribers_of(broker, message->topic);
     work += subscribers * sk_mqtt_steps_of(size) / SK_MQTT_STEPS_OF_UNIT;
     if (sk_device_table(broker->keyspace)->count && sk_devices_want(broker->keyspace, message->topic))

@@ -14,7 +14,7 @@
 
 bool sk_mqtt_serves_cut_off(const sk_broker *broker)
 {
-    return broker->merged.spaces.size && !broker->attachment && !broker->leaving && !broker->stopping &&
+    return broker->merged.spaces.size && !broker->attachment.id && !broker->attachment.leaving && !broker->stopping &&
            !broker->stall.stalled && !broker->home->status.remote && broker->access->users->known &&
            broker->env->level >= SK_LEVEL_3;
 }
@@ -59,7 +59,7 @@ static bool is_connected_elsewhere(const sk_mqtt_connection *connection)
     sk_mqtt_session session;
     sk_value attachment;
     return sk_mqtt_session_get(broker->keyspace, connection->id, &session) && session.will.size &&
-           (broker->attachment || session.generation > connection->claim.sequence) &&
+           (broker->attachment.id || session.generation > connection->claim.sequence) &&
            sk_mqtt_get(broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, session.attachment), &attachment) &&
            sk_mqtt_value_number(&attachment) != broker->env->identity.node;
 }
@@ -95,13 +95,13 @@ void sk_mqtt_cut_off_close_if_answered(sk_mqtt_connection *connection)
     const sk_broker *broker = connection->broker;
     if (!sk_mqtt_cut_off_is_ending(connection)) return;
     bool pending = connection->last_write || connection->links.written_ahead;
-    if (!pending || broker->env->now >= broker->attached_at + 2 * broker->env->config.request_timeout)
+    if (!pending || broker->env->now >= broker->attachment.since + 2 * broker->env->config.request_timeout)
         sk_mqtt_close(connection, SK_MQTT_SERVER_BUSY, NULL);
 }
 
 void sk_mqtt_cut_off_end_all(sk_broker *broker)
 {
-    for (sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
+    for (sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
         sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
         sk_mqtt_cut_off_close_if_answered(connection);
         if (!sk_mqtt_cut_off_is_ending(connection)) continue;
@@ -109,6 +109,6 @@ void sk_mqtt_cut_off_end_all(sk_broker *broker)
         sk_list_remove(&connection->sending);
         sk_mqtt_subscriber_remove_all(connection);
         if (connection->reader) sk_mqtt_reader_close(connection);
-        broker->sweep_at = broker->env->now;
+        sk_mqtt_sweep_by(broker, broker->env->now);
     }
 }

@@ -22,7 +22,7 @@ void sk_mqtt_cut_off_close_if_answered(sk_mqtt_connection *connection); // or ou
 
 static inline bool sk_mqtt_cut_off_is_ending(const sk_mqtt_connection *connection)
 {
-    return connection->cut_off && connection->client && connection->broker->attachment;
+    return connection->cut_off && connection->client && connection->broker->attachment.id;
 }
 
 #endif

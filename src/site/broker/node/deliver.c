@@ -68,7 +68,7 @@ typedef struct audience {
 static audience audience_of(sk_broker *broker, sk_slice topic)
 {
     sk_buffer_clear(&broker->matched);
-    audience found = {.count = sk_mqtt_trie_match(&broker->trie, topic, note_filter, &broker->matched)};
+    audience found = {.count = sk_mqtt_trie_match(&broker->subscriptions.trie, topic, note_filter, &broker->matched)};
     found.filters = (sk_mqtt_filter *const *)(void *)broker->matched.data;
     for (size_t i = 0; i < found.count; i++) found.subscribers += found.filters[i]->count;
     return found;
@@ -80,16 +80,16 @@ static void offer_merged(sk_broker *broker, sk_mqtt_outgoing *outgoing, audience
     sk_buffer_clear(&broker->matches);
     sk_buffer_clear(&broker->targets);
     uint32_t matches = 0;
-    broker->mark++;
+    broker->match_round++;
     for (size_t i = 0; i < to.count; i++) {
         const sk_mqtt_filter *filter = to.filters[i];
         for (const sk_mqtt_subscriber *one = filter->list; one < filter->list + filter->count; one++) {
             if (one->since > outgoing->number) continue;
             sk_mqtt_connection *connection = one->connection;
-            bool first = connection->mark != broker->mark;
+            bool first = connection->match_round != broker->match_round;
             if (first) sk_buffer_append(&broker->targets, (const void *)&connection, sizeof(sk_mqtt_connection *));
             sk_buffer_append(&broker->matches, &(match){one->options, first ? 0 : connection->match}, sizeof(match));
-            connection->mark = broker->mark;
+            connection->match_round = broker->match_round;
             connection->match = ++matches;
         }
     }
@@ -215,8 +215,8 @@ static bool is_linked(sk_broker *broker, sk_slice topic)
 
 void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, unsigned receivers)
 {
-    if (broker->recent_until != SK_NEVER && (receivers & SK_MQTT_TO_CHANNELS)) sk_mqtt_recent_note(broker, message);
-    if (broker->links && (receivers & SK_MQTT_TO_CHANNELS) && is_linked(broker, message->topic))
+    if (broker->recent.until != SK_NEVER && (receivers & SK_MQTT_TO_CHANNELS)) sk_mqtt_recent_note(broker, message);
+    if (broker->link_count && (receivers & SK_MQTT_TO_CHANNELS) && is_linked(broker, message->topic))
         sk_subscribers_deliver(broker->channels,
                                &(sk_notice){SK_NOTICE_MESSAGE, .name = message->topic, .text = message->payload});
     audience to = audience_of(broker, message->topic);
@@ -255,7 +255,7 @@ void sk_mqtt_deliver_share(sk_broker *broker, sk_slice id, sk_mqtt_options optio
 
 void sk_mqtt_deliver_channels(sk_broker *broker)
 {
-    for (size_t i = 0; broker->links && i < broker->engines->active_count; i++) {
+    for (size_t i = 0; broker->link_count && i < broker->engines->active_count; i++) {
         sk_slice rest = sk_buffer_slice(&broker->engines->active[i]->notices);
         for (sk_notice notice; sk_notice_take(&rest, &notice);) {
             if (notice.kind != SK_NOTICE_MESSAGE || notice.text.size > broker->config->packet_size_max) continue;
@@ -286,7 +286,7 @@ static uint64_t weigh(sk_broker *broker, sk_slice bytes, uint64_t old_meta, bool
                   ? sk_mqtt_retained_weight(&found.message)
                   : 0;
     uint64_t growth = weight > row ? weight - row : 0;
-    broker->overlay_growth += growth - (uint32_t)old_meta;
+    broker->overlay.growth += growth - (uint32_t)old_meta;
     return row << 32 | growth;
 }
 
@@ -305,11 +305,11 @@ void sk_mqtt_overlay_put(sk_broker *broker, uint64_t attachment, sk_mqtt_stamp s
     sk_write_u64(value, stamp.sequence);
     sk_write_u64(value, stamp.tick);
     sk_write_u64(value, attachment);
-    sk_write_u64(value, ++broker->arrivals);
+    sk_write_u64(value, ++broker->overlay.arrivals);
     sk_buffer_append_slice(value, message);
     sk_tree_put(&broker->local.overlay, topic, (sk_value){.bytes = sk_buffer_slice(value), .meta = meta});
-    if (attachment == broker->attachment)
-        broker->save_at = sk_earlier(broker->save_at, broker->env->now + broker->config->save_interval);
+    if (attachment == broker->attachment.id)
+        broker->overlay.save_at = sk_earlier(broker->overlay.save_at, broker->env->now + broker->config->save_interval);
 }
 
 void sk_mqtt_overlay_logged(sk_broker *broker, sk_mqtt_stamp stamp, sk_slice topic)
@@ -321,19 +321,20 @@ void sk_mqtt_overlay_logged(sk_broker *broker, sk_mqtt_stamp stamp, sk_slice top
         sk_tree_set_meta(&broker->local.overlay, topic, weigh(broker, message, old.meta, false));
         return;
     }
-    broker->overlay_growth -= (uint32_t)old.meta;
+    broker->overlay.growth -= (uint32_t)old.meta;
     sk_tree_remove(&broker->local.overlay, topic);
 }
 
 void sk_mqtt_overlay_save(sk_broker *broker, bool even_if_empty)
 {
-    broker->save_at = SK_NEVER;
+    broker->overlay.save_at = SK_NEVER;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &broker->local.overlay, (sk_slice){0});
     for (sk_value value; sk_tree_next(&cursor, NULL, &value);) {
         const uint8_t *at = value.bytes.data;
         bool foreign = false;
-        for (size_t i = 0; i < broker->peer_count; i++) foreign |= broker->peers[i].attachment == sk_get_u64(at + 16);
+        for (size_t i = 0; i < broker->peers.count; i++)
+            foreign |= broker->peers.list[i].attachment == sk_get_u64(at + 16);
         if (foreign) continue;
         sk_mqtt_log_add(
             broker, &(sk_mqtt_record){SK_MQTT_STEP_SAVE, .stamp = {sk_get_u64(at), sk_get_u64(at + 8)},

@@ -140,7 +140,7 @@ static size_t receive(sk_client *client, sk_slice input)
         client->stalled = !on_frame(connection, &frame, sk_slice_make(input.data + used, frame.size));
         if (client->stalled) break;
         used += frame.size;
-        broker->sweep_at = sk_earlier(broker->sweep_at, broker->env->now + SK_MQTT_IDLE_AFTER);
+        sk_mqtt_sweep_by(broker, broker->env->now + SK_MQTT_IDLE_AFTER);
         broker->counts.packets_received++;
         broker->counts.bytes_received += frame.size;
     }

@@ -1,5 +1,5 @@
-// Packet ids of QoS 2 that a stored session holds unreleased, although its client has forgotten them. A node that is cut
-// off tells a client that it has no session (cut_off.h), and cannot tell the others. So the client may begin a new
+// Packet ids of QoS 2 that a stored session holds unreleased, although its client has forgotten them. A node that is
+// cut off tells a client that it has no session (cut_off.h), and cannot tell the others. So the client may begin a new
 // message with such an id on any node, and that must not be taken for a repeat.
 //
 // A PUBLISH is new if its topic or payload differs from the one that took the id; from level 4 on the row has their

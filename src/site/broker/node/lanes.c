@@ -45,7 +45,7 @@ sk_mqtt_batch *sk_mqtt_lane_open(const sk_mqtt_lane *lane)
 
 static sk_mqtt_batch *begin(sk_broker *broker, sk_mqtt_lane *lane)
 {
-    SK_ASSERT(broker->attachment);
+    SK_ASSERT(broker->attachment.id);
     sk_mqtt_batch *batch = sk_alloc(sizeof *batch);
     *batch = (sk_mqtt_batch){
         .number = ++lane->last, .future.resolved = &broker->resolved, .routes_version = broker->totals.routes_version};
@@ -78,7 +78,7 @@ static sk_mqtt_batch *entry(sk_broker *broker)
     sk_mqtt_batch *batch = sk_mqtt_lane_open(&broker->log);
     if (batch) return batch;
     batch = begin(broker, &broker->log);
-    sk_mqtt_entry_begin(&batch->bytes, broker->attachment, batch->number);
+    sk_mqtt_entry_begin(&batch->bytes, broker->attachment.id, batch->number);
     broker->log.bytes += batch->bytes.size;
     return batch;
 }
@@ -103,9 +103,9 @@ sk_mqtt_batch *sk_mqtt_log_add(sk_broker *broker, const sk_mqtt_record *step)
 sk_mqtt_batch *sk_mqtt_log_as(sk_broker *broker, const sk_mqtt_connection *connection, const sk_mqtt_record *step)
 {
     sk_mqtt_batch *batch = entry(broker);
-    if (broker->unconfirmed) // an empty fallback: it must not be delivered after this step
-        add(&broker->log, batch, &(sk_mqtt_record){SK_MQTT_STEP_FALLBACK, .batch = broker->unconfirmed});
-    broker->unconfirmed = 0;
+    if (broker->peers.unconfirmed) // an empty fallback: it must not be delivered after this step
+        add(&broker->log, batch, &(sk_mqtt_record){SK_MQTT_STEP_FALLBACK, .batch = broker->peers.unconfirmed});
+    broker->peers.unconfirmed = 0;
     uint64_t actor = connection ? connection->generation : 0;
     if (batch->actor != actor)
         add(&broker->log, batch,

@@ -55,14 +55,14 @@ static sk_ns patience(const sk_broker *broker)
 
 static space_queue *target_of(sk_broker *broker, uint32_t space)
 {
-    sk_list *targets = &broker->linking.targets;
+    sk_list *targets = &broker->link_queues.targets;
     for (sk_list *at = targets->next; at != targets; at = at->next) {
         if (SK_CONTAINER(at, space_queue, link)->space == space) return SK_CONTAINER(at, space_queue, link);
     }
     space_queue *added = sk_alloc(sizeof *added);
     // It does not expire: only its answer tells that the next entry cannot pass it.
     *added = (space_queue){.space = space,
-                           .future = {.resolved = &broker->linking.answered, .remote = true},
+                           .future = {.resolved = &broker->link_queues.answered, .remote = true},
                            .due_at = SK_NEVER,
                            .expire_at = SK_NEVER};
     sk_list_init(&added->queue);
@@ -102,8 +102,8 @@ void sk_mqtt_link_promise(sk_broker *broker, const sk_space *space, uint64_t byt
 
 static uint64_t *find_failing(const sk_broker *broker, uint64_t link)
 {
-    uint64_t *ids = (uint64_t *)(void *)broker->linking.failing.data;
-    for (size_t i = 0; i < broker->linking.failing.size / sizeof *ids; i++) {
+    uint64_t *ids = (uint64_t *)(void *)broker->link_queues.failing.data;
+    for (size_t i = 0; i < broker->link_queues.failing.size / sizeof *ids; i++) {
         if (ids[i] == link) return &ids[i];
     }
     return NULL;
@@ -116,7 +116,7 @@ bool sk_mqtt_link_is_failing(const sk_broker *broker, uint64_t link)
 
 static void note_outcome(sk_broker *broker, uint64_t link, bool failed)
 {
-    sk_buffer *failing = &broker->linking.failing;
+    sk_buffer *failing = &broker->link_queues.failing;
     uint64_t *known = find_failing(broker, link);
     if (known && !failed) {
         failing->size -= sizeof link;
@@ -142,7 +142,7 @@ static void finish(sk_broker *broker, queued *one, sk_slice reply, bool tried)
         links->paused &= !one->pauses;
         links->failed |= failed && one->write.needs_ack;
     }
-    one->write.future.resolved = &broker->written;
+    one->write.future.resolved = &broker->writes.resolved;
     sk_future_resolve(&one->write.future, reply);
 }
 
@@ -167,7 +167,7 @@ static bool was_not_applied(sk_slice reply)
 static void put_back(sk_broker *broker, space_queue *to, bool locked)
 {
     sk_ns now = broker->env->now;
-    bool has_room = broker->write_bytes <= broker->env->config.origin_bytes_max;
+    bool has_room = broker->writes.bytes <= broker->env->config.origin_bytes_max;
     while (!sk_list_empty(&to->sent)) {
         queued *one = queued_of(to->sent.previous);
         sk_list_remove(&one->link);
@@ -200,7 +200,7 @@ static void take_reply(sk_broker *broker, space_queue *to)
 
 void sk_mqtt_link_queues_take(sk_broker *broker)
 {
-    sk_mqtt_links *all = &broker->linking;
+    sk_mqtt_link_queues *all = &broker->link_queues;
     while (!sk_list_empty(&all->answered)) {
         space_queue *to = SK_CONTAINER(all->answered.next, space_queue, future.link);
         sk_list_remove(&to->future.link);
@@ -260,7 +260,7 @@ void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec)
 
 void sk_mqtt_link_queues_hurry(sk_broker *broker)
 {
-    for (sk_list *at = broker->linking.targets.next; at != &broker->linking.targets; at = at->next) {
+    for (sk_list *at = broker->link_queues.targets.next; at != &broker->link_queues.targets; at = at->next) {
         if (SK_CONTAINER(at, space_queue, link)->count) SK_CONTAINER(at, space_queue, link)->due_at = 0;
     }
 }
@@ -319,7 +319,7 @@ static void send_entry(sk_broker *broker, space_queue *to, sk_space *space)
 static void send_singly(sk_broker *broker, space_queue *to, sk_space *space)
 {
     for (queued *one; (one = take_next(broker, to));) {
-        one->write.future.resolved = &broker->linking.single_answered;
+        one->write.future.resolved = &broker->link_queues.single_answered;
         sk_engine_submit_future(sk_engine_of(space), &one->write.future, 2, command_of(one));
     }
 }
@@ -334,7 +334,7 @@ static sk_ns send_at(const sk_broker *broker, const space_queue *to)
 void sk_mqtt_link_queues_send(sk_broker *broker)
 {
     sk_ns now = broker->env->now;
-    for (sk_list *at = broker->linking.targets.next; at != &broker->linking.targets;) {
+    for (sk_list *at = broker->link_queues.targets.next; at != &broker->link_queues.targets;) {
         space_queue *to = SK_CONTAINER(at, space_queue, link);
         at = at->next;
         sk_space *space = sk_spaces_find(broker->engines->spaces, to->space);
@@ -352,7 +352,7 @@ void sk_mqtt_link_queues_send(sk_broker *broker)
 
 sk_ns sk_mqtt_link_queues_deadline(const sk_broker *broker)
 {
-    const sk_mqtt_links *all = &broker->linking;
+    const sk_mqtt_link_queues *all = &broker->link_queues;
     if (!sk_list_empty(&all->answered) || !sk_list_empty(&all->single_answered)) return 0;
     sk_ns first = SK_NEVER;
     for (const sk_list *at = all->targets.next; at != &all->targets; at = at->next) {
@@ -365,7 +365,7 @@ sk_ns sk_mqtt_link_queues_deadline(const sk_broker *broker)
 
 void sk_mqtt_link_queues_deinit(sk_broker *broker)
 {
-    while (!sk_list_empty(&broker->linking.targets))
-        free_target(SK_CONTAINER(broker->linking.targets.next, space_queue, link));
-    sk_buffer_deinit(&broker->linking.failing);
+    while (!sk_list_empty(&broker->link_queues.targets))
+        free_target(SK_CONTAINER(broker->link_queues.targets.next, space_queue, link));
+    sk_buffer_deinit(&broker->link_queues.failing);
 }

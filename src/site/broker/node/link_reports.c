@@ -21,12 +21,12 @@ typedef struct report {
 
 static size_t count_of(const sk_broker *broker)
 {
-    return broker->link_reports.size / sizeof(report);
+    return broker->link_reports.list.size / sizeof(report);
 }
 
 static report *report_at(const sk_broker *broker, size_t index)
 {
-    return (report *)(void *)broker->link_reports.data + index;
+    return (report *)(void *)broker->link_reports.list.data + index;
 }
 
 static report *find(const sk_broker *broker, uint64_t id, enum sk_link_news_kind kind)
@@ -60,7 +60,7 @@ void sk_mqtt_link_report(sk_broker *broker, uint64_t id, sk_link_news news)
     report *one = find(broker, id, news.kind);
     if (!one && count_of(broker) == REPORTS_MAX) return;
     if (!one) {
-        sk_buffer_append(&broker->link_reports, &(report){.id = id, .kind = news.kind}, sizeof(report));
+        sk_buffer_append(&broker->link_reports.list, &(report){.id = id, .kind = news.kind}, sizeof(report));
         one = report_at(broker, count_of(broker) - 1);
     }
     news = sk_link_news_cut(news);
@@ -90,7 +90,7 @@ static bool find_relieved(const sk_broker *broker, uint64_t *from, uint64_t *id)
 {
     sk_mqtt_scan scan;
     bool any = false;
-    if (!broker->links) return false;
+    if (!broker->link_count) return false;
     for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LINK_HEALTH), 0); !any && sk_mqtt_scan_next(&scan);)
         any = scan.value.meta && has_failed_for_room(broker, scan.number);
     if (!any) return false;
@@ -117,9 +117,9 @@ static bool send_reliefs(sk_broker *broker)
 
 sk_ns sk_mqtt_link_reports_deadline(const sk_broker *broker)
 {
-    bool may_log = broker->attachment && !broker->leaving && !sk_mqtt_lane_is_full(broker, &broker->log);
-    bool due = may_log && (broker->link_reports.size || find_relieved(broker, &(uint64_t){0}, &(uint64_t){0}));
-    return due ? broker->link_reports_at : SK_NEVER;
+    bool may_log = broker->attachment.id && !broker->attachment.leaving && !sk_mqtt_lane_is_full(broker, &broker->log);
+    bool due = may_log && (broker->link_reports.list.size || find_relieved(broker, &(uint64_t){0}, &(uint64_t){0}));
+    return due ? broker->link_reports.due_at : SK_NEVER;
 }
 
 static bool send_reports(sk_broker *broker, bool of_success)
@@ -146,6 +146,6 @@ void sk_mqtt_link_reports_turn(sk_broker *broker)
     bool any = send_reliefs(broker);
     any |= send_reports(broker, false);
     any |= send_reports(broker, true);
-    if (any) broker->link_reports_at = broker->env->now + pause_between;
-    else sk_buffer_deinit(&broker->link_reports);
+    if (any) broker->link_reports.due_at = broker->env->now + pause_between;
+    else sk_buffer_deinit(&broker->link_reports.list);
 }

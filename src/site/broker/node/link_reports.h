@@ -1,5 +1,6 @@
-// News of the links that this node follows itself, on their way into the log (site/broker/state/link_health.h). The first go at
-// once. Later ones are added up for some seconds, so that a stream of bad messages does not wear out the flash.
+// News of the links that this node follows itself, on their way into the log (site/broker/state/link_health.h). The
+// first go at once. Later ones are added up for some seconds, so that a stream of bad messages does not wear out the
+// flash.
 #ifndef SK_SITE_BROKER_NODE_LINK_REPORTS_H
 #define SK_SITE_BROKER_NODE_LINK_REPORTS_H
 

@@ -116,8 +116,8 @@ static enum sk_link_outcome pause_input(sk_mqtt_connection *connection, sk_ns ti
     sk_broker *broker = connection->broker;
     paused *one = sk_mqtt_write_begin(broker, (sk_mqtt_write_spec){connection, .unawaited = true}, sizeof *one);
     one->until = broker->env->now + time;
-    sk_list_push_back(&broker->linking.pauses, &one->link);
-    broker->linking.resume_at = sk_earlier(broker->linking.resume_at, one->until);
+    sk_list_push_back(&broker->links.pauses, &one->link);
+    broker->links.resume_at = sk_earlier(broker->links.resume_at, one->until);
     connection->links.paused = true;
     sk_mqtt_link_queues_hurry(broker);
     return SK_LINK_LOCKED;
@@ -125,7 +125,7 @@ static enum sk_link_outcome pause_input(sk_mqtt_connection *connection, sk_ns ti
 
 static void end_pauses(sk_broker *broker)
 {
-    sk_mqtt_links *all = &broker->linking;
+    sk_mqtt_links *all = &broker->links;
     if (broker->env->now < all->resume_at) return;
     all->resume_at = SK_NEVER;
     for (sk_list *at = all->pauses.next; at != &all->pauses;) {
@@ -170,7 +170,7 @@ static bool has_run_ahead(const sk_series *series, uint64_t now_ms)
 static void check_pace(admission *in, const linked *one, const sk_keyspace *copy, sk_slice key)
 {
     sk_broker *broker = in->connection->broker;
-    sk_mqtt_links *all = &broker->linking;
+    sk_mqtt_links *all = &broker->links;
     if (!all->paces) all->paces = sk_alloc_zeroed(PACES * sizeof *all->paces);
     need time = {.pace = sk_hash64(one->space ? one->space->id : 0, key.data, key.size) % PACES,
                  .amount = one->write.timing.step_ms * SK_MS};
@@ -202,7 +202,7 @@ static enum sk_link_outcome check_write(admission *in, const linked *one, sk_sli
 {
     sk_broker *broker = in->connection->broker;
     // What a node that is detached knows of the default space is old, and its messages wait in the spool.
-    sk_keyspace *copy = one->space == broker->home && !broker->attachment ? NULL : sk_mqtt_link_copy(one->space);
+    sk_keyspace *copy = one->space == broker->home && !broker->attachment.id ? NULL : sk_mqtt_link_copy(one->space);
     need room = {one->space, .amount = command.size};
     sk_request_read read;
     sk_request_read_begin(&read, command);
@@ -217,7 +217,7 @@ static enum sk_link_outcome check_write(admission *in, const linked *one, sk_sli
     if (in->way == SK_MQTT_WAY_MERGED || !copy->limits.memory_max) return SK_LINK_WRITTEN;
     uint64_t promised = sk_mqtt_link_promised(broker, one->space);
     if (promised && sk_keyspace_is_full(copy, promised * broker->members->count) && !in->pause) in->pause = room_pause;
-    sk_buffer_append(&broker->linking.needs, &room, sizeof room);
+    sk_buffer_append(&broker->links.needs, &room, sizeof room);
     return SK_LINK_WRITTEN;
 }
 
@@ -226,8 +226,8 @@ static enum sk_link_outcome check_link(admission *in, const linked *one)
     sk_broker *broker = in->connection->broker;
     if (sk_link_makes_series(one->write.link.kind))
         broker->budget.incurred += sk_readings_work(one->write.payload) * SK_MQTT_STEPS_OF_UNIT;
-    sk_link_made made = sk_link_write_make(&one->write, &broker->linking.command);
-    sk_slice command = sk_buffer_slice(&broker->linking.command);
+    sk_link_made made = sk_link_write_make(&one->write, &broker->command);
+    sk_slice command = sk_buffer_slice(&broker->command);
     in->bytes += command.size;
     enum sk_link_outcome outcome = command.size ? check_write(in, one, command, made.is_untimed) : SK_LINK_WRITTEN;
     if (sk_link_is_obstacle(outcome) && in->message->qos)
@@ -238,7 +238,7 @@ static enum sk_link_outcome check_link(admission *in, const linked *one)
 
 static void take_needs(sk_broker *broker)
 {
-    sk_mqtt_links *all = &broker->linking;
+    sk_mqtt_links *all = &broker->links;
     const need *needs = (const need *)(const void *)all->needs.data;
     for (size_t i = 0; i < all->needs.size / sizeof *needs; i++) {
         if (needs[i].space) {
@@ -278,17 +278,17 @@ static void follow(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_me
 {
     uint64_t id = sk_link_id(one->write.link);
     if (from && from->links.written_ahead == id) return;
-    sk_link_made made = sk_link_write_make(&one->write, &broker->linking.command);
+    sk_link_made made = sk_link_write_make(&one->write, &broker->command);
     sk_mqtt_link_report(broker, id, made.news);
     broker->counts.unread += !made.is_whole;
-    if (!broker->linking.command.size) return;
+    if (!broker->command.size) return;
     uint32_t gather_ms = from && from->links.holds && !ahead ? gather_ms_of(broker, one->write.link) : 0;
     sk_mqtt_link_queue_add(
         broker, &(sk_mqtt_link_spec){.from = from,
                                      .space = one->space,
                                      .link = id,
                                      .topic = message->topic,
-                                     .command = sk_buffer_slice(&broker->linking.command),
+                                     .command = sk_buffer_slice(&broker->command),
                                      .gather_ms = message->qos && gather_ms > HELD_MS_MAX ? HELD_MS_MAX : gather_ms,
                                      .needs_ack = message->qos > 0,
                                      .admitted = message->admitted && sk_mqtt_link_copy(one->space),
@@ -302,7 +302,7 @@ static bool write_ahead(const admission *in, sk_mqtt_routes routes)
     sk_mqtt_connection *connection = in->connection;
     sk_broker *broker = connection->broker;
     sk_value row;
-    if (!broker->linking.failing.size || !in->message->qos || connection->links.written_ahead) return false;
+    if (!broker->link_queues.failing.size || !in->message->qos || connection->links.written_ahead) return false;
     for (size_t i = 0; i < routes.count && !connection->links.paused; i++) {
         if (!is_ours(&routes.list[i], in->message) || !row_of(broker, &routes.list[i], &row)) continue;
         linked one = linked_of(broker, in->message, sk_mqtt_route_parse(row.bytes), row.meta);
@@ -319,13 +319,13 @@ static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mq
     sk_mqtt_note_arrival(broker, message);
     if (in->way == SK_MQTT_WAY_REMEMBERED) message->heard = 0;
     if (!keeps_order(in, routes)) return SK_LINK_LOCKED;
-    if (broker->write_bytes > broker->env->config.origin_bytes_max / 2 &&
+    if (broker->writes.bytes > broker->env->config.origin_bytes_max / 2 &&
         connection->links.own + connection->links.foreign) {
         sk_mqtt_link_queues_hurry(broker);
         return SK_LINK_LOCKED;
     }
     enum sk_link_outcome worst = SK_LINK_WRITTEN;
-    sk_buffer_clear(&broker->linking.needs);
+    sk_buffer_clear(&broker->links.needs);
     sk_value row;
     for (size_t i = 0; i < routes.count; i++) {
         if (!row_of(broker, &routes.list[i], &row)) continue;
@@ -334,12 +334,12 @@ static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mq
         enum sk_link_outcome outcome = check_link(in, &one);
         if (worst != SK_LINK_FULL && sk_link_is_obstacle(outcome)) worst = outcome;
     }
-    if (broker->attachment &&
+    if (broker->attachment.id &&
         sk_mqtt_waiting_refuses(broker->keyspace, &broker->totals, message->topic, in->way != SK_MQTT_WAY_MERGED))
         worst = SK_LINK_FULL;
     if (sk_link_is_obstacle(worst) && message->qos) return worst;
     // Each connection may have one message under way, but not each a large one.
-    if (in->bytes >= LARGE_BYTES && broker->write_bytes > broker->env->config.origin_bytes_max) in->pause = pace_pause;
+    if (in->bytes >= LARGE_BYTES && broker->writes.bytes > broker->env->config.origin_bytes_max) in->pause = pace_pause;
     if (in->pause) return pause_input(connection, in->pause);
     message->admitted = !sk_link_is_obstacle(worst) && in->way != SK_MQTT_WAY_MERGED;
     if (write_ahead(in, routes)) return SK_LINK_LOCKED;
@@ -350,7 +350,7 @@ static enum sk_link_outcome admit(admission *in, sk_mqtt_message *message, sk_mq
 enum sk_link_outcome sk_mqtt_links_admit(sk_mqtt_connection *connection, sk_mqtt_message *message, enum sk_mqtt_way way)
 {
     sk_broker *broker = connection->broker;
-    if (!broker->links) return SK_LINK_WRITTEN;
+    if (!broker->link_count) return SK_LINK_WRITTEN;
     if (connection->links.paused) return SK_LINK_LOCKED;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     return sk_mqtt_routes_write(routes) ? admit(&(admission){connection, message, .way = way}, message, routes)
@@ -380,7 +380,7 @@ void sk_mqtt_append_linked(sk_broker *broker, sk_mqtt_connection *from, const sk
 void sk_mqtt_links_await(sk_mqtt_connection *connection, const sk_mqtt_message *message, enum sk_mqtt_way way)
 {
     sk_broker *broker = connection->broker;
-    if (!broker->links || !message->qos || broker->env->level < SK_LEVEL_4) return;
+    if (!broker->link_count || !message->qos || broker->env->level < SK_LEVEL_4) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     sk_value row;
     for (size_t i = 0; i < routes.count; i++) {
@@ -397,24 +397,6 @@ void sk_mqtt_links_await(sk_mqtt_connection *connection, const sk_mqtt_message *
 
 // ---- The broker's turn ----
 
-void sk_mqtt_links_init(sk_broker *broker)
-{
-    sk_mqtt_links *all = &broker->linking;
-    sk_list *lists[] = {&all->targets,    &all->answered, &all->single_answered, &all->pauses, &all->awaited,
-                        &all->forwarders, &all->sent};
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) sk_list_init(lists[i]);
-    all->resume_at = all->look_at = SK_NEVER;
-}
-
-void sk_mqtt_links_deinit(sk_broker *broker)
-{
-    sk_mqtt_link_queues_deinit(broker);
-    sk_mqtt_waiting_deinit(broker);
-    sk_free(broker->linking.paces);
-    sk_buffer_deinit(&broker->linking.command);
-    sk_buffer_deinit(&broker->linking.needs);
-}
-
 void sk_mqtt_links_take(sk_broker *broker)
 {
     end_pauses(broker);
@@ -426,11 +408,11 @@ void sk_mqtt_links_turn(sk_broker *broker)
 {
     enum { SCRATCH_KEPT = 64 * 1024 };
     sk_mqtt_link_queues_send(broker);
-    sk_buffer_reset(&broker->linking.command, SCRATCH_KEPT);
+    sk_buffer_reset(&broker->command, SCRATCH_KEPT);
 }
 
 sk_ns sk_mqtt_links_deadline(const sk_broker *broker)
 {
-    return sk_earlier(broker->linking.resume_at,
+    return sk_earlier(broker->links.resume_at,
                       sk_earlier(sk_mqtt_link_queues_deadline(broker), sk_mqtt_waiting_deadline(broker)));
 }

@@ -3,9 +3,9 @@
 //     admit --+--> the log follows the link, in the message's entry     site/broker/state/waiting.h, and waiting.h here
 //             '--> this node follows it                                 link_queue.h
 //
-// The log follows links to the default space, except for gathered readings. At QoS 2 of a stored session it follows all,
-// because only it can tell a repeat. So it does for messages without a client, and for links that the origin has not
-// heard of. On either way the answer to the message waits for its writes.
+// The log follows links to the default space, except for gathered readings. At QoS 2 of a stored session it follows
+// all, because only it can tell a repeat. So it does for messages without a client, and for links that the origin has
+// not heard of. On either way the answer to the message waits for its writes.
 //
 // A message is *admitted* before anything is done with it: this node's copies of the spaces show room and the right
 // types. Then it is written even if a space fills meanwhile, so it is refused whole or not at all. To keep that within
@@ -19,8 +19,6 @@
 
 #include "site/broker/node/writes.h"
 
-void sk_mqtt_links_init(sk_broker *broker);
-void sk_mqtt_links_deinit(sk_broker *broker);
 void sk_mqtt_links_take(sk_broker *broker); // what is done, for sk_mqtt_writes_next
 void sk_mqtt_links_turn(sk_broker *broker);
 sk_ns sk_mqtt_links_deadline(const sk_broker *broker);

@@ -143,7 +143,7 @@ static bool has_lost_sight(sk_broker *broker)
 // The oldest attachment keeps the copies of the links.
 static void copy_links(sk_broker *broker)
 {
-    uint64_t version = fingerprint(broker->totals.routes_version, broker->totals.routes, broker->attachment);
+    uint64_t version = fingerprint(broker->totals.routes_version, broker->totals.routes, broker->attachment.id);
     version = sk_hash_mix(version, broker->env->level);
     if (!sk_mqtt_is_oldest(broker) || broker->merged.links_for == version) return;
     broker->merged.links_for = version;
@@ -211,29 +211,6 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
     }
 }
 
-void sk_mqtt_merged_init(sk_broker *broker)
-{
-    sk_mqtt_merged *merged = &broker->merged;
-    sk_tree *trees[] = {&broker->local.merged, &merged->spool, &merged->reused,     &merged->passed,
-                        &merged->pace.floors,  &merged->told,  &merged->mismatches, &merged->sessions,
-                        &merged->received,     &merged->added};
-    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_init(trees[i], &broker->garbage);
-    sk_list_init(&merged->behind);
-}
-
-void sk_mqtt_merged_deinit(sk_broker *broker)
-{
-    sk_mqtt_merged *merged = &broker->merged;
-    sk_mqtt_spool_forget(broker);
-    sk_mqtt_pace_end(broker);
-    sk_tree *trees[] = {&broker->local.merged, &merged->told,     &merged->mismatches,
-                        &merged->sessions,     &merged->received, &merged->added};
-    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_drop(trees[i]);
-    sk_buffer *buffers[] = {&merged->spaces, &merged->moving, &merged->free_keys, &merged->unrouted.held,
-                            &merged->unrouted.read.reply};
-    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
-}
-
 // ---- Publishing ----
 
 // Appends to the streams of other spaces. True: the default space may want the message.
@@ -269,7 +246,7 @@ static uint64_t heard_by_copy(sk_space *space)
 // A new directory has no table yet, and after a restart the table is behind what it was.
 static bool knows_routes(const sk_broker *broker)
 {
-    return broker->attachment || broker->attached_at;
+    return broker->attachment.id || broker->attachment.since;
 }
 
 bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out)

@@ -21,11 +21,9 @@
 
 #include "site/broker/node/state.h"
 
-void sk_mqtt_merged_init(sk_broker *broker);
 void sk_mqtt_merged_turn(sk_broker *broker); // follows the catalogue
 sk_ns sk_mqtt_merged_deadline(const sk_broker *broker);
 void sk_mqtt_merged_deliver(sk_broker *broker); // the notices of those spaces
-void sk_mqtt_merged_deinit(sk_broker *broker);
 
 sk_space *sk_mqtt_merged_find(const sk_broker *broker, sk_slice topic);
 
@@ -37,7 +35,7 @@ static inline sk_space *sk_mqtt_merged_space(const sk_broker *broker, sk_slice t
 // It has not heard since its start which of its log's entries are committed, so it knows less than it once did.
 static inline bool sk_mqtt_is_outdated(const sk_broker *broker)
 {
-    return !broker->attachment && broker->home->applied < broker->home->recovered;
+    return !broker->attachment.id && broker->home->applied < broker->home->recovered;
 }
 
 // What the replica shows now, which this node's subscribers may not have heard yet. `out` borrows from the space.

@@ -136,7 +136,7 @@ enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connecti
     const sk_mqtt_connection *earlier = sk_mqtt_find(broker, connection->id);
     sk_mqtt_session held, own = login_of(connection);
     // A node that is cut off leaves sessions alone.
-    bool has_row = broker->attachment && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
+    bool has_row = broker->attachment.id && sk_mqtt_session_get(broker->keyspace, connection->id, &held);
     if (has_row && is_same_login(&own, &held)) return SK_MQTT_INHERITS;
     if (earlier && earlier != connection && !earlier->generation) {
         sk_mqtt_session rowless = login_of(earlier);
@@ -144,7 +144,7 @@ enum sk_mqtt_succession sk_mqtt_succession_of(const sk_mqtt_connection *connecti
         if (!succession(connection, &rowless)) return SK_MQTT_ID_REFUSED;
     }
     // Its connection has just ended here, so it is judged when that is in the log.
-    if (has_row && held.attachment == broker->attachment && !earlier) return SK_MQTT_STARTS_ANEW;
+    if (has_row && held.attachment == broker->attachment.id && !earlier) return SK_MQTT_STARTS_ANEW;
     return has_row ? succession(connection, &held) : SK_MQTT_STARTS_ANEW;
 }
 
@@ -176,7 +176,7 @@ bool sk_mqtt_gives_way(const sk_mqtt_connection *connection, const sk_mqtt_sessi
 bool sk_mqtt_awaits_read(sk_mqtt_connection *connection)
 {
     sk_broker *broker = connection->broker;
-    if (connection->has_read || !broker->attachment || sk_broker_is_alone(broker)) return connection->references > 1;
+    if (connection->has_read || !broker->attachment.id || sk_broker_is_alone(broker)) return connection->references > 1;
     connection->has_read = true;
     sk_mqtt_direct_batch(broker)->needs_read = true;
     sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_RESUME});
@@ -204,7 +204,7 @@ void sk_mqtt_follow_users(sk_broker *broker)
     uint32_t before = broker->users_version;
     broker->users_version = broker->access->users->table.version;
     if (before == broker->users_version) return;
-    for (sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
+    for (sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
         sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
         if (!connection->client || connection->phase <= SK_MQTT_ADMITTING) continue;
         const sk_user *user = sk_client_user(connection->client);

@@ -32,7 +32,7 @@ static sk_ns patience(const sk_broker *broker)
 
 static bool must_wait_for(sk_broker *broker, sk_slice id, size_t *looks)
 {
-    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_mqtt_pace *pace = &broker->pace;
     sk_mqtt_session session;
     sk_value progress, known;
     if (!sk_mqtt_session_get(broker->keyspace, id, &session) ||
@@ -51,7 +51,7 @@ static bool must_wait_for(sk_broker *broker, sk_slice id, size_t *looks)
 // Goes through the connected sessions in slices. True: none must be waited for.
 static bool all_have_caught_up(sk_broker *broker)
 {
-    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_mqtt_pace *pace = &broker->pace;
     sk_mqtt_scan scan;
     sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_NAME(OWNED, sk_buffer_slice(&pace->next)), 0);
     size_t looks = 0;
@@ -74,7 +74,7 @@ static bool all_have_caught_up(sk_broker *broker)
 
 uint64_t sk_mqtt_pace_room(sk_broker *broker)
 {
-    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_mqtt_pace *pace = &broker->pace;
     uint64_t bound = sk_mqtt_bytes_max(broker->keyspace);
     if (pace->room) return pace->room;
     if (broker->env->now < pace->again_at) return 0;
@@ -86,13 +86,13 @@ uint64_t sk_mqtt_pace_room(sk_broker *broker)
 
 void sk_mqtt_pace_spend(sk_broker *broker, uint64_t bytes)
 {
-    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_mqtt_pace *pace = &broker->pace;
     pace->room -= bytes < pace->room ? bytes : pace->room;
 }
 
 void sk_mqtt_pace_end(sk_broker *broker)
 {
-    sk_mqtt_pace *pace = &broker->merged.pace;
+    sk_mqtt_pace *pace = &broker->pace;
     sk_tree_drop(&pace->floors);
     sk_buffer_deinit(&pace->next);
     *pace = (sk_mqtt_pace){.floors = pace->floors};

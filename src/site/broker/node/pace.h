@@ -9,7 +9,7 @@
 
 #include "site/broker/node/state.h"
 
-// How many bytes may be queued now. 0: ask again at broker->merged.pace.again_at.
+// How many bytes may be queued now. 0: ask again at broker->pace.again_at.
 uint64_t sk_mqtt_pace_room(sk_broker *broker);
 void sk_mqtt_pace_spend(sk_broker *broker, uint64_t bytes);
 void sk_mqtt_pace_end(sk_broker *broker); // the backlog is gone; frees its memory

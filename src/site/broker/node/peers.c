@@ -22,8 +22,8 @@ static sk_ns late_after(const sk_broker *broker)
 
 sk_mqtt_peer *sk_mqtt_peer_find(sk_broker *broker, uint64_t attachment)
 {
-    for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].attachment == attachment) return &broker->peers[i];
+    for (size_t i = 0; i < broker->peers.count; i++) {
+        if (broker->peers.list[i].attachment == attachment) return &broker->peers.list[i];
     }
     return NULL;
 }
@@ -35,31 +35,32 @@ void sk_mqtt_peer_add(sk_broker *broker, uint64_t attachment, sk_node_id node, b
     for (const sk_list *at = broker->direct.batches.previous;
          at != &broker->direct.batches && !sk_mqtt_batch_of(at)->sealed; at = at->previous)
         first--;
-    broker->peers = sk_realloc(broker->peers, (broker->peer_count + 1) * sizeof *broker->peers);
-    broker->peers[broker->peer_count++] =
+    broker->peers.list = sk_realloc(broker->peers.list, (broker->peers.count + 1) * sizeof *broker->peers.list);
+    broker->peers.list[broker->peers.count++] =
         (sk_mqtt_peer){.attachment = attachment, .node = node, .first = first, .has_saved = has_saved};
 }
 
 void sk_mqtt_peer_remove(sk_broker *broker, uint64_t attachment)
 {
     sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, attachment);
-    if (peer) *peer = broker->peers[--broker->peer_count];
+    if (peer) *peer = broker->peers.list[--broker->peers.count];
 }
 
 static void free_frame(sk_broker *broker, held_frame *frame)
 {
-    broker->frame_bytes -= sizeof *frame + frame->records.size;
+    broker->peers.frame_bytes -= sizeof *frame + frame->records.size;
     sk_list_remove(&frame->link);
     sk_free(frame);
 }
 
 void sk_mqtt_peers_forget(sk_broker *broker)
 {
-    while (!sk_list_empty(&broker->frames)) free_frame(broker, SK_CONTAINER(broker->frames.next, held_frame, link));
-    sk_free(broker->peers);
-    broker->peers = NULL;
-    broker->peer_count = 0;
-    broker->unconfirmed = 0;
+    while (!sk_list_empty(&broker->peers.frames))
+        free_frame(broker, SK_CONTAINER(broker->peers.frames.next, held_frame, link));
+    sk_free(broker->peers.list);
+    broker->peers.list = NULL;
+    broker->peers.count = 0;
+    broker->peers.unconfirmed = 0;
 }
 
 // ---- Their batches ----
@@ -104,7 +105,7 @@ static void deliver(sk_broker *broker, sk_mqtt_peer *peer, uint64_t number, sk_s
 // False: it must wait.
 static bool take(sk_broker *broker, const held_frame *frame)
 {
-    if (!broker->attachment || frame->sequence > broker->totals.sequence) return false;
+    if (!broker->attachment.id || frame->sequence > broker->totals.sequence) return false;
     sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, frame->attachment);
     if (!peer || peer->node != frame->from) return true;
     if (frame->after > peer->delivered || (peer->blocked && frame->number > peer->delivered)) {
@@ -122,18 +123,19 @@ static void on_batch(sk_broker *broker, sk_node_id from, sk_reader *reader)
     frame.sequence = sk_read_varint(reader);
     frame.after = sk_read_varint(reader);
     frame.records = sk_read_bytes(reader, sk_reader_left(reader));
-    if (reader->bad || (!broker->attachment && !broker->controlling)) return;
+    if (reader->bad || (!broker->attachment.id && !broker->attachment.controlling)) return;
     broker->used = true;
-    if (sk_list_empty(&broker->frames) && take(broker, &frame)) return;
-    if (broker->frame_bytes > broker->env->config.peer_output_max / 2) { // what is reliable will come through the log
+    if (sk_list_empty(&broker->peers.frames) && take(broker, &frame)) return;
+    if (broker->peers.frame_bytes >
+        broker->env->config.peer_output_max / 2) { // what is reliable will come through the log
         broker->counts.batches_dropped++;
         return;
     }
     held_frame *kept = sk_alloc(sizeof *kept + frame.records.size);
     *kept = frame;
     kept->records.data = memcpy(kept + 1, frame.records.data, frame.records.size);
-    broker->frame_bytes += sizeof *kept + frame.records.size;
-    sk_list_push_back(&broker->frames, &kept->link);
+    broker->peers.frame_bytes += sizeof *kept + frame.records.size;
+    sk_list_push_back(&broker->peers.frames, &kept->link);
 }
 
 static void on_confirm(sk_broker *broker, sk_node_id from, sk_reader *reader)
@@ -141,7 +143,7 @@ static void on_confirm(sk_broker *broker, sk_node_id from, sk_reader *reader)
     uint64_t ours = sk_read_varint(reader);
     sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, sk_read_varint(reader));
     uint64_t number = sk_read_varint(reader);
-    if (reader->bad || ours != broker->attachment || !peer || peer->node != from) return;
+    if (reader->bad || ours != broker->attachment.id || !peer || peer->node != from) return;
     if (number <= peer->confirmed || number > broker->direct.last) return;
     peer->confirmed = number;
     peer->late = false;
@@ -159,7 +161,7 @@ void sk_mqtt_peers_on_fallback(sk_broker *broker, uint64_t attachment, uint64_t 
 {
     sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, attachment);
     if (!peer) return;
-    for (sk_list *at = broker->frames.next; at != &broker->frames;) {
+    for (sk_list *at = broker->peers.frames.next; at != &broker->peers.frames;) {
         held_frame *frame = SK_CONTAINER(at, held_frame, link);
         at = at->next;
         if (frame->attachment != attachment || frame->number > number) continue;
@@ -171,18 +173,18 @@ void sk_mqtt_peers_on_fallback(sk_broker *broker, uint64_t attachment, uint64_t 
 
 void sk_mqtt_peers_deliver(sk_broker *broker)
 {
-    for (size_t i = 0; i < broker->peer_count; i++) broker->peers[i].blocked = false;
-    for (sk_list *at = broker->frames.next; at != &broker->frames;) {
+    for (size_t i = 0; i < broker->peers.count; i++) broker->peers.list[i].blocked = false;
+    for (sk_list *at = broker->peers.frames.next; at != &broker->peers.frames;) {
         held_frame *frame = SK_CONTAINER(at, held_frame, link);
         at = at->next;
         if (take(broker, frame)) free_frame(broker, frame);
     }
-    for (sk_mqtt_peer *peer = broker->peers; peer && peer < broker->peers + broker->peer_count; peer++) {
+    for (sk_mqtt_peer *peer = broker->peers.list; peer && peer < broker->peers.list + broker->peers.count; peer++) {
         if (!peer->confirm_due) continue;
         peer->confirm_due = false;
         uint8_t bytes[3 * SK_VARINT_SIZE_MAX];
-        uint8_t *end =
-            sk_put_varint(sk_put_varint(sk_put_varint(bytes, peer->attachment), broker->attachment), peer->delivered);
+        uint8_t *end = sk_put_varint(sk_put_varint(sk_put_varint(bytes, peer->attachment), broker->attachment.id),
+                                     peer->delivered);
         sk_peer_queue(broker->members, peer->node, SK_FRAME_MQTT_CONFIRM, SK_SPACE_DEFAULT,
                       sk_slice_make(bytes, (size_t)(end - bytes)), true);
     }
@@ -202,13 +204,13 @@ static void send_batch(sk_broker *broker, const sk_mqtt_batch *batch, uint64_t a
 {
     sk_buffer *frame = &broker->env->scratch;
     sk_buffer_clear(frame);
-    sk_write_varint(frame, broker->attachment);
+    sk_write_varint(frame, broker->attachment.id);
     sk_write_varint(frame, batch->number);
     sk_write_varint(frame, broker->totals.sequence);
     sk_write_varint(frame, after);
     sk_buffer_append_slice(frame, sk_buffer_slice(&batch->bytes));
-    for (size_t i = 0; i < broker->peer_count; i++) {
-        const sk_peer *link = sk_members_peer(broker->members, broker->peers[i].node);
+    for (size_t i = 0; i < broker->peers.count; i++) {
+        const sk_peer *link = sk_members_peer(broker->members, broker->peers.list[i].node);
         // A fuller link would be cut, and replication with it.
         if (link && link->queue.waiting <= broker->env->config.peer_output_max / 4)
             sk_peer_queue(broker->members, link->id, SK_FRAME_MQTT_BATCH, SK_SPACE_DEFAULT, sk_buffer_slice(frame),
@@ -227,7 +229,7 @@ void sk_mqtt_peers_send(sk_broker *broker)
         if (!batch->sealed) {
             batch->sealed = true;
             batch->sent_at = broker->env->now;
-            if (batch->bytes.size && broker->peer_count) send_batch(broker, batch, after);
+            if (batch->bytes.size && broker->peers.count) send_batch(broker, batch, after);
             if (batch->needs_read) ask(broker, batch);
         }
         if (batch->reliable && (!batch->decided || batch->fallback > broker->log.completed)) after = batch->number;
@@ -275,8 +277,8 @@ static void fall_back(sk_broker *broker, sk_mqtt_batch *batch)
 static bool decide(sk_broker *broker, sk_mqtt_batch *batch)
 {
     bool missed = false, waits = false;
-    for (size_t i = 0; batch->bytes.size && i < broker->peer_count; i++) {
-        sk_mqtt_peer *peer = &broker->peers[i];
+    for (size_t i = 0; batch->bytes.size && i < broker->peers.count; i++) {
+        sk_mqtt_peer *peer = &broker->peers.list[i];
         if (peer->confirmed >= batch->number) continue;
         peer->late |= peer->first <= batch->number && broker->env->now >= batch->sent_at + late_after(broker);
         if (peer->late || peer->first > batch->number || !sk_peer_linked(broker->members, peer->node)) missed = true;
@@ -307,7 +309,7 @@ void sk_mqtt_peers_decide(sk_broker *broker)
     while (!sk_list_empty(head)) {
         const sk_mqtt_batch *first = sk_mqtt_batch_of(head->next);
         if (!first->decided || first->awaited || first->fallback > broker->log.completed) return;
-        if (first->unconfirmed) broker->unconfirmed = first->number;
+        if (first->unconfirmed) broker->peers.unconfirmed = first->number;
         sk_mqtt_lane_complete_first(&broker->direct);
     }
 }

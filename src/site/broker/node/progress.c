@@ -17,11 +17,11 @@ void sk_mqtt_note_progress(sk_mqtt_connection *connection, bool urgent)
     sk_broker *broker = connection->broker;
     if (urgent) {
         sk_list_remove(&connection->progress);
-        sk_list_push_back(&broker->urgent, &connection->progress);
+        sk_list_push_back(&broker->progress.urgent, &connection->progress);
     } else if (sk_list_empty(&connection->progress)) {
-        if (sk_list_empty(&broker->progressed))
-            broker->progress_at = broker->env->now + broker->config->progress_interval;
-        sk_list_push_back(&broker->progressed, &connection->progress);
+        if (sk_list_empty(&broker->progress.unlogged))
+            broker->progress.due_at = broker->env->now + broker->config->progress_interval;
+        sk_list_push_back(&broker->progress.unlogged, &connection->progress);
     }
 }
 
@@ -87,9 +87,10 @@ void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_
 
 void sk_mqtt_progress_turn(sk_broker *broker)
 {
-    while (!sk_list_empty(&broker->urgent))
-        sk_mqtt_log_progress(SK_CONTAINER(broker->urgent.next, sk_mqtt_connection, progress), SK_MQTT_PROGRESS_STEP);
-    while (broker->env->now >= broker->progress_at && !sk_list_empty(&broker->progressed))
-        sk_mqtt_log_progress(SK_CONTAINER(broker->progressed.next, sk_mqtt_connection, progress),
+    while (!sk_list_empty(&broker->progress.urgent))
+        sk_mqtt_log_progress(SK_CONTAINER(broker->progress.urgent.next, sk_mqtt_connection, progress),
+                             SK_MQTT_PROGRESS_STEP);
+    while (broker->env->now >= broker->progress.due_at && !sk_list_empty(&broker->progress.unlogged))
+        sk_mqtt_log_progress(SK_CONTAINER(broker->progress.unlogged.next, sk_mqtt_connection, progress),
                              SK_MQTT_PROGRESS_TRIM);
 }

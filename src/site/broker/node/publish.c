@@ -134,7 +134,7 @@ static sk_slice encode(sk_broker *broker, const sk_mqtt_message *message)
 
 static void follow_links(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message)
 {
-    if (broker->links)
+    if (broker->link_count)
         sk_mqtt_append_linked(broker, from, message,
                               sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes));
 }
@@ -155,10 +155,10 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
     for (size_t i = 0; i < routes.count; i++) {
         uint64_t group = routes.list[i].number;
         sk_value member;
-        uint64_t turn = broker->turns[group % SK_MQTT_TURNS];
+        uint64_t turn = broker->round_robin[group % SK_MQTT_TURNS];
         if (routes.list[i].kind != SK_MQTT_ROUTE_GROUP) continue;
         bool found = sk_mqtt_member_for(broker->keyspace, group, &turn, message, &member);
-        broker->turns[group % SK_MQTT_TURNS] = (uint32_t)turn + 1;
+        broker->round_robin[group % SK_MQTT_TURNS] = (uint32_t)turn + 1;
         if (!found) continue;
         const sk_mqtt_connection *here = sk_mqtt_find(broker, member.bytes);
         if (here && here->generation) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
@@ -174,12 +174,12 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
 // Returns its batch, or 0 if it is complete.
 static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes routes)
 {
-    bool leaves = broker->peer_count || (message->qos && !sk_broker_is_alone(broker));
+    bool leaves = broker->peers.count || (message->qos && !sk_broker_is_alone(broker));
     uint64_t number = 0;
     if (leaves || message->retain || routes.count) {
         sk_mqtt_stamp stamp = message->retain ? sk_broker_stamp(broker) : (sk_mqtt_stamp){0};
         sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, .stamp = stamp, .bytes = encode(broker, message)};
-        if (message->retain) sk_mqtt_overlay_put(broker, broker->attachment, stamp, message->topic, record.bytes);
+        if (message->retain) sk_mqtt_overlay_put(broker, broker->attachment.id, stamp, message->topic, record.bytes);
         number = share_out(broker, routes, record.bytes);
         if (leaves) {
             sk_mqtt_batch *batch = sk_mqtt_direct_add(broker, &record);
@@ -328,7 +328,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         sk_mqtt_refused(connection, SK_MQTT_ACT_MESSAGE, message.topic, "it is above its listener's payload-size");
         return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
     }
-    if (broker->links > 1 && !sk_link_copies_fit(broker->keyspace, &message))
+    if (broker->link_count > 1 && !sk_link_copies_fit(broker->keyspace, &message))
         return refuse_linked_copies(connection, publish);
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);

@@ -12,7 +12,7 @@ enum { WILL_SMALL = 1024, UNRELEASED_FEW = 20 }; // what ordinary devices need
 
 enum sk_mqtt_room sk_mqtt_room_to_retain(const sk_broker *broker, const sk_mqtt_message *message)
 {
-    uint64_t used = broker->totals.retained_bytes + broker->overlay_growth, coming = broker->log.cost.retained;
+    uint64_t used = broker->totals.retained_bytes + broker->overlay.growth, coming = broker->log.cost.retained;
     uint64_t bound = sk_mqtt_bytes_max(broker->keyspace);
     if (used + coming + sk_mqtt_retained_weight(message) <= bound) return SK_MQTT_ROOM;
     sk_value overlaid;

@@ -7,11 +7,11 @@ enum { RECEIVED_MAX = 256 * 1024 }; // messages of all sessions, about 8 MB; lat
 
 static const sk_ns kept_time = 3600 * SK_S; // after attaching
 
-// In merged.sessions, by the session's number.
+// In received.sessions, by the session's number.
 typedef struct session_note {
     uint64_t generation; // of its last connection, as far as this node knows
     uint64_t through;    // it has finished with its queue up to this sequence
-    uint64_t tag;        // begins its keys in merged.received
+    uint64_t tag;        // begins its keys in received.messages
     uint64_t count;      // of its messages there
     sk_mqtt_place place; // it has finished with this node's spool up to here
 } session_note;
@@ -25,14 +25,14 @@ typedef struct open_delivery {
 static bool note_get(const sk_broker *broker, uint64_t session, session_note *out)
 {
     sk_value value;
-    if (!sk_tree_get(&broker->merged.sessions, sk_slice_make(&session, sizeof session), &value)) return false;
+    if (!sk_tree_get(&broker->received.sessions, sk_slice_make(&session, sizeof session), &value)) return false;
     memcpy(out, value.bytes.data, sizeof *out);
     return true;
 }
 
 static void note_put(sk_broker *broker, uint64_t session, const session_note *one)
 {
-    sk_tree_put(&broker->merged.sessions, sk_slice_make(&session, sizeof session),
+    sk_tree_put(&broker->received.sessions, sk_slice_make(&session, sizeof session),
                 (sk_value){.bytes = sk_slice_make(one, sizeof *one)});
 }
 
@@ -42,7 +42,7 @@ static session_note note_for(sk_broker *broker, uint64_t session, uint64_t gener
     session_note one;
     if (!note_get(broker, session, &one) || (one.generation != generation && one.generation != before))
         one = (session_note){0};
-    if (!one.count) one.tag = ++broker->merged.tags;
+    if (!one.count) one.tag = ++broker->received.tags;
     one.generation = generation;
     return one;
 }
@@ -57,18 +57,18 @@ static uint64_t hash_of(const sk_mqtt_message *message)
 static uint64_t count_of(const sk_broker *broker, uint64_t tag, uint64_t hash)
 {
     sk_value value;
-    return hash && sk_tree_get(&broker->merged.received, KEY(tag, hash), &value) ? value.meta : 0;
+    return hash && sk_tree_get(&broker->received.messages, KEY(tag, hash), &value) ? value.meta : 0;
 }
 
 static void set_count(sk_broker *broker, uint64_t tag, uint64_t hash, uint64_t count)
 {
-    if (count) sk_tree_put(&broker->merged.received, KEY(tag, hash), (sk_value){.meta = count});
-    else sk_tree_remove(&broker->merged.received, KEY(tag, hash));
+    if (count) sk_tree_put(&broker->received.messages, KEY(tag, hash), (sk_value){.meta = count});
+    else sk_tree_remove(&broker->received.messages, KEY(tag, hash));
 }
 
 void sk_mqtt_received_note_progress(sk_broker *broker)
 {
-    for (sk_list *at = broker->connections.next; broker->merged.spaces.size && at != &broker->connections;
+    for (sk_list *at = broker->connections.all.next; broker->merged.spaces.size && at != &broker->connections.all;
          at = at->next) {
         const sk_mqtt_connection *connection = SK_CONTAINER(at, sk_mqtt_connection, link);
         sk_mqtt_session session;
@@ -85,18 +85,18 @@ void sk_mqtt_received_note_progress(sk_broker *broker)
 
 sk_ns sk_mqtt_received_deadline(const sk_broker *broker)
 {
-    return broker->attachment &&
-                   (broker->merged.sessions.count || broker->merged.received.count || broker->merged.added.count)
-               ? broker->attached_at + kept_time
+    return broker->attachment.id &&
+                   (broker->received.sessions.count || broker->received.messages.count || broker->added.count)
+               ? broker->attachment.since + kept_time
                : SK_NEVER;
 }
 
 void sk_mqtt_received_turn(sk_broker *broker)
 {
     if (broker->env->now < sk_mqtt_received_deadline(broker)) return;
-    sk_tree_drop(&broker->merged.sessions);
-    sk_tree_drop(&broker->merged.received);
-    sk_tree_drop(&broker->merged.added);
+    sk_tree_drop(&broker->received.sessions);
+    sk_tree_drop(&broker->received.messages);
+    sk_tree_drop(&broker->added);
 }
 
 // ---- While it is cut off ----
@@ -151,7 +151,7 @@ void sk_mqtt_reader_acknowledged(sk_mqtt_spool_reader *reader, uint16_t id)
     list[at] = list[count - 1];
     reader->open.size -= sizeof *list;
     if (!note_get(broker, reader->session, &one)) return;
-    if (hash && broker->merged.received.count < RECEIVED_MAX) {
+    if (hash && broker->received.messages.count < RECEIVED_MAX) {
         set_count(broker, one.tag, hash, count_of(broker, one.tag, hash) + 1);
         one.count++;
     }
@@ -183,11 +183,11 @@ bool sk_mqtt_received_take(sk_mqtt_connection *connection, uint64_t sequence, co
         has = count && !count_of(broker, one.tag, topic);
         if (count) set_count(broker, one.tag, hash, count - 1);
         one.count -= count > 0;
-        if (!has) valid = broker->merged.received.count < (uint64_t)2 * RECEIVED_MAX;
+        if (!has) valid = broker->received.messages.count < (uint64_t)2 * RECEIVED_MAX;
         if (!has && valid) set_count(broker, one.tag, topic, 1);
     }
     one.generation = connection->generation;
     if (valid && (one.count || sequence <= one.through)) note_put(broker, session.number, &one);
-    else sk_tree_remove(&broker->merged.sessions, sk_slice_make(&session.number, sizeof session.number));
+    else sk_tree_remove(&broker->received.sessions, sk_slice_make(&session.number, sizeof session.number));
     return has;
 }

@@ -27,7 +27,7 @@ bool sk_mqtt_received_take(sk_mqtt_connection *connection, uint64_t sequence, co
 static inline bool sk_mqtt_has_received(sk_mqtt_connection *connection, uint64_t sequence,
                                         const sk_mqtt_message *message)
 {
-    return sequence && connection->broker->merged.sessions.count &&
+    return sequence && connection->broker->received.sessions.count &&
            sk_mqtt_received_take(connection, sequence, message);
 }
 

@@ -6,7 +6,7 @@
 #include "site/broker/node/state.h"
 
 void sk_mqtt_recent_watch(void *broker);                                     // see sk_mqtt_local
-void sk_mqtt_recent_note(sk_broker *broker, const sk_mqtt_message *message); // unless `recent_until` is SK_NEVER
+void sk_mqtt_recent_note(sk_broker *broker, const sk_mqtt_message *message); // unless `recent.until` is SK_NEVER
 void sk_mqtt_recent_turn(sk_broker *broker);
 
 #endif

@@ -1,5 +1,5 @@
-// Every refusal of an MQTT client passes through here, on its way to NODE REFUSALS (users/refused.h) and the node's log.
-// Those for want of a right also go to ACL LOG and the audit log.
+// Every refusal of an MQTT client passes through here, on its way to NODE REFUSALS (users/refused.h) and the node's
+// log. Those for want of a right also go to ACL LOG and the audit log.
 #ifndef SK_SITE_BROKER_NODE_REFUSAL_H
 #define SK_SITE_BROKER_NODE_REFUSAL_H
 

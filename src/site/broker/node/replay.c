@@ -9,14 +9,14 @@ enum { LOOKS_A_TURN = 2048 }; // messages and subscriptions, of all connections
 
 static sk_mqtt_place spool_end(const sk_broker *broker)
 {
-    return (sk_mqtt_place){broker->env->identity.boot, broker->merged.spooled};
+    return (sk_mqtt_place){broker->env->identity.boot, broker->spool.last};
 }
 
 void sk_mqtt_replay_begin(sk_mqtt_spool_reader *reader)
 {
     sk_broker *broker = reader->connection->broker;
     reader->end = spool_end(broker);
-    if (sk_mqtt_subscriber_count(reader->connection)) sk_list_push_back(&broker->merged.behind, &reader->behind);
+    if (sk_mqtt_subscriber_count(reader->connection)) sk_list_push_back(&broker->replaying, &reader->behind);
 }
 
 void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_outgoing *outgoing, sk_mqtt_options options)
@@ -83,7 +83,7 @@ void sk_mqtt_replay_turn(sk_broker *broker)
 {
     sk_buffer options = {0};
     size_t looks = 0;
-    for (sk_list *at = broker->merged.behind.next; at != &broker->merged.behind && looks < LOOKS_A_TURN;) {
+    for (sk_list *at = broker->replaying.next; at != &broker->replaying && looks < LOOKS_A_TURN;) {
         sk_mqtt_spool_reader *reader = SK_CONTAINER(at, sk_mqtt_spool_reader, behind);
         at = at->next;
         for (sk_mqtt_message message; can_go_on(reader) && looks++ < LOOKS_A_TURN;) {
@@ -103,7 +103,7 @@ void sk_mqtt_replay_turn(sk_broker *broker)
 
 sk_ns sk_mqtt_replay_deadline(const sk_broker *broker)
 {
-    for (const sk_list *at = broker->merged.behind.next; at != &broker->merged.behind; at = at->next) {
+    for (const sk_list *at = broker->replaying.next; at != &broker->replaying; at = at->next) {
         if (can_go_on(SK_CONTAINER(at, sk_mqtt_spool_reader, behind))) return 0;
     }
     return SK_NEVER;

@@ -16,7 +16,7 @@ typedef struct told {
     uint64_t expires;
 } told;
 
-// In `doubts`, by topic: what was told is not what is retained.
+// In `mismatches`, by topic: what was told is not what is retained.
 typedef struct mismatch {
     sk_ns due;
     uint64_t spooled; // messages up to this one may still put that right
@@ -34,8 +34,8 @@ static uint64_t hash_of(sk_slice payload)
 
 static void forget(sk_broker *broker, sk_slice topic)
 {
-    sk_tree_remove(&broker->merged.told, topic);
-    sk_tree_remove(&broker->merged.mismatches, topic);
+    sk_tree_remove(&broker->restate.told, topic);
+    sk_tree_remove(&broker->restate.mismatches, topic);
 }
 
 // True: stored sessions have been told something else than `out`. That has no payload if nothing is retained.
@@ -43,7 +43,7 @@ static bool differs(const sk_broker *broker, sk_slice topic, sk_mqtt_message *ou
 {
     sk_value value;
     told last;
-    if (!sk_tree_get(&broker->merged.told, topic, &value)) return false;
+    if (!sk_tree_get(&broker->restate.told, topic, &value)) return false;
     memcpy(&last, value.bytes.data, sizeof last);
     sk_mqtt_retained found;
     if (!sk_mqtt_retained_get(broker->keyspace, &broker->local, topic, &found)) {
@@ -57,36 +57,36 @@ static bool differs(const sk_broker *broker, sk_slice topic, sk_mqtt_message *ou
 
 static void compare(sk_broker *broker, sk_slice topic)
 {
-    sk_mqtt_merged *merged = &broker->merged;
+    sk_mqtt_restate *restate = &broker->restate;
     sk_mqtt_message retained = {0};
     if (!differs(broker, topic, &retained)) {
-        if (retained.payload.size) sk_tree_remove(&merged->mismatches, topic);
+        if (retained.payload.size) sk_tree_remove(&restate->mismatches, topic);
         else forget(broker, topic);
         return;
     }
-    mismatch one = {broker->env->now + grace(broker), merged->spooled};
-    if (!merged->mismatches.count) merged->restate_at = one.due;
-    sk_tree_put(&merged->mismatches, topic, (sk_value){.bytes = sk_slice_make(&one, sizeof one)});
+    mismatch one = {broker->env->now + grace(broker), broker->spool.last};
+    if (!restate->mismatches.count) restate->due_at = one.due;
+    sk_tree_put(&restate->mismatches, topic, (sk_value){.bytes = sk_slice_make(&one, sizeof one)});
 }
 
 void sk_mqtt_restate_on_moved(sk_broker *broker, const sk_mqtt_record *event)
 {
     sk_mqtt_message message;
     if (broker->env->level < SK_LEVEL_4 || !sk_mqtt_message_read(event->bytes, &message)) return;
-    if (event->attachment != broker->attachment && event->attachment != broker->given_up) {
+    if (event->attachment != broker->attachment.id && event->attachment != broker->attachment.given_up) {
         forget(broker, message.topic);
         return;
     }
     told last = {hash_of(message.payload), event->sequence, message.expires_ms};
-    sk_tree_put(&broker->merged.told, message.topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
+    sk_tree_put(&broker->restate.told, message.topic, (sk_value){.bytes = sk_slice_make(&last, sizeof last)});
     // The write that beats a removal may be yet to arrive.
     if (message.payload.size || differs(broker, message.topic, &(sk_mqtt_message){0})) compare(broker, message.topic);
-    else sk_tree_remove(&broker->merged.mismatches, message.topic);
+    else sk_tree_remove(&broker->restate.mismatches, message.topic);
 }
 
 void sk_mqtt_restate_on_retained(sk_broker *broker, sk_slice topic, bool heard_by_all)
 {
-    if (!broker->merged.told.count) return;
+    if (!broker->restate.told.count) return;
     if (heard_by_all) forget(broker, topic);
     else compare(broker, topic);
 }
@@ -112,11 +112,11 @@ static void settle(sk_broker *broker, sk_slice topic)
         sk_buffer_clear(&broker->encoded);
         sk_mqtt_message_write(&broker->encoded, &message);
         sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_RESTATE, .bytes = sk_buffer_slice(&broker->encoded)});
-        // Its event ends the doubt. If the entry is lost, so is this attachment, and the next one looks again.
-        mismatch again = {broker->env->now + grace(broker), broker->merged.spooled};
-        sk_tree_put(&broker->merged.mismatches, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});
-        broker->merged.restated_attachment = broker->attachment;
-        broker->merged.restated_batch = broker->log.last;
+        // Its event ends the mismatch. If the entry is lost, so is this attachment, and the next one looks again.
+        mismatch again = {broker->env->now + grace(broker), broker->spool.last};
+        sk_tree_put(&broker->restate.mismatches, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});
+        broker->restate.attachment = broker->attachment.id;
+        broker->restate.batch = broker->log.last;
     } else {
         forget(broker, topic);
     }
@@ -124,36 +124,35 @@ static void settle(sk_broker *broker, sk_slice topic)
 
 void sk_mqtt_restate_turn(sk_broker *broker)
 {
-    sk_mqtt_merged *merged = &broker->merged;
+    sk_mqtt_restate *restate = &broker->restate;
     if (broker->env->now < sk_mqtt_restate_deadline(broker)) return;
     sk_buffer topic = {0};
     for (size_t i = 0; i < LOOKS_A_TURN && !sk_mqtt_lane_is_full(broker, &broker->log); i++) {
         sk_slice key;
         sk_value value;
         mismatch one;
-        if (!sk_tree_at(&merged->mismatches, merged->restate_next, &key, &value)) {
-            merged->restate_next = 0;
-            merged->restate_at = broker->env->now + grace(broker) / 2;
+        if (!sk_tree_at(&restate->mismatches, restate->next, &key, &value)) {
+            restate->next = 0;
+            restate->due_at = broker->env->now + grace(broker) / 2;
             break;
         }
         memcpy(&one, value.bytes.data, sizeof one);
         sk_buffer_clear(&topic);
         sk_buffer_append_slice(&topic, key);
-        uint64_t count = merged->mismatches.count;
+        uint64_t count = restate->mismatches.count;
         if (broker->env->now >= one.due && sk_mqtt_spool_has_passed(broker, one.spooled))
             settle(broker, sk_buffer_slice(&topic));
-        merged->restate_next += merged->mismatches.count == count;
+        restate->next += restate->mismatches.count == count;
     }
     sk_buffer_deinit(&topic);
 }
 
 sk_ns sk_mqtt_restate_deadline(const sk_broker *broker)
 {
-    const sk_mqtt_merged *merged = &broker->merged;
-    bool under_way =
-        merged->restated_attachment == broker->attachment && merged->restated_batch > broker->log.completed;
-    if (!merged->mismatches.count || !broker->attachment || broker->leaving || under_way ||
+    const sk_mqtt_restate *restate = &broker->restate;
+    bool under_way = restate->attachment == broker->attachment.id && restate->batch > broker->log.completed;
+    if (!restate->mismatches.count || !broker->attachment.id || broker->attachment.leaving || under_way ||
         sk_mqtt_lane_is_full(broker, &broker->log))
         return SK_NEVER;
-    return merged->restate_at;
+    return restate->due_at;
 }

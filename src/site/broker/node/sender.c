@@ -512,7 +512,7 @@ static void push_walk(sk_mqtt_connection *connection, sk_slice filter, sk_slice 
     sk_broker *broker = connection->broker;
     sk_mqtt_walk *one = sk_alloc(sizeof *one);
     *one = (sk_mqtt_walk){.sequence = sequence,
-                          .arrivals = broker->arrivals,
+                          .arrivals = broker->overlay.arrivals,
                           .number = ++broker->numbered,
                           .removals = connection->sender.removals};
     sk_buffer_append_slice(&one->filter, filter);
@@ -790,7 +790,7 @@ void sk_mqtt_sender_load(sk_mqtt_connection *connection, const sk_mqtt_session *
     sender->sent = progress.sent;
     sender->maybe_sent = session->maybe_sent;
     sender->loaded = broker->totals.sequence;
-    sender->arrivals = broker->arrivals;
+    sender->arrivals = broker->overlay.arrivals;
     sender->cursor = sk_mqtt_cursor_open(keyspace, session->number, progress.floor, sender->loaded);
     sk_mqtt_progress walks = progress;
     sk_mqtt_open open;

@@ -28,10 +28,10 @@ typedef struct moved {
 
 bool sk_mqtt_is_oldest(const sk_broker *broker)
 {
-    for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].attachment < broker->attachment) return false;
+    for (size_t i = 0; i < broker->peers.count; i++) {
+        if (broker->peers.list[i].attachment < broker->attachment.id) return false;
     }
-    return broker->attachment && !broker->leaving;
+    return broker->attachment.id && !broker->attachment.leaving;
 }
 
 uint64_t sk_mqtt_merged_expiry(const sk_broker *broker, uint64_t wall_ms)
@@ -74,24 +74,24 @@ static sk_slice with_number(char out[KEY_SIZE + 1], sk_slice key, uint64_t numbe
 
 void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice message)
 {
-    sk_mqtt_merged *merged = &broker->merged;
+    sk_mqtt_spool *spool = &broker->spool;
     const sk_identity *identity = &broker->env->identity;
-    if (!merged->spooled) {
+    if (!spool->last) {
         // A new directory counts its boots from the start, while keys of the old one may be left.
-        merged->spooled = sk_wall_look(broker->members).now_ms << 20;
-        merged->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
+        spool->last = sk_wall_look(broker->members).now_ms << 20;
+        spool->run = sk_hash_mix(sk_hash_mix(sk_prng_next(&broker->env->prng), identity->mark), identity->boot);
     }
-    uint64_t in_key = ++merged->spooled;
+    uint64_t in_key = ++spool->last;
     sk_mqtt_record record = {SK_MQTT_STEP_MERGED, .heard = broker->totals.sequence, .bytes = message};
     sk_buffer origin = {0}, step = {0};
     if (broker->env->level >= SK_LEVEL_4) {
-        sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, merged->run, 0});
+        sk_mqtt_origin_write(&origin, &(sk_mqtt_origin){identity->node, spool->run, 0});
         record.name = sk_buffer_slice(&origin);
-        record.number = merged->spooled;
+        record.number = spool->last;
     }
-    if (record.number && merged->free_keys.size) {
-        merged->free_keys.size -= sizeof in_key;
-        memcpy(&in_key, merged->free_keys.data + merged->free_keys.size, sizeof in_key);
+    if (record.number && spool->free_keys.size) {
+        spool->free_keys.size -= sizeof in_key;
+        memcpy(&in_key, spool->free_keys.data + spool->free_keys.size, sizeof in_key);
     }
     char key[KEY_SIZE + 1];
     spell(key, identity->node, identity->boot, in_key);
@@ -101,44 +101,44 @@ void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice mess
     sk_buffer_deinit(&origin);
 }
 
-static void forget_key(sk_mqtt_merged *merged, sk_slice key)
+static void forget_key(sk_mqtt_spool *spool, sk_slice key)
 {
     char place[KEY_SIZE + 1];
     sk_value number;
-    bool reused = sk_tree_get(&merged->reused, key, &number);
-    sk_tree_remove(&merged->spool, reused ? with_number(place, key, number.meta) : key);
-    if (reused) sk_tree_remove(&merged->reused, key);
+    bool reused = sk_tree_get(&spool->reused, key, &number);
+    sk_tree_remove(&spool->messages, reused ? with_number(place, key, number.meta) : key);
+    if (reused) sk_tree_remove(&spool->reused, key);
 }
 
 void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, sk_slice value)
 {
-    sk_mqtt_merged *merged = &broker->merged;
+    sk_mqtt_spool *spool = &broker->spool;
     if (key.size != KEY_SIZE || !sk_text_begins(key, sk_slice_text(SPOOL))) return;
     sk_reader reader = sk_reader_make(value);
     sk_mqtt_record step;
     char spelled[KEY_SIZE + 1];
     sk_value known;
-    bool reused = sk_tree_get(&merged->reused, key, &known);
+    bool reused = sk_tree_get(&spool->reused, key, &known);
     // A key that was used in one space may be used in another next, and its removal be heard of later.
-    if (!value.size && sk_tree_get(&merged->spool, reused ? with_number(spelled, key, known.meta) : key, &known) &&
+    if (!value.size && sk_tree_get(&spool->messages, reused ? with_number(spelled, key, known.meta) : key, &known) &&
         known.meta != space->id)
         return;
-    forget_key(merged, key);
+    forget_key(spool, key);
     if (!value.size) return;
     reused = sk_mqtt_record_next(&reader, &step) && step.number > place_of(key.data).number;
     sk_slice place = reused ? with_number(spelled, key, step.number) : key, origin = {key.data, ORIGIN_SIZE};
-    if (reused) sk_tree_put(&merged->reused, key, (sk_value){.meta = step.number});
-    sk_tree_put(&merged->spool, place,
+    if (reused) sk_tree_put(&spool->reused, key, (sk_value){.meta = step.number});
+    sk_tree_put(&spool->messages, place,
                 (sk_value){.bytes = {key.data + KEY_SIZE - DIGITS, reused ? DIGITS : 0}, .meta = space->id});
-    if (sk_tree_get(&merged->passed, origin, &known) && sk_slice_compare(place, known.bytes) <= 0)
-        sk_tree_remove(&merged->passed, origin);
+    if (sk_tree_get(&spool->passed, origin, &known) && sk_slice_compare(place, known.bytes) <= 0)
+        sk_tree_remove(&spool->passed, origin);
 }
 
 void sk_mqtt_spool_forget(sk_broker *broker)
 {
-    sk_tree_drop(&broker->merged.spool);
-    sk_tree_drop(&broker->merged.reused);
-    sk_tree_drop(&broker->merged.passed);
+    sk_tree_drop(&broker->spool.messages);
+    sk_tree_drop(&broker->spool.reused);
+    sk_tree_drop(&broker->spool.passed);
 }
 
 static moved entry_of(sk_slice place, const sk_value *value)
@@ -171,7 +171,7 @@ static bool find_own(const sk_broker *broker, sk_mqtt_place after, sk_mqtt_place
     sk_tree_cursor cursor;
     sk_slice place;
     sk_value value;
-    sk_tree_seek(&cursor, &broker->merged.spool, sk_slice_make(from, sizeof from));
+    sk_tree_seek(&cursor, &broker->spool.messages, sk_slice_make(from, sizeof from));
     if (!sk_tree_next(&cursor, &place, &value) || memcmp(place.data, to, KEY_SIZE) > 0) return false;
     *out = entry_of(place, &value);
     // Other characters than digits, in a key that somebody has made up, must not lead back.
@@ -181,13 +181,13 @@ static bool find_own(const sk_broker *broker, sk_mqtt_place after, sk_mqtt_place
 
 void sk_mqtt_spool_recall_time(sk_broker *broker)
 {
-    if (broker->merged.spooled || sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS) return;
+    if (broker->spool.last || sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS) return;
     char end[KEY_SIZE + 1];
     spell(end, broker->env->identity.node, UINT64_MAX, UINT64_MAX);
-    uint64_t before = sk_tree_rank(&broker->merged.spool, sk_slice_make(end, KEY_SIZE));
+    uint64_t before = sk_tree_rank(&broker->spool.messages, sk_slice_make(end, KEY_SIZE));
     sk_slice place;
     sk_value value;
-    if (!before || !sk_tree_at(&broker->merged.spool, before - 1, &place, &value) ||
+    if (!before || !sk_tree_at(&broker->spool.messages, before - 1, &place, &value) ||
         origin_of(place.data) != broker->env->identity.node)
         return;
     moved last = entry_of(place, &value);
@@ -229,8 +229,8 @@ bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
 
 static bool is_away(const sk_broker *broker, sk_node_id node)
 {
-    for (size_t i = 0; i < broker->peer_count; i++) {
-        if (broker->peers[i].node == node) return false;
+    for (size_t i = 0; i < broker->peers.count; i++) {
+        if (broker->peers.list[i].node == node) return false;
     }
     return !sk_peer_linked(broker->members, node);
 }
@@ -238,19 +238,19 @@ static bool is_away(const sk_broker *broker, sk_node_id node)
 // Places the cursor at the first message that this node should move. False: there is none.
 static bool seek_ours(const sk_broker *broker, sk_tree_cursor *cursor)
 {
-    const sk_mqtt_merged *merged = &broker->merged;
+    const sk_mqtt_spool *spool = &broker->spool;
     uint8_t from[KEY_SIZE + 1] = {0};
     for (sk_slice place;; from[ORIGIN_SIZE] = UINT8_MAX) {
-        sk_tree_seek(cursor, &merged->spool, sk_slice_make(from, ORIGIN_SIZE + 1));
+        sk_tree_seek(cursor, &spool->messages, sk_slice_make(from, ORIGIN_SIZE + 1));
         if (!sk_tree_next(cursor, &place, NULL) || memcmp(place.data, from, ORIGIN_SIZE) == 0) return false;
         memcpy(from, place.data, KEY_SIZE);
         sk_node_id origin = origin_of(from);
         if (origin != broker->env->identity.node && !(sk_mqtt_is_oldest(broker) && is_away(broker, origin))) continue;
         sk_value last;
         bool passed = sk_members_peer(broker->members, origin) &&
-                      sk_tree_get(&merged->passed, sk_slice_make(from, ORIGIN_SIZE), &last);
+                      sk_tree_get(&spool->passed, sk_slice_make(from, ORIGIN_SIZE), &last);
         if (passed) memcpy(from, last.bytes.data, KEY_SIZE);
-        sk_tree_seek(cursor, &merged->spool, sk_slice_make(from, KEY_SIZE + (size_t)passed));
+        sk_tree_seek(cursor, &spool->messages, sk_slice_make(from, KEY_SIZE + (size_t)passed));
         sk_tree_cursor ahead = *cursor;
         if (sk_tree_next(&ahead, &place, NULL) && memcmp(place.data, from, ORIGIN_SIZE) == 0) return true;
     }
@@ -270,8 +270,7 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     sk_mqtt_origin origin = {0};
     if (!read_step(broker, one, &step, &message)) return;
     one->reusable = step.number && sk_mqtt_origin_read(step.name, &origin);
-    one->ours = one->reusable && origin.run == broker->merged.run &&
-                origin_of(one->key) == broker->env->identity.node &&
+    one->ours = one->reusable && origin.run == broker->spool.run && origin_of(one->key) == broker->env->identity.node &&
                 place_of(one->key).boot == broker->env->identity.boot;
     bool follows = origin.run == all->run && step.number == all->number + 1;
     all->gaps += one->reusable && !follows;
@@ -296,8 +295,8 @@ static void log_step(sk_broker *broker, moved *one, move *all)
 
 static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
 {
-    sk_mqtt_merged *merged = &broker->merged;
-    uint64_t room = merged->backlog ? sk_mqtt_pace_room(broker) : MOVED_BYTES_MAX;
+    sk_mqtt_spool *spool = &broker->spool;
+    uint64_t room = spool->backlog ? sk_mqtt_pace_room(broker) : MOVED_BYTES_MAX;
     if (!room) return;
     move all = {0};
     bool ended = false;
@@ -305,31 +304,30 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
          count++) {
         sk_slice place;
         sk_value value;
-        ended =
-            !sk_tree_next(cursor, &place, &value) ||
-            (count && memcmp(place.data, ((const moved *)(const void *)merged->moving.data)->key, ORIGIN_SIZE) != 0);
+        ended = !sk_tree_next(cursor, &place, &value) ||
+                (count && memcmp(place.data, ((const moved *)(const void *)spool->moving.data)->key, ORIGIN_SIZE) != 0);
         if (ended) break;
         moved one = entry_of(place, &value);
         log_step(broker, &one, &all);
-        sk_buffer_append(&merged->moving, &one, sizeof one);
+        sk_buffer_append(&spool->moving, &one, sizeof one);
     }
-    merged->moving_attachment = broker->attachment;
-    merged->moving_batch = broker->log.last;
-    bool foreign = origin_of(((const moved *)(const void *)merged->moving.data)->key) != broker->env->identity.node;
-    merged->backlog = !ended && (merged->backlog || foreign);
-    if (merged->backlog) sk_mqtt_pace_spend(broker, all.bytes);
+    spool->moving_attachment = broker->attachment.id;
+    spool->moving_batch = broker->log.last;
+    bool foreign = origin_of(((const moved *)(const void *)spool->moving.data)->key) != broker->env->identity.node;
+    spool->backlog = !ended && (spool->backlog || foreign);
+    if (spool->backlog) sk_mqtt_pace_spend(broker, all.bytes);
     else sk_mqtt_pace_end(broker);
 }
 
 static void end_move(sk_broker *broker)
 {
-    sk_mqtt_merged *merged = &broker->merged;
-    const moved *list = (const moved *)(const void *)merged->moving.data;
-    size_t count = merged->moving.size / sizeof *list;
+    sk_mqtt_spool *spool = &broker->spool;
+    const moved *list = (const moved *)(const void *)spool->moving.data;
+    size_t count = spool->moving.size / sizeof *list;
     sk_node_id origin = origin_of(list->key);
     bool of_a_member = origin != broker->env->identity.node && sk_members_peer(broker->members, origin);
     if (of_a_member)
-        sk_tree_put(&merged->passed, sk_slice_make(list->key, ORIGIN_SIZE),
+        sk_tree_put(&spool->passed, sk_slice_make(list->key, ORIGIN_SIZE),
                     (sk_value){.bytes = sk_slice_make(list[count - 1].place, KEY_SIZE)});
     sk_buffer words = {0};
     sk_slice *argv = (sk_slice *)(void *)sk_buffer_reserve(&words, (count + 1) * sizeof *argv);
@@ -337,7 +335,7 @@ static void end_move(sk_broker *broker)
     for (size_t i = 0, argc = 1; i < count; i++) {
         if (!of_a_member || !list[i].reusable) {
             argv[argc++] = sk_slice_make(list[i].key, KEY_SIZE);
-            forget_key(merged, argv[argc - 1]);
+            forget_key(spool, argv[argc - 1]);
         }
         if (i + 1 < count && list[i + 1].space == list[i].space) continue;
         sk_space *space = sk_spaces_find(broker->engines->spaces, list[i].space);
@@ -345,28 +343,28 @@ static void end_move(sk_broker *broker)
         argc = 1;
     }
     sk_buffer_deinit(&words);
-    merged->removed = true;
+    spool->removed = true;
 }
 
-static void free_keys(sk_mqtt_merged *merged)
+static void free_keys(sk_mqtt_spool *spool)
 {
-    const moved *list = (const moved *)(const void *)merged->moving.data;
-    for (size_t i = 0; i < merged->moving.size / sizeof *list; i++) {
+    const moved *list = (const moved *)(const void *)spool->moving.data;
+    for (size_t i = 0; i < spool->moving.size / sizeof *list; i++) {
         uint64_t number = place_of(list[i].key).number;
-        if (list[i].ours && merged->free_keys.size < FREE_KEYS_MAX * sizeof number)
-            sk_buffer_append(&merged->free_keys, &number, sizeof number);
+        if (list[i].ours && spool->free_keys.size < FREE_KEYS_MAX * sizeof number)
+            sk_buffer_append(&spool->free_keys, &number, sizeof number);
     }
 }
 
 static bool move_is_over(const sk_broker *broker)
 {
-    return broker->merged.moving_attachment != broker->attachment ||
-           broker->merged.moving_batch <= broker->log.completed;
+    return broker->spool.moving_attachment != broker->attachment.id ||
+           broker->spool.moving_batch <= broker->log.completed;
 }
 
 static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 {
-    return broker->merged.spool.count && broker->attachment && !broker->leaving &&
+    return broker->spool.messages.count && broker->attachment.id && !broker->attachment.leaving &&
            !sk_mqtt_waiting_is_full(broker->keyspace, &broker->totals) && !sk_mqtt_lane_is_full(broker, &broker->log) &&
            seek_ours(broker, cursor);
 }
@@ -374,29 +372,29 @@ static bool may_begin(const sk_broker *broker, sk_tree_cursor *cursor)
 // A key that stayed would be moved again after a restart, however much later.
 void sk_mqtt_spool_turn(sk_broker *broker)
 {
-    sk_mqtt_merged *merged = &broker->merged;
-    if (merged->moving.size && !merged->remove_at && move_is_over(broker))
-        merged->remove_at = merged->moving_attachment == broker->attachment ? 1 : SK_NEVER;
-    if (merged->remove_at && broker->env->now >= merged->remove_at && !merged->removing) {
-        merged->remove_at = SK_NEVER;
+    sk_mqtt_spool *spool = &broker->spool;
+    if (spool->moving.size && !spool->remove_at && move_is_over(broker))
+        spool->remove_at = spool->moving_attachment == broker->attachment.id ? 1 : SK_NEVER;
+    if (spool->remove_at && broker->env->now >= spool->remove_at && !spool->removing) {
+        spool->remove_at = SK_NEVER;
         end_move(broker);
     }
-    if (merged->moving.size && (merged->remove_at != SK_NEVER || merged->removing)) return;
-    if (merged->removed) free_keys(merged);
-    merged->removed = false;
-    merged->backlog |= !broker->attachment;
-    sk_buffer_deinit(&merged->moving);
-    merged->remove_at = 0;
+    if (spool->moving.size && (spool->remove_at != SK_NEVER || spool->removing)) return;
+    if (spool->removed) free_keys(spool);
+    spool->removed = false;
+    spool->backlog |= !broker->attachment.id;
+    sk_buffer_deinit(&spool->moving);
+    spool->remove_at = 0;
     sk_tree_cursor cursor;
     if (may_begin(broker, &cursor)) begin_move(broker, &cursor);
 }
 
 sk_ns sk_mqtt_spool_deadline(const sk_broker *broker)
 {
-    const sk_mqtt_merged *merged = &broker->merged;
+    const sk_mqtt_spool *spool = &broker->spool;
     sk_tree_cursor cursor;
-    if (!merged->spaces.size || merged->removing) return SK_NEVER;
-    if (merged->remove_at) return merged->remove_at == SK_NEVER ? 0 : merged->remove_at;
-    if (merged->moving.size) return move_is_over(broker) ? 0 : SK_NEVER;
-    return may_begin(broker, &cursor) ? merged->pace.again_at : SK_NEVER;
+    if (!broker->merged.spaces.size || spool->removing) return SK_NEVER;
+    if (spool->remove_at) return spool->remove_at == SK_NEVER ? 0 : spool->remove_at;
+    if (spool->moving.size) return move_is_over(broker) ? 0 : SK_NEVER;
+    return may_begin(broker, &cursor) ? broker->pace.again_at : SK_NEVER;
 }

@@ -4,8 +4,9 @@
 static bool something_waits(const sk_broker *broker)
 {
     const sk_space *home = broker->home;
-    if (!broker->attachment) return broker->merged.spaces.size && sk_engine_of(home)->marks.count;
-    return sk_engine_of(home)->marks.count || home->status.committed > home->applied || !sk_list_empty(&broker->frames);
+    if (!broker->attachment.id) return broker->merged.spaces.size && sk_engine_of(home)->marks.count;
+    return sk_engine_of(home)->marks.count || home->status.committed > home->applied ||
+           !sk_list_empty(&broker->peers.frames);
 }
 
 static void take_answer(sk_broker *broker)

@@ -1,4 +1,6 @@
-// The state of the broker on one node, and of its connections. mqtt.h has the map of this room.
+// The state of the broker on one node, and of its connections. mqtt.h has the map of this folder.
+//
+// Each file has its own member of sk_broker, which the others only read. test/lint/50-broker-state.py checks that.
 #ifndef SK_SITE_BROKER_NODE_STATE_H
 #define SK_SITE_BROKER_NODE_STATE_H
 
@@ -14,6 +16,8 @@ typedef struct sk_broker sk_broker;
 
 enum { SK_MQTT_TURNS = 61, SK_MQTT_ALIASES_SENT = 16 };
 
+// ---- A connection ----
+
 //     NEW --CONNECT--> ADMITTING --+--> CLAIMING (no session row) --+--> OPEN --> CLOSED
 //                                  '--> CONNECTING <--> CONTENDING -'
 enum sk_mqtt_phase {
@@ -26,149 +30,71 @@ enum sk_mqtt_phase {
     SK_MQTT_CLOSED,
 };
 
+// The broker as the sender of PUBLISH packets to one client (sender.h).
 typedef struct sk_mqtt_sender {
-    sk_ring queue;                 // what waits for the window, or for the client to read (items.h)
-    sk_ring inflight;              // open deliveries, in the order of sending
+    sk_ring queue;                 // items that wait for the window, or for the client to read (items.h)
+    sk_ring inflight;              // unacknowledged deliveries, in the order of sending
     sk_ring *later;                // walks that wait for deferred messages; NULL: none
-    struct sk_mqtt_cursor *cursor; // of the backlog at the head of `queue`; NULL: it has not begun
-    size_t shared_bytes;           // of the copies in `queue`
-    size_t own_bytes;              // of walks, and of the deliveries' topics
-    uint64_t loaded, arrivals;     // the broker's sequence and arrivals when it took over its session
+    struct sk_mqtt_cursor *cursor; // reads the backlog at the head of `queue`; NULL: it has not begun
+    size_t shared_bytes;           // the size of the copies in `queue`
+    size_t own_bytes;              // the size of walks, and of the topics in `inflight`
+    uint64_t loaded, arrivals;     // the broker's sequence and the overlay's arrivals when the session was taken over
     uint64_t sent;                 // the last sequence taken from the session's queues
-    uint64_t maybe_sent;           // see sk_mqtt_session
-    uint32_t packet_size_max;      // 0: any
+    uint64_t maybe_sent;           // the last sequence that an earlier connection may have sent
+    uint32_t packet_size_max;      // the client's Maximum Packet Size; 0: any
     uint32_t unlogged;             // stored messages finished since progress was last logged for trimming
-    uint32_t removals;             // of subscriptions
+    uint32_t removals;             // how often the client has unsubscribed
     uint16_t window, used;         // the client's Receive Maximum, and how much of it deliveries take
-    uint16_t unsequenced;          // deliveries whose id does not follow from a sequence
-    uint16_t next_id, free_ids;    // for those: from next_id on, so many are known to be free
-    uint16_t last_found;           // index in `inflight`
-    bool searched;                 // an answer was not for the first delivery
-    bool logged_unsequenced;       // the logged progress lists one of them
-    bool needs_commit;             // `held` has a step of QoS 2 that no logged progress shows yet
-    uint8_t alias_max;             // of the topic aliases that it is sent
-    uint32_t dropped;              // its part of sk_mqtt_counts'
+    uint16_t unsequenced;          // deliveries whose packet id does not follow from a sequence
+    uint16_t next_id, free_ids;    // packet ids for those: from next_id on, so many are known to be free
+    uint16_t last_found;           // an index in `inflight`
+    bool searched;                 // an acknowledgement was not for the oldest delivery
+    bool logged_unsequenced;       // the logged progress lists such a delivery
+    bool needs_commit;             // `held` has a packet of QoS 2 that no logged progress shows yet
+    uint8_t alias_max;             // the Topic Alias Maximum for messages to the client
+    uint32_t dropped;              // messages that this client has lost
     uint32_t commits;              // progress entries that `held` waits for
-    size_t promised;               // the bytes of it that they release
+    size_t promised;               // the bytes of `held` that those entries will release
     sk_buffer held;                // packets that must not leave yet
-    sk_buffer *aliased;            // their topics, each behind a byte with its size; NULL: none yet
+    sk_buffer *aliased;            // the topics that have an alias, each behind a byte with its size; NULL: none yet
 } sk_mqtt_sender;
 
-// A write outside the log lane, or something else that a connection's answers wait for (writes.h).
+// A write outside the log lane, or something else that a connection's acknowledgements wait for (writes.h).
 typedef struct sk_mqtt_write_state {
     sk_future future;
     sk_list link;
     struct sk_mqtt_connection *from;
-    struct sk_mqtt_write_state *before, *after; // of that connection
-    sk_buffer answers;                          // that wait for it, and for those before it
+    struct sk_mqtt_write_state *before, *after; // that connection's neighbouring writes
+    sk_buffer answers;                          // acknowledgements that wait for this write and the earlier ones
     size_t size;
-    bool needs_ack, retains, removes, linked, unawaited;
+    bool needs_ack, retains, removes, linked, unawaited; // the flags of its sk_mqtt_write_spec
 } sk_mqtt_write_state;
+
+// What a connection's messages have under way to links (links.h).
+typedef struct sk_mqtt_publisher_links {
+    uint64_t written_ahead; // the link that already has the message which is to be offered again
+    sk_ns published_at;     // the time of the last message of QoS 1 or 2
+    uint32_t own, foreign;  // writes to the default space, and to others
+    uint32_t held;          // writes that are gathered while their acknowledgement waits
+    bool holds, was_held;   // the present message's writes may be gathered; one of them is
+    bool paused;            // the connection's input waits
+    bool by_log;            // the last message for another space went through the log
+    bool failed;            // a write has failed, so the later ones must not be done
+} sk_mqtt_publisher_links;
 
 // Where a message is among those that this node has spooled.
 typedef struct sk_mqtt_place {
     uint64_t boot, number;
 } sk_mqtt_place;
 
-// pace.h
-typedef struct sk_mqtt_pace {
-    uint64_t room;  // bytes left in this round
-    uint64_t began; // the sequence when it began
-    sk_ns again_at;
-    sk_buffer next; // the OWNED row at which the look at the sessions goes on
-    bool waits;     // for one of those before it
-    sk_tree floors; // id -> the floor of a session that was behind, and since when it has that
-} sk_mqtt_pace;
-
-// unrouted.h
-typedef struct sk_mqtt_unrouted {
-    sk_buffer held;              // of each: varints for its number and space, the sized message
-    uint64_t last, asked;        // numbers: the newest; the newest that the read is for, or 0
-    uint64_t attachment, routes; // in which they came; the version of the routes that does not want them
-    uint64_t spooled_bytes;      // since the node was last sure
-    sk_future read;
-    sk_list answered; // holds it once it is resolved
-} sk_mqtt_unrouted;
-
-// What a connection's messages have under way to links (links.h).
-typedef struct sk_mqtt_publisher_links {
-    uint64_t written_ahead; // the link that the message which is to be offered again has been written to
-    sk_ns published_at;     // its last message of QoS 1 or 2
-    uint32_t own, foreign;  // writes to the default space, and to others
-    uint32_t held;          // those of them that are gathered while their acknowledgement waits
-    bool holds, was_held;   // the present message's writes may be; one of them is
-    bool paused;            // its input waits
-    bool by_log;            // its last message for another space went through the log
-    bool failed;            // a write has, so its later ones must not be done
-} sk_mqtt_publisher_links;
-
-typedef struct sk_mqtt_links {
-    sk_list targets, answered;         // link_queue.h; the futures of theirs that are resolved
-    sk_list single_answered;           // likewise, of writes that went alone
-    sk_buffer failing;                 // ids of links whose last write met an obstacle
-    sk_list pauses;                    // links.h
-    sk_ns resume_at;                   // of the first of them
-    sk_ns *paces;                      // NULL until a reading has no time
-    sk_list awaited, forwarders, sent; // waiting.h; the futures of the forwarders that are resolved
-    uint64_t content;                  // the hash of the table when it last looked
-    sk_ns look_at;
-    bool led;
-    sk_buffer command, needs; // scratch
-} sk_mqtt_links;
-
-// Topics of mergeable spaces (merged.h).
-typedef struct sk_mqtt_merged {
-    sk_buffer spaces;   // their ids
-    uint64_t layout;    // of the catalogue, when it last looked
-    uint64_t links_for; // the routes whose links have been copied
-
-    // spool.h. A message's place is spelled as the key that has its number.
-    sk_tree spool;       // place -> its space in `meta`, and its key if that is another
-    sk_tree reused;      // such a key -> the number, in `meta`
-    sk_tree passed;      // another node -> the last place that this one has moved for it
-    uint64_t spooled;    // the number of this node's last message
-    uint64_t run;        // names this start of the node (site/broker/state/moved.h)
-    sk_buffer free_keys; // their numbers
-    sk_buffer moving;    // keys that are in this batch of this attachment's log lane
-    uint64_t moving_attachment, moving_batch;
-    sk_ns remove_at;   // when to remove them. 0: the batch is not complete; SK_NEVER: no (more) need
-    uint32_t removing; // writes that do so
-    bool removed;      // those have begun
-    bool backlog;      // it is moved at the subscribers' pace
-    sk_mqtt_pace pace;
-    sk_mqtt_unrouted unrouted;
-
-    // restate.h
-    sk_tree told, mismatches;
-    sk_ns restate_at;
-    uint64_t restate_next; // index in `doubts`
-    uint64_t restated_attachment, restated_batch;
-
-    // received.h, replay.h, added.h
-    sk_tree sessions, received, added;
-    uint64_t tags;
-    sk_list behind;
-} sk_mqtt_merged;
-
-// stall.h
-typedef struct sk_mqtt_stall {
-    bool stalled;
-    uint64_t stalls;  // since the start
-    uint64_t applied; // when it last looked
-    sk_ns since;      // something has waited and nothing was applied; 0: not so
-    sk_ns asked_at;   // 0: no read is under way
-    sk_future read;
-    sk_list answered; // holds it once it is resolved
-} sk_mqtt_stall;
-
 // A cut-off connection of a stored session (received.h).
 typedef struct sk_mqtt_spool_reader {
     struct sk_mqtt_connection *connection;
     uint64_t session, generation;
-    sk_buffer open;        // its deliveries that are not acknowledged
-    sk_list behind;        // in merged.behind while replay.h has messages for it
-    sk_mqtt_place at, end; // in the spool, meanwhile
-    sk_buffer later;       // what was published meanwhile
+    sk_buffer open;        // deliveries that are not acknowledged
+    sk_list behind;        // a link in broker->replaying, while the spool has messages for it
+    sk_mqtt_place at, end; // the part of the spool that is left to replay
+    sk_buffer later;       // messages that were published during the replay
 } sk_mqtt_spool_reader;
 
 // It outlives its client until no lane refers to it.
@@ -178,69 +104,71 @@ typedef struct sk_mqtt_connection {
     enum sk_mqtt_phase phase;
     sk_mqtt_version version;
     bool stored;           // its session outlives it
-    bool bridge;           // Mosquitto's: no echo, and retain as published
-    bool assigned;         // we chose its id
+    bool bridge;           // the client is a Mosquitto bridge: No Local, and Retain As Published
+    bool assigned;         // we chose its client id
     bool clean_disconnect; // its will is not to be published
     bool won;              // its CONNECT has taken effect, so its will is in the table or published
     bool loaded;           // its sender has its session's progress
     bool changing;         // a SUBSCRIBE or UNSUBSCRIBE is under way, and input waits
-    bool cut_off;          // see cut_off.h
+    bool cut_off;          // the node was detached when it accepted the connection (cut_off.h)
     bool holding;          // input waits for a lane
-    bool may_all;          // topics
+    bool may_all;          // its user may read and write all topics
     bool enrolled;         // it has asked to be registered as a device
     bool has_read;         // since its CONNECT came, this node has caught up with the log
     bool will_refused;
-    bool device_refused; // its login as a device, and NODE REFUSALS has that
+    bool device_refused; // its login as a device has failed, and NODE REFUSALS says so
     uint16_t keep_alive_s;
     uint32_t expiry_s;
-    uint64_t publisher;  // sk_mqtt_publisher of its id
-    uint64_t mark;       // deliver.c: the last message that matched,
-    uint32_t match;      // and its last match for that
-    uint32_t rights_for; // 1 + the version of the users by which `may_all` was found
+    uint64_t publisher;   // sk_mqtt_publisher of its id
+    uint64_t match_round; // deliver.c: the last round in which one of its filters matched
+    uint32_t match;       // its last match in that round
+    uint32_t rights_for;  // 1 + the version of the users by which `may_all` was found
     sk_mqtt_sender sender;
 
-    uint64_t logged, direct; // the last batch in each lane with a message of it
-    uint32_t references;     // by waiters, and 1 until it is reaped
+    uint64_t logged, direct; // the last batch in each lane with a message from this connection
+    uint32_t references;     // one for each waiter and write, and one until it is reaped
     uint32_t unreleased_count;
-    uint32_t retaining; // of its writes to other spaces
+    uint32_t retaining; // its writes of retained messages to other spaces
     sk_mqtt_write_state *last_write;
     sk_mqtt_publisher_links links;
     uint8_t *unreleased; // a bit for each packet id of QoS 2 that it has not released; NULL: none
-    sk_buffer *aliases;  // NULL until it sets one
+    sk_buffer *aliases;  // the topics of the client's aliases; NULL until it sets one
     size_t alias_bytes;
-    sk_buffer filters;       // of sk_mqtt_filter_ref
-    size_t filter_bytes;     // as if it shared none of them
-    uint64_t share_deferred; // the last outgoing message of a group for it that had to wait
-    uint64_t deferred;       // the last such outgoing message that it has published
-    uint64_t work_until;     // budget.c: the last batch of the log lane with a step of it,
-    uint32_t logged_work;    // and the work of those steps
-    uint32_t subscribing;    // what its SUBSCRIBE will add to `filter_bytes`
+    sk_buffer filters;       // an array of sk_mqtt_filter_ref
+    size_t filter_bytes;     // the memory of its filters, as if it shared none
+    uint64_t share_deferred; // the number of the last deferred message that a group dealt to it
+    uint64_t deferred;       // the number of the last deferred message that it published
+    uint64_t work_until;     // budget.c: the last batch of the log lane with a step from this connection
+    uint32_t logged_work;    // the work of those steps
+    uint32_t subscribing;    // the bytes that its SUBSCRIBE will add to `filter_bytes`
 
-    sk_slice id;         // owned
-    uint64_t token;      // its client's id
-    uint64_t generation; // of its session's row; 0: it has none
-    uint64_t credential; // with which it has logged in as a device; 0: it has not
+    sk_slice id;         // the client id; owned
+    uint64_t token;      // the number of its sk_client
+    uint64_t generation; // the generation in its session's row; 0: it has no row
+    uint64_t credential; // the device credential with which it has logged in; 0: none
     uint64_t contended;  // the generation that it waits to end
     sk_mqtt_stamp claim;
-    sk_ns since;       // in this phase
-    sk_ns resumed_at;  // when its input last went on after a stall
-    sk_ns yield_by;    // another node has asked for its session; 0: none has
-    sk_buffer request; // the CONNECT, SUBSCRIBE or UNSUBSCRIBE that is under way; behind the latter two, their answers
-    sk_buffer will;    // only if it is cut off; as the next two
-    uint64_t last_packet_ms;      // wall time of its CONNECT or its last message
+    sk_ns since;             // when this phase began
+    sk_ns resumed_at;        // when its input last went on after a stall
+    sk_ns yield_by;          // when to give its session to another node that has asked; 0: none has
+    sk_buffer request;       // the CONNECT, SUBSCRIBE or UNSUBSCRIBE under way; behind the latter two, their answers
+    sk_buffer will;          // its will, only if it is cut off; so are the next two
+    uint64_t last_packet_ms; // the wall time of its CONNECT or its last message
     sk_mqtt_spool_reader *reader; // NULL: it resumes no session
     sk_login *login;
     sk_mqtt_limits limits;
-    sk_list link;     // broker->connections
-    sk_list waiting;  // broker->waiting or ->closed
-    sk_list sending;  // broker->sending
-    sk_list progress; // broker->progressed or ->urgent
+    sk_list link;     // its link in broker->connections.all
+    sk_list waiting;  // its link in broker->connections.waiting or .closed
+    sk_list sending;  // its link in broker->sending
+    sk_list progress; // its link in broker->progress.unlogged or .urgent
 } sk_mqtt_connection;
 
-// Of steps in the log lane, by estimate (cost.h).
+// ---- The lanes ----
+
+// An estimate for steps in the log lane (cost.h).
 typedef struct sk_mqtt_cost {
     uint64_t work;               // units of applying and delivering them
-    uint64_t connecting;         // the part of that for CONNECT
+    uint64_t connecting;         // the part of that work which is for CONNECT
     uint64_t retained, sessions; // bytes that they add to those quotas
 } sk_mqtt_cost;
 
@@ -248,8 +176,8 @@ typedef struct sk_mqtt_batch {
     sk_list link;
     uint64_t number;
     sk_buffer bytes;
-    sk_future future; // of the entry, or of a direct batch's read
-    bool sealed;      // it takes no more
+    sk_future future; // the result of the entry, or of a direct batch's read
+    bool sealed;      // it takes no more records
     bool awaited;     // the engine has the future
     bool resolved;
     // In the log.
@@ -261,72 +189,224 @@ typedef struct sk_mqtt_batch {
     bool needs_read;
     bool decided;
     bool unconfirmed;        // it is not reliable, and did not wait for all nodes
-    uint64_t routes_version; // by which its first message needed no entry
-    uint64_t fallback;       // the entry by which it falls back; 0: none
+    uint64_t routes_version; // the routes by which its first message needed no entry
+    uint64_t fallback;       // the entry that carries it through the log; 0: none
     sk_ns sent_at;
 } sk_mqtt_batch;
 
 typedef struct sk_mqtt_lane {
-    sk_list batches; // oldest first
-    sk_ring waiters; // of sk_mqtt_waiter; their batches ascend
-    uint64_t last, completed;
+    sk_list batches;          // oldest first
+    sk_ring waiters;          // sk_mqtt_waiter, in the order of their batches
+    uint64_t last, completed; // numbers of batches
     size_t bytes;
-    sk_mqtt_cost cost; // of its batches
+    sk_mqtt_cost cost; // the sum of its batches' costs
 } sk_mqtt_lane;
-
-// Messages that wait for a later turn (deliver.h).
-typedef struct sk_mqtt_deferred {
-    sk_ring messages;
-    size_t bytes;
-    uint64_t steps;
-    uint64_t done; // the number of the last that has been delivered
-} sk_mqtt_deferred;
-
-// budget.h
-typedef struct sk_mqtt_budget {
-    int64_t steps;             // of delivering, spent in this turn
-    uint64_t incurred;         // steps that all messages have caused so far, by estimate
-    uint64_t round, long_work; // units of long packets in that round of the clients' quota
-    uint64_t last_deferred;    // outgoing message
-    bool wide;                 // the message that is being delivered has many subscribers
-} sk_mqtt_budget;
 
 // Another attached node.
 typedef struct sk_mqtt_peer {
     uint64_t attachment;
     sk_node_id node;
-    uint64_t first;     // of our batches that it was sent
-    uint64_t confirmed; // of ours
-    uint64_t delivered; // of its batches
-    bool late;          // our batches do not wait for it
-    bool confirm_due;   // we owe it a confirmation
-    bool blocked;       // one of its frames waits for a fallback, and later ones with it
-    bool has_saved;     // it has saved its retained messages since we attached
+    uint64_t first, confirmed; // our batches: the first that it was sent, the last that it has confirmed
+    uint64_t delivered;        // the last of its batches that we have delivered
+    bool late;                 // our batches do not wait for it
+    bool confirm_due;          // we owe it a confirmation
+    bool blocked;              // one of its frames waits for a fallback, and later ones with it
+    bool has_saved;            // it has logged its overlay since we attached
 } sk_mqtt_peer;
 
-typedef struct sk_mqtt_counts {
-    uint64_t sockets, connections, refused, taken_over; // since the start
-    uint64_t open_most;
-    uint64_t packets_received, bytes_received, bytes_sent;
-    uint64_t received, sent; // PUBLISH packets
-    uint64_t payload_received, payload_sent;
-    uint64_t answers, answer_bytes; // other packets sent
-    uint64_t logged, fell_back;
-    uint64_t dropped;         // for subscribers that read too slowly, or took no packet so large
-    uint64_t batches_dropped; // direct ones, for a node that is far behind
-    uint64_t unread;          // as sk_mqtt_totals has it, for links to other spaces
-    uint64_t denied, retained_refused;
-    uint64_t detachments;
-} sk_mqtt_counts;
+typedef struct sk_mqtt_peers {
+    sk_mqtt_peer *list;
+    size_t count;
+    sk_list frames; // their batches that wait for their turn
+    size_t frame_bytes;
+    uint64_t unconfirmed; // a completed batch of ours that a late node may still get; 0: the log has said so
+} sk_mqtt_peers;
+
+// ---- What each file keeps ----
+
+typedef struct sk_mqtt_events {
+    sk_buffer records;    // the key space appends them
+    uint64_t snapshots;   // how many the engine had installed at the last look
+    uint64_t content;     // the hash of the table at the last event
+    sk_ns dropping_until; // until when to report that the queues have lost a message
+} sk_mqtt_events;
+
+typedef struct sk_mqtt_attachment {
+    uint64_t id;                   // 0: this node is detached
+    uint64_t given_up;             // an earlier attachment that is still listed
+    uint64_t token;                // the token of the last ATTACH
+    sk_ns since, led_at;           // when this node last attached; when it last had a leader
+    sk_ns leading_since, watch_at; // for expelling: since when this node leads; when it looks next
+    bool leaving;                  // it has begun to detach for good
+    sk_ns leave_by;
+    sk_future control; // the result of an entry that attaches or expels
+    bool controlling;  // the engine has that future
+} sk_mqtt_attachment;
+
+typedef struct sk_mqtt_stall {
+    bool stalled;
+    uint64_t stalls;  // how often it has stalled since the start
+    uint64_t applied; // the applied position at the last look
+    sk_ns since;      // since when something has waited and nothing was applied; 0: not so
+    sk_ns asked_at;   // 0: no read is under way
+    sk_future read;
+    sk_list answered; // holds `read` once it is resolved
+} sk_mqtt_stall;
+
+typedef struct sk_mqtt_connections {
+    sk_list all;
+    sk_list waiting; // connections that are ADMITTING, CONTENDING, or about to yield
+    sk_list closed;  // connections to be reaped
+    size_t open_count;
+    sk_ns sweep_at, waiting_at; // when to look at `all`, and at `waiting`
+    sk_ns linger_until;         // the end of the period that `linger_bytes` counts
+    size_t linger_bytes;        // output of closed connections that the host still writes
+} sk_mqtt_connections;
+
+typedef struct sk_mqtt_progress_lists {
+    sk_list unlogged, urgent; // connections whose progress is logged at `due_at`, and at once
+    sk_ns due_at;
+} sk_mqtt_progress_lists;
+
+typedef struct sk_mqtt_subscriptions {
+    sk_mqtt_trie trie;
+    size_t count, status_filters; // all subscriptions; distinct filters under $SYS
+    size_t filter_bytes;          // the memory of the trie's values
+    size_t counted;               // the bytes that have been added to the clients' memory
+} sk_mqtt_subscriptions;
+
+typedef struct sk_mqtt_deferred {
+    sk_ring messages; // outgoing messages that wait for a later turn
+    size_t bytes;
+    uint64_t steps;
+    uint64_t done; // the number of the last message that has been delivered
+} sk_mqtt_deferred;
+
+// Its messages are in sk_mqtt_local, where commands read them.
+typedef struct sk_mqtt_overlay {
+    uint64_t arrivals; // counts the messages that were put there
+    uint64_t growth;   // bytes by which they exceed their rows
+    sk_ns save_at;
+} sk_mqtt_overlay;
+
+typedef struct sk_mqtt_writes {
+    sk_list all, resolved; // sk_mqtt_write_state; the futures of those that are done
+    size_t bytes;
+} sk_mqtt_writes;
+
+typedef struct sk_mqtt_links {
+    sk_list pauses;  // publishers whose input waits for a time
+    sk_ns resume_at; // the end of the first pause
+    sk_ns *paces;    // by a series' hash, the time that its readings have reached; NULL until one has no time
+    sk_buffer needs; // scratch
+} sk_mqtt_links;
+
+typedef struct sk_mqtt_link_queues {
+    sk_list targets;                   // a queue for each space
+    sk_list answered, single_answered; // resolved futures: of entries, and of writes that went alone
+    sk_buffer failing;                 // ids of links whose last write met an obstacle
+} sk_mqtt_link_queues;
+
+typedef struct sk_mqtt_link_reports {
+    sk_buffer list;
+    sk_ns due_at;
+} sk_mqtt_link_reports;
+
+typedef struct sk_mqtt_waiting_writes {
+    sk_list awaited;          // acknowledgements that wait for a queue
+    sk_list forwarders, sent; // one for each queue to another space; their resolved futures
+    uint64_t content;         // the hash of the table at the last look
+    sk_ns look_at;
+    bool led; // this node led the default space then
+} sk_mqtt_waiting_writes;
+
+typedef struct sk_mqtt_merged {
+    sk_buffer spaces;   // the ids of the mergeable spaces that have topics
+    uint64_t layout;    // a hash of the catalogue at the last look
+    uint64_t links_for; // a hash of the routes whose links have been copied
+} sk_mqtt_merged;
+
+// A message's place is spelled as the key that has its number.
+typedef struct sk_mqtt_spool {
+    sk_tree messages;    // place -> its space in `meta`, and its key if that is another
+    sk_tree reused;      // such a key -> the number, in `meta`
+    sk_tree passed;      // another node -> the last place that this one has moved for it
+    uint64_t last;       // the number of this node's last message
+    uint64_t run;        // names this start of the node (state/moved.h)
+    sk_buffer free_keys; // the numbers of keys that may be used again
+    sk_buffer moving;    // the keys that are in `moving_batch` of that attachment's log lane
+    uint64_t moving_attachment, moving_batch;
+    sk_ns remove_at;   // when to remove those keys. 0: the batch is not complete; SK_NEVER: no (more) need
+    uint32_t removing; // writes that remove them
+    bool removed;      // those writes have begun
+    bool backlog;      // the spool is moved at the subscribers' pace
+} sk_mqtt_spool;
+
+typedef struct sk_mqtt_pace {
+    uint64_t room;  // bytes left in this round
+    uint64_t began; // the sequence when the round began
+    sk_ns again_at;
+    sk_buffer next; // the OWNED row at which the look at the sessions goes on
+    bool waits;     // a session before that row is behind
+    sk_tree floors; // id -> the floor of a session that was behind, and since when it has that
+} sk_mqtt_pace;
+
+typedef struct sk_mqtt_unrouted {
+    sk_buffer held;              // for each message: varints for its number and space, and its sized bytes
+    uint64_t last, asked;        // numbers: the newest message; the newest that the read is for, or 0
+    uint64_t attachment, routes; // the attachment in which they came; the version of the routes that do not want them
+    uint64_t spooled_bytes;      // bytes spooled since the routes were last confirmed
+    sk_future read;
+    sk_list answered; // holds `read` once it is resolved
+} sk_mqtt_unrouted;
+
+typedef struct sk_mqtt_restate {
+    sk_tree told;       // topic -> the retained message that this node moved into the log
+    sk_tree mismatches; // topics that retain another one
+    sk_ns due_at;
+    uint64_t next;              // an index in `mismatches`
+    uint64_t attachment, batch; // the entry with the last RESTATE
+} sk_mqtt_restate;
+
+typedef struct sk_mqtt_received {
+    sk_tree sessions, messages; // a note for each session; how often it has had each message
+    uint64_t tags;              // the last tag that a note was given
+} sk_mqtt_received;
+
+typedef struct sk_mqtt_recent {
+    sk_ns until; // SK_NEVER: no topics are noted
+    size_t bytes;
+} sk_mqtt_recent;
 
 enum { SK_MQTT_LOADS = 9, SK_MQTT_LOAD_SPANS = 3 };
 
-// Moving averages of some counts, for $SYS.
-typedef struct sk_mqtt_loads {
-    uint64_t second; // of the node's uptime, at the last sample
-    uint64_t counts[SK_MQTT_LOADS];
-    double per_minute[SK_MQTT_LOADS][SK_MQTT_LOAD_SPANS];
-} sk_mqtt_loads;
+typedef struct sk_mqtt_status {
+    sk_ns due_at;                                         // when $SYS is next published
+    uint64_t second;                                      // the node's uptime at the last sample
+    uint64_t counts[SK_MQTT_LOADS];                       // the counters then
+    double per_minute[SK_MQTT_LOADS][SK_MQTT_LOAD_SPANS]; // their moving averages
+} sk_mqtt_status;
+
+// ---- What all files share ----
+
+typedef struct sk_mqtt_budget {
+    int64_t steps;             // steps of delivering spent in this turn (budget.h)
+    uint64_t incurred;         // steps that all messages have caused so far, by estimate
+    uint64_t round, long_work; // a round of the clients' quota, and the units that long packets took in it
+    uint64_t last_deferred;    // the number of the last deferred message
+    bool wide;                 // the message that is being delivered has many subscribers
+} sk_mqtt_budget;
+
+// Since the start. status.c describes each.
+typedef struct sk_mqtt_counts {
+    uint64_t sockets, connections, refused, taken_over, open_most;
+    uint64_t packets_received, bytes_received, bytes_sent;
+    uint64_t received, sent; // PUBLISH packets
+    uint64_t payload_received, payload_sent;
+    uint64_t answers, answer_bytes;                                        // other packets sent
+    uint64_t logged, fell_back, dropped, unread, denied, retained_refused; // messages
+    uint64_t batches_dropped, detachments;
+} sk_mqtt_counts;
 
 enum sk_mqtt_verdict { SK_MQTT_NOT_MINE, SK_MQTT_UNDECIDED, SK_MQTT_DECIDED };
 
@@ -344,6 +424,7 @@ typedef struct sk_mqtt_hooks {
 } sk_mqtt_hooks;
 
 struct sk_broker {
+    // Set at the start.
     sk_env *env;
     const sk_mqtt_config *config;
     sk_members *members;
@@ -354,70 +435,56 @@ struct sk_broker {
     sk_keyspace *keyspace;
     sk_mqtt_hooks hooks;
 
-    bool on;                // it has a port, or has had a client
-    bool stopping, leaving; // it is told to; it has begun to
-    sk_ns leave_by;
-    uint64_t attachment; // 0: not attached
-    uint64_t given_up;   // an earlier attachment that is still listed
-    uint64_t token;      // of the last ATTACH
-    uint64_t snapshots;  // installed, when it last looked
-    sk_ns attached_at, led_at, leading_since, watch_at;
-    sk_future control; // of an entry that attaches or expels
-    bool controlling;
-
-    sk_buffer events;       // from the key space
-    sk_mqtt_totals totals;  // as of the last event
-    uint64_t links;         // as of then
-    uint64_t content;       // the hash of the table then
-    bool level_wanted;      // by a waiting connection whose login is right
-    bool changed;           // since the waiting connections were looked at
-    uint32_t users_version; // when it last looked at them
-    uint64_t tick;          // the logical clock of stamps
-    sk_mqtt_lane log, direct;
-    uint64_t unconfirmed;      // a completed direct batch that a late node may still get; 0: the log has said so
-    sk_list resolved, orphans; // futures; batches of an earlier attachment whose futures the engine still has
-    sk_mqtt_peer *peers;
-    size_t peer_count;
-    sk_list frames; // that wait for their turn
-    bool used;      // since this node started, some node has had an MQTT client
-    size_t frame_bytes;
-
-    sk_list connections;
-    sk_list waiting;    // ADMITTING, CONTENDING, or about to yield
-    sk_list closed;     // to be reaped
-    sk_list sending;    // their queue can go on, or waits only for the client to read
-    sk_list progressed; // have progress to log at `progress_at`
-    sk_list urgent;     // likewise, at once
-    sk_ns progress_at, sweep_at, save_at, status_at, waiting_at;
-    sk_tree_garbage garbage;
-    sk_mqtt_trie trie;
-    size_t filter_bytes, trie_counted; // subscriptions.c
-    uint64_t numbered;                 // numbers outgoing messages, subscriptions and walks
-    sk_mqtt_deferred deferred;
+    // Any file may change these.
+    bool on;                  // this node has an MQTT port, or has had a client
+    bool used;                // since this node started, some node has had an MQTT client
+    bool changed;             // something has happened since the waiting connections were looked at
+    bool level_wanted;        // a waiting connection with a valid login needs a higher level
+    uint64_t numbered;        // the last number given to an outgoing message, a subscription or a walk
+    uint64_t tick;            // the logical clock of stamps
+    sk_mqtt_lane log, direct; // through lanes.h
+    sk_list resolved;         // the resolved futures of both lanes' batches, and attachment.control
     sk_mqtt_budget budget;
-    sk_ns linger_until; // connection.c
-    size_t linger_bytes;
-    size_t open_count, subscription_count, status_filters;
-    sk_mqtt_local local;
-    sk_ns recent_until; // recent.h
-    size_t recent_bytes;
-    sk_mqtt_merged merged;
-    sk_mqtt_stall stall;
-    sk_list writes, written; // all; the futures of those that are resolved
-    size_t write_bytes;
-    uint64_t arrivals;       // of overlaid messages
-    uint64_t overlay_growth; // bytes by which they exceed their rows
-    sk_mqtt_links linking;
-    uint64_t mark;
-    uint32_t turns[SK_MQTT_TURNS]; // of groups at QoS 0, by their number
-
     sk_mqtt_counts counts;
-    sk_mqtt_loads loads;
-    sk_buffer link_reports; // link_reports.h
-    sk_ns link_reports_at;
-    sk_ns dropping_until; // the queues have lost a message lately
+    sk_mqtt_local local; // what the MQTT commands read
+    sk_tree_garbage garbage;
     sk_mqtt_last_routes last_routes;
-    sk_buffer encoded, properties, routes, key, matched, matches, targets, options; // scratch
+    sk_buffer encoded, properties, routes, key, options, command; // scratch
+
+    // Only the files named may change these. broker.c makes and frees them all.
+    bool stopping;                       // broker.c: the node has been told to stop
+    sk_mqtt_events events;               // broker.c, and attachment.c gives the key space its address
+    sk_mqtt_totals totals;               // broker.c: the table's totals as of the last event
+    uint64_t link_count;                 // broker.c: the links then
+    sk_mqtt_attachment attachment;       // attachment.c, and broker.c takes its future
+    sk_mqtt_stall stall;                 // stall.c
+    sk_list orphans;                     // lanes.c: batches of an earlier attachment whose futures the engine has
+    sk_mqtt_peers peers;                 // peers.c, and lanes.c logs what is unconfirmed
+    sk_mqtt_connections connections;     // connect.c, connection.c
+    uint32_t users_version;              // owner.c: the version of the users that it last looked at
+    uint32_t round_robin[SK_MQTT_TURNS]; // publish.c: whose turn it is in each group at QoS 0
+    sk_list sending;                     // sender.c: connections whose queue can go on once the client reads
+    sk_mqtt_progress_lists progress;     // progress.c
+    sk_mqtt_subscriptions subscriptions; // subscriptions.c
+    sk_mqtt_deferred deferred;           // deliver.c
+    sk_mqtt_overlay overlay;             // deliver.c, and attachment.c cancels its save
+    sk_buffer matched, matches, targets; // deliver.c: scratch
+    uint64_t match_round;                // deliver.c: counts messages with several filters; recent.c draws on it
+    sk_mqtt_writes writes;               // writes.c, and link_queue.c resolves its own
+    sk_mqtt_links links;                 // links.c
+    sk_mqtt_link_queues link_queues;     // link_queue.c
+    sk_mqtt_link_reports link_reports;   // link_reports.c
+    sk_mqtt_waiting_writes waiting;      // waiting.c
+    sk_mqtt_merged merged;               // merged.c
+    sk_mqtt_spool spool;                 // spool.c, and writes.c reports on removals
+    sk_mqtt_pace pace;                   // pace.c
+    sk_mqtt_unrouted unrouted;           // unrouted.c
+    sk_mqtt_restate restate;             // restate.c
+    sk_mqtt_received received;           // received.c
+    sk_tree added;                       // added.c: subscriptions made while cut off; received.c ends them
+    sk_list replaying;                   // replay.c: readers that are behind the spool
+    sk_mqtt_recent recent;               // recent.c
+    sk_mqtt_status status;               // status.c
 };
 
 static inline uint64_t sk_broker_now_ms(const sk_broker *broker)

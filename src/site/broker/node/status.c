@@ -29,10 +29,10 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
     uint64_t sessions = sk_mqtt_count(keyspace, SK_MQTT_KEY(SESSION)),
              away = sessions - sk_mqtt_count(keyspace, SK_MQTT_KEY(OWNED));
     const figure list[] = {
-        {"attached", NULL, broker->attachment != 0, "Whether this node serves MQTT."},
+        {"attached", NULL, broker->attachment.id != 0, "Whether this node serves MQTT."},
         {"nodes", NULL, sk_mqtt_count(keyspace, SK_MQTT_KEY(ATTACHMENT)), "Nodes that serve MQTT."},
-        {"clients", "clients/connected", broker->open_count, "MQTT clients connected to this node."},
-        {"subscriptions", "subscriptions/count", broker->subscription_count,
+        {"clients", "clients/connected", broker->connections.open_count, "MQTT clients connected to this node."},
+        {"subscriptions", "subscriptions/count", broker->subscriptions.count,
          "Their subscriptions, without shared ones."},
         {"sessions", NULL, sessions,
          "Sessions in the cluster that are stored, or have a will or a shared subscription."},
@@ -67,8 +67,8 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
          "Batches of messages not passed between nodes; only those of QoS 0 are lost."},
         {"detachments_total", NULL, counts->detachments,
          "How often this node lost touch with the cluster and closed its MQTT clients."},
-        {NULL, "clients/active", broker->open_count, NULL},
-        {NULL, "clients/total", broker->open_count + away, NULL},
+        {NULL, "clients/active", broker->connections.open_count, NULL},
+        {NULL, "clients/total", broker->connections.open_count + away, NULL},
         {NULL, "clients/inactive", away, NULL},
         {NULL, "clients/maximum", counts->open_most, NULL},
         {NULL, "connections/socket/count", counts->sockets, NULL},
@@ -145,7 +145,7 @@ static double decay(unsigned minutes, uint64_t seconds)
 // All that is new was counted in the last sample's second, however long ago that is.
 void sk_mqtt_loads_sample(sk_broker *broker)
 {
-    sk_mqtt_loads *loads = &broker->loads;
+    sk_mqtt_status *loads = &broker->status;
     uint64_t second = (broker->env->now - broker->env->started) / SK_S;
     if (second <= loads->second) return;
     for (size_t i = 0; i < SK_MQTT_LOADS; i++) {
@@ -197,7 +197,7 @@ static void tell_all(sk_broker *broker, const newcomer *to)
         for (size_t span = 0; span < SK_MQTT_LOAD_SPANS; span++) {
             char name[TEXT_MAX / 2];
             snprintf(name, sizeof name, "load/%s/%umin", load_at(&broker->counts, i).topic, span_minutes[span]);
-            snprintf(text, sizeof text, "%.2f", broker->loads.per_minute[i][span]);
+            snprintf(text, sizeof text, "%.2f", broker->status.per_minute[i][span]);
             tell(broker, to, name, text);
         }
     }
@@ -211,10 +211,10 @@ void sk_mqtt_status_offer(sk_mqtt_connection *connection, sk_slice filter, sk_mq
 void sk_mqtt_status_turn(sk_broker *broker)
 {
     sk_mqtt_loads_sample(broker);
-    if (broker->status_filters && broker->env->now >= broker->status_at) tell_all(broker, NULL);
-    if (!broker->status_filters) broker->status_at = SK_NEVER;
-    else if (broker->status_at == SK_NEVER || broker->env->now >= broker->status_at)
-        broker->status_at = broker->env->now + status_interval;
+    if (broker->subscriptions.status_filters && broker->env->now >= broker->status.due_at) tell_all(broker, NULL);
+    if (!broker->subscriptions.status_filters) broker->status.due_at = SK_NEVER;
+    else if (broker->status.due_at == SK_NEVER || broker->env->now >= broker->status.due_at)
+        broker->status.due_at = broker->env->now + status_interval;
 }
 
 // ---- MQTT CLIENTS ----

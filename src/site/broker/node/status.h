@@ -1,5 +1,5 @@
-// The broker's figures, for INFO, for metrics and under $SYS/broker/. Those topics are this node's own: they are sent to
-// a new subscriber, and then every ten seconds while there is one.
+// The broker's figures, for INFO, for metrics and under $SYS/broker/. Those topics are this node's own: they are sent
+// to a new subscriber, and then every ten seconds while there is one.
 #ifndef SK_SITE_BROKER_NODE_STATUS_H
 #define SK_SITE_BROKER_NODE_STATUS_H
 

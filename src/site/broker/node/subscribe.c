@@ -156,7 +156,7 @@ bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *
         if (connection->generation) sk_mqtt_subscribe_log(connection);
         else promote(connection);
     } else if (packet->type == SK_MQTT_UNSUBSCRIBE || connection->cut_off ||
-               (sk_broker_is_alone(broker) && !broker->events.size)) {
+               (sk_broker_is_alone(broker) && !broker->events.records.size)) {
         sk_mqtt_subscribe_finish(connection, broker->totals.sequence);
     } else {
         sk_mqtt_batch *batch = sk_mqtt_direct_batch(broker);

@@ -33,21 +33,22 @@ static sk_mqtt_subscriber *find_in(const sk_mqtt_filter *filter, const sk_mqtt_c
 
 sk_mqtt_subscriber *sk_mqtt_subscriber_find(const sk_mqtt_connection *connection, sk_slice filter)
 {
-    return find_in(sk_mqtt_trie_get(&connection->broker->trie, filter), connection);
+    return find_in(sk_mqtt_trie_get(&connection->broker->subscriptions.trie, filter), connection);
 }
 
 // The trie and the filters belong to all their subscribers, so they count once for all clients together.
 static void count_shared(sk_broker *broker)
 {
-    size_t now = broker->trie.memory + broker->trie.node_count * OF_ALLOCATION + broker->filter_bytes;
-    broker->access->clients->memory += now - broker->trie_counted;
-    broker->trie_counted = now;
+    size_t now = broker->subscriptions.trie.memory + broker->subscriptions.trie.node_count * OF_ALLOCATION +
+                 broker->subscriptions.filter_bytes;
+    broker->access->clients->memory += now - broker->subscriptions.counted;
+    broker->subscriptions.counted = now;
 }
 
 void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mqtt_options options)
 {
     sk_broker *broker = connection->broker;
-    sk_mqtt_filter *filter = sk_mqtt_trie_get(&broker->trie, text);
+    sk_mqtt_filter *filter = sk_mqtt_trie_get(&broker->subscriptions.trie, text);
     sk_mqtt_subscriber *old = find_in(filter, connection);
     if (old) {
         old->options = (uint32_t)options;
@@ -57,9 +58,9 @@ void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mq
         filter = sk_alloc_zeroed(sizeof *filter + text.size);
         filter->size = (uint32_t)text.size;
         memcpy(filter->text, text.data, text.size);
-        sk_mqtt_trie_put(&broker->trie, text, filter);
-        broker->status_filters += sk_mqtt_is_status(text);
-        broker->filter_bytes += OF_EACH + text.size;
+        sk_mqtt_trie_put(&broker->subscriptions.trie, text, filter);
+        broker->subscriptions.status_filters += sk_mqtt_is_status(text);
+        broker->subscriptions.filter_bytes += OF_EACH + text.size;
         count_shared(broker);
     }
     if (filter->count == filter->capacity) {
@@ -72,7 +73,7 @@ void sk_mqtt_subscriber_put(sk_mqtt_connection *connection, sk_slice text, sk_mq
         connection->filters = (sk_buffer){.data = sk_alloc(FIRST_BYTES), .capacity = FIRST_BYTES};
     sk_buffer_append(&connection->filters, &(sk_mqtt_filter_ref){filter, filter->count++}, sizeof(sk_mqtt_filter_ref));
     connection->filter_bytes += sk_mqtt_subscription_bytes(text);
-    broker->subscription_count++;
+    broker->subscriptions.count++;
 }
 
 // In both lists the last one fills the gap.
@@ -89,13 +90,13 @@ static void remove_at(sk_mqtt_connection *connection, size_t index)
     if (last.filter != filter) last.filter->list[last.at].ref_at = (uint32_t)index;
     sk_slice text = sk_slice_make(filter->text, filter->size);
     connection->filter_bytes -= sk_mqtt_subscription_bytes(text);
-    broker->subscription_count--;
+    broker->subscriptions.count--;
     if (filter->count && filter->count <= filter->capacity / 4)
         filter->list = sk_realloc(filter->list, (filter->capacity /= 2) * sizeof *filter->list);
     if (filter->count) return;
-    broker->status_filters -= sk_mqtt_is_status(text);
-    broker->filter_bytes -= OF_EACH + text.size;
-    sk_mqtt_trie_remove(&broker->trie, text);
+    broker->subscriptions.status_filters -= sk_mqtt_is_status(text);
+    broker->subscriptions.filter_bytes -= OF_EACH + text.size;
+    sk_mqtt_trie_remove(&broker->subscriptions.trie, text);
     count_shared(broker);
     sk_free(filter->list);
     sk_free(filter);
@@ -121,7 +122,7 @@ static void add_subscribers(void *sum, void *filter)
 size_t sk_mqtt_subscribers_of(const sk_broker *broker, sk_slice topic)
 {
     size_t sum = 0;
-    sk_mqtt_trie_match(&broker->trie, topic, add_subscribers, &sum);
+    sk_mqtt_trie_match(&broker->subscriptions.trie, topic, add_subscribers, &sum);
     return sum;
 }
 

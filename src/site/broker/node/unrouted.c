@@ -8,7 +8,7 @@ enum { UNBOUNDED_BYTES = 128 * 1024 * 1024, HELD_KEPT = 4096 };
 
 static void spool_if_room(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice message)
 {
-    sk_mqtt_unrouted *unrouted = &broker->merged.unrouted;
+    sk_mqtt_unrouted *unrouted = &broker->unrouted;
     sk_mergespace_facts facts = sk_mergespace_facts_of(spec.space->machine);
     uint64_t bound = facts.bytes_max ? facts.bytes_max : UNBOUNDED_BYTES, size = message.size + KEY_BYTES;
     if (unrouted->spooled_bytes + size > bound / 8 || (facts.bytes_max && facts.bytes + size > bound / 2)) return;
@@ -18,14 +18,14 @@ static void spool_if_room(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice m
 
 void sk_mqtt_unrouted_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice message)
 {
-    sk_mqtt_unrouted *unrouted = &broker->merged.unrouted;
-    if (sk_broker_is_alone(broker) && broker->attachment) return;
-    if (!broker->attachment || unrouted->held.size + message.size > broker->env->config.origin_bytes_max) {
+    sk_mqtt_unrouted *unrouted = &broker->unrouted;
+    if (sk_broker_is_alone(broker) && broker->attachment.id) return;
+    if (!broker->attachment.id || unrouted->held.size + message.size > broker->env->config.origin_bytes_max) {
         spool_if_room(broker, spec, message);
         return;
     }
     if (!unrouted->held.size) {
-        unrouted->attachment = broker->attachment;
+        unrouted->attachment = broker->attachment.id;
         unrouted->routes = broker->totals.routes_version;
     }
     sk_write_varint(&unrouted->held, ++unrouted->last);
@@ -36,8 +36,9 @@ void sk_mqtt_unrouted_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice m
 // Spools those that are wanted, or all once the node was detached. Drops those up to `confirmed`.
 static void sort_out(sk_broker *broker, uint64_t confirmed)
 {
-    sk_mqtt_unrouted *unrouted = &broker->merged.unrouted;
-    bool lost = unrouted->attachment != broker->attachment, changed = unrouted->routes != broker->totals.routes_version;
+    sk_mqtt_unrouted *unrouted = &broker->unrouted;
+    bool lost = unrouted->attachment != broker->attachment.id,
+         changed = unrouted->routes != broker->totals.routes_version;
     if (!unrouted->held.size || !(lost || changed || confirmed)) return;
     unrouted->routes = broker->totals.routes_version;
     size_t kept = 0;
@@ -73,7 +74,7 @@ static bool may_ask(const sk_broker *broker)
 
 void sk_mqtt_unrouted_turn(sk_broker *broker)
 {
-    sk_mqtt_unrouted *unrouted = &broker->merged.unrouted;
+    sk_mqtt_unrouted *unrouted = &broker->unrouted;
     uint64_t confirmed = 0;
     if (unrouted->asked && !sk_list_empty(&unrouted->answered)) {
         confirmed = unrouted->read.reply.size ? 0 : unrouted->asked;
@@ -81,7 +82,7 @@ void sk_mqtt_unrouted_turn(sk_broker *broker)
         sk_buffer_deinit(&unrouted->read.reply);
     }
     sort_out(broker, confirmed);
-    if (confirmed || (broker->attachment && !broker->merged.spool.count)) unrouted->spooled_bytes = 0;
+    if (confirmed || (broker->attachment.id && !broker->spool.messages.count)) unrouted->spooled_bytes = 0;
     if (!unrouted->held.size || unrouted->asked || !may_ask(broker)) return;
     unrouted->asked = unrouted->last;
     sk_list_init(&unrouted->answered);
@@ -92,8 +93,8 @@ void sk_mqtt_unrouted_turn(sk_broker *broker)
 
 sk_ns sk_mqtt_unrouted_deadline(const sk_broker *broker)
 {
-    const sk_mqtt_unrouted *unrouted = &broker->merged.unrouted;
-    if (unrouted->held.size && unrouted->attachment != broker->attachment) return 0;
+    const sk_mqtt_unrouted *unrouted = &broker->unrouted;
+    if (unrouted->held.size && unrouted->attachment != broker->attachment.id) return 0;
     if (unrouted->asked) return sk_list_empty(&unrouted->answered) ? SK_NEVER : 0;
     return unrouted->held.size && may_ask(broker) ? 0 : SK_NEVER;
 }

@@ -27,7 +27,7 @@ static uint64_t first_in(const sk_broker *broker, uint32_t queue)
 void sk_mqtt_await_queue(sk_mqtt_connection *connection, uint32_t queue, uint8_t qos)
 {
     sk_broker *broker = connection->broker;
-    sk_list *all = &broker->linking.awaited;
+    sk_list *all = &broker->waiting.awaited;
     if (!broker->totals.waiting_bytes || !connection->client || first_in(broker, queue) == UINT64_MAX) return;
     awaited *last = sk_list_empty(all) ? NULL : SK_CONTAINER(all->previous, awaited, link);
     if (last && &last->write == connection->last_write && last->queue == queue &&
@@ -38,13 +38,13 @@ void sk_mqtt_await_queue(sk_mqtt_connection *connection, uint32_t queue, uint8_t
     one->sequence = broker->totals.sequence;
     one->until = qos == 2 ? broker->env->now + 2 * broker->env->config.request_timeout : SK_NEVER;
     sk_list_push_back(all, &one->link);
-    broker->linking.look_at = sk_earlier(broker->linking.look_at, broker->env->now + look_every);
+    broker->waiting.look_at = sk_earlier(broker->waiting.look_at, broker->env->now + look_every);
 }
 
 static void release_answers(sk_broker *broker)
 {
     uint64_t queue = UINT64_MAX, first = 0;
-    for (sk_list *at = broker->linking.awaited.next; at != &broker->linking.awaited;) {
+    for (sk_list *at = broker->waiting.awaited.next; at != &broker->waiting.awaited;) {
         awaited *one = SK_CONTAINER(at, awaited, link);
         at = at->next;
         if (one->queue != queue) first = first_in(broker, one->queue);
@@ -55,7 +55,7 @@ static void release_answers(sk_broker *broker)
         sk_future_resolve(&one->write.future,
                           written ? sk_slice_text("+OK\r\n") : sk_link_obstacle_reply(SK_LINK_UNAVAILABLE));
     }
-    if (!sk_list_empty(&broker->linking.awaited)) broker->linking.look_at = broker->env->now + look_every;
+    if (!sk_list_empty(&broker->waiting.awaited)) broker->waiting.look_at = broker->env->now + look_every;
 }
 
 // ---- Sending to other spaces ----
@@ -86,12 +86,12 @@ static void free_forwarder(forwarder *one)
 
 static void add_forwarder(sk_broker *broker, uint32_t queue)
 {
-    sk_list *all = &broker->linking.forwarders;
+    sk_list *all = &broker->waiting.forwarders;
     for (sk_list *at = all->next; at != all; at = at->next) {
         if (SK_CONTAINER(at, forwarder, link)->queue == queue) return;
     }
     forwarder *one = sk_alloc(sizeof *one);
-    *one = (forwarder){.queue = queue, .future = {.resolved = &broker->linking.sent, .expires = true}};
+    *one = (forwarder){.queue = queue, .future = {.resolved = &broker->waiting.sent, .expires = true}};
     sk_list_push_back(all, &one->link);
 }
 
@@ -123,8 +123,8 @@ static bool take_outcome(sk_broker *broker, forwarder *one, uint64_t sequence, s
     }
     if (there && !sk_link_is_obstacle(outcome)) {
         sk_mqtt_link_space(broker, row.write.link, &row.write.prefix_size);
-        tell(broker, one, &row.write, sk_link_write_make(&row.write, &broker->linking.command).news);
-        if (broker->linking.command.size) tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
+        tell(broker, one, &row.write, sk_link_write_make(&row.write, &broker->command).news);
+        if (broker->command.size) tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
     }
     one->done_to = sequence;
     return true;
@@ -168,7 +168,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
     size_t prefix_size;
     sk_space *space = sk_mqtt_link_space(broker, row.write.link, &prefix_size);
     sk_slice target = sk_link_target(row.write.link);
-    sk_buffer entry = {0}, *command = &broker->linking.command;
+    sk_buffer entry = {0}, *command = &broker->command;
     one->singly = !space || !sk_mqtt_takes_link_entries(space);
     sk_buffer_clear(&one->sequences);
     sk_link_entry_begin_waiting(&entry, one->queue);
@@ -227,7 +227,7 @@ static bool sends(const sk_broker *broker)
 
 static void forwarders_turn(sk_broker *broker)
 {
-    sk_mqtt_links *all = &broker->linking;
+    sk_mqtt_waiting_writes *all = &broker->waiting;
     while (!sk_list_empty(&all->sent)) {
         forwarder *one = SK_CONTAINER(all->sent.next, forwarder, future.link);
         sk_list_remove(&one->future.link);
@@ -254,14 +254,14 @@ static void forwarders_turn(sk_broker *broker)
 
 static bool has_news(const sk_broker *broker)
 {
-    const sk_mqtt_links *all = &broker->linking;
+    const sk_mqtt_waiting_writes *all = &broker->waiting;
     return !sk_list_empty(&all->sent) || all->led != sends(broker) ||
            all->content != broker->keyspace->metadata.content[SK_TABLE_MQTT];
 }
 
 void sk_mqtt_waiting_turn(sk_broker *broker)
 {
-    sk_mqtt_links *all = &broker->linking;
+    sk_mqtt_waiting_writes *all = &broker->waiting;
     if (!has_news(broker) && broker->env->now < all->look_at) return;
     all->content = broker->keyspace->metadata.content[SK_TABLE_MQTT];
     all->led = sends(broker);
@@ -272,11 +272,11 @@ void sk_mqtt_waiting_turn(sk_broker *broker)
 
 sk_ns sk_mqtt_waiting_deadline(const sk_broker *broker)
 {
-    return has_news(broker) ? 0 : broker->linking.look_at;
+    return has_news(broker) ? 0 : broker->waiting.look_at;
 }
 
 void sk_mqtt_waiting_deinit(sk_broker *broker)
 {
-    while (!sk_list_empty(&broker->linking.forwarders))
-        free_forwarder(SK_CONTAINER(broker->linking.forwarders.next, forwarder, link));
+    while (!sk_list_empty(&broker->waiting.forwarders))
+        free_forwarder(SK_CONTAINER(broker->waiting.forwarders.next, forwarder, link));
 }

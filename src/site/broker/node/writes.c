@@ -12,14 +12,14 @@ void sk_mqtt_note_arrival(sk_broker *broker, sk_mqtt_message *message)
     uint64_t now_ms = sk_wall_look(broker->members).now_ms;
     message->arrived_ms = now_ms ? now_ms : 1;
     // While detached it may go by a copy of the links, which has no numbers.
-    message->heard = broker->attachment ? broker->totals.sequence : INT64_MAX;
+    message->heard = broker->attachment.id ? broker->totals.sequence : INT64_MAX;
 }
 
 void *sk_mqtt_write_begin(sk_broker *broker, sk_mqtt_write_spec spec, size_t size)
 {
     sk_mqtt_connection *from = spec.from;
     sk_mqtt_write_state *write = sk_alloc_zeroed(size);
-    *write = (sk_mqtt_write_state){.future = {.resolved = &broker->written, .remote = true, .expires = true},
+    *write = (sk_mqtt_write_state){.future = {.resolved = &broker->writes.resolved, .remote = true, .expires = true},
                                    .from = from,
                                    .size = size,
                                    .needs_ack = spec.needs_ack,
@@ -27,9 +27,9 @@ void *sk_mqtt_write_begin(sk_broker *broker, sk_mqtt_write_spec spec, size_t siz
                                    .removes = spec.removes,
                                    .linked = spec.linked,
                                    .unawaited = spec.unawaited};
-    broker->merged.removing += spec.removes;
-    sk_list_push_back(&broker->writes, &write->link);
-    broker->write_bytes += size;
+    broker->spool.removing += spec.removes;
+    sk_list_push_back(&broker->writes.all, &write->link);
+    broker->writes.bytes += size;
     if (from) from->references++;
     if (from && !spec.unawaited) {
         from->retaining += spec.retains;
@@ -46,7 +46,7 @@ void sk_mqtt_write(sk_broker *broker, sk_mqtt_write_spec spec, size_t argc, cons
     sk_command_encode(&command, argc, argv);
     sk_mqtt_write_state *write = sk_mqtt_write_begin(broker, spec, sizeof *write);
     write->size += command.size;
-    broker->write_bytes += command.size;
+    broker->writes.bytes += command.size;
     if (spec.space && !spec.space->closing && !broker->env->stopping)
         sk_engine_submit_future(sk_engine_of(spec.space), &write->future, 2, sk_buffer_slice(&command));
     else sk_future_resolve(&write->future, sk_slice_text(SK_REPLY_SPACE_MOVED));
@@ -59,7 +59,7 @@ bool sk_mqtt_writes_are_full(const sk_mqtt_connection *connection)
     const sk_broker *broker = connection->broker;
     const sk_mqtt_write_state *last = connection->last_write;
     return last && (connection->references > broker->config->window || last->answers.size > broker->config->window ||
-                    broker->write_bytes > broker->env->config.origin_bytes_max / 2);
+                    broker->writes.bytes > broker->env->config.origin_bytes_max / 2);
 }
 
 void sk_mqtt_close_for_obstacle(sk_mqtt_connection *connection, sk_slice topic, enum sk_link_outcome obstacle)
@@ -83,7 +83,7 @@ static void judge(sk_broker *broker, const sk_mqtt_write_state *write)
     enum sk_link_outcome outcome = sk_link_outcome_of(sk_buffer_slice(&write->future.reply));
     if (outcome == SK_LINK_WRITTEN) return;
     bool hopeless = outcome == SK_LINK_REFUSED || (outcome == SK_LINK_WRONG_TYPE && !write->linked);
-    if (write->removes) broker->merged.remove_at = broker->env->now + broker->env->config.request_timeout;
+    if (write->removes) broker->spool.remove_at = broker->env->now + broker->env->config.request_timeout;
     else if (write->needs_ack && write->from && !hopeless)
         sk_mqtt_close_for_obstacle(write->from, (sk_slice){0}, outcome);
     else broker->counts.dropped++;
@@ -104,12 +104,12 @@ static void pass_answers_on(sk_mqtt_write_state *write)
 sk_mqtt_connection *sk_mqtt_writes_next(sk_broker *broker)
 {
     sk_mqtt_connection *from = NULL;
-    while (!from && !sk_list_empty(&broker->written)) {
-        sk_mqtt_write_state *write = SK_CONTAINER(broker->written.next, sk_mqtt_write_state, future.link);
+    while (!from && !sk_list_empty(&broker->writes.resolved)) {
+        sk_mqtt_write_state *write = SK_CONTAINER(broker->writes.resolved.next, sk_mqtt_write_state, future.link);
         sk_list_remove(&write->future.link);
         sk_list_remove(&write->link);
-        broker->write_bytes -= write->size;
-        broker->merged.removing -= write->removes;
+        broker->writes.bytes -= write->size;
+        broker->spool.removing -= write->removes;
         judge(broker, write);
         from = write->from;
         if (from && !write->unawaited) pass_answers_on(write);
@@ -123,7 +123,7 @@ sk_mqtt_connection *sk_mqtt_writes_next(sk_broker *broker)
 
 void sk_mqtt_writes_abandon(sk_broker *broker)
 {
-    sk_list_init(&broker->written);
-    for (sk_list *at = broker->writes.next; at != &broker->writes; at = at->next)
-        sk_list_push_back(&broker->written, &SK_CONTAINER(at, sk_mqtt_write_state, link)->future.link);
+    sk_list_init(&broker->writes.resolved);
+    for (sk_list *at = broker->writes.all.next; at != &broker->writes.all; at = at->next)
+        sk_list_push_back(&broker->writes.resolved, &SK_CONTAINER(at, sk_mqtt_write_state, link)->future.link);
 }

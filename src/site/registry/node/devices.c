@@ -27,7 +27,7 @@ static sk_devices *attached(void *owner)
 static bool is_unknown(const sk_devices *devices, const sk_client *client, sk_slice name, enum sk_device_field login)
 {
     sk_device device;
-    return devices->broker->attachment && sk_device_is_word(name) && sk_admission_knows(client, name) &&
+    return devices->broker->attachment.id && sk_device_is_word(name) && sk_admission_knows(client, name) &&
            !sk_user_by_name(&devices->broker->access->users->table, name) &&
            !(sk_device_last_known(devices, name, &device) && device.fields[login].size);
 }

@@ -28,7 +28,7 @@ static uint64_t hash_of_rows(const uint8_t *rows, size_t size) // never 0
 static bool file_is_ahead(const sk_devices *devices)
 {
     const sk_broker *broker = devices->broker;
-    return !broker->attachment && broker->home->applied < devices->kept.position;
+    return !broker->attachment.id && broker->home->applied < devices->kept.position;
 }
 
 bool sk_device_last_known(const sk_devices *devices, sk_slice id, sk_device *out)

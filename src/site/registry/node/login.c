@@ -79,7 +79,7 @@ static bool enrol(sk_broker *broker, sk_mqtt_connection *connection, const sk_mq
     sk_slice own = connect->password, token;
     sk_invitation invitation;
     if (!own.size || !sk_text_next(&own, ':', &token) || token.size < SK_DEVICE_SECRET_MIN ||
-        own.size < SK_DEVICE_SECRET_MIN || !sk_device_is_word(connect->user) || !broker->attachment ||
+        own.size < SK_DEVICE_SECRET_MIN || !sk_device_is_word(connect->user) || !broker->attachment.id ||
         is_reserved(broker, connect->user))
         return false;
     sk_buffer hashes = {0};

@@ -59,8 +59,8 @@ static void look_soon(sk_devices *devices, sk_slice id, note *kept)
 
 void sk_presence_follow_attachment(sk_devices *devices)
 {
-    if (devices->attachment == devices->broker->attachment) return;
-    devices->attachment = devices->broker->attachment;
+    if (devices->attachment == devices->broker->attachment.id) return;
+    devices->attachment = devices->broker->attachment.id;
     sk_tree_drop(&devices->notes);
     sk_tree_drop(&devices->due);
     sk_buffer_deinit(&devices->cursor);
@@ -80,7 +80,7 @@ void sk_presence_heard(sk_devices *devices, sk_slice id, bool here)
     kept.heard = broker->env->now;
     kept.seen_ms = sk_broker_now_ms(broker);
     keep(devices, id, &kept, here ? 1 : kept.due);
-    if (here && broker->peer_count) sk_mqtt_direct_add(broker, &(sk_mqtt_record){SK_MQTT_DIRECT_HEARD, .name = id});
+    if (here && broker->peers.count) sk_mqtt_direct_add(broker, &(sk_mqtt_record){SK_MQTT_DIRECT_HEARD, .name = id});
 }
 
 void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected)
@@ -197,7 +197,7 @@ sk_ns sk_presence_deadline(const sk_devices *devices)
     const sk_broker *broker = devices->broker;
     sk_slice key;
     sk_value first;
-    if (devices->attachment != broker->attachment) return 0;
+    if (devices->attachment != broker->attachment.id) return 0;
     if (!devices->attachment || sk_mqtt_lane_is_full(broker, &broker->log)) return SK_NEVER;
     if (devices->scanning) return 0;
     return sk_tree_at(&devices->due, 0, &key, &first) ? first.meta : SK_NEVER;
