@@ -4,7 +4,7 @@
 #include "node/access/change.h"
 #include "node/access/login.h"
 #include "node/access/spread.h"
-#include "node/access/topic_copy.h"
+#include "site/broker/node/topic_copy.h"
 #include "node/client/rights.h"
 #include "node/env/audit.h"
 #include "node/notify/subscribers.h"

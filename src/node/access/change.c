@@ -4,7 +4,7 @@
 #include "acl/rules.h"
 #include "base/alloc.h"
 #include "node/access/spread.h"
-#include "node/access/topic_copy.h"
+#include "site/broker/node/topic_copy.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/env/operator.h"

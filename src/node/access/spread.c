@@ -1,6 +1,6 @@
 #include "node/access/spread.h"
 
-#include "node/access/topic_copy.h"
+#include "site/broker/node/topic_copy.h"
 #include "node/catalogue/catalogue_machine.h"
 
 // A table of up to this size overtakes the log entries and requests that depend on it.

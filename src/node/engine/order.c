@@ -10,7 +10,7 @@
 #include "node/engine/hold.h"
 #include "node/engine/step.h"
 #include "node/space/rights.h"
-#include "node/space/rule_users.h"
+#include "site/rules/node/users.h"
 #include "protocol/byzantine.h"
 #include "redis/transaction.h"
 

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/words.h"
-#include "node/router/link.h"
+#include "site/broker/node/routing.h"
 #include "redis/family/generic.h"
 #include "site/broker/state/link_health.h"
 #include "redis/table.h"

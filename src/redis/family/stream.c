@@ -1,7 +1,7 @@
 // Streams: adding, trimming, deleting and ranges.
 #include "redis/family/stream_call.h"
 #include "redis/table.h"
-#include "site/uplinks/state/watch.h"
+#include "site/uplinks/state/part.h"
 #include "redis/values.h"
 
 // ---- Trimming ----

@@ -7,10 +7,10 @@
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
-#include "site/rules/state/watch.h"
+#include "site/rules/state/part.h"
 #include "site/series/state/events.h"
 #include "site/series/state/record.h"
-#include "site/uplinks/state/watch.h"
+#include "site/uplinks/state/part.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
 enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };

@@ -1,7 +1,7 @@
 #include "site/series/state/events.h"
 
 #include "redis/keyspace/data.h"
-#include "site/rules/state/watch.h"
+#include "site/rules/state/part.h"
 #include "site/series/state/record.h"
 #include "site/uplinks/state/series.h"
 

@@ -1,4 +1,4 @@
-#include "node/router/link.h"
+#include "site/broker/node/routing.h"
 
 #include "acl/indirect.h"
 #include "base/level.h"

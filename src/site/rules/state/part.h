@@ -1,6 +1,6 @@
 // What writes do to the progress of rules, on every replica and within the entry that makes them.
-#ifndef SK_SITE_RULES_STATE_WATCH_H
-#define SK_SITE_RULES_STATE_WATCH_H
+#ifndef SK_SITE_RULES_STATE_PART_H
+#define SK_SITE_RULES_STATE_PART_H
 
 #include "site/rules/state/table.h"
 #include "site/series/state/events.h"

@@ -1,4 +1,4 @@
-#include "site/uplinks/state/watch.h"
+#include "site/uplinks/state/part.h"
 
 #include "base/alloc.h"
 #include "site/uplinks/state/source.h"

@@ -1,4 +1,4 @@
-#include "node/space/rule_users.h"
+#include "site/rules/node/users.h"
 
 #include "acl/indirect.h"
 #include "node/space/space.h"

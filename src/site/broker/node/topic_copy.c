@@ -1,4 +1,4 @@
-#include "node/access/topic_copy.h"
+#include "site/broker/node/topic_copy.h"
 
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_maker.h"

@@ -1,7 +1,7 @@
 // Keeps the default space's copy of the topic rules (site/broker/state/readers.h) up to date. Its leader does that, from level 4
 // on, and only where there are users and MQTT is in use.
-#ifndef SK_NODE_ACCESS_TOPIC_COPY_H
-#define SK_NODE_ACCESS_TOPIC_COPY_H
+#ifndef SK_SITE_BROKER_NODE_TOPIC_COPY_H
+#define SK_SITE_BROKER_NODE_TOPIC_COPY_H
 
 #include "node/access/state.h"
 

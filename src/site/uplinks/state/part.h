@@ -1,7 +1,7 @@
 // What the key space tells its uplinks, so that no unsent record goes without being counted (U1 in table.h). All of it
 // is skipped in a space that has none.
-#ifndef SK_SITE_UPLINKS_STATE_WATCH_H
-#define SK_SITE_UPLINKS_STATE_WATCH_H
+#ifndef SK_SITE_UPLINKS_STATE_PART_H
+#define SK_SITE_UPLINKS_STATE_PART_H
 
 #include "site/uplinks/state/table.h"
 

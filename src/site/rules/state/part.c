@@ -1,4 +1,4 @@
-#include "site/rules/state/watch.h"
+#include "site/rules/state/part.h"
 
 #include "base/level.h"
 #include "redis/keyspace/feed.h"

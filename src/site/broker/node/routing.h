@@ -1,6 +1,6 @@
 // What the router does for MQTT LINK, which the default space applies and cannot judge alone.
-#ifndef SK_NODE_ROUTER_LINK_H
-#define SK_NODE_ROUTER_LINK_H
+#ifndef SK_SITE_BROKER_NODE_ROUTING_H
+#define SK_SITE_BROKER_NODE_ROUTING_H
 
 #include "node/router/router.h"
 

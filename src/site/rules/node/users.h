@@ -1,6 +1,6 @@
 // Answers what rules ask about the users (eval/eval.h). The owner is an sk_script_owner.
-#ifndef SK_NODE_SPACE_RULE_USERS_H
-#define SK_NODE_SPACE_RULE_USERS_H
+#ifndef SK_SITE_RULES_NODE_USERS_H
+#define SK_SITE_RULES_NODE_USERS_H
 
 #include "eval/eval.h"
 
