@@ -26,7 +26,7 @@ typedef struct commit {
     enum commit_phase phase;
     size_t voted;     // parts that have said yes
     bool decided;     // it has a decision, and the plan has all of its parts
-    sk_part system;   // for the steps that go to the system space
+    sk_commit_part system;   // for the steps that go to the system space
     sk_list resolved; // futures that have their reply
     size_t unanswered;
     sk_ns send_at;    // when to send this phase's steps; SK_NEVER: not waiting for that
@@ -42,7 +42,7 @@ static commit *commit_of(const sk_list *link)
     return SK_CONTAINER(link, commit, link);
 }
 
-static bool replied(const sk_part *part, const char *beginning)
+static bool replied(const sk_commit_part *part, const char *beginning)
 {
     return sk_text_begins(sk_buffer_slice(&part->future.reply), sk_slice_text(beginning));
 }
@@ -90,7 +90,7 @@ static void answer(commit *one, sk_slice reply)
 
 // ---- Sending ----
 
-static void send_step(commit *one, sk_part *part, sk_commit_step step)
+static void send_step(commit *one, sk_commit_part *part, sk_commit_step step)
 {
     sk_space *space = sk_spaces_find(one->all->spaces, part->space);
     bool prepares = step.kind == SK_STEP_PREPARE;
@@ -115,7 +115,7 @@ static void send_step(commit *one, sk_part *part, sk_commit_step step)
 
 static void send_prepare(commit *one)
 {
-    sk_part *part = &one->plan.parts[one->voted];
+    sk_commit_part *part = &one->plan.parts[one->voted];
     send_step(one, part,
               (sk_commit_step){.kind = SK_STEP_PREPARE,
                                .age_ms = (one->all->env->now - one->since) / SK_MS,
@@ -178,7 +178,7 @@ static void give_up(commit *one, sk_slice reply)
 
 static void on_vote(commit *one)
 {
-    const sk_part *part = &one->plan.parts[one->voted];
+    const sk_commit_part *part = &one->plan.parts[one->voted];
     sk_slice vote = sk_buffer_slice(&part->future.reply);
     if (!one->task.client || sk_is_internal_reply(vote) || replied(part, "-UNKNOWN")) {
         give_up(one, sk_slice_text(no_vote));
@@ -216,7 +216,7 @@ static void on_resolution(commit *one)
     else enter(one, replied(&one->system, SK_REPLY_ABORTED) ? ABORTING : ENDED);
 }
 
-static bool is_confirmed(const sk_part *part)
+static bool is_confirmed(const sk_commit_part *part)
 {
     return replied(part, "*") || replied(part, SK_REPLY_DONE);
 }
@@ -228,7 +228,7 @@ static bool is_dropped(const sk_spaces *spaces, uint32_t id)
     return id >= SK_SPACE_FIRST_ID && id < catalogue->next_id && !sk_catalogue_by_id(catalogue, id);
 }
 
-static void report_lost(sk_coordinator *coordinator, const sk_part *part)
+static void report_lost(sk_coordinator *coordinator, const sk_commit_part *part)
 {
     static const char what[] = "a space was dropped before it confirmed its part of a committed transaction";
     coordinator->lost_parts++;
@@ -249,7 +249,7 @@ static void on_committed(commit *one)
     else answer(one, sk_slice_text(one->decided ? no_replies : no_vote));
     sk_buffer_deinit(&reply);
 
-    const sk_part *parts = one->plan.parts;
+    const sk_commit_part *parts = one->plan.parts;
     bool complete = one->decided;
     for (size_t i = 0; i < one->plan.count; i++)
         complete &= is_confirmed(&parts[i]) || is_dropped(one->all->spaces, parts[i].space);

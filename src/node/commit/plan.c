@@ -8,7 +8,7 @@
 void sk_plan_deinit(sk_plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++) {
-        sk_part *part = &plan->parts[i];
+        sk_commit_part *part = &plan->parts[i];
         sk_buffer_deinit(&part->key);
         sk_buffer_deinit(&part->commands);
         sk_buffer_deinit(&part->tickets);
@@ -20,22 +20,22 @@ void sk_plan_deinit(sk_plan *plan)
     *plan = (sk_plan){0};
 }
 
-static int compare(const sk_part *part, uint32_t space, const sk_slice *key)
+static int compare(const sk_commit_part *part, uint32_t space, const sk_slice *key)
 {
     if (part->space != space) return part->space < space ? -1 : 1;
     return key ? sk_slice_compare(sk_buffer_slice(&part->key), *key) : 0;
 }
 
-sk_part *sk_plan_part(sk_plan *plan, uint32_t space, const sk_slice *key)
+sk_commit_part *sk_plan_part(sk_plan *plan, uint32_t space, const sk_slice *key)
 {
     size_t at = 0;
     while (at < plan->count && compare(&plan->parts[at], space, key) < 0) at++;
     if (at < plan->count && !compare(&plan->parts[at], space, key)) return &plan->parts[at];
     if (plan->count == SK_PLAN_PARTS_MAX) return NULL;
     plan->parts = sk_realloc(plan->parts, (plan->count + 1) * sizeof *plan->parts);
-    sk_part *part = &plan->parts[at];
+    sk_commit_part *part = &plan->parts[at];
     memmove(part + 1, part, (plan->count - at) * sizeof *part);
-    *part = (sk_part){.space = space, .number = (uint8_t)plan->count++, .one_key = key != NULL};
+    *part = (sk_commit_part){.space = space, .number = (uint8_t)plan->count++, .one_key = key != NULL};
     if (key) sk_buffer_append_slice(&part->key, *key);
     return part;
 }
@@ -70,7 +70,7 @@ static bool add(sk_plan *plan, const sk_space *space, const sk_request *request,
         name = request->argv[key.at];
         sk_write_u64(&plan->keys, sk_hash64(space->id, name.data, name.size));
     }
-    sk_part *part = sk_plan_part(plan, space->id, space->kind->votes_by_key ? &name : NULL);
+    sk_commit_part *part = sk_plan_part(plan, space->id, space->kind->votes_by_key ? &name : NULL);
     plan->bytes += sk_request_size(request);
     if (!part || plan->bytes > SK_PLAN_BYTES_MAX) return false;
     part->routing = sk_space_routing(space);
@@ -107,7 +107,7 @@ bool sk_plan_add(sk_plan *plan, const sk_space *space, const sk_request *request
 void sk_plan_write(const sk_plan *plan, sk_buffer *out)
 {
     for (size_t i = 0; i < plan->count; i++) {
-        const sk_part *part = &plan->parts[i];
+        const sk_commit_part *part = &plan->parts[i];
         sk_write_u32(out, part->space);
         sk_write_u8(out, part->number);
         sk_write_u8(out, part->one_key);
@@ -122,7 +122,7 @@ bool sk_plan_read(sk_plan *plan, sk_slice bytes)
         uint8_t number = sk_read_u8(&reader);
         bool one_key = sk_read_u8(&reader);
         sk_slice key = sk_read_sized(&reader);
-        sk_part *part = reader.bad ? NULL : sk_plan_part(plan, space, one_key ? &key : NULL);
+        sk_commit_part *part = reader.bad ? NULL : sk_plan_part(plan, space, one_key ? &key : NULL);
         if (!part) return false;
         part->number = number;
     }

@@ -15,7 +15,7 @@ enum {
     SK_PART_COMMANDS_MAX = 32, // as for an ordinary transaction that is not tried first
 };
 
-typedef struct sk_part {
+typedef struct sk_commit_part {
     uint32_t space;
     uint8_t number; // in the order of first use
     bool one_key;
@@ -24,11 +24,11 @@ typedef struct sk_part {
     sk_buffer commands, tickets;
     size_t command_count;
     sk_future future; // of the step that was sent last
-} sk_part;
+} sk_commit_part;
 
 // Zeroed is empty.
 typedef struct sk_plan {
-    sk_part *parts;
+    sk_commit_part *parts;
     size_t count;
     sk_buffer order; // for each command, the number of its part
     sk_buffer keys;  // for each key, a u64 hash of it and its space
@@ -41,7 +41,7 @@ void sk_plan_deinit(sk_plan *plan);
 bool sk_plan_add(sk_plan *plan, const sk_space *space, const sk_request *request, const uint64_t *ticket,
                  sk_reply *refusal);
 // Finds or adds a part; `key` is NULL for a whole space. Valid until the next is added. NULL: there are too many.
-sk_part *sk_plan_part(sk_plan *plan, uint32_t space, const sk_slice *key);
+sk_commit_part *sk_plan_part(sk_plan *plan, uint32_t space, const sk_slice *key);
 
 // The participants without their commands, as a decision names them.
 void sk_plan_write(const sk_plan *plan, sk_buffer *out);
