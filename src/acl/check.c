@@ -1,20 +1,31 @@
 #include "acl/check.h"
 
 #include "acl/category.h"
-#include "acl/topics.h"
-#include "mqtt/topic.h"
 #include "base/assert.h"
 #include "base/glob.h"
 #include "base/words.h"
-#include "site/registry/state/table.h"
+#include "redis/part.h"
 #include "redis/keyspace/feed.h"
-#include "site/broker/state/link_maker.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
-enum { NEED_READ = 1, NEED_WRITE = 2, SHOWN_MAX = 256 };
+enum { SHOWN_MAX = 256 };
+
+static const sk_part_rights sk_no_rights;
+#define PART(name, has_state, bytes, rights, ...) extern const sk_part_rights rights;
+#include "redis/parts.def"
+#define PART(name, has_state, bytes, rights, ...) &rights,
+static const sk_part_rights *const parts[] = {
+    &sk_no_rights,
+#include "redis/parts.def"
+};
 
 static const sk_denial allowed = {0};
+
+const sk_part_rights *sk_rights_of(const sk_command *command)
+{
+    return parts[sk_command_part(command)];
+}
 
 static bool is_named(const sk_request *request, const char *name)
 {
@@ -26,7 +37,7 @@ static sk_denial deny_command(enum sk_denied what, const sk_request *request)
     return (sk_denial){.what = what, .object = sk_slice_text(request->command->name)};
 }
 
-static sk_denial deny_argument(enum sk_denied what, const sk_request *request, size_t at)
+sk_denial sk_deny_argument(enum sk_denied what, const sk_request *request, size_t at)
 {
     return (sk_denial){.what = what, .object = request->argv[at], .at = at};
 }
@@ -111,7 +122,7 @@ static bool next_pattern(sk_slice *list, int needs, sk_slice *pattern)
     for (sk_slice word; sk_text_next_word(list, &word);) {
         bool partial = word.data[0] == '%' && word.size >= 3;
         *pattern = sk_text_after(word, partial ? 3 : 1);
-        if (!partial || !(needs & (word.data[1] == 'R' ? NEED_WRITE : NEED_READ))) return true;
+        if (!partial || !(needs & (word.data[1] == 'R' ? SK_NEED_WRITE : SK_NEED_READ))) return true;
     }
     return false;
 }
@@ -128,7 +139,7 @@ static bool covers(sk_slice pattern, sk_slice prefix, sk_slice more)
     return true;
 }
 
-static bool allows_all_below(const sk_selector *selector, int needs, sk_slice prefix, sk_slice more)
+bool sk_selector_allows_below(const sk_selector *selector, int needs, sk_slice prefix, sk_slice more)
 {
     for (sk_slice list = sk_buffer_slice(&selector->keys), pattern; next_pattern(&list, needs, &pattern);) {
         if (covers(pattern, prefix, more)) return true;
@@ -138,7 +149,7 @@ static bool allows_all_below(const sk_selector *selector, int needs, sk_slice pr
 
 static bool allows_key(const sk_selector *selector, int needs, sk_slice prefix, sk_slice key)
 {
-    if (allows_all_below(selector, needs, prefix, key)) return true;
+    if (sk_selector_allows_below(selector, needs, prefix, key)) return true;
     sk_buffer whole = {0};
     if (prefix.size) {
         sk_buffer_append_slice(&whole, prefix);
@@ -158,7 +169,7 @@ static int needs_of(const sk_request *request, const sk_key *key)
     uint8_t use = sk_command_key_use(request->command, request->argc, request->argv, key);
     // Redis's key flags overlook that these return entries.
     if (request->command->run == sk_run_xclaim || request->command->run == sk_run_xautoclaim) use |= SK_KEY_ACCESS;
-    return (use & SK_KEY_ACCESS ? NEED_READ : 0) | ((use & SK_KEY_HOW) != SK_KEY_LOOK ? NEED_WRITE : 0);
+    return (use & SK_KEY_ACCESS ? SK_NEED_READ : 0) | ((use & SK_KEY_HOW) != SK_KEY_LOOK ? SK_NEED_WRITE : 0);
 }
 
 // The keys that BY and GET lead to depend on the data, so the whole space must be readable.
@@ -168,58 +179,55 @@ static sk_denial check_sort(const sk_selector *selector, sk_slice prefix, const 
         sk_slice option = request->argv[at], pattern = request->argv[at + 1];
         if (!sk_slice_equal_nocase(option, "by") && !sk_slice_equal_nocase(option, "get")) continue;
         if (!pattern.size || !memchr(pattern.data, '*', pattern.size)) continue;
-        if (!allows_all_below(selector, NEED_READ, prefix, (sk_slice){0}))
-            return deny_argument(SK_DENIED_SORT, request, at);
+        if (!sk_selector_allows_below(selector, SK_NEED_READ, prefix, (sk_slice){0}))
+            return sk_deny_argument(SK_DENIED_SORT, request, at);
     }
     return allowed;
 }
 
-// These show all whose names begin with their argument.
-static bool lists_names(const sk_request *request)
+sk_key_scope sk_scope_of(const sk_key_scope *scope, sk_slice *name)
 {
-    return request->command->run == sk_run_rule_list || request->command->run == sk_run_uplink_list;
+    sk_key_scope home = scope->route ? scope->route(scope->context, *name) : *scope;
+    if (scope->route) *name = sk_text_after(*name, home.prefix.size);
+    return home;
 }
 
-// Such a link writes keys that begin with its name, and go on as its messages say.
-static bool links_series(const sk_request *request)
-{
-    return request->command->run == sk_run_mqtt_link && (sk_slice_equal_nocase(request->argv[3], "series") ||
-                                                         sk_slice_equal_nocase(request->argv[3], "routed-series"));
-}
-
-static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scope, const sk_request *request,
-                           const sk_key *key)
+sk_denial sk_selector_check_key(const sk_selector *selector, const sk_key_scope *scope, const sk_request *request,
+                                const sk_key *key)
 {
     sk_slice name = request->argv[key->at];
-    sk_key_scope home = scope->route ? scope->route(scope->context, name) : *scope;
-    if (scope->route) name = sk_text_after(name, home.prefix.size);
-    if (!allows_space(selector, scope, home.number)) return deny_argument(SK_DENIED_SPACE, request, key->at);
+    sk_key_scope home = sk_scope_of(scope, &name);
+    if (!allows_space(selector, scope, home.number)) return sk_deny_argument(SK_DENIED_SPACE, request, key->at);
     bool allows;
     if (sk_feed_is_name(name) && is_named(request, "xread")) { // it shows the values of all keys that it selects
         sk_text_next(&name, ':', &(sk_slice){0});
-        allows = allows_all_below(selector, NEED_READ, home.prefix, name);
-    } else if (lists_names(request) || links_series(request)) {
-        allows = allows_all_below(selector, needs_of(request, key), home.prefix, name);
+        allows = sk_selector_allows_below(selector, SK_NEED_READ, home.prefix, name);
+    } else if (request->command->flags & SK_COMMAND_LISTS) {
+        allows = sk_selector_allows_below(selector, needs_of(request, key), home.prefix, name);
     } else {
         allows = allows_key(selector, needs_of(request, key), home.prefix, name);
     }
-    if (!allows) return deny_argument(SK_DENIED_KEY, request, key->at);
-    // Whoever may read the uplink's name gets every series that its filter selects.
-    if (request->command->run == sk_run_uplink_create && sk_slice_equal_nocase(request->argv[3], "series") &&
-        !allows_all_below(selector, NEED_READ, home.prefix, (sk_slice){0}))
-        return (sk_denial){.what = SK_DENIED_KEY, .object = sk_slice_text("*"), .at = key->at};
+    if (!allows) return sk_deny_argument(SK_DENIED_KEY, request, key->at);
     return request->command->run == sk_run_sort ? check_sort(selector, home.prefix, request) : allowed;
 }
 
 // ---- Channels ----
 
 // A pattern must be in the list as it is.
-static bool allows_channel(const sk_selector *selector, sk_slice name, bool is_pattern)
+bool sk_selector_allows_channel(const sk_selector *selector, sk_slice name, bool is_pattern)
 {
     for (sk_slice rest = sk_buffer_slice(&selector->channels), word; sk_text_next_word(&rest, &word);) {
         sk_slice listed = sk_text_after(word, 1);
         if (sk_slice_equal_nocase(listed, "*")) return true;
         if (is_pattern ? sk_slice_equal(listed, name) : sk_glob_match(listed, name, false)) return true;
+    }
+    return false;
+}
+
+bool sk_selector_allows_channels(const sk_selector *selector, sk_slice prefix)
+{
+    for (sk_slice rest = sk_buffer_slice(&selector->channels), word; sk_text_next_word(&rest, &word);) {
+        if (covers(sk_text_after(word, 1), prefix, (sk_slice){0})) return true;
     }
     return false;
 }
@@ -230,8 +238,8 @@ static sk_denial check_channels(const sk_selector *selector, const sk_request *r
     size_t end = request->command->flags & SK_COMMAND_PUBLISH ? 2 : 0;
     if (patterns || is_named(request, "subscribe") || is_named(request, "ssubscribe")) end = request->argc;
     for (size_t at = 1; at < end; at++) {
-        if (!allows_channel(selector, request->argv[at], patterns))
-            return deny_argument(SK_DENIED_CHANNEL, request, at);
+        if (!sk_selector_allows_channel(selector, request->argv[at], patterns))
+            return sk_deny_argument(SK_DENIED_CHANNEL, request, at);
     }
     return allowed;
 }
@@ -239,39 +247,9 @@ static sk_denial check_channels(const sk_selector *selector, const sk_request *r
 bool sk_acl_allows_channel(const sk_user *user, sk_slice name, bool is_pattern)
 {
     for (size_t i = 0; user && i < user->selector_count; i++) {
-        if (allows_channel(&user->selectors[i], name, is_pattern)) return true;
+        if (sk_selector_allows_channel(&user->selectors[i], name, is_pattern)) return true;
     }
     return false;
-}
-
-// The leader checks a request again after the router has added its user.
-static sk_slice link_filter(const sk_request *request)
-{
-    return sk_link_filter_split(request->argv[2], &(uint32_t){0});
-}
-
-// MQTT UNLINK names no key, but ends what a key is fed with. A link to channels reads and writes all that it matches.
-static sk_denial check_link_target(const sk_selector *selector, const sk_key_scope *scope, const sk_request *request)
-{
-    if (request->argc == 4) {
-        sk_slice prefix = sk_mqtt_filter_prefix(link_filter(request));
-        for (sk_slice rest = sk_buffer_slice(&selector->channels), word; sk_text_next_word(&rest, &word);) {
-            if (covers(sk_text_after(word, 1), prefix, (sk_slice){0})) return allowed;
-        }
-        bool is_one = !sk_mqtt_filter_has_wildcard(link_filter(request)) && allows_channel(selector, prefix, false);
-        return is_one ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
-    }
-    sk_slice name = request->argv[4];
-    sk_key_scope home = scope->route ? scope->route(scope->context, name) : *scope;
-    if (scope->route) name = sk_text_after(name, home.prefix.size);
-    if (!allows_space(selector, scope, home.number)) return deny_argument(SK_DENIED_SPACE, request, 4);
-    return allows_key(selector, NEED_WRITE, home.prefix, name) ? allowed : deny_argument(SK_DENIED_KEY, request, 4);
-}
-
-static bool changes_link(const sk_request *request)
-{
-    return (request->command->run == sk_run_mqtt_link || request->command->run == sk_run_mqtt_unlink) &&
-           request->argc >= 4 && sk_mqtt_filter_valid(link_filter(request));
 }
 
 // ---- A request ----
@@ -281,15 +259,16 @@ static sk_denial check_command(sk_selector *selector, const sk_key_scope *scope,
     if (!allows_command(selector, request)) return deny_command(SK_DENIED_COMMAND, request);
     bool has_keys = false;
     for (sk_key key = {0}; sk_request_next_key(request, &key); has_keys = true) {
-        sk_denial denial = check_key(selector, scope, request, &key);
+        sk_denial denial = sk_selector_check_key(selector, scope, request, &key);
         if (denial.what) return denial;
     }
-    sk_denial target = !has_keys && changes_link(request) ? check_link_target(selector, scope, request) : allowed;
-    if (target.what) return target;
-    bool finds = request->command->run == sk_run_ts_mrange;
+    const sk_part_rights *part = sk_rights_of(request->command);
+    sk_denial own = part->of_selector ? part->of_selector(selector, scope, request) : allowed;
+    if (own.what) return own;
+    bool finds = request->command->flags & SK_COMMAND_FINDS;
     if (has_keys || (finds && scope->checks_found)) return allowed;
-    if ((finds || lists_names(request)) &&
-        !allows_all_below(selector, finds ? NEED_READ : 0, scope->prefix, (sk_slice){0}))
+    if ((request->command->flags & (SK_COMMAND_FINDS | SK_COMMAND_LISTS)) &&
+        !sk_selector_allows_below(selector, finds ? SK_NEED_READ : 0, scope->prefix, (sk_slice){0}))
         return (sk_denial){.what = SK_DENIED_KEY, .object = sk_slice_text("*")};
     if (!allows_keyless(selector, scope, request)) return deny_command(SK_DENIED_SPACE, request);
     return check_channels(selector, request);
@@ -306,91 +285,21 @@ static sk_denial check_fenced(sk_selector *selector, const sk_key_scope *scope, 
     return denial.what || !inner.command ? denial : check_command(selector, scope, &inner);
 }
 
-static bool has_all_topics(const sk_user *user)
-{
-    return sk_topics_all(user) || sk_slice_equal_nocase(sk_buffer_slice(&user->topics), "alltopics");
-}
-
-// A twin needs the rights that it would need over MQTT.
-static sk_denial check_device(const sk_user *user, const sk_request *request)
-{
-    if (is_named(request, "device|find"))
-        return has_all_topics(user) ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 1);
-    bool reads = is_named(request, "device|get");
-    const char *leaf = reads                                ? "/reported"
-                       : is_named(request, "device|desire") ? "/desire"
-                       : is_named(request, "device|report") ? "/report"
-                                                            : NULL;
-    if (!leaf || request->argc <= 2 || has_all_topics(user)) return allowed;
-    sk_buffer topic = {0};
-    sk_buffer_append_text(&topic, SK_DEVICE_TOPICS);
-    sk_buffer_append_slice(&topic, request->argv[2]);
-    sk_buffer_append_text(&topic, leaf);
-    bool allows = sk_device_is_word(request->argv[2]) &&
-                  sk_topics_allow(&(sk_topic_caller){.user = user, .name = sk_slice_text(user->name)},
-                                  reads ? SK_TOPIC_READ : SK_TOPIC_WRITE, sk_buffer_slice(&topic));
-    sk_buffer_deinit(&topic);
-    return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
-}
-
-// A link reads every topic of its filter, and one to channels writes them too. Ending it takes the same rights.
-static sk_denial check_link(const sk_user *user, const sk_request *request)
-{
-    if (has_all_topics(user)) return allowed;
-    sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
-    bool writes = sk_slice_equal_nocase(request->argv[3], "channels");
-    bool allows = sk_topics_allow_all(&caller, SK_TOPIC_READ, link_filter(request)) &&
-                  (!writes || sk_topics_allow_all(&caller, SK_TOPIC_WRITE, link_filter(request)));
-    return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
-}
-
-// The reply of MQTT GET is not filtered, so a wildcard needs the right to every topic.
-static sk_denial check_topics(const sk_user *user, const sk_request *request)
-{
-    if (!strncmp(request->command->name, "device|", 7)) return check_device(user, request);
-    if (changes_link(request)) return check_link(user, request);
-    if (is_named(request, "mqtt|topics") || is_named(request, "mqtt|linkinfo"))
-        return has_all_topics(user) ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 1);
-    if (request->argc <= 2) return allowed;
-    bool writes = is_named(request, "mqtt|publish");
-    if (!writes && !is_named(request, "mqtt|get")) return allowed;
-    if (has_all_topics(user)) return allowed;
-    sk_topic_caller caller = {.user = user, .name = sk_slice_text(user->name)};
-    bool allows = sk_mqtt_topic_valid(request->argv[2]) &&
-                  sk_topics_allow(&caller, writes ? SK_TOPIC_WRITE : SK_TOPIC_READ, request->argv[2]);
-    return allows ? allowed : deny_argument(SK_DENIED_CHANNEL, request, 2);
-}
-
-// A space with OPTION mqtt keeps messages in these keys (site/broker/node/merged.h), so reading them needs every topic. The
-// broker acts on them with its own rights, so only a user who may do everything writes them.
-static sk_denial check_broker_keys(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
-{
-    for (sk_key key = {0}; sk_request_next_key(request, &key);) {
-        sk_slice name = request->argv[key.at];
-        if (!name.size || !memchr(name.data, '#', name.size)) continue;
-        sk_key_scope home = scope->route ? scope->route(scope->context, name) : *scope;
-        if (scope->route) name = sk_text_after(name, home.prefix.size);
-        bool is_brokers = sk_text_begins(name, sk_slice_text("#retained/")) ||
-                          sk_text_begins(name, sk_slice_text("#spool/")) ||
-                          sk_slice_equal(name, sk_slice_text("#links"));
-        if (home.prefix.size && is_brokers && (!has_all_topics(user) || (needs_of(request, &key) & NEED_WRITE)))
-            return deny_argument(SK_DENIED_KEY, request, key.at);
-    }
-    return allowed;
-}
-
 sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_request *request)
 {
-    if (user && request->command->family[0] == 'm') {
-        sk_denial denial = check_topics(user, request);
-        if (denial.what) return denial;
-    }
+    const sk_part_rights *part = sk_rights_of(request->command);
+    sk_denial own = user && part->of_user ? part->of_user(user, request) : allowed;
+    if (own.what) return own;
     if ((user && user->unrestricted) || (request->command->flags & SK_COMMAND_NO_AUTH)) return allowed;
     sk_denial closest = deny_command(SK_DENIED_LOGIN, request);
     bool fenced = request->command->run == sk_run_iftoken && request->argc > SK_FENCED_AT;
     for (size_t i = 0; user && i < user->selector_count; i++) {
         sk_denial denial = (fenced ? check_fenced : check_command)(&user->selectors[i], scope, request);
-        if (!denial.what) return check_broker_keys(user, scope, request);
+        bool selected = !denial.what;
+        for (size_t at = 0; !denial.what && at < SK_PART_COUNT; at++) {
+            if (parts[at]->of_keys) denial = parts[at]->of_keys(user, scope, request);
+        }
+        if (selected) return denial;
         if (denial.what > closest.what || (denial.what == closest.what && denial.at > closest.at)) closest = denial;
     }
     return closest;
@@ -402,7 +311,7 @@ bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const s
     for (size_t i = 0; user && i < user->selector_count; i++) {
         sk_selector *selector = &user->selectors[i];
         if (allows_command(selector, &(sk_request){.command = command}) &&
-            allows_space(selector, scope, scope->number) && allows_key(selector, NEED_READ, scope->prefix, key))
+            allows_space(selector, scope, scope->number) && allows_key(selector, SK_NEED_READ, scope->prefix, key))
             return true;
     }
     return false;

@@ -37,3 +37,8 @@ const char *sk_topics_apply(sk_user *user, sk_slice word)
     const char *wrong = sk_mqtt_rights_add(&user->topics, word);
     return !wrong && user->topics.size > SK_USER_TOPICS_MAX ? "A user has at most 32 KiB of topic rules" : wrong;
 }
+
+bool sk_topics_whole(const sk_user *user)
+{
+    return sk_topics_all(user) || sk_slice_equal_nocase(sk_buffer_slice(&user->topics), "alltopics");
+}

@@ -37,5 +37,6 @@ bool sk_topics_allow_some(const sk_topic_caller *caller, enum sk_topic_access ac
 // For rules.c. Besides the above there is `resettopics`, which empties the list.
 bool sk_topics_is_rule(sk_slice rule);
 const char *sk_topics_apply(sk_user *user, sk_slice rule); // NULL, or what is wrong with the rule
+bool sk_topics_whole(const sk_user *user);                 // sk_topics_all, or its only rule is alltopics
 
 #endif

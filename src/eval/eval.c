@@ -2,11 +2,11 @@
 
 #include "base/assert.h"
 #include "base/list.h"
-#include "site/rules/step/rights.h"
 #include "eval/run.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
 #include "redis/keyspace/once.h"
+#include "redis/part.h"
 #include "redis/table.h"
 
 // A transaction of at most so many commands, each with its own bound, may be ordered without being tried first.
@@ -36,11 +36,15 @@ static const struct {
     {"function|list", sk_eval_function_list},
     {"function|dump", sk_eval_function_dump},
     {"function|restore", sk_eval_function_restore},
-    {"rule|create", sk_eval_rule_create},
-    {"rule|drop", sk_eval_rule_drop},
-    {"rule|pause", sk_eval_rule_pause},
-    {"rule|resume", sk_eval_rule_pause},
-    {"rule|test", sk_eval_rule_try},
+};
+
+static const sk_part_eval sk_no_eval;
+#define PART(name, has_state, bytes, rights, eval, ...) extern const sk_part_eval eval;
+#include "redis/parts.def"
+#define PART(name, has_state, bytes, rights, eval, ...) &eval,
+static const sk_part_eval *const parts[] = {
+    &sk_no_eval,
+#include "redis/parts.def"
 };
 
 // ---- Which requests ----
@@ -53,8 +57,8 @@ static const sk_command *row_of(sk_slice command)
 
 bool sk_eval_is_scripting(const sk_command *row)
 {
-    return row->run == sk_run_eval ||
-           ((row->flags & SK_COMMAND_PARENT) && (!strcmp(row->family, "scripting") || !strcmp(row->family, "rule")));
+    return row->run == sk_run_eval || ((row->flags & SK_COMMAND_PARENT) &&
+                                       (!strcmp(row->family, "scripting") || parts[sk_command_part(row)]->run));
 }
 
 // FUNCTION FLUSH needs no Lua, but must leave other users' rules their functions.
@@ -89,7 +93,8 @@ static sk_eval_handler *handler_of(const sk_command *row)
     for (size_t i = 0; i < sizeof handlers / sizeof *handlers; i++) {
         if (!strcmp(row->name, handlers[i].name)) return handlers[i].handler;
     }
-    SK_UNREACHABLE();
+    SK_ASSERT(parts[sk_command_part(row)]->run);
+    return parts[sk_command_part(row)]->run;
 }
 
 static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
@@ -97,12 +102,18 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
     sk_request_read read;
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
-    sk_buffer guarded = {0};
-    if (row && !strncmp(row->name, "function|", strlen("function|"))) sk_rule_functions_list(run, &guarded);
+    sk_buffer notes[SK_PART_COUNT] = {0};
+    bool guarded = row && !strncmp(row->name, "function|", strlen("function|")), done = row != NULL;
+    for (size_t i = 0; i < SK_PART_COUNT; i++) {
+        if (guarded && parts[i]->note_functions) parts[i]->note_functions(run, &notes[i]);
+        if (!done && parts[i]->order) done = parts[i]->order(run, &read.request, reply);
+    }
     if (row && row->run == sk_run_eval) handler_of(row)(run, &read.request, reply);
     else if (row) sk_eval_command(run, row, command, reply);
-    else if (!sk_eval_rule_order(run, &read.request, reply)) sk_reply_error(reply, "ERR malformed command");
-    sk_rule_functions_guard(run, &guarded);
+    else if (!done) sk_reply_error(reply, "ERR malformed command");
+    for (size_t i = 0; guarded && i < SK_PART_COUNT; i++) {
+        if (parts[i]->guard_functions) parts[i]->guard_functions(run, &notes[i]);
+    }
     sk_request_read_end(&read);
     sk_eval_check_limits(run, reply->out->size);
 }

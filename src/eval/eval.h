@@ -27,21 +27,12 @@ typedef struct sk_eval_limits {
     sk_script_limits script; // its reply_max also bounds the writes
 } sk_eval_limits;
 
-// What rules need to know of the users (rules/rights.h). Each function gets the setup's `owner`.
-typedef struct sk_eval_users {
-    bool (*is_administrator)(void *owner); // the request's user
-    // The other spaces whose rules can call this one's functions; NULL for one of which this node has no copy.
-    bool (*next_database)(void *owner, size_t *at, const sk_keyspace **out);
-    // May some user write the series `key`, but neither the series `other` nor run `command` in the default space?
-    bool (*would_gain)(void *owner, sk_slice key, sk_slice other, const sk_request *command);
-} sk_eval_users;
-
 typedef struct sk_eval_setup {
     sk_script_engine **engine; // opened at the first script; the caller closes it
     sk_machine *fork;          // of a key space, with everything that was ordered before
     const sk_keyspace *shared; // if that is a database: the default space, whose scripts and functions it can call
     uint32_t database;
-    uint32_t user;              // whom a new rule belongs to
+    uint32_t user;              // the request's
     sk_command_context context; // of the entry that it will be
     sk_eval_limits limits;      // zeros: those above
     const bool *abandoned;      // stops it, and from then on `owner` is not used. May be NULL
@@ -52,8 +43,8 @@ typedef struct sk_eval_setup {
     bool (*is_foreign)(void *owner, sk_slice command); // has it a key of another space?
     // May the script's user run this? If not, the error is replied unless `refusal` is NULL. NULL: everything.
     bool (*allows)(void *owner, const sk_request *call, sk_reply *refusal);
-    const sk_eval_users *users; // NULL: there are none
-    bool may_lose;              // the space may lose acknowledged writes, so it takes none to a ledger
+    const void *users; // for parts: sk_spaces.eval_users, or NULL if there are none
+    bool may_lose;     // the space may lose acknowledged writes
 } sk_eval_setup;
 
 // Must this request (as it travels) go through sk_eval? Any other may; an empty one only moves the clock.

@@ -8,6 +8,7 @@
 #include "resp/number.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
+#include "redis/part.h"
 
 enum { COUNT_ARGUMENT = 2, KEYS_ARGUMENT = 3, STEPS_PER_UNIT = 100, SLICE_BUDGET = 1000, LOGGED_MAX = 1000 };
 
@@ -80,8 +81,8 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
     if (context.level < sk_command_level(row)) {
         sk_reply_errorf(reply, "ERR '%s' needs cluster level %u: see NODE LEVEL RAISE", row->name,
                         sk_command_level(row));
-    } else if (row->run == sk_run_ledger_append && setup->may_lose) {
-        sk_reply_error(reply, "ERR a ledger needs a space that loses no acknowledged write");
+    } else if (setup->may_lose && (row->flags & SK_COMMAND_WRITE) && sk_part_for(row)->if_lossy) {
+        sk_reply_error(reply, sk_part_for(row)->if_lossy);
     } else if (sk_prepared_blocks(run->keyspace, command)) { // a key that a script has not declared
         sk_buffer_append_text(out, SK_REPLY_LOCKED);
         sk_eval_cancel(run, sk_slice_text(SK_REPLY_LOCKED));

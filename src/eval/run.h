@@ -55,8 +55,13 @@ sk_eval_handler sk_eval_fcall, sk_eval_function_load, sk_eval_function_delete, s
 sk_eval_handler sk_eval_function_dump, sk_eval_function_restore;
 bool sk_eval_has_function(const sk_eval_run *run, sk_slice name);
 
-// In rules/commands.c.
-sk_eval_handler sk_eval_rule_create, sk_eval_rule_pause, sk_eval_rule_drop, sk_eval_rule_try;
-bool sk_eval_rule_order(sk_eval_run *run, const sk_request *request, sk_reply *reply); // false: it is none
+// What a part runs at the leader (redis/parts.def). Any field may be NULL.
+typedef struct sk_part_eval {
+    sk_eval_handler *run;                                                        // its commands that have sk_run_eval
+    bool (*order)(sk_eval_run *run, const sk_request *request, sk_reply *reply); // without a row. False: not its own
+    // Around each FUNCTION command. The second may cancel the run, and frees what the first has noted.
+    void (*note_functions)(const sk_eval_run *run, sk_buffer *note);
+    void (*guard_functions)(sk_eval_run *run, sk_buffer *note);
+} sk_part_eval;
 
 #endif

@@ -11,6 +11,7 @@
 #include "redis/keyspace/lock.h"
 #include "redis/keyspace/packed.h"
 #include "resp/number.h"
+#include "redis/part.h"
 
 // ---- Arguments ----
 
@@ -83,25 +84,20 @@ static bool parse_stream_read(size_t argc, const sk_slice *argv, sk_blocking *ou
     return blocks && (out->kind == SK_BLOCKING_GROUP) == (out->group != 0);
 }
 
-// name ttl [option value]...
-static bool parse_lock(size_t argc, const sk_slice *argv, sk_blocking *out)
+// Two arguments, of which that at `key` is the key, and [option value]...
+static bool parse_option(size_t argc, const sk_slice *argv, size_t key, const char *option, sk_blocking *out)
 {
-    out->keys = out->key_count = 1;
+    out->keys = key;
+    out->key_count = 1;
     for (size_t at = 3; at + 1 < argc; at += 2) {
-        if (sk_slice_equal_nocase(argv[at], "wait")) return parse_natural(argv[at + 1], &out->timeout_ms);
+        if (sk_slice_equal_nocase(argv[at], option)) return parse_natural(argv[at + 1], &out->timeout_ms);
     }
     return false;
 }
 
-// NEXT name [option value]...
-static bool parse_uplink_next(size_t argc, const sk_slice *argv, sk_blocking *out)
+static bool parse_lock(size_t argc, const sk_slice *argv, sk_blocking *out)
 {
-    out->keys = 2;
-    out->key_count = 1;
-    for (size_t at = 3; at + 1 < argc; at += 2) {
-        if (sk_slice_equal_nocase(argv[at], "block")) return parse_natural(argv[at + 1], &out->timeout_ms);
-    }
-    return false;
+    return parse_option(argc, argv, 1, "wait", out);
 }
 
 static const struct blocking_form {
@@ -118,7 +114,6 @@ static const struct blocking_form {
     {"bzpopmax", parse_pop, {.kind = SK_BLOCKING_ZSET}},
     {"bzmpop", parse_many_pop, {.kind = SK_BLOCKING_ZSET}},
     {"lock", parse_lock, {.kind = SK_BLOCKING_LOCK}},
-    {"uplink|next", parse_uplink_next, {.kind = SK_BLOCKING_READ, .names_no_key = true}},
     {"xread", parse_stream_read, {.kind = SK_BLOCKING_READ}},
     {"xreadgroup", parse_stream_read, {.kind = SK_BLOCKING_GROUP}},
 };
@@ -131,7 +126,10 @@ bool sk_blocking_parse(const sk_request *request, sk_blocking *out)
         out->wanted = 1;
         return forms[i].parse(request->argc, request->argv, out);
     }
-    return false;
+    const char *option =
+        request->command->flags & SK_COMMAND_BLOCKING ? sk_part_for(request->command)->blocks_with : NULL;
+    if (option) *out = (sk_blocking){.kind = SK_BLOCKING_READ, .wanted = 1, .names_no_key = true};
+    return option && parse_option(request->argc, request->argv, 2, option, out);
 }
 
 // ---- Looking at the state ----

@@ -2,7 +2,7 @@
 // there is nothing, which is also what they do in MULTI and in scripts. The node runs them again when there is
 // something (docs/using/messages.md).
 //
-// To add one: the flag BLOCKING in its row, and a line in `forms` in blocking.c.
+// To add one: the flag BLOCKING in its row, and a line in `forms` in blocking.c, or `blocks_with` in its part's row.
 #ifndef SK_REDIS_BLOCKING_H
 #define SK_REDIS_BLOCKING_H
 

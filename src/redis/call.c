@@ -3,8 +3,7 @@
 
 #include "base/assert.h"
 #include "base/level.h"
-#include "redis/keyspace/data.h"
-#include "site/series/state/room.h"
+#include "redis/part.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
@@ -58,12 +57,15 @@ enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out)
     return SK_WRONG;
 }
 
-bool sk_call_has_memory(sk_command_call *call)
+bool sk_call_may_run(sk_command_call *call)
 {
+    SK_EACH_PART (part, call->keyspace, allows)
+        if (!part->allows(call)) return false;
     if (!(call->command->flags & SK_COMMAND_DENY_OOM) || call->context->admitted) return true;
     if (!sk_keyspace_is_full(call->keyspace, 0)) return true;
-    if (sk_series_makes_room(call->keyspace, call->context, &(sk_request){call->command, call->argc, call->argv}))
-        return true;
+    sk_request request = {call->command, call->argc, call->argv};
+    SK_EACH_PART (part, NULL, makes_room)
+        if (part->makes_room(call->keyspace, call->context, &request)) return true;
     sk_reply_error(&call->reply, SK_ERR_OOM);
     return false;
 }

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "resp/number.h"
 #include "redis/pack.h"
+#include "redis/part.h"
 #include "redis/table.h"
 
 static const sk_command *find_subcommand(const sk_command *parent, sk_slice name)
@@ -110,8 +111,7 @@ const sk_command *sk_command_fenced(size_t argc, const sk_slice *argv, sk_reply 
     const sk_command *command = sk_command_select(argc - SK_FENCED_AT, argv + SK_FENCED_AT, reply);
     if (!command) return NULL;
     if ((command->flags & SK_COMMAND_WRITE) && strcmp(command->family, "scripting") != 0 &&
-        strcmp(command->family, "mqtt") != 0 && command->run != sk_run_eval && command->run != sk_run_ledger_append &&
-        command->run != sk_run_iftoken)
+        !sk_part_for(command)->unfenced && command->run != sk_run_eval && command->run != sk_run_iftoken)
         return command;
     sk_reply_errorf(reply, "ERR IFTOKEN takes one plain write: put IFTOKEN and '%s' between MULTI and EXEC",
                     command->name);

@@ -2,7 +2,7 @@
 #ifndef SK_REDIS_ROW_H
 #define SK_REDIS_ROW_H
 
-#include "redis/command.h"
+#include "redis/part.h"
 
 #define READ        SK_COMMAND_READ
 #define WRITE       SK_COMMAND_WRITE
@@ -20,6 +20,9 @@
 #define PUBLISH     SK_COMMAND_PUBLISH
 #define PARENT      SK_COMMAND_PARENT
 #define NO_SCRIPT   SK_COMMAND_NO_SCRIPT
+#define LISTS       SK_COMMAND_LISTS
+#define FINDS       SK_COMMAND_FINDS
+#define OF(part)    (SK_COMMAND_OF * SK_PART_##part)
 
 #define LOOK    SK_KEY_LOOK
 #define CHANGE  SK_KEY_CHANGE

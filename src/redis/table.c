@@ -26,6 +26,17 @@ const sk_command *sk_command_rows(size_t *count)
     return rows;
 }
 
+const sk_part *sk_part_for(const sk_command *command)
+{
+    static const sk_part none;
+#define PART(name, ...) &sk_part_##name,
+    static const sk_part *const parts[] = {
+        &none,
+#include "redis/parts.def"
+    };
+    return parts[sk_command_part(command)];
+}
+
 // Of the same size. Rows are in lower case, so only the request needs folding.
 static bool is_named(sk_slice name, const char *row)
 {

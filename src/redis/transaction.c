@@ -106,10 +106,10 @@ int sk_transaction_read(sk_slice bytes, sk_transaction *out)
         return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_TICKET && (rest.size || found.count != 1)) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN && (sk_unpack(&rest, &found.seed) != 1 || !rest.size)) return SK_EPROTOCOL;
-    if (found.answer == SK_ANSWER_MQTT && found.count) return SK_EPROTOCOL;
+    if (found.answer == SK_ANSWER_PART && found.count) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_ONCE && found.count != 1) return SK_EPROTOCOL;
     if (found.answer == SK_ANSWER_GIVEN) found.reply = rest;
-    else if (found.answer == SK_ANSWER_MQTT || found.answer == SK_ANSWER_ONCE) found.step = rest;
+    else if (found.answer == SK_ANSWER_PART || found.answer == SK_ANSWER_ONCE) found.step = rest;
     else found.tickets = rest;
     *out = found;
     return 0;

@@ -8,7 +8,7 @@
 //                   SK_ANSWER_GIVEN: varint seed, and the reply is the rest (the leader has run it: eval/eval.h).
 //                                    Edits of keyspace/metadata.h may stand among the commands
 //                   SK_ANSWER_STEP: a sized header of commit/step.h, then tickets as for EACH
-//                   SK_ANSWER_MQTT: there are no commands, and the rest is the broker's (mqtt/record.h)
+//                   SK_ANSWER_PART: there are no commands, and the rest is for a part's `apply` (part.h)
 //                   SK_ANSWER_ONCE: there is one command, and the rest names its call (keyspace/once.h)
 //
 // A watch (keyspace/watch.h) is written as EXISTS of its keys, so whatever looks at an entry's keys finds them.
@@ -24,7 +24,7 @@ enum sk_transaction_answer {
     SK_ANSWER_GIVEN,
     SK_ANSWER_TICKET,
     SK_ANSWER_STEP,
-    SK_ANSWER_MQTT,
+    SK_ANSWER_PART,
     SK_ANSWER_ONCE,
 };
 
@@ -40,7 +40,7 @@ typedef struct sk_transaction {
     sk_slice commands; // sk_transaction_next takes them off
     sk_slice reply;    // GIVEN
     sk_slice tickets;  // EACH, STEP
-    sk_slice step;     // STEP: its header. MQTT, ONCE: the rest
+    sk_slice step;     // STEP: its header. PART, ONCE: the rest
 } sk_transaction;
 
 static inline bool sk_is_transaction(sk_slice command)

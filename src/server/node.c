@@ -74,6 +74,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     node->notifier.subscribers.audience.describe = sk_pubsub_describe;
     sk_access_init(&node->access, &node->engines, &node->clients);
     node->access.is_command = is_command;
+    node->access.copier = &sk_mqtt_copier;
     sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
     sk_devices_init(&node->devices, &node->broker);
     sk_rules_init(&node->rules, &node->engines);

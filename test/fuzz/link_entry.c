@@ -25,7 +25,7 @@ static void apply(uint8_t kind, sk_slice rest)
 {
     sk_machine *machine = sk_keyspace_open(&(sk_keyspace_limits){.memory_max = 64 * 1024, .value_size_max = 64 * 1024});
     sk_buffer entry = {0}, reply = {0};
-    sk_buffer_append(&entry, (const uint8_t[]){0, 0, SK_ANSWER_MQTT, 0, 0, kind}, 6);
+    sk_buffer_append(&entry, (const uint8_t[]){0, 0, SK_ANSWER_PART, 0, 0, kind}, 6);
     sk_buffer_append_slice(&entry, rest);
     machine->ops->apply(machine, &(sk_command_context){.clock_ms = 1, .resp = 2, .level = SK_LEVEL_4},
                         sk_buffer_slice(&entry), &reply);

@@ -150,7 +150,7 @@ static void no_command_rewrites_a_ledger(void **state)
     }
     assert_true(refused > 500);
     EXPECT(":-1\r\n", "pttl l");
-    EXPECT("-" SK_ERR_FLUSH_LEDGERS ": only SPACE DROP name FORCE ends them\r\n", "flushdb");
+    EXPECT("-" SK_ERR_FLUSH_PERMANENT ": only SPACE DROP name FORCE ends them\r\n", "flushdb");
     // A command that had not named its key would get no further.
     sk_keyspace_put(keyspace_of(&d), sk_slice_text("l"), (sk_value){0});
     sk_keyspace_set_deadline(keyspace_of(&d), sk_slice_text("l"), 1);

@@ -22,7 +22,7 @@ static void open_site(site *one, uint64_t memory_max)
     *one = (site){.machine = sk_keyspace_open(&(sk_keyspace_limits){.memory_max = memory_max}), .clock_ms = 1};
     one->keyspace = SK_CONTAINER(one->machine, sk_keyspace, machine);
     sk_keyspace_set_default(one->machine);
-    one->keyspace->mqtt_events = &one->events;
+    one->keyspace->part_events = &one->events;
 }
 
 static void close_site(site *one)

@@ -215,7 +215,7 @@ static void labels_and_rules_follow_their_keys(void **state)
     EXPECT("*1\r\n$1\r\nd\r\n", "TS.QUERYINDEX room=(hall,attic,cellar) kind= room!=cellar");
     EXPECT(OK, "SET c 1");
     EXPECT(":2\r\n", "DEL d e");
-    assert_int_equal(sk_keyspace_of(d.machine)->series.postings.count, 0);
+    assert_int_equal(sk_keyspace_of(d.machine)->index.postings.count, 0);
     driver_close(&d);
 }
 

@@ -4,7 +4,6 @@
 #include "node/access/change.h"
 #include "node/access/login.h"
 #include "node/access/spread.h"
-#include "site/broker/node/topic_copy.h"
 #include "node/client/rights.h"
 #include "node/env/audit.h"
 #include "node/notify/subscribers.h"
@@ -73,7 +72,7 @@ void sk_access_turn(sk_access *access)
     sk_spread_turn(access);
     if (access->enforced != access->users->table.version) enforce(access);
     sk_changes_turn(access);
-    sk_topic_copy_turn(access);
+    access->copier->turn(access);
     access->users->known = access->heard && !access->awaits_first;
     sk_logins_turn(access);
 }
@@ -81,6 +80,6 @@ void sk_access_turn(sk_access *access)
 sk_ns sk_access_deadline(const sk_access *access)
 {
     if (sk_spread_is_due(access)) return 0;
-    sk_ns at = sk_earlier(sk_changes_deadline(access), sk_topic_copy_deadline(access));
+    sk_ns at = sk_earlier(sk_changes_deadline(access), access->copier->deadline(access));
     return sk_earlier(at, sk_logins_deadline(&access->logins));
 }

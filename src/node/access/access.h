@@ -3,7 +3,6 @@
 //   access.c   a turn; closes the connections that a change has left without rights
 //   spread.c   learns the table from the system space and from peers, and keeps it on disk
 //   change.c   ACL SETUSER, DELUSER and LOAD, and the first users from the settings
-//   topic_copy.c  tells the MQTT broker's replicated state of the topic rules
 //   login.c    passwords, and back-off after wrong ones
 //
 // The table is one value of the system space. A change replaces it on condition that it is still the one that the

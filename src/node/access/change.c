@@ -4,7 +4,6 @@
 #include "acl/rules.h"
 #include "base/alloc.h"
 #include "node/access/spread.h"
-#include "site/broker/node/topic_copy.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/env/operator.h"
@@ -268,7 +267,7 @@ static const sk_space *space_behind(const user_change *change)
         // Without a copy we cannot see its log. Its primary follows the new rights once that node has confirmed them.
         if (space->status.remote) continue;
         if (!space->closing && space->controls.users_version < change->version) return space;
-        if (sk_topic_copy_lacks(space, change->version)) return space;
+        if (change->access->copier->lacks(space, change->version)) return space;
     }
     return NULL;
 }

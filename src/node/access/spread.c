@@ -1,6 +1,5 @@
 #include "node/access/spread.h"
 
-#include "site/broker/node/topic_copy.h"
 #include "node/catalogue/catalogue_machine.h"
 
 // A table of up to this size overtakes the log entries and requests that depend on it.
@@ -85,7 +84,7 @@ static void repair(sk_access *access)
     sk_user_table table = access->users->table;
     for (size_t i = 0; i < access->spaces->count; i++) {
         uint32_t named = access->spaces->list[i]->controls.users_version;
-        uint32_t copied = sk_topic_copy_version(access->spaces->list[i]);
+        uint32_t copied = access->copier->version(access->spaces->list[i]);
         if (copied > named) named = copied;
         if (named > table.version) table.version = named;
     }

@@ -45,6 +45,15 @@ typedef struct sk_logins {
 } sk_logins;
 
 typedef struct sk_access sk_access;
+
+// A part keeps a copy of the users in a space's state, and its leader brings that up to date.
+typedef struct sk_users_copier {
+    void (*turn)(sk_access *access);
+    sk_ns (*deadline)(const sk_access *access);
+    uint32_t (*version)(const sk_space *space);             // in this node's replica of the space; 0: it has no copy
+    bool (*lacks)(const sk_space *space, uint32_t version); // and it ought to have that
+} sk_users_copier;
+
 struct sk_access {
     sk_env *env;
     sk_members *members;
@@ -52,6 +61,7 @@ struct sk_access {
     sk_clients *clients;
     sk_spaces *spaces;
     bool (*is_command)(const sk_access *access, sk_slice name);
+    const sk_users_copier *copier;
 
     bool heard;        // the table was current at some time, in this run or an earlier one
     bool asking;       // `barrier` is under way
@@ -65,7 +75,7 @@ struct sk_access {
         uint32_t matched; // the version at which it was found to be right
         uint32_t base;    // its version when a step was last sent,
         sk_ns again_at;   // and when to repeat that
-    } copy;               // topic_copy.h
+    } copy;               // the copier's
 
     sk_list changes;   // the first is under way
     sk_list resolved;  // its future

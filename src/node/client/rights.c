@@ -20,7 +20,7 @@ bool sk_client_allows(sk_client *client, const sk_request *request, const char *
 {
     sk_users *users = client->all->users;
     sk_key_scope scope = sk_client_scope(client);
-    scope.checks_found = !strcmp(context, "toplevel"); // by router/series.h
+    scope.checks_found = !strcmp(context, "toplevel"); // by a part's `find` (router/router.h)
     sk_refusal_source source = {.context = context,
                                 .address = client->address,
                                 .command = head ? "exec" : request->command->name,

@@ -24,10 +24,10 @@ typedef struct commit {
     sk_commit_id id;
     sk_plan plan;
     enum commit_phase phase;
-    size_t voted;     // parts that have said yes
-    bool decided;     // it has a decision, and the plan has all of its parts
-    sk_commit_part system;   // for the steps that go to the system space
-    sk_list resolved; // futures that have their reply
+    size_t voted;          // parts that have said yes
+    bool decided;          // it has a decision, and the plan has all of its parts
+    sk_commit_part system; // for the steps that go to the system space
+    sk_list resolved;      // futures that have their reply
     size_t unanswered;
     sk_ns send_at;    // when to send this phase's steps; SK_NEVER: not waiting for that
     sk_ns tried_at;   // when they were first sent

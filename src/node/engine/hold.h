@@ -1,6 +1,6 @@
-// All nodes send their gathered readings (site/broker/node/link_queue.h) at about the same moment. The leader holds the first
-// for a short while, so that they reach every disk in one sync. They wait in the queue of scripts (space/scripts.h), and
-// any other request that joins them there ends the wait at once.
+// All nodes send certain entries of a part (`may_wait` in redis/part.h) at about the same moment. The leader holds the
+// first for a short while, so that they reach every disk in one sync. They wait in the queue of scripts
+// (space/scripts.h), and any other request that joins them there ends the wait at once.
 #ifndef SK_NODE_ENGINE_HOLD_H
 #define SK_NODE_ENGINE_HOLD_H
 

@@ -10,7 +10,6 @@
 #include "node/engine/hold.h"
 #include "node/engine/step.h"
 #include "node/space/rights.h"
-#include "site/rules/node/users.h"
 #include "protocol/byzantine.h"
 #include "redis/transaction.h"
 
@@ -116,7 +115,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
                            .allows = space->all->users->table.version ? allows_call : NULL,
                            .cpu_ms = cpu_ms,
                            .is_foreign = is_foreign};
-    setup.users = space->all->users->table.version ? &sk_rule_users : NULL;
+    setup.users = space->all->users->table.version ? space->all->eval_users : NULL;
     setup.may_lose = space->status.may_lose;
     setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;

@@ -13,7 +13,6 @@
 #include "base/assert.h"
 #include "node/members/level.h"
 #include "node/client/rights.h"
-#include "site/series/node/search.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 
@@ -167,9 +166,9 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
 {
     const sk_command *command = request->command;
     if (sk_databases_concern(client, command) && sk_databases_start(&router->databases, client, request)) return true;
-    if (command->run == sk_run_ts_mrange) {
+    if (command->flags & SK_COMMAND_FINDS) {
         if (!sk_client_idle(client)) return false;
-        if (sk_series_search_start(&router->databases.subrequests, router->spaces, client, request)) return true;
+        if (sk_routing_of(command)->find(&router->databases.subrequests, router->spaces, client, request)) return true;
     }
     return sk_router_admit_once(router, client, request, NULL);
 }

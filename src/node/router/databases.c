@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/words.h"
 #include "node/members/level.h"
-#include "site/ledger/state/ledger.h"
+#include "redis/keyspace/data.h"
 #include "resp/number.h"
 
 static const sk_ns make_pause = 200 * SK_MS;
@@ -306,9 +306,9 @@ static enum sk_wait_result poll_flush(sk_wait *wait, sk_reply *reply, bool late)
         sk_reply_simple(reply, "OK");
         return SK_WAIT_DONE;
     }
-    if (!flush->subrequest.asking && sk_text_begins(answer, sk_slice_text("-" SK_ERR_FLUSH_LEDGERS))) {
+    if (!flush->subrequest.asking && sk_text_begins(answer, sk_slice_text("-" SK_ERR_FLUSH_PERMANENT))) {
         sk_reply_error(reply,
-                       SK_ERR_FLUSH_LEDGERS ": FLUSHALL has stopped there, and may have emptied other databases");
+                       SK_ERR_FLUSH_PERMANENT ": FLUSHALL has stopped there, and may have emptied other databases");
         return SK_WAIT_DONE;
     }
     if (!good || late || !space || space->closing) {

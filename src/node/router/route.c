@@ -3,10 +3,22 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/words.h"
-#include "site/broker/node/routing.h"
 #include "redis/family/generic.h"
-#include "site/broker/state/link_health.h"
 #include "redis/table.h"
+
+static const sk_part_routing sk_no_routing;
+#define PART(name, has_state, bytes, rights, eval, routing) extern const sk_part_routing routing;
+#include "redis/parts.def"
+
+const sk_part_routing *sk_routing_of(const sk_command *command)
+{
+#define PART(name, has_state, bytes, rights, eval, routing) &routing,
+    static const sk_part_routing *const parts[] = {
+        &sk_no_routing,
+#include "redis/parts.def"
+    };
+    return parts[sk_command_part(command)];
+}
 
 void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking)
 {
@@ -18,8 +30,8 @@ void sk_router_deinit(sk_router *router)
 {
     sk_databases_deinit(&router->databases);
     sk_free(router->argv);
-    sk_buffer_deinit(&router->link_argv);
-    sk_buffer_deinit(&router->link_words);
+    sk_buffer_deinit(&router->part_argv);
+    sk_buffer_deinit(&router->part_words);
 }
 
 // ---- What a space can honour ----
@@ -32,35 +44,10 @@ static void refuse_need(const sk_command *command, const char *need, const sk_sp
                     command->name, need, space->name, space->protocol->name);
 }
 
-// What is signed must never be taken back. A ledger stays readable in a space that has been weakened since.
-static bool suits_ledger(const sk_space *space, const sk_command *command, sk_reply *refusal)
-{
-    bool binds = command->flags & (SK_COMMAND_WRITE | SK_COMMAND_NODE);
-    if (space->protocol->kind == SK_KIND_KEYS && !(binds && space->status.may_lose)) return true;
-    sk_reply_errorf(
-        refusal,
-        "ERR a ledger needs a space that puts all writes in one order and loses none, which space '%s' (%s) "
-        "does not promise: use a " SK_PROTOCOL_DEFAULT " space",
-        space->name, space->protocol->name);
-    return false;
-}
-
-static bool suits_rules(const sk_space *space, sk_reply *refusal)
-{
-    if (space->protocol->kind == SK_KIND_KEYS && sk_protocol_trusts_leader(space->protocol)) return true;
-    sk_reply_errorf(
-        refusal,
-        "ERR a rule runs once, at a leader that the other nodes trust, which space '%s' (%s) does not have: "
-        "use a " SK_PROTOCOL_DEFAULT " or primary space",
-        space->name, space->protocol->name);
-    return false;
-}
-
 static bool honoured(const sk_space *space, const sk_command *command, size_t argc, const sk_slice *argv,
                      sk_reply *refusal)
 {
-    if (command->family[0] == 'l' && !strcmp(command->family, "ledger")) return suits_ledger(space, command, refusal);
-    if (command->family[0] == 'r' && !strcmp(command->family, "rule")) return suits_rules(space, refusal);
+    if (sk_routing_of(command)->suits) return sk_routing_of(command)->suits(space, command, refusal);
     if (!space->kind->unsupported) return true;
     const char *need = sk_command_has_key_patterns(command, argc, argv)
                            ? "several keys in one step"
@@ -148,29 +135,6 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
                     one ? one->name : "default", other ? other->name : "default");
 }
 
-// A link stays in the default space wherever its stream is. That space does not know the others, so it is told.
-static enum sk_route_result link_elsewhere(sk_router *router, const sk_space_record *owner, const sk_command *command,
-                                           size_t argc, const sk_slice *argv, sk_route *out, sk_reply *refusal)
-{
-    const sk_space *space = sk_spaces_find(router->spaces, owner->id);
-    if (!space || space->closing) return SK_ROUTE_WAIT;
-    bool series = sk_slice_equal_nocase(argv[3], "series");
-    bool merges = series && space->protocol->kind == SK_KIND_MERGEABLE;
-    if (!merges && (space->protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(space->protocol))) {
-        sk_reply_errorf(refusal, "ERR space '%s' takes no linked %s: use one of PROTOCOL raft%s or primary",
-                        owner->name, series ? "series" : "stream", series ? ", crdt, causal" : "");
-        return SK_ROUTE_REFUSED;
-    }
-    if (!series && sk_route_link_is_taken(space, sk_text_after(argv[4], owner->prefix.size))) {
-        sk_reply_error(refusal, SK_ERR_LINK_WRONG_TYPE);
-        return SK_ROUTE_REFUSED;
-    }
-    out->argv = cut(router, command, argc, argv, 0);
-    if (sk_slice_equal_nocase(argv[3], "stream")) router->argv[3] = sk_slice_text("routed-stream");
-    if (series) router->argv[3] = sk_slice_text("routed-series");
-    return SK_ROUTE_GO;
-}
-
 static enum sk_route_result routed_space(sk_router *router, const sk_command *command, size_t argc,
                                          const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
@@ -187,7 +151,7 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
         owner = one;
     }
     if (!owner) return SK_ROUTE_GO; // the default space
-    if (!strcmp(command->name, "mqtt|link")) return link_elsewhere(router, owner, command, argc, argv, out, refusal);
+    if (sk_routing_of(command)->elsewhere) return sk_routing_of(command)->elsewhere(router, owner, argv, refusal);
     if (!strcmp(command->family, "scripting")) {
         sk_reply_errorf(refusal,
                         "ERR a script names keys by itself, which would be without the prefix of space '%s' there: "
@@ -213,12 +177,13 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
 enum sk_route_result sk_route_find(sk_router *router, const sk_client *client, const sk_command *command, size_t argc,
                                    const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
-    if (command->run == sk_run_mqtt_link) argv = sk_route_link_words(router, client, argc, argv);
+    const sk_part_routing *part = sk_routing_of(command);
+    if (part->rewrite) argv = part->rewrite(router, client, &(sk_request){command, argc, argv});
     *out = (sk_route){.space = router->spaces->list[SK_SPACE_DEFAULT], .argv = argv};
     if (sk_catalogue_cache_lost(&router->spaces->cache)) return SK_ROUTE_WAIT;
     const sk_catalogue *known = &router->spaces->cache.known;
     if (whole_refused(known, command, refusal)) return SK_ROUTE_REFUSED;
-    if (command->run == sk_run_ts_mrange && !client->bound && sk_catalogue_created(known)) { // see series.h
+    if ((command->flags & SK_COMMAND_FINDS) && !client->bound && sk_catalogue_created(known)) {
         sk_reply_errorf(refusal, "ERR in a transaction '%s' reads one space: SELECT it, or send the command alone",
                         command->name);
         return SK_ROUTE_REFUSED;

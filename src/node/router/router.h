@@ -4,7 +4,6 @@
 //              default space. After SELECT n a connection sees that one space, with keys as they are
 //   databases.h  what SELECT chooses; requests that need a newer catalogue, or a database that is no space yet
 //   subrequest.h   a command that asks several spaces in turn
-//   series.h   the commands that find series in all spaces
 //   admit.c    when: keeps a connection's requests in order, and routes parked requests again
 //   rounds.c   serves clients with queued reads or waits, in turns
 #ifndef SK_NODE_ROUTER_ROUTER_H
@@ -21,7 +20,7 @@ typedef struct sk_router {
     sk_databases databases;
     sk_slice *argv; // of the last request whose prefix was cut off
     size_t argv_capacity;
-    sk_buffer link_argv, link_words; // link.h
+    sk_buffer part_argv, part_words; // for a part's `rewrite`
 } sk_router;
 
 typedef struct sk_route {
@@ -35,6 +34,19 @@ enum sk_route_result {
     SK_ROUTE_WAIT,    // the space exists and is not open here yet
     SK_ROUTE_REFUSED, // the error has been replied
 };
+
+// How a part's own commands are routed (redis/parts.def). Any field may be NULL.
+typedef struct sk_part_routing {
+    // First of all. Returns the arguments to go on with.
+    const sk_slice *(*rewrite)(sk_router *router, const sk_client *client, const sk_request *request);
+    // Its keys belong to that space, but the request stays in the default one.
+    enum sk_route_result (*elsewhere)(sk_router *router, const sk_space_record *owner, const sk_slice *argv,
+                                      sk_reply *refusal);
+    bool (*suits)(const sk_space *space, const sk_command *command, sk_reply *refusal); // false: the error is replied
+    // Starts one that FINDS for an idle client. False: it is an ordinary read.
+    bool (*find)(sk_subrequests *subrequests, sk_spaces *spaces, sk_client *client, const sk_request *request);
+} sk_part_routing;
+const sk_part_routing *sk_routing_of(const sk_command *command);
 
 void sk_router_init(sk_router *router, sk_clients *clients, sk_spaces *spaces, sk_parking *parking);
 void sk_router_deinit(sk_router *router);

@@ -85,6 +85,7 @@ struct sk_spaces {
     struct sk_audience *audience; // for PUBLISH in scripts
 
     sk_users *users;
+    const void *eval_users; // what a part that runs at the leader may ask about them (eval/eval.h)
 
     // What has happened, for the rooms above. They reset it.
     bool layout_changed; // the catalogue, the list, or a space's controls

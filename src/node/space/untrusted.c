@@ -7,6 +7,7 @@
 #include "resp/number.h"
 #include "redis/transaction.h"
 #include "trust/reply.h"
+#include "redis/part.h"
 
 enum { TRANSACTION_COMMANDS_MAX = 32 }; // never changes
 
@@ -18,7 +19,7 @@ static const char *command_refused(sk_slice command, unsigned level)
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
     sk_request_read_end(&read);
-    bool too_new = row && (level < sk_command_level(row) || (level < SK_LEVEL_3 && !strcmp(row->family, "timeseries")));
+    bool too_new = row && (level < sk_command_level(row) || level < sk_part_for(row)->level);
     if (!row || too_new) // word for word as an older member answers
         return "-ERR unknown command, or wrong number of arguments\r\n";
     if (sk_eval_is_scripting(row))

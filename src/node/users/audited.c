@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include "acl/category.h"
+#include "acl/check.h"
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "node/env/audit.h"
@@ -15,31 +16,7 @@ static const sk_ns login_interval = 3600 * SK_S;
 
 static bool is_named(const sk_request *request, const char *name)
 {
-    return !strcmp(request->command->name, name);
-}
-
-static bool is_device_option(sk_slice word)
-{
-    static const char *const options[] = {"kind",  "name",      "manufacturer", "model",        "firmware",
-                                          "place", "longitude", "latitude",     "capabilities", "label",
-                                          "every", "via",       "user",         "disabled",     "certificate"};
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
-        if (sk_slice_equal_nocase(word, options[i])) return true;
-    }
-    return false;
-}
-
-// A word that is no option of a device may be a secret in the wrong place, and so may its value.
-static bool is_public(const sk_request *request, size_t at)
-{
-    if (is_named(request, "rule|create")) // a device's desired state may hold a key
-        return request->argv[at].size == 0 || request->argv[at].data[0] != '{';
-    bool invites = is_named(request, "device|invite");
-    if (!invites && !is_named(request, "device|add") && !is_named(request, "device|set")) return true;
-    size_t first = invites ? 5 : 3;
-    if (at < first) return !invites || (at > 2 && request->argv[at].size < 16);
-    if ((at - first) % 2) return is_device_option(request->argv[at - 1]);
-    return is_device_option(request->argv[at]) || sk_slice_equal_nocase(request->argv[at], "sha256");
+    return name && !strcmp(request->command->name, name);
 }
 
 // The command inside IFTOKEN or SPACE CALL, or the request itself. It has no row if it is not valid.
@@ -58,8 +35,8 @@ static bool is_audited(const sk_request *request)
 {
     const sk_command *row = request->command;
     if (!row || (row->flags & SK_COMMAND_NODE) || !strchr(row->name, '|')) return false; // finding categories is slow
-    if (!(row->flags & SK_COMMAND_WRITE)) return is_named(request, "device|export");
-    return !is_named(request, "rule|test") && (sk_categories_of(row) & 1u << SK_CATEGORY_ADMIN);
+    if (!(row->flags & SK_COMMAND_WRITE)) return is_named(request, sk_rights_of(row)->audited);
+    return !is_named(request, sk_rights_of(row)->unaudited) && (sk_categories_of(row) & 1u << SK_CATEGORY_ADMIN);
 }
 
 bool sk_audited_describe(sk_buffer *out, const sk_users *users, uint32_t user, uint32_t database,
@@ -69,9 +46,10 @@ bool sk_audited_describe(sk_buffer *out, const sk_users *users, uint32_t user, u
     sk_request inner = unwrap(request);
     if (!is_audited(&inner)) return false;
     sk_buffer_printf(out, "%s%c%s", sk_users_name(users, user), '\0', inner.command->name);
-    size_t end = is_named(&inner, "mqtt|restore") ? 0 : inner.argc; // its arguments are messages
+    const sk_part_rights *part = sk_rights_of(inner.command);
+    size_t end = is_named(&inner, part->audited_by_name) ? 0 : inner.argc;
     for (size_t at = 2; at < end && out->size < TEXT_SIZE_MAX; at++) {
-        sk_slice word = is_public(&inner, at) ? inner.argv[at] : sk_slice_text("(redacted)");
+        sk_slice word = !part->is_public || part->is_public(&inner, at) ? inner.argv[at] : sk_slice_text("(redacted)");
         if (!word.size) word = sk_slice_text("\"\"");
         bool is_long = word.size > ARGUMENT_SIZE_MAX; // so that one cannot hide those behind it
         sk_buffer_printf(out, " %.*s%s", is_long ? ARGUMENT_SIZE_MAX : (int)word.size, (const char *)word.data,

@@ -4,7 +4,6 @@
 #include "redis/commit/footprint.h"
 #include "redis/keyspace/admit.h"
 #include "redis/notice.h"
-#include "site/series/state/write.h"
 
 typedef struct part_name {
     uint8_t bytes[SK_COMMIT_ID_SIZE + 1];
@@ -24,11 +23,17 @@ static const sk_tree *table_of(const sk_keyspace *keyspace, enum sk_table table)
 
 // ---- Tables of keys ----
 
-// A series goes with those that its downsampling rules link it to.
+static size_t linked_to(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_LINKED_KEYS_MAX])
+{
+    sk_value value;
+    if (!keyspace->index.postings.count || !sk_tree_get(&keyspace->keys, key, &value)) return 0;
+    return sk_type_of(value.tag)->linked ? sk_type_of(value.tag)->linked(keyspace, key, out) : 0;
+}
+
 static bool has_key(const sk_keyspace *keyspace, const sk_tree *keys, sk_slice key)
 {
-    sk_slice linked[SK_DOWNSAMPLINGS_MAX + 1];
-    for (size_t i = sk_series_linked(keyspace, key, linked); i--;) {
+    sk_slice linked[SK_LINKED_KEYS_MAX];
+    for (size_t i = linked_to(keyspace, key, linked); i--;) {
         if (sk_tree_get(keys, linked[i], &(sk_value){0})) return true;
     }
     return sk_tree_get(keys, key, &(sk_value){0});
@@ -50,8 +55,8 @@ static void add_keys(sk_keyspace *keyspace, enum sk_table table, sk_slice reques
     sk_footprint footprint;
     sk_footprint_begin(&footprint, request);
     for (sk_slice key; sk_footprint_next(&footprint, &key); keyspace->machine.work++) {
-        sk_slice linked[SK_DOWNSAMPLINGS_MAX + 1];
-        for (size_t i = sk_series_linked(keyspace, key, linked); i--;)
+        sk_slice linked[SK_LINKED_KEYS_MAX];
+        for (size_t i = linked_to(keyspace, key, linked); i--;)
             sk_metadata_put(&keyspace->metadata, table, linked[i], value, 0);
         sk_metadata_put(&keyspace->metadata, table, key, value, 0);
     }
@@ -63,8 +68,8 @@ static void unlock_linked(sk_keyspace *keyspace, sk_slice request)
 {
     sk_footprint footprint;
     sk_footprint_begin(&footprint, request);
-    for (sk_slice key, linked[SK_DOWNSAMPLINGS_MAX + 1]; sk_footprint_next(&footprint, &key);) {
-        for (size_t i = sk_series_linked(keyspace, key, linked); i--;)
+    for (sk_slice key, linked[SK_LINKED_KEYS_MAX]; sk_footprint_next(&footprint, &key);) {
+        for (size_t i = linked_to(keyspace, key, linked); i--;)
             sk_metadata_remove(&keyspace->metadata, SK_TABLE_LOCKED, linked[i]);
     }
     sk_footprint_end(&footprint);
@@ -187,7 +192,7 @@ static void on_outcome(sk_keyspace *keyspace, const sk_command_context *context,
     sk_value prepared;
     bool found = sk_tree_get(table_of(keyspace, SK_TABLE_PREPARED), name, &prepared);
     end_claim(keyspace, step);
-    if (found && keyspace->series.postings.count) unlock_linked(keyspace, prepared.bytes);
+    if (found && keyspace->index.postings.count) unlock_linked(keyspace, prepared.bytes);
     if (found && step->kind == SK_STEP_COMMIT) run(keyspace, context, prepared, out);
     else sk_buffer_append_text(out, SK_REPLY_DONE);
     if (!found) return;

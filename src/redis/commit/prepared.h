@@ -5,7 +5,7 @@
 //     CLAIMED    the keys that the oldest waiting request needs
 //
 // Invariants:
-//   1. A key is locked exactly if a prepared part names it, or a series that a rule links it to. PREPARE takes all its
+//   1. A key is locked exactly if a prepared part names it, or a key that its type links it to. PREPARE takes all its
 //      locks or none.
 //   2. Nothing but COMMIT reads or changes a locked key, and expiry does not remove it.
 //   3. COMMIT runs at the clock of its PREPARE and is not admitted again. So all that PREPARE has checked (watches,

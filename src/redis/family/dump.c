@@ -9,8 +9,6 @@
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
 #include "redis/pack.h"
-#include "site/series/state/payload.h"
-#include "site/series/state/record.h"
 #include "redis/table.h"
 
 typedef struct dump {
@@ -62,8 +60,7 @@ static void add_elements(dump *job, enum sk_key_type type)
     sk_value value;
     sk_tree_seek_at(&cursor, &job->branch->tree[0], 0);
     while (job->bytes <= job->bytes_max && sk_tree_next(&cursor, &key, &value)) {
-        switch (type) {
-        case SK_TYPE_LEDGER: // Redis has none, so the entries travel as a list
+        switch (sk_type_of(type)->list ? SK_TYPE_LIST : type) { // Redis has only one kind
         case SK_TYPE_LIST: add(job, (sk_rdb_item){.kind = SK_RDB_ELEMENT, .value = value.bytes}); break;
         case SK_TYPE_SET: add(job, (sk_rdb_item){.kind = SK_RDB_MEMBER, .name = sk_name_of(key)}); break;
         case SK_TYPE_ZSET:
@@ -127,9 +124,9 @@ static bool add_value(dump *job, const sk_value *value)
     enum sk_key_type type = value->tag & SK_TYPE_MASK;
     uint64_t items = 0;
     job->branch = sk_recent_branch(job->call->keyspace, job->call->argv[1], value);
-    for (uint32_t i = 0; i < sk_collection_types[type].kept; i++) items += job->branch->tree[i].count;
+    for (uint32_t i = 0; i < sk_type_of(type)->kept; i++) items += job->branch->tree[i].count;
     if (items > sk_call_steps_max(job->call)) return false;
-    if (type == SK_TYPE_SERIES) job->bytes = sk_value_weight(value);
+    if (sk_type_of(type)->dump) job->bytes = sk_value_weight(value);
     else add_all(job, value);
     job->call->steps += (size_t)(items * SK_WORK_STEPS + job->bytes);
     return job->bytes <= sk_call_bytes_max(job->call);
@@ -145,8 +142,8 @@ void sk_run_dump(sk_command_call *call)
                         "ERR DUMP gives at most %d elements and %d bytes: 'skein export' reads larger values in parts",
                         (int)sk_call_steps_max(call), (int)sk_call_bytes_max(call));
         call->keyspace->outgrew = true;
-    } else if (job.branch && sk_is_series(&value)) {
-        sk_series_dump(call->keyspace, job.branch, &call->keyspace->scratch);
+    } else if (job.branch && sk_type_of(value.tag)->dump) {
+        sk_type_of(value.tag)->dump(call->keyspace, job.branch, &call->keyspace->scratch);
         sk_reply_bulk(&call->reply, sk_buffer_slice(&call->keyspace->scratch));
     } else if (job.writer.items) {
         sk_rdb_writer_finish(&job.writer, &call->keyspace->scratch);
@@ -160,7 +157,7 @@ void sk_run_dump(sk_command_call *call)
 
 uint32_t sk_dump_value(sk_command_call *call, const sk_value *value, sk_buffer *out)
 {
-    if (sk_is_series(value)) return UINT32_MAX; // no version of Redis's files holds it
+    if (sk_type_of(value->tag)->dump) return UINT32_MAX; // no version of Redis's files holds it
     sk_tree_garbage garbage = {0};
     sk_branch *unpacked = sk_is_packed(value) ? sk_packed_unpack(value, &garbage) : NULL;
     dump job = {.call = call, .branch = unpacked ? unpacked : sk_value_branch(value), .bytes_max = UINT64_MAX};

@@ -4,7 +4,6 @@
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/packed.h"
-#include "site/series/state/write.h"
 #include "resp/number.h"
 #include "redis/table.h"
 
@@ -29,7 +28,7 @@ void sk_run_type(sk_command_call *call)
 {
     sk_value value;
     bool found = sk_keyspace_find(call->keyspace, call->argv[1], &value);
-    sk_reply_simple(&call->reply, found ? sk_collection_types[value.tag & SK_TYPE_MASK].name : "none");
+    sk_reply_simple(&call->reply, found ? sk_type_of(value.tag)->name : "none");
 }
 
 void sk_run_dbsize(sk_command_call *call)
@@ -93,7 +92,7 @@ static void rename_key(sk_command_call *call, bool only_new)
     if (!taken && !sk_slice_equal(from, to)) {
         sk_keyspace_put(call->keyspace, to, value);
         sk_keyspace_remove(call->keyspace, from);
-        sk_series_renamed(call->keyspace, from, to);
+        if (sk_type_of(value.tag)->renamed) sk_type_of(value.tag)->renamed(call->keyspace, from, to);
     }
     if (only_new) sk_reply_integer(&call->reply, !taken);
     else sk_reply_simple(&call->reply, "OK");
@@ -183,8 +182,7 @@ static const char *encoding_of(const sk_value *value)
 {
     int64_t number;
     sk_summary collection;
-    if (sk_value_summary(value, &collection))
-        return sk_collection_types[value->tag & SK_TYPE_MASK].encoding[collection.form & SK_FORM_LARGE];
+    if (sk_value_summary(value, &collection)) return sk_type_of(value->tag)->encoding[collection.form & SK_FORM_LARGE];
     if (is_integer(value, &number)) return "int";
     bool raw = (value->tag & SK_FORM_MASK) == SK_FORM_RAW || value->bytes.size > EMBEDDED_SIZE_MAX;
     return raw ? "raw" : "embstr";

@@ -1,6 +1,6 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/using/locks.md says what they promise.
 #include "redis/arguments.h"
-#include "site/ledger/state/ledger.h"
+#include "redis/part.h"
 #include "redis/keyspace/lock.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -161,7 +161,7 @@ void sk_run_iftoken(sk_command_call *call)
     call->command = fenced;
     call->argc -= SK_FENCED_AT;
     call->argv += SK_FENCED_AT;
-    if (call->context->level < SK_LEVEL_3 && !strcmp(fenced->family, "timeseries")) // as an old replica answers
+    if (call->context->level < sk_part_for(fenced)->level) // as an old replica answers
         sk_command_reply_unknown(&call->reply, call->argc, call->argv);
-    else if (sk_ledger_allows(call) && sk_call_has_memory(call)) fenced->run(call);
+    else if (sk_call_may_run(call)) fenced->run(call);
 }

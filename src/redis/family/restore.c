@@ -5,8 +5,7 @@
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
 #include "redis/keyspace/zset.h"
-#include "site/series/state/payload.h"
-#include "site/series/state/record.h"
+#include "redis/part.h"
 #include "redis/table.h"
 
 typedef struct restored_value {
@@ -137,18 +136,23 @@ static void store(const restored_value *job, uint64_t deadline)
     sk_reply_simple(&call->reply, "OK");
 }
 
-static enum sk_rdb_result read_series(restored_value *job, sk_rdb_reader *reader, sk_slice payload)
+// A part's own payload, or else one of Redis's.
+static enum sk_rdb_result read_payload(restored_value *job, sk_rdb_reader *reader, sk_slice payload)
 {
+    const sk_collection_type *type = NULL;
+    unsigned level = job->call->context->level;
+    SK_EACH_PART (part, NULL, type) {
+        if (part->type->restore && level >= part->level && payload.size && payload.data[0] == part->type->payload)
+            type = part->type;
+    }
+    if (!type) return sk_rdb_read_payload(reader, payload);
     enum sk_rdb_result result = sk_rdb_open_payload(reader, payload);
     if (result != SK_RDB_OK) return result;
     if (payload.size > reader->bytes_max) return SK_RDB_TOO_LARGE;
     sk_read_u8(&reader->in);
-    job->type = SK_TYPE_SERIES;
-    job->branch = sk_series_undump(job->call->keyspace, sk_slice_make(reader->in.at, sk_reader_left(&reader->in)));
-    sk_series series = {0};
-    if (job->branch) sk_series_view(job->branch, &series);
-    // An older member cannot read a series that spares samples (series/retention.h).
-    sk_rdb_require(reader, job->branch && (!series.spared_ms || job->call->context->level >= SK_LEVEL_4));
+    job->type = type->number;
+    job->branch = type->restore(job->call->keyspace, sk_slice_make(reader->in.at, sk_reader_left(&reader->in)), level);
+    sk_rdb_require(reader, job->branch != NULL);
     return sk_rdb_result_of(reader);
 }
 
@@ -160,8 +164,7 @@ void sk_run_restore(sk_command_call *call)
     sk_rdb_reader reader = {
         .sink = &job.sink, .items_max = sk_call_steps_max(call), .bytes_max = sk_call_bytes_max(call)};
     reader.before_15 = call->context->level < 3;
-    bool is_series = call->context->level >= SK_LEVEL_3 && sk_is_series_payload(call->argv[3]);
-    switch (is_series ? read_series(&job, &reader, call->argv[3]) : sk_rdb_read_payload(&reader, call->argv[3])) {
+    switch (read_payload(&job, &reader, call->argv[3])) {
     case SK_RDB_OK: store(&job, deadline); break;
     case SK_RDB_BAD_FOOTER: sk_reply_error(&call->reply, "ERR DUMP payload version or checksum are wrong"); break;
     case SK_RDB_TOO_LARGE:

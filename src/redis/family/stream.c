@@ -1,7 +1,7 @@
 // Streams: adding, trimming, deleting and ranges.
 #include "redis/family/stream_call.h"
 #include "redis/table.h"
-#include "site/uplinks/state/part.h"
+#include "redis/part.h"
 #include "redis/values.h"
 
 // ---- Trimming ----
@@ -93,7 +93,8 @@ static bool trim_stream(sk_command_call *call, sk_branch *stream, const trimming
     *removed = count;
     bool rebuild = should_rebuild(stream, count);
     if (!rebuild && !sk_collection_allows_range(call, entries, 0, count)) return false;
-    sk_uplinks_entries_leave(call->keyspace, call->argv[1], stream, (sk_stream_span){SK_STREAM_ENTRIES, 0, count});
+    SK_EACH_PART (part, call->keyspace, entries_leave)
+        part->entries_leave(call->keyspace, call->argv[1], stream, (sk_stream_span){SK_STREAM_ENTRIES, 0, count});
     if (rebuild) {
         sk_stream_keep_newest(stream, entries->count - count);
         sk_collection_charge(call, entries->count + stream->tree[SK_STREAM_PENDING].count, entries->bytes);
@@ -225,8 +226,8 @@ void sk_run_xdel(sk_command_call *call)
         if (!sk_stream_id_parse(call->argv[i], 0, &id) || !sk_stream_get(stream, id, &fields)) continue;
         if (!removed++) stream = sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_STREAM);
         sk_collection_charge(call, 0, fields.size);
-        if (sk_has_uplinks(call->keyspace))
-            sk_uplinks_entries_leave(call->keyspace, call->argv[1], stream, sk_stream_entries(stream, id, id));
+        SK_EACH_PART (part, call->keyspace, entries_leave)
+            part->entries_leave(call->keyspace, call->argv[1], stream, sk_stream_entries(stream, id, id));
         sk_stream_remove(stream, id);
         if (sk_stream_id_less(head.deleted_max, id)) head.deleted_max = id;
     }
@@ -283,7 +284,8 @@ void sk_run_xsetid(sk_command_call *call)
     sk_stream_head old = sk_stream_get_head(stream);
     if (head.added == UINT64_MAX) head.added = old.added;
     if (sk_stream_id_equal(head.deleted_max, SK_STREAM_ID_MIN)) head.deleted_max = old.deleted_max;
-    if (sk_stream_id_less(head.last, old.last)) sk_uplinks_stream_rewinds(call->keyspace, call->argv[1], head.last);
+    SK_EACH_PART (part, call->keyspace, stream_rewinds)
+        if (sk_stream_id_less(head.last, old.last)) part->stream_rewinds(call->keyspace, call->argv[1], head.last);
     sk_stream_put_head(sk_collection_begin(call->keyspace, call->argv[1], SK_TYPE_STREAM), &head);
     sk_collection_end(call->keyspace);
     sk_reply_simple(&call->reply, "OK");

@@ -2,8 +2,7 @@
 
 #include "redis/keyspace/lock.h"
 #include "redis/keyspace/watch.h"
-#include "redis/request.h"
-#include "site/series/state/room.h"
+#include "redis/part.h"
 
 static bool watches_hold(sk_keyspace *keyspace, sk_transaction *transaction)
 {
@@ -37,7 +36,8 @@ bool sk_keyspace_admit(sk_keyspace *keyspace, const sk_command_context *context,
         sk_reply_null_array(reply);
         return false;
     }
-    bool full = sk_keyspace_is_full(keyspace, 0) && !sk_series_make_room(keyspace, context, *transaction);
+    bool full = sk_keyspace_is_full(keyspace, 0);
+    SK_EACH_PART (part, NULL, make_room) full = full && !part->make_room(keyspace, context, *transaction);
     sk_transaction rest = *transaction;
     for (sk_slice command, argv[3]; sk_transaction_next(&rest, &command);) {
         bool fenced = sk_command_peek(command, argv, 3) == 3 && sk_slice_equal_nocase(argv[0], "iftoken");

@@ -4,16 +4,14 @@
 #include "redis/keyspace/feed.h"
 #include "redis/keyspace/packed.h"
 #include "redis/notice.h"
+#include "redis/part.h"
 
 enum { KEY_KEPT_MAX = 64 * 1024 };
 
 // ---- The names of Redis's keyspace events ----
 
 // An event has the name of its command, except for these.
-static const struct alias {
-    const char *command, *event;
-    const char *other; // for the keys but the first, if theirs differs
-} aliases[] = {
+static const sk_event_alias aliases[] = {
     {"bitfield", "setbit", NULL},
     {"bitop", "set", NULL},
     {"blpop", "lpop", NULL},
@@ -55,20 +53,13 @@ static const struct alias {
     {"setnx", "set", NULL},
     {"smove", "srem", "sadd"},
     {"sort", "sortstore", NULL},
-    {"ts.add", "ts.add", "ts.add:dest"},
-    {"ts.createrule", "ts.createrule:src", "ts.createrule:dest"},
-    {"ts.decrby", "ts.decrby", "ts.add:dest"},
-    {"ts.deleterule", "ts.deleterule:src", "ts.deleterule:dest"},
-    {"ts.incrby", "ts.incrby", "ts.add:dest"},
-    {"ts.ingest", "ts.add", NULL},
-    {"ts.madd", "ts.add", NULL},
-    {"uplink|ack", "uplink-ack", NULL},
     {"xgroup|create", "xgroup-create", NULL},
     {"xgroup|createconsumer", "xgroup-createconsumer", NULL},
     {"xgroup|delconsumer", "xgroup-delconsumer", NULL},
     {"xgroup|destroy", "xgroup-destroy", NULL},
     {"xgroup|setid", "xgroup-setid", NULL},
     {"zincrby", "zincr", NULL},
+    {0},
 };
 
 static bool is(const char *name, const char *other)
@@ -80,8 +71,9 @@ static const char *event_of(const sk_command_call *call, sk_slice key)
 {
     const char *name = call->command->name, *plain = name + (name[0] == 'b');
     bool first = call->argc > 1 && sk_slice_equal(call->argv[1], key);
-    for (size_t i = 0; i < sizeof aliases / sizeof aliases[0]; i++) {
-        if (is(name, aliases[i].command)) return first || !aliases[i].other ? aliases[i].event : aliases[i].other;
+    const sk_event_alias *own = sk_part_for(call->command)->events;
+    for (const sk_event_alias *alias = own ? own : aliases; alias->command; alias++) {
+        if (is(name, alias->command)) return first || !alias->other ? alias->event : alias->other;
     }
     if (is(plain, "lmove") && first) return sk_call_is(call, 3, "left") ? "lpop" : "rpop";
     if (is(plain, "lmove")) return sk_call_is(call, 4, "left") ? "lpush" : "rpush";
@@ -94,12 +86,13 @@ static const char *event_of(const sk_command_call *call, sk_slice key)
 
 static char class_of(const sk_command_call *call, const char *event, uint8_t type)
 {
-    static const char of_type[SK_TYPE_MASK + 1] = {
-        [SK_TYPE_STRING] = '$', [SK_TYPE_SET] = 's',    [SK_TYPE_HASH] = 'h',   [SK_TYPE_ZSET] = 'z',
-        [SK_TYPE_LIST] = 'l',   [SK_TYPE_STREAM] = 't', [SK_TYPE_SERIES] = 'd', [SK_TYPE_LEDGER] = 'd'};
+    static const char of_type[] = {[SK_TYPE_STRING] = '$', [SK_TYPE_SET] = 's',  [SK_TYPE_HASH] = 'h',
+                                   [SK_TYPE_ZSET] = 'z',   [SK_TYPE_LIST] = 'l', [SK_TYPE_STREAM] = 't'};
     if (is(event, "xack") || is(event, "xclaim") || is(event, "xautoclaim") || is(event, "xreadgroup")) return 0;
     if (is(event, "del") || is(event, "expire") || is(event, "persist")) return 'g';
-    return call && is(call->command->family, "generic") && !is(event, "sortstore") ? 'g' : of_type[type];
+    return call && is(call->command->family, "generic") && !is(event, "sortstore") ? 'g'
+           : type > SK_TYPE_STREAM                                                 ? 'd'
+                                                                                   : of_type[type];
 }
 
 // The key was removed as a whole, not by taking its last element or by renaming it.
@@ -153,7 +146,8 @@ static void report(sk_keyspace *keyspace)
         sk_feed_add(keyspace, "evicted", key, &before, &after);
         return;
     }
-    const char *event = call ? event_of(call, key) : before.type == SK_TYPE_SERIES ? "ts.add:dest" : "hexpired";
+    const char *event = call ? event_of(call, key) : sk_type_of(before.type)->deferred_event;
+    if (!event) event = "hexpired";
     if (!after.exists && is_deletion(call, event, before.type)) event = "del";
     if (is(event, "expire") && !after.deadline) event = "persist";
     char class = class_of(call, event, after.exists ? after.type : before.type);

@@ -33,4 +33,9 @@ void sk_keyspace_report(sk_keyspace *keyspace, const sk_command_call *next);
 void sk_keyspace_report_entry(sk_keyspace *keyspace);
 void sk_key_changes_deinit(sk_key_changes *changes);
 
+typedef struct sk_event_alias {
+    const char *command, *event; // NULL ends a list
+    const char *other;           // for the keys but the first, if theirs differs
+} sk_event_alias;
+
 #endif

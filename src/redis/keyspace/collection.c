@@ -26,14 +26,14 @@ enum sk_found sk_call_collection(sk_command_call *call, sk_slice key, enum sk_ke
 
 sk_branch *sk_collection_open(sk_keyspace *keyspace, enum sk_key_type type)
 {
-    return sk_branch_open(sk_collection_types[type].trees, keyspace->garbage);
+    return sk_branch_open(sk_type_of(type)->trees, keyspace->garbage);
 }
 
 void sk_collection_replace(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch)
 {
     sk_value value = sk_branch_value(branch);
     value.tag = (uint8_t)type;
-    if (sk_collection_count(branch) || sk_collection_types[type].stays) sk_keyspace_put(keyspace, key, value);
+    if (sk_collection_count(branch) || sk_type_of(type)->stays) sk_keyspace_put(keyspace, key, value);
     else sk_keyspace_remove(keyspace, key);
     sk_branch_release(branch);
 }
@@ -59,7 +59,7 @@ sk_branch *sk_collection_begin(sk_keyspace *keyspace, sk_slice key, enum sk_key_
 void sk_collection_end(sk_keyspace *keyspace)
 {
     SK_ASSERT(keyspace->changing);
-    bool empty = !sk_collection_count(keyspace->changing) && !sk_collection_types[keyspace->changing_type].stays;
+    bool empty = !sk_collection_count(keyspace->changing) && !sk_type_of(keyspace->changing_type)->stays;
     sk_keyspace_give_branch(keyspace, keyspace->changing_key, keyspace->changing_type, keyspace->changing);
     keyspace->changing = NULL;
     if (empty) sk_keyspace_remove(keyspace, keyspace->changing_key);

@@ -1,6 +1,6 @@
 // How commands read and change collections in an ordered space. elements.h describes their structure.
 //
-// To add a type, give it a number in enum sk_key_type and a row in sk_collection_types (elements.c). Its commands read
+// To add a type, give it a number in enum sk_key_type and a row, in elements.c or its part. Its commands read
 // through sk_call_collection and write through sk_collection_begin. Trees that are stored in images must be changed
 // only with sk_collection_put and _remove, which maintain `content`. The row's `add` rebuilds the other trees.
 //

@@ -7,13 +7,10 @@
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
-#include "site/rules/state/part.h"
-#include "site/series/state/events.h"
-#include "site/series/state/record.h"
-#include "site/uplinks/state/part.h"
+#include "redis/part.h"
 
 // What an entry costs beyond its own bytes, in the logical size: about what the tree really needs.
-enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32 };
+enum { KEY_OVERHEAD = 48, EXPIRY_OVERHEAD = 32, POSTING_OVERHEAD = 12 };
 
 // What a value adds to the sums of its key space.
 typedef struct share {
@@ -89,7 +86,7 @@ static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
     keyspace->content += own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected += own.collected;
-    keyspace->ledgers += sk_is_ledger(value);
+    keyspace->permanent += sk_is_permanent(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, 0, sk_hash_first_deadline(value));
     sk_recent_note(keyspace, key, value);
 }
@@ -100,7 +97,7 @@ static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value
     keyspace->content -= own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected -= own.collected;
-    keyspace->ledgers -= sk_is_ledger(value);
+    keyspace->permanent -= sk_is_permanent(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, sk_hash_first_deadline(value), 0);
     sk_recent_forget(keyspace, key, value);
 }
@@ -111,15 +108,22 @@ static void note_write(sk_keyspace *keyspace, sk_slice key)
     sk_eviction_used(keyspace, key);
 }
 
+// `old` is about to leave the key, unless it is NULL. What comes has this type.
+static void tell_of_streams(sk_keyspace *keyspace, sk_slice key, const sk_value *old, unsigned type)
+{
+    const sk_branch *gone = old && (old->tag & SK_TYPE_MASK) == SK_TYPE_STREAM ? sk_value_branch(old) : NULL;
+    if (!gone && type != SK_TYPE_STREAM) return;
+    SK_EACH_PART (part, keyspace, stream_changes) part->stream_changes(keyspace, key, gone, type == SK_TYPE_STREAM);
+}
+
 static bool remove_entry(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
-    if (sk_is_ledger(value)) return false;
+    if (sk_is_permanent(value)) return false;
     sk_keyspace_touch(keyspace, key);
     bool live = is_live(keyspace, value);
-    if (sk_has_uplinks(keyspace)) sk_uplinks_key_leaves(keyspace, key, value);
-    if (sk_rule_table(keyspace)->count) sk_rules_key_leaves(keyspace, key, value);
+    tell_of_streams(keyspace, key, value, SK_TYPE_STRING);
     keyspace->machine.work += work_bytes(value) / SK_WORK_BYTES;
-    if (keyspace->series.postings.count) sk_series_leave(keyspace, key, value);
+    if (sk_type_of(value->tag)->leave) sk_type_of(value->tag)->leave(keyspace, key, value);
     count_out(keyspace, key, value);
     move_deadline(keyspace, key, value->meta, 0);
     sk_eviction_forget(keyspace, key);
@@ -139,14 +143,13 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     sk_value old;
     sk_tree_place place;
     bool had = sk_tree_look(&keyspace->keys, key, &place, &old);
-    if (had && sk_is_ledger(&old)) return;
+    if (had && sk_is_permanent(&old)) return;
     uint64_t deadline = had ? old.meta : 0;
     keyspace->machine.work += (work_bytes(&value) + (had ? work_bytes(&old) : 0)) / SK_WORK_BYTES;
-    if (sk_has_uplinks(keyspace)) sk_uplinks_key_replaced(keyspace, key, had ? &old : NULL, &value);
-    if (had && sk_rule_table(keyspace)->count) sk_rules_key_leaves(keyspace, key, &old);
+    tell_of_streams(keyspace, key, had ? &old : NULL, value.tag & SK_TYPE_MASK);
     if (had) count_out(keyspace, key, &old);
-    if (had && keyspace->series.postings.count) sk_series_leave(keyspace, key, &old);
-    if ((value.tag & SK_TYPE_MASK) == SK_TYPE_SERIES) sk_series_enter(keyspace, key, &value);
+    if (had && sk_type_of(old.tag)->leave) sk_type_of(old.tag)->leave(keyspace, key, &old);
+    if (sk_type_of(value.tag)->enter) sk_type_of(value.tag)->enter(keyspace, key, &value);
     count_in(keyspace, key, &value);
     note_write(keyspace, key);
     move_deadline(keyspace, key, deadline, value.meta);
@@ -178,7 +181,7 @@ void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_ty
     sk_value value = sk_branch_value(branch);
     value.tag = (uint8_t)type;
     count_in(keyspace, key, &value);
-    if (type == SK_TYPE_STREAM && sk_has_uplinks(keyspace)) sk_uplinks_stream_changed(keyspace, key);
+    tell_of_streams(keyspace, key, NULL, type);
     // A list's hash does not see every reordering.
     if (type == SK_TYPE_LIST || keyspace->content != keyspace->content_before) note_write(keyspace, key);
 }
@@ -188,7 +191,7 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
     sk_value old;
     bool had = sk_tree_get(&keyspace->keys, key, &old);
     SK_ASSERT(had);
-    if (sk_is_ledger(&old)) return;
+    if (sk_is_permanent(&old)) return;
     if (deadline && deadline <= keyspace->clock_ms) {
         remove_entry(keyspace, key, &old);
         return;
@@ -208,12 +211,11 @@ bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key)
 
 void sk_keyspace_remove_all(sk_keyspace *keyspace)
 {
-    if (keyspace->ledgers) return;
+    if (keyspace->permanent) return;
     sk_keyspace_touch_all(keyspace);
-    if (keyspace->series.postings.count) sk_series_tell(keyspace, &(sk_series_event){.kind = SK_SERIES_FLUSHING});
-    sk_series_index_drop(&keyspace->series);
-    sk_uplinks_all_keys_leave(keyspace);
-    sk_rules_all_keys_leave(keyspace);
+    sk_tree_drop(&keyspace->index.postings);
+    sk_tree_drop(&keyspace->index.due);
+    SK_EACH_PART (part, keyspace, flush) part->flush(keyspace);
     keyspace->changes += keyspace->keys.count;
     keyspace->content = 0;
     keyspace->collected = 0;
@@ -274,9 +276,8 @@ uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value)
 uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
 {
     return keyspace->keys.bytes + keyspace->collected + keyspace->keys.count * KEY_OVERHEAD + keyspace->expiries.bytes +
-           keyspace->expiries.count * EXPIRY_OVERHEAD + sk_series_index_bytes(&keyspace->series) +
-           keyspace->metadata.tables[SK_TABLE_UPLINKS].bytes + sk_rule_table(keyspace)->bytes +
-           sk_eviction_bytes(keyspace);
+           keyspace->expiries.count * EXPIRY_OVERHEAD + keyspace->index.postings.bytes +
+           keyspace->index.postings.count * POSTING_OVERHEAD + sk_parts_bytes(keyspace) + sk_eviction_bytes(keyspace);
 }
 
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)
@@ -291,10 +292,10 @@ static void check_value(const sk_value *value)
 {
     sk_tree_garbage garbage = {0};
     sk_branch *branch = sk_is_packed(value) ? sk_packed_unpack(value, &garbage) : sk_value_branch(value);
-    const sk_collection_type *type = &sk_collection_types[value->tag & SK_TYPE_MASK];
+    const sk_collection_type *type = sk_type_of(value->tag);
     SK_ASSERT(type->name && (branch ? branch->count : 0) == type->trees);
     if (branch) sk_collection_check(branch, type);
-    SK_ASSERT(!sk_is_series(value) || sk_series_is_whole(branch));
+    SK_ASSERT(!type->is_whole || type->is_whole(branch));
     if (sk_is_packed(value)) sk_branch_release(branch);
     sk_tree_garbage_deinit(&garbage);
 }
@@ -305,7 +306,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     sk_tree_check(&keyspace->expiries);
     uint64_t content = 0;
     uint64_t expiries = 0, field_expiries = 0;
-    uint64_t collected = 0, ledgers = 0;
+    uint64_t collected = 0, permanent = 0;
     SK_ASSERT(!keyspace->changing);
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, sk_slice_make(NULL, 0));
@@ -315,7 +316,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     while (sk_tree_next(&cursor, &key, &value)) {
         content += sk_keyspace_entry_hash(key, &value);
         collected += collected_in(&value);
-        ledgers += sk_is_ledger(&value);
+        permanent += sk_is_permanent(&value);
         check_value(&value);
         sk_value nothing;
         uint64_t first = sk_hash_first_deadline(&value);
@@ -327,6 +328,6 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     }
     sk_buffer_deinit(&buffer);
     SK_ASSERT(content == keyspace->content);
-    SK_ASSERT(collected == keyspace->collected && ledgers == keyspace->ledgers);
+    SK_ASSERT(collected == keyspace->collected && permanent == keyspace->permanent);
     SK_ASSERT(expiries == keyspace->expiries.count && field_expiries == keyspace->field_expiries.count);
 }

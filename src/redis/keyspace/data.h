@@ -16,7 +16,6 @@
 #include "redis/keyspace/expiry.h"
 #include "redis/keyspace/keyspace.h"
 #include "redis/keyspace/metadata.h"
-#include "site/series/state/index.h"
 
 // A tag: the type in the low four bits, the form of a string in the others. The form only answers OBJECT ENCODING as
 // Redis would.
@@ -44,7 +43,7 @@ struct sk_keyspace {
     uint32_t recent_commands;
     sk_tree read;         // no part of the state either: key -> how often, since the last report (eviction.h)
     uint64_t reported_at; // `changes` at that report
-    sk_series_index series;
+    sk_key_index index;
     sk_metadata metadata;
     // No part of the state. A command that was given a deadline has set it if it changes its key (sk_register_value).
     bool deadline_given, deadline_set;
@@ -52,7 +51,7 @@ struct sk_keyspace {
     uint64_t changes;    // keys ever added or removed; used by SCAN cursors
     uint64_t content;    // sum of a hash of each entry, modulo 2^64
     uint64_t collected;  // logical bytes of all collections, less the packed bytes that `keys` counts
-    uint64_t ledgers;    // keys of that type
+    uint64_t permanent;  // keys of such types
     sk_branch *changing; // open for writing (collection.h); not counted in `content` and `collected` meanwhile
     sk_slice changing_key;
     uint64_t content_before; // shows whether it did change
@@ -62,10 +61,10 @@ struct sk_keyspace {
     sk_buffer name_key;   // of a member or field
     sk_buffer expiry_key; // for expiries, and for the order of sorted sets
     sk_buffer expired_key;
-    // No part of the state either. The default space has the broker's (mqtt/table.h).
+    // No part of the state either.
     bool is_default, querying;
-    sk_buffer *mqtt_events; // NULL: nobody listens
-    const struct sk_mqtt_local *mqtt_local;
+    sk_buffer *part_events; // from the part that has `apply` to its share of this node; NULL: nobody listens
+    const void *part_local; // and what that share lets its reads see
 };
 
 // A copy, in O(1). `garbage`: NULL for its own. With that of `keyspace` the two can exchange their states.
@@ -79,10 +78,11 @@ static inline void sk_keyspace_pace(const sk_keyspace *keyspace, uint64_t units)
 }
 
 // Only its branch can be changed: the functions below neither replace nor remove it, and give it no deadline.
-static inline bool sk_is_ledger(const sk_value *value)
+static inline bool sk_is_permanent(const sk_value *value)
 {
-    return (value->tag & SK_TYPE_MASK) == SK_TYPE_LEDGER;
+    return sk_type_of(value->tag)->permanent;
 }
+#define SK_ERR_FLUSH_PERMANENT "ERR a space with ledgers cannot be emptied"
 
 // A live key's value, borrowed until the next write. False: there is none, or its deadline is not after the clock.
 bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out);
@@ -135,8 +135,8 @@ int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline);
 
 // The string at `key`: FOUND, or ABSENT, or WRONG when it is of another type (WRONGTYPE has been replied).
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out);
-// False: the space is full and the command may add memory; the error has been replied.
-bool sk_call_has_memory(sk_command_call *call);
+// False: a part forbids the command, or the space is full and it may add memory; the error has been replied.
+bool sk_call_may_run(sk_command_call *call);
 // Whether a string may grow to `size` + `more` bytes, of which `claimed` are not in the command. False after replying
 // an error. Depends only on replicated state.
 bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed);

@@ -4,12 +4,11 @@
 #include "base/hash.h"
 #include "data/mergeable.h"
 #include "redis/keyspace/hash.h"
-#include "site/ledger/state/ledger.h"
+#include "redis/part.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
 #include "resp/number.h"
 #include "redis/keyspace/zset.h"
-#include "site/series/state/record.h"
 
 // In the logical size, beyond an element's own bytes: about what the tree really needs.
 enum { BRANCH_OVERHEAD = 96, ELEMENT_OVERHEAD = 12 };
@@ -26,7 +25,7 @@ static bool valid_member(uint32_t tree, sk_slice key, const sk_value *value)
     return sk_name_valid(key) && !value->bytes.size && !value->meta && !value->tag;
 }
 
-const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
+const sk_collection_type sk_redis_types[SK_TYPE_STREAM + 1] = {
     [SK_TYPE_STRING] = {.name = "string"},
     [SK_TYPE_SET] = {.name = "set",
                      .encoding = {"intset", "hashtable"},
@@ -59,20 +58,6 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                       .packs = SK_PACKS_VALUE,
                       .valid = sk_list_valid,
                       .hash = sk_list_hash},
-    [SK_TYPE_SERIES] = {.name = "TSDB-TYPE",
-                        .encoding = {"raw", "raw"},
-                        .stays = true,
-                        .trees = SK_SERIES_TREES,
-                        .kept = SK_SERIES_TREES,
-                        .valid = sk_series_valid},
-    [SK_TYPE_LEDGER] = {.name = "ledger",
-                        .encoding = {"ledger", "ledger"},
-                        .list = true,
-                        .trees = SK_LEDGER_TREES,
-                        .kept = 1,
-                        .valid = sk_ledger_valid,
-                        .hash = sk_list_hash,
-                        .add = sk_ledger_restore},
     [SK_TYPE_STREAM] = {.name = "stream",
                         .encoding = {"stream", "stream"},
                         .stays = true,
@@ -81,6 +66,14 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                         .valid = sk_stream_valid,
                         .add = sk_stream_index},
 };
+
+const sk_collection_type *sk_part_type(unsigned number)
+{
+    static const sk_collection_type none;
+    SK_EACH_PART (part, NULL, type)
+        if (part->type->number == number) return part->type;
+    return &none;
+}
 
 // ---- Elements ----
 
@@ -104,7 +97,7 @@ void sk_collection_note(sk_branch *branch, enum sk_key_type type, sk_slice name,
 {
     enum { SMALL_SIZE_MAX = 64 };
     int64_t number;
-    bool small = branch->tree[0].count <= sk_collection_types[type].small_max && size_max <= SMALL_SIZE_MAX;
+    bool small = branch->tree[0].count <= sk_type_of(type)->small_max && size_max <= SMALL_SIZE_MAX;
     if (type == SK_TYPE_SET) small = small && sk_number_parse(name, &number);
     if (!small) branch->form |= SK_FORM_LARGE;
 }

@@ -5,9 +5,7 @@
 //     hash          place, field -> value, deadline      and, made from that: deadline, field -> nothing
 //     sorted set    place, member -> score               and, made from that: score in sortable bytes, member -> nothing
 //     list          (no keys) -> element, found by its index
-//     ledger        see ledger.h
 //     stream        see stream.h
-//     series        see series/record.h
 //
 // A *place* is a prefix of the name's hash. Names are sorted by it, so SSCAN, HSCAN and ZSCAN can resume from a number
 // without missing any.
@@ -16,7 +14,7 @@
 
 #include "data/tree.h"
 
-// The type of a key's value, in the low four bits of its tag.
+// The type of a key's value, in the low four bits of its tag. The numbers are stored, so those of parts are here too.
 enum sk_key_type {
     SK_TYPE_STRING = 0,
     SK_TYPE_SET = 1,
@@ -35,6 +33,16 @@ enum { SK_FORM_LARGE = 1 };
 // What an element has in the packed form (packed.h).
 enum { SK_PACKS_NAME = 1, SK_PACKS_VALUE = 2, SK_PACKS_SCORE = 4 };
 
+enum { SK_LINKED_KEYS_MAX = 9 };
+
+// What a key space derives from keys for their types. It is in no image.
+typedef struct sk_key_index {
+    sk_tree postings; // finds keys by their contents
+    sk_tree due;      // key -> nothing: it has deferred work
+} sk_key_index;
+
+typedef struct sk_keyspace sk_keyspace;
+
 typedef struct sk_collection_type {
     const char *name;        // as TYPE says; NULL: no such type
     const char *encoding[2]; // small, large
@@ -51,8 +59,31 @@ typedef struct sk_collection_type {
     uint64_t (*hash)(sk_slice key, const sk_value *value, uint64_t *last);
     // Adds a restored entry to the derived trees. May be NULL.
     void (*add)(sk_branch *branch, sk_slice key, const sk_value *value);
+
+    // The rest is for the types that parts bring (redis/part.h). Each but the first may be zero.
+    enum sk_key_type number;
+    bool permanent;                            // only its branch changes: it is never replaced, removed or expired
+    const char *deferred_event;                // of a change that no command makes
+    bool (*is_whole)(const sk_branch *branch); // of valid entries
+    void (*index)(sk_key_index *index, sk_slice key, const sk_value *value);   // a key of an image
+    void (*enter)(sk_keyspace *keyspace, sk_slice key, const sk_value *value); // before it is stored; indexes it too
+    void (*leave)(sk_keyspace *keyspace, sk_slice key, const sk_value *value); // before it goes
+    void (*renamed)(sk_keyspace *keyspace, sk_slice from, sk_slice to);        // afterwards
+    // The keys that a transaction locks with this one; borrowed. Returns their number.
+    size_t (*linked)(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_LINKED_KEYS_MAX]);
+    // A payload that Redis cannot read, and begins with this byte. `body` is without that and the footer. NULL: malformed.
+    uint8_t payload;
+    uint32_t (*dump)(const sk_keyspace *keyspace, const sk_branch *branch, sk_buffer *out);
+    sk_branch *(*restore)(sk_keyspace *keyspace, sk_slice body, unsigned level);
 } sk_collection_type;
-extern const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1]; // by sk_key_type; a string has its name alone
+extern const sk_collection_type sk_redis_types[SK_TYPE_STREAM + 1]; // a string has its name alone
+const sk_collection_type *sk_part_type(unsigned number);            // a row of zeros if no part has it
+
+static inline const sk_collection_type *sk_type_of(unsigned tag)
+{
+    tag &= SK_TYPE_MASK;
+    return tag <= SK_TYPE_STREAM ? &sk_redis_types[tag] : sk_part_type(tag);
+}
 
 // Change a stored tree. put returns whether the entry is new, remove whether it existed.
 bool sk_collection_put(sk_branch *branch, uint32_t tree, sk_slice key, sk_value value);

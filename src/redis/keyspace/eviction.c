@@ -4,7 +4,6 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
-#include "site/ledger/state/ledger.h"
 #include "redis/keyspace/lock.h"
 #include "redis/pack.h"
 
@@ -91,7 +90,7 @@ bool sk_eviction_makes_room(const sk_keyspace *keyspace)
 {
     enum sk_eviction_policy policy = policy_of(keyspace);
     const sk_tree *candidates = candidates_of(keyspace, policy);
-    return policy && candidates->count > (candidates == &keyspace->keys ? keyspace->ledgers : 0);
+    return policy && candidates->count > (candidates == &keyspace->keys ? keyspace->permanent : 0);
 }
 
 uint64_t sk_eviction_bytes(const sk_keyspace *keyspace)
@@ -231,7 +230,8 @@ static bool choose(sk_keyspace *keyspace, enum sk_eviction_policy policy, sk_buf
         else sk_expiry_at(candidates, rank, &key);
         uint64_t worth = worth_of(keyspace, policy, key);
         if (worth >= least || sk_keyspace_is_locked(keyspace, key) || sk_lock_is_held(keyspace, key)) continue;
-        if (sk_ledger_at(keyspace, key)) continue;
+        sk_value value;
+        if (keyspace->permanent && sk_tree_get(&keyspace->keys, key, &value) && sk_is_permanent(&value)) continue;
         least = worth;
         sk_buffer_clear(victim);
         sk_buffer_append_slice(victim, key);

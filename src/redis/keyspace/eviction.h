@@ -10,7 +10,7 @@
 // each node collects the keys that it has read and reports them in one entry, but only while keys come and go: a cache
 // that is only read writes nothing.
 //
-// Ledgers, held locks (lock.h) and keys that a transaction has locked are never evicted.
+// Permanent keys, held locks (lock.h) and keys that a transaction has locked are never evicted.
 #ifndef SK_REDIS_KEYSPACE_EVICTION_H
 #define SK_REDIS_KEYSPACE_EVICTION_H
 

@@ -156,7 +156,7 @@ void sk_feed_add(sk_keyspace *keyspace, const char *event, sk_slice key, const s
     at = add_field(at, "event", sk_slice_text(event));
     at = add_field(at, "key", key);
     at = add_field(at, "change", sk_slice_text(!before->exists ? "created" : after->exists ? "updated" : "deleted"));
-    at = add_field(at, "type", sk_slice_text(sk_collection_types[after->exists ? after->type : before->type].name));
+    at = add_field(at, "type", sk_slice_text(sk_type_of(after->exists ? after->type : before->type)->name));
     if (after->has_value) at = add_field(at, "value", after->value);
     if (before->has_value) at = add_field(at, "previous", before->value);
     append(keyspace, (size_t)(at - fields), fields);

@@ -9,7 +9,6 @@
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
 #include "redis/pack.h"
-#include "site/series/state/record.h"
 #include "wire/codec.h"
 
 static const uint8_t magic[7] = {'S', 'K', 'K', 'E', 'Y', 'S', 0};
@@ -87,7 +86,7 @@ static void begin_value(sk_machine_image *image, sk_buffer *out, const sk_value 
         sk_pack_append(out, value->bytes.size);
         return;
     }
-    image->type = &sk_collection_types[value->tag & SK_TYPE_MASK];
+    image->type = sk_type_of(value->tag);
     image->tree = 0;
     image->branch = sk_value_branch(value);
     sk_pack_append(out, collection.form);
@@ -231,13 +230,13 @@ struct sk_machine_restore {
     sk_keyspace *keyspace;
     sk_tree_builder *builder;
     sk_tree expiries, field_expiries;
-    sk_series_index series;
+    sk_key_index index;
     sk_metadata metadata;
     unfinished_collection collection;
     enum image_stage stage;
     uint8_t version;
     uint64_t clock_ms, changes, content;
-    uint64_t collected, ledgers; // as in the key space
+    uint64_t collected, permanent; // as in the key space
     uint64_t count, count_wanted;
     sk_buffer pending;     // bytes of an element that is not complete
     size_t pending_wanted; // no use to look at pending before it has so many
@@ -251,7 +250,8 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine)
     sk_tree_init(&restore->field_expiries, restore->keyspace->garbage);
     restore->builder = sk_tree_builder_open(restore->keyspace->garbage);
     sk_tree_init(&restore->expiries, restore->keyspace->garbage);
-    sk_series_index_init(&restore->series, restore->keyspace->garbage);
+    sk_tree_init(&restore->index.postings, restore->keyspace->garbage);
+    sk_tree_init(&restore->index.due, restore->keyspace->garbage);
     sk_metadata_init(&restore->metadata, restore->keyspace->garbage);
     return restore;
 }
@@ -294,20 +294,21 @@ static int take_sized(sk_machine_restore *restore, const uint8_t *element, sk_sl
 
 static bool tag_known(const sk_machine_restore *restore, uint64_t tag)
 {
-    if (tag > UINT8_MAX || !sk_collection_types[tag & SK_TYPE_MASK].name) return false;
+    if (tag > UINT8_MAX || !sk_type_of((unsigned)tag)->name) return false;
     if ((tag & SK_TYPE_MASK) == SK_TYPE_STRING) return (tag & SK_FORM_MASK) <= SK_FORM_RAW;
     return restore->version == VERSION && !(tag & SK_FORM_MASK);
 }
 
 static bool add_entry(sk_machine_restore *restore, sk_slice key, const sk_value *value)
 {
-    if (sk_is_series(value) && !sk_series_is_whole(sk_value_branch(value))) return false;
-    if ((sk_is_ledger(value) && value->meta) || !sk_tree_builder_add(restore->builder, key, *value)) return false;
-    restore->ledgers += sk_is_ledger(value);
+    const sk_collection_type *type = sk_type_of(value->tag);
+    if (type->is_whole && !type->is_whole(sk_value_branch(value))) return false;
+    if ((sk_is_permanent(value) && value->meta) || !sk_tree_builder_add(restore->builder, key, *value)) return false;
+    restore->permanent += sk_is_permanent(value);
     restore->content += sk_keyspace_entry_hash(key, value);
     restore->collected += sk_value_weight(value) - value->bytes.size;
     sk_expiry_move(&restore->field_expiries, &restore->expiry_key, key, 0, sk_hash_first_deadline(value));
-    sk_series_index_add(&restore->series, key, value);
+    if (type->index) type->index(&restore->index, key, value);
     restore->count++;
     if (!value->meta) return true;
     sk_slice expiry = sk_expiry_key(&restore->expiry_key, value->meta, key);
@@ -344,7 +345,7 @@ static int begin_collection(sk_machine_restore *restore, sk_slice *rest, sk_slic
     int got = sk_unpack(rest, &form);
     if (got != TAKE_OK) return got;
     if (form > UINT32_MAX) return TAKE_BAD;
-    collection->type = &sk_collection_types[value->tag & SK_TYPE_MASK];
+    collection->type = sk_type_of(value->tag);
     sk_buffer_clear(&collection->key);
     sk_buffer_append_slice(&collection->key, key);
     collection->value = *value;
@@ -501,7 +502,8 @@ void sk_keyspace_restore_abort(sk_machine_restore *restore)
     if (restore->builder) sk_tree_builder_drop(restore->builder);
     sk_tree_drop(&restore->expiries);
     sk_metadata_drop(&restore->metadata);
-    sk_series_index_drop(&restore->series);
+    sk_tree_drop(&restore->index.postings);
+    sk_tree_drop(&restore->index.due);
     drop_unfinished(&restore->collection);
     sk_tree_drop(&restore->field_expiries);
     sk_buffer_deinit(&restore->collection.key);
@@ -528,13 +530,14 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     sk_tree_init(&restore->expiries, keyspace->garbage);
     sk_metadata_drop(&keyspace->metadata);
     keyspace->metadata = sk_metadata_snapshot(&restore->metadata, keyspace->garbage);
-    sk_series_index_drop(&keyspace->series);
-    keyspace->series = sk_series_index_snapshot(&restore->series, keyspace->garbage);
+    sk_key_index old = keyspace->index; // goes with the restore
+    keyspace->index = restore->index;
+    restore->index = old;
     keyspace->clock_ms = restore->clock_ms;
     keyspace->changes = restore->changes;
     keyspace->content = restore->content;
     keyspace->collected = restore->collected;
-    keyspace->ledgers = restore->ledgers;
+    keyspace->permanent = restore->permanent;
     sk_keyspace_restore_abort(restore);
     return 0;
 }

@@ -11,25 +11,19 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/image.h"
-#include "site/ledger/state/ledger.h"
 #include "redis/keyspace/long_run.h"
 #include "redis/keyspace/once.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
-#include "site/broker/state/apply.h"
 #include "resp/number.h"
-#include "redis/request.h"
-#include "site/rules/state/definition.h"
-#include "site/series/state/write.h"
+#include "redis/part.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
-#include "site/uplinks/state/table.h"
 
 // Expired entries removed by one ordered command, and by one advance, which has nothing else to do.
 enum { EXPIRED_PER_APPLY = 32, EXPIRED_PER_ADVANCE = 1024 };
 enum { SCRATCH_KEPT_MAX = 64 * 1024 };
 enum { SLICE_BUDGET = 4096 };
-enum { SAMPLES_PER_EXPIRED = 64 }; // the deferred work of series, in proportion
 // Once a transaction has replied so much, only short replies of its writes are kept. Every replica builds them.
 enum { WRITE_REPLIES_MAX = 64 * 1024 * 1024, SHORT_REPLY_MAX = 1024 };
 
@@ -48,8 +42,7 @@ static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired
     sk_keyspace_report_entry(keyspace);
     if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
     sk_keyspace_remove_expired(keyspace, expired_max);
-    if (sk_mqtt_table(keyspace)->count) sk_mqtt_advance(keyspace, expired_max);
-    if (keyspace->series.due.count) sk_series_advance(keyspace, expired_max * SAMPLES_PER_EXPIRED);
+    SK_EACH_PART (part, keyspace, advance) part->advance(keyspace, expired_max);
     sk_eviction_run(keyspace);
 }
 
@@ -74,7 +67,7 @@ static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_conte
         sk_reply_errorf(&call.reply, "ERR command '%s' cannot run here", call.command->name);
         return NULL;
     }
-    if ((keyspace->ledgers && !sk_ledger_allows(&call)) || !sk_call_has_memory(&call)) return NULL;
+    if (!sk_call_may_run(&call)) return NULL;
     if (forbidden & SK_COMMAND_WRITE) sk_eviction_read(keyspace, request);
     size_t before = out->size;
     keyspace->deadline_given = false;
@@ -138,8 +131,8 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         apply_once(keyspace, context, &transaction, out);
         return;
     }
-    if (transaction.answer == SK_ANSWER_MQTT) {
-        sk_mqtt_apply(keyspace, context, transaction.step, &reply);
+    if (transaction.answer == SK_ANSWER_PART) {
+        SK_EACH_PART (part, NULL, apply) part->apply(keyspace, context, transaction.step, &reply);
         return;
     }
     if (transaction.answer == SK_ANSWER_STEP) {
@@ -235,10 +228,12 @@ static sk_machine_job *query(sk_machine *machine, const sk_command_context *cont
 
 static uint64_t next_deadline(const sk_machine *machine)
 {
-    if (sk_series_is_behind(keyspace_of_const(machine))) return keyspace_of_const(machine)->clock_ms;
-    uint64_t of_keys = sk_keyspace_next_deadline(keyspace_of_const(machine));
-    uint64_t of_broker = sk_mqtt_next_deadline(keyspace_of_const(machine));
-    return of_keys < of_broker ? of_keys : of_broker;
+    uint64_t first = sk_keyspace_next_deadline(keyspace_of_const(machine));
+    SK_EACH_PART (part, keyspace_of_const(machine), deadline) {
+        uint64_t own = part->deadline(keyspace_of_const(machine));
+        if (own < first) first = own;
+    }
+    return first;
 }
 
 static uint64_t digest(const sk_machine *machine)
@@ -363,20 +358,21 @@ sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
     fork->garbage = garbage ? garbage : &fork->own_garbage;
     fork->limits = keyspace->limits;
     fork->is_default = keyspace->is_default;
-    fork->mqtt_local = keyspace->mqtt_local;
+    fork->part_local = keyspace->part_local;
     fork->keys = sk_tree_snapshot(&keyspace->keys);
     fork->expiries = sk_tree_snapshot(&keyspace->expiries);
     fork->field_expiries = sk_tree_snapshot(&keyspace->field_expiries);
     sk_tree_init(&fork->recent, fork->garbage);
     sk_tree_init(&fork->read, fork->garbage);
     fork->keys.garbage = fork->field_expiries.garbage = fork->expiries.garbage = fork->garbage;
-    fork->series = sk_series_index_snapshot(&keyspace->series, fork->garbage);
+    fork->index = (sk_key_index){sk_tree_snapshot(&keyspace->index.postings), sk_tree_snapshot(&keyspace->index.due)};
+    fork->index.postings.garbage = fork->index.due.garbage = fork->garbage;
     fork->metadata = sk_metadata_snapshot(&keyspace->metadata, fork->garbage);
     fork->clock_ms = keyspace->clock_ms;
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;
-    fork->ledgers = keyspace->ledgers;
+    fork->permanent = keyspace->permanent;
     return fork;
 }
 
@@ -395,13 +391,13 @@ void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
     EXCHANGE(expiries);
     EXCHANGE(field_expiries);
     EXCHANGE(recent);
-    EXCHANGE(series);
+    EXCHANGE(index);
     EXCHANGE(metadata);
     EXCHANGE(clock_ms);
     EXCHANGE(changes);
     EXCHANGE(content);
     EXCHANGE(collected);
-    EXCHANGE(ledgers);
+    EXCHANGE(permanent);
 }
 
 // It has garbage of its own: what it gives back is what it alone had.
@@ -419,7 +415,8 @@ static void close_keyspace(sk_machine *machine)
     sk_tree_drop(&keyspace->field_expiries);
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
-    sk_series_index_drop(&keyspace->series);
+    sk_tree_drop(&keyspace->index.postings);
+    sk_tree_drop(&keyspace->index.due);
     sk_metadata_drop(&keyspace->metadata);
     sk_tree_garbage_deinit(&keyspace->own_garbage);
     sk_buffer_deinit(&keyspace->scratch);
@@ -462,7 +459,8 @@ sk_machine *sk_keyspace_open(const sk_keyspace_limits *limits)
     sk_tree_init(&keyspace->field_expiries, keyspace->garbage);
     sk_tree_init(&keyspace->keys, keyspace->garbage);
     sk_tree_init(&keyspace->expiries, keyspace->garbage);
-    sk_series_index_init(&keyspace->series, keyspace->garbage);
+    sk_tree_init(&keyspace->index.postings, keyspace->garbage);
+    sk_tree_init(&keyspace->index.due, keyspace->garbage);
     sk_metadata_init(&keyspace->metadata, keyspace->garbage);
     return &keyspace->machine;
 }
@@ -504,8 +502,9 @@ bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix)
 {
     enum { EXPIRED_MAX = 1000 };
     const sk_keyspace *keyspace = keyspace_of_const(machine);
-    if (sk_prepared_has_prefix(keyspace, prefix) || sk_uplinks_have_prefix(keyspace, prefix)) return true;
-    if (sk_rules_have_prefix(keyspace, prefix)) return true;
+    if (sk_prepared_has_prefix(keyspace, prefix)) return true;
+    SK_EACH_PART (part, keyspace, has_prefix)
+        if (part->has_prefix(keyspace, prefix)) return true;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, prefix);
     sk_slice key;

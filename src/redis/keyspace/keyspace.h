@@ -38,7 +38,7 @@ sk_keyspace_facts sk_keyspace_facts_of(const sk_machine *machine);
 // `argv` as the key space sees it. `ahead`: bytes that writes before it may yet add to its keys.
 uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command, size_t argc, const sk_slice *argv,
                             uint64_t ahead);
-void sk_keyspace_set_default(sk_machine *machine); // it is the default space's, so MQTT commands run on it
+void sk_keyspace_set_default(sk_machine *machine); // it is the default space's
 // Is it an APPEND or SETRANGE that would leave a string of more than `size` bytes?
 bool sk_keyspace_outgrows(const sk_keyspace *keyspace, const sk_command *command, const sk_slice *argv, uint64_t size);
 // A new bound on the logical size, as all replicas are told at the same entry.

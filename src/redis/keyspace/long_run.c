@@ -7,7 +7,7 @@
 #include "redis/keyspace/eviction.h"
 #include "redis/listing.h"
 #include "redis/notice.h"
-#include "site/series/format/batch.h"
+#include "redis/part.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 #include "resp/number.h"
@@ -112,26 +112,23 @@ static sk_request unwrapped(const sk_request *request)
                         request->argv + SK_FENCED_AT};
 }
 
+bool sk_keyspace_walks_far(const sk_keyspace *keyspace, const sk_request *request)
+{
+    if (request->command->flags & SK_COMMAND_COUNTED) return has_large_count(request);
+    if (!(request->command->flags & SK_COMMAND_WALKS)) return false;
+    if (sk_request_size(request) > COMMAND_SIZE_LONG) return true;
+    if (sk_command_has_key_patterns(request->command, request->argc, request->argv)) return true;
+    extent sum = {0};
+    add_keys(&sum, keyspace, request);
+    return is_large(sum, sum.keys);
+}
+
 bool sk_keyspace_is_long(const sk_keyspace *keyspace, const sk_request *request)
 {
     sk_request inner = unwrapped(request);
-    if (!inner.command) return false;
-    if (inner.command->run == sk_run_ts_madd) return inner.argc / 3 > SK_INGEST_SAMPLES;
-    if (inner.command->run == sk_run_ts_ingest) return sk_batches_samples(inner.argc, inner.argv) > SK_INGEST_SAMPLES;
-    if (inner.command->run == sk_run_uplink_create || inner.command->run == sk_run_uplink_drop)
-        return keyspace->series.postings.count > SK_COLLECTION_STEPS_MAX / 4;
-    if (inner.command->flags & SK_COMMAND_COUNTED) return has_large_count(&inner);
-    if (!(inner.command->flags & SK_COMMAND_WALKS)) return false;
-    if (inner.command->run == sk_run_mqtt_get) // only + makes it pass topics that it does not return
-        return inner.argv[2].size && memchr(inner.argv[2].data, '+', inner.argv[2].size) &&
-               keyspace->metadata.tables[SK_TABLE_MQTT].count > SK_COLLECTION_STEPS_MAX;
-    if (!strncmp(inner.command->name, "device|", 7))
-        return keyspace->metadata.tables[SK_TABLE_DEVICES].count > SK_COLLECTION_STEPS_MAX;
-    if (sk_request_size(&inner) > COMMAND_SIZE_LONG) return true;
-    if (sk_command_has_key_patterns(inner.command, inner.argc, inner.argv)) return true;
-    extent sum = {0};
-    add_keys(&sum, keyspace, &inner);
-    return is_large(sum, sum.keys);
+    if (!inner.command || !(inner.command->flags & (SK_COMMAND_COUNTED | SK_COMMAND_WALKS))) return false;
+    const sk_part *part = sk_part_for(inner.command);
+    return (part->is_long ? part->is_long : sk_keyspace_walks_far)(keyspace, &inner);
 }
 
 // By its name alone, since this is asked of every entry.
@@ -180,7 +177,7 @@ bool sk_keyspace_is_long_entry(const sk_keyspace *keyspace, sk_slice command)
 struct sk_rehearsal {
     sk_long_run run;
     sk_command_context context;
-    sk_buffer command, reply, notices, mqtt_events;
+    sk_buffer command, reply, notices, part_events;
 };
 
 static void close_rehearsal(sk_long_run *run)
@@ -189,7 +186,7 @@ static void close_rehearsal(sk_long_run *run)
     sk_buffer_deinit(&self->command);
     sk_buffer_deinit(&self->reply);
     sk_buffer_deinit(&self->notices);
-    sk_buffer_deinit(&self->mqtt_events);
+    sk_buffer_deinit(&self->part_events);
     sk_free(self);
 }
 
@@ -216,7 +213,7 @@ sk_rehearsal *sk_rehearsal_begin(sk_machine *machine, const sk_command_context *
 {
     sk_rehearsal *self = begin(machine, context, command, apply);
     if (with_notices) self->run.fork->machine.notices = &self->notices;
-    self->run.fork->mqtt_events = &self->mqtt_events;
+    self->run.fork->part_events = &self->part_events;
     return self;
 }
 
@@ -236,7 +233,7 @@ void sk_rehearsal_take(sk_rehearsal *rehearsal, const sk_command_context *contex
     keyspace->machine.evicted += fork->machine.evicted;
     keyspace->machine.work += fork->machine.work;
     sk_buffer_append_slice(reply, sk_buffer_slice(&rehearsal->reply));
-    if (keyspace->mqtt_events) sk_buffer_append_slice(keyspace->mqtt_events, sk_buffer_slice(&rehearsal->mqtt_events));
+    if (keyspace->part_events) sk_buffer_append_slice(keyspace->part_events, sk_buffer_slice(&rehearsal->part_events));
     if (!keyspace->machine.notices) return;
     sk_buffer_append_slice(keyspace->machine.notices, sk_buffer_slice(&rehearsal->notices));
     if (!fork->machine.notices) sk_notice_add(keyspace->machine.notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});

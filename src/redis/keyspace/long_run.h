@@ -34,7 +34,8 @@ bool sk_long_runs_collect(sk_keyspace *keyspace, uint64_t units); // true: some 
 
 // Might this go beyond the bounds of one step? Errs towards yes.
 bool sk_keyspace_is_long(const sk_keyspace *keyspace, const sk_request *request);
-bool sk_keyspace_is_long_entry(const sk_keyspace *keyspace, sk_slice command); // also a transaction
+bool sk_keyspace_walks_far(const sk_keyspace *keyspace, const sk_request *request); // that, by its flags and keys
+bool sk_keyspace_is_long_entry(const sk_keyspace *keyspace, sk_slice command);      // also a transaction
 
 // ---- Reads and writes ----
 

@@ -22,10 +22,10 @@ enum sk_table {
     SK_TABLE_DECIDED = 11,       // see commit/decisions.h
     SK_TABLE_ABORTED = 12,       //
     SK_TABLE_USES = 13,          // see eviction.h
-    SK_TABLE_MQTT = 14,          // see mqtt/table.h
-    SK_TABLE_DEVICES = 15,       // see device/table.h
-    SK_TABLE_RULES = 16,         // see ruleset/table.h
-    SK_TABLE_UPLINKS = 17,       // see uplink/table.h
+    SK_TABLE_MQTT = 14,          // see site/broker/state/table.h
+    SK_TABLE_DEVICES = 15,       // see site/registry/state/table.h
+    SK_TABLE_RULES = 16,         // see site/rules/state/table.h
+    SK_TABLE_UPLINKS = 17,       // see site/uplinks/state/table.h
     SK_TABLE_ONCE = 18,          // see once.h
     SK_TABLES
 };

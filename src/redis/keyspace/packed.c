@@ -11,7 +11,7 @@ typedef struct __attribute__((packed)) head {
 
 static const sk_collection_type *type_of(const sk_value *value)
 {
-    return &sk_collection_types[value->tag & SK_TYPE_MASK];
+    return sk_type_of(value->tag);
 }
 
 bool sk_value_summary(const sk_value *value, sk_summary *out)

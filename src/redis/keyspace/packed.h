@@ -14,7 +14,7 @@ enum { SK_PACKED_COUNT_MAX = 128, SK_PACKED_SIZE_MAX = SK_VALUE_INLINE_MAX };
 
 static inline bool sk_is_packed(const sk_value *value)
 {
-    return sk_collection_types[value->tag & SK_TYPE_MASK].packs && !value->shared;
+    return sk_type_of(value->tag)->packs && !value->shared;
 }
 
 // What is known of a collection in either form, in O(1).

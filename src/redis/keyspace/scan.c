@@ -145,8 +145,7 @@ static bool is_expired(const sk_keyspace *keyspace, const sk_value *value)
 static bool wanted(const sk_keyspace *keyspace, const sk_scan *scan, sk_slice key, const sk_value *value, size_t *steps)
 {
     if (is_expired(keyspace, value)) return false;
-    if (scan->has_type && !sk_slice_equal_nocase(scan->type, sk_collection_types[value->tag & SK_TYPE_MASK].name))
-        return false;
+    if (scan->has_type && !sk_slice_equal_nocase(scan->type, sk_type_of(value->tag)->name)) return false;
     return sk_scan_matches(scan, key, steps);
 }
 

@@ -71,13 +71,6 @@ void sk_merge_format_total(sk_total total, sk_buffer *out);
 enum sk_values_sum sk_merge_sum(sk_mergespace *space, sk_slice shown, sk_slice more, bool whole, sk_buffer *sum,
                                 sk_total *amount);
 
-// ---- mergespace/series.c ----
-
-// False: the command names a slice, or would change a series as if it were none. The error has been replied.
-bool sk_merge_guard_series(sk_command_call *call);
-bool sk_merge_clear_slices(sk_command_call *call); // of a DEL's keys. False: some are left; the error has been replied
-uint64_t sk_merge_slices_bytes(sk_command_call *call, sk_slice key);
-
 // Refuses a command that needs a total order.
 void sk_merge_refuse(sk_command_call *call, const char *what);
 

@@ -4,6 +4,7 @@
 #include "redis/mergespace/data.h"
 #include "resp/number.h"
 #include "redis/scan.h"
+#include "redis/part.h"
 
 static const char *const shown_names[] = {"none", "string", "set", "hash", "TSDB-TYPE"};
 
@@ -26,7 +27,8 @@ enum sk_shown sk_merge_find(sk_command_call *call, sk_slice key, sk_value *value
 void sk_merge_del(sk_command_call *call)
 {
     int64_t count = 0;
-    if (!sk_merge_clear_slices(call)) return;
+    SK_EACH_PART (part, NULL, merge_del)
+        if (!part->merge_del(call)) return;
     for (size_t i = 1; i < call->argc; i++) {
         sk_value value;
         bool there = sk_merge_find(call, call->argv[i], &value) != SK_SHOWN_NOTHING;

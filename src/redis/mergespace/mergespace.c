@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
-#include "site/series/state/slices.h"
+#include "redis/part.h"
 #include "redis/request.h"
 
 enum { SCRATCH_KEPT_MAX = 64 * 1024, CLEARED_PER_CALL = 256 };
@@ -73,7 +73,8 @@ static sk_machine_job *run_request(sk_mergespace *space, const sk_command_contex
         sk_reply_error(&call.reply, SK_ERR_OOM);
         return NULL;
     }
-    if (!sk_merge_guard_series(&call)) return NULL;
+    SK_EACH_PART (part, NULL, merge_allows)
+        if (!part->merge_allows(&call)) return NULL;
     size_t before = out->size;
     sk_call_run(&call, &space->machine, call.command->merge);
     if (space->failure.size) reply_failure(space, &call.reply, before);
@@ -338,7 +339,7 @@ sk_machine *sk_mergespace_open(const sk_mergespace_options *options)
     space->options = *options;
     sk_mergespace_set_options(&space->machine, options);
     sk_mergeable_init(&space->state, options->node, options->drift_max_ms);
-    space->state.derive = sk_slices_derive;
+    SK_EACH_PART (part, NULL, derive) space->state.derive = part->derive;
     return &space->machine;
 }
 

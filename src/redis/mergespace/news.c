@@ -1,9 +1,8 @@
-// Registers whose key begins with SK_WATCHED_MARK, for the MQTT broker. It sees the last writer's value whatever OPTION
-// conflict says.
+// Registers whose key begins with SK_WATCHED_MARK, for a part that watches them. OPTION conflict does not apply.
 #include "redis/mergespace/data.h"
 
 #include "base/hash.h"
-#include "site/broker/state/record.h"
+#include "redis/part.h"
 #include "wire/codec.h"
 
 static sk_mergespace *mergespace_of(sk_machine *machine) // NULL: it is another kind
@@ -11,29 +10,10 @@ static sk_mergespace *mergespace_of(sk_machine *machine) // NULL: it is another 
     return machine->mergeable == &sk_merge_ops ? sk_mergespace_of(machine) : NULL;
 }
 
-// Of two concurrent retained messages from one client id, the one that the client said later counts. That need not be
-// the later write: a node that is cut off publishes a will when it notices that the client has gone.
-static const sk_sibling *winner_of(sk_slice key, const sk_register *reg)
-{
-    static const char retained[] = "#retained/";
-    const sk_sibling *winner = sk_register_winner(reg);
-    sk_mqtt_message best, other;
-    if (reg->count < 2 || key.size < sizeof retained || memcmp(key.data, retained, sizeof retained - 1) != 0 ||
-        !sk_mqtt_message_read(winner->value, &best) || !best.arrived_ms)
-        return winner;
-    for (const sk_sibling *one = reg->list; one < reg->list + reg->count; one++) {
-        if (!sk_mqtt_message_read(one->value, &other) || other.publisher != best.publisher ||
-            other.arrived_ms <= best.arrived_ms)
-            continue;
-        winner = one;
-        best = other;
-    }
-    return winner;
-}
-
 static sk_register_news news_of(sk_slice key, const sk_head *head)
 {
-    const sk_sibling *winner = winner_of(key, &head->scalar.reg);
+    const sk_sibling *winner = NULL;
+    SK_EACH_PART (part, NULL, winner) winner = part->winner(key, &head->scalar.reg);
     if (!winner) return (sk_register_news){.key = key};
     return (sk_register_news){key, winner->value, sk_head_deadline(head),
                               sk_hash_mix(sk_hash_mix(0, winner->dot.actor), winner->dot.counter)};

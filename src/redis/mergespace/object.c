@@ -1,6 +1,7 @@
 // OBJECT and MEMORY USAGE in a mergeable key space: what Redis would say of a value that is shown so.
 #include "redis/mergespace/data.h"
 #include "resp/number.h"
+#include "redis/part.h"
 
 enum { EMBEDDED_SIZE_MAX = 44, SHARED_INTEGER_MAX = 9999 }; // of strings
 // of maps and sets
@@ -107,7 +108,8 @@ void sk_merge_memory_usage(sk_command_call *call)
         return;
     }
     sk_mergespace *space = call->mergespace;
-    uint64_t bytes = call->argv[2].size + value.bytes.size + KEY_OVERHEAD + sk_merge_slices_bytes(call, call->argv[2]);
+    uint64_t bytes = call->argv[2].size + value.bytes.size + KEY_OVERHEAD;
+    SK_EACH_PART (part, NULL, merge_bytes) bytes += part->merge_bytes(call, call->argv[2]);
     sk_mergeable_head(&space->state, call->argv[2], &space->head, &tag);
     uint64_t members = space->head.members, fields = space->head.fields;
     if (members) bytes += parts_bytes(call, SK_SLOT_SET, members, samples);

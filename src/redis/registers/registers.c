@@ -8,7 +8,7 @@
 #include "redis/keyspace/image.h"
 #include "redis/registers/unpacked.h"
 #include "redis/registers/value.h"
-#include "site/series/state/payload.h"
+#include "redis/part.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
 
@@ -64,10 +64,10 @@ static const char *keyless_unsupported(const sk_request *request)
 const char *sk_registers_unsupported(const sk_request *request)
 {
     const sk_command *command = request->command;
-    if (sk_request_uses_series(request)) return "series";
+    SK_EACH_PART (part, NULL, uses_type)
+        if (part->uses_type(request)) return part->needs;
     if (!sk_registers_is_keyed(command)) return keyless_unsupported(request);
-    if (!strcmp(command->family, "uplink")) return "one order of all keys";
-    if (!strcmp(command->family, "mqtt")) return "the broker's state";
+    if (sk_part_for(command)->needs) return sk_part_for(command)->needs;
     if (sk_command_fences_whole_space(command, request->argc, request->argv)) return "one order of all keys";
     if (!strcmp(command->family, "scripting")) return "a leader to run it";
     if ((command->flags & SK_COMMAND_BLOCKING) && sk_blocking_parse(request, &(sk_blocking){0}))

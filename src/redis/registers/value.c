@@ -53,7 +53,7 @@ size_t sk_register_size_bound(const sk_keyspace *keyspace, sk_slice key)
     enum { FRAME_MAX = 64 };
     sk_value value;
     if (sk_metadata_count(&keyspace->metadata) || !sk_tree_get(&keyspace->keys, key, &value)) return SIZE_MAX;
-    const sk_branch *branch = sk_collection_types[value.tag & SK_TYPE_MASK].packs ? sk_value_branch(&value) : NULL;
+    const sk_branch *branch = sk_type_of(value.tag)->packs ? sk_value_branch(&value) : NULL;
     if (!branch) return SIZE_MAX;
     const sk_tree *tree = branch->tree;
     return (size_t)(FRAME_MAX + key.size + tree->bytes + tree->bytes / 128 + 3 * tree->count +

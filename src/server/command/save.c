@@ -203,7 +203,7 @@ static bool refuse_spaces(sk_node_call *call)
 {
     for (size_t i = SK_SPACE_DEFAULT; i < call->node->spaces.count; i++) {
         const sk_keyspace *keyspace = keyspace_of(call->node->spaces.list[i]);
-        if (!keyspace || !keyspace->series.postings.count) continue;
+        if (!keyspace || !keyspace->index.postings.count) continue;
         sk_reply_error(&call->reply, "ERR an RDB file cannot hold series: use skein export");
         return true;
     }

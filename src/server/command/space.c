@@ -307,7 +307,7 @@ void sk_node_run_space_create(sk_node_call *call)
         sk_reply_errorf(&call->reply, "ERR a %s space needs a higher level: see NODE LEVEL", protocol->name);
         return;
     }
-    if (sk_links_write_below(call->node, args.record.prefix)) {
+    if (sk_links_write_below(&call->node->broker, args.record.prefix)) {
         sk_reply_error(&call->reply, "ERR an MQTT link writes keys with this prefix into the default space, where the "
                                      "new space would hide them: UNLINK it, create the space, and LINK it again");
         return;

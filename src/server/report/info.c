@@ -342,6 +342,11 @@ static void section_mqtt(sk_node *node, sk_buffer *out)
     sk_devices_append_info(&node->devices, out);
 }
 
+static void section_uplinks(sk_node *node, sk_buffer *out)
+{
+    sk_uplinks_append_info(&node->engines, out);
+}
+
 static void section_rules(sk_node *node, sk_buffer *out)
 {
     sk_rules_append_info(&node->rules, out);
@@ -369,7 +374,7 @@ static const struct section {
     {"skein", "Skein", section_skein, false},
     {"mqtt", "MQTT", section_mqtt, true},
     {"rules", "Rules", section_rules, true},
-    {"uplinks", "Uplinks", sk_uplinks_append_info, true},
+    {"uplinks", "Uplinks", section_uplinks, true},
 };
 
 static bool section_wanted(const sk_node_call *call, const struct section *section)

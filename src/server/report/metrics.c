@@ -298,8 +298,8 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_scrub(&node->scrub.counts, &text);
     write_spaces(node, &text);
     sk_rules_append_metrics(&node->rules, &text);
-    sk_uplinks_append_metrics(node, &text);
-    sk_links_append_metrics(node, &text);
+    sk_uplinks_append_metrics(&node->engines, &text);
+    sk_links_append_metrics(&node->broker, &text);
     write_elections(node, &text);
     write_peers(node, &text);
     sk_broker_append_metrics(&node->broker, &text);

@@ -151,12 +151,12 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_audit_failing: return node->env.config.audit && node->env.config.audit->failing;
     case SK_TROUBLE_space_full: return any_space(node, is_full);
     case SK_TROUBLE_mqtt_dropping: return node->env.now < node->broker.events.dropping_until;
-    case SK_TROUBLE_link_failing: return sk_links_are_failing(node);
-    case SK_TROUBLE_link_zoneless: return sk_links_lack_zone(node);
-    case SK_TROUBLE_link_hidden: return sk_links_are_hidden(node);
+    case SK_TROUBLE_link_failing: return sk_links_are_failing(&node->broker);
+    case SK_TROUBLE_link_zoneless: return sk_links_lack_zone(&node->broker);
+    case SK_TROUBLE_link_hidden: return sk_links_are_hidden(&node->broker);
     case SK_TROUBLE_rule_failing: return sk_rules_are_failing(&node->rules);
-    case SK_TROUBLE_uplink_stalled: return sk_uplinks_are_stalled(node);
-    case SK_TROUBLE_uplink_losing: return sk_uplinks_are_losing(node);
+    case SK_TROUBLE_uplink_stalled: return sk_uplinks_are_stalled(&node->engines);
+    case SK_TROUBLE_uplink_losing: return sk_uplinks_are_losing(&node->engines);
     case SK_TROUBLE_log_pinned: return any_space(node, pins_log);
     case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
     case SK_TROUBLE_COUNT: break;

@@ -157,8 +157,8 @@ static void attach(sk_broker *broker)
     uint8_t run[SK_VARINT_SIZE_MAX];
     size_t size = (size_t)(sk_put_varint(run, run_of(identity->mark, identity->boot)) - run);
     broker->attachment.token = sk_prng_next(&broker->env->prng) | 1;
-    broker->keyspace->mqtt_events = &broker->events.records;
-    broker->keyspace->mqtt_local = &broker->local;
+    broker->keyspace->part_events = &broker->events.records;
+    broker->keyspace->part_local = &broker->local;
     control(broker, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, .node = identity->node, .token = broker->attachment.token,
                                       .bytes = {run, size}});
 }

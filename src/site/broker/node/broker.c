@@ -109,7 +109,7 @@ void sk_broker_deinit(sk_broker *broker)
     sk_mqtt_waiting_deinit(broker);
     sk_free(broker->links.paces);
     while (!sk_list_empty(&broker->orphans)) sk_mqtt_batch_free(sk_mqtt_batch_of(broker->orphans.next));
-    if (broker->keyspace) broker->keyspace->mqtt_events = NULL;
+    if (broker->keyspace) broker->keyspace->part_events = NULL;
     sk_mqtt_deferred_deinit(broker);
     sk_mqtt_trie_deinit(&broker->subscriptions.trie, NULL, NULL);
     for (size_t i = 0; tree_at(broker, i); i++) sk_tree_drop(tree_at(broker, i));

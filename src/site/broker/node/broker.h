@@ -16,4 +16,6 @@ void sk_broker_end_turn(sk_broker *broker);
 sk_ns sk_broker_deadline(const sk_broker *broker);
 void sk_broker_check(const sk_broker *broker);
 
+extern const sk_users_copier sk_mqtt_copier; // topic_copy.c
+
 #endif

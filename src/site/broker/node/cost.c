@@ -1,7 +1,7 @@
 #include "site/broker/node/cost.h"
 
 #include "site/broker/node/subscriptions.h"
-#include "site/registry/state/twin.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/readings.h"
 
 // Units of work (protocol/machine.h).
@@ -9,23 +9,14 @@ enum { OF_MESSAGE = 2, OF_QUEUE = 2, OF_ROUTE = 8, OF_FILTER = 16, OF_SESSION = 
 enum { PARSED_OF_UNIT = 16, FILTER_BYTES_OF_UNIT = 4 };
 enum { FEW_SUBSCRIPTIONS = 128 }; // with no more on this node, each is taken to match
 
-// A patch is merged into one side of the twin, and both are compared.
-static uint64_t twin_work(const sk_broker *broker, sk_slice topic, size_t size)
-{
-    sk_slice id;
-    if (!sk_device_topic_of(topic, &id)) return size / PARSED_OF_UNIT;
-    sk_twin twin = sk_twin_of(broker->keyspace, id);
-    return (size + twin.state[0].size + twin.state[1].size) / PARSED_OF_UNIT;
-}
-
 static uint64_t message_work(sk_broker *broker, const sk_mqtt_message *message, size_t size)
 {
     uint64_t copying = COPIES_OF_MESSAGE * size / SK_WORK_BYTES, work = OF_MESSAGE + copying;
     size_t subscribers = broker->subscriptions.count;
     if (subscribers > FEW_SUBSCRIPTIONS) subscribers = sk_mqtt_subscribers_of(broker, message->topic);
     work += subscribers * sk_mqtt_steps_of(size) / SK_MQTT_STEPS_OF_UNIT;
-    if (sk_device_table(broker->keyspace)->count && sk_devices_want(broker->keyspace, message->topic))
-        work += twin_work(broker, message->topic, size);
+    if (sk_mqtt_extension_wants(broker->keyspace, message->topic))
+        work += (size + sk_mqtt_extension_in(NULL)->bytes_read(broker->keyspace, message->topic)) / PARSED_OF_UNIT;
     if (!(message->qos ? broker->totals.routes : broker->totals.qos0_routes)) return work;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     for (size_t i = 0; i < routes.count; i++) {

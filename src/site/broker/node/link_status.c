@@ -13,9 +13,9 @@ typedef struct link_walk {
 } link_walk;
 
 // From a zeroed walk on.
-static bool next_link(const sk_node *node, link_walk *walk)
+static bool next_link(const sk_broker *broker, link_walk *walk)
 {
-    const sk_keyspace *keyspace = node->broker.keyspace;
+    const sk_keyspace *keyspace = broker->keyspace;
     sk_mqtt_scan scan;
     if (!keyspace || !sk_mqtt_first(&scan, keyspace, SK_MQTT_KEY1(LINK, walk->next), 0)) return false;
     sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
@@ -34,37 +34,37 @@ static bool next_link(const sk_node *node, link_walk *walk)
     X("untimed_total", COUNT_OF(UNTIMED), "Messages whose own time was not usable, or is in doubt.") \
     X("zoneless_total", COUNT_OF(ZONELESS), "Messages whose own time was not used for want of a ZONE.")
 
-void sk_links_append_metrics(sk_node *node, sk_buffer *out)
+void sk_links_append_metrics(const sk_broker *broker, sk_buffer *out)
 {
-    if (!next_link(node, &(link_walk){0})) return;
+    if (!next_link(broker, &(link_walk){0})) return;
     sk_metric metric;
 #define X(suffix, value, help)                                      \
     metric = sk_metric_begin(out, "skein_mqtt_link_" suffix, help); \
-    for (link_walk walk = {0}; next_link(node, &walk);)             \
+    for (link_walk walk = {0}; next_link(broker, &walk);)           \
         sk_metric_sample(&metric, (value), "link=\"%" PRIu64 "\"", walk.number);
     LINK_METRICS(X)
 #undef X
 }
 
-bool sk_links_are_failing(sk_node *node)
+bool sk_links_are_failing(const sk_broker *broker)
 {
-    for (link_walk walk = {0}; next_link(node, &walk);) {
+    for (link_walk walk = {0}; next_link(broker, &walk);) {
         if (walk.health.is_failing) return true;
     }
     return false;
 }
 
-bool sk_links_lack_zone(sk_node *node)
+bool sk_links_lack_zone(const sk_broker *broker)
 {
-    for (link_walk walk = {0}; next_link(node, &walk);) {
-        if (sk_link_lacks_zone(&walk.health, sk_wall_look(&node->members).now_ms)) return true;
+    for (link_walk walk = {0}; next_link(broker, &walk);) {
+        if (sk_link_lacks_zone(&walk.health, sk_wall_look(broker->members).now_ms)) return true;
     }
     return false;
 }
 
-bool sk_links_write_below(const sk_node *node, sk_slice prefix)
+bool sk_links_write_below(const sk_broker *broker, sk_slice prefix)
 {
-    const sk_keyspace *keyspace = node->broker.keyspace;
+    const sk_keyspace *keyspace = broker->keyspace;
     sk_mqtt_scan scan;
     if (!keyspace || !prefix.size) return false;
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
@@ -75,15 +75,15 @@ bool sk_links_write_below(const sk_node *node, sk_slice prefix)
     return false;
 }
 
-bool sk_links_are_hidden(const sk_node *node)
+bool sk_links_are_hidden(const sk_broker *broker)
 {
-    const sk_keyspace *keyspace = node->broker.keyspace;
+    const sk_keyspace *keyspace = broker->keyspace;
     sk_mqtt_scan scan;
     if (!keyspace) return false;
     for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
         if (link.kind != SK_MQTT_ROUTE_STREAM && link.kind != SK_MQTT_ROUTE_SERIES) continue;
-        if (sk_catalogue_owner(&node->spaces.cache.known, link.name)) return true;
+        if (sk_catalogue_owner(&broker->engines->spaces->cache.known, link.name)) return true;
     }
     return false;
 }

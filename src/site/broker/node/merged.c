@@ -13,7 +13,6 @@
 #include "site/broker/node/unrouted.h"
 #include "site/broker/node/writes.h"
 #include "site/broker/state/link_maker.h"
-#include "site/registry/state/table.h"
 
 #define RETAINED "#retained/"
 #define LINKS    "#links"

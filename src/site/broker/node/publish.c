@@ -12,7 +12,7 @@
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/quotas.h"
 #include "site/broker/node/subscriptions.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/readers.h"
 
 enum {
@@ -100,7 +100,7 @@ bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
     if (topic.data[0] == '$') {
         if (sk_mqtt_is_status(topic) && !sk_mqtt_matches(sk_slice_text("$SYS/broker/connection/+/state"), topic))
             return false;
-        if (sk_device_topic_of(topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED) return false;
+        if (sk_mqtt_extension_in(NULL)->is_reserved(topic)) return false;
         if (sk_mqtt_matches(sk_slice_text("$share/#"), topic)) return false;
     }
     return sk_mqtt_may(connection, SK_TOPIC_WRITE, topic);
@@ -113,7 +113,7 @@ static bool needs_entry(const sk_mqtt_connection *connection, sk_mqtt_message *m
 {
     sk_broker *broker = connection->broker;
     *routes = (sk_mqtt_routes){0};
-    if (sk_device_table(broker->keyspace)->count && broker->hooks.wants &&
+    if (sk_mqtt_extension_in(broker->keyspace) && broker->hooks.wants &&
         broker->hooks.wants(broker->hooks.owner, message))
         return true;
     if (message->retain && (message->qos || !message->payload.size || !sk_mqtt_may_overlay(broker, message)))

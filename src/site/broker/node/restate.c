@@ -4,7 +4,7 @@
 #include "base/level.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/spool.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "redis/mergespace/mergespace.h"
 
 enum { LOOKS_A_TURN = 256 };
@@ -97,7 +97,7 @@ static bool is_kept(sk_broker *broker, sk_slice topic)
     for (size_t i = 0; i < routes.count; i++) {
         if (routes.list[i].kind == SK_MQTT_ROUTE_QUEUE) return true;
     }
-    return sk_devices_want(broker->keyspace, topic);
+    return sk_mqtt_extension_wants(broker->keyspace, topic);
 }
 
 static void settle(sk_broker *broker, sk_slice topic)

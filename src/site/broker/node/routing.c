@@ -1,10 +1,12 @@
-#include "site/broker/node/routing.h"
-
+// What the router does for MQTT LINK, which the default space applies and cannot judge alone.
 #include "acl/indirect.h"
 #include "base/level.h"
 #include "base/time_zone.h"
+#include "base/words.h"
 #include "mqtt/topic.h"
 #include "node/client/rights.h"
+#include "node/router/router.h"
+#include "site/broker/state/link_health.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/link_options.h"
 
@@ -28,13 +30,18 @@ static uint32_t maker_of(const sk_router *router, const sk_client *client)
     return client->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : client->caller.user;
 }
 
-const sk_slice *sk_route_link_words(sk_router *router, const sk_client *client, size_t argc, const sk_slice *argv)
+// In the copy, the filter names the link's maker (link_maker.h). And since nodes may differ in their tzdata, a zone's name gets
+// this node's rule for it: Europe/Berlin=CET-1CEST,... A name that is not known stays, and is refused when it is applied.
+static const sk_slice *rewrite(sk_router *router, const sk_client *client, const sk_request *request)
 {
-    sk_buffer *words = &router->link_words;
+    size_t argc = request->argc;
+    const sk_slice *argv = request->argv;
+    if (strcmp(request->command->name, "mqtt|link") != 0) return argv;
+    sk_buffer *words = &router->part_words;
     sk_buffer_clear(words);
-    sk_buffer_clear(&router->link_argv);
-    sk_buffer_append(&router->link_argv, argv, argc * sizeof *argv);
-    sk_slice *copy = (sk_slice *)(void *)router->link_argv.data;
+    sk_buffer_clear(&router->part_argv);
+    sk_buffer_append(&router->part_argv, argv, argc * sizeof *argv);
+    sk_slice *copy = (sk_slice *)(void *)router->part_argv.data;
     size_t at = sk_link_zone_at(argc, argv);
     bool has_rule = at && sk_tz_is_name(argv[at]) && !sk_tz_read(argv[at], &(sk_tz){0}) &&
                     spell_zone(router->env->host, argv[at], words);
@@ -50,9 +57,35 @@ const sk_slice *sk_route_link_words(sk_router *router, const sk_client *client, 
     return copy;
 }
 
-bool sk_route_link_is_taken(const sk_space *space, sk_slice key)
+// Whether this node's replica of the space has something else than a stream at this key.
+static bool is_taken(const sk_space *space, sk_slice key)
 {
     const sk_keyspace *keyspace = space->status.remote ? NULL : sk_keyspace_of(space->machine);
     sk_value value;
     return keyspace && sk_keyspace_look(keyspace, key, &value) && (value.tag & SK_TYPE_MASK) != SK_TYPE_STREAM;
 }
+
+// A link stays in the default space wherever its stream is. That space does not know the others, so it is told.
+static enum sk_route_result elsewhere(sk_router *router, const sk_space_record *owner, const sk_slice *argv,
+                                      sk_reply *refusal)
+{
+    const sk_space *space = sk_spaces_find(router->spaces, owner->id);
+    if (!space || space->closing) return SK_ROUTE_WAIT;
+    bool series = sk_slice_equal_nocase(argv[3], "series");
+    bool merges = series && space->protocol->kind == SK_KIND_MERGEABLE;
+    if (!merges && (space->protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(space->protocol))) {
+        sk_reply_errorf(refusal, "ERR space '%s' takes no linked %s: use one of PROTOCOL raft%s or primary",
+                        owner->name, series ? "series" : "stream", series ? ", crdt, causal" : "");
+        return SK_ROUTE_REFUSED;
+    }
+    if (!series && is_taken(space, sk_text_after(argv[4], owner->prefix.size))) {
+        sk_reply_error(refusal, SK_ERR_LINK_WRONG_TYPE);
+        return SK_ROUTE_REFUSED;
+    }
+    sk_slice *copy = (sk_slice *)(void *)router->part_argv.data; // which `argv` is
+    if (sk_slice_equal_nocase(argv[3], "stream")) copy[3] = sk_slice_text("routed-stream");
+    if (series) copy[3] = sk_slice_text("routed-series");
+    return SK_ROUTE_GO;
+}
+
+const sk_part_routing sk_broker_routing = {.rewrite = rewrite, .elsewhere = elsewhere};

@@ -7,7 +7,7 @@
 #include "mqtt/topic.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/pace.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "redis/mergespace/mergespace.h"
 #include "site/broker/state/moved.h"
 #include "site/broker/state/waiting.h"
@@ -221,7 +221,7 @@ bool sk_mqtt_spool_wants(sk_broker *broker, const sk_mqtt_message *message)
         wanted |=
             route->kind == SK_MQTT_ROUTE_GROUP || (foreign && message->arrived_ms && route->number > message->heard);
     }
-    return wanted || sk_devices_want(broker->keyspace, message->topic) ||
+    return wanted || sk_mqtt_extension_wants(broker->keyspace, message->topic) ||
            (message->retain && sk_mqtt_get(broker->keyspace, SK_MQTT_NAME(RETAINED, message->topic), &(sk_value){0}));
 }
 

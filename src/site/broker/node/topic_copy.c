@@ -1,5 +1,6 @@
-#include "site/broker/node/topic_copy.h"
-
+// Keeps the default space's copy of the topic rules (site/broker/state/readers.h) up to date. Its leader does that, from level 4
+// on, and only where there are users and MQTT is in use.
+#include "node/access/state.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/link_write.h"
@@ -13,15 +14,15 @@ static const sk_keyspace *keyspace_of(const sk_space *space)
     return keyspace && sk_mqtt_table(keyspace)->count ? keyspace : NULL;
 }
 
-uint32_t sk_topic_copy_version(const sk_space *space)
+static uint32_t copy_version(const sk_space *space)
 {
     const sk_keyspace *keyspace = keyspace_of(space);
     return keyspace ? (uint32_t)sk_mqtt_rights_version(keyspace) : 0;
 }
 
-bool sk_topic_copy_lacks(const sk_space *space, uint32_t version)
+static bool copy_lacks(const sk_space *space, uint32_t version)
 {
-    return keyspace_of(space) && sk_topic_copy_version(space) < version;
+    return keyspace_of(space) && copy_version(space) < version;
 }
 
 static void put_if_changed(const sk_keyspace *keyspace, uint32_t id, const sk_user *user, sk_buffer *out)
@@ -89,19 +90,19 @@ static sk_space *led_space(const sk_access *access)
     uint32_t version = access->users->table.version;
     if (!version || version == access->copy.matched || !access->heard || access->env->stopping) return NULL;
     sk_space *home = sk_spaces_find(access->spaces, SK_SPACE_DEFAULT);
-    return keyspace_of(home) && sk_space_leads(home) && sk_topic_copy_version(home) <= version ? home : NULL;
+    return keyspace_of(home) && sk_space_leads(home) && copy_version(home) <= version ? home : NULL;
 }
 
 // A step is void unless it meets the copy that it was made for, so one that may be lost is simply sent again.
-sk_ns sk_topic_copy_deadline(const sk_access *access)
+static sk_ns copy_deadline(const sk_access *access)
 {
     const sk_space *home = led_space(access);
-    return !home ? SK_NEVER : sk_topic_copy_version(home) == access->copy.base ? access->copy.again_at : 0;
+    return !home ? SK_NEVER : copy_version(home) == access->copy.base ? access->copy.again_at : 0;
 }
 
-void sk_topic_copy_turn(sk_access *access)
+static void copy_turn(sk_access *access)
 {
-    if (sk_topic_copy_deadline(access) > access->env->now) return;
+    if (copy_deadline(access) > access->env->now) return;
     sk_space *home = led_space(access);
     const sk_user_table *table = &access->users->table;
     sk_buffer changes = {0}, entry = {0};
@@ -110,7 +111,7 @@ void sk_topic_copy_turn(sk_access *access)
     // The users of a cluster that comes from a backup may differ from the copy under the same version.
     write_changes(keyspace_of(home), table, &changes);
     write_verdicts(keyspace_of(home), access->users, &changes);
-    access->copy.base = sk_topic_copy_version(home);
+    access->copy.base = copy_version(home);
     access->copy.again_at = access->env->now + access->env->config.request_timeout / 4;
     if (access->copy.base == table->version && changes.size == head) {
         access->copy.matched = table->version;
@@ -124,3 +125,5 @@ void sk_topic_copy_turn(sk_access *access)
     sk_buffer_deinit(&changes);
     sk_buffer_deinit(&entry);
 }
+
+const sk_users_copier sk_mqtt_copier = {copy_turn, copy_deadline, copy_version, copy_lacks};

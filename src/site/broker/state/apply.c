@@ -2,8 +2,7 @@
 
 #include "base/assert.h"
 #include "base/level.h"
-#include "site/registry/state/adopt.h"
-#include "site/registry/state/apply.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/link_entry.h"
 #include "site/broker/state/revoke.h"
 #include "site/broker/state/moved.h"
@@ -14,7 +13,7 @@ enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outco
 
 void sk_mqtt_entry_begin(sk_buffer *out, uint64_t attachment, uint64_t number)
 {
-    const uint8_t head[] = {0, 0, SK_ANSWER_MQTT};
+    const uint8_t head[] = {0, 0, SK_ANSWER_PART};
     sk_buffer_append(out, head, sizeof head);
     sk_write_varint(out, attachment);
     sk_write_varint(out, number);
@@ -44,8 +43,8 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
     case SK_MQTT_TASK_TRIM:
         return sk_mqtt_pass_unreadable(change, number, budget) && sk_mqtt_trim(change, number, budget);
     case SK_MQTT_TASK_RIGHTS: return sk_mqtt_rights_sweep(change, budget);
-    case SK_MQTT_TASK_ABSENCE: return sk_devices_mark_absent(change, name, budget);
-    case SK_MQTT_TASK_ADOPT: return sk_adoption_walk(change, name, budget);
+    case SK_MQTT_TASK_ABSENCE:
+    case SK_MQTT_TASK_ADOPT: return sk_mqtt_extension_in(NULL)->run_task(change, task, name, budget);
     case SK_MQTT_TASK_RETAINED: sk_mqtt_retained_remove(change, name); return true;
     default:
         *budget -= ENDING_COST;
@@ -72,7 +71,7 @@ static void do_due(sk_mqtt_change *change, int64_t budget)
     }
     sk_buffer_deinit(&name);
     sk_buffer_deinit(&loaded.bytes);
-    sk_devices_take_messages(change);
+    sk_mqtt_extension_in(NULL)->take_messages(change);
     sk_mqtt_make_room(change);
 }
 
@@ -114,7 +113,7 @@ static void expel(sk_mqtt_change *change, uint64_t attachment)
     change->totals.sequence++;
     sk_mqtt_remove(change, SK_MQTT_KEY1(ATTACHMENT, attachment));
     sk_mqtt_plan_now(change, SK_MQTT_TASK_DETACHED, attachment);
-    sk_devices_plan_absence(change, attachment);
+    sk_mqtt_extension_in(NULL)->expelled(change, attachment);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_EXPELLED, .attachment = attachment});
 }
 
@@ -229,7 +228,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
                                             in->actor.session.attachment != in->attachment);
         break;
     case SK_MQTT_STEP_PRESENCE:
-    case SK_MQTT_STEP_ENROL: sk_devices_take_step(change, in->attachment, step); break;
+    case SK_MQTT_STEP_ENROL: sk_mqtt_extension_in(NULL)->take_step(change, in->attachment, step); break;
     case SK_MQTT_STEP_FALLBACK: take_fallback(in, step); break;
     case SK_MQTT_STEP_MERGED:
     case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->attachment, step); break;
@@ -285,7 +284,7 @@ void sk_mqtt_check(const sk_keyspace *keyspace)
 {
     check_messages(keyspace);
     sk_mqtt_waiting_check(keyspace);
-    sk_devices_check(keyspace);
+    sk_mqtt_extension_in(NULL)->check(keyspace);
     uint64_t owned = 0, sessions = 0;
     sk_mqtt_scan scan;
     sk_mqtt_session session;

@@ -9,7 +9,7 @@
 #include "site/broker/state/session.h"
 
 void sk_mqtt_entry_begin(sk_buffer *out, uint64_t attachment, uint64_t number); // steps follow
-// `entry`: what follows SK_ANSWER_MQTT. Replies OK, or an error if it does not count.
+// `entry`: what follows SK_ANSWER_PART. Replies OK, or an error if it does not count.
 void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply);
 void sk_mqtt_advance(sk_keyspace *keyspace, size_t budget);
 void sk_mqtt_finish(sk_mqtt_change *change); // in place of sk_mqtt_change_end, after messages or sessions have changed

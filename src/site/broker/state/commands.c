@@ -7,7 +7,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/readers.h"
@@ -43,7 +43,7 @@ static void begin_change(sk_command_call *call, sk_mqtt_change *change)
 
 static const sk_mqtt_local *local_of(const sk_command_call *call)
 {
-    return call->keyspace->querying ? call->keyspace->mqtt_local : NULL;
+    return call->keyspace->querying ? call->keyspace->part_local : NULL;
 }
 
 // Every replica keeps the reply to an entry, also to a read in a transaction. So below level 4 that must be word for
@@ -59,7 +59,7 @@ static bool read_publish(sk_command_call *call, sk_mqtt_message *out)
     if (!sk_mqtt_topic_valid(out->topic))
         return sk_call_fail(call, "ERR invalid topic: it must be text without + and #");
     if (sk_mqtt_matches(sk_slice_text("$SYS/#"), out->topic)) return sk_call_fail(call, "ERR $SYS is the broker's own");
-    if (sk_device_topic_of(out->topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED)
+    if (sk_mqtt_extension_in(NULL)->is_reserved(out->topic))
         return sk_call_fail(call, "ERR below $skein/device/ID only desire and report take messages");
     if (out->payload.size > PAYLOAD_MAX) return sk_call_fail(call, "ERR a message has 8 MiB at most");
     for (size_t i = 4; i < call->argc; i++) {

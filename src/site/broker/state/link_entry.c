@@ -11,7 +11,7 @@ enum { REFUSAL_MAX = 1024 }; // with the outcomes it fits into a reply that is k
 
 static void begin(sk_buffer *out, enum sk_link_entry_kind kind)
 {
-    const uint8_t head[] = {0, 0, SK_ANSWER_MQTT, 0, 0, (uint8_t)kind};
+    const uint8_t head[] = {0, 0, SK_ANSWER_PART, 0, 0, (uint8_t)kind};
     sk_buffer_append(out, head, sizeof head);
 }
 
@@ -31,7 +31,7 @@ void sk_link_entry_write(sk_buffer *out, bool gathered, sk_slice writes)
 
 bool sk_link_entry_is_gathered(sk_slice entry)
 {
-    static const uint8_t head[] = {0, 0, SK_ANSWER_MQTT, 0, 0, SK_LINK_ENTRY_GATHERED};
+    static const uint8_t head[] = {0, 0, SK_ANSWER_PART, 0, 0, SK_LINK_ENTRY_GATHERED};
     return entry.size >= sizeof head && !memcmp(entry.data, head, sizeof head);
 }
 

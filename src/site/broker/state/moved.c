@@ -69,7 +69,7 @@ static void restate(sk_mqtt_change *change, const sk_mqtt_message *message, sk_s
     uint64_t sequence = ++change->totals.sequence;
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, .sequence = sequence, .receivers = SK_MQTT_RESTATED,
                                            .bytes = bytes});
-    sk_mqtt_tell_devices(change, message);
+    sk_mqtt_tell_extension(change, message);
     if (message->qos)
         sk_mqtt_enqueue(change, sk_mqtt_routes_recall(change->keyspace, message->topic, &change->routes), sequence,
                         bytes);

@@ -2,7 +2,7 @@
 
 #include "base/level.h"
 #include "mqtt/topic.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
 #include "resp/number.h"
@@ -207,12 +207,12 @@ static void follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, cons
     else if (route->kind == SK_MQTT_ROUTE_SERIES) add_to_series(change, route->number, message);
 }
 
-void sk_mqtt_tell_devices(sk_mqtt_change *change, const sk_mqtt_message *message)
+void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *message)
 {
-    if (!sk_devices_want(change->keyspace, message->topic)) return;
-    sk_write_sized(&change->for_devices, message->topic);
-    sk_write_sized(&change->for_devices, message->payload);
-    sk_write_u64(&change->for_devices, message->publisher);
+    if (!sk_mqtt_extension_wants(change->keyspace, message->topic)) return;
+    sk_write_sized(&change->for_extension, message->topic);
+    sk_write_sized(&change->for_extension, message->payload);
+    sk_write_u64(&change->for_extension, message->publisher);
 }
 
 static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, bool merged)
@@ -224,7 +224,7 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
     sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly,
                                            .bytes = bytes});
-    if (merged || !sent_directly) sk_mqtt_tell_devices(change, &message);
+    if (merged || !sent_directly) sk_mqtt_tell_extension(change, &message);
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);
     if (message.qos) sk_mqtt_enqueue(change, routes, sequence, bytes);

@@ -10,8 +10,8 @@ void sk_mqtt_publish_logged(sk_mqtt_change *change, sk_slice message, bool sent_
 // The same for one that another space retains and has delivered. It removes a retained message here that its origin had
 // heard of, and then goes to all subscribers, because new ones were shown that.
 void sk_mqtt_publish_merged(sk_mqtt_change *change, sk_slice message, uint64_t heard);
-// Keeps it for the device registry (sk_devices_take_messages), if that wants it.
-void sk_mqtt_tell_devices(sk_mqtt_change *change, const sk_mqtt_message *message);
+// Keeps it for the extension (extension.h), if that wants it.
+void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *message);
 
 // What a node knows beyond the replicated state. Only queries see it.
 typedef struct sk_mqtt_local sk_mqtt_local;

@@ -1,7 +1,7 @@
 #include "site/broker/state/readers.h"
 
 #include "base/words.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 
 void sk_mqtt_user_write(sk_buffer *out, const sk_mqtt_user *user)
 {
@@ -47,14 +47,10 @@ sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user)
     return found.name;
 }
 
-static bool device_may(const sk_keyspace *keyspace, sk_slice id, const sk_device *device, enum sk_topic_access access,
-                       sk_slice topic)
+static bool login_may(const sk_keyspace *keyspace, sk_slice id, sk_slice lender, enum sk_topic_access access,
+                      sk_slice topic)
 {
-    sk_slice owner, lender = device->fields[SK_DEVICE_USER];
-    sk_device other;
-    if (sk_device_owner_of(topic, access == SK_TOPIC_WRITE, &owner) &&
-        (sk_slice_equal(owner, id) || (sk_device_get(keyspace, owner, &other) && sk_device_is_behind(&other, id))))
-        return true;
+    if (sk_mqtt_extension_in(NULL)->owns(keyspace, id, access == SK_TOPIC_WRITE, topic)) return true;
     sk_value named;
     sk_mqtt_user user;
     return lender.size && sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, lender), &named) &&
@@ -66,9 +62,9 @@ static bool device_may(const sk_keyspace *keyspace, sk_slice id, const sk_device
 static bool may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session, enum sk_topic_access access,
                 sk_slice topic)
 {
-    sk_device device;
-    if (sk_device_table(keyspace)->count && sk_device_get(keyspace, id, &device) && sk_device_has_login(&device))
-        return device_may(keyspace, id, &device, access, topic);
+    const sk_mqtt_extension *extension = sk_mqtt_extension_in(keyspace);
+    sk_slice lender;
+    if (extension && extension->has_login(keyspace, id, &lender)) return login_may(keyspace, id, lender, access, topic);
     sk_mqtt_user user;
     if (!find_user(keyspace, session->user, &user)) return !sk_mqtt_user_is_gone(keyspace, session->user);
     // A row of level 3 lacks the name. And a bridge's state goes by rights to keys, which its node has checked.

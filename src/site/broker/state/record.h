@@ -1,6 +1,6 @@
 // What the broker puts into entries, frames, rows and events, as bytes. These layouts are stored: only add to them.
 //
-// An entry is a transaction without commands (SK_ANSWER_MQTT), followed by two varints, its node's attachment and its
+// An entry is a transaction without commands (SK_ANSWER_PART), followed by two varints, its node's attachment and its
 // number in that attachment, and by steps. Steps, events and the contents of direct batches are all *records*.
 #ifndef SK_SITE_BROKER_STATE_RECORD_H
 #define SK_SITE_BROKER_STATE_RECORD_H

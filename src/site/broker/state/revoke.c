@@ -1,7 +1,7 @@
 #include "site/broker/state/revoke.h"
 
 #include "base/level.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/readers.h"
 
@@ -78,13 +78,12 @@ static void review(sk_mqtt_change *change, sk_slice id, const sk_mqtt_session *s
 {
     const sk_keyspace *keyspace = change->keyspace;
     sk_value user;
-    sk_device device;
     if (!sk_mqtt_user_is_gone(keyspace, session->user)) {
         if (sk_mqtt_get(keyspace, SK_MQTT_KEY1(RIGHTS, session->user), &user) && user.meta >= since)
             review_queues(change, session->number, budget);
     } else if (session->user == USER_ANONYMOUS) {
         return; // what was queued before logins were needed waits for the client to log in
-    } else if (sk_device_get(keyspace, id, &device) && sk_device_has_login(&device)) {
+    } else if (sk_mqtt_extension_in(NULL)->has_login(keyspace, id, &(sk_slice){0})) {
         review_queues(change, session->number, budget);
     } else {
         *budget -= CHECK_COST * (int64_t)sk_mqtt_count(keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number));

@@ -183,7 +183,7 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
     sk_buffer_deinit(&change->link);
     sk_buffer_deinit(&change->command);
     sk_buffer_deinit(&change->reply);
-    sk_buffer_deinit(&change->for_devices);
+    sk_buffer_deinit(&change->for_extension);
 }
 
 void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes, uint64_t number)
@@ -228,7 +228,7 @@ sk_metadata_removed sk_mqtt_sweep_rows(sk_mqtt_change *change, const sk_mqtt_key
 
 void sk_mqtt_tell(sk_mqtt_change *change, const sk_mqtt_record *event)
 {
-    if (change->keyspace->mqtt_events) sk_mqtt_record_write(change->keyspace->mqtt_events, event);
+    if (change->keyspace->part_events) sk_mqtt_record_write(change->keyspace->part_events, event);
 }
 
 void sk_mqtt_plan(sk_mqtt_change *change, enum sk_mqtt_task task, sk_slice name, uint64_t from_ms, uint64_t to_ms)

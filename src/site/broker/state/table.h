@@ -151,7 +151,7 @@ typedef struct sk_mqtt_change {
     uint64_t group_bytes;           // of messages that it has copied for groups
     sk_buffer value, key;           // scratch
     sk_buffer link, command, reply; // waiting.c's scratch
-    sk_buffer for_devices;          // topics and payloads that the registry has yet to see
+    sk_buffer for_extension;        // topics and payloads that the registry has yet to see
 } sk_mqtt_change;
 
 void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace);

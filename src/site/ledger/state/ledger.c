@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "redis/keyspace/list.h"
-#include "redis/table.h"
 
 // ---- Hashes ----
 
@@ -93,25 +92,7 @@ void sk_ledger_restore(sk_branch *ledger, sk_slice key, const sk_value *value)
 const sk_branch *sk_ledger_at(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_value value;
-    bool found = keyspace->ledgers && sk_tree_get(&keyspace->keys, key, &value) && sk_is_ledger(&value);
+    bool found = keyspace->permanent && sk_tree_get(&keyspace->keys, key, &value) &&
+                 (value.tag & SK_TYPE_MASK) == SK_TYPE_LEDGER;
     return found ? sk_value_branch(&value) : NULL;
-}
-
-bool sk_ledger_allows(sk_command_call *call)
-{
-    const sk_command *command = call->command;
-    if (!call->keyspace->ledgers || !(command->flags & SK_COMMAND_WRITE)) return true;
-    if (command->run == sk_run_ledger_append || command->run == sk_run_iftoken)
-        return true; // that asks for its command
-    if (command->run == sk_run_flush) {
-        sk_reply_error(&call->reply, SK_ERR_FLUSH_LEDGERS ": only SPACE DROP name FORCE ends them");
-        return false;
-    }
-    for (sk_key key = {0}; sk_command_next_key(command, call->argc, call->argv, &key);) {
-        if (!sk_ledger_at(call->keyspace, call->argv[key.at])) continue;
-        sk_reply_errorf(&call->reply, "WRONGTYPE '%s' names a ledger, and only LEDGER.APPEND writes to one",
-                        command->name);
-        return false;
-    }
-    return true;
 }

@@ -7,8 +7,8 @@
 //
 // Images hold only the entries, so no image can bring hashes that do not fit them.
 //
-// Nothing but an append changes a ledger's key. sk_ledger_allows refuses other commands with a reason; data.c leaves the
-// key alone whoever asks.
+// Nothing but an append changes a ledger's key. part.c refuses other commands with a reason; the key space leaves a
+// permanent key alone whoever asks.
 #ifndef SK_SITE_LEDGER_STATE_LEDGER_H
 #define SK_SITE_LEDGER_STATE_LEDGER_H
 
@@ -18,17 +18,12 @@
 enum { SK_LEDGER_ENTRIES, SK_LEDGER_LEAVES, SK_LEDGER_NODES, SK_LEDGER_INDEXES, SK_LEDGER_TREES };
 enum { SK_LEDGER_ENTRY_SIZE_MAX = 65535 }; // as in the bundles of c2sp.org/tlog-tiles
 
-#define SK_ERR_FLUSH_LEDGERS "ERR a space with ledgers cannot be emptied"
-
 uint64_t sk_ledger_append(sk_branch *ledger, sk_slice entry); // its index, or that of an equal entry
 bool sk_ledger_find(const sk_branch *ledger, const sk_merkle_hash *leaf, uint64_t *index);
 sk_merkle_tree sk_ledger_tree(const sk_branch *ledger);
 const sk_branch *sk_ledger_at(const sk_keyspace *keyspace, sk_slice key); // NULL: that is no ledger
 
-// False: the command would write to a ledger, and is no append; the error has been replied.
-bool sk_ledger_allows(sk_command_call *call);
-
-// For the row in elements.c.
+// For the row in part.c.
 bool sk_ledger_valid(uint32_t tree, sk_slice key, const sk_value *value);
 void sk_ledger_restore(sk_branch *ledger, sk_slice key, const sk_value *value);
 

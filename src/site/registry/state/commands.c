@@ -191,7 +191,7 @@ static void reply_lists(sk_reply *reply, const sk_device *device)
 // A sleeper's signs of life are only in the nodes' memory. 0: not known.
 static uint64_t seen_ms(const sk_command_call *call, sk_slice id, sk_presence presence)
 {
-    const sk_mqtt_local *local = call->keyspace->querying ? call->keyspace->mqtt_local : NULL;
+    const sk_mqtt_local *local = call->keyspace->querying ? call->keyspace->part_local : NULL;
     sk_value note;
     if (presence.state == SK_PRESENCE_ONLINE) return (uint64_t)sk_call_wall_of(call, call->context->clock_ms);
     if (!local || !local->seen || !sk_tree_get(local->seen, id, &note) || !note.meta) return 0;

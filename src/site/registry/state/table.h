@@ -8,7 +8,7 @@
 //   find.h          searching the index
 //   announcement.h  what Home Assistant's and Homie's messages say
 //   adopt.h         making devices of those
-//   apply.h         what the broker's entries do here
+//   part.c          what the broker's entries do here; apply.h has their numbers
 //
 // Invariants (sk_devices_check): the index lists exactly the terms of each device, its presence among them; a device
 // has a CONNECTED row exactly while its presence names an attachment.

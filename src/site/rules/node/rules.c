@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "site/rules/step/orders.h"
 #include "site/rules/state/track.h"
+#include "site/rules/step/rights.h"
 
 enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 5000, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
 // A space's jobs take turns: a step of each rule, by its index, and these.
@@ -152,6 +153,7 @@ static void run(rule_runner *runner, sk_space *space, const sk_keyspace *keyspac
 void sk_rules_init(sk_rules *rules, sk_engines *engines)
 {
     rules->engines = engines;
+    engines->spaces->eval_users = &sk_rule_node_users;
     sk_list_init(&rules->runners);
     sk_list_init(&rules->resolved);
 }

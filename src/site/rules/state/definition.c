@@ -305,8 +305,3 @@ void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule)
     sk_rule_row_put(editor, SK_RULE_ROW(RULE, .name = rule->name), sk_buffer_slice(&bytes), rule->id);
     sk_buffer_deinit(&bytes);
 }
-
-bool sk_rules_have_prefix(const sk_keyspace *keyspace, sk_slice prefix)
-{
-    return sk_rule_row_at(keyspace, SK_RULE_ROW(RULE, .name = prefix), 0, &(sk_slice){0}, &(sk_value){0});
-}

@@ -50,6 +50,5 @@ bool sk_rule_matches(const sk_rule *rule, sk_slice labels);
 bool sk_rule_get(const sk_keyspace *keyspace, sk_slice name, sk_rule *out);
 bool sk_rule_at(const sk_keyspace *keyspace, size_t index, sk_rule *out); // by name; false: there are no more
 void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule);
-bool sk_rules_have_prefix(const sk_keyspace *keyspace, sk_slice prefix); // in a name
 
 #endif

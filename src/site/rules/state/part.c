@@ -1,5 +1,5 @@
-#include "site/rules/state/part.h"
-
+// What writes do to the progress of rules, on every replica and within the entry that makes them.
+#include "redis/part.h"
 #include "base/level.h"
 #include "redis/keyspace/feed.h"
 #include "site/rules/state/arrivals.h"
@@ -81,10 +81,9 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     if (!had || memcmp(&before, &track, sizeof track) != 0) sk_rule_track_put(editor, rule->id, event->key, &track);
 }
 
-void sk_rules_series_event(sk_keyspace *keyspace, const sk_series_event *event)
+static void hear(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_FLUSHING)
-        return;
+    if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED) return;
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         keyspace->machine.work++;
@@ -95,10 +94,10 @@ void sk_rules_series_event(sk_keyspace *keyspace, const sk_series_event *event)
 // ---- Sources that go ----
 
 // Whatever comes next under that name is read from its beginning.
-static void begin_anew(sk_keyspace *keyspace, sk_rule *rule, const sk_value *stream)
+static void begin_anew(sk_keyspace *keyspace, sk_rule *rule, const sk_branch *stream)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
-    uint64_t added = stream ? sk_stream_get_head(sk_value_branch(stream)).added : 0;
+    uint64_t added = stream ? sk_stream_get_head(stream).added : 0;
     uint64_t read = sk_rule_cursor_get(keyspace, rule->id).read;
     if (added > read) sk_rule_count_add(&editor, rule->name, SK_RULE_LOST, added - read);
     sk_rule_forget(&editor, rule);
@@ -106,28 +105,34 @@ static void begin_anew(sk_keyspace *keyspace, sk_rule *rule, const sk_value *str
     sk_rule_put(&editor, rule);
 }
 
-static bool is_stream(const sk_value *value)
-{
-    return (value->tag & SK_TYPE_MASK) == SK_TYPE_STREAM;
-}
-
-void sk_rules_key_leaves(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
 {
     sk_rule rule;
-    if (!is_stream(value) || sk_feed_is_name(key)) return;
+    if (!gone || sk_feed_is_name(key)) return;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
-        if (rule.of_stream && sk_slice_equal(key, rule.texts[SK_RULE_SOURCE])) begin_anew(keyspace, &rule, value);
+        if (rule.of_stream && sk_slice_equal(key, rule.texts[SK_RULE_SOURCE])) begin_anew(keyspace, &rule, gone);
     }
 }
 
-void sk_rules_all_keys_leave(sk_keyspace *keyspace)
+static void flush(sk_keyspace *keyspace)
 {
     sk_rule rule;
     sk_value value;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         sk_slice source = rule.texts[SK_RULE_SOURCE];
         if (!rule.of_stream) begin_anew(keyspace, &rule, NULL);
-        else if (!sk_feed_is_name(source) && sk_tree_get(&keyspace->keys, source, &value) && is_stream(&value))
-            begin_anew(keyspace, &rule, &value);
+        else if (!sk_feed_is_name(source) && sk_tree_get(&keyspace->keys, source, &value) &&
+                 (value.tag & SK_TYPE_MASK) == SK_TYPE_STREAM)
+            begin_anew(keyspace, &rule, sk_value_branch(&value));
     }
 }
+
+static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
+{
+    return sk_rule_row_at(keyspace, SK_RULE_ROW(RULE, .name = prefix), 0, &(sk_slice){0}, &(sk_value){0});
+}
+
+const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){hear},
+                               .has_prefix = has_prefix,
+                               .flush = flush,
+                               .stream_changes = stream_changes};

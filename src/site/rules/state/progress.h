@@ -1,7 +1,7 @@
 // What a rule makes of one series: which window is next, when it closes, and whether it makes an event.
 //
 // The leader's steps (site/rules/step) make the events. From level 4 on, every replica passes the *quiet* windows itself,
-// in the entry that closes them (watch.h), so a rule that has nothing to say adds nothing to the log.
+// in the entry that closes them (part.c), so a rule that has nothing to say adds nothing to the log.
 #ifndef SK_SITE_RULES_STATE_PROGRESS_H
 #define SK_SITE_RULES_STATE_PROGRESS_H
 

@@ -4,7 +4,7 @@
 //   track.h        how far a rule has come in a series or a stream, and when it has work
 //   progress.h     which window of a series is next, and what comes of it
 //   labels.h       {room} in a topic or device, and who may choose it
-//   watch.h        what writes to series and streams do to that
+//   part.c         what writes to series and streams do to that
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //
 // Replicas note that there is work, and pass what makes no event. The leader does the rest (site/rules/step), and orders

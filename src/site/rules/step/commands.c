@@ -5,6 +5,7 @@
 #include "redis/family/stream_call.h"
 #include "redis/keyspace/feed.h"
 #include "site/series/state/query.h"
+#include "site/rules/step/rights.h"
 
 enum { SWEPT_ROWS = 4096 };
 #define ORDER_WORD " "
@@ -71,7 +72,7 @@ static const char *check_new(const sk_rule_step *step, const sk_rule *rule)
 }
 
 // Said again with the same words, it only gives the rule to the caller.
-void sk_eval_rule_create(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+static void run_create(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
     sk_rule rule, old;
     sk_rule_step step;
@@ -98,7 +99,7 @@ void sk_eval_rule_create(sk_eval_run *run, const sk_request *request, sk_reply *
 // ---- PAUSE, RESUME, DROP ----
 
 // Either also ends the state `failing`.
-void sk_eval_rule_pause(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+static void run_pause(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
     sk_rule rule;
     sk_rule_step step;
@@ -113,7 +114,7 @@ void sk_eval_rule_pause(sk_eval_run *run, const sk_request *request, sk_reply *r
     sk_reply_simple(reply, "OK");
 }
 
-void sk_eval_rule_drop(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+static void run_drop(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
     sk_rule rule;
     sk_rule_step step;
@@ -157,7 +158,7 @@ static void try_out(sk_rule_step *step, const sk_request *request, sk_reply *rep
     else sk_reply_error(reply, "ERR too much at once: choose a shorter range");
 }
 
-void sk_eval_rule_try(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+static void run_try(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
     sk_rule rule;
     sk_rule_step step;
@@ -216,7 +217,7 @@ static void sweep(sk_eval_run *run)
     }
 }
 
-bool sk_eval_rule_order(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+static bool run_order(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
     const sk_slice *argv = request->argv;
     if (request->argc != 4 || !sk_slice_equal_nocase(argv[0], "rule") || !sk_slice_equal_nocase(argv[1], ORDER_WORD) ||
@@ -229,3 +230,13 @@ bool sk_eval_rule_order(sk_eval_run *run, const sk_request *request, sk_reply *r
     else sk_reply_integer(reply, kind == SK_RULE_ORDER_STEP ? take_step(run, argv[3]) : kind != 0);
     return true;
 }
+
+static void run_command(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+{
+    if (sk_slice_equal_nocase(request->argv[1], "create")) run_create(run, request, reply);
+    else if (sk_slice_equal_nocase(request->argv[1], "drop")) run_drop(run, request, reply);
+    else if (sk_slice_equal_nocase(request->argv[1], "test")) run_try(run, request, reply);
+    else run_pause(run, request, reply);
+}
+
+const sk_part_eval sk_rules_eval = {run_command, run_order, sk_rule_functions_list, sk_rule_functions_guard};

@@ -5,7 +5,7 @@
 enum { EARLIER_CLAIMS_MAX = 64 };
 
 // NULL: there are no users, or nothing of this run takes effect.
-static const sk_eval_users *users_of(const sk_eval_run *run)
+static const sk_rule_users *users_of(const sk_eval_run *run)
 {
     return run->setup->abandoned && *run->setup->abandoned ? NULL : run->setup->users;
 }
@@ -36,7 +36,7 @@ static void add_rules(sk_buffer *out, const sk_eval_run *run, const sk_keyspace 
 
 void sk_rule_functions_list(const sk_eval_run *run, sk_buffer *out)
 {
-    const sk_eval_users *users = users_of(run);
+    const sk_rule_users *users = users_of(run);
     const sk_keyspace *database;
     if (!users || users->is_administrator(run->setup->owner)) return;
     add_rules(out, run, run->keyspace);
@@ -65,7 +65,7 @@ void sk_rule_functions_guard(sk_eval_run *run, sk_buffer *before)
 bool sk_rule_claim_holds(sk_rule_step *step, const sk_rule_event *event, enum sk_rule_claim which, size_t argc,
                          const sk_slice *argv)
 {
-    const sk_eval_users *users = users_of(step->run);
+    const sk_rule_users *users = users_of(step->run);
     sk_slice first;
     // Series that the rule ignores hold nothing.
     for (uint64_t i = 0; users && i < EARLIER_CLAIMS_MAX &&

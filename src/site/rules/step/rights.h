@@ -4,6 +4,16 @@
 
 #include "site/rules/step/step.h"
 
+// What rules need to know of the users. Each function gets the setup's `owner`.
+typedef struct sk_rule_users {
+    bool (*is_administrator)(void *owner); // the request's user
+    // The other spaces whose rules can call this one's functions; NULL for one of which this node has no copy.
+    bool (*next_database)(void *owner, size_t *at, const sk_keyspace **out);
+    // May some user write the series `key`, but neither the series `other` nor run `command` in the default space?
+    bool (*would_gain)(void *owner, sk_slice key, sk_slice other, const sk_request *command);
+} sk_rule_users;
+extern const sk_rule_users sk_rule_node_users;
+
 // ---- Functions ----
 //
 // Only its rule's user, or an administrator, may change a function that a rule calls. There are several ways to do

@@ -1,9 +1,13 @@
-#include "site/series/node/search.h"
-
+// TS.MGET, TS.MRANGE, TS.MREVRANGE and TS.QUERYINDEX name no key. Without SELECT they cover the default space and every
+// space with a prefix of which this node has a copy. First each is brought as far as the read mode asks; then the reply
+// is made in slices from snapshots of all. Rights are checked for each series that is found.
+//
+// In a transaction or a script they are ordinary reads of one whole space.
 #include "base/alloc.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/pending/query.h"
+#include "node/router/router.h"
 #include "redis/commit/prepared.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/answer.h"
@@ -181,8 +185,8 @@ static bool cannot_search(const sk_spaces *spaces, sk_client *client, const sk_r
     return true;
 }
 
-bool sk_series_search_start(sk_subrequests *subrequests, sk_spaces *spaces, sk_client *client,
-                            const sk_request *request)
+// False: it reads a selected space that this node has no copy of.
+static bool start(sk_subrequests *subrequests, sk_spaces *spaces, sk_client *client, const sk_request *request)
 {
     static const sk_wait_ops ops = {.poll = poll, .close = close_search};
     sk_env *env = client->env;
@@ -202,3 +206,5 @@ bool sk_series_search_start(sk_subrequests *subrequests, sk_spaces *spaces, sk_c
     sk_subrequest_begin(subrequests, &self->subrequest, &ops, client, sk_client_open_slot(client, request->command));
     return true;
 }
+
+const sk_part_routing sk_series_routing = {.find = start};

@@ -1,5 +1,5 @@
 // The one place where other parts of a space's state learn what happens to its series, inside the entry that does it.
-// To listen, add a call to sk_series_tell. A listener may read `series` and change the key space's metadata, but no key.
+// A part listens with sk_series_hooks in its row. It may read `series` and change the key space's metadata, but no key.
 #ifndef SK_SITE_SERIES_STATE_EVENTS_H
 #define SK_SITE_SERIES_STATE_EVENTS_H
 
@@ -12,7 +12,6 @@ enum sk_series_event_kind {
     SK_SERIES_REMOVING, // retention or TS.DEL is about to take what is from `from` to `to`; it can still be read
     SK_SERIES_RETURNED, // what a wrong clock had put beyond retention, from `from` to `to`, can be read again
     SK_SERIES_DROPPING, // the key is about to be deleted, expired, evicted, overwritten or renamed
-    SK_SERIES_FLUSHING, // so are all keys; without `key` and `series`
 };
 
 enum { SK_SERIES_LISTED_MAX = 128 };
@@ -35,8 +34,8 @@ typedef struct sk_series_event {
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);
 
-// For keyspace/data.c: a value that may be a series is stored at a key, or leaves it.
-void sk_series_enter(sk_keyspace *keyspace, sk_slice key, const sk_value *value);
-void sk_series_leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value);
+typedef struct sk_series_hooks {
+    void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
+} sk_series_hooks;
 
 #endif

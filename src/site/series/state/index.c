@@ -3,31 +3,7 @@
 #include "base/hash.h"
 #include "site/series/state/record.h"
 
-enum { POSTING_SIZE = 16, POSTING_OVERHEAD = 12, ALL = 0 };
-
-void sk_series_index_init(sk_series_index *index, sk_tree_garbage *garbage)
-{
-    sk_tree_init(&index->postings, garbage);
-    sk_tree_init(&index->due, garbage);
-}
-
-void sk_series_index_drop(sk_series_index *index)
-{
-    sk_tree_drop(&index->postings);
-    sk_tree_drop(&index->due);
-}
-
-sk_series_index sk_series_index_snapshot(sk_series_index *index, sk_tree_garbage *garbage)
-{
-    sk_series_index copy = {sk_tree_snapshot(&index->postings), sk_tree_snapshot(&index->due)};
-    copy.postings.garbage = copy.due.garbage = garbage;
-    return copy;
-}
-
-uint64_t sk_series_index_bytes(const sk_series_index *index)
-{
-    return index->postings.bytes + index->postings.count * POSTING_OVERHEAD;
-}
+enum { POSTING_SIZE = 16, ALL = 0 };
 
 // Odd, so that it is never ALL; and never the greatest number, so that its postings have an end.
 static uint64_t label_hash(sk_slice name, sk_slice value)
@@ -71,17 +47,15 @@ void sk_postings_change(sk_tree *postings, sk_slice key, sk_slice labels, bool a
         count_posting(postings, posting(room, label_hash(name, value), hash), add);
 }
 
-void sk_series_index_add(sk_series_index *index, sk_slice key, const sk_value *value)
+void sk_series_index_add(sk_key_index *index, sk_slice key, const sk_value *value)
 {
-    if (!sk_is_series(value)) return;
     const sk_branch *branch = sk_value_branch(value);
     sk_postings_change(&index->postings, key, sk_series_part(branch, SK_PART_LABELS), true);
     if (branch->form & SK_SERIES_DUE) sk_tree_put(&index->due, key, (sk_value){0});
 }
 
-void sk_series_index_remove(sk_series_index *index, sk_slice key, const sk_value *value)
+void sk_series_index_remove(sk_key_index *index, sk_slice key, const sk_value *value)
 {
-    if (!sk_is_series(value)) return;
     sk_postings_change(&index->postings, key, sk_series_part(sk_value_branch(value), SK_PART_LABELS), false);
     sk_tree_remove(&index->due, key);
 }

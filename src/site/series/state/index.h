@@ -9,20 +9,13 @@
 #ifndef SK_SITE_SERIES_STATE_INDEX_H
 #define SK_SITE_SERIES_STATE_INDEX_H
 
+#include "redis/keyspace/elements.h"
 #include "site/series/format/labels.h"
 #include "site/series/state/series.h"
 
-typedef struct sk_series_index {
-    sk_tree postings, due;
-} sk_series_index;
-
-void sk_series_index_init(sk_series_index *index, sk_tree_garbage *garbage);
-void sk_series_index_drop(sk_series_index *index); // empty afterwards
-sk_series_index sk_series_index_snapshot(sk_series_index *index, sk_tree_garbage *garbage);
-uint64_t sk_series_index_bytes(const sk_series_index *index); // logical
-// A value is stored at a key, or leaves it. Other types than series are ignored.
-void sk_series_index_add(sk_series_index *index, sk_slice key, const sk_value *value);
-void sk_series_index_remove(sk_series_index *index, sk_slice key, const sk_value *value);
+// A series is stored at a key, or leaves it.
+void sk_series_index_add(sk_key_index *index, sk_slice key, const sk_value *value);
+void sk_series_index_remove(sk_key_index *index, sk_slice key, const sk_value *value);
 void sk_postings_change(sk_tree *postings, sk_slice key, sk_slice labels, bool add);
 uint64_t sk_series_total(const sk_series_store *store); // O(log n)
 

@@ -6,6 +6,7 @@
 #include "site/series/state/free_time.h"
 #include "site/series/state/options.h"
 #include "site/series/state/record.h"
+#include "redis/part.h"
 
 // Versions of cards: settings that were asked for beat those that a first sample brings.
 enum { VERSION_PLAIN = 0, VERSION_WITH_SAMPLE = 1 };
@@ -350,7 +351,7 @@ bool sk_merge_guard_series(sk_command_call *call)
 {
     const sk_command *row = call->command;
     bool changes = (row->flags & SK_COMMAND_WRITE) && call->mergespace->state.derived[SK_DERIVED_POSTINGS].count &&
-                   row->merge != sk_merge_del && row->merge != sk_merge_none && strcmp(row->family, "timeseries") != 0;
+                   row->merge != sk_merge_del && row->merge != sk_merge_none && sk_command_part(row) != SK_PART_series;
     for (sk_key key = {0}; sk_command_next_key(row, call->argc, call->argv, &key);) {
         sk_value entry;
         if (sk_is_marked(call->argv[key.at])) {

@@ -1,7 +1,7 @@
 #include "site/series/state/payload.h"
 
 #include "rdb/write.h"
-#include "redis/keyspace/data.h"
+#include "redis/part.h"
 #include "site/series/state/record.h"
 #include "wire/codec.h"
 
@@ -12,7 +12,7 @@ bool sk_request_uses_series(const sk_request *request)
     const sk_command *row = request->command;
     size_t at = !strcmp(row->name, "iftoken") ? SK_FENCED_AT : 0;
     if (at) row = sk_command_find_fenced(request->argc, request->argv);
-    if (!row || !strcmp(row->family, "timeseries")) return row != NULL;
+    if (!row || sk_command_part(row) == SK_PART_series) return row != NULL;
     return !strcmp(row->name, "restore") && sk_is_series_payload(request->argv[at + 3]);
 }
 

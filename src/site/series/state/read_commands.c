@@ -76,7 +76,7 @@ void sk_run_ts_range(sk_command_call *call)
     if (find(call)) sk_call_reply_series(call, &call->keyspace->machine, &store);
 }
 
-// TS.MGET, TS.MRANGE, TS.MREVRANGE and TS.QUERYINDEX, within one space. See also site/series/node/search.h.
+// TS.MGET, TS.MRANGE, TS.MREVRANGE and TS.QUERYINDEX, within one space. See also site/series/node/search.c.
 void sk_run_ts_mrange(sk_command_call *call)
 {
     sk_series_store store = sk_series_store_of(call->keyspace);

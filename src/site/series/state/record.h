@@ -14,8 +14,9 @@
 
 enum { SK_SERIES_CHUNKS, SK_SERIES_PARTS, SK_SERIES_TREES };
 enum sk_series_part { SK_PART_HEAD, SK_PART_LABELS, SK_PART_RULES, SK_PART_SOURCE, SK_PARTS };
-enum { SK_SERIES_DUE = 2 }; // in sk_branch.form: it has deferred work
-enum { SK_TAIL_MAX = 32, SK_DOWNSAMPLINGS_MAX = 8, SK_SERIES_HEAD_SIZE_MAX = 120 + SK_TAIL_MAX * SK_SAMPLE_SIZE };
+enum { SK_SERIES_DUE = 2 };                             // in sk_branch.form: it has deferred work
+enum { SK_DOWNSAMPLINGS_MAX = SK_LINKED_KEYS_MAX - 1 }; // and its source
+enum { SK_TAIL_MAX = 32, SK_SERIES_HEAD_SIZE_MAX = 120 + SK_TAIL_MAX * SK_SAMPLE_SIZE };
 
 static inline bool sk_is_series(const sk_value *value)
 {

@@ -15,7 +15,7 @@ sk_series_store sk_series_store_of(const sk_keyspace *keyspace)
 {
     return (sk_series_store){.get = get_ordered,
                              .keys = keyspace->keys,
-                             .postings = keyspace->series.postings,
+                             .postings = keyspace->index.postings,
                              .clock_ms = keyspace->clock_ms};
 }
 

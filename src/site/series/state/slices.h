@@ -19,13 +19,17 @@
 #define SK_SITE_SERIES_STATE_SLICES_H
 
 #include "data/mergeable.h"
-#include "protocol/machine.h"
+#include "redis/command.h"
 #include "site/series/state/series.h"
 
 enum { SK_DERIVED_POSTINGS, SK_DERIVED_SLICES };
 enum { SK_SLICE_ID_SIZE = 16 };
 
 void sk_slices_derive(sk_mergeable *state, sk_slice key, const sk_value *entry, bool add); // for sk_mergeable.derive
+// False: the command names a slice, or would change a series as if it were none. The error has been replied.
+bool sk_merge_guard_series(sk_command_call *call);
+bool sk_merge_clear_slices(sk_command_call *call); // of a DEL's keys. False: some are left; the error has been replied
+uint64_t sk_merge_slices_bytes(sk_command_call *call, sk_slice key);
 sk_series_store sk_slices_store(const sk_mergeable *state, uint64_t wall_ms);
 // The series of an ordered or a mergeable space, as a query with this context sees them. False: its kind has none.
 bool sk_machine_series(const sk_machine *machine, const sk_command_context *context, sk_series_store *out);

@@ -4,6 +4,7 @@
 #include "redis/keyspace/collection.h"
 #include "site/series/state/options.h"
 #include "site/series/state/retention.h"
+#include "site/series/format/labels.h"
 
 enum { BUCKET_WORK = 8, SERIES_WORK = 256 }; // what these count, in samples
 
@@ -112,11 +113,11 @@ static void catch_up(sk_series_writes *writes, sk_slice key)
     keyspace->machine.work += reader.work / SK_SERIES_WORK_SAMPLES;
 }
 
-size_t sk_series_linked(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_DOWNSAMPLINGS_MAX + 1])
+size_t sk_series_linked(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_LINKED_KEYS_MAX])
 {
     sk_value value;
     sk_downsampling rule;
-    if (!keyspace->series.postings.count || !sk_tree_get(&keyspace->keys, key, &value) || !sk_is_series(&value))
+    if (!keyspace->index.postings.count || !sk_tree_get(&keyspace->keys, key, &value) || !sk_is_series(&value))
         return 0;
     out[0] = sk_series_part(sk_value_branch(&value), SK_PART_SOURCE);
     size_t count = out[0].size > 0;
@@ -129,10 +130,10 @@ size_t sk_series_linked(const sk_keyspace *keyspace, sk_slice key, sk_slice out[
 static bool next_due(const sk_keyspace *keyspace, sk_slice *key)
 {
     sk_tree_cursor cursor;
-    if (!keyspace->series.due.count) return false;
-    sk_tree_seek_at(&cursor, &keyspace->series.due, 0);
+    if (!keyspace->index.due.count) return false;
+    sk_tree_seek_at(&cursor, &keyspace->index.due, 0);
     while (sk_tree_next(&cursor, key, NULL)) {
-        sk_slice linked[SK_DOWNSAMPLINGS_MAX + 1];
+        sk_slice linked[SK_LINKED_KEYS_MAX];
         bool waits = sk_keyspace_is_locked(keyspace, *key) || !sk_keyspace_look(keyspace, *key, &(sk_value){0});
         for (size_t i = sk_series_linked(keyspace, *key, linked); i--;)
             waits |= sk_keyspace_is_locked(keyspace, linked[i]);

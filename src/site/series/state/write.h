@@ -44,6 +44,6 @@ const char *sk_series_link(sk_keyspace *keyspace, sk_slice source, const sk_down
 const char *sk_series_unlink(sk_keyspace *keyspace, sk_slice source, sk_slice destination);
 void sk_series_renamed(sk_keyspace *keyspace, sk_slice from, sk_slice to); // afterwards; any type
 // The keys that a key's rules name, and its source; borrowed. Returns their number.
-size_t sk_series_linked(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_DOWNSAMPLINGS_MAX + 1]);
+size_t sk_series_linked(const sk_keyspace *keyspace, sk_slice key, sk_slice out[SK_LINKED_KEYS_MAX]);
 
 #endif

@@ -7,6 +7,7 @@
 #include "redis/keyspace/collection.h"
 #include "site/series/state/options.h"
 #include "site/series/state/retention.h"
+#include "site/series/state/index.h"
 
 enum { FREED_MAX = 64 }; // chunks, each time that a series is closed; decides outcomes
 
@@ -375,7 +376,7 @@ uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64
 
 void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels)
 {
-    sk_tree *postings = &writer->keyspace->series.postings;
+    sk_tree *postings = &writer->keyspace->index.postings;
     sk_postings_change(postings, writer->key, sk_series_part(writer->branch, SK_PART_LABELS), false);
     sk_postings_change(postings, writer->key, labels, true);
     sk_series_put_part(writer->branch, SK_PART_LABELS, labels);
@@ -448,7 +449,7 @@ bool sk_series_writer_close(sk_series_writer *writer)
     if (writer->late.count) note_change(writer, writer->late.from, writer->late.to);
     bool due = apply_retention(writer);
     if (writer->rule_count || writer->rules_read.size) due |= store_rules(writer);
-    sk_tree *all_due = &writer->keyspace->series.due;
+    sk_tree *all_due = &writer->keyspace->index.due;
     if (due) sk_tree_put(all_due, writer->key, (sk_value){0});
     else if (writer->branch->form & SK_SERIES_DUE) sk_tree_remove(all_due, writer->key);
     writer->branch->form = due ? SK_SERIES_DUE : 0;

@@ -17,24 +17,24 @@ typedef struct uplink_walk {
 } uplink_walk;
 
 // From a zeroed walk on.
-static bool next_uplink(sk_node *node, uplink_walk *walk)
+static bool next_uplink(const sk_engines *engines, uplink_walk *walk)
 {
-    for (; walk->space_index < node->spaces.count; walk->space_index++, walk->index = 0) {
-        const sk_space *space = walk->space = node->spaces.list[walk->space_index];
+    for (; walk->space_index < engines->spaces->count; walk->space_index++, walk->index = 0) {
+        const sk_space *space = walk->space = engines->spaces->list[walk->space_index];
         const sk_keyspace *keyspace = space->closing || space->status.remote ? NULL : sk_keyspace_of(space->machine);
         if (!keyspace || !sk_uplink_at(keyspace, walk->index++, &walk->uplink)) continue;
         walk->backlog = sk_uplink_source_of(&walk->uplink)->backlog(keyspace, &walk->uplink);
-        walk->now_ms = sk_wall_look(&node->members).now_ms;
+        walk->now_ms = sk_wall_look(engines->members).now_ms;
         walk->age_ms = sk_uplink_age_ms(&walk->backlog, walk->now_ms);
         return true;
     }
     return false;
 }
 
-void sk_uplinks_append_info(sk_node *node, sk_buffer *out)
+void sk_uplinks_append_info(const sk_engines *engines, sk_buffer *out)
 {
     size_t count = 0;
-    for (uplink_walk walk = {0}; next_uplink(node, &walk);) {
+    for (uplink_walk walk = {0}; next_uplink(engines, &walk);) {
         const sk_uplink *uplink = &walk.uplink;
         sk_buffer_printf(out,
                          "uplink%zu:name=%s,space=%s,depth=%" PRIu64 ",age_ms=%" PRIu64 ",sent=%" PRIu64
@@ -53,29 +53,29 @@ void sk_uplinks_append_info(sk_node *node, sk_buffer *out)
     X("lost_records", walk.uplink.lost, "Records that were removed, or too old, before they were confirmed.") \
     X("last_success_seconds", walk.uplink.acknowledged_ms *SK_MS, "When a batch was last confirmed, since 1970.")
 
-void sk_uplinks_append_metrics(sk_node *node, sk_buffer *out)
+void sk_uplinks_append_metrics(const sk_engines *engines, sk_buffer *out)
 {
-    if (!next_uplink(node, &(uplink_walk){0})) return;
+    if (!next_uplink(engines, &(uplink_walk){0})) return;
     sk_metric metric;
 #define X(suffix, value, help)                                   \
     metric = sk_metric_begin(out, "skein_uplink_" suffix, help); \
-    for (uplink_walk walk = {0}; next_uplink(node, &walk);)      \
+    for (uplink_walk walk = {0}; next_uplink(engines, &walk);)   \
         sk_metric_sample(&metric, (value), "space=\"%s\",uplink=\"%s\"", walk.space->name, walk.uplink.name);
     UPLINK_METRICS(X)
 #undef X
 }
 
-bool sk_uplinks_are_stalled(sk_node *node)
+bool sk_uplinks_are_stalled(const sk_engines *engines)
 {
-    for (uplink_walk walk = {0}; next_uplink(node, &walk);) {
+    for (uplink_walk walk = {0}; next_uplink(engines, &walk);) {
         if (walk.age_ms >= STALLED_MS && walk.now_ms >= walk.uplink.acknowledged_ms + STALLED_MS) return true;
     }
     return false;
 }
 
-bool sk_uplinks_are_losing(sk_node *node)
+bool sk_uplinks_are_losing(const sk_engines *engines)
 {
-    for (uplink_walk walk = {0}; next_uplink(node, &walk);) {
+    for (uplink_walk walk = {0}; next_uplink(engines, &walk);) {
         if (walk.uplink.losing) return true;
     }
     return false;

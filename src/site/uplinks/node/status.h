@@ -2,12 +2,12 @@
 #ifndef SK_SITE_UPLINKS_NODE_STATUS_H
 #define SK_SITE_UPLINKS_NODE_STATUS_H
 
-#include "server/command/command.h"
+#include "node/engine/engine.h"
 
-void sk_uplinks_append_info(sk_node *node, sk_buffer *out);
-void sk_uplinks_append_metrics(sk_node *node, sk_buffer *out);
+void sk_uplinks_append_info(const sk_engines *engines, sk_buffer *out);
+void sk_uplinks_append_metrics(const sk_engines *engines, sk_buffer *out);
 // Records have been waiting for a minute, in which none was delivered.
-bool sk_uplinks_are_stalled(sk_node *node);
-bool sk_uplinks_are_losing(sk_node *node);
+bool sk_uplinks_are_stalled(const sk_engines *engines);
+bool sk_uplinks_are_losing(const sk_engines *engines);
 
 #endif

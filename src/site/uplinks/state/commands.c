@@ -8,7 +8,6 @@
 #include "redis/table.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
-#include "site/uplinks/state/part.h"
 
 enum { COUNT_DEFAULT = 500 };
 enum { REJECTED_KEPT = 1000, REJECTED_SIZE_MAX = 4096 }; // decide outcomes

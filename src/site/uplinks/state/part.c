@@ -1,31 +1,21 @@
-#include "site/uplinks/state/part.h"
-
+// What the key space tells its uplinks, so that no unsent record goes without being counted (U1 in table.h).
 #include "base/alloc.h"
+#include "redis/keyspace/collection.h"
+#include "redis/part.h"
+#include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
 
-static bool is_stream(const sk_value *value)
+static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
 {
-    return (value->tag & SK_TYPE_MASK) == SK_TYPE_STREAM;
-}
-
-void sk_uplinks_key_leaves(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
-{
-    if (!is_stream(value)) return;
-    const sk_branch *stream = sk_value_branch(value);
-    sk_uplinks_entries_leave(keyspace, key, stream, sk_stream_entries(stream, SK_STREAM_ID_MIN, SK_STREAM_ID_MAX));
-    sk_uplinks_stream_rewinds(keyspace, key, SK_STREAM_ID_MIN);
-}
-
-void sk_uplinks_key_replaced(sk_keyspace *keyspace, sk_slice key, const sk_value *old, const sk_value *value)
-{
-    if (old) sk_uplinks_key_leaves(keyspace, key, old);
-    if (is_stream(value)) sk_uplinks_stream_changed(keyspace, key);
+    if (gone)
+        sk_uplinks_entries_leave(keyspace, key, gone, sk_stream_entries(gone, SK_STREAM_ID_MIN, SK_STREAM_ID_MAX));
+    if (gone) sk_uplinks_stream_rewinds(keyspace, key, SK_STREAM_ID_MIN);
+    if (stays) sk_uplinks_stream_changed(keyspace, key);
 }
 
 // Clearing the table drops the rows of series in one step.
-void sk_uplinks_all_keys_leave(sk_keyspace *keyspace)
+static void flush(sk_keyspace *keyspace)
 {
-    if (!sk_has_uplinks(keyspace)) return;
     sk_uplink *all = sk_alloc(SK_UPLINKS_MAX * sizeof *all), *end = all;
     for (; end < all + SK_UPLINKS_MAX && sk_uplink_at(keyspace, (size_t)(end - all), end); end++)
         sk_uplink_lose(end, sk_uplink_source_of(end)->backlog(keyspace, end).depth);
@@ -39,3 +29,29 @@ void sk_uplinks_all_keys_leave(sk_keyspace *keyspace)
     }
     sk_free(all);
 }
+
+static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (sk_uplink_has_prefix(&uplink, prefix)) return true;
+    }
+    return false;
+}
+
+// CREATE and DROP look at every series.
+static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
+{
+    return keyspace->index.postings.count > SK_COLLECTION_STEPS_MAX / 4;
+}
+
+const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){sk_uplinks_series_event},
+                                 .needs = "one order of all keys",
+                                 .blocks_with = "block",
+                                 .events = (const sk_event_alias[]){{"uplink|ack", "uplink-ack", NULL}, {0}},
+                                 .is_long = is_long,
+                                 .has_prefix = has_prefix,
+                                 .flush = flush,
+                                 .stream_changes = stream_changes,
+                                 .entries_leave = sk_uplinks_entries_leave,
+                                 .stream_rewinds = sk_uplinks_stream_rewinds};

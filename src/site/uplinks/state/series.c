@@ -301,7 +301,6 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
 
 void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->kind == SK_SERIES_FLUSHING) return; // see watch.h
     sk_uplink uplink;
     row_visit visit = {.keyspace = keyspace, .uplink = &uplink};
     for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {

@@ -57,4 +57,10 @@ const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplin
 // Removes what all of the stream's uplinks have passed, if one of them says TRIM: as much as one command may.
 void sk_uplink_trim(sk_command_call *call, const sk_uplink *uplink);
 
+// ---- Changes of a stream, as in redis/part.h ----
+
+void sk_uplinks_stream_changed(const sk_keyspace *keyspace, sk_slice key);
+void sk_uplinks_entries_leave(sk_keyspace *keyspace, sk_slice key, const sk_branch *stream, sk_stream_span span);
+void sk_uplinks_stream_rewinds(sk_keyspace *keyspace, sk_slice key, sk_stream_id last);
+
 #endif

@@ -3,7 +3,6 @@
 #include "base/hash.h"
 #include "redis/family/stream_call.h"
 #include "site/uplinks/state/source.h"
-#include "site/uplinks/state/part.h"
 
 static bool reads(const sk_uplink *uplink, sk_slice key)
 {

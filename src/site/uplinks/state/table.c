@@ -99,15 +99,6 @@ void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink)
     sk_metadata_remove(&keyspace->metadata, SK_TABLE_UPLINKS, key_of(sk_uplink_name(uplink), key));
 }
 
-bool sk_uplinks_have_prefix(const sk_keyspace *keyspace, sk_slice prefix)
-{
-    sk_uplink uplink;
-    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (sk_uplink_has_prefix(&uplink, prefix)) return true;
-    }
-    return false;
-}
-
 void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink)
 {
     sk_notice_add(keyspace->machine.notices,

@@ -34,11 +34,6 @@ typedef struct sk_uplink {
     uint8_t source[SK_UPLINK_SOURCE_MAX]; // a key, or filters encoded as a command's arguments
 } sk_uplink;
 
-static inline bool sk_has_uplinks(const sk_keyspace *keyspace)
-{
-    return keyspace->metadata.tables[SK_TABLE_UPLINKS].count > 0;
-}
-
 static inline sk_slice sk_uplink_name(const sk_uplink *uplink)
 {
     return sk_slice_make(uplink->name, uplink->name_size);
@@ -66,7 +61,6 @@ bool sk_uplink_get(const sk_keyspace *keyspace, sk_slice name, sk_uplink *out);
 bool sk_uplink_at(const sk_keyspace *keyspace, size_t index, sk_uplink *out);
 void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink);
 void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink);
-bool sk_uplinks_have_prefix(const sk_keyspace *keyspace, sk_slice prefix); // in a name
 // Wakes those who wait in UPLINK NEXT.
 void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink);
 

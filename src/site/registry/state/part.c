@@ -1,8 +1,11 @@
+// The registry's row; and what the broker's entries and agenda do to it.
 #include "site/registry/state/apply.h"
 
 #include "base/words.h"
 #include "site/registry/state/adopt.h"
 #include "site/registry/state/twin.h"
+#include "redis/keyspace/collection.h"
+#include "site/broker/state/extension.h"
 
 enum { ABSENCE_COST = 16 }; // it decides outcomes
 
@@ -44,7 +47,7 @@ static void enrol(sk_mqtt_change *change, sk_slice id, sk_slice hashes)
     sk_device_draft_deinit(&draft);
 }
 
-void sk_devices_take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
+static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     if (step->kind == SK_MQTT_STEP_ENROL) enrol(change, step->name, step->bytes);
     else notice(change, attachment, step->name, step->notice);
@@ -62,10 +65,10 @@ static void take_message(sk_mqtt_change *change, sk_slice topic, sk_slice payloa
 }
 
 // The registry does not want its own messages, so none is added meanwhile.
-void sk_devices_take_messages(sk_mqtt_change *change)
+static void take_messages(sk_mqtt_change *change)
 {
-    sk_buffer messages = change->for_devices;
-    change->for_devices = (sk_buffer){0};
+    sk_buffer messages = change->for_extension;
+    change->for_extension = (sk_buffer){0};
     for (sk_reader reader = sk_reader_make(sk_buffer_slice(&messages)); sk_reader_left(&reader);) {
         sk_slice topic = sk_read_sized(&reader);
         sk_slice payload = sk_read_sized(&reader);
@@ -74,7 +77,8 @@ void sk_devices_take_messages(sk_mqtt_change *change)
     sk_buffer_deinit(&messages);
 }
 
-void sk_devices_plan_absence(sk_mqtt_change *change, uint64_t attachment)
+// Its devices have a while to turn up elsewhere; then the task runs.
+static void plan_absence(sk_mqtt_change *change, uint64_t attachment)
 {
     char digits[SK_DEVICE_DIGITS];
     sk_slice name = sk_device_digits(digits, attachment);
@@ -82,7 +86,7 @@ void sk_devices_plan_absence(sk_mqtt_change *change, uint64_t attachment)
         sk_mqtt_plan(change, SK_MQTT_TASK_ABSENCE, name, 0, change->keyspace->clock_ms + SK_PRESENCE_GRACE_MS);
 }
 
-bool sk_devices_mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t *budget)
+static bool mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t *budget)
 {
     sk_buffer kept = {0};
     for (sk_slice id;
@@ -96,3 +100,48 @@ bool sk_devices_mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t
     sk_buffer_deinit(&kept);
     return *budget > 0;
 }
+
+static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64_t *budget)
+{
+    return (task == SK_MQTT_TASK_ADOPT ? sk_adoption_walk : mark_absent)(change, name, budget);
+}
+
+static bool is_reserved(sk_slice topic)
+{
+    return sk_device_topic_of(topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED;
+}
+
+// A patch is merged into one side of the twin, and both are compared.
+static size_t bytes_read(const sk_keyspace *keyspace, sk_slice topic)
+{
+    sk_slice id;
+    sk_twin twin = sk_device_topic_of(topic, &id) ? sk_twin_of(keyspace, id) : (sk_twin){0};
+    return twin.state[0].size + twin.state[1].size;
+}
+
+static bool has_login(const sk_keyspace *keyspace, sk_slice id, sk_slice *user)
+{
+    sk_device device;
+    bool has = sk_device_get(keyspace, id, &device) && sk_device_has_login(&device);
+    *user = device.fields[SK_DEVICE_USER];
+    return has;
+}
+
+static bool owns(const sk_keyspace *keyspace, sk_slice id, bool writes, sk_slice topic)
+{
+    sk_slice owner;
+    sk_device other;
+    return sk_device_owner_of(topic, writes, &owner) &&
+           (sk_slice_equal(owner, id) || (sk_device_get(keyspace, owner, &other) && sk_device_is_behind(&other, id)));
+}
+
+static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
+{
+    return sk_device_table(keyspace)->count > SK_COLLECTION_STEPS_MAX;
+}
+
+static const sk_mqtt_extension extension = {is_reserved, sk_devices_want, bytes_read, take_messages, take_step,
+                                            run_task,    plan_absence,    has_login,  owns,          sk_devices_check};
+
+const sk_part sk_part_registry = {
+    .hooks[SK_PART_broker] = &extension, .unfenced = true, .needs = "the broker's state", .is_long = is_long};

@@ -1,7 +1,7 @@
-#include "site/rules/node/users.h"
-
+// What rules ask of the node below them: about its users, and about their space.
 #include "acl/indirect.h"
-#include "node/space/space.h"
+#include "node/router/router.h"
+#include "site/rules/step/rights.h"
 
 static bool is_administrator(void *owner)
 {
@@ -51,4 +51,26 @@ static bool would_gain(void *owner, sk_slice key, sk_slice other, const sk_reque
     return false;
 }
 
-const sk_eval_users sk_rule_users = {is_administrator, next_database, would_gain};
+const sk_rule_users sk_rule_node_users = {is_administrator, next_database, would_gain};
+
+static bool suits(const sk_space *space, const sk_command *command, sk_reply *refusal)
+{
+    if (space->protocol->kind == SK_KIND_KEYS && sk_protocol_trusts_leader(space->protocol)) return true;
+    sk_reply_errorf(
+        refusal,
+        "ERR a rule runs once, at a leader that the other nodes trust, which space '%s' (%s) does not have: "
+        "use a " SK_PROTOCOL_DEFAULT " or primary space",
+        space->name, space->protocol->name);
+    return false;
+}
+
+const sk_part_routing sk_rules_routing = {.suits = suits};
+
+// A device's desired state may hold a key.
+static bool is_public(const sk_request *request, size_t at)
+{
+    return strcmp(request->command->name, "rule|create") != 0 || !request->argv[at].size ||
+           request->argv[at].data[0] != '{';
+}
+
+const sk_part_rights sk_rules_rights = {.unaudited = "rule|test", .is_public = is_public};

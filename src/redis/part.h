@@ -1,0 +1,91 @@
+// All that the key spaces know of a part of the site (src/site): its row, listed in parts.def. Any field may be zero.
+// Parts are called from the highest to the lowest, and that order decides outcomes.
+#ifndef SK_REDIS_PART_H
+#define SK_REDIS_PART_H
+
+#include "data/mergeable.h"
+#include "redis/keyspace/data.h"
+#include "redis/keyspace/stream.h"
+#include "redis/request.h"
+#include "redis/transaction.h"
+
+#define PART(name, ...) SK_PART_##name,
+enum sk_part_id {
+    SK_PART_NONE,
+#include "redis/parts.def"
+    SK_PART_COUNT
+};
+
+typedef struct sk_part {
+    const sk_collection_type *type;   // of the keys that it brings
+    const void *hooks[SK_PART_COUNT]; // for each lower part that it extends, the table which that one defines
+
+    // ---- Of its commands, which say OF(name) in their rows ----
+    unsigned level;               // below it they are unknown, its reads too, and so are payloads of its type
+    bool unfenced;                // IFTOKEN does not take them
+    const char *needs;            // what a space of registers lacks for them
+    const char *if_lossy;         // the error for its writes in a script, if the space may lose acknowledged ones
+    const char *blocks_with;      // the option by which a BLOCKING one waits for notices about its second argument
+    const sk_event_alias *events; // of keyspace notifications
+    bool (*is_long)(const sk_keyspace *keyspace, const sk_request *request); // in place of sk_keyspace_walks_far
+
+    // ---- Asked in any space ----
+    bool (*uses_type)(const sk_request *request); // then it too `needs` that, with or without keys
+    // A transaction without commands (SK_ANSWER_PART); one part has these. May the leader hold it back for its like?
+    void (*apply)(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply);
+    bool (*may_wait)(sk_slice entry);
+    // In a full space: does the request, or do the commands together, free as much as they take?
+    bool (*makes_room)(const sk_keyspace *keyspace, const sk_command_context *context, const sk_request *request);
+    bool (*make_room)(const sk_keyspace *keyspace, const sk_command_context *context, sk_transaction commands);
+
+    // ---- Called only while the key space has some of its state ----
+    void (*advance)(sk_keyspace *keyspace, size_t budget); // before each entry; a unit is about one expired key
+    uint64_t (*deadline)(const sk_keyspace *keyspace);     // of that; not before the clock. UINT64_MAX: none
+    bool (*allows)(sk_command_call *call);                 // any command. False: the error has been replied
+    bool (*has_prefix)(const sk_keyspace *keyspace, sk_slice prefix); // among names that are routed like keys
+    void (*flush)(sk_keyspace *keyspace);                             // before all keys go
+    // `gone`, unless NULL, is about to leave the key. `stays`: a new or changed stream is there afterwards.
+    void (*stream_changes)(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays);
+    void (*entries_leave)(sk_keyspace *keyspace, sk_slice key, const sk_branch *stream, sk_stream_span span);
+    void (*stream_rewinds)(sk_keyspace *keyspace, sk_slice key, sk_stream_id last); // IDs after it may come again
+
+    // ---- In a mergeable space. Those that return false have replied the error ----
+    bool (*merge_allows)(sk_command_call *call);
+    bool (*merge_del)(sk_command_call *call);                     // first removes the hidden keys that go with DEL's
+    uint64_t (*merge_bytes)(sk_command_call *call, sk_slice key); // of those
+    void (*derive)(sk_mergeable *state, sk_slice key, const sk_value *entry, bool add); // one part has it
+    const sk_sibling *(*winner)(sk_slice key, const sk_register *reg); // for SK_NOTICE_REGISTER; likewise
+} sk_part;
+
+#define PART(name, ...) extern const sk_part sk_part_##name;
+#include "redis/parts.def"
+
+const sk_part *sk_part_for(const sk_command *command); // a row of zeros for Redis's own
+
+// The next lower part that has state in the key space; of all, without one. Inline, since it is asked for each entry.
+static inline const sk_part *sk_part_below(const sk_keyspace *keyspace, const sk_part *above)
+{
+    const sk_part *found = NULL;
+#define TABLE(name) keyspace->metadata.tables[SK_TABLE_##name]
+#define PART(name, has_state, ...)              \
+    if (above == &sk_part_##name) return found; \
+    if (!keyspace || (has_state)) found = &sk_part_##name;
+#include "redis/parts.def"
+    return found;
+}
+
+static inline uint64_t sk_parts_bytes(const sk_keyspace *keyspace)
+{
+#define PART(name, has_state, bytes, ...) +(bytes)
+    return 0
+#include "redis/parts.def"
+        ;
+#undef TABLE
+}
+
+// Runs the statement behind it for each such part that has this field.
+#define SK_EACH_PART(part, keyspace, field)                                   \
+    for (const sk_part *part = NULL; (part = sk_part_below(keyspace, part));) \
+        if (part->field)
+
+#endif

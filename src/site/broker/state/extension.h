@@ -1,0 +1,37 @@
+// What the broker's replicated state leaves to the one higher part that extends it, which has this among the hooks of its
+// row. sk_mqtt_hooks is the same for a node's connections.
+#ifndef SK_SITE_BROKER_STATE_EXTENSION_H
+#define SK_SITE_BROKER_STATE_EXTENSION_H
+
+#include "redis/part.h"
+#include "site/broker/state/table.h"
+
+typedef struct sk_mqtt_extension {
+    bool (*is_reserved)(sk_slice topic);                               // nobody else publishes there
+    bool (*wants)(const sk_keyspace *keyspace, sk_slice topic);        // a message there may change its state
+    size_t (*bytes_read)(const sk_keyspace *keyspace, sk_slice topic); // of that state, for such a message
+    void (*take_messages)(sk_mqtt_change *change);                     // those in change->for_extension
+    // Steps and tasks that the broker does not know. False: it is unfinished.
+    void (*take_step)(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step);
+    bool (*run_task)(sk_mqtt_change *change, uint64_t task, sk_slice name, int64_t *budget);
+    void (*expelled)(sk_mqtt_change *change, uint64_t attachment);
+    // Is this client id a login of its own? It has the rights of `user`, if that is not empty, and to the topics it owns.
+    bool (*has_login)(const sk_keyspace *keyspace, sk_slice id, sk_slice *user);
+    bool (*owns)(const sk_keyspace *keyspace, sk_slice id, bool writes, sk_slice topic);
+    void (*check)(const sk_keyspace *keyspace); // aborts
+} sk_mqtt_extension;
+
+// NULL: it has no state in this key space. Without one, never.
+static inline const sk_mqtt_extension *sk_mqtt_extension_in(const sk_keyspace *keyspace)
+{
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_broker]) return part->hooks[SK_PART_broker];
+    return NULL;
+}
+
+static inline bool sk_mqtt_extension_wants(const sk_keyspace *keyspace, sk_slice topic)
+{
+    const sk_mqtt_extension *extension = sk_mqtt_extension_in(keyspace);
+    return extension && extension->wants(keyspace, topic);
+}
+
+#endif

@@ -1,0 +1,100 @@
+#include "redis/keyspace/long_run.h"
+#include "redis/part.h"
+#include "site/series/format/batch.h"
+#include "site/series/state/events.h"
+#include "site/series/state/index.h"
+#include "site/series/state/payload.h"
+#include "site/series/state/room.h"
+#include "site/series/state/slices.h"
+#include "site/series/state/write.h"
+
+enum { SAMPLES_PER_EXPIRED = 64 };
+
+static void tell_whole(sk_keyspace *keyspace, enum sk_series_event_kind kind, sk_slice key, const sk_value *value)
+{
+    sk_series series;
+    sk_series_view(sk_value_branch(value), &series);
+    sk_series_tell(keyspace, &(sk_series_event){.kind = kind, .key = key, .series = &series, .to = SK_TIME_MAX});
+}
+
+static void enter(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    sk_series_index_add(&keyspace->index, key, value);
+    tell_whole(keyspace, SK_SERIES_APPEARED, key, value);
+}
+
+static void leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    tell_whole(keyspace, SK_SERIES_DROPPING, key, value);
+    sk_series_index_remove(&keyspace->index, key, value);
+}
+
+// An older member cannot read a series that spares samples (retention.h).
+static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level)
+{
+    sk_branch *branch = sk_series_undump(keyspace, body);
+    sk_series series = {0};
+    if (branch) sk_series_view(branch, &series);
+    if (!series.spared_ms || level >= SK_LEVEL_4) return branch;
+    sk_branch_release(branch);
+    return NULL;
+}
+
+static void advance(sk_keyspace *keyspace, size_t budget)
+{
+    if (keyspace->index.due.count) sk_series_advance(keyspace, budget * SAMPLES_PER_EXPIRED);
+}
+
+static uint64_t deadline(const sk_keyspace *keyspace)
+{
+    return sk_series_is_behind(keyspace) ? keyspace->clock_ms : UINT64_MAX;
+}
+
+static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
+{
+    if (!strcmp(request->command->name, "ts.madd")) return request->argc / 3 > SK_INGEST_SAMPLES;
+    if (strcmp(request->command->name, "ts.ingest") != 0) return sk_keyspace_walks_far(keyspace, request);
+    return sk_batches_samples(request->argc, request->argv) > SK_INGEST_SAMPLES;
+}
+
+static const sk_collection_type type = {.number = SK_TYPE_SERIES,
+                                        .name = "TSDB-TYPE",
+                                        .encoding = {"raw", "raw"},
+                                        .stays = true,
+                                        .trees = SK_SERIES_TREES,
+                                        .kept = SK_SERIES_TREES,
+                                        .valid = sk_series_valid,
+                                        .is_whole = sk_series_is_whole,
+                                        .index = sk_series_index_add,
+                                        .enter = enter,
+                                        .leave = leave,
+                                        .renamed = sk_series_renamed,
+                                        .linked = sk_series_linked,
+                                        .payload = SK_PAYLOAD_SERIES,
+                                        .dump = sk_series_dump,
+                                        .restore = restore,
+                                        .deferred_event = "ts.add:dest"};
+
+static const sk_event_alias events[] = {{"ts.add", "ts.add", "ts.add:dest"},
+                                        {"ts.createrule", "ts.createrule:src", "ts.createrule:dest"},
+                                        {"ts.decrby", "ts.decrby", "ts.add:dest"},
+                                        {"ts.deleterule", "ts.deleterule:src", "ts.deleterule:dest"},
+                                        {"ts.incrby", "ts.incrby", "ts.add:dest"},
+                                        {"ts.ingest", "ts.add", NULL},
+                                        {"ts.madd", "ts.add", NULL},
+                                        {0}};
+
+const sk_part sk_part_series = {.type = &type,
+                                .level = SK_LEVEL_3,
+                                .needs = "series",
+                                .events = events,
+                                .is_long = is_long,
+                                .uses_type = sk_request_uses_series,
+                                .makes_room = sk_series_makes_room,
+                                .make_room = sk_series_make_room,
+                                .advance = advance,
+                                .deadline = deadline,
+                                .merge_allows = sk_merge_guard_series,
+                                .merge_del = sk_merge_clear_slices,
+                                .merge_bytes = sk_merge_slices_bytes,
+                                .derive = sk_slices_derive};
