@@ -1,4 +1,4 @@
-// rule: room
+// rule: order
 void sk_ping(void);
 
 void sk_serve(void)

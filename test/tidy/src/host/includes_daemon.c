@@ -1,0 +1,2 @@
+// rule: include
+#include "daemon/settings.h"

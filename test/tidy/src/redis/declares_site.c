@@ -1,0 +1,7 @@
+// rule: order
+void sk_low_row(void);
+
+void sk_expire(void)
+{
+    sk_low_row();
+}

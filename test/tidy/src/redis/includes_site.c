@@ -1,0 +1,2 @@
+// rule: include
+#include "site/low/state/absent.h"

@@ -1,0 +1,2 @@
+// rule: include
+#include "redis/command.h"

@@ -1,0 +1,2 @@
+// rule: include
+void sk_on_no_floor(void);

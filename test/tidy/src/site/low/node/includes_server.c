@@ -1,0 +1,2 @@
+// rule: include
+#include "server/node.h"

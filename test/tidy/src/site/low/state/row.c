@@ -1,0 +1,5 @@
+// rule: none
+int sk_low_row(void)
+{
+    return 0;
+}

@@ -1,0 +1,2 @@
+// rule: order
+void sk_in_no_list(void);

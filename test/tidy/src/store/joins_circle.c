@@ -1,0 +1,7 @@
+// rule: cycle
+void sk_tick(void);
+
+void sk_join(void)
+{
+    sk_tick();
+}
