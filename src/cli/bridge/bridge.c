@@ -1,6 +1,6 @@
 // skein bridge: runs the `connection` sections of a file, each on one machine of the cluster.
 //
-//     skein bridge --> a keeper for each section (service/claim.h) --> while it holds the claim, a relay (relay.h)
+//     skein bridge --> a keeper for each section (cli/connect/claim.h) --> while it holds the claim, a relay (relay.h)
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>

@@ -43,7 +43,7 @@ static void put_definition(sk_keyspace *keyspace, sk_slice key, size_t count, sk
     sk_buffer_deinit(&bytes);
 }
 
-// NULL, or the error to reply. The node that took the request has checked the options (command/service.c).
+// NULL, or the error to reply. The node that took the request has checked the options (server/command/service.c).
 static const char *change(sk_keyspace *keyspace, size_t argc, sk_slice *argv)
 {
     char key_room[KEY_SIZE_MAX], failure_room[KEY_SIZE_MAX];

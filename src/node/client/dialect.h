@@ -1,6 +1,6 @@
 // The language of a connection. This room keeps what all connections share: output, memory limits, quotas and the user.
 // A dialect (its table is in client.h) reads the requests and words what the node has to say on its own. RESP's is in
-// command/dispatch.c.
+// server/command/dispatch.c.
 //
 // A dialect's state lies behind the client, in the same allocation. Replies of spaces are RESP in every dialect.
 #ifndef SK_NODE_CLIENT_DIALECT_H

@@ -1,4 +1,4 @@
-// Spaces that a connection has used, oldest first, for its session tokens (command/token.h) and WAIT (command/acks.h).
+// Spaces that a connection has used, oldest first, for its session tokens (server/command/token.h) and WAIT (server/command/acks.h).
 #ifndef SK_NODE_CLIENT_USED_SPACES_H
 #define SK_NODE_CLIENT_USED_SPACES_H
 

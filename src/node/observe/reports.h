@@ -1,4 +1,4 @@
-// The latest report of each peer about itself, so that any node can show the whole cluster (command/report.c).
+// The latest report of each peer about itself, so that any node can show the whole cluster (server/report/report.c).
 //
 // An empty REPORT frame asks for one, and the answer is a REPORT frame with a JSON object. Peers are only asked while
 // somebody watches, and have one question open at most, so a slow link gets fewer reports instead of a queue.

@@ -7,7 +7,7 @@
 //   answer     a string; anything else is a failure
 //
 // A rule is pure. Each evaluation has a fresh Lua state with no access to the node, the time or randomness
-// (rule/library.h). Its limits:
+// (library.h). Its limits:
 //
 //   steps    an instruction costs one, plus one per 4 KiB in use; a library call is charged by input size, an
 //            allocation one per 16 bytes. The limit amounts to a few milliseconds (worst cases: test/unit/rule.c)

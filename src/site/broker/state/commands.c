@@ -451,7 +451,7 @@ static uint64_t number_of(const sk_keyspace *keyspace, sk_mqtt_route_name route)
     return found ? row.meta : 0;
 }
 
-// NULL, or why the link would never store anything. The router judges other spaces (site/broker/node/routing.h).
+// NULL, or why the link would never store anything. The router judges other spaces (site/broker/node/routing.c).
 static const char *find_flaw(const sk_keyspace *keyspace, const sk_mqtt_route_name *route)
 {
     sk_value value;

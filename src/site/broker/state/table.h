@@ -1,4 +1,4 @@
-// The broker's replicated state: rows in one table of the default space (keyspace/metadata.h), so that snapshots,
+// The broker's replicated state: rows in one table of the default space (redis/keyspace/metadata.h), so that snapshots,
 // digests, forks and backups have it. This folder changes it when entries are applied; site/broker/node reads it.
 //
 //   record.h    entries, events and the values of rows, as bytes
@@ -62,8 +62,8 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_WILL,
     SK_MQTT_TASK_SESSION,
     SK_MQTT_TASK_RETAINED,
-    SK_MQTT_TASK_ABSENCE, // device/apply.h
-    SK_MQTT_TASK_ADOPT,   // device/adopt.h
+    SK_MQTT_TASK_ABSENCE, // extension.h
+    SK_MQTT_TASK_ADOPT,   // extension.h
     SK_MQTT_TASK_RIGHTS,  // revoke.h
 };
 

@@ -1,5 +1,5 @@
 // A node that restarts while it is cut off has the default space only as of its last snapshot, with logins that may have
-// been revoked since. So while a mergeable space has topics (mqtt/merged.h), each node keeps the logins in a file:
+// been revoked since. So while a mergeable space has topics (site/broker/node/merged.h), each node keeps the logins in a file:
 //
 //   logins   magic, format version u32, cluster 16, position u64 in the default space; for each device with a login or
 //            a gateway its id and those fields (site/registry/state/record.h), both sized; CRC-32C

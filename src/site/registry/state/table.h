@@ -1,4 +1,4 @@
-// The device registry's replicated state: rows in one table of the default space, beside the broker's (mqtt/table.h).
+// The device registry's replicated state: rows in one table of the default space, beside the broker's (site/broker/state/table.h).
 // It changes within the broker's changes, so a change and the messages that tell of it are one entry.
 //
 //   record.h        a device's description and login, and the options that set them

@@ -15,7 +15,7 @@
 #include "site/series/format/samples.h"
 #include "wire/codec.h"
 
-enum { SK_INGEST_SAMPLES = 5000 }; // a command with more runs in slices (keyspace/long_run.h), which costs more
+enum { SK_INGEST_SAMPLES = 5000 }; // a command with more runs in slices (redis/keyspace/long_run.h), which costs more
 
 enum { SK_BATCH_STEP_MAX = 127 };
 

@@ -1,4 +1,4 @@
-// The commands that write series (series/write.h), in ordered spaces.
+// The commands that write series (write.h), in ordered spaces.
 #include <math.h>
 
 #include "redis/arguments.h"

@@ -57,7 +57,7 @@ struct sk_series {
     sk_slice key;
 };
 
-// The series of one space, borrowed until the space is written. For mergeable spaces see mergespace/slices.h.
+// The series of one space, borrowed until the space is written. For mergeable spaces see slices.h.
 struct sk_series_store {
     bool (*get)(const sk_series_store *store, sk_slice key, sk_series *out);
     sk_tree keys, postings, slices;

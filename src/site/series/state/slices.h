@@ -1,7 +1,7 @@
 // Series in a mergeable space. A walk sends a changed key whole, so a series is many small keys, all registers whose
 // values begin with SK_MARK (data/mergeable.h):
 //
-//     the series' own key                            mark, version, settings (series/record.h) with their size, labels
+//     the series' own key                            mark, version, settings (record.h) with their size, labels
 //     mark, that key with its size, actor, number    mark, a chunk of samples: a *slice*, which clients do not see
 //
 // Only its actor writes a slice, so slices need no rule for merging. Number 0 is the actor's *tail*, rewritten with each
@@ -10,7 +10,7 @@
 //
 // Two trees are derived from these keys:
 //
-//     POSTINGS   as in series/index.h
+//     POSTINGS   as in index.h
 //     SLICES     series, level, first time, actor, number -> last time, count; meta: the slice's deadline
 //                series, ROOMY, actor, number -> nothing          slices that can take another tail
 //
