@@ -1,3 +1,4 @@
+#include "base/phrases.h"
 #include "sim/study/advice.h"
 
 #include <inttypes.h>
@@ -210,7 +211,7 @@ bool sim_advice_print(FILE *out, const sim_trial_setup *setup, const sim_needs *
     bool found = best != NULL;
     print_table(out, all);
     if (found) {
-        fprintf(out, "\nChoose:  skein space create NAME prefix PREFIX protocol %.*s\n", (int)best->words.size,
+        fprintf(out, SK_PHRASE_ADVICE "  skein space create NAME prefix PREFIX protocol %.*s\n", (int)best->words.size,
                 (const char *)best->words.data);
         if (!best->linearizable) fputs("While a link is cut, its reads can be stale without bound.\n", out);
         if (needs->staleness >= SK_MS && !best->protocol->leaderless)

@@ -19,6 +19,14 @@ bool sk_text_next_word(sk_slice *text, sk_slice *word)
     return false;
 }
 
+bool sk_text_is_among(sk_slice word, const char *words)
+{
+    for (sk_slice rest = sk_slice_text(words), one; sk_text_next_word(&rest, &one);) {
+        if (sk_slice_equal(one, word)) return true;
+    }
+    return false;
+}
+
 void sk_text_append_hex(sk_buffer *out, const uint8_t *bytes, size_t size)
 {
     for (size_t i = 0; i < size; i++) sk_buffer_append(out, (char[]){digits[bytes[i] >> 4], digits[bytes[i] & 15]}, 2);

@@ -19,6 +19,7 @@ static inline bool sk_text_begins(sk_slice text, sk_slice prefix)
 bool sk_text_next(sk_slice *text, char separator, sk_slice *part);
 // The same for words between blanks, which are never empty.
 bool sk_text_next_word(sk_slice *text, sk_slice *word);
+bool sk_text_is_among(sk_slice word, const char *words); // which have blanks between them
 
 void sk_text_append_hex(sk_buffer *out, const uint8_t *bytes, size_t size);
 bool sk_text_read_hex(sk_slice text, uint8_t *out, size_t size); // exactly 2 * size digits in lower case

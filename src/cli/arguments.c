@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/words.h"
 #include "cli/connect/login.h"
+#include "resp/errors.h"
 
 int sk_cli_usage(const sk_verb *verb, const char *format, ...)
 {
@@ -33,6 +35,14 @@ int sk_cli_number(const char *text, unsigned long min, unsigned long max, unsign
     if (*end || strlen(text) > 18 || number < min || number > max) return SK_EINVAL;
     *out = number;
     return 0;
+}
+
+int sk_cli_exit_code(sk_slice error)
+{
+    sk_slice code = {0};
+    if (sk_refusal_kind_of(error.data, error.size) == SK_REFUSAL_LATER) return SK_EXIT_TRY_LATER;
+    sk_text_next(&error, ' ', &code);
+    return sk_text_is_among(code, "NOAUTH WRONGPASS NOPERM DENIED") ? SK_EXIT_NO_PERMISSION : SK_EXIT_FAILED;
 }
 
 int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out)

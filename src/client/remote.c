@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/phrases.h"
 #include "base/words.h"
 #include "net/socket.h"
 
@@ -188,7 +189,7 @@ static size_t on_receive(sk_stream *stream, sk_slice input)
     const uint8_t *end = remote->state == SK_REMOTE_CONNECTING ? memchr(input.data, '\n', input.size) : NULL;
     if (!end) return 0;
     if (remote->probing && !sk_text_begins(input, sk_slice_text("-DENIED")) &&
-        !sk_text_begins(input, sk_slice_text("-ERR max number"))) {
+        !sk_text_begins(input, sk_slice_text("-ERR " SK_PHRASE_TOO_MANY_CLIENTS))) {
         remote->probing = false;
         send_login(remote);
         return (size_t)(end - input.data) + 1;

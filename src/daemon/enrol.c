@@ -1,6 +1,7 @@
 #include "daemon/enrol.h"
 
 #include "daemon/security_config.h"
+#include "resp/errors.h"
 #include "tls/pki.h"
 
 static int fail(sk_enrolment *enrolment, int error, const char *why)
@@ -75,7 +76,7 @@ static int save(sk_enrolment *enrolment, const sk_resp_value *reply, sk_pki_bund
 {
     if (reply->count != 2) {
         const char *text = sk_log_escape(enrolment->problem.text, sizeof enrolment->problem.text, reply->text);
-        return strncmp(text, "TRYAGAIN", 8) ? SK_EINVAL : SK_EBUSY;
+        return sk_refusal_kind_of(text, strlen(text)) == SK_REFUSAL_LATER ? SK_EBUSY : SK_EINVAL;
     }
     sk_buffer_append_slice(&bundle->certificate, reply->items[0].text);
     sk_buffer_append_slice(&bundle->authorities, reply->items[1].text);

@@ -13,6 +13,7 @@
 #include "host/clock.h"
 #include "net/address.h"
 #include "node/members/table.h"
+#include "resp/errors.h"
 
 static const sk_ns patience = 15 * SK_S;
 static const sk_ns token_patience = 2 * SK_S; // the member may not have heard of a new token yet
@@ -110,9 +111,7 @@ static bool read_identity(const sk_resp_value *reply, const sk_endpoint *member,
 static int error_of(const char *text)
 {
     if (!strncmp(text, "BADTOKEN", 8)) return SK_ENOENT;
-    return !strncmp(text, "CLUSTERDOWN", 11) || !strncmp(text, "UNKNOWN", 7) || !strncmp(text, "TRYAGAIN", 8)
-               ? SK_EBUSY
-               : SK_EINVAL;
+    return sk_refusal_kind_of(text, strlen(text)) == SK_REFUSAL_FINAL ? SK_EINVAL : SK_EBUSY;
 }
 
 // Returns what sk_join does, or SK_ENOENT for a token that the member does not accept.

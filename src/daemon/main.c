@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/phrases.h"
 #include "base/version.h"
 #include "client/key_file.h"
 #include "daemon/directory.h"
@@ -373,7 +374,7 @@ static void say_start(const daemon_state *daemon)
     if (sk_host_peer_port(daemon->host)) sk_address_join(settings->peer_bind, sk_host_peer_port(daemon->host), peers);
     sk_found_format(&daemon->identity.cluster, cluster);
     sk_log(daemon->log, SK_LOG_INFO,
-           "msg=\"skeind starts\" version=%s node=%u cluster=%s founders=%u clients=%s peers=%s dir=%s pid=%ld",
+           SK_PHRASE_STARTED " version=%s node=%u cluster=%s founders=%u clients=%s peers=%s dir=%s pid=%ld",
            SK_VERSION, daemon->identity.node, cluster, daemon->identity.founder_count, clients, peers, settings->dir,
            (long)getpid());
     sk_log(daemon->log, SK_LOG_INFO,

@@ -4,6 +4,7 @@
 //                                  u8 (is there a description?), sized description
 //     SK_TABLE_FUNCTIONS   name in lower case -> its library's name. The number: its flags
 #include "base/glob.h"
+#include "base/phrases.h"
 #include "eval/run.h"
 #include "rdb/read.h"
 #include "rdb/write.h"
@@ -93,7 +94,7 @@ void sk_eval_fcall(sk_eval_run *run, const sk_request *request, sk_reply *reply)
     library found;
     if (!sk_script_name_key(request->argv[1], key) || !(find_function(run->setup->shared, key, &function, &found) ||
                                                         find_function(run->keyspace, key, &function, &found))) {
-        sk_reply_error(reply, "ERR Function not found");
+        sk_reply_error(reply, SK_PHRASE_NO_FUNCTION);
         return;
     }
     sk_script_run script = {.text = found.text, .function = key};

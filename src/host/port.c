@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/error.h"
+#include "base/phrases.h"
 #include "net/address.h"
 #include "net/socket.h"
 #include "host/framing.h"
@@ -15,7 +16,6 @@
 #include "site/broker/node/limits.h"
 
 #define HALF_CLOSED_MAX (10 * SK_S)
-#define TOO_MANY        "max number of clients reached"
 
 typedef struct client_connection {
     sk_handle handle; // first: the node prefetches from here
@@ -152,7 +152,7 @@ static void on_opened(sk_stream *stream)
     }
     one->client = sk_node_client_open_as(host->node, one->port->dialect, &one->handle, one->address);
     if (!one->client) {
-        deny(one, SK_TURNED_AWAY_FULL, TOO_MANY);
+        deny(one, SK_TURNED_AWAY_FULL, SK_PHRASE_TOO_MANY_CLIENTS);
         return;
     }
     introduce(one);
@@ -311,8 +311,8 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
     if (port_is_full || (host->connection_count >= host->config.clients_max &&
                          !sk_stream_close_queued(&host->security.budgets[SK_PORT_MQTT]))) {
         sk_buffer words = {0};
-        if (port->config->websocket) sk_http_write_refusal(&words, 503, TOO_MANY);
-        else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, TOO_MANY);
+        if (port->config->websocket) sk_http_write_refusal(&words, 503, SK_PHRASE_TOO_MANY_CLIENTS);
+        else port->dialect->turn_away(&words, SK_TURNED_AWAY_FULL, SK_PHRASE_TOO_MANY_CLIENTS);
         (void)sk_socket_send(fd, words.data, words.size);
         sk_buffer_deinit(&words);
         bool is_due =

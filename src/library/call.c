@@ -41,7 +41,7 @@ static bool is_known_plain(const running_call *run, sk_ns now)
 // No space's prefix begins another's, so all keys with this one are in the space that has refused.
 static void remember_plain(sk_pool_slot *slot, const char *error, sk_ns now)
 {
-    static const char start[] = "NOONCE space '";
+    static const char start[] = SK_PHRASE_NO_ONCE_IN_SPACE;
     sk_channel_state *state = &slot->state;
     if (strncmp(error, start, strlen("NOONCE")) != 0) state->plain_until = now + PLAIN_FOR;
     size_t at = 0;

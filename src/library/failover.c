@@ -1,14 +1,8 @@
 #include "library/failover.h"
 
-#include <string.h>
-
 enum sk_refusal_kind sk_failover_judge(const char *error)
 {
-    static const char *const later[] = {"CLUSTERDOWN ", "TRYAGAIN ", "LOADING ", "BUSY "};
-    for (size_t i = 0; i < sizeof later / sizeof *later; i++) {
-        if (!strncmp(error, later[i], strlen(later[i]))) return SK_REFUSAL_LATER;
-    }
-    return strncmp(error, "UNKNOWN ", strlen("UNKNOWN ")) ? SK_REFUSAL_FINAL : SK_REFUSAL_DOUBT;
+    return sk_refusal_kind_of(error, strlen(error));
 }
 
 sk_ns sk_failover_choose(sk_failover *failover, sk_ns now)

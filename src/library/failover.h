@@ -10,16 +10,10 @@
 
 #include <stddef.h>
 #include "base/time.h"
+#include "resp/errors.h"
 
 enum { SK_FAILOVER_NODES_MAX = 32, SK_BREAKER_FAILURES = 5 };
 #define SK_BREAKER_PAUSE (500 * SK_MS)
-
-// What an error reply says of its request (docs/reference/errors.md).
-enum sk_refusal_kind {
-    SK_REFUSAL_FINAL, // asking again would not help
-    SK_REFUSAL_LATER, // not applied; it may work later or elsewhere
-    SK_REFUSAL_DOUBT, // perhaps applied
-};
 
 // How a node has done.
 enum sk_service_given {

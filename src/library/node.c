@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/phrases.h"
 #include "library/system.h"
 
 enum { SETTINGS_MAX = 256, PATH_SIZE = 4096, STACK_SIZE = 128 * 1024, LOOK_MS = 10, CLOSE_ON_EXEC = 1 << 2 };
@@ -120,7 +121,7 @@ static skein_result wait_for_address(node_launch *launch, skein_node *node, off_
             if (!end && size < (ssize_t)sizeof launch->text) break;
             if (!end) end = line + size - 1;
             *end = 0;
-            const char *address = strstr(line, "msg=\"skeind starts\"") ? strstr(line, " clients=") : NULL;
+            const char *address = strstr(line, SK_PHRASE_STARTED) ? strstr(line, " clients=") : NULL;
             if (address && !ended && sscanf(address, " clients=%299s", node->address) == 1) return SKEIN_OK;
             if (*line) sk_library_fail(SKEIN_REFUSED, "%s", line);
         }

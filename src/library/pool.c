@@ -314,7 +314,7 @@ static skein_reply *log_in(const skein *db, sk_channel *channel)
     if (!options->password) return sk_channel_ask(channel, SK_WORDS("HELLO", "3"));
     // Without TLS, another machine gets the password only after it has shown that it serves us so.
     skein_reply *probe = db->tls || channel->loopback ? NULL : sk_channel_ask(channel, SK_WORDS("PING"));
-    if (is_error(probe, "DENIED") || is_error(probe, "ERR max number")) return probe;
+    if (is_error(probe, "DENIED") || is_error(probe, "ERR " SK_PHRASE_TOO_MANY_CLIENTS)) return probe;
     skein_reply_free(probe);
     const char *user = options->user ? options->user : "default";
     return sk_channel_ask(channel, SK_WORDS("HELLO", "3", "AUTH", user, options->password));
@@ -329,7 +329,7 @@ skein_reply *sk_pool_connect(skein *db, sk_pool_slot *slot, const sk_known_node 
     skein_reply *reply = log_in(db, channel);
     if (is_error(reply, "")) {
         sk_channel_close(channel);
-        if (!is_error(reply, "ERR max number")) return reply;
+        if (!is_error(reply, "ERR " SK_PHRASE_TOO_MANY_CLIENTS)) return reply;
         sk_library_fail(SKEIN_NOT_APPLIED, "%s", reply->text); // another node may have room
     }
     skein_reply_free(reply);

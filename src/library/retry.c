@@ -92,8 +92,8 @@ static bool on_ran(sk_retry *retry, const sk_copy *copy, sk_ns now)
 static bool lacks_once(const char *error)
 {
     const char *text = strchr(error, ' ');
-    return begins(error, "NOONCE ") || begins(error, "ERR unknown command 'ONCE'") ||
-           (text && begins(text, " this needs cluster level "));
+    return begins(error, "NOONCE ") || begins(error, SK_PHRASE_UNKNOWN_COMMAND "ONCE'") ||
+           (text && begins(text, SK_PHRASE_NEEDS_LEVEL));
 }
 
 static bool on_once_error(sk_retry *retry, const char *error, sk_ns now)

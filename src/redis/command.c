@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/phrases.h"
 #include "resp/number.h"
 #include "redis/pack.h"
 #include "redis/part.h"
@@ -261,7 +262,7 @@ void sk_command_reply_unknown(sk_reply *reply, size_t argc, const sk_slice *argv
         shown[used] = 0;
     }
     int size = argc ? (int)(argv[0].size < SHOWN_MAX ? argv[0].size : SHOWN_MAX) : 0;
-    sk_reply_errorf(reply, "ERR unknown command '%.*s', with args beginning with: %s", size,
+    sk_reply_errorf(reply, SK_PHRASE_UNKNOWN_COMMAND "%.*s', with args beginning with: %s", size,
                     argc ? (const char *)argv[0].data : "", shown);
 }
 

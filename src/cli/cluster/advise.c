@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+#include "base/phrases.h"
 #include "cli/connect/ask.h"
 #include "cli/playground/playground.h"
 #include "redis/command.h"
@@ -250,7 +251,7 @@ static int reconsider(survey *all, const sk_arguments *arguments, char last[LIST
     sk_buffer text = {0};
     write_words(all, arguments, argv);
     int code = simulate(argv, &text);
-    const char *choice = code == 0 ? strstr((const char *)text.data, "\nChoose:") : NULL;
+    const char *choice = code == 0 ? strstr((const char *)text.data, SK_PHRASE_ADVICE) : NULL;
     if (!choice) choice = "none";
     if (code < 0 || (code <= 1 && strncmp(choice, last, LIST_SIZE - 1) != 0)) {
         char when[32] = "";

@@ -108,6 +108,7 @@ static void read_space(pairs row, sk_space_view *out)
     text_of(row, "name", out->name, sizeof out->name);
     text_of(row, "prefix", out->prefix, sizeof out->prefix);
     text_of(row, "protocol", out->protocol, sizeof out->protocol);
+    out->is_cache = number_of(row, "cache") || !strcmp(out->protocol, "cache"); // 0.3.0 lacks the field
     text_of(row, "role", out->role, sizeof out->role);
     text_of(row, "why", out->why, sizeof out->why);
     text_of(row, "loss_window", out->loss_window, sizeof out->loss_window);

@@ -73,7 +73,7 @@ void sk_lease_release(sk_lock_lease *held)
 
 bool sk_lease_met_other_limit(const sk_lock_lease *held)
 {
-    return strstr(held->problem, "is held with LIMIT") != NULL;
+    return strstr(held->problem, SK_PHRASE_OTHER_LIMIT) != NULL;
 }
 
 // A user who may not use that key makes do with the first lock.

@@ -12,24 +12,6 @@ enum { FLAG_COUNT = sizeof flags / sizeof flags[0] };
 
 enum { CALL_TIMEOUT_S = 5 };
 
-// What a server's error means to a script: its first word decides.
-int sk_cli_exit_code(sk_slice error)
-{
-    static const struct {
-        const char *word;
-        int code;
-    } table[] = {
-        {"CLUSTERDOWN ", SK_EXIT_TRY_LATER},   {"LOADING ", SK_EXIT_TRY_LATER},    {"TRYAGAIN ", SK_EXIT_TRY_LATER},
-        {"MASTERDOWN ", SK_EXIT_TRY_LATER},    {"READONLY ", SK_EXIT_TRY_LATER},   {"NOAUTH ", SK_EXIT_NO_PERMISSION},
-        {"WRONGPASS ", SK_EXIT_NO_PERMISSION}, {"NOPERM ", SK_EXIT_NO_PERMISSION},
-    };
-    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
-        size_t size = strlen(table[i].word);
-        if (error.size >= size && memcmp(error.data, table[i].word, size) == 0) return table[i].code;
-    }
-    return SK_EXIT_FAILED;
-}
-
 static int explain(const sk_verb *verb, skein_result result)
 {
     const char *problem = skein_problem();

@@ -152,7 +152,7 @@ void sk_series_export(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein)
     sk_write_u8(&job.payload, MODULE_END);
     sk_rdb_write_footer(&job.payload, FOOTER_VERSION);
     key->payload = key->problem ? (sk_slice){0} : sk_arena_copy(&batch->arena, sk_buffer_slice(&job.payload));
-    if (key->problem && strstr(key->problem, "the key does not exist")) key->problem = NULL; // it has just been deleted
+    if (key->problem && strstr(key->problem, SK_ERR_NO_SERIES)) key->problem = NULL; // it has just been deleted
     end_transfer(&job);
 }
 
@@ -223,7 +223,7 @@ static bool add_rule(series_transfer *job, bool feeds, sk_slice rule)
     sk_buffer_append_slice(&other, end);
     sk_server_send(job->skein, "TS.CREATERULE %s %s AGGREGATION %s %u %u", feeds ? own : sk_buffer_slice(&other),
                    feeds ? sk_buffer_slice(&other) : own, aggregator, duration, alignment);
-    if (sk_server_reply(job->skein)->type == SK_RESP_FAILURE && !strstr(job->skein->problem, "the key does not exist"))
+    if (sk_server_reply(job->skein)->type == SK_RESP_FAILURE && !strstr(job->skein->problem, SK_ERR_NO_SERIES))
         sk_key_batch_fail(job->batch, job->key, job->skein->problem);
     sk_buffer_deinit(&other);
     return true;

@@ -13,6 +13,7 @@
 #include "cli/series/values.h"
 #include "client/text_file.h"
 #include "site/series/format/batch.h"
+#include "site/series/format/text.h"
 
 enum { FILE_SIZE_MAX = 1 << 30, PENDING_MAX = 256 * 1024, DAY_MS = 24 * 3600 * 1000 };
 
@@ -101,7 +102,7 @@ static int ingest_history(import *job, target *to, const sk_resp_value **reply)
     int code = ingest(job, to, reply);
     job->session->is_optional = false;
     if (code || (*reply)->type != SK_RESP_FAILURE) return code;
-    if (!sk_text_begins((*reply)->text, sk_slice_text("ERR TSDB: malformed batch")))
+    if (!sk_text_begins((*reply)->text, sk_slice_text(SK_ERR_BAD_BATCH)))
         return sk_series_refused(sk_buffer_slice(&to->key), *reply);
     job->history_ms = 0;
     sk_buffer head = {0}; // of the same size

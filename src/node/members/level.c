@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include "base/assert.h"
+#include "base/phrases.h"
 #include "wire/codec.h"
 
 static const sk_ns retry_pause = 1 * SK_S;
@@ -161,16 +162,16 @@ enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *wh
     if (sk_level_is_rising(members)) return SK_LEVEL_WAIT;
     if (old)
         (void)snprintf(why, why_size,
-                       "ERR this needs cluster level %u, but node %u runs an older program: upgrade it first", level,
+                       "ERR" SK_PHRASE_NEEDS_LEVEL "%u, but node %u runs an older program: upgrade it first", level,
                        old->id);
     else if (absent)
         (void)snprintf(why, why_size,
-                       "TRYAGAIN this needs cluster level %u, but node %u is away and may run an older program: "
+                       "TRYAGAIN" SK_PHRASE_NEEDS_LEVEL "%u, but node %u is away and may run an older program: "
                        "certainly not applied, bring it back or remove it first",
                        level, absent->id);
     else
         (void)snprintf(why, why_size,
-                       "TRYAGAIN this needs cluster level %u, but node %u has not written that to its disk: "
+                       "TRYAGAIN" SK_PHRASE_NEEDS_LEVEL "%u, but node %u has not written that to its disk: "
                        "certainly not applied",
                        level, unpledged(members, level));
     return SK_LEVEL_REFUSED;

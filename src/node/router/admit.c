@@ -8,6 +8,7 @@
 //
 // A heavy write runs alone. Its weight is judged by the keys as they are, and by what the connection's unanswered
 // writes may yet add to them. Others may do so too, so only a few writes that read whole values are under way at a time.
+#include "base/phrases.h"
 #include "node/router/router.h"
 
 #include "base/assert.h"
@@ -136,8 +137,8 @@ static enum sk_route_result route_once(enum sk_route_result result, const sk_cli
     else if (!sk_protocol_trusts_leader(space->protocol)) why = "has signed calls in its place";
     else if (space->status.may_lose) why = "replicates asynchronously, so a failover could forget the call";
     if (!why) return SK_ROUTE_GO;
-    sk_buffer_printf(refusal, "-NOONCE space '%s' (%s) %s: send the command without ONCE\r\n", space->name,
-                     space->protocol->name, why);
+    sk_buffer_printf(refusal, "-" SK_PHRASE_NO_ONCE_IN_SPACE "%s' (%s) %s: send the command without ONCE\r\n",
+                     space->name, space->protocol->name, why);
     return SK_ROUTE_REFUSED;
 }
 

@@ -1,4 +1,5 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/using/locks.md says what they promise.
+#include "base/phrases.h"
 #include "redis/arguments.h"
 #include "redis/part.h"
 #include "redis/keyspace/lock.h"
@@ -85,7 +86,7 @@ void sk_run_lock(sk_command_call *call)
     sk_lock lock;
     if (!read_claim(call, &asked) || !sk_lock_read(call->keyspace, call->argv[1], &lock, &call->reply)) return;
     if (lock.count && lock.limit != (uint64_t)asked.limit) {
-        sk_reply_errorf(&call->reply, "ERR this lock is held with LIMIT %d", (int)lock.limit);
+        sk_reply_errorf(&call->reply, SK_PHRASE_OTHER_LIMIT "%d", (int)lock.limit);
         return;
     }
     lock.limit = (uint64_t)asked.limit;

@@ -82,7 +82,7 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
 {
     const char *why = facts->status.why ? facts->status.why : facts->why_not;
     char loss[48];
-    sk_reply_map(reply, 22);
+    sk_reply_map(reply, 23);
     sk_pair_integer(reply, "id", facts->id);
     sk_pair_text(reply, "name", facts->name);
     sk_pair_integer(reply, "number", facts->number);
@@ -105,6 +105,7 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_integer(reply, "readable", facts->readable);
     sk_pair_text(reply, "loss_window",
                  sk_durability_loss(facts->protocol, facts->durability, facts->durability_ms, loss, sizeof loss));
+    sk_pair_integer(reply, "cache", facts->protocol->kind == SK_KIND_CACHE);
     sk_pair_integer(reply, "not_synced", facts->not_synced);
     sk_pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
 }

@@ -1,6 +1,7 @@
 #include "site/rules/step/step.h"
 
 #include "base/list.h"
+#include "base/phrases.h"
 #include "base/words.h"
 #include "redis/commit/prepared.h"
 #include "redis/transaction.h"
@@ -239,7 +240,8 @@ static bool must_wait(const sk_rule_step *step)
     sk_slice reply = sk_buffer_slice(&step->reply);
     if (sk_text_begins(reply, sk_slice_text("-OOM "))) return sk_keyspace_is_full(step->run->keyspace, 0);
     bool lacks_lua = !*step->run->setup->engine;
-    return step->rule->of_stream && (lacks_lua || sk_slice_equal(reply, sk_slice_text("-ERR Function not found\r\n")));
+    return step->rule->of_stream &&
+           (lacks_lua || sk_slice_equal(reply, sk_slice_text("-" SK_PHRASE_NO_FUNCTION "\r\n")));
 }
 
 bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk_slice *arguments)

@@ -4,6 +4,10 @@
 
 #include "base/bytes.h"
 
+// `skein` recognises these errors, so they never change.
+#define SK_ERR_NO_SERIES "ERR TSDB: the key does not exist"
+#define SK_ERR_BAD_BATCH "ERR TSDB: malformed batch"
+
 enum { SK_SAMPLE_TEXT_MAX = 32 };
 
 size_t sk_sample_format(char text[SK_SAMPLE_TEXT_MAX], double value); // as few digits as do, terminated; the size

@@ -116,7 +116,7 @@ bool sk_call_has_batches(sk_command_call *call)
         if (!sk_batch_open(&batch, call->argv[i]) ||
             ((batch.head.is_history || batch.head.timing.step_ms || batch.head.changed_ms) &&
              call->context->level < SK_LEVEL_4))
-            return sk_call_fail(call, "ERR TSDB: malformed batch");
+            return sk_call_fail(call, SK_ERR_BAD_BATCH);
         sk_keyspace_pace(call->keyspace, 1 + batch.count / SK_SERIES_WORK_SAMPLES);
         samples += batch.count;
     }

@@ -4,9 +4,9 @@
 
 #include "redis/command.h"
 #include "site/series/format/batch.h"
+#include "site/series/format/text.h"
 #include "site/series/state/series.h"
 
-#define SK_ERR_NO_SERIES     "ERR TSDB: the key does not exist"
 #define SK_ERR_SERIES_EXISTS "ERR TSDB: key already exists"
 #define SK_ERR_TOO_OLD       "ERR TSDB: Timestamp is older than retention"
 

@@ -1,0 +1,15 @@
+// The texts by which one program or part recognises what another has said, where no code or field tells. Both sides
+// use these constants. Released programs have them compiled in, so they never change.
+#ifndef SK_BASE_PHRASES_H
+#define SK_BASE_PHRASES_H
+
+#define SK_PHRASE_TOO_MANY_CLIENTS "max number of clients reached" // behind "ERR "
+#define SK_PHRASE_NEEDS_LEVEL      " this needs cluster level "    // behind an error's code
+#define SK_PHRASE_UNKNOWN_COMMAND  "ERR unknown command '"
+#define SK_PHRASE_NO_FUNCTION      "ERR Function not found"
+#define SK_PHRASE_NO_ONCE_IN_SPACE "NOONCE space '"
+#define SK_PHRASE_OTHER_LIMIT      "ERR this lock is held with LIMIT "
+#define SK_PHRASE_STARTED          "msg=\"skeind starts\"" // in the log, on the line with the clients' address
+#define SK_PHRASE_ADVICE           "\nChoose:"             // in what skein-sim advise prints
+
+#endif
