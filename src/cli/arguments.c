@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/words.h"
+#include "cli/connect/addresses.h"
 #include "cli/connect/login.h"
 #include "resp/errors.h"
 
@@ -45,30 +46,12 @@ int sk_cli_exit_code(sk_slice error)
     return sk_text_is_among(code, "NOAUTH WRONGPASS NOPERM DENIED") ? SK_EXIT_NO_PERMISSION : SK_EXIT_FAILED;
 }
 
-int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out)
+int sk_cli_number_flag(const sk_arguments *arguments, const char *name, unsigned long min, unsigned long max,
+                       unsigned long *out)
 {
-    const char *address = sk_cli_value(arguments, "--addr");
-    const char *host = sk_cli_value(arguments, "--host");
-    const char *port = sk_cli_value(arguments, "--port");
-    if (address && (host || port)) return sk_cli_usage(arguments->verb, "--addr, or -h and -p, not both");
-    if (host || port) {
-        unsigned long number = SK_DEFAULT_PORT;
-        if (port && sk_cli_number(port, 1, UINT16_MAX, &number)) {
-            return sk_cli_usage(arguments->verb, "'%s' is no port", port);
-        }
-        if (host && strlen(host) >= sizeof out->host) return sk_cli_usage(arguments->verb, "the host name is too long");
-        snprintf(out->host, sizeof out->host, "%s", host ? host : "127.0.0.1");
-        snprintf(out->port, sizeof out->port, "%lu", number);
-        out->credentials = arguments->credentials;
-        return 0;
-    }
-    if (!address) address = sk_login_variable(arguments, "SKEIN_ADDR");
-    if (!address || !*address) address = "127.0.0.1";
-    if (sk_endpoint_parse(address, SK_DEFAULT_PORT, out)) {
-        return sk_cli_usage(arguments->verb, "'%s' is not an address such as 192.168.1.10:7379", address);
-    }
-    out->credentials = arguments->credentials;
-    return 0;
+    const char *text = sk_cli_value(arguments, name);
+    if (!text || !sk_cli_number(text, min, max, out)) return 0;
+    return sk_cli_usage(arguments->verb, "%s wants a whole number from %lu to %lu", name, min, max);
 }
 
 // The row that `text` names (as --name, --name=value or its letter), or -1.
@@ -92,8 +75,6 @@ static const char *flag_or_variable(const sk_arguments *arguments, const char *f
 
 static int read_credentials(sk_arguments *arguments)
 {
-    const char *unused;
-    if (find_flag(arguments->verb, "--pass", &unused) < 0) return 0;
     int code = sk_login_load(arguments);
     if (code) return code;
     sk_credentials *out = &arguments->credentials;
@@ -142,5 +123,7 @@ int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, 
         }
         out->values[index] = value ? value : "";
     }
-    return read_credentials(out);
+    if (find_flag(verb, "--pass", &(const char *){0}) < 0) return 0;
+    int code = read_credentials(out);
+    return code ? code : sk_addresses_read(out);
 }

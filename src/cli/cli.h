@@ -16,7 +16,7 @@ enum sk_exit { // sysexits.h, where it has one
     SK_EXIT_NO_PERMISSION = 77,
 };
 
-enum { SK_FLAGS_MAX = 40, SK_DEFAULT_PORT = 7379, SK_LOGIN_VARIABLES = 6 };
+enum { SK_FLAGS_MAX = 40, SK_DEFAULT_PORT = 7379, SK_LOGIN_VARIABLES = 6, SK_ADDRESSES_MAX = 16 };
 
 typedef struct sk_flag {
     const char *name;   // "--addr"
@@ -34,9 +34,13 @@ typedef struct sk_arguments {
     const char *values[SK_FLAGS_MAX];
     int count;
     char **list;                         // what is not a flag
-    sk_credentials credentials;          // from SK_FLAGS_SERVER; sk_cli_endpoint puts them in the endpoint
+    sk_credentials credentials;          // from SK_FLAGS_SERVER
     sk_tls_files tls_files;              // of the credentials
     char saved[SK_LOGIN_VARIABLES][512]; // login.h
+    // Of a verb with SK_FLAGS_SERVER, at least one: --addr, or -h and -p, or SKEIN_ADDR, or 127.0.0.1:7379.
+    sk_endpoint nodes[SK_ADDRESSES_MAX];
+    size_t node_count;
+    uint32_t ports_given; // a bit for each node whose port is on the command line
 } sk_arguments;
 
 struct sk_verb {
@@ -93,14 +97,16 @@ int sk_cli_usage(const sk_verb *verb, const char *format, ...) __attribute__((fo
 const char *sk_cli_value(const sk_arguments *arguments, const char *name);
 // A whole number within bounds: 0, or SK_EINVAL.
 int sk_cli_number(const char *text, unsigned long min, unsigned long max, unsigned long *out);
-// The server: --addr, or -h and -p, or SKEIN_ADDR, or 127.0.0.1:7379. 0, or prints an error and returns SK_EXIT_USAGE.
-int sk_cli_endpoint(const sk_arguments *arguments, sk_endpoint *out);
+// The same for a flag; without it `*out` stays. 0, or prints an error and returns SK_EXIT_USAGE.
+int sk_cli_number_flag(const sk_arguments *arguments, const char *name, unsigned long min, unsigned long max,
+                       unsigned long *out);
 // The exit code for a server's error reply, by its first word.
 int sk_cli_exit_code(sk_slice error);
 
 // Flags that every verb with a server has.
-#define SK_FLAGS_SERVER \
-    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR)"}, SK_FLAGS_SERVER_REST
+#define SK_FLAGS_SERVER                                                                                                \
+    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR), or several with commas"}, \
+        SK_FLAGS_SERVER_REST
 #define SK_FLAGS_SERVER_REST                                                                              \
     {"--host", "-h", "HOST", "the same in two parts, as redis-cli has it"}, {"--port", "-p", "PORT", ""}, \
         {"--tls", NULL, NULL, "use TLS; the next three imply it"},                                        \

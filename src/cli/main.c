@@ -76,6 +76,7 @@ static char *hide_password(sk_arguments *arguments)
         size_t size = strlen(shown);
         char *copy = memcpy(sk_alloc(size + 1), shown, size + 1);
         arguments->values[i] = arguments->credentials.password = copy;
+        for (size_t k = 0; k < arguments->node_count; k++) arguments->nodes[k].credentials.password = copy;
         memset(shown, 0, size);
         return copy;
     }

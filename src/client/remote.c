@@ -26,6 +26,12 @@ sk_ns sk_client_now(void)
     return (sk_ns)now.tv_sec * SK_S + (sk_ns)now.tv_nsec;
 }
 
+void sk_client_sleep(sk_ns time)
+{
+    struct timespec left = {.tv_sec = (time_t)(time / SK_S), .tv_nsec = (long)(time % SK_S)};
+    while (nanosleep(&left, &left) < 0 && errno == EINTR) continue;
+}
+
 int sk_endpoint_parse(const char *text, uint16_t port_default, sk_endpoint *out)
 {
     const char *host = text;

@@ -70,6 +70,7 @@ typedef struct sk_remote {
 
 // The boot-time clock that all deadlines below are on.
 sk_ns sk_client_now(void);
+void sk_client_sleep(sk_ns time);
 
 // "host:port", "[v6]:port", ":port" or "host" (then `port_default`; 0: a port is required). 0 or SK_EINVAL.
 // The result has no credentials.

@@ -1,4 +1,5 @@
 # all: builds release 0.3.0
+# needs: release libskein.so.0
 """A site of release 0.3.0, with every part in use, is upgraded node by node, taken back, and upgraded for good. No acknowledged
 message or write is lost, and old and new programs come to the same digests. SKEIN_OTHER names a skeind of that release.
 """
@@ -10,8 +11,9 @@ import threading
 
 import stored_site
 from harness import SKEIND, check, expect, figure, run, wait_for
+from libskein import CAUSAL, EVENTUAL, LINEARIZABLE, OK, WEAKER, connect
 from mqtt import PUBACK, Client, Closed
-from nodes import fields, skein
+from nodes import Nodes, fields, skein
 from owners import MEMBERS, Owners
 from upgrade import Cluster, build_release
 
@@ -97,8 +99,22 @@ def level(site):
     return fields(site.call(1, "NODE", "LEVEL"))["level"]
 
 
+def promises_are_known(site):
+    """libskein and `skein status` read fields, which the released nodes lack."""
+    promises = {"raft": LINEARIZABLE, "paxos": LINEARIZABLE, "causal": CAUSAL, "crdt": EVENTUAL, "cache": EVENTUAL}
+    with connect(site.port(1)) as db:
+        for protocol, promise in promises.items():
+            site.create_space(f"of-{protocol}", protocol)
+            for wanted in CAUSAL, LINEARIZABLE:
+                db.bind(f"of-{protocol}:value", wanted, OK if wanted <= promise else WEAKER)
+    check("it may lose any key" in skein("status", "-p", site.port(1)), "the cache is not told apart")
+
+
 def main():
     old = os.environ.get("SKEIN_OTHER") or build_release(RELEASE)
+    for program in old, SKEIND:
+        with Nodes(1, program=program) as alone:
+            promises_are_known(alone)
     with Site(4, ["--snapshot-entries", 100, "--request-timeout", "20s"], program=old) as site:
         found(site)
         questions = stored_site.write(site, "old")

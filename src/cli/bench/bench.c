@@ -7,6 +7,7 @@
 #include "cli/bench/bench.h"
 #include "cli/cli.h"
 #include "cli/bench/load_report.h"
+#include "cli/connect/server.h"
 
 typedef struct bench {
     sk_load_plan plan;
@@ -48,15 +49,6 @@ static void on_progress(void *context, double elapsed, double total, uint64_t do
     sk_load_live_show(&bench->live, elapsed, total, done, errors);
 }
 
-static int number(const sk_arguments *arguments, const char *name, unsigned long min, unsigned long max,
-                  unsigned long *out)
-{
-    const char *text = sk_cli_value(arguments, name);
-    if (!text) return 0;
-    if (sk_cli_number(text, min, max, out) == 0) return 0;
-    return sk_cli_usage(arguments->verb, "%s wants a whole number from %lu to %lu", name, min, max);
-}
-
 static int duration(const sk_arguments *arguments, const char *name, double min, sk_ns *out)
 {
     const char *text = sk_cli_value(arguments, name);
@@ -69,25 +61,19 @@ static int duration(const sk_arguments *arguments, const char *name, double min,
     return 0;
 }
 
-static int read_endpoints(const sk_arguments *arguments, sk_load_plan *plan)
+enum { ANSWER_S = 5 };
+
+// Of several, those that do not answer are left out.
+static void choose_endpoints(const sk_arguments *arguments, sk_load_plan *plan)
 {
-    const char *list = sk_cli_value(arguments, "--addr");
-    if (!list || !strchr(list, ',')) {
-        plan->endpoint_count = 1;
-        return sk_cli_endpoint(arguments, &plan->endpoints[0]);
+    plan->endpoints[0] = arguments->nodes[0];
+    for (size_t i = 0; arguments->node_count > 1 && i < arguments->node_count; i++) {
+        sk_server node;
+        sk_server_init_node(&node, arguments->verb, &arguments->nodes[i], ANSWER_S * SK_S);
+        if (!sk_server_open(&node)) plan->endpoints[plan->endpoint_count++] = node.endpoint;
+        sk_server_finish(&node);
     }
-    while (*list) {
-        char one[SK_HOST_SIZE_MAX + 8];
-        size_t size = strcspn(list, ",");
-        if (plan->endpoint_count == SK_LOAD_ENDPOINTS_MAX) return sk_cli_usage(arguments->verb, "too many addresses");
-        snprintf(one, sizeof one, "%.*s", (int)size, list);
-        if (sk_endpoint_parse(one, SK_DEFAULT_PORT, &plan->endpoints[plan->endpoint_count++])) {
-            return sk_cli_usage(arguments->verb, "'%s' is not an address such as 192.168.1.10:7379", one);
-        }
-        plan->endpoints[plan->endpoint_count - 1].credentials = arguments->credentials;
-        list += size + (list[size] == ',');
-    }
-    return 0;
+    if (!plan->endpoint_count) plan->endpoint_count = 1;
 }
 
 static int read_pids(const sk_arguments *arguments, bench *bench)
@@ -108,7 +94,7 @@ static int read_workload(const sk_arguments *arguments, sk_load_plan *plan)
 {
     const char *name = sk_cli_value(arguments, "--workload");
     unsigned long subscribers = 0;
-    int code = number(arguments, "--subscribers", 0, 100000, &subscribers);
+    int code = sk_cli_number_flag(arguments, "--subscribers", 0, 100000, &subscribers);
     if (code) return code;
     if (subscribers && (!name || strcmp(name, "publish") != 0))
         return sk_cli_usage(arguments->verb, "--subscribers needs --workload publish");
@@ -127,22 +113,22 @@ static int read_plan(const sk_arguments *arguments, const sk_load_wire *wire, be
     plan->duration = 10 * SK_S;
     plan->warm_up = SK_S;
     unsigned writes = 1, reads = 0;
-    int code = read_endpoints(arguments, plan);
-    if (!code) code = read_pids(arguments, bench);
-    if (!code) code = number(arguments, "--connections", 1, 100000, &connections);
-    if (!code) code = number(arguments, "--pipeline", 1, 100000, &pipeline);
-    if (!code) code = number(arguments, "--value", 1, 64 * 1024 * 1024, &value);
-    if (!code) code = number(arguments, "--keys", 1, UINT32_MAX, &keys);
+    int code = read_pids(arguments, bench);
+    if (!code) code = sk_cli_number_flag(arguments, "--connections", 1, 100000, &connections);
+    if (!code) code = sk_cli_number_flag(arguments, "--pipeline", 1, 100000, &pipeline);
+    if (!code) code = sk_cli_number_flag(arguments, "--value", 1, 64 * 1024 * 1024, &value);
+    if (!code) code = sk_cli_number_flag(arguments, "--keys", 1, UINT32_MAX, &keys);
     if (!code) code = duration(arguments, "--seconds", 0.1, &plan->duration);
     if (!code) code = duration(arguments, "--warm-up", 0, &plan->warm_up);
-    if (!code) code = number(arguments, "--rate", 1, 100000000, &rate);
-    if (!code) code = number(arguments, "--wait", 1, 9, &wait);
-    if (!code) code = number(arguments, "--seed", 0, UINT32_MAX, &seed);
+    if (!code) code = sk_cli_number_flag(arguments, "--rate", 1, 100000000, &rate);
+    if (!code) code = sk_cli_number_flag(arguments, "--wait", 1, 9, &wait);
+    if (!code) code = sk_cli_number_flag(arguments, "--seed", 0, UINT32_MAX, &seed);
     if (code) return code;
     const char *ratio = sk_cli_value(arguments, "--ratio");
     if (ratio &&
         (sscanf(ratio, "%u:%u", &writes, &reads) != 2 || writes + reads == 0 || writes > 1000000 || reads > 1000000))
         return sk_cli_usage(arguments->verb, "--ratio wants two whole numbers, as 1:9");
+    choose_endpoints(arguments, plan);
     plan->wire = wire;
     plan->fill = sk_cli_value(arguments, "--fill") != NULL;
     plan->connections = (uint32_t)connections;

@@ -16,9 +16,9 @@
 #include "base/prng.h"
 #include "base/time.h"
 #include "cli/bench/histogram.h"
-#include "client/remote.h"
+#include "cli/cli.h"
 
-enum { SK_LOAD_ENDPOINTS_MAX = 16, SK_LOAD_KEY_DIGITS = 12 };
+enum { SK_LOAD_ENDPOINTS_MAX = SK_ADDRESSES_MAX, SK_LOAD_KEY_DIGITS = 12 };
 
 typedef struct sk_load_wire sk_load_wire;
 typedef struct sk_load_workload sk_load_workload;

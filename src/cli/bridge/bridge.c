@@ -85,7 +85,7 @@ static int run_keeper(const keeper *job, const sk_arguments *arguments, unsigned
         if (relay > 0 && waitpid(relay, NULL, WNOHANG) == relay) relay = 0;
         if (code || !sk_claim_is_held(&claim)) relay = end_relay(relay);
         else if (relay <= 0 && (relay = fork_bound(SIGKILL)) == 0) {
-            sk_endpoint local = claim.asker.nodes[0];
+            sk_endpoint local = claim.asker.nodes[claim.asker.node_index];
             local.credentials = job->logins[SK_BRIDGE_LOCAL];
             (void)snprintf(local.port, sizeof local.port, "%u", (unsigned)(uint16_t)port);
             sk_relay_run(job->bridge, &local, job->logins[SK_BRIDGE_REMOTE]);
@@ -140,12 +140,11 @@ static int run_all(const sk_ring *bridges, const sk_arguments *arguments, unsign
 
 static int run(const sk_arguments *arguments)
 {
-    const char *given = sk_cli_value(arguments, "--mqtt-port"), *nodes = sk_cli_value(arguments, "--addr");
+    const char *given = sk_cli_value(arguments, "--mqtt-port");
     unsigned long port = arguments->credentials.tls ? TLS_PORT : PLAIN_PORT;
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file is wanted");
     if (given && sk_cli_number(given, 1, UINT16_MAX, &port))
         return sk_cli_usage(arguments->verb, "--mqtt-port takes a port");
-    if (nodes && strchr(nodes, ',')) return sk_cli_usage(arguments->verb, "--addr is this machine's node alone");
     sk_place place = {.file = arguments->list[0]};
     sk_buffer bytes = {0};
     sk_remarks remarks = {0};

@@ -64,7 +64,7 @@ static int add_voter(survey *all, const sk_endpoint *entry, const json_t *member
 static int read_recent_disk(survey *all, size_t node)
 {
     json_t *leaders;
-    int code = sk_ask(all->verb, &all->endpoints[node], (const char *const[]){"NODE", "LEADERS", NULL}, &leaders);
+    int code = sk_ask_node(all->verb, &all->endpoints[node], (const char *const[]){"NODE", "LEADERS", NULL}, &leaders);
     const json_t *members = json_object_get(leaders, "nodes");
     double factor = 1;
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -80,7 +80,7 @@ static int read_disk(survey *all, size_t node)
 {
     if (all->recent) return read_recent_disk(all, node);
     json_t *status;
-    int code = sk_ask(all->verb, &all->endpoints[node], (const char *const[]){"NODE", "STATUS", NULL}, &status);
+    int code = sk_ask_node(all->verb, &all->endpoints[node], (const char *const[]){"NODE", "STATUS", NULL}, &status);
     if (!code && !json_object_get(status, "disk_sync_us")) {
         fprintf(stderr, "skein space: node %lld is too old to report its disk's latency\n", all->ids[node]);
         code = SK_EXIT_FAILED;
@@ -95,7 +95,8 @@ static int read_link(survey *all, size_t from, size_t to)
 {
     for (sk_ns end = sk_client_now() + MEASURED_WITHIN_S * SK_S; sk_client_now() < end; poll(NULL, 0, 200)) {
         json_t *reply;
-        int code = sk_ask(all->verb, &all->endpoints[from], (const char *const[]){"NODE", "PARTITIONS", NULL}, &reply);
+        int code =
+            sk_ask_node(all->verb, &all->endpoints[from], (const char *const[]){"NODE", "PARTITIONS", NULL}, &reply);
         if (code) return code;
         const json_t *peers = json_object_get(reply, "peers");
         long long us = 0;
@@ -113,12 +114,15 @@ static int read_link(survey *all, size_t from, size_t to)
     return SK_EXIT_TRY_LATER;
 }
 
-static int measure(survey *all, const sk_endpoint *entry)
+static int measure(survey *all, const sk_arguments *arguments)
 {
     json_t *members;
-    int code = sk_ask(all->verb, entry, (const char *const[]){"NODE", "LIST", NULL}, &members);
+    sk_server entry;
+    sk_server_init_cluster(&entry, arguments, SK_ASK_PATIENCE);
+    int code = sk_ask(&entry, (const char *const[]){"NODE", "LIST", NULL}, &members);
     for (size_t i = 0; !code && i < json_array_size(members); i++)
-        code = add_voter(all, entry, json_array_get(members, i));
+        code = add_voter(all, &entry.endpoint, json_array_get(members, i));
+    sk_server_deinit(&entry);
     json_decref(members);
     for (size_t from = 0; !code && from < all->count; from++) {
         code = read_disk(all, from);
@@ -183,7 +187,7 @@ static request_counts count_requests(const survey *all)
     request_counts sum = {0};
     for (size_t i = 0; i < all->count; i++) {
         json_t *info = NULL;
-        if (sk_ask(NULL, &all->endpoints[i], (const char *const[]){"INFO", "commandstats", NULL}, &info)) continue;
+        if (sk_ask_node(NULL, &all->endpoints[i], (const char *const[]){"INFO", "commandstats", NULL}, &info)) continue;
         for (const char *at = json_string_value(info), *end; at && (at = strstr(at, "cmdstat_")); at = end) {
             at += strlen("cmdstat_");
             end = strstr(at, ":calls=");
@@ -269,7 +273,7 @@ static int reconsider(survey *all, const sk_arguments *arguments, char last[LIST
 }
 
 // A simulation takes seconds, so it runs only when a measurement has clearly changed. A node that is away is waited for.
-static int watch(survey *advised, const sk_arguments *arguments, const sk_endpoint *entry)
+static int watch(survey *advised, const sk_arguments *arguments)
 {
     char last[LIST_SIZE] = "";
     request_counts since = count_requests(advised);
@@ -277,7 +281,7 @@ static int watch(survey *advised, const sk_arguments *arguments, const sk_endpoi
     for (bool failing = false; !code;) {
         poll(NULL, 0, failing ? 6 * LOOK_EVERY_MS : LOOK_EVERY_MS);
         survey now = {.verb = arguments->verb, .recent = true};
-        failing = measure(&now, entry) != 0;
+        failing = measure(&now, arguments) != 0;
         if (failing) continue;
         if (!sk_cli_value(arguments, "--reads")) measure_reads(&now, &since, &share);
         if (share >= 0) (void)snprintf(now.reads, sizeof now.reads, "%d", share % 101);
@@ -288,14 +292,14 @@ static int watch(survey *advised, const sk_arguments *arguments, const sk_endpoi
     return code;
 }
 
-int sk_advise(const sk_arguments *arguments, const sk_endpoint *entry)
+int sk_advise(const sk_arguments *arguments)
 {
     if (arguments->count > 1 || sk_cli_value(arguments, "--json"))
         return sk_cli_usage(arguments->verb, "advise takes neither further words nor --json");
     survey all = {.verb = arguments->verb, .recent = sk_cli_value(arguments, "--watch") != NULL};
-    int code = measure(&all, entry);
+    int code = measure(&all, arguments);
     if (code) return code;
-    if (all.recent) return watch(&all, arguments, entry);
+    if (all.recent) return watch(&all, arguments);
     char path[PATH_MAX];
     const char *argv[WORDS_MAX];
     write_words(&all, arguments, argv);

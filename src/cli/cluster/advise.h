@@ -18,7 +18,7 @@
         {"--single-key", NULL, NULL, "advise: no command, transaction or script uses several keys"},         \
         {"--weights", NULL, "T,C,A,L", "advise: of throughput, consistency, availability, latency (default 1,1,1,1)"}
 
-const char *sk_advise_flag_given(const sk_arguments *arguments);        // the name of one of these, or NULL
-int sk_advise(const sk_arguments *arguments, const sk_endpoint *entry); // returns only on failure, with an exit code
+const char *sk_advise_flag_given(const sk_arguments *arguments); // the name of one of these, or NULL
+int sk_advise(const sk_arguments *arguments);                    // returns only on failure, with an exit code
 
 #endif

@@ -27,14 +27,6 @@ typedef struct backup_file {
     sk_buffer sealed; // not yet written
 } backup_file;
 
-static void check_io(sk_server *node, bool good)
-{
-    char why[SK_SERVER_PROBLEM_MAX];
-    if (good) return;
-    snprintf(why, sizeof why, "cannot write the file: %s", strerror(errno));
-    sk_server_fail(node, SK_EXIT_CANNOT_CREATE, sk_slice_text(why));
-}
-
 static void sync_space(sk_server *node, sk_slice name)
 {
     if (node->code) return;
@@ -69,7 +61,7 @@ static int64_t hold_commits(sk_server *node, const char *milliseconds)
 
 static void write_bytes(sk_server *node, backup_file *out, sk_slice bytes)
 {
-    check_io(node, !bytes.size || fwrite(bytes.data, 1, bytes.size, out->file) == bytes.size);
+    sk_server_check_io(node, !bytes.size || fwrite(bytes.data, 1, bytes.size, out->file) == bytes.size);
     out->size += bytes.size;
 }
 
@@ -128,7 +120,7 @@ static void read_back(sk_server *node, const backup_file *out)
     size_t size = out->size;
     (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
     void *bytes = mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
-    check_io(node, bytes != MAP_FAILED);
+    sk_server_check_io(node, bytes != MAP_FAILED);
     if (bytes == MAP_FAILED) return;
     sk_slice all = sk_slice_make(bytes, size);
     if (out->passphrase.size ? sk_sealed_open(all, sk_buffer_slice(&out->passphrase), NULL) != NULL
@@ -141,15 +133,15 @@ static void read_back(sk_server *node, const backup_file *out)
 static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path, backup_file *out)
 {
     out->file = sk_new_file_open(path);
-    check_io(node, out->file != NULL);
+    sk_server_check_io(node, out->file != NULL);
     if (!out->file) return;
     if (out->passphrase.size) begin_sealing(out);
     fetch(node, choice, stale, out);
     if (out->passphrase.size) sk_sealer_finish(&out->sealer, &out->sealed);
     write_sealed(node, out);
-    check_io(node, !fflush(out->file) && !fsync(fileno(out->file)));
+    sk_server_check_io(node, !fflush(out->file) && !fsync(fileno(out->file)));
     if (!node->code) read_back(node, out);
-    check_io(node, sk_new_file_close(out->file, path, !node->code));
+    sk_server_check_io(node, sk_new_file_close(out->file, path, !node->code));
     if (!node->code)
         printf("%s: %zu bytes, read back and verified%s%s\n", path, out->size,
                out->passphrase.size ? "; encrypted" : "", out->authority.key.size ? ", with the authority" : "");
@@ -178,14 +170,12 @@ static int run_backup(const sk_arguments *arguments)
     if (!lstat(arguments->list[0], &facts) && !S_ISREG(facts.st_mode))
         return sk_cli_usage(arguments->verb, "'%s' is not a regular file", arguments->list[0]);
     sk_server node;
-    sk_server_init(&node);
-    int code = sk_cli_endpoint(arguments, &node.endpoint);
+    sk_server_init_cluster(&node, arguments, 0);
     backup_file out = {0};
-    if (!code) code = read_secrets(arguments, &out);
+    int code = read_secrets(arguments, &out);
     if (!code && !sk_server_open(&node))
         write_file(&node, choice, sk_cli_value(arguments, "--stale") != NULL, arguments->list[0], &out);
-    if (node.code) fprintf(stderr, "skein backup: %s\n", node.problem);
-    sk_server_deinit(&node);
+    sk_server_finish(&node);
     sk_buffer_deinit(&out.passphrase);
     sk_buffer_deinit(&out.sealed);
     sk_pki_bundle_deinit(&out.authority);

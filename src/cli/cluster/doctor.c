@@ -13,6 +13,7 @@
 #include "cli/cluster/doctor.h"
 #include "cli/cluster/topology.h"
 #include "cli/cluster/view.h"
+#include "cli/connect/server.h"
 #include "net/socket.h"
 
 enum { ANSWER_S = 2, DAY_S = 86400, SLOW_MS = 10, FLASH_PAGE_SIZE = 4096 };
@@ -54,58 +55,30 @@ double sk_forecast_years(double bytes_a_day, double rated_terabytes)
     return rated_terabytes * 1e12 / bytes_a_day / 365.25;
 }
 
-// Sends NODE STATUS, connecting if needed. 0, or prints an error and returns an exit code.
-static int ask(sk_remote *remote, const sk_endpoint *endpoint, sk_node_view *view)
+// NODE STATUS. 0, or prints an error and returns an exit code.
+static int ask(sk_server *node, sk_node_view *view)
 {
-    sk_ns deadline = sk_client_now() + ANSWER_S * SK_S;
-    sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("STATUS")};
-    const sk_resp_value *reply = NULL;
-    int error = remote->state == SK_REMOTE_OPEN ? 0 : sk_remote_open(remote, endpoint, deadline);
-    if (!error) error = sk_remote_call(remote, 2, argv, deadline, &reply);
-    if (error) {
-        fprintf(stderr, "skein doctor: %s\n", remote->problem);
-        return SK_EXIT_UNAVAILABLE;
-    }
-    if (reply->type == SK_RESP_FAILURE || sk_view_read_status(reply, view)) {
-        fprintf(stderr, "skein doctor: %s port %s is not a Skein node\n", endpoint->host, endpoint->port);
-        return SK_EXIT_FAILED;
-    }
-    return 0;
+    int code = sk_server_ask(node, (const char *const[]){"NODE", "STATUS", NULL});
+    if (code ? code != SK_EXIT_FAILED : !sk_view_read_status(node->reply, view)) return sk_server_complain(node);
+    fprintf(stderr, "skein doctor: %s port %s is not a Skein node\n", node->endpoint.host, node->endpoint.port);
+    return SK_EXIT_FAILED;
 }
 
-// Leaves it empty if NODE LIST is refused.
-static void ask_list(sk_remote *remote, sk_cluster_view *cluster)
-{
-    sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("LIST")};
-    const sk_resp_value *reply = NULL;
-    if (!sk_remote_call(remote, 2, argv, sk_client_now() + ANSWER_S * SK_S, &reply)) sk_view_read_list(reply, cluster);
-}
-
-static void sleep_until(sk_ns until)
-{
-    sk_ns now = sk_client_now();
-    if (until <= now) return;
-    struct timespec left = {.tv_sec = (time_t)((until - now) / SK_S), .tv_nsec = (long)((until - now) % SK_S)};
-    while (nanosleep(&left, &left) < 0) {
-    }
-}
-
-static int watch_node(const sk_endpoint *endpoint, unsigned long seconds, sk_node_view *view, sk_forecast *forecast,
+static int watch_node(sk_server *node, unsigned long seconds, sk_node_view *view, sk_forecast *forecast,
                       sk_cluster_view *cluster)
 {
-    sk_remote remote;
-    sk_remote_init(&remote);
     sk_node_view *before = sk_alloc_zeroed(sizeof *before);
-    int code = ask(&remote, endpoint, before);
+    int code = ask(node, before);
     if (!code) {
+        node->node_count = 0; // another node's counters would not compare
         sk_ns began = sk_client_now();
-        sleep_until(began + seconds * SK_S);
-        code = ask(&remote, endpoint, view);
+        sk_client_sleep(seconds * SK_S);
+        code = ask(node, view);
         if (!code) sk_forecast_make(before, view, (double)(sk_client_now() - began) / 1e9, forecast);
-        if (!code) ask_list(&remote, cluster);
+        if (!code && !sk_server_ask(node, (const char *const[]){"NODE", "LIST", NULL}))
+            sk_view_read_list(node->reply, cluster);
     }
     sk_free(before);
-    sk_remote_deinit(&remote);
     return code;
 }
 
@@ -278,10 +251,8 @@ static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view
     if (rated_text && ((rated = strtod(rated_text, &end)) <= 0 || *end))
         return sk_cli_usage(arguments->verb, "--rated wants terabytes, as 30 or 0.5");
     const char *directory = arguments->count ? arguments->list[0] : NULL;
-    sk_endpoint endpoint;
     sk_forecast forecast = {0};
-    int code = sk_cli_endpoint(arguments, &endpoint);
-    if (code) return code;
+    int code = 0;
     if (directory && sk_probe_disk(directory, probe)) {
         fprintf(stderr, "skein doctor: %s\n", probe->problem);
         return SK_EXIT_FAILED;
@@ -289,10 +260,13 @@ static int run_with(const sk_arguments *arguments, sk_probe *probe, sk_node_view
     bool json = sk_cli_value(arguments, "--json") != NULL;
     if (directory && !json) print_disk(directory, probe);
     if (asks_node(arguments)) {
-        code = watch_node(&endpoint, seconds, view, &forecast, cluster);
+        sk_server node;
+        sk_server_init_cluster(&node, arguments, ANSWER_S * SK_S);
+        code = watch_node(&node, seconds, view, &forecast, cluster);
+        sk_server_deinit(&node);
         if (code && !directory)
             fputs("  to measure a disk without a node, name a directory on it: skein doctor DIRECTORY\n", stderr);
-        if (!code && !json) print_node(&endpoint, view, &forecast, rated);
+        if (!code && !json) print_node(&node.endpoint, view, &forecast, rated);
         if (!code && !json) print_compression(view);
         if (!code && !json) sk_cli_topology_print(cluster);
     }

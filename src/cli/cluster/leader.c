@@ -51,10 +51,10 @@ static bool excludes(const json_t *space, unsigned long node)
 }
 
 // Marks the leader of the named space, or of all that `to` may lead; 0 stands for a space without one.
-static int find_leaders(const sk_endpoint *entry, const char *name, unsigned long to, bool leads[NODE_ID_MAX + 1])
+static int find_leaders(sk_server *entry, const char *name, unsigned long to, bool leads[NODE_ID_MAX + 1])
 {
     json_t *leaders;
-    int code = sk_ask(&sk_verb_leader, entry, ask_leaders, &leaders);
+    int code = sk_ask(entry, ask_leaders, &leaders);
     const json_t *spaces = json_object_get(leaders, "spaces");
     for (size_t i = 0; i < json_array_size(spaces); i++) {
         const json_t *space = json_array_get(spaces, i);
@@ -66,34 +66,28 @@ static int find_leaders(const sk_endpoint *entry, const char *name, unsigned lon
     return code;
 }
 
-static int request_transfer(const sk_endpoint *endpoint, const char *const *words)
-{
-    json_t *reply;
-    int code = sk_ask(&sk_verb_leader, endpoint, words, &reply);
-    json_decref(reply);
-    return code;
-}
-
-static int tell_leaders(const sk_endpoint *entry, const bool *leads, const char *const *words)
+static int tell_leaders(sk_server *entry, const bool *leads, const char *const *words)
 {
     json_t *members;
-    int code = sk_ask(&sk_verb_leader, entry, (const char *const[]){"NODE", "LIST", NULL}, &members);
+    int code = sk_ask(entry, (const char *const[]){"NODE", "LIST", NULL}, &members);
     for (size_t i = 0; !code && i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         if (!leads[sk_ask_number(member, "id") & NODE_ID_MAX]) continue;
-        sk_endpoint address, endpoint = *entry;
+        sk_endpoint address, endpoint = entry->endpoint;
         if (!sk_ask_number(member, "self") &&
             sk_endpoint_parse(sk_ask_text(member, "client_address"), 0, &address) == 0) {
             memcpy(endpoint.host, address.host, sizeof endpoint.host);
             memcpy(endpoint.port, address.port, sizeof endpoint.port);
         }
-        code = request_transfer(&endpoint, words);
+        json_t *reply;
+        code = sk_ask_node(&sk_verb_leader, &endpoint, words, &reply);
+        json_decref(reply);
     }
     json_decref(members);
     return code;
 }
 
-static int move(const sk_arguments *arguments, const sk_endpoint *entry)
+static int move(const sk_arguments *arguments, sk_server *entry)
 {
     unsigned long to;
     if (strcmp(arguments->list[0], "move") != 0 || arguments->count < 2 || arguments->count > 3 ||
@@ -101,7 +95,8 @@ static int move(const sk_arguments *arguments, const sk_endpoint *entry)
         return sk_cli_usage(arguments->verb, "expected: move NODE [SPACE], where NODE is a node's number");
     const char *space = arguments->count == 3 ? arguments->list[2] : NULL;
     const char *const words[] = {"NODE", "TRANSFER", arguments->list[1], space, NULL};
-    int code = request_transfer(entry, words); // which also checks the arguments
+    sk_server_ask(entry, words); // which also checks the arguments
+    int code = sk_server_complain(entry);
     for (sk_ns deadline = sk_client_now() + MOVE_S * SK_S; !code && sk_client_now() < deadline;
          poll(NULL, 0, LOOK_MS)) {
         bool leads[NODE_ID_MAX + 1] = {0};
@@ -116,11 +111,12 @@ static int move(const sk_arguments *arguments, const sk_endpoint *entry)
 
 static int run(const sk_arguments *arguments)
 {
-    sk_endpoint entry;
+    sk_server entry;
+    sk_server_init_cluster(&entry, arguments, SK_ASK_PATIENCE);
     json_t *leaders = NULL;
-    int code = sk_cli_endpoint(arguments, &entry);
-    if (!code && arguments->count) code = move(arguments, &entry);
-    if (!code) code = sk_ask(arguments->verb, &entry, ask_leaders, &leaders);
+    int code = arguments->count ? move(arguments, &entry) : 0;
+    if (!code) code = sk_ask(&entry, ask_leaders, &leaders);
+    sk_server_deinit(&entry);
     if (code) return code;
     if (!sk_cli_value(arguments, "--json")) print_tables(leaders);
     else if (json_dumpf(leaders, stdout, JSON_INDENT(2)) || putchar('\n') == EOF) code = SK_EXIT_FAILED;

@@ -8,7 +8,7 @@
 void sk_cli_level_advise(const sk_endpoint *entry)
 {
     json_t *levels; // NULL from an older node, and for a user who may not ask
-    sk_ask(NULL, entry, (const char *const[]){"NODE", "LEVEL", NULL}, &levels);
+    sk_ask_node(NULL, entry, (const char *const[]){"NODE", "LEVEL", NULL}, &levels);
     const json_t *programs = json_object_get(levels, "programs");
     long long level = sk_ask_number(levels, "level"), offered = json_array_size(programs) ? LLONG_MAX : 0;
     for (size_t i = 0; i < json_array_size(programs); i++) {

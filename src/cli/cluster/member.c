@@ -5,7 +5,7 @@
 #include <sys/random.h>
 
 #include "base/log.h"
-#include "cli/cli.h"
+#include "cli/connect/server.h"
 #include "net/address.h"
 
 static const sk_flag flags[] = {
@@ -23,9 +23,7 @@ enum { CALL_TIMEOUT_S = 10, WAIT_S = 60, POLL_MS = 50, SECRET_SIZE = 16, WORDS_M
 
 typedef struct member_session {
     const sk_arguments *arguments;
-    sk_endpoint endpoint;
-    sk_remote remote;
-    const sk_resp_value *reply;
+    sk_server node;
 } member_session;
 
 typedef struct member_row {
@@ -40,29 +38,20 @@ typedef struct member_rows {
     size_t count;
 } member_rows;
 
-// Sends NODE and the words up to a NULL. Returns an exit code, and has printed the error unless `quiet`.
+// Returns an exit code, and has printed the error unless `quiet`.
 static int call(member_session *session, const char *const *words, bool quiet)
 {
-    sk_slice argv[WORDS_MAX + 1] = {sk_slice_text("NODE")};
-    size_t argc = 1;
-    for (; *words; words++) argv[argc++] = sk_slice_text(*words);
-    sk_ns deadline = sk_client_now() + CALL_TIMEOUT_S * SK_S;
-    sk_remote *remote = &session->remote;
-    int error = remote->state == SK_REMOTE_CLOSED ? sk_remote_open(remote, &session->endpoint, deadline) : 0;
-    if (!error) error = sk_remote_call(remote, argc, argv, deadline, &session->reply);
-    if (!error && session->reply->type != SK_RESP_FAILURE) return SK_EXIT_OK;
-    sk_slice text = error ? sk_slice_text(remote->problem) : session->reply->text;
-    if (!quiet) fprintf(stderr, "skein member: %.*s\n", (int)text.size, (const char *)text.data);
-    return error ? SK_EXIT_UNAVAILABLE : sk_cli_exit_code(text);
+    int code = sk_server_ask(&session->node, words);
+    return quiet ? code : sk_server_complain(&session->node);
 }
 
 // ---- The list ----
 
 static int fetch_rows(member_session *session, member_rows *out, bool quiet)
 {
-    int code = call(session, (const char *[]){"LIST", NULL}, quiet);
-    for (out->count = 0; !code && out->count < session->reply->count && out->count < MEMBERS_MAX; out->count++) {
-        const sk_resp_value *item = &session->reply->items[out->count];
+    int code = call(session, (const char *[]){"NODE", "LIST", NULL}, quiet);
+    for (out->count = 0; !code && out->count < session->node.reply->count && out->count < MEMBERS_MAX; out->count++) {
+        const sk_resp_value *item = &session->node.reply->items[out->count];
         member_row *row = &out->list[out->count];
         row->id = (unsigned long)sk_resp_field(item, "id")->integer;
         row->linked = sk_resp_field(item, "linked")->integer != 0;
@@ -117,14 +106,16 @@ static bool find_issuer(const member_session *session, const member_rows *rows, 
 {
     bool found = false;
     for (const member_row *row = rows->list; !found && row < rows->list + rows->count; row++) {
-        member_session other = {.arguments = session->arguments};
-        if (row->self || !row->linked || sk_endpoint_parse(row->clients, 0, &other.endpoint)) continue;
-        other.endpoint.credentials = session->endpoint.credentials;
-        sk_remote_init(&other.remote);
-        found = !sk_address_is_any(other.endpoint.host) && !call(&other, (const char *[]){"AUTHORITY", NULL}, true) &&
+        sk_endpoint address;
+        if (row->self || !row->linked || sk_endpoint_parse(row->clients, 0, &address)) continue;
+        address.credentials = session->arguments->credentials;
+        sk_server other;
+        sk_server_init_node(&other, NULL, &address, CALL_TIMEOUT_S * SK_S);
+        found = !sk_address_is_any(address.host) &&
+                !sk_server_ask(&other, (const char *[]){"NODE", "AUTHORITY", NULL}) &&
                 sk_resp_item(other.reply, 1)->integer;
         if (found) snprintf(out, SK_ADDRESS_TEXT_MAX, "%s", row->clients);
-        sk_remote_deinit(&other.remote);
+        sk_server_deinit(&other);
     }
     return found;
 }
@@ -136,10 +127,10 @@ static void print_join(member_session *session, const char *token, const char *r
     sk_address own;
     unsigned long port = 0, replaced;
     char address[SK_ADDRESS_TEXT_MAX];
-    (void)sk_cli_number(session->endpoint.port, 1, 65535, &port);
-    sk_address_join(session->endpoint.host, (uint16_t)port, address);
+    (void)sk_cli_number(session->node.endpoint.port, 1, 65535, &port);
+    sk_address_join(session->node.endpoint.host, (uint16_t)port, address);
     const member_row *self = fetch_rows(session, &rows, true) ? NULL : find_row(&rows, 0);
-    if (self && sk_address_is_loopback(session->endpoint.host) && sk_address_parse(self->clients, &own))
+    if (self && sk_address_is_loopback(session->node.endpoint.host) && sk_address_parse(self->clients, &own))
         sk_address_join(sk_address_is_any(own.host) ? "THIS-HOST" : own.host, own.port, address);
     if (!admits && !find_issuer(session, &rows, address)) {
         explain_lacking_key();
@@ -172,7 +163,7 @@ static int run_token(member_session *session, const char *replaces, bool bare)
                                 {"REPLACES", replaces},
                                 {"TTL", sk_cli_value(arguments, "--ttl")},
                                 {"USES", sk_cli_value(arguments, "--count")}};
-    const char *words[WORDS_MAX] = {"TOKEN", secret}, **next = words + 2;
+    const char *words[WORDS_MAX] = {"NODE", "TOKEN", secret}, **next = words + 3;
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
         if (!options[i][1]) continue;
         *next++ = options[i][0];
@@ -180,10 +171,10 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     }
     if (sk_cli_value(arguments, "--learner")) *next = "LEARNER";
     int code = call(session, words, false);
-    if (!code) code = call(session, (const char *[]){"AUTHORITY", NULL}, false);
+    if (!code) code = call(session, (const char *[]){"NODE", "AUTHORITY", NULL}, false);
     if (code) return code;
     char token[sizeof secret + SK_TLS_FINGERPRINT_MAX];
-    const sk_resp_value *tls = session->reply->count == 2 ? session->reply->items : NULL;
+    const sk_resp_value *tls = session->node.reply->count == 2 ? session->node.reply->items : NULL;
     if (tls) snprintf(token, sizeof token, "%s.%.*s", secret, (int)tls[0].text.size, (const char *)tls[0].text.data);
     bool admits = !tls || tls[1].integer;
     if (bare && !admits) explain_lacking_key();
@@ -216,8 +207,8 @@ static int await(member_session *session, unsigned long id, const char *role, bo
 // Only the node that is asked can tell whether it has the key.
 static void warn_of_authority(member_session *session, const member_rows *rows, const member_row *leaver)
 {
-    if (call(session, (const char *[]){"AUTHORITY", NULL}, true) || session->reply->count != 2) return;
-    bool has_key = session->reply->items[1].integer != 0;
+    if (call(session, (const char *[]){"NODE", "AUTHORITY", NULL}, true) || session->node.reply->count != 2) return;
+    bool has_key = session->node.reply->items[1].integer != 0;
     char other[SK_ADDRESS_TEXT_MAX];
     if (has_key != leaver->self) return;
     bool shared = has_key && find_issuer(session, rows, other);
@@ -238,7 +229,7 @@ static int run_change(member_session *session, const char *verb, unsigned long i
     char number[24];
     snprintf(number, sizeof number, "%lu", id);
     bool force = !role && sk_cli_value(session->arguments, "--force");
-    code = call(session, (const char *[]){verb, number, force ? "FORCE" : NULL, NULL}, false);
+    code = call(session, (const char *[]){"NODE", verb, number, force ? "FORCE" : NULL, NULL}, false);
     return code || sk_cli_value(session->arguments, "--no-wait") ? code : await(session, id, role, row && row->self);
 }
 
@@ -251,6 +242,8 @@ static int dispatch(member_session *session)
         if (!strcmp(name, "list")) return run_list(session);
         if (!strcmp(name, "add")) return run_token(session, NULL, false);
         if (!strcmp(name, "token")) return run_token(session, NULL, true);
+        if (!strcmp(name, "leave") && arguments->node_count > 1)
+            return sk_cli_usage(arguments->verb, "leave removes the node that is asked, so it takes one address");
         if (!strcmp(name, "leave")) return run_change(session, "REMOVE", 0, NULL);
     } else if (arguments->count == 2 && !sk_cli_number(arguments->list[1], 1, 255, &id)) {
         if (!strcmp(name, "replace")) return run_token(session, arguments->list[1], false);
@@ -264,11 +257,9 @@ static int dispatch(member_session *session)
 static int run(const sk_arguments *arguments)
 {
     member_session session = {.arguments = arguments};
-    int code = sk_cli_endpoint(arguments, &session.endpoint);
-    if (code) return code;
-    sk_remote_init(&session.remote);
-    code = dispatch(&session);
-    sk_remote_deinit(&session.remote);
+    sk_server_init_cluster(&session.node, arguments, CALL_TIMEOUT_S * SK_S);
+    int code = dispatch(&session);
+    sk_server_deinit(&session.node);
     return code;
 }
 

@@ -1,11 +1,10 @@
 // query: NODE QUERY from a shell, and --follow, which reads on in the streams of the nodes' own spaces.
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/alloc.h"
 #include "base/words.h"
-#include "cli/cli.h"
+#include "cli/connect/server.h"
 
 static const sk_flag flags[] = {
     {"--all", NULL, NULL, "ask all nodes (the default)"},
@@ -23,10 +22,8 @@ enum { HEAD_MAX = 10, NODES_MAX = 256, STREAMS_MAX = 16, ID_SIZE = 48, BATCH = 5
 
 typedef struct asker {
     const sk_arguments *arguments;
-    sk_endpoint endpoint;
-    sk_remote remote;
+    sk_server node;
     const char *targets, *timeout;
-    sk_ns patience;
     bool follows;
 } asker;
 
@@ -42,12 +39,9 @@ static const sk_resp_value *ask(asker *self, const char *targets, size_t count, 
     if (self->follows || sk_cli_value(self->arguments, "--partial")) head[size++] = "PARTIAL";
     sk_slice *argv = sk_alloc((size + count) * sizeof *argv);
     for (size_t i = 0; i < size + count; i++) argv[i] = sk_slice_text(i < size ? head[i] : command[i - size]);
-    sk_ns deadline = sk_client_now() + self->patience;
-    const sk_resp_value *reply = NULL;
-    int error = self->remote.state == SK_REMOTE_OPEN ? 0 : sk_remote_open(&self->remote, &self->endpoint, deadline);
-    if (!error) error = sk_remote_call(&self->remote, size + count, argv, deadline, &reply);
+    sk_server_call(&self->node, size + count, argv);
     sk_free(argv);
-    return error ? NULL : reply;
+    return self->node.reply;
 }
 
 // ---- Printing ----
@@ -111,17 +105,11 @@ static int complain(int64_t node, sk_slice error, const char *behind)
     return sk_cli_exit_code(error);
 }
 
-static int unreachable(const asker *self)
-{
-    (void)fprintf(stderr, "skein query: %s\n", self->remote.problem);
-    return SK_EXIT_UNAVAILABLE;
-}
-
 static int ask_once(asker *self)
 {
     const char *const *command = (const char *const *)self->arguments->list;
     const sk_resp_value *reply = ask(self, self->targets, (size_t)self->arguments->count, command);
-    if (!reply) return unreachable(self);
+    if (!reply) return sk_server_complain(&self->node);
     if (reply->type == SK_RESP_FAILURE) return complain(0, reply->text, "");
     int code = 0;
     for (size_t i = 0; i + 1 < reply->count; i += 2) {
@@ -219,7 +207,7 @@ static int follow_stream(stream_follower *self, size_t stream)
         bool passes = self->begun && (!reply || sk_cli_exit_code(reply->text) == SK_EXIT_TRY_LATER);
         if (passes && self->away) return 0;
         self->away = true;
-        int code = reply ? complain(0, reply->text, "") : unreachable(self->asker);
+        int code = reply ? complain(0, reply->text, "") : sk_server_complain(&self->asker->node);
         return passes ? 0 : code;
     }
     self->away = false;
@@ -274,7 +262,7 @@ static int follow(asker *asking)
         for (size_t i = 0; !code && i < keys; i++) code = follow_stream(self, i);
         if (!code && !self->begun) (void)fprintf(stderr, "skein query: following %zu nodes\n", self->count);
         self->begun = true;
-        if (!code && !self->more) nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * SK_MS}, NULL);
+        if (!code && !self->more) sk_client_sleep(PAUSE_MS * SK_MS);
     }
     sk_free(self);
     return code;
@@ -295,12 +283,9 @@ static int run(const sk_arguments *arguments)
     if (any && self.follows) return sk_cli_usage(arguments->verb, "--follow does not go with --any");
     if (sk_cli_number(self.timeout, 1, 600000, &ms))
         return sk_cli_usage(arguments->verb, "--timeout is from 1 to 600000 milliseconds");
-    self.patience = ms * SK_MS + 5 * SK_S;
-    int code = sk_cli_endpoint(arguments, &self.endpoint);
-    if (code) return code;
-    sk_remote_init(&self.remote);
-    code = self.follows ? follow(&self) : ask_once(&self);
-    sk_remote_deinit(&self.remote);
+    sk_server_init_cluster(&self.node, arguments, ms * SK_MS + 5 * SK_S);
+    int code = self.follows ? follow(&self) : ask_once(&self);
+    sk_server_deinit(&self.node);
     return code;
 }
 

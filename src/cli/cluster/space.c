@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/cluster/advise.h"
+#include "cli/connect/server.h"
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
@@ -124,12 +125,6 @@ static void print_pairs(const sk_resp_value *reply)
 
 static int show(const sk_arguments *arguments, const sk_resp_value *reply)
 {
-    if (reply->type == SK_RESP_FAILURE) {
-        fprintf(stderr, "skein space: %.*s\n", (int)reply->text.size, (const char *)reply->text.data);
-        bool later = reply->text.size > 8 &&
-                     (!memcmp(reply->text.data, "TRYAGAIN", 8) || !memcmp(reply->text.data, "CLUSTERD", 8));
-        return later ? SK_EXIT_TRY_LATER : SK_EXIT_FAILED;
-    }
     if (sk_cli_value(arguments, "--json")) return print_json(reply);
     if (reply->type != SK_RESP_ARRAY) printf("%.*s\n", (int)reply->text.size, (const char *)reply->text.data);
     else if (strcmp(arguments->list[0], "list") == 0) print_list(reply);
@@ -144,27 +139,16 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(arguments->verb,
                             "expected list, info, route, protocols, advise, create, alter, drop or separate");
     if (arguments->count >= WORDS_MAX) return sk_cli_usage(arguments->verb, "too many words");
-    sk_endpoint endpoint;
-    int code = sk_cli_endpoint(arguments, &endpoint);
-    if (code) return code;
-    if (!strcmp(arguments->list[0], "advise")) return sk_advise(arguments, &endpoint);
+    if (!strcmp(arguments->list[0], "advise")) return sk_advise(arguments);
     const char *stray = sk_advise_flag_given(arguments);
     if (stray) return sk_cli_usage(arguments->verb, "%s is only for advise", stray);
     sk_slice argv[WORDS_MAX] = {sk_slice_text("SPACE")};
     for (int i = 0; i < arguments->count; i++) argv[i + 1] = sk_slice_text(arguments->list[i]);
-    sk_remote remote;
-    sk_remote_init(&remote);
-    sk_ns deadline = sk_client_now() + CALL_TIMEOUT_S * SK_S;
-    const sk_resp_value *reply = NULL;
-    int error = sk_remote_open(&remote, &endpoint, deadline);
-    if (!error) error = sk_remote_call(&remote, (size_t)arguments->count + 1, argv, deadline, &reply);
-    if (error) {
-        fprintf(stderr, "skein space: %s\n", remote.problem);
-        code = SK_EXIT_UNAVAILABLE;
-    } else {
-        code = show(arguments, reply);
-    }
-    sk_remote_deinit(&remote);
+    sk_server server;
+    sk_server_init_cluster(&server, arguments, CALL_TIMEOUT_S * SK_S);
+    int code = sk_server_call(&server, (size_t)arguments->count + 1, argv);
+    if (!code) code = show(arguments, server.reply);
+    sk_server_finish(&server);
     return code;
 }
 

@@ -24,33 +24,17 @@ static const sk_flag flags[] = {
 };
 
 // NODE LIST from the entry node. 0, or prints an error and returns an exit code.
-static int ask_list(const sk_endpoint *entry, sk_cluster_view *cluster)
+static int ask_list(sk_server *entry, sk_cluster_view *cluster)
 {
-    sk_remote remote;
-    sk_remote_init(&remote);
-    sk_ns deadline = sk_client_now() + ANSWER_MS * SK_MS;
-    const sk_resp_value *reply = NULL;
-    sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("LIST")};
-    int code = 0;
-    int error = sk_remote_open(&remote, entry, deadline);
-    if (!error) error = sk_remote_call(&remote, 2, argv, deadline, &reply);
-    if (error) {
-        fprintf(stderr, "skein status: %s\n", remote.problem);
-        code = SK_EXIT_UNAVAILABLE;
-    } else if (reply->type == SK_RESP_FAILURE && sk_cli_exit_code(reply->text) == SK_EXIT_NO_PERMISSION) {
-        fprintf(stderr, "skein status: %.*s (see --user and --pass)\n", (int)reply->text.size,
-                (const char *)reply->text.data);
-        code = SK_EXIT_NO_PERMISSION;
-    } else if (reply->type == SK_RESP_FAILURE) {
-        fprintf(stderr, "skein status: %s port %s is not a Skein node, or refuses: %.*s\n", entry->host, entry->port,
-                (int)reply->text.size, (const char *)reply->text.data);
-        code = SK_EXIT_FAILED;
-    } else if (sk_view_read_list(reply, cluster)) {
-        fprintf(stderr, "skein status: the answer to NODE LIST cannot be read\n");
-        code = SK_EXIT_FAILED;
-    }
-    sk_remote_deinit(&remote);
-    return code;
+    int code = sk_server_ask(entry, (const char *const[]){"NODE", "LIST", NULL});
+    if (!code && sk_view_read_list(entry->reply, cluster))
+        sk_server_fail(entry, SK_EXIT_FAILED, sk_slice_text("the answer to NODE LIST cannot be read"));
+    if (code == SK_EXIT_NO_PERMISSION) fprintf(stderr, "skein status: %s (see --user and --pass)\n", entry->problem);
+    else if (code == SK_EXIT_FAILED)
+        fprintf(stderr, "skein status: %s port %s is not a Skein node, or refuses: %s\n", entry->endpoint.host,
+                entry->endpoint.port, entry->problem);
+    else sk_server_complain(entry);
+    return entry->code;
 }
 
 // NODE STATUS from every node that has an address; returns when all have answered or their time is over.
@@ -119,20 +103,12 @@ static const json_t *relayed(const json_t *report, const sk_node_view *node)
     return NULL;
 }
 
-static json_t *ask_report(const sk_endpoint *entry, const sk_cluster_view *cluster)
+static json_t *ask_report(sk_server *entry, const sk_cluster_view *cluster)
 {
     bool needed = false;
     for (size_t i = 0; i < cluster->count; i++) needed |= cluster->nodes[i].linked && !cluster->nodes[i].answered;
-    if (!needed) return NULL;
-    sk_remote remote;
-    sk_remote_init(&remote);
-    sk_ns deadline = sk_client_now() + ANSWER_MS * SK_MS;
-    const sk_resp_value *reply;
-    sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("REPORT")};
-    bool answered = !sk_remote_open(&remote, entry, deadline) && !sk_remote_call(&remote, 2, argv, deadline, &reply);
-    json_t *report = answered ? json_loadb((const char *)reply->text.data, reply->text.size, 0, NULL) : NULL;
-    sk_remote_deinit(&remote);
-    return report;
+    if (!needed || sk_server_ask(entry, (const char *const[]){"NODE", "REPORT", NULL})) return NULL;
+    return json_loadb((const char *)entry->reply->text.data, entry->reply->text.size, 0, NULL);
 }
 
 typedef struct space_access {
@@ -437,27 +413,27 @@ static void print_table(const sk_cluster_view *cluster, const json_t *report, co
 static int run(const sk_arguments *arguments)
 {
     if (arguments->count) return sk_cli_usage(arguments->verb, "unexpected argument '%s'", arguments->list[0]);
-    sk_endpoint entry;
-    int code = sk_cli_endpoint(arguments, &entry);
-    if (code) return code;
+    sk_server entry;
+    sk_server_init_cluster(&entry, arguments, ANSWER_MS * SK_MS);
     sk_cluster_view *cluster = sk_alloc_zeroed(sizeof *cluster);
-    code = ask_list(&entry, cluster);
+    int code = ask_list(&entry, cluster);
     if (!code) {
         uint32_t ids[SK_VIEW_NODES_MAX];
         for (size_t i = 0; i < cluster->count; i++) ids[i] = cluster->nodes[i].id;
-        ask_all(cluster, &entry);
+        ask_all(cluster, &entry.endpoint);
         leave_out_others(cluster, ids);
         json_t *report = ask_report(&entry, cluster);
         json_t *partitions; // NULL from an older node
-        sk_ask(NULL, &entry, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
+        sk_ask_node(NULL, &entry.endpoint, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
         if (sk_cli_value(arguments, "--json")) code = print_json(cluster, report, partitions);
         else print_table(cluster, report, partitions);
-        if (!sk_cli_value(arguments, "--json")) sk_cli_level_advise(&entry);
+        if (!sk_cli_value(arguments, "--json")) sk_cli_level_advise(&entry.endpoint);
         if (!code && sk_cli_value(arguments, "--check")) code = verdict(cluster, report);
         json_decref(report);
         json_decref(partitions);
     }
     sk_free(cluster);
+    sk_server_deinit(&entry);
     return code;
 }
 

@@ -1,5 +1,4 @@
 // skein top: the dashboard in a terminal, drawn from NODE REPORT.
-#include <jansson.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "cli/cli.h"
+#include "cli/connect/ask.h"
 #include "cli/cluster/view.h"
 
 enum { INTERVAL_S = 2, SLOW_SHOWN = 3, EVENTS_SHOWN = 12, FOLD_INDENT = 12 };
@@ -22,11 +21,6 @@ static const sk_flag flags[] = {
 };
 
 // ---- Reading a report. What is missing counts as 0, or as empty ----
-
-static long long number(const json_t *object, const char *name)
-{
-    return json_integer_value(json_object_get(object, name));
-}
 
 static const char *text(const json_t *object, const char *name)
 {
@@ -54,7 +48,7 @@ static const json_t *find(const json_t *object, const char *list, const char *na
 static void append_bytes(sk_buffer *page, const json_t *object, const char *name)
 {
     char size[16] = "-";
-    if (json_object_get(object, name)) sk_view_bytes(size, sizeof size, (uint64_t)number(object, name));
+    if (json_object_get(object, name)) sk_view_bytes(size, sizeof size, (uint64_t)sk_ask_number(object, name));
     sk_buffer_printf(page, " %9s", size);
 }
 
@@ -72,31 +66,32 @@ static void append_age(sk_buffer *page, long long ms)
 // Per second since the earlier report or, without one, since the node started.
 static double rate(const json_t *report, const json_t *earlier, const char *name)
 {
-    if (number(earlier, "uptime_ms") >= number(report, "uptime_ms") || number(earlier, name) > number(report, name))
+    if (sk_ask_number(earlier, "uptime_ms") >= sk_ask_number(report, "uptime_ms") ||
+        sk_ask_number(earlier, name) > sk_ask_number(report, name))
         earlier = NULL;
-    double ms = (double)number(report, "uptime_ms") - (double)number(earlier, "uptime_ms");
-    return ms > 0 ? ((double)number(report, name) - (double)number(earlier, name)) * 1000 / ms : 0;
+    double ms = (double)sk_ask_number(report, "uptime_ms") - (double)sk_ask_number(earlier, "uptime_ms");
+    return ms > 0 ? ((double)sk_ask_number(report, name) - (double)sk_ask_number(earlier, name)) * 1000 / ms : 0;
 }
 
 static void draw_node(sk_buffer *page, const json_t *node, const json_t *earlier)
 {
     const json_t *report = report_of(node), *one;
-    sk_buffer_printf(page, "%4lld  %-7s ", number(node, "id"), text(node, "role"));
+    sk_buffer_printf(page, "%4lld  %-7s ", sk_ask_number(node, "id"), text(node, "role"));
     if (!report) {
         sk_buffer_printf(page, "out of reach: %s\n", text(node, "why"));
         return;
     }
-    append_age(page, number(report, "uptime_ms"));
-    sk_buffer_printf(page, " %7.0f %7lld %4.0f%%", rate(report, earlier, "commands"), number(report, "clients"),
+    append_age(page, sk_ask_number(report, "uptime_ms"));
+    sk_buffer_printf(page, " %7.0f %7lld %4.0f%%", rate(report, earlier, "commands"), sk_ask_number(report, "clients"),
                      rate(report, earlier, "cpu_us") / 1e4);
     append_bytes(page, report, "resident_bytes");
-    sk_buffer_printf(page, " %6.1fms", (double)number(report, "fsync_us") / 1000);
+    sk_buffer_printf(page, " %6.1fms", (double)sk_ask_number(report, "fsync_us") / 1000);
     append_bytes(page, report, "daily_bytes");
-    if (json_object_get(report, "battery")) sk_buffer_printf(page, " %7lld%%", number(report, "battery") / 10);
+    if (json_object_get(report, "battery")) sk_buffer_printf(page, " %7lld%%", sk_ask_number(report, "battery") / 10);
     sk_buffer_append_byte(page, '\n');
     for (size_t i = 0; (one = item(report, "links", i)); i++) {
         if (!json_is_true(json_object_get(one, "up")))
-            sk_buffer_printf(page, "      ! no link to node %lld\n", number(one, "to"));
+            sk_buffer_printf(page, "      ! no link to node %lld\n", sk_ask_number(one, "to"));
     }
     for (size_t i = 0; json_is_string(one = item(report, "troubles", i)); i++)
         sk_buffer_printf(page, "      ! %s\n", json_string_value(one));
@@ -106,13 +101,13 @@ static void draw_space_notes(sk_buffer *notes, const json_t *node, const json_t 
 {
     const json_t *lag;
     if (!brief && *text(view, "why_leader"))
-        sk_buffer_printf(notes, "      node %lld leads: %s\n", number(node, "id"), text(view, "why_leader"));
+        sk_buffer_printf(notes, "      node %lld leads: %s\n", sk_ask_number(node, "id"), text(view, "why_leader"));
     if (*text(view, "why_not"))
-        sk_buffer_printf(notes, "      ! on node %lld: %s\n", number(node, "id"), text(view, "why_not"));
-    for (size_t i = 0; number(view, "unsent_ms") >= 2000 && (lag = item(view, "lags", i)); i++) {
+        sk_buffer_printf(notes, "      ! on node %lld: %s\n", sk_ask_number(node, "id"), text(view, "why_not"));
+    for (size_t i = 0; sk_ask_number(view, "unsent_ms") >= 2000 && (lag = item(view, "lags", i)); i++) {
         if (json_integer_value(lag))
             sk_buffer_printf(notes, "      ! node %lld is behind node %lld by %lld\n",
-                             number(item(report_of(node), "links", i), "to"), number(node, "id"),
+                             sk_ask_number(item(report_of(node), "links", i), "to"), sk_ask_number(node, "id"),
                              json_integer_value(lag));
     }
 }
@@ -120,9 +115,9 @@ static void draw_space_notes(sk_buffer *notes, const json_t *node, const json_t 
 static void draw_space(sk_buffer *page, const json_t *cluster, const json_t *space, bool brief)
 {
     sk_buffer_printf(page, "%-16s %-8s ", text(space, "name"), text(space, "protocol"));
-    if (number(space, "leader")) sk_buffer_printf(page, "%6lld", number(space, "leader"));
+    if (sk_ask_number(space, "leader")) sk_buffer_printf(page, "%6lld", sk_ask_number(space, "leader"));
     else sk_buffer_printf(page, "%6s", json_object_get(space, "leader") ? "none" : "-");
-    sk_buffer_printf(page, " %9lld", number(space, "keys"));
+    sk_buffer_printf(page, " %9lld", sk_ask_number(space, "keys"));
     append_bytes(page, space, "bytes");
     sk_buffer notes = {0};
     const json_t *node;
@@ -130,7 +125,7 @@ static void draw_space(sk_buffer *page, const json_t *cluster, const json_t *spa
         const json_t *view = find(report_of(node), "spaces", "name", json_object_get(space, "name"));
         bool writable = json_is_true(json_object_get(view, "writable"));
         bool readable = json_is_true(json_object_get(view, "readable"));
-        sk_buffer_printf(page, "  %lld:%s", number(node, "id"),
+        sk_buffer_printf(page, "  %lld:%s", sk_ask_number(node, "id"),
                          !view      ? "? "
                          : writable ? "rw"
                          : readable ? "r-"
@@ -151,20 +146,20 @@ static void draw_newest(sk_buffer *page, const json_t *cluster, const char *list
         size_t from = 0;
         for (size_t i = 0; (node = item(cluster, "nodes", i)); i++) {
             const json_t *one = item(report_of(node), list, taken[i]);
-            if (!one || (newest && number(one, "age_ms") >= number(newest, "age_ms"))) continue;
+            if (!one || (newest && sk_ask_number(one, "age_ms") >= sk_ask_number(newest, "age_ms"))) continue;
             newest = one;
             from = i;
         }
         if (!newest) break;
         taken[from]++;
         if (!line) sk_buffer_printf(page, "\nNODE   AGO  %s\n", heading);
-        sk_buffer_printf(page, "%4lld ", number(item(cluster, "nodes", from), "id"));
-        append_age(page, number(newest, "age_ms"));
+        sk_buffer_printf(page, "%4lld ", sk_ask_number(item(cluster, "nodes", from), "id"));
+        append_age(page, sk_ask_number(newest, "age_ms"));
         const char *logged = text(newest, "line");
         if (*logged) sk_buffer_printf(page, "  %s\n", strncmp(logged, "msg=", 4) ? logged : logged + 4);
         else
             sk_buffer_printf(page, "  %s, %.1f ms\n", text(newest, "command"),
-                             (double)number(newest, "took_us") / 1000);
+                             (double)sk_ask_number(newest, "took_us") / 1000);
     }
     sk_free(taken);
 }
@@ -173,7 +168,7 @@ static void draw_newest(sk_buffer *page, const json_t *cluster, const char *list
 static void draw(sk_buffer *page, const json_t *cluster, const json_t *earlier, bool brief)
 {
     const json_t *one, *self = find(cluster, "nodes", "id", json_object_get(cluster, "self"));
-    sk_buffer_printf(page, "Skein, as node %lld (%s) sees it\n\n", number(self, "id"), text(self, "address"));
+    sk_buffer_printf(page, "Skein, as node %lld (%s) sees it\n\n", sk_ask_number(self, "id"), text(self, "address"));
     sk_buffer_append_text(page, "NODE  ROLE       UP   CMD/S CLIENTS   CPU    MEMORY    FSYNC FLASH/DAY  BATTERY\n");
     for (size_t i = 0; (one = item(cluster, "nodes", i)); i++)
         draw_node(page, one, report_of(find(earlier, "nodes", "id", json_object_get(one, "id"))));
@@ -251,40 +246,28 @@ static bool rest(void)
 }
 
 // An exit code. If it is not 0, `problem` says why.
-static int ask(sk_remote *remote, const sk_endpoint *endpoint, json_t **cluster, sk_buffer *problem)
+static int ask(sk_server *server, json_t **cluster, sk_buffer *problem)
 {
-    sk_ns deadline = sk_client_now() + answer_within;
-    const sk_resp_value *reply;
-    sk_slice command[] = {sk_slice_text("NODE"), sk_slice_text("REPORT")};
-    if ((remote->state == SK_REMOTE_CLOSED && sk_remote_open(remote, endpoint, deadline)) ||
-        sk_remote_call(remote, 2, command, deadline, &reply)) {
-        sk_buffer_printf(problem, "skein top: %s\n", remote->problem);
-        return SK_EXIT_UNAVAILABLE;
-    }
-    if (reply->type == SK_RESP_FAILURE) {
-        sk_buffer_printf(problem, "skein top: %.*s\n", (int)reply->text.size, (const char *)reply->text.data);
-        return sk_cli_exit_code(reply->text);
-    }
-    *cluster = json_loadb((const char *)reply->text.data, reply->text.size, 0, NULL);
-    if (!*cluster) sk_buffer_append_text(problem, "skein top: the reply is not a report\n");
-    return *cluster ? SK_EXIT_OK : SK_EXIT_FAILED;
+    if (!sk_server_ask(server, (const char *const[]){"NODE", "REPORT", NULL}))
+        *cluster = json_loadb((const char *)server->reply->text.data, server->reply->text.size, 0, NULL);
+    if (!*cluster) sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("the reply is not a report"));
+    if (server->code) sk_buffer_printf(problem, "skein top: %s\n", server->problem);
+    return server->code;
 }
 
 static int run(const sk_arguments *arguments)
 {
     if (arguments->count) return sk_cli_usage(arguments->verb, "unexpected argument '%s'", arguments->list[0]);
-    sk_endpoint endpoint;
-    int code = sk_cli_endpoint(arguments, &endpoint);
-    if (code) return code;
+    int code;
     bool screen = isatty(STDOUT_FILENO) && !sk_cli_value(arguments, "--once");
-    sk_remote remote;
-    sk_remote_init(&remote);
+    sk_server server;
+    sk_server_init_cluster(&server, arguments, answer_within);
     sk_buffer page = {0};
     json_t *earlier = NULL;
     for (;;) {
         json_t *cluster = NULL;
         sk_buffer_clear(&page);
-        code = ask(&remote, &endpoint, &cluster, &page);
+        code = ask(&server, &cluster, &page);
         if (code && !earlier) break; // a node that has answered before is asked again
         if (cluster) {
             draw(&page, cluster, earlier, false);
@@ -301,7 +284,7 @@ static int run(const sk_arguments *arguments)
     if (code) fwrite(page.data, 1, page.size, stderr);
     json_decref(earlier);
     sk_buffer_deinit(&page);
-    sk_remote_deinit(&remote);
+    sk_server_deinit(&server);
     return code;
 }
 

@@ -4,6 +4,8 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "cli/connect/addresses.h"
+
 #define RELEASED "nobody"
 
 static const sk_ns beat = 500 * SK_MS, silence = 1250 * SK_MS;
@@ -27,9 +29,11 @@ int sk_claim_init(sk_claim *claim, const sk_arguments *arguments, const char *ke
 {
     *claim = (sk_claim){.asker.name = key};
     sk_lease_choose_owner(&claim->asker, NULL);
-    sk_remote_init(&claim->asker.remote);
+    sk_lease_init(&claim->asker, arguments);
     sk_remote_init(&claim->listener);
-    return sk_lease_read_nodes(arguments, &claim->asker);
+    if (arguments->node_count > 1)
+        claim->asker.node_count = sk_addresses_here(arguments->nodes, arguments->node_count, claim->asker.nodes);
+    return claim->asker.node_count ? 0 : sk_cli_usage(arguments->verb, "none of the addresses is this machine's");
 }
 
 bool sk_claim_is_held(const sk_claim *claim)

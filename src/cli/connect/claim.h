@@ -21,7 +21,8 @@ typedef struct sk_claim {
     char suspect[128 + 8]; // the holder that was found silent before; empty: none
 } sk_claim;
 
-int sk_claim_init(sk_claim *claim, const sk_arguments *arguments, const char *key); // 0 or an exit code
+// Of several addresses it uses those of this machine: a holder is of no use without its own node. 0 or an exit code.
+int sk_claim_init(sk_claim *claim, const sk_arguments *arguments, const char *key);
 // Blocks for at most a few seconds, and not beyond `until` while that is ahead. False: the cluster refuses for good.
 bool sk_claim_step(sk_claim *claim);
 bool sk_claim_is_held(const sk_claim *claim);

@@ -106,22 +106,11 @@ enum sk_answer sk_lease_try_lock(sk_lock_lease *held)
     return answer == SK_ANSWER_YES ? sk_lease_renew(held, sk_client_now() + held->ttl / 2) : answer;
 }
 
-int sk_lease_read_nodes(const sk_arguments *arguments, sk_lock_lease *out)
+void sk_lease_init(sk_lock_lease *held, const sk_arguments *arguments)
 {
-    const char *list = sk_cli_value(arguments, "--addr");
-    if (!list || !strchr(list, ',')) return sk_cli_endpoint(arguments, &out->nodes[out->node_count++]);
-    while (*list) {
-        char address[SK_HOST_SIZE_MAX + 16];
-        size_t size = strcspn(list, ",");
-        snprintf(address, sizeof address, "%.*s", (int)size, list);
-        if (out->node_count == SK_LEASE_NODES_MAX ||
-            sk_endpoint_parse(address, SK_DEFAULT_PORT, &out->nodes[out->node_count++]))
-            return sk_cli_usage(arguments->verb, "--addr takes up to %d addresses such as 192.168.1.10:7379",
-                                SK_LEASE_NODES_MAX);
-        out->nodes[out->node_count - 1].credentials = arguments->credentials;
-        list += size + (list[size] == ',');
-    }
-    return 0;
+    memcpy(held->nodes, arguments->nodes, sizeof held->nodes);
+    held->node_count = arguments->node_count;
+    sk_remote_init(&held->remote);
 }
 
 void sk_lease_choose_owner(sk_lock_lease *held, const char *name)

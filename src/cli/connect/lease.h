@@ -8,11 +8,11 @@
 #include "cli/cli.h"
 #include "library/failover.h"
 
-enum { SK_LEASE_NODES_MAX = 16, SK_LEASE_RENEW_PERCENT = 25, SK_LEASE_TERM_PERCENT = 75, SK_LEASE_KILL_PERCENT = 90 };
+enum { SK_LEASE_RENEW_PERCENT = 25, SK_LEASE_TERM_PERCENT = 75, SK_LEASE_KILL_PERCENT = 90 };
 #define SK_LEASE_RETRY (100 * SK_MS)
 
 typedef struct sk_lock_lease {
-    sk_endpoint nodes[SK_LEASE_NODES_MAX];
+    sk_endpoint nodes[SK_ADDRESSES_MAX];
     size_t node_count, node_index;
     sk_failover failover;
     sk_remote remote;
@@ -29,8 +29,8 @@ typedef struct sk_lock_lease {
 // YES is a positive number and NO any other reply. After NONE the next request goes to the next node.
 enum sk_answer { SK_ANSWER_YES, SK_ANSWER_NO, SK_ANSWER_NONE, SK_ANSWER_REFUSED };
 
-int sk_lease_read_nodes(const sk_arguments *arguments, sk_lock_lease *out); // from --addr; 0 or SK_EXIT_USAGE
-void sk_lease_choose_owner(sk_lock_lease *held, const char *name);          // NULL: the host's name
+void sk_lease_init(sk_lock_lease *held, const sk_arguments *arguments);                     // its nodes and connection
+void sk_lease_choose_owner(sk_lock_lease *held, const char *name);                          // NULL: the host's name
 enum sk_answer sk_lease_ask(sk_lock_lease *held, const char *const *words, sk_ns deadline); // `words` ends with NULL
 enum sk_answer sk_lease_try_lock(sk_lock_lease *held);
 enum sk_answer sk_lease_renew(sk_lock_lease *held, sk_ns deadline);

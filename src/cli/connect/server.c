@@ -1,5 +1,6 @@
 #include "cli/connect/server.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -7,13 +8,31 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/words.h"
+#include "cli/terminal.h"
+#include "resp/errors.h"
 
 enum { CONNECT_TIMEOUT_S = 10, REPLY_TIMEOUT_S = 120, ATTEMPTS_MAX = 10, WORDS_MAX = 16, SCAN_COUNT = 500 };
 
 void sk_server_init(sk_server *server)
 {
-    *server = (sk_server){0};
+    *server = (sk_server){.patience = REPLY_TIMEOUT_S * SK_S};
     sk_remote_init(&server->remote);
+}
+
+void sk_server_init_node(sk_server *server, const sk_verb *verb, const sk_endpoint *node, sk_ns patience)
+{
+    sk_server_init(server);
+    server->verb = verb;
+    server->endpoint = *node;
+    if (patience) server->patience = patience;
+}
+
+void sk_server_init_cluster(sk_server *server, const sk_arguments *arguments, sk_ns patience)
+{
+    sk_server_init_node(server, arguments->verb, arguments->nodes, patience);
+    server->nodes = arguments->nodes;
+    server->node_count = arguments->node_count;
 }
 
 void sk_server_deinit(sk_server *server)
@@ -22,13 +41,23 @@ void sk_server_deinit(sk_server *server)
     sk_scratch_close(server->scratch);
 }
 
+int sk_server_complain(const sk_server *server)
+{
+    if (server->code && server->verb) fprintf(stderr, "skein %s: %s\n", server->verb->name, server->problem);
+    return server->code;
+}
+
+int sk_server_finish(sk_server *server)
+{
+    sk_server_deinit(server);
+    return sk_server_complain(server);
+}
+
 void sk_server_fail(sk_server *server, int code, sk_slice why)
 {
     if (server->code) return;
     server->code = code;
-    size_t size = why.size < sizeof server->problem ? why.size : sizeof server->problem - 1;
-    for (size_t i = 0; i < size; i++) server->problem[i] = why.data[i] < ' ' ? '?' : (char)why.data[i];
-    server->problem[size] = 0;
+    sk_terminal_copy(server->problem, sizeof server->problem, why);
 }
 
 const sk_resp_value *sk_server_needed_reply(sk_server *server)
@@ -38,12 +67,41 @@ const sk_resp_value *sk_server_needed_reply(sk_server *server)
     return reply;
 }
 
+static void move_on(sk_server *server)
+{
+    sk_remote_close(&server->remote);
+    if (server->node_count) server->node_index = (server->node_index + 1) % server->node_count;
+}
+
+// A frozen node's kernel still accepts connections. So while there is a choice, a node must answer before it gets a
+// request that could not be sent again. Returns NULL, or what went wrong.
+static const char *dial(sk_server *server, bool is_last)
+{
+    sk_remote *remote = &server->remote;
+    sk_ns limit = is_last ? CONNECT_TIMEOUT_S * SK_S : SK_SERVER_GREETING;
+    sk_ns deadline = sk_client_now() + (server->patience < limit ? server->patience : limit);
+    if (server->node_count) server->endpoint = server->nodes[server->node_index];
+    if (sk_remote_open(remote, &server->endpoint, deadline)) return remote->problem;
+    if (is_last || server->endpoint.credentials.password) return NULL; // AUTH has been answered
+    const sk_resp_value *reply;
+    if (sk_remote_call(remote, 1, (sk_slice[]){sk_slice_text("PING")}, deadline, &reply)) return remote->problem;
+    bool serves = reply->type != SK_RESP_FAILURE || sk_text_begins(reply->text, sk_slice_text("NOPERM "));
+    return serves ? NULL : sk_terminal_copy(server->problem, sizeof server->problem, reply->text);
+}
+
 int sk_server_open(sk_server *server)
 {
     server->code = 0;
     sk_remote_close(&server->remote);
-    if (sk_remote_open(&server->remote, &server->endpoint, sk_client_now() + CONNECT_TIMEOUT_S * SK_S))
-        sk_server_fail(server, SK_EXIT_UNAVAILABLE, sk_slice_text(server->remote.problem));
+    sk_buffer problems = {0};
+    for (size_t tried = 1; !server->code; tried++) {
+        const char *problem = dial(server, tried >= server->node_count);
+        if (!problem) break;
+        sk_buffer_printf(&problems, "%s%s", problems.size ? "; " : "", problem);
+        if (tried >= server->node_count) sk_server_fail(server, SK_EXIT_UNAVAILABLE, sk_buffer_slice(&problems));
+        else move_on(server);
+    }
+    sk_buffer_deinit(&problems);
     if (server->password) {
         if (server->user)
             sk_server_send(server, "AUTH %s %s", sk_slice_text(server->user), sk_slice_text(server->password));
@@ -67,8 +125,46 @@ bool sk_server_retry(sk_server *server, int *attempts)
     if (++*attempts == ATTEMPTS_MAX) return false;
     fprintf(stderr, "%s; trying again\n", server->problem);
     sleep(1);
+    move_on(server);
     sk_server_open(server);
     return true;
+}
+
+int sk_server_call(sk_server *server, size_t argc, const sk_slice *argv)
+{
+    for (size_t tried = 1;; tried++) {
+        server->code = 0;
+        server->reply = NULL;
+        server->in_doubt = false;
+        if (server->remote.state == SK_REMOTE_CLOSED && sk_server_open(server)) return server->code;
+        sk_server_request(server, argc, argv);
+        const sk_resp_value *reply = sk_server_reply(server);
+        server->in_doubt = server->code == SK_EXIT_UNAVAILABLE;
+        if (!server->in_doubt) server->reply = reply;
+        if (server->reply && reply->type == SK_RESP_FAILURE) server->code = sk_cli_exit_code(reply->text);
+        bool passes_on = server->code == SK_EXIT_TRY_LATER && tried < server->node_count;
+        if (server->in_doubt || passes_on) move_on(server);
+        if (!passes_on) return server->code;
+    }
+}
+
+int sk_server_ask(sk_server *server, const char *const *words)
+{
+    sk_slice argv[WORDS_MAX];
+    size_t argc = 0;
+    for (; words[argc]; argc++) {
+        SK_ASSERT(argc < WORDS_MAX);
+        argv[argc] = sk_slice_text(words[argc]);
+    }
+    return sk_server_call(server, argc, argv);
+}
+
+void sk_server_check_io(sk_server *server, bool good)
+{
+    char why[SK_SERVER_PROBLEM_MAX];
+    if (good) return;
+    snprintf(why, sizeof why, "cannot write the file: %s", strerror(errno));
+    sk_server_fail(server, SK_EXIT_CANNOT_CREATE, sk_slice_text(why));
 }
 
 void sk_server_request(sk_server *server, size_t argc, const sk_slice *argv)
@@ -102,16 +198,12 @@ void sk_server_send(sk_server *server, const char *format, ...)
     sk_server_request(server, argc, argv);
 }
 
-static bool begins_with(sk_slice text, const char *word)
-{
-    return text.size >= strlen(word) && memcmp(text.data, word, strlen(word)) == 0;
-}
-
 // 0: the error is one key's.
 static int code_of(sk_slice error)
 {
-    if (begins_with(error, "OOM ")) return SK_EXIT_FAILED;
-    if (begins_with(error, "UNKNOWN ")) return SK_EXIT_TRY_LATER; // writing a key twice does no harm
+    if (sk_text_begins(error, sk_slice_text("OOM "))) return SK_EXIT_FAILED;
+    // Writing a key twice does no harm.
+    if (sk_refusal_kind_of(error.data, error.size) == SK_REFUSAL_DOUBT) return SK_EXIT_TRY_LATER;
     return sk_cli_exit_code(error) == SK_EXIT_FAILED ? 0 : sk_cli_exit_code(error);
 }
 
@@ -122,7 +214,7 @@ const sk_resp_value *sk_server_reply(sk_server *server)
     if (server->code) return reply;
     if (server->scratch) {
         reply = sk_scratch_reply(server->scratch);
-    } else if (sk_remote_wait(&server->remote, sk_client_now() + REPLY_TIMEOUT_S * SK_S, &reply)) {
+    } else if (sk_remote_wait(&server->remote, sk_client_now() + server->patience, &reply)) {
         sk_server_fail(server, SK_EXIT_UNAVAILABLE, sk_slice_text(server->remote.problem));
         return &failure;
     }

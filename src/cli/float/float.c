@@ -78,10 +78,9 @@ static bool stays_here(const sk_floating *address)
 static int run(const sk_arguments *arguments)
 {
     floater job = {0};
-    const char *device = sk_cli_value(arguments, "--dev"), *nodes = sk_cli_value(arguments, "--addr");
+    const char *device = sk_cli_value(arguments, "--dev");
     if (arguments->count != 1 || !sk_floating_parse(&job.address, arguments->list[0]))
         return sk_cli_usage(arguments->verb, "one IP address is wanted, such as 192.168.1.5, without a prefix length");
-    if (nodes && strchr(nodes, ',')) return sk_cli_usage(arguments->verb, "--addr is this machine's node alone");
     inet_ntop(job.address.family, job.address.bytes, job.text, sizeof job.text);
     (void)snprintf(job.address.device, sizeof job.address.device, "%s", device ? device : "");
     if (stays_here(&job.address))

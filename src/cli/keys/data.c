@@ -2,12 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/connect/server.h"
 #include "skein/skein.h"
 
-static const sk_flag flags[] = {
-    {"--addr", NULL, "HOST:PORT", "the node to ask (default 127.0.0.1:7379, or $SKEIN_ADDR), or several with commas"},
-    SK_FLAGS_SERVER_REST};
+static const sk_flag flags[] = {SK_FLAGS_SERVER};
 enum { FLAG_COUNT = sizeof flags / sizeof flags[0] };
 
 enum { CALL_TIMEOUT_S = 5 };
@@ -23,8 +21,9 @@ static int explain(const sk_verb *verb, skein_result result)
     return result == SKEIN_NOT_APPLIED ? SK_EXIT_TRY_LATER : SK_EXIT_UNAVAILABLE;
 }
 
-// Through whichever of several nodes answers. The words end with a NUL.
-static int call_any(const sk_arguments *arguments, const char *list, size_t argc, const sk_slice *argv, bool print)
+// With several nodes libskein does better than a call: it repeats a write whose reply was lost, and it takes effect
+// once. The words end with a NUL.
+static int call_any(const sk_arguments *arguments, size_t argc, const sk_slice *argv, bool print)
 {
     const sk_tls_config *files = &arguments->tls_files.config;
     skein_options options = {.size = sizeof options,
@@ -37,7 +36,10 @@ static int call_any(const sk_arguments *arguments, const char *list, size_t argc
     const char *words[3];
     for (size_t i = 0; i < argc; i++) words[i] = (const char *)argv[i].data;
     sk_buffer nodes = {0};
-    sk_buffer_printf(&nodes, "%s://%s%c", arguments->credentials.tls ? "skeins" : "skein", list, 0);
+    sk_buffer_append_text(&nodes, arguments->credentials.tls ? "skeins://" : "skein://");
+    for (const sk_endpoint *node = arguments->nodes; node < arguments->nodes + arguments->node_count; node++)
+        sk_buffer_printf(&nodes, strchr(node->host, ':') ? "[%s]:%s," : "%s:%s,", node->host, node->port);
+    nodes.data[nodes.size - 1] = 0;
     skein *db;
     skein_reply *reply = NULL;
     skein_result result = skein_open((const char *)nodes.data, &options, &db);
@@ -56,33 +58,21 @@ static int call_any(const sk_arguments *arguments, const char *list, size_t argc
 // One command, one answer. Prints the value of a get; a key that is not there is exit code 1 without a word.
 static int call(const sk_arguments *arguments, size_t argc, const sk_slice *argv, bool print)
 {
-    const char *list = sk_cli_value(arguments, "--addr");
-    if (list && strchr(list, ',') && !sk_cli_value(arguments, "--host") && !sk_cli_value(arguments, "--port"))
-        return call_any(arguments, list, argc, argv, print);
-    sk_endpoint endpoint;
-    int code = sk_cli_endpoint(arguments, &endpoint);
-    if (code) return code;
-    sk_remote remote;
-    sk_remote_init(&remote);
-    sk_ns deadline = sk_client_now() + CALL_TIMEOUT_S * SK_S;
-    const sk_resp_value *reply = NULL;
-    int error = sk_remote_open(&remote, &endpoint, deadline);
-    bool sent = error == 0;
-    if (!error) error = sk_remote_call(&remote, argc, argv, deadline, &reply);
-    if (error) {
-        fprintf(stderr, "skein: %s%s\n", remote.problem,
-                sent && !print ? "; the write may or may not have been applied" : "");
-        code = SK_EXIT_UNAVAILABLE;
-    } else if (reply->type == SK_RESP_FAILURE) {
-        fprintf(stderr, "skein: %.*s\n", (int)reply->text.size, (const char *)reply->text.data);
-        code = sk_cli_exit_code(reply->text);
+    if (arguments->node_count > 1) return call_any(arguments, argc, argv, print);
+    sk_server server;
+    sk_server_init_cluster(&server, arguments, CALL_TIMEOUT_S * SK_S);
+    int code = sk_server_call(&server, argc, argv);
+    const sk_resp_value *reply = server.reply;
+    if (code) {
+        fprintf(stderr, "skein: %s%s\n", server.problem,
+                server.in_doubt && !print ? "; the write may or may not have been applied" : "");
     } else if (reply->type == SK_RESP_NULL || (reply->type == SK_RESP_INTEGER && reply->integer == 0)) {
         code = SK_EXIT_FAILED;
     } else if (print) {
         fwrite(reply->text.data, 1, reply->text.size, stdout);
         fputc('\n', stdout);
     }
-    sk_remote_deinit(&remote);
+    sk_server_deinit(&server);
     return code;
 }
 

@@ -78,13 +78,9 @@ static int run(const sk_arguments *arguments)
     if (arguments->count > 1 || arguments->count < watch)
         return sk_cli_usage(arguments->verb, watch ? "one key is wanted" : "put one pattern in quotes");
     sk_server server;
-    sk_server_init(&server);
-    int code = sk_cli_endpoint(arguments, &server.endpoint);
-    if (code) return code;
+    sk_server_init_cluster(&server, arguments, 0);
     if (!sk_server_open(&server)) (watch ? watch_key : list_keys)(&server, arguments->count ? arguments->list[0] : "*");
-    if (server.code) fprintf(stderr, "skein %s: %s\n", arguments->verb->name, server.problem);
-    sk_server_deinit(&server);
-    return server.code;
+    return sk_server_finish(&server);
 }
 
 const sk_verb sk_verb_keys = {

@@ -29,7 +29,7 @@ static int acquire(sk_lock_lease *held)
         bool over = sk_client_now() >= held->give_up_at && (answer == SK_ANSWER_NO || failures >= held->node_count);
         if (answer == SK_ANSWER_REFUSED || over) {
             fprintf(stderr, "skein lock: %s\n", answer == SK_ANSWER_NO ? "somebody else holds it" : held->problem);
-            return answer == SK_ANSWER_REFUSED ? SK_EXIT_FAILED
+            return answer == SK_ANSWER_REFUSED ? sk_cli_exit_code(sk_slice_text(held->problem))
                    : answer == SK_ANSWER_NO    ? SK_EXIT_TRY_LATER
                                                : SK_EXIT_UNAVAILABLE;
         }
@@ -78,7 +78,7 @@ static int read_lease(const sk_arguments *arguments, sk_lock_lease *out)
     out->ttl = (sk_ns)ttl_s * SK_S;
     out->give_up_at = wait ? sk_client_now() + (sk_ns)wait_s * SK_S : SK_NEVER;
     snprintf(out->ttl_ms, sizeof out->ttl_ms, "%lu", ttl_s * 1000);
-    return sk_lease_read_nodes(arguments, out);
+    return 0;
 }
 
 static int run(const sk_arguments *arguments)
@@ -87,7 +87,7 @@ static int run(const sk_arguments *arguments)
     int code = read_lease(arguments, &held);
     if (code) return code;
     sk_lease_choose_owner(&held, NULL);
-    sk_remote_init(&held.remote);
+    sk_lease_init(&held, arguments);
     code = acquire(&held);
     if (!code) code = supervise(&held, arguments->list + 1); // the list ends with NULL
     sk_remote_deinit(&held.remote);

@@ -143,28 +143,29 @@ int sk_signers_ask_policy(sk_signers *signers, bool all)
 
 // ---- Connecting ----
 
-static void add_node(sk_signers *signers, const sk_endpoint *entry, const char *address)
+static void add_node(sk_signers *signers, const sk_arguments *arguments, const char *address)
 {
     sk_server *node = &signers->nodes[signers->count++];
     if (sk_endpoint_parse(address, SK_DEFAULT_PORT, &node->endpoint)) {
         node->endpoint = (sk_endpoint){.host = "?", .port = "?"};
         sk_server_fail(node, SK_EXIT_UNAVAILABLE, sk_slice_text("a node's address is not known, or is not HOST:PORT"));
     }
-    node->endpoint.credentials = entry->credentials;
+    node->endpoint.credentials = arguments->credentials;
 }
 
-static int add_members(sk_signers *signers, const sk_endpoint *entry)
+static int add_members(sk_signers *signers, const sk_arguments *arguments)
 {
     sk_server *first = &signers->nodes[signers->count++];
-    first->endpoint = *entry;
+    sk_server_init_cluster(first, arguments, 0);
     sk_server_open(first);
+    first->node_count = 0; // from now on it stands for the node that has answered
     sk_server_send(first, "NODE LIST");
     const sk_resp_value *list = sk_server_needed_reply(first);
     for (size_t i = 0; i < list->count && signers->count < SK_SIGNERS_MAX; i++) {
         sk_slice text = sk_resp_field(&list->items[i], "client_address")->text;
         char address[SK_HOST_SIZE_MAX];
         snprintf(address, sizeof address, "%.*s", (int)text.size, text.size ? (const char *)text.data : "");
-        if (!sk_resp_field(&list->items[i], "self")->integer) add_node(signers, entry, address);
+        if (!sk_resp_field(&list->items[i], "self")->integer) add_node(signers, arguments, address);
     }
     return first->code ? complain(first) : 0;
 }
@@ -172,17 +173,15 @@ static int add_members(sk_signers *signers, const sk_endpoint *entry)
 int sk_signers_connect(sk_signers *signers, const sk_arguments *arguments, sk_slice key)
 {
     const char *given = sk_cli_value(arguments, "--nodes"), *space = sk_cli_value(arguments, "--space");
-    sk_endpoint entry;
     signers->key = key;
-    int code = sk_cli_endpoint(arguments, &entry);
-    if (!code && !given) code = add_members(signers, &entry);
+    int code = given ? 0 : add_members(signers, arguments);
     for (sk_slice rest = sk_slice_text(given ? given : ""), one; !code && sk_text_next(&rest, ',', &one);) {
         char address[SK_HOST_SIZE_MAX];
         one = sk_text_trim(one);
         if (!one.size) continue;
         if (signers->count == SK_SIGNERS_MAX) return sk_cli_usage(arguments->verb, "--nodes takes up to 16 addresses");
         snprintf(address, sizeof address, "%.*s", (int)one.size, (const char *)one.data);
-        add_node(signers, &entry, address);
+        add_node(signers, arguments, address);
     }
     for (sk_server *node = signers->nodes; !code && node < signers->nodes + signers->count; node++) {
         if (!node->code && !sk_server_open(node) && space) sk_server_select_space(node, space);

@@ -32,17 +32,9 @@ typedef struct exporting {
     sk_arena arena;
 } exporting;
 
-static void check_io(exporting *job, bool good)
-{
-    char why[SK_SERVER_PROBLEM_MAX];
-    if (good) return;
-    snprintf(why, sizeof why, "cannot write the file: %s", strerror(errno));
-    sk_server_fail(&job->skein, SK_EXIT_CANNOT_CREATE, sk_slice_text(why));
-}
-
 static void write_out(exporting *job)
 {
-    check_io(job, fwrite(job->out.data, 1, job->out.size, job->file) == job->out.size);
+    sk_server_check_io(&job->skein, fwrite(job->out.data, 1, job->out.size, job->file) == job->out.size);
     sk_buffer_clear(&job->out);
 }
 
@@ -64,7 +56,7 @@ static bool is_new(exporting *job, sk_slice name)
     if (name.size) memcpy(bytes + 1, name.data, name.size);
     *copy = sk_slice_make(bytes, 1 + name.size);
     sk_slice **found = tsearch(copy, &job->written, compare_names);
-    check_io(job, found != NULL);
+    sk_server_check_io(&job->skein, found != NULL);
     return found && *found == copy;
 }
 
@@ -148,7 +140,7 @@ static void write_all_spaces(exporting *job)
 
 static void write_header(exporting *job)
 {
-    check_io(job, fseek(job->file, 0, SEEK_SET) == 0);
+    sk_server_check_io(&job->skein, fseek(job->file, 0, SEEK_SET) == 0);
     sk_rdb_file_write_header(&job->out, job->version);
     write_out(job);
 }
@@ -159,24 +151,24 @@ static void finish_file(exporting *job)
     uint8_t block[64 * 1024];
     uint64_t checksum = 0;
     write_header(job);
-    check_io(job, fseek(job->file, 0, SEEK_SET) == 0);
+    sk_server_check_io(&job->skein, fseek(job->file, 0, SEEK_SET) == 0);
     for (size_t size; (size = fread(block, 1, sizeof block, job->file));)
         checksum = sk_rdb_checksum(checksum, sk_slice_make(block, size));
     sk_rdb_file_write_end(&job->out, checksum);
     write_out(job);
-    check_io(job, !fflush(job->file) && !ferror(job->file) && !fsync(fileno(job->file)));
+    sk_server_check_io(&job->skein, !fflush(job->file) && !ferror(job->file) && !fsync(fileno(job->file)));
 }
 
 static void write_file(exporting *job, const char *path, const char *space)
 {
     job->file = sk_new_file_open(path);
-    check_io(job, job->file != NULL);
+    sk_server_check_io(&job->skein, job->file != NULL);
     if (!job->file) return;
     write_header(job);
     if (!space) write_all_spaces(job);
     else if (!sk_server_select_space(&job->skein, space)) write_space(job, (sk_slice){0});
     if (!job->skein.code) finish_file(job);
-    check_io(job, sk_new_file_close(job->file, path, !job->skein.code));
+    sk_server_check_io(&job->skein, sk_new_file_close(job->file, path, !job->skein.code));
 }
 
 static void mention_devices(sk_server *skein)
@@ -196,13 +188,11 @@ static int run(const sk_arguments *arguments)
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file name is wanted");
     if (lstat(arguments->list[0], &facts) == 0 && !S_ISREG(facts.st_mode))
         return sk_cli_usage(arguments->verb, "'%s' is not a regular file", arguments->list[0]);
-    sk_server_init(&job.skein);
+    sk_server_init_cluster(&job.skein, arguments, 0);
     job.skein.local_reads = sk_cli_value(arguments, "--stale") != NULL;
-    int code = sk_cli_endpoint(arguments, &job.skein.endpoint);
-    if (code) return code;
     if (!sk_server_open(&job.skein)) write_file(&job, arguments->list[0], sk_cli_value(arguments, "--space"));
-    if (job.skein.code) fprintf(stderr, "skein export: %s\n", job.skein.problem);
-    else printf("%" PRIu64 " keys written, RDB version %" PRIu32 "\n", job.count, job.version);
+    if (!sk_server_complain(&job.skein))
+        printf("%" PRIu64 " keys written, RDB version %" PRIu32 "\n", job.count, job.version);
     if (!job.skein.code) mention_devices(&job.skein);
     if (!job.skein.code && job.version == SK_RDB_REDIS_7_4)
         fputs("hash fields have deadlines, so this file is for Redis 7.4 or later; Valkey 9 needs --valkey\n", stderr);

@@ -170,11 +170,9 @@ static int run(const sk_arguments *arguments)
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one source is wanted");
     if (resume && (text.size || resume[strspn(resume, "0123456789:")]))
         return sk_cli_usage(arguments->verb, "--resume takes a number, or DATABASE:NUMBER");
-    sk_server_init(&job.skein);
-    int code = sk_cli_endpoint(arguments, &job.skein.endpoint);
-    if (code) return code;
-    code = sk_import_source_init(&job.source, arguments->list[0], sk_cli_value(arguments, "--db"),
-                                 !sk_cli_value(arguments, "--space"), sk_cli_value(arguments, "--match"));
+    sk_server_init_cluster(&job.skein, arguments, 0);
+    int code = sk_import_source_init(&job.source, arguments->list[0], sk_cli_value(arguments, "--db"),
+                                     !sk_cli_value(arguments, "--space"), sk_cli_value(arguments, "--match"));
     code = code ? report(&job) : copy_and_compare(&job, arguments, position);
     sk_import_source_deinit(&job.source);
     sk_server_deinit(&job.skein);

@@ -60,8 +60,7 @@ static void check_right(sk_server *skein, const char *request)
     sk_buffer_append_slice(&own, sk_server_needed_reply(skein)->text);
     sk_server_send(skein, request, sk_buffer_slice(&own));
     sk_slice answer = sk_server_needed_reply(skein)->text;
-    if (!skein->code && !sk_slice_equal_nocase(answer, "OK"))
-        sk_server_fail(skein, sk_cli_exit_code(sk_slice_text("NOPERM ")), answer);
+    if (!skein->code && !sk_slice_equal_nocase(answer, "OK")) sk_server_fail(skein, SK_EXIT_NO_PERMISSION, answer);
     sk_buffer_deinit(&own);
 }
 
@@ -157,9 +156,7 @@ int sk_mosquitto_import(const sk_arguments *arguments, const char *path, bool dr
 {
     sk_takeover job = {.path = path, .dry = dry, .bridge_file = sk_cli_value(arguments, "--bridges")};
     if (!job.bridge_file) job.bridge_file = "bridges.conf";
-    sk_server_init(&job.skein);
-    int code = sk_cli_endpoint(arguments, &job.skein.endpoint);
-    if (code) return code;
+    sk_server_init_cluster(&job.skein, arguments, 0);
     sk_ring_init(&job.kept, sizeof(sk_buffer));
     sk_ring_init(&job.accounts, sizeof(sk_takeover_account));
     sk_ring_init(&job.items, sizeof(sk_mosquitto_item));
@@ -172,7 +169,7 @@ int sk_mosquitto_import(const sk_arguments *arguments, const char *path, bool dr
         sk_takeover_write_users(&job);
         sk_takeover_write_items(&job);
     }
-    code = report(&job);
+    int code = report(&job);
     forget(&job);
     return code;
 }

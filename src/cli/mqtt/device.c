@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 #include "base/json_read.h"
-#include "cli/cli.h"
+#include "cli/connect/server.h"
 #include "cli/terminal.h"
 #include "client/text_file.h"
 #include "crypto/sha256.h"
@@ -20,9 +20,8 @@ enum { CALL_TIMEOUT_S = 30, WORDS_MAX = 1024, SECRET_BYTES = 16, FILE_SIZE_MAX =
 #define PAGE "100"
 
 typedef struct session {
-    sk_remote remote;
-    json_t *words;              // of the next request, behind DEVICE
-    const sk_resp_value *reply; // to the last
+    sk_server server;
+    json_t *words; // of the next request, behind DEVICE
 } session;
 
 // ---- Requests ----
@@ -52,16 +51,10 @@ static int call(session *in, const char *expected)
         const json_t *word = json_array_get(in->words, i);
         argv[1 + i] = sk_slice_make(json_string_value(word), json_string_length(word));
     }
-    int error = sk_remote_call(&in->remote, 1 + count, argv, sk_client_now() + CALL_TIMEOUT_S * SK_S, &in->reply);
+    int code = sk_server_call(&in->server, 1 + count, argv);
     json_array_clear(in->words);
-    if (error) {
-        fprintf(stderr, "skein device: %s\n", in->remote.problem);
-        return SK_EXIT_UNAVAILABLE;
-    }
-    sk_slice text = in->reply->text;
-    if (in->reply->type != SK_RESP_FAILURE || (expected && sk_text_begins(text, sk_slice_text(expected)))) return 0;
-    fprintf(stderr, "skein device: %.*s\n", (int)text.size, (const char *)text.data);
-    return sk_cli_exit_code(text);
+    if (code && expected && sk_text_begins(sk_slice_text(in->server.problem), sk_slice_text(expected))) return 0;
+    return sk_server_complain(&in->server);
 }
 
 static void add_hash(session *to, sk_slice secret)
@@ -122,10 +115,7 @@ static int run_with_secret(session *in, const sk_arguments *arguments)
 
 static bool is_one_of(const char *name, const char *names)
 {
-    for (sk_slice rest = sk_slice_text(names), word; sk_text_next_word(&rest, &word);) {
-        if (sk_slice_equal(word, sk_slice_text(name))) return true;
-    }
-    return false;
+    return sk_text_is_among(sk_slice_text(name), names);
 }
 
 static json_t *map_json(const sk_resp_value *map, bool is_labels);
@@ -218,14 +208,14 @@ static int run_list(session *in, const sk_arguments *arguments)
         int code = call(in, NULL);
         if (code) return code;
         if (!after && !as_json) print_row(NULL);
-        for (size_t i = 0; i < in->reply->count; i++) {
-            if (!as_json) print_row(&in->reply->items[i]);
+        for (size_t i = 0; i < in->server.reply->count; i++) {
+            if (!as_json) print_row(&in->server.reply->items[i]);
             else
-                print_json(&in->reply->items[i],
+                print_json(&in->server.reply->items[i],
                            exports ? "presence since seen desired-version reported-version synced delta" : "");
         }
-        if (!pages || !in->reply->count) break;
-        after = text_json(sk_resp_field(&in->reply->items[in->reply->count - 1], "id")->text);
+        if (!pages || !in->server.reply->count) break;
+        after = text_json(sk_resp_field(&in->server.reply->items[in->server.reply->count - 1], "id")->text);
     }
     if (!fflush(stdout) && !ferror(stdout)) return 0;
     perror("skein device: the list could not be written");
@@ -237,7 +227,7 @@ static int run_plain(session *in, const sk_arguments *arguments)
     add_words(in, arguments, 0);
     int code = call(in, NULL);
     if (code) return code;
-    const sk_resp_value *reply = in->reply;
+    const sk_resp_value *reply = in->server.reply;
     bool missing =
         !strcmp(arguments->list[0], "del") ? !reply->integer : !strcmp(arguments->list[0], "get") && !reply->count;
     if (missing) fputs("skein device: no such device\n", stderr);
@@ -387,7 +377,7 @@ static int import_device(session *in, sk_slice device, size_t *skipped)
     if (needs_secret) add_word(in, "SHA256");
     int code = needs_secret ? make_secret(in, &secret) : 0;
     if (!code) code = call(in, "EXISTS");
-    if (!code && in->reply->type == SK_RESP_FAILURE) ++*skipped;
+    if (!code && in->server.reply->type == SK_RESP_FAILURE) ++*skipped;
     else if (!code) code = print_secret(id, &secret);
     if (!code) code = import_twin(in, id, "DESIRE", sk_json_member(device, sk_slice_text("desired")));
     if (!code) code = import_twin(in, id, "REPORT", sk_json_member(device, sk_slice_text("reported")));
@@ -426,14 +416,11 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(
             arguments->verb,
             "expected add, set, secret, del, get, find, desire, report, invite, adopt, export or import");
-    sk_endpoint endpoint;
-    int code = sk_cli_endpoint(arguments, &endpoint);
-    if (code) return code;
     session in = {.words = json_array()};
-    sk_remote_init(&in.remote);
-    if (sk_remote_open(&in.remote, &endpoint, sk_client_now() + CALL_TIMEOUT_S * SK_S)) {
-        fprintf(stderr, "skein device: %s\n", in.remote.problem);
-        code = SK_EXIT_UNAVAILABLE;
+    sk_server_init_cluster(&in.server, arguments, CALL_TIMEOUT_S * SK_S);
+    int code = sk_server_open(&in.server);
+    if (code) {
+        sk_server_complain(&in.server);
     } else if (is_one_of(verb, "add secret invite")) {
         code = run_with_secret(&in, arguments);
     } else if (is_one_of(verb, "find export")) {
@@ -441,7 +428,7 @@ static int run(const sk_arguments *arguments)
     } else {
         code = strcmp(verb, "import") ? run_plain(&in, arguments) : run_import(&in, arguments);
     }
-    sk_remote_deinit(&in.remote);
+    sk_server_deinit(&in.server);
     json_decref(in.words);
     return code;
 }

@@ -2,34 +2,17 @@
 #include <stdio.h>
 
 #include "base/words.h"
-#include "cli/cli.h"
+#include "cli/connect/server.h"
 #include "client/mqtt.h"
 #include "mqtt/topic.h"
 
 enum { PLAIN_PORT = 1883, TLS_PORT = 8883, ANSWER_S = 10, KEEP_ALIVE_S = 30, FILTERS_MAX = 256, SECONDS_MAX = 1 << 30 };
 enum { PAYLOAD_MAX = SK_MQTT_REMAINING_MAX - 2 * SK_MQTT_STRING_SIZE_MAX, READ_SIZE = 64 * 1024 };
 
-#define FLAGS_BROKER                                                                                              \
-    {"--addr", NULL, "HOST:PORT", "the MQTT port (default: the host of $SKEIN_ADDR, and 1883 or with TLS 8883)"}, \
+#define FLAGS_BROKER                                                                             \
+    {"--addr", NULL, "HOST:PORT",                                                                \
+     "the MQTT port (default: the host of $SKEIN_ADDR, and 1883 or with TLS 8883), or several"}, \
         SK_FLAGS_SERVER_REST, {"--qos", "-q", "N", "0, 1 or 2 (default 1)"}
-
-static int number_flag(const sk_arguments *arguments, const char *name, unsigned long max, unsigned long *value)
-{
-    const char *text = sk_cli_value(arguments, name);
-    if (!text || !sk_cli_number(text, 0, max, value)) return 0;
-    return sk_cli_usage(arguments->verb, "%s takes 0 to %lu", name, max);
-}
-
-static int find_broker(const sk_arguments *arguments, sk_endpoint *out)
-{
-    int code = sk_cli_endpoint(arguments, out);
-    const char *address = sk_cli_value(arguments, "--addr");
-    bool has_port =
-        address ? !sk_endpoint_parse(address, 0, &(sk_endpoint){0}) : sk_cli_value(arguments, "--port") != NULL;
-    if (!code && !has_port)
-        (void)snprintf(out->port, sizeof out->port, "%d", out->credentials.tls ? TLS_PORT : PLAIN_PORT);
-    return code;
-}
 
 static int exit_code(sk_mqtt_reason reason, int otherwise)
 {
@@ -54,6 +37,21 @@ static int refused(sk_slice what, unsigned reason)
 static sk_ns soon(void)
 {
     return sk_client_now() + ANSWER_S * SK_S;
+}
+
+// At the first address that accepts. 0 or an exit code; `remote` needs deinit in any case.
+static int open_broker(sk_mqtt_remote *remote, const sk_arguments *arguments, sk_mqtt_connect connect)
+{
+    for (size_t i = 0;; i++) {
+        sk_endpoint broker = arguments->nodes[i];
+        if (!(arguments->ports_given >> i & 1))
+            (void)snprintf(broker.port, sizeof broker.port, "%d", broker.credentials.tls ? TLS_PORT : PLAIN_PORT);
+        bool is_last = i + 1 == arguments->node_count;
+        if (!sk_mqtt_remote_open(remote, &broker, connect, is_last ? soon() : sk_client_now() + SK_SERVER_GREETING))
+            return 0;
+        if (is_last || exit_code(remote->reason, 0) == SK_EXIT_NO_PERMISSION) return complain(remote, "");
+        sk_mqtt_remote_deinit(remote);
+    }
 }
 
 // ---- pub ----
@@ -82,14 +80,12 @@ static bool read_input(sk_buffer *out)
 static int run_pub(const sk_arguments *arguments)
 {
     unsigned long qos = 1, expiry_s = 0;
-    sk_endpoint endpoint;
     if (arguments->count < 1 || arguments->count > 2)
         return sk_cli_usage(arguments->verb, "a topic and a message are wanted");
     sk_slice topic = sk_slice_text(arguments->list[0]);
     if (!sk_mqtt_topic_valid(topic)) return sk_cli_usage(arguments->verb, "a topic is text without + and #");
-    int code = number_flag(arguments, "--qos", 2, &qos);
-    if (!code) code = number_flag(arguments, "--expiry", SECONDS_MAX, &expiry_s);
-    if (!code) code = find_broker(arguments, &endpoint);
+    int code = sk_cli_number_flag(arguments, "--qos", 0, 2, &qos);
+    if (!code) code = sk_cli_number_flag(arguments, "--expiry", 0, SECONDS_MAX, &expiry_s);
     if (code) return code;
     sk_buffer payload = {0};
     if (arguments->count == 2) sk_buffer_append_text(&payload, arguments->list[1]);
@@ -104,8 +100,8 @@ static int run_pub(const sk_arguments *arguments)
     if (!code) {
         sk_mqtt_remote remote;
         sk_mqtt_connect connect = {.version = SK_MQTT_5, .clean_start = true, .keep_alive_s = KEEP_ALIVE_S};
-        code = sk_mqtt_remote_open(&remote, &endpoint, connect, soon()) ? complain(&remote, "")
-                                                                        : publish(&remote, &message);
+        code = open_broker(&remote, arguments, connect);
+        if (!code) code = publish(&remote, &message);
         sk_mqtt_remote_deinit(&remote);
     }
     sk_buffer_deinit(&payload);
@@ -180,16 +176,14 @@ static int run_sub(const sk_arguments *arguments)
 {
     listening job = {.raw = sk_cli_value(arguments, "--raw") != NULL};
     unsigned long qos = 1, seconds = 0;
-    sk_endpoint endpoint;
     const char *id = sk_cli_value(arguments, "--id");
     if (arguments->count < 1 || arguments->count > FILTERS_MAX)
         return sk_cli_usage(arguments->verb, "1 to %d filters are wanted, such as '#'", FILTERS_MAX);
     if (id && (!*id || !sk_mqtt_string_valid(sk_slice_text(id))))
         return sk_cli_usage(arguments->verb, "--id takes text");
-    int code = number_flag(arguments, "--qos", 2, &qos);
-    if (!code) code = number_flag(arguments, "--count", UINT32_MAX, &job.wanted);
-    if (!code) code = number_flag(arguments, "--seconds", SECONDS_MAX, &seconds);
-    if (!code) code = find_broker(arguments, &endpoint);
+    int code = sk_cli_number_flag(arguments, "--qos", 0, 2, &qos);
+    if (!code) code = sk_cli_number_flag(arguments, "--count", 0, UINT32_MAX, &job.wanted);
+    if (!code) code = sk_cli_number_flag(arguments, "--seconds", 0, SECONDS_MAX, &seconds);
     for (int i = 0; !code && i < arguments->count; i++) {
         sk_mqtt_subscription *one = &job.filters[job.filter_count++];
         *one = (sk_mqtt_subscription){.text = sk_slice_text(arguments->list[i]), .qos = (uint8_t)qos};
@@ -202,8 +196,8 @@ static int run_sub(const sk_arguments *arguments)
                                .client_id = sk_slice_text(id ? id : ""),
                                .session_expiry_s = id ? SK_MQTT_NEVER : 0,
                                .keep_alive_s = KEEP_ALIVE_S};
-    if (sk_mqtt_remote_open(&job.remote, &endpoint, connect, soon())) code = complain(&job.remote, "");
-    else code = listen_until(&job, seconds ? sk_client_now() + seconds * SK_S : SK_NEVER);
+    code = open_broker(&job.remote, arguments, connect);
+    if (!code) code = listen_until(&job, seconds ? sk_client_now() + seconds * SK_S : SK_NEVER);
     sk_mqtt_remote_deinit(&job.remote);
     sk_buffer_deinit(&job.line);
     return code;

@@ -165,20 +165,16 @@ static int check_log(audit_check *check, const char *directory)
 static int check_anchored(audit_check *check, const sk_arguments *arguments, sk_slice key, bool anchors)
 {
     sk_server server;
-    sk_server_init(&server);
-    int code = sk_cli_endpoint(arguments, &server.endpoint);
-    if (!code && !sk_server_open(&server)) read_anchors(check, &server, key);
-    if (!code && !server.code) code = check_log(check, arguments->list[1]);
+    sk_server_init_cluster(&server, arguments, 0);
+    if (!sk_server_open(&server)) read_anchors(check, &server, key);
+    int code = server.code ? 0 : check_log(check, arguments->list[1]);
     if (!code && !server.code) code = judge_anchors(check, anchors);
     if (!code && check->anchors_met)
         printf("anchors that fit: %zu, the last at record %" PRIu64 "\n", check->anchors_met,
                anchor_at(check, anchor_count(check) - 1)->number);
     if (!code && !server.code && anchors) append_anchor(check, &server, key);
-    if (server.code) fprintf(stderr, "skein audit: %s\n", server.problem);
-    if (!code) code = server.code;
-    sk_server_deinit(&server);
-    sk_buffer_deinit(&check->anchors);
-    return code;
+    sk_server_finish(&server);
+    return code ? code : server.code;
 }
 
 static int run(const sk_arguments *arguments)

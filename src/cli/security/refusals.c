@@ -1,10 +1,9 @@
 // refusals: NODE REFUSALS of all nodes as one list, the latest last.
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "cli/cli.h"
+#include "cli/connect/ask.h"
 #include "cli/terminal.h"
 
 static const sk_flag flags[] = {
@@ -19,15 +18,6 @@ typedef struct listed_refusal {
     const sk_resp_value *fields; // names and values
 } listed_refusal;
 
-static const sk_resp_value *field_of(const sk_resp_value *fields, const char *name)
-{
-    static const sk_resp_value none;
-    for (size_t i = 0; i + 1 < fields->count; i += 2) {
-        if (sk_slice_equal(fields->items[i].text, sk_slice_text(name))) return &fields->items[i + 1];
-    }
-    return &none;
-}
-
 static int compare_ages(const void *left, const void *right)
 {
     const listed_refusal *a = left, *b = right;
@@ -38,13 +28,13 @@ static int compare_ages(const void *left, const void *right)
 static void print_field(const listed_refusal *one, const char *before, const char *name, const char *behind)
 {
     char text[TEXT_MAX];
-    sk_slice value = field_of(one->fields, name)->text;
+    sk_slice value = sk_resp_field(one->fields, name)->text;
     if (value.size) printf("%s%s%s", before, sk_terminal_copy(text, sizeof text, value), behind);
 }
 
 static void print_refusal(const listed_refusal *one)
 {
-    long long s = one->age_ms / 1000, count = field_of(one->fields, "count")->integer;
+    long long s = one->age_ms / 1000, count = sk_resp_field(one->fields, "count")->integer;
     if (s < 120) printf("%lld s ago", s);
     else if (s < 7200) printf("%lld min ago", s / 60);
     else printf("%lld h ago", s / 3600);
@@ -60,17 +50,10 @@ static void print_refusal(const listed_refusal *one)
 
 static void print_json(const listed_refusal *list, size_t count)
 {
-    char name[TEXT_MAX], text[TEXT_MAX];
     json_t *all = json_array();
     for (const listed_refusal *one = list; one < list + count; one++) {
         json_t *object = json_pack("{sI}", "node", (json_int_t)one->node);
-        for (size_t i = 0; i + 1 < one->fields->count; i += 2) {
-            const sk_resp_value *value = &one->fields->items[i + 1];
-            json_object_set_new(object, sk_terminal_copy(name, sizeof name, one->fields->items[i].text),
-                                value->type == SK_RESP_INTEGER
-                                    ? json_integer(value->integer)
-                                    : json_string(sk_terminal_copy(text, sizeof text, value->text)));
-        }
+        json_object_update_new(object, sk_ask_json(one->fields));
         json_array_append_new(all, object);
     }
     char *dumped = json_dumps(all, JSON_INDENT(2));
@@ -91,7 +74,7 @@ static int print_all(const sk_resp_value *reply, bool json)
         const sk_resp_value *rows = &reply->items[i];
         int64_t node = reply->items[i - 1].integer;
         for (const sk_resp_value *row = rows->items; rows->count && row < rows->items + rows->count; row++)
-            list[count++] = (listed_refusal){node, field_of(row, "age")->integer, row};
+            list[count++] = (listed_refusal){node, sk_resp_field(row, "age")->integer, row};
         if (rows->type != SK_RESP_FAILURE) continue;
         fprintf(stderr, "skein refusals: those of node %lld are missing: %s\n", (long long)node,
                 sk_terminal_copy(text, sizeof text, rows->text));
@@ -108,26 +91,12 @@ static int print_all(const sk_resp_value *reply, bool json)
 static int run(const sk_arguments *arguments)
 {
     if (arguments->count > 1) return sk_cli_usage(arguments->verb, "one pattern at most");
-    sk_endpoint endpoint;
-    int code = sk_cli_endpoint(arguments, &endpoint);
-    if (code) return code;
-    const sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("REFUSALS"), sk_slice_text("MATCH"),
-                             sk_slice_text(arguments->count ? arguments->list[0] : "*")};
-    sk_remote remote;
-    sk_remote_init(&remote);
-    sk_ns deadline = sk_client_now() + ANSWER_S * SK_S;
-    const sk_resp_value *reply = NULL;
-    char text[TEXT_MAX];
-    int error = sk_remote_open(&remote, &endpoint, deadline);
-    if (!error) error = sk_remote_call(&remote, sizeof argv / sizeof *argv, argv, deadline, &reply);
-    if (error || reply->type == SK_RESP_FAILURE) {
-        fprintf(stderr, "skein refusals: %s\n",
-                error ? remote.problem : sk_terminal_copy(text, sizeof text, reply->text));
-        code = error ? SK_EXIT_UNAVAILABLE : sk_cli_exit_code(reply->text);
-    } else {
-        code = print_all(reply, sk_cli_value(arguments, "--json") != NULL);
-    }
-    sk_remote_deinit(&remote);
+    const char *words[] = {"NODE", "REFUSALS", "MATCH", arguments->count ? arguments->list[0] : "*", NULL};
+    sk_server server;
+    sk_server_init_cluster(&server, arguments, ANSWER_S * SK_S);
+    int code = sk_server_ask(&server, words);
+    if (!code) code = print_all(server.reply, sk_cli_value(arguments, "--json") != NULL);
+    sk_server_finish(&server);
     return code;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "cli/cli.h"
+#include "cli/connect/addresses.h"
 #include "client/key_file.h"
 #include "client/signed.h"
 #include "client/text_file.h"
@@ -98,7 +99,7 @@ static int call(sk_signed_client *client, size_t argc, char **words)
     int code = SK_EXIT_UNAVAILABLE;
     if (!sk_signed_call(client, argc, argv, call_timeout, &reply) &&
         sk_resp_value_parse(sk_buffer_slice(&reply), &value, &used) == 1) {
-        code = value.type == SK_RESP_FAILURE ? SK_EXIT_FAILED : SK_EXIT_OK;
+        code = value.type == SK_RESP_FAILURE ? sk_cli_exit_code(value.text) : SK_EXIT_OK;
         print_value(&value, code ? stderr : stdout);
     } else {
         fprintf(stderr, "skein trust: no reply has %u signatures; the command may or may not have run\n%.*s",
@@ -112,18 +113,15 @@ static int call(sk_signed_client *client, size_t argc, char **words)
 
 static int run_call(const sk_arguments *arguments)
 {
-    sk_endpoint endpoints[SK_TRUST_MEMBERS_MAX];
-    size_t count = 0;
-    for (char *rest = arguments->list[2], *address; (address = strsep(&rest, ","));) {
-        if (count == SK_TRUST_MEMBERS_MAX || sk_endpoint_parse(address, SK_DEFAULT_PORT, &endpoints[count]))
-            return sk_cli_usage(arguments->verb, "ADDRESSES are up to 7 of HOST:PORT, separated by commas");
-        endpoints[count++].credentials = arguments->credentials;
-    }
+    sk_arguments members = *arguments;
+    if (sk_addresses_parse(&members, arguments->list[2])) return SK_EXIT_USAGE;
+    if (members.node_count > SK_TRUST_MEMBERS_MAX)
+        return sk_cli_usage(arguments->verb, "ADDRESSES are up to 7 of HOST:PORT, separated by commas");
     const char *path = arguments->list[1];
     sk_buffer anchor = {0};
     sk_signed_client client = {0};
     const char *problem = sk_text_file_read(path, ANCHOR_SIZE_MAX, &anchor);
-    if (!problem) problem = sk_signed_init(&client, sk_buffer_slice(&anchor), endpoints, count);
+    if (!problem) problem = sk_signed_init(&client, sk_buffer_slice(&anchor), members.nodes, members.node_count);
     sk_buffer_deinit(&anchor);
     int code = problem ? fail(path, problem) : call(&client, (size_t)arguments->count - 3, arguments->list + 3);
     sk_signed_deinit(&client);

@@ -30,19 +30,8 @@ static const sk_flag flags[] = {
 
 int sk_series_call(sk_series_session *session, size_t argc, const sk_slice *argv, const sk_resp_value **reply)
 {
-    sk_remote *remote = &session->remote;
-    sk_ns deadline = sk_client_now() + CALL_TIMEOUT_S * SK_S;
-    sk_endpoint endpoint;
-    int error = 0;
-    if (remote->state == SK_REMOTE_CLOSED) {
-        int code = sk_cli_endpoint(session->arguments, &endpoint);
-        if (code) return code;
-        error = sk_remote_open(remote, &endpoint, deadline);
-    }
-    if (error || sk_remote_call(remote, argc, argv, deadline, reply)) {
-        fprintf(stderr, "skein series: %s\n", remote->problem);
-        return SK_EXIT_UNAVAILABLE;
-    }
+    sk_server_call(&session->server, argc, argv);
+    if (!(*reply = session->server.reply)) return sk_server_complain(&session->server);
     return (*reply)->type != SK_RESP_FAILURE || session->is_optional ? 0 : sk_series_refused(argv[1], *reply);
 }
 
@@ -117,9 +106,9 @@ static int run(const sk_arguments *arguments)
     if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export_csv;
     if (!strcmp(part, "plot") && arguments->count == 2) act = sk_series_plot;
     if (!act) return sk_cli_usage(arguments->verb, "import takes a key and a file, export keys, plot one key");
-    sk_remote_init(&session.remote);
+    sk_server_init_cluster(&session.server, arguments, CALL_TIMEOUT_S * SK_S);
     int code = act(&session);
-    sk_remote_deinit(&session.remote);
+    sk_server_deinit(&session.server);
     if (!fflush(stdout) && !ferror(stdout)) return code;
     perror("skein series: the output is incomplete");
     return SK_EXIT_FAILED;

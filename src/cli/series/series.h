@@ -2,12 +2,12 @@
 #ifndef SK_CLI_SERIES_SERIES_H
 #define SK_CLI_SERIES_SERIES_H
 
-#include "cli/cli.h"
+#include "cli/connect/server.h"
 #include "site/series/format/samples.h"
 
 typedef struct sk_series_session {
     const sk_arguments *arguments;
-    sk_remote remote;
+    sk_server server;
     uint64_t from, to; // of --from and --to
     bool is_optional;  // a refusal of the next calls is no failure
 } sk_series_session;

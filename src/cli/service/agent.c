@@ -38,8 +38,8 @@ typedef struct service_agent {
     sk_arena arena;     // of one round
     supervisor_process list[SUPERVISORS_MAX];
     size_t count;
-    sk_child signals;                  // it runs no program itself
-    uint64_t said[SK_LEASE_NODES_MAX]; // the hash of the problem last logged about each node; 0: none
+    sk_child signals;                // it runs no program itself
+    uint64_t said[SK_ADDRESSES_MAX]; // the hash of the problem last logged about each node; 0: none
     bool failing;
     sk_shift *shifts; // SUPERVISORS_MAX, shared
     sk_own_machine machine;
@@ -310,23 +310,21 @@ static void serve(service_agent *agent, sk_ns alone_at)
 static int run_agent(service_agent *agent, const sk_arguments *arguments)
 {
     const char *state = sk_cli_value(arguments, "--state");
-    const char *programs = sk_cli_value(arguments, "--programs"), *alone = sk_cli_value(arguments, "--alone-after");
+    const char *programs = sk_cli_value(arguments, "--programs");
     agent->setup = (sk_agent_setup){sk_cli_value(arguments, "--name"), programs, .state = -1};
     unsigned long alone_s = 30;
     struct stat facts;
     if (arguments->count || !programs) return sk_cli_usage(arguments->verb, "--programs is wanted, and no other words");
     if (stat(programs, &facts) || !S_ISDIR(facts.st_mode) || facts.st_mode & S_IWOTH)
         return sk_cli_usage(arguments->verb, "%s must be a directory that not everybody may write to", programs);
-    if (alone && sk_cli_number(alone, 0, 86400, &alone_s))
-        return sk_cli_usage(arguments->verb, "--alone-after takes 0 to 86400");
-    int code = sk_lease_read_nodes(arguments, &agent->setup.nodes);
+    int code = sk_cli_number_flag(arguments, "--alone-after", 0, 86400, &alone_s);
     if (code) return code;
     if (state && !(agent->state = opendir(state)))
         return sk_cli_usage(arguments->verb, "%s: %s", state, strerror(errno));
     if (state) agent->setup.state = dirfd(agent->state);
     code = sk_own_machine_init(&agent->machine, arguments, agent->setup.state);
     if (code) return code;
-    sk_remote_init(&agent->setup.nodes.remote);
+    sk_lease_init(&agent->setup.nodes, arguments);
     agent->link = agent->setup.nodes;
     serve(agent, sk_client_now() + alone_s * SK_S);
     sk_remote_deinit(&agent->link.remote);

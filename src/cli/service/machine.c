@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <math.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -11,6 +10,7 @@
 
 #include "base/hash.h"
 #include "base/words.h"
+#include "cli/connect/addresses.h"
 #include "cli/service/descendants.h"
 #include "resp/number.h"
 
@@ -101,22 +101,6 @@ void sk_own_machine_deinit(sk_own_machine *machine)
 
 // ---- The node ----
 
-// An address is this machine's if a socket can be bound to it.
-static bool is_here(const sk_endpoint *endpoint)
-{
-    struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *found;
-    if (getaddrinfo(endpoint->host, NULL, &hints, &found)) return false;
-    bool here = false;
-    for (const struct addrinfo *one = found; one && !here; one = one->ai_next) {
-        int probe = socket(one->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-        if (probe < 0) continue;
-        here = !bind(probe, one->ai_addr, one->ai_addrlen);
-        close(probe);
-    }
-    freeaddrinfo(found);
-    return here;
-}
-
 static bool says(const sk_resp_value *profile, const char *name, const char *value)
 {
     return sk_slice_equal_nocase(sk_resp_field(profile, name)->text, value);
@@ -160,9 +144,7 @@ static void take_profile(sk_own_machine *machine, const sk_resp_value *profile)
 static sk_ns ask_node(sk_own_machine *machine, const sk_lock_lease *nodes)
 {
     sk_lock_lease *node = &machine->node;
-    for (size_t i = 0; !node->node_count && i < nodes->node_count; i++) {
-        if (is_here(&nodes->nodes[i])) node->nodes[node->node_count++] = nodes->nodes[i];
-    }
+    if (!node->node_count) node->node_count = sk_addresses_here(nodes->nodes, nodes->node_count, node->nodes);
     if (!node->node_count && !machine->ticks) machine->measure_at = 0;
     if (!node->node_count) return refused_pause;
     machine->holds.size = machine->writes.size = 0;

@@ -184,13 +184,9 @@ static int run(const sk_arguments *arguments)
     if (!strcmp(word, "register") && arguments->count >= 3) action = run_register;
     if (!action) return sk_cli_usage(arguments->verb, "one of these is wanted: %s", arguments->verb->usage);
     sk_server server;
-    sk_server_init(&server);
-    int code = sk_cli_endpoint(arguments, &server.endpoint);
-    if (code) return code;
+    sk_server_init_cluster(&server, arguments, 0);
     if (!sk_server_open(&server)) action(&server, arguments);
-    if (server.code) fprintf(stderr, "skein service: %s\n", server.problem);
-    sk_server_deinit(&server);
-    return server.code;
+    return sk_server_finish(&server);
 }
 
 const sk_verb sk_verb_service = {

@@ -3,9 +3,8 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
-#include "cli/cli.h"
+#include "cli/connect/server.h"
 #include "cli/uplink/receiver.h"
 
 enum { COUNT_MAX = 2000, TIMEOUT_S_DEFAULT = 30 };
@@ -24,18 +23,12 @@ typedef struct uplink_sender {
     const char *name;
     bool drains, polls;
     size_t count; // to ask for: fewer after a failure, so that a batch gets through a slow link in time
-    sk_endpoint endpoint;
-    sk_remote node;
+    sk_server node;
     sk_receiver receiver;
     sk_uplink_batch batch;
     uplink_side here, there;
     int code; // not 0: give up
 } uplink_sender;
-
-static void sleep_for(sk_ns time)
-{
-    nanosleep(&(struct timespec){.tv_sec = (time_t)(time / SK_S), .tv_nsec = (long)(time % SK_S)}, NULL);
-}
 
 // The first failure may be that of a connection that has gone stale, so it is tried again at once.
 static void back_off(const uplink_sender *sender, uplink_side *side, sk_ns most, const char *why)
@@ -44,8 +37,8 @@ static void back_off(const uplink_sender *sender, uplink_side *side, sk_ns most,
         snprintf(side->logged, sizeof side->logged, "%s", why);
         fprintf(stderr, "skein uplink: %s: %s: %s; still trying\n", sender->name, side->name, why);
     }
-    sleep_for(side->pause / 2 +
-              sk_client_now() % (side->pause / 2 + 1)); // sites that lost one link do not return together
+    sk_client_sleep(side->pause / 2 +
+                    sk_client_now() % (side->pause / 2 + 1)); // sites that lost one link do not return together
     side->pause = !side->pause ? pause_min : 2 * side->pause < most ? 2 * side->pause : most;
 }
 
@@ -56,39 +49,21 @@ static void note_success(const uplink_sender *sender, uplink_side *side)
     side->pause = 0;
 }
 
-static bool begins(sk_slice text, const char *start)
-{
-    return text.size >= strlen(start) && !memcmp(text.data, start, strlen(start));
-}
-
 // NULL after a pause: try again, unless `code` is set.
 static const sk_resp_value *ask(uplink_sender *sender, size_t argc, const sk_slice *argv)
 {
-    const sk_resp_value *reply;
-    sk_ns deadline = sk_client_now() + node_patience;
-    if ((sender->node.state == SK_REMOTE_CLOSED && sk_remote_open(&sender->node, &sender->endpoint, deadline)) ||
-        sk_remote_call(&sender->node, argc, argv, deadline, &reply)) {
-        sender->polls = false;
-        back_off(sender, &sender->here, SK_S, sender->node.problem);
-        return NULL;
-    }
-    if (reply->type != SK_RESP_FAILURE) {
+    int code = sk_server_call(&sender->node, argc, argv);
+    if (!code) {
         note_success(sender, &sender->here);
-        return reply;
+        return sender->node.reply;
     }
-    char why[256];
-    snprintf(why, sizeof why, "%.*s", (int)reply->text.size, (const char *)reply->text.data);
+    if (code == SK_EXIT_UNAVAILABLE) sender->polls = false;
     // A node without a copy of the space refuses to block. Any other refusal comes again.
     bool blocked = !sender->polls && argc == 7 && sk_slice_equal_nocase(argv[1], "next");
-    if (begins(reply->text, "ERR") && blocked) {
-        sender->polls = true;
-    } else if ((begins(reply->text, "ERR") && !begins(reply->text, "ERR max number")) ||
-               sk_cli_exit_code(reply->text) == SK_EXIT_NO_PERMISSION) {
-        fprintf(stderr, "skein uplink: %s\n", why);
-        sender->code = sk_cli_exit_code(reply->text);
-    } else {
-        back_off(sender, &sender->here, SK_S, why);
-    }
+    bool refused = code == SK_EXIT_FAILED && !strncmp(sender->node.problem, "ERR", strlen("ERR"));
+    if (refused && blocked) sender->polls = true;
+    else if (refused || code == SK_EXIT_NO_PERMISSION) sender->code = sk_server_complain(&sender->node);
+    else back_off(sender, &sender->here, SK_S, sender->node.problem);
     return NULL;
 }
 
@@ -145,7 +120,7 @@ static bool step(uplink_sender *sender)
     if (!reply) return !sender->code;
     if (reply->type == SK_RESP_NULL) {
         if (sender->receiver.kind->idle) sender->receiver.kind->idle(&sender->receiver);
-        if (sender->polls) sleep_for(poll_pause);
+        if (sender->polls) sk_client_sleep(poll_pause);
         return !sender->drains;
     }
     if (!sk_uplink_batch_read(&sender->batch, sender->name, reply)) {
@@ -161,12 +136,11 @@ static bool step(uplink_sender *sender)
 static int serve(uplink_sender *sender)
 {
     signal(SIGPIPE, SIG_IGN);
-    sk_remote_init(&sender->node);
     const sk_resp_value *info =
         insist(sender, 3, (sk_slice[]){sk_slice_text("UPLINK"), sk_slice_text("INFO"), sk_slice_text(sender->name)});
     if (info) fit_kind(sender, sk_slice_equal_nocase(sk_resp_field(info, "type")->text, "series"));
     while (!sender->code && step(sender)) continue;
-    sk_remote_deinit(&sender->node);
+    sk_server_deinit(&sender->node);
     sk_uplink_batch_deinit(&sender->batch);
     return sender->code;
 }
@@ -187,9 +161,10 @@ static int run_uplink(const sk_arguments *arguments)
                             .here.name = "the node",
                             .there.name = "the receiver"};
     sk_receiver *receiver = &sender.receiver;
-    int code = sk_cli_endpoint(arguments, &sender.endpoint);
-    if (!code && !sk_receiver_parse(receiver, url, sk_cli_value(arguments, "--credentials"),
-                                    sk_cli_value(arguments, "--compression")))
+    sk_server_init_cluster(&sender.node, arguments, node_patience);
+    int code = 0;
+    if (!sk_receiver_parse(receiver, url, sk_cli_value(arguments, "--credentials"),
+                           sk_cli_value(arguments, "--compression")))
         code = sk_cli_usage(verb, "%s", sk_receiver_why(receiver));
     if (!code && !sk_receiver_open(receiver)) {
         fprintf(stderr, "skein uplink: %s\n", sk_receiver_why(receiver));
