@@ -23,13 +23,6 @@ bool sk_date_to_ms(const sk_date *date, int64_t *ms)
     return true;
 }
 
-static bool take_one_of(sk_slice *text, const char *bytes)
-{
-    if (!text->size || !text->data[0] || !strchr(bytes, text->data[0])) return false;
-    *text = sk_text_after(*text, 1);
-    return true;
-}
-
 static bool take_digits(sk_slice *text, size_t count, int *out)
 {
     int number = 0;
@@ -45,7 +38,7 @@ static bool take_digits(sk_slice *text, size_t count, int *out)
 static int take_thousandths(sk_slice *text)
 {
     int thousandths = 0;
-    if (!take_one_of(text, ".,")) return 0;
+    if (!sk_text_take_one_of(text, ".,")) return 0;
     for (int digit, weight = 100; take_digits(text, 1, &digit); weight /= 10) thousandths += digit * weight;
     return thousandths;
 }
@@ -53,16 +46,17 @@ static int take_thousandths(sk_slice *text)
 bool sk_date_read(sk_slice text, sk_date *out)
 {
     *out = (sk_date){0};
-    if (!take_digits(&text, 4, &out->year) || !take_one_of(&text, "-") || !take_digits(&text, 2, &out->month) ||
-        !take_one_of(&text, "-") || !take_digits(&text, 2, &out->day) || !take_one_of(&text, "Tt ") ||
-        !take_digits(&text, 2, &out->hour) || !take_one_of(&text, ":") || !take_digits(&text, 2, &out->minute) ||
-        !take_one_of(&text, ":") || !take_digits(&text, 2, &out->second))
+    if (!take_digits(&text, 4, &out->year) || !sk_text_take_one_of(&text, "-") || !take_digits(&text, 2, &out->month) ||
+        !sk_text_take_one_of(&text, "-") || !take_digits(&text, 2, &out->day) || !sk_text_take_one_of(&text, "Tt ") ||
+        !take_digits(&text, 2, &out->hour) || !sk_text_take_one_of(&text, ":") ||
+        !take_digits(&text, 2, &out->minute) || !sk_text_take_one_of(&text, ":") ||
+        !take_digits(&text, 2, &out->second))
         return false;
     out->millisecond = take_thousandths(&text);
-    if (!text.size || take_one_of(&text, "Zz")) return !text.size;
+    if (!text.size || sk_text_take_one_of(&text, "Zz")) return !text.size;
     int sign = text.data[0] == '-' ? -1 : 1, hours, minutes = 0;
-    if (!take_one_of(&text, "+-") || !take_digits(&text, 2, &hours)) return false;
-    if ((take_one_of(&text, ":") || text.size) && !take_digits(&text, 2, &minutes)) return false;
+    if (!sk_text_take_one_of(&text, "+-") || !take_digits(&text, 2, &hours)) return false;
+    if ((sk_text_take_one_of(&text, ":") || text.size) && !take_digits(&text, 2, &minutes)) return false;
     out->offset_minutes = sign * (hours * 60 + minutes);
     return !text.size && hours < 24 && minutes < 60;
 }

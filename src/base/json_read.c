@@ -4,23 +4,9 @@
 
 // ---- Checking. Each function takes what it is named after off `rest`, or returns false ----
 
-static bool take(sk_slice *rest, const char *text)
-{
-    if (!sk_text_begins(*rest, sk_slice_text(text))) return false;
-    *rest = sk_text_after(*rest, strlen(text));
-    return true;
-}
-
-static bool take_one_of(sk_slice *rest, const char *bytes)
-{
-    if (!rest->size || !rest->data[0] || !strchr(bytes, rest->data[0])) return false;
-    *rest = sk_text_after(*rest, 1);
-    return true;
-}
-
 static void skip_space(sk_slice *rest)
 {
-    while (take_one_of(rest, " \t\r\n")) continue;
+    while (sk_text_take_one_of(rest, " \t\r\n")) continue;
 }
 
 static bool take_digits(sk_slice *rest)
@@ -33,21 +19,21 @@ static bool take_digits(sk_slice *rest)
 
 static bool take_number(sk_slice *rest)
 {
-    take(rest, "-");
-    if (!take(rest, "0") && !take_digits(rest)) return false;
-    if (take(rest, ".") && !take_digits(rest)) return false;
-    if (!take_one_of(rest, "eE")) return true;
-    take_one_of(rest, "+-");
+    sk_text_take(rest, "-");
+    if (!sk_text_take(rest, "0") && !take_digits(rest)) return false;
+    if (sk_text_take(rest, ".") && !take_digits(rest)) return false;
+    if (!sk_text_take_one_of(rest, "eE")) return true;
+    sk_text_take_one_of(rest, "+-");
     return take_digits(rest);
 }
 
 static bool take_code_unit(sk_slice *rest, uint32_t *unit)
 {
     *unit = 0;
-    if (!take(rest, "\\u")) return false;
+    if (!sk_text_take(rest, "\\u")) return false;
     for (int i = 0; i < 4; i++) {
         uint32_t digit = rest->size ? rest->data[0] : 0U;
-        if (!take_one_of(rest, "0123456789abcdefABCDEF")) return false;
+        if (!sk_text_take_one_of(rest, "0123456789abcdefABCDEF")) return false;
         *unit = *unit << 4 | (digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10);
     }
     return true;
@@ -84,38 +70,39 @@ static bool take_character(sk_slice *rest, uint32_t *point)
 
 static bool take_string(sk_slice *rest)
 {
-    if (!take(rest, "\"")) return false;
+    if (!sk_text_take(rest, "\"")) return false;
     for (uint32_t point; take_character(rest, &point);) continue;
-    return take(rest, "\"");
+    return sk_text_take(rest, "\"");
 }
 
 static bool take_value(sk_slice *rest, unsigned depth)
 {
-    bool is_object = take(rest, "{");
-    if (!is_object && !take(rest, "[")) {
+    bool is_object = sk_text_take(rest, "{");
+    if (!is_object && !sk_text_take(rest, "[")) {
         if (rest->size && rest->data[0] == '"') return take_string(rest);
-        return take(rest, "true") || take(rest, "false") || take(rest, "null") || take_number(rest);
+        return sk_text_take(rest, "true") || sk_text_take(rest, "false") || sk_text_take(rest, "null") ||
+               take_number(rest);
     }
     const char *end = is_object ? "}" : "]";
     if (depth == SK_JSON_DEPTH_MAX) return false;
     skip_space(rest);
-    if (take(rest, end)) return true;
+    if (sk_text_take(rest, end)) return true;
     do {
         skip_space(rest);
         if (is_object && !take_string(rest)) return false;
         skip_space(rest);
-        if (is_object && !take(rest, ":")) return false;
+        if (is_object && !sk_text_take(rest, ":")) return false;
         skip_space(rest);
         if (!take_value(rest, depth + 1)) return false;
         skip_space(rest);
-    } while (take(rest, ","));
-    return take(rest, end);
+    } while (sk_text_take(rest, ","));
+    return sk_text_take(rest, end);
 }
 
 bool sk_json_read(sk_slice text, sk_slice *value)
 {
     *value = (sk_slice){0};
-    take(&text, "\xEF\xBB\xBF");
+    sk_text_take(&text, "\xEF\xBB\xBF");
     skip_space(&text);
     sk_slice whole = text;
     if (!take_value(&text, 0)) return false;
@@ -162,9 +149,9 @@ static sk_slice pass_value(sk_slice *rest)
 
 bool sk_json_next(sk_slice *rest, sk_slice *name, sk_slice *value)
 {
-    if (!take_one_of(rest, "{[,")) return false;
+    if (!sk_text_take_one_of(rest, "{[,")) return false;
     sk_slice first = pass_value(rest);
-    bool named = take(rest, ":");
+    bool named = sk_text_take(rest, ":");
     if (name) *name = named ? first : (sk_slice){0};
     *value = named ? pass_value(rest) : first;
     return value->size > 0;
@@ -172,7 +159,7 @@ bool sk_json_next(sk_slice *rest, sk_slice *name, sk_slice *value)
 
 static bool spells(sk_slice string, sk_slice text)
 {
-    take(&string, "\"");
+    sk_text_take(&string, "\"");
     for (uint32_t point, wanted; take_character(&string, &point);) {
         size_t size = text.size ? sk_text_read_character(text, &wanted) : 0;
         if (!size || point != wanted) return false;
@@ -193,7 +180,7 @@ sk_slice sk_json_member(sk_slice object, sk_slice name)
 
 void sk_json_append_unquoted(sk_buffer *out, sk_slice value)
 {
-    if (!take(&value, "\"")) sk_buffer_append_slice(out, value);
+    if (!sk_text_take(&value, "\"")) sk_buffer_append_slice(out, value);
     else
         for (uint32_t point; take_character(&value, &point);) sk_text_append_character(out, point);
 }

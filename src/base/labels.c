@@ -3,16 +3,6 @@
 #include "base/text.h"
 #include "base/words.h"
 
-static bool is_word(sk_slice word)
-{
-    for (size_t i = 0; i < word.size; i++) {
-        uint8_t byte = word.data[i], lower = byte | 0x20;
-        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') && !(byte && strchr("._-/:", byte)))
-            return false;
-    }
-    return word.size > 0;
-}
-
 // Takes the name off a label, and leaves "=value" or nothing.
 static sk_slice take_name(sk_slice *label)
 {
@@ -26,7 +16,7 @@ static sk_slice take_name(sk_slice *label)
 static bool append(char out[SK_LABELS_SIZE], char separator, sk_slice word)
 {
     size_t size = strlen(out);
-    if (!is_word(word) || size + (size > 0) + word.size >= SK_LABELS_SIZE) return false;
+    if (!sk_text_is_name(word, "._-/:") || size + (size > 0) + word.size >= SK_LABELS_SIZE) return false;
     if (size) out[size++] = separator;
     memcpy(out + size, word.data, word.size);
     out[size + word.size] = 0;

@@ -18,4 +18,9 @@ typedef struct sk_cpu_time {
 #define SK_S     ((sk_ns)1000000000)
 #define SK_NEVER UINT64_MAX
 
+static inline sk_ns sk_earlier(sk_ns a, sk_ns b)
+{
+    return a < b ? a : b;
+}
+
 #endif

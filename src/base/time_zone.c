@@ -9,13 +9,6 @@ static const int64_t year_ms = INT64_C(31556952000); // on average
 
 // ---- Rules as text ----
 
-static bool take(sk_slice *text, char byte)
-{
-    if (!text->size || text->data[0] != (uint8_t)byte) return false;
-    *text = sk_text_after(*text, 1);
-    return true;
-}
-
 static bool is_letter(uint8_t byte)
 {
     return (byte | 32) >= 'a' && (byte | 32) <= 'z';
@@ -38,10 +31,10 @@ static bool take_number(sk_slice *text, int least, int most, int *out)
 // [+-]h[:m[:s]]
 static bool take_span(sk_slice *text, int hours_max, int *out_s)
 {
-    int sign = take(text, '+') || !take(text, '-') ? 1 : -1, hours, minutes = 0, seconds = 0;
+    int sign = sk_text_take(text, "+") || !sk_text_take(text, "-") ? 1 : -1, hours, minutes = 0, seconds = 0;
     if (!take_number(text, 0, hours_max, &hours)) return false;
-    if (take(text, ':') && !take_number(text, 0, 59, &minutes)) return false;
-    if (take(text, ':') && !take_number(text, 0, 59, &seconds)) return false;
+    if (sk_text_take(text, ":") && !take_number(text, 0, 59, &minutes)) return false;
+    if (sk_text_take(text, ":") && !take_number(text, 0, 59, &seconds)) return false;
     *out_s = sign * (hours * HOUR_S + minutes * 60 + seconds);
     return true;
 }
@@ -49,22 +42,22 @@ static bool take_span(sk_slice *text, int hours_max, int *out_s)
 // CET, or <+03>.
 static bool take_abbreviation(sk_slice *text)
 {
-    bool quoted = take(text, '<');
+    bool quoted = sk_text_take(text, "<");
     size_t count = 0;
     for (; count < text->size; count++) {
         uint8_t byte = text->data[count];
         if (!is_letter(byte) && !(quoted && (is_digit(byte) || byte == '+' || byte == '-'))) break;
     }
     *text = sk_text_after(*text, count);
-    return count >= 3 && (!quoted || take(text, '>'));
+    return count >= 3 && (!quoted || sk_text_take(text, ">"));
 }
 
 static bool take_change(sk_slice *text, sk_tz_change *out)
 {
     out->seconds = 2 * HOUR_S;
-    return take(text, ',') && take(text, 'M') && take_number(text, 1, 12, &out->month) && take(text, '.') &&
-           take_number(text, 1, 5, &out->week) && take(text, '.') && take_number(text, 0, 6, &out->weekday) &&
-           (!take(text, '/') || take_span(text, 167, &out->seconds));
+    return sk_text_take(text, ",") && sk_text_take(text, "M") && take_number(text, 1, 12, &out->month) &&
+           sk_text_take(text, ".") && take_number(text, 1, 5, &out->week) && sk_text_take(text, ".") &&
+           take_number(text, 0, 6, &out->weekday) && (!sk_text_take(text, "/") || take_span(text, 167, &out->seconds));
 }
 
 static bool read_rule(sk_slice text, sk_tz *out)
@@ -175,7 +168,7 @@ bool sk_tz_rule_of_file(sk_slice file, int64_t now_ms, sk_slice *rule)
 {
     tzif data;
     sk_tz zone;
-    if (!take_block(&file, 4, &data) || !take_block(&file, 8, &data) || !take(&file, '\n') ||
+    if (!take_block(&file, 4, &data) || !take_block(&file, 8, &data) || !sk_text_take(&file, "\n") ||
         !sk_text_next(&file, '\n', rule) || !read_rule(*rule, &zone))
         return false;
     for (size_t i = 0; i < data.change_count; i++) {

@@ -27,6 +27,16 @@ bool sk_text_is_among(sk_slice word, const char *words)
     return false;
 }
 
+bool sk_text_is_name(sk_slice text, const char *others)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i], lower = byte | 0x20;
+        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') && !(byte && strchr(others, byte)))
+            return false;
+    }
+    return text.size > 0;
+}
+
 void sk_text_append_hex(sk_buffer *out, const uint8_t *bytes, size_t size)
 {
     for (size_t i = 0; i < size; i++) sk_buffer_append(out, (char[]){digits[bytes[i] >> 4], digits[bytes[i] & 15]}, 2);

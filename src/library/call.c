@@ -137,16 +137,11 @@ static sk_copy exchange(running_call *run)
     return copy;
 }
 
-static sk_ns earlier(sk_ns a, sk_ns b)
-{
-    return a < b ? a : b;
-}
-
 // A silent node gets a quarter of the timeout, then half, so that time is left for others.
 static sk_ns patience(const running_call *run, sk_ns first_max)
 {
     unsigned doublings = run->timeouts < PATIENCE_DOUBLINGS ? run->timeouts : PATIENCE_DOUBLINGS;
-    return earlier(run->patience, first_max) << doublings;
+    return sk_earlier(run->patience, first_max) << doublings;
 }
 
 // False: the request cannot be put together.
@@ -157,7 +152,7 @@ static bool send_copy(running_call *run, const sk_known_node *node, sk_ns now, s
     sk_retry *retry = &run->retry;
     *copy = (sk_copy){.fate = SK_COPY_UNSENT};
     if (channel->socket < 0) {
-        channel->deadline = earlier(retry->deadline, now + patience(run, DIAL_TIME_MAX));
+        channel->deadline = sk_earlier(retry->deadline, now + patience(run, DIAL_TIME_MAX));
         run->reply = sk_pool_connect(run->db, slot, node);
         if (channel->socket < 0) return true;
         now = sk_library_now();
@@ -165,7 +160,7 @@ static bool send_copy(running_call *run, const sk_known_node *node, sk_ns now, s
     }
     if (retry->sending == SK_SEND_ONCE && !retry->doubt && is_known_plain(run, now)) retry->sending = SK_SEND_PLAIN;
     sk_ns first_max = retry->sending == SK_SEND_ONCE ? ONCE_TIME_MAX : SK_NEVER;
-    channel->deadline = earlier(retry->deadline, now + patience(run, first_max) + run->call->wait_ms * SK_MS);
+    channel->deadline = sk_earlier(retry->deadline, now + patience(run, first_max) + run->call->wait_ms * SK_MS);
     if (!prepare(run)) return true;
     // What cannot be sent again is worth waiting for.
     if (retry->sending == SK_SEND_PLAIN || (retry->sending == SK_SEND_READ && (run->traits & SK_TRAIT_BLOCKS)))
@@ -255,7 +250,7 @@ static skein_result run_call(skein *db, const sk_library_call *call, skein_reply
     run.retry.deadline =
         call->deadline ? call->deadline : now + ((sk_ns)db->options.timeout_ms + call->wait_ms) * SK_MS;
     run.patience =
-        earlier(db->options.timeout_ms * SK_MS / 4, run.retry.deadline > now ? (run.retry.deadline - now) / 2 : 0);
+        sk_earlier(db->options.timeout_ms * SK_MS / 4, run.retry.deadline > now ? (run.retry.deadline - now) / 2 : 0);
     run.retry.scripted = traits & SK_TRAIT_SCRIPT;
     run.retry.sending = traits & SK_TRAIT_READS   ? SK_SEND_READ
                         : call->repeatable        ? SK_SEND_REPEATABLE

@@ -12,50 +12,28 @@
 enum { DEFAULT_SPACE = 1 };
 
 // A flat array [name, value, name, value, ...].
-typedef struct pairs {
-    const sk_resp_value *items;
-    size_t count;
-} pairs;
-
-static bool is_pairs(const sk_resp_value *value, pairs *out)
+static bool is_pairs(const sk_resp_value *value)
 {
-    if (value->type != SK_RESP_ARRAY && value->type != SK_RESP_MAP) return false;
-    if (value->count % 2) return false;
-    *out = (pairs){.items = value->items, .count = value->count};
-    return true;
+    return (value->type == SK_RESP_ARRAY || value->type == SK_RESP_MAP) && value->count % 2 == 0;
 }
 
-static const sk_resp_value *find(pairs in, const char *name)
+static uint64_t number_of(const sk_resp_value *in, const char *name)
 {
-    for (size_t i = 0; i < in.count; i += 2) {
-        if (sk_slice_equal(in.items[i].text, sk_slice_text(name))) return &in.items[i + 1];
-    }
-    return NULL;
-}
-
-static uint64_t number_of(pairs in, const char *name)
-{
-    const sk_resp_value *value = find(in, name);
-    if (!value || (value->type != SK_RESP_INTEGER && value->type != SK_RESP_BOOL) || value->integer < 0) return 0;
+    const sk_resp_value *value = sk_resp_field(in, name);
+    if ((value->type != SK_RESP_INTEGER && value->type != SK_RESP_BOOL) || value->integer < 0) return 0;
     return (uint64_t)value->integer;
 }
 
-// Bytes that would confuse a terminal become '?'.
-static void copy_text(const sk_resp_value *value, char *out, size_t size)
+static void text_of(const sk_resp_value *in, const char *name, char *out, size_t size)
 {
-    sk_terminal_copy(out, size, value ? value->text : (sk_slice){0});
-}
-
-static void text_of(pairs in, const char *name, char *out, size_t size)
-{
-    copy_text(find(in, name), out, size);
+    sk_terminal_copy(out, size, sk_resp_field(in, name)->text);
 }
 
 static int read_list(const sk_resp_value *reply, sk_cluster_view *found)
 {
     for (size_t i = 0; i < reply->count && found->count < SK_VIEW_NODES_MAX; i++) {
-        pairs row;
-        if (!is_pairs(&reply->items[i], &row)) return SK_EPROTOCOL;
+        const sk_resp_value *row = &reply->items[i];
+        if (!is_pairs(row)) return SK_EPROTOCOL;
         sk_node_view *node = &found->nodes[found->count++];
         node->id = (uint32_t)number_of(row, "id");
         node->linked = number_of(row, "linked") != 0;
@@ -87,7 +65,7 @@ int sk_view_read_list(const sk_resp_value *reply, sk_cluster_view *out)
     return error;
 }
 
-static void read_space(pairs row, sk_space_view *out)
+static void read_space(const sk_resp_value *row, sk_space_view *out)
 {
     *out = (sk_space_view){
         .id = (uint32_t)number_of(row, "id"),
@@ -117,9 +95,9 @@ static void read_space(pairs row, sk_space_view *out)
 static int read_spaces(const sk_resp_value *list, sk_node_view *out)
 {
     out->space_count = 0;
-    for (size_t i = 0; list && i < list->count && out->space_count < SK_VIEW_SPACES_MAX; i++) {
-        pairs row;
-        if (!is_pairs(&list->items[i], &row)) return SK_EPROTOCOL;
+    for (size_t i = 0; i < list->count && out->space_count < SK_VIEW_SPACES_MAX; i++) {
+        const sk_resp_value *row = &list->items[i];
+        if (!is_pairs(row)) return SK_EPROTOCOL;
         read_space(row, &out->spaces[out->space_count++]);
     }
     return 0;
@@ -128,9 +106,9 @@ static int read_spaces(const sk_resp_value *list, sk_node_view *out)
 static int read_peers(const sk_resp_value *list, sk_node_view *out)
 {
     out->peer_count = 0;
-    for (size_t i = 0; list && i < list->count && out->peer_count < SK_VIEW_NODES_MAX; i++) {
-        pairs row;
-        if (!is_pairs(&list->items[i], &row)) return SK_EPROTOCOL;
+    for (size_t i = 0; i < list->count && out->peer_count < SK_VIEW_NODES_MAX; i++) {
+        const sk_resp_value *row = &list->items[i];
+        if (!is_pairs(row)) return SK_EPROTOCOL;
         out->peers[out->peer_count++] = (sk_peer_view){
             .id = (uint32_t)number_of(row, "id"),
             .linked = number_of(row, "linked") != 0,
@@ -150,34 +128,35 @@ static int read_peers(const sk_resp_value *list, sk_node_view *out)
 static void read_troubles(const sk_resp_value *list, sk_node_view *out)
 {
     out->trouble_count = 0;
-    if (!list || list->type != SK_RESP_ARRAY) return;
+    if (list->type != SK_RESP_ARRAY) return;
     for (size_t i = 0; i < list->count && i < SK_VIEW_TROUBLES_MAX; i++)
-        copy_text(&list->items[i], out->troubles[out->trouble_count++], sizeof out->troubles[0]);
+        sk_terminal_copy(out->troubles[out->trouble_count++], sizeof out->troubles[0], list->items[i].text);
 }
 
 int sk_view_read_status(const sk_resp_value *reply, sk_node_view *out)
 {
-    pairs all;
-    if (!is_pairs(reply, &all)) return SK_EPROTOCOL;
-    const sk_resp_value *spaces = find(all, "spaces");
-    const sk_resp_value *peers = find(all, "peers");
-    if ((spaces && spaces->type != SK_RESP_ARRAY) || (peers && peers->type != SK_RESP_ARRAY)) return SK_EPROTOCOL;
+    if (!is_pairs(reply)) return SK_EPROTOCOL;
+    const sk_resp_value *spaces = sk_resp_field(reply, "spaces");
+    const sk_resp_value *peers = sk_resp_field(reply, "peers");
+    if ((spaces->type != SK_RESP_NULL && spaces->type != SK_RESP_ARRAY) ||
+        (peers->type != SK_RESP_NULL && peers->type != SK_RESP_ARRAY))
+        return SK_EPROTOCOL;
     if (read_spaces(spaces, out) || read_peers(peers, out)) return SK_EPROTOCOL;
-    if (number_of(all, "node")) out->id = (uint32_t)number_of(all, "node");
-    text_of(all, "version", out->version, sizeof out->version);
-    text_of(all, "cluster", out->cluster, sizeof out->cluster);
-    read_troubles(find(all, "troubles"), out);
-    out->boot = number_of(all, "boot");
-    out->uptime_ms = number_of(all, "uptime_ms");
-    out->rss_bytes = number_of(all, "rss_bytes");
-    out->disk_bytes_written = number_of(all, "disk_bytes_written");
-    out->disk_syncs = number_of(all, "disk_syncs");
-    out->wakeups = number_of(all, "wakeups");
-    out->clients = number_of(all, "clients");
-    out->clients_memory = number_of(all, "clients_memory");
-    out->clients_memory_max = number_of(all, "clients_memory_max");
-    out->cpu_us = number_of(all, "cpu_us");
-    out->commands = number_of(all, "commands");
+    if (number_of(reply, "node")) out->id = (uint32_t)number_of(reply, "node");
+    text_of(reply, "version", out->version, sizeof out->version);
+    text_of(reply, "cluster", out->cluster, sizeof out->cluster);
+    read_troubles(sk_resp_field(reply, "troubles"), out);
+    out->boot = number_of(reply, "boot");
+    out->uptime_ms = number_of(reply, "uptime_ms");
+    out->rss_bytes = number_of(reply, "rss_bytes");
+    out->disk_bytes_written = number_of(reply, "disk_bytes_written");
+    out->disk_syncs = number_of(reply, "disk_syncs");
+    out->wakeups = number_of(reply, "wakeups");
+    out->clients = number_of(reply, "clients");
+    out->clients_memory = number_of(reply, "clients_memory");
+    out->clients_memory_max = number_of(reply, "clients_memory_max");
+    out->cpu_us = number_of(reply, "cpu_us");
+    out->commands = number_of(reply, "commands");
     out->answered = true;
     out->why[0] = 0;
     return 0;

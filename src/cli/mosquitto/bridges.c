@@ -5,51 +5,23 @@
 
 enum { BRIDGES_MAX = 64, TOPICS_MAX = 1024, HOST_MAX = 255, SECONDS_MAX = 86400 };
 
-typedef struct bridge_line {
-    sk_place place;
-    sk_slice key, value, word;
-    sk_remarks *remarks;
-} bridge_line;
-
 static bool is(sk_slice text, const char *word)
 {
     return sk_slice_equal_nocase(text, word);
 }
 
-static bool is_one_of(sk_slice key, const char *keys)
-{
-    for (sk_slice rest = sk_slice_text(keys), one; sk_text_next_word(&rest, &one);) {
-        if (one.data[one.size - 1] == '_' ? sk_text_begins(key, one) : sk_slice_equal(key, one)) return true;
-    }
-    return false;
-}
-
-static void wrong(const bridge_line *in, const char *why)
-{
-    sk_remark(in->remarks, SK_REMARK_FATAL, in->place, in->key, why);
-}
-
-static bool flag(const bridge_line *in)
-{
-    if (is(in->word, "true") || is(in->word, "1")) return true;
-    if (!is(in->word, "false") && !is(in->word, "0")) wrong(in, "neither true nor false");
-    return false;
-}
-
 static bool parse_number(sk_slice text, unsigned long max, unsigned long *out)
 {
-    uint64_t number = 0;
-    for (size_t i = 0; i < text.size && number <= max; i++)
-        number = text.data[i] >= '0' && text.data[i] <= '9' ? 10 * number + text.data[i] - '0' : UINT64_MAX;
+    uint64_t number = sk_mosquitto_number(text);
     *out = (unsigned long)number;
-    return text.size > 0 && number <= max;
+    return number <= max;
 }
 
-static unsigned long number(const bridge_line *in, sk_slice text, unsigned long max)
+static unsigned long number(const sk_mosquitto_line *in, sk_slice text, unsigned long max)
 {
     unsigned long value;
     if (parse_number(text, max, &value)) return value;
-    wrong(in, "not a number, or too large");
+    sk_mosquitto_wrong(in, "not a number, or too large");
     return 0;
 }
 
@@ -68,13 +40,13 @@ bool sk_bridge_next_address(sk_slice *rest, sk_slice *host, unsigned long *port)
     return host->size > 0 && host->size <= HOST_MAX;
 }
 
-static void read_addresses(sk_bridge *bridge, const bridge_line *in)
+static void read_addresses(sk_bridge *bridge, const sk_mosquitto_line *in)
 {
     sk_slice rest = bridge->addresses = in->value, host;
     unsigned long port;
     do {
         if (sk_bridge_next_address(&rest, &host, &port)) continue;
-        wrong(in, "not HOST or HOST:PORT");
+        sk_mosquitto_wrong(in, "not HOST or HOST:PORT");
         return;
     } while (rest.size > 0 && rest.data[0] != '#');
 }
@@ -121,7 +93,7 @@ static void next_word(sk_slice *rest, sk_slice *word)
 }
 
 // pattern [[[out | in | both] qos] local-prefix remote-prefix]
-static void read_topic(sk_bridge *bridge, const bridge_line *in)
+static void read_topic(sk_bridge *bridge, const sk_mosquitto_line *in)
 {
     sk_slice words[5] = {[1] = sk_slice_text("out"), sk_slice_text("0")}, rest = in->value;
     for (size_t i = 0; i < 5 && rest.size > 0 && (i == 0 || rest.data[0] != '#'); i++) next_word(&rest, &words[i]);
@@ -130,22 +102,22 @@ static void read_topic(sk_bridge *bridge, const bridge_line *in)
         .prefixes = {words[3], words[4]},
         .from = {is(words[1], "out") || is(words[1], "both"), is(words[1], "in") || is(words[1], "both")},
         .qos = (uint8_t)number(in, words[2], 2)};
-    if (!topic.from[0] && !topic.from[1]) wrong(in, "its direction is not in, out or both");
+    if (!topic.from[0] && !topic.from[1]) sk_mosquitto_wrong(in, "its direction is not in, out or both");
     sk_buffer text = {0};
     for (int side = 0; side < 2; side++) {
         sk_slice group, filter;
         if (sk_mqtt_filter_has_wildcard(topic.prefixes[side]) ||
             !sk_mqtt_subscription_split(sk_bridge_filter(&topic, (enum sk_bridge_side)side, &text), &group, &filter))
-            wrong(in, "prefix and pattern do not make a topic filter");
+            sk_mosquitto_wrong(in, "prefix and pattern do not make a topic filter");
     }
     sk_buffer_deinit(&text);
-    if (bridge->topics.count == TOPICS_MAX) wrong(in, "a bridge has at most 1,024");
+    if (bridge->topics.count == TOPICS_MAX) sk_mosquitto_wrong(in, "a bridge has at most 1,024");
     else *(sk_bridge_topic *)sk_ring_push(&bridge->topics) = topic;
 }
 
 // ---- Lines. Each function returns whether the key is its own ----
 
-static bool read_login(sk_bridge *bridge, const bridge_line *in)
+static bool read_login(sk_bridge *bridge, const sk_mosquitto_line *in)
 {
     sk_slice key = in->key;
     bool local = sk_text_begins(key, sk_slice_text("local_"));
@@ -155,24 +127,24 @@ static bool read_login(sk_bridge *bridge, const bridge_line *in)
     if (is(key, "clientid")) login->id = in->value;
     else if (is(key, "username")) login->user = in->value;
     else if (is(key, "password")) login->password = in->value;
-    else if (is(key, "cleansession")) login->clean = flag(in);
+    else if (is(key, "cleansession")) login->clean = sk_mosquitto_flag(in);
     else return false;
     bridge->local_clean_given |= local && is(key, "cleansession");
     if (is(key, "password") ? in->value.size > UINT16_MAX
                             : in->value.size > SK_BRIDGE_ID_MAX || !sk_mqtt_string_valid(in->value))
-        wrong(in, "it is too long, or no text");
+        sk_mosquitto_wrong(in, "it is too long, or no text");
     return true;
 }
 
-static bool read_transport(sk_bridge *bridge, const bridge_line *in)
+static bool read_transport(sk_bridge *bridge, const sk_mosquitto_line *in)
 {
     sk_slice rest = in->value, word;
     if (is(in->key, "address") || is(in->key, "addresses")) read_addresses(bridge, in);
     else if (is(in->key, "bridge_cafile")) bridge->authorities = in->value;
     else if (is(in->key, "bridge_certfile")) bridge->certificate = in->value;
     else if (is(in->key, "bridge_keyfile")) bridge->key = in->value;
-    else if (is(in->key, "bridge_tls_use_os_certs")) bridge->system_authorities = flag(in);
-    else if (is(in->key, "bridge_capath") && is_one_of(in->value, "/etc/ssl/certs /etc/ssl/certs/"))
+    else if (is(in->key, "bridge_tls_use_os_certs")) bridge->system_authorities = sk_mosquitto_flag(in);
+    else if (is(in->key, "bridge_capath") && sk_mosquitto_lists("/etc/ssl/certs /etc/ssl/certs/", in->value))
         bridge->system_authorities = true;
     else if (is(in->key, "bridge_tls_version")) bridge->only_1_3 = is(in->word, "tlsv1.3");
     else if (is(in->key, "keepalive_interval")) bridge->keep_alive_s = number(in, in->word, UINT16_MAX);
@@ -186,27 +158,28 @@ static bool read_transport(sk_bridge *bridge, const bridge_line *in)
     return true;
 }
 
-static bool read_messages(sk_bridge *bridge, const bridge_line *in)
+static bool read_messages(sk_bridge *bridge, const sk_mosquitto_line *in)
 {
     if (is(in->key, "topic")) read_topic(bridge, in);
-    else if (is(in->key, "try_private")) bridge->plain_client = !flag(in);
-    else if (is(in->key, "bridge_outgoing_retain")) bridge->drops_retain = !flag(in);
+    else if (is(in->key, "try_private")) bridge->plain_client = !sk_mosquitto_flag(in);
+    else if (is(in->key, "bridge_outgoing_retain")) bridge->drops_retain = !sk_mosquitto_flag(in);
     else if (is(in->key, "bridge_max_packet_size"))
         bridge->packet_size_max = number(in, in->word, SK_MQTT_REMAINING_MAX);
-    else if (is(in->key, "notifications")) bridge->silent = !flag(in);
-    else if (is(in->key, "notifications_local_only")) bridge->tells_only_local = flag(in);
+    else if (is(in->key, "notifications")) bridge->silent = !sk_mosquitto_flag(in);
+    else if (is(in->key, "notifications_local_only")) bridge->tells_only_local = sk_mosquitto_flag(in);
     else if (is(in->key, "notification_topic")) bridge->state_topic = in->value;
     else if (!is(in->key, "bridge_protocol_version")) return false;
     else if (is(in->word, "mqttv50")) bridge->version = SK_MQTT_5;
     else if (is(in->word, "mqttv311")) bridge->version = SK_MQTT_3_1_1;
     else if (is(in->word, "mqttv31")) bridge->version = SK_MQTT_3_1;
-    else wrong(in, "not mqttv31, mqttv311 or mqttv50");
-    if (bridge->state_topic.size > 0 && !sk_mqtt_topic_valid(bridge->state_topic)) wrong(in, "not a topic");
+    else sk_mosquitto_wrong(in, "not mqttv31, mqttv311 or mqttv50");
+    if (bridge->state_topic.size > 0 && !sk_mqtt_topic_valid(bridge->state_topic))
+        sk_mosquitto_wrong(in, "not a topic");
     return true;
 }
 
 // Nothing is sent less safely than it was: a bridge with a check that Skein lacks is left out.
-static void read_other(sk_bridge *bridge, const bridge_line *in)
+static void read_other(sk_bridge *bridge, const sk_mosquitto_line *in)
 {
     bool usual = is(in->word, "false") || is(in->word, "automatic");
     if (is(in->key, "bridge_attempt_unsubscribe") || (usual && !is(in->key, "round_robin"))) return;
@@ -214,26 +187,28 @@ static void read_other(sk_bridge *bridge, const bridge_line *in)
     if (is(in->key, "round_robin")) {
         if (!usual) return;
         why = "a bridge stays with any address that works";
-    } else if (is_one_of(in->key, "start_type threshold idle_timeout")) {
+    } else if (sk_mosquitto_lists("start_type threshold idle_timeout", in->key)) {
         why = "a bridge is always connected";
     } else if (is(in->key, "bridge_insecure")) {
         why = "the host's name is always checked";
     } else if (is(in->key, "bridge_capath")) {
         why = bridge->left_out = "put the authorities into one file, and name it with bridge_cafile";
-    } else if (is_one_of(in->key, "bridge_psk bridge_identity bridge_require_ocsp bridge_alpn bridge_bind_address")) {
+    } else if (sk_mosquitto_lists("bridge_psk bridge_identity bridge_require_ocsp bridge_alpn bridge_bind_address",
+                                  in->key)) {
         why = bridge->left_out = "Skein's bridges have no pre-shared keys, OCSP, ALPN or choice of their own address";
     }
     sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key, why);
 }
 
-static void begin_bridge(sk_ring *bridges, const bridge_line *in)
+static void begin_bridge(sk_ring *bridges, const sk_mosquitto_line *in)
 {
     for (size_t i = 0; i < bridges->count; i++) {
-        if (sk_slice_equal(((sk_bridge *)sk_ring_at(bridges, i))->name, in->word)) wrong(in, "its name is taken");
+        if (sk_slice_equal(((sk_bridge *)sk_ring_at(bridges, i))->name, in->word))
+            sk_mosquitto_wrong(in, "its name is taken");
     }
     if (in->word.size > SK_BRIDGE_NAME_MAX || !sk_mqtt_topic_valid(in->word))
-        wrong(in, "its name is too long, or has + or #");
-    if (bridges->count == BRIDGES_MAX) wrong(in, "there are at most 64");
+        sk_mosquitto_wrong(in, "its name is too long, or has + or #");
+    if (bridges->count == BRIDGES_MAX) sk_mosquitto_wrong(in, "there are at most 64");
     sk_bridge *added = sk_ring_push(bridges);
     *added = (sk_bridge){.place = in->place,
                          .name = in->word,
@@ -246,12 +221,13 @@ static void begin_bridge(sk_ring *bridges, const bridge_line *in)
 
 bool sk_bridges_read(sk_ring *bridges, sk_slice key, sk_slice value, sk_place place, sk_remarks *remarks)
 {
-    if (!is_one_of(key,
-                   "connection address addresses topic bridge_ remote_ local_ cleansession clientid username password "
-                   "idle_timeout keepalive_interval notifications notifications_ notification_topic restart_timeout "
-                   "round_robin start_type threshold try_private"))
+    if (!sk_mosquitto_lists(
+            "connection address addresses topic bridge_ remote_ local_ cleansession clientid username password "
+            "idle_timeout keepalive_interval notifications notifications_ notification_topic restart_timeout "
+            "round_robin start_type threshold try_private",
+            key))
         return false;
-    bridge_line in = {.place = place, .key = key, .value = value, .remarks = remarks};
+    sk_mosquitto_line in = {.place = place, .key = key, .value = value, .remarks = remarks};
     sk_text_next_field(&value, &in.word);
     if (is(key, "connection")) begin_bridge(bridges, &in);
     if (bridges->count == 0) {

@@ -48,18 +48,12 @@ static const struct other {
     {"clientid_prefixes", LEAVES_OUT, "Skein does not admit by client id"},
 };
 
-typedef struct line {
-    sk_place place;
-    sk_slice key, value, word; // `word`: the value's first, for those that a comment may follow
-    sk_remarks *remarks;
-} line;
-
 static bool is(sk_slice text, const char *word)
 {
     return sk_slice_equal_nocase(text, word);
 }
 
-static bool lists(const char *keys, sk_slice key)
+bool sk_mosquitto_lists(const char *keys, sk_slice key)
 {
     for (sk_slice rest = sk_slice_text(keys), one; sk_text_next_word(&rest, &one);) {
         if (one.data[one.size - 1] == '_' ? sk_text_begins(key, one) : sk_slice_equal(key, one)) return true;
@@ -67,20 +61,19 @@ static bool lists(const char *keys, sk_slice key)
     return false;
 }
 
-static void wrong(const line *in, const char *why)
+void sk_mosquitto_wrong(const sk_mosquitto_line *in, const char *why)
 {
     sk_remark(in->remarks, SK_REMARK_FATAL, in->place, in->key, why);
 }
 
-static bool flag(const line *in)
+bool sk_mosquitto_flag(const sk_mosquitto_line *in)
 {
     if (is(in->word, "true") || is(in->word, "1")) return true;
-    if (!is(in->word, "false") && !is(in->word, "0")) wrong(in, "neither true nor false");
+    if (!is(in->word, "false") && !is(in->word, "0")) sk_mosquitto_wrong(in, "neither true nor false");
     return false;
 }
 
-// UINT64_MAX: it is none, or far too large.
-static uint64_t number_in(sk_slice text)
+uint64_t sk_mosquitto_number(sk_slice text)
 {
     uint64_t number = 0;
     for (size_t i = 0; i < text.size && number <= UINT32_MAX; i++)
@@ -88,22 +81,27 @@ static uint64_t number_in(sk_slice text)
     return text.size > 0 && number <= UINT32_MAX ? number : UINT64_MAX;
 }
 
-static unsigned long port_of(const line *in)
+sk_mosquitto_listener *sk_mosquitto_listener_at(const sk_mosquitto_config *config, size_t index)
 {
-    uint64_t port = number_in(in->word);
-    if (port > UINT16_MAX) wrong(in, "not a port");
+    return sk_ring_at(&config->listeners, index);
+}
+
+static unsigned long port_of(const sk_mosquitto_line *in)
+{
+    uint64_t port = sk_mosquitto_number(in->word);
+    if (port > UINT16_MAX) sk_mosquitto_wrong(in, "not a port");
     return (uint16_t)port;
 }
 
 // 0: none, which Mosquitto also writes as -1.
-static unsigned long limit_of(const line *in)
+static unsigned long limit_of(const sk_mosquitto_line *in)
 {
-    uint64_t limit = is(in->word, "-1") ? 0 : number_in(in->word);
-    if (limit > UINT32_MAX) wrong(in, "not a number, or too large");
+    uint64_t limit = is(in->word, "-1") ? 0 : sk_mosquitto_number(in->word);
+    if (limit > UINT32_MAX) sk_mosquitto_wrong(in, "not a number, or too large");
     return (uint32_t)limit;
 }
 
-static unsigned long size_of(const line *in)
+static unsigned long size_of(const sk_mosquitto_line *in)
 {
     unsigned long size = limit_of(in);
     if (size <= PACKET_MAX) return size;
@@ -111,24 +109,19 @@ static unsigned long size_of(const line *in)
     return 0;
 }
 
-static unsigned long seconds_of(const line *in)
+static unsigned long seconds_of(const sk_mosquitto_line *in)
 {
     enum { HOUR = 3600, DAY = 24 * HOUR, YEARS_MAX = 100 };
     static const char units[5] = {'h', 'd', 'w', 'm', 'y'};
     static const uint64_t lengths[] = {HOUR, DAY, 7 * DAY, 30 * DAY, 365 * DAY};
     const char *unit = memchr(units, in->word.data[in->word.size - 1], sizeof units);
-    uint64_t count = number_in(sk_slice_make(in->word.data, in->word.size - 1));
+    uint64_t count = sk_mosquitto_number(sk_slice_make(in->word.data, in->word.size - 1));
     if (!unit || count == 0 || count > UINT32_MAX) {
-        wrong(in, "not a number with h, d, w, m or y");
+        sk_mosquitto_wrong(in, "not a number with h, d, w, m or y");
         return 0;
     }
     uint64_t seconds = count * lengths[unit - units];
     return seconds > UINT64_C(365) * DAY * YEARS_MAX ? 0 : (unsigned long)seconds;
-}
-
-static sk_mosquitto_listener *listener_at(const sk_mosquitto_config *config, size_t index)
-{
-    return sk_ring_at(&config->listeners, index);
 }
 
 static sk_mosquitto_listener *add_listener(sk_mosquitto_config *config, sk_place place, unsigned long port)
@@ -151,8 +144,8 @@ void sk_mosquitto_config_init(sk_mosquitto_config *config)
 void sk_mosquitto_config_deinit(sk_mosquitto_config *config)
 {
     for (size_t i = 0; i < config->listeners.count; i++) {
-        sk_buffer_deinit(&listener_at(config, i)->origins);
-        sk_buffer_deinit(&listener_at(config, i)->users);
+        sk_buffer_deinit(&sk_mosquitto_listener_at(config, i)->origins);
+        sk_buffer_deinit(&sk_mosquitto_listener_at(config, i)->users);
     }
     sk_ring_deinit(&config->listeners);
     sk_bridges_deinit(&config->bridges);
@@ -160,9 +153,9 @@ void sk_mosquitto_config_deinit(sk_mosquitto_config *config)
 
 // ---- Lines. Each function returns whether the key is its own ----
 
-static bool read_listener(sk_mosquitto_config *config, const line *in)
+static bool read_listener(sk_mosquitto_config *config, const sk_mosquitto_line *in)
 {
-    sk_mosquitto_listener *first = listener_at(config, 0);
+    sk_mosquitto_listener *first = sk_mosquitto_listener_at(config, 0);
     if (is(in->key, "listener")) {
         sk_slice rest = in->value, word;
         sk_mosquitto_listener *added = add_listener(config, in->place, port_of(in));
@@ -178,7 +171,7 @@ static bool read_listener(sk_mosquitto_config *config, const line *in)
     return true;
 }
 
-static bool read_transport(sk_mosquitto_listener *listener, const line *in)
+static bool read_transport(sk_mosquitto_listener *listener, const sk_mosquitto_line *in)
 {
     if (is(in->key, "protocol")) {
         listener->websocket = is(in->word, "websockets");
@@ -191,7 +184,7 @@ static bool read_transport(sk_mosquitto_listener *listener, const line *in)
         listener->only_ipv6 = is(in->word, "ipv6");
     } else if (is(in->key, "enable_proxy_protocol")) {
         listener->proxy = true;
-        if (!is(in->word, "1") && !is(in->word, "2")) wrong(in, "neither 1 nor 2");
+        if (!is(in->word, "1") && !is(in->word, "2")) sk_mosquitto_wrong(in, "neither 1 nor 2");
     } else if (is(in->key, "max_connections")) {
         listener->clients_max = limit_of(in) > CLIENTS_MAX ? 0 : limit_of(in);
         if (is(in->word, "0")) listener->left_out = "with max_connections 0 it takes nobody";
@@ -201,7 +194,7 @@ static bool read_transport(sk_mosquitto_listener *listener, const line *in)
     return true;
 }
 
-static bool read_tls(sk_mosquitto_listener *listener, const line *in)
+static bool read_tls(sk_mosquitto_listener *listener, const sk_mosquitto_line *in)
 {
     if (is(in->key, "certfile")) listener->certificate = in->value;
     else if (is(in->key, "keyfile")) listener->key = in->value;
@@ -209,26 +202,26 @@ static bool read_tls(sk_mosquitto_listener *listener, const line *in)
     else if (is(in->key, "crlfile")) listener->revoked = in->value;
     else if (is(in->key, "ciphers")) listener->ciphers = in->value;
     else if (is(in->key, "ciphers_tls1.3")) listener->ciphersuites = in->value;
-    else if (is(in->key, "require_certificate")) listener->needs_certificate = flag(in);
-    else if (is(in->key, "use_identity_as_username")) listener->identity = flag(in);
+    else if (is(in->key, "require_certificate")) listener->needs_certificate = sk_mosquitto_flag(in);
+    else if (is(in->key, "use_identity_as_username")) listener->identity = sk_mosquitto_flag(in);
     else if (!is(in->key, "tls_version")) return false;
     else if (is(in->word, "tlsv1.2") || is(in->word, "tlsv1.3")) listener->only_1_3 = is(in->word, "tlsv1.3");
     else sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key, "Skein has no TLS below 1.2");
     return true;
 }
 
-static bool read_access(sk_mosquitto_config *config, sk_mosquitto_listener *listener, const line *in)
+static bool read_access(sk_mosquitto_config *config, sk_mosquitto_listener *listener, const sk_mosquitto_line *in)
 {
     bool own = config->per_listener || is(in->key, "listener_allow_anonymous");
     sk_mosquitto_access *access = own ? &listener->access : &config->access;
     if (is(in->key, "allow_anonymous") || is(in->key, "listener_allow_anonymous")) {
-        access->anonymous = flag(in);
+        access->anonymous = sk_mosquitto_flag(in);
         access->anonymous_given = true;
     } else if (is(in->key, "password_file")) {
         access->password_file = in->value;
     } else if (is(in->key, "acl_file")) {
         access->acl_file = in->value;
-    } else if (lists("plugin auth_plugin global_plugin plugin_load plugin_use", in->key)) {
+    } else if (sk_mosquitto_lists("plugin auth_plugin global_plugin plugin_load plugin_use", in->key)) {
         access->plugin = true;
         config->access.plugin |= is(in->key, "global_plugin");
         sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key,
@@ -239,38 +232,40 @@ static bool read_access(sk_mosquitto_config *config, sk_mosquitto_listener *list
     return true;
 }
 
-static bool read_general(sk_mosquitto_config *config, const line *in)
+static bool read_general(sk_mosquitto_config *config, const sk_mosquitto_line *in)
 {
-    if (is(in->key, "per_listener_settings")) config->per_listener = flag(in);
-    else if (is(in->key, "persistence")) config->persistence = flag(in);
+    if (is(in->key, "per_listener_settings")) config->per_listener = sk_mosquitto_flag(in);
+    else if (is(in->key, "persistence")) config->persistence = sk_mosquitto_flag(in);
     else if (is(in->key, "persistence_location")) config->location = in->value;
     else if (is(in->key, "persistence_file")) config->database = in->value;
-    else if (is(in->key, "check_retain_source")) config->checks_retained = flag(in);
+    else if (is(in->key, "check_retain_source")) config->checks_retained = sk_mosquitto_flag(in);
     else return false;
     return true;
 }
 
-static bool read_limit(sk_mosquitto_config *config, const line *in)
+static bool read_limit(sk_mosquitto_config *config, const sk_mosquitto_line *in)
 {
     if (is(in->key, "max_inflight_messages")) config->inflight = limit_of(in) > INFLIGHT_MAX ? 0 : limit_of(in);
     else if (is(in->key, "message_size_limit")) config->payload_size = size_of(in);
     else if (is(in->key, "max_packet_size")) config->packet_size = size_of(in);
     else if (is(in->key, "persistent_client_expiration")) config->expiry_s = seconds_of(in);
     else return false;
-    if (config->packet_size > 0 && config->packet_size < PACKET_MIN) wrong(in, "it is below 20");
+    if (config->packet_size > 0 && config->packet_size < PACKET_MIN) sk_mosquitto_wrong(in, "it is below 20");
     return true;
 }
 
-static void read_other(sk_mosquitto_config *config, const line *in)
+static void read_other(sk_mosquitto_config *config, const sk_mosquitto_line *in)
 {
     for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
-        if (lists(usual[i][0], in->key) && is(in->word, usual[i][1])) return;
+        if (sk_mosquitto_lists(usual[i][0], in->key) && is(in->word, usual[i][1])) return;
     const struct other *found = NULL;
     for (size_t i = 0; !found && i < sizeof others / sizeof *others; i++)
-        if (lists(others[i].keys, in->key)) found = &others[i];
+        if (sk_mosquitto_lists(others[i].keys, in->key)) found = &others[i];
     bool general = is(in->key, "clientid_prefixes") && !config->per_listener;
-    if (general) wrong(in, "Skein does not admit by client id, and would admit more. Remove the line if that is right");
-    if (found && found->effect == LEAVES_OUT) listener_at(config, config->current)->left_out = found->why;
+    if (general)
+        sk_mosquitto_wrong(in,
+                           "Skein does not admit by client id, and would admit more. Remove the line if that is right");
+    if (found && found->effect == LEAVES_OUT) sk_mosquitto_listener_at(config, config->current)->left_out = found->why;
     sk_remark(in->remarks, found && found->effect == NOT_NEEDED ? SK_REMARK_NOT_NEEDED : SK_REMARK_NOT_TAKEN, in->place,
               in->key, found ? found->why : "Skein has no such setting");
 }
@@ -278,12 +273,12 @@ static void read_other(sk_mosquitto_config *config, const line *in)
 sk_slice sk_mosquitto_config_read(sk_mosquitto_config *config, sk_slice *text, sk_place *place, sk_remarks *remarks)
 {
     for (sk_slice rest; !remarks->fatal && sk_text_next_line(text, &rest, &place->line);) {
-        line in = {.place = *place, .remarks = remarks};
+        sk_mosquitto_line in = {.place = *place, .remarks = remarks};
         if (!sk_text_next_field(&rest, &in.key) || in.key.data[0] == '#') continue;
         sk_slice value = rest;
         in.value = sk_text_unquote(rest);
-        sk_mosquitto_listener *listener = listener_at(config, config->current);
-        if (!listener_at(config, 0)->place.file) listener_at(config, 0)->place = *place;
+        sk_mosquitto_listener *listener = sk_mosquitto_listener_at(config, config->current);
+        if (!sk_mosquitto_listener_at(config, 0)->place.file) sk_mosquitto_listener_at(config, 0)->place = *place;
         if (!sk_text_next_field(&rest, &in.word) || in.value.size == 0) {
             sk_remark(remarks, SK_REMARK_FATAL, *place, (sk_slice){0}, "not a key with a value");
         } else if (is(in.key, "include_dir")) {

@@ -8,11 +8,6 @@
 
 enum { LISTENERS_MAX = 8, CIPHERS_MAX = 1023, SUITES_MAX = 255, ORIGINS_MAX = 399 }; // of mqtt-listeners
 
-static sk_mosquitto_listener *listener_at(const sk_mosquitto_config *config, size_t index)
-{
-    return sk_ring_at(&config->listeners, index);
-}
-
 bool sk_mosquitto_fits_setting(sk_slice text)
 {
     for (size_t i = 0; i < text.size; i++)
@@ -106,9 +101,9 @@ static void remark_defaults(const sk_mosquitto_config *config, sk_mosquitto_list
 
 static bool clashes(const sk_mosquitto_config *config, size_t index)
 {
-    const sk_mosquitto_listener *one = listener_at(config, index);
+    const sk_mosquitto_listener *one = sk_mosquitto_listener_at(config, index);
     for (size_t i = 0; i < index; i++) {
-        const sk_mosquitto_listener *other = listener_at(config, i);
+        const sk_mosquitto_listener *other = sk_mosquitto_listener_at(config, i);
         bool overlaps =
             one->address.size == 0 || other->address.size == 0 || sk_slice_equal(one->address, other->address);
         if (!other->left_out && other->port == one->port && overlaps) return true;
@@ -118,20 +113,21 @@ static bool clashes(const sk_mosquitto_config *config, size_t index)
 
 static void name_guest(const sk_mosquitto_config *config, size_t index, size_t taken)
 {
-    sk_mosquitto_listener *listener = listener_at(config, index);
+    sk_mosquitto_listener *listener = sk_mosquitto_listener_at(config, index);
     (void)snprintf(listener->guest, sizeof listener->guest, "mqtt-guest-%lu", listener->port);
     for (size_t i = 0; i < index; i++) { // the same port at another address
-        if (strcmp(listener_at(config, i)->guest, listener->guest) == 0)
+        if (strcmp(sk_mosquitto_listener_at(config, i)->guest, listener->guest) == 0)
             (void)snprintf(listener->guest, sizeof listener->guest, "mqtt-guest-%lu-%zu", listener->port, taken);
     }
 }
 
 void sk_mosquitto_config_finish(sk_mosquitto_config *config, sk_remarks *remarks)
 {
-    bool has_first = config->listeners.count == 1 || config->first_is_used || implies_first(listener_at(config, 0));
-    if (!has_first) listener_at(config, 0)->left_out = "unused";
+    bool has_first =
+        config->listeners.count == 1 || config->first_is_used || implies_first(sk_mosquitto_listener_at(config, 0));
+    if (!has_first) sk_mosquitto_listener_at(config, 0)->left_out = "unused";
     for (size_t i = !has_first, taken = 0; i < config->listeners.count; i++) {
-        sk_mosquitto_listener *listener = listener_at(config, i);
+        sk_mosquitto_listener *listener = sk_mosquitto_listener_at(config, i);
         settle(config, listener);
         if (!listener->left_out && taken == LISTENERS_MAX) listener->left_out = "mqtt-listeners takes at most 8";
         if (!listener->left_out && clashes(config, i)) listener->left_out = "an earlier one has its port";
@@ -181,7 +177,7 @@ static void print_tls(const sk_mosquitto_listener *one, sk_buffer *out)
 void sk_mosquitto_config_print(const sk_mosquitto_config *config, bool ipv6, sk_buffer *out)
 {
     for (size_t i = 0, printed = 0; i < config->listeners.count; i++) {
-        const sk_mosquitto_listener *one = listener_at(config, i);
+        const sk_mosquitto_listener *one = sk_mosquitto_listener_at(config, i);
         if (one->left_out) continue;
         sk_slice host =
             one->address.size > 0 ? one->address : sk_slice_text(ipv6 && !one->only_ipv4 ? "::" : "0.0.0.0");

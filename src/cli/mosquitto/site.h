@@ -39,6 +39,17 @@ void sk_remark(sk_remarks *remarks, enum sk_remark_kind kind, sk_place place, sk
 
 // ---- mosquitto.conf ----
 
+typedef struct sk_mosquitto_line {
+    sk_place place;
+    sk_slice key, value, word; // `word`: the value's first, for those that a comment may follow
+    sk_remarks *remarks;
+} sk_mosquitto_line;
+
+void sk_mosquitto_wrong(const sk_mosquitto_line *in, const char *why); // a fatal remark
+bool sk_mosquitto_flag(const sk_mosquitto_line *in);
+uint64_t sk_mosquitto_number(sk_slice text);             // UINT64_MAX: it is none, or above 32 bits
+bool sk_mosquitto_lists(const char *keys, sk_slice key); // one that ends in _ stands for all that begin so
+
 typedef struct sk_mosquitto_access {
     sk_slice password_file, acl_file;
     bool anonymous, anonymous_given;
@@ -66,6 +77,7 @@ typedef struct sk_mosquitto_config {
     unsigned long inflight, packet_size, payload_size, expiry_s; // 0: Skein's own limit
 } sk_mosquitto_config;
 
+sk_mosquitto_listener *sk_mosquitto_listener_at(const sk_mosquitto_config *config, size_t index);
 void sk_mosquitto_config_init(sk_mosquitto_config *config);
 void sk_mosquitto_config_deinit(sk_mosquitto_config *config);
 // Takes lines off `text` and counts them in `place`. Stops at an include_dir, and returns its folder; empty at the end.

@@ -4,11 +4,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static sk_ns earlier(sk_ns a, sk_ns b)
-{
-    return a < b ? a : b;
-}
-
 void sk_child_init(sk_child *child)
 {
     static const int waited[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP};
@@ -76,7 +71,7 @@ bool sk_child_wait(sk_child *child, sk_ns until)
 {
     while (!child->pid || waitpid(child->pid, NULL, WNOHANG) != child->pid) {
         sk_ns now = sk_client_now();
-        struct timespec pause = {.tv_nsec = now < until ? (long)earlier(until - now, SK_S / 2) : 0};
+        struct timespec pause = {.tv_nsec = now < until ? (long)sk_earlier(until - now, SK_S / 2) : 0};
         siginfo_t sender;
         int number = sigtimedwait(&child->signals, &sender, &pause);
         if (number > 0 && number != SIGCHLD) {
@@ -96,13 +91,13 @@ bool sk_child_keep(sk_child *child, sk_lock_lease *held, sk_ns until)
     child->lapsed = false;
     for (sk_ns next = sk_lease_at(held, SK_LEASE_RENEW_PERCENT);;) {
         sk_ns lost_at = sk_lease_at(held, SK_LEASE_TERM_PERCENT);
-        bool woken = sk_child_wait(child, earlier(until, earlier(next, lost_at)));
+        bool woken = sk_child_wait(child, sk_earlier(until, sk_earlier(next, lost_at)));
         sk_ns now = sk_client_now();
         if (now >= lost_at || child->lapsed) return false;
         if (woken || (now >= until && now < next)) return true;
         // With a single node there is no other to try, so its answer is worth waiting for.
         enum sk_answer answer =
-            sk_lease_renew(held, held->node_count > 1 ? earlier(now + held->ttl / 5, lost_at) : lost_at);
+            sk_lease_renew(held, held->node_count > 1 ? sk_earlier(now + held->ttl / 5, lost_at) : lost_at);
         if (answer == SK_ANSWER_NO || answer == SK_ANSWER_REFUSED) return false;
         child->order = order_of(held);
         send_order(child, 0);

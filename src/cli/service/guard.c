@@ -24,11 +24,6 @@ typedef struct guard {
     sk_guard_report report;
 } guard;
 
-static sk_ns earlier(sk_ns a, sk_ns b)
-{
-    return a < b ? a : b;
-}
-
 static _Noreturn void become(const sk_program *program, pid_t parent)
 {
     sigset_t none;
@@ -94,7 +89,7 @@ static sk_ns enforce(guard *self, sk_ns now)
         // Many programs take a second SIGTERM as the order to skip their cleaning up.
         if (!self->asked && now < self->order.kill_at) sk_descendants_signal(SIGTERM, self->group);
     }
-    sk_ns kill_at = earlier(self->order.kill_at, self->grace_end);
+    sk_ns kill_at = sk_earlier(self->order.kill_at, self->grace_end);
     if (now < kill_at) return kill_at;
     if (self->group) kill(-self->group, SIGKILL);
     if (self->first) kill(self->first, SIGKILL);
@@ -131,7 +126,7 @@ _Noreturn void sk_guard_run(int holder, const sk_program *program, sk_guard_orde
         take_orders(&self);
         sk_ns next = enforce(&self, sk_client_now()), now = sk_client_now();
         // In short pieces, since a sleep stands still while the machine is suspended.
-        struct timespec pause = {.tv_nsec = now < next ? (long)earlier(next - now, SK_S / 2) : 0};
+        struct timespec pause = {.tv_nsec = now < next ? (long)sk_earlier(next - now, SK_S / 2) : 0};
         (void)ppoll(&(struct pollfd){.fd = self.holder, .events = POLLIN}, 1, &pause, &blocked);
     }
     (void)send(holder, &self.report, sizeof self.report, MSG_DONTWAIT | MSG_NOSIGNAL);

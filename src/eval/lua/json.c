@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/json_write.h"
+#include "base/text.h"
 #include "eval/lua/engine.h"
 
 enum { NUMBER_SIZE_MAX = 40, ARRAY_NOT = -1 };
@@ -207,18 +208,6 @@ static int read_unit(const char *at)
     return unit;
 }
 
-static void append_code_point(sk_buffer *out, int code)
-{
-    if (code < 0x80) {
-        sk_buffer_append_byte(out, (uint8_t)code);
-        return;
-    }
-    int more = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-    static const uint8_t marks[] = {0, 0xc0, 0xe0, 0xf0};
-    sk_buffer_append_byte(out, (uint8_t)(marks[more] | code >> 6 * more));
-    while (more--) sk_buffer_append_byte(out, (uint8_t)(0x80 | (code >> 6 * more & 0x3f)));
-}
-
 // \u at in->at, and the second half of a pair.
 static bool read_unicode(json_reader *in)
 {
@@ -234,7 +223,7 @@ static bool read_unicode(json_reader *in)
         code = ((code & 0x3ff) << 10 | (low & 0x3ff)) + 0x10000;
         in->at += 6;
     }
-    append_code_point(in->unescaped, code);
+    sk_text_append_character(in->unescaped, (uint32_t)code);
     return true;
 }
 

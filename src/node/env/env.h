@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/prng.h"
+#include "base/time.h"
 #include "node/env/config.h"
 #include "node/env/host.h"
 #include "store/disk.h"
@@ -22,10 +23,5 @@ typedef struct sk_env {
     bool turning;      // inside sk_node_turn, the only time at which the host may be given output
     sk_buffer scratch; // its contents do not survive a call into another file
 } sk_env;
-
-static inline sk_ns sk_earlier(sk_ns a, sk_ns b)
-{
-    return a < b ? a : b;
-}
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/words.h"
 
 uint64_t sk_cache_hash(sk_slice key)
 {
@@ -152,25 +153,18 @@ bool sk_cache_take_number(sk_slice *text, uint64_t *out)
     return size > 0;
 }
 
-static bool take_byte(sk_slice *text, uint8_t byte)
-{
-    if (!text->size || text->data[0] != byte) return false;
-    *text = sk_slice_make(text->data + 1, text->size - 1);
-    return true;
-}
-
 bool sk_cache_view_read(sk_slice text, sk_cache_view *out)
 {
     *out = (sk_cache_view){0};
-    if (!sk_cache_take_number(&text, &out->epoch) || !take_byte(&text, ' ')) return false;
-    if (!sk_cache_take_number(&text, &out->flush) || !take_byte(&text, ' ')) return false;
+    if (!sk_cache_take_number(&text, &out->epoch) || !sk_text_take(&text, " ")) return false;
+    if (!sk_cache_take_number(&text, &out->flush) || !sk_text_take(&text, " ")) return false;
     do {
         uint64_t id;
         if (!sk_cache_take_number(&text, &id) || !id || id > SK_NODE_ID_MAX) return false;
         if (out->nodes.count == SK_CACHE_NODES_MAX || sk_cache_nodes_have(&out->nodes, (sk_node_id)id)) return false;
         out->nodes.ids[out->nodes.count++] = (uint8_t)id;
-    } while (take_byte(&text, ','));
-    if (!take_byte(&text, ' ') || !text.size || text.size % SK_CACHE_ARCS) return false;
+    } while (sk_text_take(&text, ","));
+    if (!sk_text_take(&text, " ") || !text.size || text.size % SK_CACHE_ARCS) return false;
     if (text.size / SK_CACHE_ARCS > SK_CACHE_REPLICAS_MAX) return false;
     out->width = (uint8_t)(text.size / SK_CACHE_ARCS);
     for (size_t at = 0; at < text.size; at++) {

@@ -136,15 +136,3 @@ void sk_node_run_cluster_disabled(sk_node_call *call)
 {
     sk_reply_error(&call->reply, "ERR This instance has cluster support disabled");
 }
-
-void sk_pair_integer(sk_reply *reply, const char *name, uint64_t value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_integer(reply, (int64_t)value);
-}
-
-void sk_pair_text(sk_reply *reply, const char *name, const char *value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_text(reply, value);
-}

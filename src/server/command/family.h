@@ -2,6 +2,7 @@
 #ifndef SK_NODE_COMMAND_FAMILY_H
 #define SK_NODE_COMMAND_FAMILY_H
 
+#include "resp/pairs.h"
 #include "server/command/command.h"
 
 // Bounds the names, patterns or filters of one request, so that it cannot hold up the loop.
@@ -25,10 +26,6 @@ void sk_call_speak(sk_node_call *call);
 
 // Answers the call with a linearizable read of an ordered space.
 void sk_call_read(sk_node_call *call, sk_space *space, size_t argc, const sk_slice *argv);
-
-// One name and value of a map reply.
-void sk_pair_integer(sk_reply *reply, const char *name, uint64_t value);
-void sk_pair_text(sk_reply *reply, const char *name, const char *value);
 
 const char *sk_role_name(enum sk_role role);
 

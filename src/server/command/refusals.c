@@ -20,21 +20,15 @@ static bool matches(const sk_refused_row *row, sk_slice pattern)
     return false;
 }
 
-static void pair_bytes(sk_reply *reply, const char *name, const uint8_t *data, size_t size)
-{
-    sk_reply_text(reply, name);
-    sk_reply_bulk(reply, sk_slice_make(data, size));
-}
-
 // Ages, since the nodes' clocks may differ.
 static void reply_row(sk_reply *reply, const sk_refused_row *row, sk_ns now)
 {
     sk_reply_map(reply, FIELDS);
     sk_pair_text(reply, "action", row->action);
-    pair_bytes(reply, "id", row->id, row->id_size);
-    pair_bytes(reply, "user", row->user, row->user_size);
+    sk_pair_bytes(reply, "id", sk_slice_make(row->id, row->id_size));
+    sk_pair_bytes(reply, "user", sk_slice_make(row->user, row->user_size));
     sk_pair_text(reply, "address", row->address);
-    pair_bytes(reply, "object", row->object, row->object_size);
+    sk_pair_bytes(reply, "object", sk_slice_make(row->object, row->object_size));
     sk_pair_text(reply, "why", row->why);
     sk_pair_integer(reply, "count", row->count);
     sk_pair_integer(reply, "age", (now - row->last) / SK_MS);

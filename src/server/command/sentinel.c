@@ -108,8 +108,7 @@ static void reply_instance(sk_node_call *call, sk_slice name, sk_node_id id, con
     sk_client_address address = {0};
     char text[41];
     (void)sk_client_address_of(call->node, id, &address);
-    sk_reply_text(&call->reply, "name");
-    sk_reply_bulk(&call->reply, name);
+    sk_pair_bytes(&call->reply, "name", name);
     sk_pair_text(&call->reply, "ip", address.host);
     sk_pair_text(&call->reply, "port", address.port);
     write_id(call->node, id, text);

@@ -459,12 +459,6 @@ void sk_node_run_space_drop(sk_node_call *call)
 
 // ---- LIST, INFO and ROUTE ----
 
-static void pair_bytes(sk_reply *reply, const char *name, sk_slice value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_bulk(reply, value);
-}
-
 static void pair_durability(sk_reply *reply, const sk_space_record *record)
 {
     const sk_protocol *protocol = sk_protocol_find(record->protocol);
@@ -483,7 +477,7 @@ static void reply_record(sk_reply *reply, const sk_space_record *record)
     sk_pair_text(reply, "name", record->name);
     sk_pair_integer(reply, "id", record->id);
     sk_pair_integer(reply, "number", record->number);
-    pair_bytes(reply, "prefix", record->prefix);
+    sk_pair_bytes(reply, "prefix", record->prefix);
     sk_pair_text(reply, "protocol", record->protocol);
     sk_pair_text(reply, "phase", sk_space_phase_name(record->phase));
     pair_durability(reply, record);
@@ -672,6 +666,6 @@ void sk_node_run_space_route(sk_node_call *call)
     sk_pair_text(&call->reply, "space", record->name);
     sk_pair_integer(&call->reply, "number", record->number);
     sk_pair_text(&call->reply, "protocol", record->protocol);
-    pair_bytes(&call->reply, "key", sk_slice_make(key.data + cut, key.size - cut));
+    sk_pair_bytes(&call->reply, "key", sk_slice_make(key.data + cut, key.size - cut));
     sk_pair_text(&call->reply, "why", why);
 }

@@ -7,6 +7,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
+#include "resp/pairs.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_maker.h"
@@ -222,15 +223,14 @@ static bool reply_topic(const sk_command_call *call, sk_slice topic, sk_reply *r
     const uint64_t values[] = {retained, recent.meta, heard && now_ms > sk_get_u64(at) ? now_ms - sk_get_u64(at) : 0,
                                heard ? sk_get_u64(at + 8) : kept.message.payload.size};
     sk_reply_map(reply, 6);
-    sk_reply_text(reply, "name");
-    sk_reply_bulk(reply, topic);
+    sk_pair_bytes(reply, "name", topic);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         sk_reply_text(reply, names[i]);
         sk_reply_integer(reply, (int64_t)values[i]);
     }
-    sk_reply_text(reply, "payload");
-    sk_reply_bulk(reply, heard ? sk_slice_make(at + SK_MQTT_RECENT_HEAD, recent.bytes.size - SK_MQTT_RECENT_HEAD)
-                               : sk_mqtt_payload_shown(kept.message.payload));
+    sk_pair_bytes(reply, "payload",
+                  heard ? sk_slice_make(at + SK_MQTT_RECENT_HEAD, recent.bytes.size - SK_MQTT_RECENT_HEAD)
+                        : sk_mqtt_payload_shown(kept.message.payload));
     return true;
 }
 
@@ -268,8 +268,7 @@ void sk_run_mqtt_topics(sk_command_call *call)
             continue;
         }
         sk_reply_map(&body, 1);
-        sk_reply_text(&body, "name");
-        sk_reply_bulk(&body, name);
+        sk_pair_bytes(&body, "name", name);
         count++;
     }
     sk_reply_array(&call->reply, (size_t)count);
@@ -283,10 +282,8 @@ void sk_run_mqtt_topics(sk_command_call *call)
 void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
 {
     sk_reply_map(reply, client->omits_user ? 8 : 9);
-    sk_reply_text(reply, "id");
-    sk_reply_bulk(reply, client->id);
-    sk_reply_text(reply, "address");
-    sk_reply_bulk(reply, client->address);
+    sk_pair_bytes(reply, "id", client->id);
+    sk_pair_bytes(reply, "address", client->address);
     const char *const names[] = {"node", "expiry", "will", "subscriptions", "backlog"};
     const uint64_t values[] = {client->node, client->expiry_s, client->has_will, client->subscriptions,
                                client->backlog};
@@ -298,8 +295,7 @@ void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
     if (client->is_here) sk_reply_integer(reply, (int64_t)client->dropped);
     else sk_reply_null(reply);
     if (client->omits_user) return;
-    sk_reply_text(reply, "user");
-    sk_reply_bulk(reply, client->user);
+    sk_pair_bytes(reply, "user", client->user);
 }
 
 static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_session *session, sk_reply *reply)
@@ -544,8 +540,7 @@ static void reply_link(sk_reply *reply, const sk_value *row)
     sk_reply_text(reply, stream ? "STREAM" : "CHANNELS");
     if (!stream) return;
     sk_reply_bulk(reply, route.name);
-    sk_reply_text(reply, "MAXLEN");
-    sk_reply_integer(reply, (int64_t)row->meta);
+    sk_pair_integer(reply, "MAXLEN", row->meta);
 }
 
 void sk_run_mqtt_links(sk_command_call *call)
@@ -561,15 +556,11 @@ static void reply_tally(sk_reply *reply, const char *name, const sk_link_tally *
 {
     sk_reply_text(reply, name);
     sk_reply_map(reply, tally->count ? 4 : 1);
-    sk_reply_text(reply, "count");
-    sk_reply_integer(reply, (int64_t)tally->count);
+    sk_pair_integer(reply, "count", tally->count);
     if (!tally->count) return;
-    sk_reply_text(reply, "time");
-    sk_reply_integer(reply, (int64_t)tally->last_ms);
-    sk_reply_text(reply, "topic");
-    sk_reply_bulk(reply, tally->topic);
-    sk_reply_text(reply, "reason");
-    sk_reply_bulk(reply, tally->reason);
+    sk_pair_integer(reply, "time", tally->last_ms);
+    sk_pair_bytes(reply, "topic", tally->topic);
+    sk_pair_bytes(reply, "reason", tally->reason);
 }
 
 void sk_run_mqtt_linkinfo(sk_command_call *call)
@@ -589,14 +580,11 @@ void sk_run_mqtt_linkinfo(sk_command_call *call)
         sk_reply_map(reply, 9);
         sk_reply_text(reply, "link");
         reply_link(reply, &scan.value);
-        sk_reply_text(reply, "number");
-        sk_reply_integer(reply, (int64_t)scan.number);
+        sk_pair_integer(reply, "number", scan.number);
         sk_reply_text(reply, "gather");
         sk_reply_integer(reply, sk_link_makes_series(route.kind) ? sk_readings_link_of(route, 0).gather_ms : 0);
-        sk_reply_text(reply, "state");
-        sk_reply_text(reply, maker.is_stopped ? "stopped" : health.is_failing ? "failing" : "ok");
-        sk_reply_text(reply, "user");
-        sk_reply_bulk(reply, sk_mqtt_user_name(call->keyspace, maker.user));
+        sk_pair_text(reply, "state", maker.is_stopped ? "stopped" : health.is_failing ? "failing" : "ok");
+        sk_pair_bytes(reply, "user", sk_mqtt_user_name(call->keyspace, maker.user));
         reply_tally(reply, "failed", &health.tallies[SK_LINK_FAILED]);
         reply_tally(reply, "unread", &health.tallies[SK_LINK_UNREAD]);
         reply_tally(reply, "untimed", &health.tallies[SK_LINK_UNTIMED]);

@@ -4,6 +4,7 @@
 #include "base/time_zone.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
+#include "resp/pairs.h"
 #include "site/broker/state/field_path.h"
 #include "site/broker/state/link_maker.h"
 #include "resp/number.h"
@@ -316,10 +317,8 @@ void sk_readings_link_reply(sk_reply *reply, const sk_readings_link *link)
     for (sk_slice rest = link->options; sk_link_option_next(&rest, &one);) count += reply_option(NULL, link, one);
     sk_reply_array(reply, count);
     sk_reply_bulk(reply, link->filter);
-    sk_reply_text(reply, "SERIES");
-    sk_reply_bulk(reply, link->name);
-    sk_reply_text(reply, "RETENTION");
-    sk_reply_integer(reply, (int64_t)link->retention_ms);
+    sk_pair_bytes(reply, "SERIES", link->name);
+    sk_pair_integer(reply, "RETENTION", link->retention_ms);
     if (link->time.size) sk_reply_text(reply, "TIME");
     if (link->time.size) sk_reply_bulk(reply, link->time);
     for (sk_slice rest = link->options; sk_link_option_next(&rest, &one);) reply_option(reply, link, one);

@@ -1,4 +1,5 @@
 // LEDGER.*, but for the commands that need a node's keys (server/command/ledger.c). An absent key is an empty ledger.
+#include "resp/pairs.h"
 #include "site/ledger/state/ledger.h"
 
 #include <inttypes.h>
@@ -99,8 +100,7 @@ void sk_run_ledger_info(sk_command_call *call)
     sk_merkle_hash root = sk_merkle_root(sk_ledger_tree(ledger), size);
     sk_collection_charge(call, (uint64_t)__builtin_popcountll(size), 0);
     sk_reply_map(&call->reply, 2);
-    sk_reply_text(&call->reply, "size");
-    sk_reply_integer(&call->reply, (int64_t)size);
+    sk_pair_integer(&call->reply, "size", size);
     sk_reply_text(&call->reply, "root");
     reply_hash(call, &root);
 }

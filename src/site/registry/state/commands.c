@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
+#include "resp/pairs.h"
 #include "site/registry/state/adopt.h"
 #include "site/registry/state/find.h"
 #include "site/registry/state/twin.h"
@@ -146,18 +147,6 @@ void sk_run_device_report(sk_command_call *call)
 
 enum detail { DESCRIPTION, WITH_DISTANCE, WITH_TWIN, WITH_HASH };
 
-static void reply_text(sk_reply *reply, const char *name, sk_slice text)
-{
-    sk_reply_text(reply, name);
-    sk_reply_bulk(reply, text);
-}
-
-static void reply_number(sk_reply *reply, const char *name, uint64_t number)
-{
-    sk_reply_text(reply, name);
-    sk_reply_integer(reply, (int64_t)number);
-}
-
 static size_t item_count(sk_slice list)
 {
     size_t count = 0;
@@ -212,28 +201,28 @@ static void reply_device(sk_command_call *call, sk_device_hit hit, enum detail d
     sk_json_lacking(&delta, twin.state[SK_TWIN_DESIRED], twin.state[SK_TWIN_REPORTED],
                     call->context->level >= SK_LEVEL_4);
     sk_reply_map(reply, PAIRS + more[detail]);
-    reply_text(reply, "id", hit.id);
+    sk_pair_bytes(reply, "id", hit.id);
     for (enum sk_device_field field = 0; field < SK_DEVICE_EVERY; field++)
-        reply_text(reply, sk_device_field_name(field), fields[field]);
-    reply_number(reply, "every", sk_device_every_s(&device));
+        sk_pair_bytes(reply, sk_device_field_name(field), fields[field]);
+    sk_pair_integer(reply, "every", sk_device_every_s(&device));
     reply_lists(reply, &device);
-    reply_number(reply, "secret", fields[SK_DEVICE_SHA256].size > 0);
-    reply_number(reply, "certificate", fields[SK_DEVICE_CERTIFICATE].size > 0);
-    reply_number(reply, "disabled", fields[SK_DEVICE_DISABLED].size > 0);
-    reply_text(reply, "adopted", fields[SK_DEVICE_ADOPTED]);
-    reply_text(reply, "presence", sk_slice_text(sk_presence_name(presence.state)));
-    reply_number(reply, "since", presence.since_ms);
-    reply_number(reply, "seen", seen_ms(call, hit.id, presence));
-    reply_number(reply, "desired-version", twin.version[SK_TWIN_DESIRED]);
-    reply_number(reply, "reported-version", twin.version[SK_TWIN_REPORTED]);
-    reply_number(reply, "synced", delta.size == 2);
-    if (detail == WITH_DISTANCE) reply_number(reply, "distance", (uint64_t)(hit.distance_m + 0.5));
+    sk_pair_integer(reply, "secret", fields[SK_DEVICE_SHA256].size > 0);
+    sk_pair_integer(reply, "certificate", fields[SK_DEVICE_CERTIFICATE].size > 0);
+    sk_pair_integer(reply, "disabled", fields[SK_DEVICE_DISABLED].size > 0);
+    sk_pair_bytes(reply, "adopted", fields[SK_DEVICE_ADOPTED]);
+    sk_pair_bytes(reply, "presence", sk_slice_text(sk_presence_name(presence.state)));
+    sk_pair_integer(reply, "since", presence.since_ms);
+    sk_pair_integer(reply, "seen", seen_ms(call, hit.id, presence));
+    sk_pair_integer(reply, "desired-version", twin.version[SK_TWIN_DESIRED]);
+    sk_pair_integer(reply, "reported-version", twin.version[SK_TWIN_REPORTED]);
+    sk_pair_integer(reply, "synced", delta.size == 2);
+    if (detail == WITH_DISTANCE) sk_pair_integer(reply, "distance", (uint64_t)(hit.distance_m + 0.5));
     if (detail >= WITH_TWIN) {
-        reply_text(reply, "desired", twin.state[SK_TWIN_DESIRED]);
-        reply_text(reply, "reported", twin.state[SK_TWIN_REPORTED]);
-        reply_text(reply, "delta", sk_buffer_slice(&delta));
+        sk_pair_bytes(reply, "desired", twin.state[SK_TWIN_DESIRED]);
+        sk_pair_bytes(reply, "reported", twin.state[SK_TWIN_REPORTED]);
+        sk_pair_bytes(reply, "delta", sk_buffer_slice(&delta));
     }
-    if (detail == WITH_HASH) reply_text(reply, "sha256", fields[SK_DEVICE_SHA256]);
+    if (detail == WITH_HASH) sk_pair_bytes(reply, "sha256", fields[SK_DEVICE_SHA256]);
     size_t units = 4 + (twin.state[0].size + twin.state[1].size) / 128;
     call->steps += units * SK_WORK_STEPS;
     sk_keyspace_pace(call->keyspace, units);
@@ -356,10 +345,10 @@ void sk_run_device_stats(sk_command_call *call)
 {
     if (!check_home(call)) return;
     sk_reply_map(&call->reply, 1 + SK_PRESENCE_STATES);
-    reply_number(&call->reply, "devices", sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(RECORD)));
+    sk_pair_integer(&call->reply, "devices", sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(RECORD)));
     for (enum sk_presence_state state = 0; state < SK_PRESENCE_STATES; state++)
-        reply_number(&call->reply, sk_presence_name(state),
-                     sk_device_row_count(call->keyspace, SK_DEVICE_GROUP(INDEX, sk_presence_term(state))));
+        sk_pair_integer(&call->reply, sk_presence_name(state),
+                        sk_device_row_count(call->keyspace, SK_DEVICE_GROUP(INDEX, sk_presence_term(state))));
 }
 
 // ---- Invitations and adoption ----
@@ -384,9 +373,9 @@ static size_t reply_invitations(const sk_command_call *call, sk_reply *reply)
         count++;
         if (!reply) continue;
         sk_reply_map(reply, 3);
-        reply_text(reply, "sha256", hash);
-        reply_number(reply, "left", one.left);
-        reply_number(reply, "ends", (uint64_t)sk_call_wall_of(call, one.ends_ms));
+        sk_pair_bytes(reply, "sha256", hash);
+        sk_pair_integer(reply, "left", one.left);
+        sk_pair_integer(reply, "ends", (uint64_t)sk_call_wall_of(call, one.ends_ms));
     }
     return count;
 }

@@ -1,6 +1,7 @@
 #include "site/registry/state/record.h"
 
 #include "base/text.h"
+#include "base/words.h"
 #include "mqtt/topic.h"
 #include "resp/number.h"
 
@@ -23,12 +24,7 @@ sk_device sk_device_read(sk_slice bytes)
 
 bool sk_device_is_word(sk_slice text)
 {
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t byte = text.data[i], lower = byte | 0x20;
-        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') && !(byte && strchr("_-.:@", byte)))
-            return false;
-    }
-    return text.size && text.size <= SK_DEVICE_WORD_MAX;
+    return sk_text_is_name(text, "_-.:@") && text.size <= SK_DEVICE_WORD_MAX;
 }
 
 static bool read_point(sk_slice longitude, sk_slice latitude, sk_geo_point *out)

@@ -1,17 +1,12 @@
 // RULE INFO, LIST and HELP (docs/using/rules.md). The other subcommands run at the leader: see site/rules/step.
 #include "base/words.h"
 #include "redis/arguments.h"
+#include "resp/pairs.h"
 #include "site/rules/state/track.h"
 #include "site/series/format/text.h"
 #include "redis/table.h"
 
 enum { ALARMS_LISTED = 1000, INFO_PAIRS = 31 };
-
-static void reply_number(sk_reply *reply, const char *name, uint64_t number)
-{
-    sk_reply_text(reply, name);
-    sk_reply_integer(reply, (int64_t)number);
-}
 
 static void reply_text(sk_reply *reply, const char *name, sk_slice text)
 {
@@ -43,16 +38,16 @@ static void reply_source(sk_reply *reply, const sk_rule *rule)
 static void reply_definition(sk_reply *reply, const sk_rule *rule)
 {
     reply_source(reply, rule);
-    reply_number(reply, "window", rule->window_ms);
-    reply_number(reply, "every", rule->every_ms);
-    reply_number(reply, "late", rule->late_ms);
-    reply_number(reply, "idle", rule->idle_ms);
+    sk_pair_integer(reply, "window", rule->window_ms);
+    sk_pair_integer(reply, "every", rule->every_ms);
+    sk_pair_integer(reply, "late", rule->late_ms);
+    sk_pair_integer(reply, "idle", rule->idle_ms);
     reply_text(reply, "aggregation", sk_slice_text(rule->window_ms ? sk_aggregator_name(rule->aggregator) : ""));
     reply_limit(reply, "above", rule->threshold == SK_RULE_ABOVE, rule->limit);
     reply_limit(reply, "below", rule->threshold == SK_RULE_BELOW, rule->limit);
     reply_limit(reply, "clear", rule->threshold != SK_RULE_NO_THRESHOLD, rule->clear);
     reply_text(reply, "to", rule->texts[SK_RULE_TO]);
-    reply_number(reply, "maxlen", rule->length_max);
+    sk_pair_integer(reply, "maxlen", rule->length_max);
     reply_text(reply, "call", rule->texts[SK_RULE_CALL]);
     reply_text(reply, "publish", rule->texts[SK_RULE_TOPIC]);
     sk_reply_text(reply, "desire");
@@ -64,7 +59,7 @@ static void reply_definition(sk_reply *reply, const sk_rule *rule)
 static void reply_alarms(sk_command_call *call, const char *name, const char *list, const sk_rule_row *group)
 {
     uint64_t count = sk_rule_row_count(call->keyspace, group), listed = count < ALARMS_LISTED ? count : ALARMS_LISTED;
-    reply_number(&call->reply, name, count);
+    sk_pair_integer(&call->reply, name, count);
     sk_reply_text(&call->reply, list);
     sk_reply_array(&call->reply, (size_t)listed);
     sk_slice key;
@@ -91,13 +86,13 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     reply_text(reply, "name", rule->name);
     reply_text(reply, "state", sk_slice_text(state_of(keyspace, rule)));
     reply_definition(reply, rule);
-    reply_number(reply, "series", sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id)));
+    sk_pair_integer(reply, "series", sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id)));
     reply_alarms(call, "firing", "firing_series", SK_RULE_ROW(FIRING, .id = rule->id));
     reply_alarms(call, "absent", "absent_series", SK_RULE_ROW(ABSENT, .id = rule->id));
-    reply_number(reply, "waiting", sk_rule_waiting(keyspace, rule));
-    reply_number(reply, "outbox", sk_rule_row_count(keyspace, SK_RULE_ROW(OUTBOX, .id = 0)));
+    sk_pair_integer(reply, "waiting", sk_rule_waiting(keyspace, rule));
+    sk_pair_integer(reply, "outbox", sk_rule_row_count(keyspace, SK_RULE_ROW(OUTBOX, .id = 0)));
     for (enum sk_rule_count i = 0; i < SK_RULE_COUNTS; i++)
-        reply_number(reply, counts[i], sk_rule_count(keyspace, rule->name, i));
+        sk_pair_integer(reply, counts[i], sk_rule_count(keyspace, rule->name, i));
     sk_value error;
     (void)sk_rule_row_get(keyspace, SK_RULE_ROW(ERROR, .name = rule->name), &error);
     reply_text(reply, "error", error.bytes);

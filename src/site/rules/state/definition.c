@@ -25,11 +25,7 @@ typedef struct rule_parser {
 // Names stand in metrics and in INFO without escapes.
 static bool name_valid(sk_slice name)
 {
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t byte = name.data[i], lower = byte | 0x20;
-        if ((lower < 'a' || lower > 'z') && (byte < '-' || byte > ':') && byte != '_') return false;
-    }
-    return name.size && name.size <= SK_RULE_NAME_MAX;
+    return sk_text_is_name(name, "-./:_") && name.size <= SK_RULE_NAME_MAX;
 }
 
 // If so, passes the word and points `values` at its arguments.

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "redis/family/stream_call.h"
 #include "redis/keyspace/feed.h"
+#include "resp/pairs.h"
 #include "site/series/format/labels.h"
 #include "redis/table.h"
 #include "site/uplinks/state/series.h"
@@ -146,12 +147,6 @@ static bool parse_next(sk_command_call *call, int64_t *count)
     return true;
 }
 
-static void reply_number(sk_reply *reply, const char *name, uint64_t number)
-{
-    sk_reply_text(reply, name);
-    sk_reply_integer(reply, (int64_t)number);
-}
-
 // Three pairs.
 static void reply_head(sk_reply *reply, const sk_uplink *uplink)
 {
@@ -181,7 +176,7 @@ void sk_run_uplink_next(sk_command_call *call)
     sk_buffer rest = {0}, cursor = {0};
     sk_reply_map(reply, 6);
     reply_head(reply, &uplink);
-    reply_number(reply, "epoch", uplink.epoch);
+    sk_pair_integer(reply, "epoch", uplink.epoch);
     sk_reply_text(reply, "records");
     uint64_t count = sk_uplink_source_of(&uplink)->next(call, &uplink, (uint64_t)wanted, since_ms, &rest);
     if (rest.size) {
@@ -297,14 +292,14 @@ static void reply_info(sk_command_call *call, const sk_uplink *uplink)
     sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
     sk_reply_map(reply, 11);
     reply_head(reply, uplink);
-    reply_number(reply, "trim", uplink->trim);
-    reply_number(reply, "maxage", uplink->age_max_ms);
-    reply_number(reply, "depth", backlog.depth);
-    reply_number(reply, "age", sk_uplink_age_ms(&backlog, now_ms(call)));
-    reply_number(reply, "sent", uplink->sent);
-    reply_number(reply, "rejected", uplink->rejected);
-    reply_number(reply, "lost", uplink->lost);
-    reply_number(reply, "last-success", uplink->acknowledged_ms);
+    sk_pair_integer(reply, "trim", uplink->trim);
+    sk_pair_integer(reply, "maxage", uplink->age_max_ms);
+    sk_pair_integer(reply, "depth", backlog.depth);
+    sk_pair_integer(reply, "age", sk_uplink_age_ms(&backlog, now_ms(call)));
+    sk_pair_integer(reply, "sent", uplink->sent);
+    sk_pair_integer(reply, "rejected", uplink->rejected);
+    sk_pair_integer(reply, "lost", uplink->lost);
+    sk_pair_integer(reply, "last-success", uplink->acknowledged_ms);
 }
 
 void sk_run_uplink_info(sk_command_call *call)

@@ -1,6 +1,7 @@
 #include "site/uplinks/state/table.h"
 
 #include "base/assert.h"
+#include "base/words.h"
 #include "redis/notice.h"
 #include "wire/codec.h"
 
@@ -35,11 +36,7 @@ static sk_slice key_of(sk_slice name, uint8_t bytes[static 1 + SK_UPLINK_NAME_MA
 // Names stand in metrics, in INFO and in other systems' headers without escapes.
 bool sk_uplink_name_valid(sk_slice name)
 {
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t byte = name.data[i], lower = byte | 0x20;
-        if ((lower < 'a' || lower > 'z') && (byte < '-' || byte > ':') && byte != '_') return false;
-    }
-    return name.size && name.size <= SK_UPLINK_NAME_MAX;
+    return sk_text_is_name(name, "-./:_") && name.size <= SK_UPLINK_NAME_MAX;
 }
 
 static bool decode(sk_slice name, sk_slice bytes, sk_uplink *out)
