@@ -105,7 +105,8 @@ void sim_devices_close(sim_devices *devices)
 
 // ---- Sending ----
 
-static void trace(const sim_devices *devices, const sim_link *link, sk_mqtt_direction sender, const sk_mqtt_packet *packet)
+static void trace(const sim_devices *devices, const sim_link *link, sk_mqtt_direction sender,
+                  const sk_mqtt_packet *packet)
 {
     const sim_trace *lines = &devices->world->trace;
     if (!lines->lines) return;

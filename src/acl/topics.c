@@ -1,7 +1,5 @@
 #include "acl/topics.h"
 
-#include "base/words.h"
-
 sk_mqtt_rights sk_topics_rights(const sk_topic_caller *caller)
 {
     const sk_user *user = caller->user;

@@ -166,8 +166,6 @@ static void read_connect_properties(decoder *d, sk_mqtt_connect *connect)
     connect->receive_max = (uint16_t)sk_mqtt_property_number(all, SK_MQTT_RECEIVE_MAXIMUM, UINT16_MAX);
     connect->alias_max = (uint16_t)sk_mqtt_property_number(all, SK_MQTT_TOPIC_ALIAS_MAXIMUM, 0);
     connect->packet_size_max = sk_mqtt_property_number(all, SK_MQTT_MAXIMUM_PACKET_SIZE, UINT32_MAX);
-    connect->wants_problem_information = sk_mqtt_property_number(all, SK_MQTT_REQUEST_PROBLEM_INFORMATION, 1);
-    connect->wants_response_information = sk_mqtt_property_number(all, SK_MQTT_REQUEST_RESPONSE_INFORMATION, 0);
     connect->has_authentication_method = (d->packet->present & P(AUTHENTICATION_METHOD)) != 0;
     if ((d->packet->present & LOGIN) == P(AUTHENTICATION_DATA)) forbidden(d, "authentication data without a method");
 }

@@ -65,8 +65,6 @@ typedef struct sk_mqtt_connect {
     bool has_user;
     bool has_password;
     bool has_authentication_method; // decoded only, like the next two
-    bool wants_problem_information;
-    bool wants_response_information;
     uint16_t keep_alive_s;
     uint16_t receive_max;
     uint16_t alias_max;

@@ -25,6 +25,12 @@ static inline bool sk_call_fail(sk_command_call *call, const char *error)
 // The same with Redis's error for a subcommand with wrong options.
 bool sk_call_fail_subcommand(sk_command_call *call, const char *container);
 
+static inline bool sk_call_integer_in(sk_command_call *call, size_t index, int64_t least, int64_t most, int64_t *out)
+{
+    if (!sk_call_integer(call, index, out)) return false;
+    return (*out >= least && *out <= most) || sk_call_fail(call, SK_ERR_NOT_INTEGER);
+}
+
 // An argument for "%.*s" in an error, cut to a bounded length.
 #define SK_QUOTED(slice) (int)((slice).size < 4000 ? (slice).size : 4000), (const char *)(slice).data
 

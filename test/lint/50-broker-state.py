@@ -13,6 +13,7 @@ READERS = r"sk_list_empty|sk_tree_(get|rank|at)|sk_tree_seek\(&?\w+, |sk_buffer_
 def owners():
     """member: its files"""
     listed = re.search(r"// Only the files named.*?\n(.*?)^};", (FOLDER / "state.h").read_text(), re.S | re.M)[1]
+    listed = re.sub(r"struct \{ *(//.*?)\n.*?\} (\w+;)", r"\2 \1", listed, flags=re.S)
     found = {}
     for line in listed.splitlines():
         members, comment = line.split("//")

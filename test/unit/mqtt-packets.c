@@ -174,7 +174,7 @@ static void connect_both_ways(void **state)
     sk_mqtt_connect connect = good(words, 0, SK_MQTT_FROM_CLIENT).connect;
     assert_true(connect.version == 5 && connect.clean_start && connect.keep_alive_s == 60 && !connect.bridge);
     assert_true(connect.session_expiry_s == 3600 && connect.receive_max == 20 && connect.packet_size_max == 4096);
-    assert_true(connect.alias_max == 5 && connect.will_delay_s == 7 && connect.wants_problem_information);
+    assert_true(connect.alias_max == 5 && connect.will_delay_s == 7);
     assert_true(connect.will.qos == 1 && connect.will.retain && connect.will.expires && connect.will.expiry_s == 9);
     EXPECT_TEXT(connect.client_id, "id");
     EXPECT_TEXT(connect.will.topic, "w/t");

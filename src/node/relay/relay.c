@@ -1,7 +1,6 @@
 #include "node/relay/relay.h"
 
 #include "base/alloc.h"
-#include "base/assert.h"
 #include "node/relay/circuits.h"
 
 enum { STRIKES_FREE = 1, DOUBLINGS_MAX = 5, SILENT_TICKS = 5 };

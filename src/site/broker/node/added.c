@@ -41,8 +41,7 @@ static void subscribe(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_o
         return;
     sk_mqtt_subscriber_put(connection, filter, options);
     if (!connection->cut_off)
-        sk_mqtt_log_as(broker, connection,
-                       &(sk_mqtt_record){SK_MQTT_STEP_SUBSCRIBE, .options = options, .name = filter});
+        sk_mqtt_log_as(broker, connection, SK_MQTT_RECORD(STEP_SUBSCRIBE, .options = options, .name = filter));
 }
 
 void sk_mqtt_added_resume(sk_mqtt_connection *connection, const sk_mqtt_session *session)

@@ -85,8 +85,7 @@ void sk_mqtt_detach(sk_broker *broker, const char *why)
 
 static void add_listed(sk_broker *broker, uint64_t from, uint64_t to)
 {
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, from), 0);
+    for (sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_KEY1(ATTACHMENT, from), 0);
          sk_mqtt_scan_next(&scan) && scan.number < to;)
         sk_mqtt_peer_add(broker, scan.number, (sk_node_id)sk_mqtt_value_number(&scan.value),
                          scan.number > broker->attachment.id);
@@ -159,35 +158,35 @@ static void attach(sk_broker *broker)
     broker->attachment.token = sk_prng_next(&broker->env->prng) | 1;
     broker->keyspace->part_events = &broker->events.records;
     broker->keyspace->part_local = &broker->local;
-    control(broker, &(sk_mqtt_record){SK_MQTT_STEP_ATTACH, .node = identity->node, .token = broker->attachment.token,
-                                      .bytes = {run, size}});
+    control(broker, SK_MQTT_RECORD(STEP_ATTACH, .node = identity->node, .token = broker->attachment.token,
+                                   .bytes = {run, size}));
 }
 
 const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_size)
 {
+    sk_mqtt_attachment *own = &broker->attachment;
     bool led = sk_mqtt_has_leader(broker);
-    if (led) broker->attachment.led_at = broker->env->now;
-    if (broker->attachment.id && broker->env->now >= broker->attachment.led_at + cut_off_after(broker))
+    if (led) own->led_at = broker->env->now;
+    if (own->id && broker->env->now >= own->led_at + cut_off_after(broker))
         sk_mqtt_detach(broker, "this node has no leader");
     bool was_stalled = broker->stall.stalled;
     sk_mqtt_stall_turn(broker, led);
-    if (!broker->attachment.id && broker->stall.stalled && !was_stalled)
+    if (!own->id && broker->stall.stalled && !was_stalled)
         sk_mqtt_close_all(broker, SK_MQTT_SERVER_BUSY, false); // those that came while it was cut off
-    if (broker->attachment.id && broker->stall.stalled) {
+    if (own->id && broker->stall.stalled) {
         sk_mqtt_detach(broker, "this node cannot apply the log");
         // The leader still hears it, and would not publish its clients' wills.
-        if (!broker->attachment.controlling)
-            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->attachment.given_up});
+        if (!own->controlling) control(broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
     }
     if (broker->stopping || sk_members_is_leaving(broker->members)) leave(broker);
-    else broker->attachment.leaving = false;
-    if (broker->attachment.leaving) {
-        if (broker->attachment.given_up && led && !broker->attachment.controlling)
-            control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = broker->attachment.given_up});
+    else own->leaving = false;
+    if (own->leaving) {
+        if (own->given_up && led && !own->controlling)
+            control(broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
         return "this node is stopping or leaving the cluster";
     }
     if (broker->stall.stalled) return "this node cannot apply the log";
-    if (broker->attachment.id || broker->attachment.controlling) return NULL;
+    if (own->id || own->controlling) return NULL;
     if (broker->home->status.remote) return "this node has no copy of the default space";
     // A port alone does not raise the level, so that the node can go back to its old program until a client comes.
     if (broker->env->level < SK_LEVEL_3) {
@@ -197,7 +196,7 @@ const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_siz
         if (answer != SK_LEVEL_REACHED) return answer == SK_LEVEL_REFUSED ? why : NULL;
     }
     if (led) attach(broker);
-    else if (broker->env->now >= broker->attachment.led_at + cut_off_after(broker)) return "this node has no leader";
+    else if (broker->env->now >= own->led_at + cut_off_after(broker)) return "this node has no leader";
     return NULL;
 }
 
@@ -218,42 +217,34 @@ static bool is_over(sk_broker *broker, const sk_value *row)
 // It needs no wake-up of its own: a leader with peers sends heartbeats.
 void sk_mqtt_expel_absent(sk_broker *broker)
 {
+    sk_mqtt_attachment *own = &broker->attachment;
     sk_ns now = broker->env->now;
     // After a pause of this process, what the peers have sent meanwhile is still unread.
-    if (!sk_space_leads(broker->home) || now >= broker->attachment.watch_at + expel_after(broker) / 2)
-        broker->attachment.leading_since = now;
-    if (now < broker->attachment.watch_at || broker->attachment.controlling) return;
-    broker->attachment.watch_at = now + broker->env->config.request_timeout / 8;
+    if (!sk_space_leads(broker->home) || now >= own->watch_at + expel_after(broker) / 2) own->leading_since = now;
+    if (now < own->watch_at || own->controlling) return;
+    own->watch_at = now + broker->env->config.request_timeout / 8;
     if (!sk_space_leads(broker->home) || !sk_mqtt_has_leader(broker) || broker->env->stopping ||
         broker->env->level < SK_LEVEL_3)
         return;
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(ATTACHMENT), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_KEY(ATTACHMENT), 0); sk_mqtt_scan_next(&scan);) {
         if (!is_over(broker, &scan.value)) continue;
         sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"ending the MQTT connections of a node that has gone\" node=%u",
                (unsigned)sk_mqtt_value_number(&scan.value));
-        control(broker, &(sk_mqtt_record){SK_MQTT_STEP_EXPEL, .attachment = scan.number});
+        control(broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = scan.number));
         return;
     }
 }
 
-static sk_ns own_deadline(const sk_broker *broker)
+sk_ns sk_mqtt_attachment_deadline(const sk_broker *broker)
 {
-    if (broker->stopping && !broker->attachment.leaving) return 0;
-    if (broker->attachment.leaving)
-        return broker->attachment.id || broker->attachment.given_up ? broker->attachment.leave_by : SK_NEVER;
+    const sk_mqtt_attachment *own = &broker->attachment;
+    if (broker->stopping && !own->leaving) return 0;
+    if (own->leaving) return own->id || own->given_up ? own->leave_by : SK_NEVER;
     if (broker->stall.stalled) return SK_NEVER;
-    if (!broker->attachment.id)
-        return broker->env->level >= SK_LEVEL_3 && !broker->attachment.controlling && sk_mqtt_has_leader(broker)
-                   ? 0
-                   : SK_NEVER;
-    if (!sk_mqtt_has_leader(broker)) return broker->attachment.led_at + cut_off_after(broker);
+    if (!own->id)
+        return broker->env->level >= SK_LEVEL_3 && !own->controlling && sk_mqtt_has_leader(broker) ? 0 : SK_NEVER;
+    if (!sk_mqtt_has_leader(broker)) return own->led_at + cut_off_after(broker);
     return !sk_list_empty(&broker->connections.waiting) && broker->env->now < saves_due_at(broker)
                ? saves_due_at(broker)
                : SK_NEVER;
-}
-
-sk_ns sk_mqtt_attachment_deadline(const sk_broker *broker)
-{
-    return sk_earlier(own_deadline(broker), sk_mqtt_stall_deadline(broker));
 }

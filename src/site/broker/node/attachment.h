@@ -1,6 +1,6 @@
 // This node's place among the nodes that serve MQTT.
 //
-// It *attaches* by an entry, which ends its attachment before. The leader *expels* an attachment whose node is silent
+// It *attaches* by an entry, which ends any earlier attachment. The leader *expels* an attachment whose node is silent
 // or has restarted, and that ends its connections and publishes their wills. A node detaches and closes its
 // connections when it is expelled, has no leader for a while, cannot apply the log (stall.h), loses an entry or
 // installs a snapshot: it may have missed messages then.

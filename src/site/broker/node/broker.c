@@ -16,6 +16,7 @@
 #include "site/broker/node/peers.h"
 #include "site/broker/node/recent.h"
 #include "site/broker/node/restate.h"
+#include "site/broker/node/stall.h"
 #include "site/broker/node/status.h"
 #include "site/broker/node/subscribe.h"
 #include "site/broker/node/waiting.h"
@@ -387,7 +388,8 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!sk_list_empty(&broker->progress.unlogged)) at = sk_earlier(at, broker->progress.due_at);
     if (broker->subscriptions.status_filters && broker->status.due_at == SK_NEVER) return 0;
     at = sk_earlier(at, sk_earlier(broker->overlay.save_at, broker->status.due_at));
-    return sk_earlier(at, sk_earlier(sk_mqtt_peers_deadline(broker), sk_mqtt_attachment_deadline(broker)));
+    at = sk_earlier(at, sk_earlier(sk_mqtt_stall_deadline(broker), sk_mqtt_attachment_deadline(broker)));
+    return sk_earlier(at, sk_mqtt_peers_deadline(broker));
 }
 
 void sk_broker_check(const sk_broker *broker)

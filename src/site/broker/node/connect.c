@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include "base/alloc.h"
 #include "node/client/admission.h"
-#include "node/client/rights.h"
 #include "node/env/secret.h"
 #include "site/broker/node/added.h"
 #include "site/broker/node/budget.h"
@@ -13,6 +12,7 @@
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/limits.h"
 #include "site/broker/node/owner.h"
+#include "site/broker/node/peers.h"
 #include "site/broker/node/publish.h"
 #include "site/broker/node/quotas.h"
 #include "site/broker/node/refusal.h"
@@ -195,9 +195,9 @@ static void log_connect(sk_mqtt_connection *connection, uint64_t generation, boo
     sk_buffer_deinit(&will);
     uint64_t flags = (connect->clean_start ? SK_MQTT_CONNECT_CLEAN : 0u) | (force ? SK_MQTT_CONNECT_FORCE : 0u);
     if (succession == SK_MQTT_INHERITS && session.has_name) flags |= SK_MQTT_CONNECT_INHERIT;
-    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, .generation = generation, .flags = flags,
-                                              .name = connection->id, .bytes = sk_buffer_slice(&broker->encoded)});
-    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});
+    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_CONNECT, .generation = generation, .flags = flags,
+                                           .name = connection->id, .bytes = sk_buffer_slice(&broker->encoded)));
+    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_CONNECTED});
     connection->contended = generation;
     wait_as(connection, SK_MQTT_CONNECTING);
 }
@@ -205,11 +205,8 @@ static void log_connect(sk_mqtt_connection *connection, uint64_t generation, boo
 // Whether the owner's node could hear that it should leave.
 static bool owner_listens(const sk_broker *broker, uint64_t attachment)
 {
-    for (size_t i = 0; i < broker->peers.count; i++) {
-        if (broker->peers.list[i].attachment == attachment)
-            return sk_peer_linked(broker->members, broker->peers.list[i].node);
-    }
-    return attachment == broker->attachment.id;
+    const sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, attachment);
+    return peer ? sk_peer_linked(broker->members, peer->node) : attachment == broker->attachment.id;
 }
 
 // An owner on this node has been closed already, and its end is on the way.
@@ -260,11 +257,11 @@ static void claim(sk_mqtt_connection *connection)
     }
     sk_buffer_clear(&broker->encoded);
     sk_mqtt_claim_write(&broker->encoded, connection);
-    sk_mqtt_batch *batch = sk_mqtt_direct_add(
-        broker, &(sk_mqtt_record){SK_MQTT_DIRECT_CLAIM, .stamp = connection->claim, .name = connection->id,
-                                  .bytes = sk_buffer_slice(&broker->encoded)});
+    sk_mqtt_batch *batch =
+        sk_mqtt_direct_add(broker, SK_MQTT_RECORD(DIRECT_CLAIM, .stamp = connection->claim, .name = connection->id,
+                                                  .bytes = sk_buffer_slice(&broker->encoded)));
     batch->reliable = batch->needs_read = true;
-    sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CLAIMED});
+    sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_CLAIMED});
 }
 
 static void load_session(sk_mqtt_connection *connection, const sk_mqtt_session *session)
@@ -272,13 +269,12 @@ static void load_session(sk_mqtt_connection *connection, const sk_mqtt_session *
     const sk_keyspace *keyspace = connection->broker->keyspace;
     // A session that is resumed for the last time has its subscriptions in the table all the same.
     connection->stored |= session->resumed;
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number), 1);
-         sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_filters_of(keyspace, session->number); sk_mqtt_scan_next(&scan);) {
         bool shared = scan.name.size > 7 && !memcmp(scan.name.data, "$share/", 7);
         if (!shared) sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
     }
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(UNRELEASED, session->number), 1); sk_mqtt_scan_next(&scan);)
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY1(UNRELEASED, session->number), 1);
+         sk_mqtt_scan_next(&scan);)
         sk_mqtt_unreleased_add(connection, (uint16_t)scan.number);
     sk_mqtt_added_resume(connection, session);
     sk_mqtt_sender_load(connection, session);
@@ -465,14 +461,14 @@ void sk_mqtt_connect_end(sk_mqtt_connection *connection)
     // Otherwise it is closed but not reaped yet, or its will would overtake its last messages.
     if (!sk_list_empty(&connection->waiting)) return;
     if (sk_mqtt_lane_of(connection) == &broker->direct) {
-        sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_END});
+        sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_END});
         return;
     }
     if (connection->loaded && (connection->stored || connection->sender.sent))
         sk_mqtt_log_progress(connection, SK_MQTT_PROGRESS_LAST);
-    sk_mqtt_log_as(broker, connection,
-                   &(sk_mqtt_record){SK_MQTT_STEP_END, .clean_disconnect = connection->clean_disconnect,
-                                     .expiry_s = connection->expiry_s});
+    sk_mqtt_log_as(
+        broker, connection,
+        SK_MQTT_RECORD(STEP_END, .clean_disconnect = connection->clean_disconnect, .expiry_s = connection->expiry_s));
     connection->generation = 0;
 }
 

@@ -3,7 +3,13 @@
 #define SK_SITE_BROKER_NODE_CONNECTION_H
 
 #include "acl/topics.h"
+#include "node/client/dialect.h"
 #include "site/broker/node/state.h"
+
+static inline sk_mqtt_connection *sk_mqtt_connection_of(const sk_client *client) // NULL: it has been closed
+{
+    return *(sk_mqtt_connection **)sk_client_state(client);
+}
 
 sk_mqtt_connection *sk_mqtt_find(const sk_broker *broker, sk_slice id); // NULL: none, or it is closed
 void sk_mqtt_enter(sk_mqtt_connection *connection);                     // under its id, which no other has

@@ -51,8 +51,7 @@ static uint64_t session_work(sk_broker *broker, sk_slice id, bool with_filters, 
         return OF_SESSION;
     *size = id.size + row.bytes.size + 2 * (size_t)SK_MQTT_ROW_BYTES;
     uint64_t work = OF_SESSION + message_cost(broker, session.will).work;
-    sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number), 1);
+    sk_mqtt_scan scan = sk_mqtt_filters_of(broker->keyspace, session.number);
     while (with_filters && sk_mqtt_scan_next(&scan)) work += filter_work(scan.name);
     return work;
 }

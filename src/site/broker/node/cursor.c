@@ -68,9 +68,8 @@ sk_mqtt_cursor *sk_mqtt_cursor_open(const sk_keyspace *keyspace, uint64_t sessio
     sk_mqtt_cursor *cursor = sk_alloc(sizeof *cursor);
     *cursor = (sk_mqtt_cursor){.until = until};
     add_queue(cursor, keyspace, (head){.queue = session, .own = true}, after);
-    sk_mqtt_scan scan;
     sk_value holder;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_filters_of(keyspace, session); sk_mqtt_scan_next(&scan);) {
         if (sk_mqtt_get(keyspace, SK_MQTT_KEY2(HOLDER, scan.value.meta, session), &holder))
             add_queue(cursor, keyspace, (head){.queue = scan.value.meta, .options = sk_mqtt_value_number(&scan.value)},
                       holder.meta > after ? holder.meta : after);

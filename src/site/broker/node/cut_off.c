@@ -27,9 +27,7 @@ static void recall_subscriptions(sk_mqtt_connection *connection)
     if (!sk_mqtt_session_get(keyspace, connection->id, &session) || session.user != own.user ||
         (session.has_name && own.has_name && !sk_slice_equal(session.name, own.name)))
         return;
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session.number), 1);
-         sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_filters_of(keyspace, session.number); sk_mqtt_scan_next(&scan);) {
         if (!sk_text_begins(scan.name, sk_slice_text("$share/")))
             sk_mqtt_subscriber_put(connection, scan.name, sk_mqtt_value_number(&scan.value));
     }

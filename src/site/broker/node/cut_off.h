@@ -6,7 +6,7 @@
 // it is read no further and gets no more messages, and is closed when it has those answers.
 //
 // The client may have moved to another node long before this one notices that it is gone. So its will counts from its
-// connection's last word, and loses against whatever the same client id has retained on the topic since: here if this
+// connection's last packet, and loses against whatever the same client id has retained on the topic since: here if this
 // node knows of that, and otherwise when the writes merge (redis/mergespace/news.c). Both need level 4.
 #ifndef SK_SITE_BROKER_NODE_CUT_OFF_H
 #define SK_SITE_BROKER_NODE_CUT_OFF_H

@@ -336,9 +336,9 @@ void sk_mqtt_overlay_save(sk_broker *broker, bool even_if_empty)
         for (size_t i = 0; i < broker->peers.count; i++)
             foreign |= broker->peers.list[i].attachment == sk_get_u64(at + 16);
         if (foreign) continue;
-        sk_mqtt_log_add(
-            broker, &(sk_mqtt_record){SK_MQTT_STEP_SAVE, .stamp = {sk_get_u64(at), sk_get_u64(at + 8)},
-                                      .bytes = {at + SK_MQTT_OVERLAY_HEAD, value.bytes.size - SK_MQTT_OVERLAY_HEAD}});
+        sk_mqtt_log_add(broker,
+                        SK_MQTT_RECORD(STEP_SAVE, .stamp = {sk_get_u64(at), sk_get_u64(at + 8)},
+                                       .bytes = {at + SK_MQTT_OVERLAY_HEAD, value.bytes.size - SK_MQTT_OVERLAY_HEAD}));
     }
     if (even_if_empty) sk_mqtt_log_add(broker, &(sk_mqtt_record){.kind = SK_MQTT_STEP_SAVED});
 }

@@ -15,12 +15,6 @@
 
 enum { PING_SIZE = 2 };
 
-// NULL: it has been closed.
-static sk_mqtt_connection *connection_of(const sk_client *client)
-{
-    return *(sk_mqtt_connection **)sk_client_state(client);
-}
-
 static void open_client(sk_client *client, void *room)
 {
     sk_broker *broker = room;
@@ -34,7 +28,7 @@ static void open_client(sk_client *client, void *room)
 // Its memory is free at once, so that no other client is closed for it.
 static void close_client(sk_client *client)
 {
-    sk_mqtt_connection *connection = connection_of(client);
+    sk_mqtt_connection *connection = sk_mqtt_connection_of(client);
     if (!connection) return;
     sk_mqtt_lost(connection);
     sk_mqtt_subscriber_remove_all(connection);
@@ -42,7 +36,7 @@ static void close_client(sk_client *client)
 
 static size_t memory(const sk_client *client)
 {
-    const sk_mqtt_connection *one = connection_of(client);
+    const sk_mqtt_connection *one = sk_mqtt_connection_of(client);
     if (!one) return 0;
     size_t subscriptions = one->filters.capacity + sk_mqtt_subscriber_count(one) * 2 * sizeof(sk_mqtt_subscriber);
     return one->request.capacity + one->will.capacity + one->id.size + subscriptions + one->subscribing +
@@ -51,13 +45,13 @@ static size_t memory(const sk_client *client)
 
 static size_t shared(const sk_client *client)
 {
-    const sk_mqtt_connection *one = connection_of(client);
+    const sk_mqtt_connection *one = sk_mqtt_connection_of(client);
     return one ? one->filter_bytes + one->sender.shared_bytes : 0;
 }
 
 static void farewell(sk_client *client, const char *why)
 {
-    sk_mqtt_connection *one = connection_of(client);
+    sk_mqtt_connection *one = sk_mqtt_connection_of(client);
     if (one)
         sk_mqtt_refused(one, SK_MQTT_ACT_CONNECTION, sk_slice_text(sk_mqtt_reason_text(SK_MQTT_QUOTA_EXCEEDED)), why);
     if (one && one->phase == SK_MQTT_OPEN)
@@ -119,12 +113,12 @@ static bool on_frame(sk_mqtt_connection *connection, const sk_mqtt_frame *frame,
 static size_t receive(sk_client *client, sk_slice input)
 {
     size_t used = 0;
-    sk_mqtt_connection *own = connection_of(client);
-    if (client->stalled && connection_of(client)) connection_of(client)->resumed_at = client->env->now;
+    sk_mqtt_connection *own = sk_mqtt_connection_of(client);
+    if (client->stalled && own) own->resumed_at = client->env->now;
     client->stalled = false;
-    if (connection_of(client)) sk_mqtt_loads_sample(connection_of(client)->broker);
+    if (own) sk_mqtt_loads_sample(own->broker);
     for (sk_mqtt_connection *connection;
-         (connection = connection_of(client)) && !client->closing && used < input.size;) {
+         (connection = sk_mqtt_connection_of(client)) && !client->closing && used < input.size;) {
         sk_broker *broker = connection->broker;
         bool first = connection->phase == SK_MQTT_NEW;
         sk_mqtt_frame frame;

@@ -9,6 +9,8 @@
 
 #include "site/broker/node/state.h"
 
+bool sk_mqtt_is_unreleased(const sk_mqtt_connection *connection, uint16_t id);
+void sk_mqtt_release(sk_mqtt_connection *connection, uint16_t id); // if it is unreleased; a stored session logs that
 // Releases the ids that a PUBLISH of QoS 2 shows to be forgotten. False: the packet must be offered again.
 bool sk_mqtt_release_forgotten(sk_mqtt_connection *connection, const sk_mqtt_publish *publish,
                                const sk_mqtt_message *message);

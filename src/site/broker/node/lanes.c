@@ -104,12 +104,12 @@ sk_mqtt_batch *sk_mqtt_log_as(sk_broker *broker, const sk_mqtt_connection *conne
 {
     sk_mqtt_batch *batch = entry(broker);
     if (broker->peers.unconfirmed) // an empty fallback: it must not be delivered after this step
-        add(&broker->log, batch, &(sk_mqtt_record){SK_MQTT_STEP_FALLBACK, .batch = broker->peers.unconfirmed});
+        add(&broker->log, batch, SK_MQTT_RECORD(STEP_FALLBACK, .batch = broker->peers.unconfirmed));
     broker->peers.unconfirmed = 0;
     uint64_t actor = connection ? connection->generation : 0;
     if (batch->actor != actor)
         add(&broker->log, batch,
-            &(sk_mqtt_record){SK_MQTT_STEP_AS, .generation = actor, .name = actor ? connection->id : (sk_slice){0}});
+            SK_MQTT_RECORD(STEP_AS, .generation = actor, .name = actor ? connection->id : (sk_slice){0}));
     batch->actor = actor;
     add_step(broker, batch, connection, step);
     return batch;
@@ -169,8 +169,7 @@ sk_mqtt_lane *sk_mqtt_lane_of(sk_mqtt_connection *connection)
 
 bool sk_mqtt_hold_input(sk_mqtt_connection *connection, sk_mqtt_lane *lane)
 {
-    if (!connection->holding)
-        sk_mqtt_wait(lane, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_RESUME});
+    if (!connection->holding) sk_mqtt_wait(lane, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_RESUME});
     connection->holding = true;
     return false;
 }

@@ -1,6 +1,5 @@
 #include "site/broker/node/limits.h"
 
-#include "node/client/dialect.h"
 #include "site/broker/node/connection.h"
 
 enum {
@@ -10,11 +9,6 @@ enum {
 
 static const sk_ns connect_timeout = 10 * SK_S;
 
-static sk_mqtt_connection *connection_of(const sk_client *client)
-{
-    return *(sk_mqtt_connection **)sk_client_state(client);
-}
-
 static size_t lower(size_t size, size_t limit)
 {
     return limit && limit < size ? limit : size;
@@ -22,12 +16,12 @@ static size_t lower(size_t size, size_t limit)
 
 void sk_mqtt_limits_set(sk_client *client, const sk_mqtt_limits *limits)
 {
-    connection_of(client)->limits = *limits;
+    sk_mqtt_connection_of(client)->limits = *limits;
 }
 
 bool sk_mqtt_has_sent_connect(const sk_client *client)
 {
-    return connection_of(client) && connection_of(client)->phase != SK_MQTT_NEW;
+    return sk_mqtt_connection_of(client) && sk_mqtt_connection_of(client)->phase != SK_MQTT_NEW;
 }
 
 sk_ns sk_mqtt_connect_timeout(const sk_mqtt_connection *connection)

@@ -1,7 +1,6 @@
 #include "site/broker/node/link_queue.h"
 
 #include "base/alloc.h"
-#include "base/level.h"
 #include "base/text.h"
 #include "site/broker/node/link_reports.h"
 #include "site/broker/state/link_entry.h"

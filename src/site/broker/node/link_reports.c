@@ -88,13 +88,13 @@ static bool has_room(const sk_broker *broker, sk_mqtt_route_name link)
 // A link that a full space has made fail, and whose space has room again. Its next message may be a day away.
 static bool find_relieved(const sk_broker *broker, uint64_t *from, uint64_t *id)
 {
-    sk_mqtt_scan scan;
     bool any = false;
     if (!broker->link_count) return false;
-    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LINK_HEALTH), 0); !any && sk_mqtt_scan_next(&scan);)
+    for (sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_KEY(LINK_HEALTH), 0);
+         !any && sk_mqtt_scan_next(&scan);)
         any = scan.value.meta && has_failed_for_room(broker, scan.number);
     if (!any) return false;
-    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY1(LINK, *from), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_KEY1(LINK, *from), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
         *from = scan.number + 1;
         *id = sk_link_id(link);

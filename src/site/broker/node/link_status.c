@@ -65,9 +65,8 @@ bool sk_links_lack_zone(const sk_broker *broker)
 bool sk_links_write_below(const sk_broker *broker, sk_slice prefix)
 {
     const sk_keyspace *keyspace = broker->keyspace;
-    sk_mqtt_scan scan;
     if (!keyspace || !prefix.size) return false;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
         if (link.kind != SK_MQTT_ROUTE_STREAM && link.kind != SK_MQTT_ROUTE_SERIES) continue;
         if (sk_text_begins(link.name, prefix)) return true;
@@ -78,9 +77,8 @@ bool sk_links_write_below(const sk_broker *broker, sk_slice prefix)
 bool sk_links_are_hidden(const sk_broker *broker)
 {
     const sk_keyspace *keyspace = broker->keyspace;
-    sk_mqtt_scan scan;
     if (!keyspace) return false;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
         if (link.kind != SK_MQTT_ROUTE_STREAM && link.kind != SK_MQTT_ROUTE_SERIES) continue;
         if (sk_catalogue_owner(&broker->engines->spaces->cache.known, link.name)) return true;

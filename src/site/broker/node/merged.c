@@ -6,7 +6,6 @@
 #include "resp/number.h"
 #include "site/broker/node/deliver.h"
 #include "site/broker/node/links.h"
-#include "site/broker/node/pace.h"
 #include "site/broker/node/replay.h"
 #include "site/broker/node/restate.h"
 #include "site/broker/node/spool.h"
@@ -74,13 +73,11 @@ static void take_retained(sk_broker *broker, const sk_space *space, const sk_reg
         return;
     }
     message.expires_ms = message.payload.size ? sk_mqtt_merged_expiry(broker, news->deadline_ms) : 0;
-    sk_buffer_clear(&broker->encoded);
-    sk_mqtt_message_write(&broker->encoded, &message);
     // A concurrent write that has lost changes the key too, but nothing that subscribers see.
     sk_value old;
     if (sk_tree_get(&broker->local.merged, topic, &old) && old.meta == news->winner) return;
     sk_tree_put(&broker->local.merged, topic,
-                (sk_value){.bytes = sk_buffer_slice(&broker->encoded), .meta = news->winner});
+                (sk_value){.bytes = sk_broker_encode(broker, &message), .meta = news->winner});
     sk_mqtt_restate_on_retained(broker, topic, delivers && !message.qos);
     if (delivers) sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
 }
@@ -147,9 +144,8 @@ static void copy_links(sk_broker *broker)
     if (!sk_mqtt_is_oldest(broker) || broker->merged.links_for == version) return;
     broker->merged.links_for = version;
     sk_buffer all = {0};
-    sk_mqtt_scan scan;
     uint64_t newest = 0;
-    for (sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         newest = scan.number;
         if (sk_link_maker_of(broker->keyspace, sk_mqtt_route_parse(scan.value.bytes)).is_stopped) continue;
         sk_write_varint(&all, scan.value.meta);
@@ -293,7 +289,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
         sk_mqtt_append_linked(broker, from, &message,
                               sk_mqtt_routes_of(broker->keyspace, message.topic, &broker->routes, &broker->key));
     else wanted |= follow_copied_links(broker, from, space, &message);
-    sk_mqtt_unrouted_follow(broker);
+    sk_mqtt_unrouted_sort_out(broker, 0);
     if (wanted) sk_mqtt_spool_add(broker, spec, sk_buffer_slice(&bytes));
     else if (message.qos) sk_mqtt_unrouted_add(broker, spec, sk_buffer_slice(&bytes));
     if (message.retain) {

@@ -41,7 +41,7 @@ static inline bool sk_mqtt_is_outdated(const sk_broker *broker)
 // What the replica shows now, which this node's subscribers may not have heard yet. `out` borrows from the space.
 bool sk_mqtt_merged_retained(sk_space *space, sk_slice topic, sk_mqtt_message *out);
 
-// `from` may be NULL. Its answers wait for what this writes. A will comes with the time of its connection's last word
+// `from` may be NULL. Its answers wait for what this writes. A will comes with the time of its connection's last packet
 // as `arrived_ms`, and is retained with that: see cut_off.h.
 void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_space *space, sk_mqtt_message message);
 

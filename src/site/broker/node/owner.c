@@ -68,10 +68,9 @@ static bool has_backlog(const sk_broker *broker, const sk_mqtt_session *held)
 static bool may_read(const sk_mqtt_connection *connection, const sk_mqtt_session *held, bool all)
 {
     sk_topic_caller caller = sk_mqtt_caller(connection);
-    sk_mqtt_scan scan;
     sk_slice group, filter;
     if (!held->number) return all;
-    for (sk_mqtt_scan_begin(&scan, connection->broker->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, held->number), 1);
+    for (sk_mqtt_scan scan = sk_mqtt_filters_of(connection->broker->keyspace, held->number);
          sk_mqtt_scan_next(&scan) && sk_mqtt_subscription_split(scan.name, &group, &filter);) {
         if (all && !sk_topics_allow_all(&caller, SK_TOPIC_READ, filter)) return false;
         if (!all && sk_topics_allow_some(&caller, SK_TOPIC_READ, filter)) return true;
@@ -179,7 +178,7 @@ bool sk_mqtt_awaits_read(sk_mqtt_connection *connection)
     if (connection->has_read || !broker->attachment.id || sk_broker_is_alone(broker)) return connection->references > 1;
     connection->has_read = true;
     sk_mqtt_direct_batch(broker)->needs_read = true;
-    sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_RESUME});
+    sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_RESUME});
     return true;
 }
 
@@ -189,10 +188,10 @@ static bool may_fail_a_group(const sk_mqtt_connection *connection)
     const sk_keyspace *keyspace = connection->broker->keyspace;
     sk_topic_caller caller = sk_mqtt_caller(connection);
     sk_mqtt_session session;
-    sk_mqtt_scan scan;
     sk_slice group, filter;
     if (!connection->generation || !sk_mqtt_session_get(keyspace, connection->id, &session)) return false;
-    sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session.number, sk_slice_text("$share/")), 1);
+    sk_mqtt_scan scan =
+        sk_mqtt_rows(keyspace, SK_MQTT_NAME1(SUBSCRIPTION, session.number, sk_slice_text("$share/")), 1);
     while (sk_mqtt_scan_next(&scan) && sk_mqtt_subscription_split(scan.name, &group, &filter) && group.size) {
         if (!sk_topics_allow_all(&caller, SK_TOPIC_READ, filter)) return true;
     }

@@ -13,10 +13,8 @@ static bool lists(const sk_keyspace *keyspace, uint64_t queue, uint64_t after, u
 static bool is_behind(const sk_keyspace *keyspace, uint64_t session, uint64_t floor, uint64_t through, size_t *looks)
 {
     if (lists(keyspace, session, floor, through)) return true;
-    sk_mqtt_scan scan;
     sk_value holder;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1); sk_mqtt_scan_next(&scan);
-         ++*looks) {
+    for (sk_mqtt_scan scan = sk_mqtt_filters_of(keyspace, session); sk_mqtt_scan_next(&scan); ++*looks) {
         if (sk_mqtt_get(keyspace, SK_MQTT_KEY2(HOLDER, scan.value.meta, session), &holder) &&
             lists(keyspace, scan.value.meta, holder.meta > floor ? holder.meta : floor, through))
             return true;
@@ -52,8 +50,7 @@ static bool must_wait_for(sk_broker *broker, sk_slice id, size_t *looks)
 static bool all_have_caught_up(sk_broker *broker)
 {
     sk_mqtt_pace *pace = &broker->pace;
-    sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, broker->keyspace, SK_MQTT_NAME(OWNED, sk_buffer_slice(&pace->next)), 0);
+    sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_NAME(OWNED, sk_buffer_slice(&pace->next)), 0);
     size_t looks = 0;
     while (sk_mqtt_scan_next(&scan)) {
         if (scan.name.size <= 8) continue;

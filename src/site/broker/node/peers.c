@@ -20,7 +20,7 @@ static sk_ns late_after(const sk_broker *broker)
     return broker->env->config.request_timeout / 2;
 }
 
-sk_mqtt_peer *sk_mqtt_peer_find(sk_broker *broker, uint64_t attachment)
+sk_mqtt_peer *sk_mqtt_peer_find(const sk_broker *broker, uint64_t attachment)
 {
     for (size_t i = 0; i < broker->peers.count; i++) {
         if (broker->peers.list[i].attachment == attachment) return &broker->peers.list[i];
@@ -268,8 +268,8 @@ static void fall_back(sk_broker *broker, sk_mqtt_batch *batch)
 {
     sk_buffer_clear(&broker->encoded);
     any_reliable(broker, batch, keep);
-    batch->fallback = sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_FALLBACK, .batch = batch->number,
-                                                                .bytes = sk_buffer_slice(&broker->encoded)})
+    batch->fallback = sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_FALLBACK, .batch = batch->number,
+                                                             .bytes = sk_buffer_slice(&broker->encoded)))
                           ->number;
 }
 

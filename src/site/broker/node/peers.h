@@ -22,7 +22,7 @@
 
 void sk_mqtt_peer_add(sk_broker *broker, uint64_t attachment, sk_node_id node, bool has_saved); // unless it is known
 void sk_mqtt_peer_remove(sk_broker *broker, uint64_t attachment);
-sk_mqtt_peer *sk_mqtt_peer_find(sk_broker *broker, uint64_t attachment);
+sk_mqtt_peer *sk_mqtt_peer_find(const sk_broker *broker, uint64_t attachment);
 void sk_mqtt_peers_forget(sk_broker *broker); // and their frames
 
 void sk_mqtt_peers_receive(sk_broker *broker, sk_node_id from, const sk_frame *frame);

@@ -7,11 +7,6 @@
 // Bytes of topics and filters that a progress may always have, and at most.
 enum { PROGRESS_SMALL = 512, PROGRESS_NAMES_MAX = 2 * 1024 * 1024 };
 
-static const sk_mqtt_delivery *inflight_at(const sk_mqtt_sender *sender, size_t index)
-{
-    return sk_ring_at(&sender->inflight, index);
-}
-
 void sk_mqtt_note_progress(sk_mqtt_connection *connection, bool urgent)
 {
     sk_broker *broker = connection->broker;
@@ -31,7 +26,7 @@ static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_b
     sk_mqtt_sender *sender = &connection->sender;
     uint64_t floor = sender->sent;
     for (size_t i = 0; floor == sender->sent && i < sender->inflight.count; i++) {
-        uint64_t sequence = inflight_at(sender, i)->sequence | inflight_at(sender, i)->further;
+        uint64_t sequence = sk_mqtt_inflight(sender, i)->sequence | sk_mqtt_inflight(sender, i)->further;
         if (sequence) floor = sequence - 1;
     }
     sk_write_varint(out, floor);
@@ -41,7 +36,7 @@ static void write_progress(sk_mqtt_connection *connection, bool with_walks, sk_b
     bool sparing = sender->own_bytes > PROGRESS_SMALL && sk_mqtt_sessions_overflow(connection->broker);
     size_t until = out->size + (sparing ? PROGRESS_SMALL : PROGRESS_NAMES_MAX);
     for (size_t i = 0; i < sender->inflight.count; i++) {
-        const sk_mqtt_delivery *one = inflight_at(sender, i);
+        const sk_mqtt_delivery *one = sk_mqtt_inflight(sender, i);
         if (!one->sequence && !one->further && !one->topic) continue;
         uint8_t name[SK_MQTT_FURTHER_SIZE] = {0};
         sk_put_u64(name + 1, one->further);
@@ -72,7 +67,7 @@ void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_
     bool trim =
         kind != SK_MQTT_PROGRESS_STEP || sender->unlogged >= SK_MQTT_UNLOGGED_MAX || (crowded && sender->unlogged);
     sk_mqtt_log_as(broker, connection,
-                   &(sk_mqtt_record){SK_MQTT_STEP_PROGRESS, .trim = trim, .bytes = sk_buffer_slice(&broker->encoded)});
+                   SK_MQTT_RECORD(STEP_PROGRESS, .trim = trim, .bytes = sk_buffer_slice(&broker->encoded)));
     sk_list_remove(&connection->progress);
     if (trim) sender->unlogged = 0;
     if (!connection->client) return;

@@ -22,6 +22,11 @@ typedef struct sk_mqtt_delivery {
     bool gone : 1;   // no queue of the session lists it
 } sk_mqtt_delivery;
 
+static inline sk_mqtt_delivery *sk_mqtt_inflight(const sk_mqtt_sender *sender, size_t index)
+{
+    return sk_ring_at(&sender->inflight, index);
+}
+
 void sk_mqtt_note_progress(sk_mqtt_connection *connection, bool urgent); // it is to be logged soon, or in this turn
 enum sk_mqtt_progress_kind { SK_MQTT_PROGRESS_STEP, SK_MQTT_PROGRESS_TRIM, SK_MQTT_PROGRESS_LAST };
 void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_kind kind);

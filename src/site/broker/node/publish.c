@@ -23,11 +23,6 @@ enum {
 
 // ---- What a connection remembers ----
 
-static bool is_unreleased(const sk_mqtt_connection *connection, uint16_t id)
-{
-    return connection->unreleased && (connection->unreleased[id / 8] >> id % 8 & 1);
-}
-
 void sk_mqtt_unreleased_add(sk_mqtt_connection *connection, uint16_t id)
 {
     if (!connection->unreleased) connection->unreleased = sk_alloc_zeroed(UNRELEASED_BYTES);
@@ -125,29 +120,6 @@ static bool needs_entry(const sk_mqtt_connection *connection, sk_mqtt_message *m
     return !message->gathered;
 }
 
-static sk_slice encode(sk_broker *broker, const sk_mqtt_message *message)
-{
-    sk_buffer_clear(&broker->encoded);
-    sk_mqtt_message_write(&broker->encoded, message);
-    return sk_buffer_slice(&broker->encoded);
-}
-
-static void follow_links(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message)
-{
-    if (broker->link_count)
-        sk_mqtt_append_linked(broker, from, message,
-                              sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes));
-}
-
-static uint64_t send_logged(sk_broker *broker, const sk_mqtt_connection *from, const sk_mqtt_message *message,
-                            uint16_t id)
-{
-    broker->counts.logged++;
-    return sk_mqtt_log_as(broker, from,
-                          &(sk_mqtt_record){SK_MQTT_STEP_PUBLISH, .packet_id = id, .bytes = encode(broker, message)})
-        ->number;
-}
-
 // At QoS 0 the origin chooses each group's member. Returns the batch, or 0.
 static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice message)
 {
@@ -163,10 +135,9 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
         const sk_mqtt_connection *here = sk_mqtt_find(broker, member.bytes);
         if (here && here->generation) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
         else
-            batch =
-                sk_mqtt_direct_add(broker, &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, .options = member.meta,
-                                                             .group = group, .name = member.bytes, .bytes = message})
-                    ->number;
+            batch = sk_mqtt_direct_add(broker, SK_MQTT_RECORD(DIRECT_SHARE, .options = member.meta, .group = group,
+                                                              .name = member.bytes, .bytes = message))
+                        ->number;
     }
     return batch;
 }
@@ -178,7 +149,7 @@ static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, s
     uint64_t number = 0;
     if (leaves || message->retain || routes.count) {
         sk_mqtt_stamp stamp = message->retain ? sk_broker_stamp(broker) : (sk_mqtt_stamp){0};
-        sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, .stamp = stamp, .bytes = encode(broker, message)};
+        sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, .stamp = stamp, .bytes = sk_broker_encode(broker, message)};
         if (message->retain) sk_mqtt_overlay_put(broker, broker->attachment.id, stamp, message->topic, record.bytes);
         number = share_out(broker, routes, record.bytes);
         if (leaves) {
@@ -232,18 +203,12 @@ static bool refuse_retained(sk_mqtt_connection *connection, const sk_mqtt_publis
                   "retained messages take a quarter of the default space's memory-max");
 }
 
-static bool refuse_copies(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
-{
-    connection->broker->counts.dropped += !publish->qos;
-    return refuse(connection, publish, SK_MQTT_QUOTA_EXCEEDED, SK_MQTT_QUOTA_EXCEEDED,
-                  "its message's copies for shared subscriptions exceed an eighth of the default space's memory-max");
-}
+#define COPIES_EXCEED(what) "its message's copies for " what " exceed an eighth of the default space's memory-max"
 
-static bool refuse_linked_copies(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
+static bool refuse_copies(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, const char *why)
 {
     connection->broker->counts.dropped += !publish->qos;
-    return refuse(connection, publish, SK_MQTT_QUOTA_EXCEEDED, SK_MQTT_QUOTA_EXCEEDED,
-                  "its message's copies for linked streams exceed an eighth of the default space's memory-max");
+    return refuse(connection, publish, SK_MQTT_QUOTA_EXCEEDED, SK_MQTT_QUOTA_EXCEEDED, why);
 }
 
 static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish *publish)
@@ -284,7 +249,7 @@ static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish
 static bool may_piggyback(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
 {
     sk_mqtt_batch *entry = sk_mqtt_lane_open(&connection->broker->log);
-    size_t size = message->topic.size + message->properties.size + message->payload.size + SK_MQTT_ROW_BYTES;
+    size_t size = sk_mqtt_message_size(message) + SK_MQTT_ROW_BYTES;
     if (!entry || entry->number != connection->logged || entry->piggybacked + size > PIGGYBACKED_MAX) return false;
     entry->piggybacked += size;
     return true;
@@ -309,7 +274,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     if (publish->alias && !resolve_alias(connection, publish->alias, &message.topic)) return true;
     if (publish->qos == 2 && !sk_mqtt_release_forgotten(connection, publish, &message)) return false;
     sk_mqtt_links_begin(connection, &message);
-    if (publish->qos == 2 && is_unreleased(connection, publish->id)) {
+    if (publish->qos == 2 && sk_mqtt_is_unreleased(connection, publish->id)) {
         sk_mqtt_links_await(connection, &message, SK_MQTT_WAY_REMEMBERED);
         return answer(connection, publish, SK_MQTT_SUCCESS);
     }
@@ -329,7 +294,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
     }
     if (broker->link_count > 1 && !sk_link_copies_fit(broker->keyspace, &message))
-        return refuse_linked_copies(connection, publish);
+        return refuse_copies(connection, publish, COPIES_EXCEED("linked streams"));
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     if (merged) return publish_merged(connection, publish, merged, &message);
@@ -337,7 +302,8 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     enum sk_mqtt_room room = message.retain ? sk_mqtt_room_to_retain(broker, &message) : SK_MQTT_ROOM;
     if (room == SK_MQTT_ROOM_UNKNOWN) return sk_mqtt_hold_input(connection, &broker->log);
     if (room == SK_MQTT_NO_ROOM) return refuse_retained(connection, publish);
-    if (!sk_mqtt_groups_have_room(broker, &message)) return refuse_copies(connection, publish);
+    if (!sk_mqtt_groups_have_room(broker, &message))
+        return refuse_copies(connection, publish, COPIES_EXCEED("shared subscriptions"));
 
     sk_mqtt_routes routes = {0};
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
@@ -355,9 +321,14 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     broker->counts.received++;
     broker->counts.payload_received += message.payload.size;
     if (publish->qos == 2) sk_mqtt_unreleased_add(connection, publish->id);
-    follow_links(broker, connection, &message);
+    if (broker->link_count)
+        sk_mqtt_append_linked(broker, connection, &message,
+                              sk_mqtt_routes_recall(broker->keyspace, message.topic, &broker->last_routes));
     if (logged) {
-        connection->logged = send_logged(broker, connection, &message, remembered ? publish->id : 0);
+        broker->counts.logged++;
+        sk_mqtt_record step = {SK_MQTT_STEP_PUBLISH, .packet_id = remembered ? publish->id : 0,
+                               .bytes = sk_broker_encode(broker, &message)};
+        connection->logged = sk_mqtt_log_as(broker, connection, &step)->number;
         sk_mqtt_links_await(connection, &message, way);
     } else {
         uint64_t batch = send_direct(broker, &message, routes);
@@ -371,14 +342,8 @@ bool sk_mqtt_on_release(sk_mqtt_connection *connection, uint16_t id)
     sk_broker *broker = connection->broker;
     sk_mqtt_lane *crowded = crowded_lane(connection);
     if (crowded) return sk_mqtt_hold_input(connection, crowded);
-    bool known = is_unreleased(connection, id);
-    sk_mqtt_reason reason = known ? SK_MQTT_SUCCESS : SK_MQTT_PACKET_ID_NOT_FOUND;
-    if (known) {
-        connection->unreleased[id / 8] &= (uint8_t)~(1 << id % 8);
-        connection->unreleased_count--;
-    }
-    if (known && connection->stored)
-        sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){SK_MQTT_STEP_RELEASE, .packet_id = id});
+    sk_mqtt_reason reason = sk_mqtt_is_unreleased(connection, id) ? SK_MQTT_SUCCESS : SK_MQTT_PACKET_ID_NOT_FOUND;
+    sk_mqtt_release(connection, id);
     // A repeat waits too: the release before it may be under way.
     if (connection->stored && broker->log.last > broker->log.completed)
         sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .id = id, .then = SK_MQTT_THEN_ACKNOWLEDGE,

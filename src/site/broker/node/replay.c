@@ -51,8 +51,7 @@ static void offer(sk_mqtt_connection *connection, const sk_mqtt_message *message
 static size_t find_options(const sk_mqtt_spool_reader *reader, sk_slice topic, sk_buffer *out)
 {
     size_t looks = 0;
-    sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, reader->connection->broker->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, reader->session), 1);
+    sk_mqtt_scan scan = sk_mqtt_filters_of(reader->connection->broker->keyspace, reader->session);
     for (; sk_mqtt_scan_next(&scan); looks++) {
         if (!sk_mqtt_matches(scan.name, topic)) continue;
         const sk_mqtt_subscriber *one = sk_mqtt_subscriber_find(reader->connection, scan.name);

@@ -109,9 +109,7 @@ static void settle(sk_broker *broker, sk_slice topic)
     sk_mqtt_message message;
     if (space && differs(broker, topic, &message) && is_kept(broker, topic)) {
         if (message.qos > 1) message.qos = 1;
-        sk_buffer_clear(&broker->encoded);
-        sk_mqtt_message_write(&broker->encoded, &message);
-        sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_RESTATE, .bytes = sk_buffer_slice(&broker->encoded)});
+        sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_RESTATE, .bytes = sk_broker_encode(broker, &message)));
         // Its event ends the mismatch. If the entry is lost, so is this attachment, and the next one looks again.
         mismatch again = {broker->env->now + grace(broker), broker->spool.last};
         sk_tree_put(&broker->restate.mismatches, topic, (sk_value){.bytes = sk_slice_make(&again, sizeof again)});

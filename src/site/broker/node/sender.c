@@ -5,7 +5,6 @@
 #include "site/broker/node/connection.h"
 #include "site/broker/node/cursor.h"
 #include "site/broker/node/items.h"
-#include "site/broker/node/lanes.h"
 #include "site/broker/node/received.h"
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/subscriptions.h"
@@ -20,24 +19,12 @@ enum {
     RELEASE_BYTES = 4,
 };
 
-typedef sk_mqtt_delivery delivery;
-
-static delivery *inflight_at(const sk_mqtt_sender *sender, size_t index)
-{
-    return sk_ring_at(&sender->inflight, index);
-}
-
-static sk_mqtt_item *item_at(const sk_mqtt_sender *sender, size_t index)
-{
-    return sk_mqtt_item_at(&sender->queue, index);
-}
-
 // ---- Memory ----
 
 void sk_mqtt_sender_init(sk_mqtt_sender *sender)
 {
     sk_ring_init(&sender->queue, sizeof(sk_mqtt_item));
-    sk_ring_init(&sender->inflight, sizeof(delivery));
+    sk_ring_init(&sender->inflight, sizeof(sk_mqtt_delivery));
 }
 
 void sk_mqtt_sender_deinit(sk_mqtt_sender *sender)
@@ -46,7 +33,7 @@ void sk_mqtt_sender_deinit(sk_mqtt_sender *sender)
     sk_free(sender->aliased);
     sk_mqtt_items_deinit(SK_CONTAINER(sender, sk_mqtt_connection, sender));
     sk_mqtt_cursor_close(sender->cursor);
-    for (size_t i = 0; i < sender->inflight.count; i++) sk_mqtt_copy_release(inflight_at(sender, i)->topic);
+    for (size_t i = 0; i < sender->inflight.count; i++) sk_mqtt_copy_release(sk_mqtt_inflight(sender, i)->topic);
     sk_ring_deinit(&sender->inflight);
     sk_buffer_deinit(&sender->held);
 }
@@ -62,7 +49,7 @@ void sk_mqtt_sender_shrink(sk_mqtt_sender *sender)
 size_t sk_mqtt_sender_memory(const sk_mqtt_sender *sender)
 {
     size_t items = sender->queue.capacity + (sender->later ? sender->later->capacity : 0);
-    return items * sizeof(sk_mqtt_item) + sender->own_bytes + sender->inflight.capacity * sizeof(delivery) +
+    return items * sizeof(sk_mqtt_item) + sender->own_bytes + sender->inflight.capacity * sizeof(sk_mqtt_delivery) +
            sk_mqtt_cursor_memory(sender->cursor) + sender->held.capacity +
            (sender->aliased ? sender->aliased->capacity : 0);
 }
@@ -86,16 +73,16 @@ static size_t pace_of(const sk_mqtt_connection *connection)
 // ---- Deliveries in flight ----
 
 // Answers mostly come in order, so it looks behind the last one first.
-static delivery *find_inflight(sk_mqtt_sender *sender, uint16_t id)
+static sk_mqtt_delivery *find_inflight(sk_mqtt_sender *sender, uint16_t id)
 {
     size_t count = sender->inflight.count;
-    if (count && inflight_at(sender, 0)->id == id) return inflight_at(sender, sender->last_found = 0);
+    if (count && sk_mqtt_inflight(sender, 0)->id == id) return sk_mqtt_inflight(sender, sender->last_found = 0);
     sender->searched = true;
     for (size_t i = 0, at = sender->last_found; i < count; i++, at++) {
         if (at >= count) at = 0;
-        if (inflight_at(sender, at)->id != id) continue;
+        if (sk_mqtt_inflight(sender, at)->id != id) continue;
         sender->last_found = (uint16_t)at;
-        return inflight_at(sender, at);
+        return sk_mqtt_inflight(sender, at);
     }
     return NULL;
 }
@@ -107,7 +94,7 @@ static uint16_t id_of_sequence(sk_mqtt_connection *connection, uint64_t sequence
     uint32_t range = connection->broker->config->id_range;
     uint16_t id = (uint16_t)(1 + sequence % range);
     bool near =
-        !sender->inflight.count || (!sender->unsequenced && sequence - inflight_at(sender, 0)->sequence < range);
+        !sender->inflight.count || (!sender->unsequenced && sequence - sk_mqtt_inflight(sender, 0)->sequence < range);
     return near || !find_inflight(sender, id) ? id : 0;
 }
 
@@ -123,7 +110,7 @@ static uint16_t free_id(sk_mqtt_connection *connection)
         if (sender->next_id < least || sender->next_id > most) sender->next_id = (uint16_t)least;
         uint32_t end = most + 1;
         for (size_t i = 0; i < sender->inflight.count; i++) {
-            uint16_t id = inflight_at(sender, i)->id;
+            uint16_t id = sk_mqtt_inflight(sender, i)->id;
             if (id >= sender->next_id && id < end) end = id;
         }
         sender->free_ids = (uint16_t)(end - sender->next_id);
@@ -132,9 +119,9 @@ static uint16_t free_id(sk_mqtt_connection *connection)
     return sender->next_id;
 }
 
-static void add_inflight(sk_mqtt_sender *sender, delivery one)
+static void add_inflight(sk_mqtt_sender *sender, sk_mqtt_delivery one)
 {
-    *(delivery *)sk_ring_push(&sender->inflight) = one;
+    *(sk_mqtt_delivery *)sk_ring_push(&sender->inflight) = one;
     if (!one.sequence) sender->unsequenced++;
     if (!one.unsent) sender->used++;
     if (one.topic) sender->own_bytes += one.topic->size;
@@ -149,8 +136,8 @@ static void finish_stored(sk_mqtt_connection *connection)
 static void end_inflight(sk_mqtt_connection *connection)
 {
     sk_mqtt_sender *sender = &connection->sender;
-    delivery done = *inflight_at(sender, sender->last_found);
-    for (size_t i = sender->last_found; i > 0; i--) *inflight_at(sender, i) = *inflight_at(sender, i - 1);
+    sk_mqtt_delivery done = *sk_mqtt_inflight(sender, sender->last_found);
+    for (size_t i = sender->last_found; i > 0; i--) *sk_mqtt_inflight(sender, i) = *sk_mqtt_inflight(sender, i - 1);
     sk_ring_pop_front(&sender->inflight, 1);
     if (!done.sequence) sender->unsequenced--;
     if (!done.unsent) sender->used--;
@@ -289,9 +276,9 @@ static bool send_new(sk_mqtt_connection *connection, const sk_mqtt_outgoing *out
         pass_over(connection, sequence);
         return true;
     }
-    delivery one = {.sequence = sequence,
-                    .id = packet->id,
-                    .await = packet->qos == 1 ? SK_MQTT_AWAIT_PUBACK : SK_MQTT_AWAIT_PUBREC};
+    sk_mqtt_delivery one = {.sequence = sequence,
+                            .id = packet->id,
+                            .await = packet->qos == 1 ? SK_MQTT_AWAIT_PUBACK : SK_MQTT_AWAIT_PUBREC};
     if (sequence) {
         sender->sent = sequence;
         packet->dup = packet->qos == 1 && sequence <= sender->maybe_sent;
@@ -329,19 +316,19 @@ static bool send_stored(sk_mqtt_connection *connection, const sk_mqtt_outgoing *
     for (size_t i = 1; i < count && sender->inflight.count > inflight && free_id(connection); i++) {
         if (!is_wanted(connection, outgoing, options[i])) continue;
         bool twice = packet_of(outgoing, options[i], &identifier).qos == 2;
-        add_inflight(sender, (delivery){.further = sequence,
-                                        .options = (uint32_t)options[i],
-                                        .id = sender->next_id++,
-                                        .await = twice ? SK_MQTT_AWAIT_PUBREC : SK_MQTT_AWAIT_PUBACK,
-                                        .unsent = true,
-                                        .fresh = true});
+        add_inflight(sender, (sk_mqtt_delivery){.further = sequence,
+                                                .options = (uint32_t)options[i],
+                                                .id = sender->next_id++,
+                                                .await = twice ? SK_MQTT_AWAIT_PUBREC : SK_MQTT_AWAIT_PUBACK,
+                                                .unsent = true,
+                                                .fresh = true});
         sender->free_ids--;
         sk_mqtt_sender_wake(connection);
     }
     return true;
 }
 
-static void send_release(sk_mqtt_connection *connection, delivery *one, bool commit_first)
+static void send_release(sk_mqtt_connection *connection, sk_mqtt_delivery *one, bool commit_first)
 {
     one->await = SK_MQTT_AWAIT_PUBCOMP;
     if (one->unsent) connection->sender.used++;
@@ -365,7 +352,7 @@ static bool find_stored(const sk_broker *broker, uint64_t sequence, sk_mqtt_outg
            sk_mqtt_message_read(stored.bytes, &out->message);
 }
 
-static bool find_message(const sk_mqtt_connection *connection, const delivery *one, sk_mqtt_outgoing *out)
+static bool find_message(const sk_mqtt_connection *connection, const sk_mqtt_delivery *one, sk_mqtt_outgoing *out)
 {
     const sk_broker *broker = connection->broker;
     if (!one->topic) return !one->gone && find_stored(broker, one->sequence | one->further, out);
@@ -381,9 +368,9 @@ static bool send_again(sk_mqtt_connection *connection)
 {
     sk_mqtt_sender *sender = &connection->sender;
     if (sender->used >= sender->window) return false;
-    for (sender->last_found = 0; !inflight_at(sender, sender->last_found)->unsent;) sender->last_found++;
+    for (sender->last_found = 0; !sk_mqtt_inflight(sender, sender->last_found)->unsent;) sender->last_found++;
     connection->broker->budget.steps += sender->last_found / SK_MQTT_STEPS_OF_LOOKUP;
-    delivery *one = inflight_at(sender, sender->last_found);
+    sk_mqtt_delivery *one = sk_mqtt_inflight(sender, sender->last_found);
     sk_mqtt_outgoing outgoing = {0};
     bool found = find_message(connection, one, &outgoing) && is_wanted(connection, &outgoing, one->options);
     uint32_t identifier;
@@ -436,7 +423,7 @@ static void enqueue_stored(sk_mqtt_connection *connection, uint64_t sequence, co
     bool was_behind = sk_mqtt_sender_is_behind(sender);
     bool is_long = length >= (size_t)WINDOWS_LISTED * connection->broker->config->window ||
                    (length && length == capacity && memory_is_tight(connection));
-    sk_mqtt_item *last = length ? item_at(sender, length - 1) : NULL;
+    sk_mqtt_item *last = length ? sk_mqtt_item_at(&sender->queue, length - 1) : NULL;
     if (last && last->kind == SK_MQTT_ITEM_BACKLOG && (length > 1 || !sender->cursor)) {
         last->sequence = sequence;
     } else if (is_long) {
@@ -530,12 +517,6 @@ void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_
     close_if_overfull(connection);
 }
 
-// Each walk looks for its subscription before it goes on.
-void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection)
-{
-    connection->sender.removals++;
-}
-
 // ---- The queue ----
 
 // These return false if the window or a packet id holds the queue up.
@@ -605,9 +586,9 @@ static bool step_stored(sk_mqtt_connection *connection, const sk_mqtt_item *firs
     sk_buffer_clear(listed);
     size_t count = 0;
     do
-        sk_buffer_append(listed, &(sk_mqtt_options){item_at(&connection->sender, count)->options},
+        sk_buffer_append(listed, &(sk_mqtt_options){sk_mqtt_item_at(&connection->sender.queue, count)->options},
                          sizeof(sk_mqtt_options));
-    while (item_at(&connection->sender, count++)->more);
+    while (sk_mqtt_item_at(&connection->sender.queue, count++)->more);
     if (!send_listed(connection, first->sequence, listed)) return false;
     while (count--) sk_mqtt_item_pop(connection);
     return true;
@@ -640,7 +621,7 @@ static bool step(sk_mqtt_connection *connection)
     const sk_mqtt_sender *sender = &connection->sender;
     connection->broker->budget.steps += SK_MQTT_STEPS_OF_LOOKUP;
     if (sender->inflight.count > sender->used) return send_again(connection);
-    const sk_mqtt_item *first = item_at(sender, 0);
+    const sk_mqtt_item *first = sk_mqtt_item_at(&sender->queue, 0);
     switch ((enum sk_mqtt_item_kind)first->kind) {
     case SK_MQTT_ITEM_STORED: return step_stored(connection, first);
     case SK_MQTT_ITEM_BACKLOG: return step_backlog(connection, first);
@@ -711,7 +692,7 @@ bool sk_mqtt_senders_are_due(const sk_broker *broker)
 
 void sk_mqtt_on_acknowledgement(sk_mqtt_connection *connection, const sk_mqtt_packet *packet)
 {
-    delivery *one = find_inflight(&connection->sender, packet->id);
+    sk_mqtt_delivery *one = find_inflight(&connection->sender, packet->id);
     if (!one && packet->type == SK_MQTT_PUBREC && !sk_mqtt_failed(packet->reason))
         sk_mqtt_acknowledge(connection, SK_MQTT_PUBREL, packet->id, SK_MQTT_PACKET_ID_NOT_FOUND);
     if (!one || one->unsent) return;
@@ -760,7 +741,7 @@ static bool find_options(const sk_mqtt_connection *connection, uint64_t sequence
 static void reopen(sk_mqtt_connection *connection, const sk_mqtt_open *open)
 {
     sk_mqtt_sender *sender = &connection->sender;
-    delivery one = {
+    sk_mqtt_delivery one = {
         .sequence = open->sequence,
         .options = (uint32_t)open->options,
         .id = (uint16_t)(open->sequence ? 1 + open->sequence % connection->broker->config->id_range : open->id),
@@ -773,7 +754,7 @@ static void reopen(sk_mqtt_connection *connection, const sk_mqtt_open *open)
     add_inflight(sender, one);
     sender->logged_unsequenced |= !open->sequence;
     if (open->await == SK_MQTT_AWAIT_PUBCOMP)
-        send_release(connection, inflight_at(sender, sender->inflight.count - 1), false);
+        send_release(connection, sk_mqtt_inflight(sender, sender->inflight.count - 1), false);
 }
 
 void sk_mqtt_sender_load(sk_mqtt_connection *connection, const sk_mqtt_session *session)

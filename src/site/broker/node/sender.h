@@ -32,7 +32,6 @@ void sk_mqtt_offer(sk_mqtt_connection *connection, sk_mqtt_outgoing *outgoing, c
 // offered.
 void sk_mqtt_offer_retained(sk_mqtt_connection *connection, sk_slice filter, sk_mqtt_options options,
                             uint64_t sequence);
-void sk_mqtt_withdraw_retained(sk_mqtt_connection *connection); // the unsent ones of filters that it has left
 void sk_mqtt_sender_wake(sk_mqtt_connection *connection);
 void sk_mqtt_senders_turn(sk_broker *broker);
 bool sk_mqtt_senders_are_due(const sk_broker *broker);

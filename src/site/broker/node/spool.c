@@ -285,10 +285,9 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     if (one->reusable) sk_mqtt_origin_write(bytes, &origin);
     size_t named = bytes->size;
     sk_mqtt_message_write(bytes, &message);
-    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_MERGED, .heard = step.heard,
-                                              .number = one->reusable ? step.number : 0,
-                                              .name = sk_buffer_part(bytes, 0, named),
-                                              .bytes = sk_buffer_part(bytes, named, bytes->size - named)});
+    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_MERGED, .heard = step.heard, .number = one->reusable ? step.number : 0,
+                                           .name = sk_buffer_part(bytes, 0, named),
+                                           .bytes = sk_buffer_part(bytes, named, bytes->size - named)));
     broker->counts.logged++;
     all->bytes += bytes->size + (uint64_t)2 * SK_MQTT_ROW_BYTES;
 }

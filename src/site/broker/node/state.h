@@ -224,13 +224,6 @@ typedef struct sk_mqtt_peers {
 
 // ---- What each file keeps ----
 
-typedef struct sk_mqtt_events {
-    sk_buffer records;    // the key space appends them
-    uint64_t snapshots;   // how many the engine had installed at the last look
-    uint64_t content;     // the hash of the table at the last event
-    sk_ns dropping_until; // until when to report that the queues have lost a message
-} sk_mqtt_events;
-
 typedef struct sk_mqtt_attachment {
     uint64_t id;                   // 0: this node is detached
     uint64_t given_up;             // an earlier attachment that is still listed
@@ -263,36 +256,12 @@ typedef struct sk_mqtt_connections {
     size_t linger_bytes;        // output of closed connections that the host still writes
 } sk_mqtt_connections;
 
-typedef struct sk_mqtt_progress_lists {
-    sk_list unlogged, urgent; // connections whose progress is logged at `due_at`, and at once
-    sk_ns due_at;
-} sk_mqtt_progress_lists;
-
-typedef struct sk_mqtt_subscriptions {
-    sk_mqtt_trie trie;
-    size_t count, status_filters; // all subscriptions; distinct filters under $SYS
-    size_t filter_bytes;          // the memory of the trie's values
-    size_t counted;               // the bytes that have been added to the clients' memory
-} sk_mqtt_subscriptions;
-
 typedef struct sk_mqtt_deferred {
     sk_ring messages; // outgoing messages that wait for a later turn
     size_t bytes;
     uint64_t steps;
     uint64_t done; // the number of the last message that has been delivered
 } sk_mqtt_deferred;
-
-// Its messages are in sk_mqtt_local, where commands read them.
-typedef struct sk_mqtt_overlay {
-    uint64_t arrivals; // counts the messages that were put there
-    uint64_t growth;   // bytes by which they exceed their rows
-    sk_ns save_at;
-} sk_mqtt_overlay;
-
-typedef struct sk_mqtt_writes {
-    sk_list all, resolved; // sk_mqtt_write_state; the futures of those that are done
-    size_t bytes;
-} sk_mqtt_writes;
 
 typedef struct sk_mqtt_links {
     sk_list pauses;  // publishers whose input waits for a time
@@ -307,11 +276,6 @@ typedef struct sk_mqtt_link_queues {
     sk_buffer failing;                 // ids of links whose last write met an obstacle
 } sk_mqtt_link_queues;
 
-typedef struct sk_mqtt_link_reports {
-    sk_buffer list;
-    sk_ns due_at;
-} sk_mqtt_link_reports;
-
 typedef struct sk_mqtt_waiting_writes {
     sk_list awaited;          // acknowledgements that wait for a queue
     sk_list forwarders, sent; // one for each queue to another space; their resolved futures
@@ -319,12 +283,6 @@ typedef struct sk_mqtt_waiting_writes {
     sk_ns look_at;
     bool led; // this node led the default space then
 } sk_mqtt_waiting_writes;
-
-typedef struct sk_mqtt_merged {
-    sk_buffer spaces;   // the ids of the mergeable spaces that have topics
-    uint64_t layout;    // a hash of the catalogue at the last look
-    uint64_t links_for; // a hash of the routes whose links have been copied
-} sk_mqtt_merged;
 
 // A message's place is spelled as the key that has its number.
 typedef struct sk_mqtt_spool {
@@ -367,16 +325,6 @@ typedef struct sk_mqtt_restate {
     uint64_t next;              // an index in `mismatches`
     uint64_t attachment, batch; // the entry with the last RESTATE
 } sk_mqtt_restate;
-
-typedef struct sk_mqtt_received {
-    sk_tree sessions, messages; // a note for each session; how often it has had each message
-    uint64_t tags;              // the last tag that a note was given
-} sk_mqtt_received;
-
-typedef struct sk_mqtt_recent {
-    sk_ns until; // SK_NEVER: no topics are noted
-    size_t bytes;
-} sk_mqtt_recent;
 
 enum { SK_MQTT_LOADS = 9, SK_MQTT_LOAD_SPANS = 3 };
 
@@ -453,7 +401,6 @@ struct sk_broker {
 
     // Only the files named may change these. broker.c makes and frees them all.
     bool stopping;                       // broker.c: the node has been told to stop
-    sk_mqtt_events events;               // broker.c, and attachment.c gives the key space its address
     sk_mqtt_totals totals;               // broker.c: the table's totals as of the last event
     uint64_t link_count;                 // broker.c: the links then
     sk_mqtt_attachment attachment;       // attachment.c, and broker.c takes its future
@@ -464,32 +411,74 @@ struct sk_broker {
     uint32_t users_version;              // owner.c: the version of the users that it last looked at
     uint32_t round_robin[SK_MQTT_TURNS]; // publish.c: whose turn it is in each group at QoS 0
     sk_list sending;                     // sender.c: connections whose queue can go on once the client reads
-    sk_mqtt_progress_lists progress;     // progress.c
-    sk_mqtt_subscriptions subscriptions; // subscriptions.c
     sk_mqtt_deferred deferred;           // deliver.c
-    sk_mqtt_overlay overlay;             // deliver.c, and attachment.c cancels its save
     sk_buffer matched, matches, targets; // deliver.c: scratch
     uint64_t match_round;                // deliver.c: counts messages with several filters; recent.c draws on it
-    sk_mqtt_writes writes;               // writes.c, and link_queue.c resolves its own
     sk_mqtt_links links;                 // links.c
     sk_mqtt_link_queues link_queues;     // link_queue.c
-    sk_mqtt_link_reports link_reports;   // link_reports.c
     sk_mqtt_waiting_writes waiting;      // waiting.c
-    sk_mqtt_merged merged;               // merged.c
     sk_mqtt_spool spool;                 // spool.c, and writes.c reports on removals
     sk_mqtt_pace pace;                   // pace.c
     sk_mqtt_unrouted unrouted;           // unrouted.c
     sk_mqtt_restate restate;             // restate.c
-    sk_mqtt_received received;           // received.c
     sk_tree added;                       // added.c: subscriptions made while cut off; received.c ends them
     sk_list replaying;                   // replay.c: readers that are behind the spool
-    sk_mqtt_recent recent;               // recent.c
     sk_mqtt_status status;               // status.c
+    struct {                             // broker.c, and attachment.c gives the key space its address
+        sk_buffer records;               // the key space appends them
+        uint64_t snapshots;              // how many the engine had installed at the last look
+        uint64_t content;                // the hash of the table at the last event
+        sk_ns dropping_until;            // until when to report that the queues have lost a message
+    } events;
+    struct {                      // progress.c
+        sk_list unlogged, urgent; // connections whose progress is logged at `due_at`, and at once
+        sk_ns due_at;
+    } progress;
+    struct { // subscriptions.c
+        sk_mqtt_trie trie;
+        size_t count, status_filters; // all subscriptions; distinct filters under $SYS
+        size_t filter_bytes;          // the memory of the trie's values
+        size_t counted;               // the bytes that have been added to the clients' memory
+    } subscriptions;
+    struct {               // deliver.c, and attachment.c cancels its save
+        uint64_t arrivals; // counts the messages put into local.overlay
+        uint64_t growth;   // bytes by which they exceed their rows
+        sk_ns save_at;
+    } overlay;
+    struct {                   // writes.c, and link_queue.c resolves its own
+        sk_list all, resolved; // sk_mqtt_write_state; the futures of those that are done
+        size_t bytes;
+    } writes;
+    struct { // link_reports.c
+        sk_buffer list;
+        sk_ns due_at;
+    } link_reports;
+    struct {                // merged.c
+        sk_buffer spaces;   // the ids of the mergeable spaces that have topics
+        uint64_t layout;    // a hash of the catalogue at the last look
+        uint64_t links_for; // a hash of the routes whose links have been copied
+    } merged;
+    struct {                        // received.c
+        sk_tree sessions, messages; // a note for each session; how often it has had each message
+        uint64_t tags;              // the last tag that a note was given
+    } received;
+    struct {         // recent.c
+        sk_ns until; // SK_NEVER: no topics are noted
+        size_t bytes;
+    } recent;
 };
 
 static inline uint64_t sk_broker_now_ms(const sk_broker *broker)
 {
     return sk_space_clock_now(&broker->home->clock);
+}
+
+// The bytes lie in the broker's scratch.
+static inline sk_slice sk_broker_encode(sk_broker *broker, const sk_mqtt_message *message)
+{
+    sk_buffer_clear(&broker->encoded);
+    sk_mqtt_message_write(&broker->encoded, message);
+    return sk_buffer_slice(&broker->encoded);
 }
 
 // With one member nothing can happen elsewhere, so there is nobody to tell or ask.

@@ -136,9 +136,9 @@ static void promote(sk_mqtt_connection *connection)
     sk_buffer_clear(&broker->encoded);
     sk_mqtt_session session = sk_mqtt_session_for(connection);
     sk_mqtt_session_write(&broker->encoded, &session);
-    sk_mqtt_log_add(broker, &(sk_mqtt_record){SK_MQTT_STEP_CONNECT, .flags = SK_MQTT_CONNECT_CLEAN,
-                                              .name = connection->id, .bytes = sk_buffer_slice(&broker->encoded)});
-    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_CONNECTED});
+    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_CONNECT, .flags = SK_MQTT_CONNECT_CLEAN, .name = connection->id,
+                                           .bytes = sk_buffer_slice(&broker->encoded)));
+    sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_CONNECTED});
 }
 
 bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *packet, sk_slice whole)
@@ -161,7 +161,7 @@ bool sk_mqtt_on_subscribe(sk_mqtt_connection *connection, const sk_mqtt_packet *
     } else {
         sk_mqtt_batch *batch = sk_mqtt_direct_batch(broker);
         batch->needs_read = true;
-        sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_SUBSCRIBE});
+        sk_mqtt_wait(&broker->direct, (sk_mqtt_waiter){connection, .then = SK_MQTT_THEN_SUBSCRIBE});
     }
     return true;
 }
@@ -193,7 +193,7 @@ void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
         if (packet.type == SK_MQTT_UNSUBSCRIBE) {
             sk_mqtt_subscriber_remove(connection, one.filter);
             if (connection->reader) sk_mqtt_added_remove(connection->reader, one.filter);
-            sk_mqtt_withdraw_retained(connection);
+            connection->sender.removals++; // so each walk looks for its subscription before it goes on
             continue;
         }
         sk_mqtt_options options = options_of(connection, &packet, &one);

@@ -42,8 +42,7 @@ static void put_if_changed(const sk_keyspace *keyspace, uint32_t id, const sk_us
 // Removals first: a new user may have a deleted one's name.
 static void write_changes(const sk_keyspace *keyspace, const sk_user_table *table, sk_buffer *out)
 {
-    sk_mqtt_scan row;
-    for (sk_mqtt_scan_begin(&row, keyspace, SK_MQTT_KEY1(RIGHTS, 1), 0);
+    for (sk_mqtt_scan row = sk_mqtt_rows(keyspace, SK_MQTT_KEY1(RIGHTS, 1), 0);
          sk_mqtt_scan_next(&row) && row.number < SK_MQTT_USER_NAMES;) {
         if (!sk_user_by_id(table, (uint32_t)row.number)) put_if_changed(keyspace, (uint32_t)row.number, NULL, out);
     }
@@ -69,8 +68,7 @@ static bool may_make(const sk_users *users, uint32_t user, sk_mqtt_route_name li
 static void write_verdicts(const sk_keyspace *keyspace, const sk_users *users, sk_buffer *out)
 {
     sk_buffer bytes = {0};
-    sk_mqtt_scan row;
-    for (sk_mqtt_scan_begin(&row, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&row);) {
+    for (sk_mqtt_scan row = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&row);) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(row.value.bytes);
         sk_link_maker maker = sk_link_maker_of(keyspace, link);
         // A user that this node has not heard of yet is judged with the next version.
@@ -118,8 +116,8 @@ static void copy_turn(sk_access *access)
         access->copy.again_at = 0;
     } else {
         sk_mqtt_entry_begin(&entry, 0, 0);
-        sk_mqtt_record_write(&entry, &(sk_mqtt_record){SK_MQTT_STEP_RIGHTS, .version = table->version,
-                                                       .base = access->copy.base, .bytes = sk_buffer_slice(&changes)});
+        sk_mqtt_record_write(&entry, SK_MQTT_RECORD(STEP_RIGHTS, .version = table->version, .base = access->copy.base,
+                                                    .bytes = sk_buffer_slice(&changes)));
         sk_engine_submit_future(sk_engine_of(home), NULL, 2, sk_buffer_slice(&entry));
     }
     sk_buffer_deinit(&changes);

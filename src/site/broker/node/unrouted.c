@@ -33,8 +33,7 @@ void sk_mqtt_unrouted_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice m
     sk_write_sized(&unrouted->held, message);
 }
 
-// Spools those that are wanted, or all once the node was detached. Drops those up to `confirmed`.
-static void sort_out(sk_broker *broker, uint64_t confirmed)
+void sk_mqtt_unrouted_sort_out(sk_broker *broker, uint64_t confirmed)
 {
     sk_mqtt_unrouted *unrouted = &broker->unrouted;
     bool lost = unrouted->attachment != broker->attachment.id,
@@ -62,11 +61,6 @@ static void sort_out(sk_broker *broker, uint64_t confirmed)
     if (!kept) sk_buffer_reset(&unrouted->held, HELD_KEPT);
 }
 
-void sk_mqtt_unrouted_follow(sk_broker *broker)
-{
-    sort_out(broker, 0);
-}
-
 static bool may_ask(const sk_broker *broker)
 {
     return broker->home->status.leader && !broker->env->stopping;
@@ -81,7 +75,7 @@ void sk_mqtt_unrouted_turn(sk_broker *broker)
         unrouted->asked = 0;
         sk_buffer_deinit(&unrouted->read.reply);
     }
-    sort_out(broker, confirmed);
+    sk_mqtt_unrouted_sort_out(broker, confirmed);
     if (confirmed || (broker->attachment.id && !broker->spool.messages.count)) unrouted->spooled_bytes = 0;
     if (!unrouted->held.size || unrouted->asked || !may_ask(broker)) return;
     unrouted->asked = unrouted->last;

@@ -195,8 +195,7 @@ static void send_removal(sk_broker *broker, forwarder *one)
 {
     sk_buffer entry = {0};
     sk_mqtt_entry_begin(&entry, 0, 0);
-    sk_mqtt_record_write(&entry,
-                         &(sk_mqtt_record){SK_MQTT_STEP_WRITTEN, .queue = one->queue, .sequence = one->done_to});
+    sk_mqtt_record_write(&entry, SK_MQTT_RECORD(STEP_WRITTEN, .queue = one->queue, .sequence = one->done_to));
     sk_buffer_append_slice(&entry, sk_buffer_slice(&one->steps));
     sk_buffer_clear(&one->steps);
     submit(one, broker->home, REMOVING, sk_buffer_slice(&entry));

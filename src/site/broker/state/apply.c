@@ -114,13 +114,12 @@ static void expel(sk_mqtt_change *change, uint64_t attachment)
     sk_mqtt_remove(change, SK_MQTT_KEY1(ATTACHMENT, attachment));
     sk_mqtt_plan_now(change, SK_MQTT_TASK_DETACHED, attachment);
     sk_mqtt_extension_in(NULL)->expelled(change, attachment);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_EXPELLED, .attachment = attachment});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_EXPELLED, .attachment = attachment));
 }
 
 static void attach(sk_mqtt_change *change, const sk_mqtt_record *step)
 {
-    sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, change->keyspace, SK_MQTT_KEY(ATTACHMENT), 0);
+    sk_mqtt_scan scan = sk_mqtt_rows(change->keyspace, SK_MQTT_KEY(ATTACHMENT), 0);
     while (sk_mqtt_scan_next(&scan)) {
         if (sk_mqtt_value_number(&scan.value) != step->node) continue;
         expel(change, scan.number);
@@ -131,7 +130,7 @@ static void attach(sk_mqtt_change *change, const sk_mqtt_record *step)
     sk_write_varint(&change->value, step->node);
     sk_buffer_append_slice(&change->value, step->bytes);
     sk_mqtt_put(change, SK_MQTT_KEY1(ATTACHMENT, attachment), sk_buffer_slice(&change->value), 0);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ATTACHED, .attachment = attachment, .token = step->token});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_ATTACHED, .attachment = attachment, .token = step->token));
 }
 
 static bool count_entry(sk_mqtt_change *change, uint64_t attachment, uint64_t number)
@@ -170,8 +169,8 @@ static void publish(run *in, const sk_mqtt_record *step)
 static void take_fallback(run *in, const sk_mqtt_record *step)
 {
     in->change.totals.sequence++; // later batches of this attachment wait for it
-    sk_mqtt_tell(&in->change, &(sk_mqtt_record){SK_MQTT_EVENT_FALLBACK, .attachment = in->attachment,
-                                                .number = step->batch, .bytes = step->bytes});
+    sk_mqtt_tell(&in->change, SK_MQTT_RECORD(EVENT_FALLBACK, .attachment = in->attachment, .number = step->batch,
+                                             .bytes = step->bytes));
     sk_reader records = sk_reader_make(step->bytes);
     sk_mqtt_message message;
     for (sk_mqtt_record record; sk_mqtt_record_next(&records, &record);) {
@@ -192,8 +191,8 @@ static void step_of_session(run *in, const sk_mqtt_record *step)
     case SK_MQTT_STEP_UNSUBSCRIBE: sk_mqtt_session_unsubscribe(change, &in->actor, step->name); break;
     case SK_MQTT_STEP_PROGRESS: sk_mqtt_session_progress(change, session->number, step->bytes, step->trim); break;
     case SK_MQTT_STEP_CHANGED:
-        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_CHANGED, .generation = session->generation,
-                                               .sequence = change->totals.sequence, .name = in->actor.id});
+        sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_CHANGED, .generation = session->generation,
+                                            .sequence = change->totals.sequence, .name = in->actor.id));
         break;
     case SK_MQTT_STEP_END:
         session->expiry_s = (uint32_t)step->expiry_s;
@@ -233,9 +232,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
     case SK_MQTT_STEP_MERGED:
     case SK_MQTT_STEP_RESTATE: sk_mqtt_take_moved(change, in->attachment, step); break;
     case SK_MQTT_STEP_SAVE: sk_mqtt_retained_save(change, step->stamp, step->bytes); break;
-    case SK_MQTT_STEP_SAVED:
-        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVED, .attachment = in->attachment});
-        break;
+    case SK_MQTT_STEP_SAVED: sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_SAVED, .attachment = in->attachment)); break;
     case SK_MQTT_STEP_PUBLISH:
         if (!in->outdated) publish(in, step);
         break;
@@ -254,8 +251,7 @@ void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_
         sk_reply_error(reply, "ERR malformed command");
         return;
     }
-    sk_mqtt_change_begin(&in.change, keyspace);
-    sk_mqtt_change_within(&in.change, context);
+    sk_mqtt_change_begin_in(&in.change, keyspace, context);
     bool counts = !in.attachment || count_entry(&in.change, in.attachment, number);
     for (sk_mqtt_record step; counts && sk_mqtt_record_next(&reader, &step);) take_step(&in, &step);
     sk_buffer_deinit(&in.actor.bytes);
@@ -269,13 +265,12 @@ void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_
 static void check_messages(const sk_keyspace *keyspace)
 {
     uint64_t listed = sk_mqtt_count(keyspace, SK_MQTT_KEY(LISTED)), bytes = listed * SK_MQTT_ROW_BYTES, references = 0;
-    sk_mqtt_scan scan;
     sk_value value;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(MESSAGE), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(MESSAGE), 0); sk_mqtt_scan_next(&scan);) {
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
         references += sk_mqtt_get(keyspace, SK_MQTT_KEY1(REFERENCES, scan.number), &value) ? value.meta : 1;
     }
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LISTED), 0); sk_mqtt_scan_next(&scan);)
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LISTED), 0); sk_mqtt_scan_next(&scan);)
         SK_ASSERT(sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, sk_mqtt_key_number(scan.name.data + 8)), &value));
     SK_ASSERT(references == listed && bytes == sk_mqtt_totals_of(keyspace).queued_bytes);
 }
@@ -286,10 +281,9 @@ void sk_mqtt_check(const sk_keyspace *keyspace)
     sk_mqtt_waiting_check(keyspace);
     sk_mqtt_extension_in(NULL)->check(keyspace);
     uint64_t owned = 0, sessions = 0;
-    sk_mqtt_scan scan;
     sk_mqtt_session session;
     sk_value value;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(SESSION), 0); sk_mqtt_scan_next(&scan); sessions++) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(SESSION), 0); sk_mqtt_scan_next(&scan); sessions++) {
         SK_ASSERT(sk_mqtt_session_read(scan.value.bytes, &session));
         SK_ASSERT(!session.attachment ||
                   sk_mqtt_get(keyspace, SK_MQTT_NAME1(OWNED, session.attachment, scan.name), &value));

@@ -7,15 +7,15 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
+#include "redis/table.h"
 #include "resp/pairs.h"
-#include "site/broker/state/extension.h"
 #include "site/broker/state/apply.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/link_maker.h"
+#include "site/broker/state/link_options.h"
 #include "site/broker/state/readers.h"
-#include "site/broker/state/readings.h"
 #include "site/broker/state/restore.h"
 #include "site/broker/state/waiting.h"
-#include "redis/table.h"
 
 enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
 enum { MATCHING_STEPS_MAX = 8 * 1024 * 1024, STEPS_FOR_AN_ID = 16 }; // likewise; *word* can search 100,000 clients
@@ -28,18 +28,6 @@ static bool check_home(sk_command_call *call)
 static bool check_filter(sk_command_call *call, sk_slice filter)
 {
     return check_home(call) && (sk_mqtt_filter_valid(filter) || sk_call_fail(call, "ERR invalid topic filter"));
-}
-
-static bool read_number(sk_command_call *call, size_t index, int64_t least, int64_t most, int64_t *out)
-{
-    if (!sk_call_integer(call, index, out)) return false;
-    return (*out >= least && *out <= most) || sk_call_fail(call, SK_ERR_NOT_INTEGER);
-}
-
-static void begin_change(sk_command_call *call, sk_mqtt_change *change)
-{
-    sk_mqtt_change_begin(change, call->keyspace);
-    sk_mqtt_change_within(change, call->context);
 }
 
 static const sk_mqtt_local *local_of(const sk_command_call *call)
@@ -68,10 +56,10 @@ static bool read_publish(sk_command_call *call, sk_mqtt_message *out)
         if (sk_call_is(call, i, "retain")) {
             out->retain = true;
         } else if (i + 1 < call->argc && sk_call_is(call, i, "qos")) {
-            if (!read_number(call, ++i, 0, 2, &number)) return false;
+            if (!sk_call_integer_in(call, ++i, 0, 2, &number)) return false;
             out->qos = (uint8_t)number;
         } else if (i + 1 < call->argc && sk_call_is(call, i, "ex")) {
-            if (!read_number(call, ++i, 1, UINT32_MAX, &number)) return false;
+            if (!sk_call_integer_in(call, ++i, 1, UINT32_MAX, &number)) return false;
             out->expires_ms = call->keyspace->clock_ms + (uint64_t)number * 1000;
         } else {
             return sk_call_fail(call, SK_ERR_SYNTAX);
@@ -103,7 +91,7 @@ void sk_run_mqtt_publish(sk_command_call *call)
     sk_mqtt_change change;
     sk_buffer bytes = {0};
     sk_mqtt_message_write(&bytes, &message);
-    begin_change(call, &change);
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     sk_mqtt_publish_logged(&change, sk_buffer_slice(&bytes), false);
     sk_mqtt_finish(&change);
     sk_buffer_deinit(&bytes);
@@ -116,7 +104,7 @@ void sk_run_mqtt_restore(sk_command_call *call)
     int64_t expiry_s = 0;
     bool is_session =
         call->argc == 6 && sk_call_is(call, 3, "session") && call->argv[4].size && sk_mqtt_string_valid(call->argv[4]);
-    if (!check_home(call) || (is_session && !read_number(call, 5, 1, UINT32_MAX, &expiry_s))) return;
+    if (!check_home(call) || (is_session && !sk_call_integer_in(call, 5, 1, UINT32_MAX, &expiry_s))) return;
     const char *refusal = is_session || call->argc == 3
                               ? sk_mqtt_restore_refused(call->keyspace, call->argv[2], is_session)
                               : SK_ERR_SYNTAX;
@@ -125,7 +113,7 @@ void sk_run_mqtt_restore(sk_command_call *call)
         return;
     }
     sk_mqtt_change change;
-    begin_change(call, &change);
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     bool added = is_session ? sk_mqtt_restore_session(&change, call->argv[2], call->argv[4], (uint32_t)expiry_s)
                             : sk_mqtt_restore_retained(&change, call->argv[2]);
     sk_mqtt_finish(&change);
@@ -141,7 +129,7 @@ static bool read_page(sk_command_call *call, size_t at, sk_buffer *from, int64_t
         bool counts = sk_call_is(call, at, "count");
         if (at + 1 == call->argc || (!counts && !sk_call_is(call, at, "after")))
             return sk_call_fail(call, SK_ERR_SYNTAX);
-        if (counts && !read_number(call, at + 1, 1, COUNT_MAX, count)) return false;
+        if (counts && !sk_call_integer_in(call, at + 1, 1, COUNT_MAX, count)) return false;
         if (!counts) after = at + 1;
     }
     if (after) sk_buffer_append_slice(from, call->argv[after]);
@@ -332,8 +320,7 @@ void sk_run_mqtt_clients(sk_command_call *call)
     sk_slice first = sk_slice_compare(prefix, sk_buffer_slice(&from)) > 0 ? prefix : sk_buffer_slice(&from);
     const sk_mqtt_local *local = local_of(call);
     sk_reply body = {.out = &list, .resp = call->reply.resp};
-    sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_NAME(SESSION, first), 0);
+    sk_mqtt_scan scan = sk_mqtt_rows(call->keyspace, SK_MQTT_NAME(SESSION, first), 0);
     sk_tree_cursor others;
     sk_slice other_id = {0};
     sk_value other = {0};
@@ -379,8 +366,8 @@ void sk_run_mqtt_kick(sk_command_call *call)
     if (!check_home(call) || (call->argc > 3 && !forget && !sk_call_fail(call, SK_ERR_SYNTAX))) return;
     sk_mqtt_change change;
     sk_mqtt_loaded loaded = {0};
-    begin_change(call, &change);
-    sk_mqtt_tell(&change, &(sk_mqtt_record){SK_MQTT_EVENT_KICKED, .name = call->argv[2]});
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
+    sk_mqtt_tell(&change, SK_MQTT_RECORD(EVENT_KICKED, .name = call->argv[2]));
     if (sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded) && loaded.session.attachment)
         sk_mqtt_session_end(&change, &loaded, SK_MQTT_ENDING_UNHEARD);
     if (forget && sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded))
@@ -474,7 +461,7 @@ void sk_run_mqtt_link(sk_command_call *call)
         return;
     if (route.kind != SK_MQTT_ROUTE_CHANNELS && !sk_link_makes_series(route.kind) &&
         !((sk_call_is(call, 5, "maxlen") || sk_call_fail(call, SK_ERR_SYNTAX)) &&
-          read_number(call, 6, 1, INT64_MAX, &length)))
+          sk_call_integer_in(call, 6, 1, INT64_MAX, &length)))
         return;
     // A link that is given again keeps its number, by which messages under way know it.
     uint64_t link = level >= SK_LEVEL_4 ? number_of(call->keyspace, route) : 0, bound = (uint64_t)length;
@@ -497,7 +484,7 @@ void sk_run_mqtt_link(sk_command_call *call)
         sk_readings_link_succeed(&options, &old, bound, now_ms > 0 ? (uint64_t)now_ms : 0);
     }
     sk_mqtt_change change;
-    begin_change(call, &change);
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     if (link) {
         forget_health(&change, link);
         change.totals.routes_version++; // so that its copies are renewed
@@ -519,7 +506,7 @@ void sk_run_mqtt_unlink(sk_command_call *call)
     sk_mqtt_route_name route;
     if (!read_link(call, call->argv[2], 0, &route)) return;
     sk_mqtt_change change;
-    begin_change(call, &change);
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     bool existed = unlink_route(&change, route);
     sk_mqtt_change_end(&change);
     sk_reply_integer(&call->reply, existed);
@@ -547,8 +534,7 @@ void sk_run_mqtt_links(sk_command_call *call)
 {
     if (!check_home(call)) return;
     sk_reply_array(&call->reply, (size_t)sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)));
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);)
+    for (sk_mqtt_scan scan = sk_mqtt_rows(call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);)
         reply_link(&call->reply, &scan.value);
 }
 
@@ -572,8 +558,7 @@ void sk_run_mqtt_linkinfo(sk_command_call *call)
     if (!check_home(call)) return;
     sk_reply *reply = &call->reply;
     sk_reply_array(reply, (size_t)sk_mqtt_count(call->keyspace, SK_MQTT_KEY(LINK)));
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(call->keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name route = sk_mqtt_route_parse(scan.value.bytes);
         sk_link_health health = sk_link_health_of(call->keyspace, sk_link_id(route));
         sk_link_maker maker = sk_link_maker_of(call->keyspace, route);

@@ -120,8 +120,7 @@ sk_mqtt_record sk_link_news_step(uint64_t id, sk_link_news news, uint64_t count,
 
 static bool exists(sk_keyspace *keyspace, uint64_t id)
 {
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         keyspace->machine.work++;
         if (sk_link_id(sk_mqtt_route_parse(scan.value.bytes)) == id) return true;
     }

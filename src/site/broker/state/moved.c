@@ -67,8 +67,8 @@ static bool note_number(sk_mqtt_change *change, const sk_mqtt_origin *origin, ui
 static void restate(sk_mqtt_change *change, const sk_mqtt_message *message, sk_slice bytes)
 {
     uint64_t sequence = ++change->totals.sequence;
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, .sequence = sequence, .receivers = SK_MQTT_RESTATED,
-                                           .bytes = bytes});
+    sk_mqtt_tell(change,
+                 SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = SK_MQTT_RESTATED, .bytes = bytes));
     sk_mqtt_tell_extension(change, message);
     if (message->qos)
         sk_mqtt_enqueue(change, sk_mqtt_routes_recall(change->keyspace, message->topic, &change->routes), sequence,
@@ -90,6 +90,6 @@ void sk_mqtt_take_moved(sk_mqtt_change *change, uint64_t attachment, const sk_mq
         return;
     }
     if (message.retain)
-        sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MOVED, .attachment = attachment,
-                                               .sequence = change->totals.sequence, .bytes = step->bytes});
+        sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_MOVED, .attachment = attachment, .sequence = change->totals.sequence,
+                                            .bytes = step->bytes));
 }

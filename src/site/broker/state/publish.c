@@ -112,7 +112,7 @@ void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice
     bool newer =
         sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) && sk_mqtt_stamp_after(stamp, old.stamp);
     if (newer) retain(change, stamp, &message, bytes);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, .stamp = stamp, .bytes = bytes});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_SAVE, .stamp = stamp, .bytes = bytes));
 }
 
 void sk_mqtt_retained_fit_will(sk_mqtt_change *change, sk_mqtt_message *will)
@@ -222,8 +222,8 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     uint64_t sequence = ++change->totals.sequence;
     if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly,
-                                           .bytes = bytes});
+    sk_mqtt_tell(change,
+                 SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly, .bytes = bytes));
     if (merged || !sent_directly) sk_mqtt_tell_extension(change, &message);
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);

@@ -85,8 +85,8 @@ static bool deal_one(sk_mqtt_change *change, uint64_t group, uint8_t qos, sk_sli
         !sk_mqtt_session_get(change->keyspace, member.bytes, &session))
         return false;
     uint64_t sequence = qos && (member.meta & SK_MQTT_OPTION_QOS) ? ++change->totals.sequence : 0;
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SHARE, .sequence = sequence, .options = member.meta,
-                                           .name = member.bytes, .bytes = message});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_SHARE, .sequence = sequence, .options = member.meta, .name = member.bytes,
+                                        .bytes = message));
     sk_mqtt_put(change, SK_MQTT_KEY1(TURN, group), (sk_slice){0}, turn.meta + 1);
     if (!sequence) return true;
     put_message(change, sequence, message);
@@ -307,8 +307,7 @@ static uint64_t listed_after(const sk_keyspace *keyspace, uint64_t queue, uint64
 uint64_t sk_mqtt_backlog(const sk_keyspace *keyspace, uint64_t session)
 {
     uint64_t count = listed_after(keyspace, session, floor_of(keyspace, session, 0));
-    sk_mqtt_scan scan;
-    sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1);
+    sk_mqtt_scan scan = sk_mqtt_filters_of(keyspace, session);
     for (sk_value holder; sk_mqtt_scan_next(&scan);) {
         if (sk_mqtt_get(keyspace, SK_MQTT_KEY2(HOLDER, scan.value.meta, session), &holder))
             count += listed_after(keyspace, scan.value.meta, floor_of(keyspace, session, holder.meta));

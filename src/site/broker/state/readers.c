@@ -95,8 +95,7 @@ bool sk_mqtt_client_may_read(const sk_keyspace *keyspace, sk_slice id, sk_slice 
 bool sk_mqtt_queue_has_reader(const sk_keyspace *keyspace, uint64_t queue, sk_slice message)
 {
     if (!sk_mqtt_rights_version(keyspace)) return true;
-    sk_mqtt_scan holder;
-    sk_mqtt_scan_begin(&holder, keyspace, SK_MQTT_KEY1(HOLDER, queue), 1);
+    sk_mqtt_scan holder = sk_mqtt_rows(keyspace, SK_MQTT_KEY1(HOLDER, queue), 1);
     for (size_t asked = 0; sk_mqtt_scan_next(&holder); asked++) {
         if (asked == SK_MQTT_HOLDERS_ASKED || may_read(keyspace, holder.value.bytes, message)) return true;
     }

@@ -120,6 +120,8 @@ typedef struct sk_mqtt_record {
     sk_slice name, bytes;
 } sk_mqtt_record;
 
+#define SK_MQTT_RECORD(kind, ...) (&(sk_mqtt_record){SK_MQTT_##kind, __VA_ARGS__})
+
 void sk_mqtt_record_write(sk_buffer *out, const sk_mqtt_record *record);
 bool sk_mqtt_record_next(sk_reader *reader, sk_mqtt_record *out); // false at the end, and at malformed bytes
 

@@ -59,8 +59,7 @@ void sk_mqtt_rights_take(sk_mqtt_change *change, const sk_mqtt_record *step)
 static void review_queues(sk_mqtt_change *change, uint64_t session, int64_t *budget)
 {
     sk_buffer queues = {0}; // planning changes the table
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, change->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1); sk_mqtt_scan_next(&scan);
+    for (sk_mqtt_scan scan = sk_mqtt_filters_of(change->keyspace, session); sk_mqtt_scan_next(&scan);
          *budget -= CHECK_COST) {
         if (!scan.value.meta || !sk_mqtt_count(change->keyspace, SK_MQTT_KEY1(LISTED, scan.value.meta))) continue;
         bool shared = scan.name.size > 7 && !memcmp(scan.name.data, "$share/", 7);
@@ -119,9 +118,8 @@ bool sk_mqtt_rights_sweep(sk_mqtt_change *change, int64_t *budget)
 static uint64_t last_unreadable(const sk_keyspace *keyspace, uint64_t queue, sk_slice id, uint64_t from,
                                 int64_t *budget)
 {
-    sk_mqtt_scan listed;
     sk_value message;
-    sk_mqtt_scan_begin(&listed, keyspace, SK_MQTT_KEY2(LISTED, queue, from + 1), 1);
+    sk_mqtt_scan listed = sk_mqtt_rows(keyspace, SK_MQTT_KEY2(LISTED, queue, from + 1), 1);
     while (sk_mqtt_scan_next(&listed) && sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, listed.number), &message) &&
            !sk_mqtt_client_may_read(keyspace, id, message.bytes)) {
         from = listed.number;

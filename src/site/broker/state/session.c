@@ -265,7 +265,7 @@ void sk_mqtt_session_remove(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
 void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk_mqtt_ending ending)
 {
     sk_mqtt_session *session = &loaded->session;
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ENDED, .generation = session->generation, .name = loaded->id});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_ENDED, .generation = session->generation, .name = loaded->id));
     sk_mqtt_remove(change, SK_MQTT_NAME1(OWNED, session->attachment, loaded->id));
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         sk_mqtt_remove(change, SK_MQTT_KEY2(MEMBER, at.queue, session->number));
@@ -339,8 +339,8 @@ static void install(sk_mqtt_change *change, sk_slice id, sk_mqtt_session *sessio
     sk_mqtt_plan(change, SK_MQTT_TASK_SESSION, id, old->ends_ms, 0);
     store(change, id, session);
     sk_mqtt_put(change, SK_MQTT_NAME1(OWNED, session->attachment, id), (sk_slice){0}, 0);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_CONNECTED, .attachment = session->attachment,
-                                           .token = session->token, .name = id, .bytes = session->address});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_CONNECTED, .attachment = session->attachment, .token = session->token,
+                                        .name = id, .bytes = session->address));
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         join_group(change, at.queue, session->number, id, at.options);
     if (!session->resumed) begin_progress(change, session);
@@ -359,8 +359,8 @@ static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqt
     if (old->session.attachment) {
         bool attached = sk_mqtt_get(keyspace, SK_MQTT_KEY1(ATTACHMENT, old->session.attachment), &(sk_value){0});
         if (attached)
-            sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ASKED, .generation = step->generation,
-                                                   .name = step->name, .bytes = asked->address});
+            sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_ASKED, .generation = step->generation, .name = step->name,
+                                                .bytes = asked->address));
         if (attached && !(step->flags & SK_MQTT_CONNECT_FORCE)) return;
         sk_mqtt_session_end(change, old, SK_MQTT_ENDING_UNHEARD);
         sk_mqtt_session_load(keyspace, step->name, old);

@@ -159,8 +159,9 @@ void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace)
     *change = (sk_mqtt_change){.keyspace = keyspace, .totals = sk_mqtt_totals_of(keyspace)};
 }
 
-void sk_mqtt_change_within(sk_mqtt_change *change, const sk_command_context *context)
+void sk_mqtt_change_begin_in(sk_mqtt_change *change, sk_keyspace *keyspace, const sk_command_context *context)
 {
+    sk_mqtt_change_begin(change, keyspace);
     change->totals.wall_offset_ms = context->wall_offset_ms;
     if (context->level >= SK_LEVEL_4) change->totals.level = context->level;
 }

@@ -124,6 +124,18 @@ bool sk_mqtt_scan_next(sk_mqtt_scan *scan);
 bool sk_mqtt_first(sk_mqtt_scan *scan, const sk_keyspace *keyspace, const sk_mqtt_key *from, unsigned fixed); // both
 uint64_t sk_mqtt_key_number(const uint8_t *at);
 
+static inline sk_mqtt_scan sk_mqtt_rows(const sk_keyspace *keyspace, const sk_mqtt_key *from, unsigned fixed)
+{
+    sk_mqtt_scan scan;
+    sk_mqtt_scan_begin(&scan, keyspace, from, fixed);
+    return scan;
+}
+
+static inline sk_mqtt_scan sk_mqtt_filters_of(const sk_keyspace *keyspace, uint64_t session)
+{
+    return sk_mqtt_rows(keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session), 1);
+}
+
 static inline uint64_t sk_mqtt_value_number(const sk_value *value) // the varint that its bytes begin with
 {
     sk_reader reader = sk_reader_make(value->bytes);
@@ -155,7 +167,8 @@ typedef struct sk_mqtt_change {
 } sk_mqtt_change;
 
 void sk_mqtt_change_begin(sk_mqtt_change *change, sk_keyspace *keyspace);
-void sk_mqtt_change_within(sk_mqtt_change *change, const sk_command_context *context); // if an entry's command does it
+// The same within an entry, whose clock and level it takes.
+void sk_mqtt_change_begin_in(sk_mqtt_change *change, sk_keyspace *keyspace, const sk_command_context *context);
 void sk_mqtt_change_end(sk_mqtt_change *change);
 // Neither the key's name nor `bytes` may be borrowed from the table.
 void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes, uint64_t number);

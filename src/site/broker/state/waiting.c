@@ -107,8 +107,7 @@ static bool exceeds_share(const sk_keyspace *keyspace, uint32_t queue)
 {
     uint64_t share = sk_mqtt_bytes_max(keyspace) / SHARES, bytes = 0;
     if (share > SHARE_BYTES_MAX) share = SHARE_BYTES_MAX;
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(WAITING, queue), 1);
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY1(WAITING, queue), 1);
          bytes <= share && sk_mqtt_scan_next(&scan);)
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
     return bytes > share;
@@ -280,8 +279,7 @@ void sk_mqtt_waiting_written(sk_mqtt_change *change, uint64_t queue, uint64_t se
 void sk_mqtt_waiting_check(const sk_keyspace *keyspace)
 {
     uint64_t bytes = 0;
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);)
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);)
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
     SK_ASSERT(bytes == sk_mqtt_totals_of(keyspace).waiting_bytes);
 }

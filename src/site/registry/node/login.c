@@ -5,12 +5,12 @@
 #include "base/words.h"
 #include "crypto/sha256.h"
 #include "node/client/admission.h"
-#include "site/registry/node/kept.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"
 #include "site/broker/node/refusal.h"
-#include "site/registry/state/apply.h"
+#include "site/registry/node/kept.h"
+#include "site/registry/state/store.h"
 
 // Changes with anything that a login depends on. Never 0.
 static uint64_t credential_of(const sk_device *device)
@@ -87,8 +87,7 @@ static bool enrol(sk_broker *broker, sk_mqtt_connection *connection, const sk_mq
     bool invited = sk_invitation_get(broker->keyspace, sk_buffer_slice(&hashes), &invitation);
     if (invited) {
         append_hash(&hashes, connect->password);
-        sk_mqtt_log_add(
-            broker, &(sk_mqtt_record){SK_MQTT_STEP_ENROL, .name = connect->user, .bytes = sk_buffer_slice(&hashes)});
+        sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_ENROL, .name = connect->user, .bytes = sk_buffer_slice(&hashes)));
         sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){.connection = connection, .then = SK_MQTT_THEN_RESUME});
         connection->enrolled = true;
     }

@@ -1,6 +1,5 @@
 #include "site/registry/node/presence.h"
 
-#include "base/words.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/state/apply.h"
@@ -80,7 +79,7 @@ void sk_presence_heard(sk_devices *devices, sk_slice id, bool here)
     kept.heard = broker->env->now;
     kept.seen_ms = sk_broker_now_ms(broker);
     keep(devices, id, &kept, here ? 1 : kept.due);
-    if (here && broker->peers.count) sk_mqtt_direct_add(broker, &(sk_mqtt_record){SK_MQTT_DIRECT_HEARD, .name = id});
+    if (here && broker->peers.count) sk_mqtt_direct_add(broker, SK_MQTT_RECORD(DIRECT_HEARD, .name = id));
 }
 
 void sk_presence_connection(sk_devices *devices, const sk_mqtt_connection *connection, bool connected)
@@ -107,7 +106,7 @@ void sk_presence_changed(sk_devices *devices, sk_slice id)
 static void log_notice(sk_devices *devices, sk_slice id, enum sk_device_notice notice)
 {
     devices->notices++;
-    sk_mqtt_log_add(devices->broker, &(sk_mqtt_record){SK_MQTT_STEP_PRESENCE, .notice = notice, .name = id});
+    sk_mqtt_log_add(devices->broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = notice, .name = id));
 }
 
 static sk_ns look_at_connection(sk_devices *devices, sk_slice id, sk_presence presence, sk_ns every, note *kept)

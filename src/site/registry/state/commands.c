@@ -9,7 +9,6 @@
 #include "site/registry/state/twin.h"
 #include "site/broker/state/apply.h"
 #include "redis/table.h"
-#include "resp/number.h"
 
 // They decide outcomes.
 enum { COUNT_DEFAULT = 1000, COUNT_MAX = 10000, OPTIONS_MAX = 1024, INVITATIONS_MAX = 1024, ADOPTIONS_MAX = 8 };
@@ -19,18 +18,6 @@ enum { COUNT_DEFAULT = 1000, COUNT_MAX = 10000, OPTIONS_MAX = 1024, INVITATIONS_
 static bool check_home(sk_command_call *call)
 {
     return call->keyspace->is_default || sk_call_fail(call, "ERR devices belong to the default space: SELECT 0");
-}
-
-static bool read_number(sk_command_call *call, size_t index, int64_t least, int64_t most, int64_t *out)
-{
-    if (!sk_call_integer(call, index, out)) return false;
-    return (*out >= least && *out <= most) || sk_call_fail(call, SK_ERR_NOT_INTEGER);
-}
-
-static void begin_change(sk_command_call *call, sk_mqtt_change *change)
-{
-    sk_mqtt_change_begin(change, call->keyspace);
-    sk_mqtt_change_within(change, call->context);
 }
 
 // ---- Changing ----
@@ -74,7 +61,7 @@ static void edit(sk_command_call *call, bool adds)
         (!(adds || describes_more(&old, &draft)) || !sk_devices_are_full(call->keyspace) ||
          sk_call_fail(call, SK_ERR_DEVICES_FULL))) {
         sk_mqtt_change change;
-        begin_change(call, &change);
+        sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
         bool had_credential = sk_device_has_credential(&old);
         sk_device_save(&change, id, &draft);
         if (!had_credential) sk_adoption_review(&change, id);
@@ -101,7 +88,7 @@ void sk_run_device_del(sk_command_call *call)
 {
     if (!check_home(call)) return;
     sk_mqtt_change change;
-    begin_change(call, &change);
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     sk_reply_integer(&call->reply, sk_device_remove(&change, call->argv[2]));
     sk_mqtt_finish(&change);
 }
@@ -113,7 +100,7 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
     if (!check_home(call)) return;
     if (call->argc > 4 &&
         !(((call->argc == 6 && sk_call_is(call, 4, "ifversion")) || sk_call_fail(call, SK_ERR_SYNTAX)) &&
-          read_number(call, 5, 0, INT64_MAX, &expected)))
+          sk_call_integer_in(call, 5, 0, INT64_MAX, &expected)))
         return;
     int64_t version = (int64_t)sk_twin_of(call->keyspace, id).version[side];
     if (expected >= 0 && expected != version && sk_device_get(call->keyspace, id, &(sk_device){0})) {
@@ -121,7 +108,7 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
         return;
     }
     sk_mqtt_change change;
-    begin_change(call, &change);
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     const char *error = sk_twin_patch(&change, id, side, call->argv[3]);
     if (error) { // it holds nothing, and ending it would write
         sk_reply_error(&call->reply, error);
@@ -296,7 +283,7 @@ static bool read_query(sk_command_call *call, query *out)
         } else if (sk_call_option(call, at, "after", 1)) {
             out->search.after = call->argv[++at];
         } else if (sk_call_option(call, at, "count", 1)) {
-            valid = read_number(call, ++at, 1, COUNT_MAX, &count);
+            valid = sk_call_integer_in(call, ++at, 1, COUNT_MAX, &count);
         } else if (sk_call_option(call, at, "near", 3)) {
             valid = read_near(call, at + 1, &out->search);
             at += 3;
@@ -385,8 +372,8 @@ void sk_run_device_invite(sk_command_call *call)
 {
     int64_t count, seconds;
     uint8_t digest[32];
-    if (!check_home(call) || !read_number(call, 3, 0, INT32_MAX, &count) ||
-        !read_number(call, 4, 0, UINT32_MAX, &seconds))
+    if (!check_home(call) || !sk_call_integer_in(call, 3, 0, INT32_MAX, &count) ||
+        !sk_call_integer_in(call, 4, 0, UINT32_MAX, &seconds))
         return;
     if (!sk_text_read_pasted_hex(call->argv[2], digest, sizeof digest)) {
         sk_reply_error(&call->reply, "ERR an invitation is named by its token's SHA-256: 64 hexadecimal digits");
@@ -439,7 +426,7 @@ void sk_run_device_adopt(sk_command_call *call)
         sk_reply_errorf(&call->reply, "ERR %d prefixes are adopted already", ADOPTIONS_MAX);
     } else {
         sk_mqtt_change change;
-        begin_change(call, &change);
+        sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
         sk_adoption_set(&change, prefix, off ? SK_CONVENTION_NONE : convention);
         sk_mqtt_finish(&change);
         sk_reply_simple(&call->reply, "OK");

@@ -75,7 +75,7 @@ void sk_device_publish(sk_mqtt_change *change, sk_slice id, const char *leaf, sk
 
 static void tell_nodes(sk_mqtt_change *change, sk_slice id)
 {
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_DEVICE, .name = id});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_DEVICE, .name = id));
 }
 
 static void visit_presence(const listing *in, sk_presence presence)

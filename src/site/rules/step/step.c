@@ -3,7 +3,7 @@
 #include "base/list.h"
 #include "base/phrases.h"
 #include "base/words.h"
-#include "redis/commit/prepared.h"
+#include "redis/commit/step.h"
 #include "redis/transaction.h"
 #include "wire/codec.h"
 
