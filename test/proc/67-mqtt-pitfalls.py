@@ -22,9 +22,9 @@ def an_idle_connection_is_small(site, count=1500):
         if "asan" in maps.read():  # it holds on to freed memory
             return
     clients = [site.connect(1, f"first{number}") for number in range(100)]  # what is only needed once
-    before = memory_kib(pid)
+    before = memory_kib(pid, "RssAnon")
     clients += [site.connect(1, f"idle{number}", keep_alive=600) for number in range(count)]
-    each = (memory_kib(pid) - before) * 1024 // count
+    each = (memory_kib(pid, "RssAnon") - before) * 1024 // count
     figure("bytes of an idle connection", each)
     check(each <= 2048, f"an idle connection takes {each} bytes")
     for client in clients:
