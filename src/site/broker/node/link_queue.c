@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/text.h"
+#include "resp/errors.h"
 #include "site/broker/node/link_reports.h"
 #include "site/broker/state/link_entry.h"
 
@@ -159,7 +160,7 @@ static void fail(sk_broker *broker, queued *one, bool tried)
 
 static bool was_not_applied(sk_slice reply)
 {
-    return sk_text_begins(reply, sk_slice_text("-CLUSTERDOWN")) || sk_text_begins(reply, sk_slice_text("-TRYAGAIN"));
+    return sk_text_take(&reply, "-") && sk_refusal_kind_of(reply.data, reply.size) == SK_REFUSAL_LATER;
 }
 
 // A lock ends, however long that takes. Only memory bounds the wait for it.
