@@ -39,12 +39,6 @@ void sk_user_reset(sk_user *user)
     sk_user_add_selector(user);
 }
 
-static void set_list(sk_buffer *list, sk_slice text)
-{
-    sk_buffer_clear(list);
-    sk_buffer_append_slice(list, text);
-}
-
 static bool is_list(const sk_buffer *list, const char *text)
 {
     return sk_slice_equal(sk_buffer_slice(list), sk_slice_text(text));
@@ -57,9 +51,9 @@ void sk_user_table_init(sk_user_table *table)
     *table = (sk_user_table){.next_id = SK_USER_DEFAULT};
     sk_user *user = sk_user_add(table, sk_slice_text("default"));
     user->on = user->nopass = user->unrestricted = true;
-    set_list(&user->selectors->commands, sk_slice_text("+@all"));
-    set_list(&user->selectors->keys, sk_slice_text("~*"));
-    set_list(&user->selectors->channels, sk_slice_text("&*"));
+    sk_buffer_set(&user->selectors->commands, sk_slice_text("+@all"));
+    sk_buffer_set(&user->selectors->keys, sk_slice_text("~*"));
+    sk_buffer_set(&user->selectors->channels, sk_slice_text("&*"));
 }
 
 void sk_user_table_deinit(sk_user_table *table)
@@ -195,7 +189,7 @@ static bool read_user(sk_user_table *table, sk_reader *reader)
     uint8_t flags = sk_read_u8(reader);
     user->on = flags & FLAG_ON;
     user->nopass = flags & FLAG_NOPASS;
-    if (flags & FLAG_TOPICS) set_list(&user->topics, sk_read_sized(reader));
+    if (flags & FLAG_TOPICS) sk_buffer_set(&user->topics, sk_read_sized(reader));
     if (flags & FLAG_HASH_KIND) {
         user->salt.kind = sk_read_u8(reader);
         user->salt.size = sk_read_u8(reader);
@@ -207,10 +201,10 @@ static bool read_user(sk_user_table *table, sk_reader *reader)
     if (!count || count > SK_USER_SELECTORS_MAX) return false;
     for (size_t i = 0; i < count; i++) {
         sk_selector *selector = i ? sk_user_add_selector(user) : user->selectors;
-        set_list(&selector->commands, sk_read_sized(reader));
-        set_list(&selector->keys, sk_read_sized(reader));
-        set_list(&selector->channels, sk_read_sized(reader));
-        set_list(&selector->spaces, sk_read_sized(reader));
+        sk_buffer_set(&selector->commands, sk_read_sized(reader));
+        sk_buffer_set(&selector->keys, sk_read_sized(reader));
+        sk_buffer_set(&selector->channels, sk_read_sized(reader));
+        sk_buffer_set(&selector->spaces, sk_read_sized(reader));
         user->unrestricted |= is_list(&selector->commands, "+@all") && is_list(&selector->keys, "~*") &&
                               is_list(&selector->channels, "&*") && !selector->spaces.size;
     }

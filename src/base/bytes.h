@@ -41,6 +41,13 @@ static inline sk_slice sk_buffer_part(const sk_buffer *buffer, size_t from, size
     return sk_slice_make(size ? buffer->data + from : NULL, size);
 }
 
+// Copies it to `to`, and returns the place behind the copy.
+static inline uint8_t *sk_slice_put(uint8_t *to, sk_slice slice)
+{
+    if (slice.size) memcpy(to, slice.data, slice.size);
+    return to + slice.size;
+}
+
 // Byte order: negative, 0, positive as memcmp, a prefix sorts first.
 int sk_slice_compare(sk_slice a, sk_slice b);
 bool sk_slice_equal(sk_slice a, sk_slice b);
@@ -66,6 +73,12 @@ void sk_buffer_reset(sk_buffer *buffer, size_t keep);
 static inline void sk_buffer_clear(sk_buffer *buffer)
 {
     buffer->size = 0;
+}
+// Makes it a copy of `slice`, which must lie elsewhere.
+static inline void sk_buffer_set(sk_buffer *buffer, sk_slice slice)
+{
+    buffer->size = 0;
+    sk_buffer_append_slice(buffer, slice);
 }
 void sk_buffer_deinit(sk_buffer *buffer);
 

@@ -36,8 +36,7 @@ static void read_bare(sk_config_line *line, sk_slice text)
     line->comment = cut_comment(&text);
     line->written = text = sk_text_trim(text);
     bool typographic = text.size && text.data[0] > 0x7f;
-    sk_buffer_clear(&line->value);
-    sk_buffer_append_slice(&line->value, typographic ? sk_text_unquote(text) : text);
+    sk_buffer_set(&line->value, typographic ? sk_text_unquote(text) : text);
 }
 
 const char *sk_config_line_read(sk_config_line *line, sk_slice text)

@@ -12,6 +12,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/numbers.h"
 #include "host/heap.h"
 
 static void *zeroed(size_t count, size_t size)
@@ -37,11 +38,6 @@ static uint64_t number_in(const char *path)
     return found ? value : UINT64_MAX;
 }
 
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 // The limit of a cgroup and of all above it. `group`: its path below `root`.
 static uint64_t least_of_groups(const char *root, const char *group, const char *name)
 {
@@ -49,7 +45,7 @@ static uint64_t least_of_groups(const char *root, const char *group, const char 
     for (const char *end = strchr(group, 0); end; end = memrchr(group, '/', (size_t)(end - group))) {
         char path[PATH_MAX];
         int size = snprintf(path, sizeof path, "%s%.*s/%s", root, (int)(end - group), group, name);
-        if (size > 0 && (size_t)size < sizeof path) least = lesser(least, number_in(path));
+        if (size > 0 && (size_t)size < sizeof path) least = sk_min(least, number_in(path));
     }
     return least;
 }
@@ -68,12 +64,12 @@ uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
         char *controllers = strsep(&group, ":");
         if (!group) continue;
         if (!*controllers) {
-            least = lesser(least, least_of_groups(mount, group, "memory.max"));
-            least = lesser(least, least_of_groups(mount, group, "memory.high"));
+            least = sk_min(least, least_of_groups(mount, group, "memory.max"));
+            least = sk_min(least, least_of_groups(mount, group, "memory.high"));
         }
         for (const char *name; (name = strsep(&controllers, ","));) {
             if (!strcmp(name, "memory"))
-                least = lesser(least, least_of_groups(old_mount, group, "memory.limit_in_bytes"));
+                least = sk_min(least, least_of_groups(old_mount, group, "memory.limit_in_bytes"));
         }
     }
     if (file) fclose(file);
@@ -83,12 +79,12 @@ uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
 uint64_t sk_host_memory_total(void)
 {
     uint64_t least = sk_host_cgroup_memory("/proc/self/cgroup", "/sys/fs/cgroup");
-    least = lesser(least, SIZE_MAX / 2); // a 32-bit process cannot use all of a large machine
+    least = sk_min(least, SIZE_MAX / 2); // a 32-bit process cannot use all of a large machine
     long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
-    if (pages > 0 && page > 0) least = lesser(least, (uint64_t)pages * (uint64_t)page);
+    if (pages > 0 && page > 0) least = sk_min(least, (uint64_t)pages * (uint64_t)page);
     struct rlimit limit;
-    if (!getrlimit(RLIMIT_AS, &limit) && limit.rlim_cur != RLIM_INFINITY) least = lesser(least, limit.rlim_cur);
-    if (!getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur != RLIM_INFINITY) least = lesser(least, limit.rlim_cur);
+    if (!getrlimit(RLIMIT_AS, &limit) && limit.rlim_cur != RLIM_INFINITY) least = sk_min(least, limit.rlim_cur);
+    if (!getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur != RLIM_INFINITY) least = sk_min(least, limit.rlim_cur);
     return least;
 }
 

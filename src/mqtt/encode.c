@@ -17,7 +17,7 @@ static size_t properties_size(sk_mqtt_version version, size_t size)
 
 static uint8_t *write_properties(uint8_t *to, sk_mqtt_version version, sk_slice properties)
 {
-    return version == SK_MQTT_5 ? sk_mqtt_write(sk_mqtt_write_varint(to, properties.size), properties) : to;
+    return version == SK_MQTT_5 ? sk_slice_put(sk_mqtt_write_varint(to, properties.size), properties) : to;
 }
 
 static size_t message_properties_size(const sk_mqtt_publish *publish)
@@ -43,7 +43,7 @@ static uint8_t *write_message_properties(uint8_t *to, const sk_mqtt_publish *pub
         *to++ = SK_MQTT_SUBSCRIPTION_ID;
         to = sk_mqtt_write_varint(to, publish->subscription_ids[i]);
     }
-    return sk_mqtt_write(to, publish->properties);
+    return sk_slice_put(to, publish->properties);
 }
 
 static size_t publish_remaining(sk_mqtt_version version, const sk_mqtt_publish *publish)
@@ -66,7 +66,7 @@ void sk_mqtt_put_publish(sk_buffer *out, sk_mqtt_version version, const sk_mqtt_
     to = sk_mqtt_write_sized(to, publish->topic);
     if (publish->qos > 0) to = sk_mqtt_write_number(to, publish->id, 2);
     if (version == SK_MQTT_5) to = write_message_properties(to, publish);
-    sk_mqtt_written(out, sk_mqtt_write(to, publish->payload));
+    sk_mqtt_written(out, sk_slice_put(to, publish->payload));
 }
 
 void sk_mqtt_put_ack(sk_buffer *out, sk_mqtt_version version, sk_mqtt_type type, uint16_t id, sk_mqtt_reason reason)
@@ -179,7 +179,7 @@ void sk_mqtt_put_connect(sk_buffer *out, const sk_mqtt_connect *connect)
     }
     if (connect->has_user) put_sized(&body, connect->user);
     if (connect->has_password) put_sized(&body, connect->password);
-    sk_mqtt_written(out, sk_mqtt_write(begin(out, SK_MQTT_CONNECT, 0, body.size), sk_buffer_slice(&body)));
+    sk_mqtt_written(out, sk_slice_put(begin(out, SK_MQTT_CONNECT, 0, body.size), sk_buffer_slice(&body)));
     sk_buffer_deinit(&body);
 }
 

@@ -56,12 +56,6 @@ static inline size_t sk_mqtt_varint_size(size_t number)
 
 // Writers fill room that the caller has reserved, and return their end.
 
-static inline uint8_t *sk_mqtt_write(uint8_t *to, sk_slice bytes)
-{
-    if (bytes.size > 0) memcpy(to, bytes.data, bytes.size);
-    return to + bytes.size;
-}
-
 static inline uint8_t *sk_mqtt_write_number(uint8_t *to, uint32_t number, size_t size)
 {
     for (size_t i = size; i > 0; i--) *to++ = (uint8_t)(number >> (8 * (i - 1)));
@@ -79,7 +73,7 @@ static inline uint8_t *sk_mqtt_write_varint(uint8_t *to, size_t number)
 static inline uint8_t *sk_mqtt_write_sized(uint8_t *to, sk_slice bytes)
 {
     SK_ASSERT(bytes.size <= UINT16_MAX);
-    return sk_mqtt_write(sk_mqtt_write_number(to, (uint32_t)bytes.size, 2), bytes);
+    return sk_slice_put(sk_mqtt_write_number(to, (uint32_t)bytes.size, 2), bytes);
 }
 
 // Takes what was written up to `end` into the buffer.

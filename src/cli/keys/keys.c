@@ -63,8 +63,7 @@ static void watch_key(sk_server *server, const char *key)
         if (first || !sk_slice_equal(sk_buffer_slice(&now), sk_buffer_slice(&shown))) {
             print_text(sk_buffer_slice(&now));
             if (putchar('\n') == EOF || fflush(stdout)) break;
-            sk_buffer_clear(&shown);
-            sk_buffer_append_slice(&shown, sk_buffer_slice(&now));
+            sk_buffer_set(&shown, sk_buffer_slice(&now));
         }
         nanosleep(&(struct timespec){.tv_nsec = 250 * SK_MS}, NULL);
     }

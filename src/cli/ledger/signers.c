@@ -231,8 +231,7 @@ static bool join(sk_signers *signers, const sk_checkpoint *notes, size_t chosen,
     bool taken[SK_TLOG_KEYS_MAX] = {0};
     sk_slice text = notes[chosen].text;
     sk_buffer_clear(why);
-    sk_buffer_clear(&signers->note);
-    sk_buffer_append_slice(&signers->note, text);
+    sk_buffer_set(&signers->note, text);
     sk_buffer_append_byte(&signers->note, '\n');
     for (size_t i = 0; i < signers->count; i++) {
         signers->agrees[i] = sk_slice_equal(notes[i].text, text);

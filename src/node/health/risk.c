@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "base/numbers.h"
+
 enum { WHOLE = 1000 * 1000 * 1000, PERCENT = WHOLE / 100, MEMORY_RESERVE_PART = 50, SLOWER_THAN_PEERS = 4 };
 enum { ALARMS_MIN = 4 }; // in a row: the onset of a stall looks like a trend for up to three readings
 
@@ -26,20 +28,15 @@ static int32_t share_of(uint64_t part, uint64_t whole)
     return part >= whole ? WHOLE : (int32_t)(part * WHOLE / whole);
 }
 
-static uint64_t less(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
-
 static int32_t share_left(const sk_gauges *gauges, enum sk_risk_cause cause)
 {
     const sk_capacity *has = &gauges->capacity;
     switch (cause) {
     case SK_RISK_DISK: return share_of(has->disk_free, has->disk_total);
     case SK_RISK_MEMORY:
-        return share_of(less(has->memory_free, has->memory_total / MEMORY_RESERVE_PART), has->memory_total);
-    case SK_RISK_SYNC: return share_of(less(SK_RISK_SYNC_LIMIT_US, gauges->sync_us), SK_RISK_SYNC_LIMIT_US);
-    default: return share_of(less(SK_RISK_LOSS_LIMIT_PPM, gauges->loss_ppm), SK_RISK_LOSS_LIMIT_PPM);
+        return share_of(sk_minus(has->memory_free, has->memory_total / MEMORY_RESERVE_PART), has->memory_total);
+    case SK_RISK_SYNC: return share_of(sk_minus(SK_RISK_SYNC_LIMIT_US, gauges->sync_us), SK_RISK_SYNC_LIMIT_US);
+    default: return share_of(sk_minus(SK_RISK_LOSS_LIMIT_PPM, gauges->loss_ppm), SK_RISK_LOSS_LIMIT_PPM);
     }
 }
 

@@ -72,8 +72,7 @@ void sk_cache_walk(sk_cache_replica *cache)
         size_t arc = sk_cache_hash(key) % SK_CACHE_ARCS;
         bool fills = cache->unfilled[arc] && !cache->dirty[arc];
         if (fills && !sk_cache_owners_are_ready(cache, arc, FILL_BACKLOG_MAX)) return;
-        sk_buffer_clear(cursor);
-        sk_buffer_append_slice(cursor, key);
+        sk_buffer_set(cursor, key);
         if (fills) sk_cache_send_copies(cache, arc, sk_buffer_slice(cursor), false);
         if (cache->dirty[arc]) cache->ops->unpack(cache->machine, &context, sk_buffer_slice(cursor), (sk_slice){0});
         sk_buffer_append_byte(cursor, 0);

@@ -102,8 +102,7 @@ static void take_proof(sk_chain_replica *r, sk_slice proof)
         sk_chain_halt(r, SK_CHAIN_CONFLICT);
         return;
     }
-    sk_buffer_clear(&r->proof);
-    sk_buffer_append_slice(&r->proof, proof);
+    sk_buffer_set(&r->proof, proof);
     finalise(r);
 }
 

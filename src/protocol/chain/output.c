@@ -74,8 +74,7 @@ void sk_chain_recover_state(sk_chain_replica *r, sk_slice payload)
     sk_chain_point_read(&reader, &r->final);
     sk_buffer *proofs[] = {&r->proof, &r->evidence[0], &r->evidence[1]};
     for (size_t i = 0; i < 3; i++) {
-        sk_buffer_clear(proofs[i]);
-        sk_buffer_append_slice(proofs[i], sk_read_sized(&reader));
+        sk_buffer_set(proofs[i], sk_read_sized(&reader));
     }
     // Another mark: a copy, or a backup that was put back.
     r->recovering = !sk_reader_done(&reader) || recovering || mark != r->mark;

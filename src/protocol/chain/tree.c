@@ -88,8 +88,7 @@ void sk_chain_tree_reset(sk_chain_replica *r, const sk_chain_state *base, sk_sli
     sk_chain_blocks_clear(&r->side);
     r->log_size = 0;
     r->base = *base;
-    sk_buffer_clear(&r->trails);
-    sk_buffer_append_slice(&r->trails, trails);
+    sk_buffer_set(&r->trails, trails);
 }
 
 // TRUNCATE needs no handling: a block at its height follows it. One that does not continue the log belongs to a chain

@@ -1,4 +1,5 @@
 // XINFO, and the help texts. argv[2] is the key.
+#include "base/numbers.h"
 #include "redis/family/stream_call.h"
 #include "redis/table.h"
 
@@ -13,11 +14,6 @@ static sk_reply *field(sk_reply *reply, const char *name)
 {
     sk_reply_text(reply, name);
     return reply;
-}
-
-static uint64_t at_most(uint64_t count, uint64_t limit)
-{
-    return count < limit ? count : limit;
 }
 
 // Three fields.
@@ -106,7 +102,7 @@ static void reply_pending(sk_reply *reply, const sk_branch *stream, sk_slice gro
                           uint64_t limit)
 {
     sk_stream_span span = sk_stream_all_pending(stream, group, consumer);
-    uint64_t count = at_most(span.count, limit);
+    uint64_t count = sk_min(span.count, limit);
     sk_reply_integer(field(reply, "pel-count"), (int64_t)span.count);
     sk_reply_array(field(reply, "pending"), (size_t)count);
     for (uint64_t i = 0; i < count; i++) {
@@ -141,9 +137,9 @@ static void reply_full_group(sk_reply *reply, const sk_branch *stream, sk_stream
 static void reply_full(sk_command_call *call, const sk_branch *stream, uint64_t limit)
 {
     sk_reply *reply = &call->reply;
-    uint64_t entries = at_most(sk_collection_count(stream), limit);
+    uint64_t entries = sk_min(sk_collection_count(stream), limit);
     uint64_t groups = stream->tree[SK_STREAM_GROUPS].count, lists = groups + stream->tree[SK_STREAM_CONSUMERS].count;
-    uint64_t pending = at_most(stream->tree[SK_STREAM_PENDING].count, lists * at_most(limit, SK_COLLECTION_STEPS_MAX));
+    uint64_t pending = sk_min(stream->tree[SK_STREAM_PENDING].count, lists * sk_min(limit, SK_COLLECTION_STEPS_MAX));
     if (!sk_collection_allows(call, entries + lists + pending)) return;
     reply_head(reply, stream, 2);
     sk_reply_array(field(reply, "entries"), (size_t)entries);

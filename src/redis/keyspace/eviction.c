@@ -233,8 +233,7 @@ static bool choose(sk_keyspace *keyspace, enum sk_eviction_policy policy, sk_buf
         sk_value value;
         if (keyspace->permanent && sk_tree_get(&keyspace->keys, key, &value) && sk_is_permanent(&value)) continue;
         least = worth;
-        sk_buffer_clear(victim);
-        sk_buffer_append_slice(victim, key);
+        sk_buffer_set(victim, key);
     }
     return least != UINT64_MAX;
 }

@@ -84,4 +84,9 @@ void sk_client_fail_transaction(sk_node *node, sk_client *client, const sk_comma
 #include "server/command/commands.def"
 #undef COMMAND
 
+static inline bool sk_member_is_reachable(const sk_node *node, sk_node_id id)
+{
+    return id == node->env.identity.node || sk_peer_linked(&node->members, id);
+}
+
 #endif

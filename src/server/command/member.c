@@ -51,11 +51,6 @@ static bool read_flag(sk_node_call *call, size_t at, const char *name, bool *out
     return require(call, *out || call->argc == at, SK_ERR_SYNTAX);
 }
 
-static bool is_reachable(const sk_node *node, sk_node_id id)
-{
-    return id == node->env.identity.node || sk_peer_linked(&node->members, id);
-}
-
 // With the tie-break too: the change itself needs the voters that remain.
 static bool majority_remains(sk_node_call *call, sk_node_id without)
 {
@@ -139,7 +134,7 @@ void sk_node_run_node_token(sk_node_call *call)
         else if (sk_slice_equal_nocase(word, "replaces")) ok = read_number(call, ++i, SK_NODE_ID_MAX, &token->replaces);
         else ok = token->learner = require(call, sk_slice_equal_nocase(word, "learner"), SK_ERR_SYNTAX);
     }
-    token->release = token->replaces && !is_reachable(call->node, token->replaces);
+    token->release = token->replaces && !sk_member_is_reachable(call->node, token->replaces);
     ok = ok && require(call, uses == 1 || !(token->node || token->replaces), "ERR a token for one node has one use");
     ok = ok && require(call, !token->replaces || token->node != token->replaces || token->release,
                        "ERR that node is running: stop it first, or give its replacement a new number");
@@ -224,7 +219,7 @@ void sk_node_run_node_remove(sk_node_call *call)
     sk_member_change change = {.verb = SK_CHANGE_REMOVE};
     if (!read_number(call, 2, SK_NODE_ID_MAX, &change.node) || !read_flag(call, 3, "force", &change.flag)) return;
     if (!holds_no_copy(call, change.node) || !is_not_missed(call, change.node)) return;
-    bool away = sk_member_table_find(&node->members.table, change.node) && !is_reachable(node, change.node);
+    bool away = sk_member_table_find(&node->members.table, change.node) && !sk_member_is_reachable(node, change.node);
     if (require(call, change.flag || !away || !sk_cluster_has_mergeable(&node->cluster),
                 "ERR that node is away, and may hold writes to crdt or causal spaces that no other node has: bring it "
                 "back, or remove it by force") &&

@@ -139,8 +139,7 @@ static bool write_slice(rdb_transfer *transfer, sk_buffer *out)
         uint32_t version = sk_dump_value(&call, &value, &transfer->payload);
         if (version > transfer->version) return false;
         if (!version) continue;
-        sk_buffer_clear(&transfer->name);
-        sk_buffer_append_slice(&transfer->name, sk_buffer_slice(&space->prefix));
+        sk_buffer_set(&transfer->name, sk_buffer_slice(&space->prefix));
         sk_buffer_append_slice(&transfer->name, key);
         sk_rdb_file_write_key(out, sk_buffer_slice(&transfer->name),
                               value.meta ? sk_call_wall_of(&call, value.meta) : 0, sk_buffer_slice(&transfer->payload));

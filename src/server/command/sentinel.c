@@ -30,16 +30,11 @@ bool sk_client_address_of(sk_node *node, sk_node_id id, sk_client_address *out)
     return true;
 }
 
-static bool is_up(const sk_node *node, sk_node_id id)
-{
-    return id == node->env.identity.node || sk_peer_linked(&node->members, id);
-}
-
 // During an election this node will do, for it keeps requests until there is a leader. 0: ask another node.
 static sk_node_id master_of(const sk_node *node)
 {
     sk_node_id leader = node->spaces.list[SK_SPACE_DEFAULT]->status.leader;
-    if (leader && is_up(node, leader) && !sk_members_is_witness(&node->members, leader)) return leader;
+    if (leader && sk_member_is_reachable(node, leader) && !sk_members_is_witness(&node->members, leader)) return leader;
     bool serves = !node->env.config.one_master && !node->env.identity.witness &&
                   !sk_members_is_leaving(&node->members) && sk_members_reach_majority(&node->members);
     return serves ? node->env.identity.node : 0;
@@ -158,7 +153,8 @@ static void reply_others(sk_node_call *call, bool replicas)
         if (replicas) snprintf(name, sizeof name, "%s:%s", address.host, address.port);
         else write_id(node, id, name);
         sk_reply_map(&call->reply, INSTANCE_PAIRS + (replicas ? 4 : 0));
-        reply_instance(call, sk_slice_text(name), id, replicas ? "slave" : "sentinel", is_up(node, id));
+        reply_instance(call, sk_slice_text(name), id, replicas ? "slave" : "sentinel",
+                       sk_member_is_reachable(node, id));
         if (!replicas) continue;
         sk_pair_text(&call->reply, "role-reported", "slave");
         sk_pair_text(&call->reply, "master-link-status", has_master ? "ok" : "err");

@@ -58,8 +58,7 @@ static bool all_have_caught_up(sk_broker *broker)
             pace->waits |= must_wait_for(broker, sk_slice_make(scan.name.data + 8, scan.name.size - 8), &looks);
             continue;
         }
-        sk_buffer_clear(&pace->next);
-        sk_buffer_append_slice(&pace->next, scan.name);
+        sk_buffer_set(&pace->next, scan.name);
         return false;
     }
     bool waits = pace->waits;

@@ -63,8 +63,7 @@ static bool resolve_alias(sk_mqtt_connection *connection, uint16_t alias, sk_sli
     sk_buffer *known = &connection->aliases[alias - 1];
     if (topic->size) {
         connection->alias_bytes -= known->capacity;
-        sk_buffer_clear(known);
-        sk_buffer_append_slice(known, *topic);
+        sk_buffer_set(known, *topic);
         connection->alias_bytes += known->capacity;
     }
     *topic = sk_buffer_slice(known);

@@ -26,8 +26,7 @@ static void forget_one(sk_broker *broker, sk_buffer *scratch)
         sk_tree_at(recent, sk_hash_mix(broker->env->now, ++broker->match_round) % recent->count, &topic, &value);
     SK_ASSERT(found);
     broker->recent.bytes -= weight_of(topic, value.bytes);
-    sk_buffer_clear(scratch);
-    sk_buffer_append_slice(scratch, topic);
+    sk_buffer_set(scratch, topic);
     sk_tree_remove(recent, sk_buffer_slice(scratch));
 }
 

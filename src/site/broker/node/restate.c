@@ -135,8 +135,7 @@ void sk_mqtt_restate_turn(sk_broker *broker)
             break;
         }
         memcpy(&one, value.bytes.data, sizeof one);
-        sk_buffer_clear(&topic);
-        sk_buffer_append_slice(&topic, key);
+        sk_buffer_set(&topic, key);
         uint64_t count = restate->mismatches.count;
         if (broker->env->now >= one.due && sk_mqtt_spool_has_passed(broker, one.spooled))
             settle(broker, sk_buffer_slice(&topic));

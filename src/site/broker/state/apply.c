@@ -138,8 +138,7 @@ static bool count_entry(sk_mqtt_change *change, uint64_t attachment, uint64_t nu
     sk_value row;
     if (!sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(ATTACHMENT, attachment), &row) || number != row.meta + 1)
         return false;
-    sk_buffer_clear(&change->value);
-    sk_buffer_append_slice(&change->value, row.bytes);
+    sk_buffer_set(&change->value, row.bytes);
     sk_mqtt_put(change, SK_MQTT_KEY1(ATTACHMENT, attachment), sk_buffer_slice(&change->value), number);
     return true;
 }

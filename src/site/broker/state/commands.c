@@ -228,8 +228,7 @@ static bool pass_name(sk_slice *name, size_t depth, sk_buffer *from)
 {
     const uint8_t *slash = name->size > depth ? memchr(name->data + depth, '/', name->size - depth) : NULL;
     if (slash) name->size = (size_t)(slash - name->data) + 1;
-    sk_buffer_clear(from);
-    sk_buffer_append_slice(from, *name);
+    sk_buffer_set(from, *name);
     sk_buffer_append_byte(from, slash ? 0xff : 0); // no UTF-8 has the former
     return slash;
 }

@@ -58,8 +58,7 @@ enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_
     if (!is_row && !is_merged) return SK_MQTT_WALK_ENDED;
     if (!sk_mqtt_matches(filter, scan.name))
         return sk_mqtt_filter_seek(filter, scan.name, from) ? SK_MQTT_WALK_PASSED : SK_MQTT_WALK_ENDED;
-    sk_buffer_clear(from);
-    sk_buffer_append_slice(from, scan.name);
+    sk_buffer_set(from, scan.name);
     sk_buffer_append_byte(from, 0);
     bool found = is_merged ? read_merged(&scan.value, out) : read_retained(&scan.value, local, scan.name, out);
     return found ? SK_MQTT_WALK_FOUND : SK_MQTT_WALK_PASSED;

@@ -134,8 +134,7 @@ bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget)
         }
         bool stays = false;
         if (sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, next.number), &stored)) {
-            sk_buffer_clear(&change->value);
-            sk_buffer_append_slice(&change->value, stored.bytes);
+            sk_buffer_set(&change->value, stored.bytes);
             *budget -= (int64_t)(stored.bytes.size / SK_WORK_BYTES);
             if (!deal_one(change, group, 1, sk_buffer_slice(&change->value))) {
                 if (!sk_mqtt_rights_version(keyspace)) return true;

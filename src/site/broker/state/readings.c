@@ -133,8 +133,7 @@ static bool spell_key(payload_walk *all, size_t depth, const field_choice *chose
     size_t count = all->label_count;
     memcpy(labels, all->labels, count * sizeof *labels);
     sk_buffer *key = &all->key;
-    sk_buffer_clear(key);
-    sk_buffer_append_slice(key, all->link->name);
+    sk_buffer_set(key, all->link->name);
     if (chosen->name.size) append_part(all, chosen->name);
     for (size_t i = 0; i < depth; i++) {
         if (chosen->roles.labels[i].size)

@@ -17,12 +17,6 @@ static inline uint64_t read_number(sk_reader *reader)
     return !reader->bad && reader->at < reader->end && *reader->at < 0x80 ? *reader->at++ : sk_read_varint(reader);
 }
 
-static inline uint8_t *put_bytes(uint8_t *at, sk_slice bytes)
-{
-    if (bytes.size) memcpy(at, bytes.data, bytes.size);
-    return at + bytes.size;
-}
-
 static inline sk_slice read_sized(sk_reader *reader)
 {
     uint64_t size = read_number(reader);
@@ -53,9 +47,9 @@ void sk_mqtt_message_write(sk_buffer *out, const sk_mqtt_message *message)
         *flags |= ARRIVED_BIT | (message->admitted ? ADMITTED_BIT : 0) | (message->gathered ? GATHERED_BIT : 0);
         at = put_number(put_number(at, message->arrived_ms), message->heard);
     }
-    at = put_bytes(put_number(at, message->topic.size), message->topic);
-    at = put_bytes(put_number(at, message->properties.size), message->properties);
-    out->size = (size_t)(put_bytes(at, message->payload) - out->data);
+    at = sk_slice_put(put_number(at, message->topic.size), message->topic);
+    at = sk_slice_put(put_number(at, message->properties.size), message->properties);
+    out->size = (size_t)(sk_slice_put(at, message->payload) - out->data);
 }
 
 bool sk_mqtt_message_read(sk_slice bytes, sk_mqtt_message *out)
@@ -82,8 +76,8 @@ void sk_mqtt_record_write(sk_buffer *out, const sk_mqtt_record *record)
     uint8_t *at = sk_buffer_reserve(out, 1 + 4 * SK_VARINT_SIZE_MAX + record->name.size + record->bytes.size);
     *at++ = (uint8_t)record->kind;
     at = put_number(put_number(at, record->numbers[0]), record->numbers[1]);
-    at = put_bytes(put_number(at, record->name.size), record->name);
-    at = put_bytes(put_number(at, record->bytes.size), record->bytes);
+    at = sk_slice_put(put_number(at, record->name.size), record->name);
+    at = sk_slice_put(put_number(at, record->bytes.size), record->bytes);
     out->size = (size_t)(at - out->data);
 }
 

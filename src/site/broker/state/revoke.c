@@ -19,8 +19,7 @@ static bool put_user(sk_mqtt_change *change, uint64_t id, sk_slice bytes, uint64
     sk_value old, named;
     bool had = sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(RIGHTS, id), &old);
     if (had) {
-        sk_buffer_clear(&change->key);
-        sk_buffer_append_slice(&change->key, sk_mqtt_user_read(old.bytes).name);
+        sk_buffer_set(&change->key, sk_mqtt_user_read(old.bytes).name);
         const sk_mqtt_key *name = SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, sk_buffer_slice(&change->key));
         if (sk_mqtt_get(change->keyspace, name, &named) && named.meta == id) sk_mqtt_remove(change, name);
         sk_mqtt_remove(change, SK_MQTT_KEY1(RIGHTS, id));
@@ -100,8 +99,7 @@ bool sk_mqtt_rights_sweep(sk_mqtt_change *change, int64_t *budget)
     for (sk_mqtt_scan next; *budget > 0; *budget -= SESSION_COST) {
         more = sk_mqtt_first(&next, change->keyspace, SK_MQTT_NAME(SESSION, sk_buffer_slice(&id)), 0);
         if (!more) break;
-        sk_buffer_clear(&id);
-        sk_buffer_append_slice(&id, next.name);
+        sk_buffer_set(&id, next.name);
         sk_mqtt_session session;
         if (sk_mqtt_session_read(next.value.bytes, &session))
             review(change, sk_buffer_slice(&id), &session, task.meta, budget);
@@ -146,8 +144,7 @@ bool sk_mqtt_pass_unreadable(sk_mqtt_change *change, uint64_t queue, int64_t *bu
         uint64_t from = progress.meta > holder.value.meta ? progress.meta : holder.value.meta;
         uint64_t passed = last_unreadable(keyspace, queue, id, from, budget);
         if (passed == from) continue;
-        sk_buffer_clear(&change->value);
-        sk_buffer_append_slice(&change->value, id);
+        sk_buffer_set(&change->value, id);
         sk_mqtt_put(change, SK_MQTT_KEY2(HOLDER, queue, holder.number), sk_buffer_slice(&change->value), passed);
         if (*budget <= 0) return false;
     }

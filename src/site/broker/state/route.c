@@ -81,8 +81,7 @@ sk_mqtt_routes sk_mqtt_routes_recall(const sk_keyspace *keyspace, sk_slice topic
 {
     if (last->topic.size && sk_slice_equal(sk_buffer_slice(&last->topic), topic)) return routes_in(&last->found);
     sk_mqtt_routes routes = sk_mqtt_routes_of(keyspace, topic, &last->found, &last->topic);
-    sk_buffer_clear(&last->topic);
-    sk_buffer_append_slice(&last->topic, topic);
+    sk_buffer_set(&last->topic, topic);
     return routes;
 }
 
@@ -99,8 +98,7 @@ bool sk_mqtt_routes_store(sk_mqtt_routes routes, uint8_t qos)
 
 sk_slice sk_mqtt_route_spell(sk_buffer *out, const sk_mqtt_route_name *route)
 {
-    sk_buffer_clear(out);
-    sk_buffer_append_slice(out, route->filter);
+    sk_buffer_set(out, route->filter);
     sk_buffer_append_byte(out, 0);
     sk_buffer_append_byte(out, (uint8_t)route->kind);
     sk_buffer_append_slice(out, route->name);

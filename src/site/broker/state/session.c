@@ -11,8 +11,7 @@ bool sk_mqtt_session_load(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_load
     sk_value value;
     out->session = (sk_mqtt_session){0};
     if (!sk_mqtt_get(keyspace, SK_MQTT_NAME(SESSION, id), &value)) return false;
-    sk_buffer_clear(&out->bytes);
-    sk_buffer_append_slice(&out->bytes, id);
+    sk_buffer_set(&out->bytes, id);
     sk_buffer_append_slice(&out->bytes, value.bytes);
     out->id = sk_buffer_part(&out->bytes, 0, id.size);
     return sk_mqtt_session_read(sk_buffer_part(&out->bytes, id.size, value.bytes.size), &out->session);
@@ -46,8 +45,7 @@ static bool next_subscription(const sk_keyspace *keyspace, uint64_t session, con
         sk_buffer_deinit(&at->text);
         return false;
     }
-    sk_buffer_clear(&at->text);
-    sk_buffer_append_slice(&at->text, scan.name);
+    sk_buffer_set(&at->text, scan.name);
     at->queue = scan.value.meta;
     at->options = sk_mqtt_value_number(&scan.value);
     return true;

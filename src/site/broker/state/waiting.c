@@ -165,8 +165,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     sk_value row;
     if (origin_follows(route, message) || !sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route->number), &row)) return;
     int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
-    sk_buffer_clear(&change->link);
-    sk_buffer_append_slice(&change->link, row.bytes);
+    sk_buffer_set(&change->link, row.bytes);
     sk_link_write write = {.link = sk_mqtt_route_parse(sk_buffer_slice(&change->link)),
                            .bound = row.meta,
                            .topic = message->topic,
@@ -249,8 +248,7 @@ static bool write_first(sk_mqtt_change *change, uint32_t queue)
     if (!sk_mqtt_first(&scan, change->keyspace, SK_MQTT_KEY1(WAITING, queue), 1)) return false;
     read_row(queue, scan.number, &scan.value, &first);
     if (!is_worth_trying(change, &first)) return false;
-    sk_buffer_clear(&change->link);
-    sk_buffer_append_slice(&change->link, scan.value.bytes);
+    sk_buffer_set(&change->link, scan.value.bytes);
     read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &first);
     if (must_wait(change->keyspace, &first, try_write(change, &first.write, first.admitted, false))) return false;
     remove_row(change, queue, first.sequence);

@@ -12,8 +12,7 @@ enum { ANNOUNCEMENTS_MAX = 512, WATCHERS_MAX = 1024, MESSAGE_COST = 64, BYTES_PE
 
 static sk_slice copy(sk_buffer *into, sk_slice bytes)
 {
-    sk_buffer_clear(into);
-    sk_buffer_append_slice(into, bytes);
+    sk_buffer_set(into, bytes);
     return sk_buffer_slice(into);
 }
 

@@ -36,8 +36,7 @@ static void watch(sk_buffer *watched, sk_buffer *how, sk_slice topic, const sk_a
     if (topic.size > SK_DEVICE_TOPIC_MAX || !sk_mqtt_topic_valid(topic) || sk_text_begins(topic, sk_slice_text("$")) ||
         availability->up.size + availability->down.size + availability->member.size > SK_DEVICE_TOPIC_MAX)
         return;
-    sk_buffer_clear(watched);
-    sk_buffer_append_slice(watched, topic);
+    sk_buffer_set(watched, topic);
     sk_write_sized(how, availability->up);
     sk_write_sized(how, availability->down);
     sk_write_sized(how, availability->member);

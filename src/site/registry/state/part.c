@@ -92,8 +92,7 @@ static bool mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t *bu
     for (sk_slice id;
          *budget > 0 && sk_device_row_from(change->keyspace, SK_DEVICE_GROUP(CONNECTED, attachment), &id, NULL);
          *budget -= ABSENCE_COST) {
-        sk_buffer_clear(&kept);
-        sk_buffer_append_slice(&kept, id);
+        sk_buffer_set(&kept, id);
         id = sk_buffer_slice(&kept);
         notice(change, sk_presence_of(change->keyspace, id).attachment, id, SK_DEVICE_BROKEN);
     }

@@ -60,8 +60,7 @@ void sk_device_draft_deinit(sk_device_draft *draft)
 
 void sk_device_draft_put(sk_device_draft *draft, enum sk_device_field field, sk_slice text)
 {
-    sk_buffer_clear(&draft->fields[field]);
-    sk_buffer_append_slice(&draft->fields[field], text);
+    sk_buffer_set(&draft->fields[field], text);
 }
 
 void sk_device_draft_write(const sk_device_draft *draft, sk_buffer *out)

@@ -183,8 +183,7 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
     visit_presence(&(listing){remove_row, keyspace, id}, sk_presence_of(keyspace, id));
     sk_device_unwatch(keyspace, id, old.fields[SK_DEVICE_WATCHED]);
     for (sk_slice topic; sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL);) {
-        sk_buffer_clear(&change->key);
-        sk_buffer_append_slice(&change->key, topic);
+        sk_buffer_set(&change->key, topic);
         sk_device_row_remove(keyspace, SK_DEVICE_IN(ANNOUNCED, id, sk_buffer_slice(&change->key)));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(ANNOUNCER, sk_buffer_slice(&change->key)));
     }

@@ -1,14 +1,10 @@
 // What writes do to the progress of rules, on every replica and within the entry that makes them.
+#include "base/numbers.h"
 #include "redis/part.h"
 #include "base/level.h"
 #include "redis/keyspace/feed.h"
 #include "site/rules/state/arrivals.h"
 #include "site/rules/state/labels.h"
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 // ---- Series ----
 
@@ -24,16 +20,16 @@ static uint64_t newest_before(const sk_series_event *event)
 static void note_samples(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event,
                          sk_rule_track *track)
 {
-    if (track->flags & SK_TRACK_ABSENT) track->due = least(track->due, event->from);
+    if (track->flags & SK_TRACK_ABSENT) track->due = sk_min(track->due, event->from);
     if (!sk_rule_has_windows(rule)) return;
     uint64_t fired = track->next - sk_rule_every(rule), end = sk_rule_first_end(rule, event->from);
     if (event->from < fired) {
         uint64_t late = event->to < fired ? event->count : sk_series_count(event->series, event->from, fired - 1);
-        sk_rule_count_add(editor, rule->name, SK_RULE_LATE, least(late, event->count));
+        sk_rule_count_add(editor, rule->name, SK_RULE_LATE, sk_min(late, event->count));
     }
     if (event->to >= sk_rule_window(rule, track->next).from)
-        track->pending = least(track->pending, end > track->next ? end : track->next);
-    track->due = least(track->due, sk_rule_window_due(rule, track->pending, event->series->newest.time));
+        track->pending = sk_min(track->pending, end > track->next ? end : track->next);
+    track->due = sk_min(track->due, sk_rule_window_due(rule, track->pending, event->series->newest.time));
 }
 
 // What a rule has written is left to the leader, whose step may be at this very series.

@@ -2,14 +2,10 @@
 
 #include <math.h>
 #include "base/level.h"
+#include "base/numbers.h"
 
 // In samples; these decide outcomes. What lies beyond them is left to the leader.
 enum { QUIET_WORK_MAX = 32 * 1024, WINDOW_WORK = 4 };
-
-static uint64_t less(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
 
 static bool has(const sk_rule_view *view, uint64_t flag)
 {
@@ -60,7 +56,7 @@ static void begin_track(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
     uint64_t now_ms = view->wall_ms, from = track->next < now_ms ? track->next : now_ms;
-    track->next = sk_rule_first_end(view->rule, less(from, view->rule->late_ms));
+    track->next = sk_rule_first_end(view->rule, sk_minus(from, view->rule->late_ms));
     // A series that has never had a sample is given IDLE from now on.
     bool filled = sk_series_last_until(view->reader, now_ms, &(sk_sample){0});
     track->seen = filled || has(view, SK_TRACK_ABSENT) ? 0 : now_ms;
@@ -102,10 +98,10 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
     uint64_t closes = sk_rule_window_closes(rule, end);
     // The clock has been there already, and may be set back before the leader's step.
     if (view->level >= SK_LEVEL_4 && closes <= newest && closes <= track->seen) return 0;
-    if (closes <= newest) return less(closes, track->ahead);
+    if (closes <= newest) return sk_minus(closes, track->ahead);
     if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return SK_RULE_NEVER;
-    if (set_back && less(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
-    return less(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead);
+    if (set_back && sk_minus(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
+    return sk_minus(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead);
 }
 
 enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint64_t samples_max, double *value,

@@ -38,8 +38,7 @@ static bool read_next(const sk_rule_step *step, sk_stream_id *id, sk_buffer *fie
         return false;
     }
     *id = sk_feed_id_of(key);
-    sk_buffer_clear(fields);
-    sk_buffer_append_slice(fields, entry.bytes);
+    sk_buffer_set(fields, entry.bytes);
     step->run->keyspace->machine.work += 4 + entry.bytes.size / SK_WORK_BYTES;
     return true;
 }

@@ -22,12 +22,6 @@ static sk_slice error_text(const sk_buffer *reply)
     return sk_buffer_part(reply, 1, size < SK_RULE_ERROR_MAX ? size : SK_RULE_ERROR_MAX);
 }
 
-static void replace(sk_buffer *buffer, sk_slice bytes)
-{
-    sk_buffer_clear(buffer);
-    sk_buffer_append_slice(buffer, bytes);
-}
-
 // ---- Undoing ----
 
 static sk_rule_mark mark_now(const sk_eval_run *run)
@@ -169,7 +163,7 @@ bool sk_rule_step_goes_on(const sk_rule_step *step)
 void sk_rule_step_hold(sk_rule_step *step, sk_slice why)
 {
     step->held = step->tally.failing = true;
-    replace(&step->error, why);
+    sk_buffer_set(&step->error, why);
 }
 
 bool sk_rule_step_may(const sk_rule_step *step, size_t argc, const sk_slice *argv)
@@ -193,7 +187,7 @@ static void store_tally(sk_rule_step *step)
     (void)sk_rule_row_get(step->run->keyspace, row, &old);
     bool failing = step->tally.failing || (old.meta && !step->tally.recovered);
     if (!step->error.size && failing == (old.meta != 0)) return;
-    if (!step->error.size) replace(&step->error, old.bytes);
+    if (!step->error.size) sk_buffer_set(&step->error, old.bytes);
     sk_rule_row_put(&step->editor, row, sk_buffer_slice(&step->error), failing);
 }
 
@@ -248,7 +242,7 @@ bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk
 {
     sk_eval_run *run = step->run;
     const sk_slice head[] = {sk_slice_text("fcall"), step->rule->texts[SK_RULE_CALL], sk_slice_text("1"), key};
-    replace(&step->arguments, sk_slice_make(head, sizeof head));
+    sk_buffer_set(&step->arguments, sk_slice_make(head, sizeof head));
     sk_buffer_append(&step->arguments, arguments, count * sizeof *arguments);
     sk_request call = {sk_command_find(head[0]), 4 + count, (const sk_slice *)(void *)step->arguments.data};
     sk_reply reply = {.out = &step->reply, .resp = step->trial ? step->trial->resp : 2};
@@ -256,7 +250,7 @@ bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk
     run->admitted = false;
     sk_eval_fcall(run, &call, &reply);
     renew_limits(run);
-    if (run->cancelled) replace(&step->reply, sk_buffer_slice(&run->error));
+    if (run->cancelled) sk_buffer_set(&step->reply, sk_buffer_slice(&run->error));
     if (!is_error(&step->reply)) return true;
     if (sk_is_locked_reply(sk_buffer_slice(&step->reply))) return false; // it stays cancelled
     step->stopped |= run->cancelled && !step->trial;
@@ -279,14 +273,14 @@ void sk_rule_input_failed(sk_rule_step *step, size_t count, const sk_slice *fiel
     if (step->held || run->cancelled || step->trial) return;
     step->tally.counts[SK_RULE_FAILED]++;
     step->tally.failing = true;
-    replace(&step->error, error_text(&step->reply));
+    sk_buffer_set(&step->error, error_text(&step->reply));
     if (generation_of(step->depth) > SK_RULE_DEPTH_MAX + 2) return; // this input may be such a report itself
     sk_buffer key = {0}, command = {0};
     sk_buffer_printf(&key, "rule:%.*s:errors", (int)step->rule->name.size, (const char *)step->rule->name.data);
     const sk_slice head[] = {sk_slice_text("xadd"),        sk_buffer_slice(&key), sk_slice_text("maxlen"),
                              sk_slice_text(ERRORS_KEPT),   sk_slice_text("*"),    sk_slice_text("error"),
                              sk_buffer_slice(&step->error)};
-    replace(&step->arguments, sk_slice_make(head, sizeof head));
+    sk_buffer_set(&step->arguments, sk_slice_make(head, sizeof head));
     sk_buffer_append(&step->arguments, fields, count * sizeof *fields);
     sk_command_encode(&command, sizeof head / sizeof *head + count, (const sk_slice *)(void *)step->arguments.data);
     sk_buffer_clear(&step->reply);

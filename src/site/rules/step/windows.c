@@ -228,8 +228,7 @@ void sk_rule_windows_step(sk_rule_step *step)
         if (!queued && sk_rule_agenda_first(keyspace, step->rule->id, &first) > step->now_ms &&
             sk_rule_timer_first(keyspace, step->rule->id, &first) > step->run->setup->context.clock_ms)
             break;
-        sk_buffer_clear(&key);
-        sk_buffer_append_slice(&key, first);
+        sk_buffer_set(&key, first);
         visit_series(step, sk_buffer_slice(&key), queued ? &arrival : NULL);
     }
     sk_buffer_deinit(&key);

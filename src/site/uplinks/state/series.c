@@ -13,6 +13,7 @@
 #include "site/uplinks/state/series.h"
 
 #include "base/hash.h"
+#include "base/numbers.h"
 #include "redis/arguments.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
@@ -85,11 +86,6 @@ static uint64_t count_in(const sk_series *series, time_span span)
     return is_empty(span) ? 0 : sk_series_count(series, span.from, span.to);
 }
 
-static uint64_t less(uint64_t count, uint64_t part)
-{
-    return count > part ? count - part : 0;
-}
-
 // ---- Rows ----
 
 static const sk_tree *table_of(const sk_keyspace *keyspace)
@@ -137,8 +133,7 @@ static bool visit_number(row_visit *visit, uint64_t number)
 #undef X
     if (visit->row.touched_serial != visit->uplink->serial) visit->row.touched = NO_TIME;
     visit->counted = visit->row.count;
-    sk_buffer_clear(&visit->key);
-    sk_buffer_append_slice(&visit->key, sk_read_bytes(&reader, sk_reader_left(&reader)));
+    sk_buffer_set(&visit->key, sk_read_bytes(&reader, sk_reader_left(&reader)));
     return !reader.bad;
 }
 
@@ -146,8 +141,7 @@ static bool visit_number(row_visit *visit, uint64_t number)
 static bool visit_key(row_visit *visit, sk_slice key)
 {
     sk_value value;
-    sk_buffer_clear(&visit->key);
-    sk_buffer_append_slice(&visit->key, key);
+    sk_buffer_set(&visit->key, key);
     if (sk_tree_get(table_of(visit->keyspace), name_in(visit, BY_KEY), &value) && visit_number(visit, value.meta))
         return true;
     visit->row = (series_row){.spans = {NO_TIME, NO_TIME}, .touched = NO_TIME};
@@ -173,7 +167,7 @@ static void store_row(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit
     time_span all = hull(row->spans[AGAIN], row->spans[FRESH]);
     bool stored = row->number, moves = !stored || row->queued != all.from;
     row->count = is_empty(all) ? 0 : row->count ? row->count : 1;
-    uplink->depth = less(uplink->depth, visit->counted) + row->count;
+    uplink->depth = sk_minus(uplink->depth, visit->counted) + row->count;
     if (stored && (moves || is_empty(all))) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_AGE));
     if (is_empty(all)) {
         if (stored) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_KEY));
@@ -271,7 +265,7 @@ static void on_removing(sk_uplink *uplink, series_row *row, const sk_series *ser
         if (is_empty(part)) continue;
         uint64_t count = count_in(series, part);
         sk_uplink_lose(uplink, count);
-        row->count = less(row->count, count);
+        row->count = sk_minus(row->count, count);
         if (part.from == span->from) advance(span, series, going.to + 1);
     }
 }
@@ -493,7 +487,7 @@ static uint64_t pass_row(sk_uplink *uplink, series_row *row, const sk_series *se
         uint64_t all = count_in(series, part), old = count_in(series, overlap(part, before(since_ms)));
         sk_uplink_lose(uplink, old);
         present += all - old;
-        row->count = less(row->count, all);
+        row->count = sk_minus(row->count, all);
         passed = hull(passed, part);
         advance(&row->spans[i], series, part.to + 1);
     }
