@@ -7,6 +7,7 @@
 
 #include "bench/peers.h"
 #include "cli/bench/bench.h"
+#include "cli/connect/addresses.h"
 
 static const struct {
     const char *name;
@@ -24,6 +25,7 @@ static int run(const sk_load_wire *wire, int argc, char **argv)
     char **list = calloc((size_t)argc + 1, sizeof *list);
     if (!list) return SK_EXIT_SOFTWARE;
     int code = sk_cli_parse(&sk_verb_bench, argc, argv, &arguments, list);
+    if (!code) code = sk_addresses_read(&arguments);
     if (!code) code = sk_bench_run(&arguments, wire);
     free(list);
     return code;

@@ -9,6 +9,7 @@
 #define SK_PHRASE_NO_FUNCTION      "ERR Function not found"
 #define SK_PHRASE_NO_ONCE_IN_SPACE "NOONCE space '"
 #define SK_PHRASE_OTHER_LIMIT      "ERR this lock is held with LIMIT "
+#define SK_PHRASE_LOSES_ANY_KEY    "any key at any time"   // a loss_window; 0.3.0 has no field that says so
 #define SK_PHRASE_STARTED          "msg=\"skeind starts\"" // in the log, on the line with the clients' address
 #define SK_PHRASE_ADVICE           "\nChoose:"             // in what skein-sim advise prints
 

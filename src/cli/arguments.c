@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/words.h"
-#include "cli/connect/addresses.h"
 #include "cli/connect/login.h"
 #include "resp/errors.h"
 
@@ -123,7 +122,5 @@ int sk_cli_parse(const sk_verb *verb, int argc, char **argv, sk_arguments *out, 
         }
         out->values[index] = value ? value : "";
     }
-    if (find_flag(verb, "--pass", &(const char *){0}) < 0) return 0;
-    int code = read_credentials(out);
-    return code ? code : sk_addresses_read(out);
+    return find_flag(verb, "--pass", &(const char *){0}) < 0 ? 0 : read_credentials(out);
 }

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/version.h"
 #include "cli/cli.h"
+#include "cli/connect/addresses.h"
 
 static const sk_verb *const verbs[] = {
     &sk_verb_playground, &sk_verb_status, &sk_verb_leader, &sk_verb_top,     &sk_verb_space,    &sk_verb_member,
@@ -76,7 +77,6 @@ static char *hide_password(sk_arguments *arguments)
         size_t size = strlen(shown);
         char *copy = memcpy(sk_alloc(size + 1), shown, size + 1);
         arguments->values[i] = arguments->credentials.password = copy;
-        for (size_t k = 0; k < arguments->node_count; k++) arguments->nodes[k].credentials.password = copy;
         memset(shown, 0, size);
         return copy;
     }
@@ -112,6 +112,7 @@ int main(int argc, char **argv)
     if (!list) return SK_EXIT_SOFTWARE;
     int code = sk_cli_parse(verb, argc - 2, argv + 2, &arguments, list);
     char *password = hide_password(&arguments);
+    if (!code) code = sk_addresses_read(&arguments);
     if (!code) code = verb->run(&arguments);
     sk_free(password);
     sk_tls_close(arguments.credentials.tls);

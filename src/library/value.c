@@ -18,22 +18,23 @@ struct skein_value {
 
 // ---- Binding ----
 
-// Servers up to 0.3.0 lack the field. They have no other protocols that promise anything than these.
-static const char *consistency_of(const skein_reply *space)
+// Servers up to 0.3.0 have only the sentence, and theirs cannot change any more.
+static skein_consistency released_promise_of(const skein_reply *space)
 {
-    const char *said = sk_library_field(space, "consistency")->text, *name = sk_library_field(space, "protocol")->text;
-    if (*said) return said;
-    if (!strcmp(name, "causal")) return name;
-    if (!strcmp(sk_library_field(sk_library_field(space, "options"), "replication")->text, "async")) return "eventual";
-    bool is_ordered =
-        !strcmp(name, "raft") || !strcmp(name, "paxos") || !strcmp(name, "pbft") || !strcmp(name, "primary");
-    return is_ordered ? "linearizable" : "eventual";
+    const char *promise = sk_library_field(space, "promise")->text;
+    if (!strncmp(promise, "causal:", strlen("causal:"))) return SKEIN_CAUSAL;
+    bool may_lose = !strcmp(sk_library_field(sk_library_field(space, "options"), "replication")->text, "async");
+    const char *word = strstr(promise, "linearizable");
+    bool claims = word && (word == promise || !strncmp(promise, "each key is lin", strlen("each key is lin")));
+    return claims && !may_lose ? SKEIN_LINEARIZABLE : SKEIN_EVENTUAL;
 }
 
 static skein_consistency promise_of(const skein_reply *space)
 {
-    const char *word = consistency_of(space);
-    return !strcmp(word, "linearizable") ? SKEIN_LINEARIZABLE : !strcmp(word, "causal") ? SKEIN_CAUSAL : SKEIN_EVENTUAL;
+    const skein_reply *linearizable = sk_library_field(space, "linearizable");
+    if (linearizable->type != SKEIN_INTEGER) return released_promise_of(space);
+    if (linearizable->integer) return SKEIN_LINEARIZABLE;
+    return sk_library_field(space, "causal_order")->integer ? SKEIN_CAUSAL : SKEIN_EVENTUAL;
 }
 
 static skein_result check_space(skein *db, const char *key, skein_consistency wanted, skein_consistency *promised)

@@ -277,7 +277,7 @@ static void print_spaces(const sk_cluster_view *cluster, const json_t *report)
         if (*space->prefix) printf(", prefix %s", space->prefix);
         else if (space->id > DEFAULT_SPACE) printf(", database %" PRIu32, space->number);
         printf("): writable on %zu, readable on %zu of %zu nodes\n", writable, readable, cluster->count);
-        if (space->is_cache) printf("      it may lose %s\n", space->loss_window);
+        if (space->loses_any_key) printf("      it may lose %s\n", space->loss_window);
         else if (space->loss_window[0] && strcmp(space->loss_window, "none") != 0)
             printf("      replies before syncing, so a power cut can lose recent writes: %s\n", space->loss_window);
         if (space->id == DEFAULT_SPACE && space->number)

@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/error.h"
+#include "base/phrases.h"
 #include "cli/cluster/consumption.h"
 #include "cli/terminal.h"
 
@@ -86,10 +87,10 @@ static void read_space(const sk_resp_value *row, sk_space_view *out)
     text_of(row, "name", out->name, sizeof out->name);
     text_of(row, "prefix", out->prefix, sizeof out->prefix);
     text_of(row, "protocol", out->protocol, sizeof out->protocol);
-    out->is_cache = number_of(row, "cache") || !strcmp(out->protocol, "cache"); // 0.3.0 lacks the field
     text_of(row, "role", out->role, sizeof out->role);
     text_of(row, "why", out->why, sizeof out->why);
     text_of(row, "loss_window", out->loss_window, sizeof out->loss_window);
+    out->loses_any_key = number_of(row, "loses_any_key") || !strcmp(out->loss_window, SK_PHRASE_LOSES_ANY_KEY);
 }
 
 static int read_spaces(const sk_resp_value *list, sk_node_view *out)

@@ -27,7 +27,7 @@ typedef struct sk_space_view {
     uint64_t clock_ms, keys, bytes;
     bool serving;         // takes writes, and reads
     bool readable;        // serves reads in the default READMODE
-    bool is_cache;        // it may lose any key
+    bool loses_any_key;   // at any time, as a cache does
     char why[160];        // when not serving
     char loss_window[48]; // "none", or the acknowledged writes that a power cut may lose
 } sk_space_view;

@@ -28,6 +28,10 @@ int sk_addresses_parse(sk_arguments *arguments, const char *list)
 
 int sk_addresses_read(sk_arguments *arguments)
 {
+    bool has_server = false;
+    for (size_t i = 0; i < arguments->verb->flag_count; i++)
+        has_server |= !strcmp(arguments->verb->flags[i].name, "--pass");
+    if (!has_server) return 0;
     const char *list = sk_cli_value(arguments, "--addr"), *saved = sk_login_variable(arguments, "SKEIN_ADDR");
     const char *host = sk_cli_value(arguments, "--host"), *port = sk_cli_value(arguments, "--port");
     if (list && (host || port)) return sk_cli_usage(arguments->verb, "--addr, or -h and -p, not both");

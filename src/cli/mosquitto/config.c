@@ -53,39 +53,6 @@ static bool is(sk_slice text, const char *word)
     return sk_slice_equal_nocase(text, word);
 }
 
-bool sk_mosquitto_lists(const char *keys, sk_slice key)
-{
-    for (sk_slice rest = sk_slice_text(keys), one; sk_text_next_word(&rest, &one);) {
-        if (one.data[one.size - 1] == '_' ? sk_text_begins(key, one) : sk_slice_equal(key, one)) return true;
-    }
-    return false;
-}
-
-void sk_mosquitto_wrong(const sk_mosquitto_line *in, const char *why)
-{
-    sk_remark(in->remarks, SK_REMARK_FATAL, in->place, in->key, why);
-}
-
-bool sk_mosquitto_flag(const sk_mosquitto_line *in)
-{
-    if (is(in->word, "true") || is(in->word, "1")) return true;
-    if (!is(in->word, "false") && !is(in->word, "0")) sk_mosquitto_wrong(in, "neither true nor false");
-    return false;
-}
-
-uint64_t sk_mosquitto_number(sk_slice text)
-{
-    uint64_t number = 0;
-    for (size_t i = 0; i < text.size && number <= UINT32_MAX; i++)
-        number = text.data[i] >= '0' && text.data[i] <= '9' ? 10 * number + text.data[i] - '0' : UINT64_MAX;
-    return text.size > 0 && number <= UINT32_MAX ? number : UINT64_MAX;
-}
-
-sk_mosquitto_listener *sk_mosquitto_listener_at(const sk_mosquitto_config *config, size_t index)
-{
-    return sk_ring_at(&config->listeners, index);
-}
-
 static unsigned long port_of(const sk_mosquitto_line *in)
 {
     uint64_t port = sk_mosquitto_number(in->word);

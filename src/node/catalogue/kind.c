@@ -1,6 +1,7 @@
 #include "node/catalogue/kind.h"
 
 #include <stdio.h>
+#include "base/phrases.h"
 #include "redis/cachespace/cachespace.h"
 #include "redis/command.h"
 #include "redis/mergespace/mergespace.h"
@@ -286,7 +287,7 @@ uint32_t sk_durability_window_ms(enum sk_durability durability, uint32_t group_m
 const char *sk_durability_loss(const sk_protocol *protocol, enum sk_durability durability, uint32_t group_ms, char *out,
                                size_t size)
 {
-    if (protocol && sk_space_kind_of(protocol)->transient) snprintf(out, size, "any key at any time");
+    if (protocol && sk_space_kind_of(protocol)->transient) snprintf(out, size, SK_PHRASE_LOSES_ANY_KEY);
     else if (durability == SK_DURABILITY_ALWAYS) snprintf(out, size, "none");
     else if (durability == SK_DURABILITY_GROUP) snprintf(out, size, "%u ms", (unsigned)group_ms);
     else snprintf(out, size, "no bound (written about every %d ms)", SK_VOLATILE_WRITTEN_MS);

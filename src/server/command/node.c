@@ -105,7 +105,7 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_integer(reply, "readable", facts->readable);
     sk_pair_text(reply, "loss_window",
                  sk_durability_loss(facts->protocol, facts->durability, facts->durability_ms, loss, sizeof loss));
-    sk_pair_integer(reply, "cache", facts->protocol->kind == SK_KIND_CACHE);
+    sk_pair_integer(reply, "loses_any_key", sk_space_kind_of(facts->protocol)->transient);
     sk_pair_integer(reply, "not_synced", facts->not_synced);
     sk_pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
 }

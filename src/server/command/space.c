@@ -557,15 +557,12 @@ static void reply_positions(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_text(reply, "digest", digest);
 }
 
-// The promise in one word, for programs. Until a space is open, its options are taken for the weakest.
-static const char *consistency_of(const sk_protocol *protocol, const sk_space_facts *facts)
+// Until a space is open, its options are taken for the weakest.
+static bool is_linearizable(const sk_protocol *protocol, const sk_space_facts *facts)
 {
-    enum sk_reads_mode reads = sk_reads_mode_default(protocol);
     bool may_lose =
-        protocol->kind == SK_KIND_CACHE || (facts->name ? facts->status.may_lose : protocol->failover_may_lose);
-    return reads == SK_READS_SESSION                     ? "causal"
-           : reads == SK_READS_LINEARIZABLE && !may_lose ? "linearizable"
-                                                         : "eventual";
+        sk_space_kind_of(protocol)->transient || (facts->name ? facts->status.may_lose : protocol->failover_may_lose);
+    return sk_reads_mode_default(protocol) == SK_READS_LINEARIZABLE && !may_lose;
 }
 
 void sk_node_run_space_info(sk_node_call *call)
@@ -587,10 +584,11 @@ void sk_node_run_space_info(sk_node_call *call)
     char loss[48];
     const char *volatile_refused = protocol ? sk_durability_refused(protocol, SK_DURABILITY_GROUP) : NULL;
     sk_reply *reply = &call->reply;
-    sk_reply_map(reply, RECORD_PAIRS + 14 + 10);
+    sk_reply_map(reply, RECORD_PAIRS + 15 + 10);
     reply_record(reply, record);
     sk_pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
-    sk_pair_text(reply, "consistency", protocol ? consistency_of(protocol, &facts) : "eventual");
+    sk_pair_integer(reply, "linearizable", protocol && is_linearizable(protocol, &facts));
+    sk_pair_integer(reply, "causal_order", protocol && protocol->causal_order);
     sk_pair_text(reply, "write_needs",
                  !protocol            ? ""
                  : protocol->writable ? protocol->writable

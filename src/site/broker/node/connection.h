@@ -48,9 +48,4 @@ static inline bool sk_mqtt_may(sk_mqtt_connection *connection, enum sk_topic_acc
     return (current && connection->may_all) || sk_mqtt_check_rights(connection, access, topic);
 }
 
-static inline sk_mqtt_connection *sk_mqtt_connection_of(const sk_client *client)
-{
-    return *(sk_mqtt_connection **)sk_client_state(client);
-}
-
 #endif
