@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # needs: release skein-sim
-"""Adds two protocols, a command and a kind of waiting as docs/internals/architecture.md says, and nowhere else; then uses them.
+"""Adds two protocols, a part, a command and a kind of waiting as docs/internals/architecture.md says, and nowhere else; then uses them.
 
 The fixtures of test/extend go into a copy of the sources. Only what depends on the touched files is compiled, and it is
 linked ahead of the existing build's libraries.
@@ -35,9 +35,11 @@ class Copy:
         shutil.copytree(Path(ROOT, "src"), self.folder / "src")
 
     def append(self, path, text):
-        (self.folder / path).parent.mkdir(exist_ok=True)
-        with open(self.folder / path, "a", encoding="utf-8") as file:
-            file.write(text)
+        """At the end of a file, or of the rows of a list that ends by undefining its macro."""
+        file = self.folder / path
+        file.parent.mkdir(parents=True, exist_ok=True)
+        rows, *rest = (file.read_text() if file.exists() else "").partition("#undef PART")
+        file.write_text(rows + text + "".join(rest))
 
     def touched(self):
         paths = (str(path.relative_to(self.folder)) for path in self.folder.glob("src/**/*.*"))
@@ -94,6 +96,18 @@ def use_in_daemon(copy):
         check(two.call("ZZBITS", "n/key") == 24, "the new command reads, on another node, what the new protocol replicated")
         check("n/key" in str(two.call("COMMAND", "GETKEYS", "ZZBITS", "n/key")), "COMMAND knows the new row")
         use_leaderless(one, two)
+        use_part(one, two)
+
+
+def use_part(one, two):
+    one.call("TS.CREATE", "air")
+    one.call("TS.MADD", "air", 1, 20, "air", 2, 21, "air", 3, 22)
+    check(two.call("ZZMETER", "samples") == 3, "the new part hears of an earlier part's samples, on another node")
+    one.call("XADD", "events", "*", "door", "open")
+    one.call("SET", "plain", "no stream")
+    check(two.call("ZZMETER", "streams") == 0, "a stream that only grows has not gone")
+    one.call("DEL", "events", "plain")
+    check(two.call("ZZMETER", "streams") == 1, "the key space tells the new part of a stream that goes")
 
 
 def refusal(client, *words):
@@ -139,6 +153,11 @@ def main():
             'COMMAND("zzbits", 2, READ | FAST, KEY(LOOK), "string", sk_run_zzbits, sk_merge_none, "0.1.0", "Counts bits")')
         add(copy, "src/server/command/await.c", "wait.c", "src/server/command/commands.def",
             'COMMAND("zzawait", 3, OPEN, NO_KEYS, "connection", sk_node_run_zzawait, "0.1.0", "Waits for a space")')
+        add(copy, "src/site/zzmeter/state/part.c", "part.c", "src/redis/parts.def",
+            "PART(zzmeter, true, 0, sk_no_rights, sk_no_eval, sk_no_routing)")
+        copy.append("src/redis/commands.def", 'COMMAND("zzmeter", 2, READ | FAST | OF(zzmeter), NO_KEYS, "server", sk_run_zzmeter, '
+                    'sk_merge_none, "0.1.0", "Reads a counter")\n')
+        copy.append("src/acl/rights.def", 'RIGHTS("zzmeter", IN(STATUS))\n')
         copy.compile_touched()
         use_in_daemon(copy)
         use_in_simulator(copy)
