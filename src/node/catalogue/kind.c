@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include "base/phrases.h"
 #include "redis/cachespace/cachespace.h"
+#include "redis/cachespace/commands.h"
 #include "redis/command.h"
 #include "redis/mergespace/mergespace.h"
 #include "redis/registers/registers.h"

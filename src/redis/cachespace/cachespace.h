@@ -5,15 +5,11 @@
 
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/keyspace.h"
-#include "redis/request.h"
 
 sk_machine *sk_cachespace_open(void); // closed through its ops
 sk_keyspace_facts sk_cachespace_facts(const sk_machine *machine);
 void sk_cachespace_set_memory_max(sk_machine *machine, uint64_t bytes);
 // SK_POLICY_NONE stands for allkeys-lru. `splits`: a transaction of several keys runs key by key.
 void sk_cachespace_set_options(sk_machine *machine, enum sk_eviction_policy policy, bool splits);
-
-// NULL if the request is supported; else what it needs, to follow the word "needs".
-const char *sk_cachespace_unsupported(const sk_request *request);
 
 #endif

@@ -1,6 +1,5 @@
 #include "redis/cachespace/commands.h"
 
-#include "redis/cachespace/cachespace.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 #include "redis/transaction.h"

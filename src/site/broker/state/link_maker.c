@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "base/words.h"
-#include "site/broker/state/link_write.h"
 #include "resp/number.h"
 
 void sk_link_filter_append(sk_buffer *out, sk_slice filter, uint32_t user)

@@ -29,13 +29,6 @@ bool sk_link_copies_fit(const sk_keyspace *keyspace, const sk_mqtt_message *mess
     return streams < 2 || size * streams <= ALWAYS_FITS || size * streams <= sk_mqtt_bytes_max(keyspace) / 2;
 }
 
-sk_slice sk_link_target(sk_mqtt_route_name link)
-{
-    const uint8_t *end =
-        sk_link_makes_series(link.kind) && link.name.size ? memchr(link.name.data, 0, link.name.size) : NULL;
-    return end ? sk_slice_make(link.name.data, (size_t)(end - link.name.data)) : link.name;
-}
-
 static void make_entry(const sk_link_write *write, sk_slice key, sk_buffer *command)
 {
     uint8_t length[SK_NUMBER_SIZE_MAX];

@@ -20,11 +20,6 @@ static inline bool sk_link_is_foreign(enum sk_mqtt_route_kind kind)
     return kind == SK_MQTT_ROUTE_FOREIGN || kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
 }
 
-static inline bool sk_link_makes_series(enum sk_mqtt_route_kind kind)
-{
-    return kind == SK_MQTT_ROUTE_SERIES || kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
-}
-
 static inline bool sk_link_writes(enum sk_mqtt_route_kind kind)
 {
     return kind == SK_MQTT_ROUTE_STREAM || sk_link_is_foreign(kind) || sk_link_makes_series(kind);
@@ -33,7 +28,6 @@ static inline bool sk_link_writes(enum sk_mqtt_route_kind kind)
 bool sk_mqtt_routes_write(sk_mqtt_routes routes); // one of them does
 // Each linked stream gets a copy of a message. False: together they are too large for a node to hold on their way.
 bool sk_link_copies_fit(const sk_keyspace *keyspace, const sk_mqtt_message *message);
-sk_slice sk_link_target(sk_mqtt_route_name link); // the stream's key or the series' name, without the link's options
 
 typedef struct sk_link_made {
     sk_link_news news; // about the payload

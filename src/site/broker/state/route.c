@@ -1,7 +1,6 @@
 #include "site/broker/state/route.h"
 
 #include "mqtt/topic.h"
-#include "site/broker/state/link_maker.h"
 
 typedef struct search {
     const sk_tree *table;
@@ -25,7 +24,7 @@ static bool take_filter(const search *in, const char *end)
     sk_slice key;
     for (sk_value value; sk_tree_next(&cursor, &key, &value) && begins(key, in->key, size);) {
         if (key.data[size] || key.size < size + 2) return true;
-        if (value.bytes.size && sk_link_maker_read(value.bytes).is_stopped) continue;
+        if (value.bytes.size && value.bytes.data[0]) continue; // a link that is stopped (link_maker.h)
         sk_mqtt_route route = {.kind = (enum sk_mqtt_route_kind)key.data[size + 1], .number = value.meta};
         sk_buffer_append(in->found, &route, sizeof route);
     }
@@ -138,4 +137,11 @@ uint64_t sk_mqtt_route_remove(sk_mqtt_change *change, const sk_mqtt_route_name *
     change->totals.qos0_routes -= route->kind != SK_MQTT_ROUTE_QUEUE;
     sk_mqtt_remove(change, SK_MQTT_NAME(ROUTE, name));
     return value.meta;
+}
+
+sk_slice sk_link_target(sk_mqtt_route_name link)
+{
+    const uint8_t *end =
+        sk_link_makes_series(link.kind) && link.name.size ? memchr(link.name.data, 0, link.name.size) : NULL;
+    return end ? sk_slice_make(link.name.data, (size_t)(end - link.name.data)) : link.name;
 }

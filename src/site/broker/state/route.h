@@ -15,6 +15,11 @@ enum sk_mqtt_route_kind {
     SK_MQTT_ROUTE_FOREIGN_SERIES = 'u',
 };
 
+static inline bool sk_link_makes_series(enum sk_mqtt_route_kind kind)
+{
+    return kind == SK_MQTT_ROUTE_SERIES || kind == SK_MQTT_ROUTE_FOREIGN_SERIES;
+}
+
 typedef struct sk_mqtt_route {
     enum sk_mqtt_route_kind kind;
     uint64_t number; // of its queue or link
@@ -38,6 +43,7 @@ typedef struct sk_mqtt_route_name {
 
 sk_slice sk_mqtt_route_spell(sk_buffer *out, const sk_mqtt_route_name *route);
 sk_mqtt_route_name sk_mqtt_route_parse(sk_slice spelled);
+sk_slice sk_link_target(sk_mqtt_route_name link); // the stream's key or the series' name, without the link's options
 // These return the route's number. Removing one that is absent returns 0.
 uint64_t sk_mqtt_route_add(sk_mqtt_change *change, const sk_mqtt_route_name *route);
 uint64_t sk_mqtt_route_remove(sk_mqtt_change *change, const sk_mqtt_route_name *route);

@@ -5,6 +5,13 @@
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
 
+extern const sk_uplink_source_ops sk_uplink_stream, sk_uplink_series;
+
+const sk_uplink_source_ops *sk_uplink_source_of(const sk_uplink *uplink)
+{
+    return uplink->kind == SK_UPLINK_STREAM ? &sk_uplink_stream : &sk_uplink_series;
+}
+
 static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
 {
     if (gone)

@@ -37,12 +37,7 @@ typedef struct sk_uplink_source_ops {
     void (*end)(sk_command_call *call, sk_uplink *uplink);
 } sk_uplink_source_ops;
 
-extern const sk_uplink_source_ops sk_uplink_stream, sk_uplink_series;
-
-static inline const sk_uplink_source_ops *sk_uplink_source_of(const sk_uplink *uplink)
-{
-    return uplink->kind == SK_UPLINK_STREAM ? &sk_uplink_stream : &sk_uplink_series;
-}
+const sk_uplink_source_ops *sk_uplink_source_of(const sk_uplink *uplink); // in part.c
 
 // A cursor is decimal numbers with dots between them.
 void sk_uplink_cursor_add(sk_buffer *cursor, uint64_t number);
