@@ -76,16 +76,16 @@ static inline const sk_part *sk_part_below(const sk_keyspace *keyspace, const sk
 
 static inline uint64_t sk_parts_bytes(const sk_keyspace *keyspace)
 {
-#define PART(name, has_state, bytes, ...) +(bytes)
-    return 0
+    uint64_t sum = 0;
+#define PART(name, has_state, bytes, ...) sum += (bytes);
 #include "redis/parts.def"
-        ;
 #undef TABLE
+    return sum;
 }
 
 // Runs the statement behind it for each such part that has this field.
-#define SK_EACH_PART(part, keyspace, field)                                   \
-    for (const sk_part *part = NULL; (part = sk_part_below(keyspace, part));) \
-        if (part->field)
+#define SK_EACH_PART(part, keyspace, field)                                       \
+    for (const sk_part *(part) = NULL; ((part) = sk_part_below(keyspace, part));) \
+        if ((part)->field)
 
 #endif
