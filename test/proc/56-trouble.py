@@ -34,7 +34,7 @@ ELSEWHERE |= {"audit_failing"}  # 56-audit-trouble
 
 
 def table():
-    with open(os.path.join(ROOT, "src", "node", "command", "trouble.h")) as file:
+    with open(os.path.join(ROOT, "src", "server", "report", "trouble.h")) as file:
         joined = re.sub(r'"\s+"', "", file.read().replace("\\\n", ""))
     return dict(re.findall(r'X\((\w+),\s+"([^"]*)"\)', joined))
 
