@@ -1,0 +1,26 @@
+// A connector's definition is a list of names and values. The node adds `name` and `revision`, reads `kind` and
+// `certify`, and hides the secret ones. All others mean something only to `skein connector`:
+//
+//   claim, on, node   its claim's key, the labels that a machine needs, the node that it is pinned to
+//   rights            those of its user, to be shown
+//   secret:password   of that user
+//   secret:file:PATH  the contents of a file
+//   --FLAG, OPERAND   the kind's settings
+#ifndef SK_SITE_CONNECTORS_FORMAT_FIELDS_H
+#define SK_SITE_CONNECTORS_FORMAT_FIELDS_H
+
+#define SK_CONNECTOR_SECRET     "secret:"          // begins the name of a field that only the runner gets
+#define SK_CONNECTOR_LOGIN_FILE "connectors.login" // in the data directory: how the runner reaches its node
+
+// These decide what an entry does: never change them.
+enum {
+    SK_CONNECTORS_MAX = 64,
+    SK_CONNECTOR_NAME_MAX = 63,
+    SK_CONNECTOR_FIELDS_MAX = 64, // with name and revision
+    SK_CONNECTOR_SIZE_MAX = 1024 * 1024,
+    SK_CONNECTORS_SIZE_MAX = 4 * 1024 * 1024,
+};
+
+enum { SK_CONNECTOR_KEY_SIZE = 32 }; // the runner's key, which is written in hex
+
+#endif
