@@ -177,7 +177,14 @@ static sk_denial check_sort(const sk_selector *selector, sk_slice prefix, const 
 // These show all whose names begin with their argument.
 static bool lists_names(const sk_request *request)
 {
-    return request->command->run == sk_run_rule_list || request->command->run == sk_run_uplink_list;
+    return request->command->run == sk_run_rule_list || request->command->run == sk_run_uplink_list ||
+           request->command->run == sk_run_ts_downsample_list;
+}
+
+// A policy reads and writes the series that its pattern matches, and keys that begin with theirs.
+static bool changes_policy(const sk_request *request)
+{
+    return request->command->run == sk_run_ts_downsample_set || request->command->run == sk_run_ts_downsample_drop;
 }
 
 // Such a link writes keys that begin with its name, and go on as its messages say.
@@ -198,7 +205,7 @@ static sk_denial check_key(const sk_selector *selector, const sk_key_scope *scop
     if (sk_feed_is_name(name) && is_named(request, "xread")) { // it shows the values of all keys that it selects
         sk_text_next(&name, ':', &(sk_slice){0});
         allows = allows_all_below(selector, NEED_READ, home.prefix, name);
-    } else if (lists_names(request) || links_series(request)) {
+    } else if (lists_names(request) || links_series(request) || changes_policy(request)) {
         allows = allows_all_below(selector, needs_of(request, key), home.prefix, name);
     } else {
         allows = allows_key(selector, needs_of(request, key), home.prefix, name);

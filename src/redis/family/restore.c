@@ -147,8 +147,9 @@ static enum sk_rdb_result read_series(restored_value *job, sk_rdb_reader *reader
     job->branch = sk_series_undump(job->call->keyspace, sk_slice_make(reader->in.at, sk_reader_left(&reader->in)));
     sk_series series = {0};
     if (job->branch) sk_series_view(job->branch, &series);
-    // An older member cannot read a series that spares samples (series/retention.h).
-    sk_rdb_require(reader, job->branch && (!series.spared_ms || job->call->context->level >= SK_LEVEL_4));
+    // An older member cannot read a series that spares samples (series/retention.h), or a tier.
+    bool is_new = series.spared_ms || series.settings.is_tier;
+    sk_rdb_require(reader, job->branch && (!is_new || job->call->context->level >= SK_LEVEL_4));
     return sk_rdb_result_of(reader);
 }
 

@@ -20,6 +20,8 @@
 #include "resp/number.h"
 #include "redis/request.h"
 #include "site/rules/state/definition.h"
+#include "site/series/state/downsample.h"
+#include "site/series/state/table.h"
 #include "site/series/state/write.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
@@ -49,6 +51,7 @@ static void begin_entry(sk_keyspace *keyspace, uint64_t clock_ms, size_t expired
     if (clock_ms > keyspace->clock_ms) keyspace->clock_ms = clock_ms;
     sk_keyspace_remove_expired(keyspace, expired_max);
     if (sk_mqtt_table(keyspace)->count) sk_mqtt_advance(keyspace, expired_max);
+    if (sk_series_table(keyspace)->count) sk_downsample_advance(keyspace, expired_max * SAMPLES_PER_EXPIRED);
     if (keyspace->series.due.count) sk_series_advance(keyspace, expired_max * SAMPLES_PER_EXPIRED);
     sk_eviction_run(keyspace);
 }
@@ -238,6 +241,8 @@ static uint64_t next_deadline(const sk_machine *machine)
     if (sk_series_is_behind(keyspace_of_const(machine))) return keyspace_of_const(machine)->clock_ms;
     uint64_t of_keys = sk_keyspace_next_deadline(keyspace_of_const(machine));
     uint64_t of_broker = sk_mqtt_next_deadline(keyspace_of_const(machine));
+    uint64_t of_series = sk_downsample_deadline(keyspace_of_const(machine));
+    if (of_series < of_keys) of_keys = of_series;
     return of_keys < of_broker ? of_keys : of_broker;
 }
 
@@ -505,7 +510,7 @@ bool sk_keyspace_has_prefix(const sk_machine *machine, sk_slice prefix)
     enum { EXPIRED_MAX = 1000 };
     const sk_keyspace *keyspace = keyspace_of_const(machine);
     if (sk_prepared_has_prefix(keyspace, prefix) || sk_uplinks_have_prefix(keyspace, prefix)) return true;
-    if (sk_rules_have_prefix(keyspace, prefix)) return true;
+    if (sk_rules_have_prefix(keyspace, prefix) || sk_series_policies_have_prefix(keyspace, prefix)) return true;
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, prefix);
     sk_slice key;

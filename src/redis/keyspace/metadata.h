@@ -27,6 +27,7 @@ enum sk_table {
     SK_TABLE_RULES = 16,         // see ruleset/table.h
     SK_TABLE_UPLINKS = 17,       // see uplink/table.h
     SK_TABLE_ONCE = 18,          // see once.h
+    SK_TABLE_SERIES = 19,        // see site/series/state/table.h
     SK_TABLES
 };
 

@@ -190,7 +190,7 @@ bool sk_series_errand_start(sk_errands *errands, sk_spaces *spaces, sk_client *c
     sk_series_answer *answer =
         cannot_search(spaces, client, request, &refusal)
             ? NULL
-            : sk_series_answer_open(request->argc, request->argv, env->config.reply_size_max, &refusal);
+            : sk_series_answer_open(request->argc, request->argv, SK_LEVEL_4, env->config.reply_size_max, &refusal);
     if (!answer) return refusal.out->size && sk_client_refuse(client, request->command, refusal.out);
     series_search *self = sk_alloc_zeroed(sizeof *self);
     self->rights.may_read = may_read;

@@ -18,7 +18,7 @@ bool sk_aggregator_parse(sk_slice name, enum sk_aggregator *out)
 
 const char *sk_aggregator_name(enum sk_aggregator aggregator)
 {
-    return names[aggregator];
+    return aggregator == SK_AGGREGATE_INCREASE ? "increase" : names[aggregator];
 }
 
 void sk_aggregate_add(sk_aggregate *all, const sk_sample *samples, size_t count)

@@ -23,6 +23,7 @@ enum sk_aggregator {
     SK_AGGREGATE_COUNT_NAN,
     SK_AGGREGATE_COUNT_ALL,
     SK_AGGREGATORS,
+    SK_AGGREGATE_INCREASE = SK_AGGREGATORS, // only in queries (rows.c); it is not parsed here
 };
 
 bool sk_aggregator_parse(sk_slice name, enum sk_aggregator *out); // case does not matter

@@ -51,7 +51,8 @@ static sk_slice *copy_arguments(size_t argc, const sk_slice *argv)
     return copy;
 }
 
-sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, size_t size_max, sk_reply *reply)
+sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, unsigned level, size_t size_max,
+                                        sk_reply *reply)
 {
     sk_series_answer *answer = sk_alloc_zeroed(sizeof *answer);
     answer->argv = copy_arguments(argc, argv);
@@ -59,7 +60,7 @@ sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, size_
     answer->rows_reply = (sk_reply){.out = &answer->rows_body, .resp = reply->resp, .end = size_max};
     sk_tree_init(&answer->found, &answer->garbage);
     sk_tree_init(&answer->reduced, &answer->garbage);
-    const char *error = sk_series_query_parse(&answer->query, argc, answer->argv);
+    const char *error = sk_series_query_parse(&answer->query, argc, answer->argv, level);
     if (!error) return answer;
     sk_reply_error(reply, error);
     sk_series_answer_close(answer);

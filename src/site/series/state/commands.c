@@ -2,9 +2,11 @@
 #include <math.h>
 
 #include "redis/arguments.h"
+#include "site/series/state/downsample.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/options.h"
 #include "site/series/state/query.h"
+#include "site/series/state/tiers.h"
 #include "site/series/state/write.h"
 #include "redis/table.h"
 
@@ -170,6 +172,7 @@ void sk_run_ts_ingest(sk_command_call *call)
         sk_batch_open(&batch, call->argv[i + 1]);
         const char *error = open_for_batch(&writes, call->argv[i], &batch.head), *first = error;
         size_t refused = error ? batch.count : 0;
+        if (!error && batch.head.is_history) sk_downsample_hold(&writes);
         if (!error) writes.writer.is_history = batch.head.is_history;
         if (!error) writes.writer.has_arrival_times |= batch.head.timing.step_ms != 0;
         sk_free_times_next_batch(&times, batch.head.timing);
@@ -199,6 +202,7 @@ void sk_run_ts_del(sk_command_call *call)
     const sk_tree *chunks = &series.branch->tree[SK_SERIES_CHUNKS];
     uint64_t first = sk_tree_rank(chunks, sk_time_key(room, from)), end = sk_tree_rank(chunks, sk_time_key(room, to));
     if (end > first && !sk_collection_allows(call, end - first)) return;
+    sk_tiers_delete(call->keyspace, call->argv[1], from, to);
     sk_series_writes writes;
     sk_series_begin(&writes, call->keyspace, call->context);
     sk_series_open(&writes, call->argv[1]);

@@ -2,11 +2,15 @@
 
 #include "redis/keyspace/data.h"
 #include "site/rules/state/watch.h"
+#include "site/series/state/downsample.h"
 #include "site/series/state/record.h"
 #include "site/uplinks/state/series.h"
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
 {
+    bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
+    sk_downsample_hear(keyspace, event);
+    if (event->series && sk_series_is_hidden(event->series) && !removes) return;
     if (sk_has_uplinks(keyspace)) sk_uplinks_series_event(keyspace, event);
     if (sk_rule_table(keyspace)->count) sk_rules_series_event(keyspace, event);
 }

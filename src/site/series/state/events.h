@@ -27,6 +27,7 @@ typedef struct sk_series_event {
     // Of ADDED and LATE.
     uint64_t wall_ms;
     unsigned level;         // of the entry; 0 for deferred work, which also has no `wall_ms`
+    bool are_first;         // of ADDED: the series had no samples
     bool is_history;        // see batch.h
     bool has_arrival_times; // Skein chose them: the samples are readings, however late
     const sk_sample *list;  // of LATE: the first of them that replaced no other, as they came

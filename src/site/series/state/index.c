@@ -157,8 +157,8 @@ bool sk_series_search_next(sk_series_search *search)
     if (!has_twin && !next_key(postings, next_hash(search, hash + search->begun), NULL, &key)) return false;
     search->begun = true;
     search->key = key;
-    search->matches =
-        sk_series_get(search->store, key, &search->series) && sk_filter_matches(search->filter, search->series.labels);
+    search->matches = sk_series_get(search->store, key, &search->series) && !sk_series_is_hidden(&search->series) &&
+                      sk_filter_matches(search->filter, search->series.labels);
     search->work += 3;
     for (size_t i = 0; i < search->filter->count; i++) search->work += search->filter->matchers[i].values.size / 128;
     return true;

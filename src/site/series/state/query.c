@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "site/series/format/text.h"
+#include "base/level.h"
 #include "resp/number.h"
 
 #define WRONG_ARGUMENTS "ERR TSDB: wrong arguments"
@@ -31,6 +32,7 @@ typedef struct parser {
     const sk_slice *at, *end;
     const sk_slice *bounds; // from and to, as given
     const sk_slice *align;
+    unsigned level;
 } parser;
 
 // The next argument; an empty one at the end.
@@ -75,17 +77,35 @@ static const char *parse_times(parser *in)
     return query->time_count ? NULL : "ERR TSDB: FILTER_BY_TS one or more arguments are missing";
 }
 
+// A zone's name is refused: nodes have different databases of them, or none.
+static const char *parse_zone(parser *in)
+{
+    in->query->zone = (sk_tz){0};
+    if (in->at == in->end || !is(*in->at, "zone")) return NULL;
+    in->at++;
+    if (sk_tz_read(take(in), &in->query->zone)) return NULL;
+    return "ERR TSDB: ZONE takes UTC, an offset such as +05:30, or a rule such as CET-1CEST,M3.5.0,M10.5.0/3, which is "
+           "the last line of /usr/share/zoneinfo/Europe/Berlin; skein series export --tz takes names";
+}
+
 static const char *parse_aggregation(parser *in)
 {
     sk_series_query *query = in->query;
     sk_matcher list = {.is_list = true};
     query->aggregator_count = 0;
+    query->has_increase = false;
     for (sk_slice rest = take(in), name; sk_matcher_next(&list, &rest, &name);) {
         if (query->aggregator_count == SK_QUERY_AGGREGATORS_MAX) return "ERR TSDB: at most 16 aggregators";
-        if (!sk_aggregator_parse(name, &query->aggregators[query->aggregator_count++]))
-            return "ERR TSDB: Unknown aggregation type";
+        enum sk_aggregator *aggregator = &query->aggregators[query->aggregator_count++];
+        if (sk_aggregator_parse(name, aggregator)) continue;
+        if (in->level < SK_LEVEL_4 || !is(name, "increase")) return "ERR TSDB: Unknown aggregation type";
+        *aggregator = SK_AGGREGATE_INCREASE;
+        query->has_increase = true;
     }
-    if (!query->aggregator_count || !sk_time_parse(take(in), &query->duration))
+    sk_slice bucket = take(in);
+    query->calendar = in->level >= SK_LEVEL_4 ? sk_calendar_unit_of(bucket) : SK_CALENDAR_NONE;
+    if (query->aggregator_count && query->calendar) return parse_zone(in);
+    if (!query->aggregator_count || !sk_time_parse(bucket, &query->duration))
         return "ERR TSDB: Couldn't parse AGGREGATION";
     return query->duration ? NULL : "ERR TSDB: bucketDuration must be greater than zero";
 }
@@ -158,6 +178,7 @@ static const char *parse_alignment(const parser *in)
 {
     sk_series_query *query = in->query;
     if (!query->aggregator_count) return "ERR TSDB: ALIGN parameter can only be used with AGGREGATION";
+    if (query->calendar) return "ERR TSDB: ALIGN needs a bucket in milliseconds; ZONE aligns days and months";
     if (is(*in->align, "start") || is(*in->align, "-")) {
         query->alignment = query->from;
         return is(in->bounds[0], "-") ? "ERR TSDB: start alignment can only be used with explicit start timestamp"
@@ -192,7 +213,7 @@ static const char *check(const sk_series_query *query)
     return NULL;
 }
 
-const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_slice *argv)
+const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_slice *argv, unsigned level)
 {
     bool gets = is(argv[0], "ts.get") || is(argv[0], "ts.mget");
     *query =
@@ -205,7 +226,7 @@ const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_
         query->kind = SK_QUERY_KEYS;
         return sk_filter_parse(&query->filter, argc - 1, argv + 1);
     }
-    parser in = {.query = query, .at = argv + (query->many ? 1 : 2), .end = argv + argc};
+    parser in = {.query = query, .at = argv + (query->many ? 1 : 2), .end = argv + argc, .level = level};
     const char *error = gets ? NULL : parse_bounds(&in);
     while (!error && in.at < in.end) error = parse_option(&in);
     if (!error && in.align && in.bounds) error = parse_alignment(&in);

@@ -3,6 +3,7 @@
 #define SK_SITE_SERIES_STATE_QUERY_H
 
 #include "site/series/format/labels.h"
+#include "site/series/state/calendar_buckets.h"
 #include "site/series/state/record.h"
 
 enum { SK_QUERY_TIMES_MAX = 128, SK_QUERY_AGGREGATORS_MAX = 16 };
@@ -22,6 +23,9 @@ typedef struct sk_series_query {
     size_t aggregator_count; // 0: the samples themselves
     enum sk_aggregator aggregators[SK_QUERY_AGGREGATORS_MAX];
     uint64_t duration, alignment;
+    enum sk_calendar_unit calendar; // if there is one, it and `zone` give the buckets
+    sk_tz zone;
+    bool has_increase;
     enum sk_bucket_time bucket_time;
     bool empty_buckets;
 
@@ -34,8 +38,8 @@ typedef struct sk_series_query {
 } sk_series_query;
 
 // TS.GET, RANGE, REVRANGE, MGET, MRANGE, MREVRANGE or QUERYINDEX, with the right arity. Borrows `argv`. NULL, or the
-// error.
-const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_slice *argv);
+// error. Below level 4, calendar buckets and `increase` get the errors that older programs give.
+const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_slice *argv, unsigned level);
 bool sk_time_parse(sk_slice text, uint64_t *out);  // a whole number that is not negative
 bool sk_bound_parse(sk_slice text, uint64_t *out); // the same, "-" or "+"
 
@@ -55,6 +59,7 @@ typedef struct sk_rows {
     sk_window left;         // of the query's range
     sk_window bucket, rest; // under way, and what is not yet in `aggregate`
     sk_aggregate aggregate;
+    double meter, meter_base; // for `increase`: the last reading, NaN if there is none, and what to take from it
     uint64_t given;
     sk_series_reader reader;
 } sk_rows;

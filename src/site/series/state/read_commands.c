@@ -45,7 +45,10 @@ static void close_job(sk_listing *listing)
 void sk_call_reply_series(sk_command_call *call, sk_machine *machine, const sk_series_store *store)
 {
     static const sk_listing_ops ops = {.find = find_rows, .head = reply_head, .close = close_job};
-    sk_series_answer *answer = sk_series_answer_open(call->argc, call->argv, call->context->reply_max, &call->reply);
+    // Only replies within an entry are kept by every replica, and must be those of the cluster's level.
+    unsigned level = call->keyspace && !call->keyspace->querying ? call->context->level : SK_LEVEL_4;
+    sk_series_answer *answer =
+        sk_series_answer_open(call->argc, call->argv, level, call->context->reply_max, &call->reply);
     if (!answer) return;
     sk_series_answer_add_store(answer, store, (sk_slice){0});
     if (sk_series_answer_step(answer, NULL, UNITS_AT_ONCE, &machine->work)) {

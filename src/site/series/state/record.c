@@ -3,7 +3,7 @@
 #include "site/series/format/labels.h"
 #include "wire/codec.h"
 
-enum { FLAG_SPARES = 16, FLAG_UNCOMPRESSED = 8, FLAG_DUPLICATES = 7 };
+enum { FLAG_TIER = 32, FLAG_SPARES = 16, FLAG_UNCOMPRESSED = 8, FLAG_DUPLICATES = 7 };
 
 sk_slice sk_time_key(uint8_t room[8], uint64_t time)
 {
@@ -29,6 +29,7 @@ size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series 
         series->horizon,        series->stored,       series->sealed_end};
     uint8_t *at = out + 1 + SK_SAMPLE_SIZE;
     out[0] = (uint8_t)(settings->duplicates | (settings->uncompressed ? FLAG_UNCOMPRESSED : 0));
+    if (settings->is_tier) out[0] |= FLAG_TIER; // only from level 4 on
     sk_sample_put(out + 1, series->newest);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) at = sk_put_varint(at, numbers[i]);
     if (series->spared_ms) { // only from level 4 on
@@ -46,6 +47,7 @@ bool sk_series_head_read(sk_slice head, sk_series *out)
     sk_reader in = sk_reader_make(sk_slice_make(head.data + 1 + SK_SAMPLE_SIZE, head.size - 1 - SK_SAMPLE_SIZE));
     settings->duplicates = head.data[0] & FLAG_DUPLICATES;
     settings->uncompressed = head.data[0] & FLAG_UNCOMPRESSED;
+    settings->is_tier = head.data[0] & FLAG_TIER;
     out->newest = sk_sample_get(head.data + 1);
     settings->retention_ms = sk_read_varint(&in);
     settings->chunk_size = sk_read_varint(&in);
@@ -59,7 +61,7 @@ bool sk_series_head_read(sk_slice head, sk_series *out)
     out->tail = sk_slice_make(in.at, sk_reader_left(&in));
     out->filled = out->stored && out->newest.time >= out->horizon;
     if ((head.data[0] & FLAG_SPARES) && !out->spared_ms) return false;
-    return !in.bad && head.data[0] < 2 * FLAG_SPARES && settings->duplicates < SK_DUPLICATES_KINDS;
+    return !in.bad && head.data[0] < 2 * FLAG_TIER && settings->duplicates < SK_DUPLICATES_KINDS;
 }
 
 size_t sk_series_tail(const sk_series *series, sk_sample *out)

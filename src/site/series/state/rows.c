@@ -1,7 +1,16 @@
+#include <math.h>
+
 #include "base/list.h"
 #include "site/series/state/query.h"
 
-enum { ROW_WORK = 8 }; // in samples
+enum { ROW_WORK = 8 };              // in samples
+enum { READINGS_PASSED_MAX = 256 }; // in search of a meter's reading before a bucket
+
+static sk_window bucket_of(const sk_series_query *query, uint64_t time)
+{
+    if (query->calendar) return sk_calendar_bucket(query->calendar, &query->zone, time);
+    return sk_bucket_of(time, query->duration, query->alignment);
+}
 
 // ---- LATEST: the source's open bucket counts as the destination's newest sample ----
 
@@ -29,8 +38,8 @@ static void begin_range(sk_rows *rows)
     sk_sample first;
     read_from(rows, &rows->series);
     if (query->empty_buckets && sk_series_first_from(&rows->reader, 0, &first)) {
-        uint64_t least = sk_bucket_of(first.time, query->duration, query->alignment).from;
-        uint64_t most = sk_bucket_of(rows->series.newest.time, query->duration, query->alignment).end - 1;
+        uint64_t least = bucket_of(query, first.time).from;
+        uint64_t most = bucket_of(query, rows->series.newest.time).end - 1;
         from = from > least ? from : least;
         to = to < most ? to : most;
     } else if (query->time_count) {
@@ -120,6 +129,29 @@ static bool next_sample(sk_rows *rows, sk_row *out)
     return passes(rows->query, sample);
 }
 
+// ---- `increase`: what a meter has counted since its last reading before the bucket, so that buckets add up ----
+
+// A fall by more than a tenth is a restart from zero. A smaller one is noise, and is taken back by the next rise.
+static void read_meter(sk_rows *rows, double value)
+{
+    if (isnan(value)) return;
+    if (isnan(rows->meter)) rows->meter_base = value;
+    else if (rows->meter > 0 && value < 0.9 * rows->meter) rows->meter_base -= rows->meter;
+    rows->meter = value;
+}
+
+static void begin_meter(sk_rows *rows)
+{
+    sk_sample before = {.time = rows->rest.from};
+    rows->meter = rows->meter_base = NAN;
+    for (int i = 0; i < READINGS_PASSED_MAX && isnan(rows->meter) && before.time; i++, rows->reader.work++) {
+        if (!sk_series_last_until(&rows->reader, before.time - 1, &before)) return;
+        if (passes(rows->query, before)) read_meter(rows, before.value);
+    }
+}
+
+// ---- Buckets ----
+
 static bool begin_bucket(sk_rows *rows)
 {
     const sk_series_query *query = rows->query;
@@ -128,23 +160,26 @@ static bool begin_bucket(sk_rows *rows)
         rows->left.end = 0;
         return false;
     }
-    rows->rest = rows->bucket = sk_bucket_of(next.time, query->duration, query->alignment);
+    rows->rest = rows->bucket = bucket_of(query, next.time);
     if (rows->rest.from < query->from) rows->rest.from = query->from;
     if (rows->rest.end > query->to) rows->rest.end = query->to + 1;
     rows->aggregate = (sk_aggregate){0};
+    if (query->has_increase) begin_meter(rows);
     return rows->in_bucket = true;
 }
 
 static bool fill_bucket(sk_rows *rows, uint64_t work_max)
 {
     const sk_series_query *query = rows->query;
-    if (!query->by_value && !query->time_count)
+    if (!query->by_value && !query->time_count && !query->has_increase)
         return sk_series_aggregate(&rows->reader, &rows->rest, work_max, &rows->aggregate);
     for (const sk_sample *run; rows->reader.work < work_max;) {
         size_t count = sk_series_read(&rows->reader, rows->rest.from, rows->rest.end - 1, &run);
         if (!count) return true;
         for (size_t i = 0; i < count; i++) {
-            if (passes(query, run[i])) sk_aggregate_add(&rows->aggregate, run + i, 1);
+            if (!passes(query, run[i])) continue;
+            sk_aggregate_add(&rows->aggregate, run + i, 1);
+            if (query->has_increase) read_meter(rows, run[i].value);
         }
         rows->rest.from = run[count - 1].time + 1;
     }
@@ -153,7 +188,8 @@ static bool fill_bucket(sk_rows *rows, uint64_t work_max)
 
 static uint64_t time_of_bucket(const sk_series_query *query, sk_window bucket)
 {
-    uint64_t before_end = query->duration - query->duration / 2, time = bucket.from;
+    uint64_t duration = query->calendar ? bucket.end - bucket.from : query->duration;
+    uint64_t before_end = duration - duration / 2, time = bucket.from;
     if (query->bucket_time == SK_BUCKET_END) time = bucket.end;
     if (query->bucket_time == SK_BUCKET_MIDDLE) time = bucket.end > before_end ? bucket.end - before_end : 0;
     return time < SK_TIME_MAX ? time : SK_TIME_MAX;
@@ -169,6 +205,11 @@ static bool next_bucket(sk_rows *rows, uint64_t work_max, sk_row *out)
     bool filled = query->empty_buckets;
     for (out->count = 0; out->count < query->aggregator_count; out->count++) {
         enum sk_aggregator aggregator = query->aggregators[out->count];
+        if (aggregator == SK_AGGREGATE_INCREASE) {
+            filled |= rows->aggregate.count > 0;
+            out->values[out->count] = rows->aggregate.count ? sk_settled(rows->meter - rows->meter_base) : 0;
+            continue;
+        }
         filled |= sk_aggregate_is_filled(&rows->aggregate, aggregator);
         out->values[out->count] = sk_series_window_value(&rows->reader, shown, &rows->aggregate, aggregator);
     }

@@ -30,6 +30,7 @@ typedef struct sk_series_settings {
     uint64_t chunk_size;   // only reported
     enum sk_duplicates duplicates;
     bool uncompressed;
+    bool is_tier;       // see tiers.h
     uint64_t ignore_ms; // IGNORE: with DUPLICATES_LAST, a sample this close to the newest is dropped
     double ignore_difference;
 } sk_series_settings;
@@ -56,6 +57,12 @@ struct sk_series {
     const sk_series_store *store; // in a mergeable space, which also borrows the key
     sk_slice key;
 };
+
+// Searches, rules and uplinks pass a tier by, unless the user has given it labels.
+static inline bool sk_series_is_hidden(const sk_series *series)
+{
+    return series->settings.is_tier && !series->labels.size;
+}
 
 // The series of one space, borrowed until the space is written. For mergeable spaces see mergespace/slices.h.
 struct sk_series_store {

@@ -302,6 +302,7 @@ const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enu
     if (writer->tail_count >= SK_CHUNK_SAMPLES_MAX) seal(writer);
     if (series->stored && sample.time <= series->newest.time) return put_late(writer, sample, duplicates);
     note_newest(writer, sample.time);
+    writer->added.are_first |= !series->stored;
     series->newest = writer->tail[writer->tail_count++] = sample;
     series->stored++;
     series->filled = true;

@@ -1,0 +1,109 @@
+#include "site/series/state/policy.h"
+
+#include "base/glob.h"
+#include "base/words.h"
+#include "site/series/state/table.h"
+#include "wire/codec.h"
+
+enum { GLOB_STEPS_MAX = 64 * 1024 }; // a pattern that needs more for a key does not select it; decides outcomes
+
+const char *sk_series_policy_selector(sk_slice name, sk_slice *pattern, sk_filter *filter)
+{
+    sk_slice words[1 + SK_MATCHERS_MAX];
+    int count = sk_command_decode(name, words, 1 + SK_MATCHERS_MAX);
+    *pattern = count > 0 ? words[0] : (sk_slice){0};
+    filter->count = 0;
+    if (count <= 0) return "ERR TSDB: a filter has at most 64 conditions";
+    return count > 1 ? sk_filter_parse(filter, (size_t)count - 1, words + 1) : NULL;
+}
+
+// ---- Its row: whether it sets the retention, that retention, and three numbers for each tier ----
+
+static bool read_row(sk_slice name, const sk_value *row, sk_series_policy *out)
+{
+    if (!name.size || name.size > sizeof out->name) return false;
+    memcpy(out->name, name.data, out->name_size = name.size);
+    sk_reader in = sk_reader_make(row->bytes);
+    out->found = row->meta;
+    out->sets_retention = sk_read_u8(&in);
+    out->retention_ms = sk_read_varint(&in);
+    for (out->tier_count = 0; sk_reader_left(&in) && out->tier_count < SK_DOWNSAMPLINGS_MAX; out->tier_count++) {
+        sk_policy_tier *tier = &out->tiers[out->tier_count];
+        uint8_t aggregator = sk_read_u8(&in);
+        tier->bucket_ms = sk_read_varint(&in);
+        tier->retention_ms = sk_read_varint(&in);
+        if (aggregator >= SK_AGGREGATORS || !tier->bucket_ms || (tier->bucket_ms | tier->retention_ms) > SK_TIME_MAX)
+            return false;
+        tier->aggregator = aggregator;
+    }
+    return sk_reader_done(&in) && out->retention_ms <= SK_TIME_MAX;
+}
+
+void sk_series_policy_put(sk_keyspace *keyspace, const sk_series_policy *policy)
+{
+    sk_buffer row = {0};
+    sk_write_u8(&row, policy->sets_retention);
+    sk_write_varint(&row, policy->retention_ms);
+    for (const sk_policy_tier *tier = policy->tiers; tier < policy->tiers + policy->tier_count; tier++) {
+        sk_write_u8(&row, (uint8_t)tier->aggregator);
+        sk_write_varint(&row, tier->bucket_ms);
+        sk_write_varint(&row, tier->retention_ms);
+    }
+    sk_series_row_put(keyspace, SK_SERIES_ROW_POLICY, sk_series_policy_name(policy), sk_buffer_slice(&row),
+                      policy->found);
+    sk_buffer_deinit(&row);
+}
+
+bool sk_series_policy_get(const sk_keyspace *keyspace, sk_slice name, sk_series_policy *out)
+{
+    sk_value row;
+    return sk_series_row_get(keyspace, SK_SERIES_ROW_POLICY, name, &row) && read_row(name, &row, out);
+}
+
+bool sk_series_policy_at(const sk_keyspace *keyspace, size_t index, sk_series_policy *out)
+{
+    sk_slice name;
+    sk_value row;
+    return sk_series_row_at(keyspace, SK_SERIES_ROW_POLICY, index, &name, &row) && read_row(name, &row, out);
+}
+
+// ---- Choosing one ----
+
+static size_t plain_characters(sk_slice pattern)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < pattern.size; i++) count += pattern.data[i] != '*' && pattern.data[i] != '?';
+    return count;
+}
+
+bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_series_policy *out)
+{
+    size_t best = 0;
+    uint64_t steps = 0;
+    sk_slice name, pattern;
+    sk_filter filter;
+    sk_value row;
+    for (size_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_POLICY, i, &name, &row); i++, steps += SK_WORK_STEPS) {
+        if (sk_series_policy_selector(name, &pattern, &filter)) continue;
+        size_t rank = 1 + plain_characters(pattern) * (SK_MATCHERS_MAX + 1) + filter.count;
+        if (rank > best && sk_filter_matches(&filter, labels) &&
+            sk_glob_match_within(pattern, key, GLOB_STEPS_MAX, &steps) == SK_GLOB_MATCHES)
+            best = read_row(name, &row, out) ? rank : 0;
+    }
+    keyspace->machine.work += steps / SK_WORK_STEPS;
+    return best > 0;
+}
+
+bool sk_series_policies_exist(const sk_keyspace *keyspace)
+{
+    return sk_series_row_at(keyspace, SK_SERIES_ROW_POLICY, 0, &(sk_slice){0}, &(sk_value){0});
+}
+
+bool sk_series_policies_have_prefix(const sk_keyspace *keyspace, sk_slice prefix)
+{
+    sk_slice name, pattern;
+    for (size_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_POLICY, i, &name, &(sk_value){0}); i++) {
+        if (sk_command_peek(name, &pattern, 1) && sk_text_begins(pattern, prefix)) return true;
+    }
+    return false;
+}

@@ -1,0 +1,180 @@
+// TS.DOWNSAMPLE (docs/using/downsampling.md). A pattern counts as a key, so it chooses the space, and it takes the rights
+// to all keys that it could match (acl/check.c).
+#include "base/words.h"
+#include "redis/arguments.h"
+#include "redis/table.h"
+#include "site/series/format/duration.h"
+#include "site/series/state/downsample.h"
+#include "site/series/state/table.h"
+
+enum { BUCKET_MIN_MS = 1000 };
+
+#define DURATIONS "such as 90s, 15m, 1h, 30d, 2w or 10y"
+
+// pattern [FILTER condition...], from argv[2] on. Each condition has an equals sign, and no option has.
+static const char *parse_name(const sk_command_call *call, sk_series_policy *policy, size_t *at)
+{
+    sk_slice words[1 + SK_MATCHERS_MAX] = {call->argv[2]};
+    size_t count = 1;
+    bool filters = sk_call_is(call, 3, "filter");
+    for (*at = filters ? 4 : 3; filters && *at < call->argc && count <= SK_MATCHERS_MAX; ++*at) {
+        if (!call->argv[*at].size || !memchr(call->argv[*at].data, '=', call->argv[*at].size)) break;
+        words[count++] = call->argv[*at];
+    }
+    if (filters && count == 1) return "ERR TSDB: FILTER needs conditions such as kind=temp";
+    sk_buffer *name = &call->keyspace->scratch;
+    sk_buffer_clear(name);
+    sk_command_encode(name, count, words);
+    if (!words[0].size || name->size > sizeof policy->name)
+        return "ERR TSDB: a pattern and its conditions have 1 to 1000 bytes";
+    memcpy(policy->name, name->data, policy->name_size = name->size);
+    return sk_series_policy_selector(sk_series_policy_name(policy), &(sk_slice){0}, &(sk_filter){0});
+}
+
+// A number alone is milliseconds elsewhere. Here RAW 30, meant as days, would erase all series' samples.
+static bool parse_retention(sk_slice text, uint64_t *out)
+{
+    *out = 0;
+    return sk_slice_equal_nocase(text, "forever") ||
+           (sk_duration_parse(text, out) && text.data[text.size - 1] > '9' && *out);
+}
+
+// aggregator[,aggregator...] bucket retention
+static const char *parse_tiers(const sk_slice *words, sk_series_policy *policy)
+{
+    sk_policy_tier tier;
+    size_t before = policy->tier_count;
+    if (!sk_duration_parse(words[1], &tier.bucket_ms) || tier.bucket_ms < BUCKET_MIN_MS)
+        return "ERR TSDB: a bucket is a second or more, " DURATIONS;
+    if (!parse_retention(words[2], &tier.retention_ms) || (tier.retention_ms && tier.retention_ms < tier.bucket_ms))
+        return "ERR TSDB: KEEP ends with 'forever' or a time that is no shorter than the bucket, " DURATIONS;
+    for (sk_slice rest = words[0], name; sk_text_next(&rest, ',', &name);) {
+        if (!sk_aggregator_parse(name, &tier.aggregator)) return "ERR TSDB: Unknown aggregation type";
+        if (policy->tier_count == SK_DOWNSAMPLINGS_MAX) return "ERR TSDB: a series has at most 8 rules";
+        for (const sk_policy_tier *other = policy->tiers; other < policy->tiers + policy->tier_count; other++) {
+            if (other->aggregator == tier.aggregator && other->bucket_ms == tier.bucket_ms)
+                return "ERR TSDB: KEEP names an aggregator twice for one bucket";
+        }
+        policy->tiers[policy->tier_count++] = tier;
+    }
+    return policy->tier_count > before ? NULL : "ERR TSDB: Unknown aggregation type";
+}
+
+static const char *parse_policy(const sk_command_call *call, sk_series_policy *policy, bool *prunes)
+{
+    size_t at;
+    const char *error = parse_name(call, policy, &at);
+    for (; !error && at < call->argc; at++) {
+        if (sk_call_option(call, at, "raw", 1)) {
+            policy->sets_retention = parse_retention(call->argv[++at], &policy->retention_ms);
+            if (!policy->sets_retention) error = "ERR TSDB: RAW takes 'forever' or a time with its unit, " DURATIONS;
+        } else if (sk_call_option(call, at, "keep", 3)) {
+            error = parse_tiers(call->argv + at + 1, policy);
+            at += 3;
+        } else if (sk_call_is(call, at, "prune")) {
+            *prunes = true;
+        } else {
+            error = SK_ERR_SYNTAX;
+        }
+    }
+    return error;
+}
+
+void sk_run_ts_downsample_set(sk_command_call *call)
+{
+    sk_series_policy policy = {0}, other;
+    bool prunes = false;
+    const char *error = parse_policy(call, &policy, &prunes);
+    if (!error && !sk_series_policy_get(call->keyspace, sk_series_policy_name(&policy), &other) &&
+        sk_series_policy_at(call->keyspace, SK_SERIES_POLICIES_MAX - 1, &other))
+        error = "ERR TSDB: a space has at most 64 downsampling policies";
+    if (error) {
+        sk_reply_error(&call->reply, error);
+        return;
+    }
+    int64_t wall_ms = sk_call_wall_ms(call);
+    sk_downsample_set(call->keyspace, &policy, prunes, wall_ms > 0 ? (uint64_t)wall_ms : 0);
+    sk_reply_simple(&call->reply, "OK");
+}
+
+void sk_run_ts_downsample_drop(sk_command_call *call)
+{
+    sk_series_policy policy = {0}, old;
+    size_t at;
+    const char *error = parse_name(call, &policy, &at);
+    if (error || at < call->argc) {
+        sk_reply_error(&call->reply, error ? error : SK_ERR_SYNTAX);
+        return;
+    }
+    sk_reply_integer(&call->reply, sk_series_policy_get(call->keyspace, sk_series_policy_name(&policy), &old));
+    sk_downsample_drop(call->keyspace, sk_series_policy_name(&policy));
+}
+
+// ---- LIST ----
+
+static void reply_number(sk_reply *reply, const char *name, uint64_t number)
+{
+    sk_reply_text(reply, name);
+    sk_reply_integer(reply, (int64_t)number);
+}
+
+static void reply_policy(sk_command_call *call, const sk_series_policy *policy, const sk_slice *words, size_t count)
+{
+    sk_reply *reply = &call->reply;
+    sk_slice name = sk_series_policy_name(policy);
+    sk_value skipped = {0};
+    (void)sk_series_row_get(call->keyspace, SK_SERIES_ROW_SKIPPED, name, &skipped);
+    sk_reply_map(reply, 8);
+    sk_reply_text(reply, "pattern");
+    sk_reply_bulk(reply, words[0]);
+    sk_reply_text(reply, "filter");
+    sk_reply_array(reply, count - 1);
+    for (size_t i = 1; i < count; i++) sk_reply_bulk(reply, words[i]);
+    sk_reply_text(reply, "raw");
+    if (policy->sets_retention) sk_reply_integer(reply, (int64_t)policy->retention_ms);
+    else sk_reply_null(reply);
+    sk_reply_text(reply, "keep");
+    sk_reply_array(reply, policy->tier_count);
+    for (const sk_policy_tier *tier = policy->tiers; tier < policy->tiers + policy->tier_count; tier++) {
+        sk_reply_array(reply, 3);
+        sk_reply_text(reply, sk_aggregator_name(tier->aggregator));
+        sk_reply_integer(reply, (int64_t)tier->bucket_ms);
+        sk_reply_integer(reply, (int64_t)tier->retention_ms);
+    }
+    reply_number(reply, "found", policy->found);
+    reply_number(reply, "filling", sk_downsample_is_filling(call->keyspace, name));
+    reply_number(reply, "skipped", skipped.meta);
+    sk_reply_text(reply, "last-skipped");
+    if (skipped.meta) sk_reply_bulk(reply, skipped.bytes);
+    else sk_reply_null(reply);
+}
+
+// TS.DOWNSAMPLE LIST [prefix]
+void sk_run_ts_downsample_list(sk_command_call *call)
+{
+    if (call->argc > 3 && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    sk_slice prefix = call->argc > 2 ? call->argv[2] : sk_slice_text(""), words[1 + SK_MATCHERS_MAX];
+    size_t begin = call->reply.out->size, listed = 0;
+    sk_series_policy policy;
+    for (size_t i = 0; sk_series_policy_at(call->keyspace, i, &policy); i++) {
+        size_t count = sk_command_peek(sk_series_policy_name(&policy), words, 1 + SK_MATCHERS_MAX);
+        if (!count || !sk_text_begins(words[0], prefix)) continue;
+        reply_policy(call, &policy, words, count);
+        listed++;
+    }
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, listed);
+}
+
+void sk_run_ts_downsample_help(sk_command_call *call)
+{
+    static const char *const lines[] = {
+        "TS.DOWNSAMPLE <subcommand> [<arg> ...]. Subcommands are:",
+        "SET <pattern> [FILTER <condition> ...] [RAW <time>] [KEEP <aggregator,...> <bucket> <time> ...] [PRUNE]",
+        "    Downsamples present and future series, as in: SET air* RAW 30d KEEP avg,min,max 1h 10y",
+        "LIST [<prefix>]",
+        "    Returns the policies of one space, and whether they are still filling.",
+        "DROP <pattern> [FILTER <condition> ...]",
+        "    Ends a policy for future series. The present ones stay as they are.",
+    };
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+}

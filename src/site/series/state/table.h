@@ -1,0 +1,46 @@
+// The rows that series keep in a metadata table: policies (policy.h), and the work that they and a full history leave
+// to later entries. A row's name is its kind in a byte, and then:
+//
+//     ORPHAN    a tier's key                     -> nothing                           its raw series may have gone
+//     REVIEW    a series' key                    -> whether to prune; wall time       its policy is to be applied
+//     SCAN      a policy's name                  -> whether to prune, last key; wall time
+//     RELEASE   the space's clock, a series' key -> nothing; wall time then           the end of a HOLD
+//     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
+//     POLICY    a policy's name                  -> its settings; the series that its scan has found
+//     SKIPPED   a policy's name                  -> the last series that it could not be applied to; their number
+//     SHEDDING  nothing                          -> see shed.c
+//
+// Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
+// four rows for each series.
+#ifndef SK_SITE_SERIES_STATE_TABLE_H
+#define SK_SITE_SERIES_STATE_TABLE_H
+
+#include "redis/keyspace/data.h"
+
+// The numbers are stored.
+enum sk_series_row_kind {
+    SK_SERIES_ROW_ORPHAN = 1,
+    SK_SERIES_ROW_REVIEW = 2,
+    SK_SERIES_ROW_SCAN = 3,
+    SK_SERIES_ROW_RELEASE = 4,
+    SK_SERIES_ROW_HOLD = 'h',
+    SK_SERIES_ROW_POLICY = 'p',
+    SK_SERIES_ROW_SKIPPED = 's',
+    SK_SERIES_ROW_SHEDDING = 'z',
+};
+
+static inline const sk_tree *sk_series_table(const sk_keyspace *keyspace)
+{
+    return &keyspace->metadata.tables[SK_TABLE_SERIES];
+}
+
+bool sk_series_row_get(const sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_value *out);
+// `name` may be borrowed from the table; `bytes` may not.
+void sk_series_row_put(sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name, sk_slice bytes,
+                       uint64_t number);
+void sk_series_row_remove(sk_keyspace *keyspace, enum sk_series_row_kind kind, sk_slice name);
+// The rows of one kind by their names, from index 0 on. False: there are no more.
+bool sk_series_row_at(const sk_keyspace *keyspace, enum sk_series_row_kind kind, uint64_t index, sk_slice *name,
+                      sk_value *out);
+
+#endif
