@@ -20,7 +20,7 @@ endif
 # These name the places that the Debian package has.
 relocate = ['sed', '-e', 's|/usr/bin/skein|@0@/skein|'.format(prefix / get_option('bindir')),
             '-e', 's|/usr/share/doc/skein|@0@|'.format(prefix / documents), '@INPUT@']
-foreach unit : ['skein.service', 'skein-agent.service', 'skein-bridge.service', 'skein-float@.service']
+foreach unit : ['skein.service', 'skein-agent.service', 'skein-bridge.service', 'skein-connectors.service', 'skein-float@.service']
     configure_file(input: unit, output: unit, command: relocate, capture: true,
                    install_dir: 'lib/systemd/system', install_mode: 'rw-r--r--')
 endforeach

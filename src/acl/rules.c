@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/text.h"
 #include "resp/number.h"
+#include "wire/connectors.h"
 
 // By enum sk_hash_kind. Then rounds:salt:hash.
 static const char *const stored_forms[SK_HASH_KINDS] = {"pbkdf2-sha256:", "pbkdf2-sha512:", "sha512:"};
@@ -368,7 +369,9 @@ bool sk_rules_load(sk_user_edit *edit, sk_slice text)
     }
     sk_user_table *table = edit->table;
     for (size_t i = table->count - 1; i > 0; i--) {
-        if (table->users[i].changed != table->version) sk_user_remove(table, &table->users[i]);
+        sk_user *user = &table->users[i];
+        bool is_connector = sk_text_begins(sk_slice_text(user->name), sk_slice_text(SK_CONNECTOR_USER));
+        if (user->changed != table->version && !is_connector) sk_user_remove(table, user);
     }
     return true;
 }

@@ -18,7 +18,7 @@ struct sk_user_edit {
 
 // Creates the user if need be.
 bool sk_rules_apply(sk_user_edit *edit, sk_slice name, size_t count, const sk_slice *rules);
-// Replaces the users by those of a file. The default user stays as it is unless the file names it.
+// Replaces the users by those of a file. The default user and those of connectors stay unless the file names them.
 bool sk_rules_load(sk_user_edit *edit, sk_slice text);
 
 void sk_rules_print(const sk_user *user, sk_buffer *out); // "user NAME on ...", without a line end

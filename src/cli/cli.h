@@ -47,6 +47,8 @@ struct sk_verb {
     const sk_flag *flags;
     size_t flag_count;
     int (*run)(const sk_arguments *arguments); // an exit code
+    // For a verb whose flags depend on its words: the verb that takes its place. May be NULL.
+    const sk_verb *(*refine)(int argc, char **argv);
 };
 
 extern const sk_verb sk_verb_audit;
@@ -68,6 +70,7 @@ extern const sk_verb sk_verb_pub;
 extern const sk_verb sk_verb_sub;
 extern const sk_verb sk_verb_bridge;
 extern const sk_verb sk_verb_float;
+extern const sk_verb sk_verb_connector;
 extern const sk_verb sk_verb_device;
 extern const sk_verb sk_verb_lock;
 extern const sk_verb sk_verb_agent;

@@ -13,7 +13,7 @@ static const sk_verb *const verbs[] = {
     &sk_verb_pub,        &sk_verb_sub,    &sk_verb_device, &sk_verb_bridge,  &sk_verb_float,    &sk_verb_lock,
     &sk_verb_service,    &sk_verb_agent,  &sk_verb_backup, &sk_verb_restore, &sk_verb_recover,  &sk_verb_import,
     &sk_verb_export,     &sk_verb_bench,  &sk_verb_check,  &sk_verb_doctor,  &sk_verb_pki,      &sk_verb_trust,
-    &sk_verb_audit,      &sk_verb_ledger, &sk_verb_uplink, &sk_verb_series,  &sk_verb_refusals,
+    &sk_verb_audit,      &sk_verb_ledger, &sk_verb_uplink, &sk_verb_series,  &sk_verb_refusals, &sk_verb_connector,
 };
 enum { VERB_COUNT = sizeof verbs / sizeof verbs[0] };
 
@@ -101,10 +101,13 @@ int main(int argc, char **argv)
         fprintf(stderr, "skein: there is no verb '%s'; skein help lists them\n", name);
         return SK_EXIT_USAGE;
     }
+    if (verb->refine) verb = verb->refine(argc - 2, argv + 2);
     SK_ASSERT(verb->flag_count <= SK_FLAGS_MAX);
     for (int i = 2; i < argc; i++) {
         if (strcmp(argv[i], "--") == 0) break;
-        if (strcmp(argv[i], "--help") == 0) return run_help(1, argv + 1);
+        if (strcmp(argv[i], "--help") != 0) continue;
+        print_verb_help(verb);
+        return SK_EXIT_OK;
     }
     sk_arguments arguments;
     char **list = calloc((size_t)argc, sizeof *list);

@@ -493,6 +493,10 @@ static int serve(daemon_state *daemon)
     int status = open_node(daemon);
     if (status) return status;
     sk_host_set_watch(daemon->host, watch_readiness, daemon);
+    const sk_settings *settings = &daemon->options.settings;
+    sk_runner_login_keep(&daemon->reload.runner, settings->dir, settings->bind, sk_host_client_port(daemon->host),
+                         daemon->log);
+    sk_runner_admit(daemon->node, &daemon->reload.runner);
     sk_directory_write_pid(daemon->options.settings.dir);
     sk_notify("READY=1\nSTATUS=running\n");
     sk_host_set_watchdog(daemon->host, sk_notify_watchdog_interval(), sk_notify_alive);

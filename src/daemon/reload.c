@@ -35,6 +35,7 @@ static int open_ports(sk_reload *reload, const sk_settings *settings, char *prob
         sk_log(reload->log, SK_LOG_INFO, "msg=\"MQTT\" %s=%s", sk_listener_scheme(&listeners->ports[i]), address);
     }
     if (!error) reload->port_count = listeners->count;
+    if (!error) sk_runner_login_choose_mqtt(&reload->runner, listeners->ports, numbers, listeners->count);
     sk_free(listeners);
     return error;
 }

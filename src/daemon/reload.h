@@ -4,6 +4,7 @@
 #define SK_DAEMON_RELOAD_H
 
 #include "daemon/options.h"
+#include "daemon/runner_login.h"
 #include "host/host.h"
 
 typedef struct sk_reload {
@@ -11,6 +12,7 @@ typedef struct sk_reload {
     sk_host *host;
     sk_log_sink *log;
     size_t port_count;
+    sk_runner_login runner;                 // it names one of the ports
     uint32_t in_file[SK_SETTING_COUNT_MAX]; // a hash of each setting as the file had it when it took effect
 } sk_reload;
 

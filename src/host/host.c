@@ -14,6 +14,7 @@
 #include "host/state.h"
 #include "host/zone_file.h"
 #include "node/observe/metric.h"
+#include "server/command/runner.h"
 #include "tls/pki.h"
 
 // The timer is put off to a later deadline at most once in this time. One early wake-up is cheaper than a system call
@@ -275,6 +276,8 @@ static void on_check(uv_check_t *handle)
     sk_node_time(host->node, now);
     sk_ns next = sk_node_turn(host->node);
     host->timed = false;
+    if (host->security.tls && !host->stopping && sk_runner_take_hosts(host->node, &host->security.floating))
+        sk_security_look_soon(&host->security);
     if (host->http.due) sk_http_port_turn(&host->http);
     if (host->exporter.tracer) sk_exporter_turn(&host->exporter);
     sk_streams_send(&host->streams);

@@ -69,15 +69,21 @@ static void on_key(sk_renewal *renewal, sk_node_id peer, sk_slice key)
 
 // ---- This node's certificate ----
 
+static void list_if_missing(const sk_security *security, const char *host, sk_buffer *out)
+{
+    const char *dir = security->config.tls_dir;
+    if (*host && !sk_pki_names_host(dir, host) && sk_pki_permits(dir, host, &(sk_tls_problem){0}))
+        sk_buffer_printf(out, "%s,", host);
+}
+
 // Appends those of this node's hosts that its certificate lacks and may have, each with a comma.
 static void list_missing(const sk_security *security, sk_buffer *out)
 {
-    const char *dir = security->config.tls_dir;
-    for (size_t i = 0; i <= SK_SECURITY_HOSTS; i++) {
-        const char *host = i < SK_SECURITY_HOSTS ? security->config.hosts[i] : security->reached_at;
-        if (*host && !sk_pki_names_host(dir, host) && sk_pki_permits(dir, host, &(sk_tls_problem){0}))
-            sk_buffer_printf(out, "%s,", host);
-    }
+    for (size_t i = 0; i < SK_SECURITY_HOSTS; i++) list_if_missing(security, security->config.hosts[i], out);
+    list_if_missing(security, security->reached_at, out);
+    const char *floating = (const char *)security->floating.data;
+    for (size_t at = 0; at < security->floating.size; at += strlen(floating + at) + 1)
+        list_if_missing(security, floating + at, out);
 }
 
 // If so, `hosts` gets those of the next one, and a zero byte.

@@ -159,6 +159,13 @@ void sk_security_describe(const sk_security *security, sk_tls_facts *out)
 
 // ---- Connections ----
 
+// Not at once: a renewal that has just taken place puts off the next.
+void sk_security_look_soon(sk_security *security)
+{
+    enum { SOON_MS = 2100 };
+    if (security->floating.size) uv_timer_start(&security->look, on_look, SOON_MS, 0);
+}
+
 // However many connections come, they cause one look in look_pause at most.
 void sk_security_notice(sk_security *security, int fd)
 {
@@ -318,4 +325,5 @@ void sk_security_stop(sk_security *security)
 void sk_security_close(sk_security *security)
 {
     sk_tls_close(security->tls);
+    sk_buffer_deinit(&security->floating);
 }

@@ -37,6 +37,7 @@ typedef struct sk_security {
     bool reload_failed, issues, ports_have_tls;
     int key_rank;                      // sk_pki_key_rank
     char reached_at[SK_HOST_NAME_MAX]; // the own address of the latest connection with another machine
+    sk_buffer floating;                // addresses that it may come to have, each with a zero byte
     sk_ns noticed_at;                  // when a connection last called for a look
     uv_timer_t review, look;
     void (*on_look)(struct sk_security *security); // for renewal.h; called from the loop
@@ -51,6 +52,7 @@ void sk_security_stop(sk_security *security);
 void sk_security_close(sk_security *security); // once the loop has released all streams
 void sk_security_reload(sk_security *security);
 void sk_security_find_key(sk_security *security);       // only the authority's
+void sk_security_look_soon(sk_security *security);      // after a change of `floating`
 void sk_security_notice(sk_security *security, int fd); // a new connection may show a new address, or a new date
 
 // Puts a stream that was just accepted under the port's budget until sk_stream_trust, and starts TLS if the node has

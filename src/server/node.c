@@ -115,6 +115,7 @@ void sk_node_close(sk_node *node)
     sk_parking_deinit(&node->parking);
     sk_catalogue_cache_deinit(&node->spaces.cache);
     sk_reports_deinit(&node->reports);
+    sk_runner_link_deinit(&node->runner);
     if (node->clients.tracer) sk_tracer_close(node->clients.tracer);
     sk_relay_deinit(&node->relay);
     sk_health_deinit(&node->health);
@@ -474,6 +475,7 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
 
 bool sk_node_client_logged_in(const sk_client *client)
 {
+    if (client->id == SK_CONTAINER(client->all, sk_node, clients)->runner.client) return true;
     bool own_rules = client->login_required || client->anonymous || client->admitted;
     return sk_client_user(client) && !(own_rules && client->caller.user == SK_USER_ANONYMOUS);
 }

@@ -30,6 +30,7 @@ ELSEWHERE |= {"link_failing", "link_zoneless", "link_hidden"}  # 77-links
 ELSEWHERE |= {"uplink_stalled", "uplink_losing"}  # 69-uplinks
 ELSEWHERE |= {"file_damaged"}  # test/unit/damaged_files.c
 ELSEWHERE |= {"snapshot_failing"}  # test/unit/passing_troubles.c
+ELSEWHERE |= {"connector_failing", "connectors_off"}  # 69-connectors
 ELSEWHERE |= {"audit_failing"}  # 56-audit-trouble
 
 

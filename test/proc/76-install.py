@@ -48,7 +48,8 @@ def check_files(prefix, runs_from):
     expect(files(prefix / "bin"), {"skeind", "skein", "skein-sim"})
     functions = re.findall(r"\bskein_\w+", Path(ROOT, "src/library/libskein.map").read_text())
     expect(files(prefix / "share/man"), {"man1/skein.1", "man8/skeind.8", *(f"man3/{name}.3" for name in ["libskein", *functions])})
-    for unit, program in ("skein", "skeind"), ("skein-agent", "skein"), ("skein-bridge", "skein"), ("skein-float@", "skein"):
+    for unit in "skein", "skein-agent", "skein-bridge", "skein-connectors", "skein-float@":
+        program = "skeind" if unit == "skein" else "skein"
         check(f"\nExecStart={runs_from}/bin/{program} " in (prefix / f"lib/systemd/system/{unit}.service").read_text(), unit)
     check(os.access(prefix / "sbin/skein-setup", os.X_OK), "skein-setup cannot be run")
     links = [page.parent / link for page in (prefix / "share/doc/skein").rglob("*.md")

@@ -107,6 +107,7 @@ static bool hears_nothing(sk_claim *claim)
 static enum sk_answer replace(sk_claim *claim, const char *holder)
 {
     const char *words[] = {"SET", claim->asker.name, claim->asker.owner, holder ? "IFEQ" : "NX", holder, NULL};
+    poll(NULL, 0, (int)(claim->handicap / SK_MS));
     enum sk_answer answer = ask(claim, words);
     if (failed(answer) || !sk_slice_equal(claim->asker.reply->text, sk_slice_text("OK"))) return answer;
     claim->named = true;
@@ -161,13 +162,21 @@ bool sk_claim_step(sk_claim *claim)
     return look(claim) != SK_ANSWER_REFUSED;
 }
 
-void sk_claim_deinit(sk_claim *claim)
+void sk_claim_release(sk_claim *claim)
 {
     const char *words[] = {"SET", claim->asker.name, RELEASED, "IFEQ", claim->asker.owner, NULL};
     // Before `from` an earlier holder may still act, so the next one must wait too.
     bool hands_over = claim->named && sk_client_now() >= claim->from;
     claim->named = false;
     if (hands_over && !failed(ask(claim, words))) announce(claim, RELEASED);
+    sk_remote_close(&claim->listener); // what it has heard would grow old
+    claim->next_at = 0;
+    *claim->suspect = 0;
+}
+
+void sk_claim_deinit(sk_claim *claim)
+{
+    sk_claim_release(claim);
     sk_remote_deinit(&claim->listener);
     sk_remote_deinit(&claim->asker.remote);
 }

@@ -17,6 +17,7 @@ typedef struct sk_claim {
     bool named;            // the key had our name when it was last read
     sk_ns from, until;     // when it may act
     sk_ns next_at;         // of the next read, while it is named
+    sk_ns handicap;        // it lets so much time pass before it takes over, so that others come first
     sk_ns quiet_since;     // of the holder
     char suspect[128 + 8]; // the holder that was found silent before; empty: none
 } sk_claim;
@@ -25,7 +26,9 @@ int sk_claim_init(sk_claim *claim, const sk_arguments *arguments, const char *ke
 // Blocks for at most a few seconds, and not beyond `until` while that is ahead. False: the cluster refuses for good.
 bool sk_claim_step(sk_claim *claim);
 bool sk_claim_is_held(const sk_claim *claim);
-void sk_claim_deinit(sk_claim *claim); // hands it over at once, so stop acting first
+// Both hand it over at once, so stop acting first. After a release it competes again with the next step.
+void sk_claim_release(sk_claim *claim);
+void sk_claim_deinit(sk_claim *claim);
 
 // SIGTERM and SIGINT stay pending from now on, until somebody asks.
 void sk_claim_catch_signals(void);

@@ -48,11 +48,11 @@ enum { SK_CONNECTOR_STATE_SIZE = 24, SK_CONNECTOR_WORDS_SIZE = 320 };
 
 // What a keeper and its worker tell the runner, in memory that they share. Times are on sk_client_now; 0: never.
 typedef struct sk_connector_status {
-    bool holds, unreachable;
+    bool holds;
     char state[SK_CONNECTOR_STATE_SIZE], words[SK_CONNECTOR_WORDS_SIZE];
     uint64_t waiting;
     int64_t success_at; // before the machine started, it is negative
-    sk_ns failing_since, due_at;
+    sk_ns failing_since, unreachable_at, due_at;
 } sk_connector_status;
 
 struct sk_connector {
@@ -111,7 +111,8 @@ void sk_connector_succeeded(sk_connector *connector, sk_ns ago);
 void sk_connector_waiting(sk_connector *connector, uint64_t count);
 // In the far side's own words. The state is "failing", and after some seconds that raises an alert.
 void sk_connector_fails(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);
-// The same, where another machine may do better: no route, no answer, no library. If it lasts, the keeper yields.
+// The same, where another machine may do better: no route, no answer, no library. Call it at each attempt: if it
+// is still called after some seconds, the keeper yields.
 void sk_connector_cannot_reach(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);
 // Unless it calls this again in that time, it is "overdue", which raises an alert. So a hang does not look like health.
 void sk_connector_expect(sk_connector *connector, sk_ns within);

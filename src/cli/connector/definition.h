@@ -1,9 +1,9 @@
-// A connector's definition as the cluster stores it (site/connectors/format/fields.h), and an sk_connector made from it.
+// A connector's definition as the cluster stores it (wire/connectors.h), and an sk_connector made from it.
 #ifndef SK_CLI_CONNECTOR_DEFINITION_H
 #define SK_CLI_CONNECTOR_DEFINITION_H
 
 #include "cli/connector/connector.h"
-#include "site/connectors/format/fields.h"
+#include "wire/connectors.h"
 
 #define SK_CONNECTOR_LOCAL_FILES "/etc/skein/connectors"
 

@@ -80,8 +80,7 @@ void sk_connector_works(sk_connector *connector, const char *state)
     sk_connector_status *status = status_of(connector);
     if (!status) return;
     if (status->failing_since) sk_connector_log(connector, "it works again");
-    status->unreachable = false;
-    status->failing_since = 0;
+    status->failing_since = status->unreachable_at = 0;
     *status->words = 0;
     (void)snprintf(status->state, sizeof status->state, "%s", state);
 }
@@ -118,7 +117,7 @@ static void fail(sk_connector *connector, const char words[SK_CONNECTOR_WORDS_SI
     (void)snprintf(status->words, sizeof status->words, "%s", words);
     (void)snprintf(status->state, sizeof status->state, "failing");
     if (!status->failing_since) status->failing_since = sk_client_now();
-    status->unreachable = unreachable;
+    status->unreachable_at = unreachable ? sk_client_now() : 0;
 }
 
 void sk_connector_fails(sk_connector *connector, const char *format, ...)

@@ -7,14 +7,13 @@
 #include "cli/float/interface.h"
 #include "cli/connect/claim.h"
 
-enum { LIFE_S = SK_CLAIM_HOLD / SK_S, ANNOUNCEMENTS = 4, ANNOUNCE_EVERY = 120, LEFTOVER_LOOKS = 50 }; // in steps
+enum { LIFE_S = SK_CLAIM_HOLD / SK_S, LEFTOVER_LOOKS = 50, CARRIER_LOOK_MS = 500 };
 
 typedef struct floater {
     sk_floating address;
     char text[INET6_ADDRSTRLEN];
     sk_claim claim;
     bool holding, troubled;
-    unsigned steps; // since it took the address
 } floater;
 
 static int complain(const floater *job, const char *what)
@@ -34,18 +33,24 @@ static int let_go(floater *job)
     return 0;
 }
 
-// Broadcasts get lost, so it announces the address several times, and then once a minute.
 static int hold(floater *job)
 {
     if (sk_floating_add(&job->address, LIFE_S)) return complain(job, "add");
     if (!job->holding) {
         (void)fprintf(stderr, "skein float: took %s on %s\n", job->text, job->address.device);
         job->holding = true;
-        job->steps = 0;
     }
-    bool announces = job->steps < ANNOUNCEMENTS || job->steps % ANNOUNCE_EVERY == 0;
-    job->steps++;
-    return announces && sk_floating_announce(&job->address) && errno == EPERM ? complain(job, "announce") : 0;
+    return sk_floating_announce(&job->address) && errno == EPERM ? complain(job, "announce") : 0;
+}
+
+// Its node may well be reached by another interface, but devices come by this one.
+static int await_carrier(floater *job)
+{
+    (void)fprintf(stderr, "skein float: %s has no carrier; leaving %s to the others\n", job->address.device, job->text);
+    int code = let_go(job);
+    if (!code) sk_claim_release(&job->claim);
+    while (!code && !sk_claim_should_stop() && !sk_floating_has_carrier(&job->address)) poll(NULL, 0, CARRIER_LOOK_MS);
+    return code;
 }
 
 static int follow(floater *job)
@@ -53,6 +58,10 @@ static int follow(floater *job)
     const char *problem = job->claim.asker.problem;
     int code = 0;
     for (sk_ns renewed_for = 0; !code && !sk_claim_should_stop();) {
+        if (!sk_floating_has_carrier(&job->address)) {
+            code = await_carrier(job);
+            continue;
+        }
         if (!sk_claim_step(&job->claim)) code = sk_cli_exit_code(sk_slice_text(problem));
         if (*problem && (code || !job->troubled)) (void)fprintf(stderr, "skein float: %s\n", problem);
         job->troubled = *problem;
@@ -111,8 +120,8 @@ const sk_verb sk_verb_float = {
     .usage = "ADDRESS [--dev NAME] [flags]",
     .summary = "keeps an IP address on a machine whose node works",
     .help = "Run it on each machine, with that machine's node as --addr. One of them adds the address and tells its\n"
-            "neighbours. Another takes over when that one dies, or its node stops or loses its majority.\n"
-            "It needs CAP_NET_ADMIN and CAP_NET_RAW.\n",
+            "neighbours. Another takes over when that one dies, its interface loses its carrier, or its node\n"
+            "stops or loses its majority. It needs CAP_NET_ADMIN and CAP_NET_RAW.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

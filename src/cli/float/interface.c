@@ -71,6 +71,14 @@ int sk_floating_find_device(sk_floating *address)
     return -1;
 }
 
+bool sk_floating_has_carrier(const sk_floating *address)
+{
+    struct ifreq device = {0};
+    memcpy(device.ifr_name, address->device, IF_NAMESIZE);
+    int fd = socket(address->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    return fd >= 0 && !close_with(fd, ioctl(fd, SIOCGIFFLAGS, &device)) && (device.ifr_flags & IFF_RUNNING);
+}
+
 // ---- Netlink ----
 
 typedef struct request {
@@ -120,9 +128,10 @@ int sk_floating_add(const sk_floating *address, uint32_t seconds)
     return change(address, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, seconds);
 }
 
-int sk_floating_remove(const sk_floating *address)
+int sk_floating_remove(sk_floating *address)
 {
-    return change(address, RTM_DELADDR, 0, 0) && errno != EADDRNOTAVAIL ? -1 : 0;
+    address->renewals = 0;
+    return change(address, RTM_DELADDR, 0, 0) && errno != EADDRNOTAVAIL && errno != ENODEV ? -1 : 0;
 }
 
 // ---- Neighbours ----
@@ -156,7 +165,7 @@ static int send_advertisement(int fd, const sk_floating *address, unsigned index
     return sendto(fd, packet, sizeof packet, 0, (const struct sockaddr *)&to, sizeof to) < 0 ? -1 : 0;
 }
 
-int sk_floating_announce(const sk_floating *address)
+static int announce(const sk_floating *address)
 {
     bool six = address->family == AF_INET6;
     int fd = six ? socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_ICMPV6)
@@ -169,4 +178,14 @@ int sk_floating_announce(const sk_floating *address)
     const uint8_t *hardware = (const uint8_t *)device.ifr_hwaddr.sa_data;
     return close_with(fd,
                       (six ? send_advertisement : send_arp)(fd, address, if_nametoindex(address->device), hardware));
+}
+
+// Broadcasts get lost, so it announces the address several times, and then once a minute.
+int sk_floating_announce(sk_floating *address)
+{
+    enum { FIRST = 4, THEN_EVERY = 120 };
+    bool due = address->renewals < FIRST || address->renewals % THEN_EVERY == 0;
+    if (due && announce(address)) return -1;
+    address->renewals++;
+    return 0;
 }

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/list.h"
+#include "node/catalogue/connectors.h"
 #include "node/catalogue/services.h"
 #include "redis/commit/decisions.h"
 #include "redis/keyspace/data.h"
@@ -62,6 +63,7 @@ static void apply(sk_machine *base, const sk_command_context *context, sk_slice 
 {
     catalogue_machine *machine = own(base);
     if (sk_services_apply(keyspace_of(machine), context, command, reply)) return;
+    if (sk_connectors_apply(keyspace_of(machine), context, command, reply)) return;
     if (sk_decisions_apply(keyspace_of(machine), context, command, reply)) return;
     sk_slice argv[3];
     int argc = sk_command_decode(command, argv, 3);
@@ -85,6 +87,7 @@ static sk_machine_job *query(sk_machine *base, const sk_command_context *context
 {
     sk_machine *keyspace = own(base)->keyspace;
     if (sk_services_query(keyspace_of(own(base)), command, reply)) return NULL;
+    if (sk_connectors_query(keyspace_of(own(base)), command, reply)) return NULL;
     return keyspace->ops->query(keyspace, context, command, reply);
 }
 

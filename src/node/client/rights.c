@@ -49,7 +49,7 @@ static size_t public_count(const sk_request *request)
 {
     static const char *const wrappers[] = {"node|query", "space|call",      "once",
                                            "iftoken",    "command|getkeys", "command|getkeysandflags"};
-    static const char *const secretive[] = {"auth", "hello", "acl", "config"};
+    static const char *const secretive[] = {"auth", "hello", "acl", "config", "connector"};
     if (request->command->flags & SK_COMMAND_NO_AUTH) return 1;
     bool wraps = false;
     for (size_t i = 0; i < sizeof wrappers / sizeof *wrappers; i++)

@@ -25,6 +25,7 @@
 #include "node/relay/relay.h"
 #include "node/scrub/scrub.h"
 #include "node/space/facts.h"
+#include "server/command/runner.h"
 
 #define SK_ERR_NODE_LEAVING "TRYAGAIN this node is leaving the cluster: certainly not applied, use another node"
 
@@ -99,6 +100,7 @@ struct sk_node {
     sk_troubles troubles;
     sk_reports reports;
     sk_sentinel sentinel;
+    sk_runner_link runner;
     struct sk_signed_heads *signed_heads; // NULL without a signing key
     uint64_t turns;                       // for INFO
 };

@@ -43,6 +43,12 @@ bool sk_client_is_paused(sk_client *client, const sk_command *command);
 // ---- service.c ----
 
 bool sk_request_places_service(const sk_command *row, const sk_request *request); // which needs level 3
+// Answers the call with the result of a write to the system space.
+void sk_call_submit_to_system(sk_node_call *call, size_t argc, const sk_slice *argv);
+
+// ---- connector.c ----
+
+bool sk_call_names_connector(sk_node_call *call); // in its third word. False: the error has been replied
 
 // ---- space.c ----
 

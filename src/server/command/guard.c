@@ -79,33 +79,31 @@ void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_req
 // ---- Audit ----
 
 // All admin commands are audited, except these: they change nothing, and tools repeat them.
-static const char *const unaudited[] = {"acl|dryrun",     "acl|users",         "backup|next",     "backup|sync",
-                                        "client|list",    "client|no-evict",   "config|get",      "debug",
-                                        "latency|doctor", "latency|histogram", "latency|history", "latency|latest",
-                                        "module|list",    "mqtt|clients",      "scrub|status",    "service|list",
-                                        "slowlog|get",    "slowlog|len",       "node|refusals",   NULL};
+static const char *const unaudited[] = {"acl|dryrun",      "acl|users",
+                                        "backup|next",     "backup|sync",
+                                        "client|list",     "client|no-evict",
+                                        "config|get",      "debug",
+                                        "latency|doctor",  "latency|histogram",
+                                        "latency|history", "latency|latest",
+                                        "module|list",     "mqtt|clients",
+                                        "scrub|status",    "service|list",
+                                        "slowlog|get",     "slowlog|len",
+                                        "node|refusals",   "connector|list",
+                                        "connector|sync",  NULL};
 // Without arguments, these too.
 static const char *const showing[] = {"node|level", "node|profile", NULL};
 // Only these are recorded with their arguments.
-static const char *const with_arguments[] = {"acl|deluser",
-                                             "acl|getuser",
-                                             "acl|log",
-                                             "acl|setuser",
-                                             "client|kill",
-                                             "client|unblock",
-                                             "config|set",
-                                             "node|demote",
-                                             "node|profile",
-                                             "node|promote",
-                                             "node|remove",
-                                             "node|transfer",
-                                             "service|fail",
-                                             "service|register",
-                                             "service|remove",
-                                             "space|alter",
-                                             "space|create",
-                                             "space|drop",
-                                             NULL};
+static const char *const with_arguments[] = {"acl|deluser",      "acl|getuser",
+                                             "acl|log",          "acl|setuser",
+                                             "client|kill",      "client|unblock",
+                                             "config|set",       "connector|remove",
+                                             "connector|set",    "connector|test",
+                                             "node|demote",      "node|profile",
+                                             "node|promote",     "node|remove",
+                                             "node|transfer",    "service|fail",
+                                             "service|register", "service|remove",
+                                             "space|alter",      "space|create",
+                                             "space|drop",       NULL};
 
 // The part of an argument that cannot be a password. A word that is no rule may be one that lacks its ">".
 static size_t public_size(const sk_request *request, size_t at)
@@ -114,6 +112,7 @@ static size_t public_size(const sk_request *request, size_t at)
                                         "allkeys",    "resetkeys", "allchannels", "resetchannels", "allcommands",
                                         "nocommands", "alldbs",    "resetdbs",    "clearselectors"};
     sk_slice text = request->argv[at], before = request->argv[at - 1];
+    if (!strcmp(request->command->name, "connector|set")) return at <= 4 ? text.size : 0; // its name and kind
     if (!strcmp(request->command->name, "config|set")) {
         bool secret =
             sk_glob_match(sk_slice_text("*pass"), before, true) || sk_glob_match(sk_slice_text("*auth"), before, true);

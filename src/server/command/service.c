@@ -128,7 +128,7 @@ static bool read_options(sk_node_call *call, sk_slice values[OPTION_COUNT])
            refuse(call, "ERR STRATEGY restore and RESTORE go together");
 }
 
-static void submit(sk_node_call *call, size_t argc, const sk_slice *argv)
+void sk_call_submit_to_system(sk_node_call *call, size_t argc, const sk_slice *argv)
 {
     sk_engine *system = sk_engine_of(call->node->spaces.list[SK_SPACE_SYSTEM]);
     if (sk_proposals_full(&system->pending.proposals)) {
@@ -176,7 +176,7 @@ void sk_node_run_service_register(sk_node_call *call)
         argv[3 + 2 * i] = sk_slice_text(options[i].name);
         argv[4 + 2 * i] = values[i];
     }
-    submit(call, 3 + 2 * (size_t)(placed ? OPTION_COUNT : FIRST_OF_PLACEMENT), argv);
+    sk_call_submit_to_system(call, 3 + 2 * (size_t)(placed ? OPTION_COUNT : FIRST_OF_PLACEMENT), argv);
     sk_buffer_deinit(&on);
 }
 
@@ -185,7 +185,7 @@ void sk_node_run_service_change(sk_node_call *call)
 {
     bool good = check_name(call);
     for (size_t i = 3; good && i < call->argc; i++) good = check_text(call, call->argv[i]);
-    if (good) submit(call, call->argc, call->argv);
+    if (good) sk_call_submit_to_system(call, call->argc, call->argv);
 }
 
 // Linearizable: a node that is still replaying its log must not make an agent start a service that was removed.

@@ -157,6 +157,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_rule_failing: return sk_rules_are_failing(&node->rules);
     case SK_TROUBLE_uplink_stalled: return sk_uplinks_are_stalled(node);
     case SK_TROUBLE_uplink_losing: return sk_uplinks_are_losing(node);
+    case SK_TROUBLE_connector_failing: return sk_runner_alerts(node);
+    case SK_TROUBLE_connectors_off: return sk_runner_is_absent(node);
     case SK_TROUBLE_log_pinned: return any_space(node, pins_log);
     case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
     case SK_TROUBLE_COUNT: break;

@@ -46,6 +46,9 @@
     X(rule_failing, "a rule fails or cannot go on: see INFO rules, and RULE INFO name for its error")                  \
     X(uplink_stalled, "an uplink has delivered nothing for a minute: see INFO uplinks, and its sender's log")          \
     X(uplink_losing, "an uplink has lost records, or its receiver has rejected some: see INFO uplinks")                \
+    X(connector_failing, "a connector fails on its machine, or is overdue: see skein connector list")                  \
+    X(connectors_off,                                                                                                  \
+      "its machine runs no connectors, and cannot take one over: systemctl enable --now skein-connectors")             \
     X(log_pinned, "its log cannot be shortened while a space is unavailable, and will fill the disk: repair that "     \
                   "space (skein status)")                                                                              \
     X(peer_behind,                                                                                                     \

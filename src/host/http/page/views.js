@@ -1,6 +1,7 @@
 // Keeps the view that the address names up to date. A view is a function from the address's state to a headline, the
 // fields of its search, and cards.
 import { clients, topics } from "./broker.js";
+import { connectors } from "./connectors.js";
 import { devices } from "./devices.js";
 import { address, decode, encode, make, problem, update } from "./elements.js";
 import { keys } from "./keys.js";
@@ -11,7 +12,7 @@ import { uplinks } from "./uplinks.js";
 
 const INTERVAL_MS = 2000;
 
-const views = new Map(Object.entries({ devices, clients, refusals, topics, series, rules, uplinks, keys }));
+const views = new Map(Object.entries({ devices, clients, refusals, topics, series, rules, uplinks, connectors, keys }));
 const [headline, search, content] = ["headline", "search", "content"].map((id) => document.getElementById(id));
 const settled = new WeakMap(); // what the address has for a field; what is typed over that stays
 let shown = null; // a place

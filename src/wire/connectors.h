@@ -2,14 +2,18 @@
 // `certify`, and hides the secret ones. All others mean something only to `skein connector`:
 //
 //   claim, on, node   its claim's key, the labels that a machine needs, the node that it is pinned to
+//   certify           an address that the nodes' certificates should name
 //   rights            those of its user, to be shown
 //   secret:password   of that user
 //   secret:file:PATH  the contents of a file
 //   --FLAG, OPERAND   the kind's settings
-#ifndef SK_SITE_CONNECTORS_FORMAT_FIELDS_H
-#define SK_SITE_CONNECTORS_FORMAT_FIELDS_H
+#ifndef SK_WIRE_CONNECTORS_H
+#define SK_WIRE_CONNECTORS_H
+
+#include "base/bytes.h"
 
 #define SK_CONNECTOR_SECRET     "secret:"          // begins the name of a field that only the runner gets
+#define SK_CONNECTOR_USER       "connector:"       // and its name
 #define SK_CONNECTOR_LOGIN_FILE "connectors.login" // in the data directory: how the runner reaches its node
 
 // These decide what an entry does: never change them.
@@ -22,5 +26,15 @@ enum {
 };
 
 enum { SK_CONNECTOR_KEY_SIZE = 32 }; // the runner's key, which is written in hex
+
+#define SK_CONNECTOR_NAME_HELP "a connector's name has 1 to 63 lower-case letters, digits, '-' and '_'"
+
+static inline bool sk_connector_is_name(sk_slice name)
+{
+    bool good = name.size && name.size <= SK_CONNECTOR_NAME_MAX;
+    for (size_t i = 0; good && i < name.size; i++)
+        good = name.data[i] && strchr("abcdefghijklmnopqrstuvwxyz0123456789-_", name.data[i]);
+    return good;
+}
 
 #endif

@@ -1,0 +1,25 @@
+// The actions of `skein connector`. Each returns an exit code, and has the action and the connector's name in its list.
+#ifndef SK_CLI_CONNECTOR_ACTIONS_H
+#define SK_CLI_CONNECTOR_ACTIONS_H
+
+#include "cli/connector/connector.h"
+
+int sk_connector_add(const sk_arguments *arguments, const sk_connector_kind *kind); // change.c
+int sk_connector_remove(const sk_arguments *arguments);
+int sk_connector_list(const sk_arguments *arguments); // listing.c
+int sk_connector_show(const sk_arguments *arguments);
+int sk_connector_test(const sk_arguments *arguments);
+int sk_connector_run(const sk_arguments *arguments); // runner.c; the name's place has the node's login file
+
+// The runner's children (keeper.c).
+int sk_connector_run_keeper(const sk_arguments *arguments);
+int sk_connector_run_test(const sk_arguments *arguments);
+
+// ---- For them (connector.c) ----
+
+// Connects with the user's login. `server` is initialised in any case. 0 or an exit code.
+int sk_connector_connect(const sk_arguments *arguments, sk_server *server);
+// Prints the server's problem if it has one, and frees it. Returns its exit code, or else `code`.
+int sk_connector_finish(sk_server *server, int code);
+
+#endif

@@ -1,0 +1,142 @@
+// skein connector: its words and flags. `add` has the flags of its kind too.
+#include <stdio.h>
+
+#include "cli/connector/actions.h"
+#include "cli/connector/definition.h"
+
+static const sk_flag flags[] = {
+    {"--on", NULL, "LABELS", "add: only machines whose node has these labels run it"},
+    {"--node", NULL, "N", "add: pin it to this node's machine, where it needs no majority; test: test there"},
+    {"--replace", NULL, NULL, "add: take the place of the connector of that name"},
+    {"--json", NULL, NULL, "list, show: print JSON"},
+    {"--state", NULL, "DIR", "run: where it keeps the definitions, for a start without a majority"},
+    {"--files", NULL, "DIR", "add, run: where the files local:NAME are (default " SK_CONNECTOR_LOCAL_FILES ")"},
+    SK_FLAGS_SERVER,
+};
+enum { FLAG_COUNT = sizeof flags / sizeof *flags };
+
+int sk_connector_connect(const sk_arguments *arguments, sk_server *server)
+{
+    sk_server_init(server);
+    int code = sk_cli_endpoint(arguments, &server->endpoint);
+    return code ? code : sk_server_open(server);
+}
+
+int sk_connector_finish(sk_server *server, int code)
+{
+    if (server->code) (void)fprintf(stderr, "skein connector: %s\n", server->problem);
+    if (server->code) code = server->code;
+    sk_server_deinit(server);
+    return code;
+}
+
+static int list_kinds(const sk_arguments *arguments)
+{
+    const sk_connector_kind *kind;
+    for (size_t i = 0; (kind = sk_connector_kind_at(i)); i++)
+        printf("skein connector add NAME %s %s\n    %s\n", kind->name, kind->usage, kind->summary);
+    puts("\nFor a kind's flags: skein connector add NAME KIND --help");
+    return SK_EXIT_OK;
+}
+
+static int add(const sk_arguments *arguments)
+{
+    const sk_connector_kind *kind = arguments->count >= 3 ? sk_connector_kind_named(arguments->list[2]) : NULL;
+    if (!kind || arguments->verb == &sk_verb_connector)
+        return sk_cli_usage(arguments->verb, "say add, a name and a kind; skein connector kinds lists them");
+    if (arguments->count != 3 + (kind->operand != NULL))
+        return sk_cli_usage(arguments->verb, "this is wanted after the kind: %s", kind->usage);
+    return sk_connector_add(arguments, kind);
+}
+
+static const struct {
+    const char *name;
+    int (*run)(const sk_arguments *arguments);
+    int count;         // of its words; 0: it checks that itself
+    bool has_name;     // as its second
+    const char *flags; // that it takes, besides the server's
+} actions[] = {
+    {"add", add, 0, true, "--on --node --replace --files"}, {"list", sk_connector_list, 1, false, "--json"},
+    {"show", sk_connector_show, 2, true, "--json"},         {"remove", sk_connector_remove, 2, true, ""},
+    {"test", sk_connector_test, 2, true, "--node"},         {"kinds", list_kinds, 1, false, ""},
+    {"run", sk_connector_run, 2, false, "--state --files"}, {"keeper", sk_connector_run_keeper, 2, true, ""},
+    {"tester", sk_connector_run_test, 2, true, ""},
+};
+
+static int run(const sk_arguments *arguments)
+{
+    const sk_verb *verb = arguments->verb;
+    for (size_t i = 0; arguments->count && i < sizeof actions / sizeof *actions; i++) {
+        if (strcmp(arguments->list[0], actions[i].name) != 0) continue;
+        if (actions[i].count && arguments->count != actions[i].count)
+            return sk_cli_usage(verb, "%s takes %s", actions[i].name, actions[i].count == 1 ? "no name" : "one name");
+        if (actions[i].has_name && arguments->count > 1 && !sk_connector_is_name(sk_slice_text(arguments->list[1])))
+            return sk_cli_usage(verb, SK_CONNECTOR_NAME_HELP);
+        for (const sk_flag *flag = flags; strcmp(flag->name, "--addr") != 0; flag++) {
+            if (sk_cli_value(arguments, flag->name) && !strstr(actions[i].flags, flag->name))
+                return sk_cli_usage(verb, "%s takes no %s", actions[i].name, flag->name);
+        }
+        return actions[i].run(arguments);
+    }
+    return sk_cli_usage(verb, "say add, list, show, remove, test, kinds or run");
+}
+
+// The kind in `add NAME KIND`, which only common flags may precede.
+static const sk_connector_kind *kind_in(int argc, char **argv)
+{
+    const char *words[3];
+    int count = 0;
+    for (int i = 0; i < argc && count < 3; i++) {
+        if (argv[i][0] != '-') words[count++] = argv[i];
+        for (const sk_flag *flag = flags; flag < flags + FLAG_COUNT; flag++) {
+            if (!flag->value || (strcmp(argv[i], flag->name) != 0 && !(flag->letter && !strcmp(argv[i], flag->letter))))
+                continue;
+            i++;
+            break;
+        }
+    }
+    return count == 3 && !strcmp(words[0], "add") ? sk_connector_kind_named(words[2]) : NULL;
+}
+
+static const sk_verb *refine(int argc, char **argv)
+{
+    static sk_flag all[SK_FLAGS_MAX];
+    static char usage[256], help[256];
+    static sk_verb verb;
+    const sk_connector_kind *kind = kind_in(argc, argv);
+    if (!kind) return &sk_verb_connector;
+    SK_ASSERT(kind->flag_count + FLAG_COUNT <= SK_FLAGS_MAX);
+    for (size_t i = 0; i < kind->flag_count; i++) all[i] = kind->flags[i];
+    memcpy(all + kind->flag_count, flags, sizeof flags);
+    (void)snprintf(usage, sizeof usage, "add NAME %s %s", kind->name, kind->usage);
+    (void)snprintf(help, sizeof help, "Defines a connector that %s.\n", kind->summary);
+    verb = (sk_verb){.name = "connector",
+                     .usage = usage,
+                     .help = help,
+                     .flags = all,
+                     .flag_count = kind->flag_count + FLAG_COUNT,
+                     .run = run};
+    return &verb;
+}
+
+const sk_verb sk_verb_connector = {
+    .name = "connector",
+    .usage = "add NAME KIND ... | list | show NAME | remove NAME | test NAME | kinds | run LOGIN",
+    .summary = "defines uplinks, bridges, backups and more, which any machine then runs",
+    .help =
+        "A connector talks to something outside the cluster, on one machine at a time. Define it once, through any\n"
+        "node. Another machine takes over when that one dies or cannot reach the far side.\n"
+        "  add     stores it with the files that it names. For a kind's flags: add NAME KIND --help\n"
+        "  list    where each runs, how it is, and the far side's last words if it fails\n"
+        "  show    one connector's settings and rights, and its state on each machine\n"
+        "  remove  stops it, and deletes its user and what it has made in the cluster\n"
+        "  test    has its machine make one real exchange, and prints the answer\n"
+        "  kinds   lists the kinds\n"
+        "  run     is what skein-connectors.service runs on each machine. LOGIN is the file " SK_CONNECTOR_LOGIN_FILE
+        "\n"
+        "          in the node's directory, or - for standard input\n",
+    .flags = flags,
+    .flag_count = FLAG_COUNT,
+    .run = run,
+    .refine = refine,
+};

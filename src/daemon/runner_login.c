@@ -1,0 +1,59 @@
+#include "daemon/runner_login.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "client/text_file.h"
+#include "host/clock.h"
+
+enum { FILE_SIZE_MAX = 1024 };
+
+static void join_local(const char *bind, uint16_t port, char out[SK_ADDRESS_TEXT_MAX])
+{
+    sk_address_join(!sk_address_is_any(bind) ? bind : strchr(bind, ':') ? "::1" : "127.0.0.1", port, out);
+}
+
+// In place: a file that a power cut has torn is only a reason for a new key.
+static bool write_file(const char *path, sk_slice text)
+{
+    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (file < 0) return false;
+    bool written = write(file, text.data, text.size) == (ssize_t)text.size;
+    return !close(file) && written;
+}
+
+void sk_runner_login_keep(sk_runner_login *login, const char *dir, const char *bind, uint16_t port, sk_log_sink *sink)
+{
+    char path[PATH_MAX], address[SK_ADDRESS_TEXT_MAX];
+    (void)snprintf(path, sizeof path, "%s/" SK_CONNECTOR_LOGIN_FILE, dir);
+    sk_buffer found = {0}, wanted = {0};
+    (void)sk_text_file_read(path, FILE_SIZE_MAX, &found);
+    sk_slice rest = sk_buffer_slice(&found), line;
+    if (!sk_text_next_line(&rest, &line, &(size_t){0}) || !sk_text_read_hex(line, login->key, sizeof login->key))
+        sk_random_bytes(login->key, sizeof login->key);
+    join_local(bind, port, address);
+    sk_text_append_hex(&wanted, login->key, sizeof login->key);
+    sk_buffer_printf(&wanted, "\n%s\n", address);
+    if (!sk_slice_equal(sk_buffer_slice(&found), sk_buffer_slice(&wanted)) &&
+        !write_file(path, sk_buffer_slice(&wanted)))
+        sk_log(sink, SK_LOG_WARN, "msg=\"this machine cannot run connectors\" file=%s why=\"%s\"", path,
+               strerror(errno));
+    sk_buffer_deinit(&found);
+    sk_buffer_deinit(&wanted);
+}
+
+void sk_runner_login_choose_mqtt(sk_runner_login *login, const sk_port_config *ports, const uint16_t *numbers,
+                                 size_t count)
+{
+    *login->mqtt = 0;
+    for (size_t i = 0; i < count && !*login->mqtt; i++) {
+        const sk_port_config *port = &ports[i];
+        if (port->websocket || port->proxy || *port->users || port->tls == SK_PORT_TLS_ALWAYS) continue;
+        char address[SK_ADDRESS_TEXT_MAX];
+        join_local(port->address.host, numbers[i], address);
+        (void)snprintf(login->mqtt, sizeof login->mqtt, "%.63s", address);
+    }
+}

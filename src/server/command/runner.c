@@ -1,0 +1,266 @@
+#include "server/command/runner.h"
+
+#include "base/alloc.h"
+#include "base/words.h"
+#include "node/catalogue/catalogue_machine.h"
+#include "node/catalogue/connectors.h"
+#include "node/client/wait.h"
+#include "node/observe/json.h"
+#include "resp/number.h"
+#include "server/command/family.h"
+
+// CONNECTOR SYNC key version test passed answer [name kind state holds alert waiting success words] ...
+enum { AT_KEY = 2, AT_VERSION, AT_TEST, AT_PASSED, AT_ANSWER, AT_STATES };
+enum { NAME, KIND, STATE, HOLDS, ALERT, WAITING, SUCCESS, WORDS, STATE_SIZE };
+enum { TEXT_MAX = 512 };
+
+static const sk_ns sync_pause = SK_S, absent_after = 10 * SK_S, test_patience = 100 * SK_S;
+
+typedef struct runner_wait {
+    sk_wait wait;
+    sk_node *node;
+    int64_t version; // that the runner has; -1: none
+} runner_wait;
+
+static const sk_keyspace *system_keys(const sk_node *node)
+{
+    return sk_catalogue_machine_keyspace(node->spaces.list[SK_SPACE_SYSTEM]->machine);
+}
+
+// As far as this node has applied them, so that it needs no majority. A witness serves no devices, and runs none.
+static size_t get_definitions(const sk_node *node, sk_slice out[SK_CONNECTORS_MAX])
+{
+    return node->env.identity.witness ? 0 : sk_connectors_get(system_keys(node), out);
+}
+
+static sk_runner_link *look(sk_node *node)
+{
+    sk_runner_link *link = &node->runner;
+    uint64_t applied = node->spaces.list[SK_SPACE_SYSTEM]->applied;
+    if (applied == link->applied) return link;
+    sk_slice all[SK_CONNECTORS_MAX];
+    link->applied = applied;
+    link->version = sk_connectors_version(system_keys(node));
+    link->count = get_definitions(node, all);
+    return link;
+}
+
+void sk_runner_admit(sk_node *node, const sk_runner_login *login)
+{
+    node->runner.login = login;
+}
+
+void sk_runner_link_deinit(sk_runner_link *link)
+{
+    sk_buffer_deinit(&link->states);
+    sk_buffer_deinit(&link->test.answer);
+}
+
+bool sk_runner_take_hosts(sk_node *node, sk_buffer *hosts)
+{
+    sk_runner_link *link = look(node);
+    if (link->certified == link->version) return false;
+    link->certified = link->version;
+    sk_buffer_clear(hosts);
+    sk_slice all[SK_CONNECTORS_MAX];
+    for (size_t i = 0, count = get_definitions(node, all); i < count; i++) {
+        sk_slice host = sk_connectors_field(all[i], "certify");
+        if (host.size) sk_buffer_printf(hosts, "%.*s%c", SK_CALL_TEXT(host), 0);
+    }
+    return true;
+}
+
+// ---- How the connectors are ----
+
+static bool is_heard(const sk_node *node)
+{
+    return node->runner.heard_at && node->env.now < node->runner.heard_at + absent_after;
+}
+
+bool sk_runner_is_absent(sk_node *node)
+{
+    return look(node)->count && !is_heard(node) && node->env.now >= node->env.started + absent_after;
+}
+
+bool sk_runner_alerts(const sk_node *node)
+{
+    return is_heard(node) && node->runner.alerts;
+}
+
+void sk_runner_write_report(sk_node *node, sk_buffer *json)
+{
+    sk_slice all[SK_CONNECTORS_MAX];
+    size_t count = get_definitions(node, all);
+    if (!look(node)->version && !node->runner.states.size) return;
+    sk_json_open(json, "connectors", '{');
+    sk_json_number(json, "version", look(node)->version);
+    sk_json_open(json, "defined", '[');
+    for (size_t i = 0; i < count; i++) {
+        sk_json_open(json, NULL, '{');
+        sk_json_bytes(json, "name", sk_connectors_field(all[i], "name"));
+        sk_json_bytes(json, "kind", sk_connectors_field(all[i], "kind"));
+        sk_json_close(json, '}');
+    }
+    sk_json_close(json, ']');
+    sk_json_name(json, "here");
+    bool told = is_heard(node) && node->runner.states.size;
+    sk_buffer_append_slice(json, told ? sk_buffer_slice(&node->runner.states) : sk_slice_text("[]"));
+    sk_json_close(json, '}');
+}
+
+static int64_t number_of(sk_slice text)
+{
+    int64_t number;
+    return sk_number_parse(text, &number) && number >= 0 ? number : -1;
+}
+
+static sk_slice cut(sk_slice text)
+{
+    return text.size > TEXT_MAX ? sk_slice_make(text.data, TEXT_MAX) : text;
+}
+
+static void keep_states(sk_runner_link *link, const sk_slice *words, size_t count)
+{
+    sk_buffer *json = &link->states;
+    sk_buffer_clear(json);
+    link->alerts = false;
+    sk_buffer_append_byte(json, '[');
+    for (const sk_slice *one = words; one < words + count * STATE_SIZE; one += STATE_SIZE) {
+        link->alerts |= number_of(one[ALERT]) > 0;
+        sk_json_open(json, NULL, '{');
+        sk_json_bytes(json, "name", cut(one[NAME]));
+        sk_json_bytes(json, "kind", cut(one[KIND]));
+        sk_json_bytes(json, "state", cut(one[STATE]));
+        sk_json_flag(json, "holds", number_of(one[HOLDS]) > 0);
+        sk_json_flag(json, "alert", number_of(one[ALERT]) > 0);
+        if (number_of(one[WAITING]) >= 0) sk_json_number(json, "waiting", (uint64_t)number_of(one[WAITING]));
+        if (number_of(one[SUCCESS]) >= 0) sk_json_number(json, "success_age_ms", (uint64_t)number_of(one[SUCCESS]));
+        sk_json_bytes(json, "words", cut(one[WORDS]));
+        sk_json_close(json, '}');
+    }
+    sk_json_close(json, ']');
+}
+
+// ---- SYNC ----
+
+static void close_sync(sk_wait *wait)
+{
+    sk_free(SK_CONTAINER(wait, runner_wait, wait));
+}
+
+static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
+{
+    const runner_wait *waiting = SK_CONTAINER(wait, runner_wait, wait);
+    sk_node *node = waiting->node;
+    sk_runner_link *link = look(node);
+    bool changed = waiting->version != (int64_t)link->version, tests = *link->test.name && !link->test.sent;
+    if (!changed && !tests && !late) return SK_WAIT_ON;
+    link->heard_at = node->env.now;
+    link->test.sent = true;
+    sk_buffer cluster = {0};
+    sk_text_append_hex(&cluster, node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
+    sk_reply_map(reply, changed ? 8 : 7);
+    sk_reply_text(reply, "cluster");
+    sk_reply_bulk(reply, sk_buffer_slice(&cluster));
+    sk_buffer_deinit(&cluster);
+    sk_pair_integer(reply, "node", node->env.identity.node);
+    sk_pair_text(reply, "labels", node->env.config.labels);
+    sk_pair_text(reply, "mqtt", link->login->mqtt);
+    sk_pair_integer(reply, "version", link->version);
+    sk_pair_integer(reply, "test", link->test.id);
+    sk_pair_text(reply, "tested", tests ? link->test.name : "");
+    if (!changed) return SK_WAIT_DONE;
+    sk_slice all[SK_CONNECTORS_MAX];
+    size_t count = get_definitions(node, all);
+    sk_reply_text(reply, "definitions");
+    sk_reply_array(reply, count);
+    for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, all[i]);
+    return SK_WAIT_DONE;
+}
+
+static bool is_key(const sk_runner_login *login, sk_slice text)
+{
+    sk_password_hash given, own;
+    _Static_assert(sizeof own.bytes == SK_CONNECTOR_KEY_SIZE, "it is compared as a hash is");
+    if (!login || !sk_text_read_hex(text, given.bytes, sizeof given.bytes)) return false;
+    memcpy(own.bytes, login->key, sizeof own.bytes);
+    return sk_password_hash_equal(&given, &own);
+}
+
+static void begin_wait(sk_node_call *call, const sk_wait_ops *ops, int64_t version, sk_ns deadline)
+{
+    runner_wait *waiting = sk_alloc_zeroed(sizeof *waiting);
+    waiting->node = call->node;
+    waiting->version = version;
+    sk_wait_init(&waiting->wait, ops, SK_WAIT_TURNS, deadline);
+    sk_wait_begin(&waiting->wait, call->client, call->slot);
+}
+
+void sk_node_run_connector_sync(sk_node_call *call)
+{
+    static const sk_wait_ops ops = {.poll = poll_sync, .close = close_sync};
+    sk_runner_link *link = look(call->node);
+    const sk_slice *argv = call->argv;
+    size_t count = (call->argc - AT_STATES) / STATE_SIZE;
+    if (!is_key(link->login, argv[AT_KEY])) {
+        sk_reply_error(&call->reply, "WRONGPASS this is not the key in this node's " SK_CONNECTOR_LOGIN_FILE);
+        return;
+    }
+    if (count > SK_CONNECTORS_MAX || call->argc != AT_STATES + count * STATE_SIZE) {
+        sk_call_wrong_arity(call);
+        return;
+    }
+    link->client = call->client->id;
+    link->heard_at = call->node->env.now;
+    keep_states(link, argv + AT_STATES, count);
+    if (!count && !link->count) sk_buffer_deinit(&link->states);
+    if (*link->test.name && number_of(argv[AT_TEST]) == (int64_t)link->test.id) {
+        link->test.answered = true;
+        link->test.passed = number_of(argv[AT_PASSED]) > 0;
+        sk_buffer_clear(&link->test.answer);
+        sk_buffer_append_slice(&link->test.answer, cut(argv[AT_ANSWER]));
+    }
+    begin_wait(call, &ops, number_of(argv[AT_VERSION]), count || link->count ? link->heard_at + sync_pause : SK_NEVER);
+}
+
+// ---- TEST ----
+
+static void close_test(sk_wait *wait)
+{
+    *SK_CONTAINER(wait, runner_wait, wait)->node->runner.test.name = 0;
+    close_sync(wait);
+}
+
+static enum sk_wait_result poll_test(sk_wait *wait, sk_reply *reply, bool late)
+{
+    const sk_node *node = SK_CONTAINER(wait, runner_wait, wait)->node;
+    const sk_runner_link *link = &node->runner;
+    if (link->test.answered) {
+        sk_reply_map(reply, 2);
+        sk_pair_integer(reply, "passed", link->test.passed);
+        sk_reply_text(reply, "answer");
+        sk_reply_bulk(reply, sk_buffer_slice(&link->test.answer));
+    } else if (late || !is_heard(node)) {
+        sk_reply_error(reply, "ERR this machine's skein-connectors has not answered");
+    } else {
+        return SK_WAIT_ON;
+    }
+    return SK_WAIT_DONE;
+}
+
+void sk_node_run_connector_test(sk_node_call *call)
+{
+    static const sk_wait_ops ops = {.poll = poll_test, .close = close_test};
+    sk_runner_link *link = &call->node->runner;
+    if (!sk_call_names_connector(call)) return;
+    if (!is_heard(call->node) || !link->states.size) {
+        sk_reply_error(&call->reply, "ERR this machine runs no connectors: see systemctl status skein-connectors");
+    } else if (*link->test.name) {
+        sk_reply_error(&call->reply, "TRYAGAIN another test is under way on this machine");
+    } else {
+        sk_call_set_text(link->test.name, sizeof link->test.name, call->argv[2]);
+        link->test.id++;
+        link->test.sent = link->test.answered = false;
+        begin_wait(call, &ops, 0, call->node->env.now + test_patience);
+    }
+}

@@ -1,0 +1,53 @@
+// What a node knows of its runner: `skein connector run` on the same machine. The runner is no user. It shows a key that
+// the daemon has written to its directory, and that is good for CONNECTOR SYNC alone.
+//
+// Each SYNC brings the state of the machine's connectors, and waits for news: other definitions, or a test to make.
+// Nothing here is stored or replicated.
+#ifndef SK_SERVER_COMMAND_RUNNER_H
+#define SK_SERVER_COMMAND_RUNNER_H
+
+#include "base/bytes.h"
+#include "base/time.h"
+#include "wire/connectors.h"
+
+typedef struct sk_node sk_node;
+
+typedef struct sk_runner_login {
+    uint8_t key[SK_CONNECTOR_KEY_SIZE];
+    char mqtt[64]; // where connectors find the broker; empty: nowhere
+} sk_runner_login;
+
+typedef struct sk_runner_link {
+    const sk_runner_login *login; // NULL: no runner gets in
+    uint64_t client;              // the id of its connection
+    sk_ns heard_at;
+    sk_buffer states; // objects of JSON
+    bool alerts;
+
+    uint64_t applied, version; // the system space's position when we last looked, and the definitions' version there
+    size_t count;
+    uint64_t certified; // the version whose addresses the host has
+
+    struct {
+        uint64_t id;
+        char name[SK_CONNECTOR_NAME_MAX + 1]; // empty: none is under way
+        bool sent, answered, passed;
+        sk_buffer answer;
+    } test;
+} sk_runner_link;
+
+// ---- For the host ----
+
+void sk_runner_admit(sk_node *node, const sk_runner_login *login); // which must outlive the node
+// True if the definitions have changed. `hosts` then has the floating addresses, which this node's certificate should
+// name, each with a zero byte.
+bool sk_runner_take_hosts(sk_node *node, sk_buffer *hosts);
+
+// ---- For the node ----
+
+void sk_runner_link_deinit(sk_runner_link *link);
+bool sk_runner_is_absent(sk_node *node); // although connectors are defined
+bool sk_runner_alerts(const sk_node *node);
+void sk_runner_write_report(sk_node *node, sk_buffer *json); // members of this node's part of NODE REPORT
+
+#endif
