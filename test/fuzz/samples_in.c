@@ -4,9 +4,12 @@
 #include "base/level.h"
 #include "base/time_zone.h"
 #include "base/words.h"
+#include "cli/series/influx.h"
 #include "cli/series/keys.h"
 #include "cli/series/sources.h"
 #include "cli/series/times.h"
+#include "site/series/format/calendar_buckets.h"
+#include "site/series/format/duration.h"
 #include "site/series/format/lines.h"
 #include "site/series/format/pattern.h"
 #include "site/series/format/remote_read.h"
@@ -48,6 +51,41 @@ static void read_samples(sk_slice input, bool as_lines)
     for (bool more = true; more; drain(&intake))
         more = as_lines ? sk_lines_read(&lines, &intake) : sk_remote_write_read(&write, &intake);
     sk_intake_deinit(&intake);
+}
+
+static void read_export(sk_slice input)
+{
+    sk_intake intake = {.unit = "line"};
+    sk_influx_export influx = {.wanted = "a/b"};
+    sk_buffer why = {0};
+    sk_line_reader lines = {
+        .rest = input, .times = 1, .per = 1, .is_import = true, .passes_strings = true, .history_ms = 1000};
+    for (sk_slice line; lines.rest.size; lines.discards = influx.discards) {
+        if (!influx.in_ddl && lines.rest.data[0] != '#') sk_lines_read_one(&lines, &intake);
+        else if (sk_text_next(&lines.rest, '\n', &line)) sk_influx_export_read(&influx, line, &why);
+    }
+    drain(&intake);
+    sk_buffer_deinit(&why);
+    sk_influx_export_deinit(&influx);
+    sk_intake_deinit(&intake);
+}
+
+// A duration, and a zone whose buckets must hold that time.
+static void read_duration(sk_slice input)
+{
+    sk_slice word = {0};
+    sk_buffer text = {0};
+    sk_tz zone;
+    uint64_t ms, again;
+    sk_text_next(&input, ' ', &word);
+    if (!sk_duration_parse(word, &ms)) return;
+    sk_duration_append(&text, ms);
+    SK_ASSERT(!sk_duration_parse(sk_buffer_slice(&text), &again) || again == ms);
+    sk_buffer_deinit(&text);
+    for (enum sk_calendar_unit unit = SK_CALENDAR_DAY; unit <= SK_CALENDAR_YEAR && sk_tz_read(input, &zone); unit++) {
+        sk_window bucket = sk_calendar_bucket(unit, &zone, ms);
+        SK_ASSERT(bucket.from <= ms && ms < bucket.end);
+    }
 }
 
 // The reply comes a byte at a time.
@@ -184,6 +222,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     switch (size ? data[0] : 0) {
     case 'b': round_trip(input); break;
     case 'l': read_samples(input, true); break;
+    case 'x': read_export(input); break;
+    case 'd': read_duration(input); break;
     case 'w': read_samples(input, false); break;
     case 'r': read_queries(input); break;
     case 'p': match(input); break;

@@ -1,5 +1,5 @@
 // Downsampling policies on a whole node, and buckets by the calendar.
-#include "site/series/state/calendar_buckets.h"
+#include "site/series/format/calendar_buckets.h"
 #include "test/support/timed_node.h"
 
 #define HOUR   (60 * MINUTE)

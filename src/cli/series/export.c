@@ -5,10 +5,12 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/words.h"
 #include "cli/series/csv.h"
 #include "cli/series/series.h"
 #include "cli/series/zones.h"
 #include "cli/terminal.h"
+#include "site/series/format/duration.h"
 #include "site/series/format/text.h"
 #include "wire/codec.h"
 
@@ -25,6 +27,13 @@ typedef struct pager {
 static int fill(sk_series_session *session, pager *one)
 {
     if (one->at < one->count || one->is_last) return 0;
+    if (session->by) {
+        int code = sk_series_next_total(session, one->key, &one->from, one->page);
+        one->is_last = one->page[0].time == UINT64_MAX;
+        one->count = !one->is_last;
+        one->at = 0;
+        return code;
+    }
     char texts[3][SK_TIME_TEXT_MAX];
     const sk_resp_value *reply;
     sk_slice argv[] = {sk_slice_text("TS.RANGE"),
@@ -72,6 +81,16 @@ static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t tim
 
 // ---- Keys ----
 
+// Such as air@avg:1h.
+static bool is_downsampled(sk_slice key)
+{
+    size_t at = key.size;
+    while (at && key.data[at - 1] != '@') at--;
+    sk_slice rest = sk_text_after(key, at), aggregator;
+    return at && sk_text_next(&rest, ':', &aggregator) && sk_duration_parse(rest, &(uint64_t){0}) &&
+           rest.data[rest.size - 1] > '9';
+}
+
 // Appends the word, or the series that match it if it is a pattern and no key. Each gets its size before it.
 static int find_keys(sk_series_session *session, const char *word, sk_buffer *keys, size_t *count)
 {
@@ -94,8 +113,11 @@ static int find_keys(sk_series_session *session, const char *word, sk_buffer *ke
             sk_slice_text("COUNT"), sk_slice_text("1000"),    sk_slice_text("TYPE"),  sk_slice_text("TSDB-TYPE")};
         if ((code = sk_series_call(session, sizeof argv / sizeof *argv, argv, &reply))) break;
         const sk_resp_value *found = sk_resp_item(reply, 1);
-        for (size_t i = 0; i < found->count; i++) sk_write_sized(keys, found->items[i].text);
-        *count += found->count;
+        for (size_t i = 0; i < found->count; i++) {
+            if (is_downsampled(found->items[i].text) && !strchr(word, '@')) continue;
+            sk_write_sized(keys, found->items[i].text);
+            ++*count;
+        }
         sk_buffer_clear(&cursor);
         sk_buffer_append_slice(&cursor, sk_resp_item(reply, 0)->text);
     } while (*count <= KEYS_MAX && !sk_slice_equal(sk_buffer_slice(&cursor), sk_slice_text("0")));

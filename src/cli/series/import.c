@@ -80,7 +80,7 @@ static int read_hints(const sk_arguments *arguments, sk_sheet_hints *hints)
 }
 
 // Yesterday's readings can still matter to somebody.
-static uint64_t history_ends_ms(void)
+uint64_t sk_series_history_ms(void)
 {
     uint64_t now_ms = (uint64_t)time(NULL) * 1000;
     return now_ms > 2ULL * DAY_MS ? now_ms - 2ULL * DAY_MS : 0;
@@ -283,7 +283,7 @@ static int take_tables(import *job, sk_slice text)
         if (!survey(job, table)) return SK_EXIT_FAILED;
     }
     for (size_t i = 0; i < text.size; i++) job->rows_in_all += text.data[i] == '\n';
-    job->history_ms = history_ends_ms();
+    job->history_ms = sk_series_history_ms();
     int code = 0;
     for (rest = (sk_csv){.rest = text}; !code && sk_sheet_next_table(&rest, &table);) {
         if (tables == 1 || survey(job, table)) code = take_table(job);

@@ -22,7 +22,15 @@ static const sk_flag flags[] = {
     {"--dates", NULL, "ORDER", "import: dmy, mdy or ymd, if the file does not show it"},
     {"--decimal", NULL, "MARK", "import: point or comma, if the file does not show it"},
     {"--missing", NULL, "VALUES", "import: what stands for no value, such as -9999, or none"},
+    {"--database", NULL, "NAME", "import of InfluxDB's export: which one, as NAME or NAME/POLICY, or * for all"},
+    {"--prefix", NULL, "TEXT", "import of line protocol: goes before each key, such as a space's prefix"},
+    {"--separator", NULL, "TEXT", "import of line protocol: between measurement and field (default _)"},
+    {"--resume", NULL, NULL, "import of line protocol: goes on where an earlier one stopped"},
+    {"--state", NULL, "FILE", "where it notes how far it has come (default: the file's name and .resume)"},
     {"--dry-run", NULL, NULL, "import: only shows what it understands, and needs no node"},
+    {"--by", NULL, "UNIT", "export: one row for each day, week, month or year of --tz"},
+    {"--aggregate", NULL, "NAME", "what that row has: increase of a meter, sum, avg, min, max, ..."},
+    {"--drop", NULL, NULL, "downsample: ends the policy for future series"},
     {"--alarms", NULL, "STREAM", "plot: where rules append their events (default: alarms, if it exists)"},
     {"--width", NULL, "COLUMNS", "plot: default: the terminal's"},
     SK_FLAGS_SERVER,
@@ -112,11 +120,20 @@ static int run(const sk_arguments *arguments)
     if ((from && !read_bound(from, &session.from)) || (to && !read_bound(to, &session.to)))
         return sk_cli_usage(arguments->verb, "--from and --to take a date with the year first, milliseconds, or an age "
                                              "in s, m, h or d, such as 7d");
+    const char *by = sk_cli_value(arguments, "--by"), *aggregate = sk_cli_value(arguments, "--aggregate");
+    session.by = by ? sk_calendar_unit_of(sk_slice_text(by)) : SK_CALENDAR_NONE;
+    if ((by || aggregate) && (!session.by || !aggregate || strchr(aggregate, ',') || strcmp(part, "export") != 0))
+        return sk_cli_usage(arguments->verb, "export takes --by day, week, month or year together with one "
+                                             "--aggregate, such as increase for a meter, sum or avg");
     int (*act)(sk_series_session *) = NULL;
     if (!strcmp(part, "import") && arguments->count == 3) act = sk_series_import_csv;
+    if (!strcmp(part, "import") && arguments->count == 2) act = sk_series_import_lines;
+    if (!strcmp(part, "downsample")) act = sk_series_downsample;
     if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export_csv;
     if (!strcmp(part, "plot") && arguments->count == 2) act = sk_series_plot;
-    if (!act) return sk_cli_usage(arguments->verb, "import takes a key and a file, export keys, plot one key");
+    if (!act)
+        return sk_cli_usage(arguments->verb,
+                            "import takes a file, for CSV behind a key; export takes keys, plot one key");
     sk_remote_init(&session.remote);
     int code = act(&session);
     sk_remote_deinit(&session.remote);
@@ -127,15 +144,19 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_series = {
     .name = "series",
-    .usage = "import KEY FILE | export KEY... | plot KEY",
-    .summary = "reads series from CSV, writes them as CSV, or draws one",
+    .usage = "import [KEY] FILE | export KEY... | plot KEY | downsample [PATTERN [WORD...]]",
+    .summary = "reads series from CSV or InfluxDB, writes them as CSV, draws or downsamples them",
     .help =
         "import reads CSV as loggers and spreadsheets save it; - is standard input. One column of numbers goes to "
         "KEY,\n"
         "several to KEY_COLUMN. A key such as 'air{room=hall}' gives labels. Bad lines are named, the others are "
         "stored,\n"
         "and the exit code is then 1. An ambiguous file stores nothing. Importing a file again changes nothing.\n"
-        "export prints a column of times, and one for each key. A key with * or ? stands for all series that match.\n",
+        "Without a key, import reads line protocol of any size, plain or gzip, as influx_inspect export writes it.\n"
+        "export prints a column of times, and one for each key. A key with * or ? stands for all series that match.\n"
+        "downsample takes the words of TS.DOWNSAMPLE SET, and waits until the present series are done:\n"
+        "  skein series downsample 'air*' raw 30d keep avg,min,max 1h 10y\n"
+        "Without words it lists the policies whose patterns begin with PATTERN.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

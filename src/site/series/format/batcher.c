@@ -13,10 +13,12 @@ enum {
     COMMAND_KEY_BYTES_MAX = 128 * 1024,
 };
 
+enum series_kind { TIMED, UNTIMED, HISTORY };
+
 typedef struct series {
     size_t key, key_size, origin;
     uint32_t first, last, count; // of its samples that no command has yet
-    bool untimed;
+    enum series_kind kind;
 } series;
 
 typedef struct linked_sample {
@@ -56,7 +58,7 @@ void sk_key_append_word(sk_buffer *key, sk_slice word)
     key->size = (size_t)(at - key->data);
 }
 
-static uint32_t find_or_add(sk_batcher *batcher, sk_slice key, size_t origin, bool untimed)
+static uint32_t find_or_add(sk_batcher *batcher, sk_slice key, size_t origin, enum series_kind kind)
 {
     if (!batcher->table) batcher->table = sk_alloc_zeroed(TABLE_SIZE * sizeof *batcher->table);
     uint64_t hash = sk_hash64(0, key.data, key.size);
@@ -68,9 +70,9 @@ static uint32_t find_or_add(sk_batcher *batcher, sk_slice key, size_t origin, bo
             break;
         }
         const series *known = series_at(batcher, *slot - 1);
-        if (known->untimed == untimed && sk_slice_equal(key_of(batcher, known), key)) return *slot - 1;
+        if (known->kind == kind && sk_slice_equal(key_of(batcher, known), key)) return *slot - 1;
     }
-    series added = {.key = batcher->keys.size, .key_size = key.size, .origin = origin, .untimed = untimed};
+    series added = {.key = batcher->keys.size, .key_size = key.size, .origin = origin, .kind = kind};
     sk_buffer_append(&batcher->series, &added, sizeof added);
     sk_buffer_append_slice(&batcher->keys, key);
     return fresh;
@@ -78,12 +80,17 @@ static uint32_t find_or_add(sk_batcher *batcher, sk_slice key, size_t origin, bo
 
 uint32_t sk_batcher_series(sk_batcher *batcher, sk_slice key, size_t origin)
 {
-    return find_or_add(batcher, key, origin, false);
+    return find_or_add(batcher, key, origin, TIMED);
 }
 
 uint32_t sk_batcher_untimed_series(sk_batcher *batcher, sk_slice key, size_t origin)
 {
-    return find_or_add(batcher, key, origin, true);
+    return find_or_add(batcher, key, origin, UNTIMED);
+}
+
+uint32_t sk_batcher_history_series(sk_batcher *batcher, sk_slice key, size_t origin)
+{
+    return find_or_add(batcher, key, origin, HISTORY);
 }
 
 void sk_batcher_add(sk_batcher *batcher, uint32_t index, sk_sample sample)
@@ -115,9 +122,10 @@ static size_t write_batch(sk_batcher *batcher, series *one, size_t room, sk_repl
     size_t count = one->count < room ? one->count : room;
     uint64_t before = 0;
     sk_buffer_clear(&batcher->scratch);
-    sk_batch_begin(
-        &batcher->scratch,
-        &(sk_batch_head){.timing.step_ms = one->untimed, .retention_ms = batcher->retention_ms, .labels_in_key = true});
+    sk_batch_begin(&batcher->scratch, &(sk_batch_head){.timing.step_ms = one->kind == UNTIMED,
+                                                       .is_history = one->kind == HISTORY,
+                                                       .retention_ms = batcher->retention_ms,
+                                                       .labels_in_key = true});
     for (size_t i = 0; i < count; i++, one->count--) {
         const linked_sample *next = sample_at(batcher, one->first);
         sk_batch_add(&batcher->scratch, before, next->sample);

@@ -20,6 +20,8 @@ void sk_key_append_word(sk_buffer *key, sk_slice word);
 uint32_t sk_batcher_series(sk_batcher *batcher, sk_slice key, size_t origin);
 // The same for samples that have the time of their arrival, and must not replace others (free_time.h). Level 4.
 uint32_t sk_batcher_untimed_series(sk_batcher *batcher, sk_slice key, size_t origin);
+// The same for samples of an import, of which rules make no events. Level 4.
+uint32_t sk_batcher_history_series(sk_batcher *batcher, sk_slice key, size_t origin);
 void sk_batcher_add(sk_batcher *batcher, uint32_t series, sk_sample sample);
 bool sk_batcher_is_full(const sk_batcher *batcher); // time to take its commands; it takes more all the same
 size_t sk_batcher_memory(const sk_batcher *batcher);

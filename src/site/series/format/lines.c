@@ -110,9 +110,11 @@ static const char *take_time(split_line *in, const sk_line_reader *lines)
     skip_blanks(in);
     if (in->at < in->end && *in->at != '\n')
         return *first == '-' ? "its time is before 1970" : "its time is no whole number of at most 19 digits";
+    if (at == first && lines->is_import) return "it has no time";
     in->is_untimed = at == first && lines->keeps_untimed;
     in->time_ms = at == first ? lines->now_ms : time / lines->per;
     if (at != first && __builtin_mul_overflow(in->time_ms, lines->times, &in->time_ms)) in->time_ms = UINT64_MAX;
+    if (in->time_ms < lines->least_ms) return "its time is in 1970: is the unit right?";
     // InfluxDB's own limit, in the year 2262. It catches a precision that is too coarse.
     return in->time_ms > INT64_MAX / 1000000 ? "its time is out of range: is the precision right?" : NULL;
 }
@@ -186,14 +188,14 @@ static sk_slice unescape(sk_slice word, uint8_t **room)
     return sk_slice_make(first, (size_t)(*room - first));
 }
 
-static void append_name(sk_buffer *key, const split_line *in, sk_slice word)
+static void append_name(sk_buffer *key, const split_line *in, sk_slice word, bool unquotes)
 {
     if (in->plain) {
         sk_buffer_append_slice(key, word);
         return;
     }
     for (const uint8_t *at = word.data, *end = at + word.size; at < end; at++) {
-        at += is_escape(at, end);
+        at += is_escape(at, end) || (unquotes && *at == '\\' && at + 1 < end && at[1] == '"');
         sk_key_append_word(key, sk_slice_make(at, 1));
     }
 }
@@ -219,13 +221,13 @@ static bool respell_tags(split_line *in, sk_intake *intake)
     return true;
 }
 
+typedef uint32_t find_series(sk_batcher *batcher, sk_slice key, size_t origin);
+
 // Equal keys whose measurements differ in size are those of different fields.
-static void add_sample(sk_intake *intake, size_t stem, sk_slice field, sk_sample sample, bool is_untimed)
+static void add_sample(sk_intake *intake, size_t stem, sk_slice field, sk_sample sample, find_series *find)
 {
     if (!sk_batcher_memory(&intake->batcher)) sk_buffer_clear(&intake->stems);
-    uint32_t series = is_untimed
-                          ? sk_batcher_untimed_series(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin)
-                          : sk_batcher_series(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin);
+    uint32_t series = find(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin);
     uint32_t first = (uint32_t)stem;
     size_t at = series * sizeof first;
     if (at == intake->stems.size) sk_buffer_append(&intake->stems, &first, sizeof first);
@@ -238,15 +240,22 @@ static void add_sample(sk_intake *intake, size_t stem, sk_slice field, sk_sample
 }
 
 // Returns the size of the keys that it made.
-static size_t store(const split_line *in, const sk_line_reader *lines, sk_intake *intake)
+static size_t store(const split_line *in, sk_line_reader *lines, sk_intake *intake)
 {
+    find_series *find = in->is_untimed                    ? sk_batcher_untimed_series
+                        : in->time_ms < lines->history_ms ? sk_batcher_history_series
+                                                          : sk_batcher_series;
     sk_buffer *key = &intake->key;
     sk_buffer_clear(key);
-    append_name(key, in, in->measurement);
+    append_name(key, in, in->measurement, false);
     if (lines->separator[0]) sk_buffer_append_text(key, lines->separator);
     else sk_buffer_append_byte(key, '_');
     size_t stem = key->size, made = 0;
     for (const sk_label *field = in->fields; field < in->fields + in->field_count; field++) {
+        if (lines->passes_strings && field->value.data[0] == '"') {
+            lines->strings++;
+            continue;
+        }
         sk_sample sample = {.time = in->time_ms};
         const char *why = read_value(field->value, &sample.value);
         if (stem + field->name.size + in->tag_text.size > SK_INTAKE_KEY_MAX) why = "its key would exceed 8 KiB";
@@ -255,7 +264,7 @@ static size_t store(const split_line *in, const sk_line_reader *lines, sk_intake
             continue;
         }
         key->size = stem;
-        append_name(key, in, field->name);
+        append_name(key, in, field->name, lines->is_import);
         if (in->tag_count) {
             uint8_t *room = sk_buffer_reserve(key, in->tag_text.size + 2);
             room[0] = '{';
@@ -263,7 +272,7 @@ static size_t store(const split_line *in, const sk_line_reader *lines, sk_intake
             room[in->tag_text.size + 1] = '}';
             key->size += in->tag_text.size + 2;
         }
-        add_sample(intake, stem, field->name, sample, in->is_untimed);
+        add_sample(intake, stem, field->name, sample, find);
         made += key->size;
     }
     return made;
@@ -282,7 +291,8 @@ static size_t read_line(sk_line_reader *lines, sk_intake *intake, split_line *in
         const char *why = split(in, lines);
         if (in->at == in->end && in->end != end) why = "it is longer than 64 KiB";
         if (!why && !in->plain && !respell_tags(in, intake)) why = "a tag is there twice";
-        if (why) sk_intake_complain(intake, intake->origin, (sk_slice){0}, sk_slice_text(why));
+        if (lines->discards) work = 0;
+        else if (why) sk_intake_complain(intake, intake->origin, (sk_slice){0}, sk_slice_text(why));
         else work = store(in, lines, intake);
     }
     const uint8_t *last = memchr(first, '\n', lines->rest.size);
@@ -291,6 +301,12 @@ static size_t read_line(sk_line_reader *lines, sk_intake *intake, split_line *in
     size_t size = last ? (size_t)(last + 1 - first) : lines->rest.size;
     lines->rest = sk_text_after(lines->rest, size);
     return size + work / 4;
+}
+
+void sk_lines_read_one(sk_line_reader *lines, sk_intake *intake)
+{
+    split_line in;
+    read_line(lines, intake, &in);
 }
 
 bool sk_lines_read(sk_line_reader *lines, sk_intake *intake)

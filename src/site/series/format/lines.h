@@ -15,11 +15,20 @@ typedef struct sk_line_reader {
     uint64_t now_ms;     // for lines without a time
     bool keeps_untimed;  // such lines do not replace each other
     char separator[5];   // between measurement and field; empty: _
+    bool passes_strings; // such fields are only counted, in `strings`
+    uint64_t strings;
+
+    // For imports.
+    bool is_import;      // every line needs a time, and \" in a field's name is a quote, as InfluxDB exports it
+    bool discards;       // lines are only passed over
+    uint64_t least_ms;   // an earlier time means a wrong precision
+    uint64_t history_ms; // samples before it are history (batch.h)
 } sk_line_reader;
 
 bool sk_lines_set_separator(sk_line_reader *lines, sk_slice text); // False: it is too long, or unfit for a name
 bool sk_lines_set_precision(sk_line_reader *lines, sk_slice name); // empty: nanoseconds. False: it is unknown
 // Reads one slice, or until the batcher is full. False: the text is used up.
 bool sk_lines_read(sk_line_reader *lines, sk_intake *intake);
+void sk_lines_read_one(sk_line_reader *lines, sk_intake *intake); // `rest` must not be empty
 
 #endif

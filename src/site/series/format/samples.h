@@ -27,6 +27,11 @@ typedef struct sk_sample {
     double value;  // any bit pattern
 } sk_sample;
 
+// From `from` up to but without `end`.
+typedef struct sk_window {
+    uint64_t from, end;
+} sk_window;
+
 enum { SK_CHUNK_SAMPLES_MAX = 256, SK_CHUNK_SIZE_MAX = 8192, SK_SAMPLE_SIZE = 16 };
 
 typedef struct sk_chunk_head {

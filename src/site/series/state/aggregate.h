@@ -47,11 +47,6 @@ double sk_aggregate_value(const sk_aggregate *aggregate, enum sk_aggregator aggr
 double sk_aggregate_weighted(const sk_aggregate *aggregate, uint64_t from, uint64_t end, const sk_sample *before,
                              const sk_sample *after);
 
-// From `from` up to but without `end`.
-typedef struct sk_window {
-    uint64_t from, end;
-} sk_window;
-
 // The bucket with this time, among those of a duration of which one begins at `alignment`. The first is cut at 0.
 sk_window sk_bucket_of(uint64_t time, uint64_t duration, uint64_t alignment);
 

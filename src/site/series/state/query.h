@@ -2,8 +2,8 @@
 #ifndef SK_SITE_SERIES_STATE_QUERY_H
 #define SK_SITE_SERIES_STATE_QUERY_H
 
+#include "site/series/format/calendar_buckets.h"
 #include "site/series/format/labels.h"
-#include "site/series/state/calendar_buckets.h"
 #include "site/series/state/record.h"
 
 enum { SK_QUERY_TIMES_MAX = 128, SK_QUERY_AGGREGATORS_MAX = 16 };

@@ -1,4 +1,4 @@
-#include "site/series/state/calendar_buckets.h"
+#include "site/series/format/calendar_buckets.h"
 
 #include "base/calendar.h"
 

@@ -1,9 +1,9 @@
 // Buckets that are the days, weeks, months or years of a time zone. Weeks begin on Monday.
-#ifndef SK_SITE_SERIES_STATE_CALENDAR_BUCKETS_H
-#define SK_SITE_SERIES_STATE_CALENDAR_BUCKETS_H
+#ifndef SK_SITE_SERIES_FORMAT_CALENDAR_BUCKETS_H
+#define SK_SITE_SERIES_FORMAT_CALENDAR_BUCKETS_H
 
 #include "base/time_zone.h"
-#include "site/series/state/aggregate.h"
+#include "site/series/format/samples.h"
 
 enum sk_calendar_unit { SK_CALENDAR_NONE, SK_CALENDAR_DAY, SK_CALENDAR_WEEK, SK_CALENDAR_MONTH, SK_CALENDAR_YEAR };
 
