@@ -174,6 +174,7 @@ if not get_option('fuzz')
     executable('bench-mqtt', 'bench/mqtt.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
     executable('bench-storm', 'bench/storm.c', 'bench/storm_tls.c', build_by_default: tests.length() > 0, include_directories: include,
                dependencies: [cli_dep, crypto])
+    executable('bench-history', 'bench/history.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
     executable('bench-forecast', 'bench/forecast.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
 endif
 # Installed because `skein space advise` runs it.

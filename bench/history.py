@@ -1,0 +1,296 @@
+"""script/bench history: a billion samples on small nodes, beside VictoriaMetrics and InfluxDB: memory, the start, bytes on disk, a year's
+query, ingest, and bytes written in a day. --size 0.01 takes a hundredth.
+"""
+import argparse
+import contextlib
+import json
+import os
+import resource
+import shlex
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+from urllib.parse import quote
+
+import readings
+from harness import BUILD, bytes_written, check, cpu_seconds, free_base, wait_for
+from measure import common_flags, dies_with_us, Directory, end, finish, machine, machine_text, median, number, say, start, table
+from series import peak_mib, post
+from web import get, http_port
+
+GENERATOR = os.path.join(BUILD, "bench-history")
+SERIES, STEP_MS, BURST, WRITERS = 1000, 10_000, 250, 2
+MIB, DAY_S, YEAR_MS, MEANS = 1 << 20, 86400, 365 * 86400_000, 1000
+CAP_MIB, RATE = 128, 100
+END_MS = int(time.time() * 1000) // (YEAR_MS // MEANS) * (YEAR_MS // MEANS)  # InfluxDB's buckets count from 1970
+OTHERS = {"VictoriaMetrics": "victoria-metrics", "InfluxDB": "influxd"}
+Brokers = Any
+Figures = dict[str, Any]
+
+
+class Readings:
+    """What bench/history.c makes."""
+
+    def __init__(self, name: str, series: int, samples: float, step_ms: int = STEP_MS, burst: int = BURST) -> None:
+        self.name, self.series, self.steps, self.step_ms, self.burst = name, series, max(1, int(samples) // series), step_ms, burst
+        self.samples = self.series * self.steps
+
+    def run(self, verb: str, ports: list[int]) -> None:
+        """The series are shared out among the ports."""
+        edges = [self.series * at // len(ports) for at in range(len(ports) + 1)]
+        shares = [(port, self.name, first, last - first, self.steps, self.step_ms, END_MS, self.burst)
+                  for port, first, last in zip(ports, edges, edges[1:]) if last > first]
+        processes = [subprocess.Popen([GENERATOR, verb, *map(str, share)], preexec_fn=dies_with_us) for share in shares]
+        check(not any([process.wait() for process in processes]), f"bench-history {verb} has failed")
+
+
+def year_of(size: float) -> Readings:
+    step_ms = STEP_MS if size >= 0.1 else 10 * STEP_MS
+    return Readings("year", 1, YEAR_MS // step_ms, step_ms)
+
+
+def files_in(folder: str, without: str = "\0") -> list[str]:
+    return [os.path.join(parent, name) for parent, _, names in os.walk(folder) for name in names if without not in parent[len(folder):]]
+
+
+def bytes_in(folder: str, without: str = "\0") -> int:
+    total = 0
+    for path in files_in(folder, without):
+        with contextlib.suppress(FileNotFoundError):
+            total += os.path.getsize(path)
+    return total
+
+
+def settled_bytes(folder: str, without: str, quiet_s: float) -> int:
+    """Once merges and compactions have left it alone for so long."""
+    size, since = -1, 0.0
+    while (found := bytes_in(folder, without)) != size or time.monotonic() < since + quiet_s:
+        size, since = found, since if found == size else time.monotonic()
+        time.sleep(quiet_s / 10)
+    return size
+
+
+def forget_cache(folder: str) -> None:
+    for path in files_in(folder):
+        with open(path, "rb") as file:
+            os.fsync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def time_query(ask: Callable[[], int]) -> Figures:
+    """The first time, and the median of five more."""
+    times = []
+    for _ in range(6):
+        began, rows = time.monotonic(), ask()
+        times.append(1000 * (time.monotonic() - began))
+        check(MEANS <= rows <= MEANS + 1, f"a year has {rows} means")
+    return {"cold_ms": times[0], "warm_ms": median(times[1:])}
+
+
+# ---- Skein ----
+
+@contextlib.contextmanager
+def small_nodes(count: int, settings: str) -> Iterator[Brokers]:
+    """With the bounds that a node takes on a machine of CAP_MIB."""
+    class Site(readings.tests_mqtt["Brokers"]):  # type: ignore[misc]
+        def start(self, number: int, *more: Any, **others: Any) -> None:
+            super().start(number, "--http-port", self.base + 16 + number, *more, **others)
+            resource.prlimit(self.processes[number].pid, resource.RLIMIT_DATA, (CAP_MIB * MIB,) * 2)
+    with Site(count, ("--space-memory-max", CAP_MIB * MIB // 3, *shlex.split(settings))) as site:
+        site.wait_all_serve()
+        yield site
+
+
+def leader_of(site: Brokers) -> int:
+    return int(wait_for("a leader", lambda: next((node for node in site.processes if site.call(node, "ROLE")[0] == b"master"), None)))
+
+
+def pids_of(site: Brokers) -> list[int]:
+    return [process.pid for process in site.processes.values()]
+
+
+def year_in_skein(site: Brokers) -> int:
+    with site.client(1, 120) as client:
+        return len(client.call("TS.RANGE", "year_value{sensor=0}", END_MS - YEAR_MS, "+", "AGGREGATION", "avg", YEAR_MS // MEANS))
+
+
+def restart(site: Brokers) -> float:
+    """Kills node 1. Returns the processor time from its start, with a cold cache, to its first answer."""
+    site.end(1)
+    forget_cache(site.path(1))
+    site.start(1)
+    wait_for("node 1 answers", lambda: site.call(1, "TS.GET", "air_value{sensor=0}"), 600)
+    return float(cpu_seconds(site.processes[1].pid))
+
+
+def save(site: Brokers) -> None:
+    with site.client(1, 600) as client:
+        client.call("SAVE")
+
+
+def log_a_day(site: Brokers, seconds: float) -> float:
+    """Of the node that writes most, while a thousand devices publish through a link."""
+    sensors, nodes = [readings.Sensor(at) for at in range(min(1000, int(RATE * seconds)))], list(site.processes)
+    site.wait_all_serve()
+    readings.link(site)
+    devices = [(sensor, site.connect(nodes[at % len(nodes)], sensor.name)) for at, sensor in enumerate(sensors)]
+    time.sleep(readings.QUIET_S)
+    before = [bytes_written(pid) for pid in pids_of(site)]
+    readings.publish(devices, RATE, seconds)
+    return float(max(bytes_written(pid) - was for pid, was in zip(pids_of(site), before)) / seconds * DAY_S)
+
+
+def skein(arguments: argparse.Namespace) -> Figures:
+    loads = [Readings("air", SERIES, arguments.size * 1e9), year_of(arguments.size)]
+    with small_nodes(arguments.nodes, arguments.settings) as site:
+        for load in loads:
+            load.run("send", [http_port(site, leader_of(site))] * WRITERS)
+        say("Skein has stored them")
+        peak = max(map(peak_mib, pids_of(site)))
+        figures = {"samples": sum(load.samples for load in loads), "start_s": restart(site), **time_query(lambda: year_in_skein(site))}
+        for load in loads:
+            load.run("check", [site.port(node) for node in site.processes])
+        say("all have come back")
+        save(site)
+        figures.update(bytes=settled_bytes(site.path(1), "wal", 1), log_bytes=bytes_in(site.path(1, "wal")),
+                       snapshot_bytes=bytes_in(site.path(1, "snap")), mib=max(peak, *map(peak_mib, pids_of(site))))
+        figures["log_a_day"] = log_a_day(site, arguments.seconds)
+        return figures
+
+
+def ingest_ns(arguments: argparse.Namespace, series: int, has_history: bool) -> float:
+    """Processor time for each sample, when the series take turns sample by sample."""
+    load = Readings("air", series, max(arguments.size, 0.01) * 3e7, burst=1)
+    with small_nodes(1, arguments.settings) as site:
+        if not has_history:
+            site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", 0, "OPTION", "memory-max", 0)
+        before = cpu_seconds(pids_of(site)[0])
+        load.run("send", [http_port(site, 1)] * WRITERS)
+        return float((cpu_seconds(pids_of(site)[0]) - before) / load.samples * 1e9)
+
+
+def ingest(arguments: argparse.Namespace) -> Figures:
+    """Samples for each second of processor time, as ratios within each round."""
+    rounds = [[ingest_ns(arguments, *kind) for kind in ((SERIES, False), (SERIES, True), (10 * SERIES, True))] for _ in range(arguments.rounds)]
+    return {"ns": median([on for _, on, _ in rounds]), "on": median([off / on for off, on, _ in rounds]),
+            "wide": median([on / wide for _, on, wide in rounds])}
+
+
+# ---- The others ----
+
+@contextlib.contextmanager
+def serving(program: str, home: str) -> Iterator[tuple[int, int]]:
+    """Its port and its process. Both compact as soon as writes end, as they would within hours."""
+    port = free_base(2) + 1
+    words = [program, f"-storageDataPath={home}/data", f"-httpListenAddr=127.0.0.1:{port}", "-retentionPeriod=10y"]
+    if program == "influxd":
+        words = [program, "-config", os.path.join(home, "config")]
+        with open(words[2], "w") as file:
+            file.write(f'reporting-disabled = true\nreporting-enabled = false\nbind-address = "127.0.0.1:{port + 1}"\n[meta]\ndir = "{home}/meta"\n'
+                       f'[data]\ndir = "{home}/data"\nwal-dir = "{home}/wal"\ncache-snapshot-write-cold-duration = "2s"\n'
+                       f'compact-full-write-cold-duration = "4s"\n[monitor]\nstore-enabled = false\n'
+                       f'[http]\nbind-address = "127.0.0.1:{port}"\nlog-enabled = false\n')
+    process = start(words, os.path.join(home, "log"))
+
+    def ready() -> bool:
+        with contextlib.suppress(OSError):
+            return post(port, "/query?q=CREATE+DATABASE+%22default%22", b"") == 200
+        return False
+    try:
+        wait_for(f"{program} answers", ready, 600, 0.05)
+        yield port, process.pid
+        process.send_signal(signal.SIGTERM)
+        process.wait(600)
+    finally:
+        end([process])
+
+
+def year_in(program: str, port: int) -> int:
+    first, each = END_MS - YEAR_MS, YEAR_MS // MEANS
+    if program == "influxd":
+        query = f"SELECT mean(value) FROM year WHERE time >= {first}ms AND time < {END_MS}ms GROUP BY time({each}ms) fill(none)"
+        return len(json.loads(get(port, "/query?db=default&epoch=ms&q=" + quote(query)))["results"][0]["series"][0]["values"])
+    found = get(port, f"/api/v1/query_range?query=avg_over_time(year_value%5B{each}ms%5D)&start={(first + each) // 1000}&end={END_MS // 1000}"
+                      f"&step={each // 1000}&nocache=1")
+    return len(json.loads(found)["data"]["result"][0]["values"])
+
+
+def other(directory: str, program: str, arguments: argparse.Namespace) -> Figures:
+    loads = [Readings("air", SERIES, min(arguments.size, arguments.others_size) * 1e9), year_of(arguments.size)]
+    with Directory(directory) as home:
+        with serving(program, home) as (port, pid):
+            for load in loads:
+                load.run("send", [port] * WRITERS)
+            if program != "influxd":
+                get(port, "/internal/force_flush")
+                get(port, "/internal/force_merge")
+            figures = {"samples": sum(load.samples for load in loads), "bytes": settled_bytes(f"{home}/data", "_series", 10), "mib": peak_mib(pid)}
+        forget_cache(home)
+        with serving(program, home) as (port, pid):
+            figures.update(start_s=cpu_seconds(pid), **time_query(lambda: year_in(program, port)))
+            return {**figures, "mib": max(figures["mib"], peak_mib(pid))}
+
+
+# ---- The table ----
+
+def written_a_day(own: Figures) -> float:
+    """Snapshots and files come too rarely to be waited for. A snapshot is due after 48 MiB of log, and a chunk may be written twice."""
+    chunks = 2 * RATE * len(readings.FIELDS) * DAY_S * own["bytes"] / own["samples"]
+    return float(own["log_a_day"] * (1 + own["snapshot_bytes"] / readings.SNAPSHOT_BYTES) + chunks)
+
+
+def report(arguments: argparse.Namespace, raw: Figures) -> str:
+    systems, speeds = raw["systems"], raw["ingest"]
+    own = systems["Skein"]
+
+    def row(title: str, cell: Callable[[Figures], str], goal: str) -> list[str]:
+        return [title, *(cell(figures) for figures in systems.values()), goal]
+
+    def own_row(title: str, cell: str, goal: str) -> list[str]:
+        return row(title, lambda figures: cell if figures is own else "-", goal)
+
+    def per_sample(figures: Figures) -> float:
+        return float(figures["bytes"] / figures["samples"])
+    rows = [row("samples stored", lambda figures: number(figures["samples"]), "all come back bit for bit"),
+            row("peak resident memory while loading and querying, MiB", lambda figures: number(figures["mib"]), f"under {CAP_MIB}"),
+            row("processor time from the start to the first answer, s", lambda figures: number(figures["start_s"], 2), "1"),
+            row("bytes on disk a sample", lambda figures: number(per_sample(figures), 2), "under 2"),
+            row("Skein's bytes to theirs", lambda figures: number(per_sample(own) / per_sample(figures), 2), "-"),
+            row("a year of one series as 1,000 means, cold, ms", lambda figures: number(figures["cold_ms"]), "faster than both"),
+            row("the same, warm, ms", lambda figures: number(figures["warm_ms"]), "faster than both"),
+            own_row("ingest with history on, to that without", number(speeds["on"], 2), "0.9"),
+            own_row("ingest with ten times the series, to that", number(speeds["wide"], 2), "0.8"),
+            own_row(f"all bytes written at {RATE} readings a second, GB a day and node", number(written_a_day(own) / 1e9, 2), "under 1.2")]
+    return (f"{machine_text(raw['machine'])}. {SERIES:,} series with a sample every {STEP_MS // 1000} s, and one with a year of "
+            f"{year_of(arguments.size).samples:,}: temperature, humidity, pressure, voltage, power and energy, each with one decimal and with noise. Half "
+            f"have times that vary by some milliseconds. All are sent as line protocol. Skein has {arguments.nodes} of its nodes, whose data segment is "
+            f"capped at {CAP_MIB} MiB; the others have one, without a cap.\n\n" + table(["", *systems, "goal"], rows) +
+            f"\n\nSkein's node is killed before its start is measured, and the others are stopped cleanly. Bytes on disk leave out the write-ahead logs; "
+            f"Skein's has {own['log_bytes'] / MIB:.0f} MiB. Ingest is compared in processor time, {speeds['ns']:.0f} ns a sample with history on. Of the bytes "
+            f"written, the log's {own['log_a_day'] / 1e9:.2f} GB are measured, with {len(readings.FIELDS)} numbers in a reading; the rest is calculated from "
+            f"the bytes a sample and a snapshot of {own['snapshot_bytes'] / 1e6:.1f} MB.")
+
+
+def main(words: list[str]) -> int:
+    parser = argparse.ArgumentParser(prog="script/bench history", description=__doc__)
+    parser.add_argument("--size", type=float, default=1, help="billions of samples")
+    parser.add_argument("--others-size", type=float, default=0.1, help="at most so many for the other systems; 0 leaves them out")
+    parser.add_argument("--nodes", type=int, default=3, choices=(1, 3))
+    parser.add_argument("--rounds", type=int, default=3, help="of ingest")
+    parser.add_argument("--seconds", type=float, default=60, help="of readings from devices")
+    common_flags(parser)
+    arguments = parser.parse_args(words)
+    check(os.path.exists(GENERATOR), f"{GENERATOR} is missing: script/build package")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with Directory(arguments.dir) as directory:
+        tempfile.tempdir = directory
+        raw: Figures = {"machine": machine(directory), "systems": {"Skein": skein(arguments)}, "ingest": ingest(arguments)}
+        for title, program in OTHERS.items() if arguments.others_size else ():
+            say(title if shutil.which(program) else f"{title} is left out: apt install victoria-metrics influxdb")
+            if shutil.which(program):
+                raw["systems"][title] = other(directory, program, arguments)
+    return int(finish(arguments, "history", report(arguments, raw), raw))
