@@ -19,6 +19,24 @@ bool sk_text_next_word(sk_slice *text, sk_slice *word)
     return false;
 }
 
+bool sk_text_is_among(sk_slice word, const char *words)
+{
+    for (sk_slice rest = sk_slice_text(words), one; sk_text_next_word(&rest, &one);) {
+        if (sk_slice_equal(one, word)) return true;
+    }
+    return false;
+}
+
+bool sk_text_is_name(sk_slice text, const char *others)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i], lower = byte | 0x20;
+        if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') && !(byte && strchr(others, byte)))
+            return false;
+    }
+    return text.size > 0;
+}
+
 void sk_text_append_hex(sk_buffer *out, const uint8_t *bytes, size_t size)
 {
     for (size_t i = 0; i < size; i++) sk_buffer_append(out, (char[]){digits[bytes[i] >> 4], digits[bytes[i] & 15]}, 2);

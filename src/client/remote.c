@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/phrases.h"
 #include "base/words.h"
 #include "net/socket.h"
 
@@ -23,6 +24,12 @@ sk_ns sk_client_now(void)
     struct timespec now;
     clock_gettime(CLOCK_BOOTTIME, &now);
     return (sk_ns)now.tv_sec * SK_S + (sk_ns)now.tv_nsec;
+}
+
+void sk_client_sleep(sk_ns time)
+{
+    struct timespec left = {.tv_sec = (time_t)(time / SK_S), .tv_nsec = (long)(time % SK_S)};
+    while (nanosleep(&left, &left) < 0 && errno == EINTR) continue;
 }
 
 int sk_endpoint_parse(const char *text, uint16_t port_default, sk_endpoint *out)
@@ -188,7 +195,7 @@ static size_t on_receive(sk_stream *stream, sk_slice input)
     const uint8_t *end = remote->state == SK_REMOTE_CONNECTING ? memchr(input.data, '\n', input.size) : NULL;
     if (!end) return 0;
     if (remote->probing && !sk_text_begins(input, sk_slice_text("-DENIED")) &&
-        !sk_text_begins(input, sk_slice_text("-ERR max number"))) {
+        !sk_text_begins(input, sk_slice_text("-ERR " SK_PHRASE_TOO_MANY_CLIENTS))) {
         remote->probing = false;
         send_login(remote);
         return (size_t)(end - input.data) + 1;

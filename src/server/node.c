@@ -74,6 +74,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     node->notifier.subscribers.audience.describe = sk_pubsub_describe;
     sk_access_init(&node->access, &node->engines, &node->clients);
     node->access.is_command = is_command;
+    node->access.copier = &sk_mqtt_copier;
     sk_broker_init(&node->broker, &node->engines, &node->access, &node->notifier.subscribers);
     sk_devices_init(&node->devices, &node->broker);
     sk_rules_init(&node->rules, &node->engines);
@@ -204,9 +205,7 @@ static void note_saved_members(sk_node *node)
     const sk_catalogue_cache *cache = &node->spaces.cache;
     if (cache->known.members.roles_version <= node->engines.roles_saved || !sk_catalogue_cache_current(cache)) return;
     node->engines.roles_saved = cache->known.members.roles_version;
-    for (size_t i = 0; i < node->spaces.count; i++) {
-        if (node->spaces.list[i]->protocol->mergeable) sk_engine_tell_members(sk_engine_of(node->spaces.list[i]));
-    }
+    for (size_t i = 0; i < node->spaces.count; i++) sk_engine_members_saved(sk_engine_of(node->spaces.list[i]));
 }
 
 static void receive_members(sk_node *node, sk_slice bytes)

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include "base/alloc.h"
 #include "mqtt/topic.h"
+#include "site/broker/node/attachment.h"
 #include "site/broker/node/cost.h"
 #include "site/broker/node/items.h"
 #include "site/broker/node/lanes.h"
-#include "site/broker/node/lives.h"
 #include "site/broker/node/mqtt.h"
 #include "site/broker/node/subscriptions.h"
 #include "test/support/group.h"
@@ -66,7 +66,8 @@ static site *open_site(uint64_t seed)
     }
     group_open(&s->g);
     for (sk_node_id id = 1; id <= NODES; id++)
-        GROUP_UNTIL(&s->g, node_of(s, id)->broker.peer_count == NODES - 1 && sk_mqtt_is_ready(&node_of(s, id)->broker));
+        GROUP_UNTIL(&s->g,
+                    node_of(s, id)->broker.peers.count == NODES - 1 && sk_mqtt_is_ready(&node_of(s, id)->broker));
     for (size_t i = 0; i < DEVICES; i++) snprintf(s->devices[i].id, sizeof s->devices[i].id, "device%zu", i);
     return s;
 }
@@ -206,8 +207,8 @@ static int compare_addresses(const void *a, const void *b)
 static size_t bytes_of_distinct_copies(const sk_broker *broker)
 {
     sk_buffer all = {0};
-    for (const sk_list *at = broker->connections.next; at != &broker->connections; at = at->next) {
-        const sk_ring *queue = &SK_CONTAINER(at, sk_mqtt_connection, link)->outbox.queue;
+    for (const sk_list *at = broker->connections.all.next; at != &broker->connections.all; at = at->next) {
+        const sk_ring *queue = &SK_CONTAINER(at, sk_mqtt_connection, link)->sender.queue;
         for (size_t i = 0; i < queue->count; i++) {
             const sk_mqtt_item *item = sk_mqtt_item_at(queue, i);
             if (item->kind == SK_MQTT_ITEM_COPY) sk_buffer_append(&all, (const void *)&item->copy, sizeof(uintptr_t));
@@ -252,8 +253,8 @@ static void check_accounts(const sk_node *node, peaks *seen)
         assert_true(client->memory >= client->out.capacity);
         own += client->memory;
     }
-    assert_int_equal(node->clients.memory, own + bytes_of_distinct_copies(broker) + broker->trie_counted);
-    assert_true(broker->trie_counted >= broker->trie.memory);
+    assert_int_equal(node->clients.memory, own + bytes_of_distinct_copies(broker) + broker->subscriptions.counted);
+    assert_true(broker->subscriptions.counted >= broker->subscriptions.trie.memory);
     sk_mqtt_cost cost = {0};
     for (const sk_list *at = broker->log.batches.next; at != &broker->log.batches; at = at->next)
         sk_mqtt_cost_add(&cost, sk_mqtt_batch_of(at)->cost);
@@ -330,7 +331,7 @@ static bool holds_nothing(site *s)
 {
     for (sk_node_id id = 1; id <= NODES; id++) {
         const sk_broker *broker = &node_of(s, id)->broker;
-        if (node_of(s, id)->clients.memory || broker->deferred.bytes || broker->overlay_growth ||
+        if (node_of(s, id)->clients.memory || broker->deferred.bytes || broker->overlay.growth ||
             broker->log.cost.work || broker->local.overlay.count || broker->totals.queued_bytes ||
             broker->totals.routes)
             return false;
@@ -461,14 +462,14 @@ static void a_deferred_message_does_not_follow_a_newer_retained_one(void **state
     early->hear = late->hear = hear_no_older;
     other->hear = hear_in_order;
     for (uint32_t number = 1; number <= COUNT; number++) publish_number(writer, "state", number, 1, true);
-    UNTIL(s, node_of(s, 2)->broker.deferred.posts.count > COUNT / 2);
+    UNTIL(s, node_of(s, 2)->broker.deferred.messages.count > COUNT / 2);
     // Who has no part in them is not held up.
     publish_number(other, other->id, 1, 0, false);
     UNTIL(s, other->heard[0]);
     subscribe(s, early, "state", 0, 0);
     subscribe(s, late, "state", 0, 0);
-    assert_true(node_of(s, 2)->broker.deferred.posts.count > 0);
-    UNTIL(s, early->messages == COUNT && late->heard[0] == COUNT && !node_of(s, 2)->broker.deferred.posts.count);
+    assert_true(node_of(s, 2)->broker.deferred.messages.count > 0);
+    UNTIL(s, early->messages == COUNT && late->heard[0] == COUNT && !node_of(s, 2)->broker.deferred.messages.count);
     close_site(s);
 }
 

@@ -17,9 +17,8 @@ enum { FLAG_COUNT = sizeof flags / sizeof *flags };
 
 int sk_connector_connect(const sk_arguments *arguments, sk_server *server)
 {
-    sk_server_init(server);
-    int code = sk_cli_endpoint(arguments, &server->endpoint);
-    return code ? code : sk_server_open(server);
+    sk_server_init_cluster(server, arguments, 0);
+    return sk_server_open(server);
 }
 
 int sk_connector_finish(sk_server *server, int code)

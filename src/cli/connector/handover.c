@@ -113,8 +113,8 @@ bool sk_handover_take(sk_connector *connector, const sk_arguments *arguments)
     prctl(PR_SET_NAME, "skein");
     signal(SIGPIPE, SIG_IGN);
     sk_handover *shared = map_handover();
-    if (!shared || sk_cli_endpoint(arguments, &connector->node))
-        return sk_connector_refuse(connector, "only skein connector run starts this");
+    if (!shared) return sk_connector_refuse(connector, "only skein connector run starts this");
+    connector->node = arguments->nodes[0];
     connector->status = &shared->status;
     connector->node_id = shared->machine.node;
     connector->cluster_id = shared->machine.cluster;

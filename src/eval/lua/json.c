@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json_write.h"
+#include "base/text.h"
 #include "eval/lua/engine.h"
 
 enum { NUMBER_SIZE_MAX = 40, ARRAY_NOT = -1 };
@@ -34,23 +36,10 @@ static void refuse(json_writer *to, int at, const char *why)
 
 static void write_text(json_writer *to, int at)
 {
-    static const char letters[] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r'};
     size_t size;
     const uint8_t *text = (const uint8_t *)sk_lua.tolstring(to->lua, at, &size);
     sk_script_charge(to->lua, to->engine, size / 4);
-    sk_buffer_append_byte(to->out, '"');
-    size_t plain = 0;
-    for (size_t i = 0; i < size; i++) {
-        uint8_t c = text[i];
-        if (c >= ' ' && c != '"' && c != '\\' && c != '/' && c != 0x7f) continue;
-        sk_buffer_append(to->out, text + plain, i - plain);
-        plain = i + 1;
-        if (c < sizeof letters && letters[c]) sk_buffer_printf(to->out, "\\%c", letters[c]);
-        else if (c < ' ' || c == 0x7f) sk_buffer_printf(to->out, "\\u%04x", c);
-        else sk_buffer_printf(to->out, "\\%c", c);
-    }
-    sk_buffer_append(to->out, text + plain, size - plain);
-    sk_buffer_append_byte(to->out, '"');
+    sk_json_append_string(to->out, sk_slice_make(text, size), SK_JSON_CJSON);
 }
 
 static void write_number(json_writer *to, int at)
@@ -219,18 +208,6 @@ static int read_unit(const char *at)
     return unit;
 }
 
-static void append_code_point(sk_buffer *out, int code)
-{
-    if (code < 0x80) {
-        sk_buffer_append_byte(out, (uint8_t)code);
-        return;
-    }
-    int more = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-    static const uint8_t marks[] = {0, 0xc0, 0xe0, 0xf0};
-    sk_buffer_append_byte(out, (uint8_t)(marks[more] | code >> 6 * more));
-    while (more--) sk_buffer_append_byte(out, (uint8_t)(0x80 | (code >> 6 * more & 0x3f)));
-}
-
 // \u at in->at, and the second half of a pair.
 static bool read_unicode(json_reader *in)
 {
@@ -246,7 +223,7 @@ static bool read_unicode(json_reader *in)
         code = ((code & 0x3ff) << 10 | (low & 0x3ff)) + 0x10000;
         in->at += 6;
     }
-    append_code_point(in->unescaped, code);
+    sk_text_append_character(in->unescaped, (uint32_t)code);
     return true;
 }
 

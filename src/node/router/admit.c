@@ -8,12 +8,12 @@
 //
 // A heavy write runs alone. Its weight is judged by the keys as they are, and by what the connection's unanswered
 // writes may yet add to them. Others may do so too, so only a few writes that read whole values are under way at a time.
+#include "base/phrases.h"
 #include "node/router/router.h"
 
 #include "base/assert.h"
 #include "node/members/level.h"
 #include "node/client/rights.h"
-#include "site/series/node/search.h"
 #include "redis/registers/registers.h"
 #include "redis/table.h"
 
@@ -137,8 +137,8 @@ static enum sk_route_result route_once(enum sk_route_result result, const sk_cli
     else if (!sk_protocol_trusts_leader(space->protocol)) why = "has signed calls in its place";
     else if (space->status.may_lose) why = "replicates asynchronously, so a failover could forget the call";
     if (!why) return SK_ROUTE_GO;
-    sk_buffer_printf(refusal, "-NOONCE space '%s' (%s) %s: send the command without ONCE\r\n", space->name,
-                     space->protocol->name, why);
+    sk_buffer_printf(refusal, "-" SK_PHRASE_NO_ONCE_IN_SPACE "%s' (%s) %s: send the command without ONCE\r\n",
+                     space->name, space->protocol->name, why);
     return SK_ROUTE_REFUSED;
 }
 
@@ -153,7 +153,7 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     sk_buffer_clear(prefix);
     sk_buffer_append_slice(prefix, route->reply_prefix);
     client->space = space->id;
-    if (sk_space_needs_token(space)) sk_used_spaces_add(&client->used, space->id);
+    if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
     else if (request->command->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&client->written, space->id);
     if (space->protocol->failover_may_lose && (request->command->flags & SK_COMMAND_WRITE))
         sk_client_may_lose_write(client);
@@ -167,9 +167,9 @@ bool sk_router_admit(sk_router *router, sk_client *client, const sk_request *req
 {
     const sk_command *command = request->command;
     if (sk_databases_concern(client, command) && sk_databases_start(&router->databases, client, request)) return true;
-    if (command->run == sk_run_ts_mrange) {
+    if (command->flags & SK_COMMAND_FINDS) {
         if (!sk_client_idle(client)) return false;
-        if (sk_series_errand_start(&router->databases.errands, router->spaces, client, request)) return true;
+        if (sk_routing_of(command)->find(&router->databases.subrequests, router->spaces, client, request)) return true;
     }
     return sk_router_admit_once(router, client, request, NULL);
 }
@@ -195,7 +195,7 @@ bool sk_router_admit_once(sk_router *router, sk_client *client, const sk_request
     if (router->env->level < SK_LEVEL_3 && waits_for_level(space, client, &routed)) return false;
     // These run alone.
     bool sliced = (command->flags & SK_COMMAND_SLICED) || (!write && (space->status.remote || is_long(space, &routed)));
-    sliced |= (command->flags & SK_COMMAND_WHOLE_SPACE) && space->protocol->kind == SK_KIND_CACHE;
+    sliced |= (command->flags & SK_COMMAND_WHOLE_SPACE) && space->kind->transient;
     bool quick = (command->flags & SK_COMMAND_FAST) && argc <= QUICK_ARGUMENTS_MAX;
     bool busy = client->slots.count > 0;
     if (busy && (client->exclusive || space->id != client->space || sliced)) return false;

@@ -1,6 +1,7 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/using/locks.md says what they promise.
+#include "base/phrases.h"
 #include "redis/arguments.h"
-#include "site/ledger/state/ledger.h"
+#include "redis/part.h"
 #include "redis/keyspace/lock.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -85,7 +86,7 @@ void sk_run_lock(sk_command_call *call)
     sk_lock lock;
     if (!read_claim(call, &asked) || !sk_lock_read(call->keyspace, call->argv[1], &lock, &call->reply)) return;
     if (lock.count && lock.limit != (uint64_t)asked.limit) {
-        sk_reply_errorf(&call->reply, "ERR this lock is held with LIMIT %d", (int)lock.limit);
+        sk_reply_errorf(&call->reply, SK_PHRASE_OTHER_LIMIT "%d", (int)lock.limit);
         return;
     }
     lock.limit = (uint64_t)asked.limit;
@@ -161,7 +162,7 @@ void sk_run_iftoken(sk_command_call *call)
     call->command = fenced;
     call->argc -= SK_FENCED_AT;
     call->argv += SK_FENCED_AT;
-    if (call->context->level < SK_LEVEL_3 && !strcmp(fenced->family, "timeseries")) // as an old replica answers
+    if (call->context->level < sk_part_for(fenced)->level) // as an old replica answers
         sk_command_reply_unknown(&call->reply, call->argc, call->argv);
-    else if (sk_ledger_allows(call) && sk_call_has_memory(call)) fenced->run(call);
+    else if (sk_call_may_run(call)) fenced->run(call);
 }

@@ -307,7 +307,7 @@ void sk_node_run_space_create(sk_node_call *call)
         sk_reply_errorf(&call->reply, "ERR a %s space needs a higher level: see NODE LEVEL", protocol->name);
         return;
     }
-    if (sk_links_write_below(call->node, args.record.prefix)) {
+    if (sk_links_write_below(&call->node->broker, args.record.prefix)) {
         sk_reply_error(&call->reply, "ERR an MQTT link writes keys with this prefix into the default space, where the "
                                      "new space would hide them: UNLINK it, create the space, and LINK it again");
         return;
@@ -459,16 +459,10 @@ void sk_node_run_space_drop(sk_node_call *call)
 
 // ---- LIST, INFO and ROUTE ----
 
-static void pair_bytes(sk_reply *reply, const char *name, sk_slice value)
-{
-    sk_reply_text(reply, name);
-    sk_reply_bulk(reply, value);
-}
-
 static void pair_durability(sk_reply *reply, const sk_space_record *record)
 {
     const sk_protocol *protocol = sk_protocol_find(record->protocol);
-    bool keeps_nothing = protocol && protocol->kind == SK_KIND_CACHE;
+    bool keeps_nothing = protocol && sk_space_kind_of(protocol)->transient;
     char text[32];
     snprintf(text, sizeof text, "%s", keeps_nothing ? "none" : sk_durability_name(record->durability));
     if (record->durability == SK_DURABILITY_GROUP)
@@ -483,7 +477,7 @@ static void reply_record(sk_reply *reply, const sk_space_record *record)
     sk_pair_text(reply, "name", record->name);
     sk_pair_integer(reply, "id", record->id);
     sk_pair_integer(reply, "number", record->number);
-    pair_bytes(reply, "prefix", record->prefix);
+    sk_pair_bytes(reply, "prefix", record->prefix);
     sk_pair_text(reply, "protocol", record->protocol);
     sk_pair_text(reply, "phase", sk_space_phase_name(record->phase));
     pair_durability(reply, record);
@@ -526,7 +520,7 @@ static void list_one(sk_node_call *call, const sk_space_record *record)
     sk_pair_integer(&call->reply, "writable", !why);
     sk_pair_integer(&call->reply, "readable", facts.readable);
     sk_pair_text(&call->reply, "why", why ? why : "");
-    sk_pair_integer(&call->reply, "transient", protocol && protocol->kind == SK_KIND_CACHE);
+    sk_pair_integer(&call->reply, "transient", protocol && sk_space_kind_of(protocol)->transient);
 }
 
 void sk_node_run_space_list(sk_node_call *call)
@@ -563,6 +557,17 @@ static void reply_positions(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_text(reply, "digest", digest);
 }
 
+// The promise in one word, for programs. Until a space is open, its options are taken for the weakest.
+static const char *consistency_of(const sk_protocol *protocol, const sk_space_facts *facts)
+{
+    enum sk_reads_mode reads = sk_reads_mode_default(protocol);
+    bool may_lose =
+        protocol->kind == SK_KIND_CACHE || (facts->name ? facts->status.may_lose : protocol->failover_may_lose);
+    return reads == SK_READS_SESSION                     ? "causal"
+           : reads == SK_READS_LINEARIZABLE && !may_lose ? "linearizable"
+                                                         : "eventual";
+}
+
 void sk_node_run_space_info(sk_node_call *call)
 {
     const sk_node *node = call->node;
@@ -582,9 +587,10 @@ void sk_node_run_space_info(sk_node_call *call)
     char loss[48];
     const char *volatile_refused = protocol ? sk_durability_refused(protocol, SK_DURABILITY_GROUP) : NULL;
     sk_reply *reply = &call->reply;
-    sk_reply_map(reply, RECORD_PAIRS + 13 + 10);
+    sk_reply_map(reply, RECORD_PAIRS + 14 + 10);
     reply_record(reply, record);
     sk_pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
+    sk_pair_text(reply, "consistency", protocol ? consistency_of(protocol, &facts) : "eventual");
     sk_pair_text(reply, "write_needs",
                  !protocol            ? ""
                  : protocol->writable ? protocol->writable
@@ -660,6 +666,6 @@ void sk_node_run_space_route(sk_node_call *call)
     sk_pair_text(&call->reply, "space", record->name);
     sk_pair_integer(&call->reply, "number", record->number);
     sk_pair_text(&call->reply, "protocol", record->protocol);
-    pair_bytes(&call->reply, "key", sk_slice_make(key.data + cut, key.size - cut));
+    sk_pair_bytes(&call->reply, "key", sk_slice_make(key.data + cut, key.size - cut));
     sk_pair_text(&call->reply, "why", why);
 }

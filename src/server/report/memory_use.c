@@ -20,7 +20,7 @@ static void add_tables(const sk_keyspace *keyspace, sk_memory_use *use)
 static uint64_t in_transit(const sk_broker *broker)
 {
     return broker->local.overlay.bytes + broker->local.merged.bytes + broker->local.recent.bytes + broker->log.bytes +
-           broker->direct.bytes + broker->frame_bytes + broker->deferred.bytes + broker->write_bytes;
+           broker->direct.bytes + broker->peers.frame_bytes + broker->deferred.bytes + broker->writes.bytes;
 }
 
 sk_memory_use sk_memory_use_of(const sk_node *node)
@@ -53,11 +53,4 @@ void sk_memory_use_append_info(const sk_node *node, sk_buffer *out)
         all += parts[i].bytes;
     }
     sk_buffer_printf(out, "used_memory_all:%" PRIu64 "\r\n", all);
-}
-
-uint64_t sk_memory_limit_of(const sk_space *space)
-{
-    if (!space->protocol->leaderless) return space->controls.memory_max;
-    const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
-    return record ? record->memory_max : 0;
 }

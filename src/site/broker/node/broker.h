@@ -1,4 +1,4 @@
-// The broker's part in the life of a node. mqtt.h has the map of this room.
+// The broker's part in a node's start, turns and stop. mqtt.h has the map of this room.
 #ifndef SK_SITE_BROKER_NODE_BROKER_H
 #define SK_SITE_BROKER_NODE_BROKER_H
 
@@ -15,5 +15,7 @@ void sk_broker_turn(sk_broker *broker);
 void sk_broker_end_turn(sk_broker *broker);
 sk_ns sk_broker_deadline(const sk_broker *broker);
 void sk_broker_check(const sk_broker *broker);
+
+extern const sk_users_copier sk_mqtt_copier; // topic_copy.c
 
 #endif

@@ -12,13 +12,13 @@
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/quotas.h"
 #include "site/broker/node/subscriptions.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/readers.h"
 
 enum {
     UNRELEASED_BYTES = (UINT16_MAX + 1) / 8,
     // Of an entry: messages that need none, but would otherwise wait for their publisher's earlier ones in it.
-    RIDDEN_MAX = 16 * 1024,
+    PIGGYBACKED_MAX = 16 * 1024,
 };
 
 // ---- What a connection remembers ----
@@ -100,7 +100,7 @@ bool sk_mqtt_may_publish(sk_mqtt_connection *connection, sk_slice topic)
     if (topic.data[0] == '$') {
         if (sk_mqtt_is_status(topic) && !sk_mqtt_matches(sk_slice_text("$SYS/broker/connection/+/state"), topic))
             return false;
-        if (sk_device_topic_of(topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED) return false;
+        if (sk_mqtt_extension_in(NULL)->is_reserved(topic)) return false;
         if (sk_mqtt_matches(sk_slice_text("$share/#"), topic)) return false;
     }
     return sk_mqtt_may(connection, SK_TOPIC_WRITE, topic);
@@ -113,12 +113,12 @@ static bool needs_entry(const sk_mqtt_connection *connection, sk_mqtt_message *m
 {
     sk_broker *broker = connection->broker;
     *routes = (sk_mqtt_routes){0};
-    if (sk_device_table(broker->keyspace)->count && broker->hooks.wants &&
+    if (sk_mqtt_extension_in(broker->keyspace) && broker->hooks.wants &&
         broker->hooks.wants(broker->hooks.owner, message))
         return true;
     if (message->retain && (message->qos || !message->payload.size || !sk_mqtt_may_overlay(broker, message)))
         return true;
-    if (!(message->qos ? broker->totals.routes : broker->totals.greedy_routes)) return false;
+    if (!(message->qos ? broker->totals.routes : broker->totals.qos0_routes)) return false;
     *routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
     if (!sk_mqtt_routes_store(*routes, message->qos)) return false;
     message->gathered = sk_mqtt_links_gather(connection, message, *routes);
@@ -134,7 +134,7 @@ static sk_slice encode(sk_broker *broker, const sk_mqtt_message *message)
 
 static void follow_links(sk_broker *broker, sk_mqtt_connection *from, const sk_mqtt_message *message)
 {
-    if (broker->links)
+    if (broker->link_count)
         sk_mqtt_append_linked(broker, from, message,
                               sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes));
 }
@@ -143,7 +143,8 @@ static uint64_t send_logged(sk_broker *broker, const sk_mqtt_connection *from, c
                             uint16_t id)
 {
     broker->counts.logged++;
-    return sk_mqtt_log_as(broker, from, &(sk_mqtt_record){SK_MQTT_STEP_PUBLISH, id, .bytes = encode(broker, message)})
+    return sk_mqtt_log_as(broker, from,
+                          &(sk_mqtt_record){SK_MQTT_STEP_PUBLISH, .packet_id = id, .bytes = encode(broker, message)})
         ->number;
 }
 
@@ -154,17 +155,18 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
     for (size_t i = 0; i < routes.count; i++) {
         uint64_t group = routes.list[i].number;
         sk_value member;
-        uint64_t turn = broker->turns[group % SK_MQTT_TURNS];
+        uint64_t turn = broker->round_robin[group % SK_MQTT_TURNS];
         if (routes.list[i].kind != SK_MQTT_ROUTE_GROUP) continue;
         bool found = sk_mqtt_member_for(broker->keyspace, group, &turn, message, &member);
-        broker->turns[group % SK_MQTT_TURNS] = (uint32_t)turn + 1;
+        broker->round_robin[group % SK_MQTT_TURNS] = (uint32_t)turn + 1;
         if (!found) continue;
         const sk_mqtt_connection *here = sk_mqtt_find(broker, member.bytes);
         if (here && here->generation) sk_mqtt_deliver_share(broker, member.bytes, member.meta, 0, message);
         else
-            batch = sk_mqtt_direct_add(
-                        broker, &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, member.meta, group, member.bytes, message})
-                        ->number;
+            batch =
+                sk_mqtt_direct_add(broker, &(sk_mqtt_record){SK_MQTT_DIRECT_SHARE, .options = member.meta,
+                                                             .group = group, .name = member.bytes, .bytes = message})
+                    ->number;
     }
     return batch;
 }
@@ -172,12 +174,12 @@ static uint64_t share_out(sk_broker *broker, sk_mqtt_routes routes, sk_slice mes
 // Returns its batch, or 0 if it is complete.
 static uint64_t send_direct(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_routes routes)
 {
-    bool leaves = broker->peer_count || (message->qos && !sk_broker_is_alone(broker));
+    bool leaves = broker->peers.count || (message->qos && !sk_broker_is_alone(broker));
     uint64_t number = 0;
     if (leaves || message->retain || routes.count) {
         sk_mqtt_stamp stamp = message->retain ? sk_broker_stamp(broker) : (sk_mqtt_stamp){0};
-        sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, stamp.sequence, stamp.tick, .bytes = encode(broker, message)};
-        if (message->retain) sk_mqtt_overlay_put(broker, broker->life, stamp, message->topic, record.bytes);
+        sk_mqtt_record record = {SK_MQTT_DIRECT_MESSAGE, .stamp = stamp, .bytes = encode(broker, message)};
+        if (message->retain) sk_mqtt_overlay_put(broker, broker->attachment.id, stamp, message->topic, record.bytes);
         number = share_out(broker, routes, record.bytes);
         if (leaves) {
             sk_mqtt_batch *batch = sk_mqtt_direct_add(broker, &record);
@@ -251,8 +253,8 @@ static bool refuse_cut_off(sk_mqtt_connection *connection, const sk_mqtt_publish
                   "this node is cut off, and the topic needs a majority");
 }
 
-// A client that is refused forgets its message, and one that is closed sends it again. Room may come, so that is better,
-// but its earlier messages are answered first. A wrong type must not keep the client from its other topics.
+// A client that is refused forgets its message, and one that is closed sends it again. Room may come, so that is
+// better, but its earlier messages are answered first. A wrong type must not keep the client from its other topics.
 static bool refuse_linked(sk_mqtt_connection *connection, const sk_mqtt_publish *publish, enum sk_link_outcome obstacle)
 {
     if (obstacle == SK_LINK_LOCKED) return false;
@@ -262,7 +264,7 @@ static bool refuse_linked(sk_mqtt_connection *connection, const sk_mqtt_publish 
     sk_mqtt_lane *lane = sk_mqtt_lane_of(connection);
     if (lane) return sk_mqtt_hold_input(connection, lane);
     if (connection->last_write) return false;
-    sk_mqtt_push_back(connection, topic_of(connection, publish), obstacle);
+    sk_mqtt_close_for_obstacle(connection, topic_of(connection, publish), obstacle);
     return true;
 }
 
@@ -279,12 +281,12 @@ static bool publish_merged(sk_mqtt_connection *connection, const sk_mqtt_publish
     return answer(connection, publish, SK_MQTT_SUCCESS);
 }
 
-static bool may_ride(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
+static bool may_piggyback(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
 {
     sk_mqtt_batch *entry = sk_mqtt_lane_open(&connection->broker->log);
     size_t size = message->topic.size + message->properties.size + message->payload.size + SK_MQTT_ROW_BYTES;
-    if (!entry || entry->number != connection->logged || entry->ridden + size > RIDDEN_MAX) return false;
-    entry->ridden += size;
+    if (!entry || entry->number != connection->logged || entry->piggybacked + size > PIGGYBACKED_MAX) return false;
+    entry->piggybacked += size;
     return true;
 }
 
@@ -326,14 +328,14 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
         sk_mqtt_refused(connection, SK_MQTT_ACT_MESSAGE, message.topic, "it is above its listener's payload-size");
         return answer(connection, publish, SK_MQTT_QUOTA_EXCEEDED);
     }
-    if (broker->links > 1 && !sk_link_copies_fit(broker->keyspace, &message))
+    if (broker->link_count > 1 && !sk_link_copies_fit(broker->keyspace, &message))
         return refuse_linked_copies(connection, publish);
     if (publish->expires) message.expires_ms = sk_broker_now_ms(broker) + (uint64_t)publish->expiry_s * 1000 + 1;
     sk_space *merged = sk_mqtt_merged_space(broker, message.topic);
     if (merged) return publish_merged(connection, publish, merged, &message);
     if (connection->cut_off) return refuse_cut_off(connection, publish);
     enum sk_mqtt_room room = message.retain ? sk_mqtt_room_to_retain(broker, &message) : SK_MQTT_ROOM;
-    if (room == SK_MQTT_ROOM_UNSURE) return sk_mqtt_hold_input(connection, &broker->log);
+    if (room == SK_MQTT_ROOM_UNKNOWN) return sk_mqtt_hold_input(connection, &broker->log);
     if (room == SK_MQTT_NO_ROOM) return refuse_retained(connection, publish);
     if (!sk_mqtt_groups_have_room(broker, &message)) return refuse_copies(connection, publish);
 
@@ -341,7 +343,7 @@ bool sk_mqtt_on_publish(sk_mqtt_connection *connection, const sk_mqtt_publish *p
     bool remembered = publish->qos == 2 && connection->stored; // its successor must know the id
     sk_mqtt_lane *current = sk_mqtt_lane_of(connection);
     bool logged = needs_entry(connection, &message, &routes) || remembered ||
-                  (current == &broker->log && may_ride(connection, &message));
+                  (current == &broker->log && may_piggyback(connection, &message));
     sk_mqtt_lane *lane = logged ? &broker->log : &broker->direct;
     if (current && current != lane) return sk_mqtt_hold_input(connection, current);
     if (sk_mqtt_lane_is_full(broker, lane)) return sk_mqtt_hold_input(connection, lane);
@@ -376,7 +378,7 @@ bool sk_mqtt_on_release(sk_mqtt_connection *connection, uint16_t id)
         connection->unreleased_count--;
     }
     if (known && connection->stored)
-        sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){.kind = SK_MQTT_STEP_RELEASE, .first = id});
+        sk_mqtt_log_as(broker, connection, &(sk_mqtt_record){SK_MQTT_STEP_RELEASE, .packet_id = id});
     // A repeat waits too: the release before it may be under way.
     if (connection->stored && broker->log.last > broker->log.completed)
         sk_mqtt_wait(&broker->log, (sk_mqtt_waiter){connection, .id = id, .then = SK_MQTT_THEN_ACKNOWLEDGE,

@@ -9,28 +9,28 @@ enum { LOOKS_A_TURN = 2048 }; // messages and subscriptions, of all connections
 
 static sk_mqtt_place spool_end(const sk_broker *broker)
 {
-    return (sk_mqtt_place){broker->env->identity.boot, broker->merged.spooled};
+    return (sk_mqtt_place){broker->env->identity.boot, broker->spool.last};
 }
 
 void sk_mqtt_replay_begin(sk_mqtt_spool_reader *reader)
 {
     sk_broker *broker = reader->connection->broker;
     reader->end = spool_end(broker);
-    if (sk_mqtt_subscriber_count(reader->connection)) sk_list_push_back(&broker->merged.behind, &reader->behind);
+    if (sk_mqtt_subscriber_count(reader->connection)) sk_list_push_back(&broker->replaying, &reader->behind);
 }
 
-void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_post *post, sk_mqtt_options options)
+void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_outgoing *outgoing, sk_mqtt_options options)
 {
     sk_mqtt_connection *connection = reader->connection;
     sk_broker *broker = connection->broker;
     if (connection->phase != SK_MQTT_OPEN) return;
     if (sk_list_empty(&reader->behind)) {
-        if (!broker->deferred.posts.count) reader->end = spool_end(broker);
-        sk_mqtt_offer(connection, post, &options, 1);
+        if (!broker->deferred.messages.count) reader->end = spool_end(broker);
+        sk_mqtt_offer(connection, outgoing, &options, 1);
         return;
     }
     sk_buffer message = {0};
-    sk_mqtt_message_write(&message, &post->message);
+    sk_mqtt_message_write(&message, &outgoing->message);
     sk_write_varint(&reader->later, options);
     sk_write_sized(&reader->later, sk_buffer_slice(&message));
     sk_buffer_deinit(&message);
@@ -41,10 +41,10 @@ void sk_mqtt_replay_offer(sk_mqtt_spool_reader *reader, sk_mqtt_post *post, sk_m
 static void offer(sk_mqtt_connection *connection, const sk_mqtt_message *message, sk_mqtt_options *options,
                   size_t count)
 {
-    sk_mqtt_post post = {.message = *message};
+    sk_mqtt_outgoing outgoing = {.message = *message};
     if (count > 1) count = sk_mqtt_copies(options, count, message->publisher == connection->publisher);
-    if (count) sk_mqtt_offer(connection, &post, options, count);
-    sk_mqtt_post_end(&post);
+    if (count) sk_mqtt_offer(connection, &outgoing, options, count);
+    sk_mqtt_outgoing_end(&outgoing);
 }
 
 // Those of its session's subscriptions that store the message. Returns how many it has looked at.
@@ -76,14 +76,14 @@ static void go_live(sk_mqtt_spool_reader *reader)
 
 static bool can_go_on(const sk_mqtt_spool_reader *reader)
 {
-    return reader->connection->phase == SK_MQTT_OPEN && !reader->connection->outbox.queue.count;
+    return reader->connection->phase == SK_MQTT_OPEN && !reader->connection->sender.queue.count;
 }
 
 void sk_mqtt_replay_turn(sk_broker *broker)
 {
     sk_buffer options = {0};
     size_t looks = 0;
-    for (sk_list *at = broker->merged.behind.next; at != &broker->merged.behind && looks < LOOKS_A_TURN;) {
+    for (sk_list *at = broker->replaying.next; at != &broker->replaying && looks < LOOKS_A_TURN;) {
         sk_mqtt_spool_reader *reader = SK_CONTAINER(at, sk_mqtt_spool_reader, behind);
         at = at->next;
         for (sk_mqtt_message message; can_go_on(reader) && looks++ < LOOKS_A_TURN;) {
@@ -103,7 +103,7 @@ void sk_mqtt_replay_turn(sk_broker *broker)
 
 sk_ns sk_mqtt_replay_deadline(const sk_broker *broker)
 {
-    for (const sk_list *at = broker->merged.behind.next; at != &broker->merged.behind; at = at->next) {
+    for (const sk_list *at = broker->replaying.next; at != &broker->replaying; at = at->next) {
         if (can_go_on(SK_CONTAINER(at, sk_mqtt_spool_reader, behind))) return 0;
     }
     return SK_NEVER;

@@ -29,10 +29,10 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
     uint64_t sessions = sk_mqtt_count(keyspace, SK_MQTT_KEY(SESSION)),
              away = sessions - sk_mqtt_count(keyspace, SK_MQTT_KEY(OWNED));
     const figure list[] = {
-        {"attached", NULL, broker->life != 0, "Whether this node serves MQTT."},
-        {"nodes", NULL, sk_mqtt_count(keyspace, SK_MQTT_KEY(LIFE)), "Nodes that serve MQTT."},
-        {"clients", "clients/connected", broker->open_count, "MQTT clients connected to this node."},
-        {"subscriptions", "subscriptions/count", broker->subscription_count,
+        {"attached", NULL, broker->attachment.id != 0, "Whether this node serves MQTT."},
+        {"nodes", NULL, sk_mqtt_count(keyspace, SK_MQTT_KEY(ATTACHMENT)), "Nodes that serve MQTT."},
+        {"clients", "clients/connected", broker->connections.open_count, "MQTT clients connected to this node."},
+        {"subscriptions", "subscriptions/count", broker->subscriptions.count,
          "Their subscriptions, without shared ones."},
         {"sessions", NULL, sessions,
          "Sessions in the cluster that are stored, or have a will or a shared subscription."},
@@ -53,7 +53,7 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
         {"messages_sent_total", "publish/messages/sent", counts->sent, "Messages sent to subscribers."},
         {"sent_bytes_total", NULL, counts->bytes_sent, "Their size."},
         {"messages_logged_total", NULL, counts->logged, "Messages that this node put in the log."},
-        {"messages_relayed_total", NULL, counts->relayed,
+        {"messages_relayed_total", NULL, counts->fell_back,
          "Messages that it logged afterwards, mostly because a node was late."},
         {"messages_denied_total", NULL, counts->denied, "Messages whose publisher lacked the right."},
         {"messages_dropped_total", "publish/messages/dropped", counts->dropped,
@@ -65,10 +65,10 @@ static size_t figures_of(const sk_broker *broker, figure out[FIGURES_MAX])
         {"retained_refused_total", NULL, counts->retained_refused, "Retained messages refused for want of room."},
         {"batches_dropped_total", NULL, counts->batches_dropped,
          "Batches of messages not passed between nodes; only those of QoS 0 are lost."},
-        {"detachments_total", NULL, counts->lives_lost,
+        {"detachments_total", NULL, counts->detachments,
          "How often this node lost touch with the cluster and closed its MQTT clients."},
-        {NULL, "clients/active", broker->open_count, NULL},
-        {NULL, "clients/total", broker->open_count + away, NULL},
+        {NULL, "clients/active", broker->connections.open_count, NULL},
+        {NULL, "clients/total", broker->connections.open_count + away, NULL},
         {NULL, "clients/inactive", away, NULL},
         {NULL, "clients/maximum", counts->open_most, NULL},
         {NULL, "connections/socket/count", counts->sockets, NULL},
@@ -145,7 +145,7 @@ static double decay(unsigned minutes, uint64_t seconds)
 // All that is new was counted in the last sample's second, however long ago that is.
 void sk_mqtt_loads_sample(sk_broker *broker)
 {
-    sk_mqtt_loads *loads = &broker->loads;
+    sk_mqtt_status *loads = &broker->status;
     uint64_t second = (broker->env->now - broker->env->started) / SK_S;
     if (second <= loads->second) return;
     for (size_t i = 0; i < SK_MQTT_LOADS; i++) {
@@ -173,11 +173,12 @@ static void tell(sk_broker *broker, const newcomer *to, const char *name, const 
 {
     char topic[TEXT_MAX];
     snprintf(topic, sizeof topic, "$SYS/broker/%s", name);
-    sk_mqtt_post post = {.message = {.topic = sk_slice_text(topic), .payload = sk_slice_text(text), .retain = true},
-                         .retained = true};
-    if (!to) sk_mqtt_deliver(broker, &post.message, 0, SK_MQTT_TO_OTHERS);
-    else if (sk_mqtt_matches(to->filter, post.message.topic)) sk_mqtt_offer(to->connection, &post, &to->options, 1);
-    sk_mqtt_post_end(&post);
+    sk_mqtt_outgoing outgoing = {
+        .message = {.topic = sk_slice_text(topic), .payload = sk_slice_text(text), .retain = true}, .retained = true};
+    if (!to) sk_mqtt_deliver(broker, &outgoing.message, 0, SK_MQTT_TO_OTHERS);
+    else if (sk_mqtt_matches(to->filter, outgoing.message.topic))
+        sk_mqtt_offer(to->connection, &outgoing, &to->options, 1);
+    sk_mqtt_outgoing_end(&outgoing);
 }
 
 static void tell_all(sk_broker *broker, const newcomer *to)
@@ -196,7 +197,7 @@ static void tell_all(sk_broker *broker, const newcomer *to)
         for (size_t span = 0; span < SK_MQTT_LOAD_SPANS; span++) {
             char name[TEXT_MAX / 2];
             snprintf(name, sizeof name, "load/%s/%umin", load_at(&broker->counts, i).topic, span_minutes[span]);
-            snprintf(text, sizeof text, "%.2f", broker->loads.per_minute[i][span]);
+            snprintf(text, sizeof text, "%.2f", broker->status.per_minute[i][span]);
             tell(broker, to, name, text);
         }
     }
@@ -210,10 +211,10 @@ void sk_mqtt_status_offer(sk_mqtt_connection *connection, sk_slice filter, sk_mq
 void sk_mqtt_status_turn(sk_broker *broker)
 {
     sk_mqtt_loads_sample(broker);
-    if (broker->status_filters && broker->env->now >= broker->status_at) tell_all(broker, NULL);
-    if (!broker->status_filters) broker->status_at = SK_NEVER;
-    else if (broker->status_at == SK_NEVER || broker->env->now >= broker->status_at)
-        broker->status_at = broker->env->now + status_interval;
+    if (broker->subscriptions.status_filters && broker->env->now >= broker->status.due_at) tell_all(broker, NULL);
+    if (!broker->subscriptions.status_filters) broker->status.due_at = SK_NEVER;
+    else if (broker->status.due_at == SK_NEVER || broker->env->now >= broker->status.due_at)
+        broker->status.due_at = broker->env->now + status_interval;
 }
 
 // ---- MQTT CLIENTS ----
@@ -225,7 +226,7 @@ static const sk_mqtt_connection *connection_at(uint64_t address)
 
 uint64_t sk_mqtt_dropped_for(uint64_t connection)
 {
-    return connection_at(connection)->outbox.dropped;
+    return connection_at(connection)->sender.dropped;
 }
 
 bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply)
@@ -237,9 +238,9 @@ bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply)
                                        .address = sk_slice_text(one->client->address),
                                        .node = one->broker->env->identity.node,
                                        .subscriptions = sk_mqtt_subscriber_count(one),
-                                       .backlog = one->outbox.queue.count + one->outbox.flights.count,
+                                       .backlog = one->sender.queue.count + one->sender.inflight.count,
                                        .is_here = true,
-                                       .dropped = one->outbox.dropped,
+                                       .dropped = one->sender.dropped,
                                        .user = sk_mqtt_user_name(one->broker->keyspace, one->client->caller.user)});
     return true;
 }

@@ -1,4 +1,5 @@
-// MQTT PUBLISH, GET, TOPICS, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated state.
+// MQTT PUBLISH, GET, TOPICS, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated
+// state.
 #include "site/broker/state/commands.h"
 
 #include "base/glob.h"
@@ -6,7 +7,8 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/arguments.h"
-#include "site/registry/state/table.h"
+#include "resp/pairs.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/readers.h"
@@ -42,7 +44,7 @@ static void begin_change(sk_command_call *call, sk_mqtt_change *change)
 
 static const sk_mqtt_local *local_of(const sk_command_call *call)
 {
-    return call->keyspace->querying ? call->keyspace->mqtt_local : NULL;
+    return call->keyspace->querying ? call->keyspace->part_local : NULL;
 }
 
 // Every replica keeps the reply to an entry, also to a read in a transaction. So below level 4 that must be word for
@@ -58,7 +60,7 @@ static bool read_publish(sk_command_call *call, sk_mqtt_message *out)
     if (!sk_mqtt_topic_valid(out->topic))
         return sk_call_fail(call, "ERR invalid topic: it must be text without + and #");
     if (sk_mqtt_matches(sk_slice_text("$SYS/#"), out->topic)) return sk_call_fail(call, "ERR $SYS is the broker's own");
-    if (sk_device_topic_of(out->topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED)
+    if (sk_mqtt_extension_in(NULL)->is_reserved(out->topic))
         return sk_call_fail(call, "ERR below $skein/device/ID only desire and report take messages");
     if (out->payload.size > PAYLOAD_MAX) return sk_call_fail(call, "ERR a message has 8 MiB at most");
     for (size_t i = 4; i < call->argc; i++) {
@@ -221,15 +223,14 @@ static bool reply_topic(const sk_command_call *call, sk_slice topic, sk_reply *r
     const uint64_t values[] = {retained, recent.meta, heard && now_ms > sk_get_u64(at) ? now_ms - sk_get_u64(at) : 0,
                                heard ? sk_get_u64(at + 8) : kept.message.payload.size};
     sk_reply_map(reply, 6);
-    sk_reply_text(reply, "name");
-    sk_reply_bulk(reply, topic);
+    sk_pair_bytes(reply, "name", topic);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         sk_reply_text(reply, names[i]);
         sk_reply_integer(reply, (int64_t)values[i]);
     }
-    sk_reply_text(reply, "payload");
-    sk_reply_bulk(reply, heard ? sk_slice_make(at + SK_MQTT_RECENT_HEAD, recent.bytes.size - SK_MQTT_RECENT_HEAD)
-                               : sk_mqtt_payload_shown(kept.message.payload));
+    sk_pair_bytes(reply, "payload",
+                  heard ? sk_slice_make(at + SK_MQTT_RECENT_HEAD, recent.bytes.size - SK_MQTT_RECENT_HEAD)
+                        : sk_mqtt_payload_shown(kept.message.payload));
     return true;
 }
 
@@ -267,8 +268,7 @@ void sk_run_mqtt_topics(sk_command_call *call)
             continue;
         }
         sk_reply_map(&body, 1);
-        sk_reply_text(&body, "name");
-        sk_reply_bulk(&body, name);
+        sk_pair_bytes(&body, "name", name);
         count++;
     }
     sk_reply_array(&call->reply, (size_t)count);
@@ -282,10 +282,8 @@ void sk_run_mqtt_topics(sk_command_call *call)
 void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
 {
     sk_reply_map(reply, client->omits_user ? 8 : 9);
-    sk_reply_text(reply, "id");
-    sk_reply_bulk(reply, client->id);
-    sk_reply_text(reply, "address");
-    sk_reply_bulk(reply, client->address);
+    sk_pair_bytes(reply, "id", client->id);
+    sk_pair_bytes(reply, "address", client->address);
     const char *const names[] = {"node", "expiry", "will", "subscriptions", "backlog"};
     const uint64_t values[] = {client->node, client->expiry_s, client->has_will, client->subscriptions,
                                client->backlog};
@@ -297,19 +295,18 @@ void sk_mqtt_reply_client(sk_reply *reply, const sk_mqtt_client_facts *client)
     if (client->is_here) sk_reply_integer(reply, (int64_t)client->dropped);
     else sk_reply_null(reply);
     if (client->omits_user) return;
-    sk_reply_text(reply, "user");
-    sk_reply_bulk(reply, client->user);
+    sk_pair_bytes(reply, "user", client->user);
 }
 
 static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_session *session, sk_reply *reply)
 {
-    sk_value life, here;
+    sk_value attachment, here;
     const sk_mqtt_local *local = local_of(call);
     bool is_here = local && sk_tree_get(&local->ids, id, &here);
-    bool connected = sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(LIFE, session->life), &life);
+    bool connected = sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(ATTACHMENT, session->attachment), &attachment);
     uint64_t subscriptions = sk_mqtt_count(call->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number));
     sk_mqtt_reply_client(reply, &(sk_mqtt_client_facts){
-                                    id, session->address, connected ? sk_mqtt_value_number(&life) : 0,
+                                    id, session->address, connected ? sk_mqtt_value_number(&attachment) : 0,
                                     session->expiry_s, subscriptions, sk_mqtt_backlog(call->keyspace, session->number),
                                     session->will.size, is_here, is_here ? local->dropped(here.meta) : 0,
                                     sk_mqtt_user_name(call->keyspace, session->user), answers_as_level_3(call)});
@@ -383,8 +380,8 @@ void sk_run_mqtt_kick(sk_command_call *call)
     sk_mqtt_change change;
     sk_mqtt_loaded loaded = {0};
     begin_change(call, &change);
-    sk_mqtt_tell(&change, &(sk_mqtt_record){.kind = SK_MQTT_EVENT_KICKED, .name = call->argv[2]});
-    if (sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded) && loaded.session.life)
+    sk_mqtt_tell(&change, &(sk_mqtt_record){SK_MQTT_EVENT_KICKED, .name = call->argv[2]});
+    if (sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded) && loaded.session.attachment)
         sk_mqtt_session_end(&change, &loaded, SK_MQTT_ENDING_UNHEARD);
     if (forget && sk_mqtt_session_load(call->keyspace, call->argv[2], &loaded))
         sk_mqtt_session_remove(&change, &loaded);
@@ -450,7 +447,7 @@ static uint64_t number_of(const sk_keyspace *keyspace, sk_mqtt_route_name route)
     return found ? row.meta : 0;
 }
 
-// NULL, or why the link would never store anything. The router judges other spaces (node/router/link.h).
+// NULL, or why the link would never store anything. The router judges other spaces (site/broker/node/routing.c).
 static const char *find_flaw(const sk_keyspace *keyspace, const sk_mqtt_route_name *route)
 {
     sk_value value;
@@ -543,8 +540,7 @@ static void reply_link(sk_reply *reply, const sk_value *row)
     sk_reply_text(reply, stream ? "STREAM" : "CHANNELS");
     if (!stream) return;
     sk_reply_bulk(reply, route.name);
-    sk_reply_text(reply, "MAXLEN");
-    sk_reply_integer(reply, (int64_t)row->meta);
+    sk_pair_integer(reply, "MAXLEN", row->meta);
 }
 
 void sk_run_mqtt_links(sk_command_call *call)
@@ -560,15 +556,11 @@ static void reply_tally(sk_reply *reply, const char *name, const sk_link_tally *
 {
     sk_reply_text(reply, name);
     sk_reply_map(reply, tally->count ? 4 : 1);
-    sk_reply_text(reply, "count");
-    sk_reply_integer(reply, (int64_t)tally->count);
+    sk_pair_integer(reply, "count", tally->count);
     if (!tally->count) return;
-    sk_reply_text(reply, "time");
-    sk_reply_integer(reply, (int64_t)tally->last_ms);
-    sk_reply_text(reply, "topic");
-    sk_reply_bulk(reply, tally->topic);
-    sk_reply_text(reply, "reason");
-    sk_reply_bulk(reply, tally->reason);
+    sk_pair_integer(reply, "time", tally->last_ms);
+    sk_pair_bytes(reply, "topic", tally->topic);
+    sk_pair_bytes(reply, "reason", tally->reason);
 }
 
 void sk_run_mqtt_linkinfo(sk_command_call *call)
@@ -588,14 +580,11 @@ void sk_run_mqtt_linkinfo(sk_command_call *call)
         sk_reply_map(reply, 9);
         sk_reply_text(reply, "link");
         reply_link(reply, &scan.value);
-        sk_reply_text(reply, "number");
-        sk_reply_integer(reply, (int64_t)scan.number);
+        sk_pair_integer(reply, "number", scan.number);
         sk_reply_text(reply, "gather");
         sk_reply_integer(reply, sk_link_makes_series(route.kind) ? sk_readings_link_of(route, 0).gather_ms : 0);
-        sk_reply_text(reply, "state");
-        sk_reply_text(reply, maker.is_stopped ? "stopped" : health.is_failing ? "failing" : "ok");
-        sk_reply_text(reply, "user");
-        sk_reply_bulk(reply, sk_mqtt_user_name(call->keyspace, maker.user));
+        sk_pair_text(reply, "state", maker.is_stopped ? "stopped" : health.is_failing ? "failing" : "ok");
+        sk_pair_bytes(reply, "user", sk_mqtt_user_name(call->keyspace, maker.user));
         reply_tally(reply, "failed", &health.tallies[SK_LINK_FAILED]);
         reply_tally(reply, "unread", &health.tallies[SK_LINK_UNREAD]);
         reply_tally(reply, "untimed", &health.tallies[SK_LINK_UNTIMED]);

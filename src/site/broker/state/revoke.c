@@ -1,7 +1,7 @@
 #include "site/broker/state/revoke.h"
 
 #include "base/level.h"
-#include "site/registry/state/table.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/readers.h"
 
@@ -35,7 +35,7 @@ static bool put_user(sk_mqtt_change *change, uint64_t id, sk_slice bytes, uint64
 
 void sk_mqtt_rights_take(sk_mqtt_change *change, const sk_mqtt_record *step)
 {
-    uint64_t version = step->first, base = step->second;
+    uint64_t version = step->version, base = step->base;
     if (change->totals.level < SK_LEVEL_4 || !version || version < base ||
         base != sk_mqtt_rights_version(change->keyspace))
         return;
@@ -78,13 +78,12 @@ static void review(sk_mqtt_change *change, sk_slice id, const sk_mqtt_session *s
 {
     const sk_keyspace *keyspace = change->keyspace;
     sk_value user;
-    sk_device device;
     if (!sk_mqtt_user_is_gone(keyspace, session->user)) {
         if (sk_mqtt_get(keyspace, SK_MQTT_KEY1(RIGHTS, session->user), &user) && user.meta >= since)
             review_queues(change, session->number, budget);
     } else if (session->user == USER_ANONYMOUS) {
         return; // what was queued before logins were needed waits for the client to log in
-    } else if (sk_device_get(keyspace, id, &device) && sk_device_has_login(&device)) {
+    } else if (sk_mqtt_extension_in(NULL)->has_login(keyspace, id, &(sk_slice){0})) {
         review_queues(change, session->number, budget);
     } else {
         *budget -= CHECK_COST * (int64_t)sk_mqtt_count(keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number));
@@ -143,7 +142,7 @@ bool sk_mqtt_pass_unreadable(sk_mqtt_change *change, uint64_t queue, int64_t *bu
         sk_mqtt_session session;
         sk_value progress;
         sk_slice id = holder.value.bytes;
-        if (!id.size || !sk_mqtt_session_get(keyspace, id, &session) || session.life ||
+        if (!id.size || !sk_mqtt_session_get(keyspace, id, &session) || session.attachment ||
             session.user == USER_ANONYMOUS || !sk_mqtt_get(keyspace, SK_MQTT_KEY1(PROGRESS, holder.number), &progress))
             continue;
         uint64_t from = progress.meta > holder.value.meta ? progress.meta : holder.value.meta;

@@ -116,7 +116,7 @@ sk_mqtt_totals sk_mqtt_totals_of(const sk_keyspace *keyspace)
     totals.sequence = sk_read_varint(&reader);
     totals.routes_version = sk_read_varint(&reader);
     totals.routes = sk_read_varint(&reader);
-    totals.greedy_routes = sk_read_varint(&reader);
+    totals.qos0_routes = sk_read_varint(&reader);
     totals.queued_bytes = sk_read_varint(&reader);
     totals.retained_bytes = sk_read_varint(&reader);
     totals.dropped = sk_read_varint(&reader);
@@ -169,7 +169,7 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
 {
     const sk_mqtt_totals *totals = &change->totals;
     const uint64_t numbers[] = {
-        totals->sequence,     totals->routes_version, totals->routes,       totals->greedy_routes,
+        totals->sequence,     totals->routes_version, totals->routes,       totals->qos0_routes,
         totals->queued_bytes, totals->retained_bytes, totals->dropped,      (uint64_t)totals->wall_offset_ms,
         totals->unread,       totals->level,          totals->waiting_bytes};
     size_t count = totals->level ? sizeof numbers / sizeof *numbers : LEVEL_3_TOTALS;
@@ -183,7 +183,7 @@ void sk_mqtt_change_end(sk_mqtt_change *change)
     sk_buffer_deinit(&change->link);
     sk_buffer_deinit(&change->command);
     sk_buffer_deinit(&change->reply);
-    sk_buffer_deinit(&change->for_devices);
+    sk_buffer_deinit(&change->for_extension);
 }
 
 void sk_mqtt_put(sk_mqtt_change *change, const sk_mqtt_key *key, sk_slice bytes, uint64_t number)
@@ -228,7 +228,7 @@ sk_metadata_removed sk_mqtt_sweep_rows(sk_mqtt_change *change, const sk_mqtt_key
 
 void sk_mqtt_tell(sk_mqtt_change *change, const sk_mqtt_record *event)
 {
-    if (change->keyspace->mqtt_events) sk_mqtt_record_write(change->keyspace->mqtt_events, event);
+    if (change->keyspace->part_events) sk_mqtt_record_write(change->keyspace->part_events, event);
 }
 
 void sk_mqtt_plan(sk_mqtt_change *change, enum sk_mqtt_task task, sk_slice name, uint64_t from_ms, uint64_t to_ms)

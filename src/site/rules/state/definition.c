@@ -25,11 +25,7 @@ typedef struct rule_parser {
 // Names stand in metrics and in INFO without escapes.
 static bool name_valid(sk_slice name)
 {
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t byte = name.data[i], lower = byte | 0x20;
-        if ((lower < 'a' || lower > 'z') && (byte < '-' || byte > ':') && byte != '_') return false;
-    }
-    return name.size && name.size <= SK_RULE_NAME_MAX;
+    return sk_text_is_name(name, "-./:_") && name.size <= SK_RULE_NAME_MAX;
 }
 
 // If so, passes the word and points `values` at its arguments.
@@ -304,9 +300,4 @@ void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule)
     encode(rule, rule->user, rule->paused, rule->keeps_claims, &bytes);
     sk_rule_row_put(editor, SK_RULE_ROW(RULE, .name = rule->name), sk_buffer_slice(&bytes), rule->id);
     sk_buffer_deinit(&bytes);
-}
-
-bool sk_rules_have_prefix(const sk_keyspace *keyspace, sk_slice prefix)
-{
-    return sk_rule_row_at(keyspace, SK_RULE_ROW(RULE, .name = prefix), 0, &(sk_slice){0}, &(sk_value){0});
 }

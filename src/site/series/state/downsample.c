@@ -1,6 +1,7 @@
 #include "site/series/state/downsample.h"
 
 #include "base/words.h"
+#include "site/series/state/index.h"
 #include "site/series/state/table.h"
 #include "site/series/state/tiers.h"
 
@@ -57,7 +58,7 @@ bool sk_downsample_is_filling(const sk_keyspace *keyspace, sk_slice name)
 {
     sk_value row;
     return sk_series_row_get(keyspace, SK_SERIES_ROW_SCAN, name, &row) ||
-           sk_series_row_at(keyspace, SK_SERIES_ROW_REVIEW, 0, &(sk_slice){0}, &row) || keyspace->series.due.count;
+           sk_series_row_at(keyspace, SK_SERIES_ROW_REVIEW, 0, &(sk_slice){0}, &row) || keyspace->index.due.count;
 }
 
 // An empty series is left alone: it may be about to become the destination of a TS.CREATERULE.
@@ -321,7 +322,7 @@ static bool may_scan(const sk_keyspace *keyspace, sk_slice name)
 {
     sk_series_policy policy;
     uint64_t max = keyspace->limits.memory_max;
-    if (keyspace->series.due.count >= DUE_MAX) return false;
+    if (keyspace->index.due.count >= DUE_MAX) return false;
     if (!sk_keyspace_is_full(keyspace, 0) || !sk_series_policy_get(keyspace, name, &policy)) return true;
     return policy.retention_ms && (!policy.tier_count || sk_keyspace_bytes(keyspace) <= max + max / 8);
 }

@@ -64,7 +64,7 @@ static inline bool sk_series_is_hidden(const sk_series *series)
     return series->settings.is_tier && !series->labels.size;
 }
 
-// The series of one space, borrowed until the space is written. For mergeable spaces see mergespace/slices.h.
+// The series of one space, borrowed until the space is written. For mergeable spaces see slices.h.
 struct sk_series_store {
     bool (*get)(const sk_series_store *store, sk_slice key, sk_series *out);
     sk_tree keys, postings, slices;

@@ -1,6 +1,7 @@
 #include "site/uplinks/state/table.h"
 
 #include "base/assert.h"
+#include "base/words.h"
 #include "redis/notice.h"
 #include "wire/codec.h"
 
@@ -35,11 +36,7 @@ static sk_slice key_of(sk_slice name, uint8_t bytes[static 1 + SK_UPLINK_NAME_MA
 // Names stand in metrics, in INFO and in other systems' headers without escapes.
 bool sk_uplink_name_valid(sk_slice name)
 {
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t byte = name.data[i], lower = byte | 0x20;
-        if ((lower < 'a' || lower > 'z') && (byte < '-' || byte > ':') && byte != '_') return false;
-    }
-    return name.size && name.size <= SK_UPLINK_NAME_MAX;
+    return sk_text_is_name(name, "-./:_") && name.size <= SK_UPLINK_NAME_MAX;
 }
 
 static bool decode(sk_slice name, sk_slice bytes, sk_uplink *out)
@@ -97,15 +94,6 @@ void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink)
 {
     uint8_t key[1 + SK_UPLINK_NAME_MAX];
     sk_metadata_remove(&keyspace->metadata, SK_TABLE_UPLINKS, key_of(sk_uplink_name(uplink), key));
-}
-
-bool sk_uplinks_have_prefix(const sk_keyspace *keyspace, sk_slice prefix)
-{
-    sk_uplink uplink;
-    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (sk_uplink_has_prefix(&uplink, prefix)) return true;
-    }
-    return false;
 }
 
 void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink)

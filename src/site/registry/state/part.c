@@ -1,0 +1,147 @@
+// The registry's row; and what the broker's entries and agenda do to it.
+#include "site/registry/state/apply.h"
+
+#include "base/words.h"
+#include "site/registry/state/adopt.h"
+#include "site/registry/state/twin.h"
+#include "redis/keyspace/collection.h"
+#include "site/broker/state/extension.h"
+
+enum { ABSENCE_COST = 16 }; // it decides outcomes
+
+static void notice(sk_mqtt_change *change, uint64_t attachment, sk_slice id, uint64_t what)
+{
+    sk_device device;
+    if (!sk_device_get(change->keyspace, id, &device)) return;
+    sk_presence presence = sk_presence_of(change->keyspace, id);
+    bool sleeps = sk_device_every_s(&device) > 0, told = device.fields[SK_DEVICE_TOLD].size > 0;
+    enum sk_presence_state away = sleeps                   ? SK_PRESENCE_SLEEPING
+                                  : what == SK_DEVICE_LEFT ? SK_PRESENCE_OFFLINE
+                                                           : SK_PRESENCE_LOST;
+    if (what == SK_DEVICE_CONNECTED && !told) sk_presence_set(change, id, SK_PRESENCE_ONLINE, attachment);
+    else if ((what == SK_DEVICE_LEFT || what == SK_DEVICE_BROKEN) && presence.attachment == attachment)
+        sk_presence_set(change, id, away, 0);
+    else if (what == SK_DEVICE_HEARD && sleeps && !told && !presence.attachment)
+        sk_presence_set(change, id, SK_PRESENCE_SLEEPING, 0);
+    else if (what == SK_DEVICE_OVERDUE && sleeps && presence.state == SK_PRESENCE_SLEEPING)
+        sk_presence_set(change, id, SK_PRESENCE_LOST, 0);
+}
+
+static void enrol(sk_mqtt_change *change, sk_slice id, sk_slice hashes)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_invitation invitation;
+    sk_device device;
+    sk_slice token = sk_slice_make(hashes.data, SK_DEVICE_HASH_SIZE);
+    if (hashes.size != (size_t)2 * SK_DEVICE_HASH_SIZE || !sk_device_is_word(id) ||
+        sk_device_get(keyspace, id, &device) || !sk_invitation_get(keyspace, token, &invitation) ||
+        sk_devices_are_full(keyspace))
+        return;
+    sk_device_draft draft;
+    device = sk_device_read(invitation.device);
+    sk_device_draft_init(&draft, &device);
+    sk_device_draft_put(&draft, SK_DEVICE_SHA256, sk_text_after(hashes, SK_DEVICE_HASH_SIZE));
+    invitation.left--;
+    sk_invitation_put(keyspace, token, &invitation);
+    sk_device_save(change, id, &draft);
+    sk_device_draft_deinit(&draft);
+}
+
+static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
+{
+    if (step->kind == SK_MQTT_STEP_ENROL) enrol(change, step->name, step->bytes);
+    else notice(change, attachment, step->name, step->notice);
+}
+
+static void take_message(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher)
+{
+    sk_slice id;
+    enum sk_device_topic kind = sk_device_topic_of(topic, &id);
+    if (!kind) sk_adoption_hear(change, topic, payload, publisher);
+    if (!kind || !payload.size) return; // an empty one clears what was retained by mistake
+    const char *error =
+        sk_twin_patch(change, id, kind == SK_DEVICE_TOPIC_DESIRE ? SK_TWIN_DESIRED : SK_TWIN_REPORTED, payload);
+    if (error && sk_device_is_word(id)) sk_device_publish(change, id, "error", sk_slice_text(error), false);
+}
+
+// The registry does not want its own messages, so none is added meanwhile.
+static void take_messages(sk_mqtt_change *change)
+{
+    sk_buffer messages = change->for_extension;
+    change->for_extension = (sk_buffer){0};
+    for (sk_reader reader = sk_reader_make(sk_buffer_slice(&messages)); sk_reader_left(&reader);) {
+        sk_slice topic = sk_read_sized(&reader);
+        sk_slice payload = sk_read_sized(&reader);
+        take_message(change, topic, payload, sk_read_u64(&reader));
+    }
+    sk_buffer_deinit(&messages);
+}
+
+// Its devices have a while to turn up elsewhere; then the task runs.
+static void plan_absence(sk_mqtt_change *change, uint64_t attachment)
+{
+    char digits[SK_DEVICE_DIGITS];
+    sk_slice name = sk_device_digits(digits, attachment);
+    if (sk_device_row_count(change->keyspace, SK_DEVICE_GROUP(CONNECTED, name)))
+        sk_mqtt_plan(change, SK_MQTT_TASK_ABSENCE, name, 0, change->keyspace->clock_ms + SK_PRESENCE_GRACE_MS);
+}
+
+static bool mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t *budget)
+{
+    sk_buffer kept = {0};
+    for (sk_slice id;
+         *budget > 0 && sk_device_row_from(change->keyspace, SK_DEVICE_GROUP(CONNECTED, attachment), &id, NULL);
+         *budget -= ABSENCE_COST) {
+        sk_buffer_clear(&kept);
+        sk_buffer_append_slice(&kept, id);
+        id = sk_buffer_slice(&kept);
+        notice(change, sk_presence_of(change->keyspace, id).attachment, id, SK_DEVICE_BROKEN);
+    }
+    sk_buffer_deinit(&kept);
+    return *budget > 0;
+}
+
+static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64_t *budget)
+{
+    return (task == SK_MQTT_TASK_ADOPT ? sk_adoption_walk : mark_absent)(change, name, budget);
+}
+
+static bool is_reserved(sk_slice topic)
+{
+    return sk_device_topic_of(topic, &(sk_slice){0}) == SK_DEVICE_TOPIC_RESERVED;
+}
+
+// A patch is merged into one side of the twin, and both are compared.
+static size_t bytes_read(const sk_keyspace *keyspace, sk_slice topic)
+{
+    sk_slice id;
+    sk_twin twin = sk_device_topic_of(topic, &id) ? sk_twin_of(keyspace, id) : (sk_twin){0};
+    return twin.state[0].size + twin.state[1].size;
+}
+
+static bool has_login(const sk_keyspace *keyspace, sk_slice id, sk_slice *user)
+{
+    sk_device device;
+    bool has = sk_device_get(keyspace, id, &device) && sk_device_has_login(&device);
+    *user = device.fields[SK_DEVICE_USER];
+    return has;
+}
+
+static bool owns(const sk_keyspace *keyspace, sk_slice id, bool writes, sk_slice topic)
+{
+    sk_slice owner;
+    sk_device other;
+    return sk_device_owner_of(topic, writes, &owner) &&
+           (sk_slice_equal(owner, id) || (sk_device_get(keyspace, owner, &other) && sk_device_is_behind(&other, id)));
+}
+
+static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
+{
+    return sk_device_table(keyspace)->count > SK_COLLECTION_STEPS_MAX;
+}
+
+static const sk_mqtt_extension extension = {is_reserved, sk_devices_want, bytes_read, take_messages, take_step,
+                                            run_task,    plan_absence,    has_login,  owns,          sk_devices_check};
+
+const sk_part sk_part_registry = {
+    .hooks[SK_PART_broker] = &extension, .unfenced = true, .needs = "the broker's state", .is_long = is_long};
