@@ -58,8 +58,7 @@ enum sk_mqtt_walked sk_mqtt_retained_next(const sk_keyspace *keyspace, const sk_
     if (!is_row && !is_merged) return SK_MQTT_WALK_ENDED;
     if (!sk_mqtt_matches(filter, scan.name))
         return sk_mqtt_filter_seek(filter, scan.name, from) ? SK_MQTT_WALK_PASSED : SK_MQTT_WALK_ENDED;
-    sk_buffer_clear(from);
-    sk_buffer_append_slice(from, scan.name);
+    sk_buffer_set(from, scan.name);
     sk_buffer_append_byte(from, 0);
     bool found = is_merged ? read_merged(&scan.value, out) : read_retained(&scan.value, local, scan.name, out);
     return found ? SK_MQTT_WALK_FOUND : SK_MQTT_WALK_PASSED;
@@ -112,7 +111,7 @@ void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice
     bool newer =
         sk_mqtt_retained_get(change->keyspace, NULL, message.topic, &old) && sk_mqtt_stamp_after(stamp, old.stamp);
     if (newer) retain(change, stamp, &message, bytes);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_SAVE, .stamp = stamp, .bytes = bytes});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_SAVE, .stamp = stamp, .bytes = bytes));
 }
 
 void sk_mqtt_retained_fit_will(sk_mqtt_change *change, sk_mqtt_message *will)
@@ -222,8 +221,8 @@ static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, 
     uint64_t sequence = ++change->totals.sequence;
     if (!merged && message.retain && sk_mqtt_topic_valid(message.topic))
         retain(change, (sk_mqtt_stamp){sequence, 0}, &message, bytes);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly,
-                                           .bytes = bytes});
+    sk_mqtt_tell(change,
+                 SK_MQTT_RECORD(EVENT_MESSAGE, .sequence = sequence, .receivers = sent_directly, .bytes = bytes));
     if (merged || !sent_directly) sk_mqtt_tell_extension(change, &message);
     if (!(message.qos ? change->totals.routes : change->totals.qos0_routes)) return;
     sk_mqtt_routes routes = sk_mqtt_routes_recall(change->keyspace, message.topic, &change->routes);

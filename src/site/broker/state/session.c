@@ -11,8 +11,7 @@ bool sk_mqtt_session_load(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_load
     sk_value value;
     out->session = (sk_mqtt_session){0};
     if (!sk_mqtt_get(keyspace, SK_MQTT_NAME(SESSION, id), &value)) return false;
-    sk_buffer_clear(&out->bytes);
-    sk_buffer_append_slice(&out->bytes, id);
+    sk_buffer_set(&out->bytes, id);
     sk_buffer_append_slice(&out->bytes, value.bytes);
     out->id = sk_buffer_part(&out->bytes, 0, id.size);
     return sk_mqtt_session_read(sk_buffer_part(&out->bytes, id.size, value.bytes.size), &out->session);
@@ -46,8 +45,7 @@ static bool next_subscription(const sk_keyspace *keyspace, uint64_t session, con
         sk_buffer_deinit(&at->text);
         return false;
     }
-    sk_buffer_clear(&at->text);
-    sk_buffer_append_slice(&at->text, scan.name);
+    sk_buffer_set(&at->text, scan.name);
     at->queue = scan.value.meta;
     at->options = sk_mqtt_value_number(&scan.value);
     return true;
@@ -265,7 +263,7 @@ void sk_mqtt_session_remove(sk_mqtt_change *change, sk_mqtt_loaded *loaded)
 void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk_mqtt_ending ending)
 {
     sk_mqtt_session *session = &loaded->session;
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ENDED, .generation = session->generation, .name = loaded->id});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_ENDED, .generation = session->generation, .name = loaded->id));
     sk_mqtt_remove(change, SK_MQTT_NAME1(OWNED, session->attachment, loaded->id));
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         sk_mqtt_remove(change, SK_MQTT_KEY2(MEMBER, at.queue, session->number));
@@ -339,8 +337,8 @@ static void install(sk_mqtt_change *change, sk_slice id, sk_mqtt_session *sessio
     sk_mqtt_plan(change, SK_MQTT_TASK_SESSION, id, old->ends_ms, 0);
     store(change, id, session);
     sk_mqtt_put(change, SK_MQTT_NAME1(OWNED, session->attachment, id), (sk_slice){0}, 0);
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_CONNECTED, .attachment = session->attachment,
-                                           .token = session->token, .name = id, .bytes = session->address});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_CONNECTED, .attachment = session->attachment, .token = session->token,
+                                        .name = id, .bytes = session->address));
     for (subscription at = {0}; next_subscription(change->keyspace, session->number, "$share/", &at);)
         join_group(change, at.queue, session->number, id, at.options);
     if (!session->resumed) begin_progress(change, session);
@@ -359,8 +357,8 @@ static void take_over(sk_mqtt_change *change, const sk_mqtt_record *step, sk_mqt
     if (old->session.attachment) {
         bool attached = sk_mqtt_get(keyspace, SK_MQTT_KEY1(ATTACHMENT, old->session.attachment), &(sk_value){0});
         if (attached)
-            sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_ASKED, .generation = step->generation,
-                                                   .name = step->name, .bytes = asked->address});
+            sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_ASKED, .generation = step->generation, .name = step->name,
+                                                .bytes = asked->address));
         if (attached && !(step->flags & SK_MQTT_CONNECT_FORCE)) return;
         sk_mqtt_session_end(change, old, SK_MQTT_ENDING_UNHEARD);
         sk_mqtt_session_load(keyspace, step->name, old);

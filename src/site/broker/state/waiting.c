@@ -107,8 +107,7 @@ static bool exceeds_share(const sk_keyspace *keyspace, uint32_t queue)
 {
     uint64_t share = sk_mqtt_bytes_max(keyspace) / SHARES, bytes = 0;
     if (share > SHARE_BYTES_MAX) share = SHARE_BYTES_MAX;
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY1(WAITING, queue), 1);
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY1(WAITING, queue), 1);
          bytes <= share && sk_mqtt_scan_next(&scan);)
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
     return bytes > share;
@@ -166,8 +165,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     sk_value row;
     if (origin_follows(route, message) || !sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route->number), &row)) return;
     int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
-    sk_buffer_clear(&change->link);
-    sk_buffer_append_slice(&change->link, row.bytes);
+    sk_buffer_set(&change->link, row.bytes);
     sk_link_write write = {.link = sk_mqtt_route_parse(sk_buffer_slice(&change->link)),
                            .bound = row.meta,
                            .topic = message->topic,
@@ -250,8 +248,7 @@ static bool write_first(sk_mqtt_change *change, uint32_t queue)
     if (!sk_mqtt_first(&scan, change->keyspace, SK_MQTT_KEY1(WAITING, queue), 1)) return false;
     read_row(queue, scan.number, &scan.value, &first);
     if (!is_worth_trying(change, &first)) return false;
-    sk_buffer_clear(&change->link);
-    sk_buffer_append_slice(&change->link, scan.value.bytes);
+    sk_buffer_set(&change->link, scan.value.bytes);
     read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &first);
     if (must_wait(change->keyspace, &first, try_write(change, &first.write, first.admitted, false))) return false;
     remove_row(change, queue, first.sequence);
@@ -280,8 +277,7 @@ void sk_mqtt_waiting_written(sk_mqtt_change *change, uint64_t queue, uint64_t se
 void sk_mqtt_waiting_check(const sk_keyspace *keyspace)
 {
     uint64_t bytes = 0;
-    sk_mqtt_scan scan;
-    for (sk_mqtt_scan_begin(&scan, keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);)
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(WAITING), 0); sk_mqtt_scan_next(&scan);)
         bytes += scan.value.bytes.size + SK_MQTT_ROW_BYTES;
     SK_ASSERT(bytes == sk_mqtt_totals_of(keyspace).waiting_bytes);
 }

@@ -75,7 +75,7 @@ void sk_device_publish(sk_mqtt_change *change, sk_slice id, const char *leaf, sk
 
 static void tell_nodes(sk_mqtt_change *change, sk_slice id)
 {
-    sk_mqtt_tell(change, &(sk_mqtt_record){SK_MQTT_EVENT_DEVICE, .name = id});
+    sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_DEVICE, .name = id));
 }
 
 static void visit_presence(const listing *in, sk_presence presence)
@@ -183,8 +183,7 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
     visit_presence(&(listing){remove_row, keyspace, id}, sk_presence_of(keyspace, id));
     sk_device_unwatch(keyspace, id, old.fields[SK_DEVICE_WATCHED]);
     for (sk_slice topic; sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL);) {
-        sk_buffer_clear(&change->key);
-        sk_buffer_append_slice(&change->key, topic);
+        sk_buffer_set(&change->key, topic);
         sk_device_row_remove(keyspace, SK_DEVICE_IN(ANNOUNCED, id, sk_buffer_slice(&change->key)));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(ANNOUNCER, sk_buffer_slice(&change->key)));
     }
