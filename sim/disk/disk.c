@@ -95,8 +95,9 @@ static int64_t do_write(sim_disk *disk, const sk_disk_request *request, size_t s
 
 static int64_t do_read(sim_disk *disk, const sk_disk_request *request)
 {
-    const sim_file *file = file_of(disk, request->file);
-    if (!file) return SK_EINVAL;
+    bool by_name = request->op == SK_DISK_READ_FILE;
+    const sim_file *file = by_name ? sim_names_find(&disk->names, request->name) : file_of(disk, request->file);
+    if (!file) return by_name ? SK_ENOENT : SK_EINVAL;
     if (request->offset >= file->size) return 0;
     uint64_t size = file->size - request->offset;
     if (size > request->into_size) size = request->into_size;
@@ -201,6 +202,7 @@ static int64_t effect(sim_disk *disk, sk_disk_request *request)
     case SK_DISK_OPEN: return do_open(disk, request);
     case SK_DISK_CLOSE: return do_close(disk, request->file);
     case SK_DISK_WRITE: return write_whole(disk, request);
+    case SK_DISK_READ_FILE:
     case SK_DISK_READ: return do_read(disk, request);
     case SK_DISK_SYNC: return file_of(disk, request->file) ? 0 : SK_EINVAL;
     case SK_DISK_TRUNCATE: return do_truncate(disk, request);
@@ -214,6 +216,12 @@ static int64_t effect(sim_disk *disk, sk_disk_request *request)
 }
 
 // ---- Faults on the way ----
+
+static bool only_reads(const sk_disk_request *request)
+{
+    enum sk_disk_op op = request->op;
+    return op == SK_DISK_READ || op == SK_DISK_READ_FILE || op == SK_DISK_OPEN || op == SK_DISK_LIST;
+}
 
 static bool by_rate(sim_disk *disk, uint32_t ppm)
 {
@@ -262,7 +270,7 @@ int64_t sim_execute(sim_disk *disk, sk_disk_request *request, bool part)
     }
     const sim_rule *rule = sim_rule_match(disk, request, false);
     if (rule && rule->fault == SIM_DISK_FAIL) return fail(disk, request, rule->error);
-    bool reads = request->op == SK_DISK_READ || request->op == SK_DISK_OPEN || request->op == SK_DISK_LIST;
+    bool reads = only_reads(request);
     if (reads && by_rate(disk, disk->config.read_error_ppm)) return fail(disk, request, SK_EIO);
     bool closes = request->op == SK_DISK_CLOSE, syncs = request->op == SK_DISK_SYNC;
     if (!reads && !closes && !syncs && by_rate(disk, disk->config.write_error_ppm)) return fail(disk, request, SK_EIO);
@@ -288,7 +296,7 @@ int64_t sim_execute(sim_disk *disk, sk_disk_request *request, bool part)
 static sk_ns latency(sim_disk *disk, const sk_disk_request *request)
 {
     const sim_disk_config *config = &disk->config;
-    bool reads = request->op == SK_DISK_READ || request->op == SK_DISK_OPEN || request->op == SK_DISK_LIST;
+    bool reads = only_reads(request);
     sk_ns time = reads ? sk_prng_between(&disk->prng, config->read_min, config->read_max)
                        : sk_prng_between(&disk->prng, config->write_min, config->write_max);
     bool syncs = request->op == SK_DISK_SYNC || request->op == SK_DISK_SYNC_FOLDER ||
@@ -341,8 +349,10 @@ static bool halts_now(sim_disk *disk)
 static int64_t run(sk_disk *face, sk_disk_request *request)
 {
     sim_disk *disk = disk_of(face);
-    SK_ASSERT(disk->queue_count == 0 || disk->halted);
+    SK_ASSERT(disk->queue_count == 0 || disk->halted || request->op == SK_DISK_READ_FILE);
     request->took = latency(disk, request);
+    // It changes nothing, so a halt need not fall on it.
+    if (request->op == SK_DISK_READ_FILE) return request->result = sim_execute(disk, request, false);
     disk->run_cost += request->took;
     if (disk->halted) request->result = SK_EIO;
     else request->result = sim_execute(disk, request, halts_now(disk));
@@ -484,8 +494,7 @@ static void overtake(sim_disk *disk)
         const sk_disk_request *request = disk->queue[i].request;
         if (!request) continue; // dropped with an earlier request on its file
         sk_disk_request ghost = *request;
-        bool effective = ghost.op != SK_DISK_READ && ghost.op != SK_DISK_OPEN && ghost.op != SK_DISK_LIST &&
-                         ghost.op != SK_DISK_CLOSE;
+        bool effective = !only_reads(&ghost) && ghost.op != SK_DISK_CLOSE;
         uint64_t lot = sk_prng_below(&disk->prng, 3);
         bool whole = lot > 0;
         if (lot == 1) { // done, but the sync that it asks for was not

@@ -50,6 +50,7 @@ void sk_settings_node_config(const sk_settings *settings, sk_node_config *out)
     out->wal.segment_size = settings->log_segment_size;
     out->wal.size_max = settings->log_size_max;
     out->request_timeout = settings->request_timeout;
+    out->history_memory_max = settings->history_memory_max;
     out->space_memory_max = settings->space_memory_max;
     out->request_size_max = sk_setting_size(settings->request_size_max);
     if (settings->node_memory_max && out->mqtt.packet_size_max > out->request_size_max)

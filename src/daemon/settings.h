@@ -89,7 +89,7 @@ typedef struct sk_settings {
     sk_ns commit_delay;
     uint64_t log_block_size, log_segment_size, log_size_max, log_memory_max;
     uint64_t snapshot_entries, snapshot_bytes, snapshot_inflight_max;
-    uint64_t node_memory_max, space_memory_max, space_pending_max;
+    uint64_t node_memory_max, space_memory_max, history_memory_max, space_pending_max;
 
     uint64_t clients_max, clients_memory_max, request_size_max, client_output_max, client_pending_max;
     uint64_t forward_pending_max, forward_bytes_max;

@@ -315,6 +315,7 @@ static void divide_memory(sk_settings *settings, uint64_t memory)
     if (!settings->space_memory_max) settings->space_memory_max = memory / 8;
     if (!settings->clients_memory_max) settings->clients_memory_max = memory / 8;
     lower(settings, "clients-max", &settings->clients_max, settings->clients_memory_max / CLIENT_BYTES);
+    lower(settings, "history-memory-max", &settings->history_memory_max, memory / 16);
     lower(settings, "log-memory-max", &settings->log_memory_max, memory / 32);
     lower(settings, "peer-output-max", &settings->peer_output_max, memory / 16);
     lower(settings, "peer-inflight-max", &settings->peer_inflight_max, memory / 128);

@@ -84,6 +84,9 @@ typedef struct sk_branch {
     uint64_t content; // the user's: a hash of what is in it
     uint32_t form;    // the user's
     uint32_t count;   // of trees
+    // The user's: what the first tree stands for beyond its own count and bytes, and where that is kept.
+    uint64_t paged_count, paged_bytes;
+    struct sk_flash *flash;
     sk_tree tree[];
 } sk_branch;
 

@@ -84,8 +84,7 @@ sk_branch *sk_tree_own_branch(sk_tree *tree, sk_tree_place *place)
     SK_ASSERT(branch);
     if (entry.value_blob->references == 1) return branch;
     sk_branch *copy = sk_branch_open(branch->count, tree->garbage);
-    copy->content = branch->content;
-    copy->form = branch->form;
+    *copy = *branch;
     for (uint32_t i = 0; i < branch->count; i++) copy->tree[i] = sk_tree_snapshot(&branch->tree[i]);
     sk_branch_release(branch);
     entry.value_blob = blob_of(copy);

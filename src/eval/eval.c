@@ -166,6 +166,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
                        .entry_size_max = request.size + limits.script.reply_max,
                        .timed_work = fork->work,
                        .work_max = fork->work + limits.work_max};
+    run.flash_failures = sk_flash_failure_count(run.keyspace->flash);
     size_t before = fork->ops->memory(fork);
     sk_buffer answer = {0};
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};

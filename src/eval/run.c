@@ -1,5 +1,6 @@
 #include "eval/run.h"
 
+#include <stdio.h>
 #include "base/alloc.h"
 #include "base/version.h"
 #include "redis/commit/prepared.h"
@@ -43,7 +44,12 @@ static bool takes_too_long(sk_eval_run *run)
 
 void sk_eval_check_limits(sk_eval_run *run, size_t reply_size)
 {
+    char room[SK_FLASH_ERROR_SIZE], error[SK_FLASH_ERROR_SIZE + 3];
     if (pace(run, 1)) return;
+    if (run->flash_failures != sk_flash_failure_count(run->keyspace->flash)) {
+        snprintf(error, sizeof error, "-%s\r\n", sk_flash_error(&run->keyspace->flash->failures, room));
+        sk_eval_cancel(run, sk_slice_text(error));
+    }
     if (run->keyspace->machine.work > run->work_max || takes_too_long(run))
         sk_eval_cancel(run, sk_slice_text("-ERR too much work for one step: nothing was done, do it in parts\r\n"));
     if (run->entry->size > run->entry_size_max)

@@ -18,15 +18,16 @@ typedef struct sk_eval_run {
     size_t read_size;      // of the long replies that its reads have had
     sk_buffer *entry;
     size_t entry_count, entry_size_max;
-    uint64_t work_max;   // of the fork's counter
-    uint64_t cpu_ms_max; // 0: no script has asked for the time yet
-    uint64_t timed_work; // the fork's counter when the processor time was last read
-    uint64_t end_cpu_ms; // for the whole request; 0: not read yet
-    bool admitted;       // writes go on although the space is full
-    bool read_only;      // the script that runs
-    bool cancelled;      // nothing of it is to take effect,
-    sk_buffer error;     // and this is the reply
-    sk_buffer library;   // the record of one that is being loaded
+    uint64_t work_max;       // of the fork's counter
+    uint64_t cpu_ms_max;     // 0: no script has asked for the time yet
+    uint64_t timed_work;     // the fork's counter when the processor time was last read
+    uint64_t end_cpu_ms;     // for the whole request; 0: not read yet
+    uint64_t flash_failures; // when it began (redis/keyspace/flash.h)
+    bool admitted;           // writes go on although the space is full
+    bool read_only;          // the script that runs
+    bool cancelled;          // nothing of it is to take effect,
+    sk_buffer error;         // and this is the reply
+    sk_buffer library;       // the record of one that is being loaded
     sk_buffer scratch;
 } sk_eval_run;
 

@@ -65,8 +65,10 @@ static void count(sk_host_disk *disk, const sk_disk_request *request)
 
 // ---- Lanes ----
 
+// History too: the log must not wait for either.
 static bool of_snapshots(const char *name)
 {
+    if (strncmp(name, "history", 7) == 0) return true;
     return strncmp(name, "snap", 4) == 0 && (name[4] == '/' || name[4] == '\0');
 }
 
@@ -110,7 +112,7 @@ static void submit(sk_disk *interface, sk_disk_request *request)
 static int64_t run(sk_disk *interface, sk_disk_request *request)
 {
     sk_host_disk *disk = disk_of(interface);
-    SK_ASSERT(disk->under_way == 0);
+    SK_ASSERT(disk->under_way == 0 || request->op == SK_DISK_READ_FILE);
     sk_ns begin = uv_hrtime();
     request->result = sk_host_disk_execute(disk->directory, request);
     request->took = uv_hrtime() - begin;

@@ -203,6 +203,17 @@ static int64_t open_file(int directory, sk_disk_request *request)
     return 0;
 }
 
+static int64_t read_file(int directory, const sk_disk_request *request)
+{
+    check_name(request->name);
+    int fd = open_retry(directory, request->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
+    if (fd < 0) return last_error();
+    if (request->uncached) (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    int64_t result = read_all(fd, request->into, request->into_size, request->offset);
+    (void)close(fd);
+    return result;
+}
+
 static int64_t rename_file(int directory, const sk_disk_request *request)
 {
     check_name(request->name);
@@ -287,6 +298,7 @@ int64_t sk_host_disk_execute(int directory, sk_disk_request *request)
     case SK_DISK_SYNC_FOLDER: return sk_host_disk_sync_folder(directory, request->name);
     case SK_DISK_MAKE_FOLDER: return make_folder(directory, request->name);
     case SK_DISK_LIST: return list(directory, request);
+    case SK_DISK_READ_FILE: return read_file(directory, request);
     }
     SK_UNREACHABLE();
 }

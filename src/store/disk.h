@@ -45,6 +45,8 @@ enum sk_disk_op {
     // name of the folder: `listing` gets each file's name (without the folder; no sub-folders),
     // NUL-terminated, in any order
     SK_DISK_LIST,
+    // name, offset, into: as OPEN, READ and CLOSE in one, for files that never change
+    SK_DISK_READ_FILE,
 };
 
 enum { SK_DISK_NAME_MAX = 80 };
@@ -86,7 +88,8 @@ typedef struct sk_disk_ops {
     // Queues it; `done` follows later, exactly once (or never, if the host dies).
     void (*submit)(sk_disk *disk, sk_disk_request *request);
     // Does it now and returns request->result; `done` is not called. For start-up, when there is no loop yet,
-    // and only while nothing submitted is under way.
+    // and only while nothing submitted is under way. But READ_FILE may be run at any time: an entry that
+    // needs samples from a file cannot be left half applied (docs/internals/history.md).
     int64_t (*run)(sk_disk *disk, sk_disk_request *request);
 } sk_disk_ops;
 

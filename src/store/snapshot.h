@@ -70,6 +70,10 @@ sk_snapshot_receiver *sk_snapshot_receive(sk_disk *disk, const sk_identity *iden
 // Adds to that verification: `chunk` sees every chunk, and then `accept` decides. Both get the context of `done`.
 void sk_snapshot_receiver_check(sk_snapshot_receiver *receiver, int (*chunk)(void *context, sk_slice bytes),
                                 bool (*accept)(void *context, const sk_snapshot_info *header));
+// From `chunk`: the file is not renamed when it has been verified, until it is released with 0 or fails with `error`.
+void sk_snapshot_receiver_hold(sk_snapshot_receiver *receiver);
+bool sk_snapshot_receiver_is_held(const sk_snapshot_receiver *receiver);
+void sk_snapshot_receiver_release(sk_snapshot_receiver *receiver, int error);
 uint64_t sk_snapshot_receiver_offset(const sk_snapshot_receiver *receiver); // bytes accepted so far: where to resume
 size_t sk_snapshot_receiver_pending(const sk_snapshot_receiver *receiver);
 int sk_snapshot_receiver_add(sk_snapshot_receiver *receiver,

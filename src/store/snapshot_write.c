@@ -25,6 +25,7 @@ enum file_step {
     WRITE,
     SYNC,
     VERIFY,
+    HELD,
     CLOSE,
     RENAME,
     SYNC_FOLDER,
@@ -41,7 +42,7 @@ typedef struct snapshot_file {
     sk_identity identity;
     sk_snapshot_info info;
     const char *ending; // of the unfinished file
-    bool received;
+    bool received, holds;
     bool uncached;
     enum file_step step;
     bool busy;     // a request is with the disk
@@ -121,8 +122,8 @@ static void on_verified_piece(snapshot_file *file, int64_t got)
         file->parser = NULL;
         if (!error && file->accept && !file->accept(file->context, &header)) error = SK_ECORRUPT;
     }
-    if (error) fail(file, error);
-    else file->step = CLOSE;
+    if (error || file->error) fail(file, error);
+    else file->step = file->holds ? HELD : CLOSE;
 }
 
 static void on_result(snapshot_file *file, int64_t result)
@@ -278,13 +279,14 @@ static void advance_step(snapshot_file *file)
     case SYNC_FOLDER:
     case SYNC_UNLINKED: submit(file, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "snap"}); break;
     case FAILED_UNLINK: submit_named(file, SK_DISK_UNLINK, file->ending); break;
+    case HELD:
     case WRITE: SK_UNREACHABLE();
     }
 }
 
 static void advance(snapshot_file *file)
 {
-    while (!file->busy) {
+    while (!file->busy && file->step != HELD) {
         if (file->step != WRITE) advance_step(file);
         else if (!write_more(file)) return;
     }
@@ -304,8 +306,9 @@ static void file_init(snapshot_file *file, sk_disk *disk, const sk_identity *ide
 static void abort_file(snapshot_file *file)
 {
     // A complete file is not aborted: finishing is as quick as undoing.
-    if (file->error || file->complete) return;
+    if (file->error || (file->complete && !file->holds)) return;
     file->error = SK_EFAILED;
+    if (file->step == HELD) fail(file, SK_EFAILED);
     sk_buffer_clear(&file->filling);
     advance(file);
 }
@@ -386,6 +389,27 @@ void sk_snapshot_receiver_check(sk_snapshot_receiver *receiver, int (*chunk)(voi
 {
     receiver->file.chunk = chunk;
     receiver->file.accept = accept;
+}
+
+void sk_snapshot_receiver_hold(sk_snapshot_receiver *receiver)
+{
+    SK_ASSERT(receiver->file.step == VERIFY);
+    receiver->file.holds = true;
+}
+
+bool sk_snapshot_receiver_is_held(const sk_snapshot_receiver *receiver)
+{
+    return receiver->file.step == HELD;
+}
+
+void sk_snapshot_receiver_release(sk_snapshot_receiver *receiver, int error)
+{
+    snapshot_file *file = &receiver->file;
+    SK_ASSERT(file->step == HELD);
+    file->holds = false;
+    if (error) fail(file, error);
+    else file->step = CLOSE;
+    advance(file);
 }
 
 uint64_t sk_snapshot_receiver_offset(const sk_snapshot_receiver *receiver)

@@ -45,8 +45,9 @@ enum sk_frame_kind {
     SK_FRAME_HEALTH = 24,
     SK_FRAME_REPORT = 26,
     SK_FRAME_TRACE = 27,
-    SK_FRAME_USERS = 31, // node/access/spread.h
-    SK_FRAME_QUERY = 34, // node/pending/remote_reads.h
+    SK_FRAME_HISTORY = 29, // node/history/exchange.h; level 4
+    SK_FRAME_USERS = 31,   // node/access/spread.h
+    SK_FRAME_QUERY = 34,   // node/pending/remote_reads.h
     SK_FRAME_RESULT = 35,
     SK_FRAME_ASK = 36, // node/query/query.h
     SK_FRAME_TELL = 37,

@@ -4,6 +4,7 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/snapshot_job.h"
 #include "node/members/wall.h"
+#include "redis/keyspace/data.h"
 
 enum { PIECE_BYTES = 128 * 1024 };
 
@@ -69,11 +70,13 @@ static int next_piece(sk_export *backup, sk_buffer *out)
     sk_space *space = sk_spaces_find(backup->spaces, backup->space);
     if (!space || !sk_engine_of(space)->exported) return SK_ENOENT;
     sk_buffer piece = {0};
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    uint64_t failures = keyspace ? sk_flash_failure_count(keyspace->flash) : 0;
     backup->in_space = space->machine->ops->image_next(sk_engine_of(space)->exported, &piece, PIECE_BYTES);
     sk_backup_append(out, &backup->chain, SK_BACKUP_IMAGE, sk_buffer_slice(&piece));
     sk_buffer_deinit(&piece);
     if (!backup->in_space) close_image(space);
-    return 1;
+    return keyspace && failures != sk_flash_failure_count(keyspace->flash) ? SK_EIO : 1;
 }
 
 int sk_export_next(sk_export *backup, sk_buffer *out)

@@ -33,6 +33,16 @@ bool sk_space_options_compress(sk_slice encoded)
     return !sk_slice_equal_nocase(sk_space_option(sk_space_options_decode(encoded, words), SK_OPTION_COMPRESS), "no");
 }
 
+sk_history_options sk_space_options_history(sk_slice encoded)
+{
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    sk_space_options options = sk_space_options_decode(encoded, words);
+    int64_t max;
+    if (!sk_number_parse(sk_space_option(options, SK_OPTION_HISTORY), &max) || max <= 0) return (sk_history_options){0};
+    return (sk_history_options){(uint64_t)max,
+                                sk_slice_equal_nocase(sk_space_option(options, SK_OPTION_HISTORY_FULL), "refuse")};
+}
+
 static bool keyspace_options_ok(sk_slice options, sk_slice given, bool created, sk_buffer *why)
 {
     enum sk_eviction_policy policy;
@@ -48,7 +58,8 @@ static const sk_space_kind ordered_kind = {
     .weight = sk_keyspace_weight,
     .set_memory_max = sk_keyspace_set_memory_max,
     .options = keyspace_options,
-    .options_help = "has the options memory-max, " SK_OPTION_POLICY " and " SK_OPTION_DELAY,
+    .options_help = "has the options memory-max, " SK_OPTION_POLICY ", " SK_OPTION_HISTORY ", " SK_OPTION_HISTORY_FULL
+                    " and " SK_OPTION_DELAY,
     .options_ok = keyspace_options_ok,
 };
 

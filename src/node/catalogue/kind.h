@@ -42,6 +42,14 @@ bool sk_space_options_policy(sk_slice encoded,
                              enum sk_eviction_policy *out); // false: they name one that does not exist
 #define SK_OPTION_COMPRESS "compress"                       // every kind has it
 bool sk_space_options_compress(sk_slice encoded);
+// Spaces whose members trust a leader have these two: a number of bytes, and "drop" or "refuse".
+#define SK_OPTION_HISTORY      "history-max"
+#define SK_OPTION_HISTORY_FULL "history-full"
+typedef struct sk_history_options {
+    uint64_t max; // 0: off
+    bool refuses;
+} sk_history_options;
+sk_history_options sk_space_options_history(sk_slice encoded);
 // Every space that is not byzantine has this one: "0", "1ms" to "100ms", or "default", which is SK_NEVER.
 #define SK_OPTION_DELAY "commit-delay"
 bool sk_space_delay_parse(sk_slice text, sk_ns *out);

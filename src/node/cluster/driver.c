@@ -60,9 +60,11 @@ static bool limit_told(sk_cluster *cluster, sk_space *space, const sk_space_reco
     const sk_controls *controls = &space->controls;
     if (!sk_protocol_trusts_leader(space->protocol)) return true; // every node goes by the catalogue, or by the genesis
     if (controls->limit_version >= record->limit_version) return true;
-    if (!record->memory_max && !controls->limit_version) return true; // a space starts without a limit
+    sk_history_options history = sk_space_options_history(record->options);
+    if (!record->memory_max && !history.max && !controls->limit_version) return true; // a space starts without a limit
     sk_buffer what = {0};
     sk_controls_write_limit(&what, record->limit_version, record->memory_max, sk_space_record_policy(record));
+    sk_controls_add_history(&what, sk_space_record_policy(record), history);
     order(cluster, space, &what);
     sk_buffer_deinit(&what);
     return false;

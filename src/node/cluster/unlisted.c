@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/snapshot_job.h"
+#include "node/history/files.h"
 #include "store/snapshot_format.h"
 
 // Ids ascend, so an id below next_id that an intact catalogue does not list was dropped.
@@ -106,6 +107,13 @@ sk_space *sk_unlisted_in_log(sk_cluster *cluster, uint32_t id, const sk_record *
     return open_found(cluster, id, protocol);
 }
 
+static bool is_gone(const void *context, uint32_t id)
+{
+    const sk_cluster *cluster = context;
+    return id >= SK_SPACE_FIRST_ID && may_be_dropped(cluster, id) && !sk_spaces_find(cluster->spaces, id) &&
+           !sk_catalogue_cache_passes_over(&cluster->spaces->cache, id);
+}
+
 // Replay has indexed the records of dropped spaces too. Nobody would release them, and the log would grow for ever.
 void sk_unlisted_forget_dropped(sk_cluster *cluster)
 {
@@ -113,6 +121,7 @@ void sk_unlisted_forget_dropped(sk_cluster *cluster)
         if (!sk_space_record_is_open(sk_catalogue_by_id(&cluster->spaces->cache.known, id)))
             sk_wal_forget(cluster->engines->wal, id);
     }
+    if (may_be_dropped(cluster, SK_SPACE_FIRST_ID)) sk_history_sweep(cluster->env->disk, is_gone, cluster);
 }
 
 // ---- Snapshots ----

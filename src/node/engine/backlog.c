@@ -30,7 +30,7 @@ bool sk_backlog_takes(sk_backlog *backlog, const sk_effect *effect, bool has_tim
 {
     bool apply = effect->kind == SK_EFFECT_APPLY;
     if (apply) backlog->handed = effect->apply.position;
-    if (!backlog->waiting.count && !backlog->partial && (!apply || has_time)) return false;
+    if (!backlog->waiting.count && !backlog->partial && !backlog->halted && (!apply || has_time)) return false;
     sk_effect *kept = sk_ring_push(&backlog->waiting);
     *kept = *effect;
     if (!apply) return true;
@@ -52,7 +52,7 @@ const sk_effect *sk_backlog_peek(sk_backlog *backlog, uint64_t applied)
 
 bool sk_backlog_next(sk_backlog *backlog, uint64_t applied, bool has_time, sk_effect *out)
 {
-    if (!sk_backlog_peek(backlog, applied) || backlog->partial || !has_time) return false;
+    if (!sk_backlog_peek(backlog, applied) || backlog->partial || backlog->halted || !has_time) return false;
     *out = *first(backlog);
     sk_ring_pop_front(&backlog->waiting, 1);
     return true;

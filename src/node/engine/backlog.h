@@ -12,6 +12,7 @@
 typedef struct sk_backlog {
     sk_ring waiting; // of sk_effect (apply or query), with owned payloads
     uint64_t handed; // the last position given out
+    bool halted;     // nothing leaves it (mend.h)
     bool partial;    // the batch at the applied position has not run to its end yet (byzantine.h)
 } sk_backlog;
 

@@ -61,12 +61,19 @@ typedef struct sk_snapshot_job {
     sk_snapshot_writer *writer; // NULL: none under way
     sk_machine_image *image;    // NULL: all handed over
     sk_ns began;
-    uint64_t position; // a peer's snapshot may overtake it
-    uint64_t after;    // the record that must be durable first
-    uint64_t wasted;   // bytes written for snapshots that failed
-    uint32_t failures; // in a row
-    sk_ns retry_at;    // after a failure
+    uint64_t position;   // a peer's snapshot may overtake it
+    uint32_t generation; // of its marks in the history
+    uint64_t after;      // the record that must be durable first
+    uint64_t wasted;     // bytes written for snapshots that failed
+    uint32_t failures;   // in a row
+    sk_ns retry_at;      // after a failure
 } sk_snapshot_job;
+
+typedef struct sk_mend {
+    sk_ns at;        // when to ask a peer again
+    size_t asked;    // peers, so far
+    uint64_t logged; // all->logged when the backlog was last empty
+} sk_mend;
 
 typedef struct sk_relog {
     sk_wal_read read;
@@ -147,8 +154,10 @@ typedef struct sk_engine {
     sk_machine_image *exported; // being read by a backup; NULL: none
     sk_snapshot_job job;
     sk_transfers transfers;
-    sk_byzantine *byzantine; // byzantine.h; NULL for other protocols
-    bool at_checkpoint;      // apply nothing until a snapshot has had its chance to start
+    struct sk_history *history; // node/history/history.h; NULL: its protocol has none
+    sk_mend mend;               // mend.h
+    sk_byzantine *byzantine;    // byzantine.h; NULL for other protocols
+    bool at_checkpoint;         // apply nothing until a snapshot has had its chance to start
 
     uint64_t snapshots_taken, snapshots_installed, fetched; // for INFO
     sk_meter meter;

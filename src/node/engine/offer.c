@@ -1,6 +1,7 @@
 #include "node/engine/offer.h"
 
 #include "base/alloc.h"
+#include "node/history/history.h"
 
 sk_outgoing *sk_outgoing_to(sk_engine *engine, sk_node_id peer)
 {
@@ -34,6 +35,7 @@ void sk_transfer_offer(sk_engine *engine, sk_node_id to, uint64_t at_least)
     out->engine = engine;
     out->peer = to;
     out->at_least = at_least;
+    if (engine->history) sk_flash_hold(&engine->history->files.flash, out->floor = engine->history->files.flash.floor);
     out->progress_at = engine->env->now;
     sk_list_push_back(&engine->transfers.outgoing, &out->link);
     if (engine->snapshot.position >= at_least && engine->snapshot.position) sk_outgoing_offer(out);

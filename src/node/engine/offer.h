@@ -9,6 +9,7 @@ typedef struct sk_outgoing {
     sk_engine *engine;
     sk_node_id peer;
     uint64_t at_least;
+    uint32_t floor;        // that it holds in the history, so that the snapshot's runs stay
     sk_snapshot_info info; // position 0: waits for a snapshot to be taken
     sk_snapshot_source *source;
     uint64_t next, accepted;

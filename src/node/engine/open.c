@@ -10,6 +10,7 @@
 #include "node/engine/relog.h"
 #include "node/engine/step.h"
 #include "node/engine/transfer.h"
+#include "node/history/history.h"
 #include "node/members/wall.h"
 
 void sk_engines_init(sk_engines *engines, sk_members *members, sk_spaces *spaces, sk_parking *parking)
@@ -40,6 +41,7 @@ sk_space *sk_engine_open(sk_engines *engines, uint32_t id, const char *name, con
     *engine = (sk_engine){.env = engines->env, .members = engines->members, .all = engines, .snapshot.space = id};
     sk_space_init(&engine->space, engines->members, id, protocol, options);
     sk_space_rename(&engine->space, name);
+    engine->history = sk_history_open(&engine->space);
     sk_pending_init(&engine->pending, &engine->space, engines->parking, &engines->spare_read_groups);
     sk_engine_durability_init(engine);
     sk_engine_step_init(engine);
@@ -160,12 +162,13 @@ void sk_engine_abort(sk_engine *engine)
     engine->space.closing = true;
     sk_pending_leave(&engine->pending);
     sk_transfers_abort(engine);
+    if (engine->history) sk_history_drop(engine->history);
     if (engine->job.writer) sk_snapshot_writer_abort(engine->job.writer);
 }
 
 bool sk_engine_is_quiet(const sk_engine *engine)
 {
-    if (sk_confirm_is_asking(engine)) return false;
+    if (sk_confirm_is_asking(engine) || (engine->history && engine->history->files.requests)) return false;
     return !engine->job.writer && !engine->relog && sk_transfers_quiet(engine) && sk_list_empty(&engine->fetches);
 }
 
@@ -188,6 +191,7 @@ void sk_engine_close(sk_engine *engine)
     sk_buffer_deinit(&engine->seats);
     sk_pending_deinit(&engine->pending);
     sk_space_deinit(space);
+    sk_history_close(engine->history);
     sk_free(engine);
 }
 

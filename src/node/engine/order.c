@@ -200,7 +200,8 @@ static bool submit(sk_engine *engine, sk_envelope *envelope, sk_script_batch *ba
 bool sk_engine_is_settled(const sk_engine *engine)
 {
     sk_status status = engine->space.protocol->status(engine->space.replica);
-    return status.role == SK_ROLE_LEADER && status.last == engine->space.applied && !engine->backlog.waiting.count;
+    return status.role == SK_ROLE_LEADER && status.last == engine->space.applied && !engine->backlog.waiting.count &&
+           !engine->space.diverged;
 }
 
 // Orders the error in space->reply in place of the request. If an earlier leader has ordered the request, that counts.

@@ -2,6 +2,7 @@
 #include "node/engine/engine.h"
 
 #include "node/engine/byzantine.h"
+#include "node/engine/mend.h"
 #include "node/engine/step.h"
 #include "node/engine/transfer.h"
 
@@ -63,6 +64,7 @@ void sk_engine_receive(sk_engine *engine, sk_peer *peer, const sk_frame *frame)
     case SK_FRAME_PUBLISH:
     case SK_FRAME_MESSAGE: sk_broadcast_receive(&engine->pending.broadcast, peer, frame); break;
     case SK_FRAME_CLOCK: sk_space_clock_told(&engine->space.clock, peer, frame->payload); break;
+    case SK_FRAME_HISTORY: sk_mend_receive(engine, peer->id, frame->payload); break;
     case SK_FRAME_SNAPSHOT_OFFER:
     case SK_FRAME_SNAPSHOT_ACCEPT:
     case SK_FRAME_SNAPSHOT_PIECE: sk_transfer_receive(engine, peer->id, frame); break;

@@ -3,6 +3,8 @@
 #include "base/assert.h"
 #include "node/engine/byzantine.h"
 #include "node/engine/durability.h"
+#include "node/history/history.h"
+#include "redis/keyspace/image.h"
 
 enum { SLICE_BYTES = 64 * 1024, SLICES_A_TURN = 4 };
 
@@ -90,6 +92,8 @@ void sk_snapshot_head_take(sk_snapshot_head *head, sk_engine *engine)
     if (engine->byzantine) sk_byzantine_restored(engine);
     if (engine->space.kind->set_memory_max && !engine->space.protocol->leaderless)
         engine->space.kind->set_memory_max(engine->space.machine, engine->space.controls.memory_max);
+    sk_history_options history = engine->space.controls.history;
+    sk_history_set_limits(engine->space.machine, history.max, history.refuses);
     engine->all->spaces->layout_changed = true;
 }
 
@@ -140,6 +144,9 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
     engine->job.failures = 0;
     sk_log(engine->env->sink, SK_LOG_DEBUG, "msg=\"snapshot taken\" space=%s position=%llu bytes=%llu",
            engine->space.name, (unsigned long long)info->position, (unsigned long long)info->size);
+    // At the same position, a peer's file may be the one that stays.
+    if (engine->history && info->position > engine->snapshot.position)
+        sk_history_snapshot_taken(engine->history, engine->job.generation);
     if (info->position >= engine->snapshot.position) {
         engine->snapshot = *info;
         engine->snapshot_unused = false;
@@ -162,7 +169,7 @@ static bool is_room(const sk_engines *engines)
 
 static bool wanted(const sk_engine *engine)
 {
-    if (engine->job.writer || engine->job.retry_at > engine->env->now) return false;
+    if (engine->job.writer || engine->job.retry_at > engine->env->now || engine->space.diverged) return false;
     if (engine->space.applied < engine->snapshot.position || engine->space.status.loading) return false;
     bool again = engine->snapshot_damaged || (engine->snapshot_unused && sk_list_empty(&engine->transfers.incoming));
     if (engine->space.applied == engine->snapshot.position && !again) return false;
@@ -189,6 +196,10 @@ static void start(sk_engine *engine)
                              .epoch = space->applied_epoch,
                              .protocol = space->protocol->number};
     engine->job.image = space->machine->ops->image_open(space->machine);
+    if (engine->history) {
+        engine->job.generation = sk_history_snapshot_begun(engine->history);
+        sk_keyspace_image_keep_stubs(engine->job.image);
+    }
     engine->job.writer = sk_snapshot_write(engine->env->disk, &engine->env->identity, &info, on_written, engine);
     // Large values fill the log so fast that most snapshots are replaced before anybody reads them.
     if (engine->logged_large) sk_snapshot_writer_bypass_cache(engine->job.writer);
@@ -259,7 +270,9 @@ int sk_snapshot_job_restore(sk_engine *engine)
 {
     sk_space *space = &engine->space;
     sk_snapshot_info info = {0};
-    int error = sk_snapshot_find(engine->env->disk, &engine->env->identity, space->id, engine->env->sink, &info);
+    int error = engine->history ? sk_history_load(engine->history) : 0;
+    if (!error)
+        error = sk_snapshot_find(engine->env->disk, &engine->env->identity, space->id, engine->env->sink, &info);
     if (error == SK_ENOENT) return 0;
     if (error) return error;
     // Leaderless snapshots are never transferred. Another node's would lack writes that this one acknowledged.
@@ -277,6 +290,7 @@ int sk_snapshot_job_restore(sk_engine *engine)
     if (!error) {
         sk_snapshot_head_take(&state.head, engine);
         engine->snapshot = info;
+        if (engine->history) sk_history_restored(engine->history);
         if (engine->byzantine) engine->byzantine->digest = sk_byzantine_end_digest(state.digest, &info);
     }
     sk_snapshot_head_deinit(&state.head);

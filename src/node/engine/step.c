@@ -7,10 +7,14 @@
 #include "node/engine/byzantine.h"
 #include "node/engine/confirm.h"
 #include "node/engine/durability.h"
+#include "node/engine/mend.h"
 #include "node/engine/offer.h"
+#include "node/history/history.h"
 #include "node/members/wall.h"
 #include "redis/notice.h"
 #include "protocol/mining.h"
+
+enum { FLASH_READ_WORK = 2000 }; // units; about what an SD card takes
 
 typedef struct held_send {
     uint64_t after;
@@ -259,7 +263,13 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect, const sk_
     sk_applied applied;
     sk_tracer *tracer = envelope ? engine->all->tracer : NULL;
     if (tracer) sk_tracer_commit(tracer, sk_write_id_of(engine, envelope));
+    const sk_history *history = engine->history;
+    uint64_t failures = history ? history->files.flash.failures.count : 0;
+    uint64_t reads = history ? history->cache.waited_reads : 0;
     bool has_result = sk_space_apply(&engine->space, effect, envelope, &applied);
+    if (history) engine->all->ordered_work += (history->cache.waited_reads - reads) * FLASH_READ_WORK;
+    if (history && history->files.flash.failures.count != failures) sk_mend_entry_failed(engine);
+    if (engine->space.diverged) return;
     if (tracer) sk_tracer_applied(tracer, sk_write_id_of(engine, envelope));
     if (has_result) sk_pending_applied(&engine->pending, &applied, effect->apply.request != 0);
     sk_broadcast_deliver(&engine->pending.broadcast);
@@ -268,7 +278,7 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect, const sk_
 
 static bool may_apply(const sk_engine *engine)
 {
-    return sk_engines_have_time(engine->all) && !engine->at_checkpoint;
+    return sk_engines_have_time(engine->all) && !engine->at_checkpoint && !engine->space.diverged;
 }
 
 // False: the next entry is long, and needs more turns.
@@ -281,6 +291,7 @@ static bool is_rehearsed(sk_engine *engine)
     if (!next || !may_apply(engine)) return true;
     const sk_envelope *envelope = envelope_of(next, &room);
     if (!space->rehearsal && !sk_space_is_long(space, envelope)) return true;
+    if (!space->rehearsal && engine->history && sk_pager_holds_back(&engine->history->pager)) return false;
     return !sk_space_rehearse(space, next, envelope);
 }
 

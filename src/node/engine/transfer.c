@@ -3,15 +3,18 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/engine/byzantine.h"
+#include "node/engine/mend.h"
 #include "node/engine/offer.h"
 #include "node/engine/snapshot_job.h"
+#include "node/history/history.h"
 #include "node/space/tentative.h"
+#include "redis/keyspace/image.h"
 
 // With more than RECEIVED_PENDING_MAX waiting for the disk, we delay our ACCEPT. Beyond RECEIVED_HELD_MAX the sender is
 // ignoring that, and its pieces are dropped.
 enum { READ_BACK_BYTES = 256 * 1024, RECEIVED_PENDING_MAX = 512 * 1024, RECEIVED_HELD_MAX = 16 * 1024 * 1024 };
 #define NUMBER_MAX ((uint64_t)1 << 62)
-enum accept_verdict { ACCEPT_GO = 0, ACCEPT_DONE = 1, ACCEPT_FAILED = 2, ACCEPT_DAMAGED = 3 };
+enum accept_verdict { ACCEPT_GO = 0, ACCEPT_DONE = 1, ACCEPT_FAILED = 2, ACCEPT_DAMAGED = 3, ACCEPT_FETCHING = 4 };
 
 enum incoming_state { RECEIVING, RESTORING };
 
@@ -26,6 +29,10 @@ typedef struct sk_incoming {
     bool accept_due;
     sk_digest vouched, digest; // byzantine: what it must be, and that of the chunks so far
     sk_ns began, progress_at;
+    // History: see scan_chunk.
+    uint32_t floor; // that it holds
+    uint64_t chunks, runs_told;
+    bool has_stubs, fetching;
     // RESTORING
     sk_snapshot_source *source;
     sk_snapshot_parser *parser;
@@ -55,8 +62,14 @@ static sk_incoming *incoming(const sk_engine *engine)
 
 // ---- Sending ----
 
+static sk_flash *flash_of(const sk_engine *engine)
+{
+    return engine->history ? &engine->history->files.flash : NULL;
+}
+
 static void drop_outgoing(sk_outgoing *out)
 {
+    sk_flash_release(flash_of(out->engine), out->floor);
     if (out->source) sk_snapshot_source_close(out->source);
     sk_list_remove(&out->link);
     sk_free(out);
@@ -158,6 +171,7 @@ static void on_accept(sk_engine *engine, sk_node_id from, sk_slice payload)
         !position)
         return;
     if (verdict == ACCEPT_DAMAGED) suspect_file(out);
+    if (verdict == ACCEPT_FETCHING) out->progress_at = engine->env->now;
     if (verdict == ACCEPT_DONE || verdict == ACCEPT_FAILED || verdict == ACCEPT_DAMAGED) {
         end_outgoing(out, verdict == ACCEPT_DONE);
         return;
@@ -195,10 +209,18 @@ static void accept(sk_incoming *in, enum accept_verdict verdict)
     in->accept_due = false;
 }
 
+static void end_fetching(sk_incoming *in)
+{
+    if (in->has_stubs) sk_exchange_end(&in->engine->history->exchange);
+    in->has_stubs = in->fetching = false;
+}
+
 // The receiver has already freed itself, in its callback.
 static void drop_incoming(sk_incoming *in)
 {
     SK_ASSERT(!in->receiver);
+    end_fetching(in);
+    sk_flash_release(flash_of(in->engine), in->floor);
     if (in->source) sk_snapshot_source_close(in->source);
     if (in->parser) sk_snapshot_parser_abort(in->parser);
     if (in->restore) in->engine->space.machine->ops->restore_abort(in->restore);
@@ -227,12 +249,36 @@ static int on_chunk(void *context, sk_slice bytes)
     return sk_snapshot_head_read(&in->head, bytes, &in->info);
 }
 
+// While the file is verified. A snapshot with stubs is of no use without its runs (H1), so it does not take the place of
+// ours until they are here. A restore that is thrown away finds out which are missing.
+static int scan_chunk(void *context, sk_slice bytes)
+{
+    sk_incoming *in = context;
+    sk_engine *engine = in->engine;
+    sk_machine *machine = engine->space.machine;
+    if (++in->chunks == 2 && sk_keyspace_image_has_stubs(bytes)) {
+        in->has_stubs = incoming(engine) == in;
+        in->restore = machine->ops->restore_open(machine);
+        sk_snapshot_receiver_hold(in->receiver);
+    }
+    if (!in->restore) return 0;
+    if (!in->has_stubs) return SK_EFAILED; // abandoned
+    engine->history->noting_needs = true;
+    int error = machine->ops->restore_add(in->restore, bytes);
+    engine->history->noting_needs = false;
+    return error;
+}
+
 static void on_received(void *context, int error, const sk_snapshot_info *info)
 {
     sk_incoming *in = context;
     sk_engine *engine = in->engine;
     in->receiver = NULL;
     bool other_history = info->position == engine->snapshot.position && info->epoch != engine->snapshot.epoch;
+    sk_flash *flash = flash_of(engine);
+    // Two nodes' snapshots of one position differ in their stubs.
+    other_history |= flash && info->position == engine->snapshot.position;
+    if (flash && in->floor < flash->floor) flash->floor = in->floor; // H2, also if it fails after the renaming
     if (!error && (info->position > engine->snapshot.position || other_history)) {
         engine->snapshot = *info;
         engine->snapshot_unused = true;
@@ -274,9 +320,10 @@ static void install(sk_incoming *in)
     sk_engine *engine = in->engine;
     int error = sk_snapshot_parser_finish(in->parser);
     in->parser = NULL;
-    bool stale = in->info.position <= sk_backlog_handed(&engine->backlog, engine->space.applied);
+    bool mends = sk_mend_takes(engine, &in->info);
+    bool stale = !mends && in->info.position <= sk_backlog_handed(&engine->backlog, engine->space.applied);
     if (!error && !in->head_seen) error = SK_ECORRUPT;
-    if (!error && !would_follow(engine)) error = SK_EFAILED;
+    if (!error && !mends && !would_follow(engine)) error = SK_EFAILED;
     if (error || stale) {
         if (error) fail_incoming(in, error);
         else {
@@ -293,12 +340,13 @@ static void install(sk_incoming *in)
         return;
     }
     sk_snapshot_head_take(&in->head, engine);
+    sk_mend_installed(engine);
     engine->snapshots_installed++;
     engine->snapshot_unused = engine->snapshot.position != in->info.position;
     engine->transfers.failures = 0;
     sk_log(engine->env->sink, SK_LOG_INFO, "msg=\"snapshot installed\" space=%s position=%llu from=%u",
            engine->space.name, (unsigned long long)in->info.position, in->from);
-    sk_event event = {.kind = SK_EVENT_SNAPSHOT_RECEIVED,
+    sk_event event = {.kind = mends ? SK_EVENT_SNAPSHOT_TAKEN : SK_EVENT_SNAPSHOT_RECEIVED,
                       .snapshot = {.position = in->info.position,
                                    .epoch = in->info.epoch,
                                    .peer = in->from,
@@ -329,6 +377,7 @@ static void abandon_incoming(sk_engine *engine)
     sk_incoming *in = incoming(engine);
     sk_list_remove(&in->link);
     sk_list_push_back(&engine->transfers.abandoned, &in->link);
+    end_fetching(in);
     if (in->receiver) sk_snapshot_receiver_abort(in->receiver); // on_received drops it
     else drop_incoming(in);
 }
@@ -357,14 +406,15 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
     if (!sk_reader_done(&reader) || !info.position || !info.size) return;
     // absurd values
     if (info.position >= NUMBER_MAX || info.epoch >= NUMBER_MAX || info.size >= NUMBER_MAX) return;
-    if (info.position <= sk_backlog_handed(&engine->backlog, engine->space.applied)) {
+    bool mends = sk_mend_takes(engine, &info);
+    if (!mends && info.position <= sk_backlog_handed(&engine->backlog, engine->space.applied)) {
         send_accept(engine, from, info.position, boot, ACCEPT_DONE, 0);
         return;
     }
     const sk_digest *vouched =
         engine->byzantine ? engine->space.protocol->vouched(engine->space.replica, from, info.position, info.size)
                           : NULL;
-    if ((engine->byzantine && !vouched) || !would_follow(engine) || is_deposed(engine, from) ||
+    if ((engine->byzantine && !vouched) || (!mends && (!would_follow(engine) || is_deposed(engine, from))) ||
         engine->env->now < engine->transfers.refuse_until) {
         send_accept(engine, from, info.position, boot, ACCEPT_FAILED, 0);
         return;
@@ -373,8 +423,11 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
     if (in && in->from == from && in->boot == boot && in->info.position == info.position &&
         in->info.size == info.size) {
         in->progress_at = engine->env->now;
-        if (sk_transfer_held(engine) < RECEIVED_PENDING_MAX) accept(in, ACCEPT_GO);
+        uint64_t runs = in->fetching ? engine->history->exchange.received : in->runs_told;
+        if (runs != in->runs_told) accept(in, ACCEPT_FETCHING);
+        else if (sk_transfer_held(engine) < RECEIVED_PENDING_MAX) accept(in, ACCEPT_GO);
         else in->accept_due = true;
+        in->runs_told = runs;
         return;
     }
     // A transfer that has all its bytes cannot be abandoned.
@@ -396,6 +449,10 @@ static void on_offer(sk_engine *engine, sk_node_id from, sk_slice payload)
     sk_snapshot_head_init(&in->head);
     sk_list_push_back(&engine->transfers.incoming, &in->link);
     in->receiver = sk_snapshot_receive(engine->env->disk, &engine->env->identity, &info, on_received, in);
+    if (engine->history) {
+        sk_flash_hold(flash_of(engine), in->floor = flash_of(engine)->floor);
+        sk_snapshot_receiver_check(in->receiver, scan_chunk, NULL);
+    }
     if (vouched) {
         in->vouched = *vouched;
         sk_snapshot_receiver_check(in->receiver, hash_chunk, has_vouched_digest);
@@ -458,6 +515,24 @@ size_t sk_transfer_held(const sk_engine *engine)
     return in && in->receiver ? sk_snapshot_receiver_pending(in->receiver) : 0;
 }
 
+// True: it has begun.
+static bool fetch_runs(sk_incoming *in, bool deposed)
+{
+    sk_exchange *exchange = &in->engine->history->exchange;
+    if (!in->fetching) {
+        in->engine->space.machine->ops->restore_abort(in->restore);
+        in->restore = NULL;
+        in->fetching = true;
+        sk_exchange_fetch(exchange, in->from);
+        return true;
+    }
+    int result = deposed ? SK_EFAILED : sk_exchange_result(exchange);
+    if (result == SK_EAGAIN) return false;
+    end_fetching(in);
+    sk_snapshot_receiver_release(in->receiver, result);
+    return false;
+}
+
 static bool work_incoming(sk_engine *engine)
 {
     sk_incoming *in = incoming(engine);
@@ -466,7 +541,9 @@ static bool work_incoming(sk_engine *engine)
         if (in->accept_due && (!in->receiver || sk_snapshot_receiver_pending(in->receiver) < RECEIVED_PENDING_MAX)) {
             accept(in, ACCEPT_GO);
         }
-        bool given_up = engine->env->now - in->progress_at > SK_TRANSFER_SILENCE || is_deposed(engine, in->from);
+        bool deposed = is_deposed(engine, in->from) && !sk_mend_takes(engine, &in->info);
+        if (in->receiver && sk_snapshot_receiver_is_held(in->receiver)) return fetch_runs(in, deposed);
+        bool given_up = engine->env->now - in->progress_at > SK_TRANSFER_SILENCE || deposed;
         if (given_up && in->receiver && sk_snapshot_receiver_offset(in->receiver) < in->info.size) {
             abandon_incoming(engine);
         }

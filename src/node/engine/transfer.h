@@ -10,6 +10,8 @@
 // All frames name position and the sender's boot, so that a late one of an older transfer is recognised. A sender that
 // has waited for SK_TRANSFER_REPEAT repeats its offer, and resumes at the offset in the answer. A transfer that makes
 // no progress for SK_TRANSFER_SILENCE is given up; the protocol asks again when it still needs it.
+// If the snapshot has stubs, the receiver fetches the runs that it lacks (history/exchange.h) before the file gets its
+// name, and answers FETCHING to a repeated offer while they come.
 // An older sender ignores DAMAGED, and gets FAILED when it repeats its offer.
 #ifndef SK_NODE_TRANSFER_H
 #define SK_NODE_TRANSFER_H

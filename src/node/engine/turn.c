@@ -7,10 +7,12 @@
 #include "node/engine/durability.h"
 #include "node/engine/hold.h"
 #include "node/engine/log.h"
+#include "node/engine/mend.h"
 #include "node/engine/relog.h"
 #include "node/engine/snapshot_job.h"
 #include "node/engine/step.h"
 #include "node/engine/transfer.h"
+#include "node/history/history.h"
 
 enum { TICKS_A_TURN_MAX = 4 };
 
@@ -81,7 +83,8 @@ static sk_ns deadline(sk_engine *engine)
 {
     sk_space *space = &engine->space;
     if (space->closing) return SK_NEVER;
-    if (sk_answers_ready(engine) || engine->backlog.waiting.count || engine->backlog.partial) return engine->env->now;
+    bool has_backlog = engine->backlog.waiting.count && !engine->backlog.halted;
+    if (sk_answers_ready(engine) || has_backlog || engine->backlog.partial) return engine->env->now;
     if (sk_confirm_is_ready(engine)) return engine->env->now;
     sk_ns held = sk_engine_holds_until(engine);
     if (space->scripts.waiting.count && !held && sk_engine_is_settled(engine)) return engine->env->now;
@@ -90,7 +93,17 @@ static sk_ns deadline(sk_engine *engine)
     at = sk_earlier(at, sk_space_clock_deadline(&space->clock));
     if (engine->byzantine) at = sk_earlier(at, sk_byzantine_expiry(engine));
     at = sk_earlier(at, sk_snapshot_job_deadline(engine));
+    if (engine->history)
+        at = sk_earlier(at, sk_earlier(sk_history_deadline(engine->history), sk_mend_deadline(engine)));
     return sk_earlier(at, sk_transfer_deadline(engine));
+}
+
+static bool work_on_history(sk_engine *engine)
+{
+    sk_mend_work(engine);
+    bool more = sk_history_work(engine->history);
+    engine->snapshot_wanted |= sk_history_wants_snapshot(engine->history, engine->snapshot.size);
+    return more;
 }
 
 static bool work(sk_engine *engine)
@@ -98,6 +111,7 @@ static bool work(sk_engine *engine)
     if (engine->space.closing) return false;
     bool more = engine->backlog.partial;
     if (more) sk_byzantine_resume(engine); // with the time that the other spaces have left
+    if (engine->history) more |= work_on_history(engine);
     more |= sk_snapshot_job_work(engine, !sk_transfer_installing(engine) && !engine->backlog.partial);
     engine->at_checkpoint = false;
     more |= sk_transfer_work(engine);
@@ -166,7 +180,7 @@ bool sk_engines_are_idle(const sk_engines *engines)
 {
     for (size_t i = 0; i < engines->spaces->count; i++) {
         const sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
-        if (engine->job.writer) return false;
+        if (engine->job.writer || (engine->history && engine->history->files.requests)) return false;
         // Nobody answers a removed node, and its clients would wait with it until the requests time out.
         if (!engines->members->removed && !sk_pending_is_empty(&engine->pending)) return false;
     }

@@ -35,6 +35,7 @@ void sk_node_config_default(sk_node_config *config)
         .wal = {.segment_size = 8 * 1024 * 1024, .size_max = 96 * 1024 * 1024, .block_size = 4096},
         .gather_from = SK_MS,
         .seat_timeout = 10 * SK_S,
+        .history_memory_max = 16 * 1024 * 1024,
         .request_timeout = 2 * SK_S,
         .scrub_interval = 24 * 3600 * SK_S,
         .request_size_max = 64 * 1024 * 1024,

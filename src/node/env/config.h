@@ -54,17 +54,18 @@ typedef struct sk_node_config {
     uint32_t cores; // 0: unknown
     sk_wal_config wal;
     sk_ns request_timeout;
-    sk_ns seat_timeout;        // how long the holder of a seat must be silent before another directory gets it
-    sk_ns scrub_interval;      // between passes of the scrub; 0: only on request
-    sk_ns commit_delay;        // how long an entry may wait for others to share its sync
-    sk_ns gather_from;         // with syncs this slow, writers are gathered (engine/gather.h)
-    uint64_t space_memory_max; // logical bytes of a space's data; 0: no bound
-    size_t request_size_max;   // one client request
-    size_t client_output_max;  // unread replies of one client; beyond: it is closed, with a log line
-    size_t client_pending_max; // requests of one client in flight; beyond: its input waits
-    size_t reply_size_max;     // of a read; beyond: an error
-    size_t turn_work_max;      // units of work for clients' reads in one round (node/client/quota.c)
-    size_t clients_memory_max; // bytes that all clients together may hold here
+    sk_ns seat_timeout;          // how long the holder of a seat must be silent before another directory gets it
+    sk_ns scrub_interval;        // between passes of the scrub; 0: only on request
+    sk_ns commit_delay;          // how long an entry may wait for others to share its sync
+    sk_ns gather_from;           // with syncs this slow, writers are gathered (engine/gather.h)
+    uint64_t space_memory_max;   // logical bytes of a space's data; 0: no bound
+    uint64_t history_memory_max; // bytes of chunks that a space with history keeps in memory
+    size_t request_size_max;     // one client request
+    size_t client_output_max;    // unread replies of one client; beyond: it is closed, with a log line
+    size_t client_pending_max;   // requests of one client in flight; beyond: its input waits
+    size_t reply_size_max;       // of a read; beyond: an error
+    size_t turn_work_max;        // units of work for clients' reads in one round (node/client/quota.c)
+    size_t clients_memory_max;   // bytes that all clients together may hold here
     uint32_t clients_max;
     size_t origin_pending_max; // requests of this node in flight in one space
     size_t origin_bytes_max;

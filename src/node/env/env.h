@@ -20,6 +20,8 @@ typedef struct sk_env {
     sk_prng prng;
     bool stopping;     // a clean stop has begun: take no new requests
     bool turning;      // inside sk_node_turn, the only time at which the host may be given output
+    uint64_t round;    // of clients' work (router/rounds.c)
+    bool awaits_flash; // the slice that has just run cannot go on before the disk has answered
     sk_buffer scratch; // its contents do not survive a call into another file
 } sk_env;
 

@@ -126,7 +126,7 @@ static void answer_again(sk_forwards *forwards, const sk_forwarding *from, uint6
 {
     const sk_space *space = forwards->space;
     sk_slice reply;
-    if (space->protocol->primary_backup &&
+    if (space->protocol->primary_backup && !space->diverged &&
         sk_dedup_look(&space->dedup, from->origin, from->life, number, &reply) == SK_DEDUP_REPEAT)
         sk_forward_answer(forwards, from->origin, from->life, number, 0, reply);
 }

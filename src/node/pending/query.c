@@ -65,6 +65,10 @@ void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
         sk_park_again(parking, space, read, false, elsewhere);
         return;
     }
+    if (space->diverged) {
+        sk_client_answer(client, slot, sk_slice_text(SK_REPLY_LOADING));
+        return;
+    }
     if (must_wait(space, read)) {
         sk_park_locked(parking, space, read, false);
         return;

@@ -160,7 +160,8 @@ static bool limits_are_told(const sk_databases *databases)
     const sk_catalogue *known = known_by(databases);
     for (const sk_space_record *record = known->records; record < known->records + known->count; record++) {
         const sk_space *space = record->prefix.size ? NULL : sk_spaces_find(databases->spaces, record->id);
-        if (!space || (!record->memory_max && !space->controls.limit_version)) continue;
+        bool has_limit = record->memory_max || sk_space_options_history(record->options).max;
+        if (!space || (!has_limit && !space->controls.limit_version)) continue;
         if (space->controls.limit_version < record->limit_version) return false;
     }
     return true;

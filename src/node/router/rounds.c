@@ -11,8 +11,12 @@ static bool work_for(sk_router *router, sk_client *client)
         // Wait until the client has read its replies. If the host has not been offered them yet, come back at once.
         if (client->wait ? client->draining : sk_quota_is_held_up(client)) return client->out.size && !client->draining;
         if (!sk_quota_is_left(client) || sk_quota_all_taken(router->clients)) return true;
+        sk_env *env = client->env;
+        env->awaits_flash = false;
         if (client->wait) sk_wait_poll(client);
         else sk_query_run_queued(router->parking, router->spaces, client);
+        if (!env->awaits_flash) continue;
+        break; // the disk's answer brings the next turn
     }
     return false;
 }
@@ -29,6 +33,7 @@ static void move_all(sk_list *from, sk_list *to)
 bool sk_router_work(sk_router *router)
 {
     bool more = false;
+    router->clients->env->round++;
     sk_list asked, rest, served;
     sk_list_init(&asked);
     sk_list_init(&rest);

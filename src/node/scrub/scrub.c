@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include "base/assert.h"
+#include "node/history/history.h"
 
 // One piece of 64 KiB in 16 ms is 4 MB/s, which leaves most of an SD card's bandwidth to the log.
 static const sk_ns piece_pause = 16 * SK_MS, round_pause = 100 * SK_MS, stop_patience = 60 * SK_S;
@@ -81,6 +82,21 @@ static void begin_snapshot(sk_scrub *scrub)
         if (!scrub->position) continue;
         scrub->verify = sk_verify_snapshot(scrub->env->disk, &scrub->env->identity, &sk_engine_of(space)->snapshot);
         return;
+    }
+    enter(scrub, SK_SCRUB_HISTORY);
+}
+
+static void read_history(sk_scrub *scrub)
+{
+    scrub->at = scrub->env->now + piece_pause;
+    for (const sk_space *space; (space = next_space(scrub)); scrub->item++) {
+        if (!sk_engine_of(space)->history) continue;
+        sk_history_check *check = &sk_engine_of(space)->history->check;
+        if (check->reading) return;
+        scrub->counts.bytes += check->bytes;
+        scrub->counts.damaged += check->damaged;
+        check->bytes = check->damaged = 0;
+        if (sk_history_check_step(check)) return;
     }
     enter(scrub, SK_SCRUB_DIGESTS);
 }
@@ -218,6 +234,7 @@ void sk_scrub_turn(sk_scrub *scrub)
     case SK_SCRUB_IDLE: sk_scrub_start(scrub); break;
     case SK_SCRUB_LOG: begin_segment(scrub); break;
     case SK_SCRUB_SNAPSHOTS: begin_snapshot(scrub); break;
+    case SK_SCRUB_HISTORY: read_history(scrub); break;
     case SK_SCRUB_DIGESTS: compare(scrub); break;
     case SK_SCRUB_OUTVOTED: stop_when_ready(scrub); break;
     }

@@ -1,9 +1,10 @@
 // The scrub finds damage before a restart would depend on the damaged bytes. A pass does one thing at a time:
 //
-//     every log segment  ->  every space's snapshot  ->  every space's digest, against each peer's (compare.h)
+//     every log segment  ->  every space's snapshot  ->  its history  ->  its digest, against each peer's (compare.h)
 //
 // The state in memory does not depend on the files, so a damaged file is replaced from memory: a snapshot is written
-// again, and a segment is made unnecessary by snapshots. That needs no peer and costs no vote.
+// again, and a segment is made unnecessary by snapshots. That needs no peer and costs no vote. Only damaged history
+// comes from a peer (history/exchange.h).
 // A pass also begins when the engines suspect damage.
 //
 // If a majority of the members agree on a digest that differs from ours, our memory is wrong. The node then asks its
@@ -21,7 +22,14 @@ typedef struct sk_scrub_counts {
     uint64_t repairing;                      // mergeable replicas that differed while their protocol had repairs left
 } sk_scrub_counts;
 
-enum sk_scrub_phase { SK_SCRUB_IDLE, SK_SCRUB_LOG, SK_SCRUB_SNAPSHOTS, SK_SCRUB_DIGESTS, SK_SCRUB_OUTVOTED };
+enum sk_scrub_phase {
+    SK_SCRUB_IDLE,
+    SK_SCRUB_LOG,
+    SK_SCRUB_SNAPSHOTS,
+    SK_SCRUB_HISTORY,
+    SK_SCRUB_DIGESTS,
+    SK_SCRUB_OUTVOTED
+};
 
 typedef struct sk_scrub {
     sk_env *env;

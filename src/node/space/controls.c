@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "node/catalogue/catalogue.h"
 #include "redis/commit/prepared.h"
+#include "redis/keyspace/history.h"
 #include "redis/request.h"
 #include "redis/transaction.h"
 
@@ -18,6 +19,7 @@ enum control_order {
     ORDER_CHECKPOINT = 16,
     ORDER_READS = 24,
 };
+enum { FLAG_HISTORY = 8, FLAG_HISTORY_REFUSES = 16 };
 enum { RULES_VERSION = 1, RULES_VERSION_USERS = 2, FENCES_MAX = SK_SPACES_CREATED_MAX };
 
 static void fences_free(sk_controls *controls)
@@ -124,7 +126,10 @@ void sk_controls_write(const sk_controls *controls, sk_buffer *out)
         sk_write_varint(out, controls->users_epoch);
     }
     sk_write_varint(out, controls->fence_judged);
-    sk_write_u8(out, (uint8_t)(controls->fence_refused | controls->closed << 1 | controls->close_refused << 2));
+    int history = !controls->history.max ? 0 : FLAG_HISTORY | (controls->history.refuses ? FLAG_HISTORY_REFUSES : 0);
+    sk_write_u8(out,
+                (uint8_t)(controls->fence_refused | controls->closed << 1 | controls->close_refused << 2 | history));
+    if (history) sk_write_varint(out, controls->history.max);
     sk_write_varint(out, controls->close_judged);
     sk_write_varint(out, controls->memory_max);
     sk_write_varint(out, controls->limit_version);
@@ -149,11 +154,13 @@ static int read_into(sk_controls *fresh, sk_reader *reader)
     fresh->fence_refused = flags & 1;
     fresh->closed = flags & 2;
     fresh->close_refused = flags & 4;
+    if (flags & FLAG_HISTORY)
+        fresh->history = (sk_history_options){sk_read_varint(reader), flags & FLAG_HISTORY_REFUSES};
     fresh->close_judged = sk_read_varint(reader);
     fresh->memory_max = sk_read_varint(reader);
     fresh->limit_version = sk_read_varint(reader);
     uint64_t count = sk_read_varint(reader);
-    if (reader->bad || count > FENCES_MAX || flags > 7) return SK_ECORRUPT;
+    if (reader->bad || count > FENCES_MAX || flags >= 2 * FLAG_HISTORY_REFUSES) return SK_ECORRUPT;
     for (uint64_t i = 0; i < count; i++) {
         uint64_t id = sk_read_varint(reader);
         uint64_t version = sk_read_varint(reader);
@@ -215,6 +222,14 @@ void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_m
     sk_write_varint(out, version);
     sk_write_varint(out, memory_max);
     if (policy) sk_write_u8(out, (uint8_t)policy); // level 3
+}
+
+void sk_controls_add_history(sk_buffer *limit, enum sk_eviction_policy policy, sk_history_options history)
+{
+    if (!history.max) return;
+    if (!policy) sk_write_u8(limit, SK_POLICY_NONE);
+    sk_write_varint(limit, history.max);
+    sk_write_u8(limit, history.refuses);
 }
 
 void sk_controls_write_reads(sk_buffer *out, sk_machine *machine)
@@ -281,10 +296,14 @@ static void on_limit(sk_controls *controls, const sk_space_kind *kind, sk_machin
     uint64_t version = sk_read_varint(order);
     uint64_t memory_max = sk_read_varint(order);
     uint8_t policy = sk_reader_left(order) ? sk_read_u8(order) : SK_POLICY_NONE;
+    sk_history_options history = {.max = sk_reader_left(order) ? sk_read_varint(order) : 0};
+    history.refuses = history.max && sk_read_u8(order);
     if (!sk_reader_done(order) || version <= controls->limit_version || policy >= SK_POLICIES) return;
     controls->limit_version = version;
     controls->memory_max = memory_max;
+    controls->history = history;
     kind->set_memory_max(machine, memory_max);
+    sk_history_set_limits(machine, history.max, history.refuses);
     sk_eviction_set_policy(machine, (enum sk_eviction_policy)policy);
 }
 

@@ -4,6 +4,7 @@
 //               catalogue version is not executed, and its origin routes it again
 //   closed      the space is being dropped and executes nothing
 //   memory_max  decides whether writes succeed, so it cannot be a setting of each node
+//   history     likewise (redis/keyspace/history.h)
 //   users       the newest version of the users by which a leader has checked requests (rights.h)
 //
 // A request that was routed by the newest fence's version or a later one needs no look at its keys.
@@ -30,6 +31,7 @@ typedef struct sk_controls {
     bool closed, close_refused; // the result of the last CLOSE
     uint64_t close_judged;      // its version
     uint64_t memory_max, limit_version;
+    sk_history_options history; // level 4
     uint32_t users_version;
     uint64_t users_epoch; // of the last leader that had this version
 } sk_controls;
@@ -54,6 +56,7 @@ void sk_controls_write_fence(sk_buffer *out, uint32_t id, uint64_t version, sk_s
 void sk_controls_write_unfence(sk_buffer *out, uint32_t id);
 void sk_controls_write_close(sk_buffer *out, uint64_t version, bool force);
 void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_max, enum sk_eviction_policy policy);
+void sk_controls_add_history(sk_buffer *limit, enum sk_eviction_policy policy, sk_history_options history); // to that
 void sk_controls_write_reads(sk_buffer *out, sk_machine *machine); // redis/keyspace/eviction.h
 sk_slice sk_controls_checkpoint(void); // changes nothing: every replica notes its digest there, for the scrub
 void sk_controls_write_users(sk_buffer *out, uint32_t version, uint64_t epoch);

@@ -62,6 +62,7 @@ typedef struct sk_space {
     uint64_t rehearsed;
     sk_scripts scripts;
     sk_tentative *tentative; // tentative.h; NULL: none
+    bool diverged;           // engine/mend.h: the state must not be used
     bool partly_applied;     // the batch at `applied` has requests left
 
     uint64_t checkpoint, checkpoint_epoch, checkpoint_digest; // the last checkpoint entry, and the digest there
@@ -148,7 +149,7 @@ void sk_space_choose_notices(sk_space *space); // before that, if clients may ha
 // A half-merged state is not shown, nor that of a mergeable space in a directory that still waits for its seat.
 static inline bool sk_space_is_loading(const sk_space *space)
 {
-    return space->status.loading || (space->protocol->mergeable && !space->status.seated);
+    return space->status.loading || space->diverged || (space->protocol->mergeable && !space->status.seated);
 }
 
 #endif

@@ -375,7 +375,7 @@ const sk_protocol sk_primary = {
     .writable = "the primary, and min-copies copies in sync",
     .options = options,
     .options_help = "has the options nodes, replication, min-copies, max-lag, failover, primary, force-primary, "
-                    "timeout-ms, memory-max and commit-delay",
+                    "timeout-ms, memory-max, history-max, history-full and commit-delay",
     .options_refused = sk_primary_options_refused,
     .open = open_replica,
     .close = close_replica,

@@ -125,8 +125,8 @@ static void add_all(dump *job, const sk_value *value)
 static bool add_value(dump *job, const sk_value *value)
 {
     enum sk_key_type type = value->tag & SK_TYPE_MASK;
-    uint64_t items = 0;
     job->branch = sk_recent_branch(job->call->keyspace, job->call->argv[1], value);
+    uint64_t items = job->branch ? job->branch->paged_count : 0;
     for (uint32_t i = 0; i < sk_collection_types[type].kept; i++) items += job->branch->tree[i].count;
     if (items > sk_call_steps_max(job->call)) return false;
     if (type == SK_TYPE_SERIES) job->bytes = sk_value_weight(value);

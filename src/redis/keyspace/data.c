@@ -89,6 +89,7 @@ static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
     keyspace->content += own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected += own.collected;
+    sk_history_count(&keyspace->history, value, 1);
     keyspace->ledgers += sk_is_ledger(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, 0, sk_hash_first_deadline(value));
     sk_recent_note(keyspace, key, value);
@@ -100,6 +101,7 @@ static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value
     keyspace->content -= own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected -= own.collected;
+    sk_history_count(&keyspace->history, value, -1);
     keyspace->ledgers -= sk_is_ledger(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, sk_hash_first_deadline(value), 0);
     sk_recent_forget(keyspace, key, value);
@@ -217,6 +219,7 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
     keyspace->changes += keyspace->keys.count;
     keyspace->content = 0;
     keyspace->collected = 0;
+    keyspace->history = (sk_history_sums){0};
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
     sk_tree_drop(&keyspace->field_expiries);
@@ -276,13 +279,14 @@ uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
     return keyspace->keys.bytes + keyspace->collected + keyspace->keys.count * KEY_OVERHEAD + keyspace->expiries.bytes +
            keyspace->expiries.count * EXPIRY_OVERHEAD + sk_series_index_bytes(&keyspace->series) +
            keyspace->metadata.tables[SK_TABLE_UPLINKS].bytes + sk_rule_table(keyspace)->bytes +
-           sk_eviction_bytes(keyspace);
+           sk_eviction_bytes(keyspace) - sk_history_discount(keyspace);
 }
 
 bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)
 {
     uint64_t max = keyspace->limits.memory_max;
     uint64_t used = sk_keyspace_bytes(keyspace);
+    if (sk_history_is_full(keyspace)) return true;
     if (!max || (used <= max && more <= max - used)) return false;
     return !sk_eviction_makes_room(keyspace) || used > 2 * max || more > 2 * max - used;
 }
@@ -306,6 +310,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     uint64_t content = 0;
     uint64_t expiries = 0, field_expiries = 0;
     uint64_t collected = 0, ledgers = 0;
+    sk_history_sums history = {0};
     SK_ASSERT(!keyspace->changing);
     sk_tree_cursor cursor;
     sk_tree_seek(&cursor, &keyspace->keys, sk_slice_make(NULL, 0));
@@ -317,6 +322,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
         collected += collected_in(&value);
         ledgers += sk_is_ledger(&value);
         check_value(&value);
+        sk_history_count(&history, &value, 1);
         sk_value nothing;
         uint64_t first = sk_hash_first_deadline(&value);
         field_expiries += first != 0;
@@ -326,7 +332,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
         SK_ASSERT(sk_tree_get(&keyspace->expiries, sk_expiry_key(&buffer, value.meta, key), &nothing));
     }
     sk_buffer_deinit(&buffer);
-    SK_ASSERT(content == keyspace->content);
+    SK_ASSERT(content == keyspace->content && !memcmp(&history, &keyspace->history, sizeof history));
     SK_ASSERT(collected == keyspace->collected && ledgers == keyspace->ledgers);
     SK_ASSERT(expiries == keyspace->expiries.count && field_expiries == keyspace->field_expiries.count);
 }

@@ -14,6 +14,7 @@
 #include "redis/keyspace/changes.h"
 #include "redis/keyspace/elements.h"
 #include "redis/keyspace/expiry.h"
+#include "redis/keyspace/history.h"
 #include "redis/keyspace/keyspace.h"
 #include "redis/keyspace/metadata.h"
 #include "site/series/state/index.h"
@@ -66,11 +67,21 @@ struct sk_keyspace {
     bool is_default, querying;
     sk_buffer *mqtt_events; // NULL: nobody listens
     const struct sk_mqtt_local *mqtt_local;
+    sk_history_sums history;
+    sk_flash *flash; // NULL: this node keeps all chunks in memory
+    bool is_fork;
+    uint32_t floor; // that a fork holds (flash.h)
 };
 
 // A copy, in O(1). `garbage`: NULL for its own. With that of `keyspace` the two can exchange their states.
 sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage);
 void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork);
+
+// What a copy of the present state must hold (flash.h).
+static inline uint32_t sk_keyspace_floor(const sk_keyspace *keyspace)
+{
+    return keyspace->is_fork || !keyspace->flash ? keyspace->floor : keyspace->flash->floor;
+}
 
 // A long run may pause here. A unit is about one changed element. `keyspace` may be NULL.
 static inline void sk_keyspace_pace(const sk_keyspace *keyspace, uint64_t units)

@@ -7,12 +7,13 @@
 #include "site/ledger/state/ledger.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
+#include "redis/keyspace/stub.h"
 #include "resp/number.h"
 #include "redis/keyspace/zset.h"
 #include "site/series/state/record.h"
 
 // In the logical size, beyond an element's own bytes: about what the tree really needs.
-enum { BRANCH_OVERHEAD = 96, ELEMENT_OVERHEAD = 12 };
+enum { BRANCH_OVERHEAD = 96, ELEMENT_OVERHEAD = SK_ELEMENT_OVERHEAD };
 
 bool sk_name_valid(sk_slice key)
 {
@@ -64,6 +65,7 @@ const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1] = {
                         .stays = true,
                         .trees = SK_SERIES_TREES,
                         .kept = SK_SERIES_TREES,
+                        .paging = &sk_series_paging,
                         .valid = sk_series_valid},
     [SK_TYPE_LEDGER] = {.name = "ledger",
                         .encoding = {"ledger", "ledger"},
@@ -121,12 +123,12 @@ bool sk_collection_remove(sk_branch *branch, uint32_t tree, sk_slice key)
 
 uint64_t sk_collection_count(const sk_branch *branch)
 {
-    return branch->tree[0].count;
+    return branch->tree[0].count + branch->paged_count;
 }
 
 uint64_t sk_collection_bytes(const sk_branch *branch)
 {
-    uint64_t bytes = BRANCH_OVERHEAD;
+    uint64_t bytes = BRANCH_OVERHEAD + branch->paged_bytes + branch->paged_count * ELEMENT_OVERHEAD;
     for (uint32_t i = 0; i < branch->count; i++)
         bytes += branch->tree[i].bytes + branch->tree[i].count * ELEMENT_OVERHEAD;
     return bytes;
@@ -136,7 +138,7 @@ uint64_t sk_collection_hash(const sk_branch *branch)
 {
     uint64_t hash = sk_hash_mix(branch->form, branch->content);
     for (uint32_t i = 0; i < branch->count; i++) {
-        if (branch->tree[i].count) hash = sk_hash_mix(hash, branch->tree[i].count);
+        if (branch->tree[i].count) hash = sk_hash_mix(hash, i ? branch->tree[i].count : sk_collection_count(branch));
     }
     return hash;
 }
@@ -152,6 +154,10 @@ void sk_collection_check(const sk_branch *branch, const sk_collection_type *type
         uint64_t last = 0;
         sk_tree_seek(&cursor, &branch->tree[i], (sk_slice){0});
         while (sk_tree_next(&cursor, &key, &value)) {
+            if (type->paging && !i && sk_is_stub(&value)) {
+                content += sk_stub_of(key, &value).extent.hash;
+                continue;
+            }
             SK_ASSERT(!type->valid || type->valid(i, key, &value));
             content += type->hash ? type->hash(key, &value, &last) : sk_element_hash(key, &value);
         }

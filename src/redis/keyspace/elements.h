@@ -51,8 +51,11 @@ typedef struct sk_collection_type {
     uint64_t (*hash)(sk_slice key, const sk_value *value, uint64_t *last);
     // Adds a restored entry to the derived trees. May be NULL.
     void (*add)(sk_branch *branch, sk_slice key, const sk_value *value);
+    const struct sk_paging *paging; // NULL: its first tree never has stubs (stub.h)
 } sk_collection_type;
 extern const sk_collection_type sk_collection_types[SK_TYPE_MASK + 1]; // by sk_key_type; a string has its name alone
+
+enum { SK_ELEMENT_OVERHEAD = 12 }; // in the logical size, beyond an element's own bytes
 
 // Change a stored tree. put returns whether the entry is new, remove whether it existed.
 bool sk_collection_put(sk_branch *branch, uint32_t tree, sk_slice key, sk_value value);

@@ -13,7 +13,7 @@
 #include "wire/codec.h"
 
 static const uint8_t magic[7] = {'S', 'K', 'K', 'E', 'Y', 'S', 0};
-enum { VERSION_STRINGS = 1, VERSION = 2 };
+enum { VERSION_STRINGS = 1, VERSION = 2, VERSION_STUBS = 3 };
 enum { TYPE_METADATA = 15, TABLE_SHIFT = 4 }; // a tag that no key has
 
 // What the end of an image must say.
@@ -38,6 +38,9 @@ struct sk_machine_image {
     sk_tree_cursor elements;
     bool began;
     uint8_t version;
+    sk_flash *flash;
+    uint32_t floor;
+    bool has_stubs;
 };
 
 sk_machine_image *sk_keyspace_image_open(sk_machine *machine)
@@ -51,7 +54,23 @@ sk_machine_image *sk_keyspace_image_open(sk_machine *machine)
     image->metadata = sk_metadata_snapshot(&keyspace->metadata, keyspace->garbage);
     image->content = keyspace->content + sk_metadata_digest(&keyspace->metadata);
     image->version = keyspace->collected || sk_metadata_count(&keyspace->metadata) ? VERSION : VERSION_STRINGS;
+    image->has_stubs = keyspace->history.paged;
+    image->flash = keyspace->flash;
+    image->floor = sk_keyspace_floor(keyspace);
+    sk_flash_hold(image->flash, image->floor);
     return image;
+}
+
+void sk_keyspace_image_keep_stubs(sk_machine_image *image)
+{
+    SK_ASSERT(!image->began);
+    if (image->has_stubs) image->version = VERSION_STUBS;
+}
+
+bool sk_keyspace_image_has_stubs(sk_slice beginning)
+{
+    return beginning.size > sizeof magic && !memcmp(beginning.data, magic, sizeof magic) &&
+           beginning.data[sizeof magic] == VERSION_STUBS;
 }
 
 static void write_begin(sk_machine_image *image, sk_buffer *out)
@@ -75,7 +94,8 @@ static void write_entry_head(sk_buffer *out, uint64_t tag, sk_slice key, const s
 static void begin_tree(sk_machine_image *image, sk_buffer *out)
 {
     const sk_tree *tree = &image->branch->tree[image->tree];
-    sk_pack_append(out, tree->count);
+    bool expands = !image->tree && image->version != VERSION_STUBS;
+    sk_pack_append(out, expands ? sk_collection_count(image->branch) : tree->count);
     sk_tree_seek(&image->elements, tree, (sk_slice){0});
 }
 
@@ -134,6 +154,14 @@ static void next_element(sk_machine_image *image, sk_buffer *out)
         if (++image->tree < image->type->kept) begin_tree(image, out);
         else image->type = NULL;
         return;
+    }
+    if (image->type->paging && sk_is_stub(&value)) {
+        sk_stub stub = sk_stub_of(key, &value);
+        if (image->version != VERSION_STUBS) {
+            sk_buffer_append_slice(out, sk_stub_run(image->branch, &stub));
+            return;
+        }
+        image->flash->ops->mark(image->flash, &stub.id);
     }
     image->value = begin_element(out, key, &value);
 }
@@ -208,6 +236,7 @@ void sk_keyspace_image_close(sk_machine_image *image)
 {
     sk_tree_drop(&image->keys);
     sk_metadata_drop(&image->metadata);
+    sk_flash_release(image->flash, image->floor);
     sk_free(image);
 }
 
@@ -238,6 +267,7 @@ struct sk_machine_restore {
     uint8_t version;
     uint64_t clock_ms, changes, content;
     uint64_t collected, ledgers; // as in the key space
+    sk_history_sums history;
     uint64_t count, count_wanted;
     sk_buffer pending;     // bytes of an element that is not complete
     size_t pending_wanted; // no use to look at pending before it has so many
@@ -263,7 +293,7 @@ static int take_begin(sk_machine_restore *restore, sk_slice *bytes)
     if (bytes->size < sizeof magic + 1) return TAKE_MORE;
     restore->version = bytes->data[sizeof magic];
     if (memcmp(bytes->data, magic, sizeof magic) != 0) return TAKE_BAD;
-    if (restore->version != VERSION && restore->version != VERSION_STRINGS) return TAKE_BAD;
+    if (restore->version < VERSION_STRINGS || restore->version > VERSION_STUBS) return TAKE_BAD;
     sk_slice rest = sk_slice_make(bytes->data + sizeof magic + 1, bytes->size - sizeof magic - 1);
     uint64_t *const fields[] = {&restore->clock_ms, &restore->changes, &restore->count_wanted};
     for (size_t i = 0; i < 3; i++) {
@@ -296,7 +326,7 @@ static bool tag_known(const sk_machine_restore *restore, uint64_t tag)
 {
     if (tag > UINT8_MAX || !sk_collection_types[tag & SK_TYPE_MASK].name) return false;
     if ((tag & SK_TYPE_MASK) == SK_TYPE_STRING) return (tag & SK_FORM_MASK) <= SK_FORM_RAW;
-    return restore->version == VERSION && !(tag & SK_FORM_MASK);
+    return restore->version >= VERSION && !(tag & SK_FORM_MASK);
 }
 
 static bool add_entry(sk_machine_restore *restore, sk_slice key, const sk_value *value)
@@ -308,6 +338,7 @@ static bool add_entry(sk_machine_restore *restore, sk_slice key, const sk_value 
     restore->collected += sk_value_weight(value) - value->bytes.size;
     sk_expiry_move(&restore->field_expiries, &restore->expiry_key, key, 0, sk_hash_first_deadline(value));
     sk_series_index_add(&restore->series, key, value);
+    sk_history_count(&restore->history, value, 1);
     restore->count++;
     if (!value->meta) return true;
     sk_slice expiry = sk_expiry_key(&restore->expiry_key, value->meta, key);
@@ -400,6 +431,20 @@ static bool add_element(unfinished_collection *collection, sk_slice key, const s
     return true;
 }
 
+static bool add_stub(sk_machine_restore *restore, sk_slice key, const sk_value *value)
+{
+    unfinished_collection *collection = &restore->collection;
+    sk_flash *flash = restore->keyspace->flash;
+    sk_stub stub;
+    if (restore->version != VERSION_STUBS || !flash || collection->tree || !sk_stub_read(key, value, &stub))
+        return false;
+    if (!sk_tree_builder_add(collection->builder, key, *value)) return false;
+    collection->branch->content += stub.extent.hash;
+    sk_stub_count_in(collection->branch, flash, &stub, value->bytes.size);
+    flash->ops->mark(flash, &stub.id);
+    return true;
+}
+
 static int take_element(sk_machine_restore *restore, sk_slice *bytes)
 {
     sk_slice rest = *bytes;
@@ -418,7 +463,8 @@ static int take_element(sk_machine_restore *restore, sk_slice *bytes)
         rest = sk_slice_make(rest.data + 8, rest.size - 8);
     }
     if ((got = take_sized(restore, bytes->data, &rest, &value.bytes)) != TAKE_OK) return got;
-    if (!add_element(&restore->collection, key, &value)) return TAKE_BAD;
+    bool is_stub = restore->collection.type->paging && sk_is_stub(&value);
+    if (!(is_stub ? add_stub(restore, key, &value) : add_element(&restore->collection, key, &value))) return TAKE_BAD;
     *bytes = rest;
     return --restore->collection.left ? TAKE_OK : end_tree(restore);
 }
@@ -534,6 +580,7 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     keyspace->changes = restore->changes;
     keyspace->content = restore->content;
     keyspace->collected = restore->collected;
+    keyspace->history = restore->history;
     keyspace->ledgers = restore->ledgers;
     sk_keyspace_restore_abort(restore);
     return 0;

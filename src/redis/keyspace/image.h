@@ -1,6 +1,6 @@
 // A key space as bytes: snapshots and state transfer. Integers are LEB128.
 //
-//   magic  "SKKEYS" and the format version in two bytes: 1 if all are strings, else 2
+//   magic  "SKKEYS" and the format version in two bytes: 1 if all are strings, 3 if it may have stubs (stub.h), else 2
 //   clock_ms, changes, key count
 //   per key, ascending:  1 + tag, deadline, key size, key, and for a string: value size, value
 //     for a collection: form; for each of its trees that are kept: count, and that often
@@ -21,6 +21,11 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine);
 int sk_keyspace_restore_add(sk_machine_restore *restore, sk_slice bytes);
 int sk_keyspace_restore_finish(sk_machine_restore *restore);
 void sk_keyspace_restore_abort(sk_machine_restore *restore);
+
+// An image has the elements in place of each stub, which it reads from flash: compare the flash's failures around
+// each slice. After this call, before the first slice, it has the stubs instead and marks their runs.
+void sk_keyspace_image_keep_stubs(sk_machine_image *image);
+bool sk_keyspace_image_has_stubs(sk_slice beginning); // its first slice
 
 // As next, but it also stops before the elements of a collection's tree, and gives that in `*tree`; else NULL. The
 // caller must then append them all, in their order.

@@ -230,7 +230,10 @@ static sk_machine_job *query(sk_machine *machine, const sk_command_context *cont
     if (context->may_be_long && !keyspace->fiber && sk_keyspace_is_long_entry(keyspace, command))
         return sk_long_read(keyspace, context, command);
     keyspace->querying = true;
+    size_t size = reply->size;
+    uint64_t failures = sk_flash_failure_count(keyspace->flash);
     sk_machine_job *job = run(keyspace, context, command, SK_COMMAND_WRITE, reply);
+    if (failures != sk_flash_failure_count(keyspace->flash)) job = sk_history_fail_read(keyspace, job, reply, size);
     keyspace->querying = false;
     give_back_scratch(keyspace);
     return job;
@@ -381,6 +384,11 @@ sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
     fork->changes = keyspace->changes;
     fork->content = keyspace->content;
     fork->collected = keyspace->collected;
+    fork->history = keyspace->history;
+    fork->is_fork = true;
+    fork->flash = keyspace->flash;
+    fork->floor = sk_keyspace_floor(keyspace);
+    sk_flash_hold(fork->flash, fork->floor);
     fork->ledgers = keyspace->ledgers;
     return fork;
 }
@@ -406,6 +414,7 @@ void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
     EXCHANGE(changes);
     EXCHANGE(content);
     EXCHANGE(collected);
+    EXCHANGE(history);
     EXCHANGE(ledgers);
 }
 
@@ -419,6 +428,7 @@ static void close_keyspace(sk_machine *machine)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
     while (sk_long_runs_collect(keyspace, UINT64_MAX)) continue;
+    if (keyspace->is_fork) sk_flash_release(keyspace->flash, keyspace->floor);
     sk_tree_drop(&keyspace->recent);
     sk_tree_drop(&keyspace->read);
     sk_tree_drop(&keyspace->field_expiries);

@@ -13,11 +13,13 @@
 typedef struct sk_command sk_command;
 typedef struct sk_keyspace sk_keyspace;
 
-// Both decide outcomes, so they must be the same on every replica: the space's properties, not the node's.
+// These decide outcomes, so they must be the same on every replica: the space's properties, not the node's.
 typedef struct sk_keyspace_limits {
     uint64_t memory_max; // logical bytes; 0: no bound. Over it commands flagged DENY_OOM get Redis's OOM error
     // Redis's proto-max-bulk-len for values that grow (APPEND, SETRANGE); 0: SK_VALUE_SIZE_MAX_DEFAULT
     uint64_t value_size_max;
+    uint64_t history_max; // logical bytes of chunks (history.h); 0: they count against memory_max
+    bool history_refuses; // at that bound writes are refused, and no samples are dropped
 } sk_keyspace_limits;
 
 // Less than Redis's 512 MB: a SETRANGE of a few bytes may make every replica hold this much.

@@ -34,9 +34,21 @@ void sk_long_run_begin(sk_long_run *run, sk_machine *machine, size_t stack_size)
     run->fork->fiber = sk_fiber_open(work, run, stack_size);
 }
 
+static bool resume(sk_long_run *run, uint64_t units)
+{
+    sk_flash *flash = run->fork->flash;
+    if (!flash) return sk_fiber_run(run->fork->fiber, units);
+    sk_flash_failures others = flash->failures;
+    flash->failures = run->failures;
+    bool more = sk_fiber_run(run->fork->fiber, units);
+    run->failures = flash->failures;
+    flash->failures = others;
+    return more;
+}
+
 bool sk_long_run_slice(sk_long_run *run, uint64_t units)
 {
-    bool more = sk_fiber_run(run->fork->fiber, units);
+    bool more = resume(run, units);
     run->keyspace->machine.work += more ? units : 1;
     return more;
 }
@@ -52,7 +64,7 @@ static void free_run(sk_long_run *run)
 void sk_long_run_end(sk_long_run *run)
 {
     run->abandoned = true;
-    if (sk_fiber_run(run->fork->fiber, 0)) {
+    if (resume(run, 0)) {
         run->next = run->keyspace->abandoned;
         run->keyspace->abandoned = run;
     } else {
@@ -64,7 +76,7 @@ bool sk_long_runs_collect(sk_keyspace *keyspace, uint64_t units)
 {
     sk_long_run *run = keyspace->abandoned;
     if (!run) return false;
-    if (sk_fiber_run(run->fork->fiber, units)) return true;
+    if (resume(run, units)) return true;
     keyspace->abandoned = run->next;
     free_run(run);
     return true;
@@ -83,7 +95,7 @@ static void add_keys(extent *sum, const sk_keyspace *keyspace, const sk_request 
         if (!sk_tree_get(&keyspace->keys, request->argv[key.at], &value)) continue;
         const sk_branch *branch = sk_value_branch(&value);
         sum->bytes += sk_value_weight(&value);
-        sum->elements += branch ? 0 : value.bytes.size / 8; // about as many are packed there
+        sum->elements += branch ? branch->paged_count : value.bytes.size / 8; // about as many are packed there
         for (uint32_t i = 0; branch && i < branch->count; i++) sum->elements += branch->tree[i].count;
     }
 }
@@ -232,6 +244,9 @@ void sk_rehearsal_take(sk_rehearsal *rehearsal, const sk_command_context *contex
     SK_ASSERT(own->seed == context->seed && !sk_fiber_run(rehearsal->run.fork->fiber, 0));
     sk_keyspace *keyspace = rehearsal->run.keyspace, *fork = rehearsal->run.fork;
     sk_keyspace_exchange(keyspace, fork);
+    sk_flash_failures failed = rehearsal->run.failures;
+    failed.count += sk_flash_failure_count(keyspace->flash);
+    if (rehearsal->run.failures.count) keyspace->flash->failures = failed;
     keyspace->machine.expired += fork->machine.expired;
     keyspace->machine.evicted += fork->machine.evicted;
     keyspace->machine.work += fork->machine.work;

@@ -12,6 +12,7 @@
 #define SK_REDIS_KEYSPACE_LONG_RUN_H
 
 #include "base/fiber.h"
+#include "redis/keyspace/flash.h"
 #include "redis/request.h"
 
 enum { SK_LONG_STEPS_MAX = 8 * 1024 * 1024, SK_LONG_BYTES_MAX = 256 * 1024 * 1024 }; // decide outcomes: never change
@@ -23,7 +24,8 @@ struct sk_long_run {
     void (*close)(sk_long_run *run); // frees the embedding struct
     sk_keyspace *keyspace, *fork;
     bool abandoned;
-    sk_long_run *next; // in keyspace->abandoned
+    sk_flash_failures failures; // its own, which the flash has only during its slices
+    sk_long_run *next;          // in keyspace->abandoned
 };
 
 void sk_long_run_begin(sk_long_run *run, sk_machine *machine, size_t stack_size);

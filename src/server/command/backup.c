@@ -138,7 +138,9 @@ void sk_node_run_backup_next(sk_node_call *call)
     }
     sk_buffer piece = {0};
     int result = sk_export_next(backup, &piece);
-    if (result < 0) sk_reply_error(&call->reply, "TRYAGAIN a space was dropped during the backup");
+    if (result == SK_EIO)
+        sk_reply_error(&call->reply, "DAMAGED some of this node's history cannot be read: see its log");
+    else if (result < 0) sk_reply_error(&call->reply, "TRYAGAIN a space was dropped during the backup");
     else reply_piece(call, &piece, result);
     if (result <= 0) sk_export_end(backup);
     sk_buffer_deinit(&piece);

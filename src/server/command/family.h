@@ -54,6 +54,7 @@ bool sk_call_names_connector(sk_node_call *call); // in its third word. False: t
 
 // SPACE ALTER, with more bits of enum sk_alter.
 void sk_call_alter_space(sk_node_call *call, uint32_t also);
+bool sk_request_sets_history(const sk_command *row, const sk_request *request);
 bool sk_request_sets_policy(const sk_command *row, const sk_request *request); // which needs level 3
 
 // ---- tracking.c ----

@@ -28,6 +28,7 @@ static bool needs_level_3(const sk_command *row, const sk_request *request)
 static bool needs_level_4(const sk_command *row, const sk_request *request)
 {
     if (row->flags & SK_COMMAND_LEVEL_4) return true;
+    if ((row->flags & SK_COMMAND_NODE) && sk_request_sets_history(row, request)) return true;
     if (!strcmp(row->name, "rule|create"))
         return sk_rule_needs_level_4(&(sk_request){row, request->argc, request->argv});
     if (!strcmp(row->name, "mqtt|link")) return sk_link_needs_level_4(request->argc, request->argv);

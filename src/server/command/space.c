@@ -178,13 +178,58 @@ static const char *option_name(sk_node_call *call, const sk_protocol *protocol, 
     return NULL;
 }
 
+static bool is_history_option(sk_slice name)
+{
+    return sk_slice_equal_nocase(name, SK_OPTION_HISTORY) || sk_slice_equal_nocase(name, SK_OPTION_HISTORY_FULL);
+}
+
+// Sets the name and the value as they are kept. A size is written into `room`.
+static bool read_history_option(sk_node_call *call, const sk_protocol *protocol, const sk_slice *given, sk_slice *kept,
+                                uint8_t room[24])
+{
+    bool is_size = sk_slice_equal_nocase(given[0], SK_OPTION_HISTORY);
+    uint64_t size = 0;
+    const char *error = NULL;
+    if (protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(protocol))
+        error = "ERR only raft and primary spaces can keep their history on disk";
+    else if (call->node->env.level < SK_LEVEL_4)
+        error = "ERR history on disk needs cluster level 4: see NODE LEVEL RAISE";
+    else if (is_size && !parse_size(given[1], &size))
+        error = "ERR OPTION " SK_OPTION_HISTORY " is a size such as 20gb, or 0 to keep all samples in memory";
+    else if (!is_size && !sk_slice_equal_nocase(given[1], "drop") && !sk_slice_equal_nocase(given[1], "refuse"))
+        error = "ERR OPTION " SK_OPTION_HISTORY_FULL " is drop or refuse";
+    if (error) sk_reply_error(&call->reply, error);
+    kept[0] = sk_slice_text(is_size ? SK_OPTION_HISTORY : SK_OPTION_HISTORY_FULL);
+    kept[1] = is_size ? sk_slice_make(room, sk_number_format(room, (int64_t)size)) : given[1];
+    return !error;
+}
+
+bool sk_request_sets_history(const sk_command *row, const sk_request *request)
+{
+    if (strcmp(row->name, "space|create") != 0 && strcmp(row->name, "space|alter") != 0) return false;
+    for (size_t i = 4; i + 1 < request->argc; i++) {
+        sk_slice value = request->argv[i + 1];
+        bool valid = parse_size(value, &(uint64_t){0}) || sk_slice_equal_nocase(value, "drop") ||
+                     sk_slice_equal_nocase(value, "refuse");
+        if (valid && is_history_option(request->argv[i])) return true;
+    }
+    return false;
+}
+
 // memory-max and compress are every kind's; the others go to the kind. `bytes` gets those as they are kept.
 static bool read_options(sk_node_call *call, const sk_protocol *protocol, arguments *out, sk_buffer *bytes)
 {
     sk_slice kept[SK_SPACE_OPTION_WORDS_MAX];
     size_t count = 0;
+    uint8_t size_room[24];
     for (size_t i = 0; i < out->option_count; i += 2) {
         sk_slice name = out->options[i], value = out->options[i + 1];
+        if (is_history_option(name)) {
+            if (!read_history_option(call, protocol, out->options + i, kept + count, size_room)) return false;
+            out->what |= SK_ALTER_POLICY;
+            count += 2;
+            continue;
+        }
         if (sk_slice_equal_nocase(name, "memory-max")) {
             out->what |= SK_ALTER_MEMORY;
             if (parse_size(value, &out->record.memory_max)) continue;

@@ -93,7 +93,7 @@ sk_space_facts sk_facts_of_space(const sk_node *node, size_t index, bool with_di
         local = sk_local_reads_ready(space, engine->pending.proposals.answered_max);
     facts.readable = facts.serving || (local && !facts.status.remote && facts.status.role != SK_ROLE_WITNESS &&
                                        !sk_space_is_loading(space));
-    if (with_digest && !sk_engine_of(space)->backlog.partial) {
+    if (with_digest && !sk_engine_of(space)->backlog.partial && !space->diverged) {
         facts.digest_position = space->applied;
         facts.digest = sk_space_digest(space);
     }

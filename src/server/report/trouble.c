@@ -8,6 +8,7 @@
 #include "node/engine/snapshot_job.h"
 #include "node/engine/transfer.h"
 #include "node/env/audit_sink.h"
+#include "node/history/history.h"
 #include "node/members/wall.h"
 #include "protocol/mining.h"
 
@@ -79,6 +80,18 @@ static bool is_full(const sk_space *space)
     return most && space->kind->facts(space->machine).bytes >= most - most / 32;
 }
 
+static bool has_damaged_history(const sk_space *space)
+{
+    const sk_history *history = sk_engine_of(space)->history;
+    return space->diverged || (history && sk_history_is_damaged(history));
+}
+
+static bool has_unwritten_history(const sk_space *space)
+{
+    const sk_history *history = sk_engine_of(space)->history;
+    return history && sk_history_is_failing(history);
+}
+
 static bool has_absent_voter(const sk_space *space)
 {
     for (size_t i = 0; sk_space_leads(space) && i < space->members->peer_count; i++) {
@@ -131,6 +144,8 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_at_risk: return sk_health_own(&node->health)->risk.cause != SK_RISK_NONE;
     case SK_TROUBLE_snapshot_failing: return sk_troubles_snapshot_fails(node);
     case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
+    case SK_TROUBLE_history_damaged: return any_space(node, has_damaged_history);
+    case SK_TROUBLE_history_unwritten: return any_space(node, has_unwritten_history);
     case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ || any_space(node, is_disputed);
     case SK_TROUBLE_refilling:
         return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));

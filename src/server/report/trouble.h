@@ -15,6 +15,9 @@
     X(snapshot_failing,                                                                                                \
       "it cannot store a snapshot, so its log grows or it stays behind the others: its log says why; it keeps trying") \
     X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
+    X(history_damaged, "some of its history cannot be read: keep the other nodes running to repair it; if there are "  \
+                       "none, its log names the period: see docs/using/history.md")                                    \
+    X(history_unwritten, "it cannot write history to its disk, so samples pile up in memory: its log says why")        \
     X(replicas_differ,                                                                                                 \
       "a peer holds other data than it does: its log says where; see 'The scrub' in docs/operating/recovery.md")       \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \

@@ -20,7 +20,8 @@ struct sk_series_answer {
     space_store **sources;
     size_t source_count, searched;
     enum stage stage;
-    bool searching, forbidden;
+    bool searching, forbidden, paused;
+    sk_flash_failures failures;
     sk_series_search search;
     sk_tree_garbage garbage;
     sk_tree found; // [the group,] the name -> the name; meta: its source
@@ -286,6 +287,8 @@ static uint64_t take_rows(sk_series_answer *answer, uint64_t budget)
     sk_rows *rows = &answer->rows;
     uint64_t before = rows->reader.work, work_max = before + budget * SK_SERIES_WORK_SAMPLES;
     enum sk_rows_result result;
+    answer->paused = !sk_rows_fetch(rows, work_max - before);
+    if (answer->paused) return 0;
     for (sk_row row; (result = sk_rows_next(rows, work_max, &row)) == SK_ROWS_ROW;) {
         if (answer->query.group.size) reduce(answer, &row);
         else add_row(answer, &row);
@@ -345,10 +348,20 @@ static void next_reduced(sk_series_answer *answer)
     add_row(answer, &row);
 }
 
+// A file could not be read: the reply is the error alone.
+static void fail(sk_series_answer *answer)
+{
+    answer->failures = answer->rows.reader.failures;
+    answer->stage = STAGE_DONE;
+    sk_buffer_clear(&answer->body);
+    sk_buffer_clear(&answer->rows_body);
+}
+
 bool sk_series_answer_step(sk_series_answer *answer, const sk_series_answer_rights *rights, size_t budget,
                            uint64_t *work)
 {
     uint64_t used = 0;
+    answer->paused = false;
     if (!answer->query.many && answer->stage == STAGE_SEARCH) begin_rows(answer, answer->sources[0], answer->argv[1]);
     for (; used < budget && answer->stage != STAGE_DONE && sk_series_answer_body(answer); used++) {
         switch (answer->stage) {
@@ -357,6 +370,8 @@ bool sk_series_answer_step(sk_series_answer *answer, const sk_series_answer_righ
         case STAGE_ROWS: used += take_rows(answer, budget - used < UINT32_MAX ? budget - used : UINT32_MAX); break;
         default: next_reduced(answer);
         }
+        if (answer->rows.reader.failures.count) fail(answer);
+        if (answer->paused) break;
     }
     sk_tree_collect(&answer->garbage, budget);
     *work += used;
@@ -371,7 +386,9 @@ sk_buffer *sk_series_answer_body(sk_series_answer *answer)
 
 void sk_series_answer_head(const sk_series_answer *answer, sk_reply *reply)
 {
-    if (answer->forbidden)
+    char room[SK_FLASH_ERROR_SIZE];
+    if (answer->failures.count) sk_reply_error(reply, sk_flash_error(&answer->failures, room));
+    else if (answer->forbidden)
         sk_reply_error(reply, "NOPERM TSDB: current user doesn't have read permission to one or more keys that match "
                               "the specified filter");
     else if (!answer->query.many) sk_reply_array(reply, answer->row_count);

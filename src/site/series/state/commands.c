@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "redis/arguments.h"
+#include "site/series/state/chunks.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/options.h"
@@ -198,10 +199,7 @@ void sk_run_ts_del(sk_command_call *call)
         sk_reply_error(&call->reply, error);
         return;
     }
-    uint8_t room[8];
-    const sk_tree *chunks = &series.branch->tree[SK_SERIES_CHUNKS];
-    uint64_t first = sk_tree_rank(chunks, sk_time_key(room, from)), end = sk_tree_rank(chunks, sk_time_key(room, to));
-    if (end > first && !sk_collection_allows(call, end - first)) return;
+    if (!sk_collection_allows(call, sk_chunks_count(series.branch, from, to, SK_COLLECTION_STEPS_MAX))) return;
     sk_tiers_delete(call->keyspace, call->argv[1], from, to);
     sk_series_writes writes;
     sk_series_begin(&writes, call->keyspace, call->context);

@@ -16,6 +16,19 @@ bool sk_request_uses_series(const sk_request *request)
     return !strcmp(row->name, "restore") && sk_is_series_payload(request->argv[at + 3]);
 }
 
+static void dump_entry(sk_slice key, const sk_value *value, sk_buffer *out)
+{
+    sk_write_sized(out, key);
+    sk_write_sized(out, value->bytes);
+}
+
+static void dump_run(const sk_branch *series, sk_stub stub, sk_buffer *out)
+{
+    sk_slice key;
+    sk_value value;
+    for (sk_slice run = sk_stub_run(series, &stub); sk_run_next(&run, &key, &value);) dump_entry(key, &value, out);
+}
+
 uint32_t sk_series_dump(const sk_keyspace *keyspace, const sk_branch *series, sk_buffer *out)
 {
     sk_buffer_clear(out);
@@ -24,11 +37,11 @@ uint32_t sk_series_dump(const sk_keyspace *keyspace, const sk_branch *series, sk
     for (uint32_t tree = 0; tree < SK_SERIES_TREES; tree++) {
         sk_tree_cursor cursor;
         sk_slice key;
-        sk_write_varint(out, series->tree[tree].count);
+        sk_write_varint(out, tree == SK_SERIES_CHUNKS ? sk_collection_count(series) : series->tree[tree].count);
         sk_tree_seek_at(&cursor, &series->tree[tree], 0);
         for (sk_value value; sk_tree_next(&cursor, &key, &value); sk_keyspace_pace(keyspace, 1)) {
-            sk_write_sized(out, key);
-            sk_write_sized(out, value.bytes);
+            if (sk_is_stub(&value)) dump_run(series, sk_stub_of(key, &value), out);
+            else dump_entry(key, &value, out);
         }
     }
     sk_rdb_write_footer(out, FOOTER_VERSION);

@@ -68,6 +68,8 @@ void sk_rows_begin(sk_rows *rows, const sk_series_query *query, const sk_series_
                    const sk_series *series);
 
 enum sk_rows_result { SK_ROWS_ROW, SK_ROWS_PAUSE, SK_ROWS_END };
+// As sk_series_fetch, for the next rows.
+bool sk_rows_fetch(sk_rows *rows, uint64_t samples);
 // Pauses when rows->reader.work has reached `work_max`.
 enum sk_rows_result sk_rows_next(sk_rows *rows, uint64_t work_max, sk_row *out);
 

@@ -169,7 +169,7 @@ void sk_run_ts_info(sk_command_call *call)
     uint64_t hidden = series.horizon ? sk_series_count(&all, 0, series.horizon - 1) : 0;
     sk_series_sizes sizes = {.samples = series.stored - hidden,
                              .bytes = sk_collection_bytes(branch),
-                             .chunks = branch->tree[SK_SERIES_CHUNKS].count + 1};
+                             .chunks = sk_collection_count(branch) + 1};
     sk_collection_charge(call, hidden / SK_CHUNK_SAMPLES_MAX, 0);
     sk_call_reply_series_info(call, &store, &series, &sizes);
 }

@@ -1,22 +1,10 @@
 #include "site/series/state/record.h"
 
 #include "site/series/format/labels.h"
+#include "site/series/state/chunks.h"
 #include "wire/codec.h"
 
 enum { FLAG_TIER = 32, FLAG_SPARES = 16, FLAG_UNCOMPRESSED = 8, FLAG_DUPLICATES = 7 };
-
-sk_slice sk_time_key(uint8_t room[8], uint64_t time)
-{
-    for (int i = 0; i < 8; i++) room[i] = (uint8_t)(time >> (56 - 8 * i));
-    return sk_slice_make(room, 8);
-}
-
-uint64_t sk_time_of_key(const uint8_t *key)
-{
-    uint64_t time = 0;
-    for (int i = 0; i < 8; i++) time = time << 8 | key[i];
-    return time;
-}
 
 // ---- The head ----
 
@@ -73,42 +61,17 @@ size_t sk_series_tail(const sk_series *series, sk_sample *out)
 
 // ---- Chunks ----
 
-bool sk_chunks_seek(sk_tree_cursor *cursor, const sk_tree *chunks, uint64_t time)
-{
-    uint8_t room[8];
-    sk_tree_seek(cursor, chunks, sk_time_key(room, time < SK_TIME_MAX ? time + 1 : UINT64_MAX));
-    return sk_tree_previous(cursor, NULL, NULL);
-}
-
 static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work)
 {
-    sk_tree_cursor cursor;
-    sk_value chunk;
     if (back && series->tail.size && sk_sample_get(series->tail.data).time <= time)
         return sk_series_tail(series, block);
-    if (back || time < series->sealed_end) {
-        if (!sk_chunks_seek(&cursor, &series->branch->tree[SK_SERIES_CHUNKS], time) && back) return 0;
-        while (sk_tree_next(&cursor, NULL, &chunk)) {
-            if (back || sk_chunk_peek(chunk.bytes).last >= time) return sk_chunk_decode(chunk.bytes, block);
-        }
-    }
-    return series->newest.time >= time ? sk_series_tail(series, block) : 0;
+    size_t count = back || time < series->sealed_end ? sk_chunks_load(series->branch, time, back, block) : 0;
+    return count || back || series->newest.time < time ? count : sk_series_tail(series, block);
 }
 
 uint64_t sk_series_skip_chunks(const sk_series *series, uint64_t *from, uint64_t to)
 {
-    uint8_t room[8];
-    uint64_t count = 0;
-    sk_tree_cursor cursor;
-    if (series->load != load) return 0;
-    sk_tree_seek(&cursor, &series->branch->tree[SK_SERIES_CHUNKS], sk_time_key(room, *from));
-    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
-        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
-        if (head.last > to) break;
-        count += head.count;
-        *from = head.last + 1;
-    }
-    return count;
+    return series->load == load ? sk_chunks_skip(series->branch, from, to) : 0;
 }
 
 // ---- Parts ----
@@ -221,8 +184,9 @@ bool sk_series_is_whole(const sk_branch *branch)
     sk_series_view(branch, &series);
     uint64_t end = 0, count = series.tail.size / SK_SAMPLE_SIZE;
     sk_tree_seek_at(&cursor, &branch->tree[SK_SERIES_CHUNKS], 0);
-    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
-        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+    sk_slice key;
+    for (sk_value chunk; sk_tree_next(&cursor, &key, &chunk);) {
+        sk_chunk_head head = sk_chunks_head(key, &chunk);
         if (head.first < end) return false;
         end = head.last + 1;
         count += head.count;

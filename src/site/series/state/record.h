@@ -1,6 +1,6 @@
 // How a series is stored in an ordered space: a branch of two trees.
 //
-//     CHUNKS   first time, most significant byte first -> a chunk (site/series/format/samples.h)
+//     CHUNKS   first time, most significant byte first -> a chunk (site/series/format/samples.h), or a stub (chunks.h)
 //     PARTS    HEAD -> settings, counts, and the *tail*: the newest samples, fewer than SK_TAIL_MAX, not compressed
 //              LABELS, RULES (downsampling), SOURCE (the key whose rule writes here); each only if it is not empty
 //
@@ -10,6 +10,7 @@
 #define SK_SITE_SERIES_STATE_RECORD_H
 
 #include "redis/keyspace/elements.h"
+#include "redis/keyspace/stub.h"
 #include "site/series/state/aggregate.h"
 
 enum { SK_SERIES_CHUNKS, SK_SERIES_PARTS, SK_SERIES_TREES };
@@ -22,9 +23,6 @@ static inline bool sk_is_series(const sk_value *value)
     return (value->tag & SK_TYPE_MASK) == SK_TYPE_SERIES;
 }
 
-sk_slice sk_time_key(uint8_t room[8], uint64_t time);
-uint64_t sk_time_of_key(const uint8_t *key);
-
 void sk_series_view(const sk_branch *branch, sk_series *out);
 sk_slice sk_series_part(const sk_branch *branch, enum sk_series_part part); // empty: it has none
 // Writes the head that `series` describes, with this tail, and returns its size.
@@ -33,8 +31,6 @@ size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series 
 bool sk_series_head_read(sk_slice head, sk_series *out);
 size_t sk_series_tail(const sk_series *series, sk_sample *out);
 
-// Puts the cursor before the last chunk that begins at or before `time`. False: there is none; it is before the first.
-bool sk_chunks_seek(sk_tree_cursor *cursor, const sk_tree *chunks, uint64_t time);
 // Moves `from` over the whole chunks that follow it and end by `to`. Returns the number of their samples.
 uint64_t sk_series_skip_chunks(const sk_series *series, uint64_t *from, uint64_t to);
 
@@ -52,6 +48,7 @@ bool sk_downsampling_next(sk_slice *rules, sk_downsampling *out); // takes the f
 void sk_downsampling_write(sk_buffer *rules, const sk_downsampling *rule);
 bool sk_downsampling_find(const sk_series *source, sk_slice destination, sk_downsampling *out);
 
+extern const sk_paging sk_series_paging;                                  // chunks.c
 bool sk_series_valid(uint32_t tree, sk_slice key, const sk_value *value); // for sk_collection_type
 bool sk_series_is_whole(const sk_branch *branch);                         // of valid entries; a step for each chunk
 

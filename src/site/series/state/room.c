@@ -3,13 +3,14 @@
 #include <stdlib.h>
 #include "base/level.h"
 #include "site/series/format/batch.h"
+#include "site/series/state/chunks.h"
 #include "site/series/state/options.h"
 #include "site/series/state/record.h"
 #include "site/series/state/retention.h"
 #include "redis/table.h"
 
 // These decide outcomes.
-enum { NEW_SERIES_SIZE = 256, CHUNKS_COUNTED = 64 };
+enum { NEW_SERIES_SIZE = 256 };
 
 // What a request adds to one series.
 typedef struct added_samples {
@@ -21,6 +22,7 @@ typedef struct added_samples {
 
 typedef struct room_balance {
     uint64_t taken, freed; // bytes
+    bool by_runs;          // as sk_chunks_freeable
 } room_balance;
 
 static void note(sk_buffer *all, added_samples one)
@@ -71,21 +73,16 @@ static bool gather(const sk_request *request, uint64_t wall_ms, sk_buffer *all)
 }
 
 // Downsampling keeps the chunks of the bucket in which the horizon is.
-static uint64_t bytes_before(const sk_series *series, uint64_t horizon)
+static uint64_t bytes_before(const sk_series *series, uint64_t horizon, bool by_runs)
 {
-    uint64_t needed = horizon, bytes = 0;
+    uint64_t needed = horizon;
     sk_downsampling rule;
     for (sk_slice rules = series->rules; sk_downsampling_next(&rules, &rule);) {
         uint64_t from = sk_bucket_of(horizon, rule.duration, rule.alignment).from;
         if (from < needed) needed = from;
     }
-    const sk_tree *chunks = &series->branch->tree[SK_SERIES_CHUNKS];
-    sk_value chunk;
-    for (uint64_t i = 0; i < CHUNKS_COUNTED && sk_tree_at(chunks, i, &(sk_slice){0}, &chunk) &&
-                         sk_chunk_peek(chunk.bytes).last < needed;
-         i++)
-        bytes += chunk.bytes.size;
-    return bytes;
+    sk_extent freed = sk_chunks_freeable(series->branch, needed, by_runs);
+    return freed.bytes - freed.count * SK_TIME_KEY_SIZE;
 }
 
 // A sample that pushes another beyond the horizon is free, although that one's chunk goes only later.
@@ -109,7 +106,7 @@ static void weigh(const sk_series_store *store, const added_samples *one, uint64
     if (one->newest < horizon || (sk_series_first_from(&reader, one->newest, &same) && same.time == one->newest))
         return;
     uint64_t hidden = horizon > series.horizon ? sk_series_count(&series, series.horizon, horizon - 1) : 0;
-    uint64_t freed = bytes_before(&series, horizon);
+    uint64_t freed = bytes_before(&series, horizon, balance->by_runs);
     balance->freed += freed + (hidden < one->count ? hidden : one->count) * SK_SAMPLE_SIZE;
 }
 
@@ -131,7 +128,7 @@ static bool all_fit(const sk_keyspace *keyspace, sk_buffer *all, uint64_t wall_m
     size_t count = all->size / sizeof *list;
     if (count) qsort(list, count, sizeof *list, compare_keys);
     sk_series_store store = sk_series_store_of(keyspace);
-    room_balance balance = {0};
+    room_balance balance = {.by_runs = keyspace->limits.history_max};
     for (size_t i = 0; i < count;) {
         added_samples one = list[i];
         for (i++; i < count && sk_slice_equal(list[i].key, one.key); i++) {

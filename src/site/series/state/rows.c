@@ -27,7 +27,9 @@ static size_t load_with_latest(const sk_series *series, uint64_t time, bool back
 static void read_from(sk_rows *rows, const sk_series *series)
 {
     uint64_t work = rows->reader.work;
+    sk_flash_failures failures = rows->reader.failures;
     sk_series_reader_init(&rows->reader, series);
+    rows->reader.failures = failures;
     rows->reader.work = work;
 }
 
@@ -56,7 +58,7 @@ void sk_rows_begin(sk_rows *rows, const sk_series_query *query, const sk_series_
     memset(rows, 0, offsetof(sk_rows, reader));
     rows->query = query;
     rows->series = rows->plain = *series;
-    rows->reader.work = 0;
+    rows->reader.work = rows->reader.failures.count = 0;
     rows->wants_latest = query->latest && series->source.size && sk_series_get(store, series->source, &rows->source) &&
                          rows->source.filled && sk_downsampling_find(&rows->source, key, &rule);
     if (!rows->wants_latest) {
@@ -217,6 +219,15 @@ static bool next_bucket(sk_rows *rows, uint64_t work_max, sk_row *out)
     rows->in_bucket = false;
     pass_over(rows, bucket);
     return filled;
+}
+
+bool sk_rows_fetch(sk_rows *rows, uint64_t samples)
+{
+    bool in_rest = rows->wants_latest || rows->in_bucket, back = rows->query->back && !in_rest;
+    sk_window next = in_rest ? rows->rest : rows->left;
+    if (rows->in_bucket && !rows->query->back) next.end = rows->left.end;
+    if (!rows->query->aggregator_count && !in_rest && samples > rows->query->rows_max) samples = rows->query->rows_max;
+    return next.from >= next.end || sk_series_fetch(&rows->reader, next.from, next.end - 1, back, samples);
 }
 
 enum sk_rows_result sk_rows_next(sk_rows *rows, uint64_t work_max, sk_row *out)

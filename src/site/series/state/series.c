@@ -16,7 +16,9 @@ sk_series_store sk_series_store_of(const sk_keyspace *keyspace)
     return (sk_series_store){.get = get_ordered,
                              .keys = keyspace->keys,
                              .postings = keyspace->series.postings,
-                             .clock_ms = keyspace->clock_ms};
+                             .clock_ms = keyspace->clock_ms,
+                             .flash = keyspace->flash,
+                             .floor = sk_keyspace_floor(keyspace)};
 }
 
 void sk_series_store_hold(sk_series_store *store)
@@ -24,6 +26,7 @@ void sk_series_store_hold(sk_series_store *store)
     store->keys = sk_tree_snapshot(&store->keys);
     store->postings = sk_tree_snapshot(&store->postings);
     store->slices = sk_tree_snapshot(&store->slices);
+    sk_flash_hold(store->flash, store->floor);
 }
 
 void sk_series_store_release(sk_series_store *store)
@@ -31,12 +34,20 @@ void sk_series_store_release(sk_series_store *store)
     sk_tree_drop(&store->keys);
     sk_tree_drop(&store->postings);
     sk_tree_drop(&store->slices);
+    sk_flash_release(store->flash, store->floor);
+    store->flash = NULL;
 }
 
 void sk_series_reader_init(sk_series_reader *reader, const sk_series *series)
 {
     reader->series = series;
     reader->work = reader->count = reader->at = 0;
+    reader->failures.count = reader->fetched = reader->round = 0;
+}
+
+const char *sk_series_reader_error(const sk_series_reader *reader, char room[SK_FLASH_ERROR_SIZE])
+{
+    return reader->failures.count ? sk_flash_error(&reader->failures, room) : NULL;
 }
 
 // Sets `at` to the first sample that is not before `time`. False: there is no block on that side of it.
@@ -44,7 +55,10 @@ static bool seek(sk_series_reader *reader, uint64_t time, bool back)
 {
     const sk_sample *block = reader->block;
     if (!reader->count || time < block[0].time || time > block[reader->count - 1].time) {
+        const sk_flash *flash = reader->series->branch ? reader->series->branch->flash : NULL;
+        uint64_t failures = sk_flash_failure_count(flash);
         reader->count = reader->series->load(reader->series, time, back, reader->block, &reader->work);
+        if (flash && failures != flash->failures.count) reader->failures = flash->failures;
         reader->work += reader->count + SK_SERIES_WORK_SAMPLES;
         reader->at = 0;
     }

@@ -12,6 +12,7 @@
 
 #include "site/series/format/samples.h"
 #include "data/tree.h"
+#include "redis/keyspace/flash.h"
 
 // What a sample does to one with the same time. The numbers are stored.
 enum sk_duplicates {
@@ -69,6 +70,8 @@ struct sk_series_store {
     bool (*get)(const sk_series_store *store, sk_slice key, sk_series *out);
     sk_tree keys, postings, slices;
     uint64_t clock_ms;
+    sk_flash *flash;
+    uint32_t floor;
 };
 
 typedef struct sk_keyspace sk_keyspace;
@@ -90,6 +93,8 @@ typedef struct sk_series_reader {
     const sk_series *series;
     uint64_t work; // samples decoded so far
     size_t count, at;
+    sk_flash_failures failures;
+    uint64_t fetched, round; // for sk_series_fetch
     sk_sample block[SK_CHUNK_SAMPLES_MAX];
 } sk_series_reader;
 
@@ -100,6 +105,13 @@ void sk_series_reader_init(sk_series_reader *reader, const sk_series *series);
 size_t sk_series_read(sk_series_reader *reader, uint64_t from, uint64_t to, const sk_sample **run);
 bool sk_series_first_from(sk_series_reader *reader, uint64_t time, sk_sample *out); // the first at or after it
 bool sk_series_last_until(sk_series_reader *reader, uint64_t time, sk_sample *out); // the last at or before it
+
+// Any read may meet a chunk that is in a file, and then holds up the node until the disk has answered. So who works in
+// slices calls this before reading about `samples` more of those from `from` to `to` (`back`: from the end). False: the
+// disk has been asked; end the slice, and call it again in the next. The node lets the slices rest meanwhile.
+bool sk_series_fetch(sk_series_reader *reader, uint64_t from, uint64_t to, bool back, uint64_t samples);
+// A reader skips what it cannot read. NULL if it has skipped nothing, else the error reply without its "-".
+const char *sk_series_reader_error(const sk_series_reader *reader, char room[SK_FLASH_ERROR_SIZE]);
 
 // The samples from `from` to `to`. Takes a step for each chunk between them, and decodes at most two.
 uint64_t sk_series_count(const sk_series *series, uint64_t from, uint64_t to);

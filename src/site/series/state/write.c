@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "redis/keyspace/collection.h"
+#include "site/series/state/chunks.h"
 #include "site/series/state/options.h"
 #include "site/series/state/retention.h"
 
@@ -205,12 +206,7 @@ uint64_t sk_series_delete(sk_series_writes *writes, uint64_t from, uint64_t to)
 {
     sk_series_writer *writer = &writes->writer;
     sk_slice key = writer->key;
-    sk_series_reader reader;
-    sk_sample first = {0}, last = {0};
-    sk_series_reader_init(&reader, &writer->series);
-    bool any =
-        sk_series_first_from(&reader, from, &first) && first.time <= to && sk_series_last_until(&reader, to, &last);
-    uint64_t count = any ? sk_series_writer_delete(writer, first.time, last.time) : 0;
+    uint64_t count = sk_series_bounds(&writer->series, &from, &to) ? sk_series_writer_delete(writer, from, to) : 0;
     const sk_branch *branch = writer->branch;
     bool due = sk_series_writer_close(writer);
     writes->is_open = false;
@@ -218,7 +214,7 @@ uint64_t sk_series_delete(sk_series_writes *writes, uint64_t from, uint64_t to)
     for (sk_slice rules = sk_series_part(branch, SK_PART_RULES); count && sk_downsampling_next(&rules, &rule);) {
         if (!feeds(writes->keyspace, key, rule.destination)) continue;
         sk_series_writer_open(writer, writes->keyspace, rule.destination, 0);
-        sk_series_writer_delete(writer, sk_bucket_of(first.time, rule.duration, rule.alignment).from, last.time);
+        sk_series_writer_delete(writer, sk_bucket_of(from, rule.duration, rule.alignment).from, to);
         sk_series_writer_close(writer);
     }
     if (due) catch_up(writes, key);

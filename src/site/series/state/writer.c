@@ -5,10 +5,9 @@
 #include "base/assert.h"
 #include "data/tree_fit.h"
 #include "redis/keyspace/collection.h"
+#include "site/series/state/chunks.h"
 #include "site/series/state/options.h"
 #include "site/series/state/retention.h"
-
-enum { FREED_MAX = 64 }; // chunks, each time that a series is closed; decides outcomes
 
 static sk_tree *chunks_of(const sk_series_writer *writer)
 {
@@ -61,6 +60,23 @@ static void remove_chunk(sk_series_writer *writer, uint64_t first)
     sk_keyspace_pace(writer->keyspace, 1);
 }
 
+static void remove_stub(sk_series_writer *writer, sk_slice key, const sk_value *value)
+{
+    sk_stub stub = sk_stub_of(key, value);
+    sk_stub_remove(writer->branch, &stub);
+    writer->keyspace->machine.work += stub.extent.count;
+    sk_keyspace_pace(writer->keyspace, 1);
+}
+
+// Brings the chunks of a stub back into the tree, which ends its cursors. False: they cannot be read.
+static bool expand(sk_series_writer *writer, sk_slice key, const sk_value *value)
+{
+    enum { READ_UNITS = 1000 }; // so that a long write pauses between its reads
+    sk_stub stub = sk_stub_of(key, value);
+    sk_keyspace_pace(writer->keyspace, READ_UNITS);
+    return sk_stub_expand(writer->branch, &stub);
+}
+
 static void close_chunk(sk_series_writer *writer)
 {
     if (writer->chunk_changed) {
@@ -92,28 +108,37 @@ static bool chunk_fits(const sk_series_writer *writer, uint64_t time)
     uint64_t low = time < first ? time : last, high = time < first ? first : time;
     sk_tree_cursor cursor;
     sk_chunks_seek(&cursor, chunks_of(writer), low);
-    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
-        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
+    sk_slice key;
+    for (sk_value chunk; sk_tree_next(&cursor, &key, &chunk);) {
+        sk_chunk_head head = sk_chunks_head(key, &chunk);
         if (head.last >= low && !(writer->chunk_is_stored && head.first == writer->chunk_key)) return head.first > high;
     }
     return true;
 }
 
 // Between two full chunks a new one begins, so that filling a gap in either direction leaves full chunks.
-static void open_chunk_for(sk_series_writer *writer, uint64_t time)
+// False: the time is in a run that cannot be read.
+static bool open_chunk_for(sk_series_writer *writer, uint64_t time)
 {
-    if (chunk_fits(writer, time)) return;
+    if (chunk_fits(writer, time)) return true;
     close_chunk(writer);
     sk_tree_cursor cursor;
+    sk_slice key;
     sk_chunks_seek(&cursor, chunks_of(writer), time);
-    for (sk_value chunk; sk_tree_next(&cursor, NULL, &chunk);) {
-        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
-        if (head.count < SK_CHUNK_SAMPLES_MAX || (head.first <= time && time <= head.last)) {
+    for (sk_value chunk; sk_tree_next(&cursor, &key, &chunk);) {
+        sk_chunk_head head = sk_chunks_head(key, &chunk);
+        bool inside = head.first <= time && time <= head.last;
+        if (sk_is_stub(&chunk)) {
+            if (!expand(writer, key, &chunk)) return !inside;
+            sk_chunks_seek(&cursor, chunks_of(writer), time);
+        } else if (head.count < SK_CHUNK_SAMPLES_MAX || inside) {
             open_chunk(writer, chunk.bytes);
-            return;
+            break;
+        } else if (head.first > time) {
+            break;
         }
-        if (head.first > time) return;
     }
+    return true;
 }
 
 static void split_chunk(sk_series_writer *writer, uint64_t time)
@@ -133,10 +158,16 @@ static void gather(sk_series_writer *writer)
     sk_value chunk;
     size_t count = 0, chunks = 0;
     sk_tree_seek_at(&cursor, chunks_of(writer), chunks_of(writer)->count);
-    for (; sk_tree_previous(&cursor, NULL, &chunk); chunks++) {
+    for (sk_slice key; sk_tree_previous(&cursor, &key, &chunk);) {
+        if (sk_is_stub(&chunk)) {
+            if (!expand(writer, key, &chunk)) break;
+            sk_tree_seek_at(&cursor, chunks_of(writer), chunks_of(writer)->count - chunks);
+            continue;
+        }
         size_t more = sk_chunk_peek(chunk.bytes).count;
         if (count + more >= SK_CHUNK_SAMPLES_MAX) break;
         count += more;
+        chunks++;
     }
     if (count + writer->tail_count < SK_CHUNK_SAMPLES_MAX) return;
     memmove(writer->tail + count, writer->tail, writer->tail_count * sizeof(sk_sample));
@@ -249,7 +280,8 @@ static const char *resolve(double old, double *value, enum sk_duplicates duplica
 static const char *put_late(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates)
 {
     bool in_tail = sample.time >= writer->series.sealed_end;
-    if (!in_tail) open_chunk_for(writer, sample.time);
+    if (!in_tail && !open_chunk_for(writer, sample.time))
+        return sk_flash_error(&writer->keyspace->flash->failures, writer->keyspace->flash->error);
     sk_sample *samples = in_tail ? writer->tail : writer->chunk;
     size_t *count = in_tail ? &writer->tail_count : &writer->chunk_count;
     size_t at = sk_samples_find(samples, *count, sample.time);
@@ -276,7 +308,7 @@ static const char *put_late(sk_series_writer *writer, sk_sample sample, enum sk_
 bool sk_series_writer_has(sk_series_writer *writer, uint64_t time)
 {
     bool in_tail = time >= writer->series.sealed_end;
-    if (!in_tail) open_chunk_for(writer, time);
+    if (!in_tail && !open_chunk_for(writer, time)) return false;
     const sk_sample *samples = in_tail ? writer->tail : writer->chunk;
     size_t count = in_tail ? writer->tail_count : writer->chunk_count, at = sk_samples_find(samples, count, time);
     return at < count && samples[at].time == time;
@@ -330,16 +362,47 @@ static size_t cut(sk_sample *samples, size_t *count, uint64_t from, uint64_t to)
     return end - first;
 }
 
+// Returns the number of samples that it removed.
+static uint64_t cut_chunks(sk_series_writer *writer, uint64_t from, uint64_t to)
+{
+    uint64_t count = 0;
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_value chunk;
+    for (uint64_t time = to; sk_chunks_seek(&cursor, chunks_of(writer), time) && sk_tree_next(&cursor, &key, &chunk);) {
+        sk_chunk_head head = sk_chunks_head(key, &chunk);
+        if (head.first >= from && head.last <= to) {
+            if (sk_is_stub(&chunk)) remove_stub(writer, key, &chunk);
+            else remove_chunk(writer, head.first);
+            count += head.count;
+        } else if (head.last >= from && sk_is_stub(&chunk)) {
+            if (expand(writer, key, &chunk)) continue;
+        } else if (head.last >= from) {
+            open_chunk(writer, chunk.bytes);
+            count += cut(writer->chunk, &writer->chunk_count, from, to);
+            writer->chunk_changed = writer->chunk_count < head.count;
+            close_chunk(writer);
+        }
+        if (head.first <= from) break;
+        time = head.first - 1;
+    }
+    return count;
+}
+
 // After samples have gone: finds the end of the chunks and the newest sample again.
 static void find_end(sk_series_writer *writer)
 {
     sk_series *series = &writer->series;
+    const sk_tree *chunks = chunks_of(writer);
+    sk_slice key;
     sk_value chunk;
-    bool has_chunk =
-        chunks_of(writer)->count && sk_tree_at(chunks_of(writer), chunks_of(writer)->count - 1, &(sk_slice){0}, &chunk);
-    series->sealed_end = has_chunk ? sk_chunk_peek(chunk.bytes).last + 1 : 0;
+    bool has_chunk = chunks->count && sk_tree_at(chunks, chunks->count - 1, &key, &chunk);
+    series->sealed_end = has_chunk ? sk_chunks_head(key, &chunk).last + 1 : 0;
     series->newest = writer->tail_count ? writer->tail[writer->tail_count - 1] : (sk_sample){0};
     if (writer->tail_count || !has_chunk) return;
+    series->newest = (sk_sample){series->sealed_end - 1, sk_settled(NAN)};
+    if (sk_is_stub(&chunk) && !(expand(writer, key, &chunk) && sk_tree_at(chunks, chunks->count - 1, &key, &chunk)))
+        return;
     open_chunk(writer, chunk.bytes);
     series->newest = writer->chunk[writer->chunk_count - 1];
 }
@@ -351,22 +414,7 @@ uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64
     if (from > to) return 0;
     tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = from, .to = to});
     uint64_t count = cut(writer->tail, &writer->tail_count, from, to);
-    sk_tree_cursor cursor;
-    sk_value chunk;
-    for (uint64_t time = to; sk_chunks_seek(&cursor, chunks_of(writer), time) && sk_tree_next(&cursor, NULL, &chunk);) {
-        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
-        if (head.first >= from && head.last <= to) {
-            remove_chunk(writer, head.first);
-            count += head.count;
-        } else if (head.last >= from) {
-            open_chunk(writer, chunk.bytes);
-            count += cut(writer->chunk, &writer->chunk_count, from, to);
-            writer->chunk_changed = writer->chunk_count < head.count;
-            close_chunk(writer);
-        }
-        if (head.first <= from) break;
-        time = head.first - 1;
-    }
+    count += cut_chunks(writer, from, to);
     writer->series.stored -= count;
     find_end(writer);
     flush(writer);
@@ -396,15 +444,11 @@ static bool free_chunks(sk_series_writer *writer)
         if (rule->stale.from < rule->stale.end && rule->stale.from < from) from = rule->stale.from;
         if (from < needed) needed = from;
     }
-    size_t freed = 0;
-    for (sk_value chunk; freed < FREED_MAX && sk_tree_at(chunks_of(writer), 0, &(sk_slice){0}, &chunk); freed++) {
-        sk_chunk_head head = sk_chunk_peek(chunk.bytes);
-        if (head.last >= needed) break;
-        remove_chunk(writer, head.first);
-        writer->series.stored -= head.count;
-    }
-    if (freed) find_end(writer);
-    return freed == FREED_MAX;
+    sk_extent freed = sk_chunks_freeable(writer->branch, needed, writer->keyspace->limits.history_max);
+    if (!freed.count) return false;
+    writer->series.stored -= cut_chunks(writer, freed.first, freed.last);
+    find_end(writer);
+    return freed.count >= SK_FREED_MAX;
 }
 
 static bool apply_retention(sk_series_writer *writer)

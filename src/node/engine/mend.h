@@ -1,0 +1,19 @@
+// An entry that meets a run which cannot be read is applied as if the run were empty (redis/keyspace/flash.h).
+//
+// On a space's only holder that stands: there is no other result. Any other replica has now *diverged*. It withholds the
+// entry's reply, and applies, reads and saves nothing more, but goes on logging, voting and leading. It asks its peers
+// for a snapshot of that position or a later one, which replaces its state. Only the runs that it lacks travel.
+#ifndef SK_NODE_ENGINE_MEND_H
+#define SK_NODE_ENGINE_MEND_H
+
+#include "node/engine/engine.h"
+
+void sk_mend_entry_failed(sk_engine *engine); // the one that has just been applied
+void sk_mend_work(sk_engine *engine);
+sk_ns sk_mend_deadline(const sk_engine *engine);
+void sk_mend_receive(sk_engine *engine, sk_node_id from, sk_slice payload); // any SK_FRAME_HISTORY
+// Has it diverged, and is this a snapshot of entries that the replica has handed out already?
+bool sk_mend_takes(const sk_engine *engine, const sk_snapshot_info *info);
+void sk_mend_installed(sk_engine *engine); // any snapshot
+
+#endif

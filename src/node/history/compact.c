@@ -1,0 +1,88 @@
+#include "node/history/compact.h"
+
+enum { SMALL_FILES_MAX = 16, RUNS_A_SLICE = 64 };
+static const sk_ns retry_pause = 60 * SK_S;
+
+static sk_history_file *next_file(const sk_history_files *files, const sk_history_file *file)
+{
+    const sk_list *link = file ? file->link.next : files->list.next;
+    return link == &files->list ? NULL : SK_CONTAINER(link, sk_history_file, link);
+}
+
+static bool is_half_dead(const sk_history_file *file)
+{
+    return file->copyable && file->live + SK_HISTORY_HEADER_SIZE < file->size / 2;
+}
+
+// Only when it pays: a byte that is copied frees another, or many files become one.
+void sk_compactor_choose(sk_compactor *compactor)
+{
+    sk_history_files *files = compactor->files;
+    if (compactor->active || files->env->now < compactor->retry_at) return;
+    uint64_t dead = 0, small = 0, small_size = sk_history_file_size(files) / 8;
+    for (const sk_history_file *file = NULL; (file = next_file(files, file));) {
+        dead += is_half_dead(file) ? file->size - file->live : 0;
+        small += file->copyable && file->size < small_size;
+    }
+    bool frees = dead >= sk_history_file_size(files) || dead >= files->bytes / 4;
+    for (sk_history_file *file = NULL; (file = next_file(files, file));) {
+        file->moving = file->copyable && (file->damaged || (frees && is_half_dead(file)) ||
+                                          (small > SMALL_FILES_MAX && file->size < small_size));
+        compactor->active |= file->moving;
+    }
+    compactor->number = compactor->index = 0;
+}
+
+// The file of the next run; NULL: all have been copied.
+static sk_history_file *current_file(sk_compactor *compactor)
+{
+    sk_history_file *file = sk_history_file_from(compactor->files, compactor->number);
+    if (file && file->number == compactor->number && compactor->index == file->count)
+        file = next_file(compactor->files, file);
+    while (file && !file->moving) file = next_file(compactor->files, file);
+    if (!file || file->number == compactor->number) return file;
+    compactor->number = file->number;
+    compactor->index = 0;
+    compactor->asked = false;
+    return file;
+}
+
+// False: it waits for the disk.
+static bool copy_some(sk_compactor *compactor, const sk_history_file *file)
+{
+    uint32_t floor = sk_flash_lowest_floor(&compactor->files->flash), end = compactor->index;
+    size_t bytes = 0, count = 0;
+    bool coming = false;
+    for (; end < file->count && count < RUNS_A_SLICE && bytes <= sk_history_cache_size(compactor->cache) / 8; end++) {
+        const sk_run *run = &file->runs[end];
+        if (!sk_run_is_live(run, floor) || run->bad) continue;
+        coming |= sk_history_cache_is_coming(compactor->cache, &run->id, !compactor->asked);
+        bytes += run->size;
+        count++;
+    }
+    compactor->asked = coming;
+    if (coming) return false;
+    for (; compactor->index < end; compactor->index++) {
+        const sk_run *run = &file->runs[compactor->index];
+        if (!sk_run_is_live(run, floor) || run->bad) continue;
+        size_t from = compactor->batch.records.size;
+        sk_buffer_append_slice(&compactor->batch.records, sk_history_cache_read(compactor->cache, &run->id));
+        if (compactor->batch.records.size > from) sk_history_batch_add(&compactor->batch, &run->id, from);
+    }
+    return true;
+}
+
+bool sk_compactor_work(sk_compactor *compactor)
+{
+    sk_history_batch *batch = &compactor->batch;
+    if (!compactor->active || batch->state == SK_BATCH_WRITING) return false;
+    bool failed = batch->state == SK_BATCH_FAILED;
+    if (batch->state != SK_BATCH_FILLING) sk_history_batch_clear(batch);
+    if (failed) compactor->retry_at = compactor->files->env->now + retry_pause;
+    const sk_history_file *file = failed || compactor->files->env->stopping ? NULL : current_file(compactor);
+    if (file && !sk_history_batch_is_full(compactor->files, batch)) return copy_some(compactor, file);
+    batch->copies = true;
+    if (batch->count) sk_history_batch_write(compactor->files, batch);
+    else compactor->active = false;
+    return false;
+}

@@ -1,0 +1,196 @@
+#include "node/history/history.h"
+
+#include "base/alloc.h"
+#include "base/assert.h"
+
+static const sk_ns tidy_delay = 60 * SK_S, garbage_patience = 3600 * SK_S;
+
+// ---- What the key space calls ----
+
+static sk_history *history_of(sk_flash *flash)
+{
+    return SK_CONTAINER(flash, sk_history, files.flash);
+}
+
+static sk_slice flash_read(sk_flash *flash, const sk_run_id *id)
+{
+    return sk_history_record_run(sk_history_cache_read(&history_of(flash)->cache, id));
+}
+
+static bool flash_is_coming(sk_flash *flash, const sk_run_id *id, bool ask)
+{
+    return sk_history_cache_is_coming(&history_of(flash)->cache, id, ask);
+}
+
+static bool flash_pause(sk_flash *flash, uint64_t *round)
+{
+    sk_env *env = history_of(flash)->files.env;
+    if (*round == env->round + 1) return false;
+    *round = env->round + 1;
+    env->awaits_flash = true;
+    return true;
+}
+
+static void flash_mark(sk_flash *flash, const sk_run_id *id)
+{
+    sk_history *history = history_of(flash);
+    sk_run *run = sk_history_find(&history->files, id);
+    if (run) run->mark = history->files.generation;
+    if (run && !run->bad) return;
+    if (history->noting_needs) sk_exchange_need(&history->exchange, id);
+    else history->files.suspect = true;
+}
+
+static const sk_flash_ops flash_ops = {
+    .read = flash_read, .is_coming = flash_is_coming, .pause = flash_pause, .mark = flash_mark};
+
+// ---- Its life ----
+
+sk_history *sk_history_open(sk_space *space)
+{
+    if (!sk_keyspace_of(space->machine) || !sk_protocol_trusts_leader(space->protocol)) return NULL;
+    sk_history *history = sk_alloc_zeroed(sizeof *history);
+    sk_history_files *files = &history->files;
+    sk_history_files_init(files, space);
+    files->flash.ops = &flash_ops;
+    history->keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
+    history->keyspace->flash = &files->flash;
+    sk_history_cache_init(&history->cache, files);
+    sk_exchange_init(&history->exchange, &history->cache, history->keyspace);
+    history->pager = (sk_pager){.files = files, .cache = &history->cache, .keyspace = history->keyspace};
+    history->compactor = (sk_compactor){.files = files, .cache = &history->cache};
+    history->check.files = files;
+    history->snapshot_at = SK_NEVER;
+    return history;
+}
+
+void sk_history_close(sk_history *history)
+{
+    if (!history) return;
+    sk_pager_deinit(&history->pager);
+    sk_history_batch_clear(&history->compactor.batch);
+    sk_exchange_deinit(&history->exchange);
+    sk_buffer_deinit(&history->check.piece);
+    sk_history_cache_deinit(&history->cache);
+    sk_history_files_deinit(&history->files);
+    sk_free(history);
+}
+
+int sk_history_load(sk_history *history)
+{
+    int error = sk_history_files_load(&history->files);
+    if (history->files.count) history->tidy_from = history->files.env->now + tidy_delay;
+    return error;
+}
+
+// Without a snapshot the floor stays 0: the files may be all that is left.
+void sk_history_restored(sk_history *history)
+{
+    history->files.flash.floor = history->files.generation;
+}
+
+void sk_history_drop(sk_history *history)
+{
+    history->files.closing = true;
+    sk_history_delete_next(&history->files);
+}
+
+// ---- Snapshots ----
+
+// What the files have beyond the state's runs, roughly.
+static uint64_t slack_of(const sk_history *history, uint64_t *paged)
+{
+    const sk_history_sums *sums = &history->keyspace->history;
+    *paged = sums->bytes > sums->resident ? sums->bytes - sums->resident : 0;
+    return history->files.bytes > *paged ? history->files.bytes - *paged : 0;
+}
+
+bool sk_history_wants_snapshot(sk_history *history, uint64_t snapshot_size)
+{
+    sk_ns now = history->files.env->now;
+    bool mended = history->exchange.mended; // the last snapshot may have stubs of lost runs that the state has no more
+    history->exchange.mended = false;
+    if (!history->files.count || history->pager.pass) return mended;
+    uint64_t paged, slack = slack_of(history, &paged);
+    if (slack < history->slack_low) history->slack_low = slack;
+    uint64_t garbage = slack - history->slack_low;
+    if (garbage <= paged / 16) history->snapshot_at = SK_NEVER;
+    else if (history->snapshot_at == SK_NEVER) history->snapshot_at = now + garbage_patience;
+    bool much =
+        garbage > paged / 4 && garbage > snapshot_size && (garbage > sk_history_file_size(&history->files) || !paged);
+    if (!mended && !much && now < history->snapshot_at) return false;
+    history->slack_low = slack;
+    history->snapshot_at = SK_NEVER;
+    return true;
+}
+
+uint32_t sk_history_snapshot_begun(sk_history *history)
+{
+    history->slack_low = slack_of(history, &(uint64_t){0});
+    return ++history->files.generation;
+}
+
+void sk_history_snapshot_taken(sk_history *history, uint32_t generation)
+{
+    SK_ASSERT(generation <= history->files.generation);
+    history->files.flash.floor = generation; // H2
+    history->tidy_from = 0;
+}
+
+// ---- A turn ----
+
+static bool is_survey_due(const sk_history *history)
+{
+    const sk_history_files *files = &history->files;
+    return files->count && (files->changed || history->surveyed_floor != sk_flash_lowest_floor(&files->flash));
+}
+
+static void tidy(sk_history *history)
+{
+    sk_history_files *files = &history->files;
+    if (files->env->now < history->tidy_from && !files->damaged_count) return;
+    if (history->compactor.retry_at && files->env->now >= history->compactor.retry_at) {
+        history->compactor.retry_at = 0;
+        files->changed = true;
+    }
+    history->tidy_from = 0;
+    if (!is_survey_due(history) || files->env->stopping) return;
+    history->surveyed_floor = sk_flash_lowest_floor(&files->flash);
+    const sk_exchange *exchange = &history->exchange;
+    sk_history_survey(files, !history->surveyed_floor || files->suspect || exchange->walking || exchange->missing);
+    sk_history_delete_next(files);
+    sk_compactor_choose(&history->compactor);
+}
+
+bool sk_history_work(sk_history *history)
+{
+    sk_history_cache_turn(&history->cache);
+    bool more = sk_exchange_work(&history->exchange);
+    more |= sk_pager_work(&history->pager);
+    bool was_active = history->compactor.active;
+    more |= sk_compactor_work(&history->compactor);
+    history->files.changed |= was_active && !history->compactor.active;
+    was_active = history->compactor.active;
+    tidy(history);
+    return more || (history->compactor.active && !was_active);
+}
+
+sk_ns sk_history_deadline(const sk_history *history)
+{
+    sk_ns at = sk_earlier(sk_history_cache_deadline(&history->cache), sk_exchange_deadline(&history->exchange));
+    if (history->files.count && !history->pager.pass) at = sk_earlier(at, history->snapshot_at);
+    if (history->tidy_from) at = sk_earlier(at, history->tidy_from);
+    else if (history->compactor.retry_at) at = sk_earlier(at, history->compactor.retry_at);
+    return sk_earlier(at, sk_pager_deadline(&history->pager));
+}
+
+bool sk_history_is_damaged(const sk_history *history)
+{
+    const sk_exchange *exchange = &history->exchange;
+    return history->files.suspect || exchange->walking || exchange->missing;
+}
+
+bool sk_history_is_failing(const sk_history *history)
+{
+    return history->pager.failures > 0;
+}

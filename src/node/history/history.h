@@ -1,0 +1,56 @@
+// One space's history on this node: the chunks of its series that are in files (docs/internals/history.md).
+//
+//     key space --- flash.h ---> cache.h --> files.h <-- pager.h     chunks that leave memory
+//                                                    <-- compact.h   runs of files that are half dead
+//                                                    <-- exchange.h  runs from peers
+//                                                    --> check.h     the scrub
+//
+// Invariants, beside those of files.h and redis/keyspace/stub.h:
+//   H1  A stub enters the state only when its run is durable here. So the snapshot, the files and the log are a whole
+//       copy of the space at every moment.
+//   H2  Every run of the state, and of the snapshot on disk, has a mark of at least flash.floor.
+#ifndef SK_NODE_HISTORY_HISTORY_H
+#define SK_NODE_HISTORY_HISTORY_H
+
+#include "node/history/check.h"
+#include "node/history/compact.h"
+#include "node/history/exchange.h"
+#include "node/history/pager.h"
+
+typedef struct sk_history {
+    sk_history_files files;
+    sk_keyspace *keyspace;
+    sk_history_cache cache;
+    sk_pager pager;
+    sk_compactor compactor;
+    sk_exchange exchange;
+    sk_history_check check;
+    bool noting_needs;       // marks come from a snapshot that is being received
+    uint32_t surveyed_floor; // the lowest floor at the last survey
+    sk_ns tidy_from;         // no file is deleted before: one that seems unused after a start may save a transfer
+    uint64_t slack_low;      // the least that the files have had beyond the state's runs, since the last snapshot
+    sk_ns snapshot_at;       // for the sake of little garbage
+} sk_history;
+
+// NULL: spaces of this protocol have no history. Close it after the space's machine.
+sk_history *sk_history_open(sk_space *space);
+void sk_history_close(sk_history *history); // takes NULL; the disk must be gone, or `requests` 0
+// At the start, before the snapshot is restored; and after that, if there was one.
+int sk_history_load(sk_history *history);
+void sk_history_restored(sk_history *history);
+void sk_history_drop(sk_history *history); // the space is dropped: deletes its files
+
+bool sk_history_work(sk_history *history); // a slice; true: there is more to do at once
+sk_ns sk_history_deadline(const sk_history *history);
+
+// Only a snapshot shows which runs are unused. `snapshot_size`: what one costs.
+bool sk_history_wants_snapshot(sk_history *history, uint64_t snapshot_size);
+// Before a snapshot's image is written; returns its generation. And when it is the newest on disk.
+uint32_t sk_history_snapshot_begun(sk_history *history);
+void sk_history_snapshot_taken(sk_history *history, uint32_t generation);
+
+// Whether it has runs that cannot be read, or has not finished looking; and whether chunks cannot be written.
+bool sk_history_is_damaged(const sk_history *history);
+bool sk_history_is_failing(const sk_history *history);
+
+#endif

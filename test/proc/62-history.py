@@ -1,0 +1,191 @@
+# all: fills several clusters, and damages them
+"""Series whose chunks lie in files: equal replies with and without memory, restarts, damage, repair, joining, deletion."""
+import glob
+import os
+import random
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import RespError, check, expect, run, wait_for
+from nodes import Nodes, fields
+
+SETTINGS = ["--history-memory-max", "32kb", "--snapshot-entries", "100"]
+KEYS = ["a", "b", "c"]
+COUNT, STEP = 60_000, 10_000
+
+
+def value_of(key, index):
+    return (index * 7919 + ord(key) * 31) % 1009 / 10
+
+
+class Site(Nodes):
+    def fill(self):
+        self.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "1gb")
+        self.pipeline(1, [("TS.CREATE", key, "DUPLICATE_POLICY", "LAST", "LABELS", "kind", "raw") for key in KEYS])
+        for first in range(0, COUNT, 1000):
+            words = [word for key in KEYS for i in range(first, first + 1000) for word in (key, i * STEP, value_of(key, i))]
+            self.call(1, "TS.MADD", *words)
+        for number in self.processes:
+            wait_for(f"node {number} has files", lambda: self.files(number))
+        self.wanted = self.summary(1)
+
+    def files(self, number):
+        return sorted(glob.glob(self.path(number, "history", "*.runs")), key=os.path.getsize)
+
+    def once(self, number, *words):
+        with self.client(number, 30) as client:
+            return client.pipeline([words])[0]
+
+    def summary(self, number):
+        reads = [("TS.MRANGE", "-", "+", "AGGREGATION", "sum", 997 * STEP, "FILTER", "kind=raw")]
+        reads += [("TS.INFO", key) for key in KEYS] + [("DUMP", key) for key in KEYS]
+        return self.pipeline(number, reads)
+
+    def snapshot(self, number):
+        """So that a start needs the files, and not the log."""
+        old = glob.glob(self.path(number, "snap", "00000001-*.snap"))
+        wait_for("a snapshot", lambda: self.pipeline(1, [("INCR", "filler")] * 50) and
+                 set(glob.glob(self.path(number, "snap", "00000001-*.snap"))) - set(old))
+
+    def troubles(self, number):
+        return self.call(number, "INFO").decode()
+
+    def check_equal(self):
+        def equal():
+            found = self.scrub(1)
+            expect(found["different"], 0)
+            return found["equal"] == 2 * (len(self.processes) - 1)
+        wait_for("all digests are equal", equal, 60)
+        wanted = self.summary(1)
+        for number in self.processes:
+            check(self.summary(number) == wanted, f"node {number} has other samples")
+
+
+def spoil(path):
+    """Every run, but not the directory."""
+    with open(path, "r+b") as file:
+        begin = 24 + 24 * int.from_bytes(file.read(20)[16:], "little")
+        file.seek(begin)
+        file.write(bytes(os.path.getsize(path) - begin))
+
+
+def wherever_chunks_lie():
+    """Node 1 keeps everything in memory."""
+    with Site(3, SETTINGS) as site:
+        site.call(1, "SET", "founded", 1)
+        site.end(1)
+        site.start(1, "--history-memory-max", "1gb")
+        site.files = lambda number: number == 1 or Site.files(site, number)
+        site.fill()
+        expect(Site.files(site, 1), [])
+        rows = site.call(2, "TS.RANGE", "b", "-", "+")
+        check([(time, float(value)) for time, value in rows] == [(i * STEP, value_of("b", i)) for i in range(COUNT)], "samples differ")
+        draw = random.Random(1)
+        for _ in range(60):
+            key, time, length = draw.choice(KEYS), draw.randrange(COUNT * STEP), draw.choice([1, 300, 9000]) * STEP
+            site.call(2, *draw.choice([("TS.ADD", key, time, 1), ("TS.ADD", key, time // STEP * STEP, 2), ("TS.DEL", key, time, time + length // 10)]))
+            read = (draw.choice(["TS.RANGE", "TS.REVRANGE"]), key, time - time // 50, time + length, "COUNT", 500)
+            expect(site.call(3, *read), site.call(1, *read))
+        site.call(1, "TS.ALTER", "c", "RETENTION", COUNT * STEP // 2)
+        site.call(1, "COPY", "a", "twin")
+        site.snapshot(2)
+        site.end(2)
+        site.start(2)
+        site.check_equal()
+
+        site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "0")
+        site.call(1, "TS.ALTER", "b", "RETENTION", COUNT * STEP // 3)
+        site.check_equal()
+        site.call(1, "FLUSHALL")
+        wait_for("the files are deleted", lambda: not Site.files(site, 2) and not Site.files(site, 3), 60)
+
+
+def repaired_by_peers():
+    with Site(3, SETTINGS) as site:
+        site.fill()
+        site.snapshot(2)
+        victim = site.files(2)[-1]
+        spoil(victim)
+        wait_for("the scrub has had the file replaced", lambda: site.scrub(2) and not os.path.exists(victim), 60)
+        expect(site.summary(2), site.wanted)
+
+        site.end(3)
+        shutil.rmtree(site.path(3, "history"))
+        site.start(3)
+        expect(site.summary(3), site.wanted)
+        wait_for("the trouble is over", lambda: "history_damaged" not in site.troubles(3))
+
+        for number in site.processes:  # a leader too
+            site.snapshot(number)
+            for path in site.files(number):
+                spoil(path)
+            late = [word for i in range(0, COUNT, 5000) for word in (KEYS[number - 1], i * STEP + 1, number)]
+            expect(site.call(number, "TS.MADD", *late), late[1::3])
+            check("a write has met damaged history" in site.log(number), "no entry met the damage")
+            wait_for("all is repaired", lambda: site.scrub(number) and "history_damaged" not in site.troubles(number), 60)
+        site.check_equal()
+
+
+def all_disks_replaced():
+    with Site(3, SETTINGS) as site:
+        site.fill()
+        for number in (1, 2, 3):
+            for other in site.processes:
+                site.snapshot(other)
+            site.end(number)
+            shutil.rmtree(site.path(number))
+            site.start(number, "--node", number, "--peers", site.peers)
+            site.call(number, "SET", "seated", number)
+            expect(site.summary(number), site.wanted)
+        site.check_equal()
+
+
+def no_copy_left():
+    with Site(1, SETTINGS) as site:
+        site.fill()
+        site.snapshot(1)
+        site.end(1)
+        os.unlink(site.files(1)[-1])
+        site.start(1)
+        wait_for("the trouble shows", lambda: "history_damaged" in site.troubles(1))
+        removed = 0
+        for key in KEYS:
+            while isinstance(error := site.once(1, "TS.RANGE", key, "-", "+"), RespError):
+                words = str(error).split()
+                expect(words[:4], ["DAMAGED", "the", "samples", "from"])
+                first, last = int(words[4]), int(words[6])
+                for command in [("DUMP", key), ("TS.ADD", key, first + 1, 0), ("EVAL", "return #redis.call('TS.RANGE', KEYS[1], '-', '+')", 1, key)]:
+                    check(str(site.once(1, *command)).startswith("DAMAGED"), f"{command} does not fail")
+                expect(site.call(1, "TS.DEL", key, first, last), (last - first) // STEP + 1)
+                removed += (last - first) // STEP + 1
+        check(removed, "nothing was damaged")
+        expect(sum(fields([word.encode() if isinstance(word, str) else word for word in site.call(1, "TS.INFO", key)])["totalSamples"]
+                   for key in KEYS), len(KEYS) * COUNT - removed)
+        wait_for("the trouble is over", lambda: "history_damaged" not in site.troubles(1), 60)
+
+
+def bounds_and_spaces():
+    with Site(1, [*SETTINGS, "--space-memory-max", "64kb"]) as site:
+        site.create_space("m", "raft", "OPTION", "history-max", "200kb", "history-full", "refuse")
+        site.create_space("c", "crdt")
+        for words in [("c", "OPTION", "history-max", "1mb"), ("m", "OPTION", "history-max", "much"), ("m", "OPTION", "history-full", "x")]:
+            check(isinstance(site.once(1, "SPACE", "ALTER", *words), RespError), f"{words} is accepted")
+        site.call(1, "TS.CREATE", "m:a")
+        first = 0
+        while not isinstance(reply := site.once(1, "TS.MADD", *[w for i in range(first, first + 2000) for w in ("m:a", i, value_of("a", i))]), RespError):
+            first += 2000
+        check(str(reply).startswith("OOM"), reply)
+        size = site.call(1, "MEMORY", "USAGE", "m:a")
+        check(200 * 1024 < size < 210 * 1024, f"it took {size} bytes")
+        wait_for("it has files", lambda: site.files(1))
+        site.call(1, "SPACE", "DROP", "m", "FORCE")
+        wait_for("its files are gone", lambda: not site.files(1))
+
+
+def main():
+    with ThreadPoolExecutor(5) as pool:
+        for job in [pool.submit(test) for test in (wherever_chunks_lie, repaired_by_peers, all_disks_replaced, no_copy_left, bounds_and_spaces)]:
+            job.result()
+
+
+run(main)
