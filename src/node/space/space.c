@@ -152,7 +152,7 @@ bool sk_space_is_seated(const sk_space *space)
 
 bool sk_space_is_loading(const sk_space *space)
 {
-    return space->status.loading || (space->protocol->mergeable && !space->status.seated);
+    return space->status.loading || space->diverged || (space->protocol->mergeable && !space->status.seated);
 }
 
 void sk_space_follow(sk_space *space, const sk_space_record *record)

@@ -62,6 +62,7 @@ typedef struct sk_space {
     uint64_t rehearsed;
     sk_scripts scripts;
     sk_tentative *tentative; // tentative.h; NULL: none
+    bool diverged;           // engine/mend.h: the state must not be used
     bool partly_applied;     // the batch at `applied` has requests left
 
     uint64_t checkpoint, checkpoint_epoch, checkpoint_digest; // the last checkpoint entry, and the digest there

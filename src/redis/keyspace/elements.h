@@ -59,6 +59,7 @@ typedef struct sk_collection_type {
     uint64_t (*hash)(sk_slice key, const sk_value *value, uint64_t *last);
     // Adds a restored entry to the derived trees. May be NULL.
     void (*add)(sk_branch *branch, sk_slice key, const sk_value *value);
+    const struct sk_paging *paging; // NULL: its first tree never has stubs (stub.h)
 
     // The rest is for the types that parts bring (redis/part.h). Each but the first may be zero.
     enum sk_key_type number;
@@ -84,6 +85,8 @@ static inline const sk_collection_type *sk_type_of(unsigned tag)
     tag &= SK_TYPE_MASK;
     return tag <= SK_TYPE_STREAM ? &sk_redis_types[tag] : sk_part_type(tag);
 }
+
+enum { SK_ELEMENT_OVERHEAD = 12 }; // in the logical size, beyond an element's own bytes
 
 // Change a stored tree. put returns whether the entry is new, remove whether it existed.
 bool sk_collection_put(sk_branch *branch, uint32_t tree, sk_slice key, sk_value value);
