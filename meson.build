@@ -70,7 +70,7 @@ cmocka = dependency('cmocka', required: tests.length() > 0)
 # The core: everything that has no I/O. The simulator and the daemon link the very same objects.
 core_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/trust', 'src/tlog', 'src/clock', 'src/detect', 'src/protocol', 'src/data',
                            'src/store', 'src/rdb', 'src/resp', 'src/mqtt', 'src/redis', 'src/acl', 'src/node', 'src/site',
-                           'src/server', check: true).stdout().split()
+                           'src/server', 'src/promql', check: true).stdout().split()
 core_sources += run_command(sources, '--depth1', 'src/eval', check: true).stdout().split()
 subdir('src/redis') # command_index
 script_sources = run_command(sources, 'src/eval/lua', check: true).stdout().split()

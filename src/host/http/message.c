@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/text.h"
+#include "host/http/form.h"
 
 #define MALFORMED "the request is malformed, or has a body"
 
@@ -71,20 +72,16 @@ static bool read_escape(sk_slice text, size_t at, uint8_t *byte)
     return sk_text_read_hex(sk_slice_make(digits, 2), byte, 1);
 }
 
-bool sk_http_parameter(const sk_http_message *request, const char *name, sk_buffer *value)
+sk_slice sk_http_query_text(const sk_http_message *request)
 {
     const char *query = strchr((const char *)request->parser->target.data, '?');
-    sk_buffer_clear(value);
-    for (sk_slice rest = sk_slice_text(query ? query + 1 : ""), pair, key; sk_text_next(&rest, '&', &pair);) {
-        if (!sk_text_next(&pair, '=', &key) || !sk_slice_equal(key, sk_slice_text(name))) continue;
-        for (size_t i = 0; i < pair.size; i++) {
-            uint8_t byte = pair.data[i] == '+' ? ' ' : pair.data[i], escaped;
-            if (byte == '%' && read_escape(pair, i, &escaped)) byte = escaped, i += 2;
-            sk_buffer_append_byte(value, byte);
-        }
-        return true;
-    }
-    return false;
+    return sk_slice_text(query ? query + 1 : "");
+}
+
+bool sk_http_parameter(const sk_http_message *request, const char *name, sk_buffer *value)
+{
+    sk_slice query = sk_http_query_text(request);
+    return sk_form_next(&query, name, value);
 }
 
 // An escaped slash or zero would mean another path here than in a proxy.
@@ -290,6 +287,7 @@ static const char *reason_of(unsigned status)
     case 409: return "Conflict";
     case 413: return "Content Too Large";
     case 415: return "Unsupported Media Type";
+    case 422: return "Unprocessable Content";
     case 426: return "Upgrade Required";
     case 431: return "Request Header Fields Too Large";
     case 503: return "Service Unavailable";

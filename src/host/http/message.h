@@ -43,6 +43,7 @@ void sk_http_message_deinit(sk_http_message *message);
 const char *sk_http_header(const sk_http_message *message, const char *name);
 // Replaces `value` by that of the query's first parameter with this name, decoded. False, and empty: there is none.
 bool sk_http_parameter(const sk_http_message *request, const char *name, sk_buffer *value);
+sk_slice sk_http_query_text(const sk_http_message *request); // what follows the ?, for form.h
 // Whether any header with this name has `item` in its list, in any case.
 bool sk_http_header_lists(const sk_http_message *message, const char *name, const char *item);
 

@@ -171,7 +171,7 @@ static void step_job(http_connection *one)
         respond(one, &route->response);
     } else if (result == SK_JOB_ASKS) {
         one->unsent = sk_buffer_slice(&route->command);
-        sk_stream_expire(&one->stream, response_time_max, "its response took too long");
+        sk_stream_expire(&one->stream, (1 + route->is_query) * response_time_max, "its response took too long");
     } else if (result == SK_JOB_GOES_ON) {
         schedule(one);
         sk_host_input(one->port->host);
@@ -185,7 +185,7 @@ static void work_on_job(http_connection *one)
     if (one->progress == SK_HTTP_WHOLE) one->stage = WORKING;
     if (one->progress == SK_HTTP_REFUSED) {
         refuse(one, one->request.status, one->request.why);
-    } else if (one->reply.size > 2 && one->reply.data[0] == '-') {
+    } else if (one->reply.size > 2 && one->reply.data[0] == '-' && !one->route.is_query) {
         sk_slice error = sk_buffer_part(&one->reply, 1, one->reply.size - 3);
         fail(one, sk_http_status_of(error), error);
     } else if (!job_fits(one)) {
@@ -285,6 +285,7 @@ static void work(http_connection *one)
     else if (one->stage == RECEIVING || one->stage == WORKING) work_on_job(one);
     else if (one->stage == SENDING && !one->out.size) conclude(one);
     bool cut_short = one->stage == READING || (one->stage == RECEIVING && one->progress == SK_HTTP_MORE);
+    cut_short |= one->stage == WORKING && one->route.is_query;
     if (one->stream.ended && (cut_short || one->streaming)) sk_stream_cut(&one->stream, "it has gone");
     if (!one->client || !one->unsent.size) return;
     sk_host_input(host);

@@ -2,6 +2,7 @@
 
 #include "host/http/browse.h"
 #include "host/http/login.h"
+#include "host/http/series/query.h"
 #include "resp/resp.h"
 
 // The build makes this from the files in page/.
@@ -170,17 +171,18 @@ void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk
 {
     const char *handover = after(request->path, "/leader/");
     bool job = sk_http_job_body_max(request) > 0;
+    route->is_query = sk_http_is_query(request);
     if (hosts && request->host && !sk_http_host_allowed(request->host, hosts)) {
         answer(route, 403, "this host name is not allowed: use the node's address, or add the name to http-hosts");
     } else if (handover && !strcmp(request->method, "POST")) {
         route_handover(route, request, handover);
-    } else if (job && !strcmp(request->method, "POST")) {
+    } else if (job && (!strcmp(request->method, "POST") || (route->is_query && !strcmp(request->method, "GET")))) {
         route_job(route, request, node);
     } else if (!handover && !job && (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD"))) {
         route_get(route, request, node);
     } else {
         answer(route, 405, "method not allowed");
-        route->response.allow = handover || job ? "POST" : "GET, HEAD";
+        route->response.allow = route->is_query ? "GET, POST" : handover || job ? "POST" : "GET, HEAD";
     }
 }
 

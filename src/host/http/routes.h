@@ -13,6 +13,7 @@ typedef struct sk_http_route {
     const char *if_zero;       // the text of a 409, if the command replies 0
     size_t replies;            // browse.h: `command` has this many, and the body is their replies as they come
     sk_http_job *job;          // takes the body, after the login and `command` (SELECT) have passed
+    bool is_query;             // that job takes error replies too, has its own time limit, and ends with its client
 } sk_http_route;
 
 // `route` must be zeroed. `hosts` is the setting http-hosts; NULL: any name will do.

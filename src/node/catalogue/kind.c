@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include "base/phrases.h"
+#include "promql/number.h"
 #include "redis/cachespace/cachespace.h"
 #include "redis/cachespace/commands.h"
 #include "redis/command.h"
@@ -137,7 +138,7 @@ static bool take_conflict(enum sk_conflict *out, sk_slice value)
 // One option's place in `out`. False: no such option or value.
 static bool take_option(sk_mergespace_options *out, sk_slice name, sk_slice value)
 {
-    if (sk_slice_equal_nocase(name, SK_OPTION_COMPRESS)) return true;
+    if (sk_slice_equal_nocase(name, SK_OPTION_COMPRESS) || sk_slice_equal_nocase(name, SK_OPTION_LOOKBACK)) return true;
     if (sk_slice_equal_nocase(name, "conflict")) return take_conflict(&out->conflict, value);
     if (sk_slice_equal_nocase(name, "rule")) {
         out->rule = value;
@@ -265,6 +266,22 @@ bool sk_space_delay_parse(sk_slice text, sk_ns *out)
     if (!sk_number_parse(text, &ms) || ms < 0 || ms > (has_unit ? MS_MAX : 0)) return false;
     *out = (sk_ns)ms * SK_MS;
     return true;
+}
+
+bool sk_space_lookback_parse(sk_slice text, uint64_t *ms)
+{
+    int64_t given = 0;
+    bool good = sk_slice_equal_nocase(text, "default") || (sk_promql_read_units(text, &given) && given > 0);
+    *ms = good ? (uint64_t)given : 0;
+    return good;
+}
+
+uint64_t sk_space_options_lookback(sk_slice encoded)
+{
+    sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
+    uint64_t ms;
+    (void)sk_space_lookback_parse(sk_space_option(sk_space_options_decode(encoded, words), SK_OPTION_LOOKBACK), &ms);
+    return ms;
 }
 
 sk_ns sk_space_options_delay(sk_space_options options)

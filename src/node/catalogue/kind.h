@@ -58,6 +58,10 @@ typedef struct sk_history_options {
     bool refuses;
 } sk_history_options;
 sk_history_options sk_space_options_history(sk_slice encoded);
+// Every kind has it: for how long the newest sample of a series counts in PromQL. A duration such as 30d, or "default".
+#define SK_OPTION_LOOKBACK "lookback"
+bool sk_space_lookback_parse(sk_slice text, uint64_t *ms); // 0: the default
+uint64_t sk_space_options_lookback(sk_slice encoded);
 // Every space that is not byzantine has this one: "0", "1ms" to "100ms", or "default", which is SK_NEVER.
 #define SK_OPTION_DELAY "commit-delay"
 bool sk_space_delay_parse(sk_slice text, sk_ns *out);

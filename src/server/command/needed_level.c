@@ -17,6 +17,17 @@ static bool creates_newer_space(const sk_command *row, const sk_request *request
     return false;
 }
 
+static bool sets_lookback(const sk_command *row, const sk_request *request)
+{
+    if (strcmp(row->name, "space|create") != 0 && strcmp(row->name, "space|alter") != 0) return false;
+    for (size_t i = 3; i + 1 < request->argc; i++) {
+        if (sk_slice_equal_nocase(request->argv[i], SK_OPTION_LOOKBACK) &&
+            sk_space_lookback_parse(request->argv[i + 1], &(uint64_t){0}))
+            return true;
+    }
+    return false;
+}
+
 static bool needs_level_3(const sk_command *row, const sk_request *request)
 {
     bool writes_series = !(row->flags & (SK_COMMAND_READ | SK_COMMAND_NODE)) && sk_request_uses_series(request);
@@ -28,7 +39,8 @@ static bool needs_level_3(const sk_command *row, const sk_request *request)
 static bool needs_level_4(const sk_command *row, const sk_request *request)
 {
     if (row->flags & SK_COMMAND_LEVEL_4) return true;
-    if ((row->flags & SK_COMMAND_NODE) && sk_request_sets_history(row, request)) return true;
+    if ((row->flags & SK_COMMAND_NODE) && (sk_request_sets_history(row, request) || sets_lookback(row, request)))
+        return true;
     if (!strcmp(row->name, "rule|create"))
         return sk_rule_needs_level_4(&(sk_request){row, request->argc, request->argv});
     if (!strcmp(row->name, "mqtt|link")) return sk_link_needs_level_4(request->argc, request->argv);

@@ -97,6 +97,12 @@ static const char *const local_commands[] = {
 // NULL: the error has been replied.
 static const sk_command *queueable(const sk_node *node, const sk_request *request, sk_reply *reply)
 {
+    // A search that scripts may not call takes any time, and has no reply that all replicas would agree on.
+    const uint32_t alone = SK_COMMAND_FINDS | SK_COMMAND_NO_SCRIPT;
+    if ((request->command->flags & alone) == alone) {
+        sk_reply_error(reply, "ERR Command not allowed inside a transaction");
+        return NULL;
+    }
     if (!(request->command->flags & SK_COMMAND_NODE)) return request->command;
     const sk_command *row = sk_row_of_request(node->commands, request->argc, request->argv);
     if (!sk_command_arity_ok(row, request->argc)) sk_command_reply_arity(reply, row);

@@ -9,6 +9,7 @@
 #include "site/series/format/lines.h"
 #include "site/series/format/remote_read.h"
 #include "site/series/format/remote_write.h"
+#include "host/http/series/query.h"
 #include "resp/number.h"
 #include "resp/resp.h"
 #include "wire/packing.h"
@@ -38,6 +39,7 @@ struct sk_http_job {
     sk_line_reader lines;
     sk_remote_write write;
     sk_remote_read read;
+    sk_http_query *query; // if it is one, the rest is unused
 };
 
 static const struct route *route_of(const sk_http_message *request)
@@ -50,7 +52,7 @@ static const struct route *route_of(const sk_http_message *request)
 
 size_t sk_http_job_body_max(const sk_http_message *request)
 {
-    return route_of(request) ? SK_HTTP_BODY_MAX : 0;
+    return route_of(request) ? SK_HTTP_BODY_MAX : sk_http_is_query(request) ? SK_HTTP_FORM_MAX : 0;
 }
 
 // ---- The head ----
@@ -86,6 +88,10 @@ sk_http_job *sk_http_job_open(const sk_http_message *request, sk_buffer *space, 
 {
     const struct route *route = route_of(request);
     sk_http_job *job = sk_alloc_zeroed(sizeof *job);
+    if (!route) {
+        job->query = sk_http_query_open(request, space);
+        return job;
+    }
     job->kind = route->kind;
     job->intake.unit = job->kind == LINES ? "line" : "series";
     if (!read_head(job, request, space, refusal)) {
@@ -99,6 +105,7 @@ sk_http_job *sk_http_job_open(const sk_http_message *request, sk_buffer *space, 
 void sk_http_job_close(sk_http_job *job)
 {
     if (!job) return;
+    sk_http_query_close(job->query);
     sk_gunzip_close(job->gunzip);
     sk_packer_close(job->snappy);
     sk_buffer_deinit(&job->plain);
@@ -253,6 +260,7 @@ static enum sk_job_result pack(sk_http_job *job, const sk_job_io *io)
 
 enum sk_job_result sk_http_job_step(sk_http_job *job, const sk_job_io *io)
 {
+    if (job->query) return sk_http_query_step(job->query, io);
     switch (job->stage) {
     case UNPACKING: return unpack(job, io);
     case PARSING: return parse(job);

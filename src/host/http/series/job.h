@@ -3,6 +3,7 @@
 //
 //     body --> unpack --> lines.h or remote_write.h --> TS.INGEST ...  --> 204, or 400 for what was left out
 //                     --> remote_read.h             --> TS.MRANGE ...  --> pack --> 200
+//     form --> query.h                              --> TS.QUERY ...   --> 200
 #ifndef SK_HOST_HTTP_SERIES_JOB_H
 #define SK_HOST_HTTP_SERIES_JOB_H
 

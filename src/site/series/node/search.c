@@ -2,13 +2,15 @@
 // space with a prefix of which this node has a copy. First each is brought as far as the read mode asks; then the reply
 // is made in slices from snapshots of all. Rights are checked for each series that is found.
 //
-// In a transaction or a script they are ordinary reads of one whole space.
+// In a transaction or a script they are ordinary reads of one whole space. TS.QUERY and TS.QUERYLIST (promql.h) are
+// searches too, but are refused there.
 #include "base/alloc.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/pending/query.h"
 #include "node/router/router.h"
 #include "redis/commit/prepared.h"
+#include "site/series/node/promql.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/answer.h"
 
@@ -20,8 +22,9 @@ typedef struct series_search {
     sk_series_answer_rights rights;
     sk_spaces *spaces;
     const sk_command *command;
-    sk_series_answer *answer;
-    sk_ns give_up_at;
+    sk_series_answer *answer; // one of the two
+    sk_promql_answer *promql;
+    sk_ns arrived, give_up_at;
     uint32_t id;    // of the space that is being brought up to date; 0: none yet
     uint64_t needs; // of its session reads
     uint64_t since; // its clock when it had caught up; UINT64_MAX: not yet
@@ -95,8 +98,11 @@ static bool hold_spaces(series_search *self, sk_reply *reply)
         sk_space_context(space, client->resp, &context);
         if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) continue;
         if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
-        sk_series_answer_add_store(self->answer, &store,
-                                   client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
+        if (self->promql)
+            sk_promql_add_space(sk_promql_answer_source(self->promql), self->spaces, space, &store, client->bound);
+        else
+            sk_series_answer_add_store(self->answer, &store,
+                                       client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
         self->held[self->held_count++] = space->id;
     }
     client->space = SK_SPACE_EVERY;
@@ -158,13 +164,15 @@ static enum sk_wait_result poll(sk_wait *wait, sk_reply *reply, bool late)
     (void)late;
     series_search *self = SK_CONTAINER(wait, series_search, subrequest.wait);
     enum sk_wait_result result = wait->when == SK_WAIT_SLICES ? SK_WAIT_ON : poll_spaces(self, reply);
+    if (wait->when == SK_WAIT_SLICES && self->promql) return sk_promql_poll(self->promql, wait, self->arrived, reply);
     return wait->when == SK_WAIT_SLICES ? poll_answer(self, reply) : result;
 }
 
 static void close_search(sk_wait *wait)
 {
     series_search *self = SK_CONTAINER(wait, series_search, subrequest.wait);
-    sk_series_answer_close(self->answer);
+    if (self->promql) sk_promql_answer_close(self->promql);
+    else sk_series_answer_close(self->answer);
     for (size_t i = 0; i < self->held_count; i++) {
         sk_space *space = sk_spaces_find(self->spaces, self->held[i]);
         if (space) sk_space_touch(space); // it has memory to give back
@@ -192,16 +200,22 @@ static bool start(sk_subrequests *subrequests, sk_spaces *spaces, sk_client *cli
     sk_env *env = client->env;
     sk_reply refusal = {.out = &env->scratch, .resp = client->resp};
     sk_buffer_clear(refusal.out);
-    sk_series_answer *answer =
-        cannot_search(spaces, client, request, &refusal)
-            ? NULL
-            : sk_series_answer_open(request->argc, request->argv, SK_LEVEL_4, env->config.reply_size_max, &refusal);
-    if (!answer) return refusal.out->size && sk_client_refuse(client, request->command, refusal.out);
+    if (cannot_search(spaces, client, request, &refusal))
+        return refusal.out->size && sk_client_refuse(client, request->command, refusal.out);
     series_search *self = sk_alloc_zeroed(sizeof *self);
+    if (sk_promql_is_command(request->argv[0]))
+        self->promql = sk_promql_begin(spaces, client, request, &self->rights, &refusal);
+    else
+        self->answer =
+            sk_series_answer_open(request->argc, request->argv, SK_LEVEL_4, env->config.reply_size_max, &refusal);
+    if (!self->answer && !self->promql) {
+        sk_free(self);
+        return sk_client_refuse(client, request->command, refusal.out);
+    }
+    self->arrived = env->now;
     self->rights.may_read = may_read;
     self->spaces = spaces;
     self->command = client->last_command = request->command;
-    self->answer = answer;
     self->give_up_at = env->now + env->config.request_timeout;
     sk_subrequest_begin(subrequests, &self->subrequest, &ops, client, sk_client_open_slot(client, request->command));
     return true;

@@ -8,6 +8,7 @@
 #include "redis/listing.h"
 #include "site/series/state/answer.h"
 #include "site/series/state/options.h"
+#include "site/series/state/promql_answer.h"
 #include "site/series/state/write.h"
 #include "redis/table.h"
 
@@ -45,6 +46,10 @@ static void close_job(sk_listing *listing)
 void sk_call_reply_series(sk_command_call *call, sk_machine *machine, const sk_series_store *store)
 {
     static const sk_listing_ops ops = {.find = find_rows, .head = reply_head, .close = close_job};
+    if (sk_promql_is_command(call->argv[0])) {
+        sk_reply_error(&call->reply, "ERR PromQL runs only on a node that has a copy of the space");
+        return;
+    }
     // Only replies within an entry are kept by every replica, and must be those of the cluster's level.
     unsigned level = call->keyspace && !call->keyspace->querying ? call->context->level : SK_LEVEL_4;
     sk_series_answer *answer =

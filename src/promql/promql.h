@@ -1,0 +1,70 @@
+// PromQL as Prometheus 3 has it, without native histograms and experimental features. No I/O and no clock: series come
+// from a source (source.h), and the caller decides how long a query runs at a time.
+//
+//     sk_promql_query *query = sk_promql_open(&request, source, &why);
+//     while ((state = sk_promql_next(query, &work, work_max, &piece)) == SK_PROMQL_PIECE) use(&piece);
+//     sk_promql_close(query);                  or, after PAUSED or WAITING, call sk_promql_next again later
+//
+//     lexer.h, parser.c    text -> expressions (syntax.h)      functions.c   the table of functions and aggregations
+//     plan.c               expressions -> operators            operator.h    how operators work and pause
+//     query.c              the result, piece by piece          regex.h, labels.h, number.h, summary.h, quantile.h
+#ifndef SK_PROMQL_PROMQL_H
+#define SK_PROMQL_PROMQL_H
+
+#include "promql/source.h"
+
+enum {
+    SK_PROMQL_TEXT_MAX = 16 * 1024,
+    SK_PROMQL_NESTING_MAX = 64, // of parentheses, calls and signs
+    SK_PROMQL_HEIGHT_MAX = 256, // of operators that take each other's results, as in a + b + c
+    SK_PROMQL_STEPS_MAX = 11000,
+    SK_PROMQL_SUBQUERY_STEPS_MAX = 1000 * 1000,
+    SK_PROMQL_LOOKBACK_MS = 5 * 60 * 1000,
+};
+
+enum sk_promql_type { SK_PROMQL_SCALAR, SK_PROMQL_STRING, SK_PROMQL_VECTOR, SK_PROMQL_MATRIX };
+
+enum sk_promql_kind {
+    SK_PROMQL_EVALUATE,
+    // These list what the selectors find, in order and each once. Without selectors they cover all series.
+    SK_PROMQL_LIST_SERIES,
+    SK_PROMQL_LIST_NAMES,
+    SK_PROMQL_LIST_VALUES,
+};
+
+// Times are within SK_PROMQL_TIME_MAX of 1970, and durations at most SK_PROMQL_DURATION_MAX (number.h).
+typedef struct sk_promql_request {
+    enum sk_promql_kind kind;
+    const sk_slice *texts; // one expression, or the selectors of a list
+    size_t text_count;
+    sk_slice label; // whose values are listed
+    int64_t start, end;
+    int64_t step_ms;     // 0: an instant query, at `end`
+    int64_t lookback_ms; // 0: as the source says for each series
+    size_t memory_max;   // of the query, without its result
+} sk_promql_request;
+
+// The next samples of a series of the result, or an item of a list. Valid until the next call.
+typedef struct sk_promql_piece {
+    bool begins;   // it is the first of its series
+    sk_slice text; // its labels (labels.h); or a string, a name or a value
+    const sk_promql_sample *samples;
+    size_t count; // never 0 in a result of numbers
+} sk_promql_piece;
+
+enum sk_promql_state { SK_PROMQL_PIECE, SK_PROMQL_PAUSED, SK_PROMQL_WAITING, SK_PROMQL_ENDED, SK_PROMQL_FAILED };
+
+typedef struct sk_promql_query sk_promql_query;
+
+// Copies what it needs of the request, and does not use the source yet. NULL: `why` has gained what is wrong with it.
+sk_promql_query *sk_promql_open(const sk_promql_request *request, sk_promql_source *source, sk_buffer *why);
+void sk_promql_close(sk_promql_query *query); // at any time
+
+// Adds to `work`, in samples, and pauses soon after that has reached `work_max`. WAITING: the source said "later".
+enum sk_promql_state sk_promql_next(sk_promql_query *query, uint64_t *work, uint64_t work_max, sk_promql_piece *out);
+
+enum sk_promql_type sk_promql_result_type(const sk_promql_query *query); // a range query gives a matrix
+sk_slice sk_promql_failure(const sk_promql_query *query);                // a sentence, after FAILED
+size_t sk_promql_memory(const sk_promql_query *query);
+
+#endif

@@ -1,0 +1,50 @@
+#include "site/series/node/promql.h"
+
+#include "node/catalogue/kind.h"
+#include "node/members/wall.h"
+
+// A dashboard sends twenty queries at once, and a device's message waits for a whole round of them. So a slice is short,
+// and is charged as if it had been long: it uses up its client's quota, and four use up the round.
+enum { SLICE_SAMPLES = 6 * 1024, SAMPLES_OF_UNIT = 3 };
+
+static void warn_of_remote_spaces(sk_promql_answer *answer, const sk_spaces *spaces)
+{
+    for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        if (!space->status.remote || !sk_keyspace_of(space->machine)) continue;
+        sk_promql_answer_warn(answer,
+                              sk_slice_text("this node has no copy of some spaces, so their series are left out"));
+        return;
+    }
+}
+
+sk_promql_answer *sk_promql_begin(sk_spaces *spaces, const sk_client *client, const sk_request *request,
+                                  const sk_series_answer_rights *rights, sk_reply *refusal)
+{
+    sk_members *members = sk_engine_of(spaces->list[SK_SPACE_DEFAULT])->members;
+    sk_promql_setup setup = {sk_wall_look(members).now_ms, client->env->config.reply_size_max, rights};
+    sk_promql_answer *answer = sk_promql_answer_open(request->argc, request->argv, &setup, refusal);
+    if (answer && !client->bound) warn_of_remote_spaces(answer, spaces);
+    return answer;
+}
+
+void sk_promql_add_space(sk_series_source *source, const sk_spaces *spaces, const sk_space *space,
+                         const sk_series_store *store, bool selected)
+{
+    const sk_space_record *record = sk_catalogue_by_id(&spaces->cache.known, space->id);
+    sk_source_space shown = {.lookback_ms = record ? sk_space_options_lookback(record->options) : 0};
+    if (!selected && space->id != SK_SPACE_DEFAULT) {
+        shown.name = sk_slice_text(space->name);
+        shown.prefix = sk_buffer_slice(&space->prefix);
+    }
+    sk_series_source_add(source, store, &shown);
+}
+
+enum sk_wait_result sk_promql_poll(sk_promql_answer *answer, sk_wait *wait, sk_ns since, sk_reply *reply)
+{
+    uint64_t work = 0;
+    bool more = sk_promql_answer_step(answer, (wait->client->env->now - since) / SK_MS, SLICE_SAMPLES, &work, reply);
+    sk_quota_take(wait->client, 1 + work / SAMPLES_OF_UNIT);
+    wait->memory = sk_promql_answer_memory(answer);
+    return more ? SK_WAIT_ON : SK_WAIT_DONE;
+}
