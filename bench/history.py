@@ -17,7 +17,7 @@ from typing import Any
 from urllib.parse import quote
 
 import readings
-from harness import BUILD, bytes_written, check, cpu_seconds, free_base, wait_for
+from harness import BUILD, bytes_written, check, free_base, wait_for
 from measure import common_flags, dies_with_us, Directory, end, finish, machine, machine_text, median, number, say, start, table
 from series import peak_mib, post
 from web import get, http_port
@@ -81,27 +81,34 @@ def forget_cache(folder: str) -> None:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def time_query(ask: Callable[[], int]) -> Figures:
+def processor_s(pid: int) -> float:
+    """To the nanosecond, by the clock that clock_getcpuclockid gives."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+def time_query(pid: int, ask: Callable[[], int]) -> Figures:
     """The first time, and the median of five more."""
-    times = []
+    times, costs = [], []
     for _ in range(6):
-        began, rows = time.monotonic(), ask()
+        began, used, rows = time.monotonic(), processor_s(pid), ask()
         times.append(1000 * (time.monotonic() - began))
+        costs.append(1000 * (processor_s(pid) - used))
         check(MEANS <= rows <= MEANS + 1, f"a year has {rows} means")
-    return {"cold_ms": times[0], "warm_ms": median(times[1:])}
+    return {"cold_ms": times[0], "warm_ms": median(times[1:]), "warm_cpu_ms": median(costs[1:])}
 
 
 # ---- Skein ----
 
 @contextlib.contextmanager
 def small_nodes(count: int, settings: str) -> Iterator[Brokers]:
-    """With the bounds that a node takes on a machine of CAP_MIB."""
+    """They are told of CAP_MIB, and end if they take more."""
     class Site(readings.tests_mqtt["Brokers"]):  # type: ignore[misc]
         def start(self, number: int, *more: Any, **others: Any) -> None:
             super().start(number, "--http-port", self.base + 16 + number, *more, **others)
             resource.prlimit(self.processes[number].pid, resource.RLIMIT_DATA, (CAP_MIB * MIB,) * 2)
-    with Site(count, ("--space-memory-max", CAP_MIB * MIB // 3, *shlex.split(settings))) as site:
+    with Site(count, ("--node-memory-max", CAP_MIB * MIB, *shlex.split(settings))) as site:
         site.wait_all_serve()
+        site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "100gb")
         yield site
 
 
@@ -124,12 +131,15 @@ def restart(site: Brokers) -> float:
     forget_cache(site.path(1))
     site.start(1)
     wait_for("node 1 answers", lambda: site.call(1, "TS.GET", "air_value{sensor=0}"), 600)
-    return float(cpu_seconds(site.processes[1].pid))
+    return processor_s(site.processes[1].pid)
 
 
 def save(site: Brokers) -> None:
-    with site.client(1, 600) as client:
-        client.call("SAVE")
+    """Until then the newest samples are only in the log."""
+    before = set(files_in(site.path(1, "snap")))
+    site.pipeline(1, [("SET", "changed", 1), ("BGSAVE",)])
+    wait_for("a snapshot", lambda: any(path.endswith(".snap") and os.path.getsize(path) > MIB / 16
+                                       for path in set(files_in(site.path(1, "snap"))) - before), 600, 0.1)
 
 
 def log_a_day(site: Brokers, seconds: float) -> float:
@@ -151,7 +161,8 @@ def skein(arguments: argparse.Namespace) -> Figures:
             load.run("send", [http_port(site, leader_of(site))] * WRITERS)
         say("Skein has stored them")
         peak = max(map(peak_mib, pids_of(site)))
-        figures = {"samples": sum(load.samples for load in loads), "start_s": restart(site), **time_query(lambda: year_in_skein(site))}
+        figures = {"samples": sum(load.samples for load in loads), "start_s": restart(site),
+                   **time_query(site.processes[1].pid, lambda: year_in_skein(site))}
         for load in loads:
             load.run("check", [site.port(node) for node in site.processes])
         say("all have come back")
@@ -168,9 +179,9 @@ def ingest_ns(arguments: argparse.Namespace, series: int, has_history: bool) -> 
     with small_nodes(1, arguments.settings) as site:
         if not has_history:
             site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", 0, "OPTION", "memory-max", 0)
-        before = cpu_seconds(pids_of(site)[0])
+        before = processor_s(pids_of(site)[0])
         load.run("send", [http_port(site, 1)] * WRITERS)
-        return float((cpu_seconds(pids_of(site)[0]) - before) / load.samples * 1e9)
+        return float((processor_s(pids_of(site)[0]) - before) / load.samples * 1e9)
 
 
 def ingest(arguments: argparse.Namespace) -> Figures:
@@ -231,7 +242,7 @@ def other(directory: str, program: str, arguments: argparse.Namespace) -> Figure
             figures = {"samples": sum(load.samples for load in loads), "bytes": settled_bytes(f"{home}/data", "_series", 10), "mib": peak_mib(pid)}
         forget_cache(home)
         with serving(program, home) as (port, pid):
-            figures.update(start_s=cpu_seconds(pid), **time_query(lambda: year_in(program, port)))
+            figures.update(start_s=processor_s(pid), **time_query(pid, lambda: year_in(program, port)))
             return {**figures, "mib": max(figures["mib"], peak_mib(pid))}
 
 
@@ -262,6 +273,7 @@ def report(arguments: argparse.Namespace, raw: Figures) -> str:
             row("Skein's bytes to theirs", lambda figures: number(per_sample(own) / per_sample(figures), 2), "-"),
             row("a year of one series as 1,000 means, cold, ms", lambda figures: number(figures["cold_ms"]), "faster than both"),
             row("the same, warm, ms", lambda figures: number(figures["warm_ms"]), "faster than both"),
+            row("its processor time, ms", lambda figures: number(figures["warm_cpu_ms"]), "-"),
             own_row("ingest with history on, to that without", number(speeds["on"], 2), "0.9"),
             own_row("ingest with ten times the series, to that", number(speeds["wide"], 2), "0.8"),
             own_row(f"all bytes written at {RATE} readings a second, GB a day and node", number(written_a_day(own) / 1e9, 2), "under 1.2")]

@@ -6,6 +6,8 @@
 //   2. On every replica, a closed bucket of the downsampled series is the sum of its source's samples.
 //   3. After healing, every mergeable replica has every acknowledged sample, unless the node that took it may have lost
 //      it with its disk.
+//   4. A downsampling policy is given at some time. After healing, its series has the same sums on every replica.
+#include "redis/keyspace/data.h"
 #include "server/command/command.h"
 #include "site/series/state/slices.h"
 #include "site/series/format/text.h"
@@ -15,7 +17,7 @@
 enum { TIMES = 900, STEP_MS = 1000, VERSIONS = 4, RUN_MAX = 24, BUCKET_TIMES = 7, SETUP_STEPS = 3 };
 
 typedef struct series_request {
-    enum { SETS_UP, ADDS, READS } kind;
+    enum { SETS_UP, ADDS, READS, DOWNSAMPLES } kind;
     uint32_t step, first, count;
     uint8_t version;
     uint8_t least[TIMES]; // the versions that had been acknowledged when it was sent
@@ -27,7 +29,8 @@ typedef struct series_state {
     uint8_t sent[TIMES], acknowledged[TIMES]; // the greatest version; 0: none
     uint8_t taken_by[TIMES];                  // the node that acknowledged it
     bool at_risk[TIMES];                      // that node stopped, and may not have had it on disk
-    bool added, read;                         // after all was healed
+    bool has_policy;
+    bool added, read; // after all was healed
     series_request requests[SIM_AGENTS];
 } series_state;
 
@@ -83,7 +86,10 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     own->kind = state->step < (merges(call) ? 1 : SETUP_STEPS) ? SETS_UP
                 : sk_prng_chance(call->prng, 3, 4)             ? ADDS
                                                                : READS;
-    if (own->kind == ADDS) {
+    if (own->kind == READS && !merges(call) && !state->has_policy && sk_prng_chance(call->prng, 1, 8)) {
+        own->kind = DOWNSAMPLES;
+        sk_buffer_printf(out, "TS.DOWNSAMPLE SET :t* KEEP sum %ds forever\r\n", BUCKET_TIMES);
+    } else if (own->kind == ADDS) {
         ask_to_add(call, own, out);
     } else if (own->kind == READS) {
         own->first = (uint32_t)sk_prng_below(call->prng, state->front + 1);
@@ -137,20 +143,27 @@ static bool values_at(const sim_role_call *call, sk_node_id id, const char *key,
     return true;
 }
 
-static void judge_buckets(const sim_role_call *call, sk_node_id id)
+// The first bucket that is wrong, or TIMES.
+static uint32_t wrong_bucket(const sim_role_call *call, sk_node_id id, const char *key)
 {
     double raw[TIMES], sums[TIMES];
     bool has_raw[TIMES] = {0}, has_sum[TIMES] = {0};
-    if (!values_at(call, id, ":ts", raw, has_raw) || !values_at(call, id, ":sums", sums, has_sum)) return;
+    if (!values_at(call, id, ":ts", raw, has_raw) || !values_at(call, id, key, sums, has_sum)) return TIMES;
     uint32_t newest = TIMES - 1;
     while (newest && !has_raw[newest]) newest--;
     for (uint32_t first = 0; first + BUCKET_TIMES <= newest; first += BUCKET_TIMES) {
         double sum = 0;
         for (uint32_t i = first; i < first + BUCKET_TIMES; i++) sum += has_raw[i] ? raw[i] : 0;
-        if (sk_bits_of(has_sum[first] ? sums[first] : 0) != sk_bits_of(sum))
-            sim_world_fail(call->world, SIM_VERDICT_WRONG, "on node %u, bucket %u is not the sum of its source", id,
-                           first);
+        if (sk_bits_of(has_sum[first] ? sums[first] : 0) != sk_bits_of(sum)) return first;
     }
+    return TIMES;
+}
+
+static void judge_buckets(const sim_role_call *call, sk_node_id id)
+{
+    uint32_t first = wrong_bucket(call, id, ":sums");
+    if (first < TIMES)
+        sim_world_fail(call->world, SIM_VERDICT_WRONG, "on node %u, bucket %u is not the sum of its source", id, first);
 }
 
 static bool hear(const sim_role_call *call, const sk_resp_value *value)
@@ -163,6 +176,8 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
         bool done = value->type == SK_RESP_SIMPLE || sim_is_error(value, "ERR TSDB: key already exists") ||
                     sim_is_error(value, "ERR TSDB: the destination key already has a src rule");
         if (done && own->step == state->step) state->step++;
+    } else if (own->kind == DOWNSAMPLES) {
+        state->has_policy |= value->type == SK_RESP_SIMPLE;
     } else if (own->kind == READS && value->type != SK_RESP_FAILURE) {
         judge_range(call, own, value);
         state->read |= call->world->healed;
@@ -202,6 +217,13 @@ static const char *missing_at(const sim_role_call *call, sk_node_id id)
     return NULL;
 }
 
+// Then a policy waits for room.
+static bool is_full(const sim_role_call *call, sk_node_id id)
+{
+    const sk_node *node = call->world->computers[id].node;
+    return node && sk_keyspace_is_full(sk_keyspace_of(node->spaces.list[SK_SPACE_DEFAULT]->machine), 0);
+}
+
 static const char *missing(const sim_role_call *call)
 {
     const series_state *state = call->state;
@@ -209,6 +231,8 @@ static const char *missing(const sim_role_call *call)
     for (sk_node_id id = 1; !what && id <= call->world->computer_count; id++) {
         if (!merges(call)) judge_buckets(call, id);
         else what = missing_at(call, id);
+        if (state->has_policy && !is_full(call, id) && wrong_bucket(call, id, ":ts@sum:7s") < TIMES)
+            what = "a policy's series lacks sums";
     }
     return what;
 }

@@ -31,6 +31,7 @@ ELSEWHERE |= {"uplink_stalled", "uplink_losing"}  # 69-uplinks
 ELSEWHERE |= {"file_damaged"}  # test/unit/damaged_files.c
 ELSEWHERE |= {"snapshot_failing"}  # test/unit/passing_troubles.c
 ELSEWHERE |= {"connector_failing", "connectors_off"}  # 69-connectors
+ELSEWHERE |= {"history_filling", "history_full", "history_losing"}  # test/unit/shed.c
 ELSEWHERE |= {"audit_failing"}  # 56-audit-trouble
 
 

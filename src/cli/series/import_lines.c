@@ -14,7 +14,9 @@
 #include "cli/series/report.h"
 #include "cli/series/series.h"
 #include "cli/series/window.h"
+#include "resp/errors.h"
 #include "site/series/format/lines.h"
+#include "site/series/format/text.h"
 
 enum { FIRST_PROBLEMS_MAX = 20 }; // before any sample, they show that it is another kind of file
 enum { PROBLEMS_SHOWN = 100, KEYS_SHOWN = 20, KEYS_COUNTED_MAX = 256 * 1024, ATTEMPTS_MAX = 60, RETRY_MS = 1000 };
@@ -169,7 +171,7 @@ static size_t count_samples(import *job, sk_slice bytes)
 
 static bool may_pass(sk_slice error)
 {
-    return sk_cli_exit_code(error) == SK_EXIT_TRY_LATER || sk_text_begins(error, sk_slice_text("UNKNOWN "));
+    return sk_refusal_kind_of(error.data, error.size) != SK_REFUSAL_FINAL;
 }
 
 static int call_patiently(import *job, size_t argc, const sk_slice *argv, const sk_resp_value **reply)
@@ -181,7 +183,7 @@ static int call_patiently(import *job, size_t argc, const sk_slice *argv, const 
         if (code == SK_EXIT_UNAVAILABLE && job->has_reached && attempt < ATTEMPTS_MAX) continue;
         if (code || (*reply)->type != SK_RESP_FAILURE) return code;
         if (may_pass((*reply)->text) && attempt < ATTEMPTS_MAX) continue;
-        if (!sk_text_begins((*reply)->text, sk_slice_text("ERR TSDB: malformed batch")))
+        if (!sk_text_begins((*reply)->text, sk_slice_text(SK_ERR_BAD_BATCH)))
             return sk_series_refused(sk_slice_text("import"), *reply);
         sk_report_say(&job->report, "below level 4 old samples would raise alarms: NODE LEVEL RAISE comes first");
         return SK_EXIT_FAILED;

@@ -46,8 +46,11 @@ uint64_t sk_history_limit(const sk_keyspace *keyspace)
 
 bool sk_history_is_full(const sk_keyspace *keyspace)
 {
-    return keyspace->limits.history_max && keyspace->history.chunks &&
-           keyspace->history.bytes > sk_history_limit(keyspace);
+    uint64_t bytes = keyspace->history.bytes, limit = bytes ? sk_history_limit(keyspace) : 0;
+    sk_value row;
+    if (!limit || bytes <= limit) return false;
+    return keyspace->limits.history_refuses || bytes - limit > limit / 8 ||
+           (sk_tree_get(&keyspace->metadata.tables[SK_TABLE_SERIES], sk_slice_text(SK_HISTORY_ROW), &row) && row.meta);
 }
 
 void sk_history_set_limits(sk_machine *machine, uint64_t history_max, bool refuses)

@@ -26,7 +26,10 @@ uint64_t sk_history_discount(const sk_keyspace *keyspace);
 // What history.bytes is held against: history-max, or less if the chunks would take over three quarters of memory-max.
 // 0: history is off.
 uint64_t sk_history_limit(const sk_keyspace *keyspace);
-bool sk_history_is_full(const sk_keyspace *keyspace); // so that writes are refused
+// So that writes are refused. Where the oldest samples go (site/series/state/shed.h), they are taken up to an eighth
+// beyond the limit, unless the number of this row of SK_TABLE_SERIES says that there is nothing to drop.
+#define SK_HISTORY_ROW "z"
+bool sk_history_is_full(const sk_keyspace *keyspace);
 
 // As all replicas are told at the same entry. Machines of other kinds ignore it.
 void sk_history_set_limits(sk_machine *machine, uint64_t history_max, bool refuses);

@@ -11,6 +11,8 @@
 #include "node/history/history.h"
 #include "node/members/wall.h"
 #include "protocol/mining.h"
+#include "redis/keyspace/history.h"
+#include "site/series/state/shed.h"
 
 static const sk_ns look_pause = 1 * SK_S, disk_patience = 2 * SK_S, descriptors_shown = 60 * SK_S;
 static const sk_ns start_patience = 5 * SK_S; // for nodes that start together
@@ -80,6 +82,16 @@ static bool is_full(const sk_space *space)
     return most && space->kind->facts(space->machine).bytes >= most - most / 32;
 }
 
+static bool any_history(const sk_node *node, bool (*is)(const sk_keyspace *keyspace))
+{
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        const sk_space *space = node->spaces.list[i];
+        const sk_keyspace *keyspace = space->closing ? NULL : sk_keyspace_of(space->machine);
+        if (keyspace && is(keyspace)) return true;
+    }
+    return false;
+}
+
 static bool has_damaged_history(const sk_space *space)
 {
     const sk_history *history = sk_engine_of(space)->history;
@@ -144,6 +156,9 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_at_risk: return sk_health_own(&node->health)->risk.cause != SK_RISK_NONE;
     case SK_TROUBLE_snapshot_failing: return sk_troubles_snapshot_fails(node);
     case SK_TROUBLE_file_damaged: return sk_scrub_is_repairing(&node->scrub);
+    case SK_TROUBLE_history_filling: return any_history(node, sk_shed_is_ahead);
+    case SK_TROUBLE_history_full: return any_history(node, sk_history_is_full);
+    case SK_TROUBLE_history_losing: return any_history(node, sk_shed_is_losing);
     case SK_TROUBLE_history_damaged: return any_space(node, has_damaged_history);
     case SK_TROUBLE_history_unwritten: return any_space(node, has_unwritten_history);
     case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ || any_space(node, is_disputed);

@@ -18,6 +18,12 @@
     X(history_damaged, "some of its history cannot be read: keep the other nodes running to repair it; if there are "  \
                        "none, its log names the period: see docs/using/history.md")                                    \
     X(history_unwritten, "it cannot write history to its disk, so samples pile up in memory: its log says why")        \
+    X(history_filling, "its history is 85 % full, so the oldest samples will soon go, or writes be refused: "          \
+                       "downsample, or see docs/using/full-history.md")                                                \
+    X(history_full,                                                                                                    \
+      "its history is full and refuses writes: SPACE ALTER name OPTION history-max size, or history-full drop")        \
+    X(history_losing,                                                                                                  \
+      "its history is so full that it drops unsent or downsampled samples: raise history-max, or keep less")           \
     X(replicas_differ,                                                                                                 \
       "a peer holds other data than it does: its log says where; see 'The scrub' in docs/operating/recovery.md")       \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \

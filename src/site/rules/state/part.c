@@ -79,7 +79,8 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
 
 static void hear(sk_keyspace *keyspace, const sk_series_event *event)
 {
-    if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED) return;
+    if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_ASKING)
+        return;
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         keyspace->machine.work++;

@@ -12,6 +12,7 @@ enum sk_series_event_kind {
     SK_SERIES_REMOVING, // retention or TS.DEL is about to take what is from `from` to `to`; it can still be read
     SK_SERIES_RETURNED, // what a wrong clock had put beyond retention, from `from` to `to`, can be read again
     SK_SERIES_DROPPING, // the key is about to be deleted, expired, evicted, overwritten or renamed
+    SK_SERIES_ASKING,   // nothing happens: who has samples of it still to send lowers `*unsent` to the first one's time
 };
 
 enum { SK_SERIES_LISTED_MAX = 128 };
@@ -31,6 +32,8 @@ typedef struct sk_series_event {
     bool has_arrival_times; // Skein chose them: the samples are readings, however late
     const sk_sample *list;  // of LATE: the first of them that replaced no other, as they came
     size_t listed;
+
+    uint64_t *unsent; // of ASKING
 } sk_series_event;
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);

@@ -1,3 +1,4 @@
+#include "base/numbers.h"
 #include "redis/keyspace/long_run.h"
 #include "redis/part.h"
 #include "site/series/format/batch.h"
@@ -6,6 +7,7 @@
 #include "site/series/state/index.h"
 #include "site/series/state/payload.h"
 #include "site/series/state/room.h"
+#include "site/series/state/shed.h"
 #include "site/series/state/slices.h"
 #include "site/series/state/table.h"
 #include "site/series/state/write.h"
@@ -46,11 +48,13 @@ static void advance(sk_keyspace *keyspace, size_t budget)
 {
     if (sk_series_table(keyspace)->count) sk_downsample_advance(keyspace, budget * SAMPLES_PER_EXPIRED);
     if (keyspace->index.due.count) sk_series_advance(keyspace, budget * SAMPLES_PER_EXPIRED);
+    if (keyspace->history.bytes) sk_shed_advance(keyspace, budget * SAMPLES_PER_EXPIRED);
 }
 
 static uint64_t deadline(const sk_keyspace *keyspace)
 {
-    return sk_series_is_behind(keyspace) ? keyspace->clock_ms : sk_downsample_deadline(keyspace);
+    if (sk_series_is_behind(keyspace)) return keyspace->clock_ms;
+    return sk_min(sk_downsample_deadline(keyspace), sk_shed_deadline(keyspace));
 }
 
 static bool is_long(const sk_keyspace *keyspace, const sk_request *request)

@@ -274,6 +274,10 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
 {
     series_row *row = &visit->row;
     bool waits = visit_key(visit, event->key);
+    if (event->kind == SK_SERIES_ASKING) {
+        if (waits && row->queued < *event->unsent) *event->unsent = row->queued;
+        return;
+    }
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
     time_span span =
         event->kind == SK_SERIES_REMOVING ? (time_span){event->from, event->to} : (time_span){0, SK_TIME_MAX};

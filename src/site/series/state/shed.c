@@ -1,0 +1,223 @@
+#include "site/series/state/shed.h"
+
+#include "redis/keyspace/history.h"
+#include "site/series/state/chunks.h"
+#include "site/series/state/index.h"
+#include "site/series/state/table.h"
+#include "site/series/state/tiers.h"
+#include "site/series/state/write.h"
+#include "wire/codec.h"
+
+// These decide outcomes.
+enum { VISIT_WORK = 64, DROP_WORK = 256, BLOCKED_REST_MS = 1000, EXHAUSTED_REST_MS = 10000 };
+enum { STAGE_SENT, STAGE_UNSENT, STAGE_ALL, STAGES };
+
+enum { LOSING_SHOWN_MS = 24 * 3600 * 1000 };
+
+// The row SHEDDING: these numbers as varints, and then the last key of the pass. The row's own number is 1 while there is
+// nothing to drop (sk_history_is_full).
+typedef struct shedding {
+    uint64_t in_round, stage;
+    uint64_t level;      // in bytes; UINT64_MAX: the pass only measures
+    uint64_t largest;    // so far in this pass, of the series that could lose more
+    uint64_t is_blocked; // one of them must wait for a lock or for its buckets
+    uint64_t has_key;
+    uint64_t rests_until;
+    uint64_t is_exhausted;
+    uint64_t dropped_under; // the history-max of the last drop
+    uint64_t lost_until;
+} shedding;
+
+enum { SHEDDING_NUMBERS = sizeof(shedding) / sizeof(uint64_t) };
+
+static shedding read_state(const sk_keyspace *keyspace, sk_slice *key)
+{
+    uint64_t numbers[SHEDDING_NUMBERS];
+    shedding state;
+    sk_value row = {0};
+    (void)sk_tree_get(sk_series_table(keyspace), sk_slice_text(SK_HISTORY_ROW), &row);
+    sk_reader in = sk_reader_make(row.bytes);
+    for (size_t i = 0; i < SHEDDING_NUMBERS; i++) numbers[i] = row.bytes.size ? sk_read_varint(&in) : 0;
+    memcpy(&state, numbers, sizeof state);
+    if (key) *key = sk_read_bytes(&in, sk_reader_left(&in));
+    return state;
+}
+
+static void write_state(sk_keyspace *keyspace, const shedding *state, sk_slice key)
+{
+    uint64_t numbers[SHEDDING_NUMBERS];
+    sk_buffer row = {0};
+    memcpy(numbers, state, sizeof numbers);
+    for (size_t i = 0; i < SHEDDING_NUMBERS; i++) sk_write_varint(&row, numbers[i]);
+    if (state->has_key) sk_buffer_append_slice(&row, key);
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_SERIES, sk_slice_text(SK_HISTORY_ROW), sk_buffer_slice(&row),
+                    state->is_exhausted);
+    sk_buffer_deinit(&row);
+}
+
+// Is more than the bound less this part of it in use?
+static bool is_above(const sk_keyspace *keyspace, uint64_t part)
+{
+    uint64_t limit = keyspace->limits.history_refuses ? 0 : sk_history_limit(keyspace);
+    return limit && keyspace->history.bytes > limit - limit / part;
+}
+
+// Until then, smaller series do not lose in the place of one that must wait.
+static bool is_urgent(const sk_keyspace *keyspace)
+{
+    return keyspace->history.bytes > sk_history_limit(keyspace);
+}
+
+// ---- One series ----
+
+enum verdict { KEEP, WAIT, DROP };
+
+// The horizon that frees its oldest run. A bucket of a rule stays whole, so that it can be calculated again.
+static enum verdict judge(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t stage,
+                          uint64_t *horizon)
+{
+    uint64_t end = sk_series_run_end(series, 0), unsent = UINT64_MAX;
+    sk_downsampling rule;
+    if (!end || end >= series->sealed_end || (stage < STAGE_ALL && (series->source.size || series->settings.is_tier)))
+        return KEEP;
+    *horizon = end > series->horizon ? end : series->horizon;
+    for (sk_slice rules = series->rules; sk_downsampling_next(&rules, &rule);) {
+        uint64_t bucket_end = sk_bucket_of(end - 1, rule.duration, rule.alignment).end;
+        if (bucket_end > *horizon) *horizon = bucket_end;
+    }
+    if (*horizon > series->newest.time) return KEEP;
+    if (stage == STAGE_SENT)
+        sk_series_tell(keyspace,
+                       &(sk_series_event){.kind = SK_SERIES_ASKING, .key = key, .series = series, .unsent = &unsent});
+    if (unsent < *horizon) return KEEP;
+    return sk_keyspace_is_locked(keyspace, key) || sk_series_needed_from(series, *horizon) < end ? WAIT : DROP;
+}
+
+static void drop(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t horizon)
+{
+    sk_series_writer writer;
+    sk_series_event going = {
+        .kind = SK_SERIES_REMOVING, .key = key, .series = series, .from = series->horizon, .to = horizon - 1};
+    if (horizon > series->horizon) sk_series_tell(keyspace, &going);
+    sk_series_writer_open(&writer, keyspace, key, 0);
+    writer.series.horizon = horizon;
+    writer.series.spared_ms = 0;
+    sk_series_writer_close(&writer);
+}
+
+// True: it has dropped a run, and the series may have to lose another.
+static bool visit(sk_keyspace *keyspace, shedding *state, sk_slice key)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    uint64_t horizon = 0;
+    enum verdict verdict =
+        sk_series_get(&store, key, &series) ? judge(keyspace, key, &series, state->stage, &horizon) : KEEP;
+    if (verdict == KEEP) return false;
+    uint64_t bytes = sk_history_bytes_of(series.branch), before = keyspace->history.bytes;
+    bool passes_by = verdict == WAIT && is_urgent(keyspace);
+    state->is_blocked |= passes_by || (verdict == WAIT && bytes > state->level);
+    if (passes_by) return false;
+    if (verdict == WAIT || bytes <= state->level) {
+        if (bytes > state->largest) state->largest = bytes;
+        return false;
+    }
+    drop(keyspace, key, &series, horizon);
+    state->is_exhausted = false;
+    state->dropped_under = keyspace->limits.history_max;
+    if (state->stage > STAGE_SENT) state->lost_until = keyspace->clock_ms + LOSING_SHOWN_MS;
+    return keyspace->history.bytes < before;
+}
+
+// ---- Rounds ----
+
+// All series could shrink by the share that is too much, without making more room than is wanted.
+static uint64_t next_level(const sk_keyspace *keyspace, uint64_t largest)
+{
+    uint64_t limit = sk_history_limit(keyspace), sixteenths = (limit - limit / 16) / (keyspace->history.bytes / 16 + 1);
+    return largest / 16 * (sixteenths < 15 ? sixteenths + 1 : 15);
+}
+
+static void end_pass(const sk_keyspace *keyspace, shedding *state)
+{
+    state->level = state->largest ? next_level(keyspace, state->largest) : UINT64_MAX;
+    if (state->is_blocked && (!state->largest || !is_urgent(keyspace))) {
+        state->rests_until = keyspace->clock_ms + BLOCKED_REST_MS;
+    } else if (!state->largest && ++state->stage >= STAGES) {
+        state->in_round = false;
+        state->is_exhausted = true;
+        state->rests_until = keyspace->clock_ms + EXHAUSTED_REST_MS;
+    }
+    state->largest = state->is_blocked = state->has_key = 0;
+}
+
+static void step(sk_keyspace *keyspace, shedding *state, sk_buffer *last, sk_buffer *key, uint64_t *work)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_filter all;
+    sk_series_search search;
+    sk_slice after = sk_buffer_slice(last);
+    all.count = 0;
+    sk_series_search_begin(&search, &store, &all, state->has_key ? &after : NULL);
+    *work += VISIT_WORK;
+    if (!sk_series_search_next(&search)) {
+        end_pass(keyspace, state);
+        return;
+    }
+    sk_buffer_set(key, search.key);
+    if (visit(keyspace, state, sk_buffer_slice(key))) {
+        *work += DROP_WORK;
+        return;
+    }
+    sk_buffer_set(last, sk_buffer_slice(key));
+    state->has_key = true;
+}
+
+void sk_shed_advance(sk_keyspace *keyspace, uint64_t budget)
+{
+    if (!is_above(keyspace, 16) && !sk_series_table(keyspace)->count) return;
+    sk_slice stored;
+    shedding state = read_state(keyspace, &stored);
+    bool is_wanted = is_above(keyspace, state.in_round ? 16 : 32);
+    if (is_wanted ? state.rests_until > keyspace->clock_ms : !state.in_round && !state.is_exhausted) return;
+    sk_buffer last = {0}, key = {0};
+    sk_buffer_append_slice(&last, stored);
+    if (!state.in_round) {
+        state.in_round = true;
+        state.stage = STAGE_SENT;
+        state.level = UINT64_MAX;
+    }
+    uint64_t work = 0;
+    while (is_wanted && work < budget && state.rests_until <= keyspace->clock_ms) {
+        step(keyspace, &state, &last, &key, &work);
+        is_wanted = is_above(keyspace, 16);
+    }
+    if (!is_wanted) state = (shedding){.dropped_under = state.dropped_under, .lost_until = state.lost_until};
+    write_state(keyspace, &state, sk_buffer_slice(&last));
+    keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
+    sk_buffer_deinit(&last);
+    sk_buffer_deinit(&key);
+}
+
+// With nothing to drop it looks again only when there are entries anyway, so that an idle node writes nothing.
+uint64_t sk_shed_deadline(const sk_keyspace *keyspace)
+{
+    if (!is_above(keyspace, 16)) return UINT64_MAX;
+    shedding state = read_state(keyspace, NULL);
+    if (!state.in_round && (state.is_exhausted || !is_above(keyspace, 32))) return UINT64_MAX;
+    return state.rests_until > keyspace->clock_ms ? state.rests_until : keyspace->clock_ms;
+}
+
+bool sk_shed_is_ahead(const sk_keyspace *keyspace)
+{
+    uint64_t limit = sk_history_limit(keyspace);
+    return limit && keyspace->history.bytes > limit / 20 * 17 &&
+           (keyspace->limits.history_refuses ||
+            read_state(keyspace, NULL).dropped_under != keyspace->limits.history_max);
+}
+
+bool sk_shed_is_losing(const sk_keyspace *keyspace)
+{
+    shedding state = read_state(keyspace, NULL);
+    return state.lost_until > keyspace->clock_ms && state.dropped_under == keyspace->limits.history_max;
+}

@@ -1,0 +1,26 @@
+// Drops the oldest samples of a space whose history is nearly full, unless it has `history-full refuse`. It is deferred
+// work, which goes by replicated state alone, so all replicas drop the same samples.
+//
+// A *round* begins at 31/32 of the bound and ends at 15/16. It makes *passes* over all series. Each pass cuts those that
+// are above a level down to it, a run of chunks at a time (chunks.h), and the next has a lower level. So the largest
+// series lose first. Only when no series has a run of one *stage* left does the round go on to the next:
+//
+//     SENT      raw samples for which no uplink waits
+//     UNSENT    any raw samples
+//     ALL       also those of series that a rule writes
+//
+// A series keeps its newest run, and the samples of buckets that are not calculated yet. Dropping moves its horizon, as
+// retention does.
+#ifndef SK_SITE_SERIES_STATE_SHED_H
+#define SK_SITE_SERIES_STATE_SHED_H
+
+#include "redis/keyspace/data.h"
+
+void sk_shed_advance(sk_keyspace *keyspace, uint64_t budget); // in samples, as sk_series_advance
+uint64_t sk_shed_deadline(const sk_keyspace *keyspace);       // by the space's clock; UINT64_MAX: none
+
+// For troubles.
+bool sk_shed_is_ahead(const sk_keyspace *keyspace);  // it is 85 % full, and has not yet dropped under this bound
+bool sk_shed_is_losing(const sk_keyspace *keyspace); // it has dropped beyond the stage SENT within a day
+
+#endif

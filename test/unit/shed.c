@@ -1,0 +1,157 @@
+// A full history on a whole node: which samples go, and what the node says about it.
+#include "test/support/timed_node.h"
+
+enum { BATCH = 5000, STEP_MS = 1000, BOUND = 1024 * 1024 }; // a batch takes about 19 KB
+
+static int64_t info(const char *key, const char *name)
+{
+    char request[100];
+    snprintf(request, sizeof request, "TS.INFO %s", key);
+    return field_of(request, name);
+}
+
+static int64_t samples(const char *key)
+{
+    return info(key, "totalSamples");
+}
+
+// Behind its newest sample. Returns how many batches were stored.
+static int add(const char *key, int batches)
+{
+    for (int i = 0; i < batches; i++) {
+        int64_t last = strcmp(say("EXISTS %s", key), ":0\r\n") ? info(key, "lastTimestamp") : EPOCH - YEAR;
+        const char *reply =
+            ingest(key, (sk_batch_head){.labels_in_key = true}, last + STEP_MS, STEP_MS, BATCH, 20.123, 977.7);
+        if (reply[0] == '-') return i;
+        assert_true(!strncmp(reply, "*1\r\n", 4));
+    }
+    wait_ms(100);
+    return batches;
+}
+
+static void bound(int bytes, const char *when_full)
+{
+    MUST("SPACE ALTER default OPTION history-max %d OPTION history-full %s", bytes, when_full);
+    wait_ms(2000);
+}
+
+static bool has_trouble(const char *name)
+{
+    wait_ms(2000);
+    return strstr(say("INFO skein"), name) != NULL;
+}
+
+static bool is_healthy(void)
+{
+    return !has_trouble("history_filling") && !has_trouble("history_full") && !has_trouble("history_losing");
+}
+
+static void the_largest_lose_their_oldest(void **state)
+{
+    bound(BOUND, "drop");
+    add("small", 8);
+    add("large", 40);
+    assert_true(is_healthy());
+    while (!has_trouble("history_filling")) add("large", 1);
+    assert_int_equal(info("large", "firstTimestamp"), EPOCH - YEAR + STEP_MS); // the alert comes first
+    assert_int_equal(add("large", 100), 100);
+    assert_true(is_healthy());
+    assert_int_equal(samples("small"), 8 * BATCH);
+    assert_in_range(info("large", "memoryUsage") + info("small", "memoryUsage"), BOUND * 3 / 4, BOUND);
+    assert_int_equal(samples("large"),
+                     (info("large", "lastTimestamp") - info("large", "firstTimestamp")) / STEP_MS + 1);
+
+    assert_int_equal(add("small", 60), 60); // they end up with a half each
+    assert_in_range(info("small", "memoryUsage"), BOUND * 3 / 8, BOUND * 5 / 8);
+    assert_in_range(info("large", "memoryUsage"), BOUND * 3 / 8, BOUND * 5 / 8);
+}
+
+static void or_writes_are_refused(void **state)
+{
+    bound(BOUND, "refuse");
+    int stored = add("s", 200);
+    assert_in_range(stored, 50, 100);
+    assert_true(has_trouble("history_full"));
+    assert_int_equal(samples("s"), stored * BATCH);
+    bound(BOUND, "drop");
+    assert_int_equal(add("s", 5), 5);
+    assert_true(is_healthy());
+}
+
+static void a_lower_bound_is_reached(void **state)
+{
+    bound(8 * BOUND, "drop");
+    add("a", 150);
+    add("b", 150);
+    bound(BOUND, "drop");
+    assert_in_range(info("a", "memoryUsage"), BOUND * 3 / 8, BOUND * 5 / 8);
+    assert_in_range(info("a", "memoryUsage") + info("b", "memoryUsage"), BOUND * 3 / 4, BOUND);
+}
+
+static void unsent_and_downsampled_samples_go_last(void **state)
+{
+    bound(2 * BOUND, "drop");
+    MUST("UPLINK CREATE up SERIES FILTER __name__=unsent");
+    MUST("TS.DOWNSAMPLE SET plain KEEP first 3s forever");
+    add("unsent", 45);
+    add("plain", 120);
+    assert_in_range(samples("plain"), BATCH, 60 * BATCH);
+    assert_int_equal(samples("unsent"), 45 * BATCH);
+    assert_true(is_healthy());
+    assert_int_equal(samples("plain@first:3s"), 120 * BATCH / 3);
+
+    add("unsent", 80);
+    assert_true(has_trouble("history_losing"));
+    assert_int_equal(field_of("UPLINK INFO up", "lost"), 125 * BATCH - samples("unsent"));
+    assert_int_equal(field_of("UPLINK INFO up", "depth"), samples("unsent"));
+    assert_int_equal(samples("plain@first:3s"), 120 * BATCH / 3);
+
+    bound(BOUND / 2, "drop");
+    assert_in_range(samples("plain@first:3s"), 1, 120 * BATCH / 3 - 1);
+    wait_ms(25 * 60 * MINUTE);
+    MUST("SET a 1");
+    assert_false(has_trouble("history_losing"));
+}
+
+static void a_small_series_does_not_pay_for_one_that_is_being_downsampled(void **state)
+{
+    bound(8 * BOUND, "drop");
+    add("large", 100);
+    add("small", 8);
+    int64_t bytes = info("large", "memoryUsage") + info("small", "memoryUsage");
+    MUST("TS.DOWNSAMPLE SET large KEEP avg,min,max,sum,count,first,last 2d forever");
+    bound((int)(bytes + bytes / 64), "drop");
+    wait_ms(10000);
+    assert_int_equal(samples("small"), 8 * BATCH);
+    assert_in_range(samples("large"), BATCH, 100 * BATCH - 1);
+    assert_non_null(strstr(say("TS.GET large@count:2d"), "+172800\r\n"));
+}
+
+static void with_nothing_to_drop_it_refuses_and_rests(void **state)
+{
+    bound(BOUND / 4, "drop");
+    MUST("TS.DOWNSAMPLE SET s KEEP avg 100y forever"); // its bucket never closes
+    int stored = add("s", 100);
+    assert_in_range(stored, 10, 30);
+    assert_true(has_trouble("history_full"));
+    int64_t applied = field_of("SPACE INFO default", "applied");
+    wait_ms(10 * MINUTE);
+    assert_int_equal(field_of("SPACE INFO default", "applied"), applied);
+    MUST("DEL s");
+    assert_int_equal(add("t", 100), 100);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_largest_lose_their_oldest),
+        TEST(or_writes_are_refused),
+        TEST(a_lower_bound_is_reached),
+        TEST(unsent_and_downsampled_samples_go_last),
+        TEST(a_small_series_does_not_pay_for_one_that_is_being_downsampled),
+        TEST(with_nothing_to_drop_it_refuses_and_rests),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
