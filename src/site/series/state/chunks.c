@@ -63,6 +63,22 @@ size_t sk_chunks_load(const sk_branch *series, uint64_t time, bool back, sk_samp
     return 0;
 }
 
+bool sk_chunks_next_is_unwanted(const sk_series_reader *reader, uint64_t time, bool back)
+{
+    const sk_series *series = reader->series;
+    if (back ? !reader->wanted_from || time >= series->sealed_end : reader->wanted_to >= series->sealed_end)
+        return false;
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_chunks_seek(&cursor, tree_of(series->branch), time);
+    for (sk_value value; sk_tree_next(&cursor, &key, &value);) {
+        sk_chunk_head head = sk_chunks_head(key, &value);
+        if (back || head.last >= time)
+            return sk_is_stub(&value) && (back ? head.last < reader->wanted_from : head.first > reader->wanted_to);
+    }
+    return false;
+}
+
 uint64_t sk_chunks_skip(const sk_branch *series, uint64_t *from, uint64_t to)
 {
     sk_tree_cursor cursor;

@@ -14,6 +14,8 @@ sk_chunk_head sk_chunks_head(sk_slice key, const sk_value *value);
 
 // Decodes the chunk with the first sample at or after `time` (`back`: the last at or before it). 0: there is none.
 size_t sk_chunks_load(const sk_branch *series, uint64_t time, bool back, sk_sample *block);
+// Would that read a run which lies outside the times that the reader wants?
+bool sk_chunks_next_is_unwanted(const sk_series_reader *reader, uint64_t time, bool back);
 // Moves `from` over the whole chunks that follow it and end by `to`. Returns the number of their samples.
 uint64_t sk_chunks_skip(const sk_branch *series, uint64_t *from, uint64_t to);
 // The number of chunks that begin from `from` on and before `end`. If that is at most `exact_above`, the result may be

@@ -33,6 +33,16 @@ static void read_from(sk_rows *rows, const sk_series *series)
     rows->reader.work = work;
 }
 
+// Whether samples outside its range may matter.
+static bool looks_around(const sk_series_query *query)
+{
+    bool looks = query->latest || query->has_increase;
+    for (size_t i = 0; i < query->aggregator_count; i++) {
+        looks |= query->aggregators[i] == SK_AGGREGATE_TWA || query->aggregators[i] == SK_AGGREGATE_LAST;
+    }
+    return looks;
+}
+
 static void begin_range(sk_rows *rows)
 {
     const sk_series_query *query = rows->query;
@@ -49,6 +59,9 @@ static void begin_range(sk_rows *rows)
         to = to < query->times[query->time_count - 1] ? to : query->times[query->time_count - 1];
     }
     rows->left = (sk_window){from, rows->series.filled ? to + 1 : 0};
+    if (looks_around(query)) return;
+    rows->reader.wanted_from = query->from;
+    rows->reader.wanted_to = query->to;
 }
 
 void sk_rows_begin(sk_rows *rows, const sk_series_query *query, const sk_series_store *store, sk_slice key,

@@ -1,6 +1,7 @@
 #include "site/series/state/series.h"
 
 #include "redis/keyspace/data.h"
+#include "site/series/state/chunks.h"
 #include "site/series/state/record.h"
 
 static bool get_ordered(const sk_series_store *store, sk_slice key, sk_series *out)
@@ -42,7 +43,8 @@ void sk_series_reader_init(sk_series_reader *reader, const sk_series *series)
 {
     reader->series = series;
     reader->work = reader->count = reader->at = 0;
-    reader->failures.count = reader->fetched = reader->round = 0;
+    reader->failures.count = reader->fetched = reader->round = reader->wanted_from = 0;
+    reader->wanted_to = SK_TIME_MAX;
 }
 
 const char *sk_series_reader_error(const sk_series_reader *reader, char room[SK_FLASH_ERROR_SIZE])
@@ -57,7 +59,8 @@ static bool seek(sk_series_reader *reader, uint64_t time, bool back)
     if (!reader->count || time < block[0].time || time > block[reader->count - 1].time) {
         const sk_flash *flash = reader->series->branch ? reader->series->branch->flash : NULL;
         uint64_t failures = sk_flash_failure_count(flash);
-        reader->count = reader->series->load(reader->series, time, back, reader->block, &reader->work);
+        bool unwanted = flash && sk_chunks_next_is_unwanted(reader, time, back);
+        reader->count = unwanted ? 0 : reader->series->load(reader->series, time, back, reader->block, &reader->work);
         if (flash && failures != flash->failures.count) reader->failures = flash->failures;
         reader->work += reader->count + SK_SERIES_WORK_SAMPLES;
         reader->at = 0;

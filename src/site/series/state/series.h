@@ -94,6 +94,9 @@ typedef struct sk_series_reader {
     uint64_t work; // samples decoded so far
     size_t count, at;
     sk_flash_failures failures;
+    // Who sets these wants no samples outside them, so a file that has only such is not read, and cannot fail. `work`
+    // then depends on where chunks lie.
+    uint64_t wanted_from, wanted_to;
     uint64_t fetched, round; // for sk_series_fetch
     sk_sample block[SK_CHUNK_SAMPLES_MAX];
 } sk_series_reader;
