@@ -52,6 +52,12 @@
     X(SITE_REPEATED, "site-qos-2-reading-sent-again")               \
     X(SITE_QUEUE_FULL, "site-absent-subscriber-over-its-bound")     \
     X(SITE_ALARM, "site-alarm-raised")                              \
+    X(HISTORY_PAGED, "history-paged")                               \
+    X(HISTORY_COMPACTED, "history-compacted")                       \
+    X(HISTORY_DELETED, "history-file-deleted")                      \
+    X(HISTORY_SENT, "history-fetched-for-a-snapshot")               \
+    X(HISTORY_REPAIRED, "history-repaired-from-a-peer")             \
+    X(HISTORY_DIVERGED, "entry-met-damaged-history")                \
     X(RELAYED, "link-relayed")                                      \
     X(DIRECT_AGAIN, "relayed-link-went-direct")                     \
     X(BLOCK_PACKED, "block-packed")                                 \

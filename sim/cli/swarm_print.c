@@ -33,6 +33,9 @@ void sim_swarm_print(const sim_swarm *swarm, FILE *out)
     if (swarm->disaster) fprintf(out, " of %" PRIu32, swarm->destroyed);
     if (swarm->block_size) fprintf(out, " block=%" PRIu64, swarm->block_size);
     if (swarm->space_cut) fprintf(out, " space-cut=%" PRIu64 "ms", swarm->space_cut / SK_MS);
+    if (swarm->history.on)
+        fprintf(out, " history=%" PRIu64 "%s unlimited=%" PRIu32, swarm->history.memory_max,
+                swarm->history.harmed ? ",harmed" : "", swarm->history.unlimited);
     if (swarm->lone_copy) fputs(" lone-copy", out);
     if (swarm->crowd) fprintf(out, " members=%" PRIu32, swarm->crowd);
     if (*swarm->create) fprintf(out, "\n  space: %s", swarm->create);

@@ -20,13 +20,24 @@ struct sim_agents {
     sk_prng prng;
     uint32_t client;
     const char *missing;
-    agent list[SIM_AGENTS];
+    void *archive; // the state of sim_role_archive, whose agents come behind the others; NULL: there are none
+    uint32_t count;
+    agent list[SIM_AGENTS + SIM_ARCHIVISTS];
 };
 
 static sim_role_call call_of(sim_agents *agents, uint32_t index, sk_node_id node)
 {
-    return (sim_role_call){
-        .state = agents->state, .world = agents->world, .prng = &agents->prng, .agent = index, .node = node};
+    bool archives = index >= SIM_AGENTS;
+    return (sim_role_call){.state = archives ? agents->archive : agents->state,
+                           .world = agents->world,
+                           .prng = &agents->prng,
+                           .agent = archives ? index - SIM_AGENTS : index,
+                           .node = node};
+}
+
+static const sim_role *role_at(const sim_agents *agents, uint32_t index)
+{
+    return index < SIM_AGENTS ? agents->role : &sim_role_archive;
 }
 
 static void wake_within(sim_agents *agents, uint32_t index, sk_ns time)
@@ -66,13 +77,16 @@ sim_agents *sim_agents_open(sim_connections *connections, uint32_t client)
                            .client = client,
                            .missing = "the agents are at work"};
     sk_prng_init(&agents->prng, ~agents->world->swarm.seed);
-    for (uint32_t i = 0; i < SIM_AGENTS; i++) wake_within(agents, i, SK_S);
+    if (agents->world->swarm.history.on) agents->archive = sk_alloc_zeroed(sim_role_archive.state_size);
+    agents->count = SIM_AGENTS + (agents->archive ? SIM_ARCHIVISTS : 0);
+    for (uint32_t i = 0; i < agents->count; i++) wake_within(agents, i, SK_S);
     return agents;
 }
 
 void sim_agents_close(sim_agents *agents)
 {
     if (agents) sk_free(agents->state);
+    if (agents) sk_free(agents->archive);
     sk_free(agents);
 }
 
@@ -88,7 +102,7 @@ static void hang_up(sim_agents *agents, agent *one)
 void sim_agents_call_back(sim_agents *agents)
 {
     agents->missing = "the agents are at work";
-    for (uint32_t i = 0; i < SIM_AGENTS; i++) {
+    for (uint32_t i = 0; i < agents->count; i++) {
         hang_up(agents, &agents->list[i]);
         wake_within(agents, i, SK_S / 2);
     }
@@ -109,11 +123,21 @@ static void ask(sim_agents *agents, uint32_t index)
     size_t before = bytes.size;
     sim_role_call call = call_of(agents, index, one->connection->to);
     call.fresh = fresh;
-    agents->role->ask(&call, &bytes);
+    role_at(agents, index)->ask(&call, &bytes);
     one->waiting = bytes.size > before;
     if (bytes.size)
         sim_connection_send(agents->connections, one->connection, true, sk_buffer_slice(&bytes), false, 100 * SK_US);
     sk_buffer_deinit(&bytes);
+}
+
+static const char *missing(sim_agents *agents, uint32_t index)
+{
+    sim_role_call call = call_of(agents, SIM_AGENTS, 0);
+    const char *what = agents->archive ? sim_role_archive.missing(&call) : NULL;
+    if (index >= SIM_AGENTS) return what ? what : agents->missing;
+    call = call_of(agents, index, 0);
+    const char *own = agents->role->missing(&call);
+    return own ? own : what;
 }
 
 // Once all is healed nobody gives up any more, so a client that is never woken makes the run stuck.
@@ -121,8 +145,7 @@ void sim_agents_wake(sim_agents *agents, const sim_event *event, bool founded)
 {
     agent *one = &agents->list[event->a];
     if (event->c != one->wake) return;
-    sim_role_call call = call_of(agents, event->a, 0);
-    if (agents->world->healed && agents->missing) agents->missing = agents->role->missing(&call);
+    if (agents->world->healed && agents->missing) agents->missing = missing(agents, event->a);
     if (one->moves) hang_up(agents, one);
     one->moves = false;
     if (!agents->missing || (!agents->world->healed && sk_prng_chance(&agents->prng, 1, one->waiting ? 8 : 100)))
@@ -134,10 +157,11 @@ void sim_agents_wake(sim_agents *agents, const sim_event *event, bool founded)
 
 void sim_agents_output(sim_agents *agents, sim_connection *connection, sk_buffer *out)
 {
-    sim_role_call call = call_of(agents, connection->agent - 1, connection->to);
+    uint32_t index = connection->agent - 1;
+    sim_role_call call = call_of(agents, index, connection->to);
     call.left = !connection->client_open;
     bool ignored;
-    call.moves = call.left ? &ignored : &agents->list[call.agent].moves;
+    call.moves = call.left ? &ignored : &agents->list[index].moves;
     sk_buffer *replies = &connection->replies;
     sk_buffer_append_slice(replies, sk_buffer_slice(out));
     sk_buffer_consume(out, out->size);
@@ -150,10 +174,10 @@ void sim_agents_output(sim_agents *agents, sim_connection *connection, sk_buffer
             used = replies->size;
         } else if (!whole) {
             used = 0; // a long reply comes in parts
-        } else if (agents->missing && agents->role->hear(&call, &value) && !call.left) {
-            agents->list[call.agent].waiting = false;
+        } else if (agents->missing && role_at(agents, index)->hear(&call, &value) && !call.left) {
+            agents->list[index].waiting = false;
             sk_ns pause = sk_prng_chance(&agents->prng, 2, 3) ? 2 * SK_MS : 300 * SK_MS;
-            wake_within(agents, call.agent, agents->role->eager && value.type != SK_RESP_FAILURE ? 100 * SK_US : pause);
+            wake_within(agents, index, agents->role->eager && value.type != SK_RESP_FAILURE ? 100 * SK_US : pause);
         }
         sk_resp_value_deinit(&value);
         sk_buffer_consume(replies, used);

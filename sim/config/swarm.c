@@ -396,6 +396,18 @@ static void shape_rivals(sim_swarm *swarm)
     swarm->idle = 0;
 }
 
+// In half of the runs of the workloads with series. The archives (sim/roles/archive.c) need some room of their own.
+static void draw_history(sim_swarm *swarm, sk_prng prng)
+{
+    bool has_series = swarm->weights[SIM_WORKLOADS_SERIES] || (swarm->site.on && !swarm->site.scene);
+    if (!has_series || swarm->seed % 2 == 0 || swarm->disaster) return;
+    swarm->history.on = true;
+    swarm->history.harmed = swarm->node_count >= 3 && sk_prng_chance(&prng, 2, 3);
+    swarm->history.unlimited = (sk_node_id)sk_prng_between(&prng, swarm->node_count > 1, swarm->node_count);
+    swarm->history.memory_max = PICK(500, 4000, 16000);
+    if (swarm->space_memory_max) swarm->space_memory_max += 6000;
+}
+
 // The devices do the work. Few packet ids make them wrap, and a small memory makes queues overflow.
 static void shape_mqtt(sim_swarm *swarm, sk_prng prng)
 {
@@ -499,6 +511,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
     swarm->block_size = block > 1 ? block : 0;
     if (swarm->weights[SIM_WORKLOADS_TRANSFERS] && swarm->preset.failure == SIM_FAILURE_OPERATOR)
         shape_sick_space(swarm, sk_prng_split(&prng));
+    draw_history(swarm, sk_prng_split(&prng));
     keep_promises(swarm);
     set_bounds(swarm);
 }

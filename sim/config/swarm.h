@@ -35,6 +35,7 @@ enum {
     SIM_WORKLOADS_MERGE_MQTT = 31,
     SIM_WORKLOADS_UPLINK = 32,
     SIM_WORKLOADS_OWN = 33,
+    SIM_WORKLOADS_SERIES = 34,
     SIM_WORKLOADS_ALARMS = 37,
     SIM_WORKLOADS_SITE = 40,
 };
@@ -185,6 +186,11 @@ typedef struct sim_swarm {
     uint64_t segment_size, wal_size_max;
     uint64_t block_size; // that a power cut may spoil, as the nodes know; 0: writes harm only their own bytes
     uint64_t space_memory_max;
+    struct {
+        bool on, harmed;      // in the default space; its files get damaged
+        sk_node_id unlimited; // this node keeps all chunks in memory
+        uint64_t memory_max;  // the others so much
+    } history;
     enum sk_durability durability; // of the mergeable space
     uint32_t group_ms;
     size_t snapshot_inflight_max;

@@ -345,6 +345,9 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->request_timeout = swarm->request_timeout;
     config->seat_timeout = swarm->seat_timeout;
     config->scrub_interval = swarm->fault[SIM_FAULT_DISK_ROT] ? 2 * SK_S : 0;
+    if (swarm->history.harmed && swarm->seed % 8 < 4) config->scrub_interval = 2 * SK_S;
+    if (swarm->history.on && computer->id != swarm->history.unlimited)
+        config->history_memory_max = swarm->history.memory_max;
     config->space_memory_max = swarm->space_memory_max;
     config->client_pending_max = swarm->client_pending_max;
     config->origin_pending_max = swarm->origin_pending_max;

@@ -8,6 +8,7 @@
 #include "server/command/command.h"
 #include "sim/invariants/cache.h"
 #include "sim/invariants/copies.h"
+#include "sim/invariants/flash.h"
 #include "sim/invariants/merging.h"
 #include "sim/invariants/scrub.h"
 #include "sim/world/computer.h"
@@ -292,6 +293,7 @@ void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
     size_t count = sk_node_space_count(computer->node);
     for (size_t i = 0; i < count; i++) look_at(checks, computer, i);
     sim_scrub_check(computer);
+    sim_flash_check(computer);
     if (checks->world->swarm.protocol->kind == SK_KIND_CACHE) sim_cache_check(checks->world, computer);
     if (checks->world->merging) sim_merging_look(checks->world->merging, computer);
 #ifdef SK_VERIFY

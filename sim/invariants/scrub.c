@@ -38,7 +38,8 @@ void sim_scrub_check(const sim_computer *computer)
     if (scrub->counts.different || (scrub->counts.repairing && !put_back))
         sim_world_fail(world, SIM_VERDICT_WRONG, "the scrub of node %" PRIu32 " finds that replicas differ",
                        computer->id);
-    if (scrub->counts.damaged && computer->rotted_boot != computer->boots && !computer->amnesia)
+    if (scrub->counts.damaged && computer->rotted_boot != computer->boots && !computer->amnesia &&
+        !computer->history_harms)
         sim_world_fail(world, SIM_VERDICT_WRONG, "the scrub of node %" PRIu32 " condemns an intact file", computer->id);
     if (scrub->counts.damaged && !sk_scrub_is_repairing(scrub)) sim_world_reach(world, SIM_SOMETIMES_SCRUB_REPAIRED);
     if (scrub->counts.equal) sim_world_reach(world, SIM_SOMETIMES_SCRUB_COMPARED);

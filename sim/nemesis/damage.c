@@ -4,6 +4,7 @@
 #include "sim/host/process.h"
 #include "sim/invariants/checks.h"
 #include "sim/invariants/copies.h"
+#include "sim/invariants/flash.h"
 #include "sim/invariants/merging.h"
 #include "sim/invariants/scrub.h"
 
@@ -79,6 +80,7 @@ bool sim_damage_is_alone(const sim_world *world, const sim_computer *computer)
 
 bool sim_damage_allowed(const sim_world *world, const sim_computer *computer, bool known)
 {
+    if (sim_flash_other_is_harmed(computer)) return false;
     if (world->computer_count < 3 || (computer->damaged_boot && !known)) return false;
     if (world->liars && computer->id > world->liars) return false; // it would be one fault more than f
     if (!sim_copies_can_spare(world, computer, false)) return false;

@@ -108,6 +108,7 @@ static void on_fault(sim_nemesis *nemesis)
     sim_nemesis_forget_disk(nemesis);
     sim_nemesis_back_up(nemesis);
     sim_nemesis_keep_backup(nemesis);
+    sim_nemesis_harm_history(nemesis);
     uint32_t allowed = 0;
     for (int i = 0; i < SIM_FAULT_END; i++) allowed += strikes(world, i);
     for (int tries = 0; allowed && tries < SIM_PLAN_TRIES_MAX; tries++) {
@@ -133,6 +134,7 @@ static void on_planned(sim_nemesis *nemesis, const sim_plan_fault *planned)
     sim_nemesis_forget_disk(nemesis);
     sim_nemesis_back_up(nemesis);
     sim_nemesis_keep_backup(nemesis);
+    sim_nemesis_harm_history(nemesis);
     for (uint32_t i = 0; i < planned->try_count; i++) {
         if (!nemesis->world->swarm.fault[planned->tries[i].fault]) continue;
         nemesis->prng = planned->tries[i].prng;

@@ -10,13 +10,14 @@
 #include "sim/clients/clients.h"
 #include "sim/host/process.h"
 #include "sim/invariants/copies.h"
+#include "sim/invariants/flash.h"
 #include "sim/invariants/loss.h"
 #include "sim/nemesis/damage.h"
 
 bool sim_nemesis_may_touch(const sim_world *world, const sim_computer *computer)
 {
     uint32_t whole = 0;
-    if (world->healed || world->computer_count < 3) return false;
+    if (world->healed || world->computer_count < 3 || sim_flash_other_is_harmed(computer)) return false;
     if (!sim_copies_can_spare(world, computer, true)) return false;
     if (world->conservation && !sim_nemesis_site_can_spare(computer)) return false;
     if (world->swarm.voters_min) return sim_damage_is_alone(world, computer);

@@ -85,6 +85,7 @@ bool sim_nemesis_strike_operator(sim_nemesis *nemesis, enum sim_fault fault); //
 void sim_nemesis_operate(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id id, uint64_t seed);
 bool sim_nemesis_may_touch(const sim_world *world, const sim_computer *computer); // may its directory be lost?
 void sim_nemesis_wipe(sim_nemesis *nemesis, sim_computer *computer);
+void sim_nemesis_harm_history(sim_nemesis *nemesis); // flash.c
 void sim_nemesis_keep_backup(sim_nemesis *nemesis);
 // A rolling restart: one of the nodes in `left` (a bit for each id) now, the others later.
 void sim_nemesis_roll(sim_nemesis *nemesis, uint32_t left);

@@ -6,7 +6,7 @@
 #include "resp/resp.h"
 #include "sim/world/world.h"
 
-enum { SIM_AGENTS = 6 };
+enum { SIM_AGENTS = 6, SIM_ARCHIVISTS = 2 };
 
 typedef struct sim_role_call {
     void *state; // the role's, zeroed at first
@@ -31,7 +31,7 @@ typedef struct sim_role {
 extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed, sim_role_users, sim_role_transfers,
     sim_role_rivals, sim_role_acks, sim_role_queries, sim_role_edges, sim_role_uplink;
 extern const sim_role sim_role_once, sim_role_bounded;
-extern const sim_role sim_role_series;
+extern const sim_role sim_role_series, sim_role_archive;
 extern const sim_role sim_role_rules;
 extern const sim_role sim_role_site;
 

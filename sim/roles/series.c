@@ -133,14 +133,14 @@ static bool values_at(const sim_role_call *call, sk_node_id id, const char *key,
     sk_series_store store;
     sk_series series;
     sk_series_reader reader;
-    if (!space || !sk_machine_series(space->machine, &(sk_command_context){0}, &store)) return false;
+    if (!space || space->diverged || !sk_machine_series(space->machine, &(sk_command_context){0}, &store)) return false;
     if (!sk_series_get(&store, sk_slice_text(key), &series)) return true;
     sk_series_reader_init(&reader, &series);
     for (sk_sample sample = {0}; sk_series_first_from(&reader, sample.time, &sample); sample.time++) {
         values[sample.time / STEP_MS % TIMES] = sample.value;
         there[sample.time / STEP_MS % TIMES] = true;
     }
-    return true;
+    return !reader.failures.count; // sim_flash_check judges that
 }
 
 // The first bucket that is wrong, or TIMES.

@@ -44,7 +44,8 @@ static const sim_workload table[] = {
     [SIM_WORKLOADS_OWN] =
         {"own", "APPEND and GET in a node's own space, which must work without the others; for --protocol primary",
          sim_workload_append},
-    {"series", "samples in order, late and again; ranges and downsampling", sim_workload_register},
+    [SIM_WORKLOADS_SERIES] = {"series", "samples in order, late and again; ranges and downsampling",
+                              sim_workload_register},
     {"merge-series", "the same in a mergeable space, without downsampling", sim_workload_merge_register},
     {"queries", "NODE QUERY accounts for every target", sim_workload_register},
     [SIM_WORKLOADS_ALARMS] = {"alarms", "rules on a stream and on a series, whose every effect must happen once",

@@ -56,6 +56,9 @@ enum sim_topic sim_frame_text(const sim_world *world, const sk_frame *frame, sk_
         sk_buffer_printf(out, "SNAPSHOT_PIECE of %zu bytes", frame->payload.size);
         return SIM_TOPIC_SNAPSHOT;
     case SK_FRAME_AHEAD: sk_buffer_printf(out, "AHEAD of %zu bytes", frame->payload.size); return SIM_TOPIC_APPEND;
+    case SK_FRAME_HISTORY:
+        sk_buffer_printf(out, "HISTORY of %zu bytes", frame->payload.size);
+        return SIM_TOPIC_SNAPSHOT;
     case SK_FRAME_DIGEST: sk_buffer_append_text(out, "DIGEST"); return SIM_TOPIC_LINK;
     case SK_FRAME_PUBLISH: sk_buffer_append_text(out, "PUBLISH"); return SIM_TOPIC_LINK;
     case SK_FRAME_MESSAGE: sk_buffer_append_text(out, "MESSAGE"); return SIM_TOPIC_LINK;

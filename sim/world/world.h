@@ -99,8 +99,10 @@ typedef struct sim_computer {
     // For the damage policy: what its log held when its process died, by space; and whether its disk has lost some of
     // it since.
     uint64_t held_last[2], held_epoch[2];
-    uint64_t rotted_boot;  // number of the last process under which a bit went bad
-    uint64_t damaged_boot; // number of the process during or before which the disk was damaged; 0: it is whole
+    uint64_t rotted_boot;   // number of the last process under which a bit went bad
+    uint32_t history_harms; // to its files of history, so far
+    bool history_harmed;    // and not repaired yet
+    uint64_t damaged_boot;  // number of the process during or before which the disk was damaged; 0: it is whole
 
     bool replaced; // the damage was a change of directory
     bool returned; // its directory had been replaced, and was started again

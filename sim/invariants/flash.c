@@ -1,0 +1,78 @@
+#include "sim/invariants/flash.h"
+
+#include <inttypes.h>
+#include "base/crc.h"
+#include "node/history/history.h"
+#include "server/command/command.h"
+#include "sim/world/computer.h"
+
+static const sk_space *space_of(const sim_computer *computer)
+{
+    return computer->node->spaces.list[SK_SPACE_DEFAULT];
+}
+
+static const sk_history *history_of(const sim_computer *computer)
+{
+    return computer->node && computer->world->swarm.history.on ? sk_engine_of(space_of(computer))->history : NULL;
+}
+
+void sim_flash_check(const sim_computer *computer)
+{
+    sim_world *world = computer->world;
+    const sk_history *history = history_of(computer);
+    if (!history) return;
+    bool lacks = sk_history_is_damaged(history) || space_of(computer)->diverged || history->files.damaged_count;
+    if (lacks && !computer->amnesia && !computer->history_harms)
+        sim_world_fail(world, SIM_VERDICT_WRONG, "node %" PRIu32 " lacks history, although its files were not harmed",
+                       computer->id);
+    if (history->files.count) sim_world_reach(world, SIM_SOMETIMES_HISTORY_PAGED);
+    if (history->compactor.active) sim_world_reach(world, SIM_SOMETIMES_HISTORY_COMPACTED);
+    if (history->files.unlinking) sim_world_reach(world, SIM_SOMETIMES_HISTORY_DELETED);
+    if (history->exchange.asked.count)
+        sim_world_reach(world, history->exchange.sender ? SIM_SOMETIMES_HISTORY_SENT : SIM_SOMETIMES_HISTORY_REPAIRED);
+    if (space_of(computer)->diverged) sim_world_reach(world, SIM_SOMETIMES_HISTORY_DIVERGED);
+}
+
+static bool is_intact(const sim_computer *computer, const sk_run *run)
+{
+    char name[SK_DISK_NAME_MAX];
+    sk_history_name(name, SK_SPACE_DEFAULT, run->file->number, false);
+    sk_slice bytes = sim_disk_file(computer->drive, name);
+    return sk_history_head_check(bytes, SK_SPACE_DEFAULT) == (int)run->file->count &&
+           bytes.size >= run->offset + run->size && sk_crc32c(0, bytes.data + run->offset, run->size) == run->crc;
+}
+
+bool sim_flash_is_whole(const sim_computer *computer)
+{
+    const sk_history *history = history_of(computer);
+    if (!history || sk_history_is_damaged(history) || space_of(computer)->diverged) return false;
+    const sk_history_files *files = &history->files;
+    for (const sk_list *link = files->list.next; link != &files->list; link = link->next) {
+        const sk_history_file *file = SK_CONTAINER(link, sk_history_file, link);
+        for (const sk_run *run = file->runs; run < file->runs + file->count; run++) {
+            if (sk_run_is_live(run, files->flash.floor) && !is_intact(computer, run)) return false;
+        }
+    }
+    return true;
+}
+
+bool sim_flash_other_is_harmed(const sim_computer *computer)
+{
+    const sim_world *world = computer->world;
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        if (id != computer->id && world->computers[id].history_harmed && !world->computers[id].gone) return true;
+    }
+    return false;
+}
+
+const char *sim_flash_missing(const sim_world *world)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        const sim_computer *computer = &world->computers[id];
+        const sk_history *history = computer->gone ? NULL : history_of(computer);
+        if (!history) continue;
+        if (sk_history_is_damaged(history) || space_of(computer)->diverged) return "a node's history is not repaired";
+        if (history->files.flash.holds.size) return "something holds on to old files of history";
+    }
+    return NULL;
+}

@@ -1,0 +1,16 @@
+// History on flash (src/node/history). That replicas are equal wherever their chunks lie is shown by their digests.
+#ifndef SIM_INVARIANTS_FLASH_H
+#define SIM_INVARIANTS_FLASH_H
+
+#include "sim/world/world.h"
+
+// Fails the run if a node whose files nobody has harmed lacks a run. After each turn.
+void sim_flash_check(const sim_computer *computer);
+// Does it run, know of no damage, and have every run that is in use intact on its disk?
+bool sim_flash_is_whole(const sim_computer *computer);
+// Has any computer but this one files of history that were harmed, and are not repaired yet?
+bool sim_flash_other_is_harmed(const sim_computer *computer);
+// Once all is healed. NULL, or what is still to come.
+const char *sim_flash_missing(const sim_world *world);
+
+#endif
