@@ -1,0 +1,312 @@
+// Replies, digests and images do not depend on which chunks are in files. Two key spaces get the same commands, and the
+// chunks of one are paged at random, into a flash that is a tree in memory.
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <cmocka.h>
+
+#include "base/list.h"
+#include "base/prng.h"
+#include "node/history/files.h"
+#include "redis/keyspace/data.h"
+#include "redis/keyspace/image.h"
+#include "site/series/format/batch.h"
+#include "site/series/state/record.h"
+
+enum { STEP_MS = 1000, KEYS = 3 };
+
+typedef struct twins {
+    sk_flash flash;
+    sk_tree_garbage garbage;
+    sk_tree runs;
+    uint64_t reads;
+    sk_machine *plain, *paged;
+    sk_command_context context;
+    sk_prng prng;
+    uint64_t front[KEYS];
+    sk_buffer command, reply, other;
+} twins;
+
+static sk_slice read_run(sk_flash *flash, const sk_run_id *id)
+{
+    twins *both = SK_CONTAINER(flash, twins, flash);
+    sk_value run = {0};
+    both->reads++;
+    (void)sk_tree_get(&both->runs, sk_slice_make(id, sizeof *id), &run);
+    return run.bytes;
+}
+
+static bool is_coming(sk_flash *flash, const sk_run_id *id, bool ask)
+{
+    return false;
+}
+
+static void mark(sk_flash *flash, const sk_run_id *id) {}
+
+static sk_keyspace *keyspace_of(sk_machine *machine)
+{
+    return SK_CONTAINER(machine, sk_keyspace, machine);
+}
+
+static void set_history(twins *both, uint64_t max)
+{
+    sk_history_set_limits(both->plain, max, true);
+    sk_history_set_limits(both->paged, max, true);
+}
+
+static void open_twins(twins *both, uint64_t seed)
+{
+    static const sk_flash_ops ops = {.read = read_run, .is_coming = is_coming, .mark = mark};
+    *both = (twins){.flash.ops = &ops,
+                    .plain = sk_keyspace_open(&(sk_keyspace_limits){0}),
+                    .paged = sk_keyspace_open(&(sk_keyspace_limits){0}),
+                    .context = {.resp = 2, .level = SK_LEVEL_4, .clock_ms = 1, .wall_offset_ms = INT64_C(1) << 40}};
+    sk_tree_init(&both->runs, &both->garbage);
+    sk_prng_init(&both->prng, seed);
+    keyspace_of(both->paged)->flash = &both->flash;
+    set_history(both, 1 << 30);
+}
+
+static void close_twins(twins *both)
+{
+    both->plain->ops->close(both->plain);
+    both->paged->ops->close(both->paged);
+    assert_int_equal(both->flash.holds.size, 0);
+    sk_tree_drop(&both->runs);
+    sk_tree_garbage_deinit(&both->garbage);
+    sk_buffer *const buffers[] = {&both->flash.holds, &both->command, &both->reply, &both->other};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
+// ---- Commands ----
+
+static void run_on(twins *both, sk_machine *machine, bool reads, sk_buffer *reply)
+{
+    sk_slice command = sk_buffer_slice(&both->command);
+    sk_buffer_clear(reply);
+    if (!reads) machine->ops->apply(machine, &both->context, command, reply);
+    sk_machine_job *job = reads ? machine->ops->query(machine, &both->context, command, reply) : NULL;
+    while (job && job->ops->run(job, reply, 100)) continue;
+    if (job) job->ops->close(job);
+}
+
+static void run_both(twins *both, bool reads)
+{
+    run_on(both, both->plain, reads, &both->reply);
+    run_on(both, both->paged, reads, &both->other);
+    assert_true(sk_slice_equal(sk_buffer_slice(&both->reply), sk_buffer_slice(&both->other)));
+    assert_int_equal(both->plain->ops->digest(both->plain), both->paged->ops->digest(both->paged));
+    assert_int_equal(both->plain->ops->memory(both->plain), both->paged->ops->memory(both->paged));
+    assert_int_equal(keyspace_of(both->plain)->history.bytes, keyspace_of(both->paged)->history.bytes);
+}
+
+// Words are separated by spaces. Returns whether the command is a read.
+static bool encode(twins *both, const char *text)
+{
+    sk_slice argv[24];
+    size_t argc = 0;
+    for (const char *at = text; *at; at += *at == ' ') {
+        argv[argc] = sk_slice_make(at, strcspn(at, " "));
+        at += argv[argc++].size;
+    }
+    sk_buffer_clear(&both->command);
+    sk_command_encode(&both->command, argc, argv);
+    return sk_command_select(argc, argv, &(sk_reply){.out = &both->reply, .resp = 2})->flags & SK_COMMAND_READ;
+}
+
+#define CALL(both, ...)                           \
+    do {                                          \
+        char text[200];                           \
+        snprintf(text, sizeof text, __VA_ARGS__); \
+        run_both(both, encode(both, text));       \
+    } while (0)
+
+static void ingest(twins *both, int key, uint64_t first, uint64_t count, uint64_t step)
+{
+    sk_buffer batch = {0};
+    sk_batch_begin(&batch, &(sk_batch_head){0});
+    for (uint64_t i = 0, time = first; i < count; i++, time += step)
+        sk_batch_add(&batch, i ? time - step : 0, (sk_sample){time, (double)sk_prng_below(&both->prng, 100)});
+    sk_slice argv[] = {sk_slice_text("TS.INGEST"), sk_slice_make(&"012"[key], 1), sk_buffer_slice(&batch)};
+    sk_buffer_clear(&both->command);
+    sk_command_encode(&both->command, 3, argv);
+    run_both(both, false);
+    sk_buffer_deinit(&batch);
+}
+
+static void append(twins *both, int key, uint64_t count)
+{
+    ingest(both, key, both->front[key], count, STEP_MS);
+    both->front[key] += count * STEP_MS;
+}
+
+// ---- Paging ----
+
+// Any runs that the invariants allow, even of the newest chunks. Each is left out with a chance of one in `skips`.
+static void page(twins *both, const char *name, uint64_t skips)
+{
+    sk_keyspace *keyspace = keyspace_of(both->paged);
+    sk_slice key;
+    sk_value series, value;
+    for (uint64_t index = 0; sk_tree_get(&keyspace->keys, sk_slice_text(name), &series); index++) {
+        const sk_branch *branch = sk_value_branch(&series);
+        sk_stub stub = {0};
+        uint64_t end = index + (skips ? sk_prng_between(&both->prng, 1, 40) : SK_RUN_COUNT_MAX);
+        for (uint64_t at = index; at < end && sk_tree_at(&branch->tree[0], at, &key, &value); at++) {
+            sk_extent next = sk_extent_of(&sk_series_paging, key, &value);
+            if (at > index && (sk_is_cut(next.first) || stub.extent.count + next.count > SK_RUN_COUNT_MAX)) break;
+            sk_extent_append(&stub.extent, &next);
+        }
+        if (!stub.extent.count) return;
+        if (skips && sk_prng_chance(&both->prng, 1, skips)) continue;
+        sk_buffer run = {0};
+        assert_true(sk_run_build(branch, stub.extent.first, stub.extent.count, &run));
+        stub.id = sk_run_id_of(sk_buffer_slice(&run));
+        sk_tree_put(&both->runs, sk_slice_make(&stub.id, sizeof stub.id), (sk_value){.bytes = sk_buffer_slice(&run)});
+        assert_true(sk_history_page(keyspace, sk_slice_text(name), &stub));
+        sk_buffer_deinit(&run);
+    }
+}
+
+static void image_of(sk_machine *machine, bool with_stubs, sk_buffer *out)
+{
+    sk_machine_image *image = machine->ops->image_open(machine);
+    if (with_stubs) sk_keyspace_image_keep_stubs(image);
+    sk_buffer_clear(out);
+    while (machine->ops->image_next(image, out, 5000)) continue;
+    machine->ops->image_close(image);
+}
+
+static void restart(twins *both)
+{
+    image_of(both->plain, false, &both->reply);
+    image_of(both->paged, false, &both->other);
+    assert_true(sk_slice_equal(sk_buffer_slice(&both->reply), sk_buffer_slice(&both->other)));
+    image_of(both->paged, true, &both->other);
+    sk_machine_restore *restore = both->paged->ops->restore_open(both->paged);
+    assert_int_equal(both->paged->ops->restore_add(restore, sk_buffer_slice(&both->other)), 0);
+    assert_int_equal(both->paged->ops->restore_finish(restore), 0);
+    sk_keyspace_check(keyspace_of(both->paged));
+}
+
+// ---- Tests ----
+
+static void acknowledge(twins *both)
+{
+    sk_resp_value batch;
+    size_t used;
+    CALL(both, "UPLINK NEXT up COUNT 3000");
+    assert_int_equal(sk_resp_value_parse(sk_buffer_slice(&both->reply), &batch, &used), 1);
+    sk_slice cursor = batch.count ? batch.items[batch.count - 1].text : (sk_slice){0};
+    sk_slice argv[] = {sk_slice_text("UPLINK"), sk_slice_text("ACK"), sk_slice_text("up"), cursor};
+    sk_buffer_clear(&both->command);
+    sk_command_encode(&both->command, 4, argv);
+    sk_resp_value_deinit(&batch);
+    run_both(both, false);
+}
+
+static void one_command(twins *both)
+{
+    sk_prng *prng = &both->prng;
+    int key = (int)sk_prng_below(prng, KEYS);
+    uint64_t front = both->front[key], from = sk_prng_below(prng, front + 1);
+    if (sk_prng_chance(prng, 1, 2)) from -= from % STEP_MS;
+    uint64_t to = from + sk_prng_below(prng, (uint64_t)STEP_MS << sk_prng_below(prng, 16));
+    switch (sk_prng_below(prng, 20)) {
+    case 0: CALL(both, "TS.DEL %d %" PRIu64 " %" PRIu64, key, from, to); break;
+    case 1: CALL(both, "TS.DEL %d %" PRIu64 " +", key, front - sk_prng_below(prng, front / 8 + 1)); break;
+    case 2: CALL(both, "TS.ADD %d %" PRIu64 " 7 ON_DUPLICATE SUM", key, from); break;
+    case 3: ingest(both, key, from, sk_prng_between(prng, 1, 600), sk_prng_between(prng, 1, 9000)); break;
+    case 4: CALL(both, "TS.RANGE %d %" PRIu64 " %" PRIu64 " COUNT 700", key, from, to); break;
+    case 5: CALL(both, "TS.REVRANGE %d %" PRIu64 " %" PRIu64 " COUNT 700", key, from, to); break;
+    case 6: CALL(both, "TS.MRANGE %" PRIu64 " %" PRIu64 " AGGREGATION twa 777000 FILTER kind=raw", from, to); break;
+    case 7: CALL(both, "TS.INFO %d", key); break;
+    case 8: CALL(both, "DUMP %d", key); break;
+    case 9: CALL(both, "TS.ALTER 2 RETENTION %" PRIu64, sk_prng_between(prng, 5000, 40000) * STEP_MS); break;
+    case 10: CALL(both, "UPLINK INFO up"); break;
+    case 11: acknowledge(both); break;
+    case 12: set_history(both, sk_prng_chance(prng, 1, 3) ? 0 : 1 << 30); break;
+    case 13: append(both, key, sk_prng_between(prng, 1, 40)); break;
+    default: append(both, key, sk_prng_between(prng, 1, 4000));
+    }
+}
+
+static void replies_do_not_depend_on_where_chunks_lie(void **state)
+{
+    static const char *const names[] = {"0", "1", "2", "sums"};
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        twins both;
+        open_twins(&both, seed);
+        for (int key = 0; key < KEYS; key++) CALL(&both, "TS.CREATE %d LABELS kind raw sent %d", key, key % 2);
+        CALL(&both, "TS.CREATE sums");
+        CALL(&both, "TS.CREATERULE 2 sums AGGREGATION twa 30000");
+        CALL(&both, "UPLINK CREATE up SERIES FILTER sent=0");
+        assert_int_not_equal(both.reply.data[0], '-');
+        for (int i = 0; i < 500; i++) {
+            one_command(&both);
+            if (sk_prng_chance(&both.prng, 1, 2)) page(&both, names[sk_prng_below(&both.prng, 4)], 3);
+            if (i % 100 == 99) restart(&both);
+        }
+        assert_true(both.reads > 1000 && !both.flash.failures.count);
+        close_twins(&both);
+    }
+}
+
+static void new_samples_and_retention_read_no_file(void **state)
+{
+    twins both;
+    open_twins(&both, 1);
+    CALL(&both, "TS.CREATE 0 RETENTION %d", 50000 * STEP_MS);
+    for (int i = 0; i < 10; i++) append(&both, 0, 5000);
+    page(&both, "0", 0);
+    append(&both, 0, 300); // the pager would have left the newest chunks
+    uint64_t reads = both.reads, paged = both.runs.count;
+    for (int i = 0; i < 1000; i++) append(&both, 0, 100);
+    assert_true(paged > 1);
+    assert_int_equal(both.reads, reads);
+    assert_int_equal(keyspace_of(both.paged)->history.resident, keyspace_of(both.paged)->history.bytes);
+    close_twins(&both);
+}
+
+static void a_lost_run_fails_reads_until_it_is_deleted(void **state)
+{
+    static const char *const reads[] = {"TS.RANGE 0 - +", "TS.REVRANGE 0 - + AGGREGATION max 1000000",
+                                        "TS.MRANGE - + FILTER kind=raw", "DUMP 0"};
+    twins both;
+    sk_slice key;
+    sk_value series, value;
+    open_twins(&both, 1);
+    CALL(&both, "TS.CREATE 0 LABELS kind raw");
+    for (int i = 0; i < 10; i++) append(&both, 0, 5000);
+    page(&both, "0", 0);
+    assert_true(sk_tree_get(&keyspace_of(both.paged)->keys, sk_slice_text("0"), &series));
+    assert_true(sk_tree_at(&sk_value_branch(&series)->tree[0], 1, &key, &value));
+    sk_stub lost = sk_stub_of(key, &value);
+    sk_tree_remove(&both.runs, sk_slice_make(&lost.id, sizeof lost.id));
+    char wanted[80];
+    int size = snprintf(wanted, sizeof wanted, "-DAMAGED the samples from %" PRIu64 " to %" PRIu64 " ",
+                        lost.extent.first, lost.extent.last);
+    for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
+        run_on(&both, both.paged, encode(&both, reads[i]), &both.reply);
+        assert_memory_equal(both.reply.data, wanted, (size_t)size);
+        assert_ptr_equal(memchr(both.reply.data, '\n', both.reply.size), both.reply.data + both.reply.size - 1);
+    }
+    CALL(&both, "TS.RANGE 0 - %" PRIu64, lost.extent.first - 1);
+    CALL(&both, "TS.REVRANGE 0 %" PRIu64 " +", lost.extent.last + 1);
+    CALL(&both, "TS.RANGE 0 %" PRIu64 " +", lost.extent.last + 1);
+    uint64_t failures = both.flash.failures.count;
+    CALL(&both, "TS.DEL 0 %" PRIu64 " %" PRIu64, lost.extent.first, lost.extent.last);
+    for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) CALL(&both, "%s", reads[i]);
+    assert_int_equal(both.flash.failures.count, failures);
+    close_twins(&both);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(replies_do_not_depend_on_where_chunks_lie),
+                                       cmocka_unit_test(new_samples_and_retention_read_no_file),
+                                       cmocka_unit_test(a_lost_run_fails_reads_until_it_is_deleted)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
