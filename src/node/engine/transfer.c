@@ -529,6 +529,7 @@ static bool fetch_runs(sk_incoming *in, bool deposed)
     int result = deposed ? SK_EFAILED : sk_exchange_result(exchange);
     if (result == SK_EAGAIN) return false;
     end_fetching(in);
+    in->began = in->engine->env->now; // the runs stay, so a failure has not wasted the time that they took
     sk_snapshot_receiver_release(in->receiver, result);
     return false;
 }

@@ -12,6 +12,8 @@ typedef struct space_store {
     sk_buffer prefix;
 } space_store;
 
+enum { FIRST_SAMPLE_WORK = 200 }; // EMPTY begins by reading it, perhaps from a file
+
 enum stage { STAGE_SEARCH, STAGE_NEXT_SERIES, STAGE_ROWS, STAGE_GROUP, STAGE_DONE };
 
 struct sk_series_answer {
@@ -366,7 +368,10 @@ bool sk_series_answer_step(sk_series_answer *answer, const sk_series_answer_righ
     for (; used < budget && answer->stage != STAGE_DONE && sk_series_answer_body(answer); used++) {
         switch (answer->stage) {
         case STAGE_SEARCH: used += search(answer, rights); break;
-        case STAGE_NEXT_SERIES: next_series(answer); break;
+        case STAGE_NEXT_SERIES:
+            next_series(answer);
+            used += answer->query.empty_buckets && answer->rows.reader.count ? FIRST_SAMPLE_WORK : 0;
+            break;
         case STAGE_ROWS: used += take_rows(answer, budget - used < UINT32_MAX ? budget - used : UINT32_MAX); break;
         default: next_reduced(answer);
         }

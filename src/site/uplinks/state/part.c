@@ -46,10 +46,10 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
     return false;
 }
 
-// CREATE and DROP look at every series.
+// CREATE and DROP look at every series, and CREATE reads a file for each that has some.
 static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
 {
-    return keyspace->index.postings.count > SK_COLLECTION_STEPS_MAX / 4;
+    return keyspace->index.postings.count > SK_COLLECTION_STEPS_MAX / 4 || keyspace->history.paged;
 }
 
 const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){sk_uplinks_series_event},
