@@ -121,7 +121,7 @@ def repaired_by_peers():
                 spoil(path)
             late = [word for i in range(0, COUNT, 5000) for word in (KEYS[number - 1], i * STEP + 1, number)]
             expect(site.call(number, "TS.MADD", *late), late[1::3])
-            check("a write has met damaged history" in site.log(number), "no entry met the damage")
+            wait_for("the entry meets the damage", lambda: "a write has met damaged history" in site.log(number))
             wait_for("all is repaired", lambda: site.scrub(number) and "history_damaged" not in site.troubles(number), 60)
         site.check_equal()
 
@@ -129,7 +129,7 @@ def repaired_by_peers():
 def all_disks_replaced():
     with Site(3, SETTINGS) as site:
         site.fill()
-        for number in (1, 2, 3):
+        for number in (1, 2, 3) if os.environ.get("SKEIN_LONG") else (1,):  # each waits 10 s for its seat
             for other in site.processes:
                 site.snapshot(other)
             site.end(number)

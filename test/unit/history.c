@@ -233,7 +233,7 @@ static void one_command(twins *both)
     }
 }
 
-static void replies_do_not_depend_on_where_chunks_lie(void **state)
+static void Y06_replies_do_not_depend_on_where_chunks_lie(void **state)
 {
     static const char *const names[] = {"0", "1", "2", "sums"};
     for (uint64_t seed = 1; seed <= 4; seed++) {
@@ -270,7 +270,7 @@ static void new_samples_and_retention_read_no_file(void **state)
     close_twins(&both);
 }
 
-static void a_lost_run_fails_reads_until_it_is_deleted(void **state)
+static void Y08_a_lost_run_fails_reads_until_it_is_deleted(void **state)
 {
     static const char *const reads[] = {"TS.RANGE 0 - +", "TS.REVRANGE 0 - + AGGREGATION max 1000000",
                                         "TS.MRANGE - + FILTER kind=raw", "DUMP 0"};
@@ -305,8 +305,8 @@ static void a_lost_run_fails_reads_until_it_is_deleted(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(replies_do_not_depend_on_where_chunks_lie),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(Y06_replies_do_not_depend_on_where_chunks_lie),
                                        cmocka_unit_test(new_samples_and_retention_read_no_file),
-                                       cmocka_unit_test(a_lost_run_fails_reads_until_it_is_deleted)};
+                                       cmocka_unit_test(Y08_a_lost_run_fails_reads_until_it_is_deleted)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
