@@ -7,14 +7,16 @@
 enum {
     MAGIC_SIZE = 8,
     SALT_SIZE = SK_SEALED_SALT_SIZE,
-    HEAD_SIZE = MAGIC_SIZE + 4 + SALT_SIZE,
-    CHUNK_SIZE = 64 * 1024,
-    TAG_SIZE = CHACHA_POLY1305_DIGEST_SIZE,
+    HEAD_SIZE = SK_SEALED_HEAD_SIZE,
+    CHUNK_SIZE = SK_SEALED_CHUNK_SIZE,
+    TAG_SIZE = SK_SEALED_TAG_SIZE,
     ROUNDS = 600 * 1000,
     ROUNDS_MAX = 20 * ROUNDS,
 };
 
-static const char magic[] = "SKEINEN1";
+_Static_assert(TAG_SIZE == CHACHA_POLY1305_DIGEST_SIZE, "a whole tag");
+
+static const char magic[] = "SKEINEN1", damaged[] = "it is damaged or cut short";
 
 static void put_number(uint8_t *out, uint64_t number, size_t size)
 {
@@ -73,11 +75,16 @@ void sk_sealer_add(sk_sealer *sealer, sk_slice plain, sk_buffer *out)
     }
 }
 
+void sk_sealer_deinit(sk_sealer *sealer)
+{
+    sk_buffer_deinit(&sealer->waiting);
+    explicit_bzero(sealer->key, sizeof sealer->key);
+}
+
 void sk_sealer_finish(sk_sealer *sealer, sk_buffer *out)
 {
     seal_waiting(sealer, out);
-    sk_buffer_deinit(&sealer->waiting);
-    explicit_bzero(sealer->key, sizeof sealer->key);
+    sk_sealer_deinit(sealer);
 }
 
 bool sk_sealed_is(sk_slice file)
@@ -85,38 +92,42 @@ bool sk_sealed_is(sk_slice file)
     return file.size >= MAGIC_SIZE && !memcmp(file.data, magic, MAGIC_SIZE);
 }
 
-// Into sealer->waiting.
-static bool open_chunk(sk_sealer *sealer, const uint8_t *chunk, size_t size)
+const char *sk_unsealer_begin(sk_sealer *sealer, sk_slice head, sk_slice passphrase)
+{
+    uint32_t rounds = sk_sealed_is(head) && head.size >= HEAD_SIZE ? get_u32(head.data + MAGIC_SIZE) : 0;
+    if (!rounds || rounds > ROUNDS_MAX) return damaged;
+    derive(sealer, passphrase, head.data);
+    return NULL;
+}
+
+const char *sk_unsealer_open(sk_sealer *sealer, uint64_t number, sk_slice sealed)
 {
     struct chacha_poly1305_ctx cipher;
     uint8_t tag[TAG_SIZE];
     sk_buffer_clear(&sealer->waiting);
+    if (sealed.size < TAG_SIZE || sealed.size > CHUNK_SIZE + TAG_SIZE) return damaged;
+    size_t size = sealed.size - TAG_SIZE;
+    sealer->chunks = number;
     begin_chunk(sealer, size, &cipher);
-    chacha_poly1305_decrypt(&cipher, size, sk_buffer_reserve(&sealer->waiting, CHUNK_SIZE), chunk);
+    chacha_poly1305_decrypt(&cipher, size, sk_buffer_reserve(&sealer->waiting, CHUNK_SIZE), sealed.data);
     chacha_poly1305_digest(&cipher, TAG_SIZE, tag);
+    if (!memeql_sec(tag, sealed.data + size, TAG_SIZE))
+        return number ? damaged : "the passphrase is wrong, or the file is damaged";
     sealer->waiting.size = size;
-    return memeql_sec(tag, chunk + size, TAG_SIZE);
+    return NULL;
 }
 
 const char *sk_sealed_open(sk_slice file, sk_slice passphrase, sk_buffer *out)
 {
-    static const char damaged[] = "it is damaged or cut short";
-    uint32_t rounds = sk_sealed_is(file) && file.size >= HEAD_SIZE ? get_u32(file.data + MAGIC_SIZE) : 0;
-    if (!rounds || rounds > ROUNDS_MAX) return damaged;
-    sk_sealer sealer;
-    derive(&sealer, passphrase, file.data);
-    if (out) (void)sk_buffer_reserve(out, file.size);
-    const char *why = NULL;
-    for (size_t at = HEAD_SIZE, size = CHUNK_SIZE; !why && size == CHUNK_SIZE; at += size + TAG_SIZE) {
-        size_t left = file.size - at;
-        size = left < TAG_SIZE ? 0 : left - TAG_SIZE < CHUNK_SIZE ? left - TAG_SIZE : CHUNK_SIZE;
-        if (left < TAG_SIZE) why = damaged;
-        else if (!open_chunk(&sealer, file.data + at, size))
-            why = at == HEAD_SIZE ? "the passphrase is wrong, or the file is damaged" : damaged;
-        else if (out) sk_buffer_append_slice(out, sk_buffer_slice(&sealer.waiting));
+    sk_sealer sealer = {0};
+    const char *why = sk_unsealer_begin(&sealer, file, passphrase);
+    if (out && !why) (void)sk_buffer_reserve(out, file.size);
+    for (size_t at = HEAD_SIZE, size = CHUNK_SIZE + TAG_SIZE; !why && size == CHUNK_SIZE + TAG_SIZE; at += size) {
+        if (size > file.size - at) size = file.size - at;
+        why = sk_unsealer_open(&sealer, sealer.chunks, sk_slice_make(file.data + at, size));
+        if (out) sk_buffer_append_slice(out, sk_buffer_slice(&sealer.waiting));
     }
-    sk_buffer_deinit(&sealer.waiting);
-    explicit_bzero(sealer.key, sizeof sealer.key);
+    sk_sealer_deinit(&sealer);
     return why;
 }
 
@@ -126,12 +137,4 @@ void sk_sealed_put_field(sk_buffer *out, sk_slice field)
     put_number(size, field.size, sizeof size);
     sk_buffer_append(out, size, sizeof size);
     sk_buffer_append_slice(out, field);
-}
-
-bool sk_sealed_take_field(sk_slice *plain, sk_slice *field)
-{
-    if (plain->size < 4 || get_u32(plain->data) > plain->size - 4) return false;
-    *field = sk_slice_make(plain->data + 4, get_u32(plain->data));
-    *plain = sk_slice_make(field->data + field->size, plain->size - 4 - field->size);
-    return true;
 }

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 
 enum { SK_SEALED_SALT_SIZE = 16 }; // random bytes
+enum { SK_SEALED_HEAD_SIZE = 12 + SK_SEALED_SALT_SIZE, SK_SEALED_CHUNK_SIZE = 64 * 1024, SK_SEALED_TAG_SIZE = 16 };
 
 typedef struct sk_sealer {
     uint8_t key[32];
@@ -26,8 +27,12 @@ bool sk_sealed_is(sk_slice file);
 // Appends the plain text to `out`; without one it only checks. NULL, or why not, as static text.
 const char *sk_sealed_open(sk_slice file, sk_slice passphrase, sk_buffer *out);
 
+// The same chunk by chunk, in any order. `sealed` has the tag; the plain text is left in sealer->waiting.
+const char *sk_unsealer_begin(sk_sealer *sealer, sk_slice head, sk_slice passphrase);
+const char *sk_unsealer_open(sk_sealer *sealer, uint64_t number, sk_slice sealed);
+void sk_sealer_deinit(sk_sealer *sealer); // also if it is only zeroed
+
 // A sealed backup begins with the authority's certificates and its key, each behind its size (u32); both may be empty.
 void sk_sealed_put_field(sk_buffer *out, sk_slice field);
-bool sk_sealed_take_field(sk_slice *plain, sk_slice *field);
 
 #endif

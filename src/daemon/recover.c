@@ -1,18 +1,18 @@
 #include "daemon/recover.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "client/backup_file.h"
 #include "client/key_file.h"
 #include "client/passphrase.h"
-#include "crypto/sealed.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"
@@ -25,13 +25,14 @@
 #include "node/backup/salvage.h"
 #include "server/command/command.h"
 #include "server/node.h"
+#include "store/history_format.h"
 #include "tls/pki.h"
 
 #define MARKER "restoring"
 
 // What belongs to one cluster. Certificates and the audit log stay.
-static const char *const cluster_files[] = {"identity", "identity.copy", "boot", "stopped",
-                                            "began",    "spaces",        "wal",  "snap"};
+static const char *const cluster_files[] = {"identity", "identity.copy", "boot", "stopped",        "began",
+                                            "spaces",   "wal",           "snap", SK_HISTORY_FOLDER};
 enum { CLUSTER_FILE_COUNT = sizeof cluster_files / sizeof *cluster_files };
 
 typedef struct recovery {
@@ -41,11 +42,9 @@ typedef struct recovery {
     int directory;
     sk_serial_disk disk;
     sk_restore restore;
-    sk_slice mapped;                     // the file
-    sk_buffer opened;                    // its plain text, if it is encrypted,
-    sk_slice authorities, authority_key; // which may have these
-    char old_files[48];                  // where they go, in the directory
-    sk_buffer text;                      // for standard output
+    sk_backup_file file; // open once the restore has it
+    char old_files[48];  // where they go, in the directory
+    sk_buffer text;      // for standard output
 } recovery;
 
 #define FAIL(status, format, ...) (fprintf(stderr, "skeind: " format "\n", __VA_ARGS__), (status))
@@ -61,8 +60,8 @@ static int end(recovery *job, int status)
 {
     if (job->text.size) fwrite(job->text.data, 1, job->text.size, stdout);
     sk_buffer_deinit(&job->text);
-    if (job->mapped.size) munmap((void *)(uintptr_t)job->mapped.data, job->mapped.size);
-    sk_buffer_deinit(&job->opened);
+    if (job->restore.file) close(job->file.descriptor);
+    sk_backup_file_deinit(&job->file);
     if (!job->locked) return status;
     close(job->directory);
     sk_host_disk_close(job->locked);
@@ -105,18 +104,38 @@ static bool holds_cluster(const recovery *job)
     return false;
 }
 
+// The new cluster goes on with the files of history, and will delete some. They never change, so second names keep the
+// old cluster whole without taking room. A file system that has no hard links does without.
+static void link_history(recovery *job, const char *copy)
+{
+    int from = openat(job->directory, SK_HISTORY_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *listing = from < 0 ? NULL : fdopendir(from);
+    if (!listing && from >= 0) close(from);
+    if (!listing) return;
+    (void)mkdirat(job->directory, copy, 0700);
+    for (const struct dirent *entry; (entry = readdir(listing));) {
+        char name[PATH_MAX];
+        snprintf(name, sizeof name, "%s/%s", copy, entry->d_name);
+        if (entry->d_name[0] != '.') (void)linkat(from, entry->d_name, job->directory, name, 0);
+    }
+    closedir(listing);
+}
+
 // False: see errno.
 static bool clear_directory(recovery *job)
 {
+    bool keeps_history = job->restore.has_stubs;
+    if (keeps_history) (void)mkdirat(job->directory, SK_HISTORY_FOLDER, 0700); // it may be lost altogether
     int marker = openat(job->directory, MARKER, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (marker < 0 || close(marker) || fsync(job->directory)) return false;
     if (!holds_cluster(job)) return true;
     (void)mkdirat(job->directory, "lost", 0700);
     if (mkdirat(job->directory, job->old_files, 0700)) return false;
     for (size_t i = 0; i < CLUSTER_FILE_COUNT; i++) {
-        char name[PATH_MAX];
+        char name[sizeof job->old_files + 16];
         snprintf(name, sizeof name, "%s/%s", job->old_files, cluster_files[i]);
-        if (renameat(job->directory, cluster_files[i], job->directory, name) && errno != ENOENT) return false;
+        if (keeps_history && !strcmp(cluster_files[i], SK_HISTORY_FOLDER)) link_history(job, name);
+        else if (renameat(job->directory, cluster_files[i], job->directory, name) && errno != ENOENT) return false;
     }
     return !syncfs(job->directory);
 }
@@ -129,32 +148,29 @@ static int decrypt_backup(recovery *job, const char *path)
     if (!file) return FAIL(SK_EXIT_FAILED, "%s is encrypted: give --passphrase-file", path);
     sk_buffer passphrase = {0};
     const char *why = sk_passphrase_read(file, &passphrase), *culprit = why ? file : path;
-    if (!why) why = sk_sealed_open(job->mapped, sk_buffer_slice(&passphrase), &job->opened);
+    if (!why) why = sk_backup_file_unlock(&job->file, sk_buffer_slice(&passphrase));
     sk_buffer_deinit(&passphrase);
-    job->restore.file = sk_buffer_slice(&job->opened);
-    if (!why && !(sk_sealed_take_field(&job->restore.file, &job->authorities) &&
-                  sk_sealed_take_field(&job->restore.file, &job->authority_key)))
-        why = "it is not a backup";
     return why ? FAIL(SK_EXIT_FAILED, "%s: %s", culprit, why) : 0;
 }
 
-static int map_backup(recovery *job, const char *path)
+static int open_backup(recovery *job, const char *path)
 {
     struct stat facts;
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return FAIL(SK_EXIT_FAILED, "%s: %s", path, strerror(errno));
-    void *bytes = fstat(file, &facts) ? MAP_FAILED : mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, file, 0);
-    close(file);
-    if (bytes == MAP_FAILED) return FAIL(SK_EXIT_FAILED, "%s is empty, too large, or not a regular file", path);
-    job->restore.file = job->mapped = sk_slice_make(bytes, (size_t)facts.st_size);
-    return sk_sealed_is(job->mapped) ? decrypt_backup(job, path) : 0;
+    int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (descriptor < 0) return FAIL(SK_EXIT_FAILED, "%s: %s", path, strerror(errno));
+    const char *why = sk_backup_file_init(&job->file, descriptor);
+    job->restore.file = &job->file.source;
+    if (fstat(descriptor, &facts) || !S_ISREG(facts.st_mode) || !facts.st_size)
+        return FAIL(SK_EXIT_FAILED, "%s is empty, or not a regular file", path);
+    if (why) return FAIL(SK_EXIT_FAILED, "%s: %s", path, why);
+    return job->file.encrypted ? decrypt_backup(job, path) : 0;
 }
 
-// Loads all of it before the directory is touched.
+// Reads all of it before the directory is touched.
 static int check_backup(recovery *job, const char *path)
 {
     sk_restore *restore = &job->restore;
-    int status = map_backup(job, path);
+    int status = open_backup(job, path);
     if (status) return status;
     sk_buffer table = {0};
     restore->report = &table;
@@ -168,9 +184,10 @@ static int check_backup(recovery *job, const char *path)
     if (!error) {
         sk_buffer_printf(&job->text, "Node %u of cluster %s, at %s:\n", restore->node, cluster, when);
         sk_buffer_append_slice(&job->text, sk_buffer_slice(&table));
-        if (job->authority_key.size) sk_buffer_append_text(&job->text, "  and the certificate authority\n");
+        if (job->file.authority_key.size) sk_buffer_append_text(&job->text, "  and the certificate authority\n");
     }
     sk_buffer_deinit(&table);
+    if (job->file.why) return FAIL(SK_EXIT_FAILED, "%s: %s", path, job->file.why);
     if (error == SK_ENOENT) return FAIL(SK_EXIT_FAILED, "%s does not hold the space %s", path, restore->only);
     return error ? FAIL(SK_EXIT_FAILED, "%s is not a whole Skein backup: %s", path, sk_error_text(error)) : 0;
 }
@@ -194,7 +211,7 @@ static void record_event(recovery *job, const char *event)
 // An authority that is there and works is as new as the backup's, or newer. The node adds its addresses by itself.
 static int restore_authority(recovery *job)
 {
-    if (!job->authority_key.size) return 0;
+    if (!job->file.authority_key.size) return 0;
     char dir[SK_TLS_PATH_MAX];
     sk_tls_problem problem;
     (void)sk_settings_tls_dir(&job->options->settings, dir);
@@ -204,7 +221,8 @@ static int restore_authority(recovery *job)
     sk_pki_list_hosts(dir, &hosts);
     sk_buffer_append_byte(&hosts, 0);
     sk_pki_subject node = {.node = job->restore.node, .hosts = (const char *)hosts.data, .days = SK_PKI_NODE_DAYS};
-    bool ok = (kept || sk_pki_import_authority(dir, job->authorities, job->authority_key, &problem)) &&
+    bool ok = (kept || sk_pki_import_authority(dir, sk_buffer_slice(&job->file.authorities),
+                                               sk_buffer_slice(&job->file.authority_key), &problem)) &&
               sk_pki_issue(dir, &node, dir, &problem);
     sk_buffer_deinit(&hosts);
     if (!ok) return FAIL(SK_EXIT_FAILED, "the data is restored, but not the authority: %s", problem.text);
@@ -267,8 +285,14 @@ int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
     recovery job;
     begin(&job, options, log);
     int status = check_backup(&job, options->backup);
+    if (!status && job.restore.has_stubs) sk_buffer_append_text(&job.text, "  but not the files of their history\n");
     if (status || options->check) return end(&job, status);
     status = open_directory(&job);
+    if (!status && job.restore.has_stubs && faccessat(job.directory, SK_HISTORY_FOLDER, F_OK, 0))
+        status = FAIL(SK_EXIT_FAILED,
+                      "skein recover made %s, which needs that node's folder " SK_HISTORY_FOLDER
+                      ": copy it into %s, and give --force",
+                      options->backup, options->settings.dir);
     if (!status && holds_cluster(&job) && !options->force && !sk_restore_is_unfinished(&job.disk.disk))
         status =
             FAIL(SK_EXIT_FAILED, "%s holds a node already; --force moves its files to lost/", options->settings.dir);
@@ -288,6 +312,7 @@ static int write_backup(sk_node *node, const char *path)
     if (!file) return FAIL(SK_EXIT_DISK, "%s: %s", path, strerror(errno));
     sk_buffer piece = {0};
     sk_export_begin(&node->backup, &node->spaces, (sk_backup_choice){0}, &piece);
+    sk_export_keep_stubs(&node->backup);
     for (bool more = true; more; sk_buffer_clear(&piece)) {
         more = sk_export_next(&node->backup, &piece) > 0;
         more &= fwrite(piece.data, 1, piece.size, file) == piece.size;

@@ -2,6 +2,9 @@
 //
 // The file `restoring` exists while the directory is between two clusters. A node does not start then, and a restore
 // may be repeated. The old cluster's files are moved to lost/, never deleted.
+//
+// The backup of a recovery has stubs in place of history, whose files stay where they are. So it needs no room for a
+// second copy, and works although some of them are lost.
 #ifndef SK_DAEMON_RECOVER_H
 #define SK_DAEMON_RECOVER_H
 

@@ -14,16 +14,25 @@ enum sk_backup_kind { SK_BACKUP_CLUSTER = 1, SK_BACKUP_SPACE, SK_BACKUP_IMAGE, S
 // Appends a record, with the magic in front of CLUSTER. `chain` is 0 at first.
 void sk_backup_append(sk_buffer *out, uint32_t *chain, enum sk_backup_kind kind, sk_slice bytes);
 
+typedef struct sk_backup_source sk_backup_source;
+struct sk_backup_source {
+    // Appends `size` bytes from `offset` on, or fewer where the backup ends. False: they cannot be read.
+    bool (*read)(sk_backup_source *source, uint64_t offset, size_t size, sk_buffer *out);
+};
+
+// It holds one record at a time.
 typedef struct sk_backup_reader {
-    sk_slice rest; // at first the whole file, and all else zero
+    sk_backup_source *source; // at first all else is zero
+    uint64_t offset;          // of the next record
     uint32_t chain;
     enum sk_backup_kind kind; // of the current record
-    sk_slice bytes;
+    sk_buffer bytes;
 } sk_backup_reader;
 
 // Moves to the next record. False: the file is damaged, cut short, or goes on after its END.
 bool sk_backup_next(sk_backup_reader *reader);
-bool sk_backup_is_whole(sk_slice file);
+void sk_backup_reader_deinit(sk_backup_reader *reader);
+bool sk_backup_is_whole(sk_backup_source *source);
 
 // Which spaces a backup has, by name. It always has the system space. Zeroed: all.
 typedef struct sk_backup_choice {

@@ -1,11 +1,12 @@
 """A node whose k-th call fails, for every k: memory, or its disk; once, or that and all after it.
 
-A life of a node is: start, 150 writes with a snapshot among them, stop. `first` is the life of a new directory, `second` starts
-from a log and a snapshot. For every k the k-th call of one of them fails (shim.c, memory.c); then the node starts again on what
+A life of a node is: start, 150 writes with a snapshot and a file of history among them, stop. `first` is the life of a new
+directory, `second` starts from a log, a snapshot and such files. For every k the k-th call of one of them fails (shim.c, memory.c); then the node starts again on what
 that left, with nothing wrong, and is asked for everything. What must hold:
 
     the life ends by itself with a status and a line that says why, or answers errors and goes on until it is stopped; never a signal
-    what was acknowledged is there, and nothing is there in part: MSET's two keys are equal, APPEND's value is whole tokens
+    what was acknowledged is there, and nothing is there in part: MSET's two keys are equal, APPEND's value is whole tokens,
+    and each batch of samples has its sum
 
     every_call.py [--of memory|disk] [--from K] [--step N] [--seconds S] [--limit N]
 """
@@ -29,6 +30,7 @@ sys.path[:0] = [os.path.join(ROOT, "test", "proc"), os.path.join(ROOT, "test", "
 from harness import BUILD, SKEIND, ConnectionLost, Failure, Resp, RespError, check
 
 import control
+import history_files
 
 MEMORY_SHIM = os.path.join(BUILD, "memory-shim.so")
 DISK_SHIM = os.path.join(BUILD, "nemesis-shim.so")
@@ -37,9 +39,11 @@ OUT_OF_MEMORY = 71
 # What a node may end with by itself: stopped, failed, no memory, its disk.
 STATUSES = {"memory": (0, 1, 69, OUT_OF_MEMORY, 74, 78), "disk": (0, 1, 74, 75, 77, 78)}
 SETTINGS = ("--snapshot-entries", "100", "--log-segment-size", "64kb", "--log-size-max", "256kb", "--request-timeout", "500ms",
-            "--stop-timeout", "2s")
+            "--stop-timeout", "2s", "--history-memory-max", "16kb")
 ERRORS = ("EIO", "ENOSPC", "EDQUOT", "EMFILE", "EINTR", "short")
 BATCHES, TOKEN = 10, "token."
+LIVES = ("zeroth", "first", "second")
+SAMPLES = [history_files.batch("series", number) for number in range(len(LIVES) * BATCHES)]
 
 
 class Memory:
@@ -148,6 +152,11 @@ def batch_of(number, life):
     commands.append((("APPEND", "tokens", TOKEN), ("tokens", None, None)))
     if number % 3 == 0:
         commands.append((("SET", "big", tag + "." * 9000), ("set", "big", tag + "." * 9000)))
+    if number == 0:
+        commands.append((("SPACE", "ALTER", "default", "OPTION", "history-max", "1gb"), ("other", None, None)))
+        commands.append((("TS.CREATE", "series"), ("other", None, None)))
+    index = LIVES.index(life) * BATCHES + number
+    commands.append((SAMPLES[index][0], ("samples", f"samples.{index}", SAMPLES[index][1])))
     commands.append((("DEL", "key.19"), ("set", "key.19", None)))
     return commands
 
@@ -156,7 +165,9 @@ def take(known, meaning, reply):
     """One reply; None: there was none."""
     kind, key, value = meaning
     sure = reply is not None and not isinstance(reply, RespError)
-    if kind in ("set", "pair"):
+    if kind == "samples":  # each is refused alone if the series could not be created
+        sure = sure and not isinstance(reply[0], RespError)
+    if kind in ("set", "pair", "samples"):
         name = key or "pair"
         if sure:
             known.values[name], known.maybe[name] = value, set()
@@ -164,7 +175,7 @@ def take(known, meaning, reply):
             known.maybe.setdefault(name, set()).add(value)
     elif kind == "count":
         known.count, known.count_maybe = known.count + sure, known.count_maybe + (not sure)
-    else:
+    elif kind == "tokens":
         known.tokens, known.tokens_maybe = known.tokens + sure, known.tokens_maybe + (not sure)
 
 
@@ -219,8 +230,12 @@ def verify(directory, known):
                 except RespError as problem:
                     check(time.monotonic() < end, f"does not serve afterwards: {problem}: {life.text()}")
                     time.sleep(0.01)
-            for name in sorted(set(known.values) | set(known.maybe)):
-                if name == "pair":
+            rows = client.call("TS.RANGE", "series", "-", "+", "AGGREGATION", "sum", history_files.BATCH) if client.call("EXISTS", "series") else []
+            sums = {f"samples.{first // history_files.BATCH}": int(float(value)) for first, value in rows}
+            for name in sorted(set(known.values) | set(known.maybe) | set(sums)):
+                if name.startswith("samples."):
+                    expect(known, name, sums.get(name))
+                elif name == "pair":
                     a, b = text(client.call("GET", "pair.a")), text(client.call("GET", "pair.b"))
                     check(a == b, f"half of an entry: {a!r} and {b!r}")
                     expect(known, name, a)
@@ -286,6 +301,7 @@ def prepare(scratch):
     finally:
         life.close()
     check(any(name.endswith(".snap") for name in os.listdir(os.path.join(directory, "snap"))), "no snapshot was taken")
+    check(os.path.isdir(os.path.join(directory, "history")), "no file of history was written")
     check(not any(known.maybe.values()), "an error with nothing wrong")
     return directory, vars(known)
 

@@ -4,7 +4,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 #include "cli/connect/server.h"
 #include "cli/new_file.h"
 #include "cli/playground/playground.h"
+#include "client/backup_file.h"
 #include "client/passphrase.h"
 #include "crypto/sealed.h"
 #include "tls/pki.h"
@@ -116,17 +116,13 @@ static void fetch(sk_server *node, sk_backup_choice choice, bool stale, backup_f
 // From the device, not from the page cache.
 static void read_back(sk_server *node, const backup_file *out)
 {
-    int file = fileno(out->file);
-    size_t size = out->size;
-    (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
-    void *bytes = mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
-    sk_server_check_io(node, bytes != MAP_FAILED);
-    if (bytes == MAP_FAILED) return;
-    sk_slice all = sk_slice_make(bytes, size);
-    if (out->passphrase.size ? sk_sealed_open(all, sk_buffer_slice(&out->passphrase), NULL) != NULL
-                             : !sk_backup_is_whole(all))
+    sk_backup_file file;
+    (void)posix_fadvise(fileno(out->file), 0, 0, POSIX_FADV_DONTNEED);
+    if (sk_backup_file_init(&file, fileno(out->file)) ||
+        (file.encrypted && sk_backup_file_unlock(&file, sk_buffer_slice(&out->passphrase))) ||
+        !sk_backup_is_whole(&file.source))
         sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text("the file does not match its checksums"));
-    munmap(bytes, size);
+    sk_backup_file_deinit(&file);
 }
 
 // An earlier backup of that name is replaced only by a whole one.

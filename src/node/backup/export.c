@@ -1,10 +1,13 @@
 #include "node/backup/export.h"
 
+#include <inttypes.h>
 #include "base/assert.h"
+#include "base/numbers.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/snapshot_job.h"
 #include "node/members/wall.h"
 #include "redis/keyspace/data.h"
+#include "redis/keyspace/image.h"
 
 enum { PIECE_BYTES = 128 * 1024 };
 
@@ -34,7 +37,9 @@ void sk_export_begin(sk_export *backup, sk_spaces *spaces, sk_backup_choice choi
     for (size_t i = 0; i < spaces->count; i++) {
         sk_space *space = spaces->list[i];
         if (space->closing || !sk_backup_includes(choice, sk_slice_text(space->name))) continue;
-        sk_engine_of(space)->exported = space->machine->ops->image_open(space->machine);
+        sk_engine *engine = sk_engine_of(space);
+        engine->exported = space->machine->ops->image_open(space->machine);
+        if (engine->history) sk_keyspace_image_read_ahead(engine->exported);
         sk_buffer_clear(&record);
         sk_write_varint(&record, space->id);
         sk_write_varint(&record, space->applied);
@@ -43,6 +48,14 @@ void sk_export_begin(sk_export *backup, sk_spaces *spaces, sk_backup_choice choi
         sk_write_sized(&backup->heads, sk_buffer_slice(&record));
     }
     sk_buffer_deinit(&record);
+}
+
+void sk_export_keep_stubs(sk_export *backup)
+{
+    for (size_t i = 0; i < backup->spaces->count; i++) {
+        sk_engine *engine = sk_engine_of(backup->spaces->list[i]);
+        if (engine->exported && engine->history) sk_keyspace_image_keep_stubs(engine->exported);
+    }
 }
 
 static void close_image(sk_space *space)
@@ -65,18 +78,35 @@ static void next_space(sk_export *backup, sk_buffer *out)
     sk_buffer_consume(&backup->heads, backup->heads.size - sk_reader_left(&heads));
 }
 
+static void describe_damage(const sk_space *space, const sk_flash_failures *failures, sk_buffer *out)
+{
+    enum { KEY_SHOWN = 200 };
+    sk_slice key = sk_keyspace_image_damaged_key(sk_engine_of(space)->exported);
+    sk_buffer_clear(out);
+    sk_buffer_printf(out, "DAMAGED the samples from %" PRIu64 " to %" PRIu64 " of '", failures->first, failures->last);
+    sk_buffer_append_slice(out, sk_buffer_slice(&space->prefix));
+    for (size_t i = 0; i < sk_min(key.size, KEY_SHOWN); i++)
+        sk_buffer_append_byte(out, key.data[i] < ' ' || key.data[i] == 0x7f ? '?' : key.data[i]);
+    sk_buffer_printf(out,
+                     "' in space '%s' cannot be read from this node's history: ask another node, or try again. If "
+                     "there is none, TS.DEL removes that period",
+                     space->name);
+}
+
 static int next_piece(sk_export *backup, sk_buffer *out)
 {
     sk_space *space = sk_spaces_find(backup->spaces, backup->space);
     if (!space || !sk_engine_of(space)->exported) return SK_ENOENT;
     sk_buffer piece = {0};
-    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
-    uint64_t failures = keyspace ? sk_flash_failure_count(keyspace->flash) : 0;
+    const sk_flash *flash = sk_engine_of(space)->history ? sk_keyspace_of(space->machine)->flash : NULL;
+    uint64_t failures = sk_flash_failure_count(flash);
     backup->in_space = space->machine->ops->image_next(sk_engine_of(space)->exported, &piece, PIECE_BYTES);
-    sk_backup_append(out, &backup->chain, SK_BACKUP_IMAGE, sk_buffer_slice(&piece));
+    int result = failures != sk_flash_failure_count(flash) ? SK_EIO : flash && !piece.size ? SK_EAGAIN : 1;
+    if (result == SK_EIO) describe_damage(space, &flash->failures, out);
+    if (result == 1) sk_backup_append(out, &backup->chain, SK_BACKUP_IMAGE, sk_buffer_slice(&piece));
     sk_buffer_deinit(&piece);
     if (!backup->in_space) close_image(space);
-    return keyspace && failures != sk_flash_failure_count(keyspace->flash) ? SK_EIO : 1;
+    return result;
 }
 
 int sk_export_next(sk_export *backup, sk_buffer *out)

@@ -1,5 +1,5 @@
-// Makes a backup (wire/backup.h) from this node's memory. All spaces are frozen in one instant, in O(1) each, and then
-// serialized as the reader asks for more. Nothing is written to the node's disk.
+// Makes a backup (wire/backup.h) from this node's memory and its files of history. All spaces are frozen in one
+// instant, in O(1) each, and then serialized as the reader asks for more. Nothing is written to the node's disk.
 //
 //   CLUSTER   cluster id, node u32, wall time in ms u64, the catalogue (sized), the member table, the users
 //   SPACE     id, position and epoch as varints, then a snapshot's head without sessions and seats. By ascending id
@@ -27,7 +27,10 @@ typedef struct sk_export {
 
 // Appends the beginning of a backup. Ends an earlier one.
 void sk_export_begin(sk_export *backup, sk_spaces *spaces, sk_backup_choice choice, sk_buffer *out);
-// Appends the next record. 1: more follow; 0: that was the last; SK_ENOENT: a space has been dropped meanwhile.
+// After that: the images keep their stubs, so the backup is valid only beside this node's files of history.
+void sk_export_keep_stubs(sk_export *backup);
+// Appends the next record. 1: more follow; 0: that was the last; SK_ENOENT: a space has been dropped meanwhile;
+// SK_EAGAIN: nothing was appended, since history is being read; SK_EIO: it cannot be read, and `out` is the error's text.
 int sk_export_next(sk_export *backup, sk_buffer *out);
 void sk_export_end(sk_export *backup); // at any time
 

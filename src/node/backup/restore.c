@@ -1,10 +1,11 @@
 #include "node/backup/restore.h"
 
 #include <inttypes.h>
+#include "node/backup/restored_history.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/snapshot_job.h"
 #include "redis/keyspace/feed.h"
-#include "wire/backup.h"
+#include "redis/keyspace/image.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
 
@@ -13,10 +14,21 @@ typedef struct restore_job {
     sk_backup_reader reader;
     sk_identity identity;
     sk_catalogue catalogue;
+    sk_buffer first; // the CLUSTER record
     sk_slice users;  // as the file `spaces` has them
     uint64_t id_min; // of the next space
     bool found_only;
 } restore_job;
+
+// The space that is being read.
+typedef struct restored_space {
+    sk_snapshot_info info;
+    sk_buffer head;
+    bool has_history_max;
+    sk_machine *machine;
+    sk_restored_history history;
+    bool has_flash; // the machine has that one's
+} restored_space;
 
 // ---- The cluster ----
 
@@ -47,7 +59,8 @@ static int read_cluster(restore_job *job)
 {
     sk_restore *order = job->order;
     if (!sk_backup_next(&job->reader)) return SK_ECORRUPT;
-    sk_reader fields = sk_reader_make(job->reader.bytes);
+    sk_buffer_set(&job->first, sk_buffer_slice(&job->reader.bytes));
+    sk_reader fields = sk_reader_make(sk_buffer_slice(&job->first));
     sk_slice cluster = sk_read_bytes(&fields, SK_CLUSTER_ID_SIZE);
     order->node = sk_read_u32(&fields);
     order->taken_ms = sk_read_u64(&fields);
@@ -84,18 +97,32 @@ static int write_cluster(restore_job *job)
 
 // ---- A space ----
 
-// Reads on to the record behind the image. Without a machine it only skips.
-static int load_image(sk_backup_reader *reader, sk_machine *machine)
+static int skip_image(sk_backup_reader *reader)
 {
-    sk_machine_restore *restore = machine ? machine->ops->restore_open(machine) : NULL;
-    int error = 0;
-    while (!error) {
-        if (!sk_backup_next(reader)) error = SK_ECORRUPT;
-        else if (reader->kind != SK_BACKUP_IMAGE) break;
-        else if (machine) error = machine->ops->restore_add(restore, reader->bytes);
+    while (sk_backup_next(reader)) {
+        if (reader->kind != SK_BACKUP_IMAGE) return 0;
     }
-    if (machine && error) machine->ops->restore_abort(restore);
-    return machine && !error ? machine->ops->restore_finish(restore) : error;
+    return SK_ECORRUPT;
+}
+
+// Reads on to the record behind the image.
+static int load_image(restore_job *job, restored_space *space)
+{
+    const sk_machine_ops *ops = space->machine->ops;
+    sk_machine_restore *restore = ops->restore_open(space->machine);
+    if (space->has_flash && space->has_history_max) sk_keyspace_restore_spill(restore, &space->history.spill);
+    int error = 0;
+    for (bool first = true; !error; first = false) {
+        if (!sk_backup_next(&job->reader)) error = SK_ECORRUPT;
+        if (error || job->reader.kind != SK_BACKUP_IMAGE) break;
+        sk_slice piece = sk_buffer_slice(&job->reader.bytes);
+        job->order->has_stubs |= first && sk_keyspace_image_has_stubs(piece);
+        error = ops->restore_add(restore, piece);
+        if (!error) error = space->history.error;
+    }
+    if (error) ops->restore_abort(restore);
+    else error = ops->restore_finish(restore);
+    return error ? error : sk_restored_history_finish(&space->history);
 }
 
 static void on_written(void *context, int error, const sk_snapshot_info *info)
@@ -103,12 +130,15 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
     *(int *)context = error;
 }
 
-static int write_snapshot(restore_job *job, const sk_snapshot_info *info, sk_slice head, sk_machine *machine)
+static int write_snapshot(restore_job *job, const restored_space *space)
 {
     int result = 1; // until the writer has finished
-    sk_snapshot_writer *writer = sk_snapshot_write(&job->order->disk->disk, &job->identity, info, on_written, &result);
-    sk_snapshot_writer_add(writer, head);
+    sk_machine *machine = space->machine;
+    sk_snapshot_writer *writer =
+        sk_snapshot_write(&job->order->disk->disk, &job->identity, &space->info, on_written, &result);
+    sk_snapshot_writer_add(writer, sk_buffer_slice(&space->head));
     sk_machine_image *image = machine->ops->image_open(machine);
+    if (space->has_flash) sk_keyspace_image_keep_stubs(image);
     sk_buffer chunk = {0};
     while (result > 0) {
         sk_buffer_clear(&chunk);
@@ -122,20 +152,22 @@ static int write_snapshot(restore_job *job, const sk_snapshot_info *info, sk_sli
     return result;
 }
 
-static int read_space(restore_job *job, sk_snapshot_info *info, sk_slice *head)
+static int read_space(restore_job *job, restored_space *space)
 {
-    sk_reader fields = sk_reader_make(job->reader.bytes);
+    sk_snapshot_info *info = &space->info;
+    sk_reader fields = sk_reader_make(sk_buffer_slice(&job->reader.bytes));
     uint64_t id = sk_read_varint(&fields);
     *info = (sk_snapshot_info){.space = (uint32_t)id};
     info->position = sk_read_varint(&fields);
     info->epoch = sk_read_varint(&fields);
-    *head = sk_read_bytes(&fields, sk_reader_left(&fields));
+    sk_buffer_set(&space->head, sk_read_bytes(&fields, sk_reader_left(&fields)));
     if (job->reader.kind != SK_BACKUP_SPACE || fields.bad || id < job->id_min || id > UINT32_MAX) return SK_ECORRUPT;
     if (!job->id_min && (id != SK_SPACE_SYSTEM || !info->position)) return SK_ECORRUPT;
     job->id_min = id + 1;
     sk_snapshot_head parsed;
     sk_snapshot_head_init(&parsed);
-    int error = sk_snapshot_head_read(&parsed, *head, info);
+    int error = sk_snapshot_head_read(&parsed, sk_buffer_slice(&space->head), info);
+    space->has_history_max = parsed.controls.history.max;
     sk_snapshot_head_deinit(&parsed);
     return error;
 }
@@ -157,53 +189,65 @@ static void skip_feed(const restore_job *job, sk_machine *machine)
     if (sk_keyspace_of(machine)) sk_feed_skip(SK_CONTAINER(machine, sk_keyspace, machine), distance);
 }
 
-static int restore_space(restore_job *job)
+static void report_space(sk_buffer *report, const restored_space *space, const char *name, const sk_protocol *protocol,
+                         uint64_t keys)
+{
+    sk_buffer_printf(report, "  %-16s %-7s %9" PRIu64 " keys", name, protocol->name, keys);
+    if (!protocol->leaderless)
+        sk_buffer_printf(report, ", term %" PRIu64 ", position %" PRIu64, space->info.epoch, space->info.position);
+    if (protocol->restore_note) sk_buffer_printf(report, "; %s", protocol->restore_note);
+    sk_buffer_append_byte(report, '\n');
+}
+
+static int restore_space(restore_job *job, restored_space *space)
 {
     sk_restore *order = job->order;
-    sk_snapshot_info info;
-    sk_slice head;
     uint64_t expected = job->id_min;
-    int error = read_space(job, &info, &head);
+    int error = read_space(job, space);
     if (error) return error;
-    report_missing(job, expected, info.space);
-    bool system = info.space == SK_SPACE_SYSTEM, created = info.space >= SK_SPACE_FIRST_ID;
-    const sk_space_record *record = sk_catalogue_by_id(&job->catalogue, info.space);
-    if (created && !sk_space_record_is_open(record)) return load_image(&job->reader, NULL); // it has just been dropped
+    uint32_t id = space->info.space;
+    report_missing(job, expected, id);
+    bool system = id == SK_SPACE_SYSTEM, created = id >= SK_SPACE_FIRST_ID;
+    const sk_space_record *record = sk_catalogue_by_id(&job->catalogue, id);
+    if (created && !sk_space_record_is_open(record)) return skip_image(&job->reader); // it has just been dropped
     const char *name = created ? record->name : system ? "system" : "default";
     bool wanted = !order->only || !strcmp(order->only, name);
-    if (!wanted && !system) return load_image(&job->reader, NULL);
+    if (!wanted && !system) return skip_image(&job->reader);
     job->found_only |= wanted;
     const sk_protocol *protocol = sk_protocol_find(created ? record->protocol : SK_PROTOCOL_DEFAULT);
     if (!protocol) return SK_EVERSION;
-    info.protocol = protocol->number;
+    space->info.protocol = protocol->number;
 
     const sk_space_kind *kind = system ? &sk_space_kind_system : sk_space_kind_of(protocol);
-    sk_machine *machine = kind->open(order->node, created ? record->options : (sk_slice){0});
-    error = load_image(&job->reader, machine);
+    sk_machine *machine = space->machine = kind->open(order->node, created ? record->options : (sk_slice){0});
+    sk_restored_history_init(&space->history, order->disk ? &order->disk->disk : NULL, id);
+    space->has_flash = sk_keyspace_of(machine) && sk_protocol_trusts_leader(protocol);
+    if (space->has_flash) SK_CONTAINER(machine, sk_keyspace, machine)->flash = &space->history.flash;
+    error = load_image(job, space);
     if (!error && system) sk_catalogue_machine_set(machine, &job->catalogue);
     if (!error && !system) skip_feed(job, machine);
-    if (!error && order->disk && info.position) error = write_snapshot(job, &info, head, machine);
-    if (!error && order->report) {
-        sk_buffer_printf(order->report, "  %-16s %-7s %9" PRIu64 " keys", name, protocol->name,
-                         (uint64_t)kind->facts(machine).keys);
-        if (!protocol->refuses.leader)
-            sk_buffer_printf(order->report, ", term %" PRIu64 ", position %" PRIu64, info.epoch, info.position);
-        if (protocol->restore_note) sk_buffer_printf(order->report, "; %s", protocol->restore_note);
-        sk_buffer_append_byte(order->report, '\n');
-    }
+    if (!error && order->disk && space->info.position) error = write_snapshot(job, space);
+    if (!error && order->report) report_space(order->report, space, name, protocol, kind->facts(machine).keys);
     machine->ops->close(machine);
+    sk_restored_history_deinit(&space->history);
     return error;
 }
 
 int sk_restore_run(sk_restore *restore)
 {
-    restore_job job = {.order = restore, .reader.rest = restore->file};
+    restore_job job = {.order = restore, .reader.source = restore->file};
     sk_catalogue_init(&job.catalogue);
     int error = read_cluster(&job);
-    while (!error && job.reader.kind != SK_BACKUP_END) error = restore_space(&job);
+    while (!error && job.reader.kind != SK_BACKUP_END) {
+        restored_space space = {0};
+        error = restore_space(&job, &space);
+        sk_buffer_deinit(&space.head);
+    }
     if (!error) report_missing(&job, job.id_min, UINT64_MAX);
     if (!error && !job.found_only) error = job.id_min ? SK_ENOENT : SK_ECORRUPT;
     if (!error && restore->disk) error = write_cluster(&job);
     sk_catalogue_deinit(&job.catalogue);
+    sk_buffer_deinit(&job.first);
+    sk_backup_reader_deinit(&job.reader);
     return error;
 }

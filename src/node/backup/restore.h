@@ -2,14 +2,17 @@
 //
 // The cluster has a new id, so nodes of the old one never link to it. The node keeps its number. All other old numbers
 // count as removed, and its own seat as passed on, so no write to a mergeable space gets a dot that an old node used.
+//
+// One space is in memory at a time. If it has history-max, its old samples go to files as they are read.
 #ifndef SK_NODE_BACKUP_RESTORE_H
 #define SK_NODE_BACKUP_RESTORE_H
 
 #include "store/identity.h"
 #include "store/serial_disk.h"
+#include "wire/backup.h"
 
 typedef struct sk_restore {
-    sk_slice file;
+    sk_backup_source *file;
     const char *only;      // the one space that gets its keys back; NULL: all
     sk_serial_disk *disk;  // holds no node. NULL: load every space as a check, and write nothing
     sk_cluster_id cluster; // random
@@ -20,6 +23,7 @@ typedef struct sk_restore {
     sk_cluster_id old_cluster;
     uint32_t node;
     uint64_t taken_ms;
+    bool has_stubs; // skein recover made it, and its history is in the files of that directory
 } sk_restore;
 
 // 0, SK_ECORRUPT, SK_EVERSION (an unknown protocol), SK_ENOENT (`only` is not in it), or the disk's error.

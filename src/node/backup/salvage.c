@@ -3,6 +3,7 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/byzantine.h"
 #include "node/engine/step.h"
+#include "node/history/history.h"
 
 enum { READ_BYTES = 1 << 20 };
 
@@ -64,6 +65,18 @@ static void warn_of_copy(const sk_space *space, sk_buffer *warnings)
                                   : "may lack writes made while this node was away");
 }
 
+static void warn_of_history(const sk_space *space, sk_buffer *warnings)
+{
+    const sk_history *history = sk_engine_of(space)->history;
+    if (!history) return;
+    if (sk_history_is_damaged(history))
+        sk_buffer_printf(warnings, "WARNING: some history of %s cannot be read here. Reads will name the periods\n",
+                         space->name);
+    if (history->files.flash.failures.count)
+        sk_buffer_printf(warnings, "WARNING: writes in the log of %s have met that, and were applied without it\n",
+                         space->name);
+}
+
 void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
 {
     sk_serial_disk_drain(disk);
@@ -78,6 +91,7 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
             sk_serial_disk_drain(disk);
         }
         if (space->protocol->failover_may_lose) warn_of_copy(space, warnings);
+        warn_of_history(space, warnings);
         if (read.error || engines->found.damaged || space->status.recovering)
             sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n",
                              space->name);

@@ -8,6 +8,7 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
+#include "redis/keyspace/spill.h"
 #include "redis/pack.h"
 #include "wire/codec.h"
 
@@ -40,6 +41,9 @@ struct sk_machine_image {
     sk_flash *flash;
     uint32_t floor;
     bool has_stubs;
+    bool reads_ahead;
+    uint32_t asked;            // stubs from the cursor on whose runs have been asked for
+    sk_slice key, damaged_key; // in `keys`
 };
 
 sk_machine_image *sk_keyspace_image_open(sk_machine *machine)
@@ -64,12 +68,46 @@ void sk_keyspace_image_keep_stubs(sk_machine_image *image)
 {
     SK_ASSERT(!image->began);
     if (image->has_stubs) image->version = VERSION_STUBS;
+    image->reads_ahead = false;
 }
 
 bool sk_keyspace_image_has_stubs(sk_slice beginning)
 {
     return beginning.size > sizeof magic && !memcmp(beginning.data, magic, sizeof magic) &&
            beginning.data[sizeof magic] == VERSION_STUBS;
+}
+
+void sk_keyspace_image_read_ahead(sk_machine_image *image)
+{
+    image->reads_ahead = true;
+}
+
+sk_slice sk_keyspace_image_damaged_key(const sk_machine_image *image)
+{
+    return image->damaged_key;
+}
+
+// Whether the next element is a stub whose run is on its way. A run is asked for once, so one that leaves the cache
+// too early is read on the spot.
+static bool awaits_run(sk_machine_image *image)
+{
+    enum { RUNS_AHEAD = 8, ELEMENTS_AHEAD = 64 };
+    if (!image->reads_ahead || !image->branch || !image->branch->flash || image->tree) return false;
+    sk_tree_cursor ahead = image->elements;
+    sk_slice key;
+    sk_value value;
+    if (!sk_tree_next(&ahead, &key, &value) || !sk_is_stub(&value)) return false;
+    sk_stub stub = sk_stub_of(key, &value);
+    bool ask = !image->asked, coming = image->flash->ops->is_coming(image->flash, &stub.id, ask);
+    image->asked += ask;
+    for (int i = 0; ask && i < ELEMENTS_AHEAD && image->asked < RUNS_AHEAD && sk_tree_next(&ahead, &key, &value); i++) {
+        if (!sk_is_stub(&value)) continue;
+        stub = sk_stub_of(key, &value);
+        (void)image->flash->ops->is_coming(image->flash, &stub.id, true);
+        image->asked++;
+    }
+    image->asked -= !coming;
+    return coming;
 }
 
 static void write_begin(sk_machine_image *image, sk_buffer *out)
@@ -157,7 +195,9 @@ static void next_element(sk_machine_image *image, sk_buffer *out)
     if (image->type->paging && sk_is_stub(&value)) {
         sk_stub stub = sk_stub_of(key, &value);
         if (image->version != VERSION_STUBS) {
-            sk_buffer_append_slice(out, sk_stub_run(image->branch, &stub));
+            sk_slice run = sk_stub_run(image->branch, &stub);
+            sk_buffer_append_slice(out, run);
+            if (!run.size) image->damaged_key = image->key;
             return;
         }
         image->flash->ops->mark(image->flash, &stub.id);
@@ -214,7 +254,7 @@ bool sk_keyspace_image_next_tree(sk_machine_image *image, sk_buffer *out, size_t
             continue;
         }
         if (image->type) {
-            if (tree && hand_over(image, tree)) break;
+            if ((tree && hand_over(image, tree)) || awaits_run(image)) break;
             next_element(image, out);
             continue;
         }
@@ -225,6 +265,7 @@ bool sk_keyspace_image_next_tree(sk_machine_image *image, sk_buffer *out, size_t
             write_end(image, out);
             return false;
         }
+        image->key = key;
         write_entry_head(out, tag, key, &value);
         begin_value(image, out, &value);
     }
@@ -271,6 +312,7 @@ struct sk_machine_restore {
     sk_buffer pending;     // bytes of an element that is not complete
     size_t pending_wanted; // no use to look at pending before it has so many
     sk_buffer expiry_key;
+    sk_spill *spill; // may be NULL
 };
 
 sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine)
@@ -284,6 +326,12 @@ sk_machine_restore *sk_keyspace_restore_open(sk_machine *machine)
     sk_tree_init(&restore->index.due, restore->keyspace->garbage);
     sk_metadata_init(&restore->metadata, restore->keyspace->garbage);
     return restore;
+}
+
+void sk_keyspace_restore_spill(sk_machine_restore *restore, sk_spill *spill)
+{
+    SK_ASSERT(restore->stage == STAGE_BEGIN && restore->keyspace->flash);
+    restore->spill = spill;
 }
 
 enum { TAKE_MORE = 0, TAKE_OK = 1, TAKE_BAD = -1 };
@@ -422,11 +470,22 @@ static int take_tree(sk_machine_restore *restore, sk_slice *bytes)
     return collection->left ? TAKE_OK : end_tree(restore);
 }
 
-static bool add_element(unfinished_collection *collection, sk_slice key, const sk_value *value)
+static bool build_element(sk_machine_restore *restore, sk_slice key, const sk_value *value)
 {
+    unfinished_collection *collection = &restore->collection;
+    if (!restore->spill || !collection->type->paging || collection->tree || restore->version == VERSION_STUBS)
+        return sk_tree_builder_add(collection->builder, key, *value);
+    sk_spilled_series series = {sk_buffer_slice(&collection->key), collection->type->paging, collection->branch,
+                                collection->builder, restore->keyspace->flash};
+    return sk_spill_add(restore->spill, &series, key, value, collection->left == 1);
+}
+
+static bool add_element(sk_machine_restore *restore, sk_slice key, const sk_value *value)
+{
+    unfinished_collection *collection = &restore->collection;
     const sk_collection_type *type = collection->type;
     if (type->valid && !type->valid(collection->tree, key, value)) return false;
-    if (!sk_tree_builder_add(collection->builder, key, *value)) return false;
+    if (!build_element(restore, key, value)) return false;
     collection->branch->content += type->hash ? type->hash(key, value, &collection->last) : sk_element_hash(key, value);
     if (type->add) type->add(collection->branch, key, value);
     return true;
@@ -465,7 +524,7 @@ static int take_element(sk_machine_restore *restore, sk_slice *bytes)
     }
     if ((got = take_sized(restore, bytes->data, &rest, &value.bytes)) != TAKE_OK) return got;
     bool is_stub = restore->collection.type->paging && sk_is_stub(&value);
-    if (!(is_stub ? add_stub(restore, key, &value) : add_element(&restore->collection, key, &value))) return TAKE_BAD;
+    if (!(is_stub ? add_stub : add_element)(restore, key, &value)) return TAKE_BAD;
     *bytes = rest;
     return --restore->collection.left ? TAKE_OK : end_tree(restore);
 }

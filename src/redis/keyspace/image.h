@@ -26,6 +26,15 @@ void sk_keyspace_restore_abort(sk_machine_restore *restore);
 // each slice. After this call, before the first slice, it has the stubs instead and marks their runs.
 void sk_keyspace_image_keep_stubs(sk_machine_image *image);
 bool sk_keyspace_image_has_stubs(sk_slice beginning); // its first slice
+// After this call an image asks for runs ahead, and ends a slice before one that is still on its way. Such a slice
+// may be empty.
+void sk_keyspace_image_read_ahead(sk_machine_image *image);
+// The series of the last run that could not be read; valid until the image is closed.
+sk_slice sk_keyspace_image_damaged_key(const sk_machine_image *image);
+
+// Before the first bytes: the series' elements go to runs, unless the image has stubs. The key space needs a flash.
+struct sk_spill;
+void sk_keyspace_restore_spill(sk_machine_restore *restore, struct sk_spill *spill);
 
 // As next, but it also stops before the elements of a collection's tree, and gives that in `*tree`; else NULL. The
 // caller must then append them all, in their order.

@@ -1,7 +1,9 @@
 // BACKUP: hands a backup to a client, piece by piece (backup/export.h).
 #include "server/command/family.h"
 
+#include "base/alloc.h"
 #include "node/catalogue/catalogue_machine.h"
+#include "node/client/wait.h"
 #include "redis/commit/decisions.h"
 #include "resp/number.h"
 
@@ -103,13 +105,12 @@ static bool lacks_data(sk_node_call *call, sk_backup_choice choice)
     return false;
 }
 
-static void reply_piece(sk_node_call *call, const sk_buffer *piece, bool more)
+static void reply_piece(sk_node *node, sk_reply *reply, const sk_buffer *piece, bool more)
 {
-    call->node->backup.client = call->client->id;
-    call->node->backup.expires = call->node->env.now + reader_patience;
-    sk_reply_array(&call->reply, 2);
-    sk_reply_bulk(&call->reply, sk_buffer_slice(piece));
-    sk_reply_integer(&call->reply, more);
+    node->backup.expires = node->env.now + reader_patience;
+    sk_reply_array(reply, 2);
+    sk_reply_bulk(reply, sk_buffer_slice(piece));
+    sk_reply_integer(reply, more);
 }
 
 void sk_node_run_backup_begin(sk_node_call *call)
@@ -124,25 +125,52 @@ void sk_node_run_backup_begin(sk_node_call *call)
     } else if (!lacks_data(call, choice) && (call->argc != 3 || named_space(call))) {
         sk_buffer piece = {0};
         sk_export_begin(&node->backup, &node->spaces, choice, &piece);
-        reply_piece(call, &piece, true);
+        node->backup.client = call->client->id;
+        reply_piece(node, &call->reply, &piece, true);
         sk_buffer_deinit(&piece);
     }
 }
 
-void sk_node_run_backup_next(sk_node_call *call)
+// False: nothing was replied, since history is being read.
+static bool reply_next(sk_node *node, const sk_client *client, sk_reply *reply)
 {
-    sk_export *backup = &call->node->backup;
-    if (!backup->spaces || backup->client != call->client->id) {
-        sk_reply_error(&call->reply,
-                       "ERR this connection has no backup: another has begun, or it was idle for a minute");
-        return;
+    sk_export *backup = &node->backup;
+    if (!backup->spaces || backup->client != client->id) {
+        sk_reply_error(reply, "ERR this connection has no backup: another has begun, or it was idle for a minute");
+        return true;
     }
     sk_buffer piece = {0};
     int result = sk_export_next(backup, &piece);
-    if (result == SK_EIO)
-        sk_reply_error(&call->reply, "DAMAGED some of this node's history cannot be read: see its log");
-    else if (result < 0) sk_reply_error(&call->reply, "TRYAGAIN a space was dropped during the backup");
-    else reply_piece(call, &piece, result);
+    if (result == SK_EAGAIN) return false;
+    if (result == SK_EIO) sk_reply_errorf(reply, "%.*s", (int)piece.size, (const char *)piece.data);
+    else if (result < 0) sk_reply_error(reply, "TRYAGAIN a space was dropped during the backup");
+    else reply_piece(node, reply, &piece, result);
     if (result <= 0) sk_export_end(backup);
     sk_buffer_deinit(&piece);
+    return true;
+}
+
+typedef struct piece_wait {
+    sk_wait wait;
+    sk_node *node;
+} piece_wait;
+
+static enum sk_wait_result poll_piece(sk_wait *wait, sk_reply *reply, bool late)
+{
+    return reply_next(SK_CONTAINER(wait, piece_wait, wait)->node, wait->client, reply) ? SK_WAIT_DONE : SK_WAIT_ON;
+}
+
+static void close_piece(sk_wait *wait)
+{
+    sk_free(SK_CONTAINER(wait, piece_wait, wait));
+}
+
+void sk_node_run_backup_next(sk_node_call *call)
+{
+    static const sk_wait_ops ops = {.poll = poll_piece, .close = close_piece};
+    if (reply_next(call->node, call->client, &call->reply)) return;
+    piece_wait *waiting = sk_alloc_zeroed(sizeof *waiting);
+    waiting->node = call->node;
+    sk_wait_init(&waiting->wait, &ops, SK_WAIT_TURNS, SK_NEVER); // the disk's answer brings a turn
+    sk_wait_begin(&waiting->wait, call->client, call->slot);
 }

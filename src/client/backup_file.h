@@ -1,0 +1,26 @@
+// Reads a backup (wire/backup.h) from a file of any size, which may be encrypted (crypto/sealed.h), in little memory.
+#ifndef SK_CLIENT_BACKUP_FILE_H
+#define SK_CLIENT_BACKUP_FILE_H
+
+#include "crypto/sealed.h"
+#include "wire/backup.h"
+
+typedef struct sk_backup_file {
+    sk_backup_source source;
+    int descriptor;  // the caller's
+    const char *why; // a read has failed; static text
+    bool encrypted;
+    // If so:
+    sk_buffer authorities, authority_key; // may be empty
+    uint64_t begin;                       // of the backup behind them, in the plain text
+    sk_sealer sealer;
+    uint64_t chunk; // whose plain text the sealer has
+    sk_buffer sealed;
+} sk_backup_file;
+
+// These two return NULL, or why not. An encrypted file must be unlocked before it is read.
+const char *sk_backup_file_init(sk_backup_file *file, int descriptor);
+const char *sk_backup_file_unlock(sk_backup_file *file, sk_slice passphrase);
+void sk_backup_file_deinit(sk_backup_file *file); // also after a failure, or if it is only zeroed
+
+#endif

@@ -1,0 +1,40 @@
+"""What the tests of history on disk share."""
+import glob
+import os
+import random
+
+from harness import wait_for
+
+BATCH = 500
+
+
+def batch(key, number):
+    """The command that writes that batch, and its sum. Whole numbers that do not compress: few fill a file, and sums are exact."""
+    draw = random.Random(f"{key} {number}")
+    values = [draw.getrandbits(40) for _ in range(BATCH)]
+    return ("TS.MADD", *(word for i, value in enumerate(values) for word in (key, number * BATCH + i, value))), sum(values)
+
+
+def sums(site, number, key):
+    """By batch. Reads every run of the series."""
+    rows = site.call(number, "TS.RANGE", key, "-", "+", "AGGREGATION", "sum", BATCH)
+    return {time // BATCH: int(float(value)) for time, value in rows}
+
+
+def files(site, directory):
+    return sorted(glob.glob(site.path(directory, "history", "*.runs")))
+
+
+def snapshot(site, number):
+    """So that a start needs the files, and not the log."""
+    site.call(number, "INCR", "snapshots")
+    applied = site.spaces(number)["default"]["applied"]
+    wait_for("a snapshot", lambda: site.call(number, "BGSAVE") and site.spaces(number)["default"]["snapshot_position"] >= applied, 60, 0.1)
+
+
+def spoil(path):
+    """Every run, but not the directory."""
+    with open(path, "r+b") as file:
+        begin = 24 + 24 * int.from_bytes(file.read(20)[16:], "little")
+        file.seek(begin)
+        file.write(bytes(os.path.getsize(path) - begin))
