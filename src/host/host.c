@@ -161,6 +161,10 @@ static void face_metrics(sk_node_host *interface, sk_buffer *out)
 {
     const sk_host *host = host_of(interface);
     sk_metric_single(out, "skein_http_requests_total", host->http.requests, "Well-formed HTTP requests.");
+    sk_metric_single(out, "skein_http_strings_skipped_total", host->http.losses.strings,
+                     "String fields of line protocol that were passed over.");
+    sk_metric_single(out, "skein_http_samples_collapsed_total", host->http.losses.collapsed,
+                     "Samples of line protocol that were replaced by the next, in the same millisecond.");
     sk_security_metrics(&host->security, out);
     if (!host->exporter.tracer) return;
     sk_metric_single(out, "skein_spans_exported_total", host->exporter.exported, "Spans that the collector took.");

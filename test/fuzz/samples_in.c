@@ -11,7 +11,6 @@
 #include "site/series/format/calendar_buckets.h"
 #include "site/series/format/duration.h"
 #include "site/series/format/lines.h"
-#include "site/series/format/pattern.h"
 #include "site/series/format/remote_read.h"
 #include "site/series/format/remote_write.h"
 #include "site/broker/state/readings.h"
@@ -46,7 +45,7 @@ static void drain(sk_intake *intake)
 static void read_samples(sk_slice input, bool as_lines)
 {
     sk_intake intake = {.unit = "part"};
-    sk_line_reader lines = {.rest = input, .times = 1, .per = 1};
+    sk_line_reader lines = {.rest = input, .times = input.size % 2, .per = input.size % 2};
     sk_remote_write write = {.request = sk_reader_make(input)};
     for (bool more = true; more; drain(&intake))
         more = as_lines ? sk_lines_read(&lines, &intake) : sk_remote_write_read(&write, &intake);
@@ -94,7 +93,7 @@ static void read_queries(sk_slice input)
     static const char reply[] =
         "*1\r\n*3\r\n$1\r\nk\r\n*2\r\n*2\r\n$8\r\n__name__\r\n$3\r\n1.a\r\n*2\r\n$1\r\nb\r\n$2\r\nä\r\n"
         "*2\r\n*2\r\n:1\r\n+2.5\r\n*2\r\n:2\r\n+nan\r\n";
-    sk_remote_read read = {.request = sk_reader_make(input)};
+    sk_remote_read read = {.request = sk_reader_make(input), .uses_filter = true};
     sk_buffer command = {0};
     while (sk_remote_read_command(&read, &command)) {
         sk_slice rest = sk_slice_make(reply, 0);
@@ -106,11 +105,25 @@ static void read_queries(sk_slice input)
     sk_remote_read_deinit(&read);
 }
 
-static void match(sk_slice input)
+// A query selects no series that its filter for the index leaves out.
+static void select_series(sk_slice input)
 {
-    sk_slice pattern = {0};
-    sk_text_next(&input, '\n', &pattern);
-    if (sk_pattern_read(&pattern) != SK_PATTERN_UNSUPPORTED) sk_pattern_matches(pattern, input, &(size_t){0});
+    sk_slice key = {0};
+    sk_buffer labels = {0}, result = {0};
+    sk_filter filter;
+    sk_text_next(&input, '\n', &key);
+    if (!sk_labels_of_key(key, &labels) || sk_labels_check(sk_buffer_slice(&labels))) sk_buffer_clear(&labels);
+    sk_remote_series series = {key, sk_buffer_slice(&labels)};
+    sk_remote_query *query = sk_remote_query_open(input);
+    if (!query->error && sk_remote_query_selects(query, series, &(uint64_t){0})) {
+        sk_remote_query_filter(query, &filter);
+        SK_ASSERT(sk_filter_matches(&filter, series.labels));
+        sk_remote_query_begin_series(query, &result, series);
+        sk_remote_query_end_series(query, &result);
+    }
+    sk_remote_query_close(query);
+    sk_buffer_deinit(&labels);
+    sk_buffer_deinit(&result);
 }
 
 static void follow(const sk_readings_link *link, sk_slice payload)
@@ -226,7 +239,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     case 'd': read_duration(input); break;
     case 'w': read_samples(input, false); break;
     case 'r': read_queries(input); break;
-    case 'p': match(input); break;
+    case 'p': select_series(input); break;
     case 'm': read_message(input, ""); break;
     case 't': read_message(input, "at"); break;
     case 'o': read_linked(input); break;

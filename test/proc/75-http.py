@@ -16,6 +16,7 @@ def exchange(port, data):
     """The status of the one response that comes before the connection is closed."""
     with socket.create_connection(("127.0.0.1", port), timeout=30) as connection:
         connection.sendall(data)
+        connection.shutdown(socket.SHUT_WR)
         response = connection.makefile("rb").read()
     check(response.count(b"HTTP/1.1 ") == 1, f"{data[:200]!r}: {response!r}")
     return int(response.split()[1])

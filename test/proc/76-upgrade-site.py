@@ -9,6 +9,7 @@ import os
 import signal
 import threading
 
+import remote
 import stored_site
 from harness import SKEIND, check, expect, figure, run, wait_for
 from libskein import CAUSAL, EVENTUAL, LINEARIZABLE, OK, WEAKER, connect
@@ -16,6 +17,7 @@ from mqtt import PUBACK, Client, Closed
 from nodes import Nodes, fields, skein
 from owners import MEMBERS, Owners
 from upgrade import Cluster, build_release
+from web import http_port
 
 RELEASE = "4e512195aa8c3dad0b8bb7d397f4d44352d8b907"
 PREFIXES = {"raft": "raft:", "crdt": "crdt:"}
@@ -110,11 +112,25 @@ def promises_are_known(site):
     check("it may lose any key" in skein("status", "-p", site.port(1)), "the cache is not told apart")
 
 
+def remote_read_at_level_3(old):
+    """It asks with a filter, which the released nodes know."""
+    with Nodes(1, ("--http-port", "0"), program=old) as alone:
+        for key, room in ("a", "hall"), ("b", "attic"):
+            alone.call(1, "TS.ADD", key, 1, 2.5, "LABELS", "room", room, "dev-id", key)
+        alone.end(1, signal.SIGTERM)
+        alone.start(1)
+        expect(level(alone), 3)
+        asked = remote.query("room =~ hall|attic", "dev_id != b") + remote.query("room = cellar")
+        status, body = remote.ask(http_port(alone, 1), asked)
+        expect((status, remote.results(body)), (200, [[({"__name__": "a", "dev_id": "a", "room": "hall"}, [(1, 2.5)])], []]))
+
+
 def main():
     old = os.environ.get("SKEIN_OTHER") or build_release(RELEASE)
     for program in old, SKEIND:
         with Nodes(1, program=program) as alone:
             promises_are_known(alone)
+    remote_read_at_level_3(old)
     with Site(4, ["--snapshot-entries", 100, "--request-timeout", "20s"], program=old) as site:
         found(site)
         questions = stored_site.write(site, "old")

@@ -11,13 +11,13 @@ import time
 import urllib.parse
 
 from harness import cannot_run, check, expect, Failure, free_base, run, wait_for
-from mqtt import varint
 from nodes import Nodes
 from web import get, http_port, status
 
 try:
     import influxdb
     import snappy
+    from remote import field
 except ImportError:
     cannot_run("apt install python3-influxdb python3-snappy")
 
@@ -114,10 +114,6 @@ def large_bodies(site, port):
     expect(site.call(1, "EXISTS", "half_v"), 0)
 
 
-def field(number, value):
-    return varint(number << 3) + varint(value) if isinstance(value, int) else varint(number << 3 | 2) + varint(len(value)) + value
-
-
 def series(labels, *points):
     return field(1, b"".join(field(1, field(1, name.encode()) + field(2, value.encode())) for name, value in labels.items()) +
                  b"".join(field(2, b"\x09" + bits + field(2, at)) for at, bits in points))
@@ -165,10 +161,10 @@ def prometheus(site, port):
         expect(values(f"sum(count_over_time({{{name}}}[1d]))"), {None: 30003})
         expect(values('deriv({room="hall"}[5m])'), {"hall": 0.25})
         for matcher, rooms in (('room=~"(hall|a\\\\.b)"', {"hall", "a.b"}), ('room=~"b.ro|.*ll"', {"büro", "hall"}), ('room!~"h.+"', {"büro", "a.b"}),
-                               ('room!="büro",floor=""', {"hall", "a.b"}), ('room=~"hall|"', {"hall"}), ('floor!=""', set())):
+                               ('room!="büro",floor=""', {"hall", "a.b"}), ('room=~"hall|"', {"hall"}), ('floor!=""', set()),
+                               ('room=~"[a-z]+"', {"hall"}), ('dev_id="7",room!="hall"', {"büro", "a.b"}), ('dev_id!="7"', set())):
             expect((matcher, set(values(f"{{{name},{matcher}}}"))), (matcher, rooms))
-        for expression in (f'{{{name},room=~"[a-z]+"}}', '{room=~".+"}'):
-            check("400" in str(query(expression).get("warnings")), f"{expression} is refused, not answered wrongly")
+        expect([set(values(expression)) for expression in ("heat_x_c", '{room=~".+"}')], [{"hall", "büro", "a.b"}] * 2)
         key = f"meters:up{{instance=127.0.0.1:{port},job=skein}}"
         wait_for("Prometheus writes", lambda: site.call(1, "EXISTS", key) and samples(site, key)[-1][1] == 1, 120, 0.2)
     finally:

@@ -46,7 +46,7 @@ def until_closed(connection):
 
 def http_get(port, tls, path, source="127.0.0.1"):
     connection = connect(port, tls, source)
-    connection.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+    connection.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
     return until_closed(connection).decode()
 
 

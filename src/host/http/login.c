@@ -42,12 +42,11 @@ bool sk_http_basic(const char *authorization, sk_buffer *text, sk_slice *user, s
 
 bool sk_http_series_login(const sk_http_message *request, sk_buffer *text, sk_slice *user, sk_slice *password)
 {
-    static const char scheme[] = "Token ";
     const char *authorization = sk_http_header(request, "Authorization");
-    if (authorization && strncasecmp(authorization, scheme, sizeof scheme - 1) != 0)
+    if (authorization && strncasecmp(authorization, "Token ", 6) != 0 && strncasecmp(authorization, "Bearer ", 7) != 0)
         return sk_http_basic(authorization, text, user, password);
     if (authorization) {
-        sk_buffer_append_text(text, authorization + sizeof scheme - 1);
+        sk_buffer_append_text(text, strchr(authorization, ' ') + 1);
         return split_login(text, user, password);
     }
     if (!sk_http_parameter(request, "u", text) || !text->size) return false;

@@ -11,7 +11,8 @@ bool sk_http_host_allowed(const char *host, const char *names);
 // Decodes "Basic ..." into `text`, which `user` and `password` then point into. False: it is something else.
 bool sk_http_basic(const char *authorization, sk_buffer *text, sk_slice *user, sk_slice *password);
 
-// The same, and InfluxDB's ways: "Token user:password", or the parameters u and p. False: the request has no such login.
+// The same, and InfluxDB's ways: "Token user:password", the same with "Bearer", or the parameters u and p.
+// False: the request has no such login.
 bool sk_http_series_login(const sk_http_message *request, sk_buffer *text, sk_slice *user, sk_slice *password);
 
 #endif

@@ -8,10 +8,15 @@
 #include "host/http/routes.h"
 #include "host/state.h"
 #include "resp/resp.h"
+#include "server/kept_login.h"
 
-enum { EVENT_INTERVAL_MS = 2000, JOB_MEMORY_MAX = 4 * SK_HTTP_BODY_MAX };
+enum { EVENT_INTERVAL_MS = 2000, JOB_MEMORY_MAX = 4 * SK_HTTP_BODY_MAX, SMALL_RESPONSE_MAX = 256 * 1024 };
+// With more connections than this, none is kept alive. So an idle one is seldom cut just as its next request comes.
+enum { KEEP_ALIVE_UP_TO = SK_HTTP_CONNECTIONS_MAX * 3 / 4 };
 
 static const sk_ns head_time_max = 5 * SK_S, body_time_max = 120 * SK_S, response_time_max = 30 * SK_S;
+static const sk_ns idle_time_max = 120 * SK_S; // Go's clients close theirs after 90 s
+static const sk_ns queue_time_max = 120 * SK_S, loss_log_interval = 3600 * SK_S;
 
 typedef struct http_connection {
     sk_handle handle;
@@ -20,9 +25,12 @@ typedef struct http_connection {
     sk_list link;
     char address[SK_ADDRESS_TEXT_MAX];
     const sk_budget_source *source;
-    // RECEIVING: a job's body. PAUSED: until the next event.
-    enum { READING, LOGGING_IN, ASKING, RECEIVING, WORKING, PAUSED, SENDING, FINISHED } stage;
+    // RECEIVING: a job's body. QUEUED: for its turn to run alone. PAUSED: until the next event. IDLE: between requests.
+    enum { READING, LOGGING_IN, ASKING, RECEIVING, QUEUED, WORKING, PAUSED, SENDING, IDLE, FINISHED } stage;
     bool due, streaming;
+    bool closes;     // after this response
+    uint64_t number; // of its last request, among the port's
+    sk_kept_login login;
     sk_buffer out;
     sk_http_message request;
     enum sk_http_progress progress;
@@ -34,7 +42,7 @@ typedef struct http_connection {
     size_t job_memory; // its part of the port's
 } http_connection;
 
-static const sk_stream_ops body_ops;
+static const sk_stream_ops stream_ops, body_ops;
 
 static http_connection *connection_of(const sk_stream *stream)
 {
@@ -46,27 +54,42 @@ static void schedule(http_connection *one)
     one->due = one->port->due = true;
 }
 
-// Gives up all but the stream and its output.
+static void end_turn(http_connection *one)
+{
+    sk_http_port *port = one->port;
+    if (port->alone != one) return;
+    port->alone = NULL;
+    if (!port->queued || !port->host->node) return;
+    port->due = true;
+    sk_host_input(port->host);
+}
+
+// Gives up all but the stream, its output and the login.
 static void release(http_connection *one)
 {
     sk_host *host = one->port->host;
     if (one->client && host->node) sk_node_client_gone(host->node, one->client);
     one->client = NULL;
+    one->unsent = (sk_slice){0};
+    one->counted = 0;
+    one->port->queued -= one->stage == QUEUED;
+    one->stage = FINISHED;
     if (one->streaming && --one->port->event_streams == 0) uv_timer_stop(&one->port->tick);
     one->streaming = false;
     one->port->job_memory -= one->job_memory;
     one->job_memory = 0;
     sk_http_message_deinit(&one->request);
     sk_http_route_deinit(&one->route);
+    one->route = (sk_http_route){0};
     sk_buffer_deinit(&one->reply);
 }
 
 // ---- Responses ----
 
-// The connection closes when its output is sent.
 static void conclude(http_connection *one)
 {
     release(one);
+    if (one->out.size <= SMALL_RESPONSE_MAX) end_turn(one);
     one->stage = one->out.size ? SENDING : FINISHED;
     if (one->out.size) sk_stream_send(&one->stream, &one->out);
     else sk_stream_finish(&one->stream, &one->out);
@@ -75,13 +98,36 @@ static void conclude(http_connection *one)
 // For requests that do not get as far as a route.
 static void refuse(http_connection *one, unsigned status, const char *why)
 {
+    one->closes = true;
     sk_http_write_refusal(&one->out, status, why);
     conclude(one);
 }
 
+// Not after a body that is partly unread: its rest would be taken for a request.
+static bool may_keep_alive(const http_connection *one)
+{
+    const sk_http_message *request = &one->request;
+    if (one->closes || one->streaming || one->stream.ended || one->progress != SK_HTTP_WHOLE) return false;
+    if (request->http_1_0 || request->upgrade || sk_http_header_lists(request, "Connection", "close")) return false;
+    return !one->port->host->stopping && one->port->count <= KEEP_ALIVE_UP_TO;
+}
+
+static void await_request(http_connection *one)
+{
+    one->stage = IDLE;
+    one->progress = SK_HTTP_MORE;
+    one->request.body_size_max_of = sk_http_job_body_max;
+    one->stream.ops = &stream_ops;
+    sk_buffer_deinit(&one->out);
+    sk_stream_expire(&one->stream, idle_time_max, "it was idle");
+}
+
 static void respond(http_connection *one, const sk_http_response *response)
 {
-    if (!one->streaming) sk_http_write_response(&one->out, &one->request, response);
+    sk_http_response whole = *response;
+    whole.keeps_alive = may_keep_alive(one);
+    one->closes = !whole.keeps_alive;
+    if (!one->streaming) sk_http_write_response(&one->out, &one->request, &whole);
     conclude(one);
 }
 
@@ -117,6 +163,7 @@ static void send_event(http_connection *one, sk_slice data)
         return;
     }
     if (!one->streaming) {
+        one->closes = true;
         if (!sk_http_write_response(&one->out, &one->request, &one->route.response)) {
             conclude(one);
             return;
@@ -150,23 +197,38 @@ static void begin_body(http_connection *one)
 static bool job_fits(http_connection *one)
 {
     sk_http_port *port = one->port;
+    if (sk_http_job_runs_alone(one->route.job)) return true;
     size_t before = one->job_memory;
     one->job_memory = one->request.body.size + one->reply.size + sk_http_job_memory(one->route.job);
     port->job_memory += one->job_memory - before;
     return one->job_memory <= before || port->job_memory <= JOB_MEMORY_MAX || port->job_memory == one->job_memory;
 }
 
+static void log_collapsed(sk_http_port *port)
+{
+    sk_ns now = sk_clock_boot();
+    if (now < port->next_loss_logged) return;
+    port->next_loss_logged = now + loss_log_interval;
+    sk_log(
+        port->host->sink, SK_LOG_WARN,
+        "msg=\"points of line protocol fell into one millisecond, and only the last stays\" series=\"%s\" total=%llu",
+        port->losses.collapsed_key, (unsigned long long)port->losses.collapsed);
+}
+
 static void step_job(http_connection *one)
 {
     sk_http_route *route = &one->route;
+    uint64_t collapsed = one->port->losses.collapsed;
     sk_job_io io = {sk_buffer_slice(&one->request.body),
                     sk_node_wall_ms(one->port->host->node),
                     &route->command,
                     &one->reply,
                     &route->response,
-                    sk_node_level(one->port->host->node)};
+                    sk_node_level(one->port->host->node),
+                    &one->port->losses};
     sk_buffer_clear(&route->command);
     enum sk_job_result result = sk_http_job_step(route->job, &io);
+    if (one->port->losses.collapsed > collapsed) log_collapsed(one->port);
     if (result == SK_JOB_DONE) {
         respond(one, &route->response);
     } else if (result == SK_JOB_ASKS) {
@@ -180,9 +242,35 @@ static void step_job(http_connection *one)
     }
 }
 
+static void enqueue(http_connection *one)
+{
+    one->stage = QUEUED;
+    one->port->queued++;
+    sk_stream_expire(&one->stream, queue_time_max, "it waited too long for other reads");
+}
+
+// The turn lasts until a large response is sent, so that readers who stall cannot pile them up.
+static void give_turn(sk_http_port *port)
+{
+    http_connection *first = NULL;
+    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+        http_connection *one = SK_CONTAINER(at, http_connection, link);
+        if (one->stage == QUEUED && (!first || one->number < first->number)) first = one;
+    }
+    if (!first) return;
+    port->queued--;
+    port->alone = first;
+    first->stage = WORKING;
+    schedule(first);
+    sk_host_input(port->host);
+}
+
 static void work_on_job(http_connection *one)
 {
-    if (one->progress == SK_HTTP_WHOLE) one->stage = WORKING;
+    if (one->progress == SK_HTTP_WHOLE && one->stage == RECEIVING) {
+        if (sk_http_job_runs_alone(one->route.job)) enqueue(one);
+        else one->stage = WORKING;
+    }
     if (one->progress == SK_HTTP_REFUSED) {
         refuse(one, one->request.status, one->request.why);
     } else if (one->reply.size > 2 && one->reply.data[0] == '-' && !one->route.is_query) {
@@ -208,7 +296,10 @@ static void take_reply(http_connection *one)
     }
     one->route.response.body = reply.text;
     unsigned status = one->reply.data[0] == '-' ? sk_http_status_of(reply.text) : 0;
-    if (status == 400 && one->route.job && one->stage == ASKING)
+    bool no_space = status == 400 && one->route.job && one->stage == ASKING;
+    if (!status && one->stage == LOGGING_IN && one->client) sk_kept_login_accept(&one->login, one->client);
+    if (no_space && one->route.space_is_optional) begin_body(one);
+    else if (no_space)
         fail(one, 404, sk_slice_text("there is no such space: SPACE LIST has their names, and one is 'default'\n"));
     else if (status) fail(one, status, reply.text);
     else if (one->stage == LOGGING_IN && one->route.command.size) ask(one, false);
@@ -242,9 +333,13 @@ static void take_replies(http_connection *one)
 static void begin(http_connection *one)
 {
     sk_http_route *route = &one->route;
+    if (route->login_is_optional && sk_user_is_absent(one->client, sk_slice_text("root")))
+        sk_buffer_clear(&route->login);
     // So that a stranger is refused before its body is read, and with a status.
     if (!route->login.size && (!route->command.size || route->replies) && !sk_node_client_logged_in(one->client))
         sk_buffer_append_text(&route->login, "PING\r\n");
+    if (route->login.size && sk_kept_login_resume(&one->login, one->client, sk_buffer_slice(&route->login)))
+        sk_buffer_clear(&route->login);
     if (route->login.size || route->command.size) ask(one, route->login.size);
     else begin_body(one);
 }
@@ -252,7 +347,7 @@ static void begin(http_connection *one)
 static void route(http_connection *one)
 {
     sk_host *host = one->port->host;
-    one->port->requests++;
+    one->number = ++one->port->requests;
     sk_stream_expire(&one->stream, response_time_max, "its response took too long");
     // With TLS, the browser has checked the name against our certificate.
     sk_http_route_find(&one->route, &one->request, host->node, one->stream.tls ? NULL : one->port->hosts);
@@ -284,7 +379,8 @@ static void work(http_connection *one)
     else if (one->stage == LOGGING_IN || one->stage == ASKING || one->stage == PAUSED) take_reply(one);
     else if (one->stage == RECEIVING || one->stage == WORKING) work_on_job(one);
     else if (one->stage == SENDING && !one->out.size) conclude(one);
-    bool cut_short = one->stage == READING || (one->stage == RECEIVING && one->progress == SK_HTTP_MORE);
+    bool cut_short = one->stage == READING || one->stage == IDLE || (one->stage == QUEUED && one->port->alone) ||
+                     (one->stage == RECEIVING && one->progress == SK_HTTP_MORE);
     cut_short |= one->stage == WORKING && one->route.is_query;
     if (one->stream.ended && (cut_short || one->streaming)) sk_stream_cut(&one->stream, "it has gone");
     if (!one->client || !one->unsent.size) return;
@@ -302,17 +398,24 @@ void sk_http_port_turn(sk_http_port *port)
         one->due = false;
         work(one);
     }
+    if (port->queued && !port->alone) give_turn(port);
 }
 
 // ---- Stream callbacks ----
 
-// What follows the request is never looked at.
+// A request that comes before the response to the last is never looked at. That response closes the connection, and
+// the client then sends it again (RFC 9112, 9.3.2).
 static size_t on_receive(sk_stream *stream, sk_slice input)
 {
     http_connection *one = connection_of(stream);
-    size_t used;
+    size_t used = 0;
+    if (one->stage == IDLE) {
+        one->stage = READING;
+        sk_stream_expire(stream, head_time_max, "its request took too long");
+    }
     if (one->stage == READING || one->route.job) one->progress = sk_http_read(&one->request, input, &used);
     else if (one->streaming) sk_stream_cut(stream, "it sent more than one request");
+    one->closes |= used < input.size;
     schedule(one);
     return input.size;
 }
@@ -328,6 +431,11 @@ static void on_drained(sk_stream *stream)
 {
     http_connection *one = connection_of(stream);
     if (one->stage != SENDING) return;
+    end_turn(one);
+    if (!one->closes) {
+        await_request(one);
+        return;
+    }
     schedule(one);
     sk_host_input(one->port->host);
 }
@@ -341,6 +449,7 @@ static void on_closed(sk_stream *stream, const char *why)
 {
     http_connection *one = connection_of(stream);
     release(one);
+    end_turn(one);
     sk_buffer_deinit(&one->out);
     sk_list_remove(&one->link);
     one->port->count--;
@@ -389,6 +498,18 @@ static const sk_handle_ops handle_ops = {.output = on_output, .close = on_close,
 
 // ---- Accepting ----
 
+static bool close_idlest(sk_http_port *port)
+{
+    http_connection *victim = NULL;
+    for (sk_list *at = port->connections.next; at != &port->connections; at = at->next) {
+        http_connection *one = SK_CONTAINER(at, http_connection, link);
+        if (one->stage == IDLE && one->stream.state == SK_STREAM_OPEN && (!victim || one->number < victim->number))
+            victim = one;
+    }
+    if (victim) sk_stream_cut(&victim->stream, "its place is needed");
+    return victim != NULL;
+}
+
 // Of the connections that are not being served, closes the oldest of the source that has the most. So neither slow
 // clients nor wrong logins keep other hosts out.
 static bool make_room(sk_http_port *port)
@@ -414,7 +535,7 @@ static void on_accepted(void *owner, int fd, const sk_socket_address *from)
 {
     sk_http_port *port = owner;
     if (fd < 0) return;
-    if (port->count >= SK_HTTP_CONNECTIONS_MAX && !make_room(port)) {
+    if (port->count >= SK_HTTP_CONNECTIONS_MAX && !close_idlest(port) && !make_room(port)) {
         close(fd);
         return;
     }

@@ -1,5 +1,5 @@
-// The HTTP port. A connection carries one request. Only those of series/job.h have a body, which is read
-// after the login.
+// The HTTP port. A connection carries one request at a time. Only those of series/job.h have a body, which is read
+// after the login. Each request has a client of its own, and the connection keeps the login (server/kept_login.h).
 //
 //     stream --> message.h --> routes.h --> a client of the node: AUTH, then the route's command
 //
@@ -7,6 +7,7 @@
 #ifndef SK_HOST_HTTP_PORT_H
 #define SK_HOST_HTTP_PORT_H
 
+#include "host/http/series/step.h"
 #include "host/listener.h"
 #include "net/stream.h"
 
@@ -24,6 +25,10 @@ typedef struct sk_http_port {
     bool due; // some connection has work
     uint64_t requests;
     size_t job_memory;
+    struct http_connection *alone; // whose job has the turn among those that run alone, or NULL
+    uint32_t queued;               // those that wait for it
+    sk_http_losses losses;
+    sk_ns next_loss_logged;
 } sk_http_port;
 
 // Takes over the listening socket. `hosts` (the setting http-hosts) must outlive the port.

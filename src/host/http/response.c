@@ -1,7 +1,6 @@
 #include "host/http/response.h"
 
 static const char common_headers[] =
-    "Connection: close\r\n"
     "Cache-Control: no-store\r\n"
     "X-Content-Type-Options: nosniff\r\n"
     "Cross-Origin-Resource-Policy: same-origin\r\n"
@@ -13,6 +12,7 @@ bool sk_http_write_response(sk_buffer *out, const sk_http_message *request, cons
 {
     sk_http_write_status(out, response->status);
     sk_buffer_printf(out, "Content-Type: %s\r\n%s", response->type, common_headers);
+    if (!response->keeps_alive) sk_buffer_append_text(out, "Connection: close\r\n");
     if (response->allow) sk_buffer_printf(out, "Allow: %s\r\n", response->allow);
     if (response->headers) sk_buffer_append_text(out, response->headers);
     if (response->status == 401)
@@ -33,4 +33,17 @@ void sk_http_write_event(sk_buffer *out, const sk_http_message *request, sk_slic
     sk_buffer_append_text(out, "data: ");
     sk_buffer_append_slice(out, data);
     sk_buffer_append_text(out, request->http_1_0 ? "\n\n" : "\n\n\r\n");
+}
+
+unsigned sk_http_status_of(sk_slice error)
+{
+    static const struct {
+        const char *code;
+        unsigned status;
+    } rows[] = {{"NOAUTH", 401}, {"WRONGPASS", 401}, {"NOPERM", 403}, {"ERR", 400}, {"CROSSSPACE", 400}};
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        size_t size = strlen(rows[i].code);
+        if (error.size >= size && memcmp(error.data, rows[i].code, size) == 0) return rows[i].status;
+    }
+    return 503;
 }

@@ -1,4 +1,4 @@
-// Responses of the HTTP port. Each is the last of its connection.
+// Responses of the HTTP port.
 #ifndef SK_HOST_HTTP_RESPONSE_H
 #define SK_HOST_HTTP_RESPONSE_H
 
@@ -10,8 +10,11 @@ typedef struct sk_http_response {
     const char *allow;   // for 405
     const char *headers; // further lines, or NULL
     sk_slice body;
-    bool endless; // the body follows as events
+    bool endless;     // the body follows as events
+    bool keeps_alive; // another request may follow on its connection
 } sk_http_response;
+
+unsigned sk_http_status_of(sk_slice error); // for a command's error reply
 
 // These append. False: the request was HEAD, so no body is sent.
 bool sk_http_write_response(sk_buffer *out, const sk_http_message *request, const sk_http_response *response);

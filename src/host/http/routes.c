@@ -2,6 +2,7 @@
 
 #include "host/http/browse.h"
 #include "host/http/login.h"
+#include "host/http/series/influx.h"
 #include "host/http/series/query.h"
 #include "resp/resp.h"
 
@@ -100,6 +101,20 @@ static void route_ready(sk_http_route *route, sk_node *node, const char *name)
     else answer(route, why ? 503 : 200, why ? why : "ready");
 }
 
+// /ready, as InfluxDB says it.
+static void route_health(sk_http_route *route, sk_node *node)
+{
+    route_ready(route, node, NULL);
+    bool ready = route->response.status == 200;
+    sk_buffer_clear(&route->text);
+    sk_buffer_printf(&route->text,
+                     "{\"name\":\"skein\",\"message\":\"%s\",\"status\":\"%s\",\"checks\":[],"
+                     "\"version\":\"" SK_INFLUX_VERSION "\"}\n",
+                     ready ? "ready" : "not ready: see /ready", ready ? "pass" : "fail");
+    route->response = (sk_http_response){
+        .status = ready ? 200 : 503, .type = "application/json", .body = sk_buffer_slice(&route->text)};
+}
+
 // What follows the prefix, or NULL.
 static const char *after(const char *path, const char *prefix)
 {
@@ -125,9 +140,10 @@ static void route_get(sk_http_route *route, const sk_http_message *request, sk_n
     const char *space = after(request->path, "/ready/");
     if (space || strcmp(request->path, "/ready") == 0) route_ready(route, node, space);
     else if (!strcmp(request->path, "/browse")) route_browse(route, request);
-    else if (!strcmp(request->path, "/ping"))
-        route->response =
-            (sk_http_response){.status = 204, .type = SK_HTTP_TEXT, .headers = "X-Influxdb-Version: 1.8.0-skein\r\n"};
+    else if (!strcmp(sk_influx_path(request), "/health")) route_health(route, node);
+    else if (!strcmp(sk_influx_path(request), "/ping"))
+        route->response = (sk_http_response){
+            .status = 204, .type = SK_HTTP_TEXT, .headers = "X-Influxdb-Version: " SK_INFLUX_VERSION "\r\n"};
     else answer(route, 404, "not found: try /, /metrics, /live or /ready");
 }
 
@@ -163,6 +179,10 @@ static void route_job(sk_http_route *route, const sk_http_message *request, cons
     if (route->job && has_login) encode(&route->login, 3, login);
     if (route->job && space.size)
         encode(&route->command, 2, (sk_slice[]){sk_slice_text("SELECT"), sk_buffer_slice(&space)});
+    if (route->job && sk_http_job_is_of_influx(route->job)) {
+        route->space_is_optional = sk_slice_equal(sk_buffer_slice(&space), sk_slice_text(SK_INFLUX_TELEGRAF));
+        route->login_is_optional = has_login && sk_slice_equal(sk_buffer_slice(&text), sk_slice_text("root:root"));
+    }
     sk_buffer_deinit(&text);
     sk_buffer_deinit(&space);
 }
@@ -171,7 +191,7 @@ void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk
 {
     const char *handover = after(request->path, "/leader/");
     bool job = sk_http_job_body_max(request) > 0;
-    route->is_query = sk_http_is_query(request);
+    route->is_query = sk_http_is_query(request) || sk_influx_is_statement(request);
     if (hosts && request->host && !sk_http_host_allowed(request->host, hosts)) {
         answer(route, 403, "this host name is not allowed: use the node's address, or add the name to http-hosts");
     } else if (handover && !strcmp(request->method, "POST")) {
@@ -193,17 +213,4 @@ void sk_http_route_deinit(sk_http_route *route)
     sk_buffer_deinit(&route->text);
     sk_buffer_deinit(&route->login);
     sk_buffer_deinit(&route->command);
-}
-
-unsigned sk_http_status_of(sk_slice error)
-{
-    static const struct {
-        const char *code;
-        unsigned status;
-    } rows[] = {{"NOAUTH", 401}, {"WRONGPASS", 401}, {"NOPERM", 403}, {"ERR", 400}, {"CROSSSPACE", 400}};
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        size_t size = strlen(rows[i].code);
-        if (error.size >= size && memcmp(error.data, rows[i].code, size) == 0) return rows[i].status;
-    }
-    return 503;
 }

@@ -14,11 +14,12 @@ typedef struct sk_http_route {
     size_t replies;            // browse.h: `command` has this many, and the body is their replies as they come
     sk_http_job *job;          // takes the body, after the login and `command` (SELECT) have passed
     bool is_query;             // that job takes error replies too, has its own time limit, and ends with its client
+    bool space_is_optional;    // the job also runs if SELECT finds no such space
+    bool login_is_optional;    // it is root:root, which InfluxDB's clients send unasked. It counts if there is a root
 } sk_http_route;
 
 // `route` must be zeroed. `hosts` is the setting http-hosts; NULL: any name will do.
 void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *hosts);
 void sk_http_route_deinit(sk_http_route *route);
-unsigned sk_http_status_of(sk_slice error); // for a command's error reply
 
 #endif

@@ -1,35 +1,40 @@
 #include "host/http/series/job.h"
 
+#include <stdio.h>
 #include <strings.h>
 
 #include "base/alloc.h"
 #include "base/json_write.h"
 #include "base/level.h"
 #include "base/text.h"
-#include "site/series/format/lines.h"
 #include "site/series/format/remote_read.h"
 #include "site/series/format/remote_write.h"
+#include "host/http/series/influx.h"
 #include "host/http/series/query.h"
 #include "resp/number.h"
 #include "resp/resp.h"
 #include "wire/packing.h"
 
-enum job_kind { LINES, REMOTE_WRITE, REMOTE_READ };
+enum job_kind { QUERY, LINES, STATEMENT, REMOTE_WRITE, REMOTE_READ };
 
 static const struct route {
-    char path[16], space[8]; // the parameter that names it
+    char path[24], space[8]; // the parameter that names it
     enum job_kind kind;
+    bool is_version_3;
 } routes[] = {
-    {"/write", "db", LINES},
-    {"/api/v2/write", "bucket", LINES},
-    {"/api/v1/write", "space", REMOTE_WRITE},
-    {"/api/v1/read", "space", REMOTE_READ},
+    {"/write", "db", LINES, false},
+    {"/api/v2/write", "bucket", LINES, false},
+    {"/api/v3/write_lp", "db", LINES, true},
+    {"/query", "", STATEMENT, false},
+    {"/api/v1/write", "space", REMOTE_WRITE, false},
+    {"/api/v1/read", "space", REMOTE_READ, false},
 };
 
 struct sk_http_job {
     enum job_kind kind;
-    enum { UNPACKING, PARSING, STORING, STORED, QUERYING, ANSWERED, PACKING } stage;
-    bool gzipped, more; // more: of the body is to be parsed
+    enum { UNPACKING, CHECKING, PARSING, STORING, STORED, QUERYING, ANSWERED, PACKING } stage;
+    bool gzipped, more;    // more: of the body is to be parsed
+    bool whole_or_nothing; // one bad line keeps all from being stored
     sk_gunzip *gunzip;
     sk_packer *snappy;
     sk_buffer plain, answer;
@@ -39,20 +44,25 @@ struct sk_http_job {
     sk_line_reader lines;
     sk_remote_write write;
     sk_remote_read read;
+    sk_influx_statement statement;
+    char headers[128];
     sk_http_query *query; // if it is one, the rest is unused
 };
 
 static const struct route *route_of(const sk_http_message *request)
 {
     for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
-        if (!strcmp(request->path, routes[i].path)) return &routes[i];
+        bool of_influx = routes[i].kind == LINES || routes[i].kind == STATEMENT;
+        if (!strcmp(of_influx ? sk_influx_path(request) : request->path, routes[i].path)) return &routes[i];
     }
     return NULL;
 }
 
 size_t sk_http_job_body_max(const sk_http_message *request)
 {
-    return route_of(request) ? SK_HTTP_BODY_MAX : sk_http_is_query(request) ? SK_HTTP_FORM_MAX : 0;
+    const struct route *route = route_of(request);
+    if (route && (route->kind == LINES || route->kind == REMOTE_WRITE)) return SK_HTTP_BODY_MAX;
+    return route || sk_http_is_query(request) ? SK_HTTP_FORM_MAX : 0;
 }
 
 // ---- The head ----
@@ -79,7 +89,11 @@ static bool read_head(sk_http_job *job, const sk_http_message *request, sk_buffe
     job->intake.batcher.retention_ms = (uint64_t)retention_ms;
     if (sk_http_parameter(request, "separator", text) && !sk_lines_set_separator(&job->lines, sk_buffer_slice(text)))
         return refuse(refusal, 400, "separator takes up to 4 bytes, and none of \\ { } , =\n");
-    sk_http_parameter(request, "precision", text);
+    job->lines.passes_strings = sk_influx_path(request) != request->path;
+    bool is_version_3 = route_of(request)->is_version_3;
+    job->whole_or_nothing = is_version_3 && sk_http_parameter(request, "accept_partial", text) &&
+                            sk_slice_equal_nocase(sk_buffer_slice(text), "false");
+    if (!sk_http_parameter(request, "precision", text) && is_version_3) sk_buffer_append_text(text, "auto");
     return sk_lines_set_precision(&job->lines, sk_buffer_slice(text)) ||
            refuse(refusal, 400, "precision must be ns, us, ms, s, m or h\n");
 }
@@ -93,12 +107,16 @@ sk_http_job *sk_http_job_open(const sk_http_message *request, sk_buffer *space, 
         return job;
     }
     job->kind = route->kind;
+    job->statement.request = request;
+    if (job->kind == STATEMENT) return job;
     job->intake.unit = job->kind == LINES ? "line" : "series";
     if (!read_head(job, request, space, refusal)) {
         sk_free(job);
         return NULL;
     }
     sk_http_parameter(request, route->space, space);
+    const uint8_t *slash = job->kind == LINES && space->size ? memchr(space->data, '/', space->size) : NULL;
+    if (slash) space->size = (size_t)(slash - space->data); // a retention policy follows
     return job;
 }
 
@@ -112,13 +130,23 @@ void sk_http_job_close(sk_http_job *job)
     sk_buffer_deinit(&job->answer);
     sk_intake_deinit(&job->intake);
     sk_remote_read_deinit(&job->read);
+    sk_influx_statement_deinit(&job->statement);
     sk_free(job);
 }
 
 size_t sk_http_job_memory(const sk_http_job *job)
 {
-    return job->plain.size + job->answer.size + sk_batcher_memory(&job->intake.batcher) + job->read.response.size +
-           job->read.result.size + job->read.series.size;
+    return job->plain.size + job->answer.size + sk_batcher_memory(&job->intake.batcher) + job->read.response.size;
+}
+
+bool sk_http_job_is_of_influx(const sk_http_job *job)
+{
+    return job->kind == LINES || job->kind == STATEMENT;
+}
+
+bool sk_http_job_runs_alone(const sk_http_job *job)
+{
+    return job->kind == REMOTE_READ;
 }
 
 // ---- Responses ----
@@ -155,15 +183,31 @@ static enum sk_job_result fail(sk_http_job *job, const sk_job_io *io, unsigned s
 }
 
 // "partial write" tells Telegraf not to send the batch again.
-static enum sk_job_result end_write(sk_http_job *job, const sk_job_io *io)
+static enum sk_job_result report_problems(sk_http_job *job, const sk_job_io *io)
 {
     const sk_intake *intake = &job->intake;
-    *io->response = (sk_http_response){.status = 204, .type = SK_HTTP_TEXT};
-    if (!intake->complaint_count) return SK_JOB_DONE;
     sk_buffer_printf(&job->answer, "partial write: stored=%llu problems=%zu: ", (unsigned long long)job->stored,
                      intake->complaint_count);
     sk_buffer_append_slice(&job->answer, sk_buffer_slice(&intake->complaints));
+    if (job->lines.strings && !job->lines.passes_strings)
+        sk_buffer_append_text(&job->answer, "; to have strings passed over, put /skip-strings before the path");
     return fail(job, io, 400, sk_buffer_slice(&job->answer));
+}
+
+static enum sk_job_result end_write(sk_http_job *job, const sk_job_io *io)
+{
+    const sk_line_reader *lines = &job->lines;
+    uint64_t strings = lines->passes_strings ? lines->strings : 0;
+    *io->response = (sk_http_response){.status = 204, .type = SK_HTTP_TEXT};
+    if (job->intake.complaint_count) report_problems(job, io);
+    if (!strings && !lines->collapsed) return SK_JOB_DONE;
+    snprintf(job->headers, sizeof job->headers, "X-Skein-Strings-Skipped: %llu\r\nX-Skein-Samples-Collapsed: %llu\r\n",
+             (unsigned long long)strings, (unsigned long long)lines->collapsed);
+    io->response->headers = job->headers;
+    io->losses->strings += strings;
+    io->losses->collapsed += lines->collapsed;
+    if (lines->collapsed) memcpy(io->losses->collapsed_key, lines->collapsed_key, sizeof lines->collapsed_key);
+    return SK_JOB_DONE;
 }
 
 // ---- Steps ----
@@ -191,7 +235,22 @@ static enum sk_job_result unpack(sk_http_job *job, const sk_job_io *io)
     job->lines.now_ms = io->now_ms;
     job->lines.keeps_untimed = io->level >= SK_LEVEL_4;
     job->write.request = job->read.request = sk_reader_make(plain);
-    job->stage = job->kind == REMOTE_READ ? QUERYING : PARSING;
+    job->read.uses_filter = io->level < SK_LEVEL_4;
+    job->stage = job->kind == REMOTE_READ ? QUERYING : job->whole_or_nothing ? CHECKING : PARSING;
+    return SK_JOB_GOES_ON;
+}
+
+// Reads all lines once without storing any.
+static enum sk_job_result check(sk_http_job *job, const sk_job_io *io)
+{
+    bool more = sk_lines_read(&job->lines, &job->intake);
+    if (!more || sk_batcher_is_full(&job->intake.batcher)) sk_batcher_deinit(&job->intake.batcher);
+    if (more) return SK_JOB_GOES_ON;
+    if (job->intake.complaint_count) return report_problems(job, io);
+    job->lines.rest = job->gzipped ? sk_buffer_slice(&job->plain) : io->body;
+    job->lines.strings = job->lines.collapsed = 0;
+    job->intake.origin = 0;
+    job->stage = PARSING;
     return SK_JOB_GOES_ON;
 }
 
@@ -251,6 +310,7 @@ static enum sk_job_result pack(sk_http_job *job, const sk_job_io *io)
     if (sk_snappy_pack_step(job->snappy, sk_buffer_slice(&job->read.response), &job->taken, &job->answer) ==
         SK_PACKING_MORE)
         return SK_JOB_GOES_ON;
+    sk_remote_read_deinit(&job->read);
     *io->response = (sk_http_response){.status = 200,
                                        .type = "application/x-protobuf",
                                        .headers = "Content-Encoding: snappy\r\n",
@@ -261,8 +321,10 @@ static enum sk_job_result pack(sk_http_job *job, const sk_job_io *io)
 enum sk_job_result sk_http_job_step(sk_http_job *job, const sk_job_io *io)
 {
     if (job->query) return sk_http_query_step(job->query, io);
+    if (job->kind == STATEMENT) return sk_influx_statement_step(&job->statement, io);
     switch (job->stage) {
     case UNPACKING: return unpack(job, io);
+    case CHECKING: return check(job, io);
     case PARSING: return parse(job);
     case STORING: return store(job, io);
     case STORED: return take_stored(job, io);

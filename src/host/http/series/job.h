@@ -4,10 +4,11 @@
 //     body --> unpack --> lines.h or remote_write.h --> TS.INGEST ...  --> 204, or 400 for what was left out
 //                     --> remote_read.h             --> TS.MRANGE ...  --> pack --> 200
 //     form --> query.h                              --> TS.QUERY ...   --> 200
+//     form --> influx.h                             --> SPACE ...      --> 200
 #ifndef SK_HOST_HTTP_SERIES_JOB_H
 #define SK_HOST_HTTP_SERIES_JOB_H
 
-#include "host/http/response.h"
+#include "host/http/series/step.h"
 
 enum { SK_HTTP_BODY_MAX = 8 * 1024 * 1024 }; // packed and unpacked
 
@@ -19,22 +20,9 @@ size_t sk_http_job_body_max(const sk_http_message *request);
 sk_http_job *sk_http_job_open(const sk_http_message *request, sk_buffer *space, sk_http_response *refusal);
 void sk_http_job_close(sk_http_job *job); // NULL is allowed
 size_t sk_http_job_memory(const sk_http_job *job);
-
-enum sk_job_result {
-    SK_JOB_GOES_ON,
-    SK_JOB_ASKS,  // it has appended a command
-    SK_JOB_WAITS, // for more of the reply
-    SK_JOB_DONE,  // the response is set, and borrows from the job
-};
-
-typedef struct sk_job_io {
-    sk_slice body; // whole, and the same at every step
-    uint64_t now_ms;
-    sk_buffer *command;
-    sk_buffer *reply; // what has come of it, which is no error. The job empties it when it has taken all
-    sk_http_response *response;
-    unsigned level; // the cluster's
-} sk_job_io;
+bool sk_http_job_is_of_influx(const sk_http_job *job);
+// A remote read. Nothing tells beforehand whether it will take all the memory that a reply may.
+bool sk_http_job_runs_alone(const sk_http_job *job);
 
 enum sk_job_result sk_http_job_step(sk_http_job *job, const sk_job_io *io);
 

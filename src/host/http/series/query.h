@@ -5,7 +5,7 @@
 #ifndef SK_HOST_HTTP_SERIES_QUERY_H
 #define SK_HOST_HTTP_SERIES_QUERY_H
 
-#include "host/http/series/job.h"
+#include "host/http/series/step.h"
 
 enum { SK_HTTP_FORM_MAX = 64 * 1024 };
 

@@ -32,6 +32,6 @@ void sk_intake_deinit(sk_intake *intake)
     sk_batcher_deinit(&intake->batcher);
     sk_buffer_deinit(&intake->complaints);
     sk_buffer_deinit(&intake->key);
-    sk_buffer_deinit(&intake->stems);
+    sk_buffer_deinit(&intake->notes);
     sk_buffer_deinit(&intake->labels);
 }

@@ -18,7 +18,7 @@ typedef struct sk_intake {
     size_t complaint_count;
     sk_buffer complaints; // the first few
     sk_buffer key, labels;
-    sk_buffer stems; // lines.c: for each series of the batcher, where the field begins in its key
+    sk_buffer notes; // lines.c: one for each series of the batcher
 } sk_intake;
 
 void sk_intake_complain(sk_intake *intake, size_t origin, sk_slice subject, sk_slice why);

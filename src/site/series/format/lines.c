@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "base/log.h"
 #include "base/words.h"
 #include "site/series/format/labels.h"
 #include "site/series/format/text.h"
@@ -18,17 +19,29 @@ typedef struct split_line {
     sk_slice measurement, tag_text;
     size_t tag_count, field_count;
     uint64_t time_ms;
+    uint32_t time_ns; // within that millisecond
     bool is_untimed;
     sk_label tags[TAGS_MAX], fields[FIELDS_MAX];
 } split_line;
 
+typedef struct series_note {
+    uint32_t stem;    // where the field begins in its key
+    uint32_t time_ns; // of its last sample
+    uint64_t time_ms;
+} series_note;
+
 bool sk_lines_set_precision(sk_line_reader *lines, sk_slice name)
 {
     static const struct {
-        char name[3];
+        char name[12];
         uint32_t times, per;
-    } units[] = {{"", 1, 1000000}, {"n", 1, 1000000}, {"ns", 1, 1000000}, {"u", 1, 1000},   {"us", 1, 1000},
-                 {"ms", 1, 1},     {"s", 1000, 1},    {"m", 60000, 1},    {"h", 3600000, 1}};
+    } units[] = {{"", 1, 1000000},         {"n", 1, 1000000},
+                 {"ns", 1, 1000000},       {"u", 1, 1000},
+                 {"us", 1, 1000},          {"ms", 1, 1},
+                 {"s", 1000, 1},           {"m", 60000, 1},
+                 {"h", 3600000, 1},        {"nanosecond", 1, 1000000},
+                 {"microsecond", 1, 1000}, {"millisecond", 1, 1},
+                 {"second", 1000, 1},      {"auto", 0, 0}};
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         if (!sk_slice_equal(name, sk_slice_text(units[i].name))) continue;
         lines->times = units[i].times;
@@ -100,6 +113,18 @@ static sk_slice take_value(split_line *in)
     return (sk_slice){0};
 }
 
+// Without a unit, a time is in the coarsest that puts it before the year 2128, as in InfluxDB 3.
+static void set_time(split_line *in, const sk_line_reader *lines, uint64_t time)
+{
+    uint64_t times = lines->times, per = lines->per, billions = time / 1000000000;
+    if (!per) {
+        times = billions < 5 ? 1000 : 1;
+        per = billions < 5000 ? 1 : billions < 5000000 ? 1000 : 1000000;
+    }
+    in->time_ns = (uint32_t)(time % per) * (1000000 / (uint32_t)per);
+    if (__builtin_mul_overflow(time / per, times, &in->time_ms)) in->time_ms = UINT64_MAX;
+}
+
 static const char *take_time(split_line *in, const sk_line_reader *lines)
 {
     skip_blanks(in);
@@ -112,8 +137,8 @@ static const char *take_time(split_line *in, const sk_line_reader *lines)
         return *first == '-' ? "its time is before 1970" : "its time is no whole number of at most 19 digits";
     if (at == first && lines->is_import) return "it has no time";
     in->is_untimed = at == first && lines->keeps_untimed;
-    in->time_ms = at == first ? lines->now_ms : time / lines->per;
-    if (at != first && __builtin_mul_overflow(in->time_ms, lines->times, &in->time_ms)) in->time_ms = UINT64_MAX;
+    set_time(in, lines, time);
+    if (at == first) in->time_ms = lines->now_ms;
     if (in->time_ms < lines->least_ms) return "its time is in 1970: is the unit right?";
     // InfluxDB's own limit, in the year 2262. It catches a precision that is too coarse.
     return in->time_ms > INT64_MAX / 1000000 ? "its time is out of range: is the precision right?" : NULL;
@@ -223,20 +248,19 @@ static bool respell_tags(split_line *in, sk_intake *intake)
 
 typedef uint32_t find_series(sk_batcher *batcher, sk_slice key, size_t origin);
 
-// Equal keys whose measurements differ in size are those of different fields.
-static void add_sample(sk_intake *intake, size_t stem, sk_slice field, sk_sample sample, find_series *find)
+// Adds a sample of intake->key. False: another measurement has that key, as a stem of another size shows.
+static bool add_sample(sk_line_reader *lines, sk_intake *intake, series_note note, double value, find_series *find)
 {
-    if (!sk_batcher_memory(&intake->batcher)) sk_buffer_clear(&intake->stems);
+    if (!sk_batcher_memory(&intake->batcher)) sk_buffer_clear(&intake->notes);
     uint32_t series = find(&intake->batcher, sk_buffer_slice(&intake->key), intake->origin);
-    uint32_t first = (uint32_t)stem;
-    size_t at = series * sizeof first;
-    if (at == intake->stems.size) sk_buffer_append(&intake->stems, &first, sizeof first);
-    else memcpy(&first, intake->stems.data + at, sizeof first);
-    if (first == stem) sk_batcher_add(&intake->batcher, series, sample);
-    else
-        sk_intake_complain(
-            intake, intake->origin, field,
-            sk_slice_text("another measurement's field has the same key: add separator=: to the address"));
+    if (series * sizeof note == intake->notes.size) sk_buffer_append(&intake->notes, &note, sizeof note);
+    series_note *last = (series_note *)(void *)intake->notes.data + series;
+    if (last->stem != note.stem) return false;
+    if (last->time_ms == note.time_ms && last->time_ns != note.time_ns && !lines->collapsed++)
+        sk_log_escape(lines->collapsed_key, sizeof lines->collapsed_key, sk_buffer_slice(&intake->key));
+    *last = note;
+    sk_batcher_add(&intake->batcher, series, (sk_sample){note.time_ms, value});
+    return true;
 }
 
 // Returns the size of the keys that it made.
@@ -252,12 +276,11 @@ static size_t store(const split_line *in, sk_line_reader *lines, sk_intake *inta
     else sk_buffer_append_byte(key, '_');
     size_t stem = key->size, made = 0;
     for (const sk_label *field = in->fields; field < in->fields + in->field_count; field++) {
-        if (lines->passes_strings && field->value.data[0] == '"') {
-            lines->strings++;
-            continue;
-        }
-        sk_sample sample = {.time = in->time_ms};
-        const char *why = read_value(field->value, &sample.value);
+        bool is_string = field->value.data[0] == '"';
+        lines->strings += is_string;
+        if (is_string && lines->passes_strings) continue;
+        double value = 0;
+        const char *why = read_value(field->value, &value);
         if (stem + field->name.size + in->tag_text.size > SK_INTAKE_KEY_MAX) why = "its key would exceed 8 KiB";
         if (why) {
             sk_intake_complain(intake, intake->origin, field->name, sk_slice_text(why));
@@ -272,7 +295,10 @@ static size_t store(const split_line *in, sk_line_reader *lines, sk_intake *inta
             room[in->tag_text.size + 1] = '}';
             key->size += in->tag_text.size + 2;
         }
-        add_sample(intake, stem, field->name, sample, find);
+        if (!add_sample(lines, intake, (series_note){(uint32_t)stem, in->time_ns, in->time_ms}, value, find))
+            sk_intake_complain(
+                intake, intake->origin, field->name,
+                sk_slice_text("another measurement's field has the same key: add separator=: to the address"));
         made += key->size;
     }
     return made;

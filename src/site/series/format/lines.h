@@ -9,14 +9,19 @@
 
 #include "site/series/format/intake.h"
 
+enum { SK_COLLAPSED_KEY_SIZE = 128 };
+
 typedef struct sk_line_reader {
     sk_slice rest;
-    uint64_t times, per; // a time's unit is times / per milliseconds
+    uint64_t times, per; // a time's unit is times / per milliseconds. Zeroes: its size tells
     uint64_t now_ms;     // for lines without a time
     bool keeps_untimed;  // such lines do not replace each other
     char separator[5];   // between measurement and field; empty: _
-    bool passes_strings; // such fields are only counted, in `strings`
+    bool passes_strings; // such fields are only counted, and not complained of
     uint64_t strings;
+    // Samples whose time differs from that of their series' sample before, but only within the millisecond.
+    uint64_t collapsed;
+    char collapsed_key[SK_COLLAPSED_KEY_SIZE]; // of the first, escaped for a log
 
     // For imports.
     bool is_import;      // every line needs a time, and \" in a field's name is a quote, as InfluxDB exports it

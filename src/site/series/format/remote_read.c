@@ -1,17 +1,11 @@
 #include "site/series/format/remote_read.h"
 
-#include <ctype.h>
-
 #include "base/words.h"
-#include "site/series/format/pattern.h"
-#include "site/series/format/text.h"
 #include "resp/number.h"
 #include "resp/resp.h"
+#include "site/series/format/intake.h"
+#include "site/series/format/text.h"
 #include "wire/protobuf.h"
-
-#define MALFORMED "the body is no ReadRequest"
-
-enum { MATCH_EQUAL, MATCH_OTHER, MATCH_PATTERN, MATCH_NO_PATTERN };
 
 static bool fail(sk_remote_read *read, const char *error)
 {
@@ -19,67 +13,42 @@ static bool fail(sk_remote_read *read, const char *error)
     return false;
 }
 
-// ---- Queries ----
+// ---- Commands ----
 
-static bool add_matcher(sk_remote_read *read, sk_slice bytes)
+// False: a filter cannot say it.
+static bool spell_condition(sk_remote_query *query, const sk_remote_matcher *matcher, sk_buffer *out)
 {
-    if (read->matcher_count == SK_MATCHERS_MAX) return fail(read, "a query has at most 64 matchers");
-    sk_remote_matcher *matcher = &read->matchers[read->matcher_count++];
-    uint64_t type = MATCH_EQUAL;
-    sk_reader in = sk_reader_make(bytes);
-    *matcher = (sk_remote_matcher){0};
-    for (sk_proto_field field; sk_proto_next(&in, &field);) {
-        if (field.tag == SK_PROTO_VARINT(1)) type = field.number;
-        if (field.tag == SK_PROTO_BYTES(2)) matcher->name = field.bytes;
-        if (field.tag == SK_PROTO_BYTES(3)) matcher->value = field.bytes;
-    }
-    if (in.bad || type > MATCH_NO_PATTERN || !matcher->name.size) return fail(read, MALFORMED);
-    matcher->negated = type == MATCH_OTHER || type == MATCH_NO_PATTERN;
-    matcher->is_pattern = type >= MATCH_PATTERN;
-    return true;
-}
-
-// Spells the values of a condition. False: a filter cannot say them.
-static bool spell_values(const sk_remote_matcher *matcher, sk_buffer *out)
-{
-    sk_slice rest = matcher->value, one = rest;
-    for (bool more = true; more;) {
-        more = matcher->is_pattern && sk_pattern_take(&rest, &one);
-        if (!one.size || (matcher->is_pattern && memchr(one.data, '"', one.size))) return false;
+    const sk_slice *values = &matcher->value, name = matcher->name;
+    size_t count = matcher->regex ? sk_regex_literals(&query->arena, matcher->value, &values) : 1;
+    if (!count || memchr(name.data, '=', name.size) || memchr(name.data, '!', name.size)) return false;
+    sk_buffer_set(out, name);
+    sk_buffer_printf(out, "%s=%s", matcher->negated ? "!" : "", matcher->regex ? "(" : "");
+    for (size_t i = 0; i < count; i++) {
+        if (!values[i].size || (matcher->regex && memchr(values[i].data, '"', values[i].size))) return false;
+        sk_buffer_append_text(out, i ? ",\"" : "\"");
+        sk_buffer_append_slice(out, values[i]);
         sk_buffer_append_byte(out, '"');
-        for (size_t i = 0; i < one.size; i++) {
-            i += matcher->is_pattern && one.data[i] == '\\';
-            sk_buffer_append_byte(out, one.data[i]);
-        }
-        sk_buffer_append_text(out, more ? "\"," : "\"");
     }
+    if (matcher->regex) sk_buffer_append_byte(out, ')');
     return true;
 }
 
-// Returns the number of conditions; 0 after an error.
-static size_t spell_filter(sk_remote_read *read, sk_buffer *conditions)
+// Returns the number of words; 0 if they would select nothing.
+static size_t spell_filter(sk_remote_query *query, sk_reply *words)
 {
     sk_buffer text = {0};
-    size_t count = 0;
+    size_t count = 2;
     bool selects = false;
-    for (sk_remote_matcher *matcher = read->matchers; matcher < read->matchers + read->matcher_count; matcher++) {
-        enum sk_pattern_kind kind = matcher->is_pattern ? sk_pattern_read(&matcher->value) : SK_PATTERN_LITERALS;
-        if (kind == SK_PATTERN_UNSUPPORTED) fail(read, "a pattern may only have alternatives of literals, . .* and .+");
-        sk_slice name = matcher->name;
-        if (kind != SK_PATTERN_LITERALS || memchr(name.data, '=', name.size) || memchr(name.data, '!', name.size))
-            continue;
-        sk_buffer_clear(&text);
-        sk_buffer_append_slice(&text, name);
-        sk_buffer_printf(&text, "%s=%s", matcher->negated ? "!" : "", matcher->is_pattern ? "(" : "");
-        if (!spell_values(matcher, &text)) continue;
-        if (matcher->is_pattern) sk_buffer_append_byte(&text, ')');
-        sk_reply_bulk(&(sk_reply){.out = conditions, .resp = 2}, sk_buffer_slice(&text));
-        selects |= !matcher->negated;
+    sk_reply_text(words, "WITHLABELS");
+    sk_reply_text(words, "FILTER");
+    for (const sk_remote_matcher *one = query->matchers; one < query->matchers + query->matcher_count; one++) {
+        if (!spell_condition(query, one, &text)) continue;
+        sk_reply_bulk(words, sk_buffer_slice(&text));
+        selects |= !one->negated;
         count++;
     }
     sk_buffer_deinit(&text);
-    if (!selects && !read->error) fail(read, "a query needs a name, or a label with a literal value");
-    return read->error ? 0 : count;
+    return selects ? count : 0;
 }
 
 static void write_time(sk_reply *writer, int64_t time)
@@ -92,31 +61,29 @@ bool sk_remote_read_command(sk_remote_read *read, sk_buffer *out)
 {
     sk_proto_field field = {0};
     while (field.tag != SK_PROTO_BYTES(1)) {
-        if (!sk_proto_next(&read->request, &field)) return read->request.bad && fail(read, MALFORMED);
+        if (!sk_proto_next(&read->request, &field)) return read->request.bad && fail(read, SK_REMOTE_READ_MALFORMED);
     }
-    int64_t from = 0, to = 0;
-    sk_reader query = sk_reader_make(field.bytes);
-    for (read->matcher_count = 0; sk_proto_next(&query, &field);) {
-        if (field.tag == SK_PROTO_VARINT(1)) from = (int64_t)field.number;
-        if (field.tag == SK_PROTO_VARINT(2)) to = (int64_t)field.number;
-        if (field.tag == SK_PROTO_BYTES(3) && !add_matcher(read, field.bytes)) return false;
+    sk_remote_query_close(read->query);
+    read->query = sk_remote_query_open(field.bytes);
+    read->result_at = 0;
+    if (read->query->error) return fail(read, read->query->error);
+    sk_buffer options = {0};
+    sk_reply writer = {.out = &options, .resp = 2};
+    size_t count = read->uses_filter ? spell_filter(read->query, &writer) : 2;
+    if (!read->uses_filter) {
+        sk_reply_text(&writer, "PROMETHEUS");
+        sk_reply_bulk(&writer, field.bytes);
     }
-    if (query.bad) return fail(read, MALFORMED);
-    sk_buffer conditions = {0};
-    size_t count = spell_filter(read, &conditions);
     if (count) {
-        sk_reply writer = {.out = out, .resp = 2};
-        sk_reply_array(&writer, 5 + count);
+        writer.out = out;
+        sk_reply_array(&writer, 3 + count);
         sk_reply_text(&writer, "TS.MRANGE");
-        write_time(&writer, from);
-        write_time(&writer, to);
-        sk_reply_text(&writer, "WITHLABELS");
-        sk_reply_text(&writer, "FILTER");
-        sk_reply_ready(&writer, sk_buffer_slice(&conditions));
+        write_time(&writer, read->query->from);
+        write_time(&writer, read->query->to);
+        sk_reply_ready(&writer, sk_buffer_slice(&options));
     }
-    sk_buffer_deinit(&conditions);
-    read->begun = false;
-    return count > 0;
+    sk_buffer_deinit(&options);
+    return count || fail(read, "below level 4 a query needs a name, or a label with a literal value");
 }
 
 // ---- Replies. What takes a part off one returns false if it is incomplete ----
@@ -145,71 +112,22 @@ static bool take_bulk(sk_slice *reply, sk_slice *out)
     return true;
 }
 
-static bool holds(const sk_remote_matcher *matcher, const sk_label *labels, size_t count, size_t *work)
+static bool take_head(sk_remote_read *read, sk_slice *reply, uint64_t *work)
 {
-    sk_slice value = {0};
-    for (size_t i = 0; i < count; i++) {
-        if (sk_slice_equal(labels[i].name, matcher->name)) value = labels[i].value;
-    }
-    bool found =
-        matcher->is_pattern ? sk_pattern_matches(matcher->value, value, work) : sk_slice_equal(matcher->value, value);
-    return found != matcher->negated;
-}
-
-// Prometheus 2 fails a whole query over one name that it could not have made.
-static sk_slice tame(sk_slice name, bool is_metric, uint8_t **room)
-{
-    uint8_t *first = *room;
-    if (name.size && isdigit(name.data[0])) *(*room)++ = '_';
-    for (size_t i = 0; i < name.size; i++)
-        *(*room)++ = isalnum(name.data[i]) || (is_metric && name.data[i] == ':') ? name.data[i] : '_';
-    return sk_slice_make(first, (size_t)(*room - first));
-}
-
-static void write_field(sk_buffer *out, uint8_t number, sk_slice bytes)
-{
-    sk_write_u8(out, (uint8_t)SK_PROTO_BYTES(number));
-    sk_write_sized(out, bytes);
-}
-
-static void write_labels(sk_buffer *out, sk_label *labels, size_t count, size_t size)
-{
-    sk_buffer names = {0}, pair = {0};
-    uint8_t *room = sk_buffer_reserve(&names, size + 1);
-    for (sk_label *label = labels; label < labels + count; label++) {
-        if (sk_slice_equal(label->name, sk_slice_text("__name__"))) label->value = tame(label->value, true, &room);
-        else label->name = tame(label->name, false, &room);
-    }
-    sk_labels_sort(labels, count);
-    for (size_t i = 0; i < count; i++) {
-        if (i && sk_slice_equal(labels[i - 1].name, labels[i].name)) continue;
-        sk_buffer_clear(&pair);
-        write_field(&pair, 1, labels[i].name);
-        write_field(&pair, 2, labels[i].value);
-        write_field(out, 1, sk_buffer_slice(&pair));
-    }
-    sk_buffer_deinit(&names);
-    sk_buffer_deinit(&pair);
-}
-
-static bool take_head(sk_remote_read *read, sk_slice *reply, size_t *work)
-{
-    sk_label labels[SK_LABELS_MAX];
-    sk_slice rest = *reply, key;
+    sk_slice rest = *reply, key, name, value;
     int64_t count, rows, ignored;
     if (!take_number(&rest, &ignored) || !take_bulk(&rest, &key) || !take_number(&rest, &count)) return false;
-    if (count < 0 || count > SK_LABELS_MAX) return fail(read, "a series has too many labels");
-    for (sk_label *label = labels; label < labels + count; label++) {
-        if (!take_number(&rest, &ignored) || !take_bulk(&rest, &label->name) || !take_bulk(&rest, &label->value))
-            return false;
+    for (sk_buffer_clear(&read->labels); count > 0; count--) {
+        if (!take_number(&rest, &ignored) || !take_bulk(&rest, &name) || !take_bulk(&rest, &value)) return false;
+        sk_labels_add(&read->labels, name, value);
     }
     if (!take_number(&rest, &rows)) return false;
     read->series_left--;
     read->rows_left = rows;
-    read->wanted = rows > 0;
-    for (size_t i = 0; read->wanted && i < read->matcher_count; i++)
-        read->wanted = holds(&read->matchers[i], labels, (size_t)count, work);
-    if (read->wanted) write_labels(&read->series, labels, (size_t)count, reply->size - rest.size);
+    sk_remote_series series = {key, sk_buffer_slice(&read->labels)};
+    if (rows > 0 && sk_remote_query_selects(read->query, series, work))
+        sk_remote_query_begin_series(read->query, &read->response, series);
+    read->error = read->query->error;
     *reply = rest;
     return true;
 }
@@ -221,39 +139,48 @@ static bool take_row(sk_remote_read *read, sk_slice *reply)
     double value;
     if (!take_line(&rest, &text) || !take_number(&rest, &time) || !take_line(&rest, &text)) return false;
     *reply = rest;
-    read->rows_left--;
-    if (!read->wanted || !sk_sample_parse(text, &value)) return true;
-    uint8_t sample[2 + 8 + SK_VARINT_SIZE_MAX] = {SK_PROTO_FIXED64(1), [9] = SK_PROTO_VARINT(2)};
-    sk_put_u64(sample + 1, sk_bits_of(value));
-    write_field(&read->series, 2, sk_slice_make(sample, (size_t)(sk_put_varint(sample + 10, (uint64_t)time) - sample)));
-    if (read->rows_left) return true;
-    write_field(&read->result, 1, sk_buffer_slice(&read->series));
-    sk_buffer_clear(&read->series);
+    if (read->query->series_at && sk_sample_parse(text, &value))
+        sk_remote_query_add_sample(&read->response, (sk_sample){(uint64_t)time, value});
+    if (!--read->rows_left) sk_remote_query_end_series(read->query, &read->response);
     return true;
 }
 
-enum sk_remote_taken sk_remote_read_take(sk_remote_read *read, sk_slice *reply)
+static enum sk_remote_taken take_series(sk_remote_read *read, sk_slice *reply)
 {
-    if (!read->begun && !take_number(reply, &read->series_left)) return SK_TAKEN_TOO_LITTLE;
-    read->begun = true;
-    for (size_t work = 0; read->series_left > 0 || read->rows_left > 0;) {
+    if (!read->result_at && !take_number(reply, &read->series_left)) return SK_TAKEN_TOO_LITTLE;
+    if (!read->result_at) read->result_at = sk_remote_field_begin(&read->response);
+    for (uint64_t work = 0; read->series_left > 0 || read->rows_left > 0;) {
         if (work >= SK_INTAKE_SLICE) return SK_TAKEN_SLICE;
         size_t before = reply->size;
         bool whole = read->rows_left > 0 ? take_row(read, reply) : take_head(read, reply, &work);
-        if (read->response.size + read->result.size + read->series.size > SK_REMOTE_READ_RESPONSE_MAX)
-            fail(read, "the answer would exceed 16 MiB: ask for less time or fewer series");
+        if (read->response.size > SK_REMOTE_READ_RESPONSE_MAX) fail(read, SK_REMOTE_READ_TOO_LARGE);
         if (read->error) return SK_TAKEN_ALL;
         if (!whole) return SK_TAKEN_TOO_LITTLE;
         work += before - reply->size;
     }
-    write_field(&read->response, 1, sk_buffer_slice(&read->result));
-    sk_buffer_deinit(&read->result);
+    sk_remote_field_end(&read->response, read->result_at);
+    return SK_TAKEN_ALL;
+}
+
+enum sk_remote_taken sk_remote_read_take(sk_remote_read *read, sk_slice *reply)
+{
+    if (read->uses_filter) return take_series(read, reply);
+    sk_slice rest = *reply, result;
+    if (!take_bulk(&rest, &result)) return SK_TAKEN_TOO_LITTLE;
+    *reply = rest;
+    if (read->response.size + result.size > SK_REMOTE_READ_RESPONSE_MAX) {
+        fail(read, SK_REMOTE_READ_TOO_LARGE);
+    } else {
+        sk_write_u8(&read->response, SK_PROTO_BYTES(1));
+        sk_write_sized(&read->response, result);
+    }
     return SK_TAKEN_ALL;
 }
 
 void sk_remote_read_deinit(sk_remote_read *read)
 {
+    sk_remote_query_close(read->query);
     sk_buffer_deinit(&read->response);
-    sk_buffer_deinit(&read->result);
-    sk_buffer_deinit(&read->series);
+    sk_buffer_deinit(&read->labels);
+    *read = (sk_remote_read){0};
 }

@@ -145,6 +145,7 @@ static enum sk_wait_result poll_answer(series_search *self, sk_reply *reply)
     bool finds = !self->found_all;
     if (finds) self->found_all = !sk_series_answer_step(self->answer, &self->rights, BUDGET, &work);
     sk_quota_take(client, work);
+    self->subrequest.wait.memory = sk_series_answer_memory(self->answer);
     if (!self->found_all) return SK_WAIT_ON;
     const sk_buffer *body = sk_series_answer_body(self->answer);
     if (!body) {

@@ -1,10 +1,12 @@
 #include "site/series/state/answer.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "site/series/state/index.h"
+#include "site/series/format/remote_query.h"
 #include "site/series/format/text.h"
 
 typedef struct space_store {
@@ -13,12 +15,14 @@ typedef struct space_store {
 } space_store;
 
 enum { FIRST_SAMPLE_WORK = 200 }; // EMPTY begins by reading it, perhaps from a file
+enum { MATCHED_BYTES_OF_UNIT = 64 };
 
 enum stage { STAGE_SEARCH, STAGE_NEXT_SERIES, STAGE_ROWS, STAGE_GROUP, STAGE_DONE };
 
 struct sk_series_answer {
     sk_series_query query;
-    sk_slice *argv; // with the bytes behind it
+    sk_remote_query *remote; // of PROMETHEUS: the body is then one string, and `entries` its size
+    sk_slice *argv;          // with the bytes behind it
     space_store **sources;
     size_t source_count, searched;
     enum stage stage;
@@ -64,8 +68,13 @@ sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, unsig
     sk_tree_init(&answer->found, &answer->garbage);
     sk_tree_init(&answer->reduced, &answer->garbage);
     const char *error = sk_series_query_parse(&answer->query, argc, answer->argv, level);
-    if (!error) return answer;
-    sk_reply_error(reply, error);
+    if (!error && answer->query.prometheus) {
+        answer->remote = sk_remote_query_open(*answer->query.prometheus);
+        sk_remote_query_filter(answer->remote, &answer->query.filter);
+    }
+    if (error) sk_reply_error(reply, error);
+    else if (answer->remote && answer->remote->error) sk_reply_errorf(reply, "ERR %s", answer->remote->error);
+    else return answer;
     sk_series_answer_close(answer);
     return NULL;
 }
@@ -87,6 +96,7 @@ void sk_series_answer_close(sk_series_answer *answer)
         sk_buffer_deinit(&answer->sources[i]->prefix);
         sk_free(answer->sources[i]);
     }
+    sk_remote_query_close(answer->remote);
     sk_tree_drop(&answer->found);
     sk_tree_drop(&answer->reduced);
     sk_tree_garbage_deinit(&answer->garbage);
@@ -98,6 +108,11 @@ void sk_series_answer_close(sk_series_answer *answer)
     sk_free(answer->sources);
     sk_free(answer->argv);
     sk_free(answer);
+}
+
+size_t sk_series_answer_memory(const sk_series_answer *answer)
+{
+    return answer->body.size + answer->rows_body.size + (size_t)(answer->found.bytes + answer->reduced.bytes);
 }
 
 // ---- Parts of replies ----
@@ -118,6 +133,17 @@ static void add_row(sk_series_answer *answer, const sk_row *row)
     sk_reply_integer(&answer->rows_reply, (int64_t)row->time);
     for (size_t i = 0; i < row->count; i++) reply_value(&answer->rows_reply, row->values[i]);
     answer->row_count += answer->query.kind == SK_QUERY_RANGE ? 1 : 2;
+}
+
+static void add_remote_row(sk_series_answer *answer, const sk_row *row)
+{
+    sk_buffer *body = &answer->body;
+    if (answer->remote->error) return;
+    if (!answer->remote->series_at)
+        sk_remote_query_begin_series(answer->remote, body, (sk_remote_series){answer->name, answer->rows.plain.labels});
+    sk_remote_query_add_sample(body, (sk_sample){row->time, row->values[0]});
+    if (body->size > SK_REMOTE_READ_RESPONSE_MAX) answer->remote->error = SK_REMOTE_READ_TOO_LARGE;
+    answer->reply.over |= answer->reply.end && body->size > answer->reply.end;
 }
 
 static void reply_rows(sk_series_answer *answer)
@@ -193,6 +219,19 @@ static void note_found(sk_series_answer *answer, sk_slice key, sk_slice labels)
     answer->reply.over |= answer->reply.end && answer->found.bytes / 2 > answer->reply.end;
 }
 
+static bool is_selected(sk_series_answer *answer)
+{
+    sk_series_search *found = &answer->search;
+    if (!found->matches || !answer->remote) return found->matches;
+    sk_buffer_set(&answer->scratch, sk_buffer_slice(&answer->sources[answer->searched]->prefix));
+    sk_buffer_append_slice(&answer->scratch, found->key);
+    uint64_t bytes = 0;
+    bool selected = sk_remote_query_selects(
+        answer->remote, (sk_remote_series){sk_buffer_slice(&answer->scratch), found->series.labels}, &bytes);
+    found->work += bytes / MATCHED_BYTES_OF_UNIT;
+    return selected;
+}
+
 static uint64_t search(sk_series_answer *answer, const sk_series_answer_rights *rights)
 {
     sk_series_search *found = &answer->search;
@@ -204,11 +243,12 @@ static uint64_t search(sk_series_answer *answer, const sk_series_answer_rights *
     if (!answer->searching)
         sk_series_search_begin(found, &answer->sources[answer->searched]->store, &answer->query.filter, NULL);
     answer->searching = sk_series_search_next(found);
+    bool selected = answer->searching && is_selected(answer);
     if (!answer->searching) {
         answer->searched++;
-    } else if (found->matches && (!rights || rights->may_read(rights, answer->searched, found->key))) {
+    } else if (selected && (!rights || rights->may_read(rights, answer->searched, found->key))) {
         note_found(answer, found->key, found->series.labels);
-    } else if (found->matches && answer->query.kind != SK_QUERY_KEYS) {
+    } else if (selected && answer->query.kind != SK_QUERY_KEYS) {
         answer->forbidden = true;
         answer->stage = STAGE_DONE;
     }
@@ -244,6 +284,9 @@ static void next_series(sk_series_answer *answer)
     sk_value entry;
     if (!sk_tree_at(&answer->found, answer->taken, &(sk_slice){0}, &entry)) {
         answer->stage = answer->member_count ? STAGE_GROUP : STAGE_DONE;
+        if (!answer->remote) return;
+        answer->entries = answer->body.size;
+        sk_buffer_append(&answer->body, "\r\n", 2);
         return;
     }
     answer->taken++;
@@ -277,7 +320,8 @@ static void end_series(sk_series_answer *answer)
 {
     const sk_series_query *query = &answer->query;
     answer->stage = query->many ? STAGE_NEXT_SERIES : STAGE_DONE;
-    if (!query->many || query->group.size || (query->only_filled && !answer->row_count)) return;
+    if (answer->remote) sk_remote_query_end_series(answer->remote, &answer->body);
+    if (!query->many || answer->remote || query->group.size || (query->only_filled && !answer->row_count)) return;
     begin_entry(answer, answer->name, answer->rows.plain.labels, query->kind == SK_QUERY_RANGE ? 2 : 1);
     if (answer->reply.resp == 3 && query->kind == SK_QUERY_RANGE)
         reply_aggregators(&answer->reply, "aggregators", query->aggregators, query->aggregator_count);
@@ -293,6 +337,7 @@ static uint64_t take_rows(sk_series_answer *answer, uint64_t budget)
     if (answer->paused) return 0;
     for (sk_row row; (result = sk_rows_next(rows, work_max, &row)) == SK_ROWS_ROW;) {
         if (answer->query.group.size) reduce(answer, &row);
+        else if (answer->remote) add_remote_row(answer, &row);
         else add_row(answer, &row);
         rows->reader.work += answer->query.group.size ? SK_SERIES_WORK_SAMPLES : 0;
     }
@@ -350,7 +395,7 @@ static void next_reduced(sk_series_answer *answer)
     add_row(answer, &row);
 }
 
-// A file could not be read: the reply is the error alone.
+// A file could not be read, or a remote read has an error: the reply is the error alone.
 static void fail(sk_series_answer *answer)
 {
     answer->failures = answer->rows.reader.failures;
@@ -375,7 +420,7 @@ bool sk_series_answer_step(sk_series_answer *answer, const sk_series_answer_righ
         case STAGE_ROWS: used += take_rows(answer, budget - used < UINT32_MAX ? budget - used : UINT32_MAX); break;
         default: next_reduced(answer);
         }
-        if (answer->rows.reader.failures.count) fail(answer);
+        if (answer->rows.reader.failures.count || (answer->remote && answer->remote->error)) fail(answer);
         if (answer->paused) break;
     }
     sk_tree_collect(&answer->garbage, budget);
@@ -389,6 +434,14 @@ sk_buffer *sk_series_answer_body(sk_series_answer *answer)
     return answer->query.many ? &answer->body : &answer->rows_body;
 }
 
+static void reply_remote_head(const sk_series_answer *answer, sk_reply *reply)
+{
+    char head[32];
+    snprintf(head, sizeof head, "$%zu\r\n", answer->entries);
+    if (answer->remote->error) sk_reply_errorf(reply, "ERR %s", answer->remote->error);
+    else sk_reply_ready(reply, sk_slice_text(head));
+}
+
 void sk_series_answer_head(const sk_series_answer *answer, sk_reply *reply)
 {
     char room[SK_FLASH_ERROR_SIZE];
@@ -396,6 +449,7 @@ void sk_series_answer_head(const sk_series_answer *answer, sk_reply *reply)
     else if (answer->forbidden)
         sk_reply_error(reply, "NOPERM TSDB: current user doesn't have read permission to one or more keys that match "
                               "the specified filter");
+    else if (answer->remote) reply_remote_head(answer, reply);
     else if (!answer->query.many) sk_reply_array(reply, answer->row_count);
     else if (answer->query.kind == SK_QUERY_KEYS) sk_reply_set(reply, answer->entries);
     else reply_pairs(reply, answer->entries);

@@ -25,6 +25,7 @@ bool sk_series_answer_step(sk_series_answer *answer, const sk_series_answer_righ
 // After the last step the reply is its head and then its body, which may be taken. NULL: it outgrew its bound.
 sk_buffer *sk_series_answer_body(sk_series_answer *answer);
 void sk_series_answer_head(const sk_series_answer *answer, sk_reply *reply);
+size_t sk_series_answer_memory(const sk_series_answer *answer);
 void sk_series_answer_close(sk_series_answer *answer); // at any time, and before the stores' spaces close
 
 void sk_reply_labels(sk_reply *reply, sk_slice labels);

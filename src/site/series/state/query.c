@@ -228,6 +228,10 @@ const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_
     }
     parser in = {.query = query, .at = argv + (query->many ? 1 : 2), .end = argv + argc, .level = level};
     const char *error = gets ? NULL : parse_bounds(&in);
+    if (argc == 5 && level >= SK_LEVEL_4 && is(argv[0], "ts.mrange") && is(argv[3], "prometheus")) {
+        query->prometheus = &argv[4];
+        return error;
+    }
     while (!error && in.at < in.end) error = parse_option(&in);
     if (!error && in.align && in.bounds) error = parse_alignment(&in);
     return error ? error : check(query);

@@ -30,6 +30,7 @@ typedef struct sk_series_query {
     bool empty_buckets;
 
     sk_filter filter;
+    const sk_slice *prometheus; // a query of remote read (remote_query.h), which selects in place of the filter
     bool all_labels, only_filled;
     const sk_slice *selected; // labels to reply
     size_t selected_count;
