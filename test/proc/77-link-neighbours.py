@@ -58,6 +58,7 @@ def keys_of_a_rule_fit_any_name(site):
 
 def a_will_does_not_keep_a_space_full(site):
     old = int(time.time() * 1000) - 10 ** 6
+    site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", 0)  # so that expired samples free memory
     site.call(1, "TS.CREATE", "air{id=old}", "RETENTION", 10 ** 5)
     site.pipeline(1, [("TS.ADD", "air{id=old}", old + number, number * 1.2345671) for number in range(5000)])
     check(refusals(site, [("SET", number, "x" * 1000) for number in range(1500)]), "the space is full")

@@ -186,7 +186,7 @@ static void bytes_and_back(void **state)
     sk_catalogue_init(&catalogue);
     sk_catalogue_init(&other);
     sk_buffer request = {0}, bytes = {0}, again = {0};
-    sk_catalogue_write_init(&request, 4711);
+    sk_catalogue_write_init(&request, 4711, 0);
     assert_string_equal(change(&catalogue, &request), "+OK\r\n");
     created(&catalogue, "a", "a/", 0);
     created(&catalogue, "b", "b/", 77);

@@ -195,7 +195,8 @@ bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out);
 
 // The requests are commands of the system space, which clients cannot reach.
 #define SK_CATALOGUE_COMMAND "SPACE"
-void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max); // decides the default space's bound, once
+// Decides the default space's bounds, once. A `history_max` needs level 4.
+void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max, uint64_t history_max);
 void sk_catalogue_write_level(sk_buffer *out, unsigned level);     // once it is reached
 void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark);
 void sk_catalogue_write_member(sk_buffer *out, const sk_member_change *change, const sk_member_table *known);

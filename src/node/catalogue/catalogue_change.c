@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "node/catalogue/internal_reply.h"
 #include "redis/command.h"
+#include "resp/number.h"
 
 // ---- Requests ----
 
@@ -15,10 +16,11 @@ static void write_request(sk_buffer *out, const char *verb, sk_slice body)
     sk_command_encode(out, 3, argv);
 }
 
-void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max)
+void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max, uint64_t history_max)
 {
     sk_buffer body = {0};
     sk_write_varint(&body, memory_max);
+    if (history_max) sk_write_varint(&body, history_max);
     write_request(out, "INIT", sk_buffer_slice(&body));
     sk_buffer_deinit(&body);
 }
@@ -122,7 +124,8 @@ static void on_init(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
 {
     sk_reader reader = sk_reader_make(body);
     uint64_t memory_max = sk_read_varint(&reader);
-    if (!sk_reader_done(&reader)) {
+    uint64_t history_max = catalogue->level >= SK_LEVEL_4 && sk_reader_left(&reader) ? sk_read_varint(&reader) : 0;
+    if (!sk_reader_done(&reader) || history_max > INT64_MAX) {
         malformed(reply);
         return;
     }
@@ -138,7 +141,14 @@ static void on_init(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
                                   .fence_version = catalogue->version,
                                   .limit_version = catalogue->version,
                                   .memory_max = memory_max};
+        uint8_t size[24];
+        sk_slice option[] = {sk_slice_text(SK_OPTION_HISTORY),
+                             sk_slice_make(size, sk_number_format(size, (int64_t)history_max))};
+        sk_buffer options = {0};
+        if (history_max) sk_command_encode(&options, 2, option);
+        record.options = sk_buffer_slice(&options);
         sk_catalogue_add(catalogue, &record);
+        sk_buffer_deinit(&options);
     }
     ok(reply);
 }

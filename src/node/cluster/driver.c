@@ -200,6 +200,14 @@ static void drive_as_primary(sk_cluster *cluster, sk_space *space)
     if (asked) look_by(cluster, cluster->env->now + step_pause);
 }
 
+// A third of the room on the disk, since files may take twice the bound.
+static uint64_t first_history_max(sk_env *env)
+{
+    enum { MIB = 1024 * 1024 };
+    if (env->level < SK_LEVEL_4 || !env->host->ops->capacity || env->identity.witness) return 0;
+    return env->host->ops->capacity(env->host).disk_free / 3 / MIB * MIB;
+}
+
 static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
 {
     bool asked = cluster->env->level > catalogue->level;
@@ -211,7 +219,7 @@ static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
     }
     if (!sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT)) {
         sk_buffer what = {0};
-        sk_catalogue_write_init(&what, cluster->env->config.space_memory_max);
+        sk_catalogue_write_init(&what, cluster->env->config.space_memory_max, first_history_max(cluster->env));
         change(cluster, &what);
         sk_buffer_deinit(&what);
         return true;
