@@ -177,6 +177,12 @@ static void files(bench *bench)
     assert_int_equal(open_named(bench, "a", &again, &size), 0);
     assert_true(size == 9);
     assert_int_equal(run(bench, (sk_disk_request){.op = SK_DISK_CLOSE, .file = again}), 0);
+    sk_disk_request by_name = {SK_DISK_READ_FILE, "a", .offset = 3, .into = (uint8_t *)bytes,
+                               .into_size = sizeof bytes};
+    assert_int_equal(run(bench, by_name), 6);
+    assert_memory_equal(bytes, "he", 2);
+    by_name.name[0] = 'b';
+    assert_int_equal(run(bench, by_name), SK_ENOENT);
 }
 
 static void a_closed_handle_is_refused(bench *bench)

@@ -68,6 +68,7 @@ static bool copy_some(sk_compactor *compactor, const sk_history_file *file)
         size_t from = compactor->batch.records.size;
         sk_buffer_append_slice(&compactor->batch.records, sk_history_cache_read(compactor->cache, &run->id));
         if (compactor->batch.records.size > from) sk_history_batch_add(&compactor->batch, &run->id, from);
+        else if (!run->bad) compactor->retry_at = compactor->files->env->now + retry_pause; // no descriptor was left
     }
     return true;
 }
