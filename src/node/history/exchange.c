@@ -331,7 +331,8 @@ static bool repair(sk_exchange *exchange)
 static void end_batch(sk_exchange *exchange)
 {
     if (exchange->batch.state == SK_BATCH_FAILED) {
-        exchange->gave_up = exchange->files->suspect = true;
+        exchange->gave_up = true;
+        exchange->files->suspect |= exchange->walking; // a snapshot that fails leaves our own history whole
         exchange->retry_at = exchange->files->env->now + retry_pause;
     }
     sk_history_batch_clear(&exchange->batch);
