@@ -197,7 +197,7 @@ bool sk_catalogue_merge_options(sk_slice old, sk_slice given, sk_buffer *out);
 #define SK_CATALOGUE_COMMAND "SPACE"
 // Decides the default space's bounds, once. A `history_max` needs level 4.
 void sk_catalogue_write_init(sk_buffer *out, uint64_t memory_max, uint64_t history_max);
-void sk_catalogue_write_level(sk_buffer *out, unsigned level);     // once it is reached
+void sk_catalogue_write_level(sk_buffer *out, unsigned level); // once it is reached
 void sk_catalogue_write_seat(sk_buffer *out, sk_node_id node, sk_mark mark);
 void sk_catalogue_write_member(sk_buffer *out, const sk_member_change *change, const sk_member_table *known);
 void sk_catalogue_write_create(sk_buffer *out, const sk_space_record *record); // id 0; number 0: the lowest free

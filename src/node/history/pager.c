@@ -34,18 +34,18 @@ typedef struct allowance {
 } allowance;
 
 // Consecutive chunks and stubs that may become one run.
-typedef struct candidate {
+typedef struct run_draft {
     sk_extent extent;
     uint64_t resident; // bytes
     size_t stubs;
-} candidate;
+} run_draft;
 
 static bool is_spent(const allowance *rest)
 {
     return !rest->steps || !rest->pieces || !rest->bytes;
 }
 
-static void choose(sk_pager *pager, const candidate *one, allowance *rest)
+static void choose(sk_pager *pager, const run_draft *one, allowance *rest)
 {
     if (!one->resident && one->stubs < 2) return;
     list_add(&pager->chosen, &(sk_stub){.extent = one->extent}, sk_buffer_slice(&pager->walk.key));
@@ -53,7 +53,7 @@ static void choose(sk_pager *pager, const candidate *one, allowance *rest)
     rest->bytes -= one->extent.bytes < rest->bytes ? one->extent.bytes : rest->bytes;
 }
 
-static bool ends_before(const sk_pager *pager, const candidate *one, const sk_extent *next, bool next_is_stub)
+static bool ends_before(const sk_pager *pager, const run_draft *one, const sk_extent *next, bool next_is_stub)
 {
     if (pager->pass != SK_PASS_WHOLE && (one->stubs || next_is_stub)) return true;
     return sk_is_cut(next->first) || one->extent.count + next->count > SK_RUN_COUNT_MAX || // S2
@@ -65,7 +65,7 @@ static bool choose_in(sk_pager *pager, sk_walked_series *series, allowance *rest
 {
     uint64_t fixed_from = series->paging->kept_from(series->branch, true);
     uint64_t kept_from = pager->pass == SK_PASS_TIGHT ? fixed_from : series->paging->kept_from(series->branch, false);
-    candidate one = {0};
+    run_draft one = {0};
     sk_slice key;
     sk_value value;
     while (sk_tree_next(&series->cursor, &key, &value)) {
@@ -75,7 +75,7 @@ static bool choose_in(sk_pager *pager, sk_walked_series *series, allowance *rest
         if (one.extent.count &&
             (ends_before(pager, &one, &next, sk_is_stub(&value)) || (kept && pager->pass != SK_PASS_WHOLE))) {
             choose(pager, &one, rest);
-            one = (candidate){0};
+            one = (run_draft){0};
             pager->walk.time = next.first;
             if (!kept && is_spent(rest)) return false;
         }
