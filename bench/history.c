@@ -117,11 +117,11 @@ static int post(const plan *all, sk_slice body, char answer[512])
                         "Connection: close\r\nContent-Length: %zu\r\n\r\n",
                         body.size);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool sent = !connect(fd, (struct sockaddr *)&to, sizeof to) &&
+    bool sent = fd >= 0 && !connect(fd, (struct sockaddr *)&to, sizeof to) &&
                 send(fd, answer, (size_t)size, MSG_NOSIGNAL | MSG_MORE) == size &&
                 send(fd, body.data, body.size, MSG_NOSIGNAL) == (ssize_t)body.size;
     ssize_t got = sent ? recv(fd, answer, 511, MSG_WAITALL) : 0;
-    close(fd);
+    if (fd >= 0) close(fd);
     answer[got > 0 ? got : 0] = 0;
     return got > 12 ? (int)strtol(answer + 9, NULL, 10) : 0;
 }
@@ -147,7 +147,7 @@ static bool send_all(const plan *all)
     uint64_t lines = 0;
     bool good = true;
     for (uint64_t i = 0; i < all->count; i++) sensors[i] = sensor_of(all->first + i);
-    for (uint64_t turn = 0; good && sensors[turn].step < all->steps; turn = (turn + 1) % all->count) {
+    for (uint64_t turn = 0; good && sensors[turn].step < all->steps; turn = turn + 1 < all->count ? turn + 1 : 0) {
         sensor *one = &sensors[turn];
         for (uint64_t i = 0; good && i < all->burst && one->step < all->steps; i++) {
             append_line(&body, name, one->number, next_reading(all, one));

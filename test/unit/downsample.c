@@ -80,6 +80,13 @@ static void the_first_samples_may_come_newest_first(void **state)
     assert_int_equal(samples("air@avg:1h"), 47);
 }
 
+static void a_tier_is_filled_only_within_its_retention(void **state)
+{
+    add_month("air");
+    set("TS.DOWNSAMPLE SET air KEEP avg 1h 10d");
+    assert_int_equal(samples("air@avg:1h"), 239);
+}
+
 static void no_entry_fills_much(void **state)
 {
     for (int i = 0; i < 40; i++) ingest("air", (sk_batch_head){0}, EPOCH - (400 - i) * DAY, 10000, 5000, 10, 20);
@@ -280,6 +287,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(present_and_future_series_are_filled),
         TEST(the_first_samples_may_come_newest_first),
+        TEST(a_tier_is_filled_only_within_its_retention),
         TEST(no_entry_fills_much),
         TEST(tiers_are_no_doubles),
         TEST(tiers_follow_their_series),

@@ -3,7 +3,7 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "cli/series/series.h"
+#include "cli/series/downsample.h"
 #include "cli/terminal.h"
 #include "site/series/format/duration.h"
 

@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "cli/series/csv.h"
 #include "cli/series/series.h"
+#include "cli/series/totals.h"
 #include "cli/series/zones.h"
 #include "cli/terminal.h"
 #include "site/series/format/duration.h"

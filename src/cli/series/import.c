@@ -80,13 +80,6 @@ static int read_hints(const sk_arguments *arguments, sk_sheet_hints *hints)
     return 0;
 }
 
-// Yesterday's readings can still matter to somebody.
-uint64_t sk_series_history_ms(void)
-{
-    uint64_t now_ms = (uint64_t)time(NULL) * 1000;
-    return now_ms > 2ULL * DAY_MS ? now_ms - 2ULL * DAY_MS : 0;
-}
-
 // ---- Samples ----
 
 static int ingest(import *job, target *to, const sk_resp_value **reply)

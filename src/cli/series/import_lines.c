@@ -12,7 +12,7 @@
 #include "base/words.h"
 #include "cli/series/influx.h"
 #include "cli/series/report.h"
-#include "cli/series/series.h"
+#include "cli/series/import_lines.h"
 #include "cli/series/window.h"
 #include "resp/errors.h"
 #include "site/series/format/lines.h"
@@ -33,7 +33,7 @@ typedef struct place {
 
 enum { PLACE_NUMBERS = sizeof(place) / sizeof(uint64_t) };
 
-typedef struct import {
+typedef struct line_import {
     sk_series_session *session;
     sk_slice prefix;
     bool is_dry, has_unit, has_reached; // has_reached: a node has answered
@@ -48,15 +48,15 @@ typedef struct import {
     sk_buffer state_path; // with its zero; empty: no state is kept
     sk_buffer hashes;     // of the keys so far, in order
     sk_buffer command, keys, argv, why;
-} import;
+} line_import;
 
-static const char *option(const import *job, const char *name, const char *otherwise)
+static const char *option(const line_import *job, const char *name, const char *otherwise)
 {
     const char *value = sk_cli_value(job->session->arguments, name);
     return value ? value : otherwise;
 }
 
-static void say_problem(import *job, uint64_t count, sk_slice what)
+static void say_problem(line_import *job, uint64_t count, sk_slice what)
 {
     if (job->report.problems++ < PROBLEMS_SHOWN) sk_report_say(&job->report, "%.*s", (int)what.size, what.data);
     job->now.problems += count;
@@ -64,7 +64,7 @@ static void say_problem(import *job, uint64_t count, sk_slice what)
 
 // ---- The state file ----
 
-static void save_place(import *job)
+static void save_place(line_import *job)
 {
     if (!job->state_path.size) return;
     const char *path = (const char *)job->state_path.data;
@@ -81,9 +81,9 @@ static void save_place(import *job)
     sk_buffer_clear(&job->state_path);
 }
 
-enum state { STATE_ABSENT, STATE_READ, STATE_FOREIGN };
+enum saved_place { STATE_ABSENT, STATE_READ, STATE_FOREIGN };
 
-static enum state read_place(const import *job, place *out)
+static enum saved_place read_place(const line_import *job, place *out)
 {
     char line[PLACE_NUMBERS * 21 + 2] = "", *at = line;
     uint64_t numbers[PLACE_NUMBERS];
@@ -97,7 +97,7 @@ static enum state read_place(const import *job, place *out)
     return size == sizeof line - 2 && at == line + size - 1 ? STATE_READ : STATE_FOREIGN;
 }
 
-static uint64_t identity_of(const import *job)
+static uint64_t identity_of(const line_import *job)
 {
     const char *const names[] = {"--database", "--prefix", "--separator", "--time-unit"};
     uint64_t hash = sk_hash64(job->window.file_size, job->window.rest.data, job->window.rest.size);
@@ -109,10 +109,10 @@ static uint64_t identity_of(const import *job)
 }
 
 // False: it has said why not.
-static bool find_place(import *job)
+static bool find_place(line_import *job)
 {
     place saved;
-    enum state state = read_place(job, &saved);
+    enum saved_place state = read_place(job, &saved);
     const char *path = (const char *)job->state_path.data;
     bool resumes = state == STATE_READ && option(job, "--resume", NULL);
     job->done.identity = job->now.identity = identity_of(job);
@@ -138,7 +138,7 @@ static bool find_place(import *job)
 
 // ---- Sending ----
 
-static void count_key(import *job, sk_slice key)
+static void count_key(line_import *job, sk_slice key)
 {
     uint64_t hash = sk_hash64(0, key.data, key.size), *hashes = (uint64_t *)(void *)job->hashes.data;
     size_t count = job->hashes.size / sizeof hash, at = 0;
@@ -156,7 +156,7 @@ static void count_key(import *job, sk_slice key)
     if (job->is_dry && count < KEYS_SHOWN) sk_report_say(&job->report, "would write %.*s", (int)key.size, key.data);
 }
 
-static size_t count_samples(import *job, sk_slice bytes)
+static size_t count_samples(line_import *job, sk_slice bytes)
 {
     sk_batch batch;
     uint64_t before = UINT64_MAX;
@@ -174,7 +174,7 @@ static bool may_pass(sk_slice error)
     return sk_refusal_kind_of(error.data, error.size) != SK_REFUSAL_FINAL;
 }
 
-static int call_patiently(import *job, size_t argc, const sk_slice *argv, const sk_resp_value **reply)
+static int call_patiently(line_import *job, size_t argc, const sk_slice *argv, const sk_resp_value **reply)
 {
     job->session->is_optional = true;
     for (int attempt = 1;; attempt++, poll(NULL, 0, RETRY_MS)) {
@@ -191,7 +191,7 @@ static int call_patiently(import *job, size_t argc, const sk_slice *argv, const 
 }
 
 // The reply's triples (batch.h).
-static void note_refusals(import *job, const sk_slice *argv, size_t argc, const sk_resp_value *reply)
+static void note_refusals(line_import *job, const sk_slice *argv, size_t argc, const sk_resp_value *reply)
 {
     for (size_t i = 1; i + 2 < reply->count; i += 3) {
         uint64_t index = (uint64_t)reply->items[i].integer, count = (uint64_t)reply->items[i + 1].integer;
@@ -204,7 +204,7 @@ static void note_refusals(import *job, const sk_slice *argv, size_t argc, const 
     }
 }
 
-static int send_command(import *job, const sk_resp_value *words)
+static int send_command(line_import *job, const sk_resp_value *words)
 {
     uint64_t samples = 0;
     sk_buffer_clear(&job->keys);
@@ -227,7 +227,7 @@ static int send_command(import *job, const sk_resp_value *words)
     return 0;
 }
 
-static void show_progress(import *job)
+static void show_progress(line_import *job)
 {
     sk_ns now = sk_client_now();
     double percent = sk_file_window_percent(&job->window);
@@ -240,7 +240,7 @@ static void show_progress(import *job)
     job->progress_at = now + progress_pause;
 }
 
-static int send_all(import *job)
+static int send_all(line_import *job)
 {
     int code = 0;
     for (; !code && sk_batcher_command(&job->intake.batcher, &job->command); sk_buffer_clear(&job->command)) {
@@ -264,7 +264,7 @@ static int send_all(import *job)
 // ---- Reading ----
 
 // False: the file is not to be read further, and it has said why.
-static bool read_line(import *job)
+static bool read_line(line_import *job)
 {
     sk_slice *rest = &job->window.rest, line;
     if (job->in_long_line || job->influx.in_ddl || rest->data[0] == '#') {
@@ -294,7 +294,7 @@ static bool read_line(import *job)
 }
 
 // A line that is cut short may still look whole, with a time that lacks digits.
-static void drop_cut_line(import *job)
+static void drop_cut_line(line_import *job)
 {
     sk_slice *rest = &job->window.rest;
     if (!job->window.problem && (!job->influx.is_export || !rest->size || rest->data[rest->size - 1] == '\n')) return;
@@ -302,7 +302,7 @@ static void drop_cut_line(import *job)
     while (rest->size && rest->data[rest->size - 1] != '\n') rest->size--;
 }
 
-static int read_all(import *job)
+static int read_all(line_import *job)
 {
     sk_file_window *window = &job->window;
     if (!job->now.offset && sk_text_begins(window->rest, sk_slice_text("\xef\xbb\xbf")))
@@ -323,7 +323,7 @@ static int read_all(import *job)
     return SK_EXIT_FAILED;
 }
 
-static void print_summary(const import *job)
+static void print_summary(const line_import *job)
 {
     char first[SK_TIME_TEXT_MAX], last[SK_TIME_TEXT_MAX];
     const place *done = &job->done;
@@ -337,7 +337,7 @@ static void print_summary(const import *job)
            done->repeats, done->strings);
 }
 
-static int import_file(import *job)
+static int import_file(line_import *job)
 {
     const char *problem = sk_file_window_open(&job->window, job->report.path);
     if (problem) sk_report_say(&job->report, "%s", problem);
@@ -352,7 +352,7 @@ static int import_file(import *job)
     return code ? code : job->done.problems ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 
-static int read_options(import *job)
+static int read_options(line_import *job)
 {
     const sk_verb *verb = job->session->arguments->verb;
     const char *path = job->report.path, *state = option(job, "--state", NULL);
@@ -376,7 +376,10 @@ static int read_options(import *job)
 
 int sk_series_import_lines(sk_series_session *session)
 {
-import job = {.session = session, .report.path = session->arguments->list[1], .intake.unit = "line", .lines = {.is_import = true, .passes_strings = true, .history_ms = sk_series_history_ms() } };
+    line_import job = {.session = session,
+                       .report.path = session->arguments->list[1],
+                       .intake.unit = "line",
+                       .lines = {.is_import = true, .passes_strings = true, .history_ms = sk_series_history_ms()}};
     int code = read_options(&job);
     if (!code) code = import_file(&job);
     sk_buffer *const buffers[] = {&job.state_path, &job.hashes, &job.command, &job.keys, &job.argv, &job.why};

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "cli/series/series.h"
+#include "cli/series/session.h"
 #include "cli/terminal.h"
 
 enum { PROBLEMS_SHOWN = 100, SERIES_SHOWN = 20, CELL_SHOWN = 60, LINE_SIZE_MAX = 2048 };

@@ -1,5 +1,6 @@
 #include "site/series/state/downsample.h"
 
+#include "base/numbers.h"
 #include "base/words.h"
 #include "site/series/state/index.h"
 #include "site/series/state/table.h"
@@ -155,6 +156,9 @@ static void set_retention(review *self, sk_slice key, uint64_t retention_ms)
         writer.series.settings.retention_ms = retention_ms;
         writer.series.spared_ms = 0; // as after TS.ALTER
         writer.wall_ms = self->wall_ms;
+        // A new tier is filled by deferred work, which moves no horizon.
+        uint64_t latest = sk_min(self->raw.newest.time, self->wall_ms);
+        if (!writer.series.stored && retention_ms) writer.series.horizon = sk_minus(latest, retention_ms);
     }
     sk_series_writer_close(&writer);
 }

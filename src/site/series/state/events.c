@@ -1,13 +1,11 @@
 #include "site/series/state/events.h"
 
 #include "redis/part.h"
-#include "site/series/state/downsample.h"
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
 {
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
-    sk_downsample_hear(keyspace, event);
-    if (event->series && sk_series_is_hidden(event->series) && !removes) return;
+    if (sk_series_is_hidden(event->series) && !removes) return;
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series])
         ((const sk_series_hooks *)part->hooks[SK_PART_series])->hear(keyspace, event);
 }

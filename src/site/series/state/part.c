@@ -92,7 +92,10 @@ static const sk_event_alias events[] = {{"ts.add", "ts.add", "ts.add:dest"},
                                         {"ts.madd", "ts.add", NULL},
                                         {0}};
 
+static const sk_series_hooks own_hooks = {.hear = sk_downsample_hear};
+
 const sk_part sk_part_series = {.type = &type,
+                                .hooks = {[SK_PART_series] = &own_hooks},
                                 .level = SK_LEVEL_3,
                                 .needs = "series",
                                 .events = events,
