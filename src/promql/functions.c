@@ -47,19 +47,45 @@ static double part_of_date(double value, enum date_part part)
     return (double)result;
 }
 
-#define DATE_FUNCTION(name, part)         \
-    static double name(double value)      \
-    {                                     \
-        return part_of_date(value, part); \
-    }
-DATE_FUNCTION(minute, MINUTE)
-DATE_FUNCTION(hour, HOUR)
-DATE_FUNCTION(day_of_week, DAY_OF_WEEK)
-DATE_FUNCTION(day_of_month, DAY_OF_MONTH)
-DATE_FUNCTION(day_of_year, DAY_OF_YEAR)
-DATE_FUNCTION(days_in_month, DAYS_IN_MONTH)
-DATE_FUNCTION(month, MONTH)
-DATE_FUNCTION(year, YEAR)
+static double minute(double value)
+{
+    return part_of_date(value, MINUTE);
+}
+
+static double hour(double value)
+{
+    return part_of_date(value, HOUR);
+}
+
+static double day_of_week(double value)
+{
+    return part_of_date(value, DAY_OF_WEEK);
+}
+
+static double day_of_month(double value)
+{
+    return part_of_date(value, DAY_OF_MONTH);
+}
+
+static double day_of_year(double value)
+{
+    return part_of_date(value, DAY_OF_YEAR);
+}
+
+static double days_in_month(double value)
+{
+    return part_of_date(value, DAYS_IN_MONTH);
+}
+
+static double month(double value)
+{
+    return part_of_date(value, MONTH);
+}
+
+static double year(double value)
+{
+    return part_of_date(value, YEAR);
+}
 
 // ---- The table ----
 

@@ -8,16 +8,16 @@
 enum { MATCH_WORK = 32, APPLY_WORK = 2 };
 
 // A row's `source` is one of these. Without `own`, it is the member as it is.
-typedef struct pair {
+typedef struct join_pair {
     size_t own, group; // SK_NO_ROW: none
     size_t member;     // of the group, if the result has its labels; else SK_NO_ROW
-} pair;
+} join_pair;
 
 typedef struct join {
     sk_promql_operator base; // its inputs: the side that is not grouped, and the groups
-    pair *pairs;
+    join_pair *pairs;
     size_t group, member;
-    const pair *current;
+    const join_pair *current;
     double *other;
 } join;
 
@@ -45,7 +45,7 @@ static sk_slice labels_of_result(join *self, sk_slice own, sk_slice other)
     return sk_evaluation_keep(evaluation, sk_buffer_slice(labels));
 }
 
-static void add_pair(join *self, pair one)
+static void add_pair(join *self, join_pair one)
 {
     sk_promql_operator *base = &self->base, *own = base->inputs[0], *groups = base->inputs[1],
                        *grouped = groups->inputs[0];
@@ -78,21 +78,21 @@ static bool prepare(sk_promql_operator *base)
     {
         for (base->at = 0; expr->binary == SK_BINARY_OR && base->at < grouped->row_count; base->at++) {
             SK_AWAIT(base->line, sk_evaluation_may_go_on(base->evaluation));
-            add_pair(self, (pair){SK_NO_ROW, SK_NO_ROW, base->at});
+            add_pair(self, (join_pair){SK_NO_ROW, SK_NO_ROW, base->at});
         }
         for (base->at = 0; base->at < base->inputs[0]->row_count; base->at++) {
             SK_AWAIT(base->line, sk_evaluation_may_go_on(base->evaluation));
             self->group = find_group(self, base->at);
             if (self->group == SK_NO_ROW && expr->binary <= SK_BINARY_AND) continue;
             if (!expr->included.count) {
-                add_pair(self, (pair){base->at, self->group, SK_NO_ROW});
+                add_pair(self, (join_pair){base->at, self->group, SK_NO_ROW});
                 continue;
             }
             // Members may differ in the included labels, and take turns in time.
             for (self->member = groups->base.rows[self->group].source; self->member != SK_NO_ROW;
                  self->member = groups->next[self->member]) {
                 SK_AWAIT(base->line, sk_evaluation_may_go_on(base->evaluation));
-                add_pair(self, (pair){base->at, self->group, self->member});
+                add_pair(self, (join_pair){base->at, self->group, self->member});
             }
         }
         // A member that is asked for by itself is also asked for by its group.
@@ -143,7 +143,7 @@ static bool compute(sk_promql_operator *base, size_t row)
 {
     join *self = (join *)base;
     sk_promql_operator *own = base->inputs[0], *groups = base->inputs[1], *grouped = groups->inputs[0];
-    const pair *one = self->current = &self->pairs[row];
+    const join_pair *one = self->current = &self->pairs[row];
     enum sk_binary binary = base->expr->binary;
     if (one->own == SK_NO_ROW || one->group == SK_NO_ROW) {
         sk_promql_operator *only = one->own == SK_NO_ROW ? grouped : own;

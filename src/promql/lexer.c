@@ -100,11 +100,7 @@ static bool unescape(sk_slice *rest, uint8_t quote, sk_buffer *out)
 
 static bool is_text(sk_slice text)
 {
-    uint32_t point;
-    for (size_t size; text.size; text = sk_text_after(text, size)) {
-        if (!(size = sk_text_read_character(text, &point)) || !point) return false;
-    }
-    return true;
+    return !text.size || (sk_text_is_utf8(text) && !memchr(text.data, 0, text.size));
 }
 
 static void lex_string(sk_slice whole, sk_arena *arena, sk_promql_token *token)

@@ -9,10 +9,10 @@
 
 // ---- Writing ----
 
-typedef struct decimal {
+typedef struct decimal_digits {
     uint64_t digits;
     int exponent; // of ten
-} decimal;
+} decimal_digits;
 
 typedef struct wide {
     uint64_t high, low;
@@ -33,7 +33,7 @@ static inline uint64_t shifted(uint64_t high, uint64_t low, int shift)
 // For 1e-9 <= value < 1e15. The value and the midpoints to its neighbours are scaled to 18 digits, exactly; then digits
 // are dropped for as long as a number is left between the midpoints (as in Adams, "Ryu", PLDI 2018). In this range a
 // power of five fits a word, and no scaled midpoint is whole.
-static decimal shortest_in_range(double value)
+static decimal_digits shortest_in_range(double value)
 {
     static const uint64_t fives[] = {1, 5, 25, 125, 625, 3125, 15625, 78125};
     static const uint64_t fives_by_eight[] = {1, 390625, UINT64_C(152587890625), UINT64_C(59604644775390625)};
@@ -53,17 +53,17 @@ static decimal shortest_in_range(double value)
     for (; above / 10 > below / 10; scale--) above /= 10, below /= 10, digits /= 10, unit *= 10;
     uint64_t lost = exact.low << (64 - shift), twice_rest = 2 * (middle - digits * unit) + (lost >> 63);
     digits += twice_rest > unit || (twice_rest == unit && (lost << 1 || digits % 2));
-    return (decimal){digits <= below ? below + 1 : digits > above ? above : digits, -scale};
+    return (decimal_digits){digits <= below ? below + 1 : digits > above ? above : digits, -scale};
 }
 
-static decimal shortest(double value)
+static decimal_digits shortest(double value)
 {
     if (value >= 1e-9 && value < 1e15) return shortest_in_range(value);
     char text[32];
     int places = value < 1e-307 ? 0 : 14; // the least numbers have fewer digits
     do snprintf(text, sizeof text, "%.*e", places, value);
     while (strtod(text, NULL) != value && ++places <= 16);
-    decimal out = {0};
+    decimal_digits out = {0};
     const char *at = text;
     for (; *at != 'e'; at++) out.digits = *at == '.' ? out.digits : out.digits * 10 + (uint64_t)(*at - '0');
     out.exponent = (int)strtol(at + 1, NULL, 10) - places;
@@ -110,7 +110,7 @@ size_t sk_promql_format(char out[SK_PROMQL_NUMBER_SIZE], double value, bool expo
     char room[2 * DIGITS_MAX] = {0}, *at = out;
     if (signbit(value)) *at++ = '-';
     value = fabs(value);
-    decimal number = value == 0 ? (decimal){0} : shortest(value);
+    decimal_digits number = value == 0 ? (decimal_digits){0} : shortest(value);
     const char *digits = put_digits(room + DIGITS_MAX, number.digits);
     int count = (int)(room + DIGITS_MAX - digits), whole = count + number.exponent;
     memcpy(at, digits, DIGITS_MAX);

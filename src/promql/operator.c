@@ -56,7 +56,9 @@ bool sk_operator_compute(sk_promql_operator *self, size_t row, double *out)
         one->known = true;
         one->kept = self->filled ? memcpy(sk_operator_column(self), out, size) : NULL;
     }
-    if (one->uses && --one->uses == 0 && self->kind->compute) {
+    bool is_last_use = one->uses == 1;
+    if (one->uses) one->uses--;
+    if (is_last_use && self->kind->compute) {
         one->known = false;
         one->kept = sk_evaluation_give(self->evaluation, one->kept);
     }

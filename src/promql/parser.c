@@ -11,21 +11,22 @@
 
 enum { INSTRUCTIONS_MAX = 32 * 1024, INSTRUCTION_SIZE = 16, SUBQUERY_STEP_MS = 60 * 1000, SHOWN_SIZE_MAX = 40 };
 enum { PRECEDENCE_OF_POWER = 6 };
+enum { MATCHERS_MAX = 64, NAMES_MAX = 256 }; // the work on one series cannot pause
 
-typedef struct parser {
+typedef struct query_parser {
     sk_syntax *syntax;
     sk_slice text, rest;
     sk_promql_token token; // the next
     bool in_brackets, failed;
     unsigned nesting;
     sk_buffer *why;
-} parser;
+} query_parser;
 
 static const char *const type_names[] = {"scalar", "string", "instant vector", "range vector"};
 
 // ---- Tokens and errors ----
 
-__attribute__((format(printf, 3, 4))) static void *fail_at(parser *self, sk_slice place, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void *fail_at(query_parser *self, sk_slice place, const char *format, ...)
 {
     if (self->failed) return NULL;
     size_t line = 1, column = 1;
@@ -45,7 +46,7 @@ __attribute__((format(printf, 3, 4))) static void *fail_at(parser *self, sk_slic
 }
 
 // `before` and `after` stand around the text, which is quoted.
-static void *fail_over(parser *self, sk_slice text, const char *before, const char *after)
+static void *fail_over(query_parser *self, sk_slice text, const char *before, const char *after)
 {
     sk_buffer shown = {0};
     sk_text_append_quoted(&shown, sk_slice_make(text.data, text.size < SHOWN_SIZE_MAX ? text.size : SHOWN_SIZE_MAX));
@@ -54,7 +55,7 @@ static void *fail_over(parser *self, sk_slice text, const char *before, const ch
     return NULL;
 }
 
-static void *unexpected(parser *self, const char *wanted)
+static void *unexpected(query_parser *self, const char *wanted)
 {
     char after[80];
     snprintf(after, sizeof after, ", expected %s", wanted);
@@ -62,7 +63,7 @@ static void *unexpected(parser *self, const char *wanted)
     return fail_over(self, self->token.text, "unexpected", after);
 }
 
-static sk_promql_token advance(parser *self)
+static sk_promql_token advance(query_parser *self)
 {
     sk_promql_token taken = self->token;
     if (self->failed) return taken;
@@ -72,20 +73,20 @@ static sk_promql_token advance(parser *self)
 }
 
 // A sign, or a keyword in any case.
-static bool sees(const parser *self, const char *text)
+static bool sees(const query_parser *self, const char *text)
 {
     return (self->token.kind == SK_LEXED_SIGN || self->token.kind == SK_LEXED_WORD) &&
            sk_slice_equal_nocase(self->token.text, text);
 }
 
-static bool accept(parser *self, const char *text)
+static bool accept(query_parser *self, const char *text)
 {
     if (!sees(self, text)) return false;
     advance(self);
     return true;
 }
 
-static bool expect(parser *self, const char *sign)
+static bool expect(query_parser *self, const char *sign)
 {
     char wanted[8];
     if (accept(self, sign)) return true;
@@ -95,20 +96,20 @@ static bool expect(parser *self, const char *sign)
 
 // ---- Memory ----
 
-static const void *keep(parser *self, sk_slice bytes)
+static const void *keep(query_parser *self, sk_slice bytes)
 {
     self->syntax->size += bytes.size;
     return sk_arena_copy(&self->syntax->arena, bytes).data;
 }
 
-static const void *keep_list(parser *self, sk_buffer *list)
+static const void *keep_list(query_parser *self, sk_buffer *list)
 {
     const void *kept = keep(self, sk_buffer_slice(list));
     sk_buffer_deinit(list);
     return kept;
 }
 
-static sk_expr *make(parser *self, sk_expr model, const sk_expr *const *arguments, size_t count)
+static sk_expr *make(query_parser *self, sk_expr model, const sk_expr *const *arguments, size_t count)
 {
     if (self->failed) return NULL;
     for (size_t i = 0; i < count; i++) {
@@ -124,12 +125,12 @@ static sk_expr *make(parser *self, sk_expr model, const sk_expr *const *argument
     return expr;
 }
 
-static sk_expr *make_number(parser *self, double number)
+static sk_expr *make_number(query_parser *self, double number)
 {
     return make(self, (sk_expr){.kind = SK_EXPR_NUMBER, .type = SK_PROMQL_SCALAR, .number = number}, NULL, 0);
 }
 
-static const sk_regex *compile(parser *self, sk_slice place, sk_slice pattern)
+static const sk_regex *compile(query_parser *self, sk_slice place, sk_slice pattern)
 {
     const char *why;
     size_t before = INSTRUCTIONS_MAX - self->syntax->instructions, room = before;
@@ -141,7 +142,7 @@ static const sk_regex *compile(parser *self, sk_slice place, sk_slice pattern)
 
 // ---- Selectors ----
 
-static bool take_label_name(parser *self, sk_slice *out)
+static bool take_label_name(query_parser *self, sk_slice *out)
 {
     sk_promql_token token = self->token;
     if (token.kind == SK_LEXED_STRING && token.string.size) *out = token.string;
@@ -151,11 +152,13 @@ static bool take_label_name(parser *self, sk_slice *out)
     return true;
 }
 
-static sk_label_names parse_label_names(parser *self)
+static sk_label_names parse_label_names(query_parser *self)
 {
     sk_buffer list = {0};
     expect(self, "(");
     for (sk_slice name; !sees(self, ")") && take_label_name(self, &name);) {
+        if (list.size == NAMES_MAX * sizeof name)
+            fail_at(self, self->token.text, "a list has at most %d labels", NAMES_MAX);
         sk_buffer_append(&list, &name, sizeof name);
         if (!accept(self, ",")) break;
     }
@@ -164,7 +167,7 @@ static sk_label_names parse_label_names(parser *self)
     return (sk_label_names){keep_list(self, &list), count};
 }
 
-static bool parse_matcher(parser *self, sk_label_matcher *out)
+static bool parse_matcher(query_parser *self, sk_label_matcher *out)
 {
     bool quoted = self->token.kind == SK_LEXED_STRING;
     *out = (sk_label_matcher){0};
@@ -195,7 +198,7 @@ static bool needs_a_value(const sk_label_matcher *matcher)
 }
 
 // False: no matcher needs a value.
-static bool find_guides(parser *self, sk_expr *selector)
+static bool find_guides(query_parser *self, sk_expr *selector)
 {
     sk_buffer list = {0};
     bool selects = false;
@@ -213,7 +216,7 @@ static bool find_guides(parser *self, sk_expr *selector)
 }
 
 // After the metric's name, which may be empty.
-static sk_expr *parse_selector(parser *self, sk_slice name)
+static sk_expr *parse_selector(query_parser *self, sk_slice name)
 {
     sk_expr selector = {.kind = SK_EXPR_SELECTOR, .type = SK_PROMQL_VECTOR};
     sk_label_matcher matcher = {.name = SK_METRIC_NAME, .value = name};
@@ -223,6 +226,8 @@ static sk_expr *parse_selector(parser *self, sk_slice name)
         while (!sees(self, "}") && parse_matcher(self, &matcher)) {
             if (name.size && sk_slice_equal(matcher.name, SK_METRIC_NAME))
                 fail_at(self, name, "metric name must not be set twice");
+            if (list.size == MATCHERS_MAX * sizeof matcher)
+                fail_at(self, name, "a selector has at most %d matchers", MATCHERS_MAX);
             sk_buffer_append(&list, &matcher, sizeof matcher);
             if (!accept(self, ",")) break;
         }
@@ -237,14 +242,14 @@ static sk_expr *parse_selector(parser *self, sk_slice name)
 
 // ---- Ranges, offset and @ ----
 
-static void refuse_arithmetic(parser *self)
+static void refuse_arithmetic(query_parser *self)
 {
     if (self->token.kind == SK_LEXED_SIGN && self->token.text.data[0] && strchr("(+-*/%^", self->token.text.data[0]))
         fail_at(self, self->token.text, "arithmetic in durations is experimental in Prometheus, and not supported");
 }
 
 // A number of seconds, or a duration, with its sign.
-static int64_t parse_milliseconds(parser *self, const char *wanted, int64_t most)
+static int64_t parse_milliseconds(query_parser *self, const char *wanted, int64_t most)
 {
     bool negative = !accept(self, "+") && accept(self, "-");
     if (self->token.kind != SK_LEXED_NUMBER) {
@@ -258,7 +263,7 @@ static int64_t parse_milliseconds(parser *self, const char *wanted, int64_t most
     return 0;
 }
 
-static int64_t parse_length(parser *self)
+static int64_t parse_length(query_parser *self)
 {
     sk_slice place = self->token.text;
     int64_t ms = parse_milliseconds(self, "a duration such as 5m", SK_PROMQL_DURATION_MAX);
@@ -267,7 +272,7 @@ static int64_t parse_length(parser *self)
     return ms;
 }
 
-static sk_expr *parse_range(parser *self, sk_expr *expr)
+static sk_expr *parse_range(query_parser *self, sk_expr *expr)
 {
     self->in_brackets = true;
     sk_slice place = advance(self).text;
@@ -292,7 +297,7 @@ static sk_expr *parse_range(parser *self, sk_expr *expr)
     return expr;
 }
 
-static void parse_modifier(parser *self, sk_expr *expr)
+static void parse_modifier(query_parser *self, sk_expr *expr)
 {
     bool is_offset = sees(self, "offset");
     const char *name = is_offset ? "offset" : "@";
@@ -316,9 +321,9 @@ static void parse_modifier(parser *self, sk_expr *expr)
 
 // ---- Calls and aggregations ----
 
-static sk_expr *parse_expression(parser *self, unsigned precedence_min);
+static sk_expr *parse_expression(query_parser *self, unsigned precedence_min);
 
-static sk_expr *parse_nested(parser *self, unsigned precedence_min)
+static sk_expr *parse_nested(query_parser *self, unsigned precedence_min)
 {
     if (self->nesting == SK_PROMQL_NESTING_MAX)
         return fail_at(self, self->token.text, "the query is nested more than %d levels deep", SK_PROMQL_NESTING_MAX);
@@ -328,7 +333,7 @@ static sk_expr *parse_nested(parser *self, unsigned precedence_min)
     return expr;
 }
 
-static bool parse_grouping(parser *self, sk_expr *call)
+static bool parse_grouping(query_parser *self, sk_expr *call)
 {
     if (!sees(self, "by") && !sees(self, "without")) return false;
     call->keeps = sees(self, "by");
@@ -337,7 +342,8 @@ static bool parse_grouping(parser *self, sk_expr *call)
     return true;
 }
 
-static void check_arguments(parser *self, sk_slice place, sk_expr *call, const sk_expr *const *arguments, size_t count)
+static void check_arguments(query_parser *self, sk_slice place, sk_expr *call, const sk_expr *const *arguments,
+                            size_t count)
 {
     static const char letters[] = "stvm"; // in the order of the types
     const sk_promql_function *function = call->function;
@@ -360,12 +366,12 @@ static void check_arguments(parser *self, sk_slice place, sk_expr *call, const s
         else if (wanted == SK_PROMQL_STRING && names_label && !arguments[i]->string.size)
             fail_at(self, place, "invalid label name \"\" in call to \"%s\"", function->name);
     }
-    if (!self->failed && function->code == SK_FN_LABEL_REPLACE)
+    if (!self->failed && count == 5 && function->code == SK_FN_LABEL_REPLACE)
         call->regex = compile(self, place, arguments[4]->string);
 }
 
 // After its name.
-static sk_expr *parse_call(parser *self, sk_slice name, const sk_promql_function *function)
+static sk_expr *parse_call(query_parser *self, sk_slice name, const sk_promql_function *function)
 {
     if (!function) return fail_over(self, name, "unknown function", "");
     enum sk_function_code code = function->code;
@@ -394,7 +400,7 @@ static sk_expr *parse_call(parser *self, sk_slice name, const sk_promql_function
 
 // ---- Operands ----
 
-static sk_expr *parse_word(parser *self)
+static sk_expr *parse_word(query_parser *self)
 {
     if (accept(self, "inf")) return make_number(self, INFINITY);
     if (accept(self, "nan")) return make_number(self, NAN);
@@ -405,7 +411,7 @@ static sk_expr *parse_word(parser *self)
     return calls ? parse_call(self, name, function) : parse_selector(self, name);
 }
 
-static sk_expr *parse_primary(parser *self)
+static sk_expr *parse_primary(query_parser *self)
 {
     if (self->token.kind == SK_LEXED_NUMBER) return make_number(self, advance(self).number);
     if (self->token.kind == SK_LEXED_STRING)
@@ -426,7 +432,7 @@ static bool is_numeric(const sk_expr *expr)
 }
 
 // A sign binds less than a power. To negate is to multiply by -1, which also drops the metric's name.
-static sk_expr *parse_signed(parser *self)
+static sk_expr *parse_signed(query_parser *self)
 {
     bool negates = sees(self, "-");
     sk_slice place = advance(self).text;
@@ -439,7 +445,7 @@ static sk_expr *parse_signed(parser *self)
     return make(self, product, (const sk_expr *[]){expr, make_number(self, -1)}, 2);
 }
 
-static sk_expr *parse_operand(parser *self)
+static sk_expr *parse_operand(query_parser *self)
 {
     if (sees(self, "+") || sees(self, "-")) return parse_signed(self);
     sk_expr *expr = parse_primary(self);
@@ -466,7 +472,7 @@ static const struct {
     [SK_BINARY_ATAN2] = {"atan2", 5},   [SK_BINARY_POWER] = {"^", PRECEDENCE_OF_POWER},
 };
 
-static void parse_matching(parser *self, sk_expr *expr)
+static void parse_matching(query_parser *self, sk_expr *expr)
 {
     expr->gives_bool = accept(self, "bool");
     expr->keeps = sees(self, "on");
@@ -498,7 +504,7 @@ static const char *check_binary(const sk_expr *expr, const sk_expr *left, const 
     return NULL;
 }
 
-static sk_expr *parse_expression(parser *self, unsigned precedence_min)
+static sk_expr *parse_expression(query_parser *self, unsigned precedence_min)
 {
     sk_expr *left = parse_operand(self);
     while (left) {
@@ -520,7 +526,7 @@ static sk_expr *parse_expression(parser *self, unsigned precedence_min)
 
 const sk_expr *sk_promql_parse(sk_syntax *syntax, sk_slice text, sk_buffer *why)
 {
-    parser self = {.syntax = syntax, .why = why};
+    query_parser self = {.syntax = syntax, .why = why};
     self.text = self.rest = sk_slice_make(keep(&self, text), text.size);
     advance(&self);
     const sk_expr *expr = parse_expression(&self, 0);

@@ -7,42 +7,11 @@
 //
 //     lexer.h, parser.c    text -> expressions (syntax.h)      functions.c   the table of functions and aggregations
 //     plan.c               expressions -> operators            operator.h    how operators work and pause
-//     query.c              the result, piece by piece          regex.h, labels.h, number.h, summary.h, quantile.h
+//     promql.c             the result, piece by piece          regex.h, labels.h, number.h, summary.h, quantile.h
 #ifndef SK_PROMQL_PROMQL_H
 #define SK_PROMQL_PROMQL_H
 
-#include "promql/source.h"
-
-enum {
-    SK_PROMQL_TEXT_MAX = 16 * 1024,
-    SK_PROMQL_NESTING_MAX = 64, // of parentheses, calls and signs
-    SK_PROMQL_HEIGHT_MAX = 256, // of operators that take each other's results, as in a + b + c
-    SK_PROMQL_STEPS_MAX = 11000,
-    SK_PROMQL_SUBQUERY_STEPS_MAX = 1000 * 1000,
-    SK_PROMQL_LOOKBACK_MS = 5 * 60 * 1000,
-};
-
-enum sk_promql_type { SK_PROMQL_SCALAR, SK_PROMQL_STRING, SK_PROMQL_VECTOR, SK_PROMQL_MATRIX };
-
-enum sk_promql_kind {
-    SK_PROMQL_EVALUATE,
-    // These list what the selectors find, in order and each once. Without selectors they cover all series.
-    SK_PROMQL_LIST_SERIES,
-    SK_PROMQL_LIST_NAMES,
-    SK_PROMQL_LIST_VALUES,
-};
-
-// Times are within SK_PROMQL_TIME_MAX of 1970, and durations at most SK_PROMQL_DURATION_MAX (number.h).
-typedef struct sk_promql_request {
-    enum sk_promql_kind kind;
-    const sk_slice *texts; // one expression, or the selectors of a list
-    size_t text_count;
-    sk_slice label; // whose values are listed
-    int64_t start, end;
-    int64_t step_ms;     // 0: an instant query, at `end`
-    int64_t lookback_ms; // 0: as the source says for each series
-    size_t memory_max;   // of the query, without its result
-} sk_promql_request;
+#include "promql/request.h"
 
 // The next samples of a series of the result, or an item of a list. Valid until the next call.
 typedef struct sk_promql_piece {

@@ -16,13 +16,13 @@ typedef struct instruction {
     uint32_t choice;       // its number among the choices
 } instruction;
 
-typedef struct range {
+typedef struct point_range {
     uint32_t least, most;
-} range;
+} point_range;
 
 struct sk_regex {
     const instruction *code;
-    const range *ranges;
+    const point_range *ranges;
     const sk_slice *names; // of the groups
     size_t group_count, choice_count;
 };
@@ -43,13 +43,6 @@ static bool fail(compiler *self, const char *why)
 {
     if (!self->why) self->why = why;
     return false;
-}
-
-static bool take(sk_slice *rest, const char *text)
-{
-    if (!sk_text_begins(*rest, sk_slice_text(text))) return false;
-    *rest = sk_text_after(*rest, strlen(text));
-    return true;
 }
 
 static uint32_t take_character(sk_slice *rest)
@@ -114,7 +107,7 @@ static bool emit(compiler *self, instruction one)
 
 static void add_range(compiler *self, uint32_t least, uint32_t most)
 {
-    sk_buffer_append(&self->ranges, &(range){least, most}, sizeof(range));
+    sk_buffer_append(&self->ranges, &(point_range){least, most}, sizeof(point_range));
 }
 
 // `pairs` are the ascending ends of ranges, with \1 for a NUL at the start.
@@ -149,10 +142,10 @@ static bool take_posix_class(compiler *self)
         {"print:]", " ~"},      {"punct:]", "!/:@[`{~"}, {"space:]", "\t\r  "}, {"upper:]", "AZ"},
         {"word:]", "09AZ__az"}, {"xdigit:]", "09AFaf"}};
     sk_slice rest = self->rest;
-    if (!take(&rest, "[:")) return false;
-    bool negated = take(&rest, "^");
+    if (!sk_text_take(&rest, "[:")) return false;
+    bool negated = sk_text_take(&rest, "^");
     for (size_t i = 0; i < sizeof classes / sizeof classes[0]; i++) {
-        if (!take(&rest, classes[i][0])) continue;
+        if (!sk_text_take(&rest, classes[i][0])) continue;
         add_ranges(self, classes[i][1], negated);
         self->rest = rest;
         return true;
@@ -171,10 +164,10 @@ static bool take_literal(compiler *self, uint32_t *out)
     uint8_t first = rest->data[0], second = rest->size > 1 ? rest->data[1] : 0;
     if (first == '0' || (first >= '1' && first <= '7' && second >= '0' && second <= '7')) {
         number = take_number(rest, 8, 3);
-    } else if (take(rest, "x{")) {
+    } else if (sk_text_take(rest, "x{")) {
         number = take_number(rest, 16, 7);
-        if (!take(rest, "}")) number = -1;
-    } else if (take(rest, "x")) {
+        if (!sk_text_take(rest, "}")) number = -1;
+    } else if (sk_text_take(rest, "x")) {
         size_t before = rest->size;
         number = take_number(rest, 16, 2);
         if (before - rest->size != 2) number = -1;
@@ -191,24 +184,24 @@ static bool take_literal(compiler *self, uint32_t *out)
 
 static bool emit_class(compiler *self, size_t ranges_before, bool negated)
 {
-    return emit(self, (instruction){CLASS, negated, self->flags & FOLDS, (int32_t)(ranges_before / sizeof(range)),
-                                    (int32_t)(self->ranges.size / sizeof(range)), 0});
+    return emit(self, (instruction){CLASS, negated, self->flags & FOLDS, (int32_t)(ranges_before / sizeof(point_range)),
+                                    (int32_t)(self->ranges.size / sizeof(point_range)), 0});
 }
 
 static bool compile_class(compiler *self)
 {
     size_t before = self->ranges.size;
-    bool negated = take(&self->rest, "^");
+    bool negated = sk_text_take(&self->rest, "^");
     do {
         uint32_t least, most;
         if (!self->rest.size) return fail(self, "a ] is missing");
         if (take_posix_class(self) || take_perl_class(self)) continue;
         if (!take_literal(self, &least)) return false;
         most = least;
-        bool spans = self->rest.size > 1 && self->rest.data[1] != ']' && take(&self->rest, "-");
+        bool spans = self->rest.size > 1 && self->rest.data[1] != ']' && sk_text_take(&self->rest, "-");
         if (spans && (!take_literal(self, &most) || most < least)) return fail(self, "a range runs backwards");
         add_range(self, least, most);
-    } while (!take(&self->rest, "]"));
+    } while (!sk_text_take(&self->rest, "]"));
     return emit_class(self, before, negated);
 }
 
@@ -237,11 +230,12 @@ static bool compile_group(compiler *self)
     unsigned flags = self->flags;
     bool captures = true, alone = false;
     sk_slice name = {0};
-    if (take(&self->rest, "?<=") || take(&self->rest, "?<!")) return fail(self, "look-around is not supported");
-    if (take(&self->rest, "?P<") || take(&self->rest, "?<")) {
+    if (sk_text_take(&self->rest, "?<=") || sk_text_take(&self->rest, "?<!"))
+        return fail(self, "look-around is not supported");
+    if (sk_text_take(&self->rest, "?P<") || sk_text_take(&self->rest, "?<")) {
         name = take_word(&self->rest);
-        if (!name.size || !take(&self->rest, ">")) return fail(self, "a group has a wrong name");
-    } else if (take(&self->rest, "?")) {
+        if (!name.size || !sk_text_take(&self->rest, ">")) return fail(self, "a group has a wrong name");
+    } else if (sk_text_take(&self->rest, "?")) {
         if (!take_flags(self, &alone) || alone) return alone;
         captures = false;
     }
@@ -251,7 +245,7 @@ static bool compile_group(compiler *self)
     if ((mark && !emit(self, (instruction){MARK, .first = mark})) || !compile_alternatives(self)) return false;
     self->depth--;
     self->flags = flags;
-    if (!take(&self->rest, ")")) return fail(self, "a ) is missing");
+    if (!sk_text_take(&self->rest, ")")) return fail(self, "a ) is missing");
     return !mark || emit(self, (instruction){MARK, .first = mark + 1});
 }
 
@@ -263,19 +257,20 @@ static bool compile_atom(compiler *self)
     uint32_t point;
     if (self->quoting) {
         point = take_character(rest);
-        self->quoting = !take(rest, "\\E");
+        self->quoting = !sk_text_take(rest, "\\E");
         return emit(self, (instruction){CHARACTER, .folds = self->flags & FOLDS, .first = (int32_t)point});
     }
-    if (take(rest, "\\Q")) return self->quoting = !take(rest, "\\E"), true;
-    if (take(rest, "(")) return compile_group(self);
-    if (take(rest, "[")) return compile_class(self);
-    if (take(rest, ".")) return emit(self, (instruction){ANY, .first = self->flags & DOT_TAKES_ALL ? -1 : '\n'});
-    if (take(rest, "^")) return emit(self, (instruction){.opcode = lines ? LINE_START : TEXT_START});
-    if (take(rest, "$")) return emit(self, (instruction){.opcode = lines ? LINE_END : TEXT_END});
-    if (take(rest, "\\A")) return emit(self, (instruction){.opcode = TEXT_START});
-    if (take(rest, "\\z")) return emit(self, (instruction){.opcode = TEXT_END});
-    if (take(rest, "\\b")) return emit(self, (instruction){.opcode = BOUNDARY});
-    if (take(rest, "\\B")) return emit(self, (instruction){BOUNDARY, .negated = true});
+    if (sk_text_take(rest, "\\Q")) return self->quoting = !sk_text_take(rest, "\\E"), true;
+    if (sk_text_take(rest, "(")) return compile_group(self);
+    if (sk_text_take(rest, "[")) return compile_class(self);
+    if (sk_text_take(rest, "."))
+        return emit(self, (instruction){ANY, .first = self->flags & DOT_TAKES_ALL ? -1 : '\n'});
+    if (sk_text_take(rest, "^")) return emit(self, (instruction){.opcode = lines ? LINE_START : TEXT_START});
+    if (sk_text_take(rest, "$")) return emit(self, (instruction){.opcode = lines ? LINE_END : TEXT_END});
+    if (sk_text_take(rest, "\\A")) return emit(self, (instruction){.opcode = TEXT_START});
+    if (sk_text_take(rest, "\\z")) return emit(self, (instruction){.opcode = TEXT_END});
+    if (sk_text_take(rest, "\\b")) return emit(self, (instruction){.opcode = BOUNDARY});
+    if (sk_text_take(rest, "\\B")) return emit(self, (instruction){BOUNDARY, .negated = true});
     if (take_perl_class(self)) return emit_class(self, before, false);
     return take_literal(self, &point) &&
            emit(self, (instruction){CHARACTER, .folds = self->flags & FOLDS, .first = (int32_t)point});
@@ -285,12 +280,12 @@ static bool compile_atom(compiler *self)
 static bool take_repetition(sk_slice *text, int32_t *least, int32_t *most)
 {
     sk_slice rest = *text;
-    if (take(text, "*")) return *least = 0, *most = -1, true;
-    if (take(text, "+")) return *least = 1, *most = -1, true;
-    if (take(text, "?")) return *least = 0, *most = 1, true;
-    if (!take(&rest, "{") || (*least = take_number(&rest, 10, 8)) < 0) return false;
-    *most = take(&rest, ",") ? take_number(&rest, 10, 8) : *least;
-    if (!take(&rest, "}")) return false;
+    if (sk_text_take(text, "*")) return *least = 0, *most = -1, true;
+    if (sk_text_take(text, "+")) return *least = 1, *most = -1, true;
+    if (sk_text_take(text, "?")) return *least = 0, *most = 1, true;
+    if (!sk_text_take(&rest, "{") || (*least = take_number(&rest, 10, 8)) < 0) return false;
+    *most = sk_text_take(&rest, ",") ? take_number(&rest, 10, 8) : *least;
+    if (!sk_text_take(&rest, "}")) return false;
     *text = rest;
     return true;
 }
@@ -326,7 +321,7 @@ static bool compile_sequence(compiler *self)
         if (!self->quoting && take_repetition(rest, &least, &most)) return fail(self, "a repetition repeats nothing");
         if (!compile_atom(self)) return false;
         if (self->quoting || !take_repetition(rest, &least, &most)) continue;
-        bool lazy = take(rest, "?") != ((self->flags & LAZY) != 0);
+        bool lazy = sk_text_take(rest, "?") != ((self->flags & LAZY) != 0);
         if (here(self) > start && !repeat(self, start, least, most, lazy)) return false;
     }
     return true;
@@ -336,7 +331,7 @@ static bool compile_sequence(compiler *self)
 static bool compile_alternatives(compiler *self)
 {
     int32_t last_jump = -1;
-    for (int32_t start = here(self); compile_sequence(self) && take(&self->rest, "|"); start = here(self)) {
+    for (int32_t start = here(self); compile_sequence(self) && sk_text_take(&self->rest, "|"); start = here(self)) {
         if (!insert(self, start, choice(1, here(self) - start + 2, false))) return false;
         if (!emit(self, (instruction){JUMP, .first = last_jump})) return false;
         last_jump = here(self) - 1;
@@ -384,7 +379,8 @@ size_t sk_regex_literals(sk_arena *arena, sk_slice pattern, const sk_slice **out
     size_t count = 1, distinct = 1;
     for (size_t i = 0; i < pattern.size; i++) {
         uint8_t byte = pattern.data[i];
-        if (byte == '\\' ? ++i == pattern.size || is_word(pattern.data[i]) : strchr("()[]{}*+?^$.", byte) != NULL)
+        i += byte == '\\';
+        if (byte == '\\' ? i == pattern.size || is_word(pattern.data[i]) : strchr("()[]{}*+?^$.", byte) != NULL)
             return 0;
         count += byte == '|';
     }
@@ -432,7 +428,7 @@ static bool accepts(const sk_regex *regex, const instruction *one, uint32_t poin
     uint32_t other = one->folds ? other_case(point) : point;
     if (one->opcode == CHARACTER) return (int32_t)point == one->first || (int32_t)other == one->first;
     *steps += (size_t)(one->second - one->first) / 4;
-    for (const range *at = regex->ranges + one->first; at < regex->ranges + one->second; at++) {
+    for (const point_range *at = regex->ranges + one->first; at < regex->ranges + one->second; at++) {
         if ((point >= at->least && point <= at->most) || (other >= at->least && other <= at->most))
             return !one->negated;
     }
@@ -526,11 +522,11 @@ void sk_regex_expand(const sk_regex *regex, sk_slice text, const sk_regex_matche
 {
     while (form.size && out->size <= size_max) {
         sk_slice rest = form, name = {0};
-        bool braced = take(&rest, "${");
-        if (braced || take(&rest, "$")) name = take_word(&rest);
-        if (!name.size || (braced && !take(&rest, "}"))) {
+        bool braced = sk_text_take(&rest, "${");
+        if (braced || sk_text_take(&rest, "$")) name = take_word(&rest);
+        if (!name.size || (braced && !sk_text_take(&rest, "}"))) {
             sk_buffer_append_byte(out, form.data[0]);
-            if (!take(&form, "$$")) form = sk_text_after(form, 1);
+            if (!sk_text_take(&form, "$$")) form = sk_text_after(form, 1);
             continue;
         }
         form = rest;

@@ -17,7 +17,7 @@ typedef struct panes {
     size_t count;
 } panes;
 
-typedef struct selection {
+typedef struct selector_state {
     sk_promql_operator base; // a subquery is its input
     enum sk_function_code function;
     sk_promql_stored *stored; // by a row's source
@@ -37,7 +37,7 @@ typedef struct selection {
     sk_window_summary newer_sum, open_pane;
     size_t cut_step; // whose window's start ends the open pane
     sk_quantile_search *search;
-} selection;
+} selector_state;
 
 int64_t sk_select_end(const sk_evaluation *evaluation, const sk_expr *expr, int64_t time)
 {
@@ -48,7 +48,7 @@ int64_t sk_select_end(const sk_evaluation *evaluation, const sk_expr *expr, int6
            expr->offset_ms;
 }
 
-static inline int64_t end_of(const selection *self, size_t step)
+static inline int64_t end_of(const selector_state *self, size_t step)
 {
     return sk_select_end(self->base.evaluation, self->base.expr, sk_step_time(&self->base.steps, step));
 }
@@ -74,7 +74,7 @@ bool sk_select_matches(sk_evaluation *evaluation, const sk_expr *selector, const
     return true;
 }
 
-static bool search(selection *self)
+static bool search(selector_state *self)
 {
     sk_evaluation *evaluation = self->base.evaluation;
     for (sk_promql_found found; sk_evaluation_may_go_on(evaluation);) {
@@ -90,7 +90,7 @@ static bool search(selection *self)
 
 static bool prepare(sk_promql_operator *base)
 {
-    selection *self = (selection *)base;
+    selector_state *self = (selector_state *)base;
     sk_evaluation *evaluation = base->evaluation;
     if (base->expr->kind == SK_EXPR_SUBQUERY) return !base->inputs[0] || sk_operator_copy_rows(base);
     SK_RESUME(base->line)
@@ -119,16 +119,14 @@ static enum sk_promql_need need_of(enum sk_function_code function)
     case SK_FN_CHANGES: return SK_NEED_RAW;
     case SK_FN_RATE:
     case SK_FN_INCREASE:
-    case SK_FN_DELTA:
     case SK_FN_RESETS:
-    case SK_FN_IRATE:
-    case SK_FN_IDELTA: return SK_NEED_LAST;
+    case SK_FN_IRATE: return SK_NEED_LAST;
     default: return SK_NEED_TYPICAL;
     }
 }
 
 // The subquery computes its column into the second half of the array, and the samples grow from the first.
-static bool open_subquery(selection *self, size_t row)
+static bool open_subquery(selector_state *self, size_t row)
 {
     sk_promql_operator *inner = self->base.inputs[0];
     size_t count = inner->steps.count;
@@ -147,7 +145,7 @@ static bool open_subquery(selection *self, size_t row)
     return true;
 }
 
-static bool open_row(selection *self, size_t row)
+static bool open_row(selector_state *self, size_t row)
 {
     sk_evaluation *evaluation = self->base.evaluation;
     if (self->open) return true;
@@ -166,14 +164,14 @@ static bool open_row(selection *self, size_t row)
     return self->open = true;
 }
 
-static void close_row(selection *self)
+static void close_row(selector_state *self)
 {
     self->inner = sk_evaluation_give(self->base.evaluation, self->inner);
     self->search = sk_evaluation_give(self->base.evaluation, self->search);
     self->open = false;
 }
 
-static inline void put(selection *self, bool has_value, double value)
+static inline void put(selector_state *self, bool has_value, double value)
 {
     self->base.out[self->base.at] = !has_value ? SK_NO_VALUE : isnan(value) ? NAN : value;
     self->base.filled |= has_value;
@@ -193,7 +191,7 @@ static inline int64_t time_before_next(const sk_sample_cursor *cursor, int64_t o
     return cursor->at < cursor->block.count ? cursor->block.samples[cursor->at].time - 1 : otherwise;
 }
 
-static bool find_last(selection *self, int64_t end)
+static bool find_last(selector_state *self, int64_t end)
 {
     sk_promql_operator *base = &self->base;
     sk_sample_cursor *cursor = &self->cursor;
@@ -218,7 +216,7 @@ static bool find_last(selection *self, int64_t end)
     return sk_finished(&base->line);
 }
 
-static inline void put_last(selection *self, int64_t end)
+static inline void put_last(selector_state *self, int64_t end)
 {
     sk_promql_sample last = self->last, before = self->before;
     if (self->function == SK_FN_LAST_OVER_TIME) {
@@ -235,7 +233,7 @@ static inline void put_last(selection *self, int64_t end)
     }
 }
 
-static bool take_last_samples(selection *self)
+static bool take_last_samples(selector_state *self)
 {
     for (sk_promql_operator *base = &self->base; base->at < base->steps.count; base->at++) {
         int64_t end = end_of(self, base->at);
@@ -248,7 +246,7 @@ static bool take_last_samples(selection *self)
 
 // ---- Summaries ----
 
-static void close_pane(selection *self)
+static void close_pane(selector_state *self)
 {
     if (self->open_pane.count == 0) return;
     panes *newer = &self->newer;
@@ -259,7 +257,7 @@ static void close_pane(selection *self)
 }
 
 // Reads up to `end`, and closes a pane at each start of a later window.
-static bool fill_panes(selection *self, int64_t end)
+static bool fill_panes(selector_state *self, int64_t end)
 {
     const sk_promql_operator *base = &self->base;
     while (self->reached < end) {
@@ -278,7 +276,7 @@ static bool fill_panes(selection *self, int64_t end)
 }
 
 // Moves the newer panes to the empty stack of older ones, whose top is the oldest.
-static void turn_panes(selection *self)
+static void turn_panes(selector_state *self)
 {
     panes turned = self->newer;
     self->newer = self->older;
@@ -293,7 +291,7 @@ static void turn_panes(selection *self)
     self->base.evaluation->work += STEP_WORK * turned.count;
 }
 
-static const sk_window_summary *sum_up_window(selection *self, int64_t start, sk_window_summary *room)
+static const sk_window_summary *sum_up_window(selector_state *self, int64_t start, sk_window_summary *room)
 {
     panes *older = &self->older;
     for (;; older->count--) {
@@ -307,7 +305,7 @@ static const sk_window_summary *sum_up_window(selection *self, int64_t start, sk
     return room;
 }
 
-static bool take_summaries(selection *self)
+static bool take_summaries(selector_state *self)
 {
     for (sk_promql_operator *base = &self->base; base->at < base->steps.count; base->at++) {
         int64_t end = end_of(self, base->at);
@@ -331,7 +329,7 @@ static bool take_summaries(selection *self)
 
 // ---- Quantiles ----
 
-static bool pass_over_window(selection *self)
+static bool pass_over_window(selector_state *self)
 {
     for (int64_t end = end_of(self, self->base.at); self->reached < end;) {
         sk_promql_block block;
@@ -342,7 +340,7 @@ static bool pass_over_window(selection *self)
     return true;
 }
 
-static bool take_quantiles(selection *self)
+static bool take_quantiles(selector_state *self)
 {
     sk_promql_operator *base = &self->base;
     double value = 0;
@@ -365,7 +363,7 @@ static bool take_quantiles(selection *self)
 
 static bool compute(sk_promql_operator *base, size_t row)
 {
-    selection *self = (selection *)base;
+    selector_state *self = (selector_state *)base;
     bool done = open_row(self, row) && (self->function < SK_FN_QUANTILE_OVER_TIME    ? take_summaries(self)
                                         : self->function == SK_FN_QUANTILE_OVER_TIME ? take_quantiles(self)
                                                                                      : take_last_samples(self));
@@ -375,7 +373,7 @@ static bool compute(sk_promql_operator *base, size_t row)
 
 bool sk_select_samples(sk_promql_operator *base, size_t row, const sk_promql_sample **samples, size_t *count)
 {
-    selection *self = (selection *)base;
+    selector_state *self = (selector_state *)base;
     int64_t end = end_of(self, 0);
     sk_promql_block block = {0};
     if (!open_row(self, row)) return false;
@@ -392,7 +390,7 @@ sk_promql_operator *sk_operator_select(sk_evaluation *evaluation, const sk_expr 
 {
     static const sk_operator_kind kind = {prepare, compute};
     SK_ASSERT(function <= SK_FN_TIMESTAMP && (expr->kind == SK_EXPR_SUBQUERY || !inner));
-    selection *self = (selection *)sk_operator_open(evaluation, &kind, sizeof *self, expr, steps);
+    selector_state *self = (selector_state *)sk_operator_open(evaluation, &kind, sizeof *self, expr, steps);
     self->function = function;
     self->base.inputs[0] = inner;
     return &self->base;

@@ -3,8 +3,8 @@
 #define SK_PROMQL_SYNTAX_H
 
 #include "promql/labels.h"
-#include "promql/promql.h"
 #include "promql/regex.h"
+#include "promql/request.h"
 
 // In groups that plan.c tells apart by their order.
 enum sk_function_code {

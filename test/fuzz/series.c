@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "redis/keyspace/data.h"
 #include "site/series/format/batch.h"
+#include "site/series/format/labels.h"
 #include "site/series/state/payload.h"
 #include "site/series/format/text.h"
 #include "test/support/fuzz.h"

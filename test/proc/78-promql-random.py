@@ -12,7 +12,7 @@ import subprocess
 
 from harness import cannot_run, check, expect, free_base, run, wait_for
 from nodes import Nodes
-from promql import ask, difference, series_of, write_request
+from prometheus import ask, difference, series_of, write_request
 from web import http_port
 
 try:
@@ -48,10 +48,12 @@ def samples(chance):
         change = chance.randrange(500, 2000) + FIRST_S
         for version, part in (("1", range(FIRST_S, change - 400, 30)), ("2", range(change, FIRST_S + SPAN_S, 30))):
             yield {"__name__": "room_info", "room": room, "version": version}, [(at * 1000 + 7, 1) for at in part]
-        counts, steps = [0] * 4, times(15, 1)
-        rows = [counts := [before + sum(more[:at + 1]) for at, before in enumerate(counts)] for more in ([chance.randrange(4) for _ in counts] for _ in steps)]
+        steps, rows = times(15, 1), [[0] * 4]
+        for _ in steps:
+            more = [chance.randrange(4) for _ in range(4)]
+            rows.append([before + sum(more[:at + 1]) for at, before in enumerate(rows[-1])])
         for at, bound in enumerate(("0.1", "1", "5", "+Inf")):
-            yield {"__name__": "delay_bucket", "room": room, "le": bound}, [(time, row[at]) for time, row in zip(steps, rows)]
+            yield {"__name__": "delay_bucket", "room": room, "le": bound}, [(time, row[at]) for time, row in zip(steps, rows[1:])]
 
 
 class Queries:
@@ -111,7 +113,8 @@ class Queries:
             lambda: f"({inner}) * on (room) group_left (version) room_info",
             lambda: f"label_replace({inner}, '{pick('new', 'room')}', '${{2}}-$first', 'room', '(?P<first>.)(.*?)l*')",
             lambda: f"label_join({inner}, 'new', '/', 'room', 'floor')",
-            lambda: f"{pick('minute', 'hour', 'day_of_week', 'day_of_month', 'day_of_year', 'days_in_month', 'month', 'year')}({self.selector('temp')} * 86400e3)",
+            lambda: f"{pick('minute', 'hour', 'day_of_week', 'day_of_month', 'day_of_year', 'days_in_month', 'month', 'year')}"
+                    f"({self.selector('temp')} * 86400e3)",
             lambda: f"vector({self.scalar(depth - 1)})")
 
     def any(self, depth):
@@ -140,7 +143,8 @@ def compare(ports, chance, count):
         (our_status, ours), (status, theirs) = (ask(port, path, {"query": query, **times}) for port in ports)
         check(status in (200, 422), f"{query}: {theirs}")
         if status == 422:  # Skein answers if the duplicates meet no other series, or have no step in common
-            check(our_status in (200, 422) and ("duplicate" in theirs["error"] or "same labelset" in theirs["error"] or our_status == 422), f"{query}: {theirs}")
+            check(our_status in (200, 422) and ("duplicate" in theirs["error"] or "same labelset" in theirs["error"] or our_status == 422),
+                  f"{query}: {theirs}")
             refused += 1
             continue
         check(our_status == 200, f"{query} {times}: {ours}")

@@ -12,7 +12,7 @@ import sys
 
 from harness import check, run
 from nodes import Nodes
-from promql import ask, data, difference, series_of
+from prometheus import ask, data, difference, series_of
 from web import http_port
 
 UNITS = {"ms": 1, "s": 1000, "m": 60000, "h": 3600000, "d": 86400000, "w": 604800000, "y": 31536000000}

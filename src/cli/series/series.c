@@ -7,12 +7,13 @@
 #include "cli/series/dates.h"
 #include "cli/series/downsample.h"
 #include "cli/series/import_lines.h"
+#include "cli/series/query.h"
 #include "cli/series/zones.h"
 
 enum { CALL_TIMEOUT_S = 60 };
 
 static const sk_flag flags[] = {
-    {"--from", NULL, "TIME", "export, plot: a date, milliseconds since 1970, or an age such as 90m, 12h, 7d"},
+    {"--from", NULL, "TIME", "export, plot, query: a date, milliseconds since 1970, or an age such as 90m, 12h, 7d"},
     {"--to", NULL, "TIME", "likewise"},
     {"--tz", NULL, "ZONE", "of dates that name none, and of an export: Europe/Berlin, +01:00 (default UTC)"},
     {"--time-column", NULL, "C", "import: its name or number (default: the first with dates)"},
@@ -31,7 +32,10 @@ static const sk_flag flags[] = {
     {"--aggregate", NULL, "NAME", "what that row has: increase of a meter, sum, avg, min, max, ..."},
     {"--drop", NULL, NULL, "downsample: ends the policy for future series"},
     {"--alarms", NULL, "STREAM", "plot: where rules append their events (default: alarms, if it exists)"},
-    {"--width", NULL, "COLUMNS", "plot: default: the terminal's"},
+    {"--step", NULL, "TIME", "query with --from: such as 1h (default: what the plot can show)"},
+    {"--lookback", NULL, "TIME", "query: for how long a series' newest sample counts (default: its space's, or 5m)"},
+    {"--csv", NULL, NULL, "query: prints all samples instead of a plot"},
+    {"--width", NULL, "COLUMNS", "plot, query: default: the terminal's"},
     SK_FLAGS_SERVER,
 };
 
@@ -81,9 +85,10 @@ static int run(const sk_arguments *arguments)
     if (!strcmp(part, "downsample")) act = sk_series_downsample;
     if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export_csv;
     if (!strcmp(part, "plot") && arguments->count == 2) act = sk_series_plot;
+    if (!strcmp(part, "query") && arguments->count == 2) act = sk_series_evaluate;
     if (!act)
-        return sk_cli_usage(arguments->verb,
-                            "import takes a file, for CSV behind a key; export takes keys, plot one key");
+        return sk_cli_usage(arguments->verb, "import takes a file, for CSV behind a key; export takes keys, plot one "
+                                             "key, query one expression in quotes");
     sk_server_init_cluster(&session.server, arguments, CALL_TIMEOUT_S * SK_S);
     int code = act(&session);
     sk_server_deinit(&session.server);
@@ -94,8 +99,8 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_series = {
     .name = "series",
-    .usage = "import [KEY] FILE | export KEY... | plot KEY | downsample [PATTERN [WORD...]]",
-    .summary = "reads series from CSV or InfluxDB, writes them as CSV, draws or downsamples them",
+    .usage = "import [KEY] FILE | export KEY... | plot KEY | query PROMQL | downsample [PATTERN [WORD...]]",
+    .summary = "reads series from CSV or InfluxDB, writes them as CSV, draws, queries or downsamples them",
     .help =
         "import reads CSV as loggers and spreadsheets save it; - is standard input. One column of numbers goes to "
         "KEY,\n"
@@ -104,6 +109,8 @@ const sk_verb sk_verb_series = {
         "and the exit code is then 1. An ambiguous file stores nothing. Importing a file again changes nothing.\n"
         "Without a key, import reads line protocol of any size, plain or gzip, as influx_inspect export writes it.\n"
         "export prints a column of times, and one for each key. A key with * or ? stands for all series that match.\n"
+        "query prints the values of a PromQL expression now or at --to. With --from it draws each of its series:\n"
+        "  skein series query 'avg by (room) (air_temp)' --from 7d --step 1h\n"
         "downsample takes the words of TS.DOWNSAMPLE SET, and waits until the present series are done:\n"
         "  skein series downsample 'air*' raw 30d keep avg,min,max 1h 10y\n"
         "Without words it lists the policies whose patterns begin with PATTERN.\n",

@@ -13,9 +13,9 @@ sk_slice sk_time_key(uint8_t room[SK_TIME_KEY_SIZE], uint64_t time)
 
 uint64_t sk_time_of_key(const uint8_t *key)
 {
-    uint64_t time = 0;
-    for (int i = 0; i < SK_TIME_KEY_SIZE; i++) time = time << 8 | key[i];
-    return time;
+    uint64_t time;
+    memcpy(&time, key, sizeof time);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? __builtin_bswap64(time) : time;
 }
 
 // ---- Stubs and extents ----

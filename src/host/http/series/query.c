@@ -32,15 +32,15 @@ static const struct row {
     {"query_exemplars", FIXED, "[]"},
 };
 
-typedef struct target {
+typedef struct api_path {
     const struct row *row;
     bool local;
     sk_slice space, label;
-} target;
+} api_path;
 
 struct sk_http_query {
     const sk_http_message *request;
-    target target;
+    api_path target;
     enum { UNASKED, CHOOSING_MODE, ASKED } stage;
     sk_buffer value;  // of a parameter
     sk_reply command; // its arguments, in `text`
@@ -50,13 +50,6 @@ struct sk_http_query {
 
 // ---- Paths ----
 
-static bool take(sk_slice *path, const char *text)
-{
-    if (!sk_text_begins(*path, sk_slice_text(text))) return false;
-    *path = sk_text_after(*path, strlen(text));
-    return true;
-}
-
 static sk_slice take_segment(sk_slice *path)
 {
     sk_slice segment = sk_slice_make(path->data, strcspn((const char *)path->data, "/"));
@@ -64,17 +57,18 @@ static sk_slice take_segment(sk_slice *path)
     return segment;
 }
 
-static target target_of(const sk_http_message *request)
+static api_path target_of(const sk_http_message *request)
 {
     sk_slice path = sk_slice_text(request->path);
-    target out = {.local = take(&path, "/local")};
-    if (take(&path, "/space/") && !(out.space = take_segment(&path)).size) return out;
-    out.local |= take(&path, "/local");
-    if (!take(&path, "/api/v1/")) return out;
+    api_path out = {.local = sk_text_take(&path, "/local")};
+    if (sk_text_take(&path, "/space/") && !(out.space = take_segment(&path)).size) return out;
+    out.local |= sk_text_take(&path, "/local");
+    if (!sk_text_take(&path, "/api/v1/")) return out;
     for (const struct row *row = rows; !out.row && row < rows + sizeof rows / sizeof *rows; row++) {
         sk_slice rest = path;
-        if (!take(&rest, row->path)) continue;
-        if (row->endpoint == VALUES && (!(out.label = take_segment(&rest)).size || !take(&rest, "/values"))) continue;
+        if (!sk_text_take(&rest, row->path)) continue;
+        if (row->endpoint == VALUES && (!(out.label = take_segment(&rest)).size || !sk_text_take(&rest, "/values")))
+            continue;
         if (!rest.size) out.row = row;
     }
     return out;
@@ -88,12 +82,12 @@ bool sk_http_is_query(const sk_http_message *request)
 // A name that a path cannot hold comes as U__, and then with __ for _ and with _2d_ for -.
 static bool unescape_name(sk_slice name, sk_buffer *out)
 {
-    if (!take(&name, "U__")) return false;
+    if (!sk_text_take(&name, "U__")) return false;
     for (sk_buffer_clear(out); name.size;) {
         char *end;
-        if (take(&name, "__")) {
+        if (sk_text_take(&name, "__")) {
             sk_buffer_append_byte(out, '_');
-        } else if (take(&name, "_")) {
+        } else if (sk_text_take(&name, "_")) {
             unsigned long point = strtoul((const char *)name.data, &end, 16); // the path goes on behind the name
             if (*end != '_' || !point || point > 0x10ffff) return false;
             sk_text_append_character(out, (uint32_t)point);
@@ -241,7 +235,7 @@ static enum sk_job_result take_error(sk_http_query *self, const sk_job_io *io, s
                  {"NOAUTH ", "unauthorized", 401},
                  {"NOPERM ", "forbidden", 403}};
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        if (take(&error, kinds[i].code)) return fail(self, io, kinds[i].status, kinds[i].type, error);
+        if (sk_text_take(&error, kinds[i].code)) return fail(self, io, kinds[i].status, kinds[i].type, error);
     }
     return fail(self, io, 503, "unavailable", error);
 }

@@ -5,6 +5,7 @@
 
 enum { EXPONENT_MAX = 12, FORM_DOUBLES = 14, FORM_PLAIN = 15 };
 enum { WIDTH_BITS = 6, WIDTH_ZEROS = 63, WIDTH_SPARSE = 62, INDEX_BITS = 8, WIDTH_MAX = 56, QUOTIENT_ESCAPE = 16 };
+enum { FOUR_WIDTH_MAX = 10 };
 enum { PROBES = 32 }; // values that choose the exponent
 
 static const double powers[EXPONENT_MAX + 1] = {1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12};
@@ -286,6 +287,30 @@ static uint64_t take_code(bit_reader *in, unsigned width)
     return (uint64_t)quotient << width | take_bits(in, width);
 }
 
+// Four narrow codes from each word, for as long as they fit and are no escapes. Unlike "as many as fit", this has no
+// branch that the processor guesses wrong. Returns the new `at`.
+static size_t take_fours(bit_reader *in, unsigned width, uint64_t *codes, size_t at, size_t count)
+{
+    uint64_t mask = low_bits(UINT64_MAX, width);
+    size_t bit = in->at;
+    for (; at + 4 <= count && bit / 8 + 8 <= in->size; at += 4) {
+        uint64_t word = load(in->data + bit / 8) >> bit % 8;
+        unsigned size = 0, quotients = 0;
+#pragma GCC unroll 4
+        for (size_t i = 0; i < 4; i++) {
+            unsigned quotient = (unsigned)__builtin_ctzll(word | UINT64_C(1) << QUOTIENT_ESCAPE);
+            codes[at + i] = (uint64_t)quotient << width | (word >> (quotient + 1) & mask);
+            word = word >> (width + 1) >> quotient;
+            size += quotient + 1 + width;
+            quotients |= quotient;
+        }
+        if (size > WIDTH_MAX || quotients >= QUOTIENT_ESCAPE) break;
+        bit += size;
+    }
+    in->at = bit;
+    return at;
+}
+
 static bool take_codes(bit_reader *in, unsigned width, uint64_t *codes, size_t count)
 {
     if (width > WIDTH_MAX) {
@@ -294,6 +319,8 @@ static bool take_codes(bit_reader *in, unsigned width, uint64_t *codes, size_t c
     }
     uint64_t mask = low_bits(UINT64_MAX, width);
     for (size_t i = 0; i < count;) {
+        if (width <= FOUR_WIDTH_MAX) i = take_fours(in, width, codes, i, count);
+        if (i == count) break;
         // As many as one word holds. Escapes and very wide codes are taken one by one.
         uint64_t word = peek(in);
         unsigned left = WIDTH_MAX;
@@ -345,28 +372,53 @@ sk_chunk_head sk_chunk_peek(sk_slice chunk)
     return read_head(&in, &form);
 }
 
-static bool take_columns(sk_reader *in, sk_chunk_head head, unsigned form, sk_sample *out)
+// A column of zeros is the usual case for times and for corrections, which then need no work.
+static bool skip_zeros(bit_reader *in)
 {
-    uint64_t unit = sk_read_varint(in), usual = sk_read_varint(in), integer = sk_unzigzag(sk_read_varint(in));
-    uint64_t numbers[SK_CHUNK_SAMPLES_MAX], corrections[SK_CHUNK_SAMPLES_MAX], time = head.first;
-    bit_reader bits = {.data = in->at, .size = sk_reader_left(in)};
-    numbers[0] = 0;
-    if (!take_column(&bits, numbers + 1, head.count - 1)) return false;
+    if (low_bits(peek(in), WIDTH_BITS) != WIDTH_ZEROS) return false;
+    in->at += WIDTH_BITS;
+    return true;
+}
+
+static bool take_times(bit_reader *in, sk_chunk_head head, uint64_t unit, uint64_t usual, sk_sample *out)
+{
+    uint64_t steps[SK_CHUNK_SAMPLES_MAX], time = head.first, step = usual * unit;
     out[0].time = time;
+    if (step - 1 < UINT32_MAX && skip_zeros(in)) {
+        for (size_t i = 1; i < head.count; i++) out[i].time = time += step;
+        return true;
+    }
+    if (!take_column(in, steps, head.count - 1)) return false;
     for (size_t i = 1; i < head.count; i++) {
-        out[i].time = time + (sk_unzigzag(numbers[i]) + usual) * unit;
+        out[i].time = time + (sk_unzigzag(steps[i - 1]) + usual) * unit;
         if (out[i].time <= time) return false;
         time = out[i].time;
     }
+    return true;
+}
+
+static bool take_decimals(bit_reader *in, size_t count, unsigned exponent, uint64_t integer, sk_sample *out)
+{
+    uint64_t codes[SK_CHUNK_SAMPLES_MAX];
+    double power = powers[exponent];
+    codes[0] = 0;
+    if (!take_column(in, codes + 1, count - 1)) return false;
+    for (size_t i = 0; i < count; i++) out[i].value = (double)(int64_t)(integer += sk_unzigzag(codes[i])) / power;
+    if (skip_zeros(in)) return true;
+    if (!take_column(in, codes, count)) return false;
+    for (size_t i = 0; i < count; i++) out[i].value = sk_double_of(sk_bits_of(out[i].value) + sk_unzigzag(codes[i]));
+    return true;
+}
+
+static bool take_columns(sk_reader *in, sk_chunk_head head, unsigned form, sk_sample *out)
+{
+    uint64_t unit = sk_read_varint(in), usual = sk_read_varint(in), integer = sk_unzigzag(sk_read_varint(in));
+    bit_reader bits = {.data = in->at, .size = sk_reader_left(in)};
+    if (!take_times(&bits, head, unit, usual, out)) return false;
     if (form == FORM_DOUBLES) {
         for (size_t i = 0; i < head.count; i++) out[i].value = sk_double_of(take_wide(&bits, 64));
-    } else {
-        if (form > EXPONENT_MAX || !take_column(&bits, numbers + 1, head.count - 1)) return false;
-        if (!take_column(&bits, corrections, head.count)) return false;
-        for (size_t i = 0; i < head.count; i++) {
-            integer += sk_unzigzag(numbers[i]);
-            out[i].value = sk_double_of(decimal_bits((int64_t)integer, form) + sk_unzigzag(corrections[i]));
-        }
+    } else if (form > EXPONENT_MAX || !take_decimals(&bits, head.count, form, integer, out)) {
+        return false;
     }
     return (bits.at + 7) / 8 == bits.size;
 }

@@ -4,8 +4,8 @@
 #include "node/members/wall.h"
 
 // A dashboard sends twenty queries at once, and a device's message waits for a whole round of them. So a slice is short,
-// and is charged as if it had been long: it uses up its client's quota, and four use up the round.
-enum { SLICE_SAMPLES = 6 * 1024, SAMPLES_OF_UNIT = 3 };
+// and is charged as the whole round: a turn of the node has one, and the clients take turns.
+enum { SLICE_SAMPLES = 4096 };
 
 static void warn_of_remote_spaces(sk_promql_answer *answer, const sk_spaces *spaces)
 {
@@ -44,7 +44,7 @@ enum sk_wait_result sk_promql_poll(sk_promql_answer *answer, sk_wait *wait, sk_n
 {
     uint64_t work = 0;
     bool more = sk_promql_answer_step(answer, (wait->client->env->now - since) / SK_MS, SLICE_SAMPLES, &work, reply);
-    sk_quota_take(wait->client, 1 + work / SAMPLES_OF_UNIT);
+    sk_quota_take(wait->client, 1 + work * wait->client->env->config.turn_work_max / SLICE_SAMPLES);
     wait->memory = sk_promql_answer_memory(answer);
     return more ? SK_WAIT_ON : SK_WAIT_DONE;
 }

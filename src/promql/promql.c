@@ -1,4 +1,6 @@
 // A query from its text to the pieces of its result.
+#include "promql/promql.h"
+
 #include "base/alloc.h"
 #include "promql/operator.h"
 

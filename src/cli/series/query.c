@@ -1,0 +1,130 @@
+#include "cli/series/query.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "cli/series/chart.h"
+#include "cli/series/csv.h"
+#include "cli/terminal.h"
+#include "promql/labels.h"
+#include "site/series/format/duration.h"
+
+enum { PLOTS_MAX = 8, STEPS_OF_CSV = 1000 };
+
+static uint64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+// As a selector would spell them.
+static void append_labels(sk_buffer *out, const sk_resp_value *entry)
+{
+    const sk_resp_value *pairs = sk_resp_item(entry, 0);
+    sk_buffer set = {0};
+    for (size_t i = 0; i < pairs->count; i++) {
+        sk_slice texts[] = {sk_resp_item(&pairs->items[i], 0)->text, sk_resp_item(&pairs->items[i], 1)->text};
+        if (!texts[0].size || !texts[1].size || memchr(texts[0].data, 0, texts[0].size) ||
+            memchr(texts[1].data, 0, texts[1].size))
+            continue;
+        sk_label_set_put(&set, texts[0], texts[1]);
+    }
+    sk_label_set_spell(out, sk_buffer_slice(&set));
+    sk_buffer_deinit(&set);
+}
+
+static void print_line(sk_buffer *line)
+{
+    sk_buffer_append_byte(line, '\n');
+    fwrite(line->data, 1, line->size, stdout);
+    sk_buffer_clear(line);
+}
+
+// A line for each sample. Only a range has times worth showing, unless it is CSV.
+static void print_samples(const sk_resp_value *reply, uint64_t now, bool as_csv)
+{
+    sk_buffer line = {0}, labels = {0};
+    char time[SK_TIME_TEXT_MAX];
+    if (as_csv) puts("series,time,value");
+    for (const sk_resp_value *entry = reply->items; entry < reply->items + reply->count; entry++) {
+        const sk_resp_value *rows = sk_resp_item(entry, 1);
+        sk_buffer_clear(&labels);
+        append_labels(&labels, entry);
+        for (const sk_resp_value *row = rows->items; row < rows->items + rows->count; row++) {
+            uint64_t at = sk_series_row(row, 1).time;
+            if (as_csv) sk_csv_append_text(&line, sk_buffer_slice(&labels));
+            else sk_terminal_append(&line, sk_buffer_slice(&labels));
+            if (as_csv || at != now || rows->count > 1)
+                sk_buffer_printf(&line, "%s%s", as_csv ? "," : "  ", (const char *)sk_series_time(time, at).data);
+            sk_buffer_append_text(&line, as_csv ? "," : "  ");
+            sk_terminal_append(&line, sk_resp_item(row, 1)->text);
+            print_line(&line);
+        }
+    }
+    sk_buffer_deinit(&line);
+    sk_buffer_deinit(&labels);
+}
+
+static void draw_all(const sk_resp_value *reply, sk_chart *chart)
+{
+    sk_buffer line = {0}, labels = {0};
+    for (size_t i = 0; i < reply->count && i < PLOTS_MAX; i++) {
+        const sk_resp_value *rows = sk_resp_item(&reply->items[i], 1);
+        sk_buffer_clear(&labels);
+        append_labels(&labels, &reply->items[i]);
+        if (i) sk_buffer_append_byte(&line, '\n');
+        sk_terminal_append(&line, sk_buffer_slice(&labels));
+        print_line(&line);
+        sk_chart_clear(chart);
+        for (size_t j = 0; j < rows->count; j++) sk_chart_add(chart, sk_series_row(&rows->items[j], 1));
+        if (chart->filled) sk_chart_print(chart, &(sk_alarms){0});
+        else puts("has no finite value");
+    }
+    if (reply->count > PLOTS_MAX)
+        fprintf(stderr, "skein series: %zu more series are not drawn; --csv prints all\n", reply->count - PLOTS_MAX);
+    sk_buffer_deinit(&line);
+    sk_buffer_deinit(&labels);
+}
+
+int sk_series_evaluate(sk_series_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    const char *step = sk_cli_value(arguments, "--step"), *lookback = sk_cli_value(arguments, "--lookback");
+    bool of_range = sk_cli_value(arguments, "--from"), as_csv = sk_cli_value(arguments, "--csv");
+    sk_chart chart = {.from = session->from, .to = sk_cli_value(arguments, "--to") ? session->to : now_ms()};
+    uint64_t step_ms, ignored;
+    int code = sk_chart_take_width(&chart, arguments);
+    if (code) return code;
+    if (chart.from > chart.to) return sk_cli_usage(arguments->verb, "--from must not be after --to, or after now");
+    step_ms = ((chart.to - chart.from) / (as_csv ? STEPS_OF_CSV : 2 * chart.columns) / 1000 + 1) * 1000;
+    if ((step && (!of_range || !sk_duration_parse(sk_slice_text(step), &step_ms) || !step_ms)) ||
+        (lookback && (!sk_duration_parse(sk_slice_text(lookback), &ignored) || !ignored)))
+        return sk_cli_usage(arguments->verb,
+                            "--step, which needs --from, and --lookback take a time such as 30s, 1h or 7d");
+
+    char texts[3][SK_TIME_TEXT_MAX];
+    sk_slice argv[8] = {sk_slice_text("TS.QUERY"), sk_slice_text(arguments->list[1]),
+                        sk_slice_text(of_range ? "RANGE" : "AT")};
+    size_t argc = 3;
+    if (of_range) argv[argc++] = sk_series_number(texts[0], chart.from);
+    argv[argc++] = sk_series_number(texts[1], chart.to);
+    if (of_range) argv[argc++] = sk_series_number(texts[2], step_ms);
+    if (lookback) argv[argc++] = sk_slice_text("LOOKBACK"), argv[argc++] = sk_slice_text(lookback);
+    const sk_resp_value *reply;
+    if ((code = sk_series_call(session, argc, argv, &reply))) return code;
+    if (reply->type == SK_RESP_BULK) {
+        sk_buffer line = {0};
+        sk_terminal_append(&line, reply->text);
+        print_line(&line);
+        sk_buffer_deinit(&line);
+    } else if (!reply->count && !as_csv) {
+        fputs("skein series: the query gives no series. If sensors report rarely, try --lookback 1d\n", stderr);
+        return SK_EXIT_FAILED;
+    } else if (of_range && !as_csv) {
+        draw_all(reply, &chart);
+    } else {
+        print_samples(reply, chart.to, as_csv);
+    }
+    return 0;
+}

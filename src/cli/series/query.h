@@ -1,0 +1,9 @@
+// skein series query EXPRESSION: the values of a PromQL expression now, or with --from a chart of each of its series.
+#ifndef SK_CLI_SERIES_QUERY_H
+#define SK_CLI_SERIES_QUERY_H
+
+#include "cli/series/session.h"
+
+int sk_series_evaluate(sk_series_session *session); // an exit code; it has printed the reason
+
+#endif
