@@ -44,6 +44,7 @@ struct control {
     int64_t boot_offset_ns; // taken at start
     // The n-th of all these calls fails, and so many from there on (every_call.py).
     int64_t calls, nth, nth_times, nth_error, nth_fired; // nth 0: none; error NTH_SHORT: a write of a part
+    int64_t skipped_ns; // the boot-time clock has jumped ahead by this, as after a suspension
 };
 
 enum { CONTROL_SIZE = 4096, FDS_MAX = 1024, DIRTY_MAX = 256, NTH_SHORT = -1 };
@@ -471,8 +472,8 @@ int clock_gettime(clockid_t clock, struct timespec *out)
             shift(out, offset);
             add(&control->wall_reads, 1);
         }
-    } else if (clock == CLOCK_BOOTTIME && boot_offset) {
-        shift(out, boot_offset);
+    } else if (clock == CLOCK_BOOTTIME) {
+        shift(out, boot_offset + load(&control->skipped_ns));
     }
     return 0;
 }
@@ -499,7 +500,8 @@ int timerfd_settime(int fd, int flags, const struct itimerspec *when, struct iti
 {
     REAL(timerfd_settime);
     struct itimerspec shifted = *when;
-    if (boot_offset && (flags & TFD_TIMER_ABSTIME) && (when->it_value.tv_sec || when->it_value.tv_nsec))
-        shift(&shifted.it_value, -boot_offset);
+    int64_t offset = boot_offset + load(&control->skipped_ns);
+    if (offset && (flags & TFD_TIMER_ABSTIME) && (when->it_value.tv_sec || when->it_value.tv_nsec))
+        shift(&shifted.it_value, -offset);
     return real(fd, flags, &shifted, old);
 }

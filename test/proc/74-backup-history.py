@@ -103,6 +103,12 @@ def bad_files_change_nothing():
         wait_for("it has files", lambda: files(site, 1))
         backup, bad = site.path("backup"), site.path("bad")
         skein("backup", backup, "--addr", site.address(1))
+        site.pipeline(1, [("PEXPIRE", "a", 10 ** 9), ("SET", "b", 1), ("TS.ADD", "c", 1, 1)])
+        skein("export", site.path("export.rdb"), "--addr", site.address(1))
+        check(b"cmdstat_dump:calls=1," in site.call(1, "INFO", "commandstats"), "a series was dumped, which holds all of it in memory")
+        site.call(1, "FLUSHALL")
+        skein("import", site.path("export.rdb"), "--addr", site.address(1))
+        expect((sums(site, 1, "a"), site.call(1, "DBSIZE"), site.call(1, "PTTL", "a") > 10 ** 8), (wanted, 3, True))
         site.end(1)
         with open(backup, "rb") as file:
             whole = file.read()

@@ -13,6 +13,7 @@
 #include "cli/cli.h"
 #include "cli/connector/listing.h"
 #include "cli/cluster/consumption.h"
+#include "cli/cluster/history.h"
 #include "cli/cluster/level_advice.h"
 #include "cli/cluster/topology.h"
 
@@ -175,14 +176,16 @@ static int verdict(const sk_cluster_view *cluster, const json_t *report)
 
 static json_t *space_json(const sk_space_view *space)
 {
-    return json_pack("{s:i,s:s,s:s,s:s,s:s,s:i,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:b,s:b,s:s,s:s}", "id",
-                     (int)space->id, "name", space->name, "prefix", space->prefix, "protocol", space->protocol, "role",
-                     space->role, "leader", (int)space->leader, "epoch", (json_int_t)space->epoch, "first",
-                     (json_int_t)space->first, "last", (json_int_t)space->last, "committed",
-                     (json_int_t)space->committed, "applied", (json_int_t)space->applied, "snapshot_position",
-                     (json_int_t)space->snapshot_position, "clock_ms", (json_int_t)space->clock_ms, "keys",
-                     (json_int_t)space->keys, "bytes", (json_int_t)space->bytes, "serving", space->serving, "writable",
-                     space->serving, "readable", space->readable, "why", space->why, "loss_window", space->loss_window);
+    json_t *object = json_pack(
+        "{s:i,s:s,s:s,s:s,s:s,s:i,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:b,s:b,s:s,s:s}", "id", (int)space->id,
+        "name", space->name, "prefix", space->prefix, "protocol", space->protocol, "role", space->role, "leader",
+        (int)space->leader, "epoch", (json_int_t)space->epoch, "first", (json_int_t)space->first, "last",
+        (json_int_t)space->last, "committed", (json_int_t)space->committed, "applied", (json_int_t)space->applied,
+        "snapshot_position", (json_int_t)space->snapshot_position, "clock_ms", (json_int_t)space->clock_ms, "keys",
+        (json_int_t)space->keys, "bytes", (json_int_t)space->bytes, "serving", space->serving, "writable",
+        space->serving, "readable", space->readable, "why", space->why, "loss_window", space->loss_window);
+    sk_cli_history_json(&space->history, object);
+    return object;
 }
 
 static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *node)
@@ -285,6 +288,7 @@ static void print_spaces(const sk_cluster_view *cluster, const json_t *report)
         if (space->id == DEFAULT_SPACE && space->number)
             puts(
                 "      databases 0 and 1 are the same keys here: `skein space separate` makes 1 a database of its own");
+        sk_cli_history_print(cluster, space->id);
         print_refusals(cluster, report, space);
     }
 }
@@ -451,7 +455,7 @@ const sk_verb sk_verb_status = {
         "Prints a line per node: role, term, log positions and lag in the default space, round trip, memory,\n"
         "and bytes written since it started. Unreachable nodes are marked.\n"
         "Then: estimated commands per joule, the clients' memory use, and for each space how many nodes can\n"
-        "read and write it, and why the others cannot.\n"
+        "read and write it, and why the others cannot; the size of its history, and when that is full.\n"
         "Exit code 69 if the node asked does not answer. Otherwise it is 0, whatever is shown: scripts want --check.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],

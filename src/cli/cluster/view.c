@@ -84,6 +84,15 @@ static void read_space(const sk_resp_value *row, sk_space_view *out)
         .serving = number_of(row, "serving") != 0,
         .readable = number_of(row, "serving") != 0 || number_of(row, "readable") != 0,
     };
+    out->history = (sk_history_view){
+        .bytes = number_of(row, "history_bytes"),
+        .limit = number_of(row, "history_limit"),
+        .file_bytes = number_of(row, "history_file_bytes"),
+        .daily_bytes = number_of(row, "history_daily_bytes"),
+        .oldest_ms = sk_resp_field(row, "history_oldest_ms")->integer,
+        .full_in_ms = sk_resp_field(row, "history_full_in_ms")->integer,
+        .disk_full_in_ms = sk_resp_field(row, "history_disk_full_in_ms")->integer,
+    };
     text_of(row, "name", out->name, sizeof out->name);
     text_of(row, "prefix", out->prefix, sizeof out->prefix);
     text_of(row, "protocol", out->protocol, sizeof out->protocol);

@@ -14,6 +14,11 @@
 
 enum { SK_VIEW_NODES_MAX = 32, SK_VIEW_SPACES_MAX = 256, SK_VIEW_TEXT_MAX = 96, SK_VIEW_TROUBLES_MAX = 16 };
 
+typedef struct sk_history_view {
+    uint64_t bytes, limit, file_bytes, daily_bytes;
+    int64_t oldest_ms, full_in_ms, disk_full_in_ms; // -1: unknown
+} sk_history_view;
+
 typedef struct sk_space_view {
     uint32_t id;
     char name[SK_VIEW_TEXT_MAX];
@@ -25,11 +30,12 @@ typedef struct sk_space_view {
     uint64_t epoch;  // raft's term
     uint64_t first, last, committed, applied, snapshot_position;
     uint64_t clock_ms, keys, bytes;
-    bool serving;         // takes writes, and reads
-    bool readable;        // serves reads in the default READMODE
-    bool loses_any_key;   // at any time, as a cache does
-    char why[160];        // when not serving
-    char loss_window[48]; // "none", or the acknowledged writes that a power cut may lose
+    sk_history_view history; // valid if it has a limit or files
+    bool serving;            // takes writes, and reads
+    bool readable;           // serves reads in the default READMODE
+    bool loses_any_key;      // at any time, as a cache does
+    char why[160];           // when not serving
+    char loss_window[48];    // "none", or the acknowledged writes that a power cut may lose
 } sk_space_view;
 
 typedef struct sk_peer_view {

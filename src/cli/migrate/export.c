@@ -60,12 +60,17 @@ static bool is_new(exporting *job, sk_slice name)
     return found && *found == copy;
 }
 
+static void note_series(exporting *job)
+{
+    if (!job->has_series) fprintf(stderr, "skein export: the file holds series, so Redis cannot load it\n");
+    job->has_series = true;
+}
+
 // Into job->payload, checked, and in a form that Redis 7.0 reads if there is one. NULL, or what is wrong.
 static const char *convert(exporting *job, sk_slice payload)
 {
     if (sk_is_portable_series(payload)) {
-        if (!job->has_series) fprintf(stderr, "skein export: the file holds series, so Redis cannot load it\n");
-        job->has_series = true;
+        note_series(job);
         sk_buffer_clear(&job->payload);
         sk_buffer_append_slice(&job->payload, payload);
         return NULL;
@@ -81,23 +86,81 @@ static const char *convert(exporting *job, sk_slice payload)
     return result ? "its parts do not fit together; was it changed while it was read?" : NULL;
 }
 
+// Into job->name. False: it is not wanted.
+static bool take_name(exporting *job, sk_slice prefix, const sk_dumped_key *key)
+{
+    sk_buffer_set(&job->name, prefix);
+    sk_buffer_append_slice(&job->name, key->name);
+    return !job->pattern || sk_glob_match(sk_slice_text(job->pattern), sk_buffer_slice(&job->name), false);
+}
+
+static void give_up(exporting *job, const char *problem)
+{
+    sk_migrate_complain("export", sk_buffer_slice(&job->name), problem);
+    sk_server_fail(&job->skein, SK_EXIT_FAILED, sk_slice_text("no file was written"));
+}
+
 static void write_key(exporting *job, sk_slice prefix, const sk_dumped_key *key)
 {
-    sk_buffer_clear(&job->name);
-    sk_buffer_append_slice(&job->name, prefix);
-    sk_buffer_append_slice(&job->name, key->name);
+    if (!take_name(job, prefix, key)) return;
     sk_slice name = sk_buffer_slice(&job->name);
-    if (job->pattern && !sk_glob_match(sk_slice_text(job->pattern), name, false)) return;
     if ((!key->payload.size && !key->problem) || !is_new(job, name)) return;
     const char *problem = key->problem ? key->problem : convert(job, key->payload);
     if (problem) {
-        sk_migrate_complain("export", name, problem);
-        sk_server_fail(&job->skein, SK_EXIT_FAILED, sk_slice_text("no file was written"));
+        give_up(job, problem);
         return;
     }
     sk_rdb_file_write_key(&job->out, name, key->deadline_ms, sk_buffer_slice(&job->payload));
     write_out(job);
     job->count++;
+}
+
+// A series may be far larger than memory, here and in the node, so it is not dumped but written as it is read.
+static void write_series(exporting *job, sk_slice prefix, sk_dumped_key *key)
+{
+    if (!take_name(job, prefix, key) || !is_new(job, sk_buffer_slice(&job->name))) return;
+    off_t start = ftello(job->file);
+    bool written;
+    int attempts = 0;
+    do {
+        sk_server_send(&job->skein, "PTTL %s", key->name);
+        int64_t left = sk_server_needed_reply(&job->skein)->integer;
+        key->deadline_ms = 0;
+        if (left >= 0 && __builtin_add_overflow(sk_server_now_ms(&job->skein), left, &key->deadline_ms))
+            key->deadline_ms = INT64_MAX;
+        written = !job->skein.code &&
+                  sk_series_write(&job->batch, key, &job->skein, sk_buffer_slice(&job->name), job->file) &&
+                  !job->skein.code;
+        sk_server_check_io(&job->skein, !ferror(job->file));
+        if (!written)
+            sk_server_check_io(&job->skein,
+                               !fseeko(job->file, start, SEEK_SET) && !ftruncate(fileno(job->file), start));
+    } while (sk_server_retry(&job->skein, &attempts));
+    if (key->problem && !job->skein.code) give_up(job, key->problem);
+    if (written) note_series(job);
+    job->count += written;
+}
+
+// Moves the series behind batch->count, and returns how many they are.
+static size_t set_series_aside(sk_key_batch *batch, sk_server *skein)
+{
+    size_t all = batch->count;
+    for (size_t i = 0; i < all; i++) sk_server_send(skein, "TYPE %s", batch->keys[i].name);
+    batch->count = 0;
+    for (size_t i = 0; i < all; i++) {
+        if (sk_slice_equal_nocase(sk_server_reply(skein)->text, "tsdb-type")) continue;
+        sk_dumped_key other = batch->keys[i];
+        batch->keys[i] = batch->keys[batch->count];
+        batch->keys[batch->count++] = other;
+    }
+    return all - batch->count;
+}
+
+static void show_progress(exporting *job)
+{
+    if (sk_client_now() - job->shown < SK_S) return;
+    fprintf(stderr, "%" PRIu64 " keys so far\n", job->count);
+    job->shown = sk_client_now();
 }
 
 // The space that is selected.
@@ -106,17 +169,20 @@ static void write_space(exporting *job, sk_slice prefix)
     uint64_t cursor = 0;
     do {
         uint64_t from = cursor;
+        size_t series;
         int attempts = 0;
         do {
             cursor = from;
             sk_key_batch_scan(&job->batch, &job->skein, prefix.size ? NULL : job->pattern, &cursor);
+            series = set_series_aside(&job->batch, &job->skein);
             sk_key_batch_read(&job->batch, &job->skein);
         } while (sk_server_retry(&job->skein, &attempts));
         for (size_t i = 0; i < job->batch.count && !job->skein.code; i++) write_key(job, prefix, &job->batch.keys[i]);
-        if (sk_client_now() - job->shown >= SK_S) {
-            fprintf(stderr, "%" PRIu64 " keys so far\n", job->count);
-            job->shown = sk_client_now();
+        for (size_t i = 0; i < series && !job->skein.code; i++) {
+            write_series(job, prefix, &job->batch.keys[job->batch.count + i]);
+            show_progress(job);
         }
+        show_progress(job);
     } while (cursor && !job->skein.code);
 }
 

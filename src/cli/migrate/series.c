@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "rdb/file.h"
 #include "rdb/read.h"
 #include "rdb/write.h"
 #include "redis/command.h"
@@ -27,6 +28,7 @@ typedef struct series_transfer {
     sk_dumped_key *key;
     sk_server *skein;
     sk_buffer payload, part;
+    FILE *file; // takes the payload part by part; may be NULL
     sk_arena arena;
 } series_transfer;
 
@@ -51,6 +53,9 @@ static void end_part(series_transfer *job)
     sk_write_u8(&job->payload, MODULE_STRING);
     sk_rdb_write_string(&job->payload, sk_buffer_slice(&job->part));
     sk_buffer_clear(&job->part);
+    if (!job->file) return;
+    (void)fwrite(job->payload.data, 1, job->payload.size, job->file); // the caller asks ferror
+    sk_buffer_clear(&job->payload);
 }
 
 static sk_slice text_of(series_transfer *job, const sk_resp_value *value)
@@ -139,21 +144,42 @@ static void write_rules(series_transfer *job, const sk_resp_value *info)
     }
 }
 
+// False: there is none, or it has a problem.
+static bool write_parts(series_transfer *job)
+{
+    sk_dumped_key *key = job->key;
+    key->problem = NULL;
+    sk_server_send(job->skein, "TS.INFO %s", key->name);
+    sk_resp_value info = sk_resp_copy(&job->arena, take_reply(job));
+    write_options(job, &info);
+    write_samples(job);
+    write_rules(job, &info);
+    sk_write_u8(&job->payload, MODULE_END);
+    bool good = !key->problem;
+    if (!good && strstr(key->problem, SK_ERR_NO_SERIES)) key->problem = NULL; // it has just been deleted
+    return good;
+}
+
 void sk_series_export(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein)
 {
     series_transfer job = {.batch = batch, .key = key, .skein = skein};
-    key->problem = NULL;
-    sk_server_send(skein, "TS.INFO %s", key->name);
-    sk_resp_value info = sk_resp_copy(&job.arena, take_reply(&job));
     sk_buffer_append(&job.payload, beginning, sizeof beginning);
-    write_options(&job, &info);
-    write_samples(&job);
-    write_rules(&job, &info);
-    sk_write_u8(&job.payload, MODULE_END);
+    bool good = write_parts(&job);
     sk_rdb_write_footer(&job.payload, FOOTER_VERSION);
-    key->payload = key->problem ? (sk_slice){0} : sk_arena_copy(&batch->arena, sk_buffer_slice(&job.payload));
-    if (key->problem && strstr(key->problem, SK_ERR_NO_SERIES)) key->problem = NULL; // it has just been deleted
+    key->payload = good ? sk_arena_copy(&batch->arena, sk_buffer_slice(&job.payload)) : (sk_slice){0};
     end_transfer(&job);
+}
+
+bool sk_series_write(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein, sk_slice name, FILE *file)
+{
+    series_transfer job = {.batch = batch, .key = key, .skein = skein, .file = file};
+    uint8_t start[sizeof beginning + SK_RDB_FOOTER_SIZE] = {0}; // a payload without parts
+    memcpy(start, beginning, sizeof beginning);
+    sk_rdb_file_write_key(&job.payload, name, key->deadline_ms, sk_slice_make(start, sizeof start));
+    bool good = write_parts(&job);
+    (void)fwrite(job.payload.data, 1, job.payload.size, file);
+    end_transfer(&job);
+    return good;
 }
 
 // ---- Import ----

@@ -8,6 +8,7 @@
 #ifndef SK_CLI_MIGRATE_SERIES_H
 #define SK_CLI_MIGRATE_SERIES_H
 
+#include <stdio.h>
 #include "cli/migrate/batch.h"
 
 bool sk_is_portable_series(sk_slice payload);
@@ -15,5 +16,8 @@ bool sk_is_portable_series(sk_slice payload);
 void sk_series_export(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein);
 void sk_series_import(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein); // replaces the key
 uint64_t sk_series_fingerprint(sk_slice payload);                                 // of its labels and samples
+// Appends it to an RDB file as `name` while it reads it, so that its length takes no memory. False: it is gone, or has a
+// problem; what was appended is then of no use.
+bool sk_series_write(sk_key_batch *batch, sk_dumped_key *key, sk_server *skein, sk_slice name, FILE *file);
 
 #endif

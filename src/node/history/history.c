@@ -71,6 +71,7 @@ void sk_history_close(sk_history *history)
     sk_history_batch_clear(&history->compactor.batch);
     sk_exchange_deinit(&history->exchange);
     sk_buffer_deinit(&history->check.piece);
+    sk_history_walk_reset(&history->outlook.walk);
     sk_history_cache_deinit(&history->cache);
     sk_history_files_deinit(&history->files);
     sk_free(history);

@@ -15,6 +15,7 @@
 #include "node/history/check.h"
 #include "node/history/compact.h"
 #include "node/history/exchange.h"
+#include "node/history/outlook.h"
 #include "node/history/pager.h"
 
 typedef struct sk_history {
@@ -25,6 +26,7 @@ typedef struct sk_history {
     sk_compactor compactor;
     sk_exchange exchange;
     sk_history_check check;
+    sk_history_outlook outlook;
     bool noting_needs;       // marks come from a snapshot that is being received
     uint32_t surveyed_floor; // the lowest floor at the last survey
     sk_ns tidy_from;         // no file is deleted before: one that seems unused after a start may save a transfer

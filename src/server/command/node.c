@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "base/version.h"
 #include "node/cluster/voters.h"
+#include "server/report/history.h"
 #include "server/report/trouble.h"
 #include "node/query/targets.h"
 #include "resp/number.h"
@@ -78,11 +79,11 @@ void sk_node_run_node_list(sk_node_call *call)
     }
 }
 
-static void reply_space(sk_reply *reply, const sk_space_facts *facts)
+static void reply_space(sk_reply *reply, const sk_space *space, const sk_space_facts *facts)
 {
     const char *why = facts->status.why ? facts->status.why : facts->why_not;
     char loss[48];
-    sk_reply_map(reply, 23);
+    sk_reply_map(reply, 23 + SK_HISTORY_PAIRS);
     sk_pair_integer(reply, "id", facts->id);
     sk_pair_text(reply, "name", facts->name);
     sk_pair_integer(reply, "number", facts->number);
@@ -108,6 +109,7 @@ static void reply_space(sk_reply *reply, const sk_space_facts *facts)
     sk_pair_integer(reply, "loses_any_key", sk_space_kind_of(facts->protocol)->transient);
     sk_pair_integer(reply, "not_synced", facts->not_synced);
     sk_pair_text(reply, "why", why && (!facts->serving || facts->status.recovering) ? why : "");
+    sk_history_reply_pairs(reply, space);
 }
 
 enum { COMPRESSION_PAIRS = 4 };
@@ -174,7 +176,7 @@ void sk_node_run_node_status(sk_node_call *call)
     sk_reply_array(reply, spaces);
     for (size_t i = 0; i < spaces; i++) {
         sk_space_facts facts = sk_facts_of_space(node, i, false);
-        reply_space(reply, &facts);
+        reply_space(reply, node->spaces.list[i], &facts);
     }
     sk_reply_text(reply, "peers");
     reply_peers(call);

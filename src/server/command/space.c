@@ -6,6 +6,7 @@
 #include "site/broker/node/link_status.h"
 #include "node/engine/byzantine.h"
 #include "resp/number.h"
+#include "server/report/history.h"
 
 // ---- Arguments ----
 
@@ -636,7 +637,7 @@ void sk_node_run_space_info(sk_node_call *call)
     char loss[48];
     const char *volatile_refused = protocol ? sk_durability_refused(protocol, SK_DURABILITY_GROUP) : NULL;
     sk_reply *reply = &call->reply;
-    sk_reply_map(reply, RECORD_PAIRS + 15 + 10);
+    sk_reply_map(reply, RECORD_PAIRS + 15 + 10 + SK_HISTORY_PAIRS);
     reply_record(reply, record);
     sk_pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
     sk_pair_integer(reply, "linearizable", protocol && is_linearizable(protocol, &facts));
@@ -665,6 +666,7 @@ void sk_node_run_space_info(sk_node_call *call)
     sk_pair_integer(reply, "readable", facts.readable);
     sk_pair_text(reply, "why", why ? why : "");
     reply_positions(reply, &facts);
+    sk_history_reply_pairs(reply, space);
 }
 
 void sk_node_run_space_protocols(sk_node_call *call)

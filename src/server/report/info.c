@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "base/version.h"
+#include "server/report/history.h"
 #include "server/report/memory_use.h"
 #include "server/report/trouble.h"
 #include "site/uplinks/node/status.h"
@@ -372,6 +373,7 @@ static const struct section {
     {"cluster", "Cluster", section_cluster, false},
     {"keyspace", "Keyspace", section_keyspace, false},
     {"skein", "Skein", section_skein, false},
+    {"history", "History", sk_history_append_info, true},
     {"mqtt", "MQTT", section_mqtt, true},
     {"rules", "Rules", section_rules, true},
     {"uplinks", "Uplinks", section_uplinks, true},

@@ -1,6 +1,7 @@
 #include "server/report/memory_use.h"
 
 #include <inttypes.h>
+#include "server/report/history.h"
 #include "site/registry/state/store.h"
 
 static void add_tables(const sk_keyspace *keyspace, sk_memory_use *use)
@@ -31,6 +32,7 @@ sk_memory_use sk_memory_use_of(const sk_node *node)
         const sk_pending *pending = &sk_engine_of(space)->pending;
         use.data += space->kind->facts(space->machine).bytes;
         if (sk_keyspace_of(space->machine)) add_tables(sk_keyspace_of(space->machine), &use);
+        use.history += sk_history_memory_of(space);
         use.requests += pending->proposals.bytes + pending->reads.bytes + pending->local_reads.bytes;
     }
     for (size_t i = 0; i < node->members.peer_count; i++) use.peers += node->members.peers[i].queue.waiting;
@@ -46,7 +48,8 @@ void sk_memory_use_append_info(const sk_node *node, sk_buffer *out)
     } parts[] = {{"mqtt_queued", use.queued},     {"mqtt_retained", use.retained},
                  {"mqtt_sessions", use.sessions}, {"mqtt_transit", use.transit},
                  {"devices", use.devices},        {"tables", use.tables},
-                 {"requests", use.requests},      {"peers", use.peers}};
+                 {"requests", use.requests},      {"peers", use.peers},
+                 {"history", use.history}};
     uint64_t all = use.data + use.clients;
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         sk_buffer_printf(out, "mem_%s:%" PRIu64 "\r\n", parts[i].name, parts[i].bytes);

@@ -14,7 +14,8 @@ typedef struct sk_memory_use {
     uint64_t queued, retained, sessions; // of MQTT; linked writes that wait count as queued
     uint64_t devices;                    // the registry and the twins
     uint64_t tables;                     // scripts, functions, the change feed, ONCE, transactions
-    uint64_t transit;                    // MQTT messages that only this node holds, or that are on their way
+    uint64_t history; // samples that are not in files yet, the index of those that are, and its cache
+    uint64_t transit; // MQTT messages that only this node holds, or that are on their way
 } sk_memory_use;
 
 sk_memory_use sk_memory_use_of(const sk_node *node);

@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/version.h"
 #include "site/broker/node/link_status.h"
+#include "server/report/history.h"
 #include "server/report/memory_use.h"
 #include "server/report/trouble.h"
 #include "site/uplinks/node/status.h"
@@ -50,6 +51,7 @@ static void write_process(sk_node *node, sk_buffer *out)
     sk_metric_sample(&metric, use.queued + use.retained + use.sessions + use.transit, "purpose=\"mqtt\"");
     sk_metric_sample(&metric, use.devices, "purpose=\"devices\"");
     sk_metric_sample(&metric, use.tables, "purpose=\"tables\"");
+    sk_metric_sample(&metric, use.history, "purpose=\"history\"");
 
     metric = sk_metric_begin(out, "skein_trouble", "1 while the node has this problem. skein status says what to do.");
 #define X(name, text) sk_metric_sample(&metric, node->troubles.now >> SK_TROUBLE_##name & 1, "trouble=\"" #name "\"");
@@ -297,6 +299,7 @@ void sk_node_run_node_metrics(sk_node_call *call)
     write_disk(node, &text);
     write_scrub(&node->scrub.counts, &text);
     write_spaces(node, &text);
+    sk_history_append_metrics(node, &text);
     sk_rules_append_metrics(&node->rules, &text);
     sk_uplinks_append_metrics(&node->engines, &text);
     sk_links_append_metrics(&node->broker, &text);

@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "node/client/wait.h"
 #include "server/command/family.h"
+#include "server/report/history.h"
 #include "server/report/memory_use.h"
 #include "server/report/trouble.h"
 #include "node/observe/json.h"
@@ -62,6 +63,7 @@ static void write_space(sk_node *node, size_t index, sk_buffer *out)
     sk_json_number(out, "keys", facts.keys);
     sk_json_number(out, "bytes", facts.bytes);
     sk_json_number(out, "bytes_max", sk_space_memory_max(space));
+    sk_history_write_report(space, out);
     if (space->protocol->mining) write_mining(space, out);
     else if (!space->protocol->refuses.leader) write_leader(node, space, out);
     sk_json_number(out, "unsent_ms", sk_meter_unsent(meter, space).age / SK_MS);
@@ -103,7 +105,7 @@ static void write_resources(sk_node *node, sk_buffer *out)
 
     sk_memory_use use = sk_memory_use_of(node);
     sk_json_number(out, "resident_bytes", env->host->ops->memory_rss(env->host));
-    sk_json_number(out, "data_bytes", use.data);
+    sk_json_number(out, "data_bytes", use.data + use.history);
     sk_json_number(out, "buffer_bytes", use.clients + use.requests + use.peers);
 
     sk_wear_forecast forecast = sk_wear_predict(&node->engines.wear, env);

@@ -1,7 +1,9 @@
 #include "server/report/trouble.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include "site/broker/node/link_status.h"
+#include "server/report/history.h"
 #include "server/report/memory_use.h"
 #include "site/uplinks/node/status.h"
 #include "node/engine/durability.h"
@@ -227,6 +229,7 @@ void sk_troubles_turn(sk_node *node)
         if (troubles->now & 1ull << SK_TROUBLE_disk_hanging) troubles->look_at = 0; // there may be no later turn
     }
     if (node->env.now < troubles->look_at && !sk_health_own(&node->health)->disk_fails) return;
+    if (node->env.now >= troubles->look_at) sk_history_report_turn(node);
     troubles->look_at = node->env.now + look_pause;
     sk_troubles_look(node);
 }
@@ -244,6 +247,15 @@ void sk_troubles_names(const sk_node *node, sk_buffer *out)
 const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char room[SK_TROUBLE_TEXT_MAX])
 {
     char risk[SK_RISK_TEXT_MAX];
+    uint64_t first, last;
+    const sk_space *space = trouble == SK_TROUBLE_history_damaged ? sk_history_lost_period(node, &first, &last) : NULL;
+    if (space) {
+        (void)snprintf(room, SK_TROUBLE_TEXT_MAX,
+                       "it has lost samples of space %s, among them those from %" PRIu64 " to %" PRIu64
+                       ", and no other node has supplied them: start the others, or see docs/using/history.md",
+                       space->name, first, last);
+        return room;
+    }
     if (trouble != SK_TROUBLE_at_risk) return table[trouble].text;
     (void)snprintf(room, SK_TROUBLE_TEXT_MAX, "%s; %s", table[trouble].text,
                    sk_risk_text(node->health.list[0].vitals.risk, risk));

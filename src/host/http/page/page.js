@@ -96,6 +96,19 @@ function drawHandover(space, nodes) {
     make("option", { value: "" }, "Hand over to…"), others.map(({ id }) => make("option", { value: id }, `node ${id}`)));
 }
 
+function drawHistory({ views }) {
+  const all = [...views].filter(([, view]) => view.history).map(([id, view]) => ({ id, ...view.history }));
+  const history = all.find((one) => one.daily_bytes > 0) ?? all.sort((a, b) => b.bytes - a.bytes)[0];
+  if (!history) return false;
+  const oldest = new Date(history.oldest_ms), left = history.full_in_ms;
+  return [
+    make("p", "quiet history", `History: ${bytes(history.bytes)}`, history.limit > 0 && ` of ${bytes(history.limit)}`,
+      !Number.isNaN(oldest.getTime()) && ` · back to ${oldest.toLocaleDateString("en", { dateStyle: "medium" })}`,
+      left === 0 && " · full", left > 0 && ` · full in ${duration(left)}`),
+    all.filter((one) => one.disk_full_in_ms > 0).map((one) =>
+      make("p", "toned warn", `It fills the disk of node ${one.id} first, in ${duration(one.disk_full_in_ms)}.`))];
+}
+
 function drawSpace(space, { nodes, self }) {
   const { facts, views, lags } = space;
   const hindrances = new Map();
@@ -105,6 +118,7 @@ function drawSpace(space, { nodes, self }) {
     make("div", "", make("b", "", space.name), quiet(` ${facts.protocol} `), facts.prefix && make("code", "", `${facts.prefix}*`),
       make("p", "quiet", `${counted(facts.keys, "key")} · ${bytes(facts.bytes)}`, facts.bytes_max > 0 && ` of ${bytes(facts.bytes_max)}`,
         facts.protocol === "cache" && " on the node with the most"),
+      drawHistory(space),
       session && space.lead?.leader === self && drawHandover(space, nodes)),
     make("div", "",
       make("div", "access", nodes.filter((node) => node.role !== "witness").map(({ id }) => drawAccess(id, views.get(id)))),
