@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/words.h"
+#include "mqtt/salvage.h"
 
 static int fail(sk_mqtt_remote *remote, int error, const char *what, const char *why)
 {
@@ -35,6 +36,12 @@ struct pollfd sk_mqtt_remote_prepare(sk_mqtt_remote *remote, sk_ns *until)
 void sk_mqtt_remote_ready(sk_mqtt_remote *remote, short events)
 {
     if (events) sk_stream_ready(&remote->stream, events);
+}
+
+void sk_mqtt_remote_hold_back(sk_mqtt_remote *remote, struct pollfd *item)
+{
+    item->events &= ~POLLIN;
+    remote->pinged = false;
 }
 
 // Waits once for the socket, and does what it can.
@@ -81,6 +88,7 @@ int sk_mqtt_remote_open(sk_mqtt_remote *remote, const sk_endpoint *endpoint, sk_
     sk_streams_open(&remote->streams, NULL);
     int error = dial(remote, deadline);
     if (error) return error;
+    remote->reached = true;
     const sk_credentials *login = &endpoint->credentials;
     connect.has_password = login->password != NULL;
     connect.has_user = login->user || login->password;
@@ -128,7 +136,8 @@ static int take(sk_mqtt_remote *remote, sk_mqtt_packet *packet)
         if (!frame.whole) return 0;
         remote->taken += frame.size;
         remote->pinged = false;
-        if (sk_mqtt_decode(&frame, remote->version, SK_MQTT_FROM_SERVER, packet))
+        if (sk_mqtt_decode(&frame, remote->version, SK_MQTT_FROM_SERVER, packet) &&
+            !(remote->salvages && sk_mqtt_salvage(&frame, remote->version, &remote->salvaged, packet)))
             return fail(remote, SK_EPROTOCOL, "a malformed packet: ", packet->problem);
     } while (packet->type == SK_MQTT_PINGRESP);
     if (packet->type != SK_MQTT_DISCONNECT) return 1;
@@ -143,7 +152,10 @@ int sk_mqtt_remote_next(sk_mqtt_remote *remote, sk_mqtt_packet *packet)
     if (remote->stream.state == SK_STREAM_BROKEN) return fail(remote, SK_ECONNECT, remote->stream.why, "");
     sk_ns now = sk_client_now();
     if (now < remote->ping_at) return 0;
-    if (remote->pinged) return fail(remote, SK_ECONNECT, "the broker has gone silent", "");
+    // The ping, or its answer, may be behind a large message on a slow link.
+    bool moves = sk_progress_check(&remote->progress, remote->stream.fd);
+    remote->is_silent = remote->pinged && !moves;
+    if (remote->is_silent) return fail(remote, SK_ECONNECT, "the broker has gone silent", "");
     sk_mqtt_put_ping(&remote->out, SK_MQTT_PINGREQ);
     remote->pinged = true;
     remote->ping_at = now + remote->keep_alive;
@@ -174,4 +186,5 @@ void sk_mqtt_remote_deinit(sk_mqtt_remote *remote)
     hang_up(remote);
     sk_streams_close(&remote->streams);
     sk_buffer_deinit(&remote->out);
+    sk_buffer_deinit(&remote->salvaged);
 }

@@ -6,6 +6,7 @@
 #define SK_CLIENT_MQTT_H
 
 #include <poll.h>
+#include "client/progress.h"
 #include "client/remote.h"
 #include "mqtt/packet.h"
 
@@ -13,6 +14,9 @@ typedef struct sk_mqtt_remote {
     sk_buffer out;         // append packets here; they leave during the next wait
     sk_mqtt_reason reason; // with which the broker has refused or ended the connection, or 0
     char problem[SK_REMOTE_PROBLEM_MAX];
+    bool reached;   // the connection was made, with its TLS, whatever the broker said then
+    bool is_silent; // that is the error
+    bool salvages;  // set it after open: see mqtt/salvage.h
     // What CONNACK has said.
     bool session_present, retains;
     uint8_t qos_max;
@@ -27,6 +31,8 @@ typedef struct sk_mqtt_remote {
     bool dialled, pinged;
     size_t taken; // bytes of input that belong to packets handed out
     sk_ns keep_alive, ping_at;
+    sk_progress progress;
+    sk_buffer salvaged;
 } sk_mqtt_remote;
 
 // Dials, sends `connect` with the endpoint's user and password, and waits until that is accepted. Call deinit in any case.
@@ -43,5 +49,12 @@ void sk_mqtt_remote_deinit(sk_mqtt_remote *remote);
 int sk_mqtt_remote_next(sk_mqtt_remote *remote, sk_mqtt_packet *packet);
 struct pollfd sk_mqtt_remote_prepare(sk_mqtt_remote *remote, sk_ns *until);
 void sk_mqtt_remote_ready(sk_mqtt_remote *remote, short events);
+// In place of reading: the broker cannot be heard, so its silence does not count.
+void sk_mqtt_remote_hold_back(sk_mqtt_remote *remote, struct pollfd *item);
+
+static inline int sk_mqtt_remote_socket(const sk_mqtt_remote *remote)
+{
+    return remote->stream.fd;
+}
 
 #endif

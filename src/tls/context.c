@@ -92,7 +92,9 @@ static bool check_own(sk_tls *tls, const sk_tls_config *config, sk_x509_list **c
 static bool load_own(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *problem)
 {
     sk_x509_list *chain = sk_x509_read(config->certificate, problem);
-    EVP_PKEY *key = chain ? sk_x509_read_key(config->key, problem) : NULL;
+    EVP_PKEY *key = !chain                 ? NULL
+                    : config->any_key_mode ? sk_x509_read_any_key(config->key, problem)
+                                           : sk_x509_read_key(config->key, problem);
     bool ok = key && (!config->node || check_own(tls, config, &chain, problem));
     if (ok) {
         X509 *leaf = sk_ssl.OPENSSL_sk_shift((OPENSSL_STACK *)chain);
@@ -124,6 +126,8 @@ static void take_over(sk_tls *tls, sk_tls next)
 bool sk_tls_reload(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *problem)
 {
     sk_tls next = {.pin = config->pin,
+                   .alpn = config->alpn,
+                   .common_name = config->common_name,
                    .revokes = config->revoked != NULL,
                    .record_size = config->record_size,
                    .time_min = tls->time_min};

@@ -17,6 +17,10 @@ typedef struct sk_tls_config {
     const char *revoked;                // a PEM file of revocation lists, for the other side's certificate; NULL: none
     const char *ciphers, *ciphersuites; // OpenSSL's lists for TLS 1.2 and 1.3; NULL: ECDHE with AEAD
     uint16_t record_size;               // the most plain text in a record that is sent; 0: 16 KiB
+    // For servers of other people.
+    const char *alpn;  // the one protocol to name, of at most 255 bytes; it must outlive the context. NULL: none
+    bool common_name;  // a certificate without alternative names may have the host as its common name
+    bool any_key_mode; // the key's file may be open to all users
 } sk_tls_config;
 
 typedef struct sk_tls {
@@ -25,7 +29,8 @@ typedef struct sk_tls {
     struct bio_method_st *transport; // made by the first session
     const char *pin;
     uint64_t trusted, ciphers; // hashes of the authorities, and of the lists of ciphers
-    bool revokes;
+    const char *alpn;
+    bool revokes, common_name;
     uint16_t record_size;
     uint32_t loads;                // how often it was reloaded
     int64_t time_min;              // see verify.h

@@ -66,6 +66,7 @@ static int verify(const sk_tls_session *session, X509 *leaf, sk_x509_list *other
                             .node = between_nodes(session) || tls->pin,
                             .revokes = tls->revokes,
                             .host = tls->pin ? NULL : session->host,
+                            .common_name = tls->common_name,
                             .time_min = tls->time_min};
     return sk_verify_chain(&rules, leaf, others, NULL);
 }
@@ -74,10 +75,13 @@ static int on_verify(X509_STORE_CTX *context, void *unused)
 {
     const SSL *ssl = sk_ssl.X509_STORE_CTX_get_ex_data(context, sk_ssl.SSL_get_ex_data_X509_STORE_CTX_idx());
     sk_tls_session *session = sk_ssl.BIO_get_data(sk_ssl.SSL_get_rbio(ssl));
-    int error =
-        verify(session, sk_ssl.X509_STORE_CTX_get0_cert(context), sk_ssl.X509_STORE_CTX_get0_untrusted(context));
+    X509 *leaf = sk_ssl.X509_STORE_CTX_get0_cert(context);
+    int error = verify(session, leaf, sk_ssl.X509_STORE_CTX_get0_untrusted(context));
     sk_ssl.X509_STORE_CTX_set_error(context, error);
     if (error) session->failure = sk_verify_text(error);
+    bool wrong_host = error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH;
+    if (wrong_host && !session->tls->common_name && !sk_verify_has_alternative_names(leaf))
+        session->failure = "certificate is for another host: it has no alternative name";
     return !error;
 }
 
@@ -160,6 +164,15 @@ static bool is_name(const char *host)
     return !strchr(host, ':') && host[strspn(host, "0123456789.")];
 }
 
+static bool name_protocol(SSL *ssl, const char *name)
+{
+    uint8_t list[1 + UINT8_MAX];
+    size_t size = strnlen(name, UINT8_MAX);
+    list[0] = (uint8_t)size;
+    memcpy(list + 1, name, size);
+    return !sk_ssl.SSL_set_alpn_protos(ssl, list, 1 + (unsigned)size);
+}
+
 static bool start(sk_tls_session *session)
 {
     sk_ssl.SSL_CTX_set_cert_verify_callback(session->tls->context, on_verify, NULL);
@@ -177,6 +190,7 @@ static bool start(sk_tls_session *session)
     else sk_ssl.SSL_set_accept_state(ssl);
     if (session->tickets) return allow_resumption(session);
     if (between_nodes(session)) return sk_ssl.SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
+    if (session->host && session->tls->alpn && !name_protocol(ssl, session->tls->alpn)) return false;
     return !session->host || !is_name(session->host) || sk_ssl.SSL_set_tlsext_host_name(ssl, session->host);
 }
 

@@ -21,18 +21,24 @@ static X509_STORE *pinned_store(const char *pin, const sk_x509_list *others)
     return store;
 }
 
-static bool set_rules(X509_STORE_CTX *context, const sk_trust_rules *rules)
+bool sk_verify_has_alternative_names(const X509 *leaf)
 {
+    return sk_ssl.X509_get_ext_by_NID(leaf, NID_subject_alt_name, -1) >= 0;
+}
+
+static bool set_rules(X509_STORE_CTX *context, const sk_trust_rules *rules, const X509 *leaf)
+{
+    bool by_subject = rules->common_name && !sk_verify_has_alternative_names(leaf); // even an address is text there
     X509_VERIFY_PARAM *parameters = sk_ssl.X509_STORE_CTX_get0_param(context);
     sk_ssl.X509_VERIFY_PARAM_set_depth(parameters, DEPTH_MAX);
     sk_ssl.X509_VERIFY_PARAM_set_auth_level(parameters, SECURITY_LEVEL);
-    sk_ssl.X509_VERIFY_PARAM_set_hostflags(parameters, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+    sk_ssl.X509_VERIFY_PARAM_set_hostflags(parameters, by_subject ? 0 : X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     if (rules->revokes) sk_ssl.X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_CRL_CHECK);
     if (time(NULL) < rules->time_min) {
         sk_ssl.X509_VERIFY_PARAM_set_time(parameters, (time_t)rules->time_min);
         sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
     }
-    if (rules->host && !sk_ssl.X509_VERIFY_PARAM_set1_ip_asc(parameters, rules->host) &&
+    if (rules->host && (by_subject || !sk_ssl.X509_VERIFY_PARAM_set1_ip_asc(parameters, rules->host)) &&
         !(*rules->host && sk_ssl.X509_VERIFY_PARAM_set1_host(parameters, rules->host, 0)))
         return false;
     return sk_ssl.X509_STORE_CTX_set_purpose(context,
@@ -52,7 +58,8 @@ int sk_verify_chain(const sk_trust_rules *rules, X509 *leaf, sk_x509_list *other
     X509_STORE *store = rules->pin ? pinned_store(rules->pin, others) : rules->authorities;
     X509_STORE_CTX *context = sk_ssl.X509_STORE_CTX_new();
     int result = X509_V_ERR_UNSPECIFIED;
-    if (store && context && sk_ssl.X509_STORE_CTX_init(context, store, leaf, others) && set_rules(context, rules)) {
+    if (store && context && sk_ssl.X509_STORE_CTX_init(context, store, leaf, others) &&
+        set_rules(context, rules, leaf)) {
         if (sk_ssl.X509_verify_cert(context) == 1) result = X509_V_OK;
         else if (sk_ssl.X509_STORE_CTX_get_error(context)) result = sk_ssl.X509_STORE_CTX_get_error(context);
     }

@@ -12,6 +12,7 @@ typedef struct sk_trust_rules {
     bool node;        // it must be a node's
     bool revokes;     // `authorities` must have a valid revocation list of its issuer, and that must not name it
     const char *host; // if set, it must have this name or address
+    bool common_name; // which may be its common name, if it has no alternative names
     // A time that is known to have passed. While the clock is earlier, expiry is judged by this time instead, and no
     // certificate is too new.
     int64_t time_min;
@@ -20,6 +21,7 @@ typedef struct sk_trust_rules {
 // X509_V_OK or the error. If `path` is given, success stores there the chain from `leaf` to its root, for the caller to
 // free.
 int sk_verify_chain(const sk_trust_rules *rules, X509 *leaf, sk_x509_list *others, sk_x509_list **path);
+bool sk_verify_has_alternative_names(const X509 *leaf);
 const char *sk_verify_text(int error); // static
 
 #endif

@@ -63,19 +63,29 @@ sk_x509_list *sk_x509_read(const char *path, sk_tls_problem *problem)
     return NULL;
 }
 
-EVP_PKEY *sk_x509_read_key(const char *path, sk_tls_problem *problem)
+static EVP_PKEY *read_key(const char *path, mode_t forbidden, sk_tls_problem *problem)
 {
     FILE *file = open_file(path, problem);
     if (!file) return NULL;
     setbuf(file, NULL); // leaves no copy in freed memory
     struct stat status;
     EVP_PKEY *key = NULL;
-    if (fstat(fileno(file), &status) || (status.st_mode & S_IRWXO))
+    if (fstat(fileno(file), &status) || (status.st_mode & forbidden))
         sk_tls_fail(problem, "%s is open to all users (chmod 600 it)", path);
     else if (!(key = sk_ssl.PEM_read_PrivateKey(file, NULL, NULL, "")))
         sk_tls_fail(problem, "%s is not a PEM private key without a passphrase", path);
     fclose(file);
     return key;
+}
+
+EVP_PKEY *sk_x509_read_key(const char *path, sk_tls_problem *problem)
+{
+    return read_key(path, S_IRWXO, problem);
+}
+
+EVP_PKEY *sk_x509_read_any_key(const char *path, sk_tls_problem *problem)
+{
+    return read_key(path, 0, problem);
 }
 
 bool sk_x509_read_revoked(const char *path, X509_STORE *store, sk_tls_problem *problem)

@@ -16,6 +16,7 @@ bool sk_x509_ready(sk_tls_problem *problem);
 sk_x509_list *sk_x509_read(const char *path, sk_tls_problem *problem);
 // NULL also if every user of the machine may read the file, or if the key has a passphrase.
 EVP_PKEY *sk_x509_read_key(const char *path, sk_tls_problem *problem);
+EVP_PKEY *sk_x509_read_any_key(const char *path, sk_tls_problem *problem); // whoever else may read its file
 // Adds all revocation lists of a PEM file to the store. False if there is none, or if one is cut short.
 bool sk_x509_read_revoked(const char *path, X509_STORE *store, sk_tls_problem *problem);
 
