@@ -127,6 +127,9 @@ def wrong_usage(nodes):
             (["--to", "mqtt://127.0.0.1/t/#"], 1, "wildcards"),
             (["--to", "nats://127.0.0.1"], 1, "subject"),
             (["--to", "kafka://127.0.0.1/a/b"], 1, "topic"),
+            (["--to", "kafka://127.0.0.1/t", "--credentials", saved(nodes, "acks", "kafka.acks=0")], 1, "kafka.acks cannot be set"),
+            (["--to", "kafka://127.0.0.1,,127.0.0.1/t"], 64, "no host"),
+            (["--to", "prometheus://127.0.0.1", "--credentials", saved(nodes, "header", "header=secret")], 64, "NAME: VALUE"),
             (["--to", "influx://127.0.0.1"], 1, "DATABASE"),
             (["--to", "influx://127.0.0.1/db"], 64, "takes series"),
             (["--to", "redis://127.0.0.1/key"], 1, "prefix"),
@@ -253,11 +256,16 @@ def to_kafka(nodes, base):
     library.rd_kafka_mock_broker_set_rtt(cluster, 1, 0)
     produce, not_enough_replicas, not_authorized, too_large = 0, 19, 29, 10
     library.rd_kafka_mock_push_request_errors(cluster, produce, ctypes.c_size_t(3), not_enough_replicas, not_authorized, too_large)
-    drain(nodes, "kafka", url, "--compression", "zstd")
+    drain(nodes, "kafka", f"kafka://127.0.0.1:{base + 10},{address}/up", "--compression", "zstd",  # the first host is down
+          "--credentials", saved(nodes, "limit", "kafka.message.max.bytes=1000000\nkafka.enable.idempotence=true"))
     expect(counts(nodes, "kafka"), [0, 500, 1, 0])
     lines = [line.split(" ", 2) for line in call("kcat", "-C", "-b", address, "-t", "up", "-e", "-q", "-f", "%k %h %s\\n").splitlines()]
     expect(numbers(line[2] for line in lines), list(range(1, 501)))
     expect(lines[0][:2], ["kafka:in", "skein-id=" + json.loads(lines[0][2])["id"]])
+    nodes.call(1, "XADD", "kafka:in", "501-1", "blob", "x" * 1_200_000)  # by default the broker's limit decides
+    fails(nodes, "kafka", url, "No such configuration property", "--credentials", saved(nodes, "wrong", "kafka.nonsense=1"))
+    drain(nodes, "kafka", url, "--credentials", saved(nodes, "plain", "kafka.enable.idempotence=false"))
+    expect(counts(nodes, "kafka"), [0, 501, 1, 0])
     library.rd_kafka_mock_cluster_destroy(cluster)
 
 

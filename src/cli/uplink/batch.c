@@ -8,6 +8,7 @@
 #include "base/json_write.h"
 #include "base/text.h"
 #include "crypto/base64.h"
+#include "resp/number.h"
 
 enum { NUMBER_TEXT_MAX = 40 };
 
@@ -30,7 +31,8 @@ typedef struct batch_reading {
     sk_uplink_batch *batch;
     const char *name;
     size_t prefix_size;
-    int64_t epoch;
+    sk_slice marks;           // what is left of the cursor
+    uint64_t number, version; // of the series' row
     sk_buffer text;
 } batch_reading;
 
@@ -56,23 +58,42 @@ static bool add_record(batch_reading *reading, sk_uplink_record record)
     sk_buffer *id = &reading->text;
     if (!is_plain(record.text) || record.fields->count % 2) return false;
     sk_buffer_clear(id);
-    sk_buffer_printf(id, "%s/%" PRIx64 "/", reading->name, (uint64_t)reading->epoch);
+    sk_buffer_printf(id, "%s/%" PRIx64 "/", reading->name, batch->epoch);
     if (batch->series) {
         sk_buffer_printf(id, "%016" PRIx64 "@%" PRId64 "=", sk_hash64(0, record.key.data, record.key.size),
                          record.time_ms);
         record.value = strtod(sk_uplink_batch_keep(batch, record.text), NULL);
     }
     sk_buffer_append_slice(id, record.text);
+    if (batch->series) sk_buffer_printf(id, "~%" PRIx64 ".%" PRIx64, reading->number, reading->version);
     record.id = sk_uplink_batch_keep(batch, sk_buffer_slice(id));
+    record.hash = sk_hash64(0, id->data, id->size);
+    for (size_t i = 0; i < record.fields->count; i++)
+        record.hash = sk_hash64(record.hash, record.fields->items[i].text.data, record.fields->items[i].text.size);
     batch->records[batch->count++] = record;
     return true;
+}
+
+// Takes `count` numbers off the cursor, and returns the last.
+static uint64_t take_marks(batch_reading *reading, int count)
+{
+    sk_slice digits = {0};
+    int64_t number;
+    while (count-- > 0 && sk_text_next(&reading->marks, '.', &digits)) continue;
+    return sk_number_parse(digits, &number) ? (uint64_t)number : 0;
 }
 
 // [key, [label, value, ...], [[time, value], ...]]
 static bool add_series(batch_reading *reading, const sk_resp_value *series)
 {
     sk_uplink_record record = {.key = whole_key(reading, sk_resp_item(series, 0)->text),
-                               .fields = sk_resp_item(series, 1)};
+                               .fields = sk_resp_item(series, 1),
+                               .series = reading->batch->series_count++};
+    // A sample that is changed, and changed back, must not look like a repeat. Each change gives its series' row another
+    // number or version, with which the row's six marks in the cursor begin (site/uplinks/state/series.c).
+    reading->number = take_marks(reading, 1);
+    reading->version = take_marks(reading, 1);
+    take_marks(reading, 4);
     const sk_resp_value *samples = sk_resp_item(series, 2);
     for (size_t i = 0; i < samples->count; i++) {
         record.time_ms = sk_resp_item(&samples->items[i], 0)->integer;
@@ -82,6 +103,14 @@ static bool add_series(batch_reading *reading, const sk_resp_value *series)
     return true;
 }
 
+// UPLINK NEXT with a smaller COUNT gives the first records of this order.
+static int compare_times(const void *first, const void *second)
+{
+    const sk_uplink_record *a = first, *b = second;
+    if (a->time_ms != b->time_ms) return a->time_ms < b->time_ms ? -1 : 1;
+    return (a->series > b->series) - (a->series < b->series);
+}
+
 bool sk_uplink_batch_read(sk_uplink_batch *batch, const char *name, const sk_resp_value *reply)
 {
     const sk_resp_value *list = sk_resp_field(reply, "records");
@@ -89,12 +118,14 @@ bool sk_uplink_batch_read(sk_uplink_batch *batch, const char *name, const sk_res
     sk_arena_reset(&batch->arena);
     batch->series = sk_slice_equal(sk_resp_field(reply, "type")->text, sk_slice_text("series"));
     batch->cursor = sk_resp_field(reply, "cursor")->text;
-    batch->count = 0;
+    batch->epoch = (uint64_t)sk_resp_field(reply, "epoch")->integer;
+    batch->count = batch->series_count = 0;
     if (!batch->cursor.size || list->type != SK_RESP_ARRAY || short_size > strlen(name)) return false;
     batch->cursor = sk_arena_copy(&batch->arena, batch->cursor);
     for (size_t i = 0; i < list->count; i++) count += batch->series ? sk_resp_item(&list->items[i], 2)->count : 1;
     batch->records = sk_arena_take(&batch->arena, (count + 1) * sizeof *batch->records);
-    batch_reading reading = {batch, name, strlen(name) - short_size, sk_resp_field(reply, "epoch")->integer, {0}};
+    batch_reading reading = {batch, name, strlen(name) - short_size, .marks = batch->cursor};
+    take_marks(&reading, 4); // those of the whole batch
     sk_slice stream = whole_key(&reading, sk_resp_field(reply, "source")->text);
     bool good = true;
     for (size_t i = 0; good && i < list->count; i++) {
@@ -105,7 +136,33 @@ bool sk_uplink_batch_read(sk_uplink_batch *batch, const char *name, const sk_res
                                                                        .text = sk_resp_item(item, 0)->text});
     }
     sk_buffer_deinit(&reading.text);
+    if (batch->series) qsort(batch->records, batch->count, sizeof *batch->records, compare_times);
     return good;
+}
+
+static int compare_hashes(const void *first, const void *second)
+{
+    uint64_t a = ((const sk_uplink_record *)first)->hash, b = ((const sk_uplink_record *)second)->hash;
+    return (a > b) - (a < b);
+}
+
+void sk_uplink_batch_resume(sk_uplink_batch *batch, sk_uplink_batch *earlier)
+{
+    if (!earlier->count) return;
+    qsort(earlier->records, earlier->count, sizeof *earlier->records, compare_hashes);
+    for (sk_uplink_record *record = batch->records; record < batch->records + batch->count; record++) {
+        const sk_uplink_record *same = bsearch(record, earlier->records, earlier->count, sizeof *same, compare_hashes);
+        if (!same) continue;
+        record->confirmed = same->confirmed;
+        if (same->refusal) record->refusal = sk_uplink_batch_keep(batch, sk_slice_text(same->refusal));
+    }
+}
+
+size_t sk_uplink_batch_settled(const sk_uplink_batch *batch)
+{
+    size_t count = 0;
+    while (count < batch->count && sk_uplink_record_settled(&batch->records[count])) count++;
+    return count;
 }
 
 // ---- Acknowledging ----

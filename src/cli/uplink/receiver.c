@@ -10,12 +10,14 @@
 #include "base/hash.h"
 #include "client/text_file.h"
 
-enum { WHY_SIZE_MAX = 400, CREDENTIALS_SIZE_MAX = 64 * 1024 };
+enum { WHY_SIZE_MAX = 400, CREDENTIALS_SIZE_MAX = 64 * 1024, DOUBLINGS_MAX = 8, SLOWEST_BYTES_PER_S = 200 };
+
+#define WRONG SK_RECEIVER_WRONG
 
 static const sk_receiver_kind *const kinds[] = {&sk_to_mqtt,       &sk_to_nats,   &sk_to_kafka,
                                                 &sk_to_prometheus, &sk_to_influx, &sk_to_redis};
 
-enum sk_delivery sk_receiver_fail(sk_receiver *receiver, const char *format, ...)
+enum sk_delivery sk_receiver_say(sk_receiver *receiver, enum sk_delivery delivery, const char *format, ...)
 {
     char text[WHY_SIZE_MAX];
     va_list arguments;
@@ -24,7 +26,7 @@ enum sk_delivery sk_receiver_fail(sk_receiver *receiver, const char *format, ...
     va_end(arguments);
     sk_buffer_clear(&receiver->why);
     sk_buffer_append_slice(&receiver->why, sk_text_trim(sk_slice_text(text)));
-    return SK_DELIVERY_FAILED;
+    return delivery;
 }
 
 const char *sk_receiver_why(sk_receiver *receiver)
@@ -42,11 +44,16 @@ int sk_receiver_timeout_ms(const sk_receiver *receiver)
     return (int)(receiver->timeout / SK_MS);
 }
 
-// ---- The command line ----
+// A modem or a proxy may acknowledge bytes long before they have crossed. So each time-out doubles the next, up to what
+// the bytes would need on the slowest of links.
+sk_ns sk_receiver_patience(const sk_receiver *receiver, size_t bytes)
+{
+    sk_ns doubled = receiver->timeout << (receiver->silences < DOUBLINGS_MAX ? receiver->silences : DOUBLINGS_MAX);
+    sk_ns needed = receiver->timeout + bytes / SLOWEST_BYTES_PER_S * SK_S;
+    return doubled < needed ? doubled : needed;
+}
 
-#define REFUSE(receiver, ...) (sk_receiver_fail(receiver, __VA_ARGS__), false)
-
-static const char *keep(sk_receiver *receiver, sk_slice text)
+const char *sk_receiver_keep(sk_receiver *receiver, sk_slice text)
 {
     char *copy = sk_arena_take(&receiver->texts, text.size + 1);
     if (text.size) memcpy(copy, text.data, text.size);
@@ -54,12 +61,7 @@ static const char *keep(sk_receiver *receiver, sk_slice text)
     return copy;
 }
 
-static bool lists(const char *list, const char *word)
-{
-    char spaced[32];
-    return !strchr(word, ' ') && snprintf(spaced, sizeof spaced, " %s ", word) < (int)sizeof spaced &&
-           strstr(list, spaced);
-}
+// ---- The address ----
 
 // SCHEME, or with TLS SCHEME+tls; also mqtts and rediss, which are in common use.
 static bool parse_scheme(sk_receiver *receiver, sk_slice scheme)
@@ -75,85 +77,142 @@ static bool parse_scheme(sk_receiver *receiver, sk_slice scheme)
     return receiver->kind;
 }
 
+static bool parse_host(sk_receiver *receiver, sk_slice text, sk_buffer *list)
+{
+    const char *address = sk_receiver_keep(receiver, text);
+    sk_endpoint endpoint;
+    if (!text.size || address[0] == ':' || strpbrk(address, " ,#\\") ||
+        sk_endpoint_parse(address, receiver->tls ? receiver->kind->tls_port : receiver->kind->port, &endpoint))
+        return WRONG(receiver, "'%s' is no host, or host and port", address);
+    if (!list->size) receiver->endpoint = endpoint;
+    bool six = strchr(endpoint.host, ':');
+    sk_buffer_printf(list, "%s%s%s%s:%s", list->size ? "," : "", six ? "[" : "", endpoint.host, six ? "]" : "",
+                     endpoint.port);
+    return true;
+}
+
 static bool parse_url(sk_receiver *receiver, const char *url)
 {
     const char *host = strstr(url, "://");
     if (!host || !parse_scheme(receiver, sk_slice_make(url, (size_t)(host - url))))
-        return REFUSE(receiver, "--to begins with mqtt://, nats://, kafka://, prometheus://, influx:// or redis://; "
-                                "for TLS, mqtt+tls:// and so on");
+        return WRONG(receiver, "--to begins with mqtt://, nats://, kafka://, prometheus://, influx:// or redis://; "
+                               "for TLS, mqtt+tls:// and so on");
     host += 3;
-    size_t size = strcspn(host, "/?");
-    if (memchr(host, '@', size)) return REFUSE(receiver, "a user and password belong in the file of --credentials");
-    const char *address = keep(receiver, sk_slice_make(host, size));
-    sk_endpoint *endpoint = &receiver->endpoint;
-    if (!size || address[0] == ':' || strpbrk(address, " ,#\\") ||
-        sk_endpoint_parse(address, receiver->tls ? receiver->kind->tls_port : receiver->kind->port, endpoint))
-        return REFUSE(receiver, "'%s' is no host, or host and port", address);
-    bool six = strchr(endpoint->host, ':');
-    snprintf(receiver->address, sizeof receiver->address, "%s%s%s:%s", six ? "[" : "", endpoint->host, six ? "]" : "",
-             endpoint->port);
+    size_t size = strcspn(host, "/?"), count = 0;
+    if (memchr(host, '@', size)) return WRONG(receiver, "a user and password belong in the file of --credentials");
+    sk_slice rest = sk_slice_make(host, size), one;
+    sk_buffer list = {0};
+    bool several = size && receiver->kind->many_hosts, good = several || parse_host(receiver, rest, &list);
+    while (several && good && sk_text_next(&rest, ',', &one)) {
+        good = ++count <= SK_RECEIVER_HOSTS_MAX ? parse_host(receiver, one, &list)
+                                                : WRONG(receiver, "--to has at most %d hosts", SK_RECEIVER_HOSTS_MAX);
+    }
+    receiver->address = sk_receiver_keep(receiver, sk_buffer_slice(&list));
     receiver->path = host + size + (host[size] == '/');
-    return true;
+    sk_buffer_deinit(&list);
+    return good;
 }
 
-static const char **secret_of(sk_receiver *receiver, sk_slice word, const char **name)
+// ---- Credentials. Messages name no text of the file: it may be a password ----
+
+static bool lists(const char *list, const char *word)
+{
+    char spaced[32];
+    return !strchr(word, ' ') && snprintf(spaced, sizeof spaced, " %s ", word) < (int)sizeof spaced &&
+           strstr(list, spaced);
+}
+
+// Where the value of this line goes, and in `name` what the kind's list calls it. NULL: there is no such place.
+static const char **place_of(sk_receiver *receiver, sk_slice word, const char **name)
 {
 #define X(field) \
     if (sk_slice_equal_nocase(word, *name = #field)) return &receiver->field;
     SK_RECEIVER_SECRETS(X)
 #undef X
-    return NULL;
+    sk_slice kafka = sk_slice_text("kafka.");
+    bool is_setting = sk_text_begins(word, kafka);
+    *name = is_setting ? "kafka.*" : "header";
+    if ((!is_setting && !sk_slice_equal_nocase(word, *name)) || receiver->extra_count == SK_RECEIVER_EXTRAS_MAX)
+        return NULL;
+    sk_receiver_extra *extra = &receiver->extras[receiver->extra_count++];
+    extra->name = sk_receiver_keep(receiver, sk_text_after(word, is_setting ? kafka.size : 0));
+    return &extra->value;
 }
 
-// Messages name no text of the file: it may be a password.
-static bool parse_credentials(sk_receiver *receiver, const char *path, sk_slice text)
+static bool parse_line(sk_receiver *receiver, sk_connector *connector, const char *path, size_t number, sk_slice line)
 {
     const char *known = receiver->kind->secrets;
+    const uint8_t *sign = memchr(line.data, '=', line.size);
+    size_t at = sign ? (size_t)(sign - line.data) : 0;
+    const char *name, **place = place_of(receiver, sk_text_trim(sk_slice_make(line.data, at)), &name);
+    if (!place || !lists(known, name))
+        return WRONG(receiver, "%s, line %zu: not NAME=VALUE with one of these names:%s", path, number, known);
+    sk_slice value = sk_text_unquote(sk_text_trim(sk_text_after(line, at + 1)));
+    *place = sk_receiver_keep(receiver, value);
+    if (!strcmp(name, "header")) {
+        sk_slice field;
+        if (!strchr(*place, ':') || !sk_text_next(&value, ':', &field) || !field.size ||
+            memchr(field.data, ' ', field.size) || strchr(*place, '\r'))
+            return WRONG(receiver, "%s, line %zu: a header is written header=NAME: VALUE", path, number);
+        if (connector) sk_connector_hide(connector, sk_text_trim(value));
+    }
+    if (!lists(" cacert cert key creds ", name)) return true;
+    if (!(*place = sk_connector_file(connector, *place))) return WRONG(receiver, "%s", connector->said);
+    // The libraries would find out at each connection, and some do not say what is wrong.
+    return !access(*place, R_OK) ||
+           WRONG(receiver, "%s, line %zu: the file of %s: %s", path, number, name, strerror(errno));
+}
+
+static bool parse_credentials(sk_receiver *receiver, sk_connector *connector, const char *path, sk_slice text)
+{
     size_t number = 0;
     for (sk_slice line; sk_text_next_line(&text, &line, &number);) {
-        if (!line.size || line.data[0] == '#') continue;
-        const uint8_t *sign = memchr(line.data, '=', line.size);
-        size_t at = sign ? (size_t)(sign - line.data) : 0;
-        const char *name, **secret = secret_of(receiver, sk_text_trim(sk_slice_make(line.data, at)), &name);
-        if (!secret || !lists(known, name))
-            return REFUSE(receiver, "%s, line %zu: not NAME=VALUE with one of these names:%s", path, number, known);
-        *secret = keep(receiver, sk_text_unquote(sk_text_trim(sk_slice_make(sign + 1, line.size - at - 1))));
-        // The libraries would find out at each connection, and some do not say what is wrong.
-        if (lists(" cacert cert key creds ", name) && access(*secret, R_OK))
-            return REFUSE(receiver, "%s, line %zu: the file of %s: %s", path, number, name, strerror(errno));
+        if (line.size && line.data[0] != '#' && !parse_line(receiver, connector, path, number, line)) return false;
     }
-    if (!receiver->cert != !receiver->key) return REFUSE(receiver, "%s: cert and key go together", path);
-    if (!receiver->tls && (receiver->cacert || receiver->cert))
-        return REFUSE(receiver, "%s has certificates, so --to must begin with %s+tls://", path, receiver->kind->scheme);
+    if (!receiver->cert != !receiver->key) return WRONG(receiver, "%s: cert and key go together", path);
+    if (!receiver->tls && (receiver->cacert || receiver->cert || receiver->alpn))
+        return WRONG(receiver, "%s has %s, so --to must begin with %s+tls://", path,
+                     receiver->alpn ? "alpn" : "certificates", receiver->kind->scheme);
     if (receiver->password && !receiver->user && receiver->kind != &sk_to_redis)
-        return REFUSE(receiver, "%s: password needs user", path);
+        return WRONG(receiver, "%s: password needs user", path);
     return true;
 }
 
-static bool read_credentials(sk_receiver *receiver, const char *path)
+static bool read_credentials(sk_receiver *receiver, sk_connector *connector, const char *path)
 {
+    const char *copy = sk_connector_file(connector, path);
+    if (!copy) return WRONG(receiver, "%s", connector->said);
     sk_buffer text = {0};
-    const char *cause = sk_text_file_read(path, CREDENTIALS_SIZE_MAX, &text);
-    bool good =
-        cause ? REFUSE(receiver, "%s: %s", path, cause) : parse_credentials(receiver, path, sk_buffer_slice(&text));
+    const char *cause = sk_text_file_read(copy, CREDENTIALS_SIZE_MAX, &text);
+    bool good = cause ? WRONG(receiver, "%s: %s", path, cause)
+                      : parse_credentials(receiver, connector, path, sk_buffer_slice(&text));
     sk_buffer_deinit(&text);
     return good;
 }
 
-bool sk_receiver_parse(sk_receiver *receiver, const char *url, const char *credentials, const char *compression)
+// ---- Its life ----
+
+bool sk_receiver_parse(sk_receiver *receiver, sk_connector *connector, const char *url, const char *credentials,
+                       const char *compression)
 {
-    if (!parse_url(receiver, url) || (credentials && !read_credentials(receiver, credentials))) return false;
+    if (!parse_url(receiver, url) || (credentials && !read_credentials(receiver, connector, credentials))) return false;
     const sk_receiver_kind *kind = receiver->kind;
     if (compression && !lists(kind->compressions, compression))
-        return REFUSE(receiver, "--compression for %s:// is one of:%s", kind->scheme, kind->compressions);
+        return WRONG(receiver, "--compression for %s:// is one of:%s", kind->scheme, kind->compressions);
     receiver->compression = compression && strcmp(compression, "none") != 0 ? compression : NULL;
     return true;
 }
 
-bool sk_receiver_open(sk_receiver *receiver)
+bool sk_receiver_check(sk_receiver *receiver)
 {
     receiver->state = sk_alloc_zeroed(receiver->kind->state_size);
-    return receiver->kind->open(receiver);
+    return receiver->kind->check(receiver);
+}
+
+bool sk_receiver_load(sk_receiver *receiver)
+{
+    sk_buffer_clear(&receiver->why);
+    return !receiver->kind->load || receiver->kind->load(receiver);
 }
 
 void sk_receiver_close(sk_receiver *receiver)
@@ -168,7 +227,7 @@ void sk_receiver_close(sk_receiver *receiver)
     sk_arena_deinit(&receiver->texts);
 }
 
-// ---- Sending ----
+// ---- Messages ----
 
 bool sk_receiver_load_packer(sk_receiver *receiver)
 {
@@ -185,23 +244,25 @@ void sk_receiver_pack(sk_receiver *receiver)
 
 sk_uplink_message sk_receiver_message(sk_receiver *receiver, const sk_uplink_record *records, size_t count)
 {
-    sk_buffer *plain = &receiver->plain;
+    sk_buffer *plain = &receiver->plain, id = {0};
     sk_buffer_clear(plain);
-    if (!receiver->packer) {
-        sk_uplink_record_json(records, receiver->batch->series, plain);
-        return (sk_uplink_message){1, records->id, sk_buffer_slice(plain)};
-    }
+    if (!receiver->packer) count = 1;
     for (size_t i = 0; i < count; i++) {
-        if (records[i].refusal) continue;
+        if (sk_uplink_record_settled(&records[i])) continue;
         sk_uplink_record_json(&records[i], receiver->batch->series, plain);
-        sk_buffer_append_byte(plain, '\n');
+        if (receiver->packer) sk_buffer_append_byte(plain, '\n');
     }
-    sk_receiver_pack(receiver);
-    uint64_t hash = sk_hash64(0, plain->data, plain->size);
-    sk_buffer_clear(plain);
-    sk_buffer_printf(plain, "%s+%016" PRIx64, records->id, hash);
-    return (sk_uplink_message){count, sk_uplink_batch_keep(receiver->batch, sk_buffer_slice(plain)),
-                               sk_buffer_slice(&receiver->payload)};
+    if (receiver->packer) sk_receiver_pack(receiver);
+    sk_buffer_printf(&id, "%s+%016" PRIx64, records->id, sk_hash64(0, plain->data, plain->size));
+    sk_uplink_message message = {count, sk_uplink_batch_keep(receiver->batch, sk_buffer_slice(&id)),
+                                 sk_buffer_slice(receiver->packer ? &receiver->payload : plain)};
+    sk_buffer_deinit(&id);
+    return message;
+}
+
+void sk_receiver_confirm(sk_uplink_record *records, size_t count)
+{
+    for (size_t i = 0; i < count; i++) records[i].confirmed = !records[i].refusal;
 }
 
 enum sk_delivery sk_receiver_refuse(sk_receiver *receiver, sk_uplink_record *records, size_t count)
@@ -209,29 +270,4 @@ enum sk_delivery sk_receiver_refuse(sk_receiver *receiver, sk_uplink_record *rec
     if (count > 1) return SK_DELIVERY_REFUSED;
     records->refusal = sk_uplink_batch_keep(receiver->batch, sk_slice_text(sk_receiver_why(receiver)));
     return SK_DELIVERY_CONFIRMED;
-}
-
-bool sk_receiver_deliver(sk_receiver *receiver, sk_uplink_batch *batch)
-{
-    receiver->batch = batch;
-    for (size_t at = 0, most = batch->count; at < batch->count;) {
-        if (batch->records[at].refusal) {
-            at++;
-            continue;
-        }
-        size_t count = most < batch->count - at ? most : batch->count - at;
-        enum sk_delivery delivery = receiver->kind->send(receiver, batch->records + at, count);
-        if (delivery == SK_DELIVERY_FAILED) {
-            receiver->kind->disconnect(receiver);
-            return false;
-        }
-        if (delivery == SK_DELIVERY_REFUSED &&
-            sk_receiver_refuse(receiver, batch->records + at, count) == SK_DELIVERY_REFUSED) {
-            most = count / 2;
-            continue;
-        }
-        at += count;
-        most = delivery == SK_DELIVERY_REFUSED ? 1 : 2 * count; // bad records tend to come in runs
-    }
-    return true;
 }

@@ -1,0 +1,21 @@
+// Takes an uplink's batches with UPLINK NEXT, and acknowledges what the receiver has confirmed or refused. It keeps no
+// state that matters, so it may be killed at any time. `skein uplink run` and the connector are both this.
+#ifndef SK_CLI_UPLINK_SENDER_H
+#define SK_CLI_UPLINK_SENDER_H
+
+#include "cli/uplink/receiver.h"
+
+enum { SK_SENDER_TIMEOUT_S = 30, SK_SENDER_TIMEOUT_S_MAX = 3600 };
+
+#define SK_SENDER_FLAGS                                                                     \
+    {"--to", NULL, "URL", "the receiver"},                                                  \
+        {"--credentials", NULL, "FILE",                                                     \
+         "for the receiver: lines such as user=, password=, token=, cacert=, cert=, key="}, \
+        {"--compression", NULL, "NAME", "gzip or zstd; for Kafka also lz4 or snappy"},      \
+        {"--timeout", NULL, "SECONDS", "after which a silent receiver is dialled again (default 30)"}
+
+// `receiver` is loaded, and has the uplink's name. With a `connector`, troubles are reported there and not logged.
+// Returns an exit code, once the node refuses for good; or 0 if it `drains` and nothing is waiting.
+int sk_sender_run(sk_receiver *receiver, const sk_endpoint *node, sk_connector *connector, bool drains);
+
+#endif
