@@ -9,48 +9,24 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "cli/bridge/relay.h"
+#include "cli/bridge/sections.h"
 #include "cli/connect/claim.h"
-#include "client/text_file.h"
 
-enum { TEXT_MAX = 16 * 1024 * 1024, PLAIN_PORT = 1883, TLS_PORT = 8883 };
+enum { PLAIN_PORT = 1883, TLS_PORT = 8883 };
 
 typedef struct keeper {
-    const sk_bridge *bridge;
-    sk_credentials logins[2];
-    char *texts[8]; // owned: the strings that those and `key` point to
-    size_t text_count;
-    const char *key;
+    sk_sections *sections;
+    sk_relay_setup setup;
+    char key[SK_BRIDGE_NAME_MAX + 8];
     pid_t pid;
 } keeper;
 
-static const char *keep(keeper *job, const char *head, sk_slice text)
+static int prepare(keeper *job, sk_sections *sections, const sk_bridge *bridge)
 {
-    if (text.size == 0) return NULL;
-    size_t size = strlen(head) + text.size + 1;
-    char *copy = job->texts[job->text_count++] = sk_alloc(size);
-    (void)snprintf(copy, size, "%s%.*s", head, (int)text.size, (const char *)text.data);
-    return copy;
-}
-
-static int prepare(keeper *job, const sk_arguments *arguments)
-{
-    const sk_bridge *bridge = job->bridge;
-    job->key = keep(job, "bridge:", bridge->name);
-    job->logins[SK_BRIDGE_LOCAL] = arguments->credentials;
-    for (int side = 0; side < 2; side++) {
-        if (bridge->logins[side].user.size == 0) continue;
-        job->logins[side].user = keep(job, "", bridge->logins[side].user);
-        job->logins[side].password = keep(job, "", bridge->logins[side].password);
-    }
-    sk_tls_config tls = {.authorities = keep(job, "", bridge->authorities),
-                         .certificate = keep(job, "", bridge->certificate),
-                         .key = keep(job, "", bridge->key),
-                         .allow_1_2 = !bridge->only_1_3};
-    if (!tls.authorities && !tls.certificate && !bridge->system_authorities) return 0;
     sk_tls_problem problem;
-    job->logins[SK_BRIDGE_REMOTE].tls = sk_tls_open(&tls, &problem);
-    if (job->logins[SK_BRIDGE_REMOTE].tls) return 0;
+    job->sections = sections;
+    (void)snprintf(job->key, sizeof job->key, "bridge:%.*s", (int)bridge->name.size, (const char *)bridge->name.data);
+    if (sk_sections_prepare(sections, bridge, &job->setup, &problem)) return 0;
     (void)fprintf(stderr, "skein bridge: %s:%zu: %s\n", bridge->place.file, bridge->place.line, problem.text);
     return SK_EXIT_FAILED;
 }
@@ -73,7 +49,7 @@ static pid_t end_relay(pid_t pid)
     return 0;
 }
 
-static int run_keeper(const keeper *job, const sk_arguments *arguments, unsigned long port)
+static int run_keeper(keeper *job, const sk_arguments *arguments, unsigned long port)
 {
     sk_claim claim;
     int code = sk_claim_init(&claim, arguments, job->key);
@@ -85,10 +61,11 @@ static int run_keeper(const keeper *job, const sk_arguments *arguments, unsigned
         if (relay > 0 && waitpid(relay, NULL, WNOHANG) == relay) relay = 0;
         if (code || !sk_claim_is_held(&claim)) relay = end_relay(relay);
         else if (relay <= 0 && (relay = fork_bound(SIGKILL)) == 0) {
-            sk_endpoint local = claim.asker.nodes[claim.asker.node_index];
-            local.credentials = job->logins[SK_BRIDGE_LOCAL];
-            (void)snprintf(local.port, sizeof local.port, "%u", (unsigned)(uint16_t)port);
-            sk_relay_run(job->bridge, &local, job->logins[SK_BRIDGE_REMOTE]);
+            sk_relay_setup *setup = &job->setup;
+            setup->node = setup->local = claim.asker.nodes[claim.asker.node_index];
+            (void)snprintf(setup->local.port, sizeof setup->local.port, "%u", (unsigned)(uint16_t)port);
+            sk_sections_log_in(job->sections, setup);
+            sk_relay_run(setup);
         }
     }
     end_relay(relay);
@@ -121,19 +98,14 @@ static int run_keepers(keeper *jobs, size_t count, const sk_arguments *arguments
     return code;
 }
 
-static int run_all(const sk_ring *bridges, const sk_arguments *arguments, unsigned long port)
+static int run_all(sk_sections *sections, const sk_arguments *arguments, unsigned long port)
 {
-    keeper *jobs = sk_alloc_zeroed(bridges->count * sizeof *jobs);
+    size_t count = sections->bridges.count;
+    keeper *jobs = sk_alloc_zeroed(count * sizeof *jobs);
     int code = 0;
-    for (size_t i = 0; !code && i < bridges->count; i++) {
-        jobs[i].bridge = sk_ring_at(bridges, i);
-        code = prepare(&jobs[i], arguments);
-    }
-    if (!code) code = run_keepers(jobs, bridges->count, arguments, port);
-    for (size_t i = 0; i < bridges->count; i++) {
-        sk_tls_close(jobs[i].logins[SK_BRIDGE_REMOTE].tls);
-        while (jobs[i].text_count > 0) sk_free(jobs[i].texts[--jobs[i].text_count]);
-    }
+    for (size_t i = 0; !code && i < count; i++) code = prepare(&jobs[i], sections, sk_ring_at(&sections->bridges, i));
+    if (!code) code = run_keepers(jobs, count, arguments, port);
+    for (size_t i = 0; i < count; i++) sk_tls_close(jobs[i].setup.far.tls);
     sk_free(jobs);
     return code;
 }
@@ -145,29 +117,12 @@ static int run(const sk_arguments *arguments)
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file is wanted");
     if (given && sk_cli_number(given, 1, UINT16_MAX, &port))
         return sk_cli_usage(arguments->verb, "--mqtt-port takes a port");
-    sk_place place = {.file = arguments->list[0]};
-    sk_buffer bytes = {0};
-    sk_remarks remarks = {0};
-    sk_ring bridges;
-    sk_ring_init(&bridges, sizeof(sk_bridge));
-    const char *why = sk_text_file_read(place.file, TEXT_MAX, &bytes);
-    if (why) sk_remark(&remarks, SK_REMARK_FATAL, place, (sk_slice){0}, why);
-    for (sk_slice text = sk_buffer_slice(&bytes), rest, key;
-         !remarks.fatal && sk_text_next_line(&text, &rest, &place.line);) {
-        if (!sk_text_next_field(&rest, &key) || key.data[0] == '#') continue;
-        if (rest.size == 0) sk_remark(&remarks, SK_REMARK_FATAL, place, (sk_slice){0}, "not a key with a value");
-        else if (!sk_bridges_read(&bridges, key, rest, place, &remarks))
-            sk_remark(&remarks, SK_REMARK_NOT_TAKEN, place, key, "it is no setting of a bridge");
-    }
-    sk_bridges_finish(&bridges, &remarks);
-    if (bridges.count == 0)
-        sk_remark(&remarks, SK_REMARK_FATAL, (sk_place){.file = place.file}, (sk_slice){0},
-                  "it has no `connection` section");
-    if (remarks.text.size > 0) (void)fwrite(remarks.text.data, 1, remarks.text.size, stderr);
-    int code = remarks.losses > 0 ? SK_EXIT_USAGE : run_all(&bridges, arguments, port);
-    sk_bridges_deinit(&bridges);
-    sk_buffer_deinit(&remarks.text);
-    sk_buffer_deinit(&bytes);
+    sk_sections sections;
+    sk_sections_read(&sections, arguments->list[0], arguments->list[0]);
+    const sk_remarks *remarks = &sections.remarks;
+    if (remarks->text.size > 0) (void)fwrite(remarks->text.data, 1, remarks->text.size, stderr);
+    int code = remarks->losses > 0 ? SK_EXIT_USAGE : run_all(&sections, arguments, port);
+    sk_sections_deinit(&sections);
     return code;
 }
 

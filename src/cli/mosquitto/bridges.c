@@ -147,6 +147,8 @@ static bool read_transport(sk_bridge *bridge, const sk_mosquitto_line *in)
     else if (is(in->key, "bridge_capath") && sk_mosquitto_lists("/etc/ssl/certs /etc/ssl/certs/", in->value))
         bridge->system_authorities = true;
     else if (is(in->key, "bridge_tls_version")) bridge->only_1_3 = is(in->word, "tlsv1.3");
+    else if (is(in->key, "bridge_tls_common_name")) bridge->common_name = sk_mosquitto_flag(in);
+    else if (is(in->key, "bridge_alpn") && in->word.size <= UINT8_MAX) bridge->alpn = in->word;
     else if (is(in->key, "keepalive_interval")) bridge->keep_alive_s = number(in, in->word, UINT16_MAX);
     else if (!is(in->key, "restart_timeout")) return false;
     else {
@@ -158,6 +160,11 @@ static bool read_transport(sk_bridge *bridge, const sk_mosquitto_line *in)
     return true;
 }
 
+static unsigned long window_of(unsigned long given)
+{
+    return given ? given : UINT16_MAX; // 0 is Mosquitto's word for no limit
+}
+
 static bool read_messages(sk_bridge *bridge, const sk_mosquitto_line *in)
 {
     if (is(in->key, "topic")) read_topic(bridge, in);
@@ -165,6 +172,7 @@ static bool read_messages(sk_bridge *bridge, const sk_mosquitto_line *in)
     else if (is(in->key, "bridge_outgoing_retain")) bridge->drops_retain = !sk_mosquitto_flag(in);
     else if (is(in->key, "bridge_max_packet_size"))
         bridge->packet_size_max = number(in, in->word, SK_MQTT_REMAINING_MAX);
+    else if (is(in->key, "max_inflight_messages")) bridge->window = window_of(number(in, in->word, UINT16_MAX));
     else if (is(in->key, "notifications")) bridge->silent = !sk_mosquitto_flag(in);
     else if (is(in->key, "notifications_local_only")) bridge->tells_only_local = sk_mosquitto_flag(in);
     else if (is(in->key, "notification_topic")) bridge->state_topic = in->value;
@@ -195,7 +203,7 @@ static void read_other(sk_bridge *bridge, const sk_mosquitto_line *in)
         why = bridge->left_out = "put the authorities into one file, and name it with bridge_cafile";
     } else if (sk_mosquitto_lists("bridge_psk bridge_identity bridge_require_ocsp bridge_alpn bridge_bind_address",
                                   in->key)) {
-        why = bridge->left_out = "Skein's bridges have no pre-shared keys, OCSP, ALPN or choice of their own address";
+        why = bridge->left_out = "Skein's bridges have no pre-shared keys, OCSP, ALPN above 255 bytes or choice of their own address";
     }
     sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key, why);
 }
@@ -224,7 +232,7 @@ bool sk_bridges_read(sk_ring *bridges, sk_slice key, sk_slice value, sk_place pl
     if (!sk_mosquitto_lists(
             "connection address addresses topic bridge_ remote_ local_ cleansession clientid username password "
             "idle_timeout keepalive_interval notifications notifications_ notification_topic restart_timeout "
-            "round_robin start_type threshold try_private",
+            "max_inflight_messages round_robin start_type threshold try_private",
             key))
         return false;
     sk_mosquitto_line in = {.place = place, .key = key, .value = value, .remarks = remarks};

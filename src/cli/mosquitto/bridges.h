@@ -7,6 +7,7 @@
 
 enum sk_bridge_side { SK_BRIDGE_LOCAL, SK_BRIDGE_REMOTE };
 enum { SK_BRIDGE_NAME_MAX = 128, SK_BRIDGE_ID_MAX = 256 };
+enum { SK_BRIDGE_WINDOW = 20 }; // before MQTT 5, unless it is given: Mosquitto's default
 
 typedef struct sk_bridge_topic {
     sk_slice pattern, prefixes[2]; // by side, like the next
@@ -21,15 +22,22 @@ typedef struct sk_bridge_login {
 
 typedef struct sk_bridge {
     sk_place place;
-    sk_slice name, addresses, authorities, certificate, key, state_topic;
+    sk_slice name, addresses, authorities, certificate, key, state_topic, alpn;
     sk_bridge_login logins[2];
     sk_ring topics; // of sk_bridge_topic
     sk_mqtt_version version;
     unsigned long keep_alive_s, pause_s, pause_max_s, packet_size_max;
+    unsigned long window; // 0: not given
+    bool common_name;
     bool system_authorities, only_1_3, plain_client, drops_retain, silent, tells_only_local, local_clean_given;
     const char *left_out; // why; NULL: it is taken
     sk_buffer lines;      // those that were taken, as they were
 } sk_bridge;
+
+static inline bool sk_bridge_has_tls(const sk_bridge *bridge)
+{
+    return bridge->authorities.size > 0 || bridge->certificate.size > 0 || bridge->system_authorities;
+}
 
 // `bridges` is a ring of sk_bridge. False: the key is none of a bridge's.
 bool sk_bridges_read(sk_ring *bridges, sk_slice key, sk_slice value, sk_place place, sk_remarks *remarks);

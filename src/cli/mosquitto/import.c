@@ -32,6 +32,10 @@ static void plan_bridges(sk_takeover *job)
         if (one->left_out) continue;
         if (job->bridges++ > 0) sk_buffer_append_byte(&text, '\n');
         print_bridge(one, &text);
+        // What Mosquitto's bridge did without being told.
+        if (job->config.inflight && job->config.inflight < SK_BRIDGE_WINDOW)
+            sk_buffer_printf(&text, "max_inflight_messages %u\n", (unsigned)job->config.inflight);
+        if (sk_bridge_has_tls(one) && !one->common_name) sk_buffer_append_text(&text, "bridge_tls_common_name true\n");
     }
     if (text.size > 0)
         *(sk_takeover_output *)sk_ring_push(&job->outputs) =
