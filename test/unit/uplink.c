@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/level.h"
 #include "site/uplinks/state/table.h"
 #include "test/support/driver.h"
 #include "test/support/talk.h"
@@ -279,6 +280,7 @@ static void U01_every_record_arrives_or_is_counted(void **state)
         trial *run = sk_alloc_zeroed(sizeof *run);
         driver_open(&run->d, (sk_keyspace_limits){0});
         sk_prng_init(&run->prng, seed);
+        run->d.context.level = seed % 5 ? SK_LEVEL_4 : SK_LEVEL_3;
         (seed % 3 ? play_series : play_stream)(run, seed % 4);
         sk_resp_value_deinit(&run->reply);
         driver_close(&run->d);
@@ -339,6 +341,149 @@ static void a_batch_that_changes_on_its_way_is_confirmed(void **state)
     }
 }
 
+// ---- The order of time, late samples, and what is set aside ----
+
+static trial *open_trial(unsigned level, const char *commands)
+{
+    trial *run = sk_alloc_zeroed(sizeof *run);
+    driver_open(&run->d, (sk_keyspace_limits){0});
+    run->d.context.level = (uint8_t)level;
+    driver_ask(&run->d, commands);
+    return run;
+}
+
+static void close_trial(trial *run)
+{
+    sk_resp_value_deinit(&run->reply);
+    driver_close(&run->d);
+    sk_free(run);
+}
+
+// Takes a batch and acknowledges it with these further words. Returns its records as text: key@time, or an entry's ID.
+static const char *pass_batch(trial *run, int count, const char *more)
+{
+    static char text[4096];
+    char cursor[CURSOR_MAX];
+    const sk_resp_value *batch = say(run, "UPLINK NEXT up COUNT %d", count), *list = sk_resp_field(batch, "records");
+    sk_buffer seen = {0};
+    for (const sk_resp_value *one = list->items; one && one < list->items + list->count; one++) {
+        sk_slice name = one->items->text;
+        if (one->count == 2) sk_buffer_printf(&seen, "%.*s ", (int)name.size, name.data);
+        for (size_t k = 0; one->count == 3 && k < one->items[2].count; k++)
+            sk_buffer_printf(&seen, "%.*s@%d ", (int)name.size, name.data, (int)one->items[2].items[k].items->integer);
+    }
+    snprintf(text, sizeof text, "%.*s", seen.size ? (int)seen.size - 1 : 0, seen.size ? (const char *)seen.data : "");
+    sk_buffer_deinit(&seen);
+    sk_slice given = sk_resp_field(batch, "cursor")->text;
+    snprintf(cursor, sizeof cursor, "%.*s", (int)given.size, given.size ? (const char *)given.data : "");
+    if (*cursor) assert_int_equal(say(run, "UPLINK ACK up %s %s", cursor, more)->integer, 1);
+    return text;
+}
+
+static void a_backlog_goes_in_the_order_of_time(void **state)
+{
+    for (uint64_t seed = 0; seed < 40; seed++) {
+        trial *run = open_trial(SK_LEVEL_3 + seed % 2, "UPLINK CREATE up SERIES");
+        sk_prng_init(&run->prng, seed);
+        int total = 0, newest = 0;
+        for (int key = 0; key < 6; key++) {
+            for (int time = 1 + below(run, 200), step = 1 + below(run, 30); time < TIMES; time += 1 + below(run, step))
+                total += say(run, "TS.ADD s%d %d 1", key, time)->type == SK_RESP_INTEGER;
+        }
+        for (const char *text; *(text = pass_batch(run, 1 + below(run, 40), ""));) {
+            int before = newest;
+            for (const char *at = text; (at = strchr(at, '@')); total--) {
+                int time = (int)strtol(++at, NULL, 10);
+                assert_true(time >= before);
+                if (time > newest) newest = time;
+            }
+        }
+        assert_int_equal(total, 0);
+        close_trial(run);
+    }
+}
+
+static void late_samples_do_not_bring_the_whole_series(void **state)
+{
+    static const char *const ways[] = {"TS.ADD s 1 1\r\nTS.ADD s 35 1", "TS.MADD s 1 1 s 35 1"};
+    for (size_t i = 0; i < 4; i++) {
+        trial *run = open_trial(i < 2 ? SK_LEVEL_4 : SK_LEVEL_3,
+                                "UPLINK CREATE up SERIES\r\nTS.ADD s 10 1\r\nTS.MADD s 20 1 s 30 1 s 40 1");
+        pass_batch(run, 9, "");
+        driver_ask(&run->d, ways[i % 2]);
+        assert_true(driver_reload(&run->d));
+        assert_int_equal(figure(run, "depth"), i < 2 ? 2 : 5);
+        assert_string_equal(pass_batch(run, 9, ""), i < 2 ? "s@1 s@35" : "s@1 s@10 s@20 s@30 s@35");
+        assert_int_equal(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count, 1);
+        close_trial(run);
+    }
+}
+
+static void rejected_samples_can_be_sent_again(void **state)
+{
+    trial *run = open_trial(SK_LEVEL_4, "UPLINK CREATE up SERIES KEYS [ab]\r\nTS.ADD a 1 1\r\nTS.ADD b 2 1\r\n"
+                                        "TS.ADD secret 1 1\r\nTS.MADD a 3 1 a 5 1 a 7 1");
+    assert_string_equal(pass_batch(run, 9,
+                                   "REJECTED gw/a@1=1 old REJECTED gw/a@7=1 new REJECTED gw/b@2=1 bad "
+                                   "REJECTED gw/secret@1=1 mine"),
+                        "a@1 a@3 a@5 a@7 b@2");
+    const sk_resp_value *list = say(run, "UPLINK REJECTED up");
+    assert_int_equal(list->count, 2);
+    assert_int_equal(sk_resp_field(list->items, "count")->integer, 2);
+    assert_int_equal(sk_resp_field(list->items, "to")->integer, 7);
+    assert_true(sk_slice_equal_nocase(sk_resp_field(list->items, "why")->text, "new"));
+    say(run, "DEL b");
+    assert_true(driver_reload(&run->d));
+    assert_int_equal(say(run, "UPLINK RETRY up")->integer, 2);
+    assert_int_equal(say(run, "UPLINK REJECTED up")->count, 0);
+    assert_string_equal(pass_batch(run, 9, "REJECTED a@7=1 still"), "a@1 a@7");
+    assert_int_equal(say(run, "UPLINK FORGET up")->integer, 1);
+    assert_int_equal(say(run, "UPLINK RETRY up")->integer, 0);
+    assert_int_equal(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count, 1);
+    close_trial(run);
+}
+
+static void rejected_entries_can_be_sent_again(void **state)
+{
+    for (int trims = 0; trims < 2; trims++) {
+        trial *run = open_trial(SK_LEVEL_4, "XADD in 1-1 a 1\r\nXADD in 2-1 a 2\r\nXADD in 3-1 a 3\r\nXADD in 4-1 a 4");
+        say(run, "UPLINK CREATE up STREAM in %s", trims ? "TRIM" : "");
+        pass_batch(run, 3, "REJECTED 1-1 no REJECTED 2-1 no REJECTED 4-1 early");
+        assert_int_equal(say(run, "UPLINK REJECTED up")->count, 2);
+        say(run, "XDEL in 1-1"); // a trimmed stream's has a copy
+        assert_int_equal(say(run, "UPLINK RETRY up")->integer, 2);
+        assert_true(driver_reload(&run->d));
+        assert_int_equal(figure(run, "depth"), 3);
+        assert_string_equal(pass_batch(run, 9, "REJECTED 2-1 again"), trims ? "1-1 2-1" : "2-1");
+        assert_int_equal(figure(run, "lost"), !trims);
+        assert_string_equal(pass_batch(run, 9, ""), "4-1");
+        assert_int_equal(say(run, "UPLINK RETRY up")->integer, 1);
+        const sk_resp_value *entry = sk_resp_field(say(run, "UPLINK NEXT up"), "records")->items;
+        assert_int_equal(number_of(&entry->items[1].items[1]), 2);
+        say(run, "DEL in");
+        assert_int_equal(figure(run, "depth"), 0);
+        assert_int_equal(figure(run, "lost"), 1 + !trims);
+        assert_int_equal(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count, 1);
+        close_trial(run);
+    }
+}
+
+static void what_is_set_aside_is_bounded(void **state)
+{
+    trial *run = open_trial(SK_LEVEL_4, "UPLINK CREATE up STREAM in TRIM");
+    for (int i = 1; i <= 1010; i++) {
+        char more[64];
+        say(run, "XADD in %d-1 a 1", i);
+        snprintf(more, sizeof more, "REJECTED %d-1 no", i);
+        pass_batch(run, 1, more);
+    }
+    assert_int_equal(say(run, "UPLINK RETRY up")->integer, 1000);
+    assert_string_equal(pass_batch(run, 1, ""), "11-1");
+    assert_int_equal(say(run, "UPLINK DROP up")->integer, 999);
+    assert_int_equal(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count, 0);
+    close_trial(run);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -350,6 +495,11 @@ int main(void)
         TALK_TEST(series_need_the_right_to_their_space),
         TALK_TEST(many_series),
         TALK_TEST(a_batch_that_changes_on_its_way_is_confirmed),
+        cmocka_unit_test(a_backlog_goes_in_the_order_of_time),
+        cmocka_unit_test(late_samples_do_not_bring_the_whole_series),
+        cmocka_unit_test(rejected_samples_can_be_sent_again),
+        cmocka_unit_test(rejected_entries_can_be_sent_again),
+        cmocka_unit_test(what_is_set_aside_is_bounded),
         cmocka_unit_test(U02_a_cursor_of_a_lost_history_is_out_of_date),
         cmocka_unit_test(U01_every_record_arrives_or_is_counted),
     };

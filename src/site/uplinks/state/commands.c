@@ -2,11 +2,13 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "redis/family/stream_call.h"
 #include "redis/keyspace/feed.h"
 #include "resp/pairs.h"
 #include "site/series/format/labels.h"
 #include "redis/table.h"
+#include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
 
@@ -65,6 +67,14 @@ static bool parse_source(sk_command_call *call, sk_uplink *uplink, size_t *at)
            set_source(call, uplink, call->argv[4]);
 }
 
+static bool parse_keys(sk_command_call *call, sk_uplink *uplink, sk_slice pattern)
+{
+    if (uplink->keys_size || !pattern.size || pattern.size > SK_UPLINK_KEYS_MAX)
+        return sk_call_fail(call, "ERR KEYS is given once, with a pattern of 1 to 256 bytes");
+    memcpy(uplink->keys, pattern.data, uplink->keys_size = pattern.size);
+    return true;
+}
+
 static bool parse_uplink(sk_command_call *call, sk_uplink *uplink)
 {
     size_t at;
@@ -78,6 +88,11 @@ static bool parse_uplink(sk_command_call *call, sk_uplink *uplink)
             uplink->trim = true;
             continue;
         }
+        if (uplink->kind == SK_UPLINK_SERIES && call->context->level >= SK_LEVEL_4 &&
+            sk_call_option(call, at, "keys", 1)) {
+            if (!parse_keys(call, uplink, call->argv[++at])) return false;
+            continue;
+        }
         if (!sk_call_option(call, at, "maxage", 1)) return sk_call_fail(call, SK_ERR_SYNTAX);
         if (!sk_call_at_least(call, ++at, 1, "ERR MAXAGE is a positive number of milliseconds", &age_ms)) return false;
         uplink->age_max_ms = (uint64_t)age_ms;
@@ -88,7 +103,8 @@ static bool parse_uplink(sk_command_call *call, sk_uplink *uplink)
 // Said again for the same source, it changes the options and keeps the progress.
 static void alter(sk_command_call *call, sk_uplink *old, const sk_uplink *wanted)
 {
-    if (old->kind != wanted->kind || !sk_slice_equal(sk_uplink_source(old), sk_uplink_source(wanted))) {
+    if (old->kind != wanted->kind || !sk_slice_equal(sk_uplink_source(old), sk_uplink_source(wanted)) ||
+        !sk_slice_equal(sk_uplink_keys(old), sk_uplink_keys(wanted))) {
         sk_reply_errorf(&call->reply, "ERR uplink '%s' already exists, with another source", old->name);
         return;
     }
@@ -124,6 +140,7 @@ void sk_run_uplink_drop(sk_command_call *call)
     if (!find(call, &uplink)) return;
     uint64_t depth = sk_uplink_source_of(&uplink)->backlog(call->keyspace, &uplink).depth;
     if (sk_uplink_source_of(&uplink)->end) sk_uplink_source_of(&uplink)->end(call, &uplink);
+    sk_aside_forget(call->keyspace, &uplink, true);
     sk_uplink_remove(call->keyspace, &uplink);
     sk_uplink_announce(call->keyspace, &uplink);
     sk_reply_integer(&call->reply, (int64_t)depth);
@@ -265,6 +282,7 @@ void sk_run_uplink_ack(sk_command_call *call)
                 count <= SK_UPLINK_COUNT_MAX && sk_uplink_cursor_take(&cursor, &lost);
     if (good && rejected > count && !sk_call_fail(call, "ERR more records are REJECTED than the batch had")) return;
     if (good && count > rejected) uplink.losing = false;
+    bool is_retry = uplink.kind == SK_UPLINK_STREAM && uplink.depth;
     enum sk_uplink_passed passed = good ? SK_UPLINK_STALE : SK_UPLINK_MALFORMED;
     if (good && serial == uplink.serial)
         passed = sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count, uplink.lost > lost);
@@ -279,9 +297,39 @@ void sk_run_uplink_ack(sk_command_call *call)
     uplink.losing |= rejected > 0;
     if (count) uplink.acknowledged_ms = now_ms(call);
     sk_uplink_put(call->keyspace, &uplink);
+    if (is_retry || (rejected && call->context->level >= SK_LEVEL_4))
+        sk_aside_keep(call, &uplink, call->argv + 4, (size_t)rejected);
     if (rejected) keep_all_rejected(call, &uplink);
     sk_uplink_trim(call, &uplink);
     sk_reply_integer(&call->reply, 1);
+}
+
+// ---- REJECTED, RETRY, FORGET ----
+
+void sk_run_uplink_rejected(sk_command_call *call)
+{
+    sk_uplink uplink;
+    if (find(call, &uplink)) sk_aside_reply(call, &uplink);
+}
+
+void sk_run_uplink_retry(sk_command_call *call)
+{
+    sk_uplink uplink;
+    if (!find(call, &uplink)) return;
+    uint64_t count = sk_aside_retry(call, &uplink);
+    uplink.serial += count && uplink.kind == SK_UPLINK_STREAM; // its next batch is another
+    sk_uplink_put(call->keyspace, &uplink);
+    sk_uplink_announce(call->keyspace, &uplink);
+    sk_reply_integer(&call->reply, (int64_t)count);
+}
+
+void sk_run_uplink_forget(sk_command_call *call)
+{
+    sk_uplink uplink;
+    if (!find(call, &uplink)) return;
+    sk_reply_integer(&call->reply, (int64_t)sk_aside_forget(call->keyspace, &uplink, false));
+    uplink.losing = false;
+    sk_uplink_put(call->keyspace, &uplink);
 }
 
 // ---- INFO, LIST ----
@@ -290,8 +338,9 @@ static void reply_info(sk_command_call *call, const sk_uplink *uplink)
 {
     sk_reply *reply = &call->reply;
     sk_uplink_backlog backlog = sk_uplink_source_of(uplink)->backlog(call->keyspace, uplink);
-    sk_reply_map(reply, 11);
+    sk_reply_map(reply, uplink->keys_size ? 12 : 11);
     reply_head(reply, uplink);
+    if (uplink->keys_size) sk_pair_bytes(reply, "keys", sk_uplink_keys(uplink));
     sk_pair_integer(reply, "trim", uplink->trim);
     sk_pair_integer(reply, "maxage", uplink->age_max_ms);
     sk_pair_integer(reply, "depth", backlog.depth);
@@ -328,12 +377,18 @@ void sk_run_uplink_help(sk_command_call *call)
     static const char *const lines[] = {
         "UPLINK <subcommand> [<arg> ...]. Subcommands are:",
         "CREATE <name> STREAM <key> [TRIM] [MAXAGE <ms>]",
-        "CREATE <name> SERIES [FILTER <condition> ...] [MAXAGE <ms>]",
+        "CREATE <name> SERIES [FILTER <condition> ...] [KEYS <pattern>] [MAXAGE <ms>]",
         "    Makes these records a queue for another system. `skein uplink run` sends them.",
         "NEXT <name> [COUNT <count>] [BLOCK <ms>]",
         "    Returns the oldest records that are not acknowledged, and a cursor.",
         "ACK <name> <cursor> [REJECTED <id> <why> ...]",
         "    Says that the receiver has these records. Returns 0 if the cursor is out of date.",
+        "REJECTED <name>",
+        "    Lists the records that were set aside, with the reasons.",
+        "RETRY <name>",
+        "    Lets them wait again, and returns how many do.",
+        "FORGET <name>",
+        "    Gives them up, and returns how many they were.",
         "INFO <name>",
         "    Returns depth, age, and how many records were sent, rejected and lost.",
         "LIST [<prefix>]",

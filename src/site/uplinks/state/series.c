@@ -1,40 +1,45 @@
-// An uplink of series. Each series that has something waiting has a row, with two spans of time:
+// An uplink of series. Each series that has something waiting has a row, with spans of time:
 //
 //     fresh   from a time on: what has never been sent
-//     again   before that: the hull of the late samples, which is sent whole
+//     again   before that: the late samples, in a few spans (spans.h), each of which is sent whole. Below level 4, in one
 //
 //     'k', epoch, key -> the row's number          'r', epoch, number -> series_row, key
 //     'q', epoch, oldest waiting time, number -> nothing                 the order in which rows are served
+//     'g', epoch, number -> the spans of `again`, if there are several; the row has their hull
 //
-// A cursor has the oldest time that MAXAGE allowed, and for each row its number, its version, how far each span was
+// A cursor has the oldest time that MAXAGE allowed, and for each row its number, its version, how far `again` and `fresh` were
 // read, and the digests.
 // A sample that lands in a span after NEXT has read there changes the version and widens `touched`; ACK then makes
 // that part wait again. `depth` is the sum of the rows' counts. They count an overwritten sample twice until the row ends.
 #include "site/uplinks/state/series.h"
 
+#include "base/alloc.h"
+#include "base/glob.h"
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/numbers.h"
 #include "redis/arguments.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
+#include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/source.h"
 #include "wire/codec.h"
 
-enum { BY_KEY = 'k', BY_AGE = 'q', BY_NUMBER = 'r' };
-enum { AGAIN, FRESH, SPANS };
+enum { BY_KEY = 'k', BY_AGE = 'q', BY_NUMBER = 'r', LATE_SPANS = 'g' };
+enum { FRESH = SK_SPANS_MAX, SPANS }; // the spans before FRESH are `again`
+enum { AGAIN_END, FRESH_END, ENDS };
+enum { CUT_SAMPLES_MAX = 64 * 1024 }; // decoded, perhaps from flash, to choose one batch
 
-// Both included. Empty if from > to.
-typedef struct time_span {
-    uint64_t from, to;
-} time_span;
+typedef sk_time_span time_span;
 
-#define NO_TIME ((time_span){SK_TIME_MAX + 1, 0})
+#define NO_TIME SK_NO_TIME
 
 typedef struct series_row {
     uint64_t number; // 0: it is not stored yet
     uint64_t queued; // its time in BY_AGE
     uint64_t count, version;
     time_span spans[SPANS];
+    time_span again; // as it is stored: their hull
     time_span touched;
     uint64_t touched_serial; // it holds while the uplink's is the same
 } series_row;
@@ -43,8 +48,8 @@ typedef struct series_row {
     X(queued)            \
     X(count)             \
     X(version)           \
-    X(spans[AGAIN].from) \
-    X(spans[AGAIN].to)   \
+    X(again.from)        \
+    X(again.to)          \
     X(spans[FRESH].from) \
     X(spans[FRESH].to)   \
     X(touched.from)      \
@@ -57,24 +62,9 @@ typedef struct row_visit {
     const sk_uplink *uplink;
     series_row row;
     uint64_t counted; // in the uplink's depth
+    bool has_spans;   // under LATE_SPANS
     sk_buffer key, name, bytes;
 } row_visit;
-
-static bool is_empty(time_span span)
-{
-    return span.from > span.to;
-}
-
-static time_span overlap(time_span a, time_span b)
-{
-    return (time_span){a.from > b.from ? a.from : b.from, a.to < b.to ? a.to : b.to};
-}
-
-static time_span hull(time_span a, time_span b)
-{
-    if (is_empty(a) || is_empty(b)) return is_empty(a) ? b : a;
-    return (time_span){a.from < b.from ? a.from : b.from, a.to > b.to ? a.to : b.to};
-}
 
 static time_span before(uint64_t time)
 {
@@ -83,7 +73,7 @@ static time_span before(uint64_t time)
 
 static uint64_t count_in(const sk_series *series, time_span span)
 {
-    return is_empty(span) ? 0 : sk_series_count(series, span.from, span.to);
+    return sk_span_is_empty(span) ? 0 : sk_series_count(series, span.from, span.to);
 }
 
 // ---- Rows ----
@@ -122,6 +112,35 @@ static void end_visit(row_visit *visit)
     sk_buffer_deinit(&visit->bytes);
 }
 
+static void read_late_spans(row_visit *visit)
+{
+    sk_value value;
+    sk_spans_clear(visit->row.spans);
+    visit->row.spans[0] = visit->row.again;
+    visit->has_spans = !sk_span_is_empty(visit->row.again) &&
+                       sk_tree_get(table_of(visit->keyspace), name_in(visit, LATE_SPANS), &value);
+    if (!visit->has_spans) return;
+    sk_reader reader = sk_reader_make(value.bytes);
+    sk_spans_read(&reader, visit->row.spans);
+}
+
+static void store_late_spans(sk_metadata *metadata, row_visit *visit)
+{
+    bool had_spans = visit->has_spans;
+    visit->has_spans = sk_spans_count(visit->row.spans) > 1;
+    if (had_spans && !visit->has_spans) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, LATE_SPANS));
+    if (!visit->has_spans) return;
+    sk_buffer_clear(&visit->bytes);
+    sk_spans_write(&visit->bytes, visit->row.spans);
+    sk_metadata_put(metadata, SK_TABLE_UPLINKS, name_in(visit, LATE_SPANS), sk_buffer_slice(&visit->bytes), 0);
+}
+
+static void wait_for_none(series_row *row)
+{
+    sk_spans_clear(row->spans);
+    row->spans[FRESH] = NO_TIME;
+}
+
 static bool visit_number(row_visit *visit, uint64_t number)
 {
     sk_value value;
@@ -134,6 +153,7 @@ static bool visit_number(row_visit *visit, uint64_t number)
     if (visit->row.touched_serial != visit->uplink->serial) visit->row.touched = NO_TIME;
     visit->counted = visit->row.count;
     sk_buffer_set(&visit->key, sk_read_bytes(&reader, sk_reader_left(&reader)));
+    read_late_spans(visit);
     return !reader.bad;
 }
 
@@ -144,8 +164,10 @@ static bool visit_key(row_visit *visit, sk_slice key)
     sk_buffer_set(&visit->key, key);
     if (sk_tree_get(table_of(visit->keyspace), name_in(visit, BY_KEY), &value) && visit_number(visit, value.meta))
         return true;
-    visit->row = (series_row){.spans = {NO_TIME, NO_TIME}, .touched = NO_TIME};
+    visit->row = (series_row){.touched = NO_TIME};
+    wait_for_none(&visit->row);
     visit->counted = 0;
+    visit->has_spans = false;
     return false;
 }
 
@@ -164,17 +186,20 @@ static void store_row(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit
 {
     sk_metadata *metadata = &keyspace->metadata;
     series_row *row = &visit->row;
-    time_span all = hull(row->spans[AGAIN], row->spans[FRESH]);
+    row->again = sk_spans_hull(row->spans);
+    time_span all = sk_span_hull(row->again, row->spans[FRESH]);
     bool stored = row->number, moves = !stored || row->queued != all.from;
-    row->count = is_empty(all) ? 0 : row->count ? row->count : 1;
+    row->count = sk_span_is_empty(all) ? 0 : row->count ? row->count : 1;
     uplink->depth = sk_minus(uplink->depth, visit->counted) + row->count;
-    if (stored && (moves || is_empty(all))) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_AGE));
-    if (is_empty(all)) {
+    if (stored && (moves || sk_span_is_empty(all)))
+        sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_AGE));
+    if (!stored && !sk_span_is_empty(all)) row->number = ++uplink->rows;
+    store_late_spans(metadata, visit);
+    if (sk_span_is_empty(all)) {
         if (stored) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_KEY));
         if (stored) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_NUMBER));
         return;
     }
-    if (!stored) row->number = ++uplink->rows;
     row->queued = all.from;
     row->touched_serial = uplink->serial;
     if (!stored) sk_metadata_put(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_KEY), (sk_slice){0}, row->number);
@@ -199,21 +224,18 @@ static void advance(time_span *span, const sk_series *series, uint64_t time)
 }
 
 // Makes what is in `span` wait.
-static void widen(series_row *row, const sk_series *series, time_span span)
+static void widen(series_row *row, const sk_series *series, time_span span, unsigned level)
 {
-    time_span old = row->spans[AGAIN], late = overlap(span, before(row->spans[FRESH].from));
-    if (is_empty(late)) return;
-    time_span wide = row->spans[AGAIN] = hull(old, late);
-    if (is_empty(old)) row->count += count_in(series, wide);
-    else
-        row->count +=
-            count_in(series, overlap(wide, before(old.from))) + count_in(series, (time_span){old.to + 1, wide.to});
-    advance(&row->spans[AGAIN], series, 0);
+    time_span late = sk_span_overlap(span, before(row->spans[FRESH].from)), gained[SK_SPANS_MAX + 2];
+    if (sk_span_is_empty(late)) return;
+    size_t at = sk_spans_add(row->spans, late, level >= SK_LEVEL_4 ? SK_SPANS_MAX : 1, gained);
+    for (const time_span *part = gained; !sk_span_is_empty(*part); part++) row->count += count_in(series, *part);
+    advance(&row->spans[at], series, 0);
 }
 
 static void touch(series_row *row, time_span span)
 {
-    row->touched = hull(row->touched, span);
+    row->touched = sk_span_hull(row->touched, span);
     row->version++;
 }
 
@@ -227,32 +249,46 @@ static const char *filter_of(const sk_uplink *uplink, sk_filter *out)
     return count < 0 ? "ERR too many conditions" : count ? sk_filter_parse(out, (size_t)count, conditions) : NULL;
 }
 
-static bool selects(const sk_uplink *uplink, const sk_series *series)
+static bool takes_key(const sk_uplink *uplink, sk_slice key)
+{
+    return !uplink->keys_size || sk_glob_match(sk_uplink_keys(uplink), key, false);
+}
+
+bool sk_uplink_selects(const sk_uplink *uplink, sk_slice key, const sk_series *series)
 {
     sk_filter filter;
-    return !filter_of(uplink, &filter) && sk_filter_matches(&filter, series->labels);
+    return !filter_of(uplink, &filter) && sk_filter_matches(&filter, series->labels) && takes_key(uplink, key);
 }
 
 static void wait_for_all(series_row *row, const sk_series *series)
 {
-    row->spans[AGAIN] = NO_TIME;
+    sk_spans_clear(row->spans);
     row->spans[FRESH] = (time_span){0, SK_TIME_MAX};
     advance(&row->spans[FRESH], series, 0);
     row->count = count_in(series, row->spans[FRESH]);
 }
 
+static void on_late(series_row *row, const sk_series_event *event, time_span span, uint64_t count)
+{
+    uint64_t within = 0;
+    for (int i = 0; i < SPANS; i++) within += count_in(event->series, sk_span_overlap(span, row->spans[i]));
+    row->count += within < count ? within : count;
+    widen(row, event->series, span, event->level);
+}
+
 static void on_samples(series_row *row, const sk_series_event *event)
 {
-    time_span span = {event->from, event->to}, *fresh = &row->spans[FRESH], again = row->spans[AGAIN];
-    if (event->kind == SK_SERIES_ADDED && is_empty(*fresh) && (is_empty(again) || span.from > again.to))
+    time_span span = {event->from, event->to}, *fresh = &row->spans[FRESH], again = sk_spans_hull(row->spans);
+    if (event->kind == SK_SERIES_ADDED && sk_span_is_empty(*fresh) && (sk_span_is_empty(again) || span.from > again.to))
         *fresh = (time_span){span.from, SK_TIME_MAX};
     if (event->kind == SK_SERIES_ADDED && span.from >= fresh->from) {
         row->count += event->count;
         return;
     }
-    uint64_t within = count_in(event->series, overlap(span, again)) + count_in(event->series, overlap(span, *fresh));
-    row->count += within < event->count ? within : event->count;
-    widen(row, event->series, span);
+    bool is_listed = event->level >= SK_LEVEL_4 && event->kind == SK_SERIES_LATE && event->listed == event->count;
+    for (size_t i = 0; is_listed && i < event->listed; i++)
+        on_late(row, event, (time_span){event->list[i].time, event->list[i].time}, 1);
+    if (!is_listed) on_late(row, event, span, event->count);
     touch(row, span);
 }
 
@@ -261,8 +297,8 @@ static void on_removing(sk_uplink *uplink, series_row *row, const sk_series *ser
     // The next sample may then come before what a cursor has read, and still be the newest.
     if (series->filled && going.to >= series->newest.time) touch(row, (time_span){row->queued, SK_TIME_MAX});
     for (time_span *span = row->spans; span < row->spans + SPANS; span++) {
-        time_span part = overlap(*span, going);
-        if (is_empty(part)) continue;
+        time_span part = sk_span_overlap(*span, going);
+        if (sk_span_is_empty(part)) continue;
         uint64_t count = count_in(series, part);
         sk_uplink_lose(uplink, count);
         row->count = sk_minus(row->count, count);
@@ -281,8 +317,10 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
     time_span span =
         event->kind == SK_SERIES_REMOVING ? (time_span){event->from, event->to} : (time_span){0, SK_TIME_MAX};
+    if (event->kind == SK_SERIES_DROPPING) sk_aside_series_goes(keyspace, uplink, event->key);
     if (removes && (!waits || span.to < row->queued)) return;
-    bool selected = removes || (waits && event->kind != SK_SERIES_APPEARED) || selects(uplink, event->series);
+    bool selected =
+        removes || (waits && event->kind != SK_SERIES_APPEARED) || sk_uplink_selects(uplink, event->key, event->series);
     if (!selected && !waits) return;
     if (removes || !selected) {
         on_removing(uplink, row, event->series, span);
@@ -309,6 +347,17 @@ void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event
     end_visit(&visit);
 }
 
+void sk_uplink_series_again(sk_keyspace *keyspace, sk_uplink *uplink, sk_slice key, const sk_series *series,
+                            const sk_time_span *spans)
+{
+    row_visit visit = {.keyspace = keyspace, .uplink = uplink};
+    visit_key(&visit, key);
+    for (size_t i = 0; i < SK_SPANS_MAX; i++) widen(&visit.row, series, spans[i], SK_LEVEL_4);
+    touch(&visit.row, sk_spans_hull(spans));
+    store_row(keyspace, uplink, &visit);
+    end_visit(&visit);
+}
+
 // ---- Beginning and ending ----
 
 const char *sk_uplink_filter_error(const sk_uplink *uplink)
@@ -326,7 +375,7 @@ static void begin(sk_command_call *call, sk_uplink *uplink)
     filter_of(uplink, &filter);
     for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
         sk_keyspace_pace(call->keyspace, 8);
-        if (!search.matches) continue;
+        if (!search.matches || !takes_key(uplink, search.key)) continue;
         visit_key(&visit, search.key);
         wait_for_all(&visit.row, &search.series);
         store_row(call->keyspace, uplink, &visit);
@@ -340,7 +389,7 @@ static void end(sk_command_call *call, sk_uplink *uplink)
 {
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
     while (visit_queued(&visit, 0)) {
-        visit.row.spans[AGAIN] = visit.row.spans[FRESH] = NO_TIME;
+        wait_for_none(&visit.row);
         store_row(call->keyspace, uplink, &visit);
         sk_keyspace_pace(call->keyspace, 4);
         sk_collection_charge(call, 1, 0);
@@ -359,8 +408,14 @@ static sk_uplink_backlog backlog(const sk_keyspace *keyspace, const sk_uplink *u
 }
 
 typedef struct row_mark {
-    uint64_t number, version, ends[SPANS], whole, tail;
+    uint64_t number, version, ends[ENDS], whole, tail;
 } row_mark;
+
+// The part of a row's span that a batch with these ends has.
+static time_span part_read(const series_row *row, int span, const uint64_t *ends)
+{
+    return sk_span_overlap(row->spans[span], before(ends[span == FRESH ? FRESH_END : AGAIN_END]));
+}
 
 typedef struct row_digests {
     uint32_t whole, tail;
@@ -373,9 +428,10 @@ static row_digests digest(const row_visit *visit, sk_series_reader *reader, cons
 {
     uint64_t named = sk_hash64(0, visit->key.data, visit->key.size), whole = named, tail = named, wanted = *left;
     for (int i = 0; i < SPANS; i++) {
-        time_span part = overlap(overlap(visit->row.spans[i], before(ends[i])), (time_span){since_ms, SK_TIME_MAX});
+        time_span part = sk_span_overlap(part_read(&visit->row, i, ends), (time_span){since_ms, SK_TIME_MAX});
         const sk_sample *run;
-        for (size_t count; *left && !is_empty(part) && (count = sk_series_read(reader, part.from, part.to, &run));) {
+        for (size_t count;
+             *left && !sk_span_is_empty(part) && (count = sk_series_read(reader, part.from, part.to, &run));) {
             for (size_t k = 0; k < count && *left; k++, --*left) {
                 uint64_t bits;
                 memcpy(&bits, &run[k].value, sizeof bits);
@@ -388,27 +444,110 @@ static row_digests digest(const row_visit *visit, sk_series_reader *reader, cons
     return (row_digests){(uint32_t)whole, (uint32_t)tail, wanted - *left};
 }
 
-// Replies at most *left samples. Returns the time behind what it has passed, or 0 for nothing.
-static uint64_t reply_span(sk_reply *reply, sk_series_reader *reader, time_span span, uint64_t since_ms, uint64_t *left)
+// A batch has the oldest samples of all series, since a store such as Prometheus refuses what is far behind its newest
+// sample of any: those of the first `rows` rows that are before `time`, and the first `ties` that are at it.
+typedef struct batch_cut {
+    uint64_t time, ties, rows;
+    uint64_t since_ms, left;
+} batch_cut;
+
+// The least times so far, the greatest of them first.
+typedef struct time_heap {
+    uint64_t *times;
+    size_t count, capacity;
+} time_heap;
+
+// False: it is not among the least.
+static bool offer_time(time_heap *heap, uint64_t time)
 {
-    if (is_empty(span) || !*left) return 0;
+    uint64_t *times = heap->times;
+    size_t at = 0;
+    if (heap->count < heap->capacity) {
+        for (at = heap->count++; at && times[(at - 1) / 2] < time; at = (at - 1) / 2) times[at] = times[(at - 1) / 2];
+    } else if (time >= times[0]) {
+        return false;
+    } else {
+        for (size_t child; (child = 2 * at + 1) < heap->count; at = child) {
+            child += child + 1 < heap->count && times[child + 1] > times[child];
+            if (times[child] <= time) break;
+            times[at] = times[child];
+        }
+    }
+    times[at] = time;
+    return true;
+}
+
+static void offer_row(time_heap *heap, sk_series_reader *reader, const series_row *row, uint64_t since_ms)
+{
+    for (int i = 0; i < SPANS; i++) {
+        time_span part = sk_span_overlap(row->spans[i], (time_span){since_ms, SK_TIME_MAX});
+        const sk_sample *run;
+        for (size_t count; !sk_span_is_empty(part) && (count = sk_series_read(reader, part.from, part.to, &run));) {
+            for (size_t k = 0; k < count; k++) {
+                if (!offer_time(heap, run[k].time)) return;
+            }
+            part.from = run[count - 1].time + 1;
+        }
+    }
+}
+
+// Rows come by their oldest sample. So if a bound stops it, the batch ends where the next row begins.
+static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_series_store *store, uint64_t count,
+                          uint64_t since_ms)
+{
+    batch_cut cut = {.time = SK_TIME_MAX, .ties = count, .since_ms = since_ms, .left = count};
+    time_heap heap = {sk_alloc(count * sizeof *heap.times), 0, (size_t)count};
+    uint64_t decoded = 0, bytes = 0;
+    for (; visit_queued(visit, cut.rows); cut.rows++) {
+        if (heap.count == count && visit->row.queued >= heap.times[0]) break;
+        if (cut.rows == count || bytes > SK_UPLINK_BATCH_BYTES || decoded > CUT_SAMPLES_MAX) {
+            cut.time = visit->row.queued;
+            break;
+        }
+        sk_series series;
+        sk_series_reader reader;
+        if (!sk_series_get(store, sk_buffer_slice(&visit->key), &series)) continue;
+        sk_series_reader_init(&reader, &series);
+        offer_row(&heap, &reader, &visit->row, since_ms);
+        decoded += reader.work;
+        bytes += visit->key.size + series.labels.size;
+    }
+    if (heap.count == count && heap.times[0] < cut.time) cut.time = heap.times[0];
+    if (since_ms && cut.time < since_ms) cut.time = since_ms - 1; // all that is too old is passed at once
+    for (size_t i = 0; i < heap.count; i++) cut.ties -= heap.times[i] < cut.time;
+    sk_collection_charge(call, cut.rows + decoded / SK_SERIES_WORK_SAMPLES, 0);
+    sk_free(heap.times);
+    return cut;
+}
+
+static time_span within_cut(const batch_cut *cut, time_span span)
+{
+    return sk_span_overlap(span, before(cut->time + (cut->ties > 0)));
+}
+
+// Returns the time behind what it has passed, or 0 for nothing.
+static uint64_t reply_span(sk_reply *reply, sk_series_reader *reader, time_span span, batch_cut *cut)
+{
+    span = within_cut(cut, span);
+    if (sk_span_is_empty(span) || !cut->left) return 0;
     const sk_sample *run;
-    uint64_t from = span.from > since_ms ? span.from : since_ms;
-    for (size_t count; *left && from <= span.to && (count = sk_series_read(reader, from, span.to, &run));) {
-        for (size_t i = 0; i < count && *left; i++, --*left) {
+    uint64_t from = span.from > cut->since_ms ? span.from : cut->since_ms;
+    for (size_t count; cut->left && from <= span.to && (count = sk_series_read(reader, from, span.to, &run));) {
+        for (size_t i = 0; i < count && cut->left; i++, cut->left--) {
             char text[SK_SAMPLE_TEXT_MAX];
             sk_reply_array(reply, 2);
             sk_reply_integer(reply, (int64_t)run[i].time);
             sk_reply_bulk(reply, sk_slice_make(text, sk_sample_format(text, run[i].value)));
             from = run[i].time + 1;
+            cut->ties -= run[i].time == cut->time;
         }
     }
     return from <= span.to ? from : span.to + 1;
 }
 
 // [key, [label, value, ...], [[time, value], ...]]
-static void reply_row(sk_command_call *call, const row_visit *visit, const sk_series *series, uint64_t since_ms,
-                      uint64_t *left, sk_buffer *cursor)
+static void reply_row(sk_command_call *call, const row_visit *visit, const sk_series *series, batch_cut *cut,
+                      sk_buffer *cursor)
 {
     sk_reply *reply = &call->reply;
     sk_series_reader reader;
@@ -421,19 +560,20 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
         sk_reply_bulk(reply, value);
     }
     size_t start = reply->out->size;
-    uint64_t wanted = *left;
+    uint64_t wanted = cut->left;
     sk_uplink_cursor_add(cursor, visit->row.number);
     sk_uplink_cursor_add(cursor, visit->row.version);
-    uint64_t ends[SPANS];
+    uint64_t ends[ENDS] = {0};
     for (int i = 0; i < SPANS; i++) {
-        ends[i] = reply_span(reply, &reader, visit->row.spans[i], since_ms, left);
-        sk_uplink_cursor_add(cursor, ends[i]);
+        uint64_t end = reply_span(reply, &reader, visit->row.spans[i], cut);
+        if (end) ends[i == FRESH ? FRESH_END : AGAIN_END] = end;
     }
-    row_digests digests = digest(visit, &reader, ends, since_ms, &(uint64_t){wanted});
+    for (int i = 0; i < ENDS; i++) sk_uplink_cursor_add(cursor, ends[i]);
+    row_digests digests = digest(visit, &reader, ends, cut->since_ms, &(uint64_t){wanted});
     sk_uplink_cursor_add(cursor, digests.whole);
     sk_uplink_cursor_add(cursor, digests.tail);
-    sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - *left));
-    sk_collection_charge(call, 1 + wanted - *left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
+    sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - cut->left));
+    sk_collection_charge(call, 1 + wanted - cut->left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
 }
 
 static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
@@ -443,25 +583,25 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
     store.clock_ms = 0; // an expired series waits until it is removed, which is when its samples are lost
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
     size_t start = call->reply.out->size, rows = 0;
-    uint64_t left = count;
-    for (uint64_t place = 0;
-         left && place < count && call->reply.out->size - start < SK_UPLINK_BATCH_BYTES && visit_queued(&visit, place);
-         place++) {
+    batch_cut cut = find_cut(call, &visit, &store, count, since_ms);
+    for (uint64_t place = 0; cut.left && place < cut.rows && visit_queued(&visit, place); place++) {
+        if (sk_span_is_empty(within_cut(&cut, (time_span){visit.row.queued, SK_TIME_MAX}))) break;
         sk_series series;
         if (!sk_series_get(&store, sk_buffer_slice(&visit.key), &series)) continue;
         if (!rows++) sk_uplink_cursor_add(cursor, since_ms);
-        reply_row(call, &visit, &series, since_ms, &left, cursor);
+        reply_row(call, &visit, &series, &cut, cursor);
     }
     sk_reply_insert_head(&call->reply, start, sk_reply_array, rows);
     end_visit(&visit);
-    return count - left;
+    return count - cut.left;
 }
 
 static bool take_mark(sk_slice *cursor, row_mark *out)
 {
     return sk_uplink_cursor_take(cursor, &out->number) && sk_uplink_cursor_take(cursor, &out->version) &&
-           sk_uplink_cursor_take(cursor, &out->ends[AGAIN]) && sk_uplink_cursor_take(cursor, &out->ends[FRESH]) &&
-           sk_uplink_cursor_take(cursor, &out->whole) && sk_uplink_cursor_take(cursor, &out->tail);
+           sk_uplink_cursor_take(cursor, &out->ends[AGAIN_END]) &&
+           sk_uplink_cursor_take(cursor, &out->ends[FRESH_END]) && sk_uplink_cursor_take(cursor, &out->whole) &&
+           sk_uplink_cursor_take(cursor, &out->tail);
 }
 
 // Is this the row that NEXT has read, or what has become of it since?
@@ -473,29 +613,32 @@ static bool is_marked(sk_command_call *call, const row_visit *visit, const sk_se
     row_digests found = digest(visit, &reader, mark->ends, since_ms, left);
     sk_collection_charge(call, found.count + reader.work / SK_SERIES_WORK_SAMPLES, 0);
     if (found.whole == mark->whole) return true;
-    bool touched = visit->row.version != mark->version && !is_empty(visit->row.touched);
+    bool touched = visit->row.version != mark->version && !sk_span_is_empty(visit->row.touched);
     if (!*left || (!touched && !thinned)) return false;
-    uint64_t end = mark->ends[FRESH] ? mark->ends[FRESH] : mark->ends[AGAIN];
+    uint64_t end = mark->ends[FRESH_END] ? mark->ends[FRESH_END] : mark->ends[AGAIN_END];
     return !found.count || found.tail == mark->tail || (touched && visit->row.touched.to + 1 >= end);
 }
 
 // Returns how many of the batch's samples are still there.
 static uint64_t pass_row(sk_uplink *uplink, series_row *row, const sk_series *series, const row_mark *mark,
-                         uint64_t since_ms)
+                         uint64_t since_ms, unsigned level)
 {
     uint64_t present = 0;
-    time_span passed = NO_TIME;
+    time_span passed[SPANS];
+    size_t parts = 0;
     for (int i = 0; i < SPANS; i++) {
-        time_span part = overlap(row->spans[i], before(mark->ends[i]));
-        if (is_empty(part)) continue;
-        uint64_t all = count_in(series, part), old = count_in(series, overlap(part, before(since_ms)));
+        time_span part = part_read(row, i, mark->ends);
+        if (sk_span_is_empty(part)) continue;
+        uint64_t all = count_in(series, part), old = count_in(series, sk_span_overlap(part, before(since_ms)));
         sk_uplink_lose(uplink, old);
         present += all - old;
         row->count = sk_minus(row->count, all);
-        passed = hull(passed, part);
+        if (level < SK_LEVEL_4 && parts) passed[0] = sk_span_hull(passed[0], part);
+        else passed[parts++] = part;
         advance(&row->spans[i], series, part.to + 1);
     }
-    if (row->version != mark->version) widen(row, series, overlap(row->touched, passed));
+    for (size_t i = 0; i < parts && row->version != mark->version; i++)
+        widen(row, series, sk_span_overlap(row->touched, passed[i]), level);
     row->touched = NO_TIME;
     return present;
 }
@@ -522,7 +665,7 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     while (same && take_mark(&cursor, &mark)) {
         if (!visit_number(&visit, mark.number) || !sk_series_get(&store, sk_buffer_slice(&visit.key), &series))
             continue;
-        present += pass_row(uplink, &visit.row, &series, &mark, since_ms);
+        present += pass_row(uplink, &visit.row, &series, &mark, since_ms, call->context->level);
         store_row(call->keyspace, uplink, &visit);
     }
     if (same) sk_uplink_recount(uplink, present, count);

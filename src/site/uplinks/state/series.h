@@ -3,9 +3,14 @@
 #define SK_SITE_UPLINKS_STATE_SERIES_H
 
 #include "site/series/state/events.h"
+#include "site/uplinks/state/spans.h"
 #include "site/uplinks/state/table.h"
 
 const char *sk_uplink_filter_error(const sk_uplink *uplink); // NULL: its source is a good filter
+bool sk_uplink_selects(const sk_uplink *uplink, sk_slice key, const sk_series *series);
+// Lets the samples in these SK_SPANS_MAX spans wait again. The caller puts the uplink.
+void sk_uplink_series_again(sk_keyspace *keyspace, sk_uplink *uplink, sk_slice key, const sk_series *series,
+                            const sk_time_span *spans);
 void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event);
 
 #endif

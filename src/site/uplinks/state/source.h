@@ -6,6 +6,13 @@
 
 enum { SK_UPLINK_COUNT_MAX = 10000, SK_UPLINK_BATCH_BYTES = 1024 * 1024 }; // a single record may be larger
 
+// May a batch of entries with so many bytes have one more? Even a large one gets a few behind it, so that a sender can
+// tell whether it alone fails.
+static inline bool sk_uplink_has_room(uint64_t count, size_t bytes)
+{
+    return bytes <= (count < 4 ? 16 : 1) * (size_t)SK_UPLINK_BATCH_BYTES;
+}
+
 typedef struct sk_uplink_backlog {
     uint64_t depth;
     uint64_t oldest_ms; // wall time; only if there is a depth
@@ -49,6 +56,7 @@ void sk_uplink_recount(sk_uplink *uplink, uint64_t present, uint64_t count);
 // ---- stream.c ----
 
 const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplink *uplink); // NULL: there is none
+bool sk_uplink_is_trimmed(const sk_keyspace *keyspace, const sk_uplink *uplink);            // by it, or by another
 // Removes what all of the stream's uplinks have passed, if one of them says TRIM: as much as one command may.
 void sk_uplink_trim(sk_command_call *call, const sk_uplink *uplink);
 

@@ -2,6 +2,7 @@
 // the digests.
 #include "base/hash.h"
 #include "redis/family/stream_call.h"
+#include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/source.h"
 
 static bool reads(const sk_uplink *uplink, sk_slice key)
@@ -34,10 +35,20 @@ static sk_uplink_backlog backlog(const sk_keyspace *keyspace, const sk_uplink *u
 {
     const sk_branch *stream = sk_uplink_stream_of(keyspace, uplink);
     sk_stream_span span = waiting(stream, uplink);
+    if (uplink->depth) return (sk_uplink_backlog){span.count + uplink->depth, sk_aside_oldest_ms(keyspace, uplink)};
     return (sk_uplink_backlog){span.count, span.count ? sk_stream_id_at(stream, span, 0).ms : 0};
 }
 
 // ---- Trimming ----
+
+bool sk_uplink_is_trimmed(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    sk_uplink other;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &other); i++) {
+        if (other.trim && reads(&other, sk_uplink_source(uplink))) return true;
+    }
+    return false;
+}
 
 static uint64_t trimmable(const sk_keyspace *keyspace, const sk_uplink *uplink)
 {
@@ -87,6 +98,7 @@ static uint32_t digest(sk_command_call *call, const sk_branch *stream, sk_stream
 static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
                      sk_buffer *cursor)
 {
+    if (uplink->depth) return sk_aside_next(call, uplink, count, cursor);
     const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
     sk_stream_span span = waiting(stream, uplink);
     uint64_t end = span.from + span.count,
@@ -97,7 +109,7 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
         sk_slice key;
         sk_value entry;
         sk_tree_at(&stream->tree[SK_STREAM_ENTRIES], batch.from + batch.count, &key, &entry);
-        if (batch.count && bytes + entry.bytes.size > SK_UPLINK_BATCH_BYTES) break;
+        if (batch.count && !sk_uplink_has_room(batch.count, bytes + entry.bytes.size)) break;
         bytes += entry.bytes.size;
     }
     sk_collection_charge(call, batch.count, bytes);
@@ -116,6 +128,7 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
 static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
                                   bool thinned)
 {
+    if (uplink->depth) return sk_aside_pass(call, uplink, cursor, count);
     const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
     sk_stream_id last;
     uint64_t whole, tail;
@@ -163,6 +176,7 @@ void sk_uplinks_stream_rewinds(sk_keyspace *keyspace, sk_slice key, sk_stream_id
     for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
         if (!reads(&uplink, key)) continue;
         if (sk_stream_id_less(last, uplink.last)) uplink.last = last;
+        sk_aside_forget(keyspace, &uplink, true);
         uplink.epoch++;
         uplink.serial++;
         sk_uplink_put(keyspace, &uplink);

@@ -5,7 +5,8 @@
 #include "redis/notice.h"
 #include "wire/codec.h"
 
-enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2 };
+// With FLAG_LIMITED, from level 4 on, the maker and the pattern of keys follow the source.
+enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2, FLAG_LIMITED = 4 };
 
 #define NUMBERS(X)     \
     X(age_max_ms)      \
@@ -47,8 +48,12 @@ static bool decode(sk_slice name, sk_slice bytes, sk_uplink *out)
     NUMBERS(X)
 #undef X
     sk_slice source = sk_read_sized(&reader);
+    out->maker = flags & FLAG_LIMITED ? (uint32_t)sk_read_varint(&reader) : 0;
+    sk_slice keys = flags & FLAG_LIMITED ? sk_read_sized(&reader) : (sk_slice){0};
     if (reader.bad || kind >= SK_UPLINK_KINDS || source.size > SK_UPLINK_SOURCE_MAX) return false;
-    if (name.size > SK_UPLINK_NAME_MAX) return false;
+    if (name.size > SK_UPLINK_NAME_MAX || keys.size > SK_UPLINK_KEYS_MAX) return false;
+    out->keys_size = keys.size;
+    if (keys.size) memcpy(out->keys, keys.data, keys.size);
     out->kind = kind;
     out->trim = flags & FLAG_TRIM;
     out->losing = flags & FLAG_LOSING;
@@ -78,16 +83,25 @@ bool sk_uplink_at(const sk_keyspace *keyspace, size_t index, sk_uplink *out)
 
 void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink)
 {
-    uint8_t key[1 + SK_UPLINK_NAME_MAX], bytes[16 * SK_VARINT_SIZE_MAX + SK_UPLINK_SOURCE_MAX], *at = bytes;
+    uint8_t key[1 + SK_UPLINK_NAME_MAX], bytes[16 * SK_VARINT_SIZE_MAX + SK_UPLINK_SOURCE_MAX + SK_UPLINK_KEYS_MAX],
+        *at = bytes;
+    bool is_limited = uplink->maker || uplink->keys_size;
     *at++ = (uint8_t)uplink->kind;
-    *at++ = (uint8_t)((uplink->trim ? FLAG_TRIM : 0) | (uplink->losing ? FLAG_LOSING : 0));
+    *at++ = (uint8_t)((uplink->trim ? FLAG_TRIM : 0) | (uplink->losing ? FLAG_LOSING : 0) |
+                      (is_limited ? FLAG_LIMITED : 0));
 #define X(field) at = sk_put_varint(at, uplink->field);
     NUMBERS(X)
 #undef X
     at = sk_put_varint(at, uplink->source_size);
     memcpy(at, uplink->source, uplink->source_size);
+    at += uplink->source_size;
+    if (is_limited) {
+        at = sk_put_varint(sk_put_varint(at, uplink->maker), uplink->keys_size);
+        memcpy(at, uplink->keys, uplink->keys_size);
+        at += uplink->keys_size;
+    }
     sk_metadata_put(&keyspace->metadata, SK_TABLE_UPLINKS, key_of(sk_uplink_name(uplink), key),
-                    sk_slice_make(bytes, (size_t)(at - bytes) + uplink->source_size), 0);
+                    sk_slice_make(bytes, (size_t)(at - bytes)), 0);
 }
 
 void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink)

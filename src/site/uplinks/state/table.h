@@ -1,7 +1,7 @@
 // The uplinks of a key space (docs/using/uplinks.md), in a metadata table. An uplink keeps no records, only how far the
 // receiver has confirmed those of its source.
 //
-//     'a', name -> sk_uplink        first in the table; series.c has the rest
+//     'a', name -> sk_uplink        first in the table; series.c and aside.c have the rest
 //
 // Invariants
 //   U1  Every record that the source has accepted is sent, rejected, lost or waiting.
@@ -14,7 +14,7 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/stream.h"
 
-enum { SK_UPLINKS_MAX = 16, SK_UPLINK_NAME_MAX = 64, SK_UPLINK_SOURCE_MAX = 1024 };
+enum { SK_UPLINKS_MAX = 16, SK_UPLINK_NAME_MAX = 64, SK_UPLINK_SOURCE_MAX = 1024, SK_UPLINK_KEYS_MAX = 256 };
 
 enum sk_uplink_kind { SK_UPLINK_STREAM, SK_UPLINK_SERIES, SK_UPLINK_KINDS };
 
@@ -28,10 +28,12 @@ typedef struct sk_uplink {
     uint64_t sent, rejected, lost;
     uint64_t acknowledged_ms; // wall time of the last ACK with records; 0: never
     sk_stream_id last;        // STREAM: that was acknowledged
-    uint64_t depth, rows;     // SERIES: see series.c
-    size_t name_size, source_size;
+    uint64_t depth, rows;     // SERIES: see series.c. STREAM: `depth` counts the rejected entries that wait again
+    uint32_t maker;           // SERIES: the user whose rights it needs (node/maker.h); 0: none
+    size_t name_size, source_size, keys_size;
     char name[SK_UPLINK_NAME_MAX + 1];
     uint8_t source[SK_UPLINK_SOURCE_MAX]; // a key, or filters encoded as a command's arguments
+    uint8_t keys[SK_UPLINK_KEYS_MAX];     // SERIES: the pattern of KEYS; empty: all
 } sk_uplink;
 
 static inline sk_slice sk_uplink_name(const sk_uplink *uplink)
@@ -42,6 +44,11 @@ static inline sk_slice sk_uplink_name(const sk_uplink *uplink)
 static inline sk_slice sk_uplink_source(const sk_uplink *uplink)
 {
     return sk_slice_make(uplink->source, uplink->source_size);
+}
+
+static inline sk_slice sk_uplink_keys(const sk_uplink *uplink)
+{
+    return sk_slice_make(uplink->keys, uplink->keys_size);
 }
 
 static inline bool sk_uplink_has_prefix(const sk_uplink *uplink, sk_slice prefix)
