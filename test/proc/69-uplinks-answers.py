@@ -1,0 +1,234 @@
+# all: waits for senders to back off
+"""What an uplink makes of answers that confirm nothing, or that nobody foresaw; and uplinks as connectors. The receivers are stand-ins."""
+import concurrent.futures
+import contextlib
+import http.server
+import socketserver
+import subprocess
+import sys
+import threading
+import time
+
+from connectors import Machines
+from harness import SKEIN, check, expect, run, wait_for
+from links import Link
+from mqtt import CONNACK, CONNECT, PUBACK, PUBLISH, Client, Closed, packet
+from nodes import Nodes, fields, skein
+
+NOW = int(time.time()) * 1000
+
+
+@contextlib.contextmanager
+def serving(handler):
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server.server_address[1]
+        server.shutdown()
+
+
+def web(answer):
+    """answer(request, body) gives the status and the body."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def log_message(self, *_):
+            pass
+
+        def do_POST(self):
+            status, text = answer(self, self.rfile.read(int(self.headers["Content-Length"])))
+            self.send_response(status)
+            self.send_header("Content-Length", len(text))
+            self.end_headers()
+            self.wfile.write(text)
+    return serving(Handler)
+
+
+def broker(answer, ids):
+    """answer(payload) gives the reason code, or None to hang up."""
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self):
+            peer = Client.__new__(Client)
+            peer.socket, peer.input, peer.version = self.request, b"", 5
+            with contextlib.suppress(Closed):
+                ids.add(peer.wait(CONNECT)[13:].decode())
+                peer.send(packet(CONNACK, b"\0\0\0"))
+                while (found := peer.read())[0] == PUBLISH and (reason := answer((message := peer.parse(*found[1:])).payload)) is not None:
+                    peer.send(packet(PUBACK, message.id.to_bytes(2, "big") + bytes([reason])))
+    return serving(Handler)
+
+
+@contextlib.contextmanager
+def sender(nodes, name, url, *more):
+    with open(nodes.path(f"{name}.log"), "w") as log:
+        process = subprocess.Popen([SKEIN, "uplink", "run", name, "--to", url, "-p", str(nodes.port(1)), *map(str, more)], stderr=log)
+    try:
+        yield
+    except Exception:
+        print(f"---- {name}\n{nodes.log(name)[-1500:]}")
+        raise
+    finally:
+        process.kill()
+        process.wait(60)
+
+
+def counts(nodes, name):
+    found = fields(nodes.call(1, "UPLINK", "INFO", name))
+    return [found[what] for what in ("depth", "sent", "rejected", "lost")]
+
+
+def comes_to(nodes, name, wanted):
+    seen = []
+    wait_for((name, wanted, seen), lambda: seen.__setitem__(slice(None), counts(nodes, name)) or seen == wanted, 120, 0.1)
+
+
+def series(nodes, name, values, *labels):
+    nodes.call(1, "TS.CREATE", name, "DUPLICATE_POLICY", "LAST", "LABELS", "to", name, *labels)
+    nodes.call(1, "UPLINK", "CREATE", name, "SERIES", "FILTER", f"to={name}")
+    nodes.pipeline(1, [("TS.ADD", name, NOW + n, value) for n, value in enumerate(values)])
+
+
+def stream(nodes, name, values):
+    nodes.call(1, "UPLINK", "CREATE", name, "STREAM", name, "TRIM")
+    nodes.pipeline(1, [("XADD", name, "*", "value", value) for value in values])
+
+
+def saved(nodes, name, text):
+    with open(nodes.path(name), "w") as file:
+        file.write(text)
+    return nodes.path(name)
+
+
+# ---- Answers ----
+
+def a_web_page_confirms_nothing(nodes):
+    asked = []
+    with web(lambda request, body: asked.append((request.path, request.headers["X-Scope-OrgID"])) or (200, b"<html>Please log in")) as port:
+        for name, path in ("influx", "site?rp=week"), ("prometheus", "push"):
+            series(nodes, name, range(5))
+            with sender(nodes, name, f"{name}://127.0.0.1:{port}/{path}", "--credentials", saved(nodes, "tenant", "header=X-Scope-OrgID: hall")):
+                wait_for("it complains", lambda: "no confirmation" in nodes.log(name), 60)
+            expect(counts(nodes, name), [5, 0, 0, 0])
+    expect(set(asked), {("/write?db=site&rp=week&precision=ms", "hall"), ("/push", "hall")})
+
+
+def prometheus_gets_what_it_can_take(nodes):
+    bodies = []
+    series(nodes, "latin", [1], "room", b"K\xfcche")
+    nodes.call(1, "TS.ADD", "latin", NOW + 86_400_000, 2)
+    with web(lambda request, body: bodies.append(body) or (204, b"")) as port, sender(nodes, "latin", f"prometheus://127.0.0.1:{port}"):
+        comes_to(nodes, "latin", [0, 1, 1, 0])
+    check("Küche".encode() in b"".join(bodies), bodies)
+    check("ahead of the receiver's clock" in skein("uplink", "rejected", "latin", "-p", nodes.port(1)), "the reason")
+
+
+def an_unforeseen_answer(nodes):
+    """To two records in a row; then to all, which sets none aside; and at last to none."""
+    stored, refused, requests = set(), [b"=13 ", b"=14 "], []
+
+    def answer(request, body):
+        requests.append(body)
+        if any(text in body for text in refused):
+            return 500, b"a surprise"
+        stored.update(body.splitlines())
+        return 204, b""
+    series(nodes, "odd", range(40))
+    with web(answer) as port, sender(nodes, "odd", f"influx://127.0.0.1:{port}/site"):
+        comes_to(nodes, "odd", [0, 38, 2, 0])
+        expect(skein("uplink", "rejected", "odd", "-p", nodes.port(1)),
+               f"odd, 2 from {NOW + 13} to {NOW + 14}: HTTP 500: a surprise (each time, while a later record passed)\n")
+        refused[:], requests[:] = [b"="], []
+        nodes.call(1, "TS.MADD", "odd", NOW + 40, 40, "odd", NOW + 41, 41)
+        wait_for("a neighbour was tried twice", lambda: sum(b"=41 " in body and b"=40 " not in body for body in requests) >= 2, 120)
+        expect(counts(nodes, "odd"), [2, 38, 2, 0])
+        refused.clear()
+        expect(skein("uplink", "retry", "odd", "-p", nodes.port(1)), "2 records wait again\n")
+        comes_to(nodes, "odd", [0, 42, 2, 0])
+    expect(len(stored), 42)
+
+
+def a_broker_hangs_up(nodes):
+    """On an entry that is larger than a batch. Another gets a reason that a PUBACK cannot have, and a third is skipped by hand."""
+    heard, ids, strict = [], set(), [True]
+
+    def answer(payload):
+        if strict[0] and len(payload) > 100:
+            return None if len(payload) > 1_000_000 else 0x95 if "yyy" in payload else 0x97
+        heard.append(payload.split('"value":"')[1][0])
+        return 0
+    stream(nodes, "large", [1, "x" * 1_100_000, 2, "y" * 200, 3])
+    with broker(answer, ids) as port, sender(nodes, "large", f"mqtt://127.0.0.1:{port}/up"):
+        comes_to(nodes, "large", [0, 3, 2, 0])
+        nodes.call(1, "XADD", "large", "*", "value", "z" * 200)
+        wait_for("it complains", lambda: "Quota exceeded" in nodes.log("large"), 60)
+        check("is set aside" in skein("uplink", "skip", "large", "-p", nodes.port(1)), "skip")
+        expect(counts(nodes, "large") + [nodes.pipeline(1, [("XLEN", "large"), ("PING",)])[0]], [0, 3, 3, 0, 0])
+        strict[0] = False
+        skein("uplink", "retry", "large", "-p", nodes.port(1))
+        comes_to(nodes, "large", [0, 6, 3, 0])
+    expect("".join(dict.fromkeys(heard)), "123xyz")
+    check(len(ids) == 1 and ids.pop().startswith("skein.large."), ids)
+
+
+def a_change_back_is_no_repeat(nodes):
+    heard, ids = [], set()
+    series(nodes, "back", [])
+    with broker(lambda payload: heard.append(payload) or 0, ids) as port, \
+            sender(nodes, "back", f"mqtt://127.0.0.1:{port}/up", "--credentials", saved(nodes, "id", "clientid=hall")):
+        for sent, value in enumerate((20, 99, 20), 1):
+            nodes.call(1, "TS.ADD", "back", NOW, value)
+            comes_to(nodes, "back", [0, sent, 0, 0])
+    expect((len({payload.split(",")[0] for payload in heard}), ids), (3, {"hall"}))
+
+
+def slow_is_not_dead(nodes):
+    """Each record needs several times the time-out."""
+    stream(nodes, "slow", ["x" * 100_000])
+    series(nodes, "slower", [1], *(word for n in range(25) for word in (f"label{n}", "x" * 150)))
+    nodes.call(1, "TS.MADD", *(word for n in range(1, 25) for word in ("slower", NOW + n, 1)))
+    with broker(lambda payload: 0, set()) as mqtt, web(lambda request, body: (204, b"")) as influx, Link(mqtt, 20_000) as one, Link(influx, 20_000) as other, \
+            sender(nodes, "slow", f"mqtt://127.0.0.1:{one.port}/up", "--timeout", 1), \
+            sender(nodes, "slower", f"influx://127.0.0.1:{other.port}/site", "--timeout", 1):
+        comes_to(nodes, "slow", [0, 1, 0, 0])
+        comes_to(nodes, "slower", [0, 25, 0, 0])
+
+
+# ---- Connectors ----
+
+def as_connectors(_):
+    stored, status = set(), [401]
+
+    def answer(request, body):
+        stored.update(body.splitlines() if status[0] == 204 else ())
+        return status[0], b"" if status[0] == 204 else b"wrong token " + request.headers["Authorization"].encode()
+    with Machines(1) as site, web(answer) as port:
+        for words, text in (("--to", "mqtt://127.0.0.1/t"), "say what"), (("--series", "all"), "say where"), \
+                           (("--stream", "s", "--to", "influx://127.0.0.1/d"), "takes series"):
+            check(text in site.skein("connector", "add", "bad", "uplink", *words, code=64), words)
+        site.skein("connector", "add", "copies", "uplink", "--series", "all", "--gateway", 1, "--copy-to", "all/")
+        site.skein("connector", "add", "cloud", "uplink", "--series", "room=hall", "--keys", "ann/*", "--gateway", 1,
+                   "--to", f"influx://127.0.0.1:{port}/site", "--credentials", site.write("token", "token=t0k3n-of-ours"))
+        check("merges" in site.skein("connector", "add", "bad", "uplink", "--series", "all", "--space", "all", "--to", "redis://127.0.0.1", code=1), "crdt")
+        for key in "ann/temp", "bob/temp":
+            site.call(1, "TS.ADD", f"gw1/{key}", NOW, 21, "ON_DUPLICATE", "LAST", "LABELS", "room", "hall")
+        wait_for("the copy", lambda: site.pipeline(1, [("EXISTS", "all/gw1/bob/temp"), ("PING",)])[0], 90)
+        state = site.wait_state("cloud", "it fails", lambda one: one["state"] == "failing" and one["waiting"] == 1)
+        check("wrong token" in str(state) and "t0k3n" not in str(state) + site.runner_log(1), state)
+        check("HTTP 401" in site.skein("connector", "test", "cloud", code=1), "the test")
+        status[0] = 204
+        check("HTTP 204" in site.skein("connector", "test", "cloud") and "PONG" in site.skein("connector", "test", "copies"), "the tests")
+        site.wait_state("cloud", "it has sent", lambda one: one["state"] == "sending" and not one["waiting"])
+        expect(stored - {b"# no records"}, {b"gw1/ann/temp,room=hall value=21 %d" % NOW})
+        site.skein("connector", "remove", "cloud")
+        expect([fields(one)["name"] for one in site.call(1, "UPLINK", "LIST", "gw1/")], [b"copies"])
+
+
+def main():
+    parts = (a_web_page_confirms_nothing, prometheus_gets_what_it_can_take, an_unforeseen_answer, a_broker_hangs_up, a_change_back_is_no_repeat,
+             slow_is_not_dead, as_connectors)
+    with Nodes(1) as nodes, concurrent.futures.ThreadPoolExecutor(len(parts)) as pool:
+        for one in [pool.submit(part, nodes) for part in parts if part.__name__ in sys.argv[1:] or not sys.argv[1:]]:
+            one.result()
+
+
+run(main)
