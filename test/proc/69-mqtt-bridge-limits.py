@@ -153,6 +153,13 @@ def retained_state_returns(site):
             expect(retained(port, "state/fan"), "off")
 
 
+def retained_state_returns_over_their_bridge(site):
+    site.connect(1, "theirs", version=4, bridge=True).publish("theirs/lamp", "on", retain=True)
+    theirs = site.connect(1, "theirs", version=4, bridge=True)
+    theirs.subscribe("theirs/#", 0)
+    expect(theirs.receive().payload, "on")
+
+
 def two_sites(site):
     port = new_port()
     with Brokers(1) as other, broker(site, port):
@@ -248,7 +255,7 @@ def faulty_messages(site):
 def main():
     mosquitto.need()
     parts = (refused_by_hanging_up, queued_before_the_limits_are_known, nothing_is_retained, refused_with_a_reason, retained_state_returns, two_sites,
-             slow_is_not_dead, like_a_cloud, faulty_messages)
+             retained_state_returns_over_their_bridge, slow_is_not_dead, like_a_cloud, faulty_messages)
     with Brokers(1) as site, concurrent.futures.ThreadPoolExecutor(len(parts)) as pool:
         site.wait_all_serve()
         for one in [pool.submit(part, site) for part in parts if part.__name__ in sys.argv[1:] or not sys.argv[1:]]:

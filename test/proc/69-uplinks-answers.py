@@ -21,7 +21,7 @@ NOW = int(time.time()) * 1000
 @contextlib.contextmanager
 def serving(handler):
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler) as server:
-        server.daemon_threads = True
+        server.daemon_threads, server.handle_error = True, lambda *_: None  # senders are killed
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         yield server.server_address[1]
         server.shutdown()
@@ -152,7 +152,7 @@ def a_broker_hangs_up(nodes):
     heard, ids, strict = [], set(), [True]
 
     def answer(payload):
-        if strict[0] and len(payload) > 100:
+        if strict[0] and len(payload) > 200:
             return None if len(payload) > 1_000_000 else 0x95 if "yyy" in payload else 0x97
         heard.append(payload.split('"value":"')[1][0])
         return 0

@@ -31,7 +31,7 @@ NOW = int(time.time()) * 1000
 TIMES = range(NOW - 86_400_000, NOW, 60_000 if LONG else 1_800_000)
 MIDDLE = TIMES[len(TIMES) // 2] + 1
 SAMPLES = {(f"r{room}", at + room): n % 97 / 4 + room for room in range(6) for n, at in enumerate(TIMES)}
-LINKS = {"slow": {"rate": 4000}, "breaking": {"rate": 16_000, "lifetime": 3} if LONG else {"budget": 2500}}
+LINKS = {"slow": {"rate": 4000}, "breaking": {"rate": 16_000, "lifetime": 3} if LONG else {"budget": 2600}}
 PATIENCE = 1500 if LONG else 180
 
 
@@ -70,7 +70,7 @@ class Receiver:
 
 
 class Mosquitto(Receiver):
-    flags, bad, reason = ("--compression", "gzip"), ("note", os.urandom(1900).hex()), "too large"
+    flags, bad, reason = ("--compression", "gzip"), ("note", os.urandom(1400).hex()), "too large"
 
     def open(self):
         self.start("mosquitto", "-c", self.write("conf", f"user {call('id', '-un').strip()}\nlistener {self.port} 127.0.0.1\n"

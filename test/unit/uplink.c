@@ -112,6 +112,24 @@ static void series_need_the_right_to_their_space(void **state)
     talk_begins(talk_ask(t, AT1, "UPLINK LIST app:"), "name app:up");
 }
 
+static void series_follow_their_makers_rights(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "TS.ADD app:a 1 1 LABELS to app\r\nTS.ADD secret 1 2 LABELS to app", "1 1");
+    ASK(AT1, "ACL SETUSER app on >word ~app:* +@read +@write +uplink\r\nAUTH app word", "OK OK");
+    talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:up SERIES FILTER to=app KEYS a*"), "-NOPERM");
+    talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:up SERIES KEYS app:* KEYS *"), "-ERR");
+    talk_begins(talk_ask(t, AT1, "UPLINK CREATE app:up \"series\\x001\" KEYS app:*"), "-ERR");
+    ASK(AT1, "UPLINK CREATE app:up SERIES FILTER to=app KEYS app:*", "OK");
+    assert_non_null(strstr(talk_ask(t, AT1, "UPLINK NEXT app:up"), "records app:a to app 1 1 cursor"));
+    ASK(AT2, "ACL SETUSER app resetkeys ~app:up", "OK");
+    talk_begins(talk_ask(t, AT2, "UPLINK NEXT app:up"), "-NOPERM the user who made");
+    talk_begins(talk_ask(t, AT2, "UPLINK NEXT app:up BLOCK 10"), "-NOPERM the user who made");
+    assert_null(strstr(talk_ask(t, AT2, "MULTI\r\nSET x 1\r\nUPLINK NEXT app:up\r\nEXEC"), "records"));
+    ASK(AT2, "UPLINK CREATE app:up SERIES FILTER to=app KEYS app:*\r\nACL DELUSER app", "OK 1");
+    assert_non_null(strstr(talk_ask(t, AT2, "UPLINK NEXT app:up"), "records app:a to app 1 1 cursor"));
+}
+
 // More series than one step may visit.
 static void many_series(void **state)
 {
@@ -493,6 +511,7 @@ int main(void)
         TALK_TEST(old_records_are_counted),
         TALK_TEST(wrong_definitions_are_refused),
         TALK_TEST(series_need_the_right_to_their_space),
+        TALK_TEST(series_follow_their_makers_rights),
         TALK_TEST(many_series),
         TALK_TEST(a_batch_that_changes_on_its_way_is_confirmed),
         cmocka_unit_test(a_backlog_goes_in_the_order_of_time),

@@ -203,7 +203,8 @@ static void read_other(sk_bridge *bridge, const sk_mosquitto_line *in)
         why = bridge->left_out = "put the authorities into one file, and name it with bridge_cafile";
     } else if (sk_mosquitto_lists("bridge_psk bridge_identity bridge_require_ocsp bridge_alpn bridge_bind_address",
                                   in->key)) {
-        why = bridge->left_out = "Skein's bridges have no pre-shared keys, OCSP, ALPN above 255 bytes or choice of their own address";
+        why = bridge->left_out =
+            "Skein's bridges have no pre-shared keys, OCSP, ALPN above 255 bytes or choice of their own address";
     }
     sk_remark(in->remarks, SK_REMARK_NOT_TAKEN, in->place, in->key, why);
 }

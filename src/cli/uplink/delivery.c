@@ -57,6 +57,19 @@ static enum sk_delivery judge(sk_courier *courier, sk_receiver *receiver, size_t
     return sk_receiver_refuse(receiver, record, 1);
 }
 
+// As TCP finds its window. A limit of the receiver or of the link stays, but a bad record says nothing about the next.
+static void fit_part(sk_courier *courier, enum sk_delivery delivery, size_t count, sk_ns took)
+{
+    bool passed = delivery == SK_DELIVERY_CONFIRMED;
+    if (!passed && !courier->is_falling) courier->doubles_to = count / 2;
+    if (delivery == SK_DELIVERY_REFUSED && count == 1) courier->doubles_to = 0;
+    courier->is_falling = !passed;
+    if (sk_delivery_failed(delivery)) courier->part = (count + 3) / 4;
+    else if (!passed || took > slow_part) courier->part = (count + 1) / 2;
+    else if (took < quick_part && count == courier->part && count < PART_MAX)
+        courier->part += courier->doubles_to && 2 * count > courier->doubles_to ? 1 + count / 8 : count;
+}
+
 enum sk_delivery sk_courier_deliver(sk_courier *courier, sk_receiver *receiver, sk_uplink_batch *batch)
 {
     receiver->batch = batch;
@@ -73,9 +86,7 @@ enum sk_delivery sk_courier_deliver(sk_courier *courier, sk_receiver *receiver, 
         enum sk_delivery delivery = send_part(receiver, batch->records + at, count);
         sk_ns took = sk_client_now() - began;
         if (delivery == SK_DELIVERY_CONFIRMED) receiver->silences = 0;
-        if (sk_delivery_failed(delivery)) courier->part = (count + 3) / 4;
-        else if (delivery == SK_DELIVERY_REFUSED || took > slow_part) courier->part = (count + 1) / 2;
-        else if (took < quick_part && count == courier->part && count < PART_MAX) courier->part *= 2;
+        fit_part(courier, delivery, count, took);
         courier->narrows = delivery == SK_DELIVERY_UNCLEAR && count > 1;
         if (delivery == SK_DELIVERY_UNCLEAR && count == 1) delivery = judge(courier, receiver, at);
         if (sk_delivery_failed(delivery)) return delivery;

@@ -15,6 +15,8 @@
 // What one attempt leaves for the next. Zeroed at first.
 typedef struct sk_courier {
     size_t part;               // records to send at once
+    size_t doubles_to;         // above it, a part grows slowly, since a larger one has failed. 0: none has
+    bool is_falling;           // the last part has failed too
     uint64_t suspect, witness; // records' hashes; the second has passed in the place of an earlier suspect
     unsigned strikes;
     size_t distance; // from the suspect to the record that is tried next

@@ -216,8 +216,11 @@ static bool load(sk_connector *connector)
 
 static void run(sk_connector *connector)
 {
-    if (load(connector)) sk_sender_run(connector->state, &connector->node, connector, false);
+    sk_server node;
+    sk_server_init_node(&node, &sk_verb_uplink, &connector->node, SK_SENDER_NODE_PATIENCE);
+    if (load(connector)) sk_sender_run(connector->state, &node, connector, false);
     else sk_connector_cannot_reach(connector, "%s", sk_receiver_why(connector->state));
+    sk_server_deinit(&node);
 }
 
 static bool test(sk_connector *connector)

@@ -2,14 +2,11 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <time.h>
 
-#include "base/words.h"
 #include "cli/uplink/delivery.h"
 
 enum { COUNT_MAX = 2000 };
 static const sk_ns pause_min = 100 * SK_MS, pause_max = 30 * SK_S, poll_pause = 500 * SK_MS;
-static const sk_ns node_patience = 20 * SK_S;
 #define BLOCK_MS "10000"
 
 // One of the two sides. Its troubles are told when they begin and change, and when they end.
@@ -24,8 +21,7 @@ typedef struct uplink_sender {
     sk_connector *connector;
     bool drains, polls;
     size_t count; // to ask for: after a batch that went only in part, that part, so that it can be acknowledged
-    const sk_endpoint *endpoint;
-    sk_remote node;
+    sk_server *node;
     sk_receiver *receiver;
     sk_courier courier;
     sk_uplink_batch batch, earlier;
@@ -34,11 +30,6 @@ typedef struct uplink_sender {
 } uplink_sender;
 
 // ---- Troubles ----
-
-static void sleep_for(sk_ns time)
-{
-    nanosleep(&(struct timespec){.tv_sec = (time_t)(time / SK_S), .tv_nsec = (long)(time % SK_S)}, NULL);
-}
 
 // The first failure may be that of a connection that has gone stale, so it is tried again at once, and not told.
 static void back_off(const uplink_sender *sender, uplink_side *side, sk_ns most, bool unreached, const char *why)
@@ -52,7 +43,7 @@ static void back_off(const uplink_sender *sender, uplink_side *side, sk_ns most,
             fprintf(stderr, "skein uplink: %s: %s: %s; still trying\n", sender->name, side->name, why);
     }
     sk_ns jitter = sk_client_now() % (side->pause / 2 + 1); // sites that lost one link do not return together
-    sleep_for(side->pause / 2 + jitter);
+    sk_client_sleep(side->pause / 2 + jitter);
     side->pause = !side->pause ? pause_min : 2 * side->pause < most ? 2 * side->pause : most;
 }
 
@@ -87,35 +78,21 @@ static void log_refusals(const uplink_sender *sender)
 
 // ---- The node ----
 
-static bool begins(sk_slice text, const char *start)
-{
-    return sk_text_begins(text, sk_slice_text(start));
-}
-
 // NULL after a pause: try again, unless `code` is set.
 static const sk_resp_value *ask(uplink_sender *sender, size_t argc, const sk_slice *argv)
 {
-    const sk_resp_value *reply;
-    sk_ns deadline = sk_client_now() + node_patience;
-    if ((sender->node.state == SK_REMOTE_CLOSED && sk_remote_open(&sender->node, sender->endpoint, deadline)) ||
-        sk_remote_call(&sender->node, argc, argv, deadline, &reply)) {
-        sender->polls = false;
-        back_off(sender, &sender->here, SK_S, false, sender->node.problem);
-        return NULL;
-    }
-    if (reply->type != SK_RESP_FAILURE) {
+    int code = sk_server_call(sender->node, argc, argv);
+    if (!code) {
         note_success(sender, &sender->here);
-        return reply;
+        return sender->node->reply;
     }
-    char why[256];
-    snprintf(why, sizeof why, "%.*s", (int)reply->text.size, (const char *)reply->text.data);
+    if (code == SK_EXIT_UNAVAILABLE) sender->polls = false;
     // A node without a copy of the space refuses to block. Any other refusal comes again.
     bool blocked = !sender->polls && argc == 7 && sk_slice_equal_nocase(argv[1], "next");
-    if (begins(reply->text, "ERR") && blocked) sender->polls = true;
-    else if ((begins(reply->text, "ERR") && !begins(reply->text, "ERR max number")) ||
-             sk_cli_exit_code(reply->text) == SK_EXIT_NO_PERMISSION)
-        give_up(sender, sk_cli_exit_code(reply->text), why);
-    else back_off(sender, &sender->here, SK_S, false, why);
+    bool refused = code == SK_EXIT_FAILED && !strncmp(sender->node->problem, "ERR", strlen("ERR"));
+    if (refused && blocked) sender->polls = true;
+    else if (refused || code == SK_EXIT_NO_PERMISSION) give_up(sender, code, sender->node->problem);
+    else back_off(sender, &sender->here, SK_S, false, sender->node->problem);
     return NULL;
 }
 
@@ -194,7 +171,7 @@ static void rest(uplink_sender *sender)
         receiver->kind->disconnect(receiver);
     }
     if (receiver->kind->idle) receiver->kind->idle(receiver);
-    if (sender->polls) sleep_for(sender->there.logged[0] ? 10 * poll_pause : poll_pause);
+    if (sender->polls) sk_client_sleep(sender->there.logged[0] ? 10 * poll_pause : poll_pause);
 }
 
 // False: it is drained, or `code` is set.
@@ -223,22 +200,20 @@ static bool step(uplink_sender *sender)
     return !sender->code;
 }
 
-int sk_sender_run(sk_receiver *receiver, const sk_endpoint *node, sk_connector *connector, bool drains)
+int sk_sender_run(sk_receiver *receiver, sk_server *node, sk_connector *connector, bool drains)
 {
     uplink_sender sender = {.name = receiver->name,
                             .connector = connector,
                             .drains = drains,
                             .count = COUNT_MAX,
-                            .endpoint = node,
+                            .node = node,
                             .receiver = receiver,
                             .here.name = "the node",
                             .there.name = "the receiver"};
     signal(SIGPIPE, SIG_IGN);
-    sk_remote_init(&sender.node);
     look_at_uplink(&sender);
     while (!sender.code && step(&sender)) continue;
     receiver->batch = NULL;
-    sk_remote_deinit(&sender.node);
     sk_uplink_batch_deinit(&sender.batch);
     sk_uplink_batch_deinit(&sender.earlier);
     return sender.code;

@@ -7,6 +7,8 @@
 
 enum { SK_SENDER_TIMEOUT_S = 30, SK_SENDER_TIMEOUT_S_MAX = 3600 };
 
+#define SK_SENDER_NODE_PATIENCE (20 * SK_S)
+
 #define SK_SENDER_FLAGS                                                                     \
     {"--to", NULL, "URL", "the receiver"},                                                  \
         {"--credentials", NULL, "FILE",                                                     \
@@ -16,6 +18,6 @@ enum { SK_SENDER_TIMEOUT_S = 30, SK_SENDER_TIMEOUT_S_MAX = 3600 };
 
 // `receiver` is loaded, and has the uplink's name. With a `connector`, troubles are reported there and not logged.
 // Returns an exit code, once the node refuses for good; or 0 if it `drains` and nothing is waiting.
-int sk_sender_run(sk_receiver *receiver, const sk_endpoint *node, sk_connector *connector, bool drains);
+int sk_sender_run(sk_receiver *receiver, sk_server *node, sk_connector *connector, bool drains);
 
 #endif

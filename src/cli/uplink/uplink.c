@@ -4,7 +4,7 @@
 #include "cli/terminal.h"
 #include "cli/uplink/sender.h"
 
-static int run_sender(const sk_arguments *arguments, const sk_endpoint *node)
+static int run_sender(const sk_arguments *arguments, sk_server *node)
 {
     const sk_verb *verb = arguments->verb;
     const char *url = sk_cli_value(arguments, "--to"), *timeout = sk_cli_value(arguments, "--timeout");
@@ -79,12 +79,10 @@ static int run_uplink(const sk_arguments *arguments)
     if (!act && strcmp(action, "run") != 0)
         return sk_cli_usage(arguments->verb, "say run, rejected, retry or skip, and the uplink's name");
     sk_server node;
-    sk_server_init(&node);
-    int code = sk_cli_endpoint(arguments, &node.endpoint);
-    if (!code && !act) code = run_sender(arguments, &node.endpoint);
-    else if (!code && !sk_server_open(&node)) act(&node, arguments->list[1]);
-    if (node.code) fprintf(stderr, "skein uplink: %s\n", node.problem);
-    if (node.code) code = node.code;
+    sk_server_init_cluster(&node, arguments, SK_SENDER_NODE_PATIENCE);
+    if (act && !sk_server_open(&node)) act(&node, arguments->list[1]);
+    if (act) return sk_server_finish(&node);
+    int code = run_sender(arguments, &node);
     sk_server_deinit(&node);
     return code;
 }

@@ -277,6 +277,7 @@ static sk_slice try_out(waiter *one, const sk_space *space)
     sk_buffer_reset(reply, SCRATCH_KEPT);
     if (is_revoked(one, space)) return sk_buffer_slice(reply);
     if (is_reader(one)) {
+        sk_space_lend_rights(space, &context);
         uint64_t work = machine->work;
         sk_machine_job *job = machine->ops->query(machine, &context, sk_buffer_slice(&one->derived), reply);
         SK_ASSERT(!job);

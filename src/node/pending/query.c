@@ -79,6 +79,7 @@ void sk_query_run_now(sk_parking *parking, sk_space *space, const sk_task *read)
     if (allowed && sk_client_hears(client, slot)) {
         sk_command_context context;
         sk_space_context(space, read->resp, &context);
+        sk_space_lend_rights(space, &context);
         context.reply_max = space->env->config.reply_size_max;
         context.may_be_long = client->slots.count == 1; // else it could not wait for a job
         size_t size = reply->size;

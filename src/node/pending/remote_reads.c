@@ -169,6 +169,7 @@ static void run(sk_space *space, served_read *read, sk_buffer *reply)
         return;
     sk_command_context context;
     sk_space_context(space, task->resp, &context);
+    sk_space_lend_rights(space, &context);
     context.reply_max = sk_remote_reply_max(&space->env->config);
     context.may_be_long = true;
     read->job = space->machine->ops->query(space->machine, &context, task->command, reply);

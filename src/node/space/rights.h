@@ -28,5 +28,7 @@ bool sk_space_allows(const sk_space *space, sk_caller caller, sk_node_id origin,
 bool sk_space_allows_call(const sk_space *space, const sk_envelope *script, const sk_request *call, sk_reply *refusal);
 // The only check of the command inside a SPACE CALL.
 bool sk_space_allows_request(const sk_space *space, sk_caller caller, const sk_request *request, sk_reply *refusal);
+// For a read that only this node answers: sets `user_may`.
+void sk_space_lend_rights(const sk_space *space, sk_command_context *context);
 
 #endif

@@ -5,6 +5,7 @@
 #include "site/broker/state/link_options.h"
 #include "site/rules/state/definition.h"
 #include "site/series/state/payload.h"
+#include "site/uplinks/state/maker.h"
 
 // Old programs would not know the new space's protocol.
 static bool creates_newer_space(const sk_command *row, const sk_request *request)
@@ -43,6 +44,8 @@ static bool needs_level_4(const sk_command *row, const sk_request *request)
         return true;
     if (!strcmp(row->name, "rule|create"))
         return sk_rule_needs_level_4(&(sk_request){row, request->argc, request->argv});
+    sk_request own = {row, request->argc, request->argv};
+    if (sk_uplink_creates_series(&own)) return sk_uplink_keys_given(&own).size;
     if (!strcmp(row->name, "mqtt|link")) return sk_link_needs_level_4(request->argc, request->argv);
     return false;
 }

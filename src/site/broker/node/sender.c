@@ -541,7 +541,9 @@ static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
     sk_mqtt_outgoing outgoing = {.message = found.message, .retained = true};
     uint32_t identifier;
     sk_mqtt_publish packet = packet_of(&outgoing, first->options, &identifier);
-    if (is_wanted(connection, &outgoing, first->options)) send_new(connection, &outgoing, 0, &packet);
+    // A bridge gets back what it has brought, as from Mosquitto: its own broker may have lost that.
+    if (connection->bridge || is_wanted(connection, &outgoing, first->options))
+        send_new(connection, &outgoing, 0, &packet);
     return true;
 }
 

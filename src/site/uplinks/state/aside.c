@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "redis/family/stream_call.h"
 #include "resp/number.h"
+#include "resp/pairs.h"
 #include "site/uplinks/state/series.h"
 
 enum { HEAD = 'x', HEAD_SIZE = 1 + sizeof(uint64_t), LISTED_MAX = 1000, PREFIX_SIZE_MAX = 255 };
@@ -65,8 +66,7 @@ static void put_row(sk_keyspace *keyspace, aside_walk *walk, uint64_t meta)
 
 static void set_state(sk_keyspace *keyspace, aside_walk *walk, enum entry_state state)
 {
-    sk_buffer_clear(&walk->bytes);
-    sk_buffer_append_slice(&walk->bytes, walk->value.bytes);
+    sk_buffer_set(&walk->bytes, walk->value.bytes);
     put_row(keyspace, walk, state);
 }
 
@@ -265,17 +265,12 @@ void sk_aside_keep(sk_command_call *call, sk_uplink *uplink, const sk_slice *wor
 static void reply_series(sk_reply *reply, const aside_walk *walk)
 {
     aside_series row = read_series(walk->value.bytes);
-    const char *const names[] = {"count", "from", "to"};
-    const uint64_t numbers[] = {row.count, sk_spans_hull(row.spans).from, sk_spans_hull(row.spans).to};
     sk_reply_map(reply, 5);
-    sk_reply_text(reply, "key");
-    sk_reply_bulk(reply, walk->name);
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        sk_reply_text(reply, names[i]);
-        sk_reply_integer(reply, (int64_t)numbers[i]);
-    }
-    sk_reply_text(reply, "why");
-    sk_reply_bulk(reply, row.why);
+    sk_pair_bytes(reply, "key", walk->name);
+    sk_pair_integer(reply, "count", row.count);
+    sk_pair_integer(reply, "from", sk_spans_hull(row.spans).from);
+    sk_pair_integer(reply, "to", sk_spans_hull(row.spans).to);
+    sk_pair_bytes(reply, "why", row.why);
 }
 
 static void reply_entry(sk_reply *reply, const aside_walk *walk)
@@ -284,8 +279,7 @@ static void reply_entry(sk_reply *reply, const aside_walk *walk)
     sk_reply_map(reply, 2);
     sk_reply_text(reply, "id");
     sk_reply_stream_id(reply, sk_stream_id_of(walk->name));
-    sk_reply_text(reply, "why");
-    sk_reply_bulk(reply, sk_read_sized(&reader));
+    sk_pair_bytes(reply, "why", sk_read_sized(&reader));
 }
 
 void sk_aside_reply(sk_command_call *call, const sk_uplink *uplink)

@@ -9,6 +9,7 @@
 #include "site/series/format/labels.h"
 #include "redis/table.h"
 #include "site/uplinks/state/aside.h"
+#include "site/uplinks/state/maker.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
 
@@ -59,7 +60,8 @@ static bool parse_filter(sk_command_call *call, sk_uplink *uplink, size_t *at)
 static bool parse_source(sk_command_call *call, sk_uplink *uplink, size_t *at)
 {
     sk_branch *stream;
-    if (sk_call_is(call, 3, "series")) return parse_filter(call, uplink, at);
+    if (call->context->level >= SK_LEVEL_4) uplink->maker = sk_uplink_maker_named(call->argv[3]);
+    if (uplink->maker || sk_call_is(call, 3, "series")) return parse_filter(call, uplink, at);
     if (!sk_call_option(call, 3, "stream", 1)) return sk_call_fail(call, SK_ERR_SYNTAX);
     if (sk_feed_is_name(call->argv[4])) return sk_call_fail(call, "ERR the change feed cannot have an uplink");
     *at = 5;
@@ -109,6 +111,7 @@ static void alter(sk_command_call *call, sk_uplink *old, const sk_uplink *wanted
         return;
     }
     old->trim = wanted->trim;
+    old->maker = wanted->maker;
     old->age_max_ms = wanted->age_max_ms;
     sk_uplink_put(call->keyspace, old);
     sk_reply_simple(&call->reply, "OK");
@@ -187,7 +190,7 @@ void sk_run_uplink_next(sk_command_call *call)
     sk_reply *reply = &call->reply;
     sk_uplink uplink;
     int64_t wanted = COUNT_DEFAULT;
-    if (!parse_next(call, &wanted) || !find(call, &uplink)) return;
+    if (!parse_next(call, &wanted) || !find(call, &uplink) || !sk_uplink_maker_may(call, &uplink)) return;
     uint64_t since_ms = uplink.age_max_ms && uplink.age_max_ms < now_ms(call) ? now_ms(call) - uplink.age_max_ms : 0;
     size_t begin = reply->out->size;
     sk_buffer rest = {0}, cursor = {0};
@@ -196,7 +199,10 @@ void sk_run_uplink_next(sk_command_call *call)
     sk_pair_integer(reply, "epoch", uplink.epoch);
     sk_reply_text(reply, "records");
     uint64_t count = sk_uplink_source_of(&uplink)->next(call, &uplink, (uint64_t)wanted, since_ms, &rest);
-    if (rest.size) {
+    if (count == SK_UPLINK_FAILED) {
+        reply->out->size = begin;
+        sk_reply_errorf(reply, "%.*s", (int)rest.size, (const char *)rest.data);
+    } else if (rest.size) {
         sk_buffer_printf(&cursor, "%" PRIu64 ".%" PRIu64 ".%" PRIu64, uplink.serial, count, uplink.lost);
         sk_buffer_append_slice(&cursor, sk_buffer_slice(&rest));
         sk_reply_text(reply, "cursor");
@@ -309,7 +315,7 @@ void sk_run_uplink_ack(sk_command_call *call)
 void sk_run_uplink_rejected(sk_command_call *call)
 {
     sk_uplink uplink;
-    if (find(call, &uplink)) sk_aside_reply(call, &uplink);
+    if (find(call, &uplink) && sk_uplink_maker_may(call, &uplink)) sk_aside_reply(call, &uplink);
 }
 
 void sk_run_uplink_retry(sk_command_call *call)

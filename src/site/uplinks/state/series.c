@@ -449,6 +449,8 @@ static row_digests digest(const row_visit *visit, sk_series_reader *reader, cons
 typedef struct batch_cut {
     uint64_t time, ties, rows;
     uint64_t since_ms, left;
+    const char *error; // of a sample that could not be read, which must not be passed over
+    char room[SK_FLASH_ERROR_SIZE];
 } batch_cut;
 
 // The least times so far, the greatest of them first.
@@ -570,6 +572,7 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     }
     for (int i = 0; i < ENDS; i++) sk_uplink_cursor_add(cursor, ends[i]);
     row_digests digests = digest(visit, &reader, ends, cut->since_ms, &(uint64_t){wanted});
+    if (!cut->error) cut->error = sk_series_reader_error(&reader, cut->room);
     sk_uplink_cursor_add(cursor, digests.whole);
     sk_uplink_cursor_add(cursor, digests.tail);
     sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - cut->left));
@@ -593,7 +596,8 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
     }
     sk_reply_insert_head(&call->reply, start, sk_reply_array, rows);
     end_visit(&visit);
-    return count - cut.left;
+    if (cut.error) sk_buffer_set(cursor, sk_slice_text(cut.error));
+    return cut.error ? SK_UPLINK_FAILED : count - cut.left;
 }
 
 static bool take_mark(sk_slice *cursor, row_mark *out)

@@ -28,6 +28,8 @@ static inline uint64_t sk_uplink_age_ms(const sk_uplink_backlog *backlog, uint64
 // have the first; or the second, if this history has itself changed the batch on its way.
 enum sk_uplink_passed { SK_UPLINK_PASSED, SK_UPLINK_STALE, SK_UPLINK_MALFORMED };
 
+#define SK_UPLINK_FAILED UINT64_MAX // from `next`: `cursor` has the error
+
 typedef struct sk_uplink_source_ops {
     const char *name;
     sk_uplink_backlog (*backlog)(const sk_keyspace *keyspace, const sk_uplink *uplink);

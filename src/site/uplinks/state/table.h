@@ -29,7 +29,7 @@ typedef struct sk_uplink {
     uint64_t acknowledged_ms; // wall time of the last ACK with records; 0: never
     sk_stream_id last;        // STREAM: that was acknowledged
     uint64_t depth, rows;     // SERIES: see series.c. STREAM: `depth` counts the rejected entries that wait again
-    uint32_t maker;           // SERIES: the user whose rights it needs (node/maker.h); 0: none
+    uint32_t maker;           // SERIES: the user whose rights it needs (maker.h); 0: none
     size_t name_size, source_size, keys_size;
     char name[SK_UPLINK_NAME_MAX + 1];
     uint8_t source[SK_UPLINK_SOURCE_MAX]; // a key, or filters encoded as a command's arguments
