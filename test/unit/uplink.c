@@ -401,7 +401,7 @@ static const char *pass_batch(trial *run, int count, const char *more)
 static void a_backlog_goes_in_the_order_of_time(void **state)
 {
     for (uint64_t seed = 0; seed < 40; seed++) {
-        trial *run = open_trial(SK_LEVEL_3 + seed % 2, "UPLINK CREATE up SERIES");
+        trial *run = open_trial(SK_LEVEL_4, "UPLINK CREATE up SERIES");
         sk_prng_init(&run->prng, seed);
         int total = 0, newest = 0;
         for (int key = 0; key < 6; key++) {

@@ -61,6 +61,8 @@ static void leave_out(sk_relay *job, const sk_mqtt_publish *message, const char 
 {
     bool is_kept = message && message->qos > 0 && sk_relay_set_aside(job, message, why);
     job->left_out++;
+    job->is_losing |= is_kept;
+    if (is_kept) sk_connector_fails(job->connector, "a message is set aside: %s", why);
     if (job->left_out & (job->left_out - 1)) return; // the first, second, fourth, ...
     sk_relay_log(job, "%llu messages left out so far; %s: %.*s%s", (unsigned long long)job->left_out, why,
                  (int)topic.size, topic.size > 0 ? (const char *)topic.data : "", is_kept ? " (it is set aside)" : "");
@@ -171,6 +173,13 @@ static void note_refusal(sk_relay *job, int by, const crossing_flight *flight, s
     leave_out(job, by == REMOTE ? &message : NULL, why, message.topic);
 }
 
+static void note_success(sk_relay *job)
+{
+    sk_connector_succeeded(job->connector, 0);
+    if (job->is_losing) sk_connector_works(job->connector, "connected");
+    job->is_losing = false;
+}
+
 // PUBACK or PUBREC. A refusal that may pass ends the connections, so that the message comes again.
 static bool pass_first_answer(crossing *run, int from, const sk_mqtt_packet *packet)
 {
@@ -184,7 +193,7 @@ static bool pass_first_answer(crossing *run, int from, const sk_mqtt_packet *pac
         return sk_relay_fail(job, "%s", sk_mqtt_reason_text(packet->reason));
     }
     if (failed) note_refusal(job, from, flight, packet->reason);
-    else sk_connector_succeeded(job->connector, 0);
+    else note_success(job);
     put_first_ack(job, !from, flight->qos, packet->id);
     end_flight(&run->flights[!from], flight);
     run->has_carried = true;

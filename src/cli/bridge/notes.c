@@ -84,7 +84,8 @@ bool sk_relay_set_aside(sk_relay *job, const sk_mqtt_publish *message, const cha
 
 bool sk_relay_is_asked_to_retry(sk_relay *job)
 {
-    const sk_resp_value *reply = ask(job, "GET", SK_RELAY_KEY_RETRY, 0, NULL);
+    const sk_resp_value *reply = job->lacks_keys ? NULL : ask(job, "GET", SK_RELAY_KEY_RETRY, 0, NULL);
+    job->lacks_keys |= reply && reply->type == SK_RESP_FAILURE && sk_text_begins(reply->text, sk_slice_text("NOPERM"));
     if (!reply || !sk_slice_equal(reply->text, sk_slice_text("1"))) return false;
     reply = ask(job, "SET", SK_RELAY_KEY_RETRY, 1, (sk_slice[]){sk_slice_text("0")});
     return reply && reply->type != SK_RESP_FAILURE;

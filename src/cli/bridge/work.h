@@ -24,6 +24,8 @@ typedef struct sk_relay {
     sk_remote node;
     char ids[2][SK_RELAY_ID_SIZE];
     bool local_is_new; // its session was not there, and the other broker has not been told
+    bool lacks_keys;   // its user may not read them, and each attempt would be logged as a refusal
+    bool is_losing;    // it has left a message out since the last that crossed
     unsigned concessions;
     uint16_t local_receive_max;
     sk_suspect suspect;

@@ -498,6 +498,10 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
                           uint64_t since_ms)
 {
     batch_cut cut = {.time = SK_TIME_MAX, .ties = count, .since_ms = since_ms, .left = count};
+    if (sk_uplink_answers_as_level_3(call)) {
+        cut.rows = count;
+        return cut;
+    }
     time_heap heap = {sk_alloc(count * sizeof *heap.times), 0, (size_t)count};
     uint64_t decoded = 0, bytes = 0;
     for (; visit_queued(visit, cut.rows); cut.rows++) {
@@ -588,6 +592,7 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
     size_t start = call->reply.out->size, rows = 0;
     batch_cut cut = find_cut(call, &visit, &store, count, since_ms);
     for (uint64_t place = 0; cut.left && place < cut.rows && visit_queued(&visit, place); place++) {
+        if (sk_uplink_answers_as_level_3(call) && call->reply.out->size - start >= SK_UPLINK_BATCH_BYTES) break;
         if (sk_span_is_empty(within_cut(&cut, (time_span){visit.row.queued, SK_TIME_MAX}))) break;
         sk_series series;
         if (!sk_series_get(&store, sk_buffer_slice(&visit.key), &series)) continue;

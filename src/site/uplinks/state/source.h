@@ -2,9 +2,16 @@
 #ifndef SK_SITE_UPLINKS_STATE_SOURCE_H
 #define SK_SITE_UPLINKS_STATE_SOURCE_H
 
+#include "base/level.h"
 #include "site/uplinks/state/table.h"
 
 enum { SK_UPLINK_COUNT_MAX = 10000, SK_UPLINK_BATCH_BYTES = 1024 * 1024 }; // a single record may be larger
+
+// Within a transaction, NEXT's reply is part of an entry's result, which below level 4 must be what older programs get.
+static inline bool sk_uplink_answers_as_level_3(const sk_command_call *call)
+{
+    return call->context->level < SK_LEVEL_4 && !call->context->user_may;
+}
 
 // May a batch of entries with so many bytes have one more? Even a large one gets a few behind it, so that a sender can
 // tell whether it alone fails.

@@ -109,7 +109,9 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
         sk_slice key;
         sk_value entry;
         sk_tree_at(&stream->tree[SK_STREAM_ENTRIES], batch.from + batch.count, &key, &entry);
-        if (batch.count && !sk_uplink_has_room(batch.count, bytes + entry.bytes.size)) break;
+        if (batch.count && !sk_uplink_has_room(sk_uplink_answers_as_level_3(call) ? UINT64_MAX : batch.count,
+                                               bytes + entry.bytes.size))
+            break;
         bytes += entry.bytes.size;
     }
     sk_collection_charge(call, batch.count, bytes);
