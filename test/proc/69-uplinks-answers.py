@@ -85,7 +85,7 @@ def comes_to(nodes, name, wanted):
 def series(nodes, name, values, *labels):
     nodes.call(1, "TS.CREATE", name, "DUPLICATE_POLICY", "LAST", "LABELS", "to", name, *labels)
     nodes.call(1, "UPLINK", "CREATE", name, "SERIES", "FILTER", f"to={name}")
-    nodes.pipeline(1, [("TS.ADD", name, NOW + n, value) for n, value in enumerate(values)])
+    nodes.pipeline(1, [("PING",), *(("TS.ADD", name, NOW + n, value) for n, value in enumerate(values))])
 
 
 def stream(nodes, name, values):
