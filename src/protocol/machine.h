@@ -20,8 +20,6 @@ typedef struct sk_machine_job sk_machine_job;
 typedef struct sk_machine_image sk_machine_image;
 typedef struct sk_machine_restore sk_machine_restore;
 
-struct sk_space;
-
 // The inputs of a command that are chosen once, by the node that orders it.
 typedef struct sk_command_context {
     uint64_t clock_ms;            // the space's clock after this entry's advance; never less than before
@@ -36,8 +34,8 @@ typedef struct sk_command_context {
     size_t reply_max;             // a read whose reply would be larger appends none; 0: no bound
     struct sk_audience *audience; // for the reply of PUBLISH; NULL where all replicas must reply the same
     // May that user run this encoded command in the space? NULL where all replicas must reply the same.
-    bool (*user_may)(const struct sk_space *space, uint32_t user, sk_slice command);
-    const struct sk_space *space;
+    bool (*user_may)(const void *owner, uint32_t user, sk_slice command);
+    const void *owner; // of the machine, for that
 } sk_command_context;
 
 enum { SK_MACHINE_TOGETHER = 8 };

@@ -14,14 +14,14 @@
 
 enum { PLAIN_PORT = 1883, TLS_PORT = 8883 };
 
-typedef struct keeper {
+typedef struct bridge_keeper {
     sk_sections *sections;
     sk_relay_setup setup;
     char key[SK_BRIDGE_NAME_MAX + 8];
     pid_t pid;
 } keeper;
 
-static int prepare(keeper *job, sk_sections *sections, const sk_bridge *bridge)
+static int prepare(bridge_keeper *job, sk_sections *sections, const sk_bridge *bridge)
 {
     sk_tls_problem problem;
     job->sections = sections;
@@ -49,7 +49,7 @@ static pid_t end_relay(pid_t pid)
     return 0;
 }
 
-static int run_keeper(keeper *job, const sk_arguments *arguments, unsigned long port)
+static int run_keeper(bridge_keeper *job, const sk_arguments *arguments, unsigned long port)
 {
     sk_claim claim;
     int code = sk_claim_init(&claim, arguments, job->key);
@@ -74,7 +74,7 @@ static int run_keeper(keeper *job, const sk_arguments *arguments, unsigned long 
 }
 
 // All end when one does.
-static int run_keepers(keeper *jobs, size_t count, const sk_arguments *arguments, unsigned long port)
+static int run_keepers(bridge_keeper *jobs, size_t count, const sk_arguments *arguments, unsigned long port)
 {
     sigset_t ends;
     sigemptyset(&ends);
@@ -101,7 +101,7 @@ static int run_keepers(keeper *jobs, size_t count, const sk_arguments *arguments
 static int run_all(sk_sections *sections, const sk_arguments *arguments, unsigned long port)
 {
     size_t count = sections->bridges.count;
-    keeper *jobs = sk_alloc_zeroed(count * sizeof *jobs);
+    bridge_keeper *jobs = sk_alloc_zeroed(count * sizeof *jobs);
     int code = 0;
     for (size_t i = 0; !code && i < count; i++) code = prepare(&jobs[i], sections, sk_ring_at(&sections->bridges, i));
     if (!code) code = run_keepers(jobs, count, arguments, port);

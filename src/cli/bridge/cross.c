@@ -25,7 +25,7 @@ typedef struct crossing_flight {
 } crossing_flight;
 
 typedef struct crossing {
-    sk_relay *job;
+    sk_bridging *job;
     enum crossing_stage stage;
     enum sk_relay_ending ending; // once a function has returned false
     sk_ns began_at, staged_at, busy_at, look_at;
@@ -38,12 +38,12 @@ typedef struct crossing {
     sk_buffer topic, properties;
 } crossing;
 
-static void put_ack(sk_relay *job, int side, sk_mqtt_type type, uint16_t id)
+static void put_ack(sk_bridging *job, int side, sk_mqtt_type type, uint16_t id)
 {
     sk_mqtt_put_ack(&job->ends[side].out, sk_relay_version(job, side), type, id, SK_MQTT_SUCCESS);
 }
 
-static void put_first_ack(sk_relay *job, int side, uint8_t qos, uint16_t id)
+static void put_first_ack(sk_bridging *job, int side, uint8_t qos, uint16_t id)
 {
     if (qos > 0) put_ack(job, side, qos == 1 ? SK_MQTT_PUBACK : SK_MQTT_PUBREC, id);
 }
@@ -57,7 +57,7 @@ static bool replan(crossing *run)
 // ---- Messages ----
 
 // `message`: NULL, or one for the other broker, which is kept.
-static void leave_out(sk_relay *job, const sk_mqtt_publish *message, const char *why, sk_slice topic)
+static void leave_out(sk_bridging *job, const sk_mqtt_publish *message, const char *why, sk_slice topic)
 {
     bool is_kept = message && message->qos > 0 && sk_relay_set_aside(job, message, why);
     job->left_out++;
@@ -76,7 +76,7 @@ static uint64_t hash_of(const sk_mqtt_publish *message)
 
 static void send_message(crossing *run, int from, sk_mqtt_publish out, uint64_t hash)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     sk_mqtt_remote *end = &job->ends[!from];
     crossing_flight flight = {
         .id = out.id, .qos = out.qos, .retain = out.retain, .hash = hash, .topic_size = out.topic.size};
@@ -94,7 +94,7 @@ static void send_message(crossing *run, int from, sk_mqtt_publish out, uint64_t 
 
 static bool pass_message(crossing *run, int from, const sk_mqtt_publish *in)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     sk_suspect *suspect = &job->suspect;
     int to = !from;
     sk_buffer_clear(&run->properties);
@@ -160,7 +160,7 @@ static bool blames_no_message(sk_mqtt_reason reason)
            reason == SK_MQTT_KEEP_ALIVE_TIMEOUT;
 }
 
-static void note_refusal(sk_relay *job, int by, const crossing_flight *flight, sk_mqtt_reason reason)
+static void note_refusal(sk_bridging *job, int by, const crossing_flight *flight, sk_mqtt_reason reason)
 {
     char why[96];
     (void)snprintf(why, sizeof why, "%s refuses it (%s)", by == LOCAL ? "the cluster" : "the other broker",
@@ -173,7 +173,7 @@ static void note_refusal(sk_relay *job, int by, const crossing_flight *flight, s
     leave_out(job, by == REMOTE ? &message : NULL, why, message.topic);
 }
 
-static void note_success(sk_relay *job)
+static void note_success(sk_bridging *job)
 {
     sk_connector_succeeded(job->connector, 0);
     if (job->is_losing) sk_connector_works(job->connector, "connected");
@@ -183,7 +183,7 @@ static void note_success(sk_relay *job)
 // PUBACK or PUBREC. A refusal that may pass ends the connections, so that the message comes again.
 static bool pass_first_answer(crossing *run, int from, const sk_mqtt_packet *packet)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     sk_suspect *suspect = &job->suspect;
     crossing_flight *flight = find_flight(&run->flights[!from], packet->id);
     if (!flight) return true;
@@ -206,7 +206,7 @@ static bool pass_first_answer(crossing *run, int from, const sk_mqtt_packet *pac
 // PUBREL or PUBCOMP. A broker without QoS 2 got the message at QoS 1, and knows of neither.
 static void pass_release(crossing *run, int from, const sk_mqtt_packet *packet)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     if (packet->type == SK_MQTT_PUBCOMP && run->sweeps[from] > 0) run->sweeps[from]--;
     else if (packet->type == SK_MQTT_PUBREL && job->ends[!from].qos_max < 2)
         put_ack(job, from, SK_MQTT_PUBCOMP, packet->id);
@@ -216,7 +216,7 @@ static void pass_release(crossing *run, int from, const sk_mqtt_packet *packet)
 // A broker that has lost its session uses packet ids anew. The other would take such a message of QoS 2 for a repeat.
 static void release_all_ids(crossing *run, int forgetful)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     bool exactly_once = false;
     for (size_t i = 0; i < job->bridge->topics.count; i++) {
         const sk_bridge_topic *one = sk_ring_at(&job->bridge->topics, i);
@@ -231,7 +231,7 @@ static void release_all_ids(crossing *run, int forgetful)
 
 static void next_stage(crossing *run)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     run->stage++;
     run->staged_at = run->busy_at = sk_client_now();
     if (run->stage != RUNNING) return;
@@ -249,7 +249,7 @@ static void next_stage(crossing *run)
 
 static void take_suback(crossing *run, int from, const sk_mqtt_packet *packet)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     const sk_bridge_topic *line = sk_relay_subscribed(job, packet->id);
     if (!line || run->stage != (from == LOCAL ? LOCAL_ASKED : REMOTE_ASKED)) return;
     if (packet->codes.size > 0 && packet->codes.data[0] >= SK_MQTT_UNSPECIFIED_ERROR) {
@@ -272,7 +272,7 @@ static bool take(crossing *run, int from, const sk_mqtt_packet *packet)
 
 static bool take_all(crossing *run, int side)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     sk_mqtt_remote *end = &job->ends[side];
     sk_mqtt_packet packet;
     int found;
@@ -294,7 +294,7 @@ static bool take_all(crossing *run, int side)
 // Returns when to look again.
 static sk_ns subscribe_when_due(crossing *run)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     while (run->stage == LOCAL_DUE || run->stage == REMOTE_DUE) {
         sk_ns due = run->staged_at + settle_time;
         if (run->flights[LOCAL].count + run->flights[REMOTE].count == 0 && run->busy_at + quiet_time < due)
@@ -315,7 +315,7 @@ static sk_ns subscribe_when_due(crossing *run)
 // What needs no hurry.
 static bool look_around(crossing *run)
 {
-    sk_relay *job = run->job;
+    sk_bridging *job = run->job;
     sk_ns now = sk_client_now();
     if (now < run->look_at) return true;
     run->look_at = now + look_pause;
@@ -345,7 +345,7 @@ static void await_either(crossing *run, sk_ns until)
     for (int side = 0; side < 2; side++) sk_mqtt_remote_ready(&ends[side], items[side].revents);
 }
 
-enum sk_relay_ending sk_relay_cross(sk_relay *job)
+enum sk_relay_ending sk_relay_cross(sk_bridging *job)
 {
     sk_ns now = sk_client_now();
     crossing run = {.job = job, .began_at = now, .staged_at = now, .busy_at = now, .look_at = now + SK_S};

@@ -8,17 +8,17 @@ enum { LOCAL_KEEP_ALIVE_S = 10, FAR_WINDOW = 200 };
 
 // ---- Its state, as a retained message ----
 
-static bool tells(const sk_relay *job, int side)
+static bool tells(const sk_bridging *job, int side)
 {
     return !job->bridge->silent && (side == LOCAL || !job->bridge->tells_only_local);
 }
 
-bool sk_relay_may_retain(const sk_relay *job, int side)
+bool sk_relay_may_retain(const sk_bridging *job, int side)
 {
     return side == LOCAL || (!job->bridge->drops_retain && !(job->concessions & SK_RELAY_NO_RETAIN));
 }
 
-static sk_mqtt_publish state_of(const sk_relay *job, int side, const char *state, sk_buffer *topic)
+static sk_mqtt_publish state_of(const sk_bridging *job, int side, const char *state, sk_buffer *topic)
 {
     char id[SK_RELAY_ID_SIZE];
     sk_relay_usual_id(job->bridge, SK_BRIDGE_REMOTE, id);
@@ -29,7 +29,7 @@ static sk_mqtt_publish state_of(const sk_relay *job, int side, const char *state
 }
 
 // At QoS 0, because all packet ids are the brokers'.
-void sk_relay_tell(sk_relay *job, int side, const char *state)
+void sk_relay_tell(sk_bridging *job, int side, const char *state)
 {
     sk_buffer topic = {0};
     sk_mqtt_publish message = state_of(job, side, state, &topic);
@@ -40,13 +40,13 @@ void sk_relay_tell(sk_relay *job, int side, const char *state)
 
 // ---- Connecting ----
 
-static bool has_mark(const sk_relay *job, int side, unsigned concessions)
+static bool has_mark(const sk_bridging *job, int side, unsigned concessions)
 {
     return sk_relay_version(job, side) != SK_MQTT_5 && !job->bridge->plain_client && !(concessions & SK_RELAY_NO_MARK);
 }
 
 // A test has no will and no stored session, so that it leaves no trace.
-static bool open_end(sk_relay *job, int side, uint16_t window, unsigned concessions, bool is_test)
+static bool open_end(sk_bridging *job, int side, uint16_t window, unsigned concessions, bool is_test)
 {
     const sk_bridge *bridge = job->bridge;
     bool clean = bridge->logins[side].clean || is_test;
@@ -75,14 +75,14 @@ static bool open_end(sk_relay *job, int side, uint16_t window, unsigned concessi
     return false;
 }
 
-bool sk_relay_open_local(sk_relay *job, uint16_t window)
+bool sk_relay_open_local(sk_bridging *job, uint16_t window)
 {
     return open_end(job, LOCAL, window, 0, false);
 }
 
 // Mosquitto's bridges give way to the first three too (src/handle_connack.c). The last is how Azure Event Grid refuses
 // a will ("MQTT features supported by Azure Event Grid's MQTT broker").
-static unsigned concession_for(const sk_relay *job, sk_mqtt_reason reason)
+static unsigned concession_for(const sk_bridging *job, sk_mqtt_reason reason)
 {
     if (reason == SK_MQTT_UNSUPPORTED_VERSION) return has_mark(job, REMOTE, 0) ? SK_RELAY_NO_MARK : 0;
     if (reason == SK_MQTT_RETAIN_NOT_SUPPORTED) return SK_RELAY_NO_RETAIN;
@@ -90,14 +90,14 @@ static unsigned concession_for(const sk_relay *job, sk_mqtt_reason reason)
     return reason == SK_MQTT_IMPLEMENTATION_SPECIFIC ? SK_RELAY_NO_WILL : 0;
 }
 
-static bool open_far_with(sk_relay *job, unsigned concessions, bool is_test)
+static bool open_far_with(sk_bridging *job, unsigned concessions, bool is_test)
 {
     uint16_t window =
         job->local_receive_max && job->local_receive_max < FAR_WINDOW ? job->local_receive_max : FAR_WINDOW;
     return open_end(job, REMOTE, window, concessions, is_test);
 }
 
-static void concede(sk_relay *job, unsigned concessions)
+static void concede(sk_bridging *job, unsigned concessions)
 {
     unsigned added = concessions & ~job->concessions;
     job->concessions = concessions;
@@ -110,7 +110,7 @@ static void concede(sk_relay *job, unsigned concessions)
 
 // Before MQTT 5, a broker may just hang up. So may one that is restarting, and therefore a concession counts only if the
 // usual CONNECT fails both before and after it.
-static bool guess_concessions(sk_relay *job, bool is_test)
+static bool guess_concessions(sk_bridging *job, bool is_test)
 {
     sk_mqtt_remote *end = &job->ends[REMOTE];
     unsigned possible = has_mark(job, REMOTE, job->concessions) ? SK_RELAY_NO_MARK : 0;
@@ -127,7 +127,7 @@ static bool guess_concessions(sk_relay *job, bool is_test)
     return false;
 }
 
-static bool open_address(sk_relay *job, bool is_test)
+static bool open_address(sk_bridging *job, bool is_test)
 {
     unsigned concessions = job->concessions;
     while (!open_far_with(job, concessions, is_test)) {
@@ -141,7 +141,7 @@ static bool open_address(sk_relay *job, bool is_test)
     return true;
 }
 
-bool sk_relay_open_far(sk_relay *job, bool is_test)
+bool sk_relay_open_far(sk_bridging *job, bool is_test)
 {
     sk_slice rest = job->bridge->addresses, host;
     sk_endpoint *far = &job->endpoints[REMOTE];
@@ -156,14 +156,14 @@ bool sk_relay_open_far(sk_relay *job, bool is_test)
 // ---- Subscribing ----
 
 // Packet ids from the top down, which the brokers' own reach last.
-const sk_bridge_topic *sk_relay_subscribed(const sk_relay *job, uint16_t packet_id)
+const sk_bridge_topic *sk_relay_subscribed(const sk_bridging *job, uint16_t packet_id)
 {
     size_t index = UINT16_MAX - packet_id;
     return index < job->bridge->topics.count ? sk_ring_at(&job->bridge->topics, index) : NULL;
 }
 
 // One filter in each packet, as Mosquitto sends them: AWS IoT Core, for one, hangs up on more than eight.
-size_t sk_relay_subscribe(sk_relay *job, int side, uint8_t qos_max, enum sk_relay_retained retained)
+size_t sk_relay_subscribe(sk_bridging *job, int side, uint8_t qos_max, enum sk_relay_retained retained)
 {
     sk_buffer text = {0}, *out = &job->ends[side].out;
     size_t count = 0;
@@ -190,7 +190,7 @@ size_t sk_relay_subscribe(sk_relay *job, int side, uint8_t qos_max, enum sk_rela
     return count;
 }
 
-static int await_suback(sk_relay *job, sk_mqtt_packet *packet)
+static int await_suback(sk_bridging *job, sk_mqtt_packet *packet)
 {
     int error = 0;
     sk_ns deadline = sk_client_now() + SK_RELAY_ANSWER_TIME;
@@ -200,7 +200,7 @@ static int await_suback(sk_relay *job, sk_mqtt_packet *packet)
 }
 
 // Says so if the local user's rights let nothing of this line cross from that side. See site/broker/node/subscribe.c.
-static int check_rights(sk_relay *job, const sk_bridge_topic *one, int from)
+static int check_rights(sk_bridging *job, const sk_bridge_topic *one, int from)
 {
     if (!one->from[from]) return 0;
     sk_buffer filter = {0}, properties = {0};
@@ -219,7 +219,7 @@ static int check_rights(sk_relay *job, const sk_bridge_topic *one, int from)
     return error;
 }
 
-bool sk_relay_begin_session(sk_relay *job)
+bool sk_relay_begin_session(sk_bridging *job)
 {
     if (!sk_relay_open_local(job, 1)) return false;
     sk_mqtt_remote *end = &job->ends[LOCAL];

@@ -11,7 +11,7 @@ enum { REJECTED_KEPT = 1000, REJECTED_BYTES = 4 * 1024 * 1024, RETRY_PACKET_ID =
 static const sk_ns node_patience = 3 * SK_S;
 
 // COMMAND bridge:NAME#SUFFIX words... NULL: no answer, see `problem`.
-static const sk_resp_value *ask(sk_relay *job, const char *command, const char *suffix, size_t count,
+static const sk_resp_value *ask(sk_bridging *job, const char *command, const char *suffix, size_t count,
                                 const sk_slice *words)
 {
     char key[SK_BRIDGE_NAME_MAX + 32];
@@ -30,7 +30,7 @@ static const sk_resp_value *ask(sk_relay *job, const char *command, const char *
 
 // ---- Its id ----
 
-static bool store_id(sk_relay *job, const sk_resp_value **reply)
+static bool store_id(sk_bridging *job, const sk_resp_value **reply)
 {
     const sk_slice words[] = {sk_slice_text(job->ids[REMOTE]), sk_slice_text("NX")};
     *reply = ask(job, "SET", SK_RELAY_KEY_ID, 2, words);
@@ -39,7 +39,7 @@ static bool store_id(sk_relay *job, const sk_resp_value **reply)
 
 // Two sites with the same section must not share a session at the other broker. But a bridge that has run before there
 // were such keys has its queue there under the plain id.
-bool sk_relay_choose_id(sk_relay *job, bool had_session)
+bool sk_relay_choose_id(sk_bridging *job, bool had_session)
 {
     char *id = job->ids[REMOTE];
     sk_relay_usual_id(job->bridge, SK_BRIDGE_REMOTE, id);
@@ -68,7 +68,7 @@ bool sk_relay_choose_id(sk_relay *job, bool had_session)
 // ---- Rejected messages ----
 
 // A large message pushes more of the older ones out, so that the stream stays small in bytes too.
-bool sk_relay_set_aside(sk_relay *job, const sk_mqtt_publish *message, const char *why)
+bool sk_relay_set_aside(sk_bridging *job, const sk_mqtt_publish *message, const char *why)
 {
     char most[24];
     size_t fitting = 1 + REJECTED_BYTES / (message->topic.size + message->payload.size);
@@ -82,7 +82,7 @@ bool sk_relay_set_aside(sk_relay *job, const sk_mqtt_publish *message, const cha
     return reply && reply->type == SK_RESP_BULK;
 }
 
-bool sk_relay_is_asked_to_retry(sk_relay *job)
+bool sk_relay_is_asked_to_retry(sk_bridging *job)
 {
     const sk_resp_value *reply = job->lacks_keys ? NULL : ask(job, "GET", SK_RELAY_KEY_RETRY, 0, NULL);
     job->lacks_keys |= reply && reply->type == SK_RESP_FAILURE && sk_text_begins(reply->text, sk_slice_text("NOPERM"));
@@ -92,7 +92,7 @@ bool sk_relay_is_asked_to_retry(sk_relay *job)
 }
 
 // 1: it is confirmed; 0: refused; -1: the connection has ended. What comes in meanwhile gets no answer, and so comes again.
-static int publish_again(sk_relay *job, const sk_resp_value *fields)
+static int publish_again(sk_bridging *job, const sk_resp_value *fields)
 {
     sk_mqtt_remote *end = &job->ends[REMOTE];
     sk_mqtt_publish message = {.topic = sk_resp_field(fields, "topic")->text,
@@ -118,7 +118,7 @@ static int publish_again(sk_relay *job, const sk_resp_value *fields)
     return -1;
 }
 
-void sk_relay_retry(sk_relay *job)
+void sk_relay_retry(sk_bridging *job)
 {
     char from[64] = "-";
     size_t tried = 0, sent = 0;

@@ -8,7 +8,7 @@
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
 enum { WINDOW_MAX = 1024, HASTY_STRIKES = 12 };
 
-void sk_relay_log(const sk_relay *job, const char *format, ...)
+void sk_relay_log(const sk_bridging *job, const char *format, ...)
 {
     char text[512], safe[sizeof text];
     va_list arguments;
@@ -21,7 +21,7 @@ void sk_relay_log(const sk_relay *job, const char *format, ...)
                       (const char *)job->bridge->name.data, sk_terminal_copy(safe, sizeof safe, sk_slice_text(text)));
 }
 
-bool sk_relay_fail(sk_relay *job, const char *format, ...)
+bool sk_relay_fail(sk_bridging *job, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -38,12 +38,12 @@ void sk_relay_usual_id(const sk_bridge *bridge, enum sk_bridge_side side, char o
                    own.size == 0 && remote.size == 0 ? "skein." : "", (int)name.size, (const char *)name.data);
 }
 
-static void init_relay(sk_relay *job, const sk_relay_setup *setup)
+static void init_relay(sk_bridging *job, const sk_relay_setup *setup)
 {
-    *job = (sk_relay){.bridge = setup->bridge,
-                      .connector = setup->connector,
-                      .endpoints = {setup->local, {.credentials = setup->far}},
-                      .node_endpoint = setup->node};
+    *job = (sk_bridging){.bridge = setup->bridge,
+                         .connector = setup->connector,
+                         .endpoints = {setup->local, {.credentials = setup->far}},
+                         .node_endpoint = setup->node};
     sk_remote_init(&job->node);
     sk_relay_usual_id(setup->bridge, SK_BRIDGE_LOCAL, job->ids[LOCAL]);
     sk_relay_usual_id(setup->bridge, SK_BRIDGE_REMOTE, job->ids[REMOTE]);
@@ -51,7 +51,7 @@ static void init_relay(sk_relay *job, const sk_relay_setup *setup)
 
 // How many messages the cluster may have under way to us, and so we to the other broker. Before version 5 a broker does
 // not say how many it takes, and Mosquitto acknowledges and drops those of QoS 2 that are too many.
-static uint16_t window_of(const sk_relay *job)
+static uint16_t window_of(const sk_bridging *job)
 {
     if (job->suspect.plan == SK_SUSPECT_ALONE) return 1;
     if (job->suspect.plan == SK_SUSPECT_TRIAL) return (uint16_t)(job->suspect.distance + 1);
@@ -61,7 +61,7 @@ static uint16_t window_of(const sk_relay *job)
     return window < job->ends[REMOTE].receive_max ? (uint16_t)window : job->ends[REMOTE].receive_max;
 }
 
-static enum sk_relay_ending attempt(sk_relay *job)
+static enum sk_relay_ending attempt(sk_bridging *job)
 {
     enum sk_relay_ending ending = SK_RELAY_FAILED;
     if (sk_relay_open_local(job, window_of(job))) {
@@ -76,7 +76,7 @@ static enum sk_relay_ending attempt(sk_relay *job)
     return ending;
 }
 
-static void tell_trouble(sk_relay *job, bool is_unreached)
+static void tell_trouble(sk_bridging *job, bool is_unreached)
 {
     if (is_unreached) sk_connector_cannot_reach(job->connector, "%s", job->problem);
     else sk_connector_fails(job->connector, "%s", job->problem);
@@ -87,7 +87,7 @@ static void tell_trouble(sk_relay *job, bool is_unreached)
 _Noreturn void sk_relay_run(const sk_relay_setup *setup)
 {
     const sk_bridge *bridge = setup->bridge;
-    sk_relay job;
+    sk_bridging job;
     init_relay(&job, setup);
     bool begun = false;
     for (unsigned long pause_s = 0;;) {
@@ -110,7 +110,7 @@ _Noreturn void sk_relay_run(const sk_relay_setup *setup)
 // With an id of its own, or the other broker would throw the running bridge out.
 bool sk_relay_test(const sk_relay_setup *setup)
 {
-    sk_relay job;
+    sk_bridging job;
     init_relay(&job, setup);
     size_t size = strlen(job.ids[REMOTE]);
     (void)snprintf(job.ids[REMOTE] + size, SK_RELAY_ID_SIZE - size, ".test%04" PRIx64, sk_client_now() & 0xffff);

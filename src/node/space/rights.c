@@ -84,13 +84,14 @@ bool sk_space_allows_request(const sk_space *space, sk_caller caller, const sk_r
            allows(space, caller.user, space->env->identity.node, request, source, NULL, refusal);
 }
 
-static bool user_may(const sk_space *space, uint32_t user, sk_slice command)
+static bool user_may(const void *owner, uint32_t user, sk_slice command)
 {
+    const sk_space *space = owner;
     return allows_encoded(space, user, space->env->identity.node, command, "toplevel", NULL);
 }
 
 void sk_space_lend_rights(const sk_space *space, sk_command_context *context)
 {
     context->user_may = user_may;
-    context->space = space;
+    context->owner = space;
 }

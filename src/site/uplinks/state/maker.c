@@ -39,7 +39,7 @@ bool sk_uplink_maker_may(sk_command_call *call, const sk_uplink *uplink)
                              sk_slice_text("series"), sk_slice_text("keys"),   sk_uplink_keys(uplink)};
     sk_buffer command = {0};
     sk_command_encode(&command, uplink->keys_size ? 6 : 4, argv);
-    bool may = context->user_may(context->space, uplink->maker, sk_buffer_slice(&command));
+    bool may = context->user_may(context->owner, uplink->maker, sk_buffer_slice(&command));
     sk_buffer_deinit(&command);
     return may || sk_call_fail(call, "NOPERM the user who made this uplink may not read its series: give that user the "
                                      "rights back, or repeat UPLINK CREATE as another");
