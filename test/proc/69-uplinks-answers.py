@@ -208,7 +208,7 @@ def as_connectors(_):
         site.skein("connector", "add", "copies", "uplink", "--series", "all", "--gateway", 1, "--copy-to", "all/")
         site.skein("connector", "add", "cloud", "uplink", "--series", "room=hall", "--keys", "ann/*", "--gateway", 1,
                    "--to", f"influx://127.0.0.1:{port}/site", "--credentials", site.write("token", "token=t0k3n-of-ours"))
-        check("merges" in site.skein("connector", "add", "bad", "uplink", "--series", "all", "--space", "all", "--to", "redis://127.0.0.1", code=1), "crdt")
+        check("--copy-to" in site.skein("connector", "add", "bad", "uplink", "--series", "all", "--space", "all", "--to", "redis://127.0.0.1", code=1), "crdt")
         for key in "ann/temp", "bob/temp":
             site.call(1, "TS.ADD", f"gw1/{key}", NOW, 21, "ON_DUPLICATE", "LAST", "LABELS", "room", "hall")
         wait_for("the copy", lambda: site.pipeline(1, [("EXISTS", "all/gw1/bob/temp"), ("PING",)])[0], 90)

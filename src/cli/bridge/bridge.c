@@ -19,7 +19,7 @@ typedef struct bridge_keeper {
     sk_relay_setup setup;
     char key[SK_BRIDGE_NAME_MAX + 8];
     pid_t pid;
-} keeper;
+} bridge_keeper;
 
 static int prepare(bridge_keeper *job, sk_sections *sections, const sk_bridge *bridge)
 {

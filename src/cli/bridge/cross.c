@@ -1,8 +1,11 @@
+#include "cli/bridge/cross.h"
+
 #include <stdio.h>
 
 #include "base/alloc.h"
 #include "base/hash.h"
-#include "cli/bridge/work.h"
+#include "cli/bridge/ends.h"
+#include "cli/bridge/notes.h"
 
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
 enum { BACKLOG_MAX = 1024 * 1024 };
@@ -144,7 +147,7 @@ static void end_flight(sk_ring *flights, crossing_flight *flight)
     while (flights->count > 0 && !((const crossing_flight *)sk_ring_at(flights, 0))->id) sk_ring_pop_front(flights, 1);
 }
 
-// MQTT 5.0, 3.4.2.1. Mosquitto adds "packet too large", for its message_size_limit (src/handle_publish.c).
+// MQTT 5.0, 3.4.2.1. Mosquitto adds "packet too large", for its message_size_limit (handle_publish.c).
 static bool is_final(sk_mqtt_reason reason)
 {
     return reason == SK_MQTT_NOT_AUTHORIZED || reason == SK_MQTT_TOPIC_INVALID ||

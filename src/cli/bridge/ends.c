@@ -1,7 +1,9 @@
+#include "cli/bridge/ends.h"
+
 #include <stdio.h>
 
 #include "base/words.h"
-#include "cli/bridge/work.h"
+#include "cli/bridge/notes.h"
 
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
 enum { LOCAL_KEEP_ALIVE_S = 10, FAR_WINDOW = 200 };
@@ -46,15 +48,15 @@ static bool has_mark(const sk_bridging *job, int side, unsigned concessions)
 }
 
 // A test has no will and no stored session, so that it leaves no trace.
-static bool open_end(sk_bridging *job, int side, uint16_t window, unsigned concessions, bool is_test)
+static bool open_end(sk_bridging *job, int side, uint16_t window, unsigned concessions, bool is_probe)
 {
     const sk_bridge *bridge = job->bridge;
-    bool clean = bridge->logins[side].clean || is_test;
+    bool clean = bridge->logins[side].clean || is_probe;
     sk_buffer topic = {0};
     sk_mqtt_connect connect = {.version = sk_relay_version(job, side),
                                .bridge = has_mark(job, side, concessions),
                                .clean_start = clean,
-                               .has_will = tells(job, side) && !(concessions & SK_RELAY_NO_WILL) && !is_test,
+                               .has_will = tells(job, side) && !(concessions & SK_RELAY_NO_WILL) && !is_probe,
                                .keep_alive_s = side == LOCAL ? LOCAL_KEEP_ALIVE_S : (uint16_t)bridge->keep_alive_s,
                                .receive_max = window,
                                .session_expiry_s = clean ? 0 : SK_MQTT_NEVER,
@@ -80,7 +82,7 @@ bool sk_relay_open_local(sk_bridging *job, uint16_t window)
     return open_end(job, LOCAL, window, 0, false);
 }
 
-// Mosquitto's bridges give way to the first three too (src/handle_connack.c). The last is how Azure Event Grid refuses
+// Mosquitto's bridges give way to the first three too (handle_connack.c). The last is how Azure Event Grid refuses
 // a will ("MQTT features supported by Azure Event Grid's MQTT broker").
 static unsigned concession_for(const sk_bridging *job, sk_mqtt_reason reason)
 {
@@ -90,11 +92,11 @@ static unsigned concession_for(const sk_bridging *job, sk_mqtt_reason reason)
     return reason == SK_MQTT_IMPLEMENTATION_SPECIFIC ? SK_RELAY_NO_WILL : 0;
 }
 
-static bool open_far_with(sk_bridging *job, unsigned concessions, bool is_test)
+static bool open_far_with(sk_bridging *job, unsigned concessions, bool is_probe)
 {
     uint16_t window =
         job->local_receive_max && job->local_receive_max < FAR_WINDOW ? job->local_receive_max : FAR_WINDOW;
-    return open_end(job, REMOTE, window, concessions, is_test);
+    return open_end(job, REMOTE, window, concessions, is_probe);
 }
 
 static void concede(sk_bridging *job, unsigned concessions)
@@ -110,45 +112,45 @@ static void concede(sk_bridging *job, unsigned concessions)
 
 // Before MQTT 5, a broker may just hang up. So may one that is restarting, and therefore a concession counts only if the
 // usual CONNECT fails both before and after it.
-static bool guess_concessions(sk_bridging *job, bool is_test)
+static bool guess_concessions(sk_bridging *job, bool is_probe)
 {
     sk_mqtt_remote *end = &job->ends[REMOTE];
     unsigned possible = has_mark(job, REMOTE, job->concessions) ? SK_RELAY_NO_MARK : 0;
-    if (tells(job, REMOTE) && sk_relay_may_retain(job, REMOTE) && !is_test) possible |= SK_RELAY_NO_RETAIN;
+    if (tells(job, REMOTE) && sk_relay_may_retain(job, REMOTE) && !is_probe) possible |= SK_RELAY_NO_RETAIN;
     for (unsigned more = 1; more <= possible && end->reached && !end->reason; more++) {
-        if ((more & ~possible) || !open_far_with(job, job->concessions | more, is_test)) continue;
+        if ((more & ~possible) || !open_far_with(job, job->concessions | more, is_probe)) continue;
         sk_mqtt_remote_leave(end, sk_client_now() + SK_S);
         sk_mqtt_remote_deinit(end);
-        if (open_far_with(job, job->concessions, is_test)) return true;
-        if (!open_far_with(job, job->concessions | more, is_test)) return false;
+        if (open_far_with(job, job->concessions, is_probe)) return true;
+        if (!open_far_with(job, job->concessions | more, is_probe)) return false;
         concede(job, job->concessions | more);
         return true;
     }
     return false;
 }
 
-static bool open_address(sk_bridging *job, bool is_test)
+static bool open_address(sk_bridging *job, bool is_probe)
 {
     unsigned concessions = job->concessions;
-    while (!open_far_with(job, concessions, is_test)) {
+    while (!open_far_with(job, concessions, is_probe)) {
         unsigned more = concession_for(job, job->ends[REMOTE].reason) & ~concessions;
         if (!more && job->bridge->version == SK_MQTT_5) return false;
         if (!more) concede(job, concessions);
-        if (!more) return guess_concessions(job, is_test);
+        if (!more) return guess_concessions(job, is_probe);
         concessions |= more;
     }
     concede(job, concessions);
     return true;
 }
 
-bool sk_relay_open_far(sk_bridging *job, bool is_test)
+bool sk_relay_open_far(sk_bridging *job, bool is_probe)
 {
     sk_slice rest = job->bridge->addresses, host;
     sk_endpoint *far = &job->endpoints[REMOTE];
     for (unsigned long port; sk_bridge_next_address(&rest, &host, &port);) {
         (void)snprintf(far->host, sizeof far->host, "%.*s", (int)host.size, (const char *)host.data);
         (void)snprintf(far->port, sizeof far->port, "%u", (unsigned)(uint16_t)port);
-        if (open_address(job, is_test)) return true;
+        if (open_address(job, is_probe)) return true;
     }
     return false;
 }

@@ -3,6 +3,7 @@
 
 #include "base/words.h"
 #include "cli/bridge/sections.h"
+#include "cli/bridge/work.h"
 #include "mqtt/topic.h"
 
 #define SESSION_SETTING "bridge-session"
@@ -127,9 +128,9 @@ static void run(sk_connector *connector)
     sk_relay_run(&state->setup);
 }
 
-static bool test(sk_connector *connector)
+static bool probe(sk_connector *connector)
 {
-    return sk_relay_test(&((const bridge_connector *)connector->state)->setup);
+    return sk_relay_probe(&((const bridge_connector *)connector->state)->setup);
 }
 
 static void close_bridge(sk_connector *connector)
@@ -155,6 +156,6 @@ const sk_connector_kind sk_connector_kind_bridge = {
     .prepare = prepare,
     .retire = retire,
     .run = run,
-    .test = test,
+    .test = probe,
     .close = close_bridge,
 };

@@ -1,42 +1,14 @@
+#include "cli/bridge/relay.h"
+
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
-#include "cli/bridge/work.h"
-#include "cli/terminal.h"
+#include "cli/bridge/cross.h"
+#include "cli/bridge/ends.h"
+#include "cli/bridge/retry.h"
 
 enum { LOCAL = SK_BRIDGE_LOCAL, REMOTE = SK_BRIDGE_REMOTE };
 enum { WINDOW_MAX = 1024, HASTY_STRIKES = 12 };
-
-void sk_relay_log(const sk_bridging *job, const char *format, ...)
-{
-    char text[512], safe[sizeof text];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    if (job->connector) sk_connector_log(job->connector, "%s", text);
-    else
-        (void)fprintf(stderr, "skein bridge %.*s: %s\n", (int)job->bridge->name.size,
-                      (const char *)job->bridge->name.data, sk_terminal_copy(safe, sizeof safe, sk_slice_text(text)));
-}
-
-bool sk_relay_fail(sk_bridging *job, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(job->problem, sizeof job->problem, format, arguments);
-    va_end(arguments);
-    return false;
-}
-
-void sk_relay_usual_id(const sk_bridge *bridge, enum sk_bridge_side side, char out[SK_RELAY_ID_SIZE])
-{
-    sk_slice own = bridge->logins[side].id, remote = bridge->logins[REMOTE].id;
-    sk_slice name = own.size > 0 ? own : remote.size > 0 ? remote : bridge->name;
-    (void)snprintf(out, SK_RELAY_ID_SIZE, "%s%s%.*s", own.size == 0 && side == SK_BRIDGE_LOCAL ? "local." : "",
-                   own.size == 0 && remote.size == 0 ? "skein." : "", (int)name.size, (const char *)name.data);
-}
 
 static void init_relay(sk_bridging *job, const sk_relay_setup *setup)
 {
@@ -108,7 +80,7 @@ _Noreturn void sk_relay_run(const sk_relay_setup *setup)
 }
 
 // With an id of its own, or the other broker would throw the running bridge out.
-bool sk_relay_test(const sk_relay_setup *setup)
+bool sk_relay_probe(const sk_relay_setup *setup)
 {
     sk_bridging job;
     init_relay(&job, setup);

@@ -4,7 +4,7 @@
 //
 //     relay.c    tries again and again        ends.c       connects and subscribes
 //     cross.c    passes packets               suspect.c    finds a message that ends every connection
-//     notes.c    its keys in the cluster
+//     notes.c    its keys in the cluster      retry.c      sends again what was set aside
 #ifndef SK_CLI_BRIDGE_RELAY_H
 #define SK_CLI_BRIDGE_RELAY_H
 
@@ -19,16 +19,7 @@ typedef struct sk_relay_setup {
     sk_credentials far;      // the other broker's login and TLS
 } sk_relay_setup;
 
-// Behind bridge:NAME, the keys of a bridge. No name has a #.
-#define SK_RELAY_KEY_ID       "#id"       // its client id at the other broker, unless its section gives one
-#define SK_RELAY_KEY_REJECTED "#rejected" // a stream of the messages that the other broker would not take
-#define SK_RELAY_KEY_RETRY    "#retry"    // 1: send those again
-
-enum { SK_RELAY_ID_SIZE = SK_BRIDGE_ID_MAX + 32 };
-
-// Its client id in the cluster; or with REMOTE, the id in the topic of its state there.
-void sk_relay_usual_id(const sk_bridge *bridge, enum sk_bridge_side side, char out[SK_RELAY_ID_SIZE]);
 _Noreturn void sk_relay_run(const sk_relay_setup *setup);
-bool sk_relay_test(const sk_relay_setup *setup); // as sk_connector_kind.test
+bool sk_relay_probe(const sk_relay_setup *setup); // as sk_connector_kind.test
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/words.h"
+#include "cli/uplink/options.h"
 #include "cli/uplink/sender.h"
 
 #define NAME_SETTING "uplink-name" // with its space's prefix
@@ -114,11 +115,11 @@ static bool look_at_space(sk_connector *connector, sk_server *admin, const char 
 {
     sk_server_send(admin, "SPACE INFO %s", sk_slice_text(space));
     const sk_resp_value *info = sk_server_needed_reply(admin), *options = sk_resp_field(info, "options");
-    sk_slice protocol = sk_resp_field(info, "protocol")->text;
+    bool has_order = sk_resp_field(info, "linearizable")->integer || sk_resp_field(options, "failover")->text.size;
     copy_text(prefix, NAME_SIZE / 2, sk_resp_field(info, "prefix")->text);
-    if (sk_slice_equal_nocase(protocol, "crdt") || sk_slice_equal_nocase(protocol, "causal"))
+    if (!admin->code && !has_order)
         return sk_connector_refuse(connector,
-                                   "the space %s merges, and so has no order for an uplink: write to a "
+                                   "the space %s has no order of its writes, and so no uplink: write to a "
                                    "gateway's own space, and fill this one from it with --gateway and --copy-to",
                                    space);
     char nodes[24];
@@ -223,7 +224,7 @@ static void run(sk_connector *connector)
     sk_server_deinit(&node);
 }
 
-static bool test(sk_connector *connector)
+static bool probe(sk_connector *connector)
 {
     sk_receiver *receiver = connector->state;
     if (load(connector) && receiver->kind->probe(receiver) == SK_DELIVERY_CONFIRMED)
@@ -260,6 +261,6 @@ const sk_connector_kind sk_connector_kind_uplink = {
     .prepare = prepare,
     .retire = retire,
     .run = run,
-    .test = test,
+    .test = probe,
     .close = close_uplink,
 };

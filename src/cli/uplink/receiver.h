@@ -4,7 +4,6 @@
 #define SK_CLI_UPLINK_RECEIVER_H
 
 #include "base/loader.h"
-#include "cli/connector/connector.h"
 #include "cli/uplink/batch.h"
 #include "client/remote.h"
 #include "wire/packing.h"
@@ -76,12 +75,7 @@ struct sk_receiver {
     sk_arena texts;
 };
 
-extern const sk_receiver_kind sk_to_mqtt, sk_to_nats, sk_to_kafka, sk_to_prometheus, sk_to_influx, sk_to_redis;
-
-// From a zeroed receiver, in this order. False: see sk_receiver_why. Close it in any case.
-// `connector` supplies the files; it, `credentials` and `compression` may be NULL.
-bool sk_receiver_parse(sk_receiver *receiver, sk_connector *connector, const char *url, const char *credentials,
-                       const char *compression);
+// After sk_receiver_parse (options.h), in this order. False: see sk_receiver_why. Close it in any case.
 bool sk_receiver_check(sk_receiver *receiver);
 bool sk_receiver_load(sk_receiver *receiver);
 void sk_receiver_close(sk_receiver *receiver);

@@ -3,6 +3,7 @@
 #ifndef SK_CLI_UPLINK_SENDER_H
 #define SK_CLI_UPLINK_SENDER_H
 
+#include "cli/connector/connector.h"
 #include "cli/uplink/receiver.h"
 
 enum { SK_SENDER_TIMEOUT_S = 30, SK_SENDER_TIMEOUT_S_MAX = 3600 };

@@ -28,7 +28,7 @@ typedef struct to_mqtt {
 } to_mqtt;
 
 // MQTT 5.0, 3.4.2.1 and 3.14.2.1. Mosquitto answers a message above its message_size_limit with "packet too large"
-// (src/handle_publish.c). All messages have one topic, so what is wrong with that is no record's fault.
+// (handle_publish.c). All messages have one topic, so what is wrong with that is no record's fault.
 static enum sk_delivery sort_reason(sk_mqtt_reason reason, bool is_puback)
 {
     switch (reason) {

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/terminal.h"
+#include "cli/uplink/options.h"
 #include "cli/uplink/sender.h"
 
 static int run_sender(const sk_arguments *arguments, sk_server *node)

@@ -137,10 +137,14 @@ static void keep_sample(sk_command_call *call, aside_walk *walk, sk_slice id, sk
     put_row(call->keyspace, walk, 0);
 }
 
-void sk_aside_series_goes(sk_keyspace *keyspace, const sk_uplink *uplink, sk_slice key)
+void sk_aside_series_goes(sk_keyspace *keyspace, sk_slice key)
 {
-    aside_walk walk = {.keyspace = keyspace, .uplink = uplink};
-    if (sk_tree_get(table_of(keyspace), set_key(&walk, key), &walk.value)) remove_row(keyspace, &walk);
+    sk_uplink uplink;
+    aside_walk walk = {.keyspace = keyspace, .uplink = &uplink};
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (uplink.kind == SK_UPLINK_SERIES && sk_tree_get(table_of(keyspace), set_key(&walk, key), &walk.value))
+            remove_row(keyspace, &walk);
+    }
     end_walk(&walk);
 }
 

@@ -2,6 +2,7 @@
 #include "base/alloc.h"
 #include "redis/keyspace/collection.h"
 #include "redis/part.h"
+#include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
 
@@ -10,6 +11,12 @@ extern const sk_uplink_source_ops sk_uplink_stream, sk_uplink_series;
 const sk_uplink_source_ops *sk_uplink_source_of(const sk_uplink *uplink)
 {
     return uplink->kind == SK_UPLINK_STREAM ? &sk_uplink_stream : &sk_uplink_series;
+}
+
+static void series_event(sk_keyspace *keyspace, const sk_series_event *event)
+{
+    if (event->kind == SK_SERIES_DROPPING) sk_aside_series_goes(keyspace, event->key);
+    sk_uplinks_series_event(keyspace, event);
 }
 
 static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
@@ -52,7 +59,7 @@ static bool is_long(const sk_keyspace *keyspace, const sk_request *request)
     return keyspace->index.postings.count > SK_COLLECTION_STEPS_MAX / 4 || keyspace->history.paged;
 }
 
-const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){sk_uplinks_series_event},
+const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){series_event},
                                  .needs = "one order of all keys",
                                  .blocks_with = "block",
                                  .events = (const sk_event_alias[]){{"uplink|ack", "uplink-ack", NULL}, {0}},

@@ -21,7 +21,6 @@
 #include "redis/arguments.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
-#include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/source.h"
 #include "wire/codec.h"
 
@@ -317,7 +316,6 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
     time_span span =
         event->kind == SK_SERIES_REMOVING ? (time_span){event->from, event->to} : (time_span){0, SK_TIME_MAX};
-    if (event->kind == SK_SERIES_DROPPING) sk_aside_series_goes(keyspace, uplink, event->key);
     if (removes && (!waits || span.to < row->queued)) return;
     bool selected =
         removes || (waits && event->kind != SK_SERIES_APPEARED) || sk_uplink_selects(uplink, event->key, event->series);

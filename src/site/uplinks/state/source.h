@@ -64,8 +64,6 @@ void sk_uplink_recount(sk_uplink *uplink, uint64_t present, uint64_t count);
 
 // ---- stream.c ----
 
-const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplink *uplink); // NULL: there is none
-bool sk_uplink_is_trimmed(const sk_keyspace *keyspace, const sk_uplink *uplink);            // by it, or by another
 // Removes what all of the stream's uplinks have passed, if one of them says TRIM: as much as one command may.
 void sk_uplink_trim(sk_command_call *call, const sk_uplink *uplink);
 

@@ -5,20 +5,6 @@
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/source.h"
 
-static bool reads(const sk_uplink *uplink, sk_slice key)
-{
-    return uplink->kind == SK_UPLINK_STREAM && sk_slice_equal(sk_uplink_source(uplink), key);
-}
-
-// An expired stream counts until it is removed, which is when its entries are lost.
-const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplink *uplink)
-{
-    sk_value value;
-    if (uplink->kind != SK_UPLINK_STREAM || !sk_tree_get(&keyspace->keys, sk_uplink_source(uplink), &value))
-        return NULL;
-    return (value.tag & SK_TYPE_MASK) == SK_TYPE_STREAM ? sk_value_branch(&value) : NULL;
-}
-
 // How many entries have an ID up to this one.
 static uint64_t count_to(const sk_branch *stream, sk_stream_id id)
 {
@@ -41,22 +27,13 @@ static sk_uplink_backlog backlog(const sk_keyspace *keyspace, const sk_uplink *u
 
 // ---- Trimming ----
 
-bool sk_uplink_is_trimmed(const sk_keyspace *keyspace, const sk_uplink *uplink)
-{
-    sk_uplink other;
-    for (size_t i = 0; sk_uplink_at(keyspace, i, &other); i++) {
-        if (other.trim && reads(&other, sk_uplink_source(uplink))) return true;
-    }
-    return false;
-}
-
 static uint64_t trimmable(const sk_keyspace *keyspace, const sk_uplink *uplink)
 {
     sk_stream_id least = uplink->last;
     bool trim = false;
     sk_uplink other;
     for (size_t i = 0; sk_uplink_at(keyspace, i, &other); i++) {
-        if (!reads(&other, sk_uplink_source(uplink))) continue;
+        if (!sk_uplink_reads(&other, sk_uplink_source(uplink))) continue;
         trim |= other.trim;
         if (sk_stream_id_less(other.last, least)) least = other.last;
     }
@@ -156,7 +133,7 @@ void sk_uplinks_stream_changed(const sk_keyspace *keyspace, sk_slice key)
 {
     sk_uplink uplink;
     for (size_t i = 0; keyspace->machine.notices && sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (reads(&uplink, key)) sk_uplink_announce(keyspace, &uplink);
+        if (sk_uplink_reads(&uplink, key)) sk_uplink_announce(keyspace, &uplink);
     }
 }
 
@@ -164,7 +141,7 @@ void sk_uplinks_entries_leave(sk_keyspace *keyspace, sk_slice key, const sk_bran
 {
     sk_uplink uplink;
     for (size_t i = 0; span.count && sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (!reads(&uplink, key)) continue;
+        if (!sk_uplink_reads(&uplink, key)) continue;
         uint64_t passed = count_to(stream, uplink.last), end = span.from + span.count;
         if (passed >= end) continue;
         sk_uplink_lose(&uplink, passed > span.from ? end - passed : span.count);
@@ -176,7 +153,7 @@ void sk_uplinks_stream_rewinds(sk_keyspace *keyspace, sk_slice key, sk_stream_id
 {
     sk_uplink uplink;
     for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
-        if (!reads(&uplink, key)) continue;
+        if (!sk_uplink_reads(&uplink, key)) continue;
         if (sk_stream_id_less(last, uplink.last)) uplink.last = last;
         sk_aside_forget(keyspace, &uplink, true);
         uplink.epoch++;

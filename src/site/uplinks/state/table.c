@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/words.h"
+#include "redis/keyspace/collection.h"
 #include "redis/notice.h"
 #include "wire/codec.h"
 
@@ -114,4 +115,27 @@ void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink)
 {
     sk_notice_add(keyspace->machine.notices,
                   &(sk_notice){.kind = SK_NOTICE_KEY, .name = sk_uplink_name(uplink), .text = sk_slice_text("uplink")});
+}
+
+bool sk_uplink_reads(const sk_uplink *uplink, sk_slice key)
+{
+    return uplink->kind == SK_UPLINK_STREAM && sk_slice_equal(sk_uplink_source(uplink), key);
+}
+
+// An expired stream counts until it is removed, which is when its entries are lost.
+const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    sk_value value;
+    if (uplink->kind != SK_UPLINK_STREAM || !sk_tree_get(&keyspace->keys, sk_uplink_source(uplink), &value))
+        return NULL;
+    return (value.tag & SK_TYPE_MASK) == SK_TYPE_STREAM ? sk_value_branch(&value) : NULL;
+}
+
+bool sk_uplink_is_trimmed(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    sk_uplink other;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &other); i++) {
+        if (other.trim && sk_uplink_reads(&other, sk_uplink_source(uplink))) return true;
+    }
+    return false;
 }

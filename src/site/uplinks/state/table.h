@@ -68,6 +68,9 @@ bool sk_uplink_get(const sk_keyspace *keyspace, sk_slice name, sk_uplink *out);
 bool sk_uplink_at(const sk_keyspace *keyspace, size_t index, sk_uplink *out);
 void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink);
 void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink);
+bool sk_uplink_reads(const sk_uplink *uplink, sk_slice key);                                // the stream at this key
+const sk_branch *sk_uplink_stream_of(const sk_keyspace *keyspace, const sk_uplink *uplink); // NULL: there is none
+bool sk_uplink_is_trimmed(const sk_keyspace *keyspace, const sk_uplink *uplink);            // by it, or by another
 // Wakes those who wait in UPLINK NEXT.
 void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink);
 
