@@ -54,7 +54,7 @@ class Machines(Nodes):
         os.makedirs(state, exist_ok=True)
         words = [*self.inside(number), SKEIN, "connector", "run", "-", "--state", state, "--files", self.path(f"{number}.files")]
         with open(login) as given, open(self.path(f"{number}.connectors"), "a") as log:
-            self.runners[number] = subprocess.Popen(words, stdin=given, stderr=log, env={**os.environ, "TMPDIR": self.folder})
+            self.runners[number] = subprocess.Popen(words, stdin=given, stderr=log, cwd=state, env={**os.environ, "TMPDIR": self.folder})
 
     def kill_runner(self, number):
         """All at once, as a power cut does: no keeper hands its claim over."""

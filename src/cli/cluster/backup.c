@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "cli/connect/server.h"
+#include "cli/cluster/backup.h"
 #include "cli/new_file.h"
 #include "cli/playground/playground.h"
 #include "client/backup_file.h"
@@ -125,18 +125,33 @@ static void read_back(sk_server *node, const backup_file *out)
     sk_backup_file_deinit(&file);
 }
 
-// An earlier backup of that name is replaced only by a whole one.
-static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path, backup_file *out)
+static void fill(sk_server *node, sk_backup_choice choice, bool stale, backup_file *out)
 {
-    out->file = sk_new_file_open(path);
-    sk_server_check_io(node, out->file != NULL);
-    if (!out->file) return;
     if (out->passphrase.size) begin_sealing(out);
     fetch(node, choice, stale, out);
     if (out->passphrase.size) sk_sealer_finish(&out->sealer, &out->sealed);
     write_sealed(node, out);
     sk_server_check_io(node, !fflush(out->file) && !fsync(fileno(out->file)));
     if (!node->code) read_back(node, out);
+}
+
+size_t sk_backup_write(sk_server *node, sk_backup_choice choice, sk_slice passphrase, FILE *file)
+{
+    backup_file out = {.file = file};
+    sk_buffer_append_slice(&out.passphrase, passphrase);
+    fill(node, choice, false, &out);
+    sk_buffer_deinit(&out.passphrase);
+    sk_buffer_deinit(&out.sealed);
+    return out.size;
+}
+
+// An earlier backup of that name is replaced only by a whole one.
+static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path, backup_file *out)
+{
+    out->file = sk_new_file_open(path);
+    sk_server_check_io(node, out->file != NULL);
+    if (!out->file) return;
+    fill(node, choice, stale, out);
     sk_server_check_io(node, sk_new_file_close(out->file, path, !node->code));
     if (!node->code)
         printf("%s: %zu bytes, read back and verified%s%s\n", path, out->size,

@@ -114,6 +114,7 @@ void sk_connector_fails(sk_connector *connector, const char *format, ...) SK_CON
 // The same, where another machine may do better: no route, no answer, no library. Call it at each attempt: if it
 // is still called after some seconds, the keeper yields.
 void sk_connector_cannot_reach(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);
+bool sk_connector_is_failing(const sk_connector *connector); // also from its last turn on this machine
 // Unless it calls this again in that time, it is "overdue", which raises an alert. So a hang does not look like health.
 void sk_connector_expect(sk_connector *connector, sk_ns within);
 // A line for the unit's log, without secrets and control characters. Use it for whatever the far side has said.

@@ -95,6 +95,11 @@ void sk_connector_waiting(sk_connector *connector, uint64_t count)
     if (status_of(connector)) connector->status->waiting = count;
 }
 
+bool sk_connector_is_failing(const sk_connector *connector)
+{
+    return status_of(connector) && connector->status->failing_since;
+}
+
 void sk_connector_expect(sk_connector *connector, sk_ns within)
 {
     if (status_of(connector)) connector->status->due_at = sk_client_now() + within;

@@ -1,0 +1,29 @@
+// --to /FOLDER. It is never made here: where it is missing, its disk or share is not mounted.
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <unistd.h>
+
+#include "cli/backups/store.h"
+
+static bool remove_file(sk_store *store, const char *name)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s%s", store->path, name);
+    return !unlink(path) || sk_store_fail(store, false, "cannot delete %s: %s", path, strerror(errno));
+}
+
+static bool list(sk_store *store, const char *prefix, sk_buffer *names)
+{
+    DIR *folder = opendir(store->path);
+    if (!folder) return sk_store_fail(store, true, "%s: %s", store->path, strerror(errno));
+    errno = 0;
+    for (const struct dirent *entry; (entry = readdir(folder)); errno = 0) {
+        if (!strncmp(entry->d_name, prefix, strlen(prefix))) sk_buffer_printf(names, "%s\n", entry->d_name);
+    }
+    int error = errno;
+    closedir(folder);
+    return !error || sk_store_fail(store, true, "%s: %s", store->path, strerror(error));
+}
+
+const sk_store_kind sk_store_folder = {.list = list, .remove = remove_file};

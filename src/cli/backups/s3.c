@@ -1,0 +1,163 @@
+// --to s3+tls://HOST/BUCKET[/FOLDER], with the bucket in the path. An object appears whole or not at all.
+#include <time.h>
+
+#include "base/words.h"
+#include "cli/backups/s3_signature.h"
+#include "cli/backups/store.h"
+
+enum { PATH_SIZE = 1024, PAGES_MAX = 100 };
+
+static bool is_word(const char *text)
+{
+    for (const char *at = text; *at; at++) {
+        if (*at <= ' ' || *at > '~') return false;
+    }
+    return *text;
+}
+
+static bool check(sk_store *store)
+{
+    sk_connector *connector = store->connector;
+    if (!store->region) store->region = "us-east-1";
+    if (!store->path[1]) return sk_connector_refuse(connector, "--to is s3+tls://HOST/BUCKET[/FOLDER]");
+    if (!store->access_key || !store->secret_key || !is_word(store->access_key) || !is_word(store->region))
+        return sk_connector_refuse(connector, "S3 needs --credentials with access-key and secret-key, and may have region");
+    if (store->cacert && store->kind != &sk_store_s3_tls)
+        return sk_connector_refuse(connector, "there is a cacert, so --to must begin with s3+tls://");
+    return true;
+}
+
+// Takes the next <tag>text</tag> off `xml`. False: there is none.
+static bool next_element(sk_slice *xml, const char *tag, sk_slice *text)
+{
+    char start[32];
+    size_t size = (size_t)snprintf(start, sizeof start, "<%s>", tag);
+    const uint8_t *at = xml->size ? memmem(xml->data, xml->size, start, size) : NULL;
+    if (!at) return false;
+    *xml = sk_text_after(*xml, (size_t)(at - xml->data) + size);
+    const uint8_t *end = memchr(xml->data, '<', xml->size);
+    *text = sk_slice_make(xml->data, end ? (size_t)(end - xml->data) : xml->size);
+    return true;
+}
+
+static sk_slice element(const sk_store *store, const char *tag)
+{
+    sk_slice xml = sk_buffer_slice(&store->curl.answer), text;
+    return next_element(&xml, tag, &text) ? text : sk_slice_text("");
+}
+
+static bool fail_with_answer(sk_store *store, const char *method)
+{
+    sk_slice code = element(store, "Code"), message = element(store, "Message");
+    // A wrong clock is this machine's alone.
+    return sk_store_fail(store, sk_slice_equal_nocase(code, "RequestTimeTooSkewed"), "%s answers %s with %ld %.*s%s%.*s",
+                         store->host, method, store->curl.status, (int)code.size, (const char *)code.data,
+                         message.size ? ": " : "", (int)message.size, (const char *)message.data);
+}
+
+// True: the answer has the status `wanted`.
+static bool request(sk_store *store, const char *method, const char *path, const char *query, sk_transfer *transfer,
+                    long wanted)
+{
+    char time_text[32];
+    time_t now = time(NULL);
+    (void)strftime(time_text, sizeof time_text, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &(struct tm){0}));
+    enum { URL, HOST, DATE, HASH, AUTHORIZATION, TEXTS };
+    sk_buffer texts[TEXTS] = {0};
+    sk_buffer_printf(&texts[URL], "%s://%s%s%s%s", store->kind == &sk_store_s3_tls ? "https" : "http", store->host, path,
+                     *query ? "?" : "", query);
+    sk_buffer_printf(&texts[HOST], "Host: %s", store->host);
+    sk_buffer_printf(&texts[DATE], "x-amz-date: %s", time_text);
+    sk_buffer_append_text(&texts[HASH], "x-amz-content-sha256: ");
+    size_t hash_at = texts[HASH].size;
+    sk_s3_append_hash(&texts[HASH], transfer->upload ? *transfer->upload : sk_slice_text(""));
+    for (size_t i = 0; i < AUTHORIZATION; i++) sk_buffer_append_byte(&texts[i], 0);
+    sk_buffer_append_text(&texts[AUTHORIZATION], "Authorization: ");
+    sk_s3_append_authorization(&texts[AUTHORIZATION],
+                               &(sk_s3_request){method, store->host, path, query, time_text,
+                                                (const char *)texts[HASH].data + hash_at, store->region, store->access_key,
+                                                store->secret_key});
+    sk_buffer_append_byte(&texts[AUTHORIZATION], 0);
+    const char *lines[TEXTS + 1] = {0};
+    for (size_t i = 0; i < TEXTS; i++) lines[i] = (const char *)texts[i].data;
+    transfer->lines = lines + HOST;
+    transfer->lines_option = SK_CURL_HEADERS;
+    bool answered = sk_store_open(store, lines[URL], &(sk_curl_login){.authorities = store->cacert}) &&
+                    sk_curl_set_text(&store->curl, SK_CURL_METHOD, method) && sk_store_perform(store, transfer);
+    transfer->lines = NULL;
+    for (size_t i = 0; i < TEXTS; i++) sk_buffer_deinit(&texts[i]);
+    // Some servers answer a DELETE with 200.
+    return answered && (store->curl.status == wanted || store->curl.status == 200 || fail_with_answer(store, method));
+}
+
+static bool request_object(sk_store *store, const char *method, const char *name, sk_transfer *transfer, long wanted)
+{
+    char path[PATH_SIZE];
+    (void)snprintf(path, sizeof path, "%s%s", store->path, name);
+    return request(store, method, path, "", transfer, wanted);
+}
+
+static void append_encoded(sk_buffer *out, sk_slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t c = text.data[i];
+        bool plain = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c && strchr("-_.~", c));
+        sk_buffer_printf(out, plain ? "%c" : "%%%02X", c);
+    }
+}
+
+// ListObjectsV2. A page that is no listing, such as a login page, must not pass for an empty one.
+static bool list(sk_store *store, const char *prefix, sk_buffer *names)
+{
+    const char *folder = strchr(store->path + 1, '/') + 1;
+    char bucket[PATH_SIZE];
+    (void)snprintf(bucket, sizeof bucket, "%.*s", (int)(folder - store->path - 1), store->path);
+    sk_buffer query = {0};
+    sk_slice last = {0};
+    bool good = true, more = true;
+    for (int page = 0; good && more; page++) {
+        sk_buffer_clear(&query);
+        sk_buffer_append_text(&query, "list-type=2&prefix=");
+        append_encoded(&query, sk_slice_text(folder));
+        sk_buffer_printf(&query, "%s%s", prefix, last.size ? "&start-after=" : "");
+        append_encoded(&query, last);
+        sk_buffer_append_byte(&query, 0);
+        good = request(store, "GET", bucket, (const char *)query.data, &(sk_transfer){0}, 200);
+        if (good && (!element(store, "IsTruncated").size || page == PAGES_MAX))
+            good = sk_store_fail(store, false, "%s does not list its objects as S3 does", store->host);
+        for (sk_slice xml = sk_buffer_slice(&store->curl.answer); good && next_element(&xml, "Key", &last);) {
+            if (!sk_text_begins(last, sk_slice_text(folder))) continue;
+            sk_buffer_append_slice(names, sk_text_after(last, strlen(folder)));
+            sk_buffer_append_byte(names, '\n');
+        }
+        more = sk_slice_equal_nocase(element(store, "IsTruncated"), "true");
+        if (!element(store, "Key").size) last = (sk_slice){0}; // it lay in the earlier answer
+    }
+    sk_buffer_deinit(&query);
+    return good;
+}
+
+static bool remove_file(sk_store *store, const char *name)
+{
+    return request_object(store, "DELETE", name, &(sk_transfer){0}, 204);
+}
+
+// One that cannot be checked goes again, or it would count as the last backup.
+static bool put(sk_store *store, const char *name, const char *partial, sk_slice bytes)
+{
+    if (!request_object(store, "PUT", name, &(sk_transfer){.upload = &bytes}, 200)) return false;
+    sk_transfer back = {.expected = &bytes};
+    bool read = request_object(store, "GET", name, &back, 200), unreachable = store->unreachable;
+    if (read && !back.differs) return true;
+    char why[sizeof store->why];
+    memcpy(why, store->why, sizeof why);
+    (void)remove_file(store, name);
+    if (read) return sk_store_fail(store, false, "%s gives back other bytes than it was sent", store->host);
+    return sk_store_fail(store, unreachable, "%s", why);
+}
+
+#define S3(name)                                                                                                   \
+    {.scheme = (name), .credentials = " access-key secret-key region cacert ", .check = check, .list = list, .put = put, \
+     .remove = remove_file}
+
+const sk_store_kind sk_store_s3 = S3("s3://"), sk_store_s3_tls = S3("s3+tls://");

@@ -1,0 +1,218 @@
+# all: several backups, each with a slow key derivation
+"""Scheduled backups to OpenSSH's sshd, and to an S3 server of this test's own that checks signatures. With minio in PATH, to that too."""
+import contextlib
+import getpass
+import glob
+import hashlib
+import hmac
+import http.client
+import http.server
+import os
+import shutil
+import ssl
+import subprocess
+import threading
+import time
+import urllib.parse
+
+from connectors import Machines
+from harness import can_bind, cannot_run, check, expect, free_base, run, wait_for
+from nodes import skein
+
+ACCESS_KEY, SECRET_KEY, REGION = "site7", "the/secret+key-of-site7", "eu-west-3"
+
+
+def signature(method, target, headers, signed):
+    """As "Signature Calculations for the Authorization Header" in S3's API reference has it."""
+    path, _, query = target.partition("?")
+    pairs = sorted((name, urllib.parse.quote(value, safe="")) for name, value in urllib.parse.parse_qsl(query, True))
+    canonical = "\n".join([method, path, "&".join(map("=".join, pairs)), *(f"{name}:{headers[name]}" for name in signed), "", ";".join(signed),
+                           headers["x-amz-content-sha256"]])
+    scope = [headers["x-amz-date"][:8], REGION, "s3", "aws4_request"]
+    key = b"AWS4" + SECRET_KEY.encode()
+    for part in *scope, "\n".join(["AWS4-HMAC-SHA256", headers["x-amz-date"], "/".join(scope), hashlib.sha256(canonical.encode()).hexdigest()]):
+        key = hmac.digest(key, part.encode(), "sha256")
+    return f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{'/'.join(scope)},SignedHeaders={';'.join(signed)},Signature={key.hex()}"
+
+
+class Bucket(http.server.BaseHTTPRequestHandler):
+    """Its lists have two objects a page."""
+    protocol_version = "HTTP/1.1"
+    objects, mood = {}, None
+
+    def log_message(self, *_):
+        pass
+
+    def answer(self, status, body=b""):
+        self.send_response(status)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def listing(self, query):
+        keys = sorted(key for key in self.objects if key.startswith(query["prefix"]) and key > query.get("start-after", ""))
+        contents = "".join(f"<Contents><Key>{key}</Key></Contents>" for key in keys[:2])
+        return f"<ListBucketResult><IsTruncated>{str(len(keys) > 2).lower()}</IsTruncated>{contents}</ListBucketResult>".encode()
+
+    def serve(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        path, _, query = self.path.partition("?")
+        key, given = path.removeprefix("/bucket/"), self.headers["Authorization"]
+        if self.mood == "portal":
+            self.answer(200, b"<html>Please log in</html>")
+        elif (self.mood == "tells" or self.headers["x-amz-content-sha256"] != hashlib.sha256(body).hexdigest()
+              or given != signature(self.command, self.path, self.headers, given.split("SignedHeaders=")[1].split(",")[0].split(";"))):
+            self.answer(403, f"<Error><Code>SignatureDoesNotMatch</Code><Message>Is it {SECRET_KEY}?\x1b[2J</Message></Error>".encode())
+        elif self.command == "PUT":
+            self.objects[key] = body[:-1] if self.mood == "damages" else body
+            self.answer(200)
+        elif self.command == "DELETE":
+            self.objects.pop(key, None)
+            self.answer(204)
+        else:
+            self.answer(200, self.listing(dict(urllib.parse.parse_qsl(query))) if path == "/bucket" else self.objects[key])
+
+    do_GET = do_PUT = do_DELETE = serve
+
+
+@contextlib.contextmanager
+def serving(port, *words, **options):
+    process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, **options)
+    try:
+        wait_for(f"{words[0]} listens", lambda: not can_bind(port), 60)
+        yield
+    finally:
+        process.terminate()
+        process.wait(60)
+
+
+def add(site, name, to, credentials, *words):
+    site.skein("connector", "add", name, "backup", "--to", to, "--credentials", site.write("credentials", credentials),
+               "--passphrase-file", site.write("passphrase", "sesame"), "--replace", "--node", 1, *words)
+    os.remove(site.path("credentials"))
+
+
+def test(site, name, text, code=0):
+    """Again while the machine has an earlier definition."""
+    said = [""]
+
+    def says():
+        said[0] = site.skein("connector", "test", name, code=None)
+        return text in said[0] and ("works on" in said[0]) == (code == 0)
+    wait_for((text, said), says, 60, 0.2)
+    return said[0]
+
+
+def saves_and_prunes(site, name, to, credentials, names, read):
+    """`names` lists the store, and `read` gets a file of it."""
+    add(site, name, to, credentials, "--every", "1s", "--keep", 2)
+    wait_for(f"{name} makes a third backup", lambda: any(one.endswith(".backup") and one.split("-")[-2] > "000002" for one in names()), 90, 0.2)
+    add(site, name, to, credentials, "--keep", 2)
+    site.wait_state(name, "rests", lambda state: state["state"] == "waiting" and state["success_age_ms"] > 2000)
+    test(site, name, "has 2 backups")
+    kept = sorted(one for one in names() if not one.endswith("-partial"))
+    expect(len(kept), 2)
+    with open(site.path("fetched"), "wb") as file:
+        file.write(read(kept[-1]))
+    check("default" in skein("restore", site.path("fetched"), "--check", "--passphrase-file", site.path("passphrase")), "it does not restore")
+
+
+def by_sftp(site, sshd):
+    port, vault = free_base(1) + 1, site.path("home/vault")
+    os.makedirs(vault)
+    for name, passphrase in ("host", ""), ("impostor", ""), ("client", "the-keys-passphrase"):
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", passphrase, "-f", site.path(name)], check=True)
+        with open(site.path(f"{name}.pub")) as file:
+            site.write(f"{name}.known", f"[127.0.0.1]:{port} {file.read()}")
+    if os.geteuid() == 0:
+        os.makedirs("/run/sshd", exist_ok=True)
+    config = site.write("sshd_config", f"ListenAddress 127.0.0.1:{port}\nHostKey {site.path('host')}\nAuthorizedKeysFile {site.path('client.pub')}\n"
+                        f"StrictModes no\nPidFile none\nPasswordAuthentication no\nSubsystem sftp internal-sftp -d {site.path('home')}\n")
+    login = f"user={getpass.getuser()}\nkey={site.path('client')}\npassword=the-keys-passphrase\nknown-hosts="
+
+    def read(name):
+        with open(f"{vault}/{name}", "rb") as file:
+            return file.read()
+    with serving(port, sshd, "-D", "-e", "-f", config):
+        add(site, "nas", f"sftp://127.0.0.1:{port}{vault}", login + site.path("impostor.known"))
+        test(site, "nas", "was not OK", 1)
+        add(site, "nas", f"sftp://127.0.0.1:{port}{vault}/missing", login + site.path("host.known"))
+        test(site, "nas", "No such file", 1)
+        expect(os.listdir(vault), [])
+        saves_and_prunes(site, "nas", f"sftp://127.0.0.1:{port}/~/vault", login + site.path("host.known"), lambda: os.listdir(vault), read)
+        expect({os.stat(path).st_mode & 0o777 for path in glob.glob(f"{vault}/*")}, {0o600})
+    test(site, "nas", "connect", 1)
+    site.skein("connector", "remove", "nas")
+
+
+def by_own_s3(site):
+    skein("pki", "init", "--dir", site.path("pki"))
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Bucket)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(site.path("pki/node.crt"), site.path("pki/node.key"))
+    server.socket = tls.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    to, login = f"s3+tls://127.0.0.1:{server.server_port}/bucket/sites/7", f"access-key={ACCESS_KEY}\nsecret-key={SECRET_KEY}\nregion={REGION}\n"
+    add(site, "cloud", to, login)
+    test(site, "cloud", "certificate", 1)
+    login += f"cacert={site.path('pki/ca.crt')}\n"
+
+    Bucket.mood = "damages"
+    add(site, "cloud", to, login, "--every", "1s")
+    site.wait_state("cloud", "notices the damage", lambda state: "other bytes" in state["words"] and state["success_age_ms"] is None)
+    wait_for("a damaged backup goes again", lambda: not Bucket.objects)
+    Bucket.mood = "portal"
+    site.wait_state("cloud", "takes no web page for a list", lambda state: "does not list" in state["words"])
+    Bucket.mood = "tells"
+    site.wait_state("cloud", "has the server's words", lambda state: "403 SignatureDoesNotMatch: Is it ***??[2J" in state["words"])
+    check(SECRET_KEY not in test(site, "cloud", "SignatureDoesNotMatch", 1) + site.runner_log(1), "the server has given the secret away")
+    Bucket.objects.clear()
+    Bucket.mood = None
+    saves_and_prunes(site, "cloud", to, login, lambda: list(Bucket.objects), Bucket.objects.get)
+
+    # The last one is too old, and the next cannot be made.
+    Bucket.mood = "damages"
+    newest = max(Bucket.objects)
+    Bucket.objects[newest[:-len("20200101T000000Z.backup")] + "20200101T000000Z.backup"] = Bucket.objects.pop(newest)
+    add(site, "cloud", to, login)
+    site.wait_state("cloud", "raises an alert", lambda state: state["alert"] and state["success_age_ms"] > 86400_000)
+    site.skein("connector", "remove", "cloud")
+    expect(len([key for key in Bucket.objects if "000000Z" in key]), 1)
+
+
+def by_minio(site):
+    port = free_base(2) + 1
+
+    def ask(method, target):
+        headers = {"host": f"127.0.0.1:{port}", "x-amz-content-sha256": hashlib.sha256().hexdigest(), "x-amz-date": time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())}
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
+            connection.request(method, target, headers={**headers, "Authorization": signature(method, target, headers, list(headers))})
+            answer = connection.getresponse()
+            return answer.status == 200 and (answer.read() or True)
+    settings = {"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_SITE_REGION": REGION, "MINIO_BROWSER": "off",
+                "MINIO_UPDATE": "off", "HOME": site.folder, "PATH": os.environ["PATH"]}
+    with serving(port, "minio", "server", "--address", f"127.0.0.1:{port}", site.path("minio"), env=settings):
+        wait_for("a bucket", lambda: ask("PUT", "/bucket"), 60, 0.2)
+        to, login = f"s3://127.0.0.1:{port}/bucket/site7", f"access-key={ACCESS_KEY}\nregion={REGION}\nsecret-key="
+        add(site, "minio", to, login + "wrong")
+        test(site, "minio", "403 SignatureDoesNotMatch", 1)
+        saves_and_prunes(site, "minio", to, login + SECRET_KEY,
+                         lambda: [part.split("<")[0] for part in ask("GET", "/bucket?list-type=2").decode().split("<Key>")[1:]],
+                         lambda name: ask("GET", f"/bucket/{name}"))
+        site.skein("connector", "remove", "minio")
+
+
+def main():
+    sshd = shutil.which("sshd", path=os.environ["PATH"] + ":/usr/sbin")
+    with Machines(1) as site:
+        site.call(1, "SET", "large", os.urandom(300_000))
+        by_own_s3(site)
+        if shutil.which("minio"):
+            by_minio(site)
+        if sshd:
+            by_sftp(site, sshd)
+    if not sshd:
+        cannot_run("openssh-server is not installed")
+
+
+run(main)
