@@ -50,16 +50,25 @@ static bool read_line(sk_arguments *arguments, sk_slice line)
     return false;
 }
 
+static const char *given_file(const sk_arguments *arguments)
+{
+    for (size_t i = 0; i < arguments->verb->flag_count; i++) {
+        if (!strcmp(arguments->verb->flags[i].name, "--login")) return arguments->values[i];
+    }
+    return NULL;
+}
+
 int sk_login_load(sk_arguments *arguments)
 {
-    if (is_chosen_otherwise(arguments)) return 0;
+    const char *given = given_file(arguments);
+    if (!given && is_chosen_otherwise(arguments)) return 0;
     char own[PATH_MAX];
-    const char *config = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME"), *path = own;
+    const char *config = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME"), *path = given ? given : own;
     if (config && *config) snprintf(own, sizeof own, "%s/skein/login", config);
     else snprintf(own, sizeof own, "%s/.config/skein/login", home ? home : "/nonexistent");
     sk_buffer file = {0};
     const char *why = sk_text_file_read(path, 16 * 1024, &file);
-    if (why && (errno == ENOENT || errno == EACCES || errno == ENOTDIR)) {
+    if (why && !given && (errno == ENOENT || errno == EACCES || errno == ENOTDIR)) {
         why = sk_text_file_read(path = "/etc/skein/login", 16 * 1024, &file);
         if (why && (errno == ENOENT || errno == EACCES)) return 0;
     }

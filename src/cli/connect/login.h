@@ -6,7 +6,8 @@
 #include "cli/cli.h"
 
 // Loads it unless the arguments or the environment name a server or a login: a password goes only to the server that
-// it was saved for. 0, or prints an error and returns SK_EXIT_USAGE.
+// it was saved for. A verb with the flag --login may name another file, which is always loaded.
+// 0, or prints an error and returns SK_EXIT_USAGE.
 int sk_login_load(sk_arguments *arguments);
 // From the environment, or else from the saved login; NULL if it is empty or not set.
 const char *sk_login_variable(const sk_arguments *arguments, const char *name);

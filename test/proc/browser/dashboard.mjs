@@ -1,6 +1,7 @@
 // Goes through the dashboard's views, and watches a playground of three nodes while it breaks. Started by 79-dashboard.py.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { chromium } from "playwright-core";
 
 const { browser: executablePath, skein, directory, ports, httpPorts, leader, screenshots, many } = JSON.parse(process.argv[2]);
@@ -145,6 +146,23 @@ async function uplinks() {
   call(first, "UPLINK", "DROP", "cloud");
 }
 
+// The test stands in for the runner of one machine.
+async function connectors() {
+  const key = readFileSync(`${directory}/node-${second}/connectors.login`, "utf8").split("\n")[0];
+  for (const [name, kind] of [["lan", "address"], ["nightly", "backup"], ["unplaced", "bridge"]]) call(first, "CONNECTOR", "SET", name, "kind", kind);
+  const states = ["lan", "address", "holding", 1, 0, 0, 0, "", "nightly", "backup", "failing", 1, 1, 0, 7200000, `403 ${MARKUP}`];
+  const runner = spawn("redis-cli", ["-p", ports[second], "-r", 600, "-i", 0.2, "CONNECTOR", "SYNC", key, -1, -1, 0, "", ...states], { stdio: "ignore" });
+  await go("Connectors");
+  await shows("#headline", "2 connectors need attention");
+  await shows("tbody tr", new RegExp(`^lanaddressholdingNode ${second}`));
+  await shows("tbody tr", `Node ${second}: 403 ${MARKUP}`);
+  await shows("tbody tr", /^unplacedbridgenowhere/);
+  await photograph("connectors");
+  runner.kill();
+  for (const name of ["lan", "nightly", "unplaced"]) call(first, "CONNECTOR", "REMOVE", name);
+  await shows("#headline", "0 connectors");
+}
+
 async function keys() {
   await go("Keys");
   await go(MARKUP, "#content");
@@ -271,7 +289,7 @@ async function narrowUser() {
 }
 
 try {
-  const views = [devices, clients, refusals, topics, series, rules, uplinks, keys, cache];
+  const views = [devices, clients, refusals, topics, series, rules, uplinks, connectors, keys, cache];
   for (const scene of [...views, verdicts, healthy, deadLeader, minority, ownNodeRestarts, handover, narrowUser]) await scene();
   assert.deepEqual(problems, []);
 } catch (error) {

@@ -1,0 +1,229 @@
+# all: waits for takeovers
+"""A site as skein-setup makes it, on machines that are network namespaces: TLS, an administrator, and one command each for a virtual IP
+address, a bridge and an uplink. A machine dies and is replaced by an empty one, and nothing is lost or typed. Then a cable is pulled, and a
+gateway starts alone. SKEIN_LONG=1: before that, each machine dies in turn."""
+import contextlib
+import os
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+
+from connectors import ADMIN, Machines, family
+from harness import LONG, SKEIN, SKEIND, ConnectionLost, Resp, RespError, cannot_run, check, expect, figure, run, wait_for
+from mqtt import Client
+from nodes import skein
+
+FAR, VIRTUAL, FLOATING = "192.0.2.100", "198.51.100.5", "198.51.100.6"
+NET_ADMIN_AND_RAW = 3 << 12
+
+
+def ip(commands, inside=()):
+    return "".join(subprocess.run([*inside, "ip", *one.split()], check=True, capture_output=True, text=True).stdout for one in commands.split(";"))
+
+
+class Remote(Resp):
+    def __init__(self, host, authorities):
+        self.port, self.buffer = 7379, b""
+        self.socket = ssl.create_default_context(cafile=authorities).wrap_socket(socket.create_connection((host, 7379), 1), server_hostname=host)
+        self.socket.settimeout(10)
+        self.call("AUTH", *ADMIN.values())
+
+
+class Site(Machines):
+    """Each machine has a cable to the cluster and the far side, and another to the devices."""
+
+    def __init__(self, folder):
+        self.folder, self.processes, self.runners, self.namespaces = folder, {}, {}, {}
+        for number in 1, 2, 3:
+            self.wire(number)
+        skein("pki", "init", "192.0.2.1", "--dir", self.path(1, "tls"))
+        self.authorities = shutil.copy(self.path(1, "tls", "ca.crt"), folder)
+        self.login = {**ADMIN, "SKEIN_CACERT": self.authorities}
+        self.boot(1, "--aclfile", self.write("users", f"user admin on >{ADMIN['SKEIN_PASS']} ~* &* +@all\nuser default off\n"))
+        self.call(1, "DBSIZE")
+        token = self.skein("member", "token", "--count", 2).split()[0]
+        for number in 2, 3:
+            self.boot(number, "--join", self.address(1), "--token", token)
+            self.wait_voters()
+
+    def __exit__(self, *reason):
+        for process in self.namespaces.values():
+            process.kill()
+        super().__exit__(*reason)
+
+    def wire(self, number):
+        keeper = self.namespaces[number] = subprocess.Popen(["unshare", "-n", "sleep", "900"])
+        wait_for("a namespace", lambda: os.readlink(f"/proc/{keeper.pid}/ns/net") != os.readlink("/proc/self/ns/net"))
+        for switch, subnet in ("back", "192.0.2"), ("lan", "198.51.100"):
+            ip(f"link add name {switch}{number} type veth peer name {switch} netns {keeper.pid}; link set {switch}{number} master {switch} up")
+            ip(f"link set lo up; address add {subnet}.{number}/24 dev {switch}; link set {switch} up", self.inside(number))
+
+    def inside(self, number):
+        return ["nsenter", "-n", "-t", str(self.namespaces[number].pid)]
+
+    def address(self, number):
+        return f"192.0.2.{number}:7379"
+
+    def start(self, number, *more):
+        words = [*self.inside(number), SKEIND, "--dir", self.path(number), "--bind", "0.0.0.0", "--peer-bind", "0.0.0.0", "--advertise", self.address(number),
+                 "--peer-advertise", f"192.0.2.{number}:7380", "--mqtt-port", "8883", "--password-rounds", "1000", *more]
+        with open(self.path(f"{number}.log"), "w") as log:
+            self.processes[number] = subprocess.Popen(words, stdin=subprocess.DEVNULL, stderr=log)
+
+    def skein(self, *words, **named):
+        return super().skein(*words, login=self.login, **named)
+
+    def call(self, host, *words):
+        """`host` is a machine's number or an address."""
+        problem = [None]
+
+        def reply():
+            try:
+                with Remote(host if isinstance(host, str) else f"192.0.2.{host}", self.authorities) as client:
+                    return [client.call(*words)]
+            except (OSError, ConnectionLost, RespError) as error:
+                problem[0] = error
+        return wait_for((host, words, problem), reply, 90, 0.1)[0]
+
+    def wait_voters(self):
+        wait_for("all vote", lambda: self.skein("member", "list", code=None).count("voter") == len(self.processes), 90, 0.2)
+        for number in self.processes:
+            self.call(number, "DBSIZE")
+
+    def holders(self, address):
+        return [number for number in self.namespaces if f" {address}/" in ip("-o address", self.inside(number))]
+
+    def wait_standing_by(self):
+        for name in "lan", "hall", "cloud":
+            self.wait_state(name, "is on all machines", lambda state: state["node"] and not any(one["words"] for one in state["machines"])
+                            and len(state["machines"]) == 3)
+
+
+class Traffic:
+    """Devices write to the virtual address, which they know from the certificate."""
+
+    def __init__(self, site, far):
+        self.site, self.far, self.count, self.heard = site, far, 0, set()
+        self.listener = Client(1883, "listener")
+        self.listener.subscribe("hall/#")
+
+    def send(self):
+        self.count += 1
+        self.site.call(VIRTUAL, "XADD", "events", "*", "number", self.count)
+        self.site.call(VIRTUAL, "MQTT", "PUBLISH", "sensors/door", self.count, "QOS", 1)
+
+    def arrives(self):
+        wanted = set(range(1, self.count + 1))
+        wait_for("the uplink delivers", lambda: {int(entry[1][1]) for entry in self.far.call("XRANGE", "events", "-", "+")} == wanted, 90, 0.05)
+        while self.heard != wanted:
+            self.heard |= set(map(int, self.listener.payloads(1)))
+
+
+def keeps_capabilities_apart(site):
+    kept = {}
+    for pid in family(site.runners[1].pid)[1:]:
+        with open(f"/proc/{pid}/status") as status, open(f"/proc/{pid}/cmdline") as words:
+            permitted = next(int(line.split()[1], 16) for line in status if line.startswith("CapPrm"))
+            kept[words.read().split("\0")[3]] = permitted & NET_ADMIN_AND_RAW
+    expect(kept, {"lan": NET_ADMIN_AND_RAW, "hall": 0, "cloud": 0})
+
+
+def dies(site, traffic, number):
+    held = [name for name, state in site.states().items() if state["node"] == number]
+    traffic.send()
+    site.kill(number)
+    began = time.monotonic()
+    traffic.send()
+    traffic.arrives()
+    figure(f"all_go_on_s (machine {number} had {' '.join(held) or 'none'})", round(time.monotonic() - began, 1))
+
+
+def is_replaced(site, traffic, number):
+    for folder in number, f"{number}.state":
+        shutil.rmtree(site.path(folder))
+    site.boot(number, *site.skein("member", "replace", number).split("skeind")[1].split())
+    site.wait_voters()
+    site.wait_standing_by()
+    for name in "hall", "cloud":
+        site.skein("connector", "test", name, "--node", number)
+
+
+def follows_the_cable(site, traffic, newest):
+    """To the new machine, whose certificate must name the address too. `skein float` gives its own up as well."""
+    pulled = [number for number in site.processes if number != newest]
+    floater = subprocess.Popen([*site.inside(pulled[0]), SKEIN, "float", FLOATING], env={**os.environ, **ADMIN})
+    try:
+        wait_for("skein float has its address", lambda: site.holders(FLOATING), 60, 0.2)
+        ip(";".join(f"link set lan{number} down" for number in pulled))
+        wait_for("the addresses leave", lambda: site.holders(VIRTUAL) == [newest] and not site.holders(FLOATING), 60, 0.2)
+        traffic.send()
+        traffic.arrives()
+        check("lan has no carrier" in site.skein("connector", "list"), "the list does not say why")
+        check("port 8883 answers" in site.skein("connector", "test", "lan"), "the test does not try the port")
+        ip(";".join(f"link set lan{number} up" for number in pulled))
+        wait_for("skein float has it again", lambda: site.holders(FLOATING), 60, 0.2)
+    finally:
+        floater.terminate()
+    expect(floater.wait(60), 0)
+
+
+def works_alone(site, far):
+    site.skein("connector", "add", "own", "uplink", "--gateway", 1, "--series", "all", "--to", f"redis://{FAR}")
+    kept = site.path("1.state", "definitions")
+    site.call(1, "TS.ADD", "gw1/temperature", 1000, 20)
+    wait_for("the first sample", lambda: far.call("EXISTS", "gw1/temperature"), 90, 0.1)
+    site.skein("connector", "test", "own")  # so the runner is past saving the definitions
+    check(os.path.exists(kept), "the definitions are not kept")
+    for number in 2, 3, 1:
+        site.kill(number)
+    site.boot(1)
+    site.call(1, "TS.ADD", "gw1/temperature", 2000, 21)
+    wait_for("a sample without a majority", lambda: far.call("TS.GET", "gw1/temperature")[0] == 2000, 90, 0.1)
+    site.wait_state("own", "is listed", lambda state: state["node"] == 1)
+    wait_for("nobody has the address", lambda: not site.holders(VIRTUAL), 60, 0.2)
+
+
+def main():
+    os.environ["PATH"] += ":/usr/sbin"
+    if sys.argv[1:] != ["inside"]:
+        namespace = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && ip link add name lan type bridge && exec "$@"', "-"]
+        if subprocess.run(namespace + ["ip", "link", "add", "type", "veth"], capture_output=True).returncode:
+            cannot_run("it needs user namespaces, bridges and veth" if shutil.which("ip") else "iproute2 is not installed")
+        os.execvp("unshare", namespace + [sys.executable, __file__, "inside"])
+    ip(f"link add name back type bridge; address add {FAR}/24 dev back; address add 198.51.100.100/24 dev lan; link set lan up; link set back up")
+    with contextlib.ExitStack() as ends:
+        site = ends.enter_context(Site(tempfile.mkdtemp(prefix="skein-test.")))
+        far = subprocess.Popen([SKEIND, "--dir", site.path("far"), "--port", "6379", "--bind", "0.0.0.0", "--allow-open", "yes", "--mqtt-port", "1883"],
+                               stderr=subprocess.DEVNULL)
+        ends.callback(far.wait)
+        ends.callback(far.kill)
+        wait_for("the far side serves", lambda: subprocess.run([SKEIN, "pub", "up", "1", "-p", "6379"], capture_output=True).returncode == 0, 60, 0.1)
+        traffic = Traffic(site, Resp(6379, 60))
+
+        check("node 2 has" in site.skein("connector", "add", "lan", "address", "192.0.2.2", code=1), "it would take a node's address")
+        bridge = site.write("bridge.conf", f'connection hall\naddress {FAR}:1883\ntopic sensors/# out 1 "" hall/\n')
+        site.skein("connector", "add", "lan", "address", VIRTUAL)
+        site.skein("connector", "add", "hall", "bridge", bridge, at=2)
+        site.skein("connector", "add", "cloud", "uplink", "--stream", "events", "--to", f"redis://{FAR}", at=3)
+        os.remove(bridge)
+        site.wait_state("hall", "is connected", lambda state: state["state"] == "connected")
+        site.wait_standing_by()
+        keeps_capabilities_apart(site)
+
+        for number in (1, 2, 3) if LONG else ():
+            dies(site, traffic, number)
+            site.boot(number)
+            site.wait_voters()
+            site.wait_standing_by()
+        number = site.states()["hall"]["node"]
+        dies(site, traffic, number)
+        is_replaced(site, traffic, number)
+        follows_the_cable(site, traffic, number)
+        works_alone(site, traffic.far)
+
+
+run(main)
