@@ -2,6 +2,7 @@
 #include "base/alloc.h"
 #include "cli/backups/names.h"
 #include "cli/connector/definition.h"
+#include "cli/connector/kinds.h"
 #include "cli/connector/known.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -17,7 +18,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sk_connector connector;
     sk_connector_init(&connector);
     connector.local_files = "/nonexistent";
-    if (sk_connector_decode(&connector, bytes) && !sk_connector_check(&connector)) SK_ASSERT(!strchr(connector.said, '\n'));
+    bool decoded = sk_connector_decode(&connector, bytes);
+    connector.kind = sk_connector_kind_named(sk_connector_setting(&connector, "kind"));
+    if (decoded && !sk_connector_check(&connector)) SK_ASSERT(!strchr(connector.said, '\n'));
     sk_connector_deinit(&connector);
 
     sk_resp_value reply = {0};

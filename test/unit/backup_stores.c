@@ -44,9 +44,10 @@ static void a_request_is_signed_as_amazon_shows_it(void **state)
     sk_buffer hash = {0}, header = {0};
     sk_s3_append_hash(&hash, sk_slice_text(""));
     sk_buffer_append_byte(&hash, 0);
-    sk_s3_append_authorization(&header, &(sk_s3_request){"GET", "examplebucket.s3.amazonaws.com", "/", "max-keys=2&prefix=J",
-                                                         "20130524T000000Z", (const char *)hash.data, "us-east-1", "EXAMPLE",
-                                                         "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"});
+    sk_s3_append_authorization(&header,
+                               &(sk_s3_request){"GET", "examplebucket.s3.amazonaws.com", "/", "max-keys=2&prefix=J",
+                                                "20130524T000000Z", (const char *)hash.data, "us-east-1", "EXAMPLE",
+                                                "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"});
     sk_buffer_append_byte(&header, 0);
     assert_string_equal((const char *)header.data,
                         "AWS4-HMAC-SHA256 Credential=EXAMPLE/20130524/us-east-1/s3/aws4_request,"

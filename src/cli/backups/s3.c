@@ -21,7 +21,8 @@ static bool check(sk_store *store)
     if (!store->region) store->region = "us-east-1";
     if (!store->path[1]) return sk_connector_refuse(connector, "--to is s3+tls://HOST/BUCKET[/FOLDER]");
     if (!store->access_key || !store->secret_key || !is_word(store->access_key) || !is_word(store->region))
-        return sk_connector_refuse(connector, "S3 needs --credentials with access-key and secret-key, and may have region");
+        return sk_connector_refuse(connector,
+                                   "S3 needs --credentials with access-key and secret-key, and may have region");
     if (store->cacert && store->kind != &sk_store_s3_tls)
         return sk_connector_refuse(connector, "there is a cacert, so --to must begin with s3+tls://");
     return true;
@@ -50,9 +51,10 @@ static bool fail_with_answer(sk_store *store, const char *method)
 {
     sk_slice code = element(store, "Code"), message = element(store, "Message");
     // A wrong clock is this machine's alone.
-    return sk_store_fail(store, sk_slice_equal_nocase(code, "RequestTimeTooSkewed"), "%s answers %s with %ld %.*s%s%.*s",
-                         store->host, method, store->curl.status, (int)code.size, (const char *)code.data,
-                         message.size ? ": " : "", (int)message.size, (const char *)message.data);
+    return sk_store_fail(store, sk_slice_equal_nocase(code, "RequestTimeTooSkewed"),
+                         "%s answers %s with %ld %.*s%s%.*s", store->host, method, store->curl.status, (int)code.size,
+                         (const char *)code.data, message.size ? ": " : "", (int)message.size,
+                         (const char *)message.data);
 }
 
 // True: the answer has the status `wanted`.
@@ -64,8 +66,8 @@ static bool request(sk_store *store, const char *method, const char *path, const
     (void)strftime(time_text, sizeof time_text, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &(struct tm){0}));
     enum { URL, HOST, DATE, HASH, AUTHORIZATION, TEXTS };
     sk_buffer texts[TEXTS] = {0};
-    sk_buffer_printf(&texts[URL], "%s://%s%s%s%s", store->kind == &sk_store_s3_tls ? "https" : "http", store->host, path,
-                     *query ? "?" : "", query);
+    sk_buffer_printf(&texts[URL], "%s://%s%s%s%s", store->kind == &sk_store_s3_tls ? "https" : "http", store->host,
+                     path, *query ? "?" : "", query);
     sk_buffer_printf(&texts[HOST], "Host: %s", store->host);
     sk_buffer_printf(&texts[DATE], "x-amz-date: %s", time_text);
     sk_buffer_append_text(&texts[HASH], "x-amz-content-sha256: ");
@@ -75,8 +77,8 @@ static bool request(sk_store *store, const char *method, const char *path, const
     sk_buffer_append_text(&texts[AUTHORIZATION], "Authorization: ");
     sk_s3_append_authorization(&texts[AUTHORIZATION],
                                &(sk_s3_request){method, store->host, path, query, time_text,
-                                                (const char *)texts[HASH].data + hash_at, store->region, store->access_key,
-                                                store->secret_key});
+                                                (const char *)texts[HASH].data + hash_at, store->region,
+                                                store->access_key, store->secret_key});
     sk_buffer_append_byte(&texts[AUTHORIZATION], 0);
     const char *lines[TEXTS + 1] = {0};
     for (size_t i = 0; i < TEXTS; i++) lines[i] = (const char *)texts[i].data;
@@ -156,8 +158,12 @@ static bool put(sk_store *store, const char *name, const char *partial, sk_slice
     return sk_store_fail(store, unreachable, "%s", why);
 }
 
-#define S3(name)                                                                                                   \
-    {.scheme = (name), .credentials = " access-key secret-key region cacert ", .check = check, .list = list, .put = put, \
+#define S3(name)                                             \
+    {.scheme = (name),                                       \
+     .credentials = " access-key secret-key region cacert ", \
+     .check = check,                                         \
+     .list = list,                                           \
+     .put = put,                                             \
      .remove = remove_file}
 
 const sk_store_kind sk_store_s3 = S3("s3://"), sk_store_s3_tls = S3("s3+tls://");

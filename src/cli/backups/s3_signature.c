@@ -29,7 +29,8 @@ void sk_s3_append_hash(sk_buffer *out, sk_slice bytes)
 void sk_s3_append_authorization(sk_buffer *out, const sk_s3_request *request)
 {
     sk_buffer canonical = {0}, signed_text = {0}, secret = {0};
-    sk_buffer_printf(&canonical, "%s\n%s\n%s\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n" SIGNED_HEADERS "\n%s",
+    sk_buffer_printf(&canonical,
+                     "%s\n%s\n%s\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n" SIGNED_HEADERS "\n%s",
                      request->method, request->path, request->query, request->host, request->body_hash, request->time,
                      request->body_hash);
     sk_buffer_printf(&signed_text, "AWS4-HMAC-SHA256\n%s\n%.8s/%s/s3/aws4_request\n", request->time, request->time,
@@ -43,8 +44,9 @@ void sk_s3_append_authorization(sk_buffer *out, const sk_s3_request *request)
     hmac(sk_buffer_slice(&secret), sk_slice_make(request->time, DATE_SIZE), key);
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) hmac(sk_slice_make(key, sizeof key), steps[i], key);
 
-    sk_buffer_printf(out, "AWS4-HMAC-SHA256 Credential=%s/%.8s/%s/s3/aws4_request,SignedHeaders=" SIGNED_HEADERS ",Signature=",
-                     request->access_key, request->time, request->region);
+    sk_buffer_printf(
+        out, "AWS4-HMAC-SHA256 Credential=%s/%.8s/%s/s3/aws4_request,SignedHeaders=" SIGNED_HEADERS ",Signature=",
+        request->access_key, request->time, request->region);
     sk_text_append_hex(out, key, sizeof key);
     sk_buffer_deinit(&canonical);
     sk_buffer_deinit(&signed_text);

@@ -6,12 +6,19 @@
 
 #include "base/alloc.h"
 #include "cli/backups/names.h"
-#include "cli/backups/store.h"
+#include "cli/backups/settings.h"
 #include "cli/cluster/backup.h"
 #include "client/passphrase.h"
 
 enum { EVERY_S_DEFAULT = 86400, EVERY_S_MAX = 366 * 86400, KEEP_DEFAULT = 7, KEEP_MAX = 10000 };
-enum { GRACE_S_MIN = 60, CLOCKS_APART_S = 300, PAUSE_S_MIN = 2, PAUSE_S_MAX = 600, SAVE_PAUSE_S_MIN = 10, LOOK_S = 3600 };
+enum {
+    GRACE_S_MIN = 60,
+    CLOCKS_APART_S = 300,
+    PAUSE_S_MIN = 2,
+    PAUSE_S_MAX = 600,
+    SAVE_PAUSE_S_MIN = 10,
+    LOOK_S = 3600
+};
 
 typedef struct schedule {
     sk_store store;
@@ -90,9 +97,9 @@ static bool save(sk_connector *connector, sk_backup_name next)
     FILE *file = sk_store_begin(store, name);
     if (!file) return false;
     sk_server node;
-    sk_server_init(&node);
-    node.endpoint = connector->node;
-    size_t size = sk_server_open(&node) ? 0 : sk_backup_write(&node, job->choice, sk_buffer_slice(&job->passphrase), file);
+    sk_server_init_node(&node, NULL, &connector->node, 0);
+    size_t size =
+        sk_server_open(&node) ? 0 : sk_backup_write(&node, job->choice, sk_buffer_slice(&job->passphrase), file);
     bool saved = sk_store_finish(store, file, name, partial, !node.code);
     // Another node may have a space, or room on its disk, that this one lacks.
     if (node.code) sk_store_fail(store, true, "%s", node.problem);
@@ -212,14 +219,15 @@ static bool test(sk_connector *connector)
     char newest[SK_BACKUP_NAME_SIZE] = "";
     if (count) sk_backup_name_write(newest, job->prefix, names[count - 1]);
     sk_free(names);
-    return sk_connector_answer(connector, "it took a small file, and has %zu backup%s%s%s", count, count == 1 ? "" : "s",
-                               count ? "; the newest is " : "", newest);
+    return sk_connector_answer(connector, "it took a small file, and has %zu backup%s%s%s", count,
+                               count == 1 ? "" : "s", count ? "; the newest is " : "", newest);
 }
 
 static const sk_flag flags[] = {
     {"--to", NULL, "PLACE", "/FOLDER, sftp://HOST/FOLDER, or s3+tls://HOST/BUCKET[/FOLDER]"},
     {"--passphrase-file", NULL, "FILE", "encrypt them with its first line; keep a copy away from the site"},
-    {"--credentials", NULL, "FILE", "lines for SFTP: user=, key= or password=, known-hosts=; for S3: access-key=, secret-key=, region=, cacert="},
+    {"--credentials", NULL, "FILE",
+     "lines for SFTP: user=, key= or password=, known-hosts=; for S3: access-key=, secret-key=, region=, cacert="},
     {"--every", NULL, "TIME", "such as 30m, 6h or 1d (default 1d)"},
     {"--keep", NULL, "N", "delete all but the newest N, or keep all (default 7)"},
     {"--without", NULL, "NAME,...", "leave out the keys of these spaces"},

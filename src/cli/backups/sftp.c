@@ -16,7 +16,8 @@ static bool open_file(sk_store *store, const char *name)
     sk_curl *curl = &store->curl;
     char url[URL_SIZE];
     (void)snprintf(url, sizeof url, "sftp://%s%s%s", store->host, store->path, name);
-    if (!sk_store_open(store, url, &(sk_curl_login){.user = store->user, .password = store->key ? NULL : store->password}))
+    if (!sk_store_open(store, url,
+                       &(sk_curl_login){.user = store->user, .password = store->key ? NULL : store->password}))
         return false;
     long methods = store->key ? SK_CURL_SSH_BY_KEY : SK_CURL_SSH_BY_PASSWORD | SK_CURL_SSH_BY_KEYBOARD;
     bool good = sk_curl_set_text(curl, SK_CURL_SSH_KNOWN_HOSTS, store->known_hosts) &&

@@ -8,14 +8,14 @@
 #include "client/curl.h"
 
 // The lines of --credentials: our name, the user's, and whether it names a file.
-#define SK_STORE_CREDENTIALS(X)        \
-    X(user, "user", false)             \
-    X(password, "password", false)     \
-    X(key, "key", true)                \
+#define SK_STORE_CREDENTIALS(X)         \
+    X(user, "user", false)              \
+    X(password, "password", false)      \
+    X(key, "key", true)                 \
     X(known_hosts, "known-hosts", true) \
-    X(access_key, "access-key", false) \
-    X(secret_key, "secret-key", false) \
-    X(region, "region", false)         \
+    X(access_key, "access-key", false)  \
+    X(secret_key, "secret-key", false)  \
+    X(region, "region", false)          \
     X(cacert, "cacert", true)
 
 typedef struct sk_store sk_store;
@@ -48,7 +48,6 @@ struct sk_store {
 
 extern const sk_store_kind sk_store_folder, sk_store_sftp, sk_store_s3, sk_store_s3_tls;
 
-bool sk_store_parse(sk_store *store, sk_connector *connector); // --to and --credentials; false: it has refused
 // A file to fill, which sk_store_finish then stores if `keep`, and closes in any case.
 FILE *sk_store_begin(sk_store *store, const char *name);
 bool sk_store_finish(sk_store *store, FILE *file, const char *name, const char *partial, bool keep);

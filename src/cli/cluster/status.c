@@ -11,7 +11,7 @@
 #include "cli/connect/ask.h"
 #include "cli/cluster/poller.h"
 #include "cli/cli.h"
-#include "cli/connector/listing.h"
+#include "cli/connector/states.h"
 #include "cli/cluster/consumption.h"
 #include "cli/cluster/level_advice.h"
 #include "cli/cluster/topology.h"
@@ -427,7 +427,7 @@ static int run(const sk_arguments *arguments)
         json_t *report = ask_report(&entry, cluster);
         json_t *partitions; // NULL from an older node
         sk_ask_node(NULL, &entry.endpoint, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
-        json_t *connectors = sk_connector_states_ask(&entry.endpoint);
+        json_t *connectors = sk_connector_states_ask(&entry);
         if (sk_cli_value(arguments, "--json")) code = print_json(cluster, report, partitions, connectors);
         else print_table(cluster, report, partitions);
         if (!sk_cli_value(arguments, "--json")) sk_connector_states_print(connectors, "\n");

@@ -15,11 +15,4 @@ int sk_connector_run(const sk_arguments *arguments); // runner.c; the name's pla
 int sk_connector_run_keeper(const sk_arguments *arguments);
 int sk_connector_run_test(const sk_arguments *arguments);
 
-// ---- For them (connector.c) ----
-
-// Connects with the user's login. `server` is initialised in any case. 0 or an exit code.
-int sk_connector_connect(const sk_arguments *arguments, sk_server *server);
-// Prints the server's problem if it has one, and frees it. Returns its exit code, or else `code`.
-int sk_connector_finish(sk_server *server, int code);
-
 #endif

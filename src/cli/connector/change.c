@@ -10,7 +10,7 @@
 #include "cli/cluster/view.h"
 #include "cli/connector/actions.h"
 #include "cli/connector/definition.h"
-#include "cli/connector/listing.h"
+#include "cli/connector/kinds.h"
 
 enum { PASSWORD_BYTES = 16 };
 
@@ -36,6 +36,7 @@ static bool read_arguments(sk_connector *connector, const sk_arguments *argument
     connector->is_new = true;
     connector->name = arguments->list[1];
     if (sk_cli_value(arguments, "--files")) connector->local_files = sk_cli_value(arguments, "--files");
+    connector->kind = kind;
     set_text(connector, "kind", kind->name);
     if (kind->operand) set_text(connector, kind->operand, arguments->list[3]);
     for (size_t i = 0; i < kind->flag_count; i++)
@@ -162,10 +163,10 @@ static void set_definition(const sk_connector *connector, sk_server *admin)
 // False: see `said`, unless `admin` has failed.
 static bool define(sk_connector *connector, sk_server *admin, bool replaces)
 {
-    sk_server_send(admin, "CONNECTOR LIST");
-    const sk_resp_value *all = sk_server_needed_reply(admin);
+    if (sk_server_ask(admin, (const char *const[]){"CONNECTOR", "LIST", NULL})) return false;
+    const sk_resp_value *all = admin->reply;
     bool exists = sk_connector_find(all, connector->name);
-    if (admin->code || !has_room(connector, all, replaces) || !has_machine(connector, admin)) return false;
+    if (!has_room(connector, all, replaces) || !has_machine(connector, admin)) return false;
     if (connector->kind->prepare && !connector->kind->prepare(connector, admin)) return false;
     complete(connector);
     set_user(connector, admin, !exists); // the one that runs keeps its login until it is replaced
@@ -181,10 +182,10 @@ int sk_connector_add(const sk_arguments *arguments, const sk_connector_kind *kin
     int code;
     if (read_arguments(&connector, arguments, kind)) {
         sk_server admin;
-        code = sk_connector_connect(arguments, &admin);
-        if (!code && !define(&connector, &admin, sk_cli_value(arguments, "--replace")))
+        sk_server_init_cluster(&admin, arguments, 0);
+        if (!define(&connector, &admin, sk_cli_value(arguments, "--replace")))
             sk_server_fail(&admin, SK_EXIT_FAILED, sk_slice_text(connector.said));
-        code = sk_connector_finish(&admin, code);
+        code = sk_server_finish(&admin);
     } else {
         code = sk_cli_usage(arguments->verb, "%s", connector.said);
     }
@@ -196,16 +197,16 @@ int sk_connector_add(const sk_arguments *arguments, const sk_connector_kind *kin
 int sk_connector_remove(const sk_arguments *arguments)
 {
     sk_server admin;
-    int code = sk_connector_connect(arguments, &admin);
-    if (code) return sk_connector_finish(&admin, code);
+    sk_server_init_cluster(&admin, arguments, 0);
+    if (sk_server_ask(&admin, (const char *const[]){"CONNECTOR", "LIST", NULL})) return sk_server_finish(&admin);
     sk_connector connector;
     sk_connector_init(&connector);
     connector.name = arguments->list[1];
-    sk_server_send(&admin, "CONNECTOR LIST");
-    const sk_resp_value *found = sk_connector_find(sk_server_needed_reply(&admin), connector.name);
+    const sk_resp_value *found = sk_connector_find(admin.reply, connector.name);
     bool exists = found;
     for (size_t i = 0; found && i + 1 < found->count; i += 2)
         sk_connector_set(&connector, found->items[i].text, found->items[i + 1].text);
+    connector.kind = sk_connector_kind_named(sk_connector_setting(&connector, "kind"));
     if (exists) {
         sk_server_send(&admin, "CONNECTOR REMOVE %s", sk_slice_text(connector.name));
         sk_server_needed_reply(&admin);
@@ -216,5 +217,5 @@ int sk_connector_remove(const sk_arguments *arguments)
         sk_server_fail(&admin, SK_EXIT_FAILED, sk_slice_text("there is no such connector"));
     if (!admin.code) printf("%s is removed\n", connector.name);
     sk_connector_deinit(&connector);
-    return sk_connector_finish(&admin, 0);
+    return sk_server_finish(&admin);
 }

@@ -55,6 +55,12 @@ typedef struct sk_connector_status {
     sk_ns failing_since, unreachable_at, due_at;
 } sk_connector_status;
 
+// A file that sk_connector_file has put into memory.
+typedef struct sk_connector_copy {
+    const char *given, *copy; // paths
+    int descriptor;
+} sk_connector_copy;
+
 struct sk_connector {
     const sk_connector_kind *kind;
     const char *name;
@@ -65,7 +71,7 @@ struct sk_connector {
     const char *cluster_id;
 
     // private
-    sk_ring fields, files, secrets; // definition.h
+    sk_ring fields, files, secrets; // of sk_connector_field (definition.h), sk_connector_copy and sk_slice
     bool is_new;                    // it is being added
     const char *local_files;        // the folder of "local:NAME"
     sk_buffer rights;

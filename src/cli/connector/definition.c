@@ -17,37 +17,11 @@
 #define FILE_FIELD SK_CONNECTOR_SECRET "file:"
 #define LOCAL      "local:"
 
-typedef struct open_file {
-    const char *given, *copy;
-    int descriptor;
-} open_file;
-
-#define KIND(name) extern const sk_connector_kind sk_connector_kind_##name;
-#include "cli/connector/kinds.def"
-#undef KIND
-
-const sk_connector_kind *sk_connector_kind_at(size_t index)
-{
-    static const sk_connector_kind *const kinds[] = {
-#define KIND(name) &sk_connector_kind_##name,
-#include "cli/connector/kinds.def"
-#undef KIND
-        NULL};
-    return index < sizeof kinds / sizeof *kinds ? kinds[index] : NULL;
-}
-
-const sk_connector_kind *sk_connector_kind_named(const char *name)
-{
-    const sk_connector_kind *kind = NULL;
-    for (size_t i = 0; name && (kind = sk_connector_kind_at(i)) && strcmp(kind->name, name) != 0;) i++;
-    return kind;
-}
-
 void sk_connector_init(sk_connector *connector)
 {
     *connector = (sk_connector){.name = "", .cluster_id = "", .local_files = SK_CONNECTOR_LOCAL_FILES};
     sk_ring_init(&connector->fields, sizeof(sk_connector_field));
-    sk_ring_init(&connector->files, sizeof(open_file));
+    sk_ring_init(&connector->files, sizeof(sk_connector_copy));
     sk_ring_init(&connector->secrets, sizeof(sk_slice));
 }
 
@@ -56,7 +30,7 @@ void sk_connector_deinit(sk_connector *connector)
     if (connector->state && connector->kind->close) connector->kind->close(connector);
     sk_free(connector->state);
     for (size_t i = 0; i < connector->files.count; i++)
-        close(((const open_file *)sk_ring_at(&connector->files, i))->descriptor);
+        close(((const sk_connector_copy *)sk_ring_at(&connector->files, i))->descriptor);
     sk_ring_deinit(&connector->fields);
     sk_ring_deinit(&connector->files);
     sk_ring_deinit(&connector->secrets);
@@ -89,9 +63,7 @@ void sk_connector_set(sk_connector *connector, sk_slice name, sk_slice value)
     if (!field) field = sk_ring_push(&connector->fields);
     *field = (sk_connector_field){sk_connector_keep(connector, name),
                                   sk_slice_make(sk_connector_keep(connector, value), value.size)};
-    const char *text = (const char *)field->value.data;
-    if (!strcmp(field->name, "name")) connector->name = text;
-    if (!strcmp(field->name, "kind")) connector->kind = sk_connector_kind_named(text);
+    if (!strcmp(field->name, "name")) connector->name = (const char *)field->value.data;
 }
 
 const char *sk_connector_setting(const sk_connector *connector, const char *name)
@@ -106,6 +78,15 @@ bool sk_connector_decode(sk_connector *connector, sk_slice bytes)
     int count = sk_command_decode(bytes, words, sizeof words / sizeof *words);
     for (int i = 0; i + 1 < count; i += 2) sk_connector_set(connector, words[i], words[i + 1]);
     return *connector->name && sk_connector_setting(connector, "kind");
+}
+
+const sk_resp_value *sk_connector_find(const sk_resp_value *definitions, const char *name)
+{
+    for (size_t i = 0; i < definitions->count; i++) {
+        const sk_resp_value *one = &definitions->items[i];
+        if (sk_slice_equal(sk_resp_field(one, "name")->text, sk_slice_text(name))) return one;
+    }
+    return NULL;
 }
 
 // A newer program may have stored a flag that matters, so it is not passed over.
@@ -255,9 +236,9 @@ static const char *copy_to_memory(sk_connector *connector, const char *path, sk_
     }
     char text[32];
     (void)snprintf(text, sizeof text, "/proc/self/fd/%d", descriptor);
-    open_file *file = sk_ring_push(&connector->files);
-    *file = (open_file){sk_connector_keep(connector, sk_slice_text(path)),
-                        sk_connector_keep(connector, sk_slice_text(text)), descriptor};
+    sk_connector_copy *file = sk_ring_push(&connector->files);
+    *file = (sk_connector_copy){sk_connector_keep(connector, sk_slice_text(path)),
+                                sk_connector_keep(connector, sk_slice_text(text)), descriptor};
     return file->copy;
 }
 
@@ -265,7 +246,7 @@ const char *sk_connector_file(sk_connector *connector, const char *path)
 {
     if (!connector) return path;
     for (size_t i = 0; i < connector->files.count; i++) {
-        const open_file *file = sk_ring_at(&connector->files, i);
+        const sk_connector_copy *file = sk_ring_at(&connector->files, i);
         if (!strcmp(file->given, path)) return file->copy;
     }
     sk_buffer contents = {0};
@@ -274,17 +255,4 @@ const char *sk_connector_file(sk_connector *connector, const char *path)
     const char *copy = good ? copy_to_memory(connector, path, sk_buffer_slice(&contents)) : NULL;
     sk_buffer_deinit(&contents);
     return copy;
-}
-
-const char *sk_connector_file_named(const sk_connector *connector, sk_slice text, size_t *size)
-{
-    const char *given = NULL;
-    *size = 0;
-    for (size_t i = 0; i < connector->files.count; i++) {
-        const open_file *file = sk_ring_at(&connector->files, i);
-        if (strlen(file->copy) <= *size || !sk_text_begins(text, sk_slice_text(file->copy))) continue;
-        given = file->given;
-        *size = strlen(file->copy);
-    }
-    return given;
 }

@@ -12,6 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/connector/kinds.h"
+
 enum { DESCRIPTOR = 3, SEALS = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL };
 
 pid_t sk_fork_bound(int signal_number)
@@ -25,7 +27,7 @@ sk_ns sk_restart_pause(sk_ns last_pause, sk_ns started_at)
 {
     const sk_ns least = SK_S, most = 30 * SK_S;
     if (!last_pause || sk_client_now() >= started_at + most) return least;
-    return 2 * last_pause < most ? 2 * last_pause : most;
+    return sk_earlier(2 * last_pause, most);
 }
 
 bool sk_connector_child_open(sk_connector_child *child, const sk_connector_machine *machine, sk_slice definition)
@@ -121,6 +123,7 @@ bool sk_handover_take(sk_connector *connector, const sk_arguments *arguments)
     connector->local_files = shared->machine.files;
     if (!sk_connector_decode(connector, sk_slice_make(shared->definition, shared->size)))
         return sk_connector_refuse(connector, "its definition cannot be read");
+    connector->kind = sk_connector_kind_named(sk_connector_setting(connector, "kind"));
     set_endpoints(connector, &shared->machine);
     if (!(connector->kind && connector->kind->changes_network) && !drop_network_capabilities())
         return sk_connector_refuse(connector, "cannot give up capabilities: %s", strerror(errno));

@@ -112,7 +112,7 @@ static void consider_yielding(keeper *job)
     if (job->pinned || !status->failing_since || status->unreachable_at < since + job->patience) return;
     stop_acting(job);
     sk_claim_release(&job->claim);
-    job->patience = 2 * job->patience < patience_max ? 2 * job->patience : patience_max;
+    job->patience = sk_earlier(2 * job->patience, patience_max);
     job->yielded_at = sk_client_now();
 }
 

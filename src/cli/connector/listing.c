@@ -1,48 +1,15 @@
 // skein connector list, show and test.
-#include "cli/connector/listing.h"
-
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cli/connect/ask.h"
 #include "cli/connector/actions.h"
+#include "cli/connector/definition.h"
+#include "cli/connector/states.h"
 #include "cli/terminal.h"
 
-enum { TEXT_SIZE = 2048, STATUS_PATIENCE_S = 2 };
-
-const sk_resp_value *sk_connector_find(const sk_resp_value *definitions, const char *name)
-{
-    for (size_t i = 0; i < definitions->count; i++) {
-        const sk_resp_value *one = &definitions->items[i];
-        if (sk_slice_equal(sk_resp_field(one, "name")->text, sk_slice_text(name))) return one;
-    }
-    return NULL;
-}
-
-static json_t *parse_report(const sk_resp_value *reply)
-{
-    return reply->text.size ? json_loadb((const char *)reply->text.data, reply->text.size, 0, NULL) : NULL;
-}
-
-static json_t *ask_report(sk_server *server)
-{
-    sk_server_send(server, "NODE REPORT");
-    return parse_report(sk_server_needed_reply(server));
-}
-
-json_t *sk_connector_states_ask(const sk_endpoint *node)
-{
-    sk_remote remote;
-    sk_remote_init(&remote);
-    sk_ns deadline = sk_client_now() + STATUS_PATIENCE_S * SK_S;
-    const sk_slice argv[] = {sk_slice_text("NODE"), sk_slice_text("REPORT")};
-    const sk_resp_value *reply;
-    bool answered = !sk_remote_open(&remote, node, deadline) && !sk_remote_call(&remote, 2, argv, deadline, &reply);
-    json_t *report = answered ? parse_report(reply) : NULL, *states = sk_connector_states(report);
-    json_decref(report);
-    sk_remote_deinit(&remote);
-    return states;
-}
+enum { TEXT_SIZE = 2048, NEW_LOOKS = 20, NEW_LOOK_MS = 100 };
 
 static void print_json(const json_t *value)
 {
@@ -54,17 +21,15 @@ static void print_json(const json_t *value)
 int sk_connector_list(const sk_arguments *arguments)
 {
     sk_server server;
-    int code = sk_connector_connect(arguments, &server);
-    if (code) return sk_connector_finish(&server, code);
-    json_t *report = ask_report(&server), *states = sk_connector_states(report);
+    sk_server_init_cluster(&server, arguments, 0);
+    json_t *states = sk_connector_states_ask(&server);
     if (!server.code) {
         if (sk_cli_value(arguments, "--json")) print_json(states);
         else if (json_array_size(states)) sk_connector_states_print(states, "");
         else puts("There are no connectors. skein connector kinds shows how to add one.");
     }
     json_decref(states);
-    json_decref(report);
-    return sk_connector_finish(&server, 0);
+    return sk_server_finish(&server);
 }
 
 // A new reference. NULL: the server has failed.
@@ -113,11 +78,10 @@ static void print_shown(json_t *state, json_t *settings)
 int sk_connector_show(const sk_arguments *arguments)
 {
     sk_server server;
-    int code = sk_connector_connect(arguments, &server);
-    if (code) return sk_connector_finish(&server, code);
-    sk_server_send(&server, "CONNECTOR LIST");
-    json_t *settings = settings_of(sk_connector_find(sk_server_needed_reply(&server), arguments->list[1]));
-    json_t *report = ask_report(&server), *state = state_named(&server, report, arguments->list[1]);
+    sk_server_init_cluster(&server, arguments, 0);
+    if (sk_server_ask(&server, (const char *const[]){"CONNECTOR", "LIST", NULL})) return sk_server_finish(&server);
+    json_t *settings = settings_of(sk_connector_find(server.reply, arguments->list[1]));
+    json_t *report = sk_connector_ask_report(&server), *state = state_named(&server, report, arguments->list[1]);
     if (state) {
         json_object_set(state, "settings", settings);
         if (sk_cli_value(arguments, "--json")) print_json(state);
@@ -126,7 +90,7 @@ int sk_connector_show(const sk_arguments *arguments)
     json_decref(state);
     json_decref(report);
     json_decref(settings);
-    return sk_connector_finish(&server, 0);
+    return sk_server_finish(&server);
 }
 
 // ---- test ----
@@ -143,43 +107,60 @@ static long long choose_node(const json_t *state)
     return chosen;
 }
 
-static void turn_to(sk_server *server, const json_t *report, long long id)
+// The address of that node. False: it is not known.
+static bool find_node(const sk_server *entry, const json_t *report, long long id, sk_endpoint *out)
 {
     const json_t *nodes = json_object_get(report, "nodes");
-    if (id == sk_ask_number(report, "self")) return;
+    *out = entry->endpoint;
+    if (id == sk_ask_number(report, "self")) return true;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        sk_endpoint endpoint;
-        if (sk_ask_number(node, "id") != id || sk_endpoint_parse(sk_ask_text(node, "address"), 0, &endpoint)) continue;
-        endpoint.credentials = server->endpoint.credentials;
-        server->endpoint = endpoint;
-        sk_server_open(server);
-        return;
+        if (sk_ask_number(node, "id") != id || sk_endpoint_parse(sk_ask_text(node, "address"), 0, out)) continue;
+        out->credentials = entry->endpoint.credentials;
+        return true;
     }
-    sk_server_fail(server, SK_EXIT_UNAVAILABLE, sk_slice_text("there is no such node, or its address is not known"));
+    return false;
+}
+
+static int test_at(const sk_arguments *arguments, const sk_endpoint *endpoint, long long node)
+{
+    const char *name = arguments->list[1];
+    sk_server server;
+    sk_server_init_node(&server, arguments->verb, endpoint, 0);
+    if (sk_server_ask(&server, (const char *const[]){"CONNECTOR", "TEST", name, NULL}))
+        return sk_server_finish(&server);
+    bool passed = sk_resp_field(server.reply, "passed")->integer;
+    char answer[TEXT_SIZE];
+    printf("%s %s on node %lld: %s\n", name, passed ? "works" : "fails", node,
+           sk_terminal_copy(answer, sizeof answer, sk_resp_field(server.reply, "answer")->text));
+    sk_server_deinit(&server);
+    return passed ? SK_EXIT_OK : SK_EXIT_FAILED;
 }
 
 int sk_connector_test(const sk_arguments *arguments)
 {
-    const char *given = sk_cli_value(arguments, "--node"), *name = arguments->list[1];
+    const char *given = sk_cli_value(arguments, "--node");
     unsigned long number = 0;
     if (given && sk_cli_number(given, 1, UINT32_MAX, &number))
         return sk_cli_usage(arguments->verb, "--node takes a node's number");
-    sk_server server;
-    int code = sk_connector_connect(arguments, &server);
-    if (code) return sk_connector_finish(&server, code);
-    json_t *report = ask_report(&server), *state = state_named(&server, report, name);
-    long long node = given ? (long long)number : choose_node(state);
-    if (!node) node = sk_ask_number(report, "self"); // which says why not
-    if (!server.code) turn_to(&server, report, node);
-    sk_server_send(&server, "CONNECTOR TEST %s", sk_slice_text(name));
-    const sk_resp_value *reply = sk_server_needed_reply(&server);
-    bool passed = sk_resp_field(reply, "passed")->integer;
-    char answer[TEXT_SIZE];
-    if (!server.code)
-        printf("%s %s on node %lld: %s\n", name, passed ? "works" : "fails", node,
-               sk_terminal_copy(answer, sizeof answer, sk_resp_field(reply, "answer")->text));
-    json_decref(state);
+    sk_server entry;
+    sk_server_init_cluster(&entry, arguments, 0);
+    json_t *report = NULL;
+    long long node = 0;
+    for (int look = 0; look < NEW_LOOKS && !node && !entry.code; look++) { // one that was just added is nowhere yet
+        if (look) poll(NULL, 0, NEW_LOOK_MS);
+        json_decref(report);
+        report = sk_connector_ask_report(&entry);
+        json_t *state = state_named(&entry, report, arguments->list[1]);
+        node = given ? (long long)number : choose_node(state);
+        json_decref(state);
+    }
+    sk_endpoint endpoint;
+    if (!node) sk_server_fail(&entry, SK_EXIT_FAILED, sk_slice_text("it runs nowhere: see skein connector list"));
+    if (!find_node(&entry, report, node, &endpoint))
+        sk_server_fail(&entry, SK_EXIT_UNAVAILABLE,
+                       sk_slice_text("there is no such node, or its address is not known"));
     json_decref(report);
-    return sk_connector_finish(&server, passed ? SK_EXIT_OK : SK_EXIT_FAILED);
+    int code = sk_server_finish(&entry);
+    return code ? code : test_at(arguments, &endpoint, node);
 }

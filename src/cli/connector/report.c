@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
-#include "cli/connector/definition.h"
+#include "cli/connector/connector.h"
 #include "cli/terminal.h"
 
 // Secrets go before the text is cut, or the start of one would stay.
@@ -19,6 +19,20 @@ static size_t secret_size_at(const sk_connector *connector, sk_slice text)
     return size;
 }
 
+// If `text` begins with the path of a copy: the path that the user gave, and the size of the other.
+static const char *file_at(const sk_connector *connector, sk_slice text, size_t *size)
+{
+    const char *given = NULL;
+    *size = 0;
+    for (size_t i = 0; i < connector->files.count; i++) {
+        const sk_connector_copy *file = sk_ring_at(&connector->files, i);
+        if (strlen(file->copy) <= *size || !sk_text_begins(text, sk_slice_text(file->copy))) continue;
+        given = file->given;
+        *size = strlen(file->copy);
+    }
+    return given;
+}
+
 // One line without secrets, in which files have the names that the user knows.
 static void print(const sk_connector *connector, char out[SK_CONNECTOR_WORDS_SIZE], const char *format,
                   va_list arguments) __attribute__((format(printf, 3, 0)));
@@ -31,7 +45,7 @@ static void print(const sk_connector *connector, char out[SK_CONNECTOR_WORDS_SIZ
     size_t size;
     for (sk_slice rest = sk_slice_text(printed); rest.size && line.size < SK_CONNECTOR_WORDS_SIZE;
          rest = sk_text_after(rest, size ? size : 1)) {
-        const char *path = sk_connector_file_named(connector, rest, &size);
+        const char *path = file_at(connector, rest, &size);
         if (path) sk_buffer_append_text(&line, path);
         else if ((size = secret_size_at(connector, rest))) sk_buffer_append_text(&line, "***");
         else sk_buffer_append_byte(&line, strchr("\r\n\t", rest.data[0]) ? ' ' : rest.data[0]);

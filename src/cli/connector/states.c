@@ -1,4 +1,4 @@
-#include "cli/connector/listing.h"
+#include "cli/connector/states.h"
 
 #include <stdio.h>
 
@@ -81,6 +81,19 @@ json_t *sk_connector_states(const json_t *report)
     add_states(states, nodes, part_of(newest, "defined"));
     for (size_t i = 0; !current && i < json_array_size(nodes); i++)
         add_states(states, nodes, part_of(json_array_get(nodes, i), "here"));
+    return states;
+}
+
+json_t *sk_connector_ask_report(sk_server *server)
+{
+    if (sk_server_ask(server, (const char *const[]){"NODE", "REPORT", NULL}) || !server->reply->text.size) return NULL;
+    return json_loadb((const char *)server->reply->text.data, server->reply->text.size, 0, NULL);
+}
+
+json_t *sk_connector_states_ask(sk_server *server)
+{
+    json_t *report = sk_connector_ask_report(server), *states = sk_connector_states(report);
+    json_decref(report);
     return states;
 }
 

@@ -3,6 +3,7 @@
 
 #include "cli/connector/actions.h"
 #include "cli/connector/definition.h"
+#include "cli/connector/kinds.h"
 
 static const sk_flag flags[] = {
     {"--on", NULL, "LABELS", "add: only machines whose node has these labels run it"},
@@ -14,20 +15,6 @@ static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
 };
 enum { FLAG_COUNT = sizeof flags / sizeof *flags };
-
-int sk_connector_connect(const sk_arguments *arguments, sk_server *server)
-{
-    sk_server_init_cluster(server, arguments, 0);
-    return sk_server_open(server);
-}
-
-int sk_connector_finish(sk_server *server, int code)
-{
-    if (server->code) (void)fprintf(stderr, "skein connector: %s\n", server->problem);
-    if (server->code) code = server->code;
-    sk_server_deinit(server);
-    return code;
-}
 
 static int list_kinds(const sk_arguments *arguments)
 {
