@@ -13,7 +13,7 @@ import tempfile
 import time
 
 from connectors import ADMIN, Machines, family
-from harness import LONG, SKEIN, SKEIND, ConnectionLost, Resp, RespError, cannot_run, check, expect, figure, run, wait_for
+from harness import LONG, SKEIN, SKEIND, ConnectionLost, Resp, RespError, can_bind, cannot_run, check, expect, figure, run, wait_for
 from mqtt import Client
 from nodes import skein
 
@@ -106,10 +106,11 @@ class Site(Machines):
 class Traffic:
     """Devices write to the virtual address, which they know from the certificate."""
 
-    def __init__(self, site, far):
-        self.site, self.far, self.count, self.heard = site, far, 0, set()
-        self.listener = Client(1883, "listener")
+    def __init__(self, site):
+        self.site, self.count, self.heard = site, 0, set()
+        self.listener = wait_for("its broker serves", lambda: (client := Client(1883, "listener")).code == 0 and client, 60)
         self.listener.subscribe("hall/#")
+        self.far = Resp(6379, 60)
 
     def send(self):
         self.count += 1
@@ -145,7 +146,7 @@ def dies(site, traffic, number):
 def is_replaced(site, traffic, number):
     for folder in number, f"{number}.state":
         shutil.rmtree(site.path(folder))
-    site.boot(number, *site.skein("member", "replace", number).split("skeind")[1].split())
+    site.boot(number, *site.skein("member", "replace", number).split("skeind")[1].splitlines()[0].split())
     site.wait_voters()
     site.wait_standing_by()
     for name in "hall", "cloud":
@@ -201,8 +202,8 @@ def main():
                                stderr=subprocess.DEVNULL)
         ends.callback(far.wait)
         ends.callback(far.kill)
-        wait_for("the far side serves", lambda: subprocess.run([SKEIN, "pub", "up", "1", "-p", "6379"], capture_output=True).returncode == 0, 60, 0.1)
-        traffic = Traffic(site, Resp(6379, 60))
+        wait_for("the far side listens", lambda: not can_bind(1883), 60, 0.1)
+        traffic = Traffic(site)
 
         check("node 2 has" in site.skein("connector", "add", "lan", "address", "192.0.2.2", code=1), "it would take a node's address")
         bridge = site.write("bridge.conf", f'connection hall\naddress {FAR}:1883\ntopic sensors/# out 1 "" hall/\n')

@@ -75,6 +75,16 @@ def refuses_bad_input(site):
     expect((site.call(1, "CONNECTOR", "LIST"), site.call(1, "ACL", "USERS")), ([], [b"admin", b"clerk", b"default"]))
 
 
+def a_service_logs_in_by_a_file(site):
+    """Without a connector, and without the environment."""
+    site.call(1, "UPLINK", "CREATE", "plain", "STREAM", "events")
+    words = "uplink", "run", "plain", "--drain", "--to", "redis://127.0.0.1:1"
+    site.skein(*words, login={}, code=77)
+    site.skein(*words, "--login", site.write("login", "".join(f"{name}={value}\n" for name, value in ADMIN.items())), login={})
+    check("No such file" in site.skein(*words, "--login", site.path("missing"), login={}, code=64), "a missing file is passed over")
+    site.call(1, "UPLINK", "DROP", "plain")
+
+
 def secrets_of(site):
     """The key, the passphrase, and the password of the connector's user."""
     with open(site.path(1, "connectors.login")) as file, site.client(1) as client:
@@ -196,6 +206,7 @@ def main():
         foreign = shutil.copy(site.path("passphrase"), f"{vault}/nightly-00000000-000001-20200101T000000Z.backup.old")
         costs_nothing_unused(site)
         refuses_bad_input(site)
+        a_service_logs_in_by_a_file(site)
         defines_and_hides(site, vault)
         has_only_its_rights(site)
         number = outlives_its_machine(site, vault)

@@ -41,19 +41,17 @@ static void other_files_are_not_taken_for_backups(void **state)
 // The example "Get Bucket (List Objects)" of Amazon's documentation.
 static void a_request_is_signed_as_amazon_shows_it(void **state)
 {
-    sk_buffer hash = {0}, header = {0};
-    sk_s3_append_hash(&hash, sk_slice_text(""));
-    sk_buffer_append_byte(&hash, 0);
+    const char *no_body = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
+    sk_buffer header = {0};
     sk_s3_append_authorization(&header,
                                &(sk_s3_request){"GET", "examplebucket.s3.amazonaws.com", "/", "max-keys=2&prefix=J",
-                                                "20130524T000000Z", (const char *)hash.data, "us-east-1", "EXAMPLE",
+                                                "20130524T000000Z", no_body, "us-east-1", "EXAMPLE",
                                                 "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"});
     sk_buffer_append_byte(&header, 0);
     assert_string_equal((const char *)header.data,
                         "AWS4-HMAC-SHA256 Credential=EXAMPLE/20130524/us-east-1/s3/aws4_request,"
                         "SignedHeaders=host;x-amz-content-sha256;x-amz-date,"
                         "Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
-    sk_buffer_deinit(&hash);
     sk_buffer_deinit(&header);
 }
 

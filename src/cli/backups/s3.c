@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "cli/backups/s3_signature.h"
 #include "cli/backups/store.h"
+#include "crypto/sha256_pieces.h"
 
 enum { PATH_SIZE = 1024, PAGES_MAX = 100 };
 
@@ -57,6 +58,20 @@ static bool fail_with_answer(sk_store *store, const char *method)
                          (const char *)message.data);
 }
 
+static size_t read_body(void *file, void *out, size_t size)
+{
+    return file ? fread(out, 1, size, file) : 0;
+}
+
+// `file` may be NULL.
+static void append_body_hash(sk_buffer *out, FILE *file)
+{
+    uint8_t hash[SK_SHA256_SIZE];
+    if (file) (void)fseek(file, 0, SEEK_SET);
+    sk_sha256_pieces(read_body, file, hash);
+    sk_text_append_hex(out, hash, sizeof hash);
+}
+
 // True: the answer has the status `wanted`.
 static bool request(sk_store *store, const char *method, const char *path, const char *query, sk_transfer *transfer,
                     long wanted)
@@ -72,7 +87,7 @@ static bool request(sk_store *store, const char *method, const char *path, const
     sk_buffer_printf(&texts[DATE], "x-amz-date: %s", time_text);
     sk_buffer_append_text(&texts[HASH], "x-amz-content-sha256: ");
     size_t hash_at = texts[HASH].size;
-    sk_s3_append_hash(&texts[HASH], transfer->upload ? *transfer->upload : sk_slice_text(""));
+    append_body_hash(&texts[HASH], transfer->upload);
     for (size_t i = 0; i < AUTHORIZATION; i++) sk_buffer_append_byte(&texts[i], 0);
     sk_buffer_append_text(&texts[AUTHORIZATION], "Authorization: ");
     sk_s3_append_authorization(&texts[AUTHORIZATION],
@@ -145,10 +160,10 @@ static bool remove_file(sk_store *store, const char *name)
 }
 
 // One that cannot be checked goes again, or it would count as the last backup.
-static bool put(sk_store *store, const char *name, const char *partial, sk_slice bytes)
+static bool put(sk_store *store, const char *name, const char *partial, FILE *file)
 {
-    if (!request_object(store, "PUT", name, &(sk_transfer){.upload = &bytes}, 200)) return false;
-    sk_transfer back = {.expected = &bytes};
+    if (!request_object(store, "PUT", name, &(sk_transfer){.upload = file}, 200)) return false;
+    sk_transfer back = {.expected = file};
     bool read = request_object(store, "GET", name, &back, 200), unreachable = store->unreachable;
     if (read && !back.differs) return true;
     char why[sizeof store->why];

@@ -19,7 +19,7 @@ static void hmac(sk_slice key, sk_slice message, uint8_t out[SK_SHA256_SIZE])
     sk_sha256_parts((sk_slice[]){sk_slice_make(pad, sizeof pad), sk_slice_make(inner, sizeof inner)}, 2, out);
 }
 
-void sk_s3_append_hash(sk_buffer *out, sk_slice bytes)
+static void append_hash(sk_buffer *out, sk_slice bytes)
 {
     uint8_t hash[SK_SHA256_SIZE];
     sk_sha256(bytes, hash);
@@ -35,7 +35,7 @@ void sk_s3_append_authorization(sk_buffer *out, const sk_s3_request *request)
                      request->body_hash);
     sk_buffer_printf(&signed_text, "AWS4-HMAC-SHA256\n%s\n%.8s/%s/s3/aws4_request\n", request->time, request->time,
                      request->region);
-    sk_s3_append_hash(&signed_text, sk_buffer_slice(&canonical));
+    append_hash(&signed_text, sk_buffer_slice(&canonical));
     sk_buffer_printf(&secret, "AWS4%s", request->secret_key);
 
     const sk_slice steps[] = {sk_slice_text(request->region), sk_slice_text("s3"), sk_slice_text("aws4_request"),

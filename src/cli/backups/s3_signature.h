@@ -14,6 +14,5 @@ typedef struct sk_s3_request {
 } sk_s3_request;
 
 void sk_s3_append_authorization(sk_buffer *out, const sk_s3_request *request); // the header's value
-void sk_s3_append_hash(sk_buffer *out, sk_slice bytes);
 
 #endif

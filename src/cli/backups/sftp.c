@@ -53,10 +53,10 @@ static bool run_commands(sk_store *store, const char *const *commands)
            sk_store_perform(store, &(sk_transfer){.lines = commands, .lines_option = SK_CURL_COMMANDS});
 }
 
-static bool put(sk_store *store, const char *name, const char *partial, sk_slice bytes)
+static bool put(sk_store *store, const char *name, const char *partial, FILE *file)
 {
-    sk_transfer back = {.expected = &bytes};
-    if (!open_file(store, partial) || !sk_store_perform(store, &(sk_transfer){.upload = &bytes}) ||
+    sk_transfer back = {.expected = file};
+    if (!open_file(store, partial) || !sk_store_perform(store, &(sk_transfer){.upload = file}) ||
         !open_file(store, partial) || !sk_store_perform(store, &back))
         return false;
     if (back.differs) return sk_store_fail(store, false, "%s gives back other bytes than it was sent", store->host);

@@ -5,11 +5,9 @@
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/words.h"
 #include "cli/new_file.h"
 
 static const sk_ns patience = 30 * SK_S;
@@ -44,22 +42,11 @@ FILE *sk_store_begin(sk_store *store, const char *name)
     return file;
 }
 
-static bool put_file(sk_store *store, FILE *file, const char *name, const char *partial)
-{
-    struct stat facts = {0};
-    void *bytes = fflush(file) || fstat(fileno(file), &facts)
-                      ? MAP_FAILED
-                      : mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, fileno(file), 0);
-    if (bytes == MAP_FAILED) return sk_store_fail(store, true, "its temporary file: %s", strerror(errno));
-    bool stored = store->kind->put(store, name, partial, sk_slice_make(bytes, (size_t)facts.st_size));
-    munmap(bytes, (size_t)facts.st_size);
-    return stored;
-}
-
 bool sk_store_finish(sk_store *store, FILE *file, const char *name, const char *partial, bool keep)
 {
     if (store->kind->put) {
-        bool stored = keep && put_file(store, file, name, partial);
+        if (keep && fflush(file)) keep = sk_store_fail(store, true, "its temporary file: %s", strerror(errno));
+        bool stored = keep && store->kind->put(store, name, partial, file);
         (void)fclose(file);
         return stored;
     }
@@ -70,25 +57,20 @@ bool sk_store_finish(sk_store *store, FILE *file, const char *name, const char *
 
 // ---- Transfers ----
 
-typedef struct comparison {
-    sk_slice rest;
-    bool differs;
-} comparison;
-
-static size_t on_upload(char *out, size_t one, size_t size, void *context)
+static size_t on_upload(char *out, size_t one, size_t size, void *file)
 {
-    sk_slice *rest = context;
-    if (size > rest->size) size = rest->size;
-    if (size) memcpy(out, rest->data, size);
-    *rest = sk_text_after(*rest, size);
-    return size;
+    return fread(out, 1, size, file);
 }
 
 static size_t on_download(const char *bytes, size_t one, size_t size, void *context)
 {
-    comparison *with = context;
-    with->differs |= !sk_text_begins(with->rest, sk_slice_make(bytes, size));
-    if (!with->differs) with->rest = sk_text_after(with->rest, size);
+    sk_transfer *transfer = context;
+    char piece[4096];
+    for (size_t at = 0, count; at < size && !transfer->differs; at += count) {
+        count = size - at < sizeof piece ? size - at : sizeof piece;
+        transfer->differs =
+            fread(piece, 1, count, transfer->expected) != count || memcmp(piece, bytes + at, count) != 0;
+    }
     return size;
 }
 
@@ -110,26 +92,28 @@ bool sk_store_open(sk_store *store, const char *url, const sk_curl_login *login)
 bool sk_store_perform(sk_store *store, sk_transfer *transfer)
 {
     sk_curl *curl = &store->curl;
-    sk_slice unsent = transfer->upload ? *transfer->upload : (sk_slice){0};
-    comparison with = {.rest = transfer->expected ? *transfer->expected : (sk_slice){0}};
     void *lines = NULL;
     for (const char *const *line = transfer->lines; line && *line; line++)
         lines = curl->library.curl_slist_append(lines, *line);
     if (lines) sk_curl_set_text(curl, transfer->lines_option, lines);
     if (transfer->upload) {
+        struct stat facts = {0};
+        (void)fstat(fileno(transfer->upload), &facts); // a wrong size shows when it is read back
+        (void)fseek(transfer->upload, 0, SEEK_SET);
         sk_curl_set_number(curl, SK_CURL_UPLOAD, 1);
-        sk_curl_set_text(curl, SK_CURL_READ_DATA, &unsent);
+        sk_curl_set_text(curl, SK_CURL_READ_DATA, transfer->upload);
         curl->library.curl_easy_setopt(curl->handle, SK_CURL_READ_FUNCTION, on_upload);
-        curl->library.curl_easy_setopt(curl->handle, SK_CURL_UPLOAD_SIZE, (int64_t)unsent.size);
+        curl->library.curl_easy_setopt(curl->handle, SK_CURL_UPLOAD_SIZE, (int64_t)facts.st_size);
     }
     if (transfer->expected) {
-        sk_curl_set_text(curl, SK_CURL_WRITE_DATA, &with);
+        (void)fseek(transfer->expected, 0, SEEK_SET);
+        sk_curl_set_text(curl, SK_CURL_WRITE_DATA, transfer);
         curl->library.curl_easy_setopt(curl->handle, SK_CURL_WRITE_FUNCTION, on_download);
     }
     bool answered = sk_curl_perform(curl, patience) == SK_CURL_ANSWERED;
     curl->library.curl_easy_cleanup(curl->handle); // the connection ends here, not when the next backup is due
     curl->handle = NULL;
     curl->library.curl_slist_free_all(lines);
-    transfer->differs = with.differs || with.rest.size;
+    if (transfer->expected) transfer->differs |= fgetc(transfer->expected) != EOF || ferror(transfer->expected);
     return answered || sk_store_fail(store, true, "%s: %s", store->host, curl->error);
 }

@@ -29,7 +29,7 @@ typedef struct sk_store_kind {
     bool (*list)(sk_store *store, const char *prefix, sk_buffer *names);
     // Stores a file and reads it back. It keeps its name only if it was whole. Until then it may have the name
     // `partial`. NULL for the folder, which is written directly.
-    bool (*put)(sk_store *store, const char *name, const char *partial, sk_slice bytes);
+    bool (*put)(sk_store *store, const char *name, const char *partial, FILE *file);
     bool (*remove)(sk_store *store, const char *name);
 } sk_store_kind;
 
@@ -58,8 +58,8 @@ bool sk_store_fail(sk_store *store, bool unreachable, const char *format, ...) S
 
 // One transfer: open, set further options, perform. The answer stays in `curl` until the next is opened.
 typedef struct sk_transfer {
-    const sk_slice *upload;   // NULL: none
-    const sk_slice *expected; // what must come, which is then not kept; NULL: anything
+    FILE *upload;             // NULL: none
+    FILE *expected;           // what must come, which is then not kept; NULL: anything
     const char *const *lines; // headers or commands, ending with NULL
     int lines_option;
     bool differs; // set by sk_store_perform

@@ -91,6 +91,8 @@ static int run_uplink(const sk_arguments *arguments)
 static const sk_flag flags[] = {
     SK_SENDER_FLAGS,
     {"--drain", NULL, NULL, "end when nothing is waiting"},
+    {"--login", NULL, "FILE",
+     "for the node, where a service has no environment: lines such as SKEIN_USER=, SKEIN_PASS="},
     SK_FLAGS_SERVER,
 };
 
