@@ -41,3 +41,6 @@ groups:
         expr: max by (job) (skein_devices_lost) > 0
         for: 15m
         annotations: {summary: "{{ $value }} devices are lost: skein device find presence lost."}
+      - alert: SkeinAlarmFiring
+        expr: max by (job, space, rule, severity) (skein_alarms{state="firing"}) > 0
+        annotations: {summary: "{{ $value }} alarms of the rule {{ $labels.rule }} are firing: skein alarm list."}

@@ -55,6 +55,7 @@ struct sk_verb {
     const sk_verb *(*refine)(int argc, char **argv);
 };
 
+extern const sk_verb sk_verb_alarm;
 extern const sk_verb sk_verb_audit;
 extern const sk_verb sk_verb_ledger;
 extern const sk_verb sk_verb_check;

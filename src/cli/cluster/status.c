@@ -11,6 +11,7 @@
 #include "cli/connect/ask.h"
 #include "cli/cluster/poller.h"
 #include "cli/cli.h"
+#include "cli/alarm/summary.h"
 #include "cli/connector/listing.h"
 #include "cli/cluster/consumption.h"
 #include "cli/cluster/level_advice.h"
@@ -235,7 +236,8 @@ static json_t *node_json(const sk_cluster_view *cluster, const sk_node_view *nod
     return object;
 }
 
-static int print_json(const sk_cluster_view *cluster, const json_t *report, json_t *partitions, json_t *connectors)
+static int print_json(const sk_cluster_view *cluster, const json_t *report, json_t *partitions, json_t *connectors,
+                      json_t *alarms)
 {
     json_t *nodes = json_array();
     for (size_t i = 0; i < cluster->count; i++) json_array_append_new(nodes, node_json(cluster, &cluster->nodes[i]));
@@ -244,6 +246,7 @@ static int print_json(const sk_cluster_view *cluster, const json_t *report, json
     if (!root) return SK_EXIT_SOFTWARE;
     if (partitions) json_object_set(root, "partitions", partitions);
     if (json_array_size(connectors)) json_object_set(root, "connectors", connectors);
+    if (json_array_size(alarms)) json_object_set(root, "alarms", alarms);
     sk_cli_topology_json(cluster, root);
     int error = json_dumpf(root, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     fputc('\n', stdout);
@@ -428,12 +431,15 @@ static int run(const sk_arguments *arguments)
         json_t *partitions; // NULL from an older node
         sk_ask_node(NULL, &entry.endpoint, (const char *const[]){"NODE", "PARTITIONS", NULL}, &partitions);
         json_t *connectors = sk_connector_states_ask(&entry.endpoint);
-        if (sk_cli_value(arguments, "--json")) code = print_json(cluster, report, partitions, connectors);
+        json_t *alarms = sk_alarm_summary_ask(&entry.endpoint);
+        if (!sk_cli_value(arguments, "--json")) sk_alarm_summary_print(alarms);
+        if (sk_cli_value(arguments, "--json")) code = print_json(cluster, report, partitions, connectors, alarms);
         else print_table(cluster, report, partitions);
         if (!sk_cli_value(arguments, "--json")) sk_connector_states_print(connectors, "\n");
         if (!sk_cli_value(arguments, "--json")) sk_cli_level_advise(&entry.endpoint);
         if (!code && sk_cli_value(arguments, "--check")) code = verdict(cluster, report);
         if (!code && sk_cli_value(arguments, "--check") && sk_connector_states_alert(connectors)) code = SK_EXIT_FAILED;
+        json_decref(alarms);
         json_decref(connectors);
         json_decref(report);
         json_decref(partitions);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "cli/alarm/summary.h"
 #include "cli/connect/ask.h"
 #include "cli/cluster/view.h"
 
@@ -169,6 +170,9 @@ static void draw(sk_buffer *page, const json_t *cluster, const json_t *earlier, 
 {
     const json_t *one, *self = find(cluster, "nodes", "id", json_object_get(cluster, "self"));
     sk_buffer_printf(page, "Skein, as node %lld (%s) sees it\n\n", sk_ask_number(self, "id"), text(self, "address"));
+    json_t *alarms = sk_alarm_summary(cluster);
+    sk_alarm_summary_append(alarms, page);
+    json_decref(alarms);
     sk_buffer_append_text(page, "NODE  ROLE       UP   CMD/S CLIENTS   CPU    MEMORY    FSYNC FLASH/DAY  BATTERY\n");
     for (size_t i = 0; (one = item(cluster, "nodes", i)); i++)
         draw_node(page, one, report_of(find(earlier, "nodes", "id", json_object_get(one, "id"))));

@@ -38,7 +38,7 @@ static void add_event(sk_alarms *alarms, const sk_resp_value *fields, uint64_t t
     sk_slice rule = sk_resp_field(fields, "rule")->text, kind = sk_resp_field(fields, "event")->text;
     int64_t time;
     if (!sk_number_parse(sk_resp_field(fields, "time")->text, &time) || (uint64_t)time > to ||
-        sk_slice_equal_nocase(kind, "window"))
+        sk_text_is_among(kind, "window reminder acknowledged shelved unshelved"))
         return;
     alarm_event event = {.time = (uint64_t)time,
                          .rule = sk_hash64(0, rule.data, rule.size),

@@ -12,7 +12,7 @@ static const struct {
     {"zrange", ""},       {"xlen", ""},        {"xrevrange", ""},  {"ledger.info", ""}, {"ledger.range", ""},
     {"ts.info", ""},      {"ts.get", ""},      {"ts.range", ""},   {"device", "find"},  {"device", "get"},
     {"device", "stats"},  {"mqtt", "clients"}, {"mqtt", "topics"}, {"uplink", "list"},  {"rule", "list"},
-    {"node", "refusals"},
+    {"node", "refusals"}, {"alarm", "list"},
 };
 
 static bool is_allowed(size_t argc, const sk_slice *argv)

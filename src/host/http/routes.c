@@ -150,6 +150,28 @@ static void route_handover(sk_http_route *route, const sk_http_message *request,
     }
 }
 
+// POST /alarm/ack?rule=NAME&id=ID&comment=TEXT, guarded like the handover. The rule's name has its space's prefix.
+static void route_acknowledgement(sk_http_route *route, const sk_http_message *request)
+{
+    static const char *const names[] = {"rule", "id", "comment"};
+    sk_buffer values[3] = {0};
+    sk_slice argv[5] = {sk_slice_text("ALARM"), sk_slice_text("ACK")};
+    for (size_t i = 0; i < 3; i++) {
+        sk_http_parameter(request, names[i], &values[i]);
+        argv[2 + i] = sk_buffer_slice(&values[i]);
+    }
+    if (!sk_http_header(request, "X-Requested-With")) {
+        answer(route, 403, "a change needs the header X-Requested-With, with any value");
+    } else if (!sk_http_header(request, "Authorization")) {
+        answer(route, 401, "a change needs a login");
+    } else {
+        route->response = (sk_http_response){.status = 200, .type = SK_HTTP_TEXT};
+        route->if_zero = "nothing to do: this alarm has been acknowledged already\n";
+        set_command(route, request, 5, argv);
+    }
+    for (size_t i = 0; i < 3; i++) sk_buffer_deinit(&values[i]);
+}
+
 // Clients of InfluxDB cannot add a header as above, but every browser names the page that posts.
 static void route_job(sk_http_route *route, const sk_http_message *request, const sk_node *node)
 {
@@ -170,19 +192,22 @@ static void route_job(sk_http_route *route, const sk_http_message *request, cons
 void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *hosts)
 {
     const char *handover = after(request->path, "/leader/");
-    bool job = sk_http_job_body_max(request) > 0;
+    bool job = sk_http_job_body_max(request) > 0, acknowledges = !strcmp(request->path, "/alarm/ack");
     route->is_query = sk_http_is_query(request);
     if (hosts && request->host && !sk_http_host_allowed(request->host, hosts)) {
         answer(route, 403, "this host name is not allowed: use the node's address, or add the name to http-hosts");
     } else if (handover && !strcmp(request->method, "POST")) {
         route_handover(route, request, handover);
+    } else if (acknowledges && !strcmp(request->method, "POST")) {
+        route_acknowledgement(route, request);
     } else if (job && (!strcmp(request->method, "POST") || (route->is_query && !strcmp(request->method, "GET")))) {
         route_job(route, request, node);
-    } else if (!handover && !job && (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD"))) {
+    } else if (!handover && !job && !acknowledges &&
+               (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD"))) {
         route_get(route, request, node);
     } else {
         answer(route, 405, "method not allowed");
-        route->response.allow = route->is_query ? "GET, POST" : handover || job ? "POST" : "GET, HEAD";
+        route->response.allow = route->is_query ? "GET, POST" : handover || job || acknowledges ? "POST" : "GET, HEAD";
     }
 }
 

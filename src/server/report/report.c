@@ -176,6 +176,7 @@ static void write_own_report(sk_node *node, sk_buffer *out)
         if (!node->spaces.list[i]->closing) write_space(node, i, out);
     }
     sk_json_close(out, ']');
+    sk_rules_write_alarms(&node->rules, out);
     sk_runner_write_report(node, out);
     write_slow_commands(node, out);
     write_events(node, out);

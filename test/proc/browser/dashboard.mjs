@@ -234,6 +234,20 @@ async function logIn(password) {
   await page.keyboard.press("Enter");
 }
 
+async function acknowledge(say) {
+  say("RULE", "CREATE", "door", "EXTERNAL", "SEVERITY", "critical");
+  say("ALARM", "SET", "door", "back", '<img src="x"> is open');
+  await shows("#verdict", "1 alarm firing");
+  await shows("#alarms", '<img src="x"> is open');
+  await photograph("alarms");
+  await page.setViewportSize({ width: 360, height: 800 });
+  await page.getByRole("button", { name: "Acknowledge" }).click();
+  await shows("#alarms", /critical, acknowledged.*default/);
+  say("ALARM", "SET", "door");
+  await shows("h1", "All is well");
+  await page.setViewportSize({ width: 1280, height: 800 });
+}
+
 async function handover() {
   assert.equal(await page.locator("#spaces select").count(), 0);
   const leads = Number(await page.locator("#links .leads").textContent()), next = (leads % 3) + 1;
@@ -249,6 +263,7 @@ async function handover() {
   await page.getByLabel("Hand over default").selectOption(String(next));
   await shows("#spaces", new RegExp(`Node ${next} has led[^.]*\\. Handed over by node ${leads}`));
   await page.screenshot({ path: `${screenshots}/handover.png`, fullPage: true });
+  await acknowledge((...words) => call(next, "-a", "sésame", "--no-auth-warning", ...words));
   await page.getByText("Log out").click();
   await shows("h1", "Log in");
   await page.reload();

@@ -1,4 +1,5 @@
 // Follows /events and draws each report, and shows the other views in its place.
+import { forgetAlarms, showAlarms, withAlarms } from "./alarms.js";
 import { request, session, setSession } from "./client.js";
 import { ago, make, place, quiet, update } from "./elements.js";
 import {
@@ -178,7 +179,8 @@ function showVerdict({ tone, title, detail }) {
 function show(cluster) {
   const spaces = spacesOf(cluster), links = linksOf(cluster);
   const orNothing = (list) => (list.length ? list : [make("p", "quiet", "Nothing so far.")]);
-  showVerdict(verdictOf(cluster, spaces, links));
+  showVerdict(withAlarms(verdictOf(cluster, spaces, links), cluster));
+  showAlarms(cluster);
   $("#source").textContent = `Live from node ${cluster.self}`;
   update($("#nodes"), cluster.nodes.map((node) => drawNode(node, spaces)));
   update($("#spaces"), spaces.map((space) => drawSpace(space, cluster)));
@@ -254,6 +256,7 @@ function navigate() {
 function begin() {
   document.body.classList.remove("locked");
   showView(null); // nothing stays that another user has read
+  forgetAlarms();
   navigate();
   watch();
 }

@@ -42,13 +42,13 @@ function periodsOf(events, rules, key) {
 // `listed` is the reply to RULE LIST. The plot is drawn even if this fails, as it does in a space without rules.
 export async function alarmsOf(listed, key, labels, space) {
   if (listed instanceof Error) return { limits: [], periods: [], failure: listed.message.startsWith("NOPERM") && listed };
-  const rules = listed.map(fieldsOf).filter((rule) => matches(rule, new Map(labels)) && (limitOf(rule) !== null || rule.idle));
+  const rules = listed.map(fieldsOf).filter((rule) => matches(rule, new Map(labels)) && (limitOf(rule) !== null || rule.idle || rule.still || rule.outside?.length));
   const streams = [...new Set(rules.map((rule) => rule.to).filter(Boolean))].slice(0, STREAMS_MAX);
   const replies = await askAll(streams.map((stream) => ["XREVRANGE", stream, "+", "-", "COUNT", EVENTS_MAX]), space).catch((error) => [error]);
   const events = replies.filter(Array.isArray).flatMap((entries) => entries.reverse().map(([, fields]) => fieldsOf(fields)))
     .filter((event) => event.series === key && rules.some((rule) => rule.name === event.rule) && Number.isFinite(Number(event.time)));
   // A limit on a count or a sum is not in the unit of the samples.
-  const comparable = rules.filter((rule) => limitOf(rule) !== null && [null, "avg", "twa", "min", "max", "first", "last"].includes(rule.aggregation));
+  const comparable = rules.filter((rule) => limitOf(rule) !== null && !rule.change && [null, "avg", "twa", "min", "max", "first", "last"].includes(rule.aggregation));
   return {
     limits: comparable.map((rule) => Number(limitOf(rule))).filter(Number.isFinite),
     periods: periodsOf(events, rules, key),
@@ -62,9 +62,14 @@ export async function alarmsOf(listed, key, labels, space) {
 function conditionOf(rule) {
   const source = code([rule.source].flat().join(" "), 120);
   if (rule.type === "stream") return ["each entry of ", source, " calls ", code(rule.call)];
+  if (rule.type === "devices") return ["lost devices", rule.source && [" of the kind ", source]];
+  if (rule.type === "external") return "what ALARM SET reports";
   const words = [
     rule.keys && `keys ${rule.keys}`,
-    rule.window > 0 && `${rule.aggregation} of ${interval(rule.window)}`,
+    rule.change > 0 && `change in ${interval(rule.change)}`,
+    rule.still > 0 && `unchanged for ${interval(rule.still)}`,
+    rule.outside?.length > 0 && `outside ${rule.outside[0]} to ${rule.outside[1]}`,
+    rule.aggregation && `${rule.aggregation} of ${interval(rule.window)}`,
     limitOf(rule) !== null && `${rule.above === null ? "below" : "above"} ${limitOf(rule)}`,
     rule.clear !== limitOf(rule) && `clear at ${rule.clear}`,
     rule.idle > 0 && `absent after ${interval(rule.idle)}`,

@@ -4,6 +4,8 @@
 #include "base/words.h"
 #include "site/registry/state/announcement.h"
 #include "site/broker/state/session.h"
+#include "redis/part.h"
+#include "site/registry/state/hooks.h"
 
 // ---- The index ----
 
@@ -78,6 +80,12 @@ static void tell_nodes(sk_mqtt_change *change, sk_slice id)
     sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_DEVICE, .name = id));
 }
 
+static void tell_parts(sk_keyspace *keyspace, sk_slice id)
+{
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
+        ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->loss_changes(keyspace, id);
+}
+
 static void visit_presence(const listing *in, sk_presence presence)
 {
     char digits[SK_DEVICE_DIGITS];
@@ -102,6 +110,7 @@ void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state
     if (old.state == state && old.attachment == attachment) return;
     visit_presence(&(listing){remove_row, change->keyspace, id}, old);
     put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment});
+    if ((old.state == SK_PRESENCE_LOST) != (state == SK_PRESENCE_LOST)) tell_parts(change->keyspace, id);
     if (old.state != state) sk_device_publish(change, id, "presence", sk_slice_text(sk_presence_name(state)), true);
     tell_nodes(change, id);
 }
@@ -136,6 +145,7 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_
     visit_rows(&(listing){put_row, keyspace, id}, &device);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(RECORD, id), bytes, 0);
     if (!old_bytes.size) put_presence(change, id, (sk_presence){0});
+    if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
     // Nothing would ever end this sleep.
     if (!sk_device_every_s(&device) && !device.fields[SK_DEVICE_TOLD].size &&
         sk_presence_of(keyspace, id).state == SK_PRESENCE_SLEEPING)
@@ -181,6 +191,7 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
     sk_device old = sk_device_read(sk_buffer_slice(&bytes));
     visit_rows(&(listing){remove_row, keyspace, id}, &old);
     visit_presence(&(listing){remove_row, keyspace, id}, sk_presence_of(keyspace, id));
+    if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
     sk_device_unwatch(keyspace, id, old.fields[SK_DEVICE_WATCHED]);
     for (sk_slice topic; sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL);) {
         sk_buffer_set(&change->key, topic);

@@ -3,6 +3,15 @@
 #include "node/router/router.h"
 #include "site/rules/step/rights.h"
 
+static sk_slice user_name(void *owner)
+{
+    const sk_script_owner *script = owner;
+    const sk_space *space = script->space;
+    uint32_t id = script->envelope->caller.user;
+    const sk_user *user = sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
+    return sk_slice_text(user ? user->name : "default");
+}
+
 static bool is_administrator(void *owner)
 {
     const sk_script_owner *script = owner;
@@ -51,7 +60,7 @@ static bool would_gain(void *owner, sk_slice key, sk_slice other, const sk_reque
     return false;
 }
 
-const sk_rule_users sk_rule_node_users = {is_administrator, next_database, would_gain};
+const sk_rule_users sk_rule_node_users = {is_administrator, user_name, next_database, would_gain};
 
 static bool suits(const sk_space *space, const sk_command *command, sk_reply *refusal)
 {

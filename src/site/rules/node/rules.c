@@ -1,8 +1,9 @@
 #include "site/rules/node/rules.h"
 
 #include "base/alloc.h"
+#include "base/numbers.h"
 #include "site/rules/step/orders.h"
-#include "site/rules/state/track.h"
+#include "site/rules/state/alarm.h"
 #include "site/rules/step/rights.h"
 
 enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 5000, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
@@ -104,6 +105,7 @@ static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace 
         bool runs = job < count && sk_rule_at(keyspace, job, &rule) && !rule.paused;
         uint64_t due_ms = runs ? sk_rule_due(keyspace, &rule) : SK_RULE_NEVER;
         uint64_t timer_ms = runs ? sk_rule_timer_first(keyspace, rule.id, &(sk_slice){0}) : SK_RULE_NEVER;
+        if (runs && rule.severity) timer_ms = sk_min(timer_ms, sk_alarm_timer_first(keyspace, rule.id));
         if (job == JOB_SWEEP && sk_rule_row_count(keyspace, SK_RULE_ROW(GARBAGE, .id = 0))) due_ms = 0;
         if (job == JOB_SENT && runner->receipt.size) due_ms = 0;
         sk_ns at = sk_earlier(time_of(space, due_ms, space->clock.offset.ms), time_of(space, timer_ms, 0));

@@ -20,6 +20,7 @@ sk_ns sk_rules_deadline(const sk_rules *rules);
 
 void sk_rules_append_info(const sk_rules *rules, sk_buffer *out);
 void sk_rules_append_metrics(const sk_rules *rules, sk_buffer *out);
+void sk_rules_write_alarms(const sk_rules *rules, sk_buffer *out); // a member of NODE REPORT
 bool sk_rules_are_failing(const sk_rules *rules);
 
 #endif

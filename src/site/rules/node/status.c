@@ -1,8 +1,9 @@
 // Every node shows the rules of all spaces of which it has a copy.
 #include <inttypes.h>
+#include "node/observe/json.h"
 #include "node/observe/metric.h"
 #include "site/rules/node/rules.h"
-#include "site/rules/state/track.h"
+#include "site/rules/state/alarm.h"
 
 // Name in INFO, suffix of the metric, value for `walk`, help.
 #define FIGURES(X)                                                                                               \
@@ -16,6 +17,8 @@
     X("failed", "_total", count(&walk, SK_RULE_FAILED), "Calls and other effects that failed.")                  \
     X("late_samples", "_total", count(&walk, SK_RULE_LATE), "Samples that came after their window had fired.")   \
     X("lost", "_total", count(&walk, SK_RULE_LOST), "Entries that were removed before it had read them.")
+
+enum { REPORTED_MAX = 64 };
 
 typedef struct rule_walk {
     size_t space_index, index;
@@ -65,6 +68,19 @@ static void append_sample(sk_metric *metric, const rule_walk *walk, uint64_t val
                      (const char *)walk->rule.name.data);
 }
 
+static void append_alarm_metrics(const sk_rules *rules, sk_buffer *out)
+{
+    sk_metric metric = sk_metric_begin(out, "skein_alarms", "Open alarms of a rule, by their state.");
+    for (rule_walk walk = {0}; next_rule(rules, &walk);) {
+        const sk_rule *rule = &walk.rule;
+        for (enum sk_alarm_state state = 0; state < (rule->severity ? SK_ALARM_CLOSED : SK_ALARM_SEEN); state++)
+            sk_metric_sample(&metric, sk_alarm_count(walk.keyspace, rule, state),
+                             "space=\"%s\",rule=\"%.*s\",severity=\"%s\",state=\"%s\"", walk.space->name,
+                             (int)rule->name.size, (const char *)rule->name.data, sk_rule_severity_name(rule->severity),
+                             sk_alarm_state_name(state));
+    }
+}
+
 void sk_rules_append_metrics(const sk_rules *rules, sk_buffer *out)
 {
     rule_walk walk = {0};
@@ -75,6 +91,31 @@ void sk_rules_append_metrics(const sk_rules *rules, sk_buffer *out)
     for (walk.space_index = walk.index = 0; next_rule(rules, &walk);) append_sample(&metric, &walk, (value));
     FIGURES(X)
 #undef X
+    append_alarm_metrics(rules, out);
+}
+
+// Only counts, since a report's reader may have no right to the series. Rules that are firing come first.
+void sk_rules_write_alarms(const sk_rules *rules, sk_buffer *out)
+{
+    size_t written = 0;
+    sk_json_open(out, "alarms", '[');
+    for (int pass = 0; pass < 2; pass++) {
+        for (rule_walk walk = {0}; written < REPORTED_MAX && next_rule(rules, &walk);) {
+            uint64_t counts[SK_ALARM_CLOSED], open = 0;
+            for (enum sk_alarm_state state = 0; state < SK_ALARM_CLOSED; state++)
+                open += counts[state] = sk_alarm_count(walk.keyspace, &walk.rule, state);
+            if (!open || (counts[SK_ALARM_FIRING] != 0) != (pass == 0)) continue;
+            sk_json_open(out, NULL, '{');
+            sk_json_text(out, "space", walk.space->name);
+            sk_json_bytes(out, "rule", walk.rule.name);
+            sk_json_text(out, "severity", sk_rule_severity_name(walk.rule.severity));
+            for (enum sk_alarm_state state = 0; state < SK_ALARM_CLOSED; state++)
+                sk_json_number(out, sk_alarm_state_name(state), counts[state]);
+            sk_json_close(out, '}');
+            written++;
+        }
+    }
+    sk_json_close(out, ']');
 }
 
 bool sk_rules_are_failing(const sk_rules *rules)

@@ -6,7 +6,7 @@
 #include "site/series/format/text.h"
 #include "redis/table.h"
 
-enum { ALARMS_LISTED = 1000, INFO_PAIRS = 31 };
+enum { ALARMS_LISTED = 1000, INFO_PAIRS = 38 };
 
 static void reply_text(sk_reply *reply, const char *name, sk_slice text)
 {
@@ -23,10 +23,11 @@ static void reply_limit(sk_reply *reply, const char *name, bool given, double li
 
 static void reply_source(sk_reply *reply, const sk_rule *rule)
 {
+    static const char *const types[] = {"series", "devices", "external"};
     sk_slice conditions[SK_MATCHERS_MAX], source = rule->texts[SK_RULE_SOURCE];
-    reply_text(reply, "type", sk_slice_text(rule->of_stream ? "stream" : "series"));
+    reply_text(reply, "type", sk_slice_text(rule->of_stream ? "stream" : types[rule->watches]));
     sk_reply_text(reply, "source");
-    if (rule->of_stream) {
+    if (!sk_rule_is_of_series(rule)) {
         sk_reply_bulk(reply, source);
         return;
     }
@@ -37,15 +38,16 @@ static void reply_source(sk_reply *reply, const sk_rule *rule)
 
 static void reply_definition(sk_reply *reply, const sk_rule *rule)
 {
+    bool aggregates = rule->window_ms && !rule->of_change && rule->threshold != SK_RULE_STILL;
     reply_source(reply, rule);
     sk_pair_integer(reply, "window", rule->window_ms);
     sk_pair_integer(reply, "every", rule->every_ms);
     sk_pair_integer(reply, "late", rule->late_ms);
     sk_pair_integer(reply, "idle", rule->idle_ms);
-    reply_text(reply, "aggregation", sk_slice_text(rule->window_ms ? sk_aggregator_name(rule->aggregator) : ""));
+    reply_text(reply, "aggregation", sk_slice_text(aggregates ? sk_aggregator_name(rule->aggregator) : ""));
     reply_limit(reply, "above", rule->threshold == SK_RULE_ABOVE, rule->limit);
     reply_limit(reply, "below", rule->threshold == SK_RULE_BELOW, rule->limit);
-    reply_limit(reply, "clear", rule->threshold != SK_RULE_NO_THRESHOLD, rule->clear);
+    reply_limit(reply, "clear", rule->threshold == SK_RULE_ABOVE || rule->threshold == SK_RULE_BELOW, rule->clear);
     reply_text(reply, "to", rule->texts[SK_RULE_TO]);
     sk_pair_integer(reply, "maxlen", rule->length_max);
     reply_text(reply, "call", rule->texts[SK_RULE_CALL]);
@@ -54,6 +56,22 @@ static void reply_definition(sk_reply *reply, const sk_rule *rule)
     sk_reply_array(reply, rule->texts[SK_RULE_DEVICE].size ? 3 : 0);
     for (size_t i = SK_RULE_DEVICE; rule->texts[SK_RULE_DEVICE].size && i <= SK_RULE_PATCH_RESOLVED; i++)
         sk_reply_bulk(reply, rule->texts[i]);
+}
+
+static void reply_alarm_options(sk_reply *reply, const sk_rule *rule)
+{
+    const double band[] = {rule->low, rule->limit, rule->low_clear, rule->clear};
+    size_t count = rule->threshold == SK_RULE_OUTSIDE ? sizeof band / sizeof *band : 0;
+    char text[SK_SAMPLE_TEXT_MAX];
+    reply_text(reply, "severity", sk_slice_text(rule->severity ? sk_rule_severity_name(rule->severity) : ""));
+    sk_pair_integer(reply, "for", rule->for_ms);
+    sk_pair_integer(reply, "remind", rule->remind_ms);
+    reply_text(reply, "say", rule->say);
+    sk_pair_integer(reply, "change", rule->of_change ? rule->window_ms : 0);
+    sk_pair_integer(reply, "still", rule->threshold == SK_RULE_STILL ? rule->window_ms : 0);
+    sk_reply_text(reply, "outside");
+    sk_reply_array(reply, count);
+    for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, sk_slice_make(text, sk_sample_format(text, band[i])));
 }
 
 static void reply_alarms(sk_command_call *call, const char *name, const char *list, const sk_rule_row *group)
@@ -73,7 +91,8 @@ static const char *state_of(const sk_keyspace *keyspace, const sk_rule *rule)
     if (rule->paused) return "paused";
     if (sk_rule_is_failing(keyspace, rule)) return "failing";
     bool searches = sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0});
-    bool has_input = rule->of_stream || searches || sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id));
+    bool has_input =
+        !sk_rule_is_of_series(rule) || searches || sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id));
     return has_input ? "running" : "unmatched";
 }
 
@@ -97,6 +116,7 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     (void)sk_rule_row_get(keyspace, SK_RULE_ROW(ERROR, .name = rule->name), &error);
     reply_text(reply, "error", error.bytes);
     reply_text(reply, "keys", rule->keys);
+    reply_alarm_options(reply, rule);
 }
 
 void sk_run_rule_info(sk_command_call *call)
@@ -127,7 +147,12 @@ void sk_run_rule_help(sk_command_call *call)
         "CREATE <name> SERIES FILTER <condition> ... [WINDOW <ms> AGGREGATION <type> [EVERY <ms>]] [LATE <ms>]",
         "       [IDLE <ms>] [ABOVE|BELOW <value> [CLEAR <value>]] [TO <key>] [MAXLEN <count>] [CALL <function>]",
         "       [PUBLISH <topic>] [DESIRE <device> <patch when firing> <patch when resolved>] [KEYS <pattern>]",
-        "    Makes events of windows, thresholds and silence.",
+        "       [OUTSIDE <low> <high> [CLEAR <low> <high>]] [CHANGE <time>] [STILL <time>]",
+        "       [SEVERITY info|warning|critical] [FOR <time>] [REMIND <time>] [SAY <text>]",
+        "    Makes events of windows, thresholds and silence. With SEVERITY they are alarms: see ALARM HELP.",
+        "CREATE <name> DEVICES [KIND <kind>] [SEVERITY ...]",
+        "CREATE <name> EXTERNAL [SEVERITY ...]",
+        "    Makes alarms of lost devices, or of what ALARM SET reports.",
         "CREATE <name> STREAM <key> CALL <function>",
         "    Calls the function once for each new entry.",
         "INFO <name>",

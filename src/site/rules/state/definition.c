@@ -5,11 +5,13 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/keyspace/feed.h"
+#include "site/series/format/duration.h"
 #include "site/series/format/text.h"
 #include "resp/number.h"
 #include "wire/codec.h"
 
-enum { SOURCE_AT = 3, OVERLAP_MAX = 1000, ALARMS_KEPT = 10000, NUMBERS = 12 };
+enum { SOURCE_AT = 3, OVERLAP_MAX = 1000, ALARMS_KEPT = 10000, NUMBERS = 12, ALARM_NUMBERS = 7 };
+enum { REMIND_MIN_MS = 1000, SPAN_STEPS = 10 };
 #define DURATION_MAX ((uint64_t)1 << 40)
 
 // ---- Parsing ----
@@ -20,6 +22,7 @@ typedef struct rule_parser {
     size_t at;
     size_t key_at; // of the stream that it reads or writes
     bool has_aggregator, has_clear;
+    uint64_t span_ms; // of CHANGE or STILL
 } rule_parser;
 
 // Names stand in metrics and in INFO without escapes.
@@ -84,12 +87,80 @@ static const char *parse_desire(sk_rule *rule, const sk_slice *values)
     return parse_text(values[0], &rule->texts[SK_RULE_DEVICE]);
 }
 
+const char *sk_rule_severity_name(enum sk_severity severity)
+{
+    static const char *const names[SK_SEVERITIES] = {"none", "info", "warning", "critical"};
+    return names[severity];
+}
+
+static const char *parse_severity(sk_rule *rule, sk_slice text)
+{
+    for (rule->severity = SK_SEVERITY_CRITICAL; rule->severity; rule->severity--) {
+        if (sk_slice_equal_nocase(text, sk_rule_severity_name(rule->severity))) return NULL;
+    }
+    return "ERR SEVERITY is info, warning or critical";
+}
+
+static const char *parse_time(sk_slice text, uint64_t least, uint64_t *out)
+{
+    if (sk_duration_parse(text, out) && *out >= least && *out <= DURATION_MAX) return NULL;
+    return "ERR FOR, REMIND, CHANGE and STILL are times such as 90s or 15m, and REMIND is at least 1s";
+}
+
+static const char *parse_say(sk_rule *rule, sk_slice text)
+{
+    if (rule->say.size || !text.size) return "ERR SAY is given once, and with a text";
+    rule->say = text;
+    return NULL;
+}
+
+static const char *parse_band(const sk_slice *values, double *low, double *high)
+{
+    bool good = !parse_limit(values[0], low) && !parse_limit(values[1], high) && *low <= *high;
+    return good ? NULL : "ERR OUTSIDE and its CLEAR take two numbers, the lower one first";
+}
+
+static const char *parse_span(rule_parser *parser, sk_slice text, bool is_still)
+{
+    if (parser->span_ms || (is_still && parser->rule->threshold))
+        return "ERR a rule has one of CHANGE and STILL, and STILL takes no threshold";
+    if (is_still) parser->rule->threshold = SK_RULE_STILL;
+    parser->rule->of_change = !is_still;
+    return parse_time(text, 1, &parser->span_ms);
+}
+
+// Those that any rule with alarms has. False: it is none of them.
+static bool parse_alarm_option(rule_parser *parser, const char **error)
+{
+    sk_rule *rule = parser->rule;
+    const sk_slice *value;
+    if (is_option(parser, "severity", 1, &value)) *error = parse_severity(rule, *value);
+    else if (is_option(parser, "for", 1, &value)) *error = parse_time(*value, 1, &rule->for_ms);
+    else if (is_option(parser, "remind", 1, &value)) *error = parse_time(*value, REMIND_MIN_MS, &rule->remind_ms);
+    else if (is_option(parser, "say", 1, &value)) *error = parse_say(rule, *value);
+    else return false;
+    return true;
+}
+
 static const char *parse_option(rule_parser *parser)
 {
+    const char *error;
     sk_rule *rule = parser->rule;
     const sk_slice *value;
     if (is_option(parser, "call", 1, &value)) return parse_text(*value, &rule->texts[SK_RULE_CALL]);
     if (rule->of_stream) return "ERR a rule on a stream takes CALL function, and nothing else";
+    if (parse_alarm_option(parser, &error)) return error;
+    if (is_option(parser, "change", 1, &value)) return parse_span(parser, *value, false);
+    if (is_option(parser, "still", 1, &value)) return parse_span(parser, *value, true);
+    if (is_option(parser, "outside", 2, &value)) {
+        if (rule->threshold || parser->has_clear) return "ERR a rule has one threshold, and OUTSIDE comes before CLEAR";
+        rule->threshold = SK_RULE_OUTSIDE;
+        return parse_band(value, &rule->low, &rule->limit);
+    }
+    if (rule->threshold == SK_RULE_OUTSIDE && is_option(parser, "clear", 2, &value)) {
+        parser->has_clear = true;
+        return parse_band(value, &rule->low_clear, &rule->clear);
+    }
     if (is_option(parser, "window", 1, &value)) return parse_duration(*value, 1, &rule->window_ms);
     if (is_option(parser, "every", 1, &value)) return parse_duration(*value, 1, &rule->every_ms);
     if (is_option(parser, "late", 1, &value)) return parse_duration(*value, 0, &rule->late_ms);
@@ -104,7 +175,7 @@ static const char *parse_option(rule_parser *parser)
         parser->key_at = parser->at - 1;
         return parse_text(*value, &rule->texts[SK_RULE_TO]);
     }
-    if (is_option(parser, "clear", 1, &value)) {
+    if (rule->threshold != SK_RULE_OUTSIDE && is_option(parser, "clear", 1, &value)) {
         parser->has_clear = true;
         return parse_limit(*value, &rule->clear);
     }
@@ -125,8 +196,12 @@ static const char *parse_source(rule_parser *parser)
         parser->key_at = parser->at - 1;
         return NULL;
     }
+    if (is_option(parser, "external", 0, &value)) rule->watches = SK_RULE_EXTERNAL;
+    else if (is_option(parser, "devices", 0, &value)) rule->watches = SK_RULE_DEVICES;
+    if (rule->watches == SK_RULE_DEVICES && is_option(parser, "kind", 1, &value)) rule->texts[SK_RULE_SOURCE] = *value;
+    if (rule->watches) return NULL;
     if (!is_option(parser, "series", 0, &value) || !is_option(parser, "filter", 1, &value))
-        return "ERR a rule reads SERIES FILTER condition ..., or STREAM key";
+        return "ERR a rule reads SERIES FILTER condition ..., or STREAM key, or watches DEVICES or EXTERNAL conditions";
     sk_request conditions = {.argv = value};
     for (parser->at--; parser->at < request->argc; parser->at++, conditions.argc++) {
         sk_slice word = request->argv[parser->at];
@@ -140,6 +215,33 @@ static const char *parse_source(rule_parser *parser)
     return error;
 }
 
+// CHANGE and STILL are windows that slide.
+static const char *complete_span(rule_parser *parser)
+{
+    sk_rule *rule = parser->rule;
+    if (!parser->span_ms) return NULL;
+    if (rule->window_ms || parser->has_aggregator)
+        return "ERR CHANGE and STILL take the place of WINDOW and AGGREGATION";
+    if (rule->threshold == SK_RULE_STILL && parser->has_clear) return "ERR STILL takes no CLEAR";
+    parser->has_aggregator = true;
+    rule->aggregator = rule->of_change ? SK_AGGREGATE_LAST : SK_AGGREGATE_RANGE;
+    rule->window_ms = parser->span_ms;
+    if (!rule->every_ms) rule->every_ms = (rule->window_ms + SPAN_STEPS - 1) / SPAN_STEPS;
+    return NULL;
+}
+
+static const char *complete_alarms(sk_rule *rule)
+{
+    if (!rule->severity && (rule->watches || rule->for_ms || rule->remind_ms || rule->say.size))
+        rule->severity = SK_SEVERITY_WARNING;
+    if (rule->watches && (rule->threshold || rule->window_ms || rule->late_ms || rule->idle_ms || rule->keys.size ||
+                          rule->texts[SK_RULE_DEVICE].size))
+        return "ERR DEVICES and EXTERNAL take only SEVERITY, FOR, REMIND, SAY, TO, MAXLEN, CALL and PUBLISH";
+    if (rule->severity && !rule->watches && !rule->threshold && !rule->idle_ms)
+        return "ERR an alarm needs a condition: ABOVE, BELOW, OUTSIDE, STILL or IDLE";
+    return NULL;
+}
+
 static const char *complete_windows(const rule_parser *parser)
 {
     sk_rule *rule = parser->rule;
@@ -151,7 +253,9 @@ static const char *complete_windows(const rule_parser *parser)
     if (!rule->window_ms) rule->aggregator = SK_AGGREGATE_LAST;
     if (!parser->has_clear) rule->clear = rule->limit;
     else if (!rule->threshold) return "ERR CLEAR needs ABOVE or BELOW";
-    bool beyond = rule->threshold == SK_RULE_ABOVE ? rule->clear > rule->limit : rule->clear < rule->limit;
+    if (!parser->has_clear) rule->low_clear = rule->low;
+    bool beyond = rule->threshold == SK_RULE_BELOW ? rule->clear < rule->limit
+                                                   : rule->clear > rule->limit || rule->low_clear < rule->low;
     return beyond ? "ERR CLEAR must not be beyond the threshold, or the alarm would end as it begins" : NULL;
 }
 
@@ -159,7 +263,7 @@ static const char *complete_effects(sk_rule *rule)
 {
     sk_slice *texts = rule->texts;
     if (rule->of_stream) return texts[SK_RULE_CALL].size ? NULL : "ERR a rule on a stream needs CALL function";
-    if (!texts[SK_RULE_TO].size && !texts[SK_RULE_CALL].size) {
+    if (!texts[SK_RULE_TO].size && (!texts[SK_RULE_CALL].size || rule->severity)) {
         texts[SK_RULE_TO] = sk_slice_text("alarms");
         if (!rule->length_max) rule->length_max = ALARMS_KEPT;
     }
@@ -188,19 +292,27 @@ const char *sk_rule_parse(sk_rule *rule, const sk_request *create)
     if (!name_valid(rule->name)) return "ERR a rule's name has 1 to 64 letters, digits and - . / : _";
     const char *error = parse_source(&parser);
     while (!error && parser.at < create->argc) error = parse_option(&parser);
+    if (!error) error = complete_span(&parser);
     if (!error && !rule->of_stream) error = complete_windows(&parser);
+    if (!error) error = complete_alarms(rule);
     if (!error) error = complete_effects(rule);
     if (error) return error;
     if (!keys_agree(&parser)) return "ERR an argument 'to' must come after the option TO";
-    size_t size = rule->keys.size;
+    size_t size = rule->keys.size + rule->say.size;
     for (size_t i = 0; i < SK_RULE_TEXTS; i++) size += rule->texts[i].size;
     return size > SK_RULE_TEXTS_MAX ? "ERR a rule has at most 4096 bytes" : NULL;
+}
+
+bool sk_rule_has_alarm_options(const sk_rule *rule)
+{
+    return rule->severity || rule->of_change || rule->threshold > SK_RULE_BELOW;
 }
 
 bool sk_rule_needs_level_4(const sk_request *create)
 {
     sk_rule rule;
-    return create->argc > SOURCE_AT && !sk_rule_parse(&rule, create) && rule.keys.size;
+    return create->argc > SOURCE_AT && !sk_rule_parse(&rule, create) &&
+           (rule.keys.size || sk_rule_has_alarm_options(&rule));
 }
 
 void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out)
@@ -227,9 +339,19 @@ static void encode(const sk_rule *rule, uint32_t user, bool paused, bool keeps_c
     memcpy(&numbers[11], &rule->clear, sizeof(double));
     for (size_t i = 0; i < NUMBERS; i++) sk_write_varint(out, numbers[i]);
     for (size_t i = 0; i < SK_RULE_TEXTS; i++) sk_write_sized(out, rule->texts[i]);
-    if (!rule->keys.size && !keeps_claims) return; // as at level 3
+    if (!rule->keys.size && !keeps_claims && !sk_rule_has_alarm_options(rule)) return; // as at level 3
     sk_write_sized(out, rule->keys);
     sk_write_u8(out, keeps_claims);
+    if (!sk_rule_has_alarm_options(rule)) return;
+    const uint64_t more[ALARM_NUMBERS] = {rule->watches,
+                                          rule->severity,
+                                          rule->of_change,
+                                          rule->for_ms,
+                                          rule->remind_ms,
+                                          sk_bits_of(rule->low),
+                                          sk_bits_of(rule->low_clear)};
+    for (size_t i = 0; i < ALARM_NUMBERS; i++) sk_write_varint(out, more[i]);
+    sk_write_sized(out, rule->say);
 }
 
 static bool keep(sk_rule *rule, size_t *used, sk_slice text, sk_slice *out)
@@ -241,13 +363,29 @@ static bool keep(sk_rule *rule, size_t *used, sk_slice text, sk_slice *out)
     return true;
 }
 
+static bool decode_alarm_options(sk_reader *reader, size_t *used, sk_rule *out)
+{
+    uint64_t numbers[ALARM_NUMBERS] = {0};
+    bool has_them = sk_reader_left(reader);
+    for (size_t i = 0; has_them && i < ALARM_NUMBERS; i++) numbers[i] = sk_read_varint(reader);
+    if (numbers[0] > SK_RULE_EXTERNAL || numbers[1] >= SK_SEVERITIES) return false;
+    out->watches = (enum sk_rule_subjects)numbers[0];
+    out->severity = (enum sk_severity)numbers[1];
+    out->of_change = numbers[2];
+    out->for_ms = numbers[3];
+    out->remind_ms = numbers[4];
+    out->low = sk_double_of(numbers[5]);
+    out->low_clear = sk_double_of(numbers[6]);
+    return keep(out, used, has_them ? sk_read_sized(reader) : (sk_slice){0}, &out->say);
+}
+
 static bool decode(sk_slice name, const sk_value *row, sk_rule *out)
 {
     sk_reader reader = sk_reader_make(row->bytes);
     uint64_t numbers[NUMBERS];
     size_t used = 0;
     for (size_t i = 0; i < NUMBERS; i++) numbers[i] = sk_read_varint(&reader);
-    if (!row->meta || numbers[8] >= SK_AGGREGATORS || numbers[9] > SK_RULE_BELOW) return false;
+    if (!row->meta || numbers[8] >= SK_AGGREGATORS || numbers[9] > SK_RULE_STILL) return false;
     out->id = row->meta;
     out->user = (uint32_t)numbers[0];
     out->paused = numbers[1];
@@ -266,7 +404,7 @@ static bool decode(sk_slice name, const sk_value *row, sk_rule *out)
     bool has_more = sk_reader_left(&reader);
     good = good && keep(out, &used, has_more ? sk_read_sized(&reader) : (sk_slice){0}, &out->keys);
     out->keeps_claims = has_more && sk_read_u8(&reader);
-    return good && !reader.bad;
+    return good && decode_alarm_options(&reader, &used, out) && !reader.bad;
 }
 
 bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other)

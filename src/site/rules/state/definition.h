@@ -9,10 +9,12 @@
 
 enum { SK_RULES_MAX = 64, SK_RULE_NAME_MAX = 64, SK_RULE_TEXTS_MAX = 4096 };
 
-// The numbers of these two are stored.
-enum sk_rule_threshold { SK_RULE_NO_THRESHOLD, SK_RULE_ABOVE, SK_RULE_BELOW };
+// The numbers of these are stored.
+enum sk_rule_threshold { SK_RULE_NO_THRESHOLD, SK_RULE_ABOVE, SK_RULE_BELOW, SK_RULE_OUTSIDE, SK_RULE_STILL };
+enum sk_rule_subjects { SK_RULE_SERIES, SK_RULE_DEVICES, SK_RULE_EXTERNAL };
+enum sk_severity { SK_SEVERITY_NONE, SK_SEVERITY_INFO, SK_SEVERITY_WARNING, SK_SEVERITY_CRITICAL, SK_SEVERITIES };
 enum sk_rule_text {
-    SK_RULE_SOURCE, // a stream's key, or conditions encoded as a command's arguments
+    SK_RULE_SOURCE, // a stream's key, a kind of devices, or conditions encoded as a command's arguments
     SK_RULE_TO,
     SK_RULE_CALL,
     SK_RULE_TOPIC,
@@ -36,8 +38,25 @@ typedef struct sk_rule {
     sk_slice texts[SK_RULE_TEXTS]; // empty: not given
     sk_slice keys;                 // a pattern; from level 4 on, as is the next
     bool keeps_claims;             // see labels.h
+
+    // From level 4 on.
+    enum sk_rule_subjects watches; // unless it is `of_stream`
+    enum sk_severity severity;     // with one it has alarms (alarm.h)
+    bool of_change;                // a window's value is by how much the series has changed in it
+    double low, low_clear;         // of SK_RULE_OUTSIDE, whose upper side is `limit` and `clear`
+    uint64_t for_ms, remind_ms;
+    sk_slice say;
+
     uint8_t bytes[SK_RULE_NAME_MAX + SK_RULE_TEXTS_MAX];
 } sk_rule;
+
+static inline bool sk_rule_is_of_series(const sk_rule *rule)
+{
+    return !rule->of_stream && rule->watches == SK_RULE_SERIES;
+}
+
+const char *sk_rule_severity_name(enum sk_severity severity);
+bool sk_rule_has_alarm_options(const sk_rule *rule); // any of those that level 4 has added for alarms
 
 // NULL, or the error. The rule borrows from the request.
 const char *sk_rule_parse(sk_rule *rule, const sk_request *create);

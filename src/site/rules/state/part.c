@@ -3,6 +3,7 @@
 #include "redis/part.h"
 #include "base/level.h"
 #include "redis/keyspace/feed.h"
+#include "site/registry/state/hooks.h"
 #include "site/rules/state/arrivals.h"
 #include "site/rules/state/labels.h"
 
@@ -84,7 +85,19 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         keyspace->machine.work++;
-        if (!rule.of_stream) note_series(&(sk_rule_editor){.keyspace = keyspace}, &rule, event);
+        if (sk_rule_is_of_series(&rule)) note_series(&(sk_rule_editor){.keyspace = keyspace}, &rule, event);
+    }
+}
+
+// ---- Devices ----
+
+static void device_changes(sk_keyspace *keyspace, sk_slice id)
+{
+    sk_rule_editor editor = {.keyspace = keyspace};
+    sk_rule rule;
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        if (rule.watches == SK_RULE_DEVICES)
+            sk_rule_row_put(&editor, SK_RULE_ROW(CHANGED, .id = rule.id, .name = id), (sk_slice){0}, 0);
     }
 }
 
@@ -117,6 +130,7 @@ static void flush(sk_keyspace *keyspace)
     sk_value value;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         sk_slice source = rule.texts[SK_RULE_SOURCE];
+        if (rule.watches) continue;
         if (!rule.of_stream) begin_anew(keyspace, &rule, NULL);
         else if (!sk_feed_is_name(source) && sk_tree_get(&keyspace->keys, source, &value) &&
                  (value.tag & SK_TYPE_MASK) == SK_TYPE_STREAM)
@@ -130,6 +144,7 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 }
 
 const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){hear},
+                               .hooks[SK_PART_registry] = &(const sk_registry_hooks){device_changes},
                                .has_prefix = has_prefix,
                                .flush = flush,
                                .stream_changes = stream_changes};

@@ -14,6 +14,9 @@ static bool has(const sk_rule_view *view, uint64_t flag)
 
 bool sk_rule_crosses(const sk_rule *rule, bool firing, double value)
 {
+    if (rule->threshold == SK_RULE_STILL) return firing ? value > 0 : value == 0;
+    if (rule->threshold == SK_RULE_OUTSIDE)
+        return firing ? value >= rule->low_clear && value <= rule->clear : value < rule->low || value > rule->limit;
     if (rule->threshold == SK_RULE_ABOVE) return firing ? value <= rule->clear : value > rule->limit;
     return firing ? value >= rule->clear : value < rule->limit;
 }
@@ -32,7 +35,8 @@ uint64_t sk_rule_patience(const sk_rule_view *view)
 {
     const sk_rule *rule = view->rule;
     if (rule->idle_ms) return rule->idle_ms;
-    return counts_empty(view) && rule->threshold == SK_RULE_BELOW ? rule->window_ms + rule->late_ms : 0;
+    bool has_floor = rule->threshold == SK_RULE_BELOW || rule->threshold == SK_RULE_OUTSIDE;
+    return counts_empty(view) && has_floor ? rule->window_ms + rule->late_ms : 0;
 }
 
 bool sk_rule_is_silent(const sk_rule_view *view)
@@ -104,6 +108,21 @@ uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end)
     return sk_minus(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead);
 }
 
+// CHANGE and STILL begin at the sample before the window, since a window may hold only one.
+static double value_of(const sk_rule_view *view, sk_window window, const sk_aggregate *aggregate)
+{
+    const sk_rule *rule = view->rule;
+    double value = sk_series_window_value(view->reader, window, aggregate, rule->aggregator);
+    if (!rule->of_change && rule->threshold != SK_RULE_STILL) return value;
+    double first = sk_series_window_value(view->reader, window, aggregate, SK_AGGREGATE_FIRST);
+    sk_sample before;
+    bool has_before =
+        window.from && sk_series_last_until(view->reader, window.from - 1, &before) && !isnan(before.value);
+    if (rule->of_change)
+        return value - (has_before && before.time + rule->window_ms >= window.from ? before.value : first);
+    return value > 0 ? value : has_before ? fabs(first - before.value) : NAN;
+}
+
 enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint64_t samples_max, double *value,
                                    uint64_t *work)
 {
@@ -115,7 +134,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     *work += aggregate.count + aggregate.nans;
     if (!whole || aggregate.count > samples_max) return SK_RULE_TOO_LARGE;
     if (!sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view)) return SK_RULE_QUIET;
-    *value = sk_series_window_value(view->reader, window, &aggregate, rule->aggregator);
+    *value = value_of(view, window, &aggregate);
     return !rule->threshold || sk_rule_crosses(rule, has(view, SK_TRACK_FIRING), *value) ? SK_RULE_EVENT
                                                                                          : SK_RULE_QUIET;
 }

@@ -5,6 +5,7 @@
 //   progress.h     which window of a series is next, and what comes of it
 //   labels.h       {room} in a topic or device, and who may choose it
 //   part.c         what writes to series and streams do to that
+//   alarm.h        alarms that are acknowledged, reminded of and shelved
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //
 // Replicas note that there is work, and pass what makes no event. The leader does the rest (site/rules/step), and orders
@@ -30,6 +31,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_DEPTH = 'c',      //                      of the writes that follow; only within an entry
     SK_RULE_ROW_ERROR = 'e',      //             rule     it is failing the last error
     SK_RULE_ROW_GARBAGE = 'g',    // id
+    SK_RULE_ROW_ALARM_SERIAL = 'i', //                    the last alarm's id
     SK_RULE_ROW_DELIVERED = 'm',  // space                the last number of its outbox that has taken effect here
     SK_RULE_ROW_COUNT = 'n',      // which       rule     count
     SK_RULE_ROW_OUTBOX = 'o',     // number               user          the rule's name, sized; a command
@@ -45,6 +47,15 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_SCAN = 'S',       //                      it has begun  the last key that it has seen
     SK_RULE_ROW_AGENDA = 'T',     // due         series
     SK_RULE_ROW_TIMER = 'U',      // timer       series
+    // Of a rule with SEVERITY:
+    SK_RULE_ROW_ALARM = 'A',          // cause       subject  its id    sk_alarm
+    SK_RULE_ROW_ALARM_FIRING = 'I',   // its id               cause     subject; likewise the next three
+    SK_RULE_ROW_ALARM_SEEN = 'J',
+    SK_RULE_ROW_ALARM_RESOLVED = 'M',
+    SK_RULE_ROW_ALARM_SHELVED = 'N',
+    SK_RULE_ROW_CHANGED = 'P',        //             a device or a condition's name, which the next step looks at
+    SK_RULE_ROW_ALARM_TIMER = 'V',    // due, cause  subject
+    SK_RULE_ROW_CONDITION = 'X',      //             name               the text of ALARM SET
 };
 // clang-format on
 

@@ -154,6 +154,7 @@ uint64_t sk_rule_due(const sk_keyspace *keyspace, const sk_rule *rule)
     if (rule->of_stream) return sk_rule_waiting(keyspace, rule) ? 0 : SK_RULE_NEVER;
     if (sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0})) return 0;
     if (sk_rule_row_at(keyspace, SK_RULE_ROW(QUEUE, .id = rule->id), 0, &(sk_slice){0}, &(sk_value){0})) return 0;
+    if (rule->watches) return sk_rule_row_count(keyspace, SK_RULE_ROW(CHANGED, .id = rule->id)) ? 0 : SK_RULE_NEVER;
     return sk_rule_agenda_first(keyspace, rule->id, &(sk_slice){0});
 }
 

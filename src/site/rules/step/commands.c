@@ -1,5 +1,6 @@
 // A rule's name counts as a key, so it chooses the space and is subject to rights.
 #include "base/level.h"
+#include "site/rules/step/alarms.h"
 #include "site/rules/step/orders.h"
 #include "site/rules/step/step.h"
 #include "redis/family/stream_call.h"
@@ -62,6 +63,10 @@ static const char *check_new(const sk_rule_step *step, const sk_rule *rule)
     if (step->run->setup->context.level < SK_LEVEL_3) return "ERR rules need cluster level 3: see NODE LEVEL RAISE";
     if (rule->keys.size && step->run->setup->context.level < SK_LEVEL_4)
         return "ERR KEYS needs cluster level 4: see NODE LEVEL RAISE";
+    if (sk_rule_has_alarm_options(rule) && step->run->setup->context.level < SK_LEVEL_4)
+        return "ERR alarms, OUTSIDE, CHANGE and STILL need cluster level 4: see NODE LEVEL RAISE";
+    if (rule->watches == SK_RULE_DEVICES && !keyspace->is_default)
+        return "ERR devices live in the default space, and so must a rule that watches them";
     if (sk_rule_row_count(keyspace, SK_RULE_ROW(RULE, .id = 0)) >= SK_RULES_MAX)
         return "ERR a space has at most 64 rules";
     if (is_no_stream(keyspace, stream)) return SK_ERR_WRONGTYPE;
@@ -92,7 +97,8 @@ static void run_create(sk_eval_run *run, const sk_request *request, sk_reply *re
     rule.id = exists ? old.id : sk_rule_next_serial(&step.editor, 0);
     sk_rule_put(&step.editor, &rule);
     if (!exists && rule.of_stream) sk_rule_cursor_put(&step.editor, rule.id, sk_rule_source_end(run->keyspace, &rule));
-    else if (!exists) sk_rule_row_put(&step.editor, SK_RULE_ROW(SCAN, .id = rule.id), (sk_slice){0}, 0);
+    else if (!exists && rule.watches != SK_RULE_EXTERNAL)
+        sk_rule_row_put(&step.editor, SK_RULE_ROW(SCAN, .id = rule.id), (sk_slice){0}, 0);
     sk_reply_simple(reply, "OK");
 }
 
@@ -143,6 +149,7 @@ static void try_out(sk_rule_step *step, const sk_request *request, sk_reply *rep
     size_t begin = reply->out->size;
     step->trial = reply;
     if (!may_call(step, step->rule)) sk_rule_step_hold(step, sk_slice_text("NOPERM this user may not run FCALL"));
+    else if (step->rule->watches) sk_rule_step_hold(step, sk_slice_text("ERR this rule reads no stored data"));
     else if (step->rule->of_stream && parse_id(argv[3], false, &first) && parse_id(argv[4], true, &last))
         sk_rule_entries_try(step, first, last);
     else if (!step->rule->of_stream && sk_bound_parse(argv[3], &first.ms) && sk_bound_parse(argv[4], &last.ms))
@@ -197,7 +204,8 @@ static bool take_step(sk_eval_run *run, sk_slice name)
     if (!sk_rule_step_may(&step, sizeof create / sizeof *create, create) || !may_call(&step, &rule))
         sk_rule_step_hold(&step, sk_slice_text("NOPERM its user is gone or has lost rights: RULE CREATE it again"));
     else if (rule.of_stream) sk_rule_entries_step(&step);
-    else sk_rule_windows_step(&step);
+    else if (!rule.watches) sk_rule_windows_step(&step);
+    if (rule.severity) sk_alarms_step(&step);
     return sk_rule_step_end(&step);
 }
 
@@ -233,7 +241,8 @@ static bool run_order(sk_eval_run *run, const sk_request *request, sk_reply *rep
 
 static void run_command(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {
-    if (sk_slice_equal_nocase(request->argv[1], "create")) run_create(run, request, reply);
+    if (sk_slice_equal_nocase(request->argv[0], "alarm")) sk_alarm_run_command(run, request, reply);
+    else if (sk_slice_equal_nocase(request->argv[1], "create")) run_create(run, request, reply);
     else if (sk_slice_equal_nocase(request->argv[1], "drop")) run_drop(run, request, reply);
     else if (sk_slice_equal_nocase(request->argv[1], "test")) run_try(run, request, reply);
     else run_pause(run, request, reply);

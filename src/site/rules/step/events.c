@@ -8,11 +8,17 @@
 #include "site/series/format/text.h"
 
 enum { RULE = 1, KIND = 3, SERIES = 5, TIME = 7, VALUE = 9, FIELDS = 10 };
+enum { ID = 11, REMINDERS = 19, ALARM_FIELDS = 24 }; // an alarm's follow the others
 
-static bool append(sk_rule_step *step, const sk_slice *fields)
+static size_t count_of(const sk_rule_event *event)
+{
+    return event->alarm ? ALARM_FIELDS : FIELDS;
+}
+
+static bool append(sk_rule_step *step, size_t count, const sk_slice *fields)
 {
     char length[24];
-    sk_slice argv[6 + FIELDS] = {sk_slice_text("xadd"), step->rule->texts[SK_RULE_TO]};
+    sk_slice argv[6 + ALARM_FIELDS] = {sk_slice_text("xadd"), step->rule->texts[SK_RULE_TO]};
     size_t argc = 2;
     if (step->rule->length_max) {
         snprintf(length, sizeof length, "%" PRIu64, step->rule->length_max);
@@ -21,8 +27,8 @@ static bool append(sk_rule_step *step, const sk_slice *fields)
         argv[argc++] = sk_slice_text(length);
     }
     argv[argc++] = sk_slice_text("*");
-    memcpy(argv + argc, fields, FIELDS * sizeof *fields);
-    return sk_rule_input_command(step, argc + FIELDS, argv);
+    memcpy(argv + argc, fields, count * sizeof *fields);
+    return sk_rule_input_command(step, argc + count, argv);
 }
 
 // Into step->scratch. False: the series lacks a label.
@@ -52,10 +58,10 @@ static bool publish(sk_rule_step *step, const sk_rule_event *event, const sk_sli
     }
     enum sk_json_style style = step->run->setup->context.level >= SK_LEVEL_4 ? SK_JSON_PRINTABLE : SK_JSON_NUMBERED;
     sk_buffer json = {0};
-    for (size_t i = 0; i < FIELDS; i++) {
+    for (size_t i = 0; i < count_of(event); i++) {
         sk_buffer_append_text(&json, i == 0 ? "{" : i % 2 ? ":" : ",");
         if (i == VALUE && !isfinite(event->value)) sk_buffer_append_text(&json, "null");
-        else if (i == TIME || i == VALUE) sk_buffer_append_slice(&json, fields[i]);
+        else if (i == TIME || i == VALUE || i == ID || i == REMINDERS) sk_buffer_append_slice(&json, fields[i]);
         else sk_json_append_string(&json, fields[i], style);
     }
     sk_buffer_append_byte(&json, '}');
@@ -87,20 +93,38 @@ static void take_effect(sk_rule_step *step, const sk_rule_event *event, const sk
         return;
     }
     step->tally.counts[SK_RULE_EVENTS]++;
-    if (texts[SK_RULE_TO].size && !append(step, fields)) sk_rule_input_failed(step, FIELDS, fields);
+    if (texts[SK_RULE_TO].size && !append(step, count_of(event), fields)) sk_rule_input_failed(step, FIELDS, fields);
     if (texts[SK_RULE_TOPIC].size && !publish(step, event, fields)) sk_rule_input_failed(step, FIELDS, fields);
     if (texts[SK_RULE_DEVICE].size && event->patch && !desire(step, event)) sk_rule_input_failed(step, FIELDS, fields);
 }
 
+static void put_alarm(const sk_rule *rule, const sk_alarm *alarm, char numbers[2][24], sk_slice *fields)
+{
+    snprintf(numbers[0], sizeof numbers[0], "%" PRIu64, alarm->id);
+    snprintf(numbers[1], sizeof numbers[1], "%" PRIu64, alarm->reminders);
+    enum sk_alarm_state state = alarm->shelved_until ? SK_ALARM_SHELVED : sk_alarm_state_of(alarm);
+    const sk_slice pairs[ALARM_FIELDS - FIELDS] = {
+        sk_slice_text("id"),        sk_slice_text(numbers[0]),
+        sk_slice_text("severity"),  sk_slice_text(sk_rule_severity_name(rule->severity)),
+        sk_slice_text("state"),     sk_slice_text(sk_alarm_state_name(state)),
+        sk_slice_text("text"),      sk_buffer_slice(&alarm->text),
+        sk_slice_text("reminders"), sk_slice_text(numbers[1]),
+        sk_slice_text("user"),      sk_buffer_slice(&alarm->user),
+        sk_slice_text("comment"),   sk_buffer_slice(&alarm->comment),
+    };
+    memcpy(fields, pairs, sizeof pairs);
+}
+
 bool sk_rule_event_emit(sk_rule_step *step, const sk_rule_event *event)
 {
-    char time[24], value[SK_SAMPLE_TEXT_MAX];
+    char time[24], numbers[2][24], value[SK_SAMPLE_TEXT_MAX];
     snprintf(time, sizeof time, "%" PRIu64, event->time);
     sk_sample_format(value, event->value);
-    const sk_slice fields[FIELDS] = {sk_slice_text("rule"),      step->rule->name,        sk_slice_text("event"),
+    sk_slice fields[ALARM_FIELDS] = {sk_slice_text("rule"),      step->rule->name,        sk_slice_text("event"),
                                      sk_slice_text(event->kind), sk_slice_text("series"), event->key,
                                      sk_slice_text("time"),      sk_slice_text(time),     sk_slice_text("value"),
                                      sk_slice_text(value)};
+    if (event->alarm) put_alarm(step->rule, event->alarm, numbers, fields + FIELDS);
     bool shallow = sk_rule_input_begin(step, event->depth);
     if (event->error) sk_rule_input_refuse(step, event->error);
     if (shallow && !event->error) take_effect(step, event, fields);

@@ -7,6 +7,7 @@
 // What rules need to know of the users. Each function gets the setup's `owner`.
 typedef struct sk_rule_users {
     bool (*is_administrator)(void *owner); // the request's user
+    sk_slice (*name)(void *owner);         // of that user
     // The other spaces whose rules can call this one's functions; NULL for one of which this node has no copy.
     bool (*next_database)(void *owner, size_t *at, const sk_keyspace **out);
     // May some user write the series `key`, but neither the series `other` nor run `command` in the default space?

@@ -5,6 +5,7 @@
 //   step.c       what all inputs share: calling the function, undoing, failures, depth
 //   windows.c    series: windows, thresholds, absence
 //   events.c     what an event does: stream, function, topic, desired state
+//   alarms.h     alarms of a rule with SEVERITY
 //   rights.c     what other users must not choose for a rule
 //   entries.c    streams
 //   outbox.c     commands for the broker, on their way from another space
@@ -12,7 +13,7 @@
 #define SK_SITE_RULES_STEP_STEP_H
 
 #include "eval/run.h"
-#include "site/rules/state/track.h"
+#include "site/rules/state/alarm.h"
 
 // The lowest byte of a depth counts how often in a row rules have made the input. The rest is its breadth: to how many
 // inputs the first one has grown.
@@ -90,6 +91,7 @@ typedef struct sk_rule_event {
     double value;
     enum sk_rule_text patch; // 0: none
     const char *error;       // not NULL: only this is reported
+    const sk_alarm *alarm;   // as the event leaves it; NULL: it is about none
 } sk_rule_event;
 
 bool sk_rule_event_emit(sk_rule_step *step, const sk_rule_event *event); // as sk_rule_input_end

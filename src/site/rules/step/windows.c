@@ -1,5 +1,5 @@
 #include <math.h>
-#include "site/rules/step/step.h"
+#include "site/rules/step/alarms.h"
 #include "site/rules/state/arrivals.h"
 #include "site/rules/state/labels.h"
 #include "site/series/state/index.h"
@@ -36,13 +36,34 @@ static bool visit_begin(series_visit *visit, sk_rule_step *step, sk_slice key)
     return false;
 }
 
-static bool emit(series_visit *visit, sk_rule_event event)
+static sk_rule_event about(const series_visit *visit, sk_rule_event event)
 {
     event.key = visit->key;
     event.labels = visit->series.labels;
     event.claims = visit->track.claims;
     event.depth = visit->track.depth;
+    return event;
+}
+
+static bool emit(series_visit *visit, sk_rule_event event)
+{
+    event = about(visit, event);
     return sk_rule_event_emit(visit->step, &event);
+}
+
+// A condition has begun or ended.
+static bool emit_change(series_visit *visit, sk_rule_event event, enum sk_alarm_cause cause, bool holds)
+{
+    if (!visit->rule->severity || visit->step->trial) return emit(visit, event);
+    event = about(visit, event);
+    return sk_alarm_follow(visit->step, &event, cause, holds);
+}
+
+static bool emit_dropped(series_visit *visit)
+{
+    sk_rule_event event = {.kind = "dropped", .time = visit->step->now_ms, .value = NAN};
+    return emit_change(visit, event, SK_ALARM_VALUE, false) &&
+           (!visit->rule->severity || emit_change(visit, event, SK_ALARM_ABSENCE, false));
 }
 
 // ---- Windows ----
@@ -55,7 +76,7 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     bool firing = visit->track.flags & SK_TRACK_FIRING;
     event.kind = firing ? "resolved" : "firing";
     event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
-    if (!emit(visit, event)) return false;
+    if (!emit_change(visit, event, SK_ALARM_VALUE, !firing)) return false;
     visit->track.flags ^= SK_TRACK_FIRING;
     return true;
 }
@@ -97,7 +118,7 @@ static bool change_presence(series_visit *visit, bool absent, double value)
     sk_rule_event event = {
         .kind = absent ? "absent" : "present", .time = track->seen + (absent ? rule->idle_ms : 0), .value = value};
     if (!rule->threshold) event.patch = absent ? SK_RULE_PATCH_FIRING : SK_RULE_PATCH_RESOLVED;
-    if (!emit(visit, event)) return false;
+    if (!emit_change(visit, event, SK_ALARM_ABSENCE, absent)) return false;
     track->flags ^= SK_TRACK_ABSENT;
     return true;
 }
@@ -153,8 +174,7 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
         if (arrival) dequeued = take_arrival(&visit, arrival);
         else advance(&visit);
         plan(&visit, dequeued);
-    } else if (!(track->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT)) ||
-               emit(&visit, (sk_rule_event){.kind = "dropped", .time = step->now_ms, .value = NAN})) {
+    } else if (!(track->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT)) || emit_dropped(&visit)) {
         // One that the user may not read is looked at again with its next sample.
         sk_rule_track hidden = {.next = sk_rule_first_end(step->rule, step->now_ms), .seen = step->now_ms};
         memcpy(hidden.claims, track->claims, sizeof hidden.claims);

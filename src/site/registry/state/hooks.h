@@ -1,0 +1,12 @@
+// What the registry tells later parts, on every replica and within the entry.
+#ifndef SK_SITE_REGISTRY_STATE_HOOKS_H
+#define SK_SITE_REGISTRY_STATE_HOOKS_H
+
+#include "redis/keyspace/data.h"
+
+typedef struct sk_registry_hooks {
+    void (*loss_changes)(sk_keyspace *keyspace,
+                         sk_slice id); // a device is lost, or a lost one is back, changed or removed
+} sk_registry_hooks;
+
+#endif

@@ -1,0 +1,96 @@
+// ALARM LIST and HELP (docs/using/alarms.md). The other subcommands run at the leader: see site/rules/step.
+#include <math.h>
+#include "base/numbers.h"
+#include "base/words.h"
+#include "redis/arguments.h"
+#include "redis/table.h"
+#include "resp/pairs.h"
+#include "site/rules/state/alarm.h"
+#include "site/series/format/text.h"
+
+enum { LISTED_MAX = 1000, ALARM_PAIRS = 14 };
+
+static void reply_alarm(sk_command_call *call, const sk_rule *rule, const sk_alarm *alarm, enum sk_alarm_state state)
+{
+    sk_reply *reply = &call->reply;
+    char value[SK_SAMPLE_TEXT_MAX];
+    int64_t until = (int64_t)alarm->shelved_until + call->context->wall_offset_ms;
+    sk_reply_map(reply, ALARM_PAIRS);
+    sk_pair_integer(reply, "id", alarm->id);
+    sk_pair_bytes(reply, "rule", rule->name);
+    sk_pair_bytes(reply, "series", sk_buffer_slice(&alarm->subject));
+    sk_pair_text(reply, "severity", sk_rule_severity_name(rule->severity));
+    sk_pair_text(reply, "state", sk_alarm_state_name(state));
+    sk_pair_integer(reply, "active", alarm->flags & SK_ALARM_ACTIVE);
+    sk_pair_integer(reply, "since", alarm->since);
+    sk_pair_bytes(reply, "text", sk_buffer_slice(&alarm->text));
+    sk_pair_bytes(reply, "value", sk_slice_make(value, sk_sample_format(value, alarm->value)));
+    sk_pair_integer(reply, "reminders", alarm->reminders);
+    sk_pair_bytes(reply, "user", sk_buffer_slice(&alarm->user));
+    sk_pair_bytes(reply, "comment", sk_buffer_slice(&alarm->comment));
+    sk_pair_integer(reply, "acted", alarm->acted);
+    sk_pair_integer(reply, "shelved_until", alarm->shelved_until && until > 0 ? (uint64_t)until : 0);
+}
+
+// A rule without SEVERITY only knows which of its series are firing or absent.
+static bool plain_at(const sk_keyspace *keyspace, const sk_rule *rule, uint64_t index, sk_alarm *out)
+{
+    uint64_t firing = sk_rule_row_count(keyspace, SK_RULE_ROW(FIRING, .id = rule->id));
+    sk_rule_row group = {.kind = index < firing ? SK_RULE_ROW_FIRING : SK_RULE_ROW_ABSENT, .id = rule->id};
+    sk_slice key;
+    *out = (sk_alarm){.flags = SK_ALARM_ACTIVE, .value = NAN};
+    if (!sk_rule_row_at(keyspace, &group, index < firing ? index : index - firing, &key, &(sk_value){0})) return false;
+    sk_buffer_set(&out->subject, key);
+    sk_buffer_append(&out->text, key.data, (size_t)sk_min(key.size, SK_ALARM_TEXT_MAX));
+    sk_buffer_append_text(&out->text, index < firing ? " is beyond its limit" : " is silent");
+    return true;
+}
+
+static size_t reply_alarms(sk_command_call *call, const sk_rule *rule, enum sk_alarm_state state, size_t room)
+{
+    uint64_t count = sk_min(sk_alarm_count(call->keyspace, rule, state), room);
+    size_t listed = 0;
+    for (uint64_t i = 0; i < count; i++) {
+        sk_alarm alarm;
+        bool found = rule->severity ? sk_alarm_at(call->keyspace, rule->id, state, i, &alarm)
+                                    : plain_at(call->keyspace, rule, i, &alarm);
+        if (found) reply_alarm(call, rule, &alarm, state);
+        listed += found;
+        sk_alarm_deinit(&alarm);
+    }
+    return listed;
+}
+
+// ALARM LIST [prefix]. The most urgent come first, so that the bound cuts off the others.
+void sk_run_alarm_list(sk_command_call *call)
+{
+    if (call->argc > 3 && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    size_t begin = call->reply.out->size, count = 0;
+    sk_rule rule;
+    for (enum sk_alarm_state state = 0; state < SK_ALARM_CLOSED; state++) {
+        for (size_t severity = SK_SEVERITIES; severity--;) {
+            for (size_t i = 0; sk_rule_at(call->keyspace, i, &rule); i++) {
+                if (rule.severity == severity && (call->argc == 2 || sk_text_begins(rule.name, call->argv[2])))
+                    count += reply_alarms(call, &rule, state, LISTED_MAX - count);
+            }
+        }
+    }
+    call->steps += count;
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
+}
+
+void sk_run_alarm_help(sk_command_call *call)
+{
+    static const char *const lines[] = {
+        "ALARM <subcommand> [<arg> ...]. Subcommands are:",
+        "LIST [<prefix>]",
+        "    Returns the open alarms of one space, the most urgent first.",
+        "ACK <rule> <id> [<comment>]",
+        "    Says that somebody has seen it, which ends its reminders.",
+        "SHELVE <rule> <series> <duration> [<comment>]",
+        "    Nobody is notified of that series or device for so long. 0 ends that.",
+        "SET <rule> [<name> <text> ...]",
+        "    Tells an EXTERNAL rule all the conditions that hold.",
+    };
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+}

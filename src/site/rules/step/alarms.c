@@ -1,0 +1,211 @@
+#include "site/rules/step/alarms.h"
+
+#include <math.h>
+#include "base/numbers.h"
+
+enum { ALARM_WORK = 8 };
+
+static uint64_t clock_of(const sk_rule_step *step)
+{
+    return step->run->setup->context.clock_ms;
+}
+
+static bool has(const sk_alarm *alarm, uint64_t flag)
+{
+    return alarm->flags & flag;
+}
+
+static void plan_reminder(const sk_rule_step *step, sk_alarm *alarm)
+{
+    bool reminds = step->rule->remind_ms && sk_alarm_state_of(alarm) == SK_ALARM_FIRING;
+    if (!has(alarm, SK_ALARM_WAITING)) alarm->due = reminds ? clock_of(step) + step->rule->remind_ms : 0;
+}
+
+// Makes the event, and stores the alarm. False: the step is held, and neither has happened.
+static bool tell(sk_rule_step *step, const sk_alarm *alarm, sk_rule_event event, const char *kind)
+{
+    event.kind = kind;
+    event.alarm = alarm;
+    if (!sk_rule_event_emit(step, &event)) return false;
+    sk_alarm_put(&step->editor, step->rule->id, alarm);
+    return true;
+}
+
+// A device follows the threshold if the rule has one, and else the absence.
+static enum sk_rule_text patch_of(const sk_rule *rule, const sk_alarm *alarm, enum sk_rule_text patch)
+{
+    return alarm->cause == SK_ALARM_VALUE || !rule->threshold ? patch : 0;
+}
+
+// ---- Changes. `event` has the subject, a time and a value. False: the step is held ----
+
+static bool tell_acts(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    event.time = alarm->acted;
+    event.value = alarm->value;
+    event.patch = 0;
+    if (has(alarm, SK_ALARM_UNTOLD_ACK)) {
+        alarm->flags &= ~(uint64_t)SK_ALARM_UNTOLD_ACK;
+        if (!tell(step, alarm, event, "acknowledged")) return false;
+    }
+    if (!has(alarm, SK_ALARM_UNTOLD_SHELF)) return true;
+    alarm->flags &= ~(uint64_t)SK_ALARM_UNTOLD_SHELF;
+    return tell(step, alarm, event, "shelved");
+}
+
+static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    const sk_rule_row *serial = SK_RULE_ROW(ALARM_SERIAL, .id = 0);
+    bool is_new = sk_alarm_state_of(alarm) == SK_ALARM_CLOSED;
+    if (is_new) alarm->id = sk_rule_row_number(step->run->keyspace, serial) + 1;
+    alarm->flags = SK_ALARM_ACTIVE;
+    alarm->reminders = 0;
+    alarm->since = event.time;
+    alarm->value = event.value;
+    if (!alarm->shelved_until) {
+        alarm->acted = 0;
+        sk_buffer_clear(&alarm->user);
+        sk_buffer_clear(&alarm->comment);
+    }
+    sk_alarm_describe(step, alarm, event.labels);
+    plan_reminder(step, alarm);
+    event.patch = patch_of(step->rule, alarm, SK_RULE_PATCH_FIRING);
+    if (!tell(step, alarm, event, alarm->cause == SK_ALARM_VALUE ? "firing" : "absent")) return false;
+    if (is_new) sk_rule_row_put(&step->editor, serial, (sk_slice){0}, alarm->id);
+    return true;
+}
+
+static bool begin(sk_rule_step *step, sk_alarm *alarm, const sk_rule_event *event)
+{
+    if (has(alarm, SK_ALARM_ACTIVE | SK_ALARM_WAITING)) return true;
+    if (!step->rule->for_ms) return fire(step, alarm, *event);
+    alarm->flags |= SK_ALARM_WAITING;
+    alarm->began = event->time;
+    alarm->value = event->value;
+    alarm->due = clock_of(step) + step->rule->for_ms;
+    sk_alarm_put(&step->editor, step->rule->id, alarm);
+    return true;
+}
+
+static void forget_oldest_resolved(sk_rule_step *step)
+{
+    sk_alarm oldest;
+    if (sk_alarm_count(step->run->keyspace, step->rule, SK_ALARM_RESOLVED) <= SK_ALARM_RESOLVED_MAX) return;
+    if (sk_alarm_at(step->run->keyspace, step->rule->id, SK_ALARM_RESOLVED, 0, &oldest)) {
+        oldest.id = 0;
+        sk_alarm_put(&step->editor, step->rule->id, &oldest);
+    }
+    sk_alarm_deinit(&oldest);
+}
+
+static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    bool is_dropped = !strcmp(event.kind, "dropped");
+    // Samples that a gateway has stored come at once, so their own times show that the condition has lasted.
+    if (has(alarm, SK_ALARM_WAITING) && alarm->cause == SK_ALARM_VALUE && step->rule->watches == SK_RULE_SERIES &&
+        !is_dropped && sk_minus(event.time, alarm->began) > step->rule->for_ms) {
+        sk_rule_event earlier = event;
+        earlier.time = alarm->began + step->rule->for_ms;
+        earlier.value = alarm->value;
+        if (!fire(step, alarm, earlier)) return false;
+    }
+    bool was_active = has(alarm, SK_ALARM_ACTIVE);
+    alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING);
+    alarm->due = 0;
+    if (!was_active) {
+        sk_alarm_put(&step->editor, step->rule->id, alarm);
+        return true;
+    }
+    event.patch = is_dropped ? 0 : patch_of(step->rule, alarm, SK_RULE_PATCH_RESOLVED);
+    if (!tell(step, alarm, event, is_dropped ? "dropped" : alarm->cause == SK_ALARM_VALUE ? "resolved" : "present"))
+        return false;
+    forget_oldest_resolved(step);
+    return true;
+}
+
+bool sk_alarm_follow(sk_rule_step *step, const sk_rule_event *event, enum sk_alarm_cause cause, bool holds)
+{
+    sk_alarm alarm;
+    (void)sk_alarm_get(step->run->keyspace, step->rule->id, cause, event->key, &alarm);
+    bool good = tell_acts(step, &alarm, *event) && (holds ? begin(step, &alarm, event) : end(step, &alarm, *event));
+    sk_alarm_deinit(&alarm);
+    return good;
+}
+
+// ---- What is due ----
+
+// One thing of those that may be due together; the alarm's timer brings the next.
+static void take_timer(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    if (has(alarm, SK_ALARM_UNTOLD_ACK | SK_ALARM_UNTOLD_SHELF)) {
+        (void)tell_acts(step, alarm, event);
+        return;
+    }
+    bool unshelves = alarm->shelved_until && alarm->shelved_until <= clock_of(step);
+    if (!unshelves && has(alarm, SK_ALARM_WAITING)) {
+        event.time = alarm->began + step->rule->for_ms;
+        (void)fire(step, alarm, event);
+        return;
+    }
+    if (unshelves) alarm->shelved_until = 0;
+    plan_reminder(step, alarm);
+    if (sk_alarm_state_of(alarm) != SK_ALARM_FIRING) {
+        sk_alarm_put(&step->editor, step->rule->id, alarm);
+        return;
+    }
+    alarm->reminders += !unshelves;
+    alarm->value = event.value;
+    sk_alarm_describe(step, alarm, event.labels);
+    (void)tell(step, alarm, event, unshelves ? "unshelved" : "reminder");
+}
+
+static sk_rule_event event_of(sk_rule_step *step, sk_slice name, sk_alarm_subject *subject)
+{
+    step->run->keyspace->machine.work += ALARM_WORK;
+    sk_alarm_subject_read(step, name, subject);
+    return (sk_rule_event){.kind = subject->is_gone ? "dropped" : "",
+                           .key = name,
+                           .labels = sk_buffer_slice(&subject->labels),
+                           .claims = subject->claims,
+                           .time = step->now_ms,
+                           .value = subject->value};
+}
+
+static bool take_first_timer(sk_rule_step *step)
+{
+    sk_alarm alarm;
+    sk_alarm_subject subject;
+    bool found = sk_alarm_first_due(step->run->keyspace, step->rule->id, clock_of(step), &alarm);
+    if (found) {
+        sk_rule_event event = event_of(step, sk_buffer_slice(&alarm.subject), &subject);
+        if (alarm.cause != SK_ALARM_VALUE || isnan(event.value)) event.value = alarm.value;
+        take_timer(step, &alarm, event);
+        sk_buffer_deinit(&subject.labels);
+    }
+    sk_alarm_deinit(&alarm);
+    return found;
+}
+
+static bool take_first_change(sk_rule_step *step)
+{
+    sk_slice first;
+    sk_buffer name = {0};
+    sk_alarm_subject subject;
+    if (!sk_rule_row_at(step->run->keyspace, SK_RULE_ROW(CHANGED, .id = step->rule->id), 0, &first, &(sk_value){0}))
+        return false;
+    sk_buffer_set(&name, first);
+    sk_rule_event event = event_of(step, sk_buffer_slice(&name), &subject);
+    if (subject.holds && subject.since) event.time = subject.since;
+    if (sk_alarm_follow(step, &event, sk_alarm_cause_of_subjects(step->rule), subject.holds))
+        sk_rule_row_remove(&step->editor, SK_RULE_ROW(CHANGED, .id = step->rule->id, .name = event.key));
+    sk_buffer_deinit(&subject.labels);
+    sk_buffer_deinit(&name);
+    return true;
+}
+
+// Changes come first, so that a condition which has ended neither fires nor is reminded of.
+void sk_alarms_step(sk_rule_step *step)
+{
+    if (step->rule->watches == SK_RULE_DEVICES) sk_alarm_scan_devices(step);
+    while (sk_rule_step_goes_on(step) && (take_first_change(step) || take_first_timer(step))) continue;
+}

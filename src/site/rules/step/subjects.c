@@ -1,0 +1,153 @@
+#include <math.h>
+#include "base/numbers.h"
+#include "base/words.h"
+#include "site/registry/state/table.h"
+#include "site/rules/step/alarms.h"
+#include "site/series/format/duration.h"
+
+// ---- Reading ----
+
+static void read_series(const sk_rule_step *step, sk_slice key, sk_alarm_subject *out)
+{
+    sk_series_store store = sk_series_store_of(step->run->keyspace);
+    sk_series series;
+    sk_rule_track track;
+    sk_series_reader reader;
+    sk_sample last;
+    if (!sk_rule_track_get(step->run->keyspace, step->rule->id, key, &track) || !sk_rule_step_may_read(step, key) ||
+        !sk_series_get(&store, key, &series))
+        return;
+    memcpy(out->claims, track.claims, sizeof out->claims);
+    sk_buffer_set(&out->labels, series.labels);
+    sk_series_reader_init(&reader, &series);
+    // After a late sample has begun the alarm, the newest one is not what it is about.
+    if (!step->rule->window_ms && !(track.flags & SK_TRACK_RAISED_LATE) &&
+        sk_series_last_until(&reader, track.seen, &last))
+        out->value = last.value;
+}
+
+static void add_label(sk_buffer *labels, const char *name, sk_slice value)
+{
+    if (value.size) sk_labels_add(labels, sk_slice_text(name), value);
+}
+
+static void read_device(const sk_rule_step *step, sk_slice id, sk_alarm_subject *out)
+{
+    const sk_slice get[] = {sk_slice_text("device"), sk_slice_text("get"), id};
+    sk_slice kind = step->rule->texts[SK_RULE_SOURCE];
+    sk_device device;
+    out->is_gone = !sk_device_get(step->run->keyspace, id, &device) || !sk_rule_step_may(step, 3, get) ||
+                   (kind.size && !sk_slice_equal(kind, device.fields[SK_DEVICE_KIND]));
+    if (out->is_gone) return;
+    sk_presence presence = sk_presence_of(step->run->keyspace, id);
+    out->holds = presence.state == SK_PRESENCE_LOST;
+    out->since = presence.since_ms;
+    add_label(&out->labels, "device", id);
+    add_label(&out->labels, "name", device.fields[SK_DEVICE_NAME]);
+    add_label(&out->labels, "kind", device.fields[SK_DEVICE_KIND]);
+    add_label(&out->labels, "place", device.fields[SK_DEVICE_PLACE]);
+    for (sk_slice rest = device.fields[SK_DEVICE_LABELS], pair, name; sk_text_next(&rest, '\n', &pair);) {
+        if (sk_text_next(&pair, '=', &name) && name.size && pair.size) sk_labels_add(&out->labels, name, pair);
+    }
+}
+
+static void read_condition(const sk_rule_step *step, sk_slice name, sk_alarm_subject *out)
+{
+    sk_value row;
+    out->holds = sk_rule_row_get(step->run->keyspace, SK_RULE_ROW(CONDITION, .id = step->rule->id, .name = name), &row);
+    add_label(&out->labels, "name", name);
+    add_label(&out->labels, "text", row.bytes);
+}
+
+void sk_alarm_subject_read(const sk_rule_step *step, sk_slice name, sk_alarm_subject *out)
+{
+    *out = (sk_alarm_subject){.value = NAN};
+    if (step->rule->watches == SK_RULE_SERIES) read_series(step, name, out);
+    else if (step->rule->watches == SK_RULE_DEVICES) read_device(step, name, out);
+    else read_condition(step, name, out);
+}
+
+void sk_alarm_scan_devices(sk_rule_step *step)
+{
+    const sk_rule_row *scan = SK_RULE_ROW(SCAN, .id = step->rule->id);
+    sk_keyspace *keyspace = step->run->keyspace;
+    sk_slice lost = sk_presence_term(SK_PRESENCE_LOST), next;
+    sk_buffer id = {0};
+    sk_value position;
+    if (!sk_rule_row_get(keyspace, scan, &position)) return;
+    sk_buffer_set(&id, position.bytes);
+    bool more = true;
+    while (sk_rule_step_goes_on(step) &&
+           (more = sk_device_row_after(keyspace, SK_DEVICE_IN(INDEX, lost, sk_buffer_slice(&id)), &next, NULL))) {
+        sk_buffer_set(&id, next);
+        sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = step->rule->id, .name = sk_buffer_slice(&id)),
+                        (sk_slice){0}, 0);
+        keyspace->machine.work++;
+    }
+    if (more) sk_rule_row_put(&step->editor, scan, sk_buffer_slice(&id), 1);
+    else sk_rule_row_remove(&step->editor, scan);
+    sk_buffer_deinit(&id);
+}
+
+// ---- Texts ----
+
+static void append_number(sk_buffer *out, const char *before, double number)
+{
+    sk_buffer_append_text(out, before);
+    if (!isnan(number)) sk_buffer_printf(out, "%.10g", number);
+}
+
+// A label that is missing leaves a gap, so that the alarm is not lost.
+static void append_said(sk_buffer *out, const sk_rule *rule, const sk_alarm *alarm, sk_slice labels)
+{
+    for (sk_slice rest = rule->say; rest.size && out->size <= SK_ALARM_TEXT_MAX;) {
+        const uint8_t *end = rest.data[0] == '{' ? memchr(rest.data, '}', rest.size) : NULL;
+        size_t size = end ? (size_t)(end - rest.data) + 1 : 1;
+        sk_slice name = sk_slice_make(rest.data + 1, end ? size - 2 : 0), value;
+        if (!end) sk_buffer_append_byte(out, rest.data[0]);
+        else if (sk_slice_equal(name, sk_slice_text("value"))) append_number(out, "", alarm->value);
+        else if (sk_slice_equal(name, sk_slice_text("series")))
+            sk_buffer_append_slice(out, sk_buffer_slice(&alarm->subject));
+        else if (sk_labels_get(labels, name, &value)) sk_buffer_append_slice(out, value);
+        rest = sk_text_after(rest, size);
+    }
+}
+
+static void append_condition(sk_buffer *out, const sk_rule *rule, const sk_alarm *alarm)
+{
+    if (rule->watches == SK_RULE_DEVICES) {
+        sk_buffer_append_text(out, " is lost");
+    } else if (alarm->cause == SK_ALARM_ABSENCE) {
+        sk_buffer_append_text(out, " has been silent for more than ");
+        sk_duration_append(out, rule->idle_ms);
+    } else if (rule->threshold == SK_RULE_STILL) {
+        sk_buffer_append_text(out, " has not changed for ");
+        sk_duration_append(out, rule->window_ms);
+    } else {
+        append_number(out, rule->of_change ? " has changed by " : " is at ", alarm->value);
+        if (rule->of_change) sk_buffer_append_text(out, " in ");
+        if (rule->of_change) sk_duration_append(out, rule->window_ms);
+    }
+}
+
+void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
+{
+    const sk_rule *rule = step->rule;
+    sk_buffer *text = &alarm->text;
+    sk_slice given;
+    sk_buffer_clear(text);
+    // With a threshold, SAY is about that.
+    if (rule->say.size && (alarm->cause == SK_ALARM_VALUE || !rule->threshold)) {
+        append_said(text, rule, alarm, labels);
+    } else if (rule->watches == SK_RULE_EXTERNAL) {
+        sk_buffer_set(text,
+                      sk_labels_get(labels, sk_slice_text("text"), &given) ? given : sk_buffer_slice(&alarm->subject));
+    } else {
+        sk_buffer_append(text, alarm->subject.data, (size_t)sk_min(alarm->subject.size, SK_ALARM_TEXT_MAX / 2));
+        append_condition(text, rule, alarm);
+    }
+    if (text->size <= SK_ALARM_TEXT_MAX) return;
+    size_t size = SK_ALARM_TEXT_MAX;
+    while (size > SK_ALARM_TEXT_MAX - 3 && (text->data[size] & 0xc0) == 0x80) size--; // not within a character
+    text->size = size;
+}
