@@ -111,7 +111,7 @@ static bool is_a_clock_behind(const sim_world *world)
     return false;
 }
 
-// An old directory may take writes for a space that was dropped in its absence (docs/using/crdt-and-causal.md, Known limits).
+// An old directory may take writes for a space that was dropped in its absence (docs/programming/crdt-and-causal.md, Known limits).
 static bool may_have_missed_a_drop(const sim_computer *computer)
 {
     if (computer->restored) return true;

@@ -250,11 +250,11 @@ static void draw_faults(sim_swarm *swarm, sk_prng prng)
         if (sim_fault_class_of((enum sim_fault)i) == SIM_CLASS_OPERATOR)
             swarm->fault[i] |= swarm->preset.failure == SIM_FAILURE_REPLACED_DISKS;
     }
-    // A restored backup together with a clock set back may lose writes (docs/using/crdt-and-causal.md), so never draw both.
+    // A restored backup together with a clock set back may lose writes (docs/programming/crdt-and-causal.md), so never draw both.
     if (swarm->fault[SIM_FAULT_RESTORE]) switch_off(swarm, SIM_CLASS_WALL);
     // Nor a disk image that goes back unnoticed together with a second disk that is replaced.
     if (swarm->fault[SIM_FAULT_RESTORE]) switch_off(swarm, SIM_CLASS_OPERATOR);
-    // A replaced directory that is started again takes writes until it hears that its seat is gone (docs/using/crdt-and-causal.md).
+    // A replaced directory that is started again takes writes until it hears that its seat is gone (docs/programming/crdt-and-causal.md).
     if (swarm->mergeable) swarm->fault[SIM_FAULT_OPERATOR_SWAP] = false;
     enum sim_preset_failure failure = swarm->preset.failure;
     if (failure == SIM_FAILURE_CRASH_STOP) swarm->fault[SIM_FAULT_KILL] = true;

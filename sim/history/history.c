@@ -336,7 +336,7 @@ static const sim_operation *find_lend(const sim_history *history, uint32_t key)
     return NULL;
 }
 
-// Tolerances for late expiry, and for clock skew with absolute deadlines. They are wider than docs/using/spaces.md, since
+// Tolerances for late expiry, and for clock skew with absolute deadlines. They are wider than docs/programming/spaces.md, since
 // simulated messages may take seconds.
 static const sk_ns late_max = 8 * SK_S, apart_max = 6 * SK_S;
 

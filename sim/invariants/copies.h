@@ -1,4 +1,4 @@
-// What a primary_backup space promises (docs/using/primary.md), judged by the options that the run gave it:
+// What a primary_backup space promises (docs/programming/primary.md), judged by the options that the run gave it:
 //
 //   - whatever a primary or backup commits is on its own disk, and on min-copies disks in all
 //   - a new primary lacks at most max-lag committed entries: none, unless replication is asynchronous

@@ -11,7 +11,7 @@
 bool sim_loss_cut(sim_world *world, sim_history *history, sk_node_id id);
 // Was any write of this life acknowledged?
 bool sim_loss_answered_in(const sim_world *world, const sim_history *history, uint64_t actor);
-// A node on an old backup has given up this life: what it wrote in it may be lost (docs/using/crdt-and-causal.md).
+// A node on an old backup has given up this life: what it wrote in it may be lost (docs/programming/crdt-and-causal.md).
 void sim_loss_doubt_life(sim_world *world, uint64_t actor);
 // The disk of this node is gone. Writes of which it may have held the only copy become doubtful.
 void sim_loss_disk(sim_world *world, sk_node_id id);

@@ -41,7 +41,7 @@ bool sim_merging_is_seated(const sim_computer *computer);
 sk_actor sim_merging_actor(const sim_computer *computer);
 
 // Is this a restored node that reuses a life of which its peers know more? Until it notices, its writes may be lost
-// (docs/using/crdt-and-causal.md).
+// (docs/programming/crdt-and-causal.md).
 bool sim_merging_is_bygone(const sim_merging *merging, const sim_computer *computer);
 
 // ---- What a node held, for those who take from it ----

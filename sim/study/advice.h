@@ -1,4 +1,4 @@
-// Tries every protocol and its variants, and ranks those that meet the user's needs (docs/using/spaces.md).
+// Tries every protocol and its variants, and ranks those that meet the user's needs (docs/programming/spaces.md).
 #ifndef SIM_STUDY_ADVICE_H
 #define SIM_STUDY_ADVICE_H
 

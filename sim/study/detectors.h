@@ -1,4 +1,4 @@
-// Measures the completeness and accuracy of the failure detectors. docs/operating/leadership.md explains the table.
+// Measures the completeness and accuracy of the failure detectors. docs/programming/leadership.md explains the table.
 #ifndef SIM_STUDY_DETECTORS_H
 #define SIM_STUDY_DETECTORS_H
 

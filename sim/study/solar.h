@@ -1,5 +1,5 @@
 // A winter day, from noon to noon, of three gateways on batteries and solar panels, one of which is shaded. The nodes
-// are real; the energy that they use is a model, stated in docs/operating/leadership.md.
+// are real; the energy that they use is a model, stated in docs/programming/leadership.md.
 #ifndef SIM_STUDY_SOLAR_H
 #define SIM_STUDY_SOLAR_H
 

@@ -1,5 +1,5 @@
 // Runs one kind of space on a simulated site with given links and disks, under a given load, and measures it
-// (docs/using/spaces.md). Processor time is not modelled.
+// (docs/programming/spaces.md). Processor time is not modelled.
 #ifndef SIM_STUDY_TRIAL_H
 #define SIM_STUDY_TRIAL_H
 

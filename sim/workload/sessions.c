@@ -80,7 +80,7 @@ static void write_operation(const sim_operation *op, size_t index, const sim_key
 }
 
 // With clock skew beyond the hybrid clock's bound, a session may see a value, a concurrent one, and the first again
-// (docs/using/crdt-and-causal.md).
+// (docs/programming/crdt-and-causal.md).
 static bool clocks_differ(const sim_swarm *swarm)
 {
     bool wall = false;

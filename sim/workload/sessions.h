@@ -24,7 +24,7 @@ bool sim_session_next(sim_session *session, sk_prng *prng, const sim_keys *keys,
 // An operation of this session has been answered; true: the session has moved.
 bool sim_session_answered(sim_session *session, const sim_operation *op, sk_slice text, uint32_t *sessions);
 
-// A disk lost the only copy of some writes. Tokens that cover them are no longer recognised (docs/using/crdt-and-causal.md), so a
+// A disk lost the only copy of some writes. Tokens that cover them are no longer recognised (docs/programming/crdt-and-causal.md), so a
 // client with a token starts a new session.
 void sim_session_lost(sim_session *session, uint32_t *sessions);
 

@@ -1,4 +1,4 @@
-// Users and their rights, as data (docs/operating/users.md).
+// Users and their rights, as data (docs/manual/users.md).
 //
 //   user.h       users, the table of all of them, and its encoding
 //   rules.h      the rules of ACL SETUSER and of ACL files: parsing and printing

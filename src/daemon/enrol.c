@@ -47,7 +47,7 @@ int sk_enrolment_check(sk_enrolment *enrolment, sk_remote *member, sk_ns deadlin
     if (!has_tls || enrolment->has_certificate || reply->items[1].integer) return 0;
     return fail(enrolment, SK_EINVAL,
                 "that node cannot issue certificates: join through one that has tls/" SK_TLS_AUTHORITY_KEY
-                ", as voters with data do. If none has, see \"A lost ca.key\" in docs/operating/security.md");
+                ", as voters with data do. If none has, see \"A lost ca.key\" in docs/manual/certificates.md");
 }
 
 // Where clients may look for this node.

@@ -1,4 +1,4 @@
-// skeind restore and skeind recover (docs/operating/recovery.md). Recovering makes a backup of the directory, and restores that.
+// skeind restore and skeind recover (docs/manual/recovery.md). Recovering makes a backup of the directory, and restores that.
 //
 // The file `restoring` exists while the directory is between two clusters. A node does not start then, and a restore
 // may be repeated. The old cluster's files are moved to lost/, never deleted.

@@ -1,4 +1,4 @@
-// The methods of failure detection. docs/operating/leadership.md compares them.
+// The methods of failure detection. docs/programming/leadership.md compares them.
 #ifndef SK_DETECT_METHODS_H
 #define SK_DETECT_METHODS_H
 

@@ -1,4 +1,4 @@
-// Locks (docs/using/locks.md). An OWNER of its own makes a LOCK safe to repeat in every space that has locks.
+// Locks (docs/programming/locks.md). An OWNER of its own makes a LOCK safe to repeat in every space that has locks.
 #include "library/call.h"
 
 enum { WAIT_MS_MAX = 5000, GIVEN_UP = -1 }; // the latter in place of a lease's end

@@ -1,6 +1,6 @@
 // What a node has to know about a command that blocks. In a key space these commands never wait: they reply nil when
 // there is nothing, which is also what they do in MULTI and in scripts. The node runs them again when there is
-// something (docs/using/messages.md).
+// something (docs/programming/messages.md).
 //
 // To add one: the flag BLOCKING in its row, and a line in `forms` in blocking.c, or `blocks_with` in its part's row.
 #ifndef SK_REDIS_BLOCKING_H

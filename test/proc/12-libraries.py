@@ -1,4 +1,4 @@
-# all: needs libraries of seven languages (docs/using/from-redis.md)
+# all: needs libraries of seven languages (docs/programming/from-redis.md)
 """Libraries that people use with Redis do their main work unchanged, spread over three nodes. Arguments: only these."""
 import sys
 

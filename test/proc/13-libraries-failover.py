@@ -1,4 +1,4 @@
-# all: needs libraries of three languages (docs/using/from-redis.md)
+# all: needs libraries of three languages (docs/programming/from-redis.md)
 """Job queues, a lock and a broadcast adapter at work while leaders are killed: every job is done, and done once.
 
 Each program submits jobs 0, 1, 2, ... until the key `stop` exists, and then sets `submitted:NAME` to their number. Its

@@ -1,4 +1,4 @@
-# all: needs libraries of six languages (docs/using/from-redis.md)
+# all: needs libraries of six languages (docs/programming/from-redis.md)
 """Client libraries connect over TLS with their own checks on, log in and write."""
 import os
 import shutil

@@ -1,5 +1,5 @@
 # all: half a minute
-"""Primary spaces through the real daemon: where the copies are, and what each kind of failure loses (docs/using/primary.md)."""
+"""Primary spaces through the real daemon: where the copies are, and what each kind of failure loses (docs/programming/primary.md)."""
 import shutil
 import signal
 import subprocess

@@ -12,7 +12,7 @@ from owners import Owners
 sys.path.append(str(ROOT))
 from tools.manual import commands  # noqa: E402
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "using" / "spaces.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "programming" / "spaces.md"
 EXAMPLES = {  # by the first word of the row
     "strings": ["SET s 1", "INCR n", "SADD set a", "HSET h a b", "EXPIRE s 1000"],
     "lists": ["RPUSH l a", "ZADD z 1 a", "XADD x * a b", "PFADD p a", "HEXPIRE h 1000 FIELDS 1 a"],

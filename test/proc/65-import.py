@@ -13,7 +13,7 @@ LARGE = 17000  # more elements than DUMP and RESTORE take
 DAY_MS = 86400000
 NUMBERS = [sign * (1 << bits) + step for sign in (1, -1) for bits in (0, 7, 12, 15, 23, 31, 62) for step in (-1, 0)]
 TEXTS = [b"", b"007", b"\0\r\n\xff"] + [b"x" * size for size in (63, 64, 125, 126, 4095, 4096, 16377, 16378, 16379)]
-# Redis 7 and 8 cannot read each other's listpacks with this size, and we write streams as Redis 7 does (docs/using/from-redis.md).
+# Redis 7 and 8 cannot read each other's listpacks with this size, and we write streams as Redis 7 does (docs/programming/from-redis.md).
 STREAM_TEXTS = [text for text in TEXTS if len(text) != 16378] * 2
 
 

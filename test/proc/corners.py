@@ -1,6 +1,6 @@
 """Requests at the edges of what arguments may be, and of the connection and server commands: the same to redis-server and to a node.
 
-A line is a run of requests on one connection, so to one node: what a line sets it sets back. Replies must be the same bytes; what differs on purpose is not here, but in docs/reference/differences.md and test/unit.
+A line is a run of requests on one connection, so to one node: what a line sets it sets back. Replies must be the same bytes; what differs on purpose is not here, but in docs/programming/differences.md and test/unit.
 """
 import re
 import shlex

@@ -21,7 +21,7 @@ ROOMS = ["cellar", "kitchen", "hall-1", "hall-2", "dock"]
 
 
 def manual_user():
-    with open(os.path.join(ROOT, "docs", "using", "dashboard.md")) as page:
+    with open(os.path.join(ROOT, "docs", "manual", "dashboard.md")) as page:
         return next(line for line in page if line.startswith("    ACL SETUSER duty")).replace("PASSWORD", "word").split()
 
 

@@ -38,7 +38,7 @@ def refusal(site, *words, login=()):
 
 
 def recipes(site):
-    with open(os.path.join(ROOT, "docs", "using", "series-io.md")) as file:
+    with open(os.path.join(ROOT, "docs", "manual", "readings.md")) as file:
         blocks = re.findall(r"```\n(MQTT LINK .*)\n\n(\S+) (.*)\n\n([^`]*)```", file.read().replace("YYYY", "2024"))
     expect(len(blocks), 6)
     device = site.connect(2, "recipes")

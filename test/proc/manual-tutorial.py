@@ -23,7 +23,7 @@ from harness import BUILD, ROOT, check, expect, figure, run, wait_for
 from transcripts import Reader, Terminal, blocks_of, matches
 
 NTFY = "https://ntfy.sh"
-WITNESS, SETUP = "docs/recipes/witness.md", "docs/recipes/README.md"
+WITNESS, SETUP = "docs/manual/recipes/witness.md", "docs/manual/recipes/README.md"
 README_ELSEWHERE = {"script/demo": "70-demo.py runs it", "script/test": "it runs the tests"}
 
 
@@ -64,7 +64,7 @@ def tutorial(reader):
             terminals.callback(end, terminal)
             return terminal
         main_terminal = open_terminal()
-        for block in blocks_of("docs/tutorial.md"):
+        for block in blocks_of("docs/manual/tutorial.md"):
             if reader.skips(block):
                 continue
             block.text = block.text.replace(NTFY, phone).replace("/tmp/", f"{clone}/")
@@ -78,7 +78,7 @@ def tutorial(reader):
                 reader.typed += 1
             else:
                 reader.follow(block, main_terminal)
-    reader.skipped.append(f"docs/tutorial.md: a stand-in on loopback plays {NTFY}")
+    reader.skipped.append(f"docs/manual/tutorial.md: a stand-in on loopback plays {NTFY}")
 
 
 def on_machines(reader, count, pages):
@@ -113,7 +113,7 @@ def readme(reader):
 
 
 def recipes(reader):
-    pages = {str(path.relative_to(ROOT)) for path in Path(ROOT, "docs/recipes").glob("*.md")}
+    pages = {str(path.relative_to(ROOT)) for path in Path(ROOT, "docs/manual/recipes").glob("*.md")}
     on_machines(reader, 1, [SETUP, *sorted(pages - {WITNESS, SETUP})])
 
 

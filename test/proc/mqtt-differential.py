@@ -4,7 +4,7 @@
 SKEIN_LONG=1 plays more sets, and adds Node-RED. `mqtt-differential.py N...` plays only these sets.
 
 A set is a list of steps for a few clients, below a topic of its own. After each step its client publishes a mark, and all
-that are connected read up to that. What may differ is in `allowed`, and in docs/using/mqtt.md.
+that are connected read up to that. What may differ is in `allowed`, and in docs/programming/mqtt.md.
 """
 import collections
 import concurrent.futures

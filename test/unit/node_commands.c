@@ -68,10 +68,10 @@ static void table_is_whole(void **state)
     assert_null(sk_node_command_find(&sk_node_commands, sk_slice_text("pings")));
 }
 
-// docs/reference/commands.md is written by script/reference: a row that is not there was added since.
+// docs/programming/commands.md is written by script/reference: a row that is not there was added since.
 static void every_command_is_documented(void **state)
 {
-    FILE *file = fopen("docs/reference/commands.md", "r");
+    FILE *file = fopen("docs/programming/commands.md", "r");
     assert_non_null(file);
     static char page[256 * 1024];
     page[fread(page, 1, sizeof page - 1, file)] = 0;
@@ -87,7 +87,8 @@ static void every_command_is_documented(void **state)
         for (; *row; row++)
             shown[size++] = *row == '|' ? ' ' : (char)(*row >= 'a' && *row <= 'z' ? *row - ('a' - 'A') : *row);
         shown[size] = 0; // a container is there with its subcommands
-        if (!strstr(page, shown)) fail_msg("%s is not in docs/reference/commands.md: run script/reference", shown + 3);
+        if (!strstr(page, shown))
+            fail_msg("%s is not in docs/programming/commands.md: run script/reference", shown + 3);
     }
 }
 

@@ -202,4 +202,4 @@ for space in $spaces; do
     all_see before GET "$space/kept"
     all_see after GET "$space/door"
 done
-good "no space lost a write, and node $dead is back. docs/using/spaces.md compares all protocols"
+good "no space lost a write, and node $dead is back. docs/programming/spaces.md compares all protocols"

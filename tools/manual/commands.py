@@ -6,7 +6,7 @@ from tools.manual.source import TEXT, TableError, read, table, unquote
 
 DATA_TABLE, NODE_TABLE = "src/redis/commands.def", "src/server/command/commands.def"
 SYNTAX = "tools/manual/syntax.txt"
-DIFFERENCES, SPACES = "differences.md", "../using/spaces.md#what-works-where"
+DIFFERENCES, SPACES = "differences.md", "spaces.md#what-works-where"
 ROW = re.compile(rf'^COMMAND\("([\w|.-]+)",\s+(-?\d+),\s+([^,]+),\s+([^"]+),\s+"([\w-]+)",([^"]+)"[\d.]+",\s+({TEXT})\)$', re.M)
 
 # In the order of the page. A family that is not here comes last, under its own name.

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from tools.manual import commands, settings
 from tools.manual.source import ROOT, TableError
 
-PAGES: dict[str, Callable[[], str]] = {"docs/reference/commands.md": commands.page, "docs/reference/settings.md": settings.page}
+PAGES: dict[str, Callable[[], str]] = {"docs/programming/commands.md": commands.page, "docs/reference/settings.md": settings.page}
 
 
 def problem(path: str, text: str) -> str | None:

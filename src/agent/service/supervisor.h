@@ -2,7 +2,7 @@
 //
 //     stand by --the lock is free--> wait a little, by load and battery --LOCK--> run --lease lost--> stand by
 //                                                                                  |
-//                                                        the program ends: its strategy decides (docs/operating/services.md)
+//                                                        the program ends: its strategy decides (docs/programming/services.md)
 //
 // A placed service has no standby: the agent starts a supervisor when the plan says so, which asks once, runs it, and ends.
 #ifndef SK_CLI_SERVICE_SUPERVISOR_H

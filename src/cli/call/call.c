@@ -211,7 +211,7 @@ const sk_verb sk_verb_call = {
             "Without a command it reads one from each line of its input, sends them over one connection, and stops at\n"
             "the first error. Passwords belong there, where other users of the machine cannot see them.\n"
             "Put -- before the command if an argument begins with two dashes, or is -a, -h or -p.\n"
-            "docs/reference/commands.md lists the commands.\n",
+            "docs/programming/commands.md lists the commands.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

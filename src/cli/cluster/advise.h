@@ -1,5 +1,5 @@
 // skein space advise: collects what the nodes have measured of their links and disks, and runs `skein-sim advise` on it
-// (docs/using/spaces.md).
+// (docs/programming/spaces.md).
 #ifndef SK_CLI_ADVISE_H
 #define SK_CLI_ADVISE_H
 

@@ -106,7 +106,7 @@ static void explain_lacking_key(void)
 {
     fputs(
         "skein member: this node cannot issue certificates: give --join one that has tls/ca.key, as voters with data\n"
-        "do. If none has, see \"A lost ca.key\" in docs/operating/security.md.\n",
+        "do. If none has, see \"A lost ca.key\" in docs/manual/certificates.md.\n",
         stderr);
 }
 

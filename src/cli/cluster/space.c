@@ -217,11 +217,11 @@ const sk_verb sk_verb_space = {
             "  alter NAME reads session | option memory-max 128mb | option rule \"$(cat rule.lua)\"\n"
             "  remove NAME [force]  removes an empty space; force removes its keys too\n"
             "\n"
-            "If in doubt, use raft: it takes all commands. docs/using/spaces.md compares the protocols.\n"
+            "If in doubt, use raft: it takes all commands. docs/programming/spaces.md compares the protocols.\n"
             "A primary space on two nodes stops when either dies, unless min-copies is 1.\n"
             "conflict chooses what a read shows after concurrent writes. last-writer: the latest value;\n"
             "merge: the lines of all values; custom: the result of a Lua 5.4 rule.\n"
-            "SIBLINGS key shows all values (docs/using/crdt-and-causal.md).\n",
+            "SIBLINGS key shows all values (docs/programming/crdt-and-causal.md).\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

@@ -1,4 +1,4 @@
-// skein device costs: the devices and logins that take most of what all share (docs/operating/shares.md).
+// skein device costs: the devices and logins that take most of what all share (docs/manual/shares.md).
 #include <stdio.h>
 #include "cli/device/words.h"
 #include "kit/ask.h"

@@ -1,4 +1,4 @@
-// skein device: a front end to the DEVICE command (docs/using/devices.md, docs/using/fleet.md).
+// skein device: a front end to the DEVICE command (docs/manual/devices.md, docs/manual/fleet.md).
 #include <stdio.h>
 #include "cli/device/print.h"
 #include "cli/device/removal.h"
@@ -167,7 +167,7 @@ const sk_verb sk_verb_device = {
         "place P, via ID, presence P, seen SECONDS, expiring DAYS, synced yes|no, reported JSON, each also after "
         "`not`;\n"
         "near LONGITUDE LATITUDE METRES, count N.\n"
-        "See docs/using/devices.md and docs/using/fleet.md.\n",
+        "See docs/manual/devices.md and docs/manual/fleet.md.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

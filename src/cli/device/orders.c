@@ -1,4 +1,4 @@
-// orders, release and discard; and the check before desire (docs/using/orders.md).
+// orders, release and discard; and the check before desire (docs/manual/orders.md).
 #include <stdio.h>
 #include "cli/device/print.h"
 #include "cli/device/words.h"

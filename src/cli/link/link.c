@@ -284,7 +284,7 @@ const sk_verb sk_verb_link = {
         "  skein link add 'meter/#' stream log maxlen 100000\n"
         "  skein link add 'news/#' channels\n\n"
         "The first makes {\"temp\": 21.5} on site/hall/7 a sample of the series air_temp{room=hall,sensor=7}.\n"
-        "These words can follow the name of the series (docs/using/series-io.md):\n"
+        "These words can follow the name of the series (docs/manual/readings.md):\n"
         "    retention TIME         how long samples are kept, such as 30d\n"
         "    gather TIME            how long readings may wait to share a write to the disk (default 500ms)\n"
         "    time PATH [zone ZONE]  take the time from this field of the payload\n"

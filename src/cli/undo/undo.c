@@ -1,4 +1,4 @@
-// skein undo: lists the deletions in the trash of all spaces, and takes one back (docs/using/undo.md).
+// skein undo: lists the deletions in the trash of all spaces, and takes one back (docs/manual/undo.md).
 #include <stdio.h>
 
 #include "base/words.h"
@@ -259,7 +259,7 @@ const sk_verb sk_verb_undo = {
     .usage = "[DELETION]",
     .summary = "brings back removed devices and series, and samples that a wrong setting has deleted",
     .help = "Without a name it takes back the newest deletion. Readings that have come since stay.\n"
-            "A deletion is kept for a day, or until its room is needed. See docs/using/undo.md.\n",
+            "A deletion is kept for a day, or until its room is needed. See docs/manual/undo.md.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

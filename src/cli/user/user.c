@@ -267,7 +267,7 @@ const sk_verb sk_verb_user = {
             "  skein user add grafana --viewer\n"
             "  skein user add heating '~heating:*' +@read +@write -@dangerous 'topic=heating/#'\n\n"
             "add and password make a password and print it, only this once. The rules are those of ACL SETUSER\n"
-            "(docs/operating/users.md); a user without any may do nothing. Devices get theirs by `skein device add`.\n",
+            "(docs/manual/users.md); a user without any may do nothing. Devices get theirs by `skein device add`.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

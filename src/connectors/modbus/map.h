@@ -1,4 +1,4 @@
-// A register map, from a spreadsheet (docs/using/modbus.md). Where it can be read in two ways, nothing is guessed.
+// A register map, from a spreadsheet (docs/manual/modbus.md). Where it can be read in two ways, nothing is guessed.
 #ifndef SK_CONNECTORS_MODBUS_MAP_H
 #define SK_CONNECTORS_MODBUS_MAP_H
 

@@ -1,4 +1,4 @@
-// The connector of the kind `notify` (docs/using/notifications.md). In the cluster it has a RECEIVER if it tells people
+// The connector of the kind `notify` (docs/manual/notifications.md). In the cluster it has a RECEIVER if it tells people
 // the present state, and else an uplink of the stream of alarms.
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-// Devices in a spreadsheet (docs/using/fleet.md): a row for each, below a row of titles. A row stands for the JSON object
+// Devices in a spreadsheet (docs/manual/fleet.md): a row for each, below a row of titles. A row stands for the JSON object
 // that `skein device export` prints for a device.
 #ifndef SK_IMPORT_SHEETS_DEVICE_SHEET_H
 #define SK_IMPORT_SHEETS_DEVICE_SHEET_H

@@ -1,4 +1,4 @@
-// Records for the audit log (docs/operating/users.md). The host numbers, chains and stores them.
+// Records for the audit log (docs/manual/users.md). The host numbers, chains and stores them.
 #ifndef SK_NODE_ENV_AUDIT_H
 #define SK_NODE_ENV_AUDIT_H
 

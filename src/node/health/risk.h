@@ -1,4 +1,4 @@
-// Whether this node expects to reach a limit (docs/operating/adapting.md). Only slow failures can be foreseen.
+// Whether this node expects to reach a limit (docs/programming/adapting.md). Only slow failures can be foreseen.
 //
 // Each cause is read as the share that is left before its limit. It raises an alarm when that share is small and its
 // trend (trend.h) reaches zero within the horizon. A few in a row are a risk. That ends when the share is ample again, or ten minutes after

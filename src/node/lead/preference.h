@@ -1,5 +1,5 @@
 // Which of two nodes should lead. The first difference decides: not stopping, energy level, not at risk, priority, fitness.
-// docs/operating/leadership.md gives the reasons.
+// docs/programming/leadership.md gives the reasons.
 #ifndef SK_NODE_LEAD_PREFERENCE_H
 #define SK_NODE_LEAD_PREFERENCE_H
 

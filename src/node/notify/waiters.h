@@ -1,4 +1,4 @@
-// Clients in a blocking command (docs/using/messages.md). Only its own node knows of a waiter. When that node sees something
+// Clients in a blocking command (docs/programming/messages.md). Only its own node knows of a waiter. When that node sees something
 // to take, it submits the command, which replies nil if somebody else was faster.
 //
 //     begin --> CONFIRMING --(this node is up to date)--> ASLEEP <------ nil ------+

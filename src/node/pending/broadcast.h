@@ -1,4 +1,4 @@
-// Carries the messages of PUBLISH to all nodes of one space, without the log or the disk (docs/using/messages.md). A message is
+// Carries the messages of PUBLISH to all nodes of one space, without the log or the disk (docs/programming/messages.md). A message is
 // held until its turn has come, and then appended to the space's notices.
 //
 //   raft     The leader stamps it with its term, a counter and its last log position. A node delivers it right after

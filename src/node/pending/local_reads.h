@@ -1,4 +1,4 @@
-// Reads that run on what this node has applied, without asking other nodes (docs/using/spaces.md).
+// Reads that run on what this node has applied, without asking other nodes (docs/programming/spaces.md).
 //
 //   local     runs at once
 //   session   runs once this node has applied every write that it has answered to any of its clients

@@ -1,4 +1,4 @@
-// The second check of a request's rights, at the place where it takes effect (docs/operating/users.md).
+// The second check of a request's rights, at the place where it takes effect (docs/manual/users.md).
 //
 // Users live in the system space's log, so replicas of another space know different versions of them at the same
 // position. Therefore the leader decides, as it does for time and randomness:

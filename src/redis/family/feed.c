@@ -1,4 +1,4 @@
-// FEED START, STOP and INFO, and reading the feed (docs/using/messages.md).
+// FEED START, STOP and INFO, and reading the feed (docs/programming/messages.md).
 #include "redis/family/feed.h"
 
 #include <inttypes.h>

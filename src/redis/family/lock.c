@@ -1,4 +1,4 @@
-// Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/using/locks.md says what they promise.
+// Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/programming/locks.md says what they promise.
 #include "base/phrases.h"
 #include "redis/arguments.h"
 #include "redis/part.h"

@@ -1,5 +1,5 @@
 // PUBLISH and SPUBLISH in a log entry: each replica hands the message to its node. Most messages take a way without
-// the log (docs/using/messages.md).
+// the log (docs/programming/messages.md).
 #include "redis/keyspace/data.h"
 #include "redis/notice.h"
 #include "redis/table.h"

@@ -1,4 +1,4 @@
-// The change feed of a key space (docs/using/messages.md): its latest changes, kept in a metadata table. Being replicated state,
+// The change feed of a key space (docs/programming/messages.md): its latest changes, kept in a metadata table. Being replicated state,
 // it is the same on every node and survives snapshots and restarts.
 //
 //     revision, index (eight bytes each, most significant first) -> fields and values, encoded as a command's arguments

@@ -1,4 +1,4 @@
-// The trash: what mass deletions have taken from a space, kept so that they can be undone (docs/using/undo.md).
+// The trash: what mass deletions have taken from a space, kept so that they can be undone (docs/manual/undo.md).
 //
 // A *deletion* is one act of a user. It has an *item* for each series or device, whose bytes only the part that made it
 // understands. A series' item may have a *copy*: its branch as it was, which shares its chunks and runs with the series.

@@ -1,4 +1,4 @@
-// ACL: shows and changes the users (docs/operating/users.md).
+// ACL: shows and changes the users (docs/manual/users.md).
 #include "server/command/family.h"
 
 #include <stdlib.h>

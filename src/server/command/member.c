@@ -1,4 +1,4 @@
-// The NODE subcommands that change the members (docs/operating/members.md). The reply comes when the system space has recorded
+// The NODE subcommands that change the members (docs/manual/machines.md). The reply comes when the system space has recorded
 // the change. The spaces follow by themselves, and NODE LIST shows how far they are.
 #include "server/command/family.h"
 

@@ -1,4 +1,4 @@
-// NODE QUERY's arguments (docs/using/queries.md).
+// NODE QUERY's arguments (docs/programming/queries.md).
 #include "server/command/family.h"
 
 #include "base/words.h"

@@ -1,4 +1,4 @@
-// READMODE: how fresh the reads of this connection must be (docs/using/spaces.md).
+// READMODE: how fresh the reads of this connection must be (docs/programming/spaces.md).
 #include "server/command/family.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-// SESSION: a session that moves from one node to another (command/token.h, docs/using/crdt-and-causal.md).
+// SESSION: a session that moves from one node to another (command/token.h, docs/programming/crdt-and-causal.md).
 #include "server/command/family.h"
 
 #include "base/alloc.h"

@@ -1,4 +1,4 @@
-// A token is a text that says what a session has seen. A client carries it to another node (docs/using/crdt-and-causal.md).
+// A token is a text that says what a session has seen. A client carries it to another node (docs/programming/crdt-and-causal.md).
 //
 // For each mergeable space that the connection has used, it holds the version vector of everything the node showed. It
 // is only handed out once all of that is on this node's disk. For a primary space the vector has one entry: the

@@ -1,4 +1,4 @@
-// MULTI, EXEC, DISCARD, WATCH and UNWATCH. docs/using/transactions.md says what they promise.
+// MULTI, EXEC, DISCARD, WATCH and UNWATCH. docs/programming/transactions.md says what they promise.
 //
 // From its first WATCH or MULTI on a connection has a gate (client/client.h), which keeps what it watches and queues.
 // EXEC routes the data commands and submits them as one entry (redis/transaction.h). If it meets a second space, it

@@ -8,7 +8,7 @@
 #include "resp/number.h"
 #include "site/rules/state/track.h"
 
-// A connector `notify`, with the flags that choose its alarms (docs/using/notifications.md).
+// A connector `notify`, with the flags that choose its alarms (docs/manual/notifications.md).
 typedef struct receiver {
     uint64_t bit;
     sk_slice stream, rules;

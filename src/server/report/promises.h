@@ -1,4 +1,4 @@
-// Judges the site's promises (docs/operating/health.md), from this node's copy of the state and the members' vitals.
+// Judges the site's promises (docs/manual/health.md), from this node's copy of the state and the members' vitals.
 // Status, the dashboard, the rule `health` and the heartbeat all read this list, and judge nothing themselves.
 //
 //   promises.c            store, node/N, certificates, and the troubles that all members share

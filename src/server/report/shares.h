@@ -1,4 +1,4 @@
-// The accounts that are over a share now (docs/operating/shares.md), by this node's copies of the spaces.
+// The accounts that are over a share now (docs/manual/shares.md), by this node's copies of the spaces.
 #ifndef SK_SERVER_REPORT_SHARES_H
 #define SK_SERVER_REPORT_SHARES_H
 

@@ -16,18 +16,18 @@
       "it cannot store a snapshot, so its log grows or it stays behind the others: its log says why; it keeps trying") \
     X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
     X(history_damaged, "some of its history cannot be read: keep the other nodes running to repair it; if there are "  \
-                       "none, its log names the period: see docs/using/history.md")                                    \
+                       "none, its log names the period: see docs/manual/history.md")                                   \
     X(history_unwritten, "it cannot write history to its disk, so samples pile up in memory: its log says why")        \
     X(history_filling, "its history is 85 % full, so the oldest samples are to go, or writes be refused: "             \
-                       "downsample, or see docs/using/full-history.md")                                                \
+                       "downsample, or see docs/manual/full-disk.md")                                                  \
     X(history_full,                                                                                                    \
       "its history is full and refuses writes: SPACE ALTER name OPTION history-max size, or history-full drop")        \
     X(history_losing,                                                                                                  \
       "its history is so full that it drops unsent or downsampled samples: raise history-max, or keep less")           \
     X(replicas_differ,                                                                                                 \
-      "a peer holds other data than it does: its log says where; see 'The scrub' in docs/operating/recovery.md")       \
+      "a peer holds other data than it does: its log says where; see 'The scrub' in docs/manual/recovery.md")          \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \
-                 "and still elect no leader, see 'A lost majority' in docs/operating/recovery.md")                     \
+                 "and still elect no leader, see 'A lost majority' in docs/manual/recovery.md")                        \
     X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \
     X(majority_replaced,                                                                                               \
       "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \

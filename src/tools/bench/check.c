@@ -140,7 +140,7 @@ const sk_verb sk_verb_check = {
             "with the concurrent operations and the states that were possible before it.\n"
             "\n"
             "Exit codes: 0 all hold, 1 one is violated, 2 one is unknown or unreadable (and none violated).\n"
-            "docs/reference/check.md says what the models and consistencies are.\n",
+            "docs/programming/check.md says what the models and consistencies are.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

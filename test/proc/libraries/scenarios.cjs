@@ -134,7 +134,7 @@ main({
 
   async redlock() {
     const redlock = (clients) => new (require('redlock'))(clients, { retryCount: 0 });
-    // One address; then three, each with a space of its own (docs/using/locks.md).
+    // One address; then three, each with a space of its own (docs/programming/locks.md).
     for (const clients of [(node) => [ioredis(node)], () => [0, 1, 2].map((node) => ioredis(node, { db: node + 2 }))]) {
       const lock = await redlock(clients(0)).lock('redlock', 600000);
       await assert.rejects(redlock(clients(1)).lock('redlock', 600000), { name: 'LockError' });

@@ -1,4 +1,4 @@
-// Why an entry of the broker's is written, judged by its first step. docs/operating/flash.md explains the answers.
+// Why an entry of the broker's is written, judged by its first step. docs/manual/flash.md explains the answers.
 #ifndef SK_SITE_BROKER_STATE_CAUSE_H
 #define SK_SITE_BROKER_STATE_CAUSE_H
 

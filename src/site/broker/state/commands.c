@@ -1,4 +1,4 @@
-// MQTT PUBLISH, GET, TOPICS, CLIENTS, KICK and the links (docs/using/mqtt.md). They run on the broker's replicated
+// MQTT PUBLISH, GET, TOPICS, CLIENTS, KICK and the links (docs/programming/mqtt.md). They run on the broker's replicated
 // state.
 #include "site/broker/state/commands.h"
 

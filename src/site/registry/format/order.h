@@ -1,4 +1,4 @@
-// An *order* is one desired value of one set-point, and what has become of it (docs/using/orders.md). The registry keeps
+// An *order* is one desired value of one set-point, and what has become of it (docs/manual/orders.md). The registry keeps
 // it, and a connector tells the registry what it sees. Below level 5 the connector keeps it, by the same rules.
 //
 //     given -> writing -> delivered -> confirmed -> overridden

@@ -1,4 +1,4 @@
-// DEVICE (docs/using/devices.md). These commands run on the registry's replicated state: site/registry/state/table.h.
+// DEVICE (docs/manual/devices.md). These commands run on the registry's replicated state: site/registry/state/table.h.
 #include "base/json_patch.h"
 #include "base/text.h"
 #include "mqtt/topic.h"

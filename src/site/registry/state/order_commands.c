@@ -1,4 +1,4 @@
-// DEVICE ORDERS, DEVICE CHECK and DEVICE RELEASE (docs/using/orders.md).
+// DEVICE ORDERS, DEVICE CHECK and DEVICE RELEASE (docs/manual/orders.md).
 #include "base/json_read.h"
 #include "redis/arguments.h"
 #include "redis/table.h"

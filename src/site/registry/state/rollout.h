@@ -1,4 +1,4 @@
-// A rollout gives a patch of desired state to its devices, so many at a time (docs/using/fleet.md). It is rows of the
+// A rollout gives a patch of desired state to its devices, so many at a time (docs/manual/fleet.md). It is rows of the
 // registry's table and tasks on the broker's agenda, so every replica runs it alike and no node is needed for it.
 //
 //     away <-> waiting -> under way -> done | failed | timed out | lost

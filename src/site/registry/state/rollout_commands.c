@@ -1,4 +1,4 @@
-// DEVICE ROLLOUT and DEVICE ROLLOUTS (docs/using/fleet.md).
+// DEVICE ROLLOUT and DEVICE ROLLOUTS (docs/manual/fleet.md).
 #include "base/json_patch.h"
 #include "base/words.h"
 #include "redis/arguments.h"

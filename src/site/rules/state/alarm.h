@@ -1,4 +1,4 @@
-// The alarms of a rule that has a SEVERITY (docs/using/alarms.md): one row for each subject and cause. A subject is a
+// The alarms of a rule that has a SEVERITY (docs/manual/alarms.md): one row for each subject and cause. A subject is a
 // series, a device, or a name that ALARM SET or a finding has given. Only the leader's steps and commands change them.
 //
 //     none --begins--> waiting --FOR--> firing --ACK--> acknowledged --ends--> none

@@ -1,4 +1,4 @@
-// ALARM LIST and HELP (docs/using/alarms.md). The other subcommands run at the leader: see site/rules/step.
+// ALARM LIST and HELP (docs/manual/alarms.md). The other subcommands run at the leader: see site/rules/step.
 #include <math.h>
 #include "base/numbers.h"
 #include "base/words.h"

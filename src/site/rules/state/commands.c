@@ -1,4 +1,4 @@
-// RULE INFO, LIST and HELP (docs/using/rules.md). The other subcommands run at the leader: see site/rules/step.
+// RULE INFO, LIST and HELP (docs/programming/rules.md). The other subcommands run at the leader: see site/rules/step.
 #include "base/words.h"
 #include "redis/arguments.h"
 #include "resp/pairs.h"

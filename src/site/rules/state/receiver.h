@@ -1,4 +1,4 @@
-// A receiver of alarms that people read (docs/using/notifications.md): which alarms it hears of, and the budget of each of
+// A receiver of alarms that people read (docs/manual/notifications.md): which alarms it hears of, and the budget of each of
 // its recipients. news.h has what they were told.
 //
 // A budget is two token buckets. The common one pays for any message. The reserve pays only for an urgent one (news.h),

@@ -1,4 +1,4 @@
-// RECEIVER SET, DROP, INFO and HELP (docs/using/notifications.md). A receiver's name counts as a key, so it chooses the
+// RECEIVER SET, DROP, INFO and HELP (docs/manual/notifications.md). A receiver's name counts as a key, so it chooses the
 // space and is subject to rights. message_commands.c has the other subcommands.
 #include "base/hash.h"
 #include "base/numbers.h"

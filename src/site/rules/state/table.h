@@ -1,4 +1,4 @@
-// The rules of a key space (docs/using/rules.md) and their progress, as rows of one metadata table.
+// The rules of a key space (docs/programming/rules.md) and their progress, as rows of one metadata table.
 //
 //   definition.h   a rule, and the words of RULE CREATE
 //   track.h        how far a rule has come in a series or a stream, and when it has work

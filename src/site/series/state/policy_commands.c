@@ -1,4 +1,4 @@
-// TS.DOWNSAMPLE (docs/using/downsampling.md). A pattern counts as a key, so it chooses the space, and it takes the rights
+// TS.DOWNSAMPLE (docs/manual/history.md). A pattern counts as a key, so it chooses the space, and it takes the rights
 // to all keys that it could match (acl/check.c).
 #include "base/words.h"
 #include "redis/arguments.h"

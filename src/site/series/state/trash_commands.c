@@ -1,4 +1,4 @@
-// TS.REMOVE, and TRASH (docs/using/undo.md).
+// TS.REMOVE, and TRASH (docs/manual/undo.md).
 #include "redis/arguments.h"
 #include "redis/table.h"
 #include "resp/pairs.h"

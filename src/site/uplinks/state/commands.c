@@ -1,4 +1,4 @@
-// UPLINK (docs/using/uplinks.md). An uplink's name counts as a key, so it chooses the space and is subject to rights.
+// UPLINK (docs/manual/uplinks.md). An uplink's name counts as a key, so it chooses the space and is subject to rights.
 #include <inttypes.h>
 
 #include "base/hash.h"

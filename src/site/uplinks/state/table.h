@@ -1,4 +1,4 @@
-// The uplinks of a key space (docs/using/uplinks.md), in a metadata table. An uplink keeps no records, only how far the
+// The uplinks of a key space (docs/manual/uplinks.md), in a metadata table. An uplink keeps no records, only how far the
 // receiver has confirmed those of its source.
 //
 //     'a', name -> sk_uplink        first in the table; series.c and aside.c have the rest
