@@ -73,6 +73,8 @@ bool sk_evaluation_matches(sk_evaluation *evaluation, const sk_regex *regex, sk_
 void sk_evaluation_note(sk_evaluation *evaluation, enum sk_note_kind kind, int64_t from, int64_t end);
 // The rule for counters had to guess.
 void sk_evaluation_note_step(sk_evaluation *evaluation, int64_t from, int64_t end);
+// A guess, since samples that come unevenly were counted alike.
+void sk_evaluation_note_uneven(sk_evaluation *evaluation, int64_t from, int64_t end);
 // Notes those of these fields that the bucket did not keep. False: it has not even an estimate of them.
 bool sk_evaluation_uses(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields);
 void sk_evaluation_note_samples(sk_evaluation *evaluation, const sk_rollup *bucket); // each of them would be needed

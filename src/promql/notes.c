@@ -86,11 +86,14 @@ static void explain_missing(unsigned fields, sk_buffer *out)
 
 static void explain_guess(unsigned fields, sk_buffer *out)
 {
-    bool of_hold = fields != SK_ROLLUP_RISE, of_counter = fields & SK_ROLLUP_RISE;
+    bool of_hold = !fields || (fields & SK_ROLLUP_LAST), of_counter = fields & SK_ROLLUP_RISE;
     if (of_hold) sk_buffer_append_text(out, "a value was held for longer than is usual for its series");
     if (of_hold && of_counter) sk_buffer_append_text(out, ", and ");
     if (of_counter)
         sk_buffer_append_text(out, "a meter may have restarted, rolled over, run backwards or been misread");
+    if (!(fields & SK_ROLLUP_SAMPLES)) return;
+    if (of_hold || of_counter) sk_buffer_append_text(out, ", and ");
+    sk_buffer_append_text(out, "samples come unevenly but count alike; a subquery such as [1d:1m] weighs them by time");
 }
 
 void sk_note_explain(const sk_note *note, sk_buffer *out)

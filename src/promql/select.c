@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "promql/operator.h"
 #include "promql/quantile.h"
+#include "promql/uneven.h"
 #include "promql/walk.h"
 
 enum { STEP_WORK = 3, MATCHER_WORK = 4, QUANTILE_WORK = 3 };
@@ -35,8 +36,10 @@ typedef struct selector_state {
     // Whether values hold at the series' own pace, and whether the panes are a walk's. A strict row walks only the windows
     // that need it.
     bool holds, walks, has_presence;
-    bool seeks_gaps; // once its sums are made
-    size_t gap_step;
+    bool has_values; // and at most a second pass is left, which is one of these
+    bool seeks_gaps, checks_spacing;
+    size_t second_step;
+    sk_uneven_pass uneven;
     sk_sample_hold *hold;
     sk_sample_walk walk;
     // The last two samples. They stay so up to `held_until`, and count for `held_ms`. If that `may_grow`, it is only the
@@ -238,7 +241,9 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
                        (self->function == SK_FN_SUM_OVER_TIME || self->function == SK_FN_COUNT_OVER_TIME);
     if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function))
         open_hold(self, series->hold_ms, series->lookback_ms);
-    self->gap_step = 0;
+    self->checks_spacing = is_for_sensors(evaluation, series) && sk_uneven_matters(self->function);
+    if (self->checks_spacing) sk_uneven_begin(&self->uneven);
+    self->second_step = 0;
     if (self->seeks_gaps) sk_sample_walk_begin(&self->walk, end_of(self, 0) - self->range_ms);
 }
 
@@ -250,7 +255,7 @@ static bool open_row(selector_state *self, size_t row)
     self->walks = self->holds;
     self->reached = self->held_until = INT64_MIN;
     self->base.at = 0;
-    self->base.filled = false;
+    self->base.filled = self->has_values = false;
     return self->open = true;
 }
 
@@ -573,8 +578,8 @@ static bool take_summaries(selector_state *self)
 // A sum lacks the readings that never came. It does not walk, so its windows are walked afterwards for their gaps alone.
 static bool note_gaps(selector_state *self)
 {
-    for (; self->seeks_gaps && self->base.filled && self->gap_step < self->base.steps.count; self->gap_step++) {
-        int64_t end = end_of(self, self->gap_step);
+    for (; self->seeks_gaps && self->base.filled && self->second_step < self->base.steps.count; self->second_step++) {
+        int64_t end = end_of(self, self->second_step);
         if (self->walk.reached < end - self->range_ms) sk_sample_walk_begin(&self->walk, end - self->range_ms);
         if (!sk_sample_walk_to(&self->walk, end, &(sk_window_summary){0})) return false;
     }
@@ -632,15 +637,36 @@ static bool take_quantiles(selector_state *self)
 
 // ---- The operator ----
 
+static bool take_values(selector_state *self)
+{
+    if (self->function == SK_FN_QUANTILE_OVER_TIME) return take_quantiles(self);
+    return self->function < SK_FN_QUANTILE_OVER_TIME ? take_summaries(self) : take_last_samples(self);
+}
+
+static bool check_spacing(selector_state *self)
+{
+    sk_promql_operator *base = &self->base;
+    if (!self->checks_spacing) return true;
+    for (; self->second_step < base->steps.count; self->second_step++, base->evaluation->work++) {
+        int64_t end = end_of(self, self->second_step);
+        sk_step_window window = {.start = end - self->range_ms, .end = end};
+        double *value = &base->out[self->second_step];
+        if (!sk_evaluation_may_go_on(base->evaluation)) return false;
+        if (sk_is_value(*value) && !sk_uneven_check(&self->uneven, &self->cursor, self->function, &window, value))
+            return false;
+    }
+    sk_uneven_end(&self->uneven, base->evaluation);
+    return true;
+}
+
 static bool compute(sk_promql_operator *base, size_t row)
 {
     selector_state *self = (selector_state *)base;
-    bool done =
-        open_row(self, row) && (self->function < SK_FN_QUANTILE_OVER_TIME    ? take_summaries(self) && note_gaps(self)
-                                : self->function == SK_FN_QUANTILE_OVER_TIME ? take_quantiles(self)
-                                                                             : take_last_samples(self));
-    if (done) close_row(self, row);
-    return done;
+    if (!open_row(self, row)) return false;
+    if (!self->has_values) self->has_values = take_values(self);
+    if (!self->has_values || !note_gaps(self) || !check_spacing(self)) return false;
+    close_row(self, row);
+    return true;
 }
 
 bool sk_select_samples(sk_promql_operator *base, size_t row, const sk_promql_sample **samples, size_t *count)
