@@ -4,10 +4,14 @@
     script/lint FILE...     these files, unless they are exempt
 
 .clang-tidy, .flake8 and .eslintrc.json choose the checks. Who moves an exempt file changes its line in the list.
+C that was found clean is remembered in ~/.cache/skein-lint, until it, a header, the checks or clang-tidy changes.
 """
+import contextlib
 import functools
+import hashlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 from typing import Callable
@@ -18,6 +22,7 @@ CLANG_TIDY = "clang-tidy-19"
 # Debian's eslint. A Node.js from elsewhere does not look for Debian's modules by itself.
 ESLINT = ("env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix")
 FIXTURES = "test/tidy/"  # wrong on purpose
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "skein-lint")
 
 
 def output(*command: str) -> tuple[int, str]:
@@ -55,9 +60,31 @@ def compiler_flags() -> list[str]:
     return flags + ["-isystem" + folder for folder in re.findall(r"include_directories\('(/[^']+)'", read("meson.build"))]
 
 
+@functools.cache
+def digest(path: str) -> str:
+    with open(path, "rb") as file:
+        return hashlib.sha256(file.read()).hexdigest()
+
+
+def analyze(path: str, flags: list[str]) -> str:
+    command = [CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", path, "--", *flags]
+    status, rule = output("cc", "-M", *flags, path)
+    program, inputs = shutil.which(CLANG_TIDY), [word for word in rule.split()[1:] if word != "\\"]
+    if status or not program or not all(map(os.path.isfile, inputs)):
+        return complaints(*command)
+    key = " ".join(command + [digest(name) for name in (program, ".clang-tidy", *inputs)])
+    mark = os.path.join(CACHE, hashlib.sha256(key.encode()).hexdigest())
+    text = "" if os.path.exists(mark) else complaints(*command)
+    if not text:
+        with contextlib.suppress(OSError):  # a home that cannot be written only costs time
+            os.makedirs(CACHE, exist_ok=True)
+            open(mark, "w").close()
+    return text
+
+
 def lint_c(path: str, flags: list[str], exempt: set[str]) -> str:
     """The analyzer follows calls into headers. What it finds in an exempt one is left out; a compiler's error never is."""
-    text = complaints(CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", path, "--", *flags)
+    text = analyze(path, flags)
     findings = re.split(r"^(?=\S+:\d+:\d+: error: )", text, flags=re.M)[1:]
     if not findings:
         return text
