@@ -40,7 +40,7 @@ BACKGROUND = ["nice", "-n", "15"]  # for CPU-bound work that runs beside them
 IDLE = ["chrt", "--idle", "0"]  # gets only the time that nobody else wants, and gives way at once
 # C tests that take more than ten seconds under the sanitizers and are left to --all.
 SLOW = {"paper/causal_catchup", "unit/damaged_files", "unit/long_run", "unit/mergeable", "unit/sim_world", "unit/space_drop", "unit/spaces",
-        "unit/tree", "unit/wal_crash", "unit/wal_damage"}
+        "unit/tree", "unit/wal_crash", "unit/wal_damage", "unit/mqtt-bounds", "unit/rule_index"}
 # Long runs of whole nodes. Except in the long form they have SK_VERIFY and no sanitizers, which see nodes in sim/*-debug.
 OPTIMISED = set() if LONG else {"unit/long_run", "unit/sim_world", "unit/space_drop"}
 
@@ -94,7 +94,8 @@ def simulations(protocol):
     yield run("-debug", "debug", "--seeds", f"1..{600 if LONG else 10}", quick=False)
     if protocol == "raft":
         yield run("-mqtt", "verify", "--preset", "operator", "--workload", "mqtt", "--seeds", f"1..{100 * times}")
-        yield run("-site", "release", "--workload", "site", "--seeds", f"1..{3000 if LONG else 30}")
+        yield run("-site", "release", "--workload", "site", "--seeds", "1..3")
+        yield run("-site-more", "release", "--workload", "site", "--seeds", f"4..{3000 if LONG else 30}", quick=False)
         yield run("-site-verify", "verify", "--workload", "site", "--seeds", f"101..{100 + 20 * times}")
         yield run("-readings", "verify", "--preset", "brief", "--workload", "readings", "--seeds", f"1..{40 * times}")
         yield run("-site-readings", "release", "--workload", "site-readings", "--seeds", f"1..{10 * times}")

@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# all: it compiles much of the daemon again
 # needs: release skein-sim
 """Adds two protocols, a part, a command and a kind of waiting as docs/internals/architecture.md says, and nowhere else; then uses them.
 
