@@ -98,7 +98,7 @@ def row(kind, rounds):
             f"{number(middle(rounds, 'w1', 'p50_ms'), 2)}; {number(middle(rounds, 'w64', 'p99_ms'), 1)} / {number(middle(rounds, 'w256', 'p99_ms'), 1)}",
             f"{number(middle(rounds, 'w64', 'cpu_us'))} / {number(middle(rounds, 'w256', 'cpu_us'))}",
             f"{short(middle(rounds, 'r64', 'per_second'))}, p99 {number(middle(rounds, 'r64', 'p99_ms'), 1)} ms; {kind.reads}",
-            f"{number(middle(rounds, 'kill_ms'))} / {number(middle(rounds, 'stop_ms'))}", number(middle(rounds, "rss_mib"), 1)]
+            f"{number(middle(rounds, 'kill_ms'))} / {number(middle(rounds, 'stop_ms'))}"]
 
 
 def ratio(ours, theirs, *path):
@@ -124,12 +124,12 @@ def ratio_row(kind, ours, theirs):
         return ratio_text(pairs, 2) if pairs else "-"
     return [kind.name, " / ".join(map(rate, ("w1", "w64", "w256"))), cell("p16", "per_second"), cell("w1", "p50_ms"),
             f"{cell('w64', 'p99_ms')} / {cell('w256', 'p99_ms')}", f"{cell('w64', 'cpu_us')} / {cell('w256', 'cpu_us')}",
-            f"{cell('r64', 'per_second')}; p99 {cell('r64', 'p99_ms')}"]
+            f"{cell('r64', 'per_second')}; p99 {cell('r64', 'p99_ms')}", cell("rss_mib")]
 
 
 def section(kinds, rounds, facts, floors, arguments):
     heads = ["system", "writes/s, 1 / 64 / 256 connections", "writes/s, 64 × 16 under way", "p50 ms with 1; p99 ms with 64 / 256",
-             "server CPU µs a write, 64 / 256", "reads/s, 64", "failover ms, killed / frozen leader", "RSS MiB idle, a node"]
+             "server CPU µs a write, 64 / 256", "reads/s, 64", "failover ms, killed / frozen leader"]
     once = [kind.name for kind in kinds if len(rounds[kind.name]) < len(rounds["Skein"])]
     fewer = f" (one round for failovers and for {'; '.join(once)})" if once else ""
     lines = [f"{machine_text(facts)}. Medians of {len(rounds['Skein'])}{fewer}; {VALUE}-byte values, {KEYS:,} keys, {arguments.seconds:g} s a figure.", "",
@@ -141,8 +141,9 @@ def section(kinds, rounds, facts, floors, arguments):
                   f"{short(middle(etcd, 'p16', 'per_second'))} with 1,024 on 64.", ""]
     lines += [f"One node's disk alone (4 KiB over preallocated bytes, then fdatasync): {median(floors) * 1000:.3f} ms.", "",
               "Ratios Skein : system, each taken within one round, then the median; for writes/s the geometric mean and its 95 % interval. "
-              "Rates: more is better; times and CPU: less is.", "",
-              table(["against", "writes/s, 1 / 64 / 256", "64 × 16 under way", "p50 with 1", "p99, 64 / 256", "CPU a write, 64 / 256", "reads, 64"],
+              "Rates: more is better; times, CPU and memory: less is.", "",
+              table(["against", "writes/s, 1 / 64 / 256", "64 × 16 under way", "p50 with 1", "p99, 64 / 256", "CPU a write, 64 / 256", "reads, 64",
+                     "idle memory"],
                     [ratio_row(kind, rounds["Skein"], rounds[kind.name]) for kind in kinds if kind.name != "Skein"])]
     if etcd:
         lines += ["", "Against etcd's best with 256 calls, however driven: "

@@ -122,7 +122,7 @@ def connections_rows(directory, arguments, raw):
         idlers.close()
         found = raw["connections"] = idle_connections(ground, arguments.idle, arguments.rounds, arguments.seconds)
     share = median([after / before for before, after in zip(found["without"], found["with"])])
-    return [[f"a node with {arguments.idle:,} idle connections (without: {fresh:.1f} MiB)", f"{raw['idle_alone_mib'][1]:.1f} MiB"],
+    return [[f"what {arguments.idle:,} idle connections add to a node", f"{raw['idle_alone_mib'][1] - fresh:.1f} MiB"],
             [f"writes/s of 64 connections with {arguments.idle:,} idle ones on the same node, medians of {arguments.rounds}",
              f"{share * 100:.0f} % of those without"]]
 

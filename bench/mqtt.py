@@ -124,13 +124,14 @@ def text_of(raw: dict[str, Any], arguments: argparse.Namespace) -> str:
     others = ["Mosquitto", *(other.partition("=")[0] for other in arguments.other)]
     heads = ["load", "nodes", "Skein", *others, *(f"Skein / {name}" for name in others), "processor µs a message: all nodes, Mosquitto",
              "Skein's bytes to disk a message"]
-    sizes = [[name, f"{one['idle_mib']:.1f} MiB", f"{one['connection_bytes']:,.0f} B"] for name, one in raw["memory"].items()]
+    sizes = [[name, f"{one['idle_mib'] / raw['memory']['Skein']['idle_mib']:.1f}", f"{one['connection_bytes']:,.0f} B"]
+             for name, one in raw["memory"].items()]
     return (f"{machine_text(raw['machine'])}. Deliveries per second, median of {arguments.rounds} rounds: 64-byte messages and, unless the row "
             f"says otherwise, 16 publishers with 16 subscribers and 16 under way each. One Mosquitto {raw['mosquitto']}, which stores nothing "
             "and has no bound on its queues. "
             "A ratio is the geometric mean over the rounds, which the brokers take in turn, with its 95 % interval.\n\n"
             + table(heads, rows) + "\n\n"
-            + table(["memory", "idle", f"each of {arguments.idle:,} idle subscribers"], sizes))
+            + table(["memory", "idle, times Skein's", f"each of {arguments.idle:,} idle subscribers"], sizes))
 
 
 def slow_text(raw: dict[str, Any], arguments: argparse.Namespace) -> str:

@@ -9,7 +9,7 @@ import time
 from harness import ROOT
 from measure import DOCUMENT, say, table, write_section
 
-# The README's sources come first. The last counts bytes and wake-ups, and needs no quiet machine.
+# The last counts bytes and wake-ups, and needs no quiet machine.
 SECTIONS = {
     "compare": "compare --brief --rounds 10 --seconds 1",
     "failover": "failover --kills 20 --freezes 6 --starts 3",
@@ -19,6 +19,7 @@ SECTIONS = {
     "series": "series --rounds 1",
     "memory": "memory --rounds 2 --seconds 0.8",
     "alarm": "alarm",
+    "wear": "wear --short",
     "promql": "promql",
     "modbus": "modbus",
     "slow": "slow --rounds 6 --seconds 2",
@@ -35,16 +36,15 @@ def cells(page: str, section: str, row: str) -> list[str]:
 
 
 def figures(page: str) -> str:
-    mqtt, writes = cells(page, "mqtt", "QoS 1, stored sessions | 3"), cells(page, "compare", "Skein |")[1].split(" / ")
-    ratio, _, interval = mqtt[cells(page, "mqtt", "load").index("Skein / Mosquitto")].partition(" ")
-    kills = cells(page, "failover", "leader killed")
+    ratio, _, interval = cells(page, "journey", "readings stored a second")[1].partition(" ")
+    with_option, without = (cells(page, "wear", f"GB a day and node: an ordinary site | {option}")[2].split()[0] for option in ("5s", "off"))
     return str(table(["measure", "result"], [
-        ["MQTT messages a second at QoS 1, each on a majority's disks",
-         f"{mqtt[2]}: {ratio} times one Mosquitto that stores nothing {interval}".strip()],
-        ["samples a second as line protocol, each on a majority's disks", cells(page, "series", "Skein, three nodes")[1]],
-        ["256-byte writes a second with 64 and 256 connections", "; ".join(writes[1:])],
-        ["from killing the leader to the next acknowledged write", f"median {kills[1]} ms, worst of {kills[0].split()[-2]}: {kills[2]} ms"],
-        ["an idle node without TLS", f"{cells(page, 'memory', 'a node at rest')[1]}, no disk writes"]]))
+        ["readings a second, from a device's MQTT into history on three disks",
+         f"{cells(page, 'journey', 'Skein, three nodes')[1]}, which is {ratio} times one Mosquitto with one InfluxDB {interval}"],
+        ["flash written by a site of 200 devices, a day and machine", f"{without} GB, or {with_option} GB with `sync-every`"],
+        ["memory of a node with 500 devices and 5,000 series", cells(page, "memory", "the largest of three nodes")[1].split(";")[0]],
+        ["from the leader's end to the next stored write",
+         f"{cells(page, 'failover', 'leader killed')[1]} ms if it is killed, {cells(page, 'failover', 'leader frozen')[1]} ms if it falls silent"]]))
 
 
 def main(words: list[str]) -> int:
