@@ -88,7 +88,10 @@ seldom_sources = run_command(sources, 'src/rdb', 'src/protocol/chain', 'src/prot
                              'src/server/report', 'src/site/registry', 'src/site/rules', 'src/site/uplinks', 'src/site/ledger',
                              'src/site/series/node', 'src/node/access', 'src/node/cluster', 'src/node/commit', 'src/node/health',
                              'src/node/history', 'src/node/lead', 'src/node/query', 'src/node/relay', 'src/node/users',
-                             'src/protocol/paxos', 'src/protocol/primary', 'src/tlog', 'src/trust', check: true).stdout().split()
+                             'src/protocol/paxos', 'src/protocol/primary', 'src/tlog', 'src/trust', 'src/protocol/causal',
+                             'src/protocol/crdt', 'src/protocol/merger', 'src/redis/family', 'src/redis/mergespace', 'src/redis/conflict',
+                             'src/redis/registers', 'src/redis/cachespace', 'src/redis/commit', 'src/node/notify', 'src/node/pending',
+                             'src/acl', check: true).stdout().split()
 unpadded_args = seldom_args.length() > 0 ? cc.get_supported_arguments('-fno-align-functions', '-fno-align-jumps') : []
 other_sources = []
 foreach file : core_sources
@@ -122,7 +125,7 @@ if not llhttp.found() # Debian 12 has it as source, in node-llhttp
         'llhttp', '/usr/share/llhttp/api.c', '/usr/share/llhttp/http.c', '/usr/share/llhttp/llhttp.c',
         c_args: ['-w', '-DLLHTTP_STRICT_MODE=1'], include_directories: llhttp_include))
 endif
-host = static_library('host', host_sources, page, include_directories: include, dependencies: [net_dep, uv, llhttp])
+host = static_library('host', host_sources, page, c_args: seldom_args, include_directories: include, dependencies: [net_dep, uv, llhttp])
 host_dep = declare_dependency(link_with: host, include_directories: include, dependencies: [net_dep, uv, threads])
 
 client_sources = run_command(sources, 'src/client', check: true).stdout().split()
