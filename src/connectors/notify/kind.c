@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "connectors/notify/send.h"
 #include "connectors/notify/alertmanager.h"
+#include "connectors/notify/locality.h"
 #include "connectors/notify/news_sender.h"
 #include "connectors/notify/queue_sender.h"
 #include "kit/duration.h"
@@ -173,11 +174,12 @@ static bool suits_level_4(sk_connector *connector)
 {
     const sk_notify_receiver *receiver = connector->state;
     if (!sk_connector_setting(connector, "--daily") && !sk_connector_setting(connector, "--hold-down") &&
+        !sk_connector_setting(connector, "--tz") && !sk_connector_setting(connector, "--dashboard") &&
         !receiver->own_name)
         return true;
     return sk_connector_refuse(connector,
-                               "--daily, --hold-down and a name behind a mail server's URL need cluster level 5: "
-                               "see skein call NODE LEVEL RAISE");
+                               "--tz, --dashboard, --daily, --hold-down and a name behind a mail server's URL "
+                               "need cluster level 5: see skein call NODE LEVEL RAISE");
 }
 
 static bool prepare(sk_connector *connector, sk_server *admin)
@@ -188,6 +190,7 @@ static bool prepare(sk_connector *connector, sk_server *admin)
     if (!admin->code && !has_level_5 && !suits_level_4(connector)) return false;
     if (!find_space(connector, admin, names_of(connector).stream)) return false;
     sk_notify_names names = names_of(connector);
+    sk_notify_find_dashboard(connector, admin);
     enum former_connector former = find_former(connector, admin, &names);
     if (receiver->is_for_people && has_level_5) make_receiver(connector, admin, &names, former);
     else make_uplink(connector, admin, &names, former);
@@ -211,6 +214,7 @@ static void run(sk_connector *connector)
     sk_notify_receiver *receiver = connector->state;
     sk_notify_names names = names_of(connector);
     sk_notify_worker worker;
+    sk_notify_enter_zone(connector);
     sk_notify_worker_init(&worker, receiver, &names);
     if (receiver->protocol == SK_NOTIFY_ALERTMANAGER) sk_notify_run_alertmanager(&worker);
     else if (sk_connector_setting(connector, NEWS_SETTING)) sk_notify_run_news_sender(&worker);
@@ -219,6 +223,7 @@ static void run(sk_connector *connector)
 
 static void watch(sk_connector *connector)
 {
+    sk_notify_enter_zone(connector);
     sk_notify_watch(connector->state);
 }
 
@@ -227,6 +232,7 @@ static bool probe(sk_connector *connector)
 {
     sk_notify_receiver *receiver = connector->state;
     char node[24], name[48], words[SK_NOTIFY_WORDS_SIZE];
+    sk_notify_enter_zone(connector);
     (void)snprintf(node, sizeof node, "node %" PRIu32, connector->node_id);
     sk_notify_event event =
         sk_notify_event_own("test", "test", node, joined(connector, "", "Alarms reach you by ", ""));
@@ -257,6 +263,8 @@ static const sk_flag flags[] = {
     {"--rules", NULL, "PATTERN", "only alarms of the rules whose names match"},
     {"--stream", NULL, "KEY", "the stream of events, whose key chooses the space (default alarms)"},
     {"--site", NULL, "NAME", "begins each title, to tell sites apart"},
+    {"--tz", NULL, "ZONE", "of the times in its texts, such as Europe/Berlin (default: the machine's)"},
+    {"--dashboard", NULL, "URL", "the address that its links lead to, or off (default: the site's own)"},
     {"--burst", NULL, "N",
      "messages in a row: people get no more, and a program's further events share one (default 10)"},
     {"--daily", NULL, "N", "people: the most messages in a day, which scales their whole budget (default 222)"},

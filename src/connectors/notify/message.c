@@ -22,6 +22,33 @@ const char *sk_notify_time(uint64_t time_ms, char out[SK_NOTIFY_TIME_SIZE])
 
 // ---- For people ----
 
+static const char *local_time(uint64_t time_ms, char out[SK_NOTIFY_TIME_SIZE])
+{
+    time_t seconds = (time_t)(time_ms / 1000);
+    struct tm date;
+    if (!localtime_r(&seconds, &date) || !strftime(out, SK_NOTIFY_TIME_SIZE, "%Y-%m-%d %H:%M %Z", &date)) *out = 0;
+    return out;
+}
+
+static void put_percent_encoded(sk_slice text, sk_buffer *out)
+{
+    for (size_t i = 0; i < text.size; i++)
+        sk_buffer_printf(out, sk_text_is_name(sk_slice_make(text.data + i, 1), "-._") ? "%c" : "%%%02X", text.data[i]);
+}
+
+// To its alarm, or to all if it has several.
+static void put_link(const sk_notify_message *message, const char *before, sk_buffer *out)
+{
+    if (!message->dashboard.size) return;
+    sk_buffer_append_text(out, before);
+    sk_buffer_append_slice(out, message->dashboard);
+    sk_buffer_append_text(out, "/#alarms");
+    if (message->count > 1 || !message->events->id) return;
+    sk_buffer_append_text(out, "?rule=");
+    put_percent_encoded(sk_slice_text(message->events->rule), out);
+    sk_buffer_printf(out, "&id=%" PRIu64, message->events->id);
+}
+
 // What needs somebody comes before what is over, and then the severity counts.
 static int urgency_of(const sk_notify_event *event)
 {
@@ -80,7 +107,7 @@ void sk_notify_title(const sk_notify_message *message, sk_buffer *out)
 static void put_details(const sk_notify_event *event, sk_buffer *out)
 {
     char time[SK_NOTIFY_TIME_SIZE];
-    sk_buffer_printf(out, "\nRule %s, for %s, at %s", event->rule, event->series, sk_notify_time(event->time_ms, time));
+    sk_buffer_printf(out, "\nRule %s, for %s, at %s", event->rule, event->series, local_time(event->time_ms, time));
     if (event->is_flapping)
         sk_buffer_append_text(out, "\nIt comes and goes, so its end is told only once it stays away.");
     if (sk_notify_event_is(event, "acknowledged"))
@@ -94,7 +121,7 @@ static bool put_line(const sk_notify_event *event, size_t end, sk_buffer *out)
 {
     char time[SK_NOTIFY_TIME_SIZE];
     size_t before = out->size;
-    sk_buffer_printf(out, "\n%s ", sk_notify_time(event->time_ms, time));
+    sk_buffer_printf(out, "\n%s ", local_time(event->time_ms, time));
     put_headline(event, out);
     if (event->id) sk_buffer_printf(out, " (alarm %" PRIu64 ")", event->id);
     if (out->size > end) out->size = before;
@@ -132,6 +159,7 @@ static void put_fitted(const sk_notify_message *message, bool groups, sk_buffer 
     for (size_t i = 0; message->count > 1 && !groups && i < message->count; i++)
         (void)put_line(&message->events[i], SIZE_MAX, out);
     if (message->waiting) sk_buffer_printf(out, "\n%zu more will follow: see skein alarm list", message->waiting);
+    put_link(message, "\n", out);
 }
 
 // Each event has a line of its own if there is room for that.
@@ -170,7 +198,7 @@ size_t sk_notify_fit(sk_notify_message *message, size_t size_max)
 
 void sk_notify_text(const sk_notify_message *message, size_t size_max, sk_buffer *out)
 {
-    size_t end = out->size + size_max, left = 0;
+    size_t end = out->size + (size_t)sk_minus(size_max, message->dashboard.size), left = 0;
     if (message->fitted_size) {
         put_fitted_text(message, out);
         return;
@@ -184,6 +212,7 @@ void sk_notify_text(const sk_notify_message *message, size_t size_max, sk_buffer
         }
     }
     if (left) sk_buffer_printf(out, "\nand %zu more: see skein alarm list", left);
+    put_link(message, "\n", out);
 }
 
 // ---- Fields ----
@@ -221,8 +250,11 @@ static bool put_field(const sk_notify_message *message, sk_slice name, sk_buffer
 {
     const sk_notify_event *event = most_urgent(message);
     int urgency = urgency_of(event);
+    char time[SK_NOTIFY_TIME_SIZE];
     if (is(name, "title")) sk_notify_title(message, out);
     else if (is(name, "message")) sk_notify_text(message, SK_NOTIFY_CHAT_MAX, out);
+    else if (is(name, "link")) put_link(message, "", out);
+    else if (is(name, "local_time")) sk_buffer_append_text(out, local_time(event->time_ms, time));
     else if (is(name, "key")) sk_buffer_append_text(out, message->key);
     else if (is(name, "site")) sk_buffer_append_text(out, message->site);
     else if (is(name, "chat")) sk_buffer_append_text(out, message->chat);
@@ -279,8 +311,7 @@ static void put_escaped(sk_slice text, enum sk_notify_escape escape, sk_buffer *
 {
     if (escape == SK_NOTIFY_PLAIN) sk_buffer_append_slice(out, text);
     if (escape == SK_NOTIFY_HTML) put_entities(text, true, out);
-    for (size_t i = 0; escape == SK_NOTIFY_FORM && i < text.size; i++)
-        sk_buffer_printf(out, sk_text_is_name(sk_slice_make(text.data + i, 1), "-._") ? "%c" : "%%%02X", text.data[i]);
+    if (escape == SK_NOTIFY_FORM) put_percent_encoded(text, out);
     if (escape != SK_NOTIFY_JSON) return;
     sk_buffer quoted = {0};
     sk_json_append_string(&quoted, text, SK_JSON_SHORTEST);

@@ -13,6 +13,7 @@ typedef struct sk_notify_message {
     size_t count;
     char key[SK_NOTIFY_KEY_SIZE]; // the same whenever it is sent; letters, digits and . - _
     const char *site, *chat;      // may be empty
+    sk_slice dashboard;           // its address, without a slash at the end; empty: the message has no link
     uint32_t only;                // a bit for each recipient of a mail who is to get it; 0: all
     // Set by sk_notify_fit. Its text then names every event, and has at most so many bytes unless there is only one.
     size_t fitted_size;

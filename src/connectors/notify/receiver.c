@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "connectors/common/destination.h"
+#include "connectors/notify/locality.h"
 #include "crypto/base64.h"
 #include "kit/duration.h"
 
@@ -40,7 +41,7 @@ static const struct hook_recipe {
      {0}},
     {"telegram",
      JSON_TYPE,
-     "{\"chat_id\":\"{chat}\",\"text\":\"<pre>{message|html}</pre>\",\"parse_mode\":\"HTML\","
+     "{\"chat_id\":\"{chat}\",\"text\":\"<pre>{message|html}</pre>{link|html}\",\"parse_mode\":\"HTML\","
      "\"link_preview_options\":{\"is_disabled\":true}}",
      {0}},
 };
@@ -348,7 +349,8 @@ static bool lacks(sk_notify_receiver *receiver, const char *flags, const char *w
 bool sk_notify_read_settings(sk_notify_receiver *receiver, sk_connector *connector)
 {
     receiver->connector = connector;
-    if (!read_file(receiver) || !read_urls(receiver) || !read_choices(receiver)) return false;
+    if (!read_file(receiver) || !read_urls(receiver) || !read_choices(receiver) || !sk_notify_check_locality(connector))
+        return false;
     if (receiver->protocol != SK_NOTIFY_HOOK && !lacks(receiver, "--recipe --body --type --chat", "web hooks"))
         return false;
     receiver->is_for_people = receiver->protocol == SK_NOTIFY_MAIL || setting(receiver, "--recipe", NULL) ||

@@ -6,6 +6,7 @@
 #include "base/glob.h"
 #include "base/numbers.h"
 #include "connectors/common/http.h"
+#include "connectors/notify/locality.h"
 #include "connectors/notify/protocols.h"
 
 static const sk_ns pause_min = 250 * SK_MS, pause_max = 32 * SK_S, lasting_pause_max = 300 * SK_S;
@@ -29,6 +30,7 @@ sk_notify_message sk_notify_message_for(const sk_notify_receiver *receiver, cons
                                         const char *name)
 {
     sk_notify_message message = {.events = events, .count = count, .site = receiver->site, .chat = receiver->chat};
+    message.dashboard = sk_notify_dashboard(receiver->connector);
     sk_notify_message_name(receiver, &message, name);
     return message;
 }
