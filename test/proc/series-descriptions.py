@@ -189,7 +189,7 @@ def queries_know_words(site):
     expect(ask('meter{__state__="on"}', 1000), {})
     site.call(1, "RULE", "CREATE", "open", "WHEN", 'state{__state__="UNLOCK"} == 1')
     site.call(1, "TS.ADD", "state{device=door}", "*", "UNLOCK", "ON_DUPLICATE", "last")
-    wait_for("a rule on a word fires", lambda: 'state{__state__="UNLOCK"' in shell(site, "alarm", "list"))
+    wait_for("a rule on a word fires", lambda: "door: state is UNLOCK" in shell(site, "alarm", "list"))
 
 
 def a_change_holds_while_the_device_is_there(site):

@@ -50,12 +50,13 @@ void sk_rule_arrival_remove_first(sk_rule_editor *editor, uint64_t id)
         sk_rule_row_remove(editor, SK_RULE_ROW(QUEUE, .id = id, .name = rest));
 }
 
-bool sk_rule_arrival_makes_event(const sk_rule *rule, const sk_rule_track *track, const sk_rule_arrival *arrival)
+bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival *arrival)
 {
+    const sk_rule_track *track = view->track;
     bool firing = track->flags & SK_TRACK_FIRING;
-    if (!rule->threshold) return !arrival->is_late;
+    if (!view->rule->threshold) return !arrival->is_late;
     if (firing && arrival->is_late && !(track->flags & SK_TRACK_RAISED_LATE)) return false;
-    return sk_rule_crosses(rule, firing, arrival->sample.value);
+    return sk_rule_crosses(view, firing, arrival->sample.value);
 }
 
 bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival)
@@ -63,10 +64,10 @@ bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival
     const sk_rule *rule = view->rule;
     sk_sample at = arrival->sample;
     if (view->level < SK_LEVEL_5 || rule->severity || !arrival->is_late) return false;
-    if (!(view->track->flags & SK_TRACK_FIRING) || !sk_rule_crosses(rule, false, at.value)) return false;
+    if (!(view->track->flags & SK_TRACK_FIRING) || !sk_rule_crosses(view, false, at.value)) return false;
     for (int i = 0; i < LOOK_BACK_MAX && at.time && sk_series_last_until(view->reader, at.time - 1, &at); i++) {
-        if (sk_rule_crosses(rule, false, at.value)) return false;
-        if (sk_rule_crosses(rule, true, at.value)) break;
+        if (sk_rule_crosses(view, false, at.value)) return false;
+        if (sk_rule_crosses(view, true, at.value)) break;
     }
     return true;
 }
@@ -76,8 +77,7 @@ static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice k
 {
     uint64_t id = view->rule->id;
     bool is_behind = view->track->queued || view->track->due <= view->wall_ms; // so its flags may still change
-    if (!is_behind && !sk_rule_arrival_makes_event(view->rule, view->track, &arrival) &&
-        !sk_rule_arrival_fires_again(view, &arrival))
+    if (!is_behind && !sk_rule_arrival_makes_event(view, &arrival) && !sk_rule_arrival_fires_again(view, &arrival))
         return true;
     if (sk_rule_row_count(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id)) >= QUEUE_MAX) return false;
     uint8_t bytes[24];
@@ -98,8 +98,8 @@ static bool late_one_counts(const sk_rule_view *view, const sk_series_event *eve
     const sk_rule *rule = view->rule;
     sk_sample before;
     if (!rule->threshold || (!event->has_arrival_times && sample.time + DAY_MS < view->track->seen)) return false;
-    if (!sk_rule_crosses(rule, false, sample.value) || !sample.time) return true;
-    return !sk_series_last_until(view->reader, sample.time - 1, &before) || !sk_rule_crosses(rule, false, before.value);
+    if (!sk_rule_crosses(view, false, sample.value) || !sample.time) return true;
+    return !sk_series_last_until(view->reader, sample.time - 1, &before) || !sk_rule_crosses(view, false, before.value);
 }
 
 // True: it is the present value, and not late.

@@ -29,7 +29,7 @@ typedef struct sk_rule_arrival {
 bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key, sk_rule_arrival *out);
 void sk_rule_arrival_remove_first(sk_rule_editor *editor, uint64_t id);
 // A late sample may begin an alarm, but it ends none that a newer one has begun.
-bool sk_rule_arrival_makes_event(const sk_rule *rule, const sk_rule_track *track, const sk_rule_arrival *arrival);
+bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival *arrival);
 // From level 5 on, a late sample that begins an excursion has its event even while the series fires for another.
 // With SEVERITY a series has one alarm, which stands already.
 bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival);

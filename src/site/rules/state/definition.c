@@ -296,7 +296,7 @@ static const char *complete_span(rule_parser *parser)
 static const char *complete_query(const rule_parser *parser)
 {
     sk_rule *rule = parser->rule;
-    sk_slice topic = rule->texts[SK_RULE_TOPIC];
+    sk_slice topic = rule->texts[SK_RULE_TOPIC], device = rule->texts[SK_RULE_DEVICE];
     if (parser->when_compares && rule->every_ms && !rule->window_ms) {
         rule->watches = SK_RULE_QUERY;
         rule->threshold = SK_RULE_NO_THRESHOLD;
@@ -305,11 +305,12 @@ static const char *complete_query(const rule_parser *parser)
     if (rule->threshold == SK_RULE_EQUAL && parser->has_clear) return "ERR a comparison with == takes no CLEAR";
     if (rule->watches != SK_RULE_QUERY) return NULL;
     if (rule->threshold || parser->has_clear || rule->window_ms || parser->has_aggregator || rule->late_ms ||
-        rule->idle_ms || rule->keys.size || rule->texts[SK_RULE_DEVICE].size)
-        return "ERR thresholds, CLEAR, windows, IDLE, KEYS and DESIRE need a plain condition such as temp > 30, "
+        rule->idle_ms || rule->keys.size)
+        return "ERR thresholds, CLEAR, windows, IDLE and KEYS need a plain condition such as temp > 30, "
                "without EVERY";
     // Nothing says whose series a label of the result has come from (labels.h).
     if (topic.size && memchr(topic.data, '{', topic.size)) return "ERR the topic of a query takes no {label}";
+    if (device.size && memchr(device.data, '{', device.size)) return "ERR the device of a query takes no {label}";
     if (!rule->every_ms) rule->every_ms = QUERY_EVERY_MS;
     return NULL;
 }
@@ -331,7 +332,7 @@ static const char *complete_alarms(const rule_parser *parser)
     if (rule->watches == SK_RULE_HEALTH && !parser->has_for) rule->for_ms = HEALTH_FOR_MS;
     bool has_odd_idle = rule->idle_ms && rule->watches != SK_RULE_DEVICES;
     if (rule->watches && (rule->threshold || rule->window_ms || rule->late_ms || has_odd_idle || rule->keys.size ||
-                          rule->texts[SK_RULE_DEVICE].size))
+                          (rule->texts[SK_RULE_DEVICE].size && rule->watches != SK_RULE_QUERY)))
         return "ERR DEVICES, HEALTH and EXTERNAL take only SEVERITY, FOR, REMIND, SAY, TO, MAXLEN, CALL and PUBLISH";
     if (rule->severity && !rule->watches && !rule->threshold && !rule->idle_ms)
         return "ERR an alarm needs a condition: a comparison, ABOVE, BELOW, OUTSIDE, STILL or IDLE";
@@ -370,7 +371,7 @@ static const char *complete_effects(sk_rule *rule)
     if (sk_feed_is_name(texts[SK_RULE_TO])) return "ERR the change feed cannot be written";
     if (texts[SK_RULE_TOPIC].size && !sk_mqtt_topic_valid(texts[SK_RULE_TOPIC]))
         return "ERR invalid topic: it must be text without + and #";
-    if (texts[SK_RULE_DEVICE].size && !rule->threshold && !rule->idle_ms)
+    if (texts[SK_RULE_DEVICE].size && !rule->threshold && !rule->idle_ms && rule->watches != SK_RULE_QUERY)
         return "ERR DESIRE needs ABOVE, BELOW or IDLE";
     return NULL;
 }
@@ -428,7 +429,8 @@ bool sk_rule_needs_level_4(const sk_request *create)
 
 bool sk_rule_has_level_5_options(const sk_rule *rule)
 {
-    return rule->unknown || rule->has_range || (rule->watches == SK_RULE_DEVICES && rule->idle_ms);
+    return rule->unknown || rule->has_range || rule->word.size || (rule->watches == SK_RULE_DEVICES && rule->idle_ms) ||
+           (rule->watches == SK_RULE_QUERY && rule->texts[SK_RULE_DEVICE].size);
 }
 
 bool sk_rule_needs_level_5(const sk_request *create)
@@ -480,6 +482,9 @@ static void encode(const sk_rule *rule, uint32_t user, bool paused, uint8_t trai
     const uint64_t last[LEVEL_5_NUMBERS] = {rule->unknown, rule->unknown_ms, rule->has_range,
                                             sk_bits_of(rule->valid_low), sk_bits_of(rule->valid_high)};
     for (size_t i = 0; sk_rule_has_level_5_options(rule) && i < LEVEL_5_NUMBERS; i++) sk_write_varint(out, last[i]);
+    if (!rule->word.size) return;
+    sk_write_varint(out, (uint64_t)(rule->word.data - rule->when.data));
+    sk_write_varint(out, rule->word.size);
 }
 
 static bool keep(sk_rule *rule, size_t *used, sk_slice text, sk_slice *out)
@@ -520,6 +525,11 @@ static bool decode_level_5_options(sk_reader *reader, sk_rule *out)
     out->valid_low = sk_double_of(numbers[3]);
     out->valid_high = sk_double_of(numbers[4]);
     out->replaces = false;
+    out->word = (sk_slice){0};
+    if (!sk_reader_left(reader)) return true;
+    uint64_t at = sk_read_varint(reader), size = sk_read_varint(reader);
+    if (at > out->when.size || size > out->when.size - at) return false;
+    out->word = sk_slice_make(out->when.data + at, (size_t)size);
     return true;
 }
 

@@ -65,6 +65,7 @@ typedef struct sk_rule {
     uint64_t unknown_ms; // how long something must be unknown before its alarm
     bool has_range;      // samples outside it are a sensor's error codes
     double valid_low, valid_high;
+    sk_slice word; // a part of `when`. A sample counts as 1 if it is this word of its state, and else as 0
 
     bool replaces; // RULE CREATE has said REPLACE; not stored
     uint8_t bytes[SK_RULE_NAME_MAX + SK_RULE_TEXTS_MAX];

@@ -52,7 +52,7 @@ static bool meets_condition(const sk_keyspace *keyspace, const sk_rule *rule, sk
     sk_device_labels devices = sk_device_labels_of(rule->has_device_labels ? keyspace : NULL);
     sk_buffer room = {0};
     labels = sk_device_labels_add(&devices, SK_DEVICE_LABELS_ALL, labels, &room);
-    bool meets = rule->when.size ? sk_when_selects(rule->when, key, labels) : sk_rule_matches(rule, labels);
+    bool meets = rule->when.size ? sk_when_selects(rule->when, rule->word, key, labels) : sk_rule_matches(rule, labels);
     sk_buffer_deinit(&room);
     return meets;
 }

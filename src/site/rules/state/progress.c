@@ -3,6 +3,8 @@
 #include <math.h>
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/series/format/description.h"
+#include "site/series/format/shown.h"
 
 // In samples; these decide outcomes. What lies beyond them is left to the leader.
 enum { QUIET_WORK_MAX = 32 * 1024, WINDOW_WORK = 4 };
@@ -12,9 +14,19 @@ static bool has(const sk_rule_view *view, uint64_t flag)
     return view->track->flags & flag;
 }
 
-bool sk_rule_crosses(const sk_rule *rule, bool firing, double value)
+// Each series numbers its words in its own way. As in a query, a stored label __state__ wins.
+static double compared_with_word(const sk_series *series, sk_slice word, double value)
 {
+    unsigned number;
+    if (sk_labels_get(series->labels, SK_STATE_LABEL, &(sk_slice){0})) return value;
+    return sk_state_number(sk_description_of(series->description).words, word, &number) && value == number;
+}
+
+bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value)
+{
+    const sk_rule *rule = view->rule;
     if (!sk_rule_is_valid(rule, value)) return false;
+    if (rule->word.size) value = compared_with_word(view->reader->series, rule->word, value);
     if (rule->threshold == SK_RULE_STILL) return firing ? value > 0 : value == 0;
     if (rule->threshold == SK_RULE_EQUAL) return (value == rule->limit) != firing;
     if (rule->threshold == SK_RULE_OUTSIDE)
@@ -86,7 +98,7 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
     const sk_rule *rule = view->rule;
     sk_sample sample;
     bool has_begun = next > sk_rule_every(rule);
-    if (counts_empty(view) && has_begun && sk_rule_crosses(rule, has(view, SK_TRACK_FIRING), 0)) return next;
+    if (counts_empty(view) && has_begun && sk_rule_crosses(view, has(view, SK_TRACK_FIRING), 0)) return next;
     if (!sk_rule_has_windows(rule) || !sk_series_first_from(view->reader, sk_rule_window(rule, next).from, &sample))
         return SK_RULE_NEVER;
     uint64_t end = sk_rule_first_end(rule, sample.time);
@@ -137,7 +149,7 @@ enum sk_rule_verdict sk_rule_judge(const sk_rule_view *view, uint64_t end, uint6
     if (!whole || aggregate.count > samples_max) return SK_RULE_TOO_LARGE;
     if (!sk_aggregate_is_filled(&aggregate, rule->aggregator) && !counts_empty(view)) return SK_RULE_QUIET;
     *value = value_of(view, window, &aggregate);
-    return !rule->threshold || sk_rule_crosses(rule, has(view, SK_TRACK_FIRING), *value) ? SK_RULE_EVENT
+    return !rule->threshold || sk_rule_crosses(view, has(view, SK_TRACK_FIRING), *value) ? SK_RULE_EVENT
                                                                                          : SK_RULE_QUIET;
 }
 

@@ -22,7 +22,7 @@ static inline uint64_t sk_rule_series_now(const sk_rule_view *view)
 }
 
 // Does this value begin or end an alarm? One that is not valid does neither.
-bool sk_rule_crosses(const sk_rule *rule, bool firing, double value);
+bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 // How long a series must be silent for its windows to close. 0: they wait for its next sample.
 uint64_t sk_rule_patience(const sk_rule_view *view);
 bool sk_rule_is_silent(const sk_rule_view *view); // for a rule with IDLE

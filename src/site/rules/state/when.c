@@ -2,6 +2,7 @@
 
 #include <math.h>
 #include "promql/named.h"
+#include "site/series/format/labels.h"
 #include "site/series/format/shown.h"
 
 // Of one space's newest samples.
@@ -137,13 +138,35 @@ bool sk_when_selector_matches(const sk_expr *selector, sk_slice set)
     return matches;
 }
 
-bool sk_when_selects(sk_slice text, sk_slice key, sk_slice labels)
+sk_slice sk_when_word(sk_slice text)
+{
+    sk_syntax syntax = {0};
+    sk_buffer why = {0};
+    const sk_expr *expr = sk_promql_parse(&syntax, text, &why);
+    const sk_expr *selector = expr ? read_plain(expr, &(sk_when){0}) : NULL;
+    sk_slice word = {0};
+    bool has_name = false; // without one it would also select series that are no states
+    for (size_t i = 0; selector && i < selector->matcher_count; i++) {
+        const sk_label_matcher *matcher = &selector->matchers[i];
+        if (matcher->regex || matcher->negated) continue;
+        has_name |= sk_slice_equal(matcher->name, sk_slice_text("__name__"));
+        if (sk_slice_equal(matcher->name, SK_STATE_LABEL)) word = matcher->value;
+    }
+    const void *found = has_name && word.size ? memmem(text.data, text.size, word.data, word.size) : NULL;
+    sk_buffer_deinit(&why);
+    sk_arena_deinit(&syntax.arena);
+    return found ? sk_slice_make(found, word.size) : (sk_slice){0};
+}
+
+bool sk_when_selects(sk_slice text, sk_slice word, sk_slice key, sk_slice labels)
 {
     sk_syntax syntax = {0};
     sk_buffer why = {0}, set = {0};
     const sk_expr *expr = sk_promql_parse(&syntax, text, &why);
     const sk_expr *selector = expr ? read_plain(expr, &(sk_when){0}) : NULL;
     sk_series_show(&set, (sk_slice){0}, (sk_slice){0}, key, labels);
+    if (word.size && !sk_labels_get(labels, SK_STATE_LABEL, &(sk_slice){0}))
+        sk_label_set_put(&set, SK_STATE_LABEL, word);
     bool selects = selector && sk_when_selector_matches(selector, sk_buffer_slice(&set));
     sk_buffer_deinit(&set);
     sk_buffer_deinit(&why);

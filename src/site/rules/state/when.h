@@ -18,8 +18,10 @@ bool sk_when_read(sk_slice text, sk_when *out, sk_buffer *why); // false: `why` 
 bool sk_when_compares_newest(sk_slice text);
 bool sk_when_needs_level_5(sk_slice text); // it calls a function that older members do not know
 void sk_when_visit_labels(sk_slice text, void (*visit)(void *context, sk_slice name), void *context); // promql/named.h
-// Of a plain text. `labels` are as stored. This decides outcomes.
-bool sk_when_selects(sk_slice text, sk_slice key, sk_slice labels);
+// The part of a plain text that is WORD in NAME{__state__="WORD"}. Empty: its selector has another form.
+sk_slice sk_when_word(sk_slice text);
+// Of a plain text, and that word or none. `labels` are as stored. This decides outcomes.
+bool sk_when_selects(sk_slice text, sk_slice word, sk_slice key, sk_slice labels);
 bool sk_when_selector_matches(const sk_expr *selector, sk_slice set); // a label set of promql/labels.h
 
 #endif

@@ -65,10 +65,10 @@ static bool tell(sk_rule_step *step, const sk_alarm *alarm, sk_rule_event event,
     return true;
 }
 
-// A device follows the threshold if the rule has one, and else the absence.
+// A device follows the threshold or the query if the rule has one, and else the absence.
 static enum sk_rule_text patch_of(const sk_rule *rule, const sk_alarm *alarm, enum sk_rule_text patch)
 {
-    return alarm->cause == SK_ALARM_VALUE || !rule->threshold ? patch : 0;
+    return alarm->cause == SK_ALARM_VALUE || (!rule->threshold && rule->watches != SK_RULE_QUERY) ? patch : 0;
 }
 
 // ---- Changes. `event` has the subject, a time and a value. False: the step is held ----

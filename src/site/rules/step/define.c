@@ -89,7 +89,7 @@ static const char *check_new(const sk_rule_step *step, const sk_rule *rule, cons
     if (sk_rule_has_alarm_options(rule) && step->run->setup->context.level < SK_LEVEL_4)
         return "ERR alarms, OUTSIDE, CHANGE and STILL need cluster level 4: see NODE LEVEL RAISE";
     if (sk_rule_has_level_5_options(rule) && step->run->setup->context.level < SK_LEVEL_5)
-        return "ERR UNKNOWN, VALID and IDLE for devices need cluster level 5: see NODE LEVEL RAISE";
+        return "ERR UNKNOWN, VALID, IDLE for devices and DESIRE for a query need cluster level 5: see NODE LEVEL RAISE";
     if (step->run->setup->context.level < SK_LEVEL_5 && sk_when_needs_level_5(rule->when))
         return "ERR integrate in a rule needs cluster level 5: see NODE LEVEL RAISE";
     if (rule->watches == SK_RULE_DEVICES && !keyspace->is_default)

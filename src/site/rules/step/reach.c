@@ -51,11 +51,16 @@ const char *sk_rule_settle_reach(const sk_rule_step *step, const sk_request *cre
 {
     if (step->run->setup->context.level < SK_LEVEL_5 || !sk_rule_is_of_series(rule)) return NULL;
     named_labels named = named_by_condition(rule);
-    if (named.has_state) return sk_rule_parse_as_query(rule, create);
+    if (named.has_state && !rule->window_ms && !rule->has_range) rule->word = sk_when_word(rule->when);
+    if (named.has_state && !rule->word.size) return sk_rule_parse_as_query(rule, create);
     rule->has_device_labels = (named.of_device || named_by_text(rule->say)) && may_know_all_devices(step);
     if (rule->has_device_labels || !named.of_device || !rule->when.size) return NULL;
-    // With options that a query does not have, it goes by stored labels alone.
-    return sk_rule_parse_as_query(rule, create) ? sk_rule_parse(rule, create) : NULL;
+    // With DESIRE, or options that a query does not have, it goes by stored labels alone.
+    sk_slice word = rule->word;
+    if (!rule->texts[SK_RULE_DEVICE].size && !sk_rule_parse_as_query(rule, create)) return NULL;
+    const char *error = sk_rule_parse(rule, create);
+    rule->word = word;
+    return error;
 }
 
 bool sk_rule_misses_device_labels(const sk_rule *rule)

@@ -2,7 +2,8 @@
 // (site/series/state/device_labels.h), and the words of a state. From level 5 on; older rules keep their meaning.
 //
 // Replicas know neither other spaces nor users' rights. So they look a device up only for a rule of the default space whose
-// creator may know all devices. Any other comparison that names such a label runs as a query, as does one with __state__.
+// creator may know all devices. Any other comparison that names such a label runs as a query. So does one with
+// __state__, unless it asks for one word of single samples.
 #ifndef SK_SITE_RULES_STEP_REACH_H
 #define SK_SITE_RULES_STEP_REACH_H
 

@@ -8,6 +8,7 @@
 //   windows.c    series: windows, thresholds, absence
 //   events.c     what an event does: stream, function, topic, desired state
 //   alarms.h     alarms of a rule with SEVERITY
+//   wording.h    how they speak of a series and its value
 //   rights.c     what other users must not choose for a rule
 //   entries.c    streams
 //   outbox.c     commands for the broker, on their way from another space

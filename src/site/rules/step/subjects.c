@@ -8,6 +8,7 @@
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/unknown.h"
 #include "site/rules/step/reach.h"
+#include "site/rules/step/wording.h"
 #include "site/series/format/duration.h"
 #include "wire/codec.h"
 
@@ -193,21 +194,22 @@ uint64_t sk_alarm_silence_counts_at(const sk_rule_step *step, const sk_series *s
 
 // ---- Texts ----
 
-static void append_number(sk_buffer *out, const char *before, double number)
+static void append_number(sk_buffer *out, double number)
 {
-    sk_buffer_append_text(out, before);
     if (!isnan(number)) sk_buffer_printf(out, "%.10g", number);
 }
 
 // A label that is missing leaves a gap, so that the alarm is not lost.
-static void append_said(sk_buffer *out, const sk_rule *rule, const sk_alarm *alarm, sk_slice labels)
+static void append_said(sk_buffer *out, const sk_alarm_wording *wording, const sk_alarm *alarm, sk_slice labels)
 {
-    for (sk_slice rest = rule->say; rest.size && out->size <= SK_ALARM_TEXT_MAX;) {
+    for (sk_slice rest = wording->rule->say; rest.size && out->size <= SK_ALARM_TEXT_MAX;) {
         const uint8_t *end = rest.data[0] == '{' ? memchr(rest.data, '}', rest.size) : NULL;
         size_t size = end ? (size_t)(end - rest.data) + 1 : 1;
         sk_slice name = sk_slice_make(rest.data + 1, end ? size - 2 : 0), value;
+        bool is_value = sk_slice_equal(name, sk_slice_text("value"));
         if (!end) sk_buffer_append_byte(out, rest.data[0]);
-        else if (sk_slice_equal(name, sk_slice_text("value"))) append_number(out, "", alarm->value);
+        else if (is_value && sk_alarm_word_of(wording, alarm->value, &value)) sk_buffer_append_slice(out, value);
+        else if (is_value) append_number(out, alarm->value);
         else if (sk_slice_equal(name, sk_slice_text("series")))
             sk_buffer_append_slice(out, sk_buffer_slice(&alarm->subject));
         else if (sk_labels_get(labels, name, &value)) sk_buffer_append_slice(out, value);
@@ -215,8 +217,9 @@ static void append_said(sk_buffer *out, const sk_rule *rule, const sk_alarm *ala
     }
 }
 
-static void append_condition(sk_buffer *out, const sk_rule *rule, const sk_alarm *alarm, sk_slice found)
+static void append_condition(sk_buffer *out, const sk_alarm_wording *wording, const sk_alarm *alarm, sk_slice found)
 {
+    const sk_rule *rule = wording->rule;
     if (rule->watches == SK_RULE_DEVICES) {
         sk_buffer_append_slice(out, found.size ? found : sk_slice_text(" is lost"));
     } else if (alarm->cause == SK_ALARM_ABSENCE) {
@@ -226,7 +229,8 @@ static void append_condition(sk_buffer *out, const sk_rule *rule, const sk_alarm
         sk_buffer_append_text(out, " has not changed for ");
         sk_duration_append(out, rule->window_ms);
     } else {
-        append_number(out, rule->of_change ? " has changed by " : " is at ", alarm->value);
+        sk_buffer_append_text(out, rule->of_change ? " has changed by " : wording->is_described ? " is " : " is at ");
+        sk_alarm_append_value(out, wording, alarm->value);
         if (rule->of_change) sk_buffer_append_text(out, " in ");
         if (rule->of_change) sk_duration_append(out, rule->window_ms);
     }
@@ -235,7 +239,7 @@ static void append_condition(sk_buffer *out, const sk_rule *rule, const sk_alarm
 // Such as: 3.5 for {room="hall"}: temp - setpoint > 2
 static void append_result(sk_buffer *out, const sk_rule *rule, const sk_alarm *alarm)
 {
-    append_number(out, "", alarm->value);
+    append_number(out, alarm->value);
     if (!sk_slice_equal(sk_buffer_slice(&alarm->subject), sk_slice_text("{}"))) {
         sk_buffer_append_text(out, " for ");
         sk_buffer_append_slice(out, sk_buffer_slice(&alarm->subject));
@@ -271,9 +275,21 @@ void sk_alarm_describe_end(const sk_rule_step *step, sk_alarm *alarm, double val
         step->rule->window_ms || isnan(value))
         return;
     sk_buffer_clear(&alarm->text);
-    sk_buffer_append(&alarm->text, alarm->subject.data, (size_t)sk_min(alarm->subject.size, SK_ALARM_TEXT_MAX / 2));
-    append_number(&alarm->text, " is back at ", value);
-    append_number(&alarm->text, ", from ", alarm->value);
+    sk_alarm_wording wording = sk_alarm_wording_of(step, sk_buffer_slice(&alarm->subject));
+    bool is_word = sk_alarm_word_of(&wording, value, &(sk_slice){0});
+    sk_alarm_append_subject(&alarm->text, &wording);
+    sk_buffer_append_text(&alarm->text, is_word ? " is now " : " is back at ");
+    sk_alarm_append_value(&alarm->text, &wording, value);
+    sk_buffer_append_text(&alarm->text, is_word ? ", and was " : ", from ");
+    sk_alarm_append_value(&alarm->text, &wording, alarm->value);
+}
+
+// The leader's sentence about a series begins with its key.
+static void append_found(sk_buffer *out, const sk_alarm_wording *wording, sk_slice found)
+{
+    bool renames = wording->is_described && sk_text_begins(found, wording->key);
+    if (renames) sk_alarm_append_subject(out, wording);
+    sk_buffer_append_slice(out, sk_text_after(found, renames ? wording->key.size : 0));
 }
 
 void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
@@ -285,25 +301,28 @@ void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice label
     bool is_unknown =
         alarm->cause == SK_ALARM_ABSENCE && find_unknown(step, sk_buffer_slice(&alarm->subject), &unknown);
     if (is_unknown && !unknown.bytes.size && text->size && rule->watches != SK_RULE_DEVICES) return; // see review.c
+    sk_alarm_wording wording = sk_alarm_wording_of(step, sk_buffer_slice(&alarm->subject));
     sk_buffer_clear(text);
     if (is_unknown && rule->watches != SK_RULE_DEVICES) {
-        sk_buffer_set(text, unknown.bytes);
+        append_found(text, &wording, unknown.bytes);
         append_gap(text, step, (uint64_t)sk_double_of(unknown.meta));
     } else if (rule->say.size && (alarm->cause == SK_ALARM_VALUE || !rule->threshold)) {
         // With a threshold, SAY is about that.
         sk_buffer room = {0};
-        append_said(text, rule, alarm, sk_rule_said_labels(step, labels, &room));
+        append_said(text, &wording, alarm, sk_rule_said_labels(step, labels, &room));
         sk_buffer_deinit(&room);
     } else if (rule->watches == SK_RULE_QUERY) {
+        sk_buffer_append_slice(text, sk_alarm_device_name(step, labels));
+        if (text->size) sk_buffer_append_text(text, ": ");
         append_result(text, rule, alarm);
     } else if (rule->watches == SK_RULE_EXTERNAL || rule->watches == SK_RULE_HEALTH) {
         sk_buffer_set(text,
                       sk_labels_get(labels, sk_slice_text("text"), &given) ? given : sk_buffer_slice(&alarm->subject));
     } else {
-        sk_buffer_append(text, alarm->subject.data, (size_t)sk_min(alarm->subject.size, SK_ALARM_TEXT_MAX / 2));
+        sk_alarm_append_subject(text, &wording);
         if (rule->watches == SK_RULE_DEVICES && sk_labels_get(labels, sk_slice_text("name"), &given))
             sk_buffer_printf(text, " (%.*s)", (int)sk_min(given.size, SK_ALARM_TEXT_MAX), (const char *)given.data);
-        append_condition(text, rule, alarm, unknown.bytes);
+        append_condition(text, &wording, alarm, unknown.bytes);
     }
     if (alarm->cause == SK_ALARM_VALUE)
         append_gap(text, step, sk_alarm_unknown_since(step->run->keyspace, rule->id, sk_buffer_slice(&alarm->subject)));
