@@ -25,7 +25,7 @@ static const struct link_word {
     {"maxlen", 1, false},    {"retention", 1, true}, {"gather", 1, true},
     {"time", 1, false},      {"zone", 1, false},     {"field", 1, false},
     {"as", 1, false},        {"skip", 1, false},     {"tag", 2, false},
-    {"separator", 1, false}, {"sorted", 0, false},   {"leaf", 0, false},
+    {"separator", 1, false}, {"sorted", 0, false},   {"leaf", 0, false}, {"own", 0, false},
     {"describe", 1, false},  {"type", 1, false},     {"unit", 1, false},
     {"title", 1, false},     {"hold", 1, false},     {"labels", ALL_THE_REST, false},
 };
@@ -294,6 +294,7 @@ const sk_verb sk_verb_link = {
         "    separator TEXT         between the parts of a name, in place of _\n"
         "    sorted                 sort the labels by name, as HTTP does\n"
         "    leaf                   name a bare value by the last level of its topic\n"
+        "    own                    leave out commands to devices, and the readings that devices have declared\n"
         "    describe PATH ...      then type, unit, title or hold, each with a value; type state stores words too\n"
         "    labels NAME...         a name for each + and # of the filter; it comes last\n"
         "Adding a link again replaces its options. show says why messages were not stored.\n",

@@ -10,6 +10,7 @@
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/broker/state/apply.h"
+#include "site/broker/state/entity_link.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/link_maker.h"
 #include "site/broker/state/link_options.h"
@@ -488,6 +489,8 @@ void sk_run_mqtt_link(sk_command_call *call)
     }
     sk_buffer options = {0};
     const char *error = level >= SK_LEVEL_4 ? find_flaw(call->keyspace, &route) : NULL;
+    if (level >= SK_LEVEL_5 && sk_link_is_of_entities(other_kind(route)))
+        error = "ERR the readings of devices stay in the default space";
     if (!error && sk_link_makes_series(route.kind))
         error = sk_readings_link_spell(&options, level, call->argc, call->argv, &bound);
     if (error) {
@@ -522,6 +525,11 @@ void sk_run_mqtt_unlink(sk_command_call *call)
 {
     sk_mqtt_route_name route;
     if (!read_link(call, call->argv[2], 0, &route)) return;
+    uint64_t of_entities = sk_entity_link_get(call->keyspace, &(sk_value){0});
+    if (sk_mqtt_extension_in(NULL)->has_entities(call->keyspace) && (number_of(call->keyspace, route) == of_entities || number_of(call->keyspace, other_kind(route)) == of_entities)) {
+        sk_reply_error(&call->reply, "ERR this link stores the readings of devices: it stays while any device has some");
+        return;
+    }
     sk_mqtt_change change;
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
     bool existed = unlink_route(&change, route);
@@ -630,6 +638,8 @@ void sk_run_mqtt_help(sk_command_call *call)
         "    Returns one topic with all of its last payload that this node has.",
         "LINK <filter> SERIES <name> ... [DESCRIBE <path> [TYPE <type>] [UNIT <text>] [TITLE <text>] [HOLD <hold>]]...",
         "    Says what a field measures. With TYPE state, words such as LOCK are stored too.",
+        "LINK <filter> SERIES <name> ... [OWN]",
+        "    Leaves out commands to devices, and the topics of readings that devices have declared.",
     };
     enum { LEVEL_3_LINES = 21, LEVEL_4_LINES = 28 }; // these never change
     size_t count = answers_as_level_4(call) ? LEVEL_4_LINES : sizeof lines / sizeof lines[0];

@@ -28,6 +28,7 @@ static const struct keyword {
     {"SEPARATOR", SK_LINK_SEPARATOR, 1, 1},
     {"SORTED", SK_LINK_SORTED, 0, 1},
     {"LEAF", SK_LINK_LEAF, 0, 1},
+    {"OWN", SK_LINK_OWN, 0, 1},
     {"DESCRIBE", SK_LINK_DESCRIBE, 1, 64},
 };
 
@@ -68,6 +69,7 @@ static void note_option(sk_readings_link *link, sk_link_option option)
     case SK_LINK_TAG:
     case SK_LINK_SORTED: link->is_sorted = true; break;
     case SK_LINK_LEAF: link->has_leaf = true; break;
+    case SK_LINK_OWN: link->is_own = true; break;
     case SK_LINK_DESCRIBE:
         link->describes = true;
         link->level = SK_LEVEL_5;
@@ -157,9 +159,9 @@ bool sk_link_needs_level_4(size_t argc, const sk_slice *argv)
     return find_typed(argc, argv, TIME + 1, UINT8_MAX) != 0;
 }
 
-bool sk_link_describes(size_t argc, const sk_slice *argv)
+bool sk_link_needs_level_5(size_t argc, const sk_slice *argv)
 {
-    return find_typed(argc, argv, SK_LINK_DESCRIBE, SK_LINK_DESCRIBE) != 0;
+    return find_typed(argc, argv, SK_LINK_DESCRIBE, SK_LINK_DESCRIBE) || find_typed(argc, argv, SK_LINK_OWN, SK_LINK_OWN);
 }
 
 size_t sk_link_zone_at(size_t argc, const sk_slice *argv)
@@ -293,7 +295,7 @@ static const char *gather(gathered *all, unsigned level, typed one)
         all->time = one.first;
         return one.first.size ? NULL : SK_ERR_SYNTAX;
     }
-    if (level < (keyword->kind == SK_LINK_DESCRIBE ? SK_LEVEL_5 : SK_LEVEL_4)) return SK_ERR_SYNTAX;
+    if (level < (keyword->kind == SK_LINK_DESCRIBE || keyword->kind == SK_LINK_OWN ? SK_LEVEL_5 : SK_LEVEL_4)) return SK_ERR_SYNTAX;
     if (keyword->kind == SK_LINK_DESCRIBE) return gather_description(all, one);
     if (all->counts[keyword - keywords]++ == keyword->most)
         return "ERR a link has at most 32 FIELD, 16 SKIP and 8 TAG, and one of each other option";

@@ -22,6 +22,7 @@ enum sk_link_option_kind {
     SK_LINK_SORTED = 's',
     SK_LINK_LEAF = 'l',
     SK_LINK_DESCRIBE = 'd', // pattern, and the writer's fields (site/series/format/description.h); from level 5 on
+    SK_LINK_OWN = 'o', // from level 5 on
     SK_LINK_CHANGED = 'c',  // nobody types it: when RETENTION was changed, and from what
 };
 
@@ -45,6 +46,7 @@ typedef struct sk_readings_link {
     bool chooses;     // it has a FIELD
     bool describes;   // it has a DESCRIBE
     bool has_leaf;    // the topic's last level names a bare value
+    bool is_own; // it leaves out commands to devices, and topics that have entities
     // Not NULL: its series in this key space are told of readings that are no numbers. The caller sets it.
     const struct sk_keyspace *keyspace;
 } sk_readings_link;
@@ -58,7 +60,7 @@ const char *sk_readings_link_spell(sk_buffer *out, unsigned level, size_t argc, 
 // Appends to that, at level 4, what the series of the link that it replaces need in order to follow its retention.
 void sk_readings_link_succeed(sk_buffer *out, const sk_readings_link *old, uint64_t retention_ms, uint64_t now_ms);
 bool sk_link_needs_level_4(size_t argc, const sk_slice *argv);
-bool sk_link_describes(size_t argc, const sk_slice *argv); // which needs level 5
+bool sk_link_needs_level_5(size_t argc, const sk_slice *argv);
 size_t sk_link_zone_at(size_t argc, const sk_slice *argv); // the index of the zone; 0: there is none
 
 void sk_readings_link_reply(sk_reply *reply, const sk_readings_link *link); // as it could be typed, from the filter on

@@ -3,6 +3,8 @@
 #include "base/level.h"
 #include "base/text.h"
 #include "redis/commit/prepared.h"
+#include "site/broker/state/entity_link.h"
+#include "site/broker/state/extension.h"
 #include "site/broker/state/readings.h"
 #include "redis/request.h"
 #include "resp/number.h"
@@ -54,15 +56,27 @@ static bool may_create(const sk_keyspace *copy, const sk_readings *readings)
     return !copy;
 }
 
+static bool is_report(const sk_link_write *write)
+{
+    const sk_mqtt_extension *extension = write->home && write->publisher ? sk_mqtt_extension_in(write->home) : NULL;
+    return !extension || extension->is_report(write->home, write->topic, *write->publisher);
+}
+
+bool sk_link_leaves_out(const sk_link_write *write)
+{
+    return sk_link_makes_series(write->link.kind) && sk_readings_link_of(write->link, 0).is_own && !is_report(write);
+}
+
 static sk_link_made make_samples(const sk_link_write *write, sk_mqtt_route_name row, sk_buffer *command)
 {
     sk_readings_link link = sk_readings_link_of(row, write->bound);
     if (!link.describes || write->level > link.level) link.level = write->level;
     if (write->level >= SK_LEVEL_4) link.timing = write->timing;
     if (write->level >= SK_LEVEL_5) link.keyspace = write->keyspace;
+    if (link.is_own && !is_report(write)) return (sk_link_made){.is_whole = true};
     sk_readings readings;
-    bool any = sk_readings_init(&readings, &link, &(sk_mqtt_message){.topic = write->topic, .payload = write->payload},
-                                write->time_ms);
+    sk_mqtt_message message = {.topic = write->topic, .payload = write->payload};
+    bool any = write->home && sk_link_is_of_entities(row) ? sk_mqtt_extension_in(NULL)->read_entities(write->home, &readings, &link, &message, write->time_ms) : sk_readings_init(&readings, &link, &message, write->time_ms);
     sk_link_made made = {readings.news, readings.is_whole, any && !readings.has_own_time, readings.work};
     sk_buffer first = {0};
     if (any && write->account.size && write->level >= SK_LEVEL_5 && may_create(write->keyspace, &readings)) {

@@ -136,6 +136,11 @@ sk_mqtt_route_name sk_mqtt_route_parse(sk_slice spelled)
 
 uint64_t sk_mqtt_route_add(sk_mqtt_change *change, const sk_mqtt_route_name *route)
 {
+    return sk_mqtt_route_add_to(change, route, 0);
+}
+
+uint64_t sk_mqtt_route_add_to(sk_mqtt_change *change, const sk_mqtt_route_name *route, uint64_t link)
+{
     sk_slice name = sk_mqtt_route_spell(&change->key, route);
     sk_value value;
     if (sk_mqtt_get(change->keyspace, SK_MQTT_NAME(ROUTE, name), &value)) return value.meta;
@@ -143,8 +148,9 @@ uint64_t sk_mqtt_route_add(sk_mqtt_change *change, const sk_mqtt_route_name *rou
     change->totals.routes++;
     change->totals.qos0_routes += route->kind != SK_MQTT_ROUTE_QUEUE;
     change->totals.routes_version++;
-    sk_mqtt_put(change, SK_MQTT_NAME(ROUTE, name), (sk_slice){0}, ++change->totals.sequence);
-    return change->totals.sequence;
+    uint64_t number = link ? link : ++change->totals.sequence;
+    sk_mqtt_put(change, SK_MQTT_NAME(ROUTE, name), (sk_slice){0}, number);
+    return number;
 }
 
 uint64_t sk_mqtt_route_remove(sk_mqtt_change *change, const sk_mqtt_route_name *route)

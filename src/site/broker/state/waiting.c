@@ -183,7 +183,8 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                                                           : 0,
                            .timing.step_ms = 1,
                            .level = level_of(change),
-                           .keyspace = sk_link_is_foreign(route->kind) ? NULL : keyspace};
+                           .keyspace = sk_link_is_foreign(route->kind) ? NULL : keyspace,
+.home = keyspace, .publisher = &message->publisher};
     uint32_t queue = queue_for(write.link, message->admitted);
     bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &(sk_mqtt_waiting){0});
     bool owed = message->arrived_ms && message->qos;
@@ -192,6 +193,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
         // Its origin could not push back on a client's QoS 0, and nobody is told that it is kept.
         if (!sk_link_is_obstacle(outcome) || (outcome != SK_LINK_LOCKED && message->arrived_ms && !owed)) return;
     }
+    if (sk_link_leaves_out(&write)) return;
     if (!owed && is_short_of_room(keyspace, &change->totals) && exceeds_share(keyspace, queue))
         sk_link_note(change, write.level, sk_link_id(write.link),
                      (sk_link_news){SK_LINK_FAILED, write.topic, sk_slice_text("too many messages wait for links")});
@@ -212,6 +214,7 @@ bool sk_mqtt_waiting_has_own(const sk_keyspace *keyspace)
 static enum sk_link_outcome check_keys(const sk_keyspace *keyspace, sk_link_write write, sk_buffer *command)
 {
     if (!sk_link_makes_series(write.link.kind)) write.payload = sk_slice_text("");
+    write.home = keyspace;
     sk_link_write_make(&write, command);
     return sk_link_write_check(keyspace, sk_buffer_slice(command));
 }
@@ -260,6 +263,7 @@ static bool write_first(sk_mqtt_change *change, uint32_t queue)
     sk_buffer_set(&change->link, scan.value.bytes);
     read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &first);
     first.write.level = level_of(change);
+    first.write.home = change->keyspace;
     if (must_wait(change->keyspace, &first, try_write(change, &first.write, first.admitted, false))) return false;
     remove_row(change, queue, first.sequence);
     return true;

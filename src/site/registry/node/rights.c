@@ -14,13 +14,14 @@ static bool reads_all(const sk_user *user)
 static sk_denial check_device(const sk_user *user, const sk_request *request)
 {
     sk_slice name = sk_slice_text(request->command->name);
-    bool writes_all = sk_text_is_among(name, "device|release device|rollout");
+    bool writes_all = sk_text_is_among(name, "device|release device|rollout device|entity");
     if (writes_all || sk_text_is_among(name, "device|find device|rollouts") ||
+        (request->argc != 3 && sk_text_is_among(name, "device|entities")) ||
         (request->argc == 2 && sk_text_is_among(name, "device|orders"))) {
         bool allows = sk_topics_whole(user) || (!writes_all && reads_all(user));
         return allows ? (sk_denial){0} : sk_deny_argument(SK_DENIED_CHANNEL, request, 1);
     }
-    bool reads = sk_text_is_among(name, "device|get device|connections device|orders device|check");
+    bool reads = sk_text_is_among(name, "device|get device|connections device|orders device|check device|entities");
     const char *leaf = reads                                              ? "/reported"
                        : !strcmp(request->command->name, "device|desire") ? "/desire"
                        : !strcmp(request->command->name, "device|report") ? "/report"
@@ -53,6 +54,7 @@ static bool is_public(const sk_request *request, size_t at)
 {
     const char *name = request->command->name;
     if (!strcmp(name, "device|rollout")) return at != 4; // a patch may hold a password, or a signed address
+    if (!strcmp(name, "device|entity")) return at <= 4; // a command may hold a lock's code
     bool invites = !strcmp(name, "device|invite");
     if (!invites && strcmp(name, "device|add") != 0 && strcmp(name, "device|set") != 0) return true;
     size_t first = invites ? 5 : 3;

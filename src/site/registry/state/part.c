@@ -3,6 +3,7 @@
 
 #include "base/words.h"
 #include "site/registry/state/adopt.h"
+#include "site/registry/state/entity_readings.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
@@ -153,6 +154,7 @@ static void check(const sk_keyspace *keyspace)
     sk_devices_check(keyspace);
     sk_rollouts_check(keyspace);
     sk_orders_check(keyspace);
+    sk_entities_check(keyspace);
 }
 
 static bool find_device(const sk_tree *table, sk_slice id, sk_slice out[SK_DEVICE_LABEL_COUNT])
@@ -167,7 +169,7 @@ static bool find_device(const sk_tree *table, sk_slice id, sk_slice out[SK_DEVIC
 
 static const sk_mqtt_extension extension = {is_reserved, sk_devices_want, bytes_read,          take_messages,
                                             take_step,   run_task,        plan_absence,        has_login,
-                                            owns,        check,           sk_orders_need_disks};
+                                            owns,        check,           sk_orders_need_disks, sk_entities_read, sk_entities_have_topics, sk_devices_report};
 
 static const char *const deleting[] = {"device|del", NULL};
 

@@ -1,5 +1,5 @@
 // An item has the device's record, its presence, the version and state of each side of its twin, the desired state that waits since a restore, its orders,
-// and the topics of its announcements.
+// its entities, and the topics of its announcements.
 #include "site/registry/state/removed.h"
 
 #include "base/numbers.h"
@@ -11,6 +11,7 @@
 #include "site/broker/state/apply.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/state/adopt.h"
+#include "site/registry/state/entities.h"
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/query.h"
@@ -46,6 +47,7 @@ void sk_device_keep(sk_keyspace *keyspace, sk_slice id)
     (void)sk_device_row_get(keyspace, SK_DEVICE_KEY(RESTORED, id), &waiting);
     sk_write_sized(&bytes, waiting.bytes);
     write_orders(&bytes, keyspace, id);
+    sk_entities_write(&bytes, keyspace, id);
     for (sk_slice topic = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &topic, NULL);)
         sk_write_sized(&bytes, topic);
     uint64_t deletion = sk_deletion_join(keyspace, SK_BY_REMOVAL, SK_ITEM_DEVICE, id);
@@ -128,6 +130,7 @@ static void restore(sk_mqtt_change *change, sk_slice id, sk_slice bytes)
     enum sk_presence_state state = (enum sk_presence_state)(sk_read_u8(&in) % SK_PRESENCE_STATES);
     restore_record(change, id, old);
     restore_twin(change, id, &in);
+    sk_entities_restore(change, id, &in);
     // Its removal has ended its connection. If it does not come back, people must hear of that.
     if (state == SK_PRESENCE_ONLINE && sk_device_every_s(&old)) state = SK_PRESENCE_SLEEPING;
     if (state == SK_PRESENCE_ONLINE) state = sk_device_has_login(&old) ? SK_PRESENCE_LOST : SK_PRESENCE_UNKNOWN;

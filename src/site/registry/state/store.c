@@ -6,6 +6,7 @@
 #include "site/registry/state/announcement.h"
 #include "site/broker/state/session.h"
 #include "redis/part.h"
+#include "site/registry/state/entities.h"
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/presence_series.h"
@@ -254,6 +255,8 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(REPORTED, id));
     if (change->totals.level >= SK_LEVEL_5) {
         sk_orders_forget(change, id);
+        sk_entities_forget(change, id);
+        sk_device_row_remove(keyspace, SK_DEVICE_KEY(NAMED, id));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(RESTORED, id));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(DEFERRED, id));
     }

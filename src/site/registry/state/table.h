@@ -13,6 +13,8 @@
 //   visit.h         a device's last connections
 //   announcement.h  what Home Assistant's and Homie's messages say
 //   adopt.h         making devices of those
+//   discovery.h     and entities of those, which home_assistant.h and homie.h read
+//   entities.h      devices' readings and switches; entity_readings.h makes samples for them
 //   part.c          what the broker's entries do here; apply.h has their numbers
 //
 // Invariants (sk_devices_check): the index lists exactly the terms of each device, its presence among them; a device
@@ -51,6 +53,10 @@ enum sk_device_row {
     SK_DEVICE_ROW_ALARMING = 'a',     // the alarm  id/point
     SK_DEVICE_ROW_RESTORED = 'b',     //            id                          desired state that waits
     SK_DEVICE_ROW_DEFERRED = 'd',     //            id                          a patch of rules that waits
+    SK_DEVICE_ROW_ENTITY = 'e',       // id         key                         sk_entity
+    SK_DEVICE_ROW_FEED = 'f',         // topic      id/key    it is enabled
+    SK_DEVICE_ROW_CHOICE = 'c',       // id         key       its owner wants it
+    SK_DEVICE_ROW_NAMED = 'n',        //            id                          the name that it announced last
     SK_DEVICE_ROW_HELD = 'h',         //            a rollout, or none for the site
 };
 // clang-format on
@@ -139,9 +145,12 @@ bool sk_device_owner_of(sk_slice topic, bool writes, sk_slice *id);
 
 enum sk_convention { SK_CONVENTION_NONE, SK_CONVENTION_HOME_ASSISTANT, SK_CONVENTION_HOMIE };
 
+enum { SK_ADOPTION_READS = 0x100 }; // added to the number of an ADOPTION row from level 5 on: it makes entities too
+
 const char *sk_convention_name(enum sk_convention convention);
 // The adopted convention by which this topic announces something. `rest` is the topic behind that one's prefix.
 enum sk_convention sk_convention_of(const sk_keyspace *keyspace, sk_slice topic, sk_slice *rest);
+bool sk_adoption_reads(const sk_keyspace *keyspace, sk_slice topic, sk_slice rest); // for such a topic
 bool sk_devices_want(const sk_keyspace *keyspace, sk_slice topic); // whether a message there may change something
 
 #endif

@@ -11,6 +11,8 @@
 
 // From level 4 on, an MQTT payload that begins so gives no samples: its sender has stored them, as the Modbus connector does.
 #define SK_READINGS_STORED "{\"$stored\":true"
+// From level 5 on, the filter of the link that stores the readings that devices have declared.
+#define SK_READINGS_OF_DEVICES "$skein/device/+/readings"
 
 enum { SK_SAMPLE_TEXT_MAX = 32 };
 

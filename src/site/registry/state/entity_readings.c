@@ -1,0 +1,327 @@
+#include "site/registry/state/entity_readings.h"
+
+#include <math.h>
+
+#include "base/alloc.h"
+#include "base/level.h"
+#include "base/numbers.h"
+#include "base/text.h"
+#include "redis/request.h"
+#include "site/broker/state/entity_link.h"
+#include "site/broker/state/link_write.h"
+#include "site/broker/state/publish.h"
+#include "site/registry/format/template.h"
+#include "site/series/format/description.h"
+#include "site/series/state/series.h"
+
+enum { SCANNED_MAX = 4 * 1024 * 1024, SCANNED_PER_UNIT = 256, SCANNED_FOR_ROW = 512 }; // for one message
+
+static bool is(sk_slice text, const char *wanted)
+{
+    return sk_slice_equal_nocase(text, wanted);
+}
+
+static bool find_series(const sk_keyspace *keyspace, const sk_buffer *key, sk_series *out)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    return sk_series_get(&store, sk_buffer_slice(key), out);
+}
+
+// ---- Words ----
+
+// As a link would store it.
+static bool read_switch(sk_slice text, double *out)
+{
+    *out = is(text, "on") || is(text, "true") || is(text, "1");
+    return *out != 0 || is(text, "off") || is(text, "false") || is(text, "0");
+}
+
+// JSON and Jinja spell truth values and numbers differently.
+static bool is_same_value(sk_slice a, sk_slice b)
+{
+    double x, y;
+    return sk_slice_equal(a, b) || (is(a, "true") && is(b, "true")) || (is(a, "false") && is(b, "false")) ||
+           (sk_template_number(a, &x) && sk_template_number(b, &y) && x == y);
+}
+
+static bool find_word(const sk_entity *entity, sk_slice text, sk_slice *word)
+{
+    for (sk_slice items = entity->items, value; sk_entity_next(&items, SK_ENTITY_WORD, &value, word);) {
+        if (is(value, "*") || is_same_value(value, text)) return true;
+    }
+    return false;
+}
+
+// ---- What links store already ----
+
+// A value that a link must take if it stores this entity. Empty: no link would store the same numbers.
+static sk_slice typical_value(const sk_entity *entity)
+{
+    bool has_words = is(entity->fields[SK_ENTITY_COMPONENT], "switch");
+    double sent, meant;
+    for (sk_slice items = entity->items, value, word; sk_entity_next(&items, SK_ENTITY_WORD, &value, &word);) {
+        if (word.size && !(read_switch(value, &sent) && read_switch(word, &meant) && sent == meant)) return (sk_slice){0};
+        has_words = true;
+    }
+    if (entity->fields[SK_ENTITY_SCALE].size) return (sk_slice){0};
+    return sk_slice_text(is(entity->fields[SK_ENTITY_TYPE], "state") && !has_words ? "word" : "1");
+}
+
+static bool link_stores(const sk_value *row, const sk_mqtt_message *example, sk_buffer *series)
+{
+    sk_mqtt_route_name name = sk_mqtt_route_parse(row->bytes);
+    sk_readings_link link = sk_readings_link_of(name, 0);
+    if (sk_link_is_of_entities(name) || link.is_own) return false;
+    sk_link_option option;
+    for (sk_slice options = link.options; sk_link_option_next(&options, &option);) {
+        if (option.kind == SK_LINK_TAG) return false; // its keys depend on the rest of each message
+    }
+    link.level = SK_LEVEL_5;
+    sk_readings *readings = sk_alloc(sizeof *readings);
+    bool stores = sk_readings_init(readings, &link, example, 0);
+    if (stores) sk_buffer_set(series, readings->argv[1]);
+    sk_readings_deinit(readings);
+    sk_free(readings);
+    return stores;
+}
+
+// If a link would store this value, `series` gets its key. It adds its work to `scanned`.
+static bool find_link(const sk_keyspace *keyspace, const sk_entity *entity, sk_slice value, sk_buffer *series, uint64_t *scanned)
+{
+    sk_slice items = entity->items, topic = {0}, template;
+    sk_buffer payload = {0}, found = {0}, scratch = {0};
+    sk_mqtt_routes routes = {0};
+    // With several topics, no one series of a link has all its values.
+    if (value.size && sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template) &&
+        !sk_entity_next(&items, SK_ENTITY_FEED, &(sk_slice){0}, &(sk_slice){0}) &&
+        sk_template_example(template, value, &payload))
+        routes = sk_mqtt_routes_of(keyspace, topic, &found, &scratch);
+    bool stores = false;
+    sk_value row;
+    for (size_t i = 0; !stores && i < routes.count; i++, *scanned += SCANNED_FOR_ROW) {
+        const sk_mqtt_route *route = &routes.list[i];
+        stores = sk_link_makes_series(route->kind) && sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, route->number), &row) &&
+                 link_stores(&row, &(sk_mqtt_message){.topic = topic, .payload = sk_buffer_slice(&payload)}, series);
+    }
+    sk_buffer_deinit(&payload);
+    sk_buffer_deinit(&found);
+    sk_buffer_deinit(&scratch);
+    return stores;
+}
+
+bool sk_entity_stored_in(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity,
+                         sk_buffer *series)
+{
+    sk_entity_series(series, id, key, entity);
+    return find_series(keyspace, series, &(sk_series){0}) || !find_link(keyspace, entity, typical_value(entity), series, &(uint64_t){0});
+}
+
+// ---- One entity ----
+
+typedef struct entity_walk {
+    const sk_keyspace *keyspace;
+    const sk_readings_link *link;
+    sk_slice topic;
+    sk_template_input input;
+    uint64_t time_ms;
+    const char *loss;
+    size_t count;
+    sk_buffer *words; // a sized key and batch for each
+    sk_buffer series, text, description, batch;
+} entity_walk;
+
+typedef struct entity_value {
+    enum { VALUE_NONE, VALUE_UNREADABLE, VALUE_READ } kind;
+    double number;
+    sk_slice word; // of a state, in place of the number
+} entity_value;
+
+static entity_value unreadable(entity_walk *all, const char *why)
+{
+    all->loss = why;
+    return (entity_value){.kind = VALUE_UNREADABLE};
+}
+
+// 1234 / 1000 is the number nearest to 1.234, which 1234 * 0.001 need not be.
+static double scaled(const sk_entity *entity, double number)
+{
+    double scale;
+    if (!sk_template_number(entity->fields[SK_ENTITY_SCALE], &scale)) return number;
+    return scale != 0 && rint(1 / scale) == 1 / scale ? number / (1 / scale) : number * scale;
+}
+
+// `stored`: the description of its series, or NULL. An entity without a type has that of its first value.
+static entity_value interpret(entity_walk *all, const sk_entity *entity, const sk_description *stored, sk_slice text)
+{
+    entity_value value = {.kind = VALUE_READ};
+    sk_slice type = entity->fields[SK_ENTITY_TYPE], word;
+    if (!text.size) return (entity_value){0};
+    bool is_mapped = find_word(entity, text, &word);
+    if (!(is_mapped && word.size) && sk_text_is_among(text, "None null nan NaN unknown unavailable"))
+        return (entity_value){.kind = VALUE_UNREADABLE};
+    if (is_mapped && !word.size) {
+        all->loss = "a value is none of those that its device has declared";
+        return (entity_value){0};
+    }
+    if (is_mapped) text = word;
+    bool is_number = sk_template_number(text, &value.number);
+    if (!(type.size ? is(type, "state") : stored ? sk_description_type(stored) == SK_QUANTITY_STATE : !is_number)) {
+        if (is_number || read_switch(text, &value.number)) value.number = scaled(entity, value.number);
+        else value.number = NAN;
+        return isfinite(value.number) ? value : unreadable(all, "a value that should be a number is none");
+    }
+    value.word = !is_mapped && read_switch(text, &value.number) ? sk_slice_text(value.number != 0 ? "on" : "off") : text;
+    unsigned number = 0;
+    if (!sk_state_word_is_valid(value.word)) return unreadable(all, "a state's word is one line of at most 64 bytes");
+    if (stored && !sk_state_number(stored->words, value.word, &number) && number >= SK_STATE_WORDS_MAX)
+        return unreadable(all, "a state has had 64 different words already");
+    return value;
+}
+
+static void write_sample(entity_walk *all, const sk_entity *entity, const sk_description *stored, entity_value value)
+{
+    sk_description wanted = {0};
+    bool is_known = stored && (!value.word.size || is(value.word, "on") || is(value.word, "off"));
+    for (size_t i = 0; i < SK_DESCRIPTION_FIELDS; i++) {
+        sk_slice text = i == SK_FIELD_TYPE && value.word.size ? sk_slice_text("state") : entity->fields[i];
+        wanted.given[i][SK_AUTHOR_WRITER] = text;
+        is_known = is_known && sk_slice_equal(stored->given[i][SK_AUTHOR_WRITER], text);
+    }
+    sk_buffer_clear(&all->description);
+    if (!is_known) sk_description_write(&all->description, &wanted); // else it would go through the log for nothing
+    if (value.word.size) (void)sk_description_take_word(&all->description, value.word, &value.number);
+    sk_batch_begin(&all->batch, &(sk_batch_head){.timing = all->link->timing,
+                                                 .retention_ms = all->link->retention_ms,
+                                                 .labels_in_key = true,
+                                                 .changed_ms = all->link->changed_ms,
+                                                 .former_retention_ms = all->link->former_retention_ms,
+                                                 .description = sk_buffer_slice(&all->description)});
+    sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value.number});
+}
+
+static bool is_left_to_link(entity_walk *all, const sk_entity *entity, entity_value value)
+{
+    bool is_untyped_word = !entity->fields[SK_ENTITY_TYPE].size && value.word.size;
+    return find_link(all->keyspace, entity, is_untyped_word ? value.word : typical_value(entity), &all->series, &all->input.scanned);
+}
+
+static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    enum sk_rendered rendered = SK_RENDERED_ABSENT;
+    for (sk_slice items = entity->items, topic, template;
+         rendered == SK_RENDERED_ABSENT && sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template);) {
+        if (sk_slice_equal(topic, all->topic)) rendered = sk_template_render(template, &all->input, &all->text);
+    }
+    if (rendered == SK_RENDERED_ABSENT) {
+        if (!all->input.json.size) all->loss = "it is not JSON";
+        return;
+    }
+    sk_series series;
+    sk_entity_series(&all->series, id, key, entity);
+    bool exists = find_series(all->keyspace, &all->series, &series);
+    sk_description description = exists ? sk_description_of(series.description) : (sk_description){0};
+    const sk_description *stored = exists ? &description : NULL;
+    entity_value value = {.kind = VALUE_UNREADABLE};
+    if (rendered == SK_RENDERED_TEXT) value = interpret(all, entity, stored, sk_text_trim(sk_buffer_slice(&all->text)));
+    if (value.kind == VALUE_NONE || (!exists && (value.kind != VALUE_READ || is_left_to_link(all, entity, value)))) return;
+    sk_buffer_clear(&all->batch);
+    if (value.kind == VALUE_READ) write_sample(all, entity, stored, value);
+    else sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
+    if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->series));
+    if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->batch));
+    all->count++;
+}
+
+static void end_walk(entity_walk *all)
+{
+    sk_buffer *buffers[] = {&all->series, &all->text, &all->description, &all->batch};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
+// ---- Messages ----
+
+static void read_feeds(entity_walk *all)
+{
+    sk_value feed;
+    sk_device device = {0};
+    sk_entity entity;
+    for (sk_slice name = {0}, last = {0}; sk_device_row_after(all->keyspace, SK_DEVICE_IN(FEED, all->topic, name), &name, &feed);) {
+        all->input.scanned += SCANNED_FOR_ROW;
+        if (all->input.scanned > SCANNED_MAX || (feed.meta && all->count == SK_READINGS_MAX)) {
+            all->loss = "its topic has too many readings for one message of this size";
+            return;
+        }
+        sk_slice key = name, id;
+        sk_text_next(&key, '/', &id);
+        if (!sk_slice_equal(id, last)) sk_device_get(all->keyspace, last = id, &device);
+        if (feed.meta && !device.fields[SK_DEVICE_DISABLED].size && sk_entity_get(all->keyspace, id, key, &entity))
+            read_entity(all, id, key, &entity);
+    }
+}
+
+bool sk_entities_read(const sk_keyspace *keyspace, sk_readings *readings, const sk_readings_link *link,
+                      const sk_mqtt_message *message, uint64_t now_ms)
+{
+    (void)sk_readings_init(readings, link, &(sk_mqtt_message){.topic = message->topic}, now_ms);
+    entity_walk all = {keyspace, link, message->topic, .time_ms = now_ms, .words = &readings->words};
+    if (message->payload.size > SK_READINGS_PAYLOAD_MAX) {
+        all.loss = "it has more than 64 KiB";
+    } else if (message->payload.size) {
+        all.input = sk_template_input_of(message->payload);
+        read_feeds(&all);
+    }
+    readings->work = all.input.scanned / SCANNED_PER_UNIT;
+    readings->is_whole = !all.loss;
+    if (all.loss) readings->news = (sk_link_news){SK_LINK_UNREAD, message->topic, sk_slice_text(all.loss)};
+    for (sk_reader words = sk_reader_make(sk_buffer_slice(all.words)); readings->argc < 1 + 2 * all.count;)
+        readings->argv[readings->argc++] = sk_read_sized(&words);
+    end_walk(&all);
+    return all.count > 0;
+}
+
+void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_entity entity;
+    sk_value row;
+    sk_mqtt_retained retained;
+    sk_entity_get(keyspace, id, key, &entity);
+    sk_slice items = entity.items, hold = entity.fields[SK_ENTITY_HOLD], topic;
+    int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
+    if (!(hold.size ? is(hold, "change") : is(entity.fields[SK_ENTITY_TYPE], "state")) || now_ms < 0 ||
+        entity.fields[SK_ENTITY_PROBLEM].size || !sk_entity_is_enabled(keyspace, id, key, &entity) ||
+        !sk_entity_next(&items, SK_ENTITY_FEED, &topic, &(sk_slice){0}) || !sk_entity_link_get(keyspace, &row) ||
+        !sk_mqtt_retained_get(keyspace, NULL, topic, &retained) || retained.message.payload.size > SK_ENTITY_SIZE_MAX)
+        return;
+    // A reading that is on its way has the time of its arrival, and must come after this one.
+    uint64_t time_ms = sk_minus((uint64_t)now_ms, SK_LINK_GATHER_MS_MAX);
+    entity_walk all = {keyspace, &(sk_readings_link){.retention_ms = row.meta}, topic,
+                       sk_template_input_of(retained.message.payload), .time_ms = time_ms};
+    sk_entity_series(&all.series, id, key, &entity);
+    if (!find_series(keyspace, &all.series, &(sk_series){0})) read_entity(&all, id, key, &entity);
+    keyspace->machine.work += all.input.scanned / SCANNED_PER_UNIT;
+    if (all.count) {
+        const sk_slice argv[] = {sk_slice_text("ts.ingest"), sk_buffer_slice(&all.series), sk_buffer_slice(&all.batch)};
+        sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms, .level = (uint8_t)change->totals.level};
+        sk_buffer_clear(&change->command);
+        sk_command_encode(&change->command, sizeof argv / sizeof *argv, argv);
+        (void)sk_link_write_apply(keyspace, &context, sk_buffer_slice(&change->command), &change->reply);
+    }
+    end_walk(&all);
+}
+
+bool sk_devices_report(const sk_keyspace *keyspace, sk_slice topic, uint64_t publisher)
+{
+    sk_slice id;
+    sk_device device;
+    if (sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, topic), &id, NULL)) return false;
+    if (!sk_device_owner_of(topic, true, &id) || publisher == sk_mqtt_publisher(id) || !sk_device_get(keyspace, id, &device))
+        return true;
+    sk_slice via = device.fields[SK_DEVICE_VIA];
+    if (via.size && publisher == sk_mqtt_publisher(via)) return true;
+    for (sk_slice rest = sk_text_after(topic, (size_t)(id.data - topic.data) + id.size), level; sk_text_next(&rest, '/', &level);) {
+        if (sk_text_is_among(level, "set cmd cmnd command")) return false;
+    }
+    // A device that has never connected may have its readings brought by a script or a bridge.
+    return sk_presence_of(keyspace, id).state == SK_PRESENCE_UNKNOWN || device.fields[SK_DEVICE_TOLD].size;
+}
