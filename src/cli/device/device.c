@@ -75,6 +75,8 @@ static const struct action {
     {"orders", sk_device_run_orders},
     {"release discard", sk_device_run_release},
     {"import", sk_device_run_import},
+    {"discover", sk_device_run_discover},
+    {"reading", sk_device_run_reading},
     {"costs", sk_device_run_costs},
     {"all", sk_device_run_all},
     {"rollout", sk_device_run_rollout},
@@ -125,7 +127,8 @@ const sk_verb sk_verb_device = {
     .name = "device",
     .usage = "add ID ... | list ... | show ID | remove ID | set ID ... | secret ID | "
              "desire ID PATCH | orders [ID] | release | discard | "
-             "all ... | rollout ... | certificate ID | revoke ID | invite ... | adopt ... | export | import FILE",
+             "all ... | rollout ... | certificate ID | revoke ID | invite ... | discover | reading ... | adopt ... | "
+             "export | import FILE",
     .summary = "registers, finds and steers devices",
     .help =
         "  add ID [OPTION VALUE ...]   registers a device, and prints its secret: the MQTT password for user ID.\n"
@@ -156,9 +159,11 @@ const sk_verb sk_verb_device = {
         "  revoke ID                   ends its certificate\n"
         "  invite COUNT SECONDS [OPTION VALUE ...]\n"
         "                              prints a token with which devices register themselves\n"
+        "  discover                    registers the devices that announce themselves, and stores their readings\n"
+        "  reading ID READING on|off   whether one of the readings that `show` lists is stored\n"
         "  adopt homeassistant|homie [prefix TOPIC] [off]\n"
-        "                              registers the devices that announce themselves\n"
-        "  invitations, adoptions      lists those two\n"
+        "                              the same as discover, below another prefix; or ends it\n"
+        "  invitations, adoptions      lists invitations, and the prefixes of discovery\n"
         "\n"
         "Options: kind, name, manufacturer, model, firmware, place, longitude, latitude, capabilities A,B,\n"
         "label NAME=VALUE, every SECONDS, via ID, user NAME, sha256 HASH, certificate yes, expires TIME, disabled "

@@ -232,10 +232,12 @@ int sk_device_run_show(sk_device_session *session)
     code = sk_device_call_expecting(session, SK_ERROR_UNKNOWN_COMMAND); // from an older node
     if (!code && session->server.reply->type == SK_RESP_ARRAY)
         json_object_set_new(device, "connections", sk_device_list_json(session->server.reply));
+    if (!code) sk_device_add_readings(session, device);
     if (sk_device_has_flag(session, "--json")) {
         sk_device_print_json(json_incref(device), "");
     } else {
         print_device(device);
+        sk_device_print_readings(device);
         if (json_array_size(json_object_get(device, "connections")))
             print_connections(json_object_get(device, "connections"));
     }

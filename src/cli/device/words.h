@@ -17,4 +17,9 @@ int sk_device_run_release(sk_device_session *session);                          
 int sk_device_check_patch(sk_device_session *session, const char *id, const char *patch); // before it is desired
 int sk_device_run_costs(sk_device_session *session);                                      // costs.c
 
+int sk_device_run_discover(sk_device_session *session); // readings.c
+int sk_device_run_reading(sk_device_session *session);
+void sk_device_add_readings(sk_device_session *session, json_t *device); // for show
+void sk_device_print_readings(const json_t *device);
+
 #endif

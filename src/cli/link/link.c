@@ -21,13 +21,17 @@ static const struct link_word {
     uint8_t values;
     bool is_time;
 } keywords[] = {
-    {"series", 1, false},    {"stream", 1, false},   {"channels", 0, false},
-    {"maxlen", 1, false},    {"retention", 1, true}, {"gather", 1, true},
-    {"time", 1, false},      {"zone", 1, false},     {"field", 1, false},
-    {"as", 1, false},        {"skip", 1, false},     {"tag", 2, false},
-    {"separator", 1, false}, {"sorted", 0, false},   {"leaf", 0, false}, {"own", 0, false},
-    {"describe", 1, false},  {"type", 1, false},     {"unit", 1, false},
-    {"title", 1, false},     {"hold", 1, false},     {"labels", ALL_THE_REST, false},
+    {"series", 1, false},    {"stream", 1, false},
+    {"channels", 0, false},  {"maxlen", 1, false},
+    {"retention", 1, true},  {"gather", 1, true},
+    {"time", 1, false},      {"zone", 1, false},
+    {"field", 1, false},     {"as", 1, false},
+    {"skip", 1, false},      {"tag", 2, false},
+    {"separator", 1, false}, {"sorted", 0, false},
+    {"leaf", 0, false},      {"own", 0, false},
+    {"describe", 1, false},  {"type", 1, false},
+    {"unit", 1, false},      {"title", 1, false},
+    {"hold", 1, false},      {"labels", ALL_THE_REST, false},
 };
 enum { KEYWORD_COUNT = sizeof keywords / sizeof *keywords };
 

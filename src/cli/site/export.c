@@ -11,6 +11,7 @@
 #include "cli/site/spaces.h"
 #include "cli/user/user.h"
 #include "kit/errors.h"
+#include "site/series/format/text.h"
 #include "wire/connectors.h"
 
 typedef struct exporter {
@@ -150,10 +151,32 @@ static void in_spaces(exporter *job, const char *protocols, void (*export)(const
 
 // ---- What the site has ----
 
+// The link of devices' readings is a setting only once it has been given options.
+static bool comes_by_itself(const sk_resp_value *link)
+{
+    enum { RETENTION_AT = 4 };
+    return link->count == RETENTION_AT + 1 && !link->items[RETENTION_AT].integer &&
+           sk_slice_equal(link->items[0].text, sk_slice_text(SK_READINGS_OF_DEVICES));
+}
+
 static void export_links(const exporter *job)
 {
     sk_resp_value links = ask(job, "MQTT LINKS", NULL);
-    for (size_t i = 0; i < links.count; i++) sk_link_spell(begin(job, "link add"), &links.items[i]);
+    for (size_t i = 0; i < links.count; i++) {
+        if (!comes_by_itself(&links.items[i])) sk_link_spell(begin(job, "link add"), &links.items[i]);
+    }
+}
+
+static void export_discovery(const exporter *job)
+{
+    sk_resp_value prefixes = ask(job, "DEVICE ADOPTIONS", NULL);
+    for (size_t i = 0; i + 1 < prefixes.count; i += 2) {
+        sk_word_list *line = begin(job, "device adopt");
+        sk_words_add_slice(line, prefixes.items[i + 1].text);
+        if (sk_slice_equal(prefixes.items[i].text, prefixes.items[i + 1].text)) continue;
+        sk_words_add(line, "prefix");
+        sk_words_add_slice(line, prefixes.items[i].text);
+    }
 }
 
 static void add_flag(sk_word_list *line, const sk_resp_value *definition, const char *field, const sk_flag *flag)
@@ -211,6 +234,7 @@ void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, 
     case SK_SETTING_FUNCTION: in_spaces(&job, "raft primary", export_functions); break;
     case SK_SETTING_DESCRIPTION: in_spaces(&job, "raft primary", export_descriptions); break;
     case SK_SETTING_LINK: export_links(&job); break;
+    case SK_SETTING_DISCOVERY: export_discovery(&job); break;
     case SK_SETTING_DOWNSAMPLING: in_spaces(&job, "raft primary", export_downsampling); break;
     case SK_SETTING_RULE: in_spaces(&job, "raft primary", export_rules); break;
     case SK_SETTING_CONNECTOR: export_connectors(&job); break;

@@ -23,17 +23,17 @@ static const struct line_form {
     {&sk_verb_link, "add", SK_SETTING_LINK},           {&sk_verb_series, "downsample", SK_SETTING_DOWNSAMPLING},
     {&sk_verb_rule, "add", SK_SETTING_RULE},           {&sk_verb_call, "RULE CREATE", SK_SETTING_RULE},
     {&sk_verb_connector, "add", SK_SETTING_CONNECTOR}, {&sk_verb_user, "add", SK_SETTING_USER},
-    {&sk_verb_series, "set", SK_SETTING_DESCRIPTION},
+    {&sk_verb_series, "set", SK_SETTING_DESCRIPTION},  {&sk_verb_device, "adopt", SK_SETTING_DISCOVERY},
 };
 enum { FORM_COUNT = sizeof forms / sizeof *forms };
 
 static const char no_setting[] =
     "a site's file has only these lines: skein space add, space alter, link add, series set, series downsample, "
-    "rule add, connector add, user add, call RULE CREATE and call FUNCTION LOAD";
+    "device adopt, rule add, connector add, user add, call RULE CREATE and call FUNCTION LOAD";
 
 const char *sk_setting_kind_name(enum sk_site_kind kind)
 {
-    static const char *const names[SK_SETTING_KINDS] = {"space",        "function", "description", "link",
+    static const char *const names[SK_SETTING_KINDS] = {"space",        "function", "description", "link", "discovery",
                                                         "downsampling", "rule",     "connector",   "user"};
     return names[kind];
 }
@@ -84,7 +84,7 @@ static void take_name(sk_site_setting *out, const sk_arguments *arguments, char 
         name_library(&out->name, sk_cli_value(arguments, "--space"), words[count - 1]);
         return;
     }
-    if (out->kind == SK_SETTING_LINK) size = count < 3 ? count : 3;
+    if (out->kind == SK_SETTING_LINK || out->kind == SK_SETTING_DISCOVERY) size = count < 3 ? count : 3;
     if (out->kind == SK_SETTING_DOWNSAMPLING && count > 1 && !strcasecmp(words[1], "filter"))
         for (size = 2; size < count && strchr(words[size], '=');) size++;
     sk_words_add_list(&out->name, words, size);
@@ -265,6 +265,11 @@ int sk_setting_remove(const sk_arguments *site, const sk_site_setting *present)
         sk_words_add(&line, present->name.list[1]);
         if (strcmp(present->name.list[0], "default") != 0)
             sk_words_add_joined(&line, "--space=", sk_slice_text(present->name.list[0]));
+        return run(site, &line, NULL);
+    }
+    if (present->kind == SK_SETTING_DISCOVERY) {
+        sk_words_add_list(&line, present->line.list, present->line.count);
+        sk_words_add(&line, "off");
         return run(site, &line, NULL);
     }
     if (!strcmp(present->line.list[0], "series")) {

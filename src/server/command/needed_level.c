@@ -128,6 +128,8 @@ static bool needs_level_5(const sk_command *row, const sk_request *request)
     if (!strcmp(row->name, "mqtt|link") && sk_link_needs_level_5(request->argc, request->argv)) return true;
     if ((row->flags & SK_COMMAND_NODE) && sets_sync(row, request)) return true;
     if (has_word_for_orders(row, request)) return true;
+    if (!strcmp(row->name, "device|adopt"))
+        return request->argc % 2 == 0 && sk_slice_equal_nocase(request->argv[request->argc - 1], "readings");
     if (chooses_arithmetic(row, request) || calls_newer_function(row, request)) return true;
     if (row->flags & SK_COMMAND_NODE ? waives(row, request) : dates_certificate(row, request)) return true;
     if (!strcmp(row->name, "rule|create") && sk_rule_needs_level_5(&(sk_request){row, request->argc, request->argv}))

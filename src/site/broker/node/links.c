@@ -50,7 +50,8 @@ static linked linked_of(sk_broker *broker, const sk_mqtt_message *message, sk_mq
                             .time_ms = message->arrived_ms ? message->arrived_ms : sk_wall_look(broker->members).now_ms,
                             .timing.step_ms = 1,
                             .level = broker->env->level,
-.home = broker->keyspace, .publisher = &message->publisher}};
+                            .home = broker->keyspace,
+                            .publisher = &message->publisher}};
     one.space = sk_mqtt_link_space(broker, link, &one.write.prefix_size);
     if (one.space) one.write.keyspace = sk_mqtt_link_copy(one.space);
     if (one.space && !one.space->machine->mergeable) one.write.account = message->account;

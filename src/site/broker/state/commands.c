@@ -526,8 +526,11 @@ void sk_run_mqtt_unlink(sk_command_call *call)
     sk_mqtt_route_name route;
     if (!read_link(call, call->argv[2], 0, &route)) return;
     uint64_t of_entities = sk_entity_link_get(call->keyspace, &(sk_value){0});
-    if (sk_mqtt_extension_in(NULL)->has_entities(call->keyspace) && (number_of(call->keyspace, route) == of_entities || number_of(call->keyspace, other_kind(route)) == of_entities)) {
-        sk_reply_error(&call->reply, "ERR this link stores the readings of devices: it stays while any device has some");
+    if (sk_mqtt_extension_in(NULL)->has_entities(call->keyspace) &&
+        (number_of(call->keyspace, route) == of_entities ||
+         number_of(call->keyspace, other_kind(route)) == of_entities)) {
+        sk_reply_error(&call->reply,
+                       "ERR this link stores the readings of devices: it stays while any device has some");
         return;
     }
     sk_mqtt_change change;

@@ -22,7 +22,8 @@ uint64_t sk_entity_link_get(const sk_keyspace *keyspace, sk_value *row)
 {
     sk_buffer name = {0};
     sk_mqtt_route_name link = own_route();
-    uint64_t number = sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&name, &link)), row) ? row->meta : 0;
+    uint64_t number =
+        sk_mqtt_get(keyspace, SK_MQTT_NAME(ROUTE, sk_mqtt_route_spell(&name, &link)), row) ? row->meta : 0;
     sk_buffer_deinit(&name);
     return sk_mqtt_get(keyspace, SK_MQTT_KEY1(LINK, number), row) ? number : 0;
 }

@@ -24,8 +24,9 @@ typedef struct sk_mqtt_extension {
     void (*check)(const sk_keyspace *keyspace);            // aborts
     bool (*needs_disks)(sk_slice topic, sk_slice payload); // the message is no reading (weight.h)
     // From level 5 on. The first is sk_readings_init for the link of entity_link.h.
-    bool (*read_entities)(const sk_keyspace *keyspace, struct sk_readings *readings, const struct sk_readings_link *link, const sk_mqtt_message *message, uint64_t now_ms);
-    bool (*has_entities)(const sk_keyspace *keyspace); // that link has topics
+    bool (*read_entities)(const sk_keyspace *keyspace, struct sk_readings *readings,
+                          const struct sk_readings_link *link, const sk_mqtt_message *message, uint64_t now_ms);
+    bool (*has_entities)(const sk_keyspace *keyspace);                                  // that link has topics
     bool (*is_report)(const sk_keyspace *keyspace, sk_slice topic, uint64_t publisher); // a link with OWN stores it
 } sk_mqtt_extension;
 

@@ -161,7 +161,8 @@ bool sk_link_needs_level_4(size_t argc, const sk_slice *argv)
 
 bool sk_link_needs_level_5(size_t argc, const sk_slice *argv)
 {
-    return find_typed(argc, argv, SK_LINK_DESCRIBE, SK_LINK_DESCRIBE) || find_typed(argc, argv, SK_LINK_OWN, SK_LINK_OWN);
+    return find_typed(argc, argv, SK_LINK_DESCRIBE, SK_LINK_DESCRIBE) ||
+           find_typed(argc, argv, SK_LINK_OWN, SK_LINK_OWN);
 }
 
 size_t sk_link_zone_at(size_t argc, const sk_slice *argv)
@@ -295,7 +296,8 @@ static const char *gather(gathered *all, unsigned level, typed one)
         all->time = one.first;
         return one.first.size ? NULL : SK_ERR_SYNTAX;
     }
-    if (level < (keyword->kind == SK_LINK_DESCRIBE || keyword->kind == SK_LINK_OWN ? SK_LEVEL_5 : SK_LEVEL_4)) return SK_ERR_SYNTAX;
+    if (level < (keyword->kind == SK_LINK_DESCRIBE || keyword->kind == SK_LINK_OWN ? SK_LEVEL_5 : SK_LEVEL_4))
+        return SK_ERR_SYNTAX;
     if (keyword->kind == SK_LINK_DESCRIBE) return gather_description(all, one);
     if (all->counts[keyword - keywords]++ == keyword->most)
         return "ERR a link has at most 32 FIELD, 16 SKIP and 8 TAG, and one of each other option";

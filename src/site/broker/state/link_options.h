@@ -22,7 +22,7 @@ enum sk_link_option_kind {
     SK_LINK_SORTED = 's',
     SK_LINK_LEAF = 'l',
     SK_LINK_DESCRIBE = 'd', // pattern, and the writer's fields (site/series/format/description.h); from level 5 on
-    SK_LINK_OWN = 'o', // from level 5 on
+    SK_LINK_OWN = 'o',      // from level 5 on
     SK_LINK_CHANGED = 'c',  // nobody types it: when RETENTION was changed, and from what
 };
 
@@ -46,7 +46,7 @@ typedef struct sk_readings_link {
     bool chooses;     // it has a FIELD
     bool describes;   // it has a DESCRIBE
     bool has_leaf;    // the topic's last level names a bare value
-    bool is_own; // it leaves out commands to devices, and topics that have entities
+    bool is_own;      // it leaves out commands to devices, and topics that have entities
     // Not NULL: its series in this key space are told of readings that are no numbers. The caller sets it.
     const struct sk_keyspace *keyspace;
 } sk_readings_link;

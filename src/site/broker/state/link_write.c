@@ -76,7 +76,9 @@ static sk_link_made make_samples(const sk_link_write *write, sk_mqtt_route_name 
     if (link.is_own && !is_report(write)) return (sk_link_made){.is_whole = true};
     sk_readings readings;
     sk_mqtt_message message = {.topic = write->topic, .payload = write->payload};
-    bool any = write->home && sk_link_is_of_entities(row) ? sk_mqtt_extension_in(NULL)->read_entities(write->home, &readings, &link, &message, write->time_ms) : sk_readings_init(&readings, &link, &message, write->time_ms);
+    bool any = write->home && sk_link_is_of_entities(row)
+                   ? sk_mqtt_extension_in(NULL)->read_entities(write->home, &readings, &link, &message, write->time_ms)
+                   : sk_readings_init(&readings, &link, &message, write->time_ms);
     sk_link_made made = {readings.news, readings.is_whole, any && !readings.has_own_time, readings.work};
     sk_buffer first = {0};
     if (any && write->account.size && write->level >= SK_LEVEL_5 && may_create(write->keyspace, &readings)) {

@@ -15,8 +15,8 @@ typedef struct sk_link_write {
     sk_batch_timing timing;
     unsigned level;
     const sk_keyspace *keyspace; // a copy of its space, or NULL; see sk_readings_link
-    const sk_keyspace *home; // the default space, which knows the devices, or NULL
-    const uint64_t *publisher; // of the message. NULL: the write has waited, and was not left out before that
+    const sk_keyspace *home;     // the default space, which knows the devices, or NULL
+    const uint64_t *publisher;   // of the message. NULL: the write has waited, and was not left out before that
 } sk_link_write;
 
 bool sk_link_leaves_out(const sk_link_write *write); // by its option OWN

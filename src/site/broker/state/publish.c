@@ -239,6 +239,7 @@ void sk_mqtt_tell_extension(sk_mqtt_change *change, const sk_mqtt_message *messa
     sk_write_sized(&change->for_extension, message->topic);
     sk_write_sized(&change->for_extension, message->payload);
     sk_write_u64(&change->for_extension, message->publisher);
+    sk_write_sized(&change->for_extension, message->account);
 }
 
 static void publish(sk_mqtt_change *change, sk_slice bytes, bool sent_directly, bool merged)

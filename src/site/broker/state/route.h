@@ -46,7 +46,8 @@ sk_mqtt_route_name sk_mqtt_route_parse(sk_slice spelled);
 sk_slice sk_link_target(sk_mqtt_route_name link); // the stream's key or the series' name, without the link's options
 // These return the route's number. Removing one that is absent returns 0.
 uint64_t sk_mqtt_route_add(sk_mqtt_change *change, const sk_mqtt_route_name *route);
-uint64_t sk_mqtt_route_add_to(sk_mqtt_change *change, const sk_mqtt_route_name *route, uint64_t link); // 0: a new number
+uint64_t sk_mqtt_route_add_to(sk_mqtt_change *change, const sk_mqtt_route_name *route,
+                              uint64_t link); // 0: a new number
 uint64_t sk_mqtt_route_remove(sk_mqtt_change *change, const sk_mqtt_route_name *route);
 
 #endif

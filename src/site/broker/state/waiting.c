@@ -184,7 +184,8 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                            .timing.step_ms = 1,
                            .level = level_of(change),
                            .keyspace = sk_link_is_foreign(route->kind) ? NULL : keyspace,
-.home = keyspace, .publisher = &message->publisher};
+                           .home = keyspace,
+                           .publisher = &message->publisher};
     uint32_t queue = queue_for(write.link, message->admitted);
     bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &(sk_mqtt_waiting){0});
     bool owed = message->arrived_ms && message->qos;

@@ -121,7 +121,8 @@ const char *sk_entity_parse(sk_buffer *items, const sk_slice *options, size_t co
         if (option == SK_ENTITY_FEED && at + 2 < count && sk_slice_equal_nocase(options[at + 2], "template")) size = 4;
         if (at + size > count) return "lacks a value";
         if (option == SK_ENTITY_FEED && ++feeds > SK_ENTITY_FEEDS_MAX) return "may be given 8 times";
-        const char *error = sk_entity_put(items, option, options[at + 1], size > 2 ? options[at + size - 1] : (sk_slice){0});
+        const char *error =
+            sk_entity_put(items, option, options[at + 1], size > 2 ? options[at + size - 1] : (sk_slice){0});
         if (error) return error;
     }
     return NULL;

@@ -29,6 +29,7 @@ typedef struct rendering {
     sk_template_input *input;
     sk_buffer *out;
     sk_arena arena;
+    const template_cell *variables; // the latest first
     unsigned depth;
     bool is_unknown, has_failed;
     bool saw_json, saw_null, saw_value; // in the message
@@ -241,6 +242,9 @@ static template_term read_atom(rendering *in)
     term = (template_term){NUMBER, .text = take_bytes(in, in->rest.size - behind.size)};
     if (term.text.size) return sk_template_number(term.text, &term.number) ? term : give_up(in);
     sk_slice name = take_name(in);
+    for (const template_cell *cell = in->variables; cell; cell = cell->next) {
+        if (sk_slice_equal(cell->key.text, name)) return cell->value;
+    }
     if (sk_text_is_among(name, "true True false False")) return of_truth(name.size == strlen("true"));
     if (sk_text_is_among(name, "none None")) return of_kind(NOTHING);
     if (!sk_text_is_among(name, "value position")) return give_up(in); // the second is in a cover's command
@@ -334,8 +338,8 @@ enum binding { OF_OR, OF_AND, OF_COMPARISON, OF_SUM, OF_PRODUCT, OF_FACTOR };
 static const struct template_operator {
     char token[4];
     uint8_t binding;
-} operators[] = {{"or", OF_OR},         {"and", OF_AND},       {"==", OF_COMPARISON},  {"!=", OF_COMPARISON},
-                 {"<=", OF_COMPARISON}, {">=", OF_COMPARISON}, {"<", OF_COMPARISON},   {">", OF_COMPARISON},
+} operators[] = {{"or", OF_OR},         {"and", OF_AND},        {"==", OF_COMPARISON}, {"!=", OF_COMPARISON},
+                 {"<=", OF_COMPARISON}, {">=", OF_COMPARISON},  {"<", OF_COMPARISON},  {">", OF_COMPARISON},
                  {"in", OF_COMPARISON}, {"not", OF_COMPARISON}, {"+", OF_SUM},         {"-", OF_SUM},
                  {"*", OF_PRODUCT},     {"/", OF_PRODUCT}};
 
@@ -412,8 +416,21 @@ typedef struct template_branches {
     bool prints[DEPTH_MAX], is_decided[DEPTH_MAX];
 } template_branches;
 
+static void read_assignment(rendering *in)
+{
+    template_cell *cell = sk_arena_take(&in->arena, sizeof *cell);
+    *cell = (template_cell){of_text(take_name(in)), .next = in->variables};
+    expect(in, "=");
+    cell->value = read_expression(in);
+    in->variables = cell;
+}
+
 static void read_statement(rendering *in, template_branches *open)
 {
+    if (!open->depth && take(in, "set")) {
+        read_assignment(in);
+        return;
+    }
     if (open->depth && take(in, "endif")) {
         open->depth--;
         return;

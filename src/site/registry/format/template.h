@@ -1,6 +1,6 @@
 // The part of Jinja that devices use to say where a value lies in their messages, or how a command is spelled.
 //
-//     statements   {{ }}, {% if %}, {% elif %}, {% else %}, {% endif %}
+//     statements   {{ }}, {% if %}, {% elif %}, {% else %}, {% endif %}, {% set %}
 //     values       value, value_json, numbers, strings, true, false, none, [lists], {tables}, .name, [index], .get()
 //     operators    + - * /, comparisons, in, not, and, or, A if B else C, is [not] defined|none|number
 //     filters      default int float round abs string lower upper trim is_defined

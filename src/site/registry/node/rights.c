@@ -54,7 +54,7 @@ static bool is_public(const sk_request *request, size_t at)
 {
     const char *name = request->command->name;
     if (!strcmp(name, "device|rollout")) return at != 4; // a patch may hold a password, or a signed address
-    if (!strcmp(name, "device|entity")) return at <= 4; // a command may hold a lock's code
+    if (!strcmp(name, "device|entity")) return at <= 4;  // a command may hold a lock's code
     bool invites = !strcmp(name, "device|invite");
     if (!invites && strcmp(name, "device|add") != 0 && strcmp(name, "device|set") != 0) return true;
     size_t first = invites ? 5 : 3;

@@ -5,6 +5,10 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "site/registry/state/announcement.h"
+#include "site/registry/state/discovery.h"
+#include "site/registry/state/entities.h"
+#include "site/registry/state/hooks.h"
+#include "redis/part.h"
 #include "site/broker/state/publish.h"
 
 // They decide outcomes. The first two bound what one message can cost.
@@ -98,8 +102,10 @@ static void load(const sk_keyspace *keyspace, sk_slice id, sk_device_draft *draf
     sk_device_draft_init(draft, &device);
 }
 
-static void forget_announcement(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
+static void forget_announcement(sk_mqtt_change *change, sk_slice id, sk_slice topic)
 {
+    sk_keyspace *keyspace = change->keyspace;
+    sk_entities_withdraw(change, id, topic, "");
     sk_device_row_remove(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic));
     sk_device_row_remove(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic));
 }
@@ -112,9 +118,9 @@ static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &row)) return;
     sk_buffer kept = {0}, other = {0};
     sk_slice id = copy(&kept, row.bytes);
-    forget_announcement(keyspace, id, topic);
+    forget_announcement(change, id, topic);
     while (whole && sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL))
-        forget_announcement(keyspace, id, copy(&other, topic));
+        forget_announcement(change, id, copy(&other, topic));
     sk_device_draft draft;
     load(keyspace, id, &draft);
     bool gone = !sum_up(keyspace, id, &draft);
@@ -199,7 +205,19 @@ void sk_adoption_review(sk_mqtt_change *change, sk_slice id)
     }
 }
 
-static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice topic, sk_announcement *said)
+// A name that the device has given is not the operator's, so it follows a rename.
+static void follow_name(sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_device_draft *draft)
+{
+    sk_value last;
+    if (!name.size) return;
+    if (sk_device_row_get(keyspace, SK_DEVICE_KEY(NAMED, id), &last) &&
+        sk_slice_equal(last.bytes, sk_buffer_slice(&draft->fields[SK_DEVICE_NAME])))
+        sk_device_draft_put(draft, SK_DEVICE_NAME, name);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(NAMED, id), name, 0);
+}
+
+// False: it has told only a presence, or there is no room for it.
+static bool take(sk_mqtt_change *change, enum sk_convention convention, sk_slice topic, sk_announcement *said)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_slice id = sk_buffer_slice(&said->id);
@@ -210,13 +228,15 @@ static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice
     if (same && said->presence) sk_presence_set(change, id, said->presence, 0);
     if ((same && said->presence) || sk_devices_are_full(keyspace) ||
         (!same && sk_device_row_count(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id)) >= ANNOUNCEMENTS_MAX))
-        return;
+        return false;
     sk_device_draft draft;
     load(keyspace, id, &draft);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), id, 0);
     sk_device_row_put(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic),
                       sk_buffer_slice(&said->says.fields[SK_DEVICE_ANNOUNCED]), said->takes_commands);
     sum_up(keyspace, id, &draft);
+    if (change->totals.level >= SK_LEVEL_5)
+        follow_name(keyspace, id, sk_buffer_slice(&said->says.fields[SK_DEVICE_NAME]), &draft);
     for (enum sk_device_field field = SK_DEVICE_NAME; field <= SK_DEVICE_PLACE; field++) {
         // What an operator has set stays, except for the firmware, which the device knows better.
         bool stays = draft.fields[SK_DEVICE_KEPT].size && draft.fields[field].size && field != SK_DEVICE_FIRMWARE;
@@ -232,17 +252,35 @@ static void take(sk_mqtt_change *change, enum sk_convention convention, sk_slice
         tell_watcher(change, id, sk_buffer_slice(&said->availability),
                      retained_payload(keyspace, sk_buffer_slice(&draft.fields[SK_DEVICE_WATCHED])));
     sk_device_draft_deinit(&draft);
+    return true;
 }
 
-void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher)
+static void take_announcement(sk_mqtt_change *change, const sk_discovery *heard, sk_announcement *said)
 {
-    sk_slice rest;
+    sk_keyspace *keyspace = change->keyspace;
+    const sk_mqtt_message *message = heard->message;
+    bool reads = sk_adoption_reads(keyspace, message->topic, heard->rest);
+    if (reads) sk_discovery_identify(keyspace, heard, &said->id);
+    sk_slice id = sk_buffer_slice(&said->id);
+    bool is_new = !sk_device_get(keyspace, id, &(sk_device){0});
+    if (!may_announce(change, id, message->publisher) || !take(change, heard->convention, message->topic, said) ||
+        !reads)
+        return;
+    sk_discovery_take(change, heard, id);
+    if (!is_new) return;
+    // Zigbee2MQTT withdraws a device while it renames it. Rules must not wait for the next reading to watch it again.
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
+        ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, id);
+}
+
+static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, bool is_vouched)
+{
+    sk_slice rest, topic = message->topic, payload = message->payload;
     enum sk_convention convention = sk_convention_of(change->keyspace, topic, &rest);
     if (convention && payload.size) {
         sk_announcement said;
-        if (sk_announcement_read(convention, topic, rest, payload, &said) &&
-            may_announce(change, sk_buffer_slice(&said.id), publisher))
-            take(change, convention, topic, &said);
+        if (sk_announcement_read(convention, topic, rest, payload, &said))
+            take_announcement(change, &(sk_discovery){convention, rest, message, is_vouched}, &said);
         sk_announcement_deinit(&said);
         change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
     } else if (convention) { // a Homie device ends with its state
@@ -253,7 +291,20 @@ void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload, 
     tell_watchers(change, topic, payload);
 }
 
+void sk_adoption_hear(sk_mqtt_change *change, const sk_mqtt_message *message)
+{
+    hear(change, message, false);
+}
+
 // ---- What was retained before ----
+
+void sk_adoption_hear_retained(sk_mqtt_change *change, sk_slice encoded)
+{
+    sk_buffer kept = {0};
+    sk_mqtt_message message;
+    if (sk_mqtt_message_read(copy(&kept, encoded), &message)) hear(change, &message, true);
+    sk_buffer_deinit(&kept);
+}
 
 void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention)
 {
@@ -261,7 +312,8 @@ void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention
         sk_device_row_remove(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix));
         return;
     }
-    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), (sk_slice){0}, convention);
+    uint64_t reads = change->totals.level >= SK_LEVEL_5 ? SK_ADOPTION_READS : 0;
+    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), (sk_slice){0}, convention + reads);
     sk_mqtt_plan(change, SK_MQTT_TASK_ADOPT, prefix, 0, 1);
 }
 
@@ -270,7 +322,7 @@ bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget)
     sk_keyspace *keyspace = change->keyspace;
     sk_value row;
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &row)) return true;
-    sk_buffer filter = {0}, from = {0}, topic = {0}, payload = {0};
+    sk_buffer filter = {0}, from = {0};
     copy(&from, row.bytes);
     copy(&filter, prefix);
     sk_buffer_append_text(&filter, "/#");
@@ -280,13 +332,12 @@ bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget)
         walked = sk_mqtt_retained_next(keyspace, NULL, sk_buffer_slice(&filter), &from, &found);
         if (walked != SK_MQTT_WALK_FOUND || !sk_convention_of(keyspace, found.message.topic, &(sk_slice){0})) continue;
         uint64_t before = keyspace->machine.work;
-        sk_adoption_hear(change, copy(&topic, found.message.topic), copy(&payload, found.message.payload),
-                         found.message.publisher);
+        sk_adoption_hear_retained(change, found.bytes);
         *budget -= MESSAGE_COST + (int64_t)(keyspace->machine.work - before);
     }
     if (walked == SK_MQTT_WALK_ENDED) sk_buffer_clear(&from);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(ADOPTION, prefix), sk_buffer_slice(&from), row.meta);
-    sk_buffer *buffers[] = {&filter, &from, &topic, &payload};
-    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+    sk_buffer_deinit(&filter);
+    sk_buffer_deinit(&from);
     return walked == SK_MQTT_WALK_ENDED;
 }

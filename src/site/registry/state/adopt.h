@@ -1,4 +1,5 @@
-// Keeps devices in step with their announcements. Those change a description and a presence, never a login or a right.
+// Keeps devices in step with their announcements. Those change a description, a presence and entities (discovery.h),
+// never a login or a right.
 // From level 4 on, a device with a secret or a certificate takes them only from itself and from its gateway.
 #ifndef SK_SITE_REGISTRY_STATE_ADOPT_H
 #define SK_SITE_REGISTRY_STATE_ADOPT_H
@@ -8,8 +9,8 @@
 // Starts or, with SK_CONVENTION_NONE, stops adopting below a prefix. What is retained there is taken in later steps.
 void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention);
 bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget); // false: it is unfinished
-// Neither may be borrowed from a table.
-void sk_adoption_hear(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher);
+void sk_adoption_hear(sk_mqtt_change *change, const sk_mqtt_message *message);   // not borrowed from a table
+void sk_adoption_hear_retained(sk_mqtt_change *change, sk_slice encoded);        // at an administrator's wish
 // After a device has got a secret or a certificate: if others have announced it, all its announcements are forgotten.
 void sk_adoption_review(sk_mqtt_change *change, sk_slice id);
 uint64_t sk_watched_hash(sk_slice payload); // see SK_DEVICE_ROW_WATCHED

@@ -243,7 +243,7 @@ static bool read_homie(sk_announcement *out, sk_slice topic, sk_slice rest, sk_s
     } else if (ends(rest, "/$properties")) {
         read_properties(out, payload);
     } else {
-        out->takes_commands = is(payload, "true");
+        out->takes_commands = ends(rest, "/$settable") && is(payload, "true");
     }
     return true;
 }

@@ -374,14 +374,16 @@ void sk_run_device_invitations(sk_command_call *call)
     call->steps += reply_invitations(call, &call->reply) * SK_WORK_STEPS;
 }
 
-// DEVICE ADOPT HOMEASSISTANT|HOMIE [PREFIX prefix] [OFF]
+// DEVICE ADOPT HOMEASSISTANT|HOMIE [PREFIX prefix] [READINGS | OFF]
 void sk_run_device_adopt(sk_command_call *call)
 {
     enum sk_convention convention = sk_call_is(call, 2, "homie") ? SK_CONVENTION_HOMIE : SK_CONVENTION_HOME_ASSISTANT;
     bool prefixed = sk_call_option(call, 3, "prefix", 1), off = sk_call_is(call, prefixed ? 5 : 3, "off");
+    bool reads =
+        call->context->level >= SK_LEVEL_5 && sk_call_is(call, prefixed ? 5 : 3, "readings"); // only asks for the level
     sk_slice prefix = prefixed ? call->argv[4] : sk_slice_text(sk_convention_name(convention));
     if (!sk_device_call_is_home(call)) return;
-    if (!sk_call_is(call, 2, sk_convention_name(convention)) || call->argc != (prefixed ? 5U : 3U) + off) {
+    if (!sk_call_is(call, 2, sk_convention_name(convention)) || call->argc != (prefixed ? 5U : 3U) + (off || reads)) {
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
     } else if (prefix.size > SK_DEVICE_WORD_MAX || !sk_mqtt_topic_valid(prefix) || prefix.data[0] == '$' ||
                prefix.data[prefix.size - 1] == '/') {
@@ -407,7 +409,7 @@ void sk_run_device_adoptions(sk_command_call *call)
     sk_reply_map(&call->reply, (size_t)sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(ADOPTION)));
     for (sk_slice prefix = {0}; sk_device_row_after(call->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &prefix, &row);) {
         sk_reply_bulk(&call->reply, prefix);
-        sk_reply_text(&call->reply, sk_convention_name((enum sk_convention)row.meta));
+        sk_reply_text(&call->reply, sk_convention_name((enum sk_convention)(row.meta % SK_ADOPTION_READS)));
     }
 }
 

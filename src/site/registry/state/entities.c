@@ -23,8 +23,9 @@ bool sk_entity_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *key, sk
 bool sk_entity_is_enabled(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_entity *entity)
 {
     sk_value choice;
-    return sk_device_row_get(keyspace, SK_DEVICE_IN(CHOICE, id, key), &choice) ? choice.meta != 0
-                                                                               : !entity->fields[SK_ENTITY_DISABLED].size;
+    return sk_device_row_get(keyspace, SK_DEVICE_IN(CHOICE, id, key), &choice)
+               ? choice.meta != 0
+               : !entity->fields[SK_ENTITY_DISABLED].size;
 }
 
 static uint64_t rows_of(const sk_keyspace *keyspace, enum sk_device_row letter)
@@ -57,7 +58,8 @@ static void set_feeds(sk_mqtt_change *change, sk_slice id, sk_slice key, bool ad
     bool is_enabled = sk_entity_is_enabled(keyspace, id, key, &entity);
     sk_buffer copy = {0}, name = {0};
     sk_buffer_set(&copy, entity.items);
-    for (sk_slice items = sk_buffer_slice(&copy), topic, template; sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template);) {
+    for (sk_slice items = sk_buffer_slice(&copy), topic, template;
+         sk_entity_next(&items, SK_ENTITY_FEED, &topic, &template);) {
         const sk_device_key *feed = SK_DEVICE_IN(FEED, topic, feed_name(&name, id, key));
         if (adds) {
             sk_device_row_put(keyspace, feed, (sk_slice){0}, is_enabled);
@@ -122,7 +124,8 @@ void sk_entities_write(sk_buffer *out, const sk_keyspace *keyspace, sk_slice id)
     }
     sk_write_sized(out, (sk_slice){0});
     for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
-        if (sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, id, entity.fields[SK_ENTITY_SOURCE]), &choice)) continue;
+        if (sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, id, entity.fields[SK_ENTITY_SOURCE]), &choice))
+            continue;
         sk_write_sized(out, key);
         sk_write_sized(out, entity.items);
     }
@@ -165,7 +168,8 @@ void sk_entities_check(const sk_keyspace *keyspace)
     sk_entity entity;
     for (sk_slice id = {0}; expected && sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL);) {
         for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity); entities++) {
-            if (!entity.fields[SK_ENTITY_PROBLEM].size) feeds += check_feeds(keyspace, feed_name(&name, id, key), &entity);
+            if (!entity.fields[SK_ENTITY_PROBLEM].size)
+                feeds += check_feeds(keyspace, feed_name(&name, id, key), &entity);
         }
     }
     SK_ASSERT(entities == expected && feeds == rows_of(keyspace, SK_DEVICE_ROW_FEED));

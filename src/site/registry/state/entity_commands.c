@@ -35,11 +35,14 @@ static bool read_declaration(sk_command_call *call, const sk_entity *old, sk_buf
         return false;
     }
     sk_entity entity = sk_entity_read(sk_buffer_slice(items));
-    if (!entity.fields[SK_ENTITY_COMMAND].size && !sk_entity_next(&entity.items, SK_ENTITY_FEED, &(sk_slice){0}, &(sk_slice){0}))
+    if (!entity.fields[SK_ENTITY_COMMAND].size &&
+        !sk_entity_next(&entity.items, SK_ENTITY_FEED, &(sk_slice){0}, &(sk_slice){0}))
         return sk_call_fail(call, "ERR an entity needs a TOPIC or a COMMAND");
-    if (!old->items.size && sk_device_row_count(call->keyspace, SK_DEVICE_GROUP(ENTITY, call->argv[ID_AT])) >= SK_ENTITIES_MAX)
+    if (!old->items.size &&
+        sk_device_row_count(call->keyspace, SK_DEVICE_GROUP(ENTITY, call->argv[ID_AT])) >= SK_ENTITIES_MAX)
         return sk_call_fail(call, "ERR a device has at most 256 entities");
-    return items->size <= old->items.size || !sk_devices_are_full(call->keyspace) || sk_call_fail(call, SK_ERR_DEVICES_FULL);
+    return items->size <= old->items.size || !sk_devices_are_full(call->keyspace) ||
+           sk_call_fail(call, SK_ERR_DEVICES_FULL);
 }
 
 // DEVICE ENTITY id key (option value [option value ...] | ON | OFF | DEL)
@@ -47,14 +50,16 @@ void sk_run_device_entity(sk_command_call *call)
 {
     sk_slice id = call->argv[ID_AT], key = call->argv[KEY_AT];
     bool is_word = call->argc == OPTIONS_AT + 1, removes = is_word && sk_call_is(call, OPTIONS_AT, "del");
-    bool enables = sk_call_is(call, OPTIONS_AT, "on"), chooses = is_word && (enables || sk_call_is(call, OPTIONS_AT, "off"));
+    bool enables = sk_call_is(call, OPTIONS_AT, "on"),
+         chooses = is_word && (enables || sk_call_is(call, OPTIONS_AT, "off"));
     sk_entity old;
     sk_buffer items = {0};
     if (!sk_device_call_is_home(call)) return;
     if (!sk_device_get(call->keyspace, id, &(sk_device){0})) {
         sk_reply_error(&call->reply, "ERR no such device");
     } else if (!sk_entity_key_is_valid(key)) {
-        sk_reply_error(&call->reply, "ERR an entity's key has up to 128 letters, digits and _, and no digit at its start");
+        sk_reply_error(&call->reply,
+                       "ERR an entity's key has up to 128 letters, digits and _, and no digit at its start");
     } else if (!sk_entity_get(call->keyspace, id, key, &old) && chooses) {
         sk_reply_error(&call->reply, "ERR the device has no such reading");
     } else if (chooses || removes || read_declaration(call, &old, &items)) {
@@ -100,7 +105,8 @@ static void reply_entity(sk_command_call *call, sk_slice id, sk_slice key, sk_en
     if (!fields[SK_ENTITY_PROBLEM].size) sk_entity_stored_in(call->keyspace, id, key, entity, &name);
     bool is_heard = name.size && sk_series_get(&store, sk_buffer_slice(&name), &series);
     sk_description stored = is_heard ? sk_description_of(series.description) : (sk_description){0};
-    if (!fields[SK_ENTITY_TYPE].size) fields[SK_ENTITY_TYPE] = sk_slice_text(sk_quantity_name(sk_description_type(&stored)));
+    if (!fields[SK_ENTITY_TYPE].size)
+        fields[SK_ENTITY_TYPE] = sk_slice_text(sk_quantity_name(sk_description_type(&stored)));
     if (!fields[SK_ENTITY_NAME].size) fields[SK_ENTITY_NAME] = key;
     sk_reply_map(reply, 4 + (SK_ENTITY_FIELDS - 1) + 3);
     sk_pair_bytes(reply, "device", id);
@@ -146,7 +152,8 @@ void sk_run_device_entities(sk_command_call *call)
             return;
     }
     size_t begin = call->reply.out->size, count = is_one ? reply_entities(call, call->argv[ID_AT]) : 0;
-    while (devices && count < PAGE_ENTITIES && sk_device_row_after(call->keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL)) {
+    while (devices && count < PAGE_ENTITIES &&
+           sk_device_row_after(call->keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL)) {
         size_t more = reply_entities(call, id);
         count += more;
         devices -= more > 0;

@@ -60,7 +60,8 @@ static sk_slice typical_value(const sk_entity *entity)
     bool has_words = is(entity->fields[SK_ENTITY_COMPONENT], "switch");
     double sent, meant;
     for (sk_slice items = entity->items, value, word; sk_entity_next(&items, SK_ENTITY_WORD, &value, &word);) {
-        if (word.size && !(read_switch(value, &sent) && read_switch(word, &meant) && sent == meant)) return (sk_slice){0};
+        if (word.size && !(read_switch(value, &sent) && read_switch(word, &meant) && sent == meant))
+            return (sk_slice){0};
         has_words = true;
     }
     if (entity->fields[SK_ENTITY_SCALE].size) return (sk_slice){0};
@@ -86,7 +87,8 @@ static bool link_stores(const sk_value *row, const sk_mqtt_message *example, sk_
 }
 
 // If a link would store this value, `series` gets its key. It adds its work to `scanned`.
-static bool find_link(const sk_keyspace *keyspace, const sk_entity *entity, sk_slice value, sk_buffer *series, uint64_t *scanned)
+static bool find_link(const sk_keyspace *keyspace, const sk_entity *entity, sk_slice value, sk_buffer *series,
+                      uint64_t *scanned)
 {
     sk_slice items = entity->items, topic = {0}, template;
     sk_buffer payload = {0}, found = {0}, scratch = {0};
@@ -113,7 +115,8 @@ bool sk_entity_stored_in(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
                          sk_buffer *series)
 {
     sk_entity_series(series, id, key, entity);
-    return find_series(keyspace, series, &(sk_series){0}) || !find_link(keyspace, entity, typical_value(entity), series, &(uint64_t){0});
+    return find_series(keyspace, series, &(sk_series){0}) ||
+           !find_link(keyspace, entity, typical_value(entity), series, &(uint64_t){0});
 }
 
 // ---- One entity ----
@@ -170,7 +173,8 @@ static entity_value interpret(entity_walk *all, const sk_entity *entity, const s
         else value.number = NAN;
         return isfinite(value.number) ? value : unreadable(all, "a value that should be a number is none");
     }
-    value.word = !is_mapped && read_switch(text, &value.number) ? sk_slice_text(value.number != 0 ? "on" : "off") : text;
+    value.word =
+        !is_mapped && read_switch(text, &value.number) ? sk_slice_text(value.number != 0 ? "on" : "off") : text;
     unsigned number = 0;
     if (!sk_state_word_is_valid(value.word)) return unreadable(all, "a state's word is one line of at most 64 bytes");
     if (stored && !sk_state_number(stored->words, value.word, &number) && number >= SK_STATE_WORDS_MAX)
@@ -202,7 +206,8 @@ static void write_sample(entity_walk *all, const sk_entity *entity, const sk_des
 static bool is_left_to_link(entity_walk *all, const sk_entity *entity, entity_value value)
 {
     bool is_untyped_word = !entity->fields[SK_ENTITY_TYPE].size && value.word.size;
-    return find_link(all->keyspace, entity, is_untyped_word ? value.word : typical_value(entity), &all->series, &all->input.scanned);
+    return find_link(all->keyspace, entity, is_untyped_word ? value.word : typical_value(entity), &all->series,
+                     &all->input.scanned);
 }
 
 static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
@@ -223,7 +228,8 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     const sk_description *stored = exists ? &description : NULL;
     entity_value value = {.kind = VALUE_UNREADABLE};
     if (rendered == SK_RENDERED_TEXT) value = interpret(all, entity, stored, sk_text_trim(sk_buffer_slice(&all->text)));
-    if (value.kind == VALUE_NONE || (!exists && (value.kind != VALUE_READ || is_left_to_link(all, entity, value)))) return;
+    if (value.kind == VALUE_NONE || (!exists && (value.kind != VALUE_READ || is_left_to_link(all, entity, value))))
+        return;
     sk_buffer_clear(&all->batch);
     if (value.kind == VALUE_READ) write_sample(all, entity, stored, value);
     else sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
@@ -245,7 +251,8 @@ static void read_feeds(entity_walk *all)
     sk_value feed;
     sk_device device = {0};
     sk_entity entity;
-    for (sk_slice name = {0}, last = {0}; sk_device_row_after(all->keyspace, SK_DEVICE_IN(FEED, all->topic, name), &name, &feed);) {
+    for (sk_slice name = {0}, last = {0};
+         sk_device_row_after(all->keyspace, SK_DEVICE_IN(FEED, all->topic, name), &name, &feed);) {
         all->input.scanned += SCANNED_FOR_ROW;
         if (all->input.scanned > SCANNED_MAX || (feed.meta && all->count == SK_READINGS_MAX)) {
             all->loss = "its topic has too many readings for one message of this size";
@@ -302,7 +309,8 @@ void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key)
     keyspace->machine.work += all.input.scanned / SCANNED_PER_UNIT;
     if (all.count) {
         const sk_slice argv[] = {sk_slice_text("ts.ingest"), sk_buffer_slice(&all.series), sk_buffer_slice(&all.batch)};
-        sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms, .level = (uint8_t)change->totals.level};
+        sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
+                                      .level = (uint8_t)change->totals.level};
         sk_buffer_clear(&change->command);
         sk_command_encode(&change->command, sizeof argv / sizeof *argv, argv);
         (void)sk_link_write_apply(keyspace, &context, sk_buffer_slice(&change->command), &change->reply);
@@ -315,11 +323,13 @@ bool sk_devices_report(const sk_keyspace *keyspace, sk_slice topic, uint64_t pub
     sk_slice id;
     sk_device device;
     if (sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, topic), &id, NULL)) return false;
-    if (!sk_device_owner_of(topic, true, &id) || publisher == sk_mqtt_publisher(id) || !sk_device_get(keyspace, id, &device))
+    if (!sk_device_owner_of(topic, true, &id) || publisher == sk_mqtt_publisher(id) ||
+        !sk_device_get(keyspace, id, &device))
         return true;
     sk_slice via = device.fields[SK_DEVICE_VIA];
     if (via.size && publisher == sk_mqtt_publisher(via)) return true;
-    for (sk_slice rest = sk_text_after(topic, (size_t)(id.data - topic.data) + id.size), level; sk_text_next(&rest, '/', &level);) {
+    for (sk_slice rest = sk_text_after(topic, (size_t)(id.data - topic.data) + id.size), level;
+         sk_text_next(&rest, '/', &level);) {
         if (sk_text_is_among(level, "set cmd cmnd command")) return false;
     }
     // A device that has never connected may have its readings brought by a script or a bridge.

@@ -57,11 +57,11 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
     else notice(change, attachment, step->name, step->notice);
 }
 
-static void take_message(sk_mqtt_change *change, sk_slice topic, sk_slice payload, uint64_t publisher)
+static void take_message(sk_mqtt_change *change, const sk_mqtt_message *message)
 {
-    sk_slice id;
+    sk_slice id, topic = message->topic, payload = message->payload;
     enum sk_device_topic kind = sk_device_topic_of(topic, &id);
-    if (!kind) sk_adoption_hear(change, topic, payload, publisher);
+    if (!kind) sk_adoption_hear(change, message);
     if (!kind || !payload.size) return; // an empty one clears what was retained by mistake
     const char *error =
         sk_twin_patch(change, id, kind == SK_DEVICE_TOPIC_DESIRE ? SK_TWIN_DESIRED : SK_TWIN_REPORTED, payload);
@@ -74,9 +74,11 @@ static void take_messages(sk_mqtt_change *change)
     sk_buffer messages = change->for_extension;
     change->for_extension = (sk_buffer){0};
     for (sk_reader reader = sk_reader_make(sk_buffer_slice(&messages)); sk_reader_left(&reader);) {
-        sk_slice topic = sk_read_sized(&reader);
-        sk_slice payload = sk_read_sized(&reader);
-        take_message(change, topic, payload, sk_read_u64(&reader));
+        sk_mqtt_message message = {.topic = sk_read_sized(&reader)};
+        message.payload = sk_read_sized(&reader);
+        message.publisher = sk_read_u64(&reader);
+        message.account = sk_read_sized(&reader);
+        take_message(change, &message);
     }
     sk_buffer_deinit(&messages);
 }
@@ -167,9 +169,20 @@ static bool find_device(const sk_tree *table, sk_slice id, sk_slice out[SK_DEVIC
     return true;
 }
 
-static const sk_mqtt_extension extension = {is_reserved, sk_devices_want, bytes_read,          take_messages,
-                                            take_step,   run_task,        plan_absence,        has_login,
-                                            owns,        check,           sk_orders_need_disks, sk_entities_read, sk_entities_have_topics, sk_devices_report};
+static const sk_mqtt_extension extension = {is_reserved,
+                                            sk_devices_want,
+                                            bytes_read,
+                                            take_messages,
+                                            take_step,
+                                            run_task,
+                                            plan_absence,
+                                            has_login,
+                                            owns,
+                                            check,
+                                            sk_orders_need_disks,
+                                            sk_entities_read,
+                                            sk_entities_have_topics,
+                                            sk_devices_report};
 
 static const char *const deleting[] = {"device|del", NULL};
 

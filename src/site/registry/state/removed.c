@@ -116,11 +116,7 @@ static void restore_twin(sk_mqtt_change *change, sk_slice id, sk_reader *in)
 static void hear_again(sk_mqtt_change *change, sk_slice topic)
 {
     sk_mqtt_retained said;
-    sk_buffer payload = {0};
-    if (!sk_mqtt_retained_get(change->keyspace, NULL, topic, &said)) return;
-    sk_buffer_set(&payload, said.message.payload);
-    sk_adoption_hear(change, topic, sk_buffer_slice(&payload), said.message.publisher);
-    sk_buffer_deinit(&payload);
+    if (sk_mqtt_retained_get(change->keyspace, NULL, topic, &said)) sk_adoption_hear_retained(change, said.bytes);
 }
 
 static void restore(sk_mqtt_change *change, sk_slice id, sk_slice bytes)

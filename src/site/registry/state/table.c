@@ -179,10 +179,10 @@ const char *sk_convention_name(enum sk_convention convention)
     return convention == SK_CONVENTION_HOMIE ? "homie" : "homeassistant";
 }
 
-static bool announces(uint64_t convention, sk_slice rest)
+static bool announces(uint64_t adoption, sk_slice rest)
 {
     static const struct {
-        enum sk_convention convention;
+        unsigned adoption;
         char filter[20];
     } forms[] = {
         {SK_CONVENTION_HOME_ASSISTANT, "+/+/config"},
@@ -194,9 +194,15 @@ static bool announces(uint64_t convention, sk_slice rest)
         {SK_CONVENTION_HOMIE, "+/$fw/version"},
         {SK_CONVENTION_HOMIE, "+/+/$properties"},
         {SK_CONVENTION_HOMIE, "+/+/+/$settable"},
+        {SK_CONVENTION_HOMIE + SK_ADOPTION_READS, "+/+/+/$datatype"},
+        {SK_CONVENTION_HOMIE + SK_ADOPTION_READS, "+/+/+/$name"},
+        {SK_CONVENTION_HOMIE + SK_ADOPTION_READS, "+/+/+/$unit"},
+        {SK_CONVENTION_HOMIE + SK_ADOPTION_READS, "+/+/+/$format"},
     };
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
-        if (forms[i].convention == convention && sk_mqtt_matches(sk_slice_text(forms[i].filter), rest)) return true;
+        if ((forms[i].adoption == adoption || forms[i].adoption == adoption % SK_ADOPTION_READS) &&
+            sk_mqtt_matches(sk_slice_text(forms[i].filter), rest))
+            return true;
     }
     return false;
 }
@@ -209,9 +215,16 @@ enum sk_convention sk_convention_of(const sk_keyspace *keyspace, sk_slice topic,
             topic.data[prefix.size] != '/')
             continue;
         *rest = sk_text_after(topic, prefix.size + 1);
-        if (announces(row.meta, *rest)) return (enum sk_convention)row.meta;
+        if (announces(row.meta, *rest)) return (enum sk_convention)(row.meta % SK_ADOPTION_READS);
     }
     return SK_CONVENTION_NONE;
+}
+
+bool sk_adoption_reads(const sk_keyspace *keyspace, sk_slice topic, sk_slice rest)
+{
+    sk_value row;
+    topic.size -= rest.size + 1;
+    return sk_device_row_get(keyspace, SK_DEVICE_KEY(ADOPTION, topic), &row) && row.meta >= SK_ADOPTION_READS;
 }
 
 bool sk_devices_want(const sk_keyspace *keyspace, sk_slice topic)

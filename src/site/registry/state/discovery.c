@@ -1,0 +1,179 @@
+#include "site/registry/state/discovery.h"
+
+#include "base/hash.h"
+#include "base/json_read.h"
+#include "base/text.h"
+#include "site/broker/state/readers.h"
+#include "site/registry/state/entity_readings.h"
+#include "site/registry/state/home_assistant.h"
+#include "site/registry/state/homie.h"
+
+enum { IDENTIFIERS_MAX = 8, BYTES_PER_UNIT = 8, ENTITIES_PER_UNIT = 4 }; // they decide outcomes
+
+// ---- Which device ----
+
+// Only a device with a login can have its id as a client id.
+static bool is_sender(const sk_keyspace *keyspace, const sk_discovery *heard, sk_slice id)
+{
+    sk_device device;
+    return id.size && heard->message->publisher == sk_mqtt_publisher(id) && sk_device_get(keyspace, id, &device) &&
+           sk_device_has_credential(&device);
+}
+
+// A gateway announces others too, so the sender must be named: as the device, or as the node in the topic. Gateways that
+// give the latter name to all their devices have no MAC address for them, or say that they are reached through another.
+static sk_slice find_sender(const sk_keyspace *keyspace, const sk_discovery *heard, sk_entity_drafts *texts,
+                            sk_slice device)
+{
+    sk_slice rest = heard->rest, component, node = {0}, name = sk_drafts_text(texts, sk_drafts_member(device, "name"));
+    sk_text_next(&rest, '/', &component);
+    sk_text_next(&rest, '/', &node);
+    if (sk_drafts_member(device, "via_device").size) return (sk_slice){0};
+    if (is_sender(keyspace, heard, name)) return name;
+    bool is_alone = !device.size || sk_drafts_member(device, "connections cns").size ||
+                    (sk_text_is_among(component, "device") && sk_text_is_among(rest, "config"));
+    return is_alone && is_sender(keyspace, heard, node) ? node : (sk_slice){0};
+}
+
+void sk_discovery_identify(const sk_keyspace *keyspace, const sk_discovery *heard, sk_buffer *id)
+{
+    sk_slice config, value;
+    if (heard->convention != SK_CONVENTION_HOME_ASSISTANT || !sk_json_read(heard->message->payload, &config)) return;
+    sk_entity_drafts texts = {0};
+    sk_slice device = sk_drafts_member(config, "device dev"), found = find_sender(keyspace, heard, &texts, device);
+    sk_slice list = sk_drafts_member(device, "identifiers ids");
+    if (sk_device_get(keyspace, sk_buffer_slice(id), &(sk_device){0})) list.size = 0;
+    for (size_t i = 0; !found.size && i < IDENTIFIERS_MAX && sk_json_next(&list, NULL, &value); i++) {
+        sk_slice other = sk_drafts_text(&texts, value);
+        if (sk_device_get(keyspace, other, &(sk_device){0})) found = other;
+    }
+    if (found.size) sk_buffer_set(id, found);
+    sk_drafts_deinit(&texts);
+}
+
+// ---- Which entity ----
+
+typedef struct discovering {
+    sk_mqtt_change *change;
+    const sk_discovery *heard;
+    sk_slice id;
+    sk_buffer key, items;
+    sk_buffer taken; // the keys of this announcement so far, with blanks between them, and terminated
+} discovering;
+
+static bool may_use(const discovering *in, const sk_entity *entity)
+{
+    const sk_mqtt_message *message = in->heard->message;
+    sk_slice items = entity->items, topic = entity->fields[SK_ENTITY_COMMAND];
+    if (in->heard->is_vouched && !message->account.size) return true;
+    do {
+        if (topic.size && !sk_mqtt_sender_may_read(in->change->keyspace, message, topic)) return false;
+    } while (sk_entity_next(&items, SK_ENTITY_FEED, &topic, &(sk_slice){0}));
+    return true;
+}
+
+static bool shares(const sk_entity *a, const sk_entity *b, enum sk_entity_option field)
+{
+    return a->fields[field].size && sk_slice_equal(a->fields[field], b->fields[field]);
+}
+
+static bool is_taken(const discovering *in, sk_slice key)
+{
+    return sk_text_is_among(key, (const char *)in->taken.data);
+}
+
+static bool is_free(const discovering *in, const sk_entity *entity)
+{
+    sk_entity old;
+    sk_slice key = sk_buffer_slice(&in->key);
+    return !is_taken(in, key) &&
+           (!sk_entity_get(in->change->keyspace, in->id, key, &old) || shares(&old, entity, SK_ENTITY_SOURCE));
+}
+
+static void make_distinct(discovering *in, sk_slice wanted, const sk_entity *entity, uint64_t place)
+{
+    enum { SUFFIX_SIZE = 7 };
+    sk_buffer_set(&in->key, wanted);
+    sk_slice source = entity->fields[SK_ENTITY_SOURCE];
+    if (in->key.size > SK_ENTITY_KEY_MAX - SUFFIX_SIZE) in->key.size = SK_ENTITY_KEY_MAX - SUFFIX_SIZE;
+    sk_buffer_printf(&in->key, "_%06x", (unsigned)(sk_hash64(place, source.data, source.size) & 0xffffff));
+}
+
+// An entity keeps its key for as long as it keeps its unique id, whatever it is called. False: the owner has declared
+// this one, or there is no key for it.
+static bool choose_key(discovering *in, sk_slice wanted, const sk_entity *entity, uint64_t place)
+{
+    sk_keyspace *keyspace = in->change->keyspace;
+    sk_entity old;
+    for (sk_slice key = {0}; sk_entity_after(keyspace, in->id, &key, &old);) {
+        if (!shares(&old, entity, SK_ENTITY_UNIQUE) || !shares(&old, entity, SK_ENTITY_COMPONENT) || is_taken(in, key))
+            continue;
+        sk_buffer_set(&in->key, key);
+        if (shares(&old, entity, SK_ENTITY_SOURCE) || (may_use(in, &old) && may_use(in, entity))) return true;
+    }
+    // Of two that want one key, the second has got another. It must find its history again if it comes first next time.
+    make_distinct(in, wanted, entity, place);
+    sk_entity_series(&in->items, in->id, sk_buffer_slice(&in->key), entity);
+    if (sk_keyspace_look(keyspace, sk_buffer_slice(&in->items), &(sk_value){0}) && is_free(in, entity)) return true;
+    sk_buffer_set(&in->key, wanted);
+    if (is_free(in, entity)) return true;
+    if (sk_entity_get(keyspace, in->id, wanted, &old) &&
+        !sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, in->id, old.fields[SK_ENTITY_SOURCE]), &(sk_value){0}))
+        return false;
+    make_distinct(in, wanted, entity, place);
+    return is_free(in, entity);
+}
+
+// Leaves what names it, and nothing that acts.
+static void refuse(discovering *in, const sk_entity *entity, const char *why)
+{
+    sk_buffer_clear(&in->items);
+    for (enum sk_entity_option field = 0; field < SK_ENTITY_FIELDS; field++) {
+        sk_slice text = field == SK_ENTITY_PROBLEM ? sk_slice_text(why) : entity->fields[field];
+        if (field != SK_ENTITY_COMMAND) (void)sk_entity_put(&in->items, field, text, (sk_slice){0});
+    }
+}
+
+static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64_t place)
+{
+    sk_keyspace *keyspace = in->change->keyspace;
+    sk_entity entity = sk_entity_read(items), old;
+    uint64_t others = sk_device_row_count(keyspace, SK_DEVICE_GROUP(ENTITY, in->id));
+    keyspace->machine.work += 1 + others / ENTITIES_PER_UNIT;
+    if (!choose_key(in, wanted, &entity, place)) return;
+    sk_slice key = sk_buffer_slice(&in->key);
+    bool exists = sk_entity_get(keyspace, in->id, key, &old);
+    others -= exists;
+    if (others > SK_ENTITIES_MAX) return;
+    sk_buffer_set(&in->items, items);
+    if (!may_use(in, &entity)) refuse(in, &entity, "the login that has announced it may not read its topics");
+    else if (others == SK_ENTITIES_MAX && (!exists || old.fields[SK_ENTITY_PROBLEM].size))
+        refuse(in, &entity, "a device has at most 256 readings, and any further ones are not listed");
+    sk_entity_save(in->change, in->id, key, sk_buffer_slice(&in->items));
+    sk_entity_take_retained(in->change, in->id, key);
+    in->taken.data[in->taken.size - 1] = ' ';
+    sk_buffer_append_slice(&in->taken, key);
+    sk_buffer_append_byte(&in->taken, 0);
+}
+
+void sk_discovery_take(sk_mqtt_change *change, const sk_discovery *heard, sk_slice id)
+{
+    sk_slice payload = heard->message->payload;
+    sk_entity_drafts drafts = {.source = heard->message->topic};
+    change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
+    if (heard->convention == SK_CONVENTION_HOMIE) sk_homie_read(&drafts, change->keyspace, heard->rest, payload);
+    else if (sk_json_read(payload, &payload)) sk_home_assistant_read(&drafts, heard->rest, payload);
+    discovering in = {change, heard, .id = id};
+    sk_buffer_append_byte(&in.taken, 0);
+    sk_reader list = sk_reader_make(sk_buffer_slice(&drafts.list));
+    // Only the withdrawal of an announcement that was taken would remove them again.
+    bool is_known = sk_device_row_get(change->keyspace, SK_DEVICE_IN(ANNOUNCED, id, drafts.source), &(sk_value){0});
+    for (size_t i = 0; is_known && i < drafts.count; i++) {
+        sk_slice key = sk_read_sized(&list);
+        take_entity(&in, key, sk_read_sized(&list), i);
+    }
+    sk_entities_withdraw(change, id, drafts.source, (const char *)in.taken.data);
+    sk_buffer *buffers[] = {&in.key, &in.items, &in.taken};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+    sk_drafts_deinit(&drafts);
+}

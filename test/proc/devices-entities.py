@@ -1,0 +1,183 @@
+"""Entities on three nodes: what announcements and DEVICE ENTITY make of messages, with links, narrow users, undo and a restart."""
+import hashlib
+import json
+
+from bought import AIR, BATTERY, DOOR, LEAK, LOCK, THERMOSTAT, Zigbee, say
+from harness import RespError, check, expect, run, wait_for
+from mqtt import Brokers
+from nodes import fields, skein
+
+SECRET = "a secret of twenty bytes"
+LINK = "$skein/device/+/readings"
+
+
+class Site(Brokers):
+    def do(self, *words):
+        """All nodes have applied it afterwards."""
+        reply = self.call(1, *words)
+        for number in self.processes:
+            self.call(number, "DEVICE", "STATS")
+        return reply
+
+    def skein(self, *words):
+        return skein(*words, "--addr", self.address(1))
+
+    def refuses(self, text, *words):
+        with self.client(1, 60) as client:
+            reply = client.pipeline([words])[0]
+        check(isinstance(reply, RespError) and text in str(reply), f"{words}: {reply}")
+
+    def entities(self, device):
+        return {fields(one)["key"].decode(): fields(one) for one in self.call(1, "DEVICE", "ENTITIES", device)}
+
+    def samples(self, key):
+        info = self.call(1, "TS.INFO", key, "DESCRIPTION")
+        words = dict(zip(info[::2], info[1::2])).get("words")
+        return [words[int(value)].decode() if words else float(value) for _, value in self.call(1, "TS.RANGE", key, "-", "+")]
+
+    def stored(self, device):
+        return {key: self.samples(one["series"]) for key, one in self.entities(device).items() if one["heard"]}
+
+    def keys(self, pattern):
+        return sorted(key.decode() for key in self.call(1, "KEYS", pattern))
+
+    def log_in(self, device, *options):
+        self.do("DEVICE", "ADD", device, "SHA256", hashlib.sha256(SECRET.encode()).hexdigest(), *options)
+        return self.connect(2, device, login=(device, SECRET))
+
+
+def turned_on_beside_a_link(site, client):
+    site.do("MQTT", "LINK", "zigbee2mqtt/+", "SERIES", "zigbee", "SKIP", "humidity", "LABELS", "device")
+    hall = Zigbee(client, 1, "hall", {**AIR, **LEAK, **DOOR, **LOCK})
+    say(client, "zigbee2mqtt/hall", {"state": "LOCK", "humidity": 1}, True)
+    site.skein("device", "discover")
+    wait_for("the retained state, and no old measurement", lambda: site.stored(hall.id) == {"lock": ["LOCK"]})
+    wait_for("all announcements", lambda: len(site.do("DEVICE", "ENTITIES", hall.id)) == 5)
+    hall.report(temperature=20, humidity=40, water_leak=True, contact=True, state="UNLOCK")
+    expect(site.stored(hall.id), {"temperature": [20], "humidity": [40], "water_leak": [1], "contact": ["off"], "lock": ["LOCK", "UNLOCK"]})
+    expect([key.split("{")[0] for key in site.keys(f"*{hall.id}*")], ["door", "humidity", "lock"])
+    site.do("MQTT", "UNLINK", "zigbee2mqtt/+", "SERIES", "zigbee")
+    hall.report(temperature=21)
+    site.do("MQTT", "LINK", "zigbee2mqtt/hall", "SERIES", "later")
+    hall.report(temperature=22)
+    expect(site.samples(f"temperature{{device={hall.id}}}"), [21, 22])
+    site.refuses("stores the readings", "MQTT", "UNLINK", LINK, "SERIES", "")
+    site.refuses("stores the readings", "MQTT", "UNLINK", "zigbee2mqtt/hall", "SERIES", "{}")
+
+
+def odd_values(site, client):
+    odd = Zigbee(client, 2, "odd", {**AIR, **LEAK, **BATTERY, **THERMOSTAT, "sensor/note": {}, "sensor/count": {}, "select/note": {"unique_id": "other"},
+                                    "sensor/loop": {"value_template": "{% for a in value_json %}1{% endfor %}"}, "sensor/wild": {"state_topic": "a/+"},
+                                    "sensor/meter": {"device_class": "energy", "unit_of_measurement": "Wh", "state_class": "total", "expire_after": 90}})
+    odd.report(temperature=20, water_leak=True, count=3, meter=1234, linkquality=9, running_state="heat", setpoint=19.5)
+    for values in {"temperature": None, "water_leak": None}, {"temperature": "21,5", "water_leak": "maybe", "count": "many"}, {}:
+        odd.report(**values)
+    say(client, "zigbee2mqtt/odd", "no JSON")
+    expect(site.stored(odd.id), {"temperature": [20], "water_leak": ["on"], "count": [3], "meter": [1.234], "climate_action": ["heating"], "climate_setpoint": [19.5]})
+    found = site.entities(odd.id)
+    expect([found["meter"][name] for name in ("name", "type", "unit", "hold")], [b"energy", b"counter", b"kWh", b"90s"])
+    expect(len([key for key in found if key.startswith("note")]), 2)
+    shown = site.skein("device", "show", odd.id)
+    for text in "cannot follow its template: {% for", "cannot follow its topic: a/+", "it is turned off":
+        check(text in shown, shown)
+    for number in range(70):
+        odd.report(note=f"word {number}", humidity=number)
+    expect([len(site.stored(odd.id)[key]) for key in ("note", "humidity")], [62, 70])
+    link = next(one for one in map(fields, site.call(1, "MQTT", "LINKINFO")) if one["link"][0].decode() == LINK)
+    check(link["state"] == b"ok" and fields(link["unread"])["count"], link)
+
+    site.skein("device", "reading", odd.id, "linkquality", "on")
+    site.skein("device", "reading", odd.id, "temperature", "off")
+    odd.rename("even")
+    odd.report(linkquality=8, temperature=30)
+    expect((site.stored(odd.id)["linkquality"], site.samples(f"temperature{{device={odd.id}}}")), ([8], [20]))
+    expect(fields(site.call(1, "DEVICE", "GET", odd.id))["name"], b"even")
+    site.do("DEVICE", "ENTITY", odd.id, "mine", "TOPIC", "mine")
+    before = site.entities(odd.id)
+    site.skein("device", "remove", odd.id, "--yes")
+    expect(site.entities(odd.id), {})
+    site.skein("undo", "--yes")
+    expect(site.entities(odd.id), before)
+
+
+def whole_devices(site, client):
+    def announce(parts, ids=("rack",)):
+        say(client, "homeassistant/device/rack/config", {"dev": {"ids": ids}, "~": "rack", "stat_t": "~/state", "cmps": parts}, True)
+    announce({"in": {"p": "sensor", "dev_cla": "temperature", "uniq_id": "t", "val_tpl": "{{ value_json.t | float / 10 }}"}, "fan": {"p": "fan", "cmd_t": "~/fan"}})
+    say(client, "rack/state", {"t": "215"})
+    announce({"inlet": {"p": "sensor", "dev_cla": "temperature", "uniq_id": "t", "stat_t": "~/t"}, "fan": {"p": "fan"}}, ("serial-7", "rack"))
+    say(client, "rack/t", "22")
+    expect((list(site.entities("rack")), site.stored("rack")), (["in"], {"in": [21.5, 22]}))
+    announce({f"s{number}": {"p": "sensor", "name": "S"} for number in range(300)})
+    check(any(b"at most 256" in one["problem"] for one in site.entities("rack").values()), "the limit is named")
+    say(client, "homeassistant/device/rack/config", "", True)
+    expect((site.entities("rack"), site.keys("*device=rack*")), ({}, ["temperature{device=rack,entity=in}"]))
+
+
+def homie(site, client):
+    say(client, "homie/5/pump/$description", {"nodes": {"motor": {"properties": {
+        "running": {"datatype": "boolean", "settable": True}, "load": {"datatype": "float", "unit": "kW", "name": "Load"}}}}}, True)
+    for topic, payload in (("5/pump/motor/running", "true"), ("5/pump/motor/load", "1.5"), ("5/pump/motor/running/set", "false"), ("tank/$state", "ready"),
+                           ("tank/top/level/$datatype", "integer"), ("tank/top/level/$unit", "%"), ("tank/top/level", "80")):
+        say(client, f"homie/{topic}", payload, True)
+    expect(site.stored("pump"), {"motor_running": ["on"], "motor_load": [1500]})
+    expect(site.entities("pump")["motor_running"]["sends"], [[b"on", b"true"], [b"off", b"false"]])
+    expect((site.stored("tank"), site.entities("tank")["top_level"]["unit"]), ({"top_level": [80]}, b"%"))
+
+
+def commands_are_no_readings(site, client):
+    site.do("MQTT", "LINK", "devices/+/#", "SERIES", "", "LEAF", "SORTED", "OWN", "LABELS", "device", "topic")
+    fridge = site.log_in("fridge")
+    site.do("DEVICE", "ADD", "shelf", "VIA", "fridge")
+    wait_for("it is online", lambda: fields(site.do("DEVICE", "GET", "fridge"))["presence"] == b"online")
+    site.do("DEVICE", "ENTITY", "fridge", "power", "UNIT", "W", "TOPIC", "devices/fridge/watts")
+    for sender, leaf in (fridge, "fridge/cold"), (fridge, "fridge/watts"), (fridge, "shelf/cold"), (client, "fridge/dial"), (client, "shelf/set"):
+        say(sender, f"devices/{leaf}", "4")
+    site.do("MQTT", "PUBLISH", "devices/fridge/dial", "9")
+    expect(site.keys("*=fridge*") + site.keys("*=shelf*"), ["cold{device=fridge}", "power{device=fridge}", "cold{device=shelf}"])
+    for text, *words in (("without + and #", "TOPIC", "a/#"), ("cannot follow", "TOPIC", "a", "TEMPLATE", "{{ now() }}"), ("lacks a value", "SEND", "on"),
+                         ("gauge, counter", "TYPE", "dial"), ("needs a TOPIC", "UNIT", "W"), ("no such reading", "OFF")):
+        site.refuses(text, "DEVICE", "ENTITY", "fridge", "new", *words)
+
+
+def narrow_announcers(site, client):
+    site.do("ACL", "SETUSER", "guest", "on", ">password", "topic=%c/#", "topic=homeassistant/+/%c/#")
+    for name, sender in ("probe", site.log_in("probe", "USER", "guest")), ("visitor", site.connect(2, "visitor", login=("guest", "password"))):
+        def refused(name=name, sender=sender):
+            for key, topics in {"own": {"stat_t": f"{name}/own"}, "foreign": {"stat_t": "safe/code"}, "lever": {"stat_t": f"{name}/a", "cmd_t": "safe/open"}}.items():
+                say(sender, f"homeassistant/number/{name}/{key}/config", {"dev": {"ids": name}, **topics}, True)
+            return [key for key, one in site.entities(name).items() if b"may not read" in one["problem"] and not one["command"]]
+        wait_for("the broker's copy of the rights", lambda: refused() == ["foreign", "lever"])
+        say(client, "safe/code", "1234")
+        say(sender, f"{name}/own", "1")
+        expect(site.stored(name), {"own": [1]})
+
+
+def carried(site, _):
+    text = site.skein("site", "export")
+    check("skein device adopt homie\n" in text and LINK not in text, text)
+    with open(site.path("site"), "w", encoding="utf-8") as out:
+        out.write(text.replace("adopt homie", "adopt homie prefix house"))
+    site.skein("site", "apply", site.path("site"), "--prune")
+    expect(json.loads(site.skein("device", "adoptions")), {"homeassistant": "homeassistant", "house": "homie"})
+    everything, paged = site.call(1, "DEVICE", "ENTITIES"), []
+    while page := site.call(3, "DEVICE", "ENTITIES", "AFTER", fields(paged[-1])["device"] if paged else "", "COUNT", 2):
+        paged += page
+    expect(paged, everything)
+    site.end(3)
+    site.start(3)
+    site.wait_all_serve()
+    expect(site.call(3, "DEVICE", "ENTITIES"), everything)
+    site.connect(3, "late").publish("homie/tank/top/level", "81", 0)
+    wait_for("a gathered reading", lambda: site.stored("tank") == {"top_level": [80, 81]})
+
+
+def main():
+    with Site(3, ["--request-timeout", "10s"]) as site:
+        site.wait_all_serve()
+        client = site.connect(2, "gateway")
+        for part in turned_on_beside_a_link, odd_values, whole_devices, homie, commands_are_no_readings, narrow_announcers, carried:
+            part(site, client)
+
+
+run(main)
