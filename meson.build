@@ -89,7 +89,7 @@ seldom_sources = run_command(sources, 'src/rdb', 'src/protocol/chain', 'src/prot
                              'src/site/series/node', 'src/node/access', 'src/node/cluster', 'src/node/commit', 'src/node/health',
                              'src/node/history', 'src/node/lead', 'src/node/query', 'src/node/relay', 'src/node/users',
                              'src/protocol/paxos', 'src/protocol/primary', 'src/tlog', 'src/trust', 'src/protocol/causal',
-                             'src/protocol/crdt', 'src/protocol/merger', 'src/redis/family', 'src/redis/mergespace', 'src/redis/conflict',
+                             'src/protocol/crdt', 'src/protocol/merger', 'src/redis/family', 'src/redis/mergespace',
                              'src/redis/registers', 'src/redis/cachespace', 'src/redis/commit', 'src/node/notify', 'src/node/pending',
                              'src/acl', check: true).stdout().split()
 unpadded_args = seldom_args.length() > 0 ? cc.get_supported_arguments('-fno-align-functions', '-fno-align-jumps') : []
