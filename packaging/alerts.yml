@@ -1,4 +1,4 @@
-# Alert rules for Prometheus; see docs/manual/monitoring.md.
+# Alert rules for Prometheus; see docs/manual/health.md.
 groups:
   - name: skein
     rules:

@@ -38,9 +38,13 @@ def refusal(site, *words, login=()):
 
 
 def recipes(site):
-    with open(os.path.join(ROOT, "docs", "manual", "readings.md")) as file:
-        blocks = re.findall(r"```\n(MQTT LINK .*)\n\n(\S+) (.*)\n\n([^`]*)```", file.read().replace("YYYY", "2024"))
+    with open(os.path.join(ROOT, "test", "proc", "links-products.txt")) as file:
+        blocks = re.findall(r"(MQTT LINK .*)\n(\S+) (.*)\n((?:.+\n)+)", file.read())
     expect(len(blocks), 6)
+    with open(os.path.join(ROOT, "docs", "manual", "readings.md")) as file:
+        page = re.sub(r"'|\\\n +", "", file.read()).lower()
+    for command, *_ in blocks[3:]:
+        check(command.lower().replace("mqtt link", "skein link add") in page, f"the manual has another link than {command}")
     device = site.connect(2, "recipes")
     for command, topic, payload, series in blocks:
         words = command.split()

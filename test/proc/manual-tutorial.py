@@ -1,29 +1,22 @@
 # all: waits for takeovers
-"""The commands of the tutorial and the recipes run as they stand, and print what the pages show. transcripts.py has the pages' marks.
+"""The commands of the tutorial run as they stand, and print what the page shows. transcripts.py has the page's marks.
 
-It lists the commands that it has not run, and those of the README, each with the reason. SKEIN_PART=tutorial, witness or recipes
-chooses a part. All happens in a network that leads nowhere."""
+It lists the commands that it has not run, and those of the README, each with the reason. All happens in a network that leads nowhere."""
 import contextlib
-import gzip
 import http.server
 import os
 import re
 import signal
-import subprocess
-import sys
 import tempfile
 import threading
-import time
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bare import Namespaces, enter_namespace, ip
+from bare import enter_namespace, ip
 from connectors import family
-from harness import BUILD, ROOT, check, expect, figure, run, wait_for
+from harness import BUILD, ROOT, check, figure, run, wait_for
 from transcripts import Reader, Terminal, blocks_of, matches
 
 NTFY = "https://ntfy.sh"
-WITNESS, SETUP = "docs/manual/recipes/witness.md", "docs/manual/recipes/README.md"
 README_ELSEWHERE = {"script/demo": "70-demo.py runs it", "script/test": "it runs the tests"}
 
 
@@ -81,27 +74,6 @@ def tutorial(reader):
     reader.skipped.append(f"docs/manual/tutorial.md: a stand-in on loopback plays {NTFY}")
 
 
-def on_machines(reader, count, pages):
-    """The pages are typed one after the other, on the same bare machines."""
-    with Namespaces() as site:
-        terminals = {}
-        for number in range(1, count + 1):
-            site.switch_on(number)
-            terminals[number] = Terminal([*site.shell(number), "LANG=C.UTF-8 exec bash"])
-        export = "".join(f"cpu,host=pi usage_idle={90 + hour} {int(time.time()) - 3600 * (3 - hour)}000000000\n" for hour in range(3))
-        (site.work / "1/telegraf.gz").write_bytes(gzip.compress(f"# DML\n# CONTEXT-DATABASE:telegraf\n# CONTEXT-RETENTION-POLICY:autogen\n{export}".encode()))
-        for page in pages:
-            number = 1
-            for block in blocks_of(page):
-                number = int(block.marks.get("on", number))
-                if "switch off" in block.marks:
-                    site.switch_off(int(block.marks["switch off"]))
-                if not reader.skips(block):
-                    reader.follow(block, terminals[number])
-        for terminal in terminals.values():
-            terminal.close()
-
-
 def readme(reader):
     """manual-readme.py types the journey. Every other block of commands must be known here."""
     text = re.sub(r"<!-- journey.*?```sh\n.*?```", "", Path(ROOT, "README.md").read_text(), flags=re.S)
@@ -112,38 +84,15 @@ def readme(reader):
     reader.skipped.append("README.md: manual-readme.py types the journey; commands within sentences are not run")
 
 
-def recipes(reader):
-    pages = {str(path.relative_to(ROOT)) for path in Path(ROOT, "docs/manual/recipes").glob("*.md")}
-    on_machines(reader, 1, [SETUP, *sorted(pages - {WITNESS, SETUP})])
-
-
-PARTS = {"tutorial": tutorial, "witness": lambda reader: on_machines(reader, 3, [WITNESS]), "recipes": recipes, "readme": readme}
-
-
-def one_part(name):
+def main():
     enter_namespace()
     ip("link set lo up")
     reader = Reader()
-    PARTS[name](reader)
-    figure(f"{name}, commands typed:", reader.typed)
+    tutorial(reader)
+    readme(reader)
+    figure("commands typed:", reader.typed)
     for line in reader.skipped:
         figure("not run:", line)
-
-
-def main():
-    """The parts mostly wait, so they run side by side."""
-    if name := os.environ.get("SKEIN_PART"):
-        return one_part(name)
-
-    def attempt(name):
-        return subprocess.run([sys.executable, __file__], env={**os.environ, "SKEIN_PART": name}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    with ThreadPoolExecutor(len(PARTS)) as pool:
-        results = dict(zip(PARTS, pool.map(attempt, PARTS)))
-    for done in sorted(results.values(), key=lambda done: done.returncode != 0):
-        print(done.stdout, end="")
-    if all(done.returncode == 77 for done in results.values()):
-        sys.exit(77)
-    expect([name for name, done in results.items() if done.returncode], [])
 
 
 run(main)

@@ -2,11 +2,16 @@
 
 A command begins with `$ `, and goes on over lines that end in a backslash. In its output, `...` stands for any text,
 blanks are not counted, and what VARYING lists may differ. PASSWORD and TOKEN in a command stand for the last that was printed.
+Each line of a `promql` block is a query, and `<!-- prepare: LINE -->` is typed unseen.
 A line `<!-- test: MARK; MARK -->` before a block says more:
 
     not run: WHY      the block is only listed
     on N              it is typed on machine N, as are the later ones
     switch off N      that happens first
+    machines N        the page's site has so many machines, and not one
+    bare              the page begins with nothing installed
+    file NAME         the block is saved as that file; `append NAME` adds it to one
+    fails             its last command ends with an error
     keeps running     it is a playground in a terminal of its own
     numbers vary      any number may be another
     the phone shows   it is no command, but a message that the stand-in for ntfy must get"""
@@ -21,12 +26,13 @@ from pathlib import Path
 from harness import ROOT, check
 
 LIMIT_S = 90
+NO_COMMANDS = {"text", "json", "yaml", "ini", "csv", "toml"}
 SECRET = r"\b[0-9a-f]{32}\b"
 VARYING = [SECRET, r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?( UTC|Z)?", r"[A-Z][a-z]{2} +\d+ \d\d:\d\d",
            r"[\u2800-\u28ff][\u2800-\u28ff ]*",  # a plot's dots
            r"(?<= uplink) +\d\b|(?<=    node )\d(?=:)"]  # the node that runs a connector
 # These change nothing, so they are repeated until the site has caught up with the page.
-LOOKS = r"(sudo )?skein (status|refusals|series (query|plot)|\w+ (list|show))\b|curl .*/api/v1/"
+LOOKS = r"(sudo )?skein (status|refusals|promise$|device (orders|costs)|series (query|plot)|\w+ (list|show))\b|curl .*/api/v1/"
 # The virtual IP address takes a moment to arrive, and the certificates to name it.
 DIALS = r".*\b10\.0\.0\.5\b"
 
@@ -47,14 +53,17 @@ class Block:
 
 def blocks_of(page):
     text = Path(ROOT, page).read_text()
-    check(not re.search(r"\n\n {4}\S", re.sub(r"```.*?```", "", text, flags=re.S)), f"{page} has an indented block, which would not be run")
-    for found in re.finditer(r"^(?:<!-- test: ([^\n]*) -->\n)?```(\w*)\n(.*?)^```$", text, re.M | re.S):
-        block = Block(f"{page}:{text.count(chr(10), 0, found.start(3)) + 1}", found[2], found[3], {})
+    check(not re.search(r"\n\n {4}\S|\n +```", re.sub(r"(?m)^```.*?^```", "", text, flags=re.S)), f"{page} has an indented block, which would not be run")
+    for found in re.finditer(r"^(?:<!-- test: ([^\n]*) -->\n)?(?:```(\w*)\n(.*?)^```|<!-- prepare: ([^\n]*) -->)$", text, re.M | re.S):
+        place = f"{page}:{text.count(chr(10), 0, found.start()) + 1}"
+        block = Block(place, "prepare", found[4], {}) if found[4] else Block(place, found[2], found[3], {})
         for mark in found[1].split("; ") if found[1] else ():
-            known = re.fullmatch(r"(not run:|on|switch off) (.+)|(keeps running|numbers vary|the phone shows)", mark)
+            known = re.fullmatch(r"(not run:|on|switch off|machines|file|append) (.+)|(bare|fails|keeps running|numbers vary|the phone shows)", mark)
             check(known, f"{block.place}: there is no mark {mark!r}")
-            block.marks[known[1] or known[3]] = known[2]
-        check(block.language == "console" or {"not run:", "the phone shows"} & set(block.marks), f"{block.place}: say why this is not run")
+            name = known[1] or known[3]
+            block.marks[name] = f"{block.marks[name]} {known[2]}" if name in block.marks else known[2]
+        is_data = block.language in NO_COMMANDS and not re.search(r"^(\$|sudo) ", block.text, re.M)
+        check(is_data or block.language in ("console", "promql", "prepare") or {"not run:", "file"} & set(block.marks), f"{place}: say why this is not run")
         yield block
 
 
@@ -97,7 +106,8 @@ class Terminal:
 class Reader:
     """Follows pages, and counts what it has typed and what not."""
 
-    def __init__(self):
+    def __init__(self, unshown=""):
+        self.unshown = unshown  # what a command may print of which the page shows no output
         self.notes, self.typed, self.skipped = {}, 0, []
 
     def skips(self, block):
@@ -106,13 +116,17 @@ class Reader:
             self.skipped.append(f"{block.place}: {block.marks['not run:']} ({'; '.join(what)})")
         return "not run:" in block.marks
 
+    def filled(self, text):
+        return re.sub(r"\b(TOKEN|PASSWORD)\b", lambda name: self.notes[name[0]], text)
+
     def follow(self, block, terminal):
-        for line, shown in block.commands():
-            line = re.sub(r"\b(TOKEN|PASSWORD)\b", lambda name: self.notes[name[0]], line)
+        commands = block.commands()
+        for number, (line, shown) in enumerate(commands, 1):
+            line, must_fail = self.filled(line), "fails" in block.marks and number == len(commands)
             end = time.monotonic() + (LIMIT_S if re.match(f"{LOOKS}|{DIALS}", line, re.S) and "skein-setup" not in line else 0)
             while True:
                 code, said = terminal.type(line)
-                is_right = code == 0 and matches(shown, said, "numbers vary" in block.marks)
+                is_right = (code != 0) == must_fail and matches(shown or self.unshown, said, "numbers vary" in block.marks)
                 if is_right or time.monotonic() > end:
                     break
                 time.sleep(0.3)

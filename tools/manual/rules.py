@@ -10,7 +10,7 @@ from tools.manual import generated
 Finding = tuple[str, int, str, str]  # path, line, rule, what is wrong
 
 RULES = ["link", "anchor", "index", "date", "hash", "seed", "generated"]
-INDEX = "docs/README.md"
+INDEXES = ["docs/README.md", "docs/programming/README.md", "docs/internals/README.md"]
 
 # Where an upgrade step may name the commit of a release.
 UPGRADE_PAGES = {"CHANGELOG.md", "docs/manual/upgrading.md"}
@@ -42,7 +42,7 @@ def anchors(text: str) -> set[str]:
 
 
 def check_links(root: Path, pages: dict[str, str]) -> Iterator[Finding]:
-    listed = {file for _, file, _ in links(INDEX, pages.get(INDEX, ""))}
+    listed = {file for index in INDEXES for _, file, _ in links(index, pages.get(index, ""))}
     for path, text in pages.items():
         for number, file, anchor in links(path, text):
             if not (root / file).exists():
@@ -50,7 +50,7 @@ def check_links(root: Path, pages: dict[str, str]) -> Iterator[Finding]:
             elif anchor and file in pages and anchor not in anchors(pages[file]):
                 yield path, number, "anchor", f"{file} has no heading #{anchor}"
         if path.count("/") > 1 and path not in listed and path not in generated.PAGES:
-            yield path, 1, "index", f"{INDEX} has no link to it"
+            yield path, 1, "index", "no README.md of docs has a link to it"
 
 
 def check_diary(path: str, text: str) -> Iterator[Finding]:
