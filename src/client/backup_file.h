@@ -1,13 +1,22 @@
 // Reads a backup (wire/backup.h) from a file of any size, which may be encrypted (crypto/sealed.h), in little memory.
+//
+// Only skeind can restore, and only skein can fetch from another machine. So skein may *serve* a backup to skeind over a
+// socket: it answers each sk_backup_request with a uint64_t and that many bytes of what an encrypted file's plain text is.
 #ifndef SK_CLIENT_BACKUP_FILE_H
 #define SK_CLIENT_BACKUP_FILE_H
 
 #include "crypto/sealed.h"
 #include "wire/backup.h"
 
+typedef struct sk_backup_request {
+    uint64_t offset, size;
+} sk_backup_request;
+
 typedef struct sk_backup_file {
     sk_backup_source source;
-    int descriptor;  // the caller's
+    int descriptor;          // the caller's
+    sk_backup_source *bytes; // if set, the file is read from here instead
+    bool is_served;
     const char *why; // a read has failed; static text
     bool encrypted;
     // If so:
@@ -18,8 +27,10 @@ typedef struct sk_backup_file {
     sk_buffer sealed;
 } sk_backup_file;
 
-// These two return NULL, or why not. An encrypted file must be unlocked before it is read.
+// These return NULL, or why not. An encrypted file must be unlocked before it is read.
 const char *sk_backup_file_init(sk_backup_file *file, int descriptor);
+const char *sk_backup_file_init_from(sk_backup_file *file, sk_backup_source *bytes);
+const char *sk_backup_file_init_served(sk_backup_file *file, int socket);
 const char *sk_backup_file_unlock(sk_backup_file *file, sk_slice passphrase);
 void sk_backup_file_deinit(sk_backup_file *file); // also after a failure, or if it is only zeroed
 

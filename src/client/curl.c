@@ -102,8 +102,13 @@ bool sk_curl_open(sk_curl *curl, const sk_curl_login *login)
         {SK_CURL_CERTIFICATE, login->certificate},
         {SK_CURL_KEY, login->key},
     };
-    curl->socket = curl->earlier_socket = -1;
-    void *handle = curl->handle = curl->library.curl_easy_init();
+    if (curl->handle) {
+        curl->library.curl_easy_reset(curl->handle);
+    } else {
+        curl->socket = curl->earlier_socket = -1;
+        curl->handle = curl->library.curl_easy_init();
+    }
+    void *handle = curl->handle;
     bool good = handle && !curl->library.curl_easy_setopt(handle, SK_CURL_WRITE_FUNCTION, on_answer) &&
                 !curl->library.curl_easy_setopt(handle, SK_CURL_SOCKET_FUNCTION, on_socket) &&
                 !curl->library.curl_easy_setopt(handle, SK_CURL_PROGRESS_FUNCTION, on_progress) &&
@@ -130,7 +135,7 @@ enum sk_curl_result sk_curl_perform(sk_curl *curl, sk_ns patience)
     curl->gave_up = false;
     curl->patience = patience;
     curl->heard_at = sk_client_now();
-    int error = curl->library.curl_easy_perform(curl->handle);
+    int error = curl->code = curl->library.curl_easy_perform(curl->handle);
     *sk_buffer_reserve(&curl->answer, 1) = 0;
     long request_size = 0;
     curl->library.curl_easy_getinfo(curl->handle, SK_CURL_STATUS, &curl->status);

@@ -15,6 +15,7 @@
 #define SK_CURL_FUNCTIONS(F)                             \
     F(void *, curl_easy_init, (void))                    \
     F(void, curl_easy_cleanup, (void *))                 \
+    F(void, curl_easy_reset, (void *))                   \
     F(int, curl_easy_setopt, (void *, int, ...))         \
     F(int, curl_easy_getinfo, (void *, int, ...))        \
     F(int, curl_easy_perform, (void *))                  \
@@ -57,6 +58,7 @@ enum {
     SK_CURL_NAMES_ONLY = 48,
     SK_CURL_SSH_METHODS = 151,
     SK_CURL_FILE_MODE = 159,
+    SK_CURL_RANGE = 10007,
     SK_CURL_READ_DATA = 10009,
     SK_CURL_KEY_PASSWORD = 10026,
     SK_CURL_COMMANDS = 10028,
@@ -71,6 +73,12 @@ enum {
     SK_CURL_SSH_BY_KEY = 1,
     SK_CURL_SSH_BY_PASSWORD = 2,
     SK_CURL_SSH_BY_KEYBOARD = 8,
+    // Codes of failures.
+    SK_CURL_ACCESS_DENIED = 9,
+    SK_CURL_BEYOND_END = 36,
+    SK_CURL_UNKNOWN_PEER = 60,
+    SK_CURL_LOGIN_DENIED = 67,
+    SK_CURL_NO_FILE = 78,
     // For mail.
     SK_CURL_USE_TLS = 119,
     SK_CURL_MAIL_FROM = 10186,
@@ -93,6 +101,7 @@ typedef struct sk_curl {
     } library;
     void *handle; // NULL: closed
     // Of the last transfer.
+    int code; // libcurl's
     long status;
     sk_buffer answer; // its first SK_CURL_ANSWER_MAX bytes, and a zero that is not counted
     char error[SK_CURL_ERROR_SIZE];
@@ -113,7 +122,8 @@ enum sk_curl_result {
 };
 
 bool sk_curl_load(sk_curl *curl, sk_buffer *why); // as sk_load_library
-// Makes the handle, which keeps its connection between transfers. False: see `error`, and close it.
+// Makes the handle, which keeps its connection between transfers. One that is open loses only its options.
+// False: see `error`, and close it.
 bool sk_curl_open(sk_curl *curl, const sk_curl_login *login);
 void sk_curl_close(sk_curl *curl); // it may be opened again
 

@@ -54,6 +54,7 @@ static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
 {
     *job = (recovery){.options = options, .log = log, .restore = {.only = options->space, .mark = sk_random_u64() | 1}};
     job->restore.amend = sk_restore_hold_orders;
+    job->restore.is_rehearsal = options->rehearse;
     sk_random_bytes(job->restore.cluster.bytes, SK_CLUSTER_ID_SIZE);
     snprintf(job->old_files, sizeof job->old_files, "lost/cluster-%" PRIu64, sk_clock_wall_us() / 1000);
 }
@@ -156,6 +157,13 @@ static int decrypt_backup(recovery *job, const char *path)
     return why ? FAIL(SK_EXIT_FAILED, "%s: %s", culprit, why) : 0;
 }
 
+static int open_served(recovery *job, const char *name)
+{
+    const char *why = sk_backup_file_init_served(&job->file, STDIN_FILENO);
+    job->restore.file = &job->file.source;
+    return why ? FAIL(SK_EXIT_FAILED, "%s: %s", name, why) : 0;
+}
+
 static int open_backup(recovery *job, const char *path)
 {
     struct stat facts;
@@ -173,7 +181,7 @@ static int open_backup(recovery *job, const char *path)
 static int check_backup(recovery *job, const char *path)
 {
     sk_restore *restore = &job->restore;
-    int status = open_backup(job, path);
+    int status = job->options->served ? open_served(job, path) : open_backup(job, path);
     if (status) return status;
     sk_buffer table = {0};
     restore->report = &table;
@@ -268,9 +276,12 @@ static int found_cluster(recovery *job, const char *path, const char *event)
     job->restore.disk = &job->disk;
     int error = 0;
     if (!clear_directory(job) || (error = sk_restore_run(&job->restore)) || unlinkat(job->directory, MARKER, 0) ||
-        fsync(job->directory))
+        fsync(job->directory)) {
+        if (job->file.why)
+            return FAIL(SK_EXIT_FAILED, "%s: %s. When that is mended, repeat the restore", path, job->file.why);
         return FAIL(SK_EXIT_DISK, "cannot write to %s: %s. When that is mended: skein restore %s --dir %s", dir,
                     error ? sk_error_text(error) : strerror(errno), path, dir);
+    }
     record_event(job, event);
     sk_buffer_printf(
         &job->text,
@@ -282,6 +293,19 @@ static int found_cluster(recovery *job, const char *path, const char *event)
     int status = restore_authority(job);
     advise_on_certificates(job);
     return status;
+}
+
+// No backup knows what came after it.
+static void tell_what_is_undone(recovery *job)
+{
+    sk_buffer_append_text(
+        &job->text,
+        job->options->rehearse
+            ? "This is a rehearsal, so it has no connectors: no virtual IP, messages, uplinks, Modbus or backups.\n"
+            : "What changed after the backup's time is undone. Revoked certificates, old passwords, and removed "
+              "devices\n"
+              "and users are VALID AGAIN. Newer devices, certificates, rules and readings are missing.\n"
+              "Repeat those changes, the revocations first: skein device revoke.\n");
 }
 
 int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
@@ -300,7 +324,9 @@ int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
     if (!status && holds_cluster(&job) && !options->force && !sk_restore_is_unfinished(&job.disk.disk))
         status =
             FAIL(SK_EXIT_FAILED, "%s holds a node already; --force moves its files to lost/", options->settings.dir);
-    return end(&job, status ? status : found_cluster(&job, options->backup, "restore"));
+    if (!status) status = found_cluster(&job, options->backup, "restore");
+    if (!status) tell_what_is_undone(&job);
+    return end(&job, status);
 }
 
 // ---- Recovering ----

@@ -111,6 +111,11 @@ static bool face_certify(sk_node_host *interface, sk_node_id node, sk_slice publ
                                authorities);
 }
 
+static uint64_t face_seal_authority(sk_node_host *interface, const uint8_t *public_key, sk_buffer *box)
+{
+    return sk_security_seal_authority(&host_of(interface)->security, public_key, box);
+}
+
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
     ((sk_handle *)handle)->ops->output(handle, out);
@@ -194,6 +199,7 @@ static const sk_node_host_ops host_ops = {
     .circuit_close = face_circuit_close,
     .tls_facts = face_tls_facts,
     .certify = face_certify,
+    .seal_authority = face_seal_authority,
     .client_output = face_client_output,
     .client_close = face_client_close,
     .client_resume = face_client_resume,

@@ -2,10 +2,14 @@
 
 #include <inttypes.h>
 
+#include "crypto/box.h"
+#include "crypto/sealed.h"
+#include "crypto/sha256.h"
 #include "host/clock.h"
 #include "net/socket.h"
 #include "node/observe/metric.h"
 #include "tls/pki.h"
+#include "wire/codec.h"
 
 enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10 };
 
@@ -142,6 +146,23 @@ bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_sl
     sk_buffer_deinit(&names);
     sk_pki_bundle_deinit(&bundle);
     return ok;
+}
+
+uint64_t sk_security_seal_authority(const sk_security *security, const uint8_t *public_key, sk_buffer *box)
+{
+    sk_pki_bundle bundle = {0}, plain = {0}; // a bundle's key is wiped
+    uint64_t version = 0;
+    if (security->tls && security->config.share_key &&
+        sk_pki_export_authority(security->config.tls_dir, &bundle, &(sk_tls_problem){0})) {
+        uint8_t hash[SK_SHA256_SIZE];
+        sk_sealed_put_field(&plain.key, sk_buffer_slice(&bundle.authorities));
+        sk_sealed_put_field(&plain.key, sk_buffer_slice(&bundle.key));
+        sk_sha256(sk_buffer_slice(&plain.key), hash);
+        if (sk_box_seal(public_key, sk_buffer_slice(&plain.key), box)) version = sk_get_u64(hash) >> 1 | 1;
+    }
+    sk_pki_bundle_deinit(&bundle);
+    sk_pki_bundle_deinit(&plain);
+    return version;
 }
 
 void sk_security_describe(const sk_security *security, sk_tls_facts *out)

@@ -73,6 +73,7 @@ bool sk_security_load_port(sk_security *security, const sk_port_config *config, 
 // The node's calls (node/env/host.h).
 bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities);
+uint64_t sk_security_seal_authority(const sk_security *security, const uint8_t *public_key, sk_buffer *box);
 void sk_security_describe(const sk_security *security, sk_tls_facts *out);
 void sk_security_metrics(const sk_security *security, sk_buffer *out);
 

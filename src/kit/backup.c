@@ -64,33 +64,44 @@ static void begin_sealing(sk_backup_output *out)
     sk_pki_bundle_deinit(&head);
 }
 
-// Appends the next piece. True: more follow.
-static bool take_piece(sk_server *node, sk_backup_output *out)
+static void write_piece(sk_server *node, void *context, sk_slice piece)
 {
-    const sk_resp_value *reply = sk_server_needed_reply(node);
-    sk_slice piece = sk_resp_item(reply, 0)->text;
+    sk_backup_output *out = context;
     if (out->passphrase.size) {
         sk_sealer_add(&out->sealer, piece, &out->sealed);
         write_sealed(node, out);
     } else {
         write_bytes(node, out, piece);
     }
-    return !node->code && sk_resp_item(reply, 1)->integer;
+}
+
+// True: more follow.
+static bool take_piece(sk_server *node, sk_backup_sink *sink, void *context)
+{
+    const sk_resp_value *reply = sk_server_needed_reply(node);
+    bool more = sk_resp_item(reply, 1)->integer;
+    if (!node->code) sink(node, context, sk_resp_item(reply, 0)->text);
+    return !node->code && more;
+}
+
+void sk_backup_keep_alive(sk_server *node)
+{
+    sync_space(node, sk_slice_text("system"));
 }
 
 // A node's spaces lag by different amounts. They agree on every transaction if none is decided from before the node
 // catches up until it has frozen them (docs/internals/commit.md).
-static void fetch(sk_server *node, sk_backup_choice choice, bool stale, sk_backup_output *out)
+void sk_backup_fetch(sk_server *node, sk_backup_choice choice, bool stale, sk_backup_sink *sink, void *context)
 {
     int64_t decisions = stale ? 0 : hold_commits(node, "3000");
     if (!stale) catch_up(node, choice);
     if (choice.only.data) sk_server_send(node, "BACKUP BEGIN %s", choice.only);
     else if (choice.without.data) sk_server_send(node, "BACKUP BEGIN WITHOUT %s", choice.without);
     else sk_server_send(node, "BACKUP BEGIN");
-    bool more = take_piece(node, out);
+    bool more = take_piece(node, sink, context);
     if (more && !stale && hold_commits(node, "0") != decisions)
         sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text("a transaction across spaces came between: try again"));
-    for (; more; more = take_piece(node, out)) sk_server_send(node, "BACKUP NEXT");
+    for (; more; more = take_piece(node, sink, context)) sk_server_send(node, "BACKUP NEXT");
 }
 
 // From the device, not from the page cache.
@@ -108,7 +119,7 @@ static void read_back(sk_server *node, const sk_backup_output *out)
 void sk_backup_fill(sk_server *node, sk_backup_choice choice, bool stale, sk_backup_output *out)
 {
     if (out->passphrase.size) begin_sealing(out);
-    fetch(node, choice, stale, out);
+    sk_backup_fetch(node, choice, stale, write_piece, out);
     if (out->passphrase.size) sk_sealer_finish(&out->sealer, &out->sealed);
     write_sealed(node, out);
     sk_server_check_io(node, !fflush(out->file) && !fsync(fileno(out->file)));

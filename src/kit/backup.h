@@ -8,6 +8,11 @@
 #include "tls/pki.h"
 #include "wire/backup.h"
 
+// Gets the records of a backup (wire/backup.h), one at a time. It stops the backup by failing `node`.
+typedef void sk_backup_sink(sk_server *node, void *context, sk_slice record);
+void sk_backup_fetch(sk_server *node, sk_backup_choice choice, bool stale, sk_backup_sink *sink, void *context);
+void sk_backup_keep_alive(sk_server *node); // a node ends the backup of a sink that is silent for a minute
+
 // Begin with it zeroed, and set `file`, which must be empty.
 typedef struct sk_backup_output {
     FILE *file;

@@ -21,6 +21,24 @@ void sk_backup_append(sk_buffer *out, uint32_t *chain, enum sk_backup_kind kind,
     sk_write_u32(out, *chain);
 }
 
+bool sk_backup_is(sk_slice file)
+{
+    return sk_text_begins(file, sk_slice_text(magic));
+}
+
+enum sk_backup_kind sk_backup_unwrap(sk_slice *record, uint32_t *chain)
+{
+    sk_slice framed = sk_backup_is(*record) ? sk_text_after(*record, MAGIC_SIZE) : *record;
+    sk_reader in = sk_reader_make(framed);
+    uint32_t size = sk_read_u32(&in);
+    enum sk_backup_kind kind = sk_read_u8(&in);
+    *record = sk_read_bytes(&in, size);
+    uint32_t crc = sk_read_u32(&in);
+    if (!sk_reader_done(&in)) return 0;
+    *chain = sk_crc32c(*chain, framed.data, framed.size - CRC_SIZE);
+    return *chain == crc ? kind : 0;
+}
+
 // Into reader->bytes. False: there are not so many.
 static bool read_at(sk_backup_reader *reader, uint64_t offset, size_t size)
 {

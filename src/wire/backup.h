@@ -13,6 +13,9 @@ enum sk_backup_kind { SK_BACKUP_CLUSTER = 1, SK_BACKUP_SPACE, SK_BACKUP_IMAGE, S
 
 // Appends a record, with the magic in front of CLUSTER. `chain` is 0 at first.
 void sk_backup_append(sk_buffer *out, uint32_t *chain, enum sk_backup_kind kind, sk_slice bytes);
+// The reverse: leaves only the bytes in `record`, and returns the kind. 0: that is not the next record.
+enum sk_backup_kind sk_backup_unwrap(sk_slice *record, uint32_t *chain);
+bool sk_backup_is(sk_slice file); // by its beginning
 
 typedef struct sk_backup_source sk_backup_source;
 struct sk_backup_source {

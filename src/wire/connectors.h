@@ -6,6 +6,7 @@
 //   session           the id of an MQTT session, whose backlog is what waits for the connector
 //   rights            those of its user, to be shown
 //   secret:password   of that user
+//   secret:recipient  a public key in hex, to which BACKUP AUTHORITY seals the authority's key
 //   secret:file:PATH  the contents of a file
 //   --FLAG, OPERAND   the kind's settings
 #ifndef SK_WIRE_CONNECTORS_H
@@ -25,6 +26,10 @@ enum {
     SK_CONNECTOR_SIZE_MAX = 1024 * 1024,
     SK_CONNECTORS_SIZE_MAX = 4 * 1024 * 1024,
 };
+
+#define SK_BACKUP_RECIPIENT \
+    SK_CONNECTOR_SECRET "recipient" // hidden, since guesses of the passphrase can be tried on it
+#define SK_BACKUP_NO_CA "no-ca"     // the state of a connector whose newest backup lacks the certificate authority
 
 enum { SK_BACKUP_EVERY_S = 86400 }; // without --every
 

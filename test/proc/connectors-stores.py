@@ -1,6 +1,8 @@
 # all: several backups, each with a slow key derivation
 """Scheduled backups to OpenSSH's sshd, and to an S3 server of this test's own that checks signatures. With minio in PATH, to that too.
-They are too large for one request or connection. SKEIN_LONG=1: several are made, and not only one beside old ones."""
+Single files, as connectors of 0.4.0 write them, are too large for one request or connection. Incremental backups cross a link that breaks,
+and their machine is killed. SKEIN_LONG=1: several are made, and not only one beside old ones."""
+import base64
 import concurrent.futures
 import contextlib
 import getpass
@@ -18,8 +20,9 @@ import threading
 import time
 import urllib.parse
 
-from connectors import Machines
-from harness import LONG, can_bind, cannot_run, check, expect, run, wait_for
+from backups import add_as_of_0_4, saved
+from connectors import Machines, family
+from harness import LONG, bytes_written, can_bind, cannot_run, check, expect, figure, run, wait_for
 from links import Link
 from nodes import fields, skein
 
@@ -40,8 +43,12 @@ def signature(method, target, headers, signed):
     return f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{'/'.join(scope)},SignedHeaders={';'.join(signed)},Signature={key.hex()}"
 
 
+def md5_of(body):
+    return base64.b64encode(hashlib.md5(body).digest()).decode()
+
+
 class Bucket(http.server.BaseHTTPRequestHandler):
-    """Its lists have two objects a page. The first request for each last part fails."""
+    """Its lists have two objects a page. The first request for each last part fails. It wants checksums, as with Object Lock."""
     protocol_version = "HTTP/1.1"
     objects, uploads, failed, mood = {}, {}, set(), None
 
@@ -97,6 +104,8 @@ class Bucket(http.server.BaseHTTPRequestHandler):
         elif (self.mood == "tells" or self.headers["x-amz-content-sha256"] != hashlib.sha256(body).hexdigest()
               or given != signature(self.command, self.path, self.headers, given.split("SignedHeaders=")[1].split(",")[0].split(";"))):
             self.answer(403, f"<Error><Code>SignatureDoesNotMatch</Code><Message>Is it {SECRET_KEY}?\x1b[2J</Message></Error>".encode())
+        elif self.command == "PUT" and self.headers["Content-MD5"] != md5_of(body):
+            self.answer(400, b"<Error><Code>InvalidDigest</Code></Error>")
         elif re.search(r"(^|&)upload(s|Id)=", query):
             self.serve_upload(key, dict(urllib.parse.parse_qsl(query, True)))
         elif "Range" in self.headers:
@@ -108,7 +117,7 @@ class Bucket(http.server.BaseHTTPRequestHandler):
             self.objects.pop(key, None)
             self.answer(204)
         else:
-            self.answer(200, self.listing(dict(urllib.parse.parse_qsl(query))) if path == "/bucket" else self.objects[key])
+            self.answer(200, self.listing(dict(urllib.parse.parse_qsl(query, True))) if path == "/bucket" else self.objects[key])
 
     do_GET = do_PUT = do_POST = do_DELETE = serve
 
@@ -124,10 +133,17 @@ def serving(port, *words, **options):
         process.wait(60)
 
 
+def secrets(site, credentials):
+    return "--credentials", site.write("credentials", credentials), "--passphrase-file", site.write("passphrase", "sesame")
+
+
 def add(site, name, to, credentials, *words):
-    site.skein("connector", "add", name, "backup", "--to", to, "--credentials", site.write("credentials", credentials),
-               "--passphrase-file", site.write("passphrase", "sesame"), "--replace", "--node", 1, *words)
+    site.skein("connector", "add", name, "backup", "--to", to, *secrets(site, credentials), "--replace", "--node", 1, *words)
     os.remove(site.path("credentials"))
+
+
+def add_old(site, name, to, credentials, *words):
+    add_as_of_0_4(site, name, "--to", to, *secrets(site, credentials), *words)
 
 
 def test(site, name, text, code=0):
@@ -151,9 +167,9 @@ def saves_and_prunes(site, name, to, credentials, names, read, write, size=PART 
     for number in 1, 2:
         write(f"{prefix_of(site, name)}00000{number}-20200101T000000Z.backup", b"old")
     if LONG:
-        add(site, name, to, credentials, "--every", "1s", "--keep", 2)
+        add_old(site, name, to, credentials, "--every", "1s", "--keep", 2)
         wait_for(f"{name} makes a third backup", lambda: any(one.endswith(".backup") and one.split("-")[-2] > "000004" for one in names()), 180, 0.2)
-    add(site, name, to, credentials, "--keep", 2)
+    add_old(site, name, to, credentials, "--keep", 2)
     site.wait_state(name, "rests", lambda state: state["state"] == "waiting" and 2000 * LONG < state["success_age_ms"] < 86400_000)
     test(site, name, "has 2 backups")
     kept = sorted(one for one in names() if not one.endswith("-partial"))
@@ -161,10 +177,38 @@ def saves_and_prunes(site, name, to, credentials, names, read, write, size=PART 
     with open(site.path("fetched"), "wb") as file:
         file.write(read(kept[-1]))
     check("default" in skein("restore", site.path("fetched"), "--check", "--passphrase-file", site.path("passphrase")), "it does not restore")
+    check("default" in skein("restore", to, "--check", *secrets(site, credentials)), "it does not restore from the store")
+
+
+def sends_what_is_new(site, name, port, place):
+    """place(port) gives the URL and the credentials. The machine dies when the first of two packs has arrived."""
+    large, is_dying = os.urandom(5_500_000), True
+    site.call(1, "SET", "large", large)
+    with Link(port, budget=4_600_000, both_ways=True, edit=lambda data: None if is_dying and link.bytes > 4_800_000 else data) as link:
+        to, credentials = place(link.port)
+        add(site, name, to, credentials)
+        wait_for("the second pack is under way", lambda: link.bytes > 4_800_000, 120)
+        site.kill(1)
+        check("no scheduled backup" in skein("restore", place(port)[0], "--check", *secrets(site, place(port)[1]), code=1), "half a backup counts")
+        is_dying = False
+        site.boot(1)
+        check(saved(site, name, 1)[1] < 4_000_000, "the first pack was sent again")
+        first, large = link.bytes, large[:2_000_000] + os.urandom(50_000) + large[2_000_000:]
+        site.call(1, "SET", "large", large)
+        add(site, name, to, credentials, "--every", "2s", "--keep", 1)
+        second = saved(site, name, 2)[1]
+        check(50_000 < second < 500_000, f"the second backup sent {second} bytes")
+        written = sum(map(bytes_written, family(site.runners[1].pid)[1:])) if os.geteuid() == 0 else "unknown"
+        figure(f"backups of 5.5 MB by {name}:", f"sent {first} and {second} bytes; written to the machine's disk: {written}")
+        site.kill(1)
+        shutil.rmtree(site.path(1))
+        skein("restore", to, "--dir", site.path(1), "--rehearse", *secrets(site, credentials))
+    site.boot(1)
+    check(site.call(1, "GET", "large") == large, "the restored value differs")
 
 
 @contextlib.contextmanager
-def sftp_server(site, sshd):
+def sftp_server(site, sshd, inside=()):
     """Gives its port, its folder, and credentials up to the name of the known hosts."""
     port, vault = site.port(9), site.path("home/vault")
     os.makedirs(vault)
@@ -172,12 +216,14 @@ def sftp_server(site, sshd):
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", passphrase, "-f", site.path(name)], check=True)
         with open(site.path(f"{name}.pub")) as file:
             site.write(f"{name}.known", f"[127.0.0.1]:{port} {file.read()}")
+    subprocess.run(["ssh-keygen", "-q", "-t", "rsa", "-b", "1024", "-N", "", "-f", site.path("rsa")], check=True)
     if os.geteuid() == 0:
         os.makedirs("/run/sshd", exist_ok=True)
     config = site.write("sshd_config", f"ListenAddress 127.0.0.1:{port}\nHostKey {site.path('host')}\nAuthorizedKeysFile {site.path('client.pub')}\n"
+                        f"HostKey {site.path('rsa')}\n"
                         f"StrictModes no\nPidFile none\nPasswordAuthentication no\nSubsystem sftp internal-sftp -d {site.path('home')}\n")
     login = f"user={getpass.getuser()}\nkey={site.path('client')}\npassword=the-keys-passphrase\nknown-hosts="
-    with serving(port, sshd, "-D", "-e", "-f", config):
+    with serving(port, *inside, sshd, "-D", "-e", "-f", config):
         yield port, vault, login
 
 
@@ -206,6 +252,25 @@ def by_sftp(site, sshd):
         expect({os.stat(path).st_mode & 0o777 for path in glob.glob(f"{vault}/*")}, {0o600})
 
 
+def increments_by_sftp(site, sshd):
+    """The known hosts are as ssh-keyscan may print them, and Notepad save them."""
+    with sftp_server(site, sshd) as (port, _, login), open(site.path("rsa.pub")) as rsa, open(site.path("host.pub")) as ed25519:
+        keys = rsa.read().strip(), ed25519.read().strip()
+
+        def place(port):
+            known = "\ufeff# SSH-2.0\r\n" + "".join(f"[127.0.0.1]:{port} {key}\r\n" for key in keys)
+            return f"sftp://127.0.0.1:{port}/~/vault", login + site.write(f"{port}.known", known)
+        sends_what_is_new(site, "sftp", port, place)
+
+
+def sftp_is_full(site, sshd):
+    small_disk = "unshare", "-m", "sh", "-c", f'mount -t tmpfs -o size=200k none {site.path("home/vault")} && exec "$@"', "-"
+    with sftp_server(site, sshd, small_disk) as (port, _, login):
+        site.call(1, "SET", "large", os.urandom(300_000))
+        add(site, "nas", f"sftp://127.0.0.1:{port}/~/vault", login + site.path("host.known"))
+        site.wait_state("nas", "says why", lambda state: "is full: make room" in state["words"])
+
+
 def by_own_s3(site):
     skein("pki", "init", "--dir", site.path("pki"))
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Bucket)
@@ -214,13 +279,13 @@ def by_own_s3(site):
     server.socket = tls.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     to, login = f"s3+tls://127.0.0.1:{server.server_port}/bucket/sites/7", f"access-key={ACCESS_KEY}\nsecret-key={SECRET_KEY}\nregion={REGION}\n"
-    add(site, "cloud", to, login)
+    add_old(site, "cloud", to, login)
     test(site, "cloud", "certificate", 1)
     login += f"cacert={site.path('pki/ca.crt')}\n"
 
     site.call(1, "SET", "large", os.urandom(300_000))
     Bucket.mood = "damages"
-    add(site, "cloud", to, login, "--every", "1s")
+    add_old(site, "cloud", to, login, "--every", "1s")
     site.wait_state("cloud", "notices the damage", lambda state: "other bytes" in state["words"] and state["success_age_ms"] is None)
     wait_for("a damaged backup goes again", lambda: not Bucket.objects)
     Bucket.mood = "portal"
@@ -241,20 +306,23 @@ def by_own_s3(site):
     Bucket.mood = "damages"
     newest = max(Bucket.objects)
     Bucket.objects[newest[:-len("20200101T000000Z.backup")] + "20200101T000000Z.backup"] = Bucket.objects.pop(newest)
-    add(site, "cloud", to, login)
+    add_old(site, "cloud", to, login)
     site.wait_state("cloud", "raises an alert", lambda state: state["alert"] and state["success_age_ms"] > 86400_000)
     site.skein("connector", "remove", "cloud")
     expect(len([key for key in Bucket.objects if key.startswith(newest[:-len("20200101T000000Z.backup")])]), 1)
+    Bucket.mood = None
+    if LONG:
+        sends_what_is_new(site, "s3", server.server_port, lambda port: (f"s3+tls://127.0.0.1:{port}/bucket/new", login))
 
 
 def by_minio(site):
     port = site.port(9)
 
-    def ask(method, target):
-        headers = {"host": f"127.0.0.1:{port}", "x-amz-content-sha256": hashlib.sha256().hexdigest(),
+    def ask(method, target, body=b"", **more):
+        headers = {"host": f"127.0.0.1:{port}", "x-amz-content-sha256": hashlib.sha256(body).hexdigest(), "content-md5": md5_of(body), **more,
                    "x-amz-date": time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())}
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
-            connection.request(method, target, headers={**headers, "Authorization": signature(method, target, headers, list(headers))})
+            connection.request(method, target, body, headers={**headers, "Authorization": signature(method, target, headers, sorted(headers))})
             answer = connection.getresponse()
             return answer.status == 200 and (answer.read() or True)
     settings = {"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_SITE_REGION": REGION, "MINIO_BROWSER": "off",
@@ -268,6 +336,10 @@ def by_minio(site):
                          lambda: [part.split("<")[0] for part in ask("GET", "/bucket?list-type=2").decode().split("<Key>")[1:]],
                          lambda name: ask("GET", f"/bucket/{name}"), lambda name, _: ask("PUT", f"/bucket/site7/{name}"))
         site.skein("connector", "remove", "minio")
+        rule = (b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>"
+                b"<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>")
+        check(ask("PUT", "/locked", **{"x-amz-bucket-object-lock-enabled": "true"}) and ask("PUT", "/locked?object-lock=", rule), "no Object Lock")
+        sends_what_is_new(site, "locked", port, lambda port: (f"s3://127.0.0.1:{port}/locked", login + SECRET_KEY))
 
 
 def leaves_room(site):
@@ -293,6 +365,7 @@ def main():
     sshd = shutil.which("sshd", path=os.environ["PATH"] + ":/usr/sbin")
     mounts = not subprocess.run(["unshare", "-rm", "mount", "-t", "tmpfs", "none", "/tmp"], capture_output=True).returncode
     parts = [(by_own_s3,)] + [(by_sftp, sshd), (sftp_fails, sshd)] * bool(sshd) + [(leaves_room,)] * mounts + [(by_minio,)] * bool(shutil.which("minio"))
+    parts += [(increments_by_sftp, sshd)] * bool(sshd) + [(sftp_is_full, sshd)] * bool(sshd and mounts and os.geteuid() == 0)
     with concurrent.futures.ThreadPoolExecutor(len(parts)) as pool:
         for one in [pool.submit(on_a_machine, *part) for part in parts]:
             one.result()

@@ -46,7 +46,7 @@ static void a_request_is_signed_as_amazon_shows_it(void **state)
     sk_s3_append_authorization(&header,
                                &(sk_s3_request){"GET", "examplebucket.s3.amazonaws.com", "/", "max-keys=2&prefix=J",
                                                 "20130524T000000Z", no_body, "us-east-1", "EXAMPLE",
-                                                "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"});
+                                                "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", NULL});
     sk_buffer_append_byte(&header, 0);
     assert_string_equal((const char *)header.data,
                         "AWS4-HMAC-SHA256 Credential=EXAMPLE/20130524/us-east-1/s3/aws4_request,"

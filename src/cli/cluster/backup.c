@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/words.h"
+#include "cli/cluster/restore.h"
 #include "kit/backup.h"
 #include "kit/new_file.h"
 #include "kit/output.h"
@@ -83,10 +85,14 @@ static int run_in_skeind(const sk_arguments *arguments)
     const char *argv[4 + 2 * SK_FLAGS_MAX] = {skeind, verb->name}, **at = argv + 2;
     if (restore) *at++ = arguments->list[0];
     for (size_t i = 0; i < verb->flag_count; i++) {
+        if (sk_text_is_among(sk_slice_text(verb->flags[i].name), "--credentials --as")) continue;
         if (arguments->values[i]) *at++ = verb->flags[i].name;
         if (arguments->values[i] && verb->flags[i].value) *at++ = arguments->values[i];
     }
-    if (!sk_find_program("skeind", skeind, sizeof skeind)) execv(skeind, (char **)(uintptr_t)argv);
+    if (!sk_find_program("skeind", skeind, sizeof skeind)) {
+        if (restore && sk_restore_needs_store(arguments)) return sk_restore_from_store(arguments, argv);
+        execv(skeind, (char **)(uintptr_t)argv);
+    }
     fprintf(stderr, "skein %s: needs skeind, beside this program or in PATH\n", verb->name);
     return SK_EXIT_UNAVAILABLE;
 }
@@ -116,15 +122,20 @@ static const sk_flag restore_flags[] = {
     {"--dir", NULL, "DIR", "the data directory to make"},
     {"--space", NULL, "NAME", "leave all other spaces empty"},
     {"--passphrase-file", NULL, "FILE", "for an encrypted backup"},
+    {"--credentials", NULL, "FILE", "for SFTP or S3, as for the connector backup"},
+    {"--rehearse", NULL, NULL, "leave out all connectors, so that it can run beside the site"},
+    {"--as", NULL, "USER", "for root: read the backup as root, and write DIR as this user"},
     {"--check", NULL, NULL, "only load the backup and show what it holds"},
     {"--force", NULL, NULL, "if DIR holds a node, move its files to DIR/lost"},
 };
 
 const sk_verb sk_verb_restore = {
     .name = "restore",
-    .usage = "FILE --dir DIR | FILE --check",
+    .usage = "PLACE --dir DIR | PLACE --check",
     .summary = "makes a new cluster from a backup",
-    .help = "Makes DIR a cluster of one with a new id. Start it, then add the other machines with skein member add.\n",
+    .help = "Makes DIR a cluster of one with a new id. Start it, then add the other machines with skein member add.\n"
+            "PLACE is a backup's file, or for the newest scheduled backup its connector's --to: a folder,\n"
+            "sftp://HOST/FOLDER or s3+tls://HOST/BUCKET[/FOLDER]. For an older one, add /NAME.backup.\n",
     .flags = restore_flags,
     .flag_count = sizeof restore_flags / sizeof restore_flags[0],
     .run = run_in_skeind,

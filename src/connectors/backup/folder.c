@@ -1,6 +1,7 @@
 // --to /FOLDER. It is never made here: where it is missing, its disk or share is not mounted.
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <unistd.h>
 
@@ -28,6 +29,23 @@ static bool list(sk_store *store, const char *prefix, sk_buffer *names)
     return !error || sk_store_fail(store, true, "%s: %s", store->path, strerror(error));
 }
 
+static bool get(sk_store *store, const char *name, uint64_t offset, size_t size, sk_buffer *out)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s%s", store->path, name);
+    int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ssize_t got = -1;
+    while (file >= 0 && size && (got = pread(file, sk_buffer_reserve(out, size), size, (off_t)offset)) > 0) {
+        out->size += (size_t)got;
+        offset += (size_t)got;
+        size -= (size_t)got;
+    }
+    int error = errno;
+    if (file >= 0) close(file);
+    // A bad sector ends the file, so that it counts as damaged and is replaced.
+    return got >= 0 || (file >= 0 && error == EIO) || sk_store_fail(store, true, "%s: %s", path, strerror(error));
+}
+
 // Shares and FAT have no files without a name (kit/new_file.h).
 static void sweep(sk_store *store, const char *prefix)
 {
@@ -36,9 +54,11 @@ static void sweep(sk_store *store, const char *prefix)
     for (sk_slice rest = sk_buffer_slice(&names), line; sk_text_next_line(&rest, &line, &(size_t){0});) {
         char name[NAME_MAX + 1];
         (void)snprintf(name, sizeof name, "%.*s", (int)line.size, (const char *)line.data);
-        if (sk_glob_match(sk_slice_text("*Z.backup.skein-partial"), line, false)) (void)remove_file(store, name);
+        if (sk_glob_match(sk_slice_text("*Z.backup.skein-partial"), line, false) ||
+            sk_glob_match(sk_slice_text("*.pack.skein-partial"), line, false))
+            (void)remove_file(store, name);
     }
     sk_buffer_deinit(&names);
 }
 
-const sk_store_kind sk_store_folder = {.list = list, .remove = remove_file, .sweep = sweep};
+const sk_store_kind sk_store_folder = {.list = list, .get = get, .remove = remove_file, .sweep = sweep};

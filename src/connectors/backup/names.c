@@ -32,6 +32,17 @@ static bool read_name(sk_slice line, const char *prefix, sk_backup_name *out)
     return sk_slice_equal(line, sk_slice_text(again));
 }
 
+size_t sk_backup_name_split(sk_slice line, sk_backup_name *out)
+{
+    char prefix[SK_BACKUP_NAME_SIZE] = "";
+    if (line.size >= sizeof prefix || !sk_text_is_name(line, "-_.")) return 0;
+    for (size_t size = 1; size < line.size; size++) {
+        prefix[size - 1] = (char)line.data[size - 1];
+        if (prefix[size - 1] == '-' && read_name(line, prefix, out)) return size;
+    }
+    return 0;
+}
+
 static int compare(const void *left, const void *right)
 {
     const sk_backup_name *a = left, *b = right;

@@ -18,5 +18,7 @@ typedef struct sk_backup_name {
 void sk_backup_name_write(char out[SK_BACKUP_NAME_SIZE], const char *prefix, sk_backup_name name);
 // Those of the lines that are such names, the oldest first. Free the result.
 sk_backup_name *sk_backup_names_read(sk_slice lines, const char *prefix, size_t *count);
+// Reads a name of any connector and cluster. Returns the size of its prefix; 0: it is no such name.
+size_t sk_backup_name_split(sk_slice line, sk_backup_name *out);
 
 #endif

@@ -7,6 +7,8 @@
 #include "base/words.h"
 #include "connectors/backup/s3_signature.h"
 #include "connectors/backup/store.h"
+#include "crypto/base64.h"
+#include "crypto/md5.h"
 #include "crypto/sha256_pieces.h"
 
 enum { PATH_SIZE = 1024, PAGES_MAX = 100 };
@@ -84,6 +86,19 @@ static void append_body_hash(sk_buffer *out, sk_transfer body)
     sk_text_append_hex(out, hash, sizeof hash);
 }
 
+// A bucket with Object Lock takes no upload without this header. Returns its value.
+static const char *write_md5_header(sk_buffer *out, sk_transfer body)
+{
+    static const char name[] = "Content-MD5: ";
+    uint8_t hash[SK_MD5_SIZE];
+    (void)fseeko(body.upload, (off_t)body.from, SEEK_SET);
+    sk_md5_pieces(read_body, &body, hash);
+    sk_buffer_append_text(out, name);
+    sk_base64_encode(out, sk_slice_make(hash, sizeof hash));
+    sk_buffer_append_byte(out, 0);
+    return (const char *)out->data + strlen(name);
+}
+
 // True: the answer has the status `wanted`.
 static bool request(sk_store *store, const char *method, const char *path, const char *query, sk_transfer *transfer,
                     long wanted)
@@ -91,7 +106,7 @@ static bool request(sk_store *store, const char *method, const char *path, const
     char time_text[32];
     time_t now = time(NULL);
     (void)strftime(time_text, sizeof time_text, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &(struct tm){0}));
-    enum { URL, HOST, DATE, HASH, AUTHORIZATION, RANGE, TEXTS };
+    enum { URL, HOST, DATE, HASH, AUTHORIZATION, RANGE_OR_MD5, TEXTS };
     sk_buffer texts[TEXTS] = {0};
     sk_buffer_printf(&texts[URL], "%s://%s%s%s%s", has_tls(store) ? "https" : "http", store->host, path,
                      *query ? "?" : "", query);
@@ -101,14 +116,16 @@ static bool request(sk_store *store, const char *method, const char *path, const
     size_t hash_at = texts[HASH].size;
     append_body_hash(&texts[HASH], *transfer);
     for (size_t i = 0; i < AUTHORIZATION; i++) sk_buffer_append_byte(&texts[i], 0);
+    const char *md5 = !strcmp(method, "PUT") ? write_md5_header(&texts[RANGE_OR_MD5], *transfer) : NULL;
     sk_buffer_append_text(&texts[AUTHORIZATION], "Authorization: ");
     sk_s3_append_authorization(&texts[AUTHORIZATION],
                                &(sk_s3_request){method, store->host, path, query, time_text,
                                                 (const char *)texts[HASH].data + hash_at, store->region,
-                                                store->access_key, store->secret_key});
+                                                store->access_key, store->secret_key, md5});
     sk_buffer_append_byte(&texts[AUTHORIZATION], 0);
     if (wanted == 206)
-        sk_buffer_printf(&texts[RANGE], "Range: bytes=%" PRIu64 "-%" PRIu64 "%c", transfer->from, transfer->to - 1, 0);
+        sk_buffer_printf(&texts[RANGE_OR_MD5], "Range: bytes=%" PRIu64 "-%" PRIu64 "%c", transfer->from,
+                         transfer->to - 1, 0);
     const char *lines[TEXTS + 1] = {0};
     for (size_t i = 0; i < TEXTS; i++) lines[i] = (const char *)texts[i].data;
     transfer->lines = lines + HOST;
@@ -191,6 +208,21 @@ static bool remove_file(sk_store *store, const char *name)
     char path[PATH_SIZE];
     (void)snprintf(path, sizeof path, "%s%s", store->path, name);
     return request(store, "DELETE", path, "", &(sk_transfer){0}, 204);
+}
+
+static bool get(sk_store *store, const char *name, uint64_t offset, size_t size, sk_buffer *out)
+{
+    enum { WHOLE = 200, PART = 206, BEYOND_END = 416 };
+    const sk_curl *curl = &store->curl;
+    char path[PATH_SIZE];
+    (void)snprintf(path, sizeof path, "%s%s", store->path, name);
+    store->curl.status = 0;
+    bool good = request(store, "GET", path, "", &(sk_transfer){.from = offset, .to = offset + size}, PART);
+    if (curl->status == WHOLE && offset)
+        return sk_store_fail(store, false, "%s gives no part of an object", store->host);
+    if (curl->status == WHOLE || curl->status == PART)
+        sk_buffer_append_slice(out, sk_buffer_part(&curl->answer, 0, (size_t)sk_min(size, curl->answer.size)));
+    return good || curl->status == BEYOND_END;
 }
 
 // ---- Uploads in parts ----
@@ -299,6 +331,7 @@ static bool put(sk_store *store, const char *name, const char *partial, FILE *fi
      .credentials = " access-key secret-key region cacert ", \
      .check = check,                                         \
      .list = list,                                           \
+     .get = get,                                             \
      .put = put,                                             \
      .remove = remove_file,                                  \
      .sweep = sweep}

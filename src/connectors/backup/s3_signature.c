@@ -29,10 +29,11 @@ static void append_hash(sk_buffer *out, sk_slice bytes)
 void sk_s3_append_authorization(sk_buffer *out, const sk_s3_request *request)
 {
     sk_buffer canonical = {0}, signed_text = {0}, secret = {0};
-    sk_buffer_printf(&canonical,
-                     "%s\n%s\n%s\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n" SIGNED_HEADERS "\n%s",
-                     request->method, request->path, request->query, request->host, request->body_hash, request->time,
-                     request->body_hash);
+    const char *headers = request->body_md5 ? "content-md5;" SIGNED_HEADERS : SIGNED_HEADERS;
+    sk_buffer_printf(&canonical, "%s\n%s\n%s\n", request->method, request->path, request->query);
+    if (request->body_md5) sk_buffer_printf(&canonical, "content-md5:%s\n", request->body_md5);
+    sk_buffer_printf(&canonical, "host:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%s", request->host,
+                     request->body_hash, request->time, headers, request->body_hash);
     sk_buffer_printf(&signed_text, "AWS4-HMAC-SHA256\n%s\n%.8s/%s/s3/aws4_request\n", request->time, request->time,
                      request->region);
     append_hash(&signed_text, sk_buffer_slice(&canonical));
@@ -44,9 +45,8 @@ void sk_s3_append_authorization(sk_buffer *out, const sk_s3_request *request)
     hmac(sk_buffer_slice(&secret), sk_slice_make(request->time, DATE_SIZE), key);
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) hmac(sk_slice_make(key, sizeof key), steps[i], key);
 
-    sk_buffer_printf(
-        out, "AWS4-HMAC-SHA256 Credential=%s/%.8s/%s/s3/aws4_request,SignedHeaders=" SIGNED_HEADERS ",Signature=",
-        request->access_key, request->time, request->region);
+    sk_buffer_printf(out, "AWS4-HMAC-SHA256 Credential=%s/%.8s/%s/s3/aws4_request,SignedHeaders=%s,Signature=",
+                     request->access_key, request->time, request->region, headers);
     sk_text_append_hex(out, key, sizeof key);
     sk_buffer_deinit(&canonical);
     sk_buffer_deinit(&signed_text);

@@ -4,11 +4,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/alloc.h"
-#include "connectors/backup/names.h"
+#include "connectors/backup/save.h"
 #include "connectors/backup/settings.h"
-#include "kit/backup.h"
-#include "client/passphrase.h"
 #include "kit/duration.h"
 #include "wire/connectors.h"
 
@@ -17,11 +14,10 @@ enum { CLOCKS_APART_S = 300, PAUSE_S_MIN = 2, PAUSE_S_MAX = 600, SAVE_PAUSE_S_MI
 
 typedef struct schedule {
     sk_store store;
-    sk_buffer passphrase;
-    sk_backup_choice choice;
+    sk_saver saver;
     int64_t every_s;
     unsigned long keep; // 0: all
-    char prefix[SK_BACKUP_NAME_SIZE - 50];
+    bool is_pruned;     // since the last backup
     bool expects;
     bool save_failed; // in the last round
 } schedule;
@@ -32,7 +28,6 @@ static bool check(sk_connector *connector)
 {
     schedule *job = connector->state;
     const char *every = sk_connector_setting(connector, "--every"), *keep = sk_connector_setting(connector, "--keep");
-    const char *given = sk_connector_setting(connector, "--passphrase-file");
     const char *without = sk_connector_setting(connector, "--without");
     uint64_t every_ms = SK_BACKUP_EVERY_S * UINT64_C(1000);
     job->keep = keep ? 0 : KEEP_DEFAULT;
@@ -41,69 +36,32 @@ static bool check(sk_connector *connector)
     job->every_s = (int64_t)(every_ms / 1000);
     if (keep && strcmp(keep, "all") != 0 && sk_cli_number(keep, 1, KEEP_MAX, &job->keep))
         return sk_connector_refuse(connector, "--keep takes a number from 1 to %d, or all", KEEP_MAX);
-    if (!sk_store_parse(&job->store, connector)) return false;
-    if (!given) return sk_connector_refuse(connector, "--passphrase-file is missing: these backups are encrypted");
-    const char *path = sk_connector_file(connector, given);
-    if (!path) return false;
-    const char *why = sk_passphrase_read(path, &job->passphrase);
-    if (why) return sk_connector_refuse(connector, "%s: %s", given, why);
-    if (without) job->choice.without = sk_slice_text(without);
-    (void)snprintf(job->prefix, sizeof job->prefix, "%.63s-%.8s-", connector->name, connector->cluster_id);
+    sk_archive *archive = &job->saver.archive;
+    archive->store = &job->store;
+    (void)snprintf(archive->prefix, sizeof archive->prefix, "%.63s-%.8s-", connector->name, connector->cluster_id);
+    const char *to = sk_connector_setting(connector, "--to");
+    if (!sk_store_parse(&job->store, connector, "--to", to ? to : "") || !sk_saver_check(&job->saver, connector))
+        return false;
+    if (without) job->saver.choice.without = sk_slice_text(without);
     sk_connector_allow(connector, "+backup");
     sk_connector_allow(connector, "+space|list");
     return true;
 }
 
+static bool prepare(sk_connector *connector, sk_server *admin)
+{
+    schedule *job = connector->state;
+    return sk_saver_prepare(&job->saver, connector, admin);
+}
+
 static void close_schedule(sk_connector *connector)
 {
     schedule *job = connector->state;
-    sk_curl_close(&job->store.curl);
-    sk_buffer_deinit(&job->passphrase);
+    sk_store_hang_up(&job->store);
+    sk_saver_deinit(&job->saver);
 }
 
 // ---- One round ----
-
-// NULL after a failure.
-static sk_backup_name *list_backups(schedule *job, size_t *count)
-{
-    sk_buffer lines = {0};
-    bool listed = job->store.kind->list(&job->store, job->prefix, &lines);
-    sk_backup_name *names = listed ? sk_backup_names_read(sk_buffer_slice(&lines), job->prefix, count) : NULL;
-    sk_buffer_deinit(&lines);
-    return names;
-}
-
-static bool save(sk_connector *connector, sk_backup_name next)
-{
-    schedule *job = connector->state;
-    sk_store *store = &job->store;
-    char name[SK_BACKUP_NAME_SIZE], partial[SK_BACKUP_NAME_SIZE];
-    sk_backup_name_write(name, job->prefix, next);
-    (void)snprintf(partial, sizeof partial, "%spartial", job->prefix);
-    if (store->kind->sweep) store->kind->sweep(store, job->prefix);
-    FILE *file = sk_store_begin(store, name);
-    if (!file) return false;
-    sk_server node;
-    sk_server_init_node(&node, NULL, &connector->node, 0);
-    if (!sk_server_open(&node)) sk_backup_write(&node, job->choice, sk_buffer_slice(&job->passphrase), file);
-    // Another node may have a space, or room on its disk, that this one lacks.
-    if (node.code && sk_store_has_room(store, file)) sk_store_fail(store, true, "%s", node.problem);
-    long long size = fseeko(file, 0, SEEK_END) ? 0 : ftello(file);
-    bool saved = sk_store_finish(store, file, name, partial, !node.code);
-    if (saved) sk_connector_log(connector, "saved %s: %lld bytes, read back and verified", name, size);
-    sk_server_deinit(&node);
-    return saved;
-}
-
-static bool prune(schedule *job, const sk_backup_name *names, size_t count)
-{
-    for (size_t i = 0; job->keep && i + job->keep < count; i++) {
-        char name[SK_BACKUP_NAME_SIZE];
-        sk_backup_name_write(name, job->prefix, names[i]);
-        if (!job->store.kind->remove(&job->store, name)) return false;
-    }
-    return true;
-}
 
 static void expect_next(sk_connector *connector, int64_t age_s)
 {
@@ -121,34 +79,43 @@ static int64_t age_of(const sk_backup_name *name)
     return age_s < -CLOCKS_APART_S ? -1 : age_s < 0 ? 0 : age_s < AGE_S_MAX ? age_s : AGE_S_MAX;
 }
 
+// The site's promise `backup` reads this word.
+static void report(sk_connector *connector, const char *state)
+{
+    const sk_saver *saver = &((const schedule *)connector->state)->saver;
+    sk_connector_works(connector, saver->is_whole && saver->lacks_authority ? SK_BACKUP_NO_CA : state);
+}
+
 // Makes a backup if one is due. Returns the seconds until the next is, or -1 after a failure.
 static int64_t go_round(sk_connector *connector)
 {
     schedule *job = connector->state;
-    size_t count;
-    sk_backup_name *names = list_backups(job, &count);
-    if (!names) return -1;
-    sk_backup_name next = {count ? names[count - 1].number + 1 : 1, time(NULL)};
-    int64_t age_s = count ? age_of(&names[count - 1]) : -1;
+    sk_saver *saver = &job->saver;
+    sk_archive *archive = &saver->archive;
+    job->store.persists = false;
+    if (!sk_saver_look(saver)) return -1;
+    job->store.persists = true;
+    sk_backup_name next = {sk_archive_next_number(archive), time(NULL)};
+    int64_t age_s = saver->is_whole && !saver->is_outdated ? age_of(&archive->backups[archive->count - 1]) : -1;
     if (age_s >= 0) sk_connector_succeeded(connector, (sk_ns)age_s * SK_S);
+    else sk_connector_forget_success(connector);
     if (age_s >= 0 || !job->expects) expect_next(connector, age_s >= 0 ? age_s : job->every_s);
     if (age_s < 0 || age_s >= job->every_s) {
-        sk_free(names);
-        if (!sk_connector_is_failing(connector)) sk_connector_works(connector, "saving");
-        job->save_failed = !save(connector, next);
-        if (job->save_failed || !(names = list_backups(job, &count))) return -1;
-        if (!count || names[count - 1].number < next.number) {
-            sk_free(names);
+        if (!sk_connector_is_failing(connector)) report(connector, "saving");
+        job->is_pruned = false;
+        job->save_failed = !sk_saver_save(saver, next);
+        if (job->save_failed || !sk_saver_look(saver)) return -1;
+        if (!saver->is_whole || sk_archive_newest_number(archive) < next.number) {
             sk_store_fail(&job->store, false, "the new backup is missing from the store's list");
             return -1;
         }
         age_s = time(NULL) - next.time_s;
+        if (!sk_connector_is_failing(connector)) report(connector, "saving");
         sk_connector_succeeded(connector, 0);
         expect_next(connector, 0);
     }
-    bool pruned = prune(job, names, count);
-    sk_free(names);
-    return !pruned ? -1 : age_s >= 0 && age_s < job->every_s ? job->every_s - age_s : 1;
+    job->is_pruned = job->is_pruned || !job->keep || sk_archive_prune(archive, job->keep);
+    return !job->is_pruned ? -1 : age_s >= 0 && age_s < job->every_s ? job->every_s - age_s : 1;
 }
 
 static int64_t least(int64_t a, int64_t b)
@@ -166,8 +133,9 @@ static void run(sk_connector *connector)
     for (;;) {
         job->save_failed = false;
         int64_t wait_s = go_round(connector);
+        sk_store_hang_up(&job->store);
         if (wait_s >= 0) {
-            sk_connector_works(connector, "waiting");
+            report(connector, "waiting");
             pause_s = PAUSE_S_MIN;
             save_pause_s = SAVE_PAUSE_S_MIN;
         } else {
@@ -188,23 +156,23 @@ static bool exchange_file(schedule *job)
 {
     sk_store *store = &job->store;
     char name[SK_BACKUP_NAME_SIZE], partial[SK_BACKUP_NAME_SIZE];
-    (void)snprintf(name, sizeof name, "%stest", job->prefix);
-    (void)snprintf(partial, sizeof partial, "%stest.partial", job->prefix);
-    FILE *file = sk_store_begin(store, name);
-    if (!file) return false;
-    (void)fputs("A test by skein connector test. This file may be deleted.\n", file);
-    return sk_store_finish(store, file, name, partial, true) && (store->kind->remove(store, name) || !job->keep);
+    (void)snprintf(name, sizeof name, "%stest", job->saver.archive.prefix);
+    (void)snprintf(partial, sizeof partial, "%stest.partial", job->saver.archive.prefix);
+    sk_buffer text = {0};
+    sk_buffer_append_text(&text, "A test by skein connector test. This file may be deleted.\n");
+    bool stored = sk_store_put(store, name, partial, &text);
+    sk_buffer_deinit(&text);
+    return stored && (store->kind->remove(store, name) || !job->keep);
 }
 
 static bool probe(sk_connector *connector)
 {
     schedule *job = connector->state;
-    size_t count;
-    sk_backup_name *names = exchange_file(job) ? list_backups(job, &count) : NULL;
-    if (!names) return sk_connector_refuse(connector, "%s", job->store.why);
+    sk_archive *archive = &job->saver.archive;
+    if (!exchange_file(job) || !sk_archive_list(archive)) return sk_connector_refuse(connector, "%s", job->store.why);
+    size_t count = archive->count;
     char newest[SK_BACKUP_NAME_SIZE] = "";
-    if (count) sk_backup_name_write(newest, job->prefix, names[count - 1]);
-    sk_free(names);
+    if (count) sk_backup_name_write(newest, archive->prefix, archive->backups[count - 1]);
     return sk_connector_answer(connector, "it took a small file, and has %zu backup%s%s%s", count,
                                count == 1 ? "" : "s", count ? "; the newest is " : "", newest);
 }
@@ -227,6 +195,7 @@ const sk_connector_kind sk_connector_kind_backup = {
     .flag_count = sizeof flags / sizeof *flags,
     .state_size = sizeof(schedule),
     .check = check,
+    .prepare = prepare,
     .run = run,
     .probe = probe,
     .close = close_schedule,

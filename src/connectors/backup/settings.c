@@ -14,12 +14,11 @@ static const char *with_slash(sk_connector *connector, const char *path)
     return sk_connector_keep(connector, sk_slice_text(text));
 }
 
-static bool parse_url(sk_store *store, const char *url)
+static bool parse_url(sk_store *store, const char *called, const char *url)
 {
     static const sk_store_kind *const remote[] = {&sk_store_sftp, &sk_store_s3, &sk_store_s3_tls};
     sk_connector *connector = store->connector;
-    if (!url) url = "";
-    if (strlen(url) > URL_SIZE_MAX) return sk_connector_refuse(connector, "--to is too long");
+    if (strlen(url) > URL_SIZE_MAX) return sk_connector_refuse(connector, "%s is too long", called);
     if (url[0] == '/') {
         store->kind = &sk_store_folder;
         store->path = with_slash(connector, url);
@@ -29,7 +28,8 @@ static bool parse_url(sk_store *store, const char *url)
         if (!strncmp(url, remote[i]->scheme, strlen(remote[i]->scheme))) store->kind = remote[i];
     }
     if (!store->kind)
-        return sk_connector_refuse(connector, "--to is /FOLDER, sftp://HOST/FOLDER or s3+tls://HOST/BUCKET[/FOLDER]");
+        return sk_connector_refuse(connector, "%s is /FOLDER, sftp://HOST/FOLDER or s3+tls://HOST/BUCKET[/FOLDER]",
+                                   called);
     sk_url parts = sk_url_split(url, "/");
     if (strchr(url, '@')) return sk_connector_refuse(connector, "a user belongs in the file of --credentials");
     store->host = sk_connector_keep(connector, parts.host);
@@ -38,8 +38,8 @@ static bool parse_url(sk_store *store, const char *url)
         return sk_connector_refuse(connector, "'%s' is no host, or host and port", store->host);
     if (!sk_text_is_name(sk_slice_text(store->path), ".-_/~") || strstr(store->path, "//") ||
         strstr(store->path, "/./") || strstr(store->path, "/../"))
-        return sk_connector_refuse(connector,
-                                   "the path of --to has only letters, digits and . - _ between its slashes");
+        return sk_connector_refuse(connector, "the path of %s has only letters, digits and . - _ between its slashes",
+                                   called);
     return true;
 }
 
@@ -64,10 +64,10 @@ static bool read_credentials(sk_store *store, const char *path)
     return sk_login_file_read(&file, take_line);
 }
 
-bool sk_store_parse(sk_store *store, sk_connector *connector)
+bool sk_store_parse(sk_store *store, sk_connector *connector, const char *called, const char *url)
 {
     const char *credentials = sk_connector_setting(connector, "--credentials");
     store->connector = connector;
-    return parse_url(store, sk_connector_setting(connector, "--to")) &&
-           (!credentials || read_credentials(store, credentials)) && (!store->kind->check || store->kind->check(store));
+    return parse_url(store, called, url) && (!credentials || read_credentials(store, credentials)) &&
+           (!store->kind->check || store->kind->check(store));
 }

@@ -107,20 +107,27 @@ bool sk_store_finish(sk_store *store, FILE *file, const char *name, const char *
 
 // ---- Transfers ----
 
+static void tell_of_wait(const sk_store *store)
+{
+    if (store->on_wait) store->on_wait(store->context);
+}
+
 static size_t on_upload(char *out, size_t one, size_t size, void *context)
 {
     sk_transfer *transfer = context;
     size_t count = fread(out, 1, (size_t)sk_min(size, sk_minus(transfer->to, transfer->at)), transfer->upload);
     transfer->at += count;
+    transfer->store->sent += count;
+    tell_of_wait(transfer->store);
     return count;
 }
 
-// libcurl resumes an upload at `offset`, the number of bytes that the far side has.
+// libcurl resumes an upload at `offset`, the number of bytes that the far side has, or repeats it on a new connection.
 static int on_seek(void *context, int64_t offset, int origin)
 {
     sk_transfer *transfer = context;
-    transfer->from = transfer->at = (uint64_t)offset;
-    return fseeko(transfer->upload, (off_t)offset, SEEK_SET) != 0;
+    transfer->from = transfer->at = transfer->origin + (uint64_t)offset;
+    return fseeko(transfer->upload, (off_t)transfer->at, SEEK_SET) != 0;
 }
 
 static size_t on_download(const char *bytes, size_t one, size_t size, void *context)
@@ -128,6 +135,8 @@ static size_t on_download(const char *bytes, size_t one, size_t size, void *cont
     sk_transfer *transfer = context;
     char piece[4096];
     transfer->at += size;
+    transfer->store->fetched += size;
+    tell_of_wait(transfer->store);
     for (size_t at = 0, count; at < size && !transfer->differs; at += count) {
         count = size - at < sizeof piece ? size - at : sizeof piece;
         transfer->differs =
@@ -136,10 +145,16 @@ static size_t on_download(const char *bytes, size_t one, size_t size, void *cont
     return size;
 }
 
-// A new handle each time, so that no option outlasts its request.
-bool sk_store_open(sk_store *store, const char *url, const sk_curl_login *login)
+void sk_store_hang_up(sk_store *store)
 {
     sk_curl_close(&store->curl);
+}
+
+// No option outlasts its request.
+bool sk_store_open(sk_store *store, const char *url, const sk_curl_login *login)
+{
+    tell_of_wait(store);
+    if (store->curl.handle && !sk_curl_open(&store->curl, login)) sk_store_hang_up(store);
     return sk_http_open(&store->curl, login, url) || sk_store_fail(store, true, "%s", store->curl.error);
 }
 
@@ -152,7 +167,8 @@ bool sk_store_perform(sk_store *store, sk_transfer *transfer)
     if (lines) sk_curl_set_text(curl, transfer->lines_option, lines);
     FILE *file = transfer->upload ? transfer->upload : transfer->expected;
     if (file) (void)fseeko(file, (off_t)transfer->from, SEEK_SET); // a failure shows when it is read back
-    transfer->at = transfer->from;
+    transfer->store = store;
+    transfer->origin = transfer->at = transfer->from;
     transfer->differs = false;
     if (transfer->upload) {
         sk_curl_set_number(curl, SK_CURL_UPLOAD, 1);
@@ -162,19 +178,95 @@ bool sk_store_perform(sk_store *store, sk_transfer *transfer)
     }
     if (transfer->expected) sk_curl_on_download(curl, on_download, transfer);
     bool answered = sk_http_perform(curl, patience, &transfer->answer) == SK_CURL_ANSWERED;
-    curl->library.curl_easy_cleanup(curl->handle); // the connection ends here, not when the next backup is due
-    curl->handle = NULL;
+    if (!answered) { // its connection is of no more use, but a part of an answer may be
+        curl->library.curl_easy_cleanup(curl->handle);
+        curl->handle = NULL;
+    }
     sk_http_free_headers(curl, lines);
     if (answered && transfer->expected) transfer->differs |= transfer->at != transfer->to;
     if (!answered) sk_store_fail(store, true, "%s: %s", store->host, curl->error);
-    store->is_transient = !answered;
+    store->is_transient = !answered && curl->code != SK_CURL_ACCESS_DENIED && curl->code != SK_CURL_NO_FILE;
     return answered;
 }
 
 bool sk_store_tries_again(sk_store *store, uint64_t size, unsigned *failures)
 {
-    if (!store->is_transient || size < MIB || *failures == FAILURES_MAX) return false;
+    if (*failures == FAILURES_MAX) store->is_transient = false; // so that the caller's caller gives up too
+    if (!store->is_transient || (size < MIB && !store->persists)) return false;
     if (*failures == 1) sk_connector_log(store->connector, "%s; going on where it stopped", store->why);
-    sk_client_sleep(SK_S / 2 << (*failures)++);
+    for (unsigned halves = 1U << (*failures)++; halves; halves--) {
+        tell_of_wait(store);
+        sk_client_sleep(SK_S / 2);
+    }
     return true;
+}
+
+// ---- Files in memory ----
+
+bool sk_store_list(sk_store *store, const char *prefix, sk_buffer *names)
+{
+    for (unsigned failures = 0;;) {
+        sk_buffer_clear(names);
+        if (store->kind->list(store, prefix, names)) return true;
+        if (!sk_store_tries_again(store, 0, &failures)) return false;
+    }
+}
+
+bool sk_store_get(sk_store *store, const char *name, uint64_t offset, size_t size, sk_buffer *out)
+{
+    for (unsigned failures = 0; size;) {
+        size_t before = out->size, part = (size_t)sk_min(size, SK_CURL_ANSWER_MAX);
+        bool good = store->kind->get(store, name, offset, part, out);
+        size_t got = out->size - before;
+        store->fetched += got;
+        offset += got;
+        size -= got;
+        if (got) failures = 0;
+        if (good && got < part) break;
+        if (good || sk_store_tries_again(store, 0, &failures)) continue;
+        size_t end = strlen(store->why);
+        if (store->host) (void)snprintf(store->why + end, sizeof store->why - end, " (%s)", name);
+        return false;
+    }
+    return true;
+}
+
+// From the device, not from the page cache.
+static bool file_holds(sk_store *store, FILE *file, const sk_buffer *bytes)
+{
+    sk_transfer back = {.expected = file, .store = store};
+    (void)posix_fadvise(fileno(file), 0, 0, POSIX_FADV_DONTNEED);
+    back.differs = fseeko(file, 0, SEEK_SET) != 0;
+    on_download((const char *)bytes->data, 1, bytes->size, &back);
+    return !back.differs || sk_store_fail(store, true, "%s gives back other bytes than it was given", store->path);
+}
+
+static bool write_in_folder(sk_store *store, const char *name, const sk_buffer *bytes)
+{
+    FILE *file = sk_store_begin(store, name);
+    if (!file) return false;
+    bool written = fwrite(bytes->data, 1, bytes->size, file) == bytes->size && !fflush(file) && !fsync(fileno(file));
+    if (!written && sk_store_has_room(store, file)) sk_store_fail(store, true, "%s: %s", store->path, strerror(errno));
+    store->sent += bytes->size;
+    return sk_store_finish(store, file, name, NULL, written && file_holds(store, file, bytes));
+}
+
+bool sk_store_put(sk_store *store, const char *name, const char *partial, const sk_buffer *bytes)
+{
+    if (!store->kind->put) return write_in_folder(store, name, bytes);
+    FILE *file = fmemopen(bytes->data, bytes->size, "r");
+    if (!file) return sk_store_fail(store, true, "%s: %s", name, strerror(errno));
+    unsigned failures = 0;
+    bool good;
+    do good = store->kind->put(store, name, partial, file, bytes->size);
+    while (!good && sk_store_tries_again(store, 0, &failures));
+    (void)fclose(file);
+    return good;
+}
+
+// The connection may have broken just then. If the file went all the same, the next round sees that.
+bool sk_store_remove(sk_store *store, const char *name)
+{
+    if (store->kind->remove(store, name)) return true;
+    return store->is_transient && store->kind->remove(store, name);
 }

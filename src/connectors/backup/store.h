@@ -30,6 +30,8 @@ typedef struct sk_store_kind {
     // Stores a file and reads it back. It keeps its name only if it was whole. Until then it may have the name
     // `partial`. NULL for the folder, which is written directly.
     bool (*put)(sk_store *store, const char *name, const char *partial, FILE *file, uint64_t size);
+    // Appends `size` bytes from `offset` on, or fewer where the file ends. After a failure, some may have come.
+    bool (*get)(sk_store *store, const char *name, uint64_t offset, size_t size, sk_buffer *out);
     bool (*remove)(sk_store *store, const char *name);
     // Optional: deletes what a holder that died has left of its last backup. It may fail without a word.
     void (*sweep)(sk_store *store, const char *prefix);
@@ -44,11 +46,23 @@ struct sk_store {
     SK_STORE_CREDENTIALS(X)
 #undef X
     sk_curl curl;
-    bool unreachable;  // the last failure may be this machine's alone
-    bool is_transient; // the last failure may be gone at the next attempt
-    uint64_t room;     // that the file of sk_store_begin may take
+    bool unreachable;       // the last failure may be this machine's alone
+    bool is_transient;      // the last failure may be gone at the next attempt
+    uint64_t room;          // that the file of sk_store_begin may take
+    bool persists;          // long work is under way, so even small transfers are tried again
+    uint64_t sent, fetched; // bytes of files
+    // Optional: called again and again while a transfer lasts.
+    void (*on_wait)(void *context);
+    void *context;
     char why[SK_CONNECTOR_WORDS_SIZE * 2];
 };
+
+// As the kind's, but they go on when the link breaks.
+bool sk_store_list(sk_store *store, const char *prefix, sk_buffer *names);
+bool sk_store_get(sk_store *store, const char *name, uint64_t offset, size_t size, sk_buffer *out);
+bool sk_store_put(sk_store *store, const char *name, const char *partial, const sk_buffer *bytes);
+bool sk_store_remove(sk_store *store, const char *name);
+void sk_store_hang_up(sk_store *store); // until then, transfers share a connection
 
 // A file to fill, which sk_store_finish then stores if `keep`, and closes in any case.
 FILE *sk_store_begin(sk_store *store, const char *name);
@@ -68,8 +82,10 @@ typedef struct sk_transfer {
     const char *const *lines; // headers or commands, ending with NULL
     int lines_option;
     // Set by sk_store_perform.
-    uint64_t at;  // in the file. An upload that is resumed also sets `from`
-    bool differs; // from what was expected, as far as it has come
+    sk_store *store;
+    uint64_t origin; // `from`, as it was given
+    uint64_t at;     // in the file. An upload that is resumed also sets `from`
+    bool differs;    // from what was expected, as far as it has come
     sk_http_answer answer;
 } sk_transfer;
 

@@ -117,6 +117,8 @@ void sk_connector_claim(sk_connector *connector, const char *format, ...) SK_CON
 void sk_connector_pin(sk_connector *connector, uint32_t node);
 // Stores a further setting, such as what `prepare` has found out. `name` is static, and begins with the kind's.
 void sk_connector_remember(sk_connector *connector, const char *name, const char *value);
+// The definition does not get the contents of this file of sk_connector_file. False: it is a local one, and stays readable.
+bool sk_connector_withhold_file(sk_connector *connector, const char *path);
 // The definition of this name in a reply to CONNECTOR LIST, or NULL.
 const sk_resp_value *sk_connector_find(const sk_resp_value *definitions, const char *name);
 
@@ -126,6 +128,7 @@ const sk_resp_value *sk_connector_find(const sk_resp_value *definitions, const c
 void sk_connector_works(sk_connector *connector, const char *state);
 // The far side has confirmed something, so long ago. It does not end a failure.
 void sk_connector_succeeded(sk_connector *connector, sk_ns ago);
+void sk_connector_forget_success(sk_connector *connector); // the far side has lost it again
 void sk_connector_waiting(sk_connector *connector, uint64_t count);
 // In the far side's own words. The state is "failing", and after some seconds that raises an alert.
 void sk_connector_fails(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);

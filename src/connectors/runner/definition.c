@@ -224,6 +224,16 @@ static bool read_contents(sk_connector *connector, const char *path, sk_buffer *
     return good;
 }
 
+bool sk_connector_withhold_file(sk_connector *connector, const char *path)
+{
+    sk_buffer name = {0};
+    sk_buffer_printf(&name, FILE_FIELD "%s", path);
+    sk_connector_field *field = find_field(connector, sk_buffer_slice(&name));
+    sk_buffer_deinit(&name);
+    if (field) field->value = sk_slice_text("");
+    return field;
+}
+
 // Libraries want a path, and a secret should not come to lie on one more disk.
 static const char *copy_to_memory(sk_connector *connector, const char *path, sk_slice contents)
 {

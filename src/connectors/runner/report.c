@@ -108,6 +108,11 @@ void sk_connector_succeeded(sk_connector *connector, sk_ns ago)
     if (status_of(connector)) connector->status->success_at = ((int64_t)sk_client_now() - (int64_t)ago) | 1;
 }
 
+void sk_connector_forget_success(sk_connector *connector)
+{
+    if (status_of(connector)) connector->status->success_at = 0;
+}
+
 void sk_connector_waiting(sk_connector *connector, uint64_t count)
 {
     if (status_of(connector)) connector->status->waiting = count;

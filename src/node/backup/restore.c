@@ -225,6 +225,7 @@ static int restore_space(restore_job *job, restored_space *space)
     if (space->has_flash) SK_CONTAINER(machine, sk_keyspace, machine)->flash = &space->history.flash;
     error = load_image(job, space);
     if (!error && system) sk_catalogue_machine_set(machine, &job->catalogue);
+    if (!error && system && order->is_rehearsal) sk_catalogue_machine_remove_connectors(machine);
     if (!error && !system && order->amend) order->amend(order, machine);
     if (!error && !system) skip_feed(job, machine);
     if (!error && order->disk && space->info.position) error = write_snapshot(job, space);

@@ -210,6 +210,11 @@ const sk_keyspace *sk_catalogue_machine_keyspace(const sk_machine *base)
     return sk_keyspace_of(own_const(base)->keyspace);
 }
 
+void sk_catalogue_machine_remove_connectors(sk_machine *base)
+{
+    sk_connectors_remove_all(SK_CONTAINER(own(base)->keyspace, sk_keyspace, machine));
+}
+
 const sk_catalogue *sk_catalogue_machine_get(const sk_machine *base, uint64_t *changes)
 {
     const catalogue_machine *machine = own_const(base);

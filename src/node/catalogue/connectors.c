@@ -95,6 +95,17 @@ bool sk_connectors_apply(sk_keyspace *keyspace, const sk_command_context *contex
     return true;
 }
 
+void sk_connectors_remove_all(sk_keyspace *keyspace)
+{
+    sk_slice all[SK_CONNECTORS_MAX];
+    for (size_t left = SK_CONNECTORS_MAX; left && sk_connectors_get(keyspace, all); left--) {
+        char key[KEY_SIZE];
+        sk_slice name = sk_connectors_field(all[0], "name");
+        (void)snprintf(key, sizeof key, "%s%.*s", prefix, (int)name.size, (const char *)name.data);
+        sk_keyspace_remove(keyspace, sk_slice_text(key));
+    }
+}
+
 // ---- Listing ----
 
 static void reply_public_fields(sk_slice definition, sk_reply *reply)

@@ -12,6 +12,7 @@
 // Run CONNECTOR SET or REMOVE, and CONNECTOR LIST. False: it is another command, and nothing was done.
 bool sk_connectors_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command, sk_buffer *out);
 bool sk_connectors_query(const sk_keyspace *keyspace, sk_slice command, sk_buffer *out);
+void sk_connectors_remove_all(sk_keyspace *keyspace); // of a node that does not run
 
 uint64_t sk_connectors_version(const sk_keyspace *keyspace);
 // All of them, by name; borrowed until the next change. Returns their number.

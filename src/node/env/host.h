@@ -30,6 +30,9 @@ typedef struct sk_node_host_ops {
     // not.
     bool (*certify)(sk_node_host *host, sk_node_id node, sk_slice public_key, sk_slice hosts, sk_buffer *certificate,
                     sk_buffer *authorities);
+    // Appends the authority and its key in a box (crypto/box.h), and returns a number that changes when they do.
+    // 0: this machine has no key to give. May be NULL.
+    uint64_t (*seal_authority)(sk_node_host *host, const uint8_t *public_key, sk_buffer *box);
     // As sk_packer_open; the node closes it. NULL in a host without compression.
     sk_packer *(*open_packer)(sk_node_host *host, enum sk_codec codec, sk_buffer *why);
     // Cuts the link. `why` is static text.

@@ -5,7 +5,7 @@
 enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4, DISK_FAILS = 8 };
 enum { TAG_RISK = 2, RISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { TAG_TROUBLES = 3, TROUBLES_SIZE_MAX = 2 + SK_VARINT_SIZE_MAX };
-enum { TAG_SITE = 4, SITE_FIELDS = 9, SITE_SIZE_MAX = 2 + SITE_FIELDS * SK_VARINT_SIZE_MAX };
+enum { TAG_SITE = 4, SITE_FIELDS = 10, SITE_SIZE_MAX = 2 + SITE_FIELDS * SK_VARINT_SIZE_MAX };
 enum { TAG_DISK = 8, DISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { HYSTERESIS = SK_PROFILE_FULL / 10, FORECAST_MINUTES = 5 };
 
@@ -40,8 +40,8 @@ static uint8_t *put_disk(uint8_t *start, const sk_disk_vitals *disk)
 static uint8_t *put_site(uint8_t *start, const sk_site_vitals *site)
 {
     _Static_assert(SITE_SIZE_MAX < 128, "its size takes one byte");
-    const uint64_t fields[SITE_FIELDS] = {site->version, site->holding, site->working, site->failing,  site->fresh,
-                                          site->sending, site->alarmed, site->gap_s,   site->gap_age_s};
+    const uint64_t fields[SITE_FIELDS] = {site->version, site->holding, site->working, site->failing,   site->fresh,
+                                          site->sending, site->alarmed, site->gap_s,   site->gap_age_s, site->no_ca};
     uint64_t any = 0;
     uint8_t *at = start + 2;
     for (size_t i = 0; i < SITE_FIELDS; i++) {
@@ -116,6 +116,7 @@ static bool read_site(sk_slice field, sk_site_vitals *out)
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) *fields[i] = sk_read_varint(&reader);
     out->gap_s = read_up_to(&reader, UINT32_MAX);
     out->gap_age_s = read_up_to(&reader, UINT32_MAX);
+    out->no_ca = sk_read_varint(&reader);
     return !reader.bad;
 }
 

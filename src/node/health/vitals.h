@@ -34,6 +34,7 @@ typedef struct sk_site_vitals {
     uint64_t working; // and its far side answers
     uint64_t failing; // its alert is raised here, whether it runs here or not
     uint64_t fresh;   // its newest backup is not overdue
+    uint64_t no_ca;   // but a restore from it would lack the certificate authority
     uint64_t sending; // this machine could tell its receiver of a lost majority
     uint64_t alarmed; // not 0: an alarm holds in a space that this node leads, other than the default one
     // The last time for which it did not see the site store: its length, and how long ago it ended (outage.h).

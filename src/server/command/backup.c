@@ -2,7 +2,10 @@
 #include "server/command/family.h"
 
 #include "base/alloc.h"
+#include "base/words.h"
+#include "crypto/box.h"
 #include "node/catalogue/catalogue_machine.h"
+#include "node/catalogue/connectors.h"
 #include "node/client/wait.h"
 #include "redis/commit/decisions.h"
 #include "resp/number.h"
@@ -35,8 +38,34 @@ static bool lacks_copy(sk_node_call *call, const sk_space *space)
     return true;
 }
 
+// The key comes from the definition and not from the caller, who could otherwise name its own.
+void sk_node_run_backup_authority(sk_node_call *call)
+{
+    sk_node_host *host = call->node->env.host;
+    const sk_keyspace *system = sk_catalogue_machine_keyspace(call->node->spaces.list[SK_SPACE_SYSTEM]->machine);
+    sk_slice all[SK_CONNECTORS_MAX], recipient = sk_slice_text("");
+    for (size_t i = 0, count = sk_connectors_get(system, all); i < count; i++) {
+        if (sk_slice_equal(sk_connectors_field(all[i], "name"), call->argv[2]))
+            recipient = sk_connectors_field(all[i], SK_BACKUP_RECIPIENT);
+    }
+    uint8_t key[SK_BOX_KEY_SIZE];
+    sk_buffer box = {0};
+    bool can_seal = host->ops->seal_authority && sk_text_read_hex(recipient, key, sizeof key);
+    sk_reply_map(&call->reply, 4);
+    sk_pair_integer(&call->reply, "tls", sk_node_host_tls(host).on);
+    sk_pair_integer(&call->reply, "version", can_seal ? host->ops->seal_authority(host, key, &box) : 0);
+    sk_reply_text(&call->reply, "recipient");
+    sk_reply_bulk(&call->reply, recipient);
+    sk_reply_text(&call->reply, "box");
+    sk_reply_bulk(&call->reply, sk_buffer_slice(&box));
+    sk_buffer_deinit(&box);
+}
+
+// It also tells the node that the reader of a backup is still there, while a slow link holds that reader up.
 void sk_node_run_backup_sync(sk_node_call *call)
 {
+    if (call->node->backup.client == call->client->id)
+        call->node->backup.expires = call->node->env.now + reader_patience;
     if (refuses_as_witness(call)) return;
     sk_space *space = named_space(call);
     const sk_slice read = sk_slice_text("DBSIZE");

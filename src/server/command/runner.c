@@ -106,6 +106,7 @@ void sk_runner_tell(sk_node *node, sk_site_vitals *site)
     site->working = link->working & known;
     site->failing = link->failing & known;
     site->fresh = link->fresh & known;
+    site->no_ca = link->no_ca & site->fresh;
     site->sending = 0;
     for (size_t i = 0; is_heard(node) && link->sending_until && i < link->count; i++)
         site->sending |= (uint64_t)(node->env.now < link->sending_until[i]) << i;
@@ -184,13 +185,19 @@ static bool is_backup_fresh(sk_slice definition, int64_t age_ms)
     return age_ms >= 0 && (uint64_t)age_ms / 1000 < sk_backup_lasts_s(every_ms / 1000);
 }
 
+static bool lacks_authority(const sk_node *node, sk_slice definition, sk_slice state)
+{
+    if (sk_connectors_field(definition, SK_BACKUP_RECIPIENT).size) return sk_text_is_among(state, SK_BACKUP_NO_CA);
+    return sk_node_host_tls(node->env.host).on;
+}
+
 static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
 {
     sk_runner_link *link = &node->runner;
     sk_slice all[SK_CONNECTORS_MAX];
     size_t defined = get_definitions(node, all);
     link->states_version = link->version;
-    link->holding = link->working = link->failing = link->fresh = 0;
+    link->holding = link->working = link->failing = link->fresh = link->no_ca = 0;
     for (const sk_slice *one = words; one < words + count * STATE_SIZE; one += STATE_SIZE) {
         size_t index = index_of(all, defined, one[NAME]);
         if (index == defined) continue;
@@ -200,6 +207,7 @@ static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
         if (number_of(one[ALERT]) > 0) link->failing |= bit;
         if (sk_text_is_among(one[KIND], "backup") && is_backup_fresh(all[index], number_of(one[SUCCESS])))
             link->fresh |= bit;
+        if (link->fresh & bit && lacks_authority(node, all[index], one[STATE])) link->no_ca |= bit;
     }
 }
 

@@ -18,7 +18,7 @@ typedef struct sk_runner_link {
     sk_buffer states; // objects of JSON
     bool alerts;
     // Sets of connectors as in sk_site_vitals, by the definitions of `states_version`.
-    uint64_t states_version, holding, working, failing, fresh;
+    uint64_t states_version, holding, working, failing, fresh, no_ca;
     sk_ns *sending_until; // for each definition, from CONNECTOR WATCH; NULL: none has asked
 
     uint64_t applied, version; // the system space's position when we last looked, and the definitions' version there

@@ -56,6 +56,7 @@ static sk_site_vitals gather(const sk_node *node)
         all.working |= one.working;
         all.failing |= one.failing;
         all.fresh |= one.fresh;
+        all.no_ca |= one.no_ca;
     }
     return all;
 }
@@ -108,7 +109,15 @@ static void judge_connector(const connector_judgement *self, sk_slice definition
 
 static void judge_backup(const connector_judgement *self)
 {
-    if (self->site.fresh & self->backups) add(self, SK_PROMISE_KEPT, "backup", "", "The newest backup is fresh");
+    uint64_t fresh = self->site.fresh & self->backups;
+    if (fresh & ~self->site.no_ca) add(self, SK_PROMISE_KEPT, "backup", "", "The newest backup is fresh");
+    else if (fresh && self->waived & SK_WAIVED_BACKUP)
+        add(self, SK_PROMISE_WAIVED, "backup", "",
+            "The newest backup is fresh but lacks the certificate authority, and its owner knows");
+    else if (fresh)
+        add(self, SK_PROMISE_NOTED, "backup", "Backups lack the certificate authority",
+            "A restore would lock out all devices with TLS: repeat skein connector add with --replace, or keep a copy "
+            "of ca.key elsewhere and say skein promise waive backup");
     else if (self->site.working & self->backups)
         add(self, SK_PROMISE_NOTED, "backup", "A backup is being made",
             "There is no fresh backup yet; one is under way");

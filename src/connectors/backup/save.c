@@ -1,0 +1,221 @@
+#include "connectors/backup/save.h"
+
+#include <inttypes.h>
+
+#include "base/alloc.h"
+#include "base/level.h"
+#include "base/words.h"
+#include "client/passphrase.h"
+#include "connectors/backup/writer.h"
+#include "crypto/box.h"
+#include "kit/backup.h"
+
+#define SALT_FIELD "backup-salt"
+#define KEY_FIELD  SK_CONNECTOR_SECRET "key"
+
+// With the 30 s for which a transfer may be silent, this stays below the minute that a node waits.
+static const sk_ns alive_pause = 15 * SK_S;
+
+// ---- Keys ----
+
+bool sk_saver_check(sk_saver *saver, sk_connector *connector)
+{
+    sk_archive *archive = &saver->archive;
+    const char *given = sk_connector_setting(connector, "--passphrase-file");
+    const char *salt = sk_connector_setting(connector, SALT_FIELD), *key = sk_connector_setting(connector, KEY_FIELD);
+    if (!given) return sk_connector_refuse(connector, "--passphrase-file is missing: these backups are encrypted");
+    if ((salt && !sk_text_read_hex(sk_slice_text(salt), archive->salt, sizeof archive->salt)) ||
+        (key && !sk_text_read_hex(sk_slice_text(key), archive->key.bytes, sizeof archive->key.bytes)))
+        return sk_connector_refuse(connector, "its key is malformed: add it again with --replace");
+    saver->is_incremental = salt;
+    if (salt && key) return true;
+    const char *path = sk_connector_file(connector, given);
+    if (!path) return false;
+    const char *why = sk_passphrase_read(path, &saver->passphrase);
+    return !why || sk_connector_refuse(connector, "%s: %s", given, why);
+}
+
+static void remember_hex(sk_connector *connector, const char *name, const uint8_t *bytes, size_t size)
+{
+    sk_buffer text = {0};
+    sk_text_append_hex(&text, bytes, size);
+    sk_connector_remember(connector, name, sk_connector_keep(connector, sk_buffer_slice(&text)));
+    sk_buffer_deinit(&text);
+}
+
+// The random id of the site's first cluster. So a connector that is added again with the same passphrase has the same
+// keys, and goes on with the same packs.
+static bool find_salt(sk_server *admin, uint8_t salt[SK_BACKUP_SALT_SIZE])
+{
+    sk_server_send(admin, "CONNECTOR LIST");
+    const sk_resp_value *all = sk_server_needed_reply(admin);
+    for (size_t i = 0; i < all->count; i++) {
+        if (sk_text_read_hex(sk_resp_field(&all->items[i], SALT_FIELD)->text, salt, SK_BACKUP_SALT_SIZE)) return true;
+    }
+    sk_server_send(admin, "NODE STATUS");
+    return sk_text_read_hex(sk_resp_field(sk_server_needed_reply(admin), "cluster")->text, salt, SK_BACKUP_SALT_SIZE);
+}
+
+static bool warn_of_authority(sk_connector *connector, const char *why)
+{
+    sk_connector_log(connector, "its backups will lack the certificate authority, since %s", why);
+    return true;
+}
+
+bool sk_saver_prepare(sk_saver *saver, sk_connector *connector, sk_server *admin)
+{
+    uint8_t salt[SK_BACKUP_SALT_SIZE], recipient[SK_BOX_KEY_SIZE];
+    sk_server_send(admin, "NODE LEVEL");
+    if (sk_resp_field(sk_server_needed_reply(admin), "level")->integer < SK_LEVEL_5)
+        return !admin->code &&
+               warn_of_authority(connector, "the site is below level 5: add it again after the upgrade");
+    if (!find_salt(admin, salt)) return sk_connector_refuse(connector, "the node does not tell its cluster's id");
+    remember_hex(connector, SALT_FIELD, salt, sizeof salt);
+    if (!sk_connector_withhold_file(connector, sk_connector_setting(connector, "--passphrase-file")))
+        return warn_of_authority(connector, "every connector can read a local passphrase");
+    sk_backup_keys keys = sk_backup_keys_derive(sk_buffer_slice(&saver->passphrase), salt);
+    remember_hex(connector, KEY_FIELD, keys.data.bytes, sizeof keys.data.bytes);
+    if (!sk_box_public_key(&keys.authority, recipient))
+        return warn_of_authority(connector, "libsodium is not installed");
+    remember_hex(connector, SK_BACKUP_RECIPIENT, recipient, sizeof recipient);
+    return true;
+}
+
+void sk_saver_deinit(sk_saver *saver)
+{
+    sk_archive_deinit(&saver->archive);
+    sk_buffer_deinit(&saver->passphrase);
+    sk_buffer_deinit(&saver->authority);
+    sk_free(saver->newest.packs.list);
+}
+
+// ---- Looking ----
+
+static bool ask_for_authority(sk_saver *saver)
+{
+    sk_store *store = saver->archive.store;
+    const char *recipient = sk_connector_setting(store->connector, SK_BACKUP_RECIPIENT);
+    if (!recipient) return true;
+    sk_server node;
+    sk_server_init_node(&node, NULL, &store->connector->node, 0);
+    (void)sk_server_open(&node);
+    sk_server_send(&node, "BACKUP AUTHORITY %s", sk_slice_text(store->connector->name));
+    const sk_resp_value *reply = sk_server_needed_reply(&node);
+    // A box for another passphrase would make the backup useless.
+    if (!node.code && !sk_slice_equal(sk_resp_field(reply, "recipient")->text, sk_slice_text(recipient)))
+        sk_server_fail(&node, SK_EXIT_FAILED, sk_slice_text("its node has another definition of it"));
+    saver->authority_version = (uint64_t)sk_resp_field(reply, "version")->integer;
+    saver->lacks_authority = sk_resp_field(reply, "tls")->integer && !saver->newest.authority_version;
+    sk_buffer_set(&saver->authority, sk_resp_field(reply, "box")->text);
+    bool good = !node.code || sk_store_fail(store, true, "%s", node.problem);
+    sk_server_deinit(&node);
+    return good;
+}
+
+static bool read_newest(sk_saver *saver)
+{
+    sk_archive *archive = &saver->archive;
+    char name[SK_BACKUP_NAME_SIZE];
+    sk_backup_name_write(name, archive->prefix, archive->backups[archive->count - 1]);
+    enum sk_archive_result result = sk_archive_read_head(archive->store, name, &saver->newest);
+    if (result == SK_ARCHIVE_FAILED) return false;
+    saver->is_whole = result != SK_ARCHIVE_DAMAGED && sk_archive_has_packs(archive, saver->newest.packs);
+    if (!saver->is_whole) sk_connector_log(archive->store->connector, "%s", archive->store->why);
+    return true;
+}
+
+bool sk_saver_look(sk_saver *saver)
+{
+    sk_archive *archive = &saver->archive;
+    if (!sk_archive_list(archive)) return false;
+    saver->is_whole = archive->count;
+    if (!saver->is_incremental) return true;
+    if (saver->passphrase.size)
+        archive->key = sk_backup_keys_derive(sk_buffer_slice(&saver->passphrase), archive->salt).data;
+    sk_buffer_deinit(&saver->passphrase);
+    sk_free(saver->newest.packs.list);
+    saver->newest = (sk_manifest_head){0};
+    if ((archive->count && !read_newest(saver)) || !ask_for_authority(saver)) return false;
+    saver->is_outdated = saver->newest.key_id != sk_backup_key_id(&archive->key) ||
+                         (saver->authority_version && saver->authority_version != saver->newest.authority_version);
+    return true;
+}
+
+// ---- Saving ----
+
+typedef struct running_backup {
+    sk_server node;
+    sk_store *store;
+    sk_archive_writer *writer;
+    bool writer_failed;
+    sk_ns heard_at; // by the node
+    uint64_t size;
+} running_backup;
+
+static void on_wait(void *context)
+{
+    running_backup *backup = context;
+    if (sk_client_now() < backup->heard_at + alive_pause) return;
+    sk_backup_keep_alive(&backup->node);
+    backup->heard_at = sk_client_now();
+}
+
+static void on_record(sk_server *node, void *context, sk_slice record)
+{
+    running_backup *backup = context;
+    backup->heard_at = sk_client_now();
+    backup->size += record.size;
+    backup->writer_failed = !sk_archive_writer_add(backup->writer, record);
+    if (backup->writer_failed) sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text(backup->store->why));
+}
+
+static bool save_increment(sk_saver *saver, running_backup *backup, sk_backup_name name)
+{
+    sk_store *store = backup->store;
+    backup->writer = sk_archive_writer_open(&saver->archive, &saver->newest, name);
+    if (!backup->writer) return false;
+    store->on_wait = on_wait;
+    store->context = backup;
+    if (!sk_server_open(&backup->node)) sk_backup_fetch(&backup->node, saver->choice, false, on_record, backup);
+    store->on_wait = NULL;
+    store->context = NULL;
+    if (backup->node.code && !backup->writer_failed) sk_store_fail(store, true, "%s", backup->node.problem);
+    bool saved = !backup->node.code &&
+                 sk_archive_writer_finish(backup->writer, sk_buffer_slice(&saver->authority), saver->authority_version);
+    sk_archive_writer_close(backup->writer);
+    return saved;
+}
+
+static bool save_single_file(sk_saver *saver, running_backup *backup, const char *name)
+{
+    sk_store *store = backup->store;
+    sk_server *node = &backup->node;
+    char partial[SK_BACKUP_NAME_SIZE];
+    (void)snprintf(partial, sizeof partial, "%spartial", saver->archive.prefix);
+    FILE *file = sk_store_begin(store, name);
+    if (!file) return false;
+    if (!sk_server_open(node))
+        backup->size = sk_backup_write(node, saver->choice, sk_buffer_slice(&saver->passphrase), file);
+    // Another node may have a space, or room on its disk, that this one lacks.
+    if (node->code && sk_store_has_room(store, file)) sk_store_fail(store, true, "%s", node->problem);
+    return sk_store_finish(store, file, name, partial, !node->code);
+}
+
+bool sk_saver_save(sk_saver *saver, sk_backup_name name)
+{
+    sk_store *store = saver->archive.store;
+    char text[SK_BACKUP_NAME_SIZE], traffic[96] = "";
+    sk_backup_name_write(text, saver->archive.prefix, name);
+    if (store->kind->sweep) store->kind->sweep(store, saver->archive.prefix);
+    running_backup backup = {.store = store};
+    sk_server_init_node(&backup.node, NULL, &store->connector->node, 0);
+    store->sent = store->fetched = 0;
+    bool saved = saver->is_incremental ? save_increment(saver, &backup, name) : save_single_file(saver, &backup, text);
+    sk_server_deinit(&backup.node);
+    if (saver->is_incremental)
+        (void)snprintf(traffic, sizeof traffic, "; sent %" PRIu64 ", fetched %" PRIu64, store->sent, store->fetched);
+    if (saved)
+        sk_connector_log(store->connector, "saved %s: %" PRIu64 " bytes, read back and verified%s", text, backup.size,
+                         traffic);
+    return saved;
+}

@@ -1,0 +1,109 @@
+# all: many slow key derivations
+"""One passphrase and one folder bring back the certificate authority, which the connector never gets. The promise `backup` knows whether
+they would."""
+import glob
+import json
+import os
+import pathlib
+import shutil
+
+from backups import add_as_of_0_4, saved
+from connectors import Machines
+from harness import check, expect, run, wait_for
+from nodes import fields, skein
+
+PASSPHRASE = "four plain words"
+
+
+def wait_promise(site, state, words):
+    def holds():
+        one, = (one for one in json.loads(site.skein("promise", "--json")) if one["name"] == "backup")
+        return one["state"] == state and words in one["text"]
+    wait_for(f"the promise is {state}", holds, 90, 0.3)
+
+
+def authority(site, directory):
+    return [pathlib.Path(site.path(directory, "tls", name)).read_bytes() for name in ("ca.crt", "ca.key")]
+
+
+def look_again(site):
+    site.kill_runner(1)
+    site.start_runner(1)
+
+
+def joins_the_promise(site, flags):
+    add_as_of_0_4(site, "nightly", *flags)
+    wait_promise(site, "broken", "lock out all devices")
+    site.skein("promise", "waive", "backup")
+    wait_promise(site, "waived", "lacks the certificate authority")
+    os.rename(site.path(1, "tls", "ca.key"), site.path("ca.key"))
+    site.skein("connector", "add", "nightly", "backup", *flags, "--node", 1, "--keep", 2, "--replace")
+    site.wait_state("nightly", "misses the key", lambda state: state["state"] == "no-ca" and state["success_age_ms"] is not None)
+    wait_promise(site, "waived", "lacks the certificate authority")
+    os.rename(site.path("ca.key"), site.path(1, "tls", "ca.key"))
+    look_again(site)
+    saved(site, "nightly", 3)
+    wait_promise(site, "kept", "fresh")
+
+
+def keeps_secrets_from_the_connector(site):
+    with open(site.path(1, "connectors.login")) as file, site.client(1) as client:
+        definition, = fields(client.call("CONNECTOR", "SYNC", file.readline().strip(), -1, -1, 0, ""))["definitions"]
+    site.skein("backup", site.path("plain"))
+    seen = definition + fields(site.call(1, "BACKUP", "AUTHORITY", "nightly"))["box"] + pathlib.Path(site.path("plain")).read_bytes()
+    check(PASSPHRASE.encode() not in seen and authority(site, 1)[1].splitlines()[1] not in seen, "the connector can read a secret")
+    expect(fields(site.call(1, "BACKUP", "AUTHORITY", "ab" * 32))["box"], b"")
+
+
+def does_not_wait_with_a_useless_backup(site, vault, passphrase):
+    for pack in glob.glob(f"{vault}/*.pack"):
+        os.remove(pack)
+    check(".pack is missing" in skein("restore", vault, "--check", *passphrase, code=1), "it does not say why")
+    look_again(site)
+    saved(site, "nightly", 4)
+    skein("pki", "rotate", "--dir", site.path(1, "tls"))
+    look_again(site)
+    saved(site, "nightly", 5)
+
+
+def rehearses(site, vault, passphrase):
+    check("give --passphrase-file" in skein("restore", vault, "--dir", site.path(2), code=1), "it does not ask")
+    check("is wrong" in skein("restore", vault, "--dir", site.path(2), "--passphrase-file", site.write("wrong", "x"), code=1), "it does not say why")
+    check(not os.path.exists(site.path(2)), "a failed restore has left a directory")
+    check("rehearsal" in skein("restore", vault, "--dir", site.path(2), "--rehearse", *passphrase), "it does not say so")
+    site.start(2)
+    expect((site.call(2, "GET", "valve"), site.call(2, "CONNECTOR", "LIST")), (b"open", []))
+    site.end(2)
+
+
+def outlives_a_fire(site, vault, passphrase):
+    before, old = authority(site, 1), max(glob.glob(f"{vault}/*.backup"))
+    site.kill(1)
+    shutil.rmtree(site.path(1))
+    os.rename(old, old.rpartition("-")[0] + "-20200101T000000Z.backup")
+    check("Revoked certificates" in skein("restore", vault, "--dir", site.path(1), *passphrase), "it does not say what is undone")
+    expect(authority(site, 1), before)
+    site.boot(1)
+    saved(site, "nightly", 1)
+    said = skein("restore", vault, "--check", *passphrase)
+    check(fields(site.call(1, "NODE", "STATUS"))["cluster"].decode() in said and "certificate authority" in said, said)
+    shutil.copy(site.path("plain"), f"{vault}/nightly-00000000-000001-20990101T000000Z.backup")
+    check("different sites" in skein("restore", vault, "--check", *passphrase, code=1), "it has guessed")
+
+
+def main():
+    with Machines(1) as site:
+        site.kill(1)
+        skein("pki", "init", "--dir", site.path(1, "tls"))
+        site.boot(1)
+        site.call(1, "SET", "valve", "open")
+        vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", PASSPHRASE))
+        os.mkdir(vault)
+        joins_the_promise(site, ("--to", vault, *passphrase))
+        keeps_secrets_from_the_connector(site)
+        does_not_wait_with_a_useless_backup(site, vault, passphrase)
+        rehearses(site, vault, passphrase)
+        outlives_a_fire(site, vault, passphrase)
+
+
+run(main)
