@@ -225,6 +225,28 @@ static void level_4_applies_as_it_did(void **state)
     run(in, "-ERR", "RELEASE");
 }
 
+static void no_restore_or_connector_inherits_a_command(void **state)
+{
+    site *in = *state;
+    sk_slice id = sk_slice_text("d1");
+    in->context.level = SK_LEVEL_5;
+    run(in, "+OK", "ENTITY d1 relay TOPIC stat COMMAND cmnd SEND on 1 SEND off 0");
+    run(in, ":", "DESIRE d1 {\"relay\":true,\"other\":1}");
+    assert_int_equal(order_of(in, "relay").writes, 1);
+    restore(in);
+    run(in, ":", "DESIRE d1 {\"relay\":false} AUTOMATIC");
+    pass(in, 60000);
+    assert_false(sk_orders_are_of_switches(in->keyspace, id));
+    run(in, ":0", "RELEASE");
+    sk_device_order order = order_of(in, "relay");
+    assert_string_equal(order.value, "off");
+    pass(in, 200000);
+    expect_alarms(in, 0, 1);
+    run(in, "+OK", "SET d1 VIA modbus:line");
+    expect_alarms(in, 0, 0);
+    assert_false(sk_orders_are_of_switches(in->keyspace, id));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(holding_has_a_budget),
@@ -232,6 +254,7 @@ int main(void)
                                        TEST(orders_outlast_their_connector_and_the_trash),
                                        TEST(a_rollout_takes_nothing_back_from_the_panel),
                                        TEST(a_patch_is_checked),
+                                       TEST(no_restore_or_connector_inherits_a_command),
                                        TEST(no_events_repeat_or_revive_an_order),
                                        TEST(a_release_gives_what_is_not_superseded),
                                        TEST(discarding_takes_several_parts),

@@ -1,6 +1,7 @@
 // skein device: a front end to the DEVICE command (docs/manual/devices.md, docs/manual/fleet.md).
 #include <stdio.h>
 #include "cli/device/print.h"
+#include "cli/device/profiles.h"
 #include "cli/device/removal.h"
 #include "cli/device/words.h"
 #include "kit/consent.h"
@@ -10,6 +11,7 @@
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--json", NULL, NULL, "print one line of JSON for each device or rollout"},
+    {"--profile", NULL, "NAME", "add, set: the topics and readings of tasmota, shelly, shelly-gen1, esphome or a file"},
     {"--csv", NULL, NULL, "list, export, import: print a spreadsheet"},
     {"--update", NULL, NULL, "import: also make the file's edits to devices that are registered"},
     {"--unchecked", NULL, NULL, "desire: store the patch even if the device's set-points cannot take it"},
@@ -43,6 +45,11 @@ static int run_plain(sk_device_session *session)
     return missing ? SK_EXIT_FAILED : 0;
 }
 
+static int run_set(sk_device_session *session)
+{
+    return sk_device_has_flag(session, "--profile") ? sk_device_set_profile(session) : run_plain(session);
+}
+
 static int run_desire(sk_device_session *session)
 {
     char **list = session->arguments->list;
@@ -70,7 +77,9 @@ static const struct action {
     {"list find export", sk_device_run_list},
     {"show", sk_device_run_show},
     {"remove del", run_remove},
-    {"set get report stats invitations adopt adoptions", run_plain},
+    {"set", run_set},
+    {"switch", sk_device_run_switch},
+    {"get report stats invitations adopt adoptions", run_plain},
     {"desire", run_desire},
     {"orders", sk_device_run_orders},
     {"release discard", sk_device_run_release},
@@ -104,14 +113,17 @@ static int convert_times(const sk_arguments *arguments, sk_word_list *numbers)
 
 static int run(const sk_arguments *arguments)
 {
+    if (arguments->count && !strcmp(arguments->list[0], "profile")) return sk_device_print_profile(arguments);
     const struct action *action = actions, *end = actions + sizeof actions / sizeof *actions;
     while (action < end && !sk_device_is_one_of(arguments->count ? arguments->list[0] : "", action->words)) action++;
     if (action == end)
         return sk_cli_usage(arguments->verb,
                             "expected add, list, show, remove, set, desire, all, rollout, import, export, "
-                            "orders, release, discard, secret, certificate, revoke, invite or adopt");
+                            "switch, profile, orders, release, discard, secret, certificate, revoke, invite or adopt");
     if (sk_is_dry_run(arguments) && !sk_device_is_one_of(arguments->list[0], "remove del all"))
         return sk_cli_usage(arguments->verb, "--dry-run is only for removals");
+    if (sk_cli_value(arguments, "--profile") && !sk_device_is_one_of(arguments->list[0], "add set"))
+        return sk_cli_usage(arguments->verb, "--profile is only for add and set");
     sk_device_session session = {.arguments = arguments, .words = json_array()};
     sk_server_init_cluster(&session.server, arguments, CALL_TIMEOUT_S * SK_S);
     sk_arena arena = {0};
@@ -126,7 +138,7 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_device = {
     .name = "device",
     .usage = "add ID ... | list ... | show ID | remove ID | set ID ... | secret ID | "
-             "desire ID PATCH | orders [ID] | release | discard | "
+             "switch ID [SWITCH] WORD | profile [NAME] | desire ID PATCH | orders [ID] | release | discard | "
              "all ... | rollout ... | certificate ID | revoke ID | invite ... | discover | reading ... | adopt ... | "
              "export | import FILE",
     .summary = "registers, finds and steers devices",
@@ -137,6 +149,8 @@ const sk_verb sk_verb_device = {
         "  show ID                     its description, presence, twin and last connections\n"
         "  remove ID                   removes it; `skein undo` brings it back for a day\n"
         "  set ID OPTION VALUE ...     changes it; `disabled yes` disconnects it and keeps it out\n"
+        "  switch ID [SWITCH] WORD     sends it a command such as on or off, and waits until it has followed\n"
+        "  profile [NAME]              lists the built-in profiles, or prints one to begin your own from\n"
         "  desire|report ID PATCH      applies a JSON merge patch to its twin, and prints the version\n"
         "  orders [ID]                 what has become of desired set-points, and what waits since a restore\n"
         "  release, discard            gives or drops the orders that wait since a restore\n"

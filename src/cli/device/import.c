@@ -7,6 +7,7 @@
 #include "base/json_read.h"
 #include "cli/device/edits.h"
 #include "cli/device/print.h"
+#include "cli/device/profiles.h"
 #include "import/sheets/device_sheet.h"
 #include "cli/device/words.h"
 #include "client/text_file.h"
@@ -403,6 +404,11 @@ int sk_device_run_import(sk_device_session *session)
     int code = problem || job.bad ? SK_EXIT_FAILED : add_all(&job);
     if (!problem && !(code && json_object_size(job.added)))
         fprintf(stderr, "%zu devices added, %zu were there already\n", json_object_size(job.added), job.skipped);
+    EACH(at, job.added)
+    {
+        const char *id = json_object_iter_key(at);
+        if (!code) code = sk_device_import_profile(session, id, sk_device_slice(json_object_get(job.devices, id)));
+    }
     if (!code && json_object_size(job.old)) code = compare_old(&job);
     json_t *all[] = {job.devices, job.lines, job.old, job.secrets, job.added, job.cleared};
     for (size_t i = 0; i < sizeof all / sizeof(json_t *); i++) json_decref(all[i]);

@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/text.h"
 #include "cli/device/print.h"
+#include "cli/device/profiles.h"
 #include "cli/device/words.h"
 #include "kit/output.h"
 #include "site/registry/state/record.h"
@@ -178,6 +179,9 @@ static void tell(FILE *out, const json_t *facts)
         const char *value = json_string_value(json_object_get(facts, titles[i][0]));
         if (value) fprintf(out, "  %-12s %s\n", titles[i][1], value);
     }
+    const json_t *setup = json_object_get(facts, "setup");
+    for (size_t i = 0; i < json_array_size(setup); i++)
+        fprintf(out, "%s\n", json_string_value(json_array_get(setup, i)));
     if (json_object_get(facts, "try"))
         fprintf(out, "To try it:\n  %s\n", json_string_value(json_object_get(facts, "try")));
 }
@@ -185,7 +189,7 @@ static void tell(FILE *out, const json_t *facts)
 // ---- Secrets ----
 
 // Programs read the secret alone from standard output, some with standard error. So the rest goes only to a terminal.
-static int print_login(sk_device_session *session, const char *id, sk_slice secret)
+static int print_login(sk_device_session *session, const char *id, sk_slice secret, const sk_device_profile *profile)
 {
     bool as_json = id && sk_device_has_flag(session, "--json");
     if (secret.size && !as_json) printf("%.*s\n", (int)secret.size, (const char *)secret.data);
@@ -194,6 +198,7 @@ static int print_login(sk_device_session *session, const char *id, sk_slice secr
     json_t *facts = json_pack("{ssss}", "id", id, "user", id);
     if (secret.size) json_object_set_new(facts, "password", sk_device_text(secret));
     complete(session, facts, id);
+    if (profile->name) sk_device_add_setup(facts, profile);
     if (as_json) sk_device_print_json(json_incref(facts), "");
     else tell(stderr, facts);
     json_decref(facts);
@@ -213,13 +218,21 @@ int sk_device_run_with_secret(sk_device_session *session)
         has_login |= sk_slice_equal_nocase(option, "sha256") || sk_slice_equal_nocase(option, "certificate");
     }
     sk_buffer secret = {0};
+    sk_device_profile profile = {0};
+    const char *wanted = sk_cli_value(arguments, "--profile");
+    int code = wanted ? sk_device_prepare_profile(session, wanted, arguments->list[1], &profile) : 0;
+    if (code) return code;
     sk_device_add_word(session, strcmp(verb, "secret") ? verb : "SET");
     if (!invites) sk_device_add_word(session, arguments->list[1]);
     if (!invites && !has_login) sk_device_add_word(session, "SHA256");
-    int code = has_login ? 0 : sk_device_make_secret(session, &secret);
+    if (!has_login) code = sk_device_make_secret(session, &secret);
+    if (wanted) sk_device_add_word(session, "USER");
+    if (wanted) sk_device_add_word(session, profile.user);
     sk_device_add_arguments(session, invites ? 1 : 2, arguments->count);
     if (!code) code = sk_device_call(session);
-    if (!code) code = print_login(session, invites ? NULL : arguments->list[1], sk_buffer_slice(&secret));
+    if (!code) code = print_login(session, invites ? NULL : arguments->list[1], sk_buffer_slice(&secret), &profile);
+    if (!code && wanted) code = sk_device_declare_profile(session, arguments->list[1], &profile);
+    sk_device_profile_deinit(&profile);
     sk_buffer_deinit(&secret);
     return code;
 }

@@ -1,6 +1,7 @@
 // skein rule: adds, lists, shows and removes the rules that make alarms.
 #include <stdio.h>
 
+#include "base/words.h"
 #include "cli/alarm/listing.h"
 #include "cli/rule/options.h"
 #include "cli/rule/replace.h"
@@ -9,6 +10,7 @@
 #include "kit/duration.h"
 #include "kit/errors.h"
 #include "kit/output.h"
+#include "kit/switches.h"
 #include "kit/terminal.h"
 
 enum { WORD_SIZE = 256, LOOKS_MAX = 5 };
@@ -19,6 +21,7 @@ enum { WORD_SIZE = 256, LOOKS_MAX = 5 };
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     SK_RULE_OPTIONS(FLAG_OF) //
+    {"--switch", NULL, "ORDER", "DEVICE[/SWITCH]=WORD[,WORD]: switches it when the alarm begins, and when it ends"},
     {"--lost", NULL, NULL, "in place of a condition: a device is lost, or stays away"},
     SK_RULE_SOURCE_OPTIONS(FLAG_OF) //
     {"--health", NULL, NULL, "in place of a condition: a node is down or has a trouble"},
@@ -79,6 +82,26 @@ static int spell(const sk_arguments *arguments, sk_word_list *words)
         if (comma) sk_words_add_slice(words, sk_slice_make(value, (size_t)(comma - value)));
         if (value) sk_words_add(words, comma ? comma + 1 : value);
     }
+    return 0;
+}
+
+// Returns an exit code.
+static int spell_switch(sk_server *server, const sk_arguments *arguments, sk_word_list *words)
+{
+    const char *given = sk_cli_value(arguments, "--switch");
+    sk_slice values = sk_slice_text(given ? given : ""), name, id, first;
+    if (!given) return 0;
+    if (arguments->count != 3 || !sk_text_next(&values, '=', &name) || !sk_text_next(&name, '/', &id) || !id.size ||
+        !sk_text_next(&values, ',', &first) || !first.size)
+        return sk_cli_usage(arguments->verb, "--switch goes with a condition, and is such as heater=off or fan=on,off");
+    const char *key = sk_switch_choose(server, words->arena, id, name);
+    const char *firing = key ? sk_switch_patch(server, words->arena, id, key, first) : NULL;
+    const char *resolved = firing && values.size ? sk_switch_patch(server, words->arena, id, key, values) : "{}";
+    if (!firing || !resolved) return server->code;
+    sk_words_add(words, "DESIRE");
+    sk_words_add_slice(words, id);
+    sk_words_add(words, firing);
+    sk_words_add(words, resolved);
     return 0;
 }
 
@@ -158,6 +181,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
     sk_arena arena = {0};
     sk_word_list words = {.arena = &arena};
     int code = spell(arguments, &words);
+    if (!code) code = spell_switch(server, arguments, &words);
     if (!code) code = create(server, arguments, &words);
     json_t *rule = code ? NULL : read_added(server, &words, arguments->list[1]);
     sk_arena_deinit(&arena);
@@ -225,6 +249,8 @@ static int set(sk_server *server, const sk_arguments *arguments)
             return sk_cli_usage(arguments->verb, "to change %s, add the rule again with --replace", option->flag);
         if (check_option(arguments, option)) return SK_EXIT_USAGE;
     }
+    if (sk_cli_value(arguments, "--switch"))
+        return sk_cli_usage(arguments->verb, "to change --switch, add the rule again with --replace");
     json_t *names = takes_all ? json_array() : json_pack("[s]", arguments->list[1]), *name;
     size_t index;
     int code = takes_all ? find_rules_without_unknown(server, names) : 0;
@@ -267,6 +293,7 @@ const sk_verb sk_verb_rule = {
             "  skein rule add warm 'temperature{device=\"freezer\"} > -15' --for 5m\n"
             "  skein rule add fridge 'temperature < 2 or temperature > 8'\n"
             "  skein rule add cold 'setpoint - temperature > 3' --for 30m\n"
+            "  skein rule add cool 'temperature > 28' --clear 26 --switch fan=on,off\n"
             "  skein rule add quiet temperature --silent 10m\n"
             "  skein rule add lost-devices --lost\n"
             "  skein rule add health --health\n\n"

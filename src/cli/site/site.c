@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "kit/action.h"
-#include "cli/site/lines.h"
+#include "kit/shell_lines.h"
 #include "cli/site/setting.h"
 #include "cli/user/user.h"
 #include "client/text_file.h"
@@ -148,8 +148,8 @@ static int read_file(application *job)
     const char *problem = strcmp(job->path, "-") != 0 ? sk_text_file_read(job->path, FILE_SIZE_MAX, &text)
                                                       : sk_text_file_read_from(STDIN_FILENO, FILE_SIZE_MAX, &text);
     int code = problem ? refuse(job, 0, problem) : 0;
-    sk_site_lines lines = {.rest = sk_buffer_slice(&text)};
-    for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_site_lines_next(&lines, &line);) {
+    sk_shell_lines lines = {.rest = sk_buffer_slice(&text)};
+    for (sk_word_list line; line = (sk_word_list){.arena = &job->arena}, sk_shell_lines_next(&lines, &line);) {
         problem = take_line(job, line, lines.number);
         if (problem) code = refuse(job, lines.number, problem);
     }

@@ -41,8 +41,9 @@ static void add_alarms(const sk_keyspace *keyspace, enum sk_order_alarm alarm, c
         sk_order_get(keyspace, id, point, &order);
         const char *which = sk_promises_print(out, "%.*s", (int)name.size, (const char *)name.data);
         const char *why = *order.why ? order.why : "it was changed at the device, and is written back";
+        const char *noun = sk_orders_are_of_switches(keyspace, id) ? "switch" : "set-point";
         sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, sk_promises_print(out, "orders/%s/%s", kind, which),
-                                          "An order", sk_promises_print(out, "The set-point %s: %s", which, why)});
+                                          "An order", sk_promises_print(out, "The %s %s: %s", noun, which, why)});
     }
 }
 

@@ -90,6 +90,7 @@ bool sk_order_inherit(sk_device_order *order, sk_slice json, uint64_t now_ms)
 
 uint64_t sk_order_deadline(const sk_device_order *order)
 {
+    if (order->look_ms) return order->look_ms;
     return order->state == SK_ORDER_GIVEN && order->expires_ms ? order->expires_ms : order->conflict_ends_ms;
 }
 

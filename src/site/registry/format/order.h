@@ -79,6 +79,11 @@ typedef struct sk_device_order {
     uint64_t write_backs, budget_ends_ms, conflict_ends_ms;
     uint64_t is_inherited; // its value was desired before the point was known, or has been put back
     uint64_t is_waiting;   // it comes from a backup, and the owner has not released it
+    // Of a switch (site/registry/state/switches.h).
+    uint64_t look_ms, sent_ms; // when its series is looked at next, or 0; and when the command went out
+    uint64_t seen_ms;          // the time of the last sample that was looked at
+    uint64_t former;           // a mark of the value before the command; 0: there was none
+    uint64_t is_spent;         // the command is not sent again, as when there has been another value since
 } sk_device_order;
 
 typedef struct sk_order_event {

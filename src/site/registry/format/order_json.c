@@ -38,6 +38,11 @@ static const struct order_field {
     {"conflict-ends", offsetof(sk_device_order, conflict_ends_ms), 0},
     {"inherited", offsetof(sk_device_order, is_inherited), 0},
     {"waiting", offsetof(sk_device_order, is_waiting), 0},
+    {"look", offsetof(sk_device_order, look_ms), 0},
+    {"sent", offsetof(sk_device_order, sent_ms), 0},
+    {"seen", offsetof(sk_device_order, seen_ms), 0},
+    {"former", offsetof(sk_device_order, former), 0},
+    {"spent", offsetof(sk_device_order, is_spent), 0},
 };
 
 #define FIELDS_END (fields + sizeof fields / sizeof *fields)

@@ -6,6 +6,7 @@
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/restored.h"
+#include "site/registry/state/switches.h"
 #include "site/registry/state/twin.h"
 
 enum { LISTED_MAX = 10000, NAMES_SHOWN_SIZE = 120 };
@@ -113,6 +114,14 @@ static bool find_fault(const sk_keyspace *keyspace, sk_slice id, sk_slice name, 
 {
     sk_device_order order;
     sk_json_append_unquoted(out, name);
+    if (sk_switch_exists(keyspace, id, sk_buffer_slice(out))) {
+        if (sk_switch_takes(keyspace, id, sk_buffer_slice(out), value, order.why)) return false;
+        sk_buffer_printf(out, ": %s", order.why);
+        return true;
+    }
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(DECLARED, id), &(sk_value){0}) ||
+        sk_orders_are_of_switches(keyspace, id))
+        return false;
     if (!sk_order_get(keyspace, id, sk_buffer_slice(out), &order)) {
         sk_buffer_append_text(out, ": the device has no such set-point; it has ");
         append_names(keyspace, id, out);
@@ -132,8 +141,7 @@ void sk_run_device_check(sk_command_call *call)
     sk_buffer patch = {0}, fault = {0};
     const char *error = sk_twin_read_patch(call->keyspace, id, call->argv[3], &patch);
     size_t begin = call->reply.out->size, count = 0;
-    bool is_known = !error && sk_device_row_get(call->keyspace, SK_DEVICE_KEY(DECLARED, id), &(sk_value){0});
-    for (sk_slice rest = sk_buffer_slice(&patch), name, value; is_known && sk_json_next(&rest, &name, &value);) {
+    for (sk_slice rest = sk_buffer_slice(&patch), name, value; !error && sk_json_next(&rest, &name, &value);) {
         sk_buffer_clear(&fault);
         call->steps += SK_WORK_STEPS;
         if (sk_json_type_of(value) == SK_JSON_NULL || !find_fault(call->keyspace, id, name, value, &fault)) continue;

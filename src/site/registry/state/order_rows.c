@@ -28,6 +28,12 @@ bool sk_orders_apply_to(const sk_device *device)
     return sk_text_begins(device->fields[SK_DEVICE_VIA], sk_slice_text("modbus:"));
 }
 
+bool sk_orders_are_of_switches(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_value row;
+    return sk_device_row_get(keyspace, SK_DEVICE_KEY(DECLARED, id), &row) && row.meta == SK_ORDERS_OF_SWITCHES;
+}
+
 bool sk_order_get(const sk_keyspace *keyspace, sk_slice id, sk_slice point, sk_device_order *out)
 {
     sk_value row;
@@ -73,6 +79,7 @@ void sk_order_put(sk_mqtt_change *change, sk_slice id, sk_slice point, const sk_
 void sk_orders_suspend(sk_mqtt_change *change, sk_slice id)
 {
     sk_device_order order;
+    if (sk_orders_are_of_switches(change->keyspace, id)) return;
     if (!sk_device_row_get(change->keyspace, SK_DEVICE_KEY(DECLARED, id), &(sk_value){0})) return;
     for (sk_buffer point = {0}; sk_order_next(change->keyspace, id, &point, &order);) {
         order.is_waiting = order.state != SK_ORDER_NONE;
@@ -95,7 +102,8 @@ void sk_orders_check(const sk_keyspace *keyspace)
     sk_device_order order;
     sk_device device;
     for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(DECLARED, id), &id, NULL);) {
-        SK_ASSERT(sk_device_get(keyspace, id, &device) && sk_orders_apply_to(&device));
+        SK_ASSERT(sk_device_get(keyspace, id, &device) &&
+                  sk_orders_apply_to(&device) != sk_orders_are_of_switches(keyspace, id));
         for (sk_buffer point = {0}; sk_order_next(keyspace, id, &point, &order);) {
             conflicts += sk_order_alarm_of(&order) == SK_ORDER_ALARM_CONFLICT;
             failures += sk_order_alarm_of(&order) == SK_ORDER_ALARM_FAILED;

@@ -19,6 +19,11 @@ uint64_t sk_orders_alarming(const sk_keyspace *keyspace, enum sk_order_alarm ala
 bool sk_orders_next_alarming(const sk_keyspace *keyspace, enum sk_order_alarm alarm, sk_slice *name);
 bool sk_orders_apply_to(const sk_device *device); // a connector of the site writes its set-points
 
+enum {
+    SK_ORDERS_OF_SWITCHES = 1
+}; // the number of a DECLARED row, if the registry itself sends the orders (switches.h)
+bool sk_orders_are_of_switches(const sk_keyspace *keyspace, sk_slice id);
+
 bool sk_order_get(const sk_keyspace *keyspace, sk_slice id, sk_slice point,
                   sk_device_order *out); // zeroed if there is none
 // Moves `point`, which begins empty, on to the device's next set-point. False: there is none, and `point` is freed.

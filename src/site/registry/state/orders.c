@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "base/words.h"
 #include "site/registry/state/store.h"
+#include "site/registry/state/switches.h"
 
 // Publishing raises the broker's sequence, so no two revisions are the same.
 static void save(sk_mqtt_change *change, sk_slice id, sk_slice point, sk_device_order *order, bool is_revised)
@@ -31,7 +32,8 @@ static sk_slice unquoted(sk_buffer *room, sk_slice json)
 void sk_orders_follow(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_slice desired, bool is_new)
 {
     sk_keyspace *keyspace = change->keyspace;
-    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(DECLARED, id), &(sk_value){0}) || !sk_json_read(patch, &patch))
+    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(DECLARED, id), &(sk_value){0}) ||
+        sk_orders_are_of_switches(keyspace, id) || !sk_json_read(patch, &patch))
         return;
     sk_buffer room = {0};
     sk_device_order order;
@@ -120,6 +122,7 @@ void sk_orders_run_task(sk_mqtt_change *change, sk_slice task)
 {
     sk_slice id;
     sk_device_order order;
-    if (sk_text_next(&task, '/', &id) && sk_order_get(change->keyspace, id, task, &order))
-        save(change, id, task, &order, sk_order_advance(&order, change->keyspace->clock_ms));
+    if (!sk_text_next(&task, '/', &id) || !sk_order_get(change->keyspace, id, task, &order)) return;
+    if (order.look_ms) sk_switch_look(change, id, task, &order);
+    else save(change, id, task, &order, sk_order_advance(&order, change->keyspace->clock_ms));
 }

@@ -24,7 +24,8 @@ static void write_orders(sk_buffer *out, const sk_keyspace *keyspace, sk_slice i
 {
     sk_buffer orders = {0};
     sk_value row;
-    for (sk_slice point = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(ORDER, id, point), &point, &row);) {
+    bool keeps = !sk_orders_are_of_switches(keyspace, id); // no desired state could give those again
+    for (sk_slice point = {0}; keeps && sk_device_row_after(keyspace, SK_DEVICE_IN(ORDER, id, point), &point, &row);) {
         sk_write_sized(&orders, point);
         sk_write_sized(&orders, row.bytes);
     }

@@ -90,8 +90,21 @@ static void drop_queued_orders(sk_mqtt_change *change)
     }
 }
 
+// A command that was on its way at the time of the backup is long out of date.
+static void forget_switching(sk_keyspace *keyspace)
+{
+    sk_mqtt_change change;
+    for (sk_buffer id = {0}; next_name(keyspace, SK_DEVICE_ROW_DECLARED, &id);) {
+        if (!sk_orders_are_of_switches(keyspace, sk_buffer_slice(&id))) continue;
+        sk_mqtt_change_begin(&change, keyspace);
+        sk_orders_forget(&change, sk_buffer_slice(&id));
+        sk_mqtt_change_end(&change);
+    }
+}
+
 void sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
 {
+    forget_switching(keyspace);
     if (!sk_device_table(keyspace)->count || (!has_rules && !has_orders(keyspace))) return;
     sk_mqtt_change change;
     sk_mqtt_change_begin(&change, keyspace);

@@ -194,6 +194,7 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_
     if (!old_bytes.size) put_presence(change, id, (sk_presence){0});
     tell_labels(keyspace, id, &old, &device);
     if (!sk_orders_apply_to(&device)) sk_orders_suspend(change, id);
+    else if (sk_orders_are_of_switches(keyspace, id)) sk_orders_forget(change, id);
     if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
     if (device.fields[SK_DEVICE_DISABLED].size && !old.fields[SK_DEVICE_DISABLED].size) retire(change, id);
     // Nothing would ever end this sleep.

@@ -7,6 +7,7 @@
 //   presence_series.h  the history of losses, as a series
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
+//   switches.h      orders that go to a command topic
 //   restored.h      what waits after a restore
 //   find.h          searching the index; filter.h has the other conditions, and query.h reads them
 //   rollout.h       desired state for many devices, so many at a time

@@ -4,6 +4,7 @@
 #include "base/json_patch.h"
 #include "base/level.h"
 #include "site/registry/state/orders.h"
+#include "site/registry/state/switches.h"
 
 static sk_device_key key_of(sk_slice id, enum sk_twin_side side)
 {
@@ -171,8 +172,11 @@ static const char *apply(sk_mqtt_change *change, sk_slice id, enum sk_twin_side 
     enum { BYTES_PER_UNIT = 32 };
     sk_keyspace *keyspace = change->keyspace;
     sk_twin twin = sk_twin_of(keyspace, id);
-    sk_buffer merged = {0};
-    const char *error = merge(keyspace, id, twin.state[side], patch, &merged);
+    sk_buffer merged = {0}, others = {0};
+    bool switches = is_new && side == SK_TWIN_DESIRED && change->totals.level >= SK_LEVEL_5 &&
+                    sk_switches_are_named(keyspace, id, patch, &others);
+    const char *error = merge(keyspace, id, twin.state[side], switches ? sk_buffer_slice(&others) : patch, &merged);
+    sk_buffer_deinit(&others);
     keyspace->machine.work += (merged.size + twin.state[0].size + twin.state[1].size) / BYTES_PER_UNIT;
     if (!error && is_new && merged.size > twin.state[side].size) {
         if (sk_devices_are_full(keyspace)) error = SK_ERR_DEVICES_FULL;
@@ -183,6 +187,7 @@ static const char *apply(sk_mqtt_change *change, sk_slice id, enum sk_twin_side 
         if (is_new) supersede(keyspace, SK_DEVICE_KEY(RESTORED, id), patch);
         if (is_new) supersede(keyspace, SK_DEVICE_KEY(DEFERRED, id), patch);
         sk_orders_follow(change, id, patch, sk_buffer_slice(&merged), is_new);
+        if (switches) sk_switches_give(change, id, patch);
         twin = sk_twin_of(keyspace, id); // the table has changed
     }
     if (!error && !sk_slice_equal(twin.state[side], sk_buffer_slice(&merged)))

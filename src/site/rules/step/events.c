@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include "base/json_write.h"
 #include "base/level.h"
+#include "site/registry/state/switches.h"
 #include "site/rules/step/rights.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/news_events.h"
@@ -73,8 +74,35 @@ static bool publish(sk_rule_step *step, const sk_rule_event *event, const sk_sli
     return good;
 }
 
+static bool holds_for_another(sk_rule_step *step, const sk_alarm *ended)
+{
+    static const enum sk_alarm_state states[] = {SK_ALARM_FIRING, SK_ALARM_SEEN, SK_ALARM_SHELVED};
+    sk_keyspace *keyspace = step->run->keyspace;
+    bool holds = false;
+    for (size_t i = 0; i < sizeof states / sizeof *states; i++) {
+        for (uint64_t at = sk_alarm_count(keyspace, step->rule, states[i]); !holds && at--; keyspace->machine.work++) {
+            sk_alarm other;
+            holds = sk_alarm_at(keyspace, step->rule->id, states[i], at, &other) && other.id != ended->id &&
+                    other.cause == ended->cause && (other.flags & SK_ALARM_ACTIVE);
+            sk_alarm_deinit(&other);
+        }
+    }
+    return holds;
+}
+
+// One dry cellar must not open the valve while another is flooded. The twin of a plain rule follows each event.
+static bool waits_for_others(sk_rule_step *step, const sk_rule_event *event)
+{
+    const sk_slice *texts = step->rule->texts;
+    if (event->patch != SK_RULE_PATCH_RESOLVED || !event->alarm) return false;
+    return (step->rule->watches == SK_RULE_QUERY ||
+            sk_switches_are_named(step->run->keyspace, texts[SK_RULE_DEVICE], texts[event->patch], NULL)) &&
+           holds_for_another(step, event->alarm);
+}
+
 static bool desire(sk_rule_step *step, const sk_rule_event *event)
 {
+    if (waits_for_others(step, event)) return true;
     if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
     const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),
                              step->rule->texts[event->patch]};

@@ -1,11 +1,11 @@
-#include "cli/site/lines.h"
+#include "kit/shell_lines.h"
 
 #include "base/text.h"
 
 static const char unclosed[] = "a quote is not closed";
 static const char special[] = "$ ` ; & | < > ( and ) have no meaning here: put the word in single quotes";
 
-static uint8_t take_byte(sk_site_lines *lines)
+static uint8_t take_byte(sk_shell_lines *lines)
 {
     uint8_t byte = *lines->rest.data;
     lines->rest = sk_text_after(lines->rest, 1);
@@ -14,7 +14,7 @@ static uint8_t take_byte(sk_site_lines *lines)
 }
 
 // Editors leave blanks behind the backslash, where nobody sees them.
-static bool take_continuation(sk_site_lines *lines)
+static bool take_continuation(sk_shell_lines *lines)
 {
     sk_slice rest = lines->rest;
     if (!sk_text_take(&rest, "\\")) return false;
@@ -26,7 +26,7 @@ static bool take_continuation(sk_site_lines *lines)
     return true;
 }
 
-static void take_escape(sk_site_lines *lines, sk_buffer *word)
+static void take_escape(sk_shell_lines *lines, sk_buffer *word)
 {
     uint8_t byte = take_byte(lines);
     if (byte == 'x' && lines->rest.size >= 2 && sk_text_read_pasted_hex(sk_slice_make(lines->rest.data, 2), &byte, 1))
@@ -38,7 +38,7 @@ static void take_escape(sk_site_lines *lines, sk_buffer *word)
 }
 
 // False: no quote begins here.
-static bool take_quoted(sk_site_lines *lines, sk_buffer *word)
+static bool take_quoted(sk_shell_lines *lines, sk_buffer *word)
 {
     static const char *const quotes[][2] = {
         {"'", "'"}, {"$'", "'"}, {"\"", "\""}, {"\u2018", "\u2019"}, {"\u201c", "\u201d"}};
@@ -62,7 +62,7 @@ static bool take_quoted(sk_site_lines *lines, sk_buffer *word)
     return true;
 }
 
-static void take_word(sk_site_lines *lines, sk_word_list *out)
+static void take_word(sk_shell_lines *lines, sk_word_list *out)
 {
     sk_buffer word = {0};
     while (!lines->problem && lines->rest.size && !sk_text_blank_size(lines->rest)) {
@@ -77,7 +77,7 @@ static void take_word(sk_site_lines *lines, sk_word_list *out)
     sk_buffer_deinit(&word);
 }
 
-bool sk_site_lines_next(sk_site_lines *lines, sk_word_list *out)
+bool sk_shell_lines_next(sk_shell_lines *lines, sk_word_list *out)
 {
     while (!lines->problem && lines->rest.size) {
         if (!out->count) lines->number = lines->passed + 1;

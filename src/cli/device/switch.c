@@ -1,0 +1,64 @@
+// switch ID [SWITCH] WORD: gives the order, and says what has become of it (docs/manual/profiles.md).
+#include <stdio.h>
+#include "base/words.h"
+#include "cli/device/print.h"
+#include "cli/device/words.h"
+#include "kit/output.h"
+#include "kit/switches.h"
+
+static const sk_ns patience = 30 * SK_S, look_pause = 200 * SK_MS;
+
+static bool is_in(const sk_resp_value *order, const char *states)
+{
+    return sk_text_is_among(sk_resp_field(order, "state")->text, states);
+}
+
+// NULL: the server has failed.
+static const sk_resp_value *read_order(sk_server *server, const char *id, const char *key, const char *word)
+{
+    if (sk_server_ask(server, (const char *const[]){"DEVICE", "ORDERS", id, NULL})) return NULL;
+    const sk_resp_value *orders = sk_resp_field(server->reply, "orders");
+    for (size_t i = 0; i < orders->count; i++) {
+        const sk_resp_value *one = &orders->items[i];
+        if (sk_slice_equal(sk_resp_field(one, "point")->text, sk_slice_text(key)) &&
+            sk_slice_equal(sk_resp_field(one, "value")->text, sk_slice_text(word)))
+            return one;
+    }
+    sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("another order has taken its place: see skein device orders"));
+    return NULL;
+}
+
+static void follow(sk_device_session *session, const char *id, const char *key, const char *word)
+{
+    sk_server *server = &session->server;
+    const sk_resp_value *order;
+    for (sk_ns end = sk_client_now() + patience;
+         (order = read_order(server, id, key, word)) && is_in(order, "writing") && sk_client_now() < end;)
+        sk_client_sleep(look_pause);
+    if (!order) return;
+    if (sk_device_has_flag(session, "--json")) sk_device_print_json(sk_device_json(order), "");
+    else if (is_in(order, "confirmed")) printf("%s: %s is %s\n", id, key, word);
+    else if (is_in(order, "delivered")) printf("%s: %s was sent; no reading can confirm it\n", id, word);
+    const char *wait = is_in(order, "given")
+                           ? "the device is away, so the order waits for ten minutes: see skein device orders"
+                           : "the device has not followed yet: see skein device orders";
+    if (is_in(order, "given writing")) sk_server_fail(server, SK_EXIT_TRY_LATER, sk_slice_text(wait));
+    else if (is_in(order, "failed expired")) sk_server_fail(server, SK_EXIT_FAILED, sk_resp_field(order, "why")->text);
+}
+
+int sk_device_run_switch(sk_device_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    sk_server *server = &session->server;
+    if (arguments->count != 3 && arguments->count != 4)
+        return sk_cli_usage(arguments->verb, "switch takes an id, perhaps one of its switches, and a word such as on");
+    sk_arena arena = {0};
+    const char *id = arguments->list[1], *word = arguments->list[arguments->count - 1];
+    sk_slice name = sk_slice_text(arguments->count == 4 ? arguments->list[2] : "");
+    const char *key = sk_switch_choose(server, &arena, sk_slice_text(id), name);
+    const char *patch = key ? sk_switch_patch(server, &arena, sk_slice_text(id), key, sk_slice_text(word)) : NULL;
+    if (patch && !sk_server_ask(server, (const char *const[]){"DEVICE", "DESIRE", id, patch, NULL}))
+        follow(session, id, key, word);
+    sk_arena_deinit(&arena);
+    return server->code ? sk_server_complain(server) : sk_output_flush(arguments->verb);
+}

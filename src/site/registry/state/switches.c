@@ -1,0 +1,295 @@
+#include "site/registry/state/switches.h"
+
+#include <math.h>
+#include <stdio.h>
+#include "base/json_read.h"
+#include "site/broker/state/publish.h"
+#include "site/registry/state/entity_readings.h"
+#include "site/series/format/description.h"
+#include "site/series/format/text.h"
+#include "site/series/state/series.h"
+
+// These decide outcomes.
+enum {
+    LOOK_SOON_MS = 1000, // a link gathers the answer for half of that
+    LOOK_LATER_MS = 5000,
+    SETTLED_MS = 3000, // a device that has had the value already may not answer
+    REPEAT_MS = 10000,
+    PATIENCE_MS = 120000, // for a shutter to arrive, or a broken connection to be noticed
+    SENDS_MAX = 10,       // however often the device comes and goes
+    SAMPLES_AT_ONCE = 64,
+};
+
+static const double rounding = 0.005; // of a number that a device reports back
+
+#define SAY(why, ...) (void)snprintf(why, SK_ORDER_TEXT_SIZE, __VA_ARGS__)
+
+// ---- Patches ----
+
+// The registry must not hear its own messages.
+static bool find(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_entity *out)
+{
+    if (!sk_entity_get(keyspace, id, key, out)) return false;
+    sk_slice topic = out->fields[SK_ENTITY_COMMAND];
+    return topic.size && topic.data[0] != '$' && !sk_devices_want(keyspace, topic);
+}
+
+// One that has had an order still counts when its entity is gone, so that the next order fails aloud.
+bool sk_switch_exists(const sk_keyspace *keyspace, sk_slice id, sk_slice key)
+{
+    sk_device device;
+    if (!sk_entity_key_is_valid(key) || !sk_device_get(keyspace, id, &device) || sk_orders_apply_to(&device))
+        return false;
+    return find(keyspace, id, key, &(sk_entity){0}) ||
+           (sk_orders_are_of_switches(keyspace, id) &&
+            sk_device_row_get(keyspace, SK_DEVICE_IN(ORDER, id, key), &(sk_value){0}));
+}
+
+// A key has nothing that needs an escape.
+static sk_slice key_of(sk_slice name)
+{
+    return sk_slice_make(name.data + 1, name.size - 2);
+}
+
+bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others)
+{
+    if (!sk_device_is_word(id) ||
+        (!sk_device_row_count(keyspace, SK_DEVICE_GROUP(ENTITY, id)) && !sk_orders_are_of_switches(keyspace, id)))
+        return false;
+    if (patch.size > SK_TWIN_SIZE_MAX || !sk_json_read(patch, &patch) || sk_json_type_of(patch) != SK_JSON_OBJECT)
+        return false;
+    sk_buffer rest = {0};
+    bool names = false;
+    sk_buffer_append_byte(&rest, '{');
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        bool is_switch = sk_switch_exists(keyspace, id, key_of(name));
+        names |= is_switch;
+        if (is_switch) continue;
+        if (rest.size > 1) sk_buffer_append_byte(&rest, ',');
+        sk_buffer_append_slice(&rest, name);
+        sk_buffer_append_byte(&rest, ':');
+        sk_buffer_append_slice(&rest, value);
+    }
+    sk_buffer_append_byte(&rest, '}');
+    if (names && others) sk_buffer_append_slice(others, sk_buffer_slice(&rest));
+    sk_buffer_deinit(&rest);
+    return names;
+}
+
+static void read_value(sk_slice json, char out[SK_ORDER_VALUE_SIZE])
+{
+    enum sk_json_type type = sk_json_type_of(json);
+    sk_buffer text = {0};
+    if (type == SK_JSON_TRUE || type == SK_JSON_FALSE)
+        sk_buffer_append_text(&text, type == SK_JSON_TRUE ? "on" : "off");
+    else if (type <= SK_JSON_STRING) sk_json_append_unquoted(&text, json);
+    bool fits = text.size && text.size < SK_ORDER_VALUE_SIZE && !memchr(text.data, 0, text.size);
+    *sk_slice_put((uint8_t *)out, fits ? sk_buffer_slice(&text) : sk_slice_text("?")) = 0;
+    sk_buffer_deinit(&text);
+}
+
+static void say_words(const sk_entity *entity, const char *value, char why[SK_ORDER_TEXT_SIZE])
+{
+    sk_buffer text = {0};
+    sk_buffer_printf(&text, "it has no command for %s", value);
+    size_t begin = text.size;
+    for (sk_slice rest = entity->items, word, payload; sk_entity_next(&rest, SK_ENTITY_SEND, &word, &payload);) {
+        if (sk_slice_equal(word, sk_slice_text("*"))) word = sk_slice_text("a number");
+        if (text.size + word.size + sizeof "; try " > SK_ORDER_TEXT_SIZE) break;
+        sk_buffer_append_text(&text, text.size > begin ? ", " : "; try ");
+        sk_buffer_append_slice(&text, word);
+    }
+    *sk_slice_put((uint8_t *)why, sk_buffer_slice(&text)) = 0;
+    sk_buffer_deinit(&text);
+}
+
+// Appends the message. False: `why` says why there is none.
+static bool write_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *value, sk_buffer *out,
+                          char why[SK_ORDER_TEXT_SIZE])
+{
+    sk_entity entity;
+    sk_device device;
+    sk_buffer payload = {0};
+    *why = 0;
+    if (!sk_device_get(keyspace, id, &device) || device.fields[SK_DEVICE_DISABLED].size) SAY(why, "it is disabled");
+    else if (!find(keyspace, id, key, &entity)) SAY(why, "the device no longer has this switch");
+    else if (!sk_entity_command(&entity, sk_slice_text(value), &payload)) say_words(&entity, value, why);
+    else // it expires, or a stored session would deliver it long after its order has ended
+        sk_mqtt_message_write(out, &(sk_mqtt_message){.topic = entity.fields[SK_ENTITY_COMMAND],
+                                                      .payload = sk_buffer_slice(&payload),
+                                                      .expires_ms = keyspace->clock_ms + REPEAT_MS,
+                                                      .qos = 1});
+    sk_buffer_deinit(&payload);
+    return !*why;
+}
+
+bool sk_switch_takes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice json,
+                     char why[SK_ORDER_TEXT_SIZE])
+{
+    char value[SK_ORDER_VALUE_SIZE];
+    sk_buffer message = {0};
+    read_value(json, value);
+    bool takes = write_command(keyspace, id, key, value, &message, why);
+    sk_buffer_deinit(&message);
+    return takes;
+}
+
+// ---- What the device has reported ----
+
+// False: nothing is stored of the entity in this space. A series that does not exist yet is empty.
+static bool find_series(const sk_keyspace *keyspace, const sk_series_store *store, sk_slice id, sk_slice key,
+                        sk_series *out)
+{
+    sk_buffer name = {0};
+    sk_entity entity;
+    sk_entity_get(keyspace, id, key, &entity);
+    sk_slice items = entity.items;
+    bool reports = !entity.fields[SK_ENTITY_PROBLEM].size && sk_entity_is_enabled(keyspace, id, key, &entity) &&
+                   sk_entity_next(&items, SK_ENTITY_FEED, &(sk_slice){0}, &(sk_slice){0});
+    bool is_own = reports && sk_entity_stored_in(keyspace, id, key, &entity, &name);
+    bool exists = reports && sk_series_get(store, sk_buffer_slice(&name), out);
+    if (!exists) *out = (sk_series){0};
+    sk_buffer_deinit(&name);
+    return exists || is_own;
+}
+
+static bool shows(const sk_series *series, double sample, const char *value)
+{
+    sk_description description = sk_description_of(series->description);
+    sk_slice word;
+    double number;
+    bool is_word = sk_state_word(description.words, sample, &word);
+    if (is_word && sk_slice_equal_nocase(word, value)) return true;
+    return sk_sample_parse(sk_slice_text(value), &number) && fabs(sample - number) <= rounding * fabs(number);
+}
+
+// A positive integer, as an order stores them, that tells values apart.
+static uint64_t mark_of(double value)
+{
+    return 1 + sk_bits_of(value) / 4;
+}
+
+// Any sample since the command counts, since a relay with a timer may have fallen back already.
+static bool has_followed(const sk_series *series, sk_device_order *order, uint64_t now_ms)
+{
+    sk_series_reader reader;
+    sk_sample sample;
+    if (!series->filled) return false;
+    sk_series_reader_init(&reader, series);
+    for (int i = 0; i < SAMPLES_AT_ONCE && order->seen_ms < series->newest.time &&
+                    sk_series_first_from(&reader, order->seen_ms + 1, &sample);
+         i++) {
+        if (shows(series, sample.value, order->value)) return true;
+        order->is_spent |= order->former && order->former != mark_of(sample.value);
+        order->seen_ms = sample.time;
+    }
+    return now_ms >= order->sent_ms + SETTLED_MS && shows(series, series->newest.value, order->value);
+}
+
+static bool is_away(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_device device;
+    enum sk_presence_state state = sk_presence_of(keyspace, id).state;
+    sk_device_get(keyspace, id, &device);
+    bool has_never_come =
+        state == SK_PRESENCE_UNKNOWN && sk_device_has_credential(&device) && !device.fields[SK_DEVICE_VIA].size;
+    return has_never_come || state == SK_PRESENCE_LOST || state == SK_PRESENCE_OFFLINE;
+}
+
+// ---- An order's life ----
+
+// A garage door may have one command for open and closed. Repeating it would undo it.
+static bool is_toggle(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *value)
+{
+    sk_entity entity;
+    sk_buffer command = {0};
+    size_t count = 0;
+    if (find(keyspace, id, key, &entity) && sk_entity_command(&entity, sk_slice_text(value), &command)) {
+        for (sk_slice rest = entity.items, word, payload; sk_entity_next(&rest, SK_ENTITY_SEND, &word, &payload);)
+            count += sk_slice_equal(payload, sk_buffer_slice(&command));
+    }
+    sk_buffer_deinit(&command);
+    return count > 1;
+}
+
+// Moves the order on. True: the command is to be sent.
+static bool advance(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_device_order *order)
+{
+    uint64_t now_ms = keyspace->clock_ms;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    bool stores = find_series(keyspace, &store, id, key, &series), is_out = order->state == SK_ORDER_WRITING;
+    if (is_out && has_followed(&series, order, now_ms)) {
+        order->state = SK_ORDER_CONFIRMED;
+    } else if (!is_out && now_ms >= order->expires_ms) {
+        order->state = SK_ORDER_EXPIRED;
+        SAY(order->why, "it was not switched to %s, since the device has stayed away", order->value);
+    } else if (is_away(keyspace, id) && !order->is_spent) {
+        order->state = SK_ORDER_GIVEN;
+        SAY(order->why, "the device is away");
+    } else if (!is_out) {
+        order->state = stores ? SK_ORDER_WRITING : SK_ORDER_DELIVERED;
+        order->sent_ms = now_ms;
+        order->seen_ms = series.filled ? series.newest.time : 0;
+        order->former = series.filled ? mark_of(series.newest.value) : 0;
+        order->tries = 0;
+        order->is_spent = is_toggle(keyspace, id, key, order->value);
+        return true;
+    } else if (now_ms >= order->sent_ms + PATIENCE_MS) {
+        order->state = SK_ORDER_FAILED;
+        SAY(order->why, "the device was told %s, and has not reported it", order->value);
+    } else {
+        return !order->is_spent && order->tries < SK_ORDER_TRIES_MAX &&
+               now_ms >= order->sent_ms + order->tries * REPEAT_MS;
+    }
+    return false;
+}
+
+void sk_switch_look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_order *order)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    sk_buffer message = {0};
+    if (!write_command(keyspace, id, key, order->value, &message, order->why)) {
+        order->state = SK_ORDER_FAILED;
+    } else if (advance(keyspace, id, key, order) && order->writes < SENDS_MAX) {
+        order->writes++;
+        order->tries++;
+        sk_mqtt_publish_logged(change, sk_buffer_slice(&message), false);
+    }
+    bool is_fresh = order->state == SK_ORDER_WRITING && keyspace->clock_ms < order->sent_ms + LOOK_LATER_MS;
+    order->look_ms =
+        order->state > SK_ORDER_WRITING ? 0 : keyspace->clock_ms + (is_fresh ? LOOK_SOON_MS : LOOK_LATER_MS);
+    sk_order_put(change, id, key, order);
+    sk_buffer_deinit(&message);
+}
+
+static void give(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice json)
+{
+    uint64_t now_ms = change->keyspace->clock_ms;
+    sk_device_order old, order = {.terms.mode = SK_ORDER_ONCE,
+                                  .state = SK_ORDER_GIVEN,
+                                  .given_ms = now_ms,
+                                  .expires_ms = now_ms + (uint64_t)SK_ORDER_ONCE_WITHIN_S * 1000};
+    read_value(json, order.value);
+    // A wish that is repeated must not put off the alarm of a device that never follows.
+    if (sk_order_get(change->keyspace, id, key, &old) && old.look_ms && !old.is_spent &&
+        !strcmp(old.value, order.value)) {
+        old.tries = 0; // so it is sent at once
+        sk_switch_look(change, id, key, &old);
+        if (old.state != SK_ORDER_CONFIRMED) return;
+    }
+    sk_switch_look(change, id, key, &order);
+}
+
+void sk_switches_give(sk_mqtt_change *change, sk_slice id, sk_slice patch)
+{
+    enum { SWITCH_WORK = 32 };
+    if (!sk_json_read(patch, &patch)) return;
+    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(DECLARED, id), (sk_slice){0}, SK_ORDERS_OF_SWITCHES);
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        if (!sk_switch_exists(change->keyspace, id, key_of(name))) continue;
+        change->keyspace->machine.work += SWITCH_WORK;
+        if (sk_json_type_of(value) == SK_JSON_NULL) sk_order_put(change, id, key_of(name), NULL);
+        else give(change, id, key_of(name), value);
+    }
+}

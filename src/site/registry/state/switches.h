@@ -1,0 +1,26 @@
+// Orders for a device that knows nothing of twins. A *switch* is an entity with a command topic. A member of a desired
+// patch that names one never enters the twin: the registry publishes the command, and watches the entity's series.
+//
+//     given <-> writing -> confirmed     given: the device is away. writing: the command is out
+//       |  \       '-----> failed
+//       |   '-> delivered                the entity has no series that could confirm it
+//     expired
+//
+// A command is repeated only while the series has not moved, so whoever acts at the device has the last word.
+// No argument may be borrowed from the table. From level 5 on.
+#ifndef SK_SITE_REGISTRY_STATE_SWITCHES_H
+#define SK_SITE_REGISTRY_STATE_SWITCHES_H
+
+#include "site/registry/state/order_rows.h"
+
+bool sk_switch_exists(const sk_keyspace *keyspace, sk_slice id, sk_slice key);
+// Whether the patch names a switch. If so, appends the patch without those members to `others`, unless that is NULL.
+bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others);
+// False: the switch has no command for this JSON value, and `why` says so.
+bool sk_switch_takes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice json,
+                     char why[SK_ORDER_TEXT_SIZE]);
+
+void sk_switches_give(sk_mqtt_change *change, sk_slice id, sk_slice patch); // null withdraws an order
+void sk_switch_look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_order *order); // at its `look_ms`
+
+#endif

@@ -1,0 +1,168 @@
+"""Tasmota, Shelly and a profile of one's own: one command gives the login, the rights, the readings and the switches."""
+import concurrent.futures
+import json
+import os
+
+from harness import check, expect, run, wait_for
+from mqtt import Brokers
+from nodes import fields, skein
+
+OWN = """\ufeff# A boiler\r
+ALLOW boiler/{id}/#\r
+topic boiler/{id}/state\r
+reading temperature path water.0 scale 0.1\r
+reading mode type state path mode \\ \r
+    command boiler/{id}/set send heat '{"mode":"heat"}' send idle '{"mode":"idle"}'\r
+"""
+
+
+def shell(site, *words, code=0):
+    return skein(*words, "--addr", site.address(1), code=code)
+
+
+def save(site, name, text):
+    path = os.path.join(site.folder, name)
+    with open(path, "w", encoding="utf-8", newline="") as file:
+        file.write(text)
+    return path
+
+
+def add(site, name, profile, filters, *options):
+    facts = json.loads(shell(site, "device", "add", name, "--profile", profile, "--json", *options))
+    check("{" not in "".join(facts["setup"]), facts)
+    device = site.connect(1, "its-own-id", login=(name, facts["password"]))
+    expect([device.subscribe(one, 0) for one in filters], [0] * len(filters))
+    wait_for(f"{name} is online", lambda: name.encode() in site.call(1, "DEVICE", "FIND", "PRESENCE", "online"))
+    return device
+
+
+def send(device, topic, payload):
+    check(device.publish(topic, payload if isinstance(payload, str) else json.dumps(payload)) < 0x80, f"{topic} is refused")
+
+
+def entities(site, name):
+    return [{key: value.decode() if isinstance(value, bytes) else value for key, value in fields(one).items()}
+            for one in site.call(1, "DEVICE", "ENTITIES", name)]
+
+
+def has(site, name, **wanted):
+    heard = [one for one in entities(site, name) if one["heard"]]
+    expect({one["key"]: f"{float(site.call(1, 'TS.GET', one['series'])[1]):g} {one['unit']}".strip() for one in heard}, wanted)
+    expect([one["key"] for one in heard if one["housekeeping"]], sorted(key for key in wanted if key.startswith(("device_", "battery"))))
+    expect({one["type"] for one in heard if one["unit"] == "kWh"} - {"counter"}, set())
+
+
+def gets(device, topic, payload):
+    message = device.receive()
+    expect((message.topic, message.payload), (topic, payload))
+
+
+def tasmota(site):
+    plug = add(site, "plug", "tasmota", ["cmnd/tasmotas/#", "cmnd/plug_mqtt_fb/#"])
+    for topic, payload in ("tele/plug/LWT", "Online"), ("cmnd/plug/POWER", ""), ("tasmota/discovery/0A1B2C3D4E5F/config", {"t": "plug"}):
+        send(plug, topic, payload)
+    plug.subscribe("cmnd/plug/#", 0)
+    send(plug, "tele/plug/STATE", {"Uptime": "0T00:01:10", "UptimeSec": 70, "Heap": 26, "POWER": "OFF", "Wifi": {"RSSI": 78, "Signal": -61}})
+    send(plug, "tele/plug/SENSOR", {"ENERGY": {"Total": 514.153, "Today": 0.2, "Power": 56, "Voltage": 231, "Current": 0.25},
+                                    "DS18B20": {"Id": "0316A2794B11", "Temperature": 4.5}, "TempUnit": "C"})
+    has(site, "plug", switch="0", power="56 W", energy="514.153 kWh", voltage="231 V", current="0.25 A", temperature_DS18B20="4.5 °C",
+        device_rssi="-61 dBm", device_uptime="70 s")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        said = pool.submit(shell, site, "device", "switch", "plug", "on")
+        gets(plug, "cmnd/plug/POWER", "ON")
+        expect(float(site.call(1, "TS.GET", "switch{device=plug}")[1]), 0)  # a command is no reading
+        plug.publish("stat/plug/POWER", "ON", qos=0)
+        expect(said.result(), "plug: switch is on\n")
+    dual = add(site, "dual", "Tasmota", [])
+    send(dual, "tele/dual/STATE", {"POWER1": "ON", "POWER2": "OFF"})
+    send(dual, "tele/dual/SENSOR", {"Switch1": "ON", "ENERGY": {"Total": 3, "Power": [10, 20]}, "TempUnit": "F", "PressureUnit": "mmHg",
+                                    "BME280": {"Temperature": 68.0, "Humidity": 40.5, "Pressure": 750.1}})
+    has(site, "dual", switch="1", switch_2="0", input_1="1", energy="3 kWh", power="10 W", power_2="20 W", temperature_BME280="20 °C",
+        humidity_BME280="40.5 %", pressure_BME280="1000 hPa")
+    return dual
+
+
+def shelly(site):
+    heater = add(site, "heater", "shelly", ["heater/rpc", "heater/command", "heater/command/switch:0", "shellies/command"], "name", "Heater")
+    send(heater, "heater/online", "true")
+    relay = {"id": 0, "output": True, "apower": 12.5, "aenergy": {"total": 1234, "by_minute": [1, 0, 0]}, "temperature": {"tC": 41.2, "tF": 106.2}}
+    send(heater, "heater/events/rpc", {"method": "NotifyFullStatus", "params": {"ts": 5.01, "switch:0": relay, "input:0": {"id": 0, "state": None}}})
+    send(heater, "heater/events/rpc", {"method": "NotifyEvent", "params": {"events": [{"component": "input:0", "event": "btn_down"}]}})
+    has(site, "heater", switch="1", power="12.5 W", energy="1.234 kWh", device_temperature="41.2 °C")
+    old = add(site, "old", "shelly-gen1", ["shellies/command", "shellies/old/relay/0/command"])
+    for topic, payload in ("relay/0", "overpower"), ("relay/0/power", "8.46"), ("relay/0/energy", "120000"), ("sensor/state", "close"):
+        send(old, f"shellies/old/{topic}", payload)
+    has(site, "old", switch="0", power="8.46 W", energy="2 kWh", door="0")
+    shell(site, "rule", "add", "load", "power > 800", "--switch", "heater=off")
+    wait_for("one rule watches all makes", lambda: fields(site.call(1, "RULE", "INFO", "load"))["series"] == 5)
+    heater.publish("heater/events/rpc", json.dumps({"method": "NotifyStatus", "params": {"switch:0": {"id": 0, "apower": 807.6}}}), qos=0)
+    gets(heater, "heater/command/switch:0", "off")
+    check("Heater: power is 808 W" in shell(site, "alarm", "list"), "the alarm does not name its device")
+
+
+def own(site):
+    boiler = add(site, "b1", save(site, "boiler.profile", OWN), ["boiler/b1/set"])
+    send(boiler, "boiler/b1/state", {"water": [615], "mode": "idle"})
+    has(site, "b1", temperature="61.5 °C", mode="2")
+    shell(site, "rule", "add", "idle", 'mode{__state__="idle"} == 1', "--switch", "b1=heat")
+    gets(boiler, "boiler/b1/set", '{"mode":"heat"}')
+    shell(site, "device", "set", "b1", "--profile", save(site, "boiler.profile", OWN.replace("reading temperature", "reading flow")))
+    expect([one["key"] for one in entities(site, "b1")], ["flow", "mode"])
+
+
+def announced(site):
+    shell(site, "device", "discover")
+    gateway = site.connect(1, "gateway")
+    lock = {"unique_id": "l1", "device": {"identifiers": ["door"]}, "state_topic": "z/door", "command_topic": "z/door/set"}
+    homie = {"homie": "5.0", "version": 1, "nodes": {"relay": {"properties": {"on": {"datatype": "boolean", "settable": True}}}}}
+    gateway.publish("homeassistant/lock/door/lock/config", json.dumps(lock), retain=True)
+    gateway.publish("homie/5/lamp/$description", json.dumps(homie), retain=True)
+    for name, word, topic, command, report in ("door", "locked", "z/door", "LOCK", "LOCKED"), ("lamp", "on", "homie/5/lamp/relay/on", "true", "true"):
+        gateway.subscribe(f"{topic}/set", 0)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            said = pool.submit(shell, site, "device", "switch", name, word)
+            gets(gateway, f"{topic}/set", command)
+            gateway.publish(topic, report, qos=0)
+            check(said.result().endswith(f" is {word}\n"), said.result())
+
+
+def mistakes(site):
+    for text, cause in (("", "no line"), ("allow a/#/b", "no filter"), ("\nreading power path a", "line 2: path: it needs a topic"),
+                        ("reading p topic t colour red", "colour"), ("reading p topic t\nreading p topic t", "already"),
+                        ("for n in 1 2\nreading p{n} topic t", "`end` is missing"), ("reading p topic 't", "quote")):
+        said = shell(site, "device", "add", "x", "--profile", save(site, "bad", text), code=1)
+        check(cause in said, said)
+    for cause, *words in (("built-in", "device", "add", "x", "--profile", "tasmoda"), ("another id", "device", "add", "devices", "--profile", "shelly"),
+                          ("try on, off", "device", "switch", "plug", "up"), ("switch_2", "rule", "add", "x", "a > 1", "--switch", "plug/relay=on")):
+        said = shell(site, *words, code=1)
+        check(cause in said, said)
+    expect(site.call(1, "DEVICE", "GET", "x"), None)
+    shell(site, "device", "add", "boxed", "--profile", "tasmota")
+    check("is away" in shell(site, "device", "switch", "boxed", "on", code=75), "a device that has never connected")
+
+
+def copies(site):
+    before = entities(site, "plug")
+    exported = shell(site, "device", "export", "id", "plug")
+    site.call(1, "DEVICE", "DEL", "plug")
+    shell(site, "device", "import", save(site, "devices.json", exported))
+    expect(entities(site, "plug"), before)
+    shell(site, "device", "set", "plug", "--profile", save(site, "copy", shell(site, "device", "profile", "tasmota")))
+    expect([one["topics"] for one in entities(site, "plug")], [one["topics"] for one in before])
+
+
+def main():
+    with Brokers(1) as site:
+        site.wait_all_serve()
+        dual = tasmota(site)
+        shelly(site)
+        own(site)
+        add(site, "attic", "esphome", ["esphome/discover", "esphome/ping/attic", "attic/switch/fan/command"])
+        expect(site.call(1, "NODE", "REFUSALS"), [1, []])
+        expect(dual.publish("cmnd/plug/POWER", "OFF"), 0x87)
+        announced(site)
+        mistakes(site)
+        copies(site)
+
+
+run(main)
