@@ -66,6 +66,7 @@ typedef struct sk_member {
     sk_node_id id;
     enum sk_member_role role;
     sk_mark mark; // the seat's first holder; 0: not decided yet. Later holders come by SK_EVENT_SEAT
+    bool waits; // do not give it a vote yet. Only this node says so, and it tells the same version again when that ends
 } sk_member;
 
 // The wanted members: at most SK_MEMBERS_MAX, of which 1 to SK_VOTERS_MAX vote.
@@ -380,6 +381,7 @@ typedef struct sk_peer_status {
     bool absent;        // writes commit without it, on the word of a witness or by the tie-break
     bool has_ours;      // mergeable: nothing that we hold would be lost to it if we left
     bool remote;        // it holds no copy of the space; also set for ourselves
+    bool catching_up;   // leader: it has no vote, and is too far behind for one
 } sk_peer_status;
 
 typedef struct sk_limits {

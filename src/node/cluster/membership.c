@@ -196,6 +196,33 @@ static void record_seen(sk_cluster *cluster)
     }
 }
 
+static bool is_catching_up(const sk_spaces *spaces, sk_node_id id)
+{
+    for (size_t i = 0; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        if (space->closing || !space->protocol->configuration || space->protocol->primary_backup) continue;
+        if (i <= SK_SPACE_DEFAULT && !space->status.leader) return true; // this node has only just started
+        if (space->protocol->peer_status(space->replica, id).catching_up) return true;
+    }
+    return false;
+}
+
+static void release_votes(sk_cluster *cluster)
+{
+    sk_members *members = cluster->members;
+    bool any_waits = false, any_released = false;
+    for (const sk_member_record *member = members->list; member < members->list + members->count; member++) {
+        if (!sk_engine_vote_waits(members, member)) continue;
+        any_waits = true;
+        if (is_catching_up(cluster->spaces, member->id)) continue;
+        sk_members_peer(members, member->id)->caught_up = member->since;
+        any_released = true;
+    }
+    if (any_waits && !any_released) return;
+    cluster->engines->votes_wait = false;
+    for (size_t i = 0; i < cluster->spaces->count; i++) sk_engine_tell_members(sk_engine_of(cluster->spaces->list[i]));
+}
+
 void sk_membership_turn(sk_cluster *cluster)
 {
     const sk_space *system = cluster->spaces->list[SK_SPACE_SYSTEM];
@@ -203,6 +230,7 @@ void sk_membership_turn(sk_cluster *cluster)
     if (cluster->own_step_at <= cluster->env->now) cluster->own_step_at = SK_NEVER;
     if (!system->status.leader || !sk_space_is_seated(system) || cluster->members->removed || cluster->env->stopping)
         return;
+    if (cluster->engines->votes_wait) release_votes(cluster);
     record_seen(cluster);
     enum sk_member_verb verb = own_step(cluster, self);
     if (!verb || (verb == cluster->own_step && cluster->own_step_at != SK_NEVER)) return;

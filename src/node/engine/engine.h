@@ -36,6 +36,7 @@ typedef struct sk_engines {
     sk_ns eager_until;     // see sk_event.eager
     bool stepping;
     bool contradicted;    // a replica is: see sk_status
+    bool votes_wait;      // the replicas have been told that a member's vote waits
     uint32_t roles_saved; // the roles_version of the member table on disk
     sk_list spare_read_groups;
     sk_tracer *tracer;           // NULL: tracing is off
@@ -202,6 +203,9 @@ void sk_engine_recover(sk_engine *engine, const sk_record *record);
 void sk_engine_tell_members(sk_engine *engine);  // after the wanted roles have changed
 void sk_engine_members_saved(sk_engine *engine); // after a restart can no longer forget them
 void sk_engine_tell_options(sk_engine *engine);  // after the catalogue has changed
+// A second voter is needed for every write. So no space gives it a vote until it has caught up in all of them: if it
+// died before that, the small spaces would have no majority with which to remove it.
+bool sk_engine_vote_waits(sk_members *members, const sk_member_record *member);
 sk_membership sk_wanted_members(const sk_members *members, sk_member list[SK_NODES_MAX]);
 // The space has been dropped: ends its requests, snapshots and transfers. Close it once it is quiet.
 void sk_engine_abort(sk_engine *engine);

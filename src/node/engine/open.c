@@ -78,10 +78,23 @@ sk_membership sk_wanted_members(const sk_members *members, sk_member list[SK_NOD
         .version = table->roles_version, .list = list, .count = table->count, .removed = table->removed};
 }
 
+bool sk_engine_vote_waits(sk_members *members, const sk_member_record *member)
+{
+    if (member->state != SK_STATE_JOINING || member->role != SK_MEMBER_VOTER) return false;
+    for (const sk_member_record *one = members->list; one < members->list + members->count; one++) {
+        if (sk_member_is_voting(one) != (one == members->self)) return false;
+    }
+    return sk_members_peer(members, member->id)->caught_up != member->since;
+}
+
 static sk_membership membership(const sk_engine *engine, sk_member list[SK_NODES_MAX])
 {
     sk_membership wanted = sk_wanted_members(engine->members, list);
     wanted.unsaved = engine->all->roles_saved < wanted.version;
+    for (size_t i = 0; i < wanted.count; i++) {
+        list[i].waits = sk_engine_vote_waits(engine->members, &engine->members->list[i]);
+        engine->all->votes_wait |= list[i].waits;
+    }
     return wanted;
 }
 

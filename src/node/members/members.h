@@ -76,6 +76,7 @@ typedef struct sk_peer {
     sk_unfinished parts;
     sk_peer_wall wall;
     sk_peer_users users;
+    uint32_t caught_up; // the `since` of its record, once it has caught up in all spaces; see sk_engine_vote_waits
     uint32_t told_sets; // sk_own_wall.sets when we last sent it our wall time
 } sk_peer;
 

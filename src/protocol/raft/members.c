@@ -75,7 +75,8 @@ static void pick_voters(sk_raft_replica *raft)
     size_t wanted = 0, picked = 0;
     bool coming = false;
     for (sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
-        peer->picked = should_vote(peer) && (peer->seat.votes || sk_raft_caught_up(raft, peer));
+        peer->picked =
+            should_vote(peer) && (peer->seat.votes || (!peer->wanted.waits && sk_raft_caught_up(raft, peer)));
         wanted += should_vote(peer);
         picked += peer->picked;
         coming |= should_vote(peer) && !peer->picked && peer->linked;

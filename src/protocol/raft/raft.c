@@ -537,6 +537,7 @@ static sk_peer_status peer_status(const sk_replica *replica, sk_node_id id)
                                 .linked = peer->linked,
                                 .boot = leads ? peer->boot : 0,
                                 .recovering = leads && peer->recovering,
+                                .catching_up = leads && !peer->seat.votes && !sk_raft_caught_up(raft, peer),
                                 .seat = peer->seat.mark,
                                 .times = sk_raft_seats_now(&raft->seats)->times[peer->seat.id],
                                 .vacant = sk_raft_seats_now(&raft->seats)->known && !peer->seat.mark,
