@@ -192,8 +192,8 @@ def flapping(site):
 
 
 def certificates(site):
-    def issue(name, folder):
-        return site.lines("certificate", name, "--out", site.path(folder))[0]
+    def issue(name, folder, *more):
+        return site.lines("certificate", name, "--out", site.path(folder), *more)[0]
 
     def connect(facts, port=site.mqtt_port(1)):
         context = ssl.create_default_context(cafile=facts["cacert"])
@@ -215,7 +215,17 @@ def certificates(site):
     expect(site.load(sheet), "1 devices added, 1 were there already\n")
     client = log_in(second)
     expect(client.code, 0)
+    third = issue("meter", "third", "--renew", "--days", "9")
+    expect(client.publish("devices/other/a", 1), NOT_AUTHORIZED)  # it is still connected
+    expect(log_in(second).code, 0)
+    check("not used that yet" in site.device("show", "meter") and "meter" not in site.device("list", "expiring", "10"), "it has the old one")
+    client = log_in(third)
+    wait_for("the new one's end counts", lambda: "meter" in site.device("list", "expiring", "10"))
+    expect((client.code, log_in(second).code, client.publish("devices/other/a", 1)), (0, NOT_AUTHORIZED, NOT_AUTHORIZED))
+    unused = issue("meter", "unused", "--renew")
     site.device("revoke", "meter")
+    expect((log_in(third).code, log_in(unused).code), (NOT_AUTHORIZED,) * 2)
+    site.device("certificate", "meter", "--renew", "--out", site.path("late"), code=1)
     expect((client.reason(), log_in(second).code, Client(site.mqtt_port(1), "meter").code), (NOT_AUTHORIZED,) * 3)
     check("revoked or replaced" in skein("refusals", "--addr", site.address(1)), "the refusal says why")
     site.device("set", "meter", "certificate", "yes")

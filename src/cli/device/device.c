@@ -18,6 +18,7 @@ static const sk_flag flags[] = {
     {"--dir", NULL, "DIR", "certificate: the authority's directory (default: the node's)"},
     {"--out", NULL, "DIR", "certificate: where it goes, with its key and ca.crt (default: the device's id)"},
     {"--days", NULL, "DAYS", "certificate: how long it is valid (default 1825)"},
+    {"--renew", NULL, NULL, "certificate: the present one stays valid until the device has used the new one"},
     {"--series", NULL, NULL, "remove: also the series whose label `device` names it"},
     SK_FLAG_DRY_RUN,
     SK_FLAG_YES,

@@ -197,6 +197,8 @@ static void print_device(json_t *device)
     char date[SK_MINUTE_TEXT_SIZE];
     uint64_t expires_ms = (uint64_t)number_at(device, "expires");
     if (expires_ms) add_fact(rows, "expires", json_sprintf("%s UTC", sk_date_minute_text(expires_ms, date)));
+    if (json_object_get(device, "renewal"))
+        add_fact(rows, "renewal", json_string("its next certificate is issued, and it has not used that yet"));
     add_fact(rows, "desired", cell_of(device, "desired"));
     add_fact(rows, "reported", cell_of(device, "reported"));
     if (!is_true(device, "synced")) add_fact(rows, "not reported", cell_of(device, "delta"));

@@ -301,6 +301,27 @@ static bool keeps_dates(sk_server *server)
            sk_resp_field(server->reply, "level")->integer >= SK_LEVEL_5;
 }
 
+static int register_only(sk_device_session *session, const sk_certificate *made)
+{
+    char end[24];
+    snprintf(end, sizeof end, "%lld", (long long)made->not_after * 1000);
+    const char *expires = keeps_dates(&session->server) ? end : NULL;
+    int code = pin(session, "ADD", made->fingerprint, expires, true);
+    if (code || session->server.reply->type != SK_RESP_FAILURE) return code;
+    return pin(session, "SET", made->fingerprint, expires, false);
+}
+
+static int register_next(sk_device_session *session, const sk_certificate *made)
+{
+    char renewal[sizeof made->fingerprint + 24];
+    snprintf(renewal, sizeof renewal, "%s:%lld", made->fingerprint, (long long)made->not_after * 1000);
+    sk_device_add_word(session, "SET");
+    sk_device_add_arguments(session, 1, session->arguments->count);
+    sk_device_add_word(session, SK_DEVICE_OPTION_RENEWAL);
+    sk_device_add_word(session, renewal);
+    return sk_device_call(session);
+}
+
 // certificate ID [OPTION VALUE ...]
 int sk_device_run_certificate(sk_device_session *session)
 {
@@ -320,12 +341,7 @@ int sk_device_run_certificate(sk_device_session *session)
     json_t *facts =
         json_pack("{sssssososo}", "id", id, "fingerprint", made.fingerprint, "cert", path_in(out, "client.crt"), "key",
                   path_in(out, "client.key"), "cacert", path_in(out, SK_TLS_AUTHORITIES));
-    char end[24];
-    snprintf(end, sizeof end, "%lld", (long long)made.not_after * 1000);
-    const char *expires = keeps_dates(&session->server) ? end : NULL;
-    code = pin(session, "ADD", made.fingerprint, expires, true);
-    if (!code && session->server.reply->type == SK_RESP_FAILURE)
-        code = pin(session, "SET", made.fingerprint, expires, false);
+    code = (sk_device_has_flag(session, "--renew") ? register_next : register_only)(session, &made);
     if (code)
         fprintf(stderr, "skein device: the files in %s are of no use, unless `skein device show %s` has %s\n", out, id,
                 made.fingerprint);

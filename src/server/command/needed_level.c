@@ -78,7 +78,9 @@ static bool dates_certificate(const sk_command *row, const sk_request *request)
     if (row->name[0] != 'd' || (strcmp(row->name, "device|add") != 0 && strcmp(row->name, "device|set") != 0))
         return false;
     size_t at = 3;
-    while (at + 1 < request->argc && !sk_slice_equal_nocase(request->argv[at], SK_DEVICE_OPTION_EXPIRES)) at += 2;
+    while (at + 1 < request->argc && !sk_slice_equal_nocase(request->argv[at], SK_DEVICE_OPTION_EXPIRES) &&
+           !sk_slice_equal_nocase(request->argv[at], SK_DEVICE_OPTION_RENEWAL))
+        at += 2;
     return at + 1 < request->argc;
 }
 

@@ -87,8 +87,10 @@ static void write_rows(const sk_keyspace *keyspace, sk_buffer *out)
         sk_device device = sk_device_read(row.bytes);
         if (!sk_device_has_login(&device) && !device.fields[SK_DEVICE_VIA].size) continue;
         sk_buffer_clear(&fields);
-        for (enum sk_device_field field = 0; field <= SK_DEVICE_DISABLED; field++) {
-            bool matters = field == SK_DEVICE_VIA || field == SK_DEVICE_USER || field >= SK_DEVICE_SHA256;
+        enum sk_device_field last = device.fields[SK_DEVICE_RENEWAL].size ? SK_DEVICE_RENEWAL : SK_DEVICE_DISABLED;
+        for (enum sk_device_field field = 0; field <= last; field++) {
+            bool matters = field == SK_DEVICE_VIA || field == SK_DEVICE_USER || field == SK_DEVICE_RENEWAL ||
+                           (field >= SK_DEVICE_SHA256 && field <= SK_DEVICE_DISABLED);
             sk_write_sized(&fields, matters ? device.fields[field] : (sk_slice){0});
         }
         sk_write_sized(out, id);

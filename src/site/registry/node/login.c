@@ -10,7 +10,7 @@
 #include "site/broker/node/owner.h"
 #include "site/broker/node/refusal.h"
 #include "site/registry/node/kept.h"
-#include "site/registry/state/store.h"
+#include "site/registry/state/apply.h"
 
 // Changes with anything that a login depends on. Never 0.
 static uint64_t credential_of(const sk_device *device)
@@ -114,6 +114,15 @@ static enum sk_mqtt_verdict log_in_by_certificate(sk_devices *devices, sk_mqtt_c
     bool is_pinned = sk_device_is_pinned(&device);
     if (is_pinned ? sk_slice_equal(accepted, sk_admission_fingerprint(client)) : accepted.size && !is_prefixed)
         return accept_device(devices, connection, id, &device, user);
+    sk_device next;
+    sk_slice shown = sk_admission_fingerprint(client);
+    if (sk_device_renewed(&device, &next) && sk_slice_equal(next.fields[SK_DEVICE_CERTIFICATE], shown)) {
+        enum sk_mqtt_verdict verdict = accept_device(devices, connection, id, &next, user);
+        if (*user && devices->broker->attachment.id) // else both stay valid until its next login
+            sk_mqtt_log_add(devices->broker,
+                            SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_RENEWED, .name = id, .bytes = shown));
+        return verdict;
+    }
     if (!is_pinned && !sk_device_shows_issued(client)) return SK_MQTT_NOT_MINE;
     return refuse(devices, connection, id, "its certificate has been revoked or replaced");
 }
@@ -152,6 +161,8 @@ void sk_device_check_login(sk_devices *devices, sk_slice id)
     if (!connection) return;
     sk_device_get(devices->broker->keyspace, id, &device);
     if (connection->credential == (sk_device_has_login(&device) ? credential_of(&device) : 0)) return;
+    sk_device next;
+    if (sk_device_renewed(&device, &next) && connection->credential == credential_of(&next)) return;
     devices->revocations++;
     sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, "the device's login has changed");
 }

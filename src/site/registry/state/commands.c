@@ -185,7 +185,7 @@ static void reply_device(sk_command_call *call, sk_device_hit hit, enum detail d
                     call->context->level >= SK_LEVEL_4);
     bool is_pinned = sk_device_is_pinned(&device);
     uint64_t expires_ms = sk_device_expires_ms(&device);
-    sk_reply_map(reply, PAIRS + more[detail] + is_pinned + (expires_ms != 0));
+    sk_reply_map(reply, PAIRS + more[detail] + is_pinned + (expires_ms != 0) + (fields[SK_DEVICE_RENEWAL].size != 0));
     sk_pair_bytes(reply, "id", hit.id);
     for (enum sk_device_field field = 0; field < SK_DEVICE_EVERY; field++)
         sk_pair_bytes(reply, sk_device_field_name(field), fields[field]);
@@ -195,6 +195,7 @@ static void reply_device(sk_command_call *call, sk_device_hit hit, enum detail d
     sk_pair_integer(reply, "certificate", fields[SK_DEVICE_CERTIFICATE].size && !sk_device_is_revoked(&device));
     if (is_pinned) sk_pair_bytes(reply, "fingerprint", fields[SK_DEVICE_CERTIFICATE]);
     if (expires_ms) sk_pair_integer(reply, SK_DEVICE_OPTION_EXPIRES, expires_ms);
+    if (fields[SK_DEVICE_RENEWAL].size) sk_pair_bytes(reply, SK_DEVICE_OPTION_RENEWAL, fields[SK_DEVICE_RENEWAL]);
     sk_pair_integer(reply, "disabled", fields[SK_DEVICE_DISABLED].size > 0);
     sk_pair_bytes(reply, "adopted", fields[SK_DEVICE_ADOPTED]);
     sk_pair_bytes(reply, "presence", sk_slice_text(sk_presence_name(presence.state)));

@@ -51,9 +51,22 @@ static void enrol(sk_mqtt_change *change, sk_slice id, sk_slice hashes)
     sk_device_draft_deinit(&draft);
 }
 
+static void renew(sk_mqtt_change *change, sk_slice id, sk_slice fingerprint)
+{
+    sk_device device, next;
+    if (!sk_device_get(change->keyspace, id, &device) || !sk_device_renewed(&device, &next) ||
+        !sk_slice_equal(next.fields[SK_DEVICE_CERTIFICATE], fingerprint))
+        return;
+    sk_device_draft draft;
+    sk_device_draft_init(&draft, &next);
+    sk_device_save(change, id, &draft);
+    sk_device_draft_deinit(&draft);
+}
+
 static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step)
 {
     if (step->kind == SK_MQTT_STEP_ENROL) enrol(change, step->name, step->bytes);
+    else if (step->notice == SK_DEVICE_RENEWED) renew(change, step->name, step->bytes);
     else notice(change, attachment, step->name, step->notice);
 }
 

@@ -53,6 +53,17 @@ uint64_t sk_device_expires_ms(const sk_device *device)
     return text.size && sk_number_parse(text, &ms) ? (uint64_t)ms : 0;
 }
 
+bool sk_device_renewed(const sk_device *device, sk_device *out)
+{
+    sk_slice rest = device->fields[SK_DEVICE_RENEWAL];
+    *out = *device;
+    if (!rest.size) return false;
+    sk_text_next(&rest, ':', &out->fields[SK_DEVICE_CERTIFICATE]);
+    out->fields[SK_DEVICE_EXPIRES] = rest;
+    out->fields[SK_DEVICE_RENEWAL].size = 0;
+    return true;
+}
+
 // ---- Changing ----
 
 void sk_device_draft_init(sk_device_draft *draft, const sk_device *from)
@@ -153,6 +164,19 @@ static bool read_expiry(sk_slice text, uint8_t digits[SK_NUMBER_SIZE_MAX], sk_sl
     return true;
 }
 
+static const char *check_renewal(const sk_device_draft *draft, sk_slice text)
+{
+    uint8_t bytes[16];
+    sk_slice present = sk_buffer_slice(&draft->fields[SK_DEVICE_CERTIFICATE]), fingerprint;
+    int64_t ms;
+    if (!sk_text_next(&text, ':', &fingerprint) || !sk_text_read_hex(fingerprint, bytes, sizeof bytes) || !text.size ||
+        !sk_number_parse(text, &ms) || ms <= 0)
+        return "takes a fingerprint, a colon, and that certificate's end in milliseconds since 1970";
+    return present.size && !sk_slice_equal(present, sk_slice_text("revoked"))
+               ? NULL
+               : "is for a device that has a certificate";
+}
+
 static const char *set_field(sk_device_draft *draft, enum sk_device_field field, sk_slice text)
 {
     int64_t seconds = 0;
@@ -179,6 +203,9 @@ static const char *set_field(sk_device_draft *draft, enum sk_device_field field,
         if (text.size && !read_expiry(text, digits, &text))
             return "takes a time such as 2031-05-17T00:00:00Z, or milliseconds since 1970";
         break;
+    case SK_DEVICE_RENEWAL:
+        if (text.size && check_renewal(draft, text)) return check_renewal(draft, text);
+        break;
     case SK_DEVICE_CERTIFICATE:
     case SK_DEVICE_DISABLED:
         if (field == SK_DEVICE_CERTIFICATE && is_pin(text)) break;
@@ -201,7 +228,10 @@ const char *sk_device_draft_edit(sk_device_draft *draft, const sk_slice *options
             field++;
         if (!draft->is_below_level_5 && sk_slice_equal_nocase(options[*wrong], SK_DEVICE_OPTION_EXPIRES))
             field = SK_DEVICE_EXPIRES;
+        if (!draft->is_below_level_5 && sk_slice_equal_nocase(options[*wrong], SK_DEVICE_OPTION_RENEWAL))
+            field = SK_DEVICE_RENEWAL;
         if (field == SK_DEVICE_ANNOUNCED) return "is no option of a device: see DEVICE HELP";
+        if (field == SK_DEVICE_CERTIFICATE) sk_buffer_clear(&draft->fields[SK_DEVICE_RENEWAL]);
         is_dated |= field == SK_DEVICE_EXPIRES;
         // The date was that of the certificate before.
         if (field == SK_DEVICE_CERTIFICATE && !is_dated && *wrong + 1 < count &&

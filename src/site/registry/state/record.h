@@ -37,10 +37,12 @@ enum sk_device_field {
     SK_DEVICE_KEPT,      // "yes": it outlasts its announcements
     // From level 5 on. Empty ones at the end of a record are left out.
     SK_DEVICE_EXPIRES, // when its certificate ends, in milliseconds since 1970; an option
+    SK_DEVICE_RENEWAL, // "FINGERPRINT:END" of its next certificate, which replaces the present one at its first login
     SK_DEVICE_FIELDS
 };
 
 #define SK_DEVICE_OPTION_EXPIRES "expires"
+#define SK_DEVICE_OPTION_RENEWAL "renewal"
 
 typedef struct sk_device {
     sk_slice fields[SK_DEVICE_FIELDS];
@@ -52,6 +54,8 @@ bool sk_device_is_word(sk_slice text);                        // an id, kind, ca
 bool sk_device_point(const sk_device *device, sk_geo_point *out);
 uint32_t sk_device_every_s(const sk_device *device);    // 0: it does not sleep
 uint64_t sk_device_expires_ms(const sk_device *device); // 0: it is not known
+// The record as it will be once the device has used its next certificate. False: it has none, and `out` is the same.
+bool sk_device_renewed(const sk_device *device, sk_device *out);
 
 static inline bool sk_device_has_credential(const sk_device *device)
 {
