@@ -96,7 +96,7 @@ static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
     if (strcmp(own->name, name) != 0 || now >= own->not_after) return false; // another's work, or a clock to doubt
     if (renewal->renewed_at && sk_clock_boot() < renewal->renewed_at + renewal_pause) return false;
     list_missing(renewal->security, hosts);
-    bool due = hosts->size || own->not_after - now < life / 3 || now < own->not_before ||
+    bool due = hosts->size || sk_pki_is_aging(own, now) || now < own->not_before ||
                life > (int64_t)SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S;
     sk_pki_list_hosts(renewal->security->config.tls_dir, hosts);
     sk_buffer_append_byte(hosts, 0);
@@ -192,6 +192,8 @@ static void visit(sk_renewal *renewal, sk_node_id peer)
 {
     const sk_security *security = renewal->security;
     if (!security->tls) return;
+    // A machine without a clock battery starts at the day when it stopped, and learns the true one later.
+    if (wall_s() >= security->tls->own.not_after && sk_security_extend(security)) renewal->ops->reload(renewal);
     if (security->issues && security->config.share_key) send_message(renewal, peer, OFFER, (sk_slice){0});
     want_key(renewal, peer);
     sk_buffer hosts = {0};

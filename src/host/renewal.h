@@ -7,7 +7,7 @@
 //     ASK     time, public key, hosts    my certificate is due. Ignored unless our clocks agree
 //     ANSWER  PEM, or nothing            nothing: your clock is right, but I have no key
 //
-// A certificate is due in the last third of its life, if it lasts too long or has not begun, and if it lacks an address
+// A certificate is due when it is aging (tls/pki.h), if it lasts too long or has not begun, and if it lacks an address
 // of this node. The node's key stays, so one rename replaces it. A node that has peers signs for itself only once one
 // has confirmed its clock: a certificate from a wrong date would lock it out.
 #ifndef SK_HOST_RENEWAL_H

@@ -77,6 +77,19 @@ static bool load(sk_security *security, sk_tls_problem *problem)
     return true;
 }
 
+bool sk_security_extend(const sk_security *security)
+{
+    sk_tls_problem problem;
+    bool done = sk_pki_extend(security->config.tls_dir, security->self, &problem);
+    if (done) sk_log(security->sink, SK_LOG_WARN, "msg=\"the certificate had expired, and is extended\"");
+    else if (*problem.text)
+        sk_log(security->sink, SK_LOG_ERROR,
+               "msg=\"the certificate has expired. If the clock is right, run 'skein member replace %u' on another "
+               "machine, and its line here with --anew\" why=\"%s\"",
+               security->self, problem.text);
+    return done;
+}
+
 static void on_look(uv_timer_t *timer)
 {
     sk_security *security = timer->data;
@@ -192,9 +205,10 @@ void sk_security_notice(sk_security *security, int fd)
 {
     if (!security->tls) return;
     const sk_certificate *own = &security->tls->own;
-    int64_t left = own->not_after - (int64_t)(sk_clock_wall_us() / 1000000);
+    int64_t wall_s = (int64_t)(sk_clock_wall_us() / 1000000);
     sk_ns now = sk_clock_boot();
-    bool aging = left < (own->not_after - own->not_before) / 3 && now >= security->noticed_at + aging_pause;
+    bool aging =
+        sk_pki_is_aging(own, wall_s) && (now >= security->noticed_at + aging_pause || wall_s >= own->not_after);
     sk_socket_address local = {.size = sizeof local.bytes};
     char text[SK_ADDRESS_TEXT_MAX];
     sk_address address = {0};
@@ -322,6 +336,7 @@ int sk_security_open(sk_security *security, const sk_security_config *config, sk
         sk_budget_init(&security->budgets[port], limits[port], sk_random_u64());
     sk_tls_problem why = {0};
     if (!*config->tls_dir || load(security, &why)) return 0;
+    if (why.by_clock && sk_security_extend(security) && load(security, &why)) return 0;
     snprintf(problem, problem_size, "tls-dir: %s%s", why.text,
              why.by_clock ? " (if this machine's clock is right)" : "");
     return why.by_clock ? SK_EBUSY : SK_EINVAL;

@@ -52,6 +52,7 @@ void sk_security_stop(sk_security *security);
 void sk_security_close(sk_security *security); // once the loop has released all streams
 void sk_security_reload(sk_security *security);
 void sk_security_find_key(sk_security *security);       // only the authority's
+bool sk_security_extend(const sk_security *security);   // sk_pki_extend, with a line in the log
 void sk_security_look_soon(sk_security *security);      // after a change of `floating`
 void sk_security_notice(sk_security *security, int fd); // a new connection may show a new address, or a new date
 

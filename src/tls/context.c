@@ -73,10 +73,9 @@ static bool check_own(sk_tls *tls, const sk_tls_config *config, sk_x509_list **c
 {
     tls->own = sk_x509_describe(sk_x509_at(*chain, 0));
     // A reload keeps the old bound for this check, so that a certificate from the future does not replace a good one.
-    sk_trust_rules rules = {.authorities = tls->authorities,
-                            .server = true,
-                            .node = true,
-                            .time_min = tls->time_min ? tls->time_min : tls->own.not_before};
+    sk_trust_rules rules = {
+        .authorities = tls->authorities, .server = true, .node = true, .time_min = tls->own.not_before};
+    if (tls->time_min && tls->time_min < rules.time_min) rules.time_min = tls->time_min;
     sk_x509_list *path = NULL;
     int error = sk_verify_chain(&rules, sk_x509_at(*chain, 0), *chain, &path);
     problem->by_clock = error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;

@@ -138,7 +138,7 @@ typedef struct authority {
 
 typedef struct profile {
     const char *name;
-    int days;
+    int days, days_back;
     const char *constraints, *usage, *purposes, *names, *limits; // extensions in OpenSSL's notation; NULL: left out
     X509_EXTENSION *inherited;
 } profile;
@@ -154,7 +154,7 @@ static bool certify(const authority *by, const profile *what, EVP_PKEY *key, sk_
     bool ok = made && sk_ssl.X509_set_version(made, X509_VERSION_3) && sk_ssl.X509_set_pubkey(made, key) &&
               sk_ssl.RAND_bytes((uint8_t *)&serial, sizeof serial) == 1 &&
               sk_ssl.ASN1_INTEGER_set_uint64(sk_ssl.X509_get_serialNumber(made), serial) &&
-              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notBefore(made), -1, 0, NULL) &&
+              sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notBefore(made), -1 - what->days_back, 0, NULL) &&
               sk_ssl.X509_time_adj_ex(sk_ssl.X509_getm_notAfter(made), what->days, 0, NULL) &&
               sk_ssl.X509_NAME_add_entry_by_NID(sk_ssl.X509_get_subject_name(made), NID_commonName, MBSTRING_ASC,
                                                 (const uint8_t *)what->name, -1, -1, 0) &&
@@ -339,6 +339,7 @@ bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *
     snprintf(node, sizeof node, SK_PKI_NODE_NAME, subject->node);
     profile what = {.name = subject->node ? node : subject->user,
                     .days = subject->node && subject->days > SK_PKI_NODE_DAYS ? SK_PKI_NODE_DAYS : subject->days,
+                    .days_back = subject->days_back,
                     .constraints = "critical,CA:FALSE",
                     .usage = "critical,digitalSignature",
                     .purposes = subject->node ? "serverAuth,clientAuth" : "clientAuth",
@@ -482,6 +483,39 @@ bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificat
     sk_x509_list_free(trusted);
     sk_ssl.EVP_PKEY_free(key);
     return ok;
+}
+
+bool sk_pki_extend(const char *dir, uint32_t node, sk_tls_problem *problem)
+{
+    enum { OFF_DAYS_MAX = 5 * 365 }; // beyond that, a wrong clock is more likely
+    sk_certificate own = {0};
+    char name[SK_TLS_NAME_MAX];
+    snprintf(name, sizeof name, SK_PKI_NODE_NAME, node);
+    if (!sk_pki_describe(dir, SK_TLS_NODE_CERT, &own, &(size_t){1}, problem)) return false;
+    int64_t now = time(NULL);
+    *problem->text = 0;
+    if (strcmp(own.name, name) != 0 || now < own.not_after || (now - own.not_after) / SK_TLS_DAY_S > OFF_DAYS_MAX)
+        return false;
+    sk_buffer hosts = {0};
+    sk_pki_list_hosts(dir, &hosts);
+    sk_buffer_append_byte(&hosts, 0);
+    sk_pki_subject subject = {.node = node,
+                              .hosts = (const char *)hosts.data,
+                              .days = URGENT_DAYS,
+                              .days_back = (int)((now - own.not_before) / SK_TLS_DAY_S)};
+    sk_pki_bundle bundle = {0};
+    bool ok = sk_pki_own_public_key(dir, &bundle, problem) && sk_pki_sign(dir, &subject, &bundle, problem) &&
+              sk_pki_take_certificate(dir, node, sk_buffer_slice(&bundle.certificate), problem);
+    sk_pki_bundle_deinit(&bundle);
+    sk_buffer_deinit(&hosts);
+    return ok;
+}
+
+bool sk_pki_is_aging(const sk_certificate *certificate, int64_t now)
+{
+    const int64_t reserve = (int64_t)400 * SK_TLS_DAY_S;
+    int64_t life = certificate->not_after - certificate->not_before, left = certificate->not_after - now;
+    return left < life / 3 || (life > 2 * reserve && left < reserve);
 }
 
 bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem)

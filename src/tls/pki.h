@@ -23,6 +23,7 @@ typedef struct sk_pki_subject {
     const char *user;   // of a client
     const char *hosts;  // of a node: its names and addresses, separated by commas; loopback is always added
     int days;           // for a node, at most SK_PKI_NODE_DAYS are given
+    int days_back;      // it begins so much earlier than usual
     bool is_device;     // `user` is a device's name in its certificate, which the caller has checked
     const char *limits; // sk_pki_init: as for sk_pki_add_authority
 } sk_pki_subject;
@@ -68,6 +69,11 @@ bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_proble
 // Replaces the node's certificate, if this one is for its number and key. One from another authority is taken only once
 // the operator has had a week to spread that, unless the present one is about to end.
 bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, sk_tls_problem *problem);
+// Gives the node's certificate, which has expired, another month. It keeps its first day, so it is valid whether or not
+// the clock is right, and is due for a proper renewal. False with an empty `problem`: it is no such certificate of ours.
+bool sk_pki_extend(const char *dir, uint32_t node, sk_tls_problem *problem);
+// In the last third of its life. One of full length has over a year left, so its machine can be off for that long.
+bool sk_pki_is_aging(const sk_certificate *certificate, int64_t now);
 bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem); // key and authorities
 bool sk_pki_import_authority(const char *dir, sk_slice authorities, sk_slice key, sk_tls_problem *problem);
 // Stores the key of a trusted authority. False with an empty `problem`: the directory has as new a key, or one that is

@@ -38,6 +38,8 @@ static bool set_rules(X509_STORE_CTX *context, const sk_trust_rules *rules, cons
         sk_ssl.X509_VERIFY_PARAM_set_time(parameters, (time_t)rules->time_min);
         sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
     }
+    // A fresh card has the date of its image, which may be before the site was made. The token vouches for the present.
+    if (rules->pin) sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
     if (rules->host && (by_subject || !sk_ssl.X509_VERIFY_PARAM_set1_ip_asc(parameters, rules->host)) &&
         !(*rules->host && sk_ssl.X509_VERIFY_PARAM_set1_host(parameters, rules->host, 0)))
         return false;

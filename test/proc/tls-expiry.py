@@ -1,0 +1,98 @@
+# all: restarts a cluster at several dates
+"""No date keeps a site from starting: after years without power, with a clock far ahead, on a fresh card, or in 1970."""
+import os
+import sys
+import time
+from pathlib import Path
+
+from cryptography import x509
+
+from harness import BUILD, ROOT, Resp, check, expect, run, wait_for
+from secure import Site, skein, works
+
+sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
+import control  # noqa: E402
+
+DAY = 86400
+
+
+def clock_at(site, day):
+    clock = control.Control(site.path("clock"))
+    clock.set_wall(day * DAY)
+    return clock, {"LD_PRELOAD": os.path.join(BUILD, "nemesis-shim.so"), **control.environment(clock)}
+
+
+def serves(site, number):
+    with Resp(site.port(number), 30) as client:
+        return works(client, "SET", "k", "v")
+
+
+def await_certificate(site, number, day):
+    """One of full length, made on that day."""
+    def is_there():
+        serves(site, number)  # a connection makes it look
+        made = x509.load_pem_x509_certificate(Path(site.path(f"{number}/tls/node.crt")).read_bytes())
+        return abs((made.not_valid_after.timestamp() - time.time()) / DAY - day - 823) < 2
+    wait_for(f"node {number} has a certificate of day {day}", is_there, 90, 0.2)
+    wait_for(f"node {number} serves on day {day}", lambda: serves(site, number), 60, 0.1)
+
+
+def await_trouble(site, name, is_there):
+    with Resp(site.port(1), 30) as client:
+        wait_for(f"{name}: {is_there}", lambda: (name.encode() in client.call("INFO")) == is_there, 60, 0.1)
+
+
+def years_pass():
+    with Site(2) as site:
+        site.start_all()
+        site.wait_log(2, "now has a copy of the authority's key")
+        expect(site.stop(2), 0)
+        clock, shimmed = clock_at(site, 1000)  # only this clock is ahead, and is then set
+        site.start(2, environment=shimmed)
+        site.wait_log(2, "is extended")
+        clock.set_wall(0)
+        await_certificate(site, 2, 0)
+        for day in 430, 1400:  # a year is still left; it has expired
+            expect([site.stop(1), site.stop(2)], [0, 0])
+            clock.set_wall(day * DAY)
+            for number in 1, 2:
+                site.start(number, environment=shimmed)
+            for number in 1, 2:
+                await_certificate(site, number, day)
+        clock.set_wall(2400 * DAY)  # the time server answers only after the start
+        for number in 1, 2:
+            await_certificate(site, number, 2400)
+
+
+def fresh_card():
+    with Site() as site:
+        site.start_all()
+        wait_for("it serves", lambda: serves(site, 1))
+        token = skein("member", "token", "-p", site.port(1)).strip()
+        site.start(2, "--join", f"127.0.0.1:{site.port(1)}", "--token", token, environment=clock_at(site, -200)[1])
+        site.wait_log(2, "now has a copy of the authority's key")
+
+
+def alerts():
+    with Site() as site:
+        notes = Path(site.path("1/setup"))
+        notes.write_text("unfinished = join\n")
+        clock, shimmed = clock_at(site, 1 - time.time() / DAY)
+        site.start(1, environment=shimmed)
+        await_trouble(site, "clock_unset", True)
+        clock.set_wall(0)
+        await_trouble(site, "clock_unset", False)
+        clock.set("skipped_ns", 100 * 10**9)
+        await_trouble(site, "setup_unfinished", True)
+        check("sudo skein-setup --finish" in skein("status", "-p", site.port(1)), "it names no command")
+        notes.write_text("")
+        site.reload(1)
+        await_trouble(site, "setup_unfinished", False)
+
+
+def main():
+    for part in years_pass, fresh_card, alerts:
+        part()
+
+
+run(main)
