@@ -102,7 +102,8 @@ int sk_found_check(const sk_settings *settings, const sk_identity *identity, cha
     int error = sk_settings_founders(settings->peers, founders, &count, problem, problem_size);
     SK_ASSERT(error == 0);
     // Otherwise `peers` only says where to look first: the members may have changed since.
-    if (count < 2 || identity->founder_count > 1) return 0;
+    bool is_restored = !*identity->founders[0].address;
+    if (count < 2 || identity->founder_count > 1 || is_restored) return 0;
     snprintf(problem, problem_size,
              "peers: %s was founded as a cluster of one already: leave peers out, and grow it with skein member add",
              settings->dir);

@@ -53,6 +53,8 @@ typedef struct daemon_state {
     uint16_t http_port; // 0: none
     char problem[SK_PROBLEM_MAX];
     sk_reload reload;
+    sk_setup_state setup;
+    bool has_settled;
 } daemon_state;
 
 static daemon_state state; // one a process; a signal handler must find it
@@ -331,14 +333,21 @@ static bool watch_readiness(void *context)
 }
 
 // The start goes on after readiness: the broker joins in, and a new site gets its settings.
-static bool watch_start(void *context)
+static bool watch_start(daemon_state *daemon)
 {
     static const sk_ns settling = 10 * SK_S;
-    daemon_state *daemon = context;
     if (!daemon->ready_at && !watch_readiness(daemon)) daemon->ready_at = sk_clock_boot();
     if (!daemon->ready_at || sk_clock_boot() < daemon->ready_at + settling) return true;
     sk_host_release_code();
     return false;
+}
+
+static bool after_turn(void *context)
+{
+    daemon_state *daemon = context;
+    if (!daemon->has_settled) daemon->has_settled = !watch_start(daemon);
+    sk_setup_turn(&daemon->setup, daemon->host, daemon->node);
+    return true;
 }
 
 // ---- The process ----
@@ -508,7 +517,7 @@ static int serve(daemon_state *daemon)
 {
     int status = open_node(daemon);
     if (status) return status;
-    sk_host_set_watch(daemon->host, watch_start, daemon);
+    sk_host_set_watch(daemon->host, after_turn, daemon);
     const sk_settings *settings = &daemon->options.settings;
     sk_runner_login_keep(&daemon->reload.runner, settings->dir, settings->bind, sk_host_client_port(daemon->host),
                          daemon->log);
@@ -552,10 +561,13 @@ static int run_daemon(daemon_state *daemon)
     sk_identity_copy_repair(daemon->interface, daemon->log);
     status = establish_identity(daemon);
     if (!status) sk_identity_copy_keep(daemon->interface, &daemon->identity, daemon->log);
+    sk_setup_init(&daemon->setup, &daemon->options.settings);
     if (!status) status = listen_ports(daemon);
     if (!status) status = listen_http(daemon);
     if (!status) status = listen_mqtt(daemon);
     if (status) return status;
+    daemon->reload.setup = &daemon->setup;
+    sk_setup_reload(&daemon->setup, daemon->host);
     say_start(daemon);
     check_certificate_host(daemon);
     const char *why = sk_sandbox_enter(daemon->options.settings.seccomp);

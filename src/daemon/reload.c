@@ -78,6 +78,7 @@ static bool compare(const sk_reload *reload, const sk_settings *file, sk_setting
 static void on_reload(void *context)
 {
     sk_reload *reload = context;
+    if (reload->setup) sk_setup_reload(reload->setup, reload->host);
     if (!reload->options->config) return;
     sk_settings *file = sk_alloc(sizeof *file), *draft = sk_alloc(sizeof *draft);
     *draft = reload->options->settings;

@@ -5,12 +5,14 @@
 
 #include "daemon/options.h"
 #include "daemon/runner_login.h"
+#include "daemon/setup.h"
 #include "host/host.h"
 
 typedef struct sk_reload {
     sk_options *options;
     sk_host *host;
     sk_log_sink *log;
+    sk_setup_state *setup; // is read again too; may be NULL
     size_t port_count;
     sk_runner_login runner;                 // it names one of the ports
     uint32_t in_file[SK_SETTING_COUNT_MAX]; // a hash of each setting as the file had it when it took effect

@@ -302,8 +302,11 @@ static bool next_address(sk_host_peer *peer, sk_address *out)
         if (config->addresses[i].id == peer->id) choices[0] = config->addresses[i].address;
     }
     if ((*choices[0] && config->peers_fixed) || !strcmp(choices[0], choices[1])) choices[1] = "";
-    for (int tries = 0; tries < 3; tries++) {
-        if (sk_address_parse(choices[peer->attempts++ % 3], out) && !sk_address_is_any(out->host)) return true;
+    uint32_t guesses = peer->peers->guess_count, count = guesses + 3;
+    for (uint32_t tries = 0; tries < count; tries++) {
+        uint32_t at = peer->attempts++ % count;
+        const char *choice = at < guesses ? peer->peers->guesses[at] : choices[at - guesses];
+        if (sk_address_parse(choice, out) && !sk_address_is_any(out->host)) return true;
     }
     return false;
 }

@@ -54,6 +54,8 @@ struct sk_peers {
     sk_list links; // all
     size_t count;
     sk_host_peer list[2 * SK_NODES_MAX]; // a hello may add peers a turn before the node removes the old ones
+    char guesses[SK_NODES_MAX][SK_ADDRESS_SIZE_MAX]; // where any peer may be (moving.h)
+    uint32_t guess_count;
     char why[SK_LINK_WHY_MAX];
 };
 

@@ -17,7 +17,8 @@ void sk_cli_level_advise(const sk_endpoint *entry)
     }
     if (offered > level)
         printf("the cluster is at level %lld, and all nodes offer %lld: the corrections of the newer release wait for "
-               "`skein call NODE LEVEL RAISE`, after which no node can go back\n",
+               "`sudo skein-setup --upgrade` (without the package, `skein call NODE LEVEL RAISE`), after which no node "
+               "can go back\n",
                level, offered);
     json_decref(levels);
 }

@@ -150,9 +150,11 @@ static void print_join(member_session *session, const char *token, const char *r
     printf("On the new machine, with an empty directory and its own network settings:\n\n"
            "    skeind %s--join %s --token %s\n",
            witness, address, token);
+    char place[32] = "";
+    if (old && sk_cli_value(session->arguments, "--new-number")) snprintf(place, sizeof place, "--place %lu ", old->id);
     if (strchr(token, '.'))
-        printf("\nOr, with the Debian package:\n\n    sudo skein-setup ITS-ADDRESS %s--join %s --token %s\n", witness,
-               address, token);
+        printf("\nOr, with the Debian package:\n\n    sudo skein-setup ITS-ADDRESS %s%s--join %s --token %s\n", witness,
+               place, address, token);
 }
 
 // `replaces` may be NULL.

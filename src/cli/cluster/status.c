@@ -186,10 +186,7 @@ static int verdict(const sk_cluster_view *cluster, const json_t *report)
         if (!writable) return SK_EXIT_TRY_LATER;
     }
     for (const sk_node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
-        const json_t *heard = relayed(report, node);
-        if (node->answered ? node->trouble_count : !heard || json_array_size(json_object_get(heard, "troubles")))
-            return SK_EXIT_FAILED;
-        if (node->changing) return SK_EXIT_FAILED;
+        if (!node->answered || node->trouble_count || node->changing) return SK_EXIT_FAILED;
         for (size_t i = 0; most && i < most->space_count; i++) {
             space_access there = access_at(cluster, node, report, &most->spaces[i]);
             if (there.known && !there.writable && strcmp(there.why, "this node is a witness") != 0)

@@ -63,6 +63,7 @@ typedef struct sk_troubles {
     sk_ns descriptors_at; // when the host last ran out of descriptors; 0: never
     sk_ns disk_since;     // since when the disk has been busy without progress
     uint64_t disk_durable;
+    bool address_lost, setup_unfinished; // the daemon sets these
 } sk_troubles;
 
 // When this node did not see the site store (server/report/outage.h).

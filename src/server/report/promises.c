@@ -100,12 +100,24 @@ static void judge_store(const judgement *self)
 
 // ---- node/N ----
 
+static const char *remedy_for_absence(const judgement *self, sk_node_id id)
+{
+    const sk_members *members = &self->node->members;
+    const sk_member_record *member = sk_member_table_find(&members->table, id);
+    if (self->node->troubles.address_lost) return ""; // which has its own
+    if (!sk_members_reach_majority(members))
+        return ". If most machines are dead for good, run on one that lives: sudo skein-setup --recover";
+    if (member && member->state == SK_STATE_JOINING)
+        return PRINT(". It has not finished joining. To give it up: sudo skein member remove %u", id);
+    return PRINT(". If it is dead for good: sudo skein member replace %u", id);
+}
+
 static void add_absence(const judgement *self, sk_node_id id)
 {
     const sk_peer *peer = sk_members_peer(&self->node->members, id);
     const char *address = peer && peer->client_address[0] ? PRINT(" (%s)", peer->client_address) : "";
     add(self, SK_PROMISE_BROKEN, PRINT("node/%u", id), PRINT("Node %u is out of reach", id),
-        PRINT("Node %u%s is down or cut off: see skein status", id, address));
+        PRINT("Node %u%s is down or cut off: see skein status%s", id, address, remedy_for_absence(self, id)));
 }
 
 static void add_troubles(const judgement *self, const sk_member_health *member, uint64_t bits)

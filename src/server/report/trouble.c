@@ -173,7 +173,9 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_replicas_differ: return node->scrub.replicas_differ || any_space(node, is_disputed);
     case SK_TROUBLE_refilling:
         return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
-    case SK_TROUBLE_no_majority: return !reaches_majority(node) && node->env.now >= node->env.started + start_patience;
+    case SK_TROUBLE_no_majority:
+        return !reaches_majority(node) && !node->troubles.address_lost &&
+               node->env.now >= node->env.started + start_patience;
     case SK_TROUBLE_majority_replaced: return majority_replaced(node);
     case SK_TROUBLE_voter_absent: return any_space(node, has_absent_voter);
     case SK_TROUBLE_clock_wrong: return sk_wall_look(&node->members).own_wrong;
@@ -203,6 +205,10 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
     case SK_TROUBLE_rollout_stopped: return sk_devices_have_stopped_rollout(&node->devices);
     case SK_TROUBLE_over_share: return sk_shares_next_excess(node, &(sk_excess_walk){0});
+    case SK_TROUBLE_clock_unset:
+        return sk_wall_own_ms(&node->members) < SK_WALL_BEGIN_MS && !sk_wall_look(&node->members).own_wrong;
+    case SK_TROUBLE_address_lost: return node->troubles.address_lost;
+    case SK_TROUBLE_setup_unfinished: return node->troubles.setup_unfinished;
     case SK_TROUBLE_COUNT: break;
     }
     return false;

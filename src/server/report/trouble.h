@@ -28,7 +28,8 @@
       "a peer holds other data than it does: its log says where; see 'The scrub' in docs/manual/recovery.md")          \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \
                  "and still elect no leader, see 'A lost majority' in docs/manual/recovery.md")                        \
-    X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network")          \
+    X(no_majority, "it reaches too few of the other nodes for a majority: start them, or repair the network. If "      \
+                   "they are dead for good, run on its machine: sudo skein-setup --recover")                           \
     X(majority_replaced,                                                                                               \
       "too many nodes have a new or copied directory to elect a leader: bring the originals back, or stop "            \
       "this node and run 'skein recover --dir DIR' on it (writes that only the originals had are "                     \
@@ -70,7 +71,12 @@
                         "history-max or make room on the smallest disk")                                               \
     X(disk_small, "its disk is too small for the site's history: remove other files from it, replace it by a "         \
                   "larger one, or lower history-max")                                                                  \
-    X(over_share, "a device or a login takes more than its share, and is refused or slowed: see skein device costs")
+    X(over_share, "a device or a login takes more than its share, and is refused or slowed: see skein device costs")   \
+    X(clock_unset,                                                                                                     \
+      "its clock has not been set, so readings get wrong times: give it a time server, or a clock battery")            \
+    X(address_lost, "its machine has lost its address. After a new router, run on one machine: sudo skein-setup "      \
+                    "NEW-ADDRESS --moved OTHER-ADDRESS,OTHER-ADDRESS --virtual-ip NEW-IP")                             \
+    X(setup_unfinished, "skein-setup has not finished on its machine. Run there: sudo skein-setup --finish")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,

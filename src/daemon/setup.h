@@ -1,0 +1,32 @@
+// The daemon's side of skein-setup. They talk through three files in the data directory, since a machine that is being
+// set up has no login yet. A node without the first does none of this.
+//
+//   setup    from skein-setup, read at the start and at SIGHUP. `key = value`:
+//              address     the host in `advertise`, if it was this machine's own and not a router's
+//              others      further addresses to try for any peer, after the whole site has moved
+//              inherits    the settings are not complete yet, and must not replace the record of the machine before
+//              unfinished  skein-setup has more to do
+//   places   for skein-setup, while the node inherits: the records of place.h
+//   moved    "OLD NEW": the machine has lost `address`, and has linked to a peer from another, which it now announces
+#ifndef SK_DAEMON_SETUP_H
+#define SK_DAEMON_SETUP_H
+
+#include "daemon/place.h"
+#include "host/host.h"
+
+typedef struct sk_setup_state {
+    sk_settings *settings;
+    bool exists, inherits, is_unfinished;
+    bool has_told_places;
+    char address[SK_HOST_NAME_MAX];
+    char present[SK_HOST_NAME_MAX]; // `address`, or what has followed it; empty: the node follows no address
+    sk_ns look_at;
+    sk_place place;
+} sk_setup_state;
+
+// Before the ports are opened. It puts the address of an earlier move into the settings, which must outlive it.
+void sk_setup_init(sk_setup_state *setup, sk_settings *settings);
+void sk_setup_reload(sk_setup_state *setup, sk_host *host); // once the ports are open, and at each SIGHUP
+void sk_setup_turn(sk_setup_state *setup, sk_host *host, sk_node *node);
+
+#endif
