@@ -32,6 +32,9 @@ foreach program : ['skein', 'skeind']
 endforeach
 install_data('completion/skein.zsh', rename: '_skein', install_dir: get_option('datadir') / 'zsh/vendor-completions')
 
+# The package makes the machine's settings from this, also where the documents are left out.
+install_data('skein.conf', install_dir: get_option('datadir') / 'skein')
+
 # Laid out as in the repository, so that the pages' links hold.
 install_data('../README.md', '../CHANGELOG.md', install_dir: documents)
 install_data('../LICENSE', rename: 'copyright', install_dir: documents)

@@ -40,6 +40,7 @@ def kill_all(pids):
 
 class Bare:
     def __init__(self):
+        self.subnet = "10.0.0"
         self.pids = {}  # by machine, a process in its namespaces
         ip(f"link set lo up; link add name lan type bridge; address add {OWN_ADDRESS}/24 dev lan; link set lan up")
 
@@ -53,7 +54,16 @@ class Bare:
             self.switch_off(number)
 
     def connect(self, number):
-        ip(f"link set lo up; address add 10.0.0.{number}/24 dev host0; link set host0 up", ["nsenter", "-n", "-t", str(self.pids[number])])
+        ip(f"link set lo up; address add {self.subnet}.{number}/24 dev host0; link set host0 up; route add {OWN_ADDRESS} dev host0",
+           ["nsenter", "-n", "-t", str(self.pids[number])])
+
+    def renumber(self, subnet):
+        """As a new router does, while the machines run. The test keeps its old address too, behind that router."""
+        self.subnet = subnet
+        ip(f"address add {subnet}.9/24 dev lan")
+        for number, pid in self.pids.items():
+            ip("-4 address flush dev host0", ["nsenter", "-n", "-t", str(pid)])
+            self.connect(number)
 
     def attempt(self, number, line, stderr=subprocess.STDOUT):
         return subprocess.run([*self.shell(number), line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True, timeout=300)
@@ -71,6 +81,8 @@ class Namespaces(Bare):
     def __init__(self):
         super().__init__()
         self.work = Path(tempfile.mkdtemp(prefix="skein-test."))
+        self.nas = self.work / "nas"  # all machines have it
+        self.nas.mkdir()
 
     def __exit__(self, *reason):
         super().__exit__(*reason)
@@ -78,6 +90,7 @@ class Namespaces(Bare):
 
     def switch_on(self, number):
         home = self.work / str(number)
+        shutil.rmtree(home, ignore_errors=True)  # a new card
         for folder in "etc", "lib":
             (home / folder).mkdir(parents=True)
         shutil.copy("/etc/ld.so.cache", home / "etc")
@@ -108,9 +121,17 @@ class Containers(Bare):
         super().__init__()
         self.clean, self.work, self.boots = clean, Path(work), {}
         subprocess.run(["mount", "-t", "tmpfs", "none", work], check=True)
+        self.nas = "/mnt"
+        (self.work / "nas").mkdir()
+        (self.work / "nas").chmod(0o777)
 
     def switch_on(self, number):
         root = self.work / f"m{number}"
+        if root.exists():  # a new card
+            subprocess.run(["umount", root], check=True)
+            subprocess.run(["ip", "link", "delete", f"vb-m{number}"], capture_output=True)
+            for old in self.work.glob(f"m{number}*"):
+                shutil.rmtree(old)
         for suffix in "", ".upper", ".work":
             root.with_suffix(suffix).mkdir()
         subprocess.run(["mount", "-t", "overlay", "none", "-o", f"lowerdir={self.clean},upperdir={root}.upper,workdir={root}.work", root], check=True)
@@ -120,11 +141,13 @@ class Containers(Bare):
             echo 'owner ALL=NOPASSWD: ALL' >/etc/sudoers.d/owner
             echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes
             cp /root/1.deb /home/owner/skein_1.deb
+            [ ! -e /root/old.deb ] || cp /root/old.deb /home/owner
             echo m{number} >/etc/hostname
             echo 127.0.0.1 localhost m{number} >/etc/hosts
             printf '#!/bin/sh\\ntouch /root/passed\\nexec sleep 900\\n' >/root/idle
             chmod +x /root/idle"""], check=True)
-        boot = self.boots[number] = subprocess.Popen([f"{ROOT}/test/package/boot", root, "/root/idle", "--network-bridge=lan"])
+        boot = self.boots[number] = subprocess.Popen([f"{ROOT}/test/package/boot", root, "/root/idle", "--network-bridge=lan",
+                                                      f"--bind={self.work}/nas:{self.nas}"])
         wait_for(f"machine {number} has booted", (root / "root/passed").exists, 120, 0.2)
         self.pids[number] = next(pid for pid in family(boot.pid) if Path(f"/proc/{pid}/comm").read_text() == "systemd\n")
         self.connect(number)

@@ -53,15 +53,32 @@ def mends_a_login(site):
     settings = site.type(2, "cat /etc/skein/skein.conf")
     site.type(2, "rm /etc/skein/admin/client.crt; skein-setup --finish && skein device show pump")
     expect(site.type(2, "cat /etc/skein/skein.conf"), settings)
-    check("SKEIN_PASS=" in site.type(1, "skein-setup --finish && cat /etc/skein/login"), "a login that works was replaced")
+    expect(site.type(1, "cat /etc/skein/login"), site.type(2, "cat /etc/skein/login"))
+    site.type(2, "mv /var/lib/skein/tls/ca.key /run; touch /var/lib/skein/tls/ca.key; rm /etc/skein/admin/lasting; skein-setup --finish")
+    site.type(2, "mv /run/ca.key /var/lib/skein/tls; skein device show pump")  # no new login could be made, and the old one is kept
+
+
+def changes_options(site):
+    settings = site.type(2, "cat /etc/skein/skein.conf")
+    for options, words in (("--labels 'a b=?'", "nothing was changed"), ("--listeners http://:1", "nothing was changed"),
+                           ("--listeners mqtt://192.0.2.1:1999", "old settings again"), ("--recover --yes", "needs no recovery"),
+                           (f"10.0.0.2 --join 10.0.0.1 --token {'0' * 32}.{'0' * 32}", "add --anew"),
+                           (f"10.0.0.2 --join 10.0.0.1 --token {'0' * 32}.{'0' * 32} --anew", "join: 10.0.0.1")):
+        said = site.attempt(2, f"skein-setup {options}")
+        check(said.returncode and words in said.stdout and "empty" not in said.stdout, said)
+        expect(site.type(2, "cat /etc/skein/skein.conf"), settings)
+        wait_for("the site is whole", lambda: site.attempt(2, "skein status --check").returncode == 0, 60, 0.2)
+    said = site.type(2, "skein-setup --plain-port 1884 --virtual-ip 10.0.0.8")
+    check("mqtt://10.0.0.8:1884" in said, said)
+    site.type(2, "skein-setup --plain-port 1883 --virtual-ip off")
+    expect(site.type(2, "cat /etc/skein/skein.conf"), settings)
 
 
 def keeps_its_administrator(site):
     """A machine that has joined logs in by a certificate, and so names no user."""
     check("logged in as this user" in site.type(2, "skein user remove admin", code=1), "it has removed its own user")
     check("It stays" in site.type(2, "skein site export | grep -v 'add admin' | skein site apply - --prune"), "it has pruned its own user")
-    check("--finish" in site.type(1, "skein user password admin"), "it does not say that the saved login has ended")
-    site.type(1, "skein-setup --finish")
+    site.type(1, "skein user password admin && skein device show pump")
 
 
 def takes_only_free_addresses(site):
@@ -80,8 +97,8 @@ def restores(site, login):
     for number in 1, 2, 3:
         site.switch_off(number)
     install(site, 4)
-    for options, words in (("encrypted", "is encrypted: give --passphrase-file"), ("absent", "cannot read the file"),
-                           ("encrypted --passphrase-file absent", "cannot read the file absent")):
+    for options, words in (("encrypted", "is encrypted: give --passphrase-file"), ("absent", "absent: No such file"),
+                           ("encrypted --passphrase-file absent", "absent: No such file")):
         check(words in site.type(4, f"skein-setup 10.0.0.4 --restore {site.work}/{options}", code=1), options)
     said = site.type(4, f"skein-setup 10.0.0.4 --restore {site.work}/backup")
     check("mqtt://10.0.0.4:1883" in said and "virtual IP 10.0.0.5" in said and "skein device release" in said, said)
@@ -108,6 +125,7 @@ def main():
         login = "--user pump --pass " + site.type(2, "skein device add pump").strip()
         stores_readings(site, login)
         mends_a_login(site)
+        changes_options(site)
         keeps_its_administrator(site)
         takes_only_free_addresses(site)
         restores(site, login)
