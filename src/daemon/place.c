@@ -42,7 +42,7 @@ static void write_record(const sk_settings *settings, const sk_node *node, sk_bu
     }
 }
 
-bool sk_place_record(sk_place *place, const sk_settings *settings, sk_node *node)
+bool sk_place_record(sk_place_state *place, const sk_settings *settings, sk_node *node)
 {
     bool is_same = place->members_version == node->members.table.roles_version;
     if (is_same && (place->is_recorded || node->env.now < place->again_at)) return false;
@@ -54,8 +54,8 @@ bool sk_place_record(sk_place *place, const sk_settings *settings, sk_node *node
     sk_slice found, argv[] = {sk_slice_text("SET"), key_of(node->env.identity.node, room), sk_buffer_slice(&wanted)};
     bool is_there = sk_catalogue_machine_find(system->machine, argv[1], &found) && sk_slice_equal(found, argv[2]);
     // It looks twice, since a proposal from before the last change may still be on its way.
-    *place = (sk_place){is_there && is_same && place->again_at, node->members.table.roles_version,
-                        node->env.now + repeat_pause};
+    *place = (sk_place_state){is_there && is_same && place->again_at, node->members.table.roles_version,
+                              node->env.now + repeat_pause};
     if (!is_there) sk_engine_submit(sk_engine_of(system), NULL, 0, 2, false, 3, argv);
     sk_buffer_deinit(&wanted);
     return !is_there;

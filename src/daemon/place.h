@@ -11,14 +11,14 @@
 #include "server/node.h"
 
 // Zero it after a change of the settings.
-typedef struct sk_place {
+typedef struct sk_place_state {
     bool is_recorded;
     uint32_t members_version; // for which that holds
     sk_ns again_at;
-} sk_place;
+} sk_place_state;
 
 // Call it after each turn. It does nothing below level 5. True: it has proposed an entry, so the node needs a turn.
-bool sk_place_record(sk_place *place, const sk_settings *settings, sk_node *node);
+bool sk_place_record(sk_place_state *place, const sk_settings *settings, sk_node *node);
 // Appends "self node N", "self role ROLE" and all records. False: the node has not caught up yet.
 bool sk_place_list(const sk_node *node, sk_buffer *out);
 

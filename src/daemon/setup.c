@@ -86,7 +86,7 @@ static void advertise(sk_setup_state *setup, const char *host)
     replace_host(setup->settings->advertise, setup->present, host);
     replace_host(setup->settings->peer_advertise, setup->present, host);
     set_host(setup->present, sk_slice_text(host));
-    setup->place = (sk_place){0};
+    setup->place = (sk_place_state){0};
 }
 
 static void move_to(sk_setup_state *setup, sk_host *host, sk_node *node, const char *next)
@@ -132,7 +132,7 @@ void sk_setup_init(sk_setup_state *setup, sk_settings *settings)
 void sk_setup_reload(sk_setup_state *setup, sk_host *host)
 {
     read_setup(setup, host);
-    setup->place = (sk_place){0};
+    setup->place = (sk_place_state){0};
 }
 
 void sk_setup_turn(sk_setup_state *setup, sk_host *host, sk_node *node)

@@ -21,7 +21,7 @@ typedef struct sk_setup_state {
     char address[SK_HOST_NAME_MAX];
     char present[SK_HOST_NAME_MAX]; // `address`, or what has followed it; empty: the node follows no address
     sk_ns look_at;
-    sk_place place;
+    sk_place_state place;
 } sk_setup_state;
 
 // Before the ports are opened. It puts the address of an earlier move into the settings, which must outlive it.
