@@ -85,7 +85,9 @@ def recipients_apart(site):
         fails_with(site, "apart", "full@example.org: 452 4.2.2 mailbox full")
         box.filtered = None
         wait_for("one catches up", lambda: "first" in told("boss") and "second" in told("boss"), 90)
-        expect((told("full"), fails_with(site, "apart", "mailbox full")["waiting"]), ("", 2))
+        site.wait_state("apart", "has two alarms waiting", lambda state: state["waiting"] == 2)
+        fails_with(site, "apart", "mailbox full")
+        expect(told("full"), "")
         box.refusals.clear()
         site.holder("apart")
         check("first" in told("full") and "second" in told("full"), told("full"))

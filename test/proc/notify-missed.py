@@ -3,6 +3,7 @@
 is away or has another time of day, a space without a receiver, and rules whose maker is gone."""
 import concurrent.futures
 import email.utils
+import re
 import shutil
 import sys
 import time
@@ -69,7 +70,7 @@ def restless_sensor(site):
         hook.answer = TAKEN
         summary = hook.messages("restless", 2)[1]
         expect(summary["title"], "[warning] freezer, and 199 more")
-        expect([line.split(" ", 1)[1] for line in summary["message"].split("\n")[1:]],
+        expect([re.sub(r"^(\d{4}-\d\d-\d\d \d\d:\d\d \S+|and) ", "", line) for line in summary["message"].split("\n")[1:]],
                ["[warning] freezer (alarm 2)", "[warning] door (alarm 1)", "[resolved] door (now 0) (alarm 1)", "197 more: see skein alarm list"])
 
 
