@@ -28,7 +28,7 @@ from harness import ROOT, check
 LIMIT_S = 90
 NO_COMMANDS = {"text", "json", "yaml", "ini", "csv", "toml"}
 SECRET = r"\b[0-9a-f]{32}\b"
-VARYING = [SECRET, r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?( UTC| [A-Z]{2,3}T|Z)?", r"[A-Z][a-z]{2} +\d+ \d\d:\d\d",
+VARYING = [SECRET, r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?( UTC|Z)?", r"[A-Z][a-z]{2} +\d+ \d\d:\d\d",
            r"[\u2800-\u28ff][\u2800-\u28ff ]*",  # a plot's dots
            r"(?<= uplink) +\d\b|(?<=    node )\d(?=:)"]  # the node that runs a connector
 # These change nothing, so they are repeated until the site has caught up with the page.
