@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "site/broker/state/link_entry.h"
-#include "site/broker/state/link_pack.h"
+#include "wire/lz77.h"
 #include "redis/transaction.h"
 #include "test/support/fuzz.h"
 
@@ -12,10 +12,10 @@ static void pack(sk_slice input)
 {
     enum { UNPACKED_MAX = 4096 };
     sk_buffer packed = {0}, again = {0};
-    sk_link_pack(&packed, input);
-    SK_ASSERT(sk_link_unpack(&again, sk_buffer_slice(&packed), input.size));
+    sk_lz77_pack(&packed, input);
+    SK_ASSERT(sk_lz77_unpack(&again, sk_buffer_slice(&packed), input.size));
     SK_ASSERT(sk_slice_equal(sk_buffer_slice(&again), input));
-    sk_link_unpack(&again, input, UNPACKED_MAX);
+    sk_lz77_unpack(&again, input, UNPACKED_MAX);
     SK_ASSERT(again.size <= UNPACKED_MAX);
     sk_buffer_deinit(&packed);
     sk_buffer_deinit(&again);

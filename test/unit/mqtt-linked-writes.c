@@ -10,7 +10,7 @@
 #include "base/prng.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/link_entry.h"
-#include "site/broker/state/link_pack.h"
+#include "wire/lz77.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/series.h"
 
@@ -245,13 +245,13 @@ static void packing_keeps_the_bytes_and_its_bound(void **state)
     for (int count = 0; count < 200; count++) {
         sk_buffer_printf(&bytes, "air_temperature{device=sensor-%04d}%d", count * 7, count * count);
         sk_buffer_clear(&packed);
-        sk_link_pack(&packed, sk_buffer_slice(&bytes));
-        assert_false(sk_link_unpack(&again, sk_buffer_slice(&packed), bytes.size - 1));
-        assert_true(sk_link_unpack(&again, sk_buffer_slice(&packed), bytes.size));
+        sk_lz77_pack(&packed, sk_buffer_slice(&bytes));
+        assert_false(sk_lz77_unpack(&again, sk_buffer_slice(&packed), bytes.size - 1));
+        assert_true(sk_lz77_unpack(&again, sk_buffer_slice(&packed), bytes.size));
         assert_true(sk_slice_equal(sk_buffer_slice(&again), sk_buffer_slice(&bytes)));
     }
     assert_true(packed.size < bytes.size / 3);
-    assert_false(sk_link_unpack(&again, sk_slice_text("\1a\4\2"), 100)); // it reaches back before the beginning
+    assert_false(sk_lz77_unpack(&again, sk_slice_text("\1a\4\2"), 100)); // it reaches back before the beginning
     sk_buffer_deinit(&bytes);
     sk_buffer_deinit(&packed);
     sk_buffer_deinit(&again);

@@ -4,7 +4,7 @@
 
 #include "base/level.h"
 #include "base/text.h"
-#include "site/broker/state/link_pack.h"
+#include "wire/lz77.h"
 #include "redis/transaction.h"
 
 enum { REFUSAL_MAX = 1024 }; // with the outcomes it fits into a reply that is kept for repeats
@@ -25,7 +25,7 @@ void sk_link_entry_write(sk_buffer *out, bool gathered, sk_slice writes)
 {
     gathered &= writes.size <= SK_LINK_ENTRY_BYTES;
     begin(out, gathered ? SK_LINK_ENTRY_GATHERED : SK_LINK_ENTRY_FRESH);
-    if (gathered) sk_link_pack(out, writes);
+    if (gathered) sk_lz77_pack(out, writes);
     else sk_buffer_append_slice(out, writes);
 }
 
@@ -94,7 +94,7 @@ static void apply_fresh(entry_run *in, sk_reader rest)
 static void apply_gathered(entry_run *in, sk_reader rest)
 {
     sk_buffer writes = {0};
-    if (sk_link_unpack(&writes, sk_read_bytes(&rest, sk_reader_left(&rest)), SK_LINK_ENTRY_BYTES))
+    if (sk_lz77_unpack(&writes, sk_read_bytes(&rest, sk_reader_left(&rest)), SK_LINK_ENTRY_BYTES))
         apply_fresh(in, sk_reader_make(sk_buffer_slice(&writes)));
     sk_buffer_deinit(&writes);
 }

@@ -3,7 +3,7 @@
 // It is an entry of the broker's (record.h) with attachment and number 0. For steps it has its kind in a byte, and
 //
 //     FRESH      for each write: 1 if its origin has found room for it, else 0; the sized command
-//     GATHERED   the same, packed (link_pack.h). The leader may hold it for those of the other nodes
+//     GATHERED   the same, packed (wire/lz77.h). The leader may hold it for those of the other nodes
 //     SYNCED     as FRESH, but no reading (weight.h), since it has a write of QoS 2. From level 5 on
 //     WAITING    a queue (waiting.h); for each write: its sequence, its time, the sized command
 //

@@ -1,4 +1,4 @@
-#include "site/broker/state/link_pack.h"
+#include "wire/lz77.h"
 
 enum { MATCH_MIN = 4, HASH_BITS = 10, WAYS = 4 };
 
@@ -32,7 +32,7 @@ static size_t longest_match(sightings seen, sk_slice bytes, size_t at, size_t *b
     return best;
 }
 
-void sk_link_pack(sk_buffer *out, sk_slice bytes)
+void sk_lz77_pack(sk_buffer *out, sk_slice bytes)
 {
     sightings seen = {0};
     size_t written = 0;
@@ -50,7 +50,7 @@ void sk_link_pack(sk_buffer *out, sk_slice bytes)
     if (written < bytes.size) sk_write_sized(out, sk_slice_make(bytes.data + written, bytes.size - written));
 }
 
-bool sk_link_unpack(sk_buffer *out, sk_slice packed, size_t size_max)
+bool sk_lz77_unpack(sk_buffer *out, sk_slice packed, size_t size_max)
 {
     sk_buffer_clear(out);
     for (sk_reader in = sk_reader_make(packed); sk_reader_left(&in);) {
