@@ -42,7 +42,6 @@ static __attribute__((noinline)) uint64_t read_varint_by_bytes(sk_reader *reader
 {
     const uint8_t *at = reader->at;
     uint64_t value = 0;
-    if (reader->bad) return 0;
     for (int shift = 0; shift < 70 && at < reader->end; shift += 7) {
         uint8_t byte = *at++;
         if (shift == 63 && byte > 1) break;
@@ -55,25 +54,29 @@ static __attribute__((noinline)) uint64_t read_varint_by_bytes(sk_reader *reader
     return 0;
 }
 
-// A varint of up to nine bytes is read without a loop. Nine are common: the greatest time has them.
+// Away from the end a varint is read without a loop. Nine and ten bytes are common: the greatest time and "never".
 uint64_t sk_read_varint(sk_reader *reader)
 {
-    if (sk_reader_left(reader) < 8) {
-        bool is_short = sk_reader_left(reader) && *reader->at < 0x80 && !reader->bad;
-        return is_short ? *reader->at++ : read_varint_by_bytes(reader);
-    }
-    if (*reader->at < 0x80) return *reader->at++;
+    if (reader->bad) return 0;
+    if (reader->at < reader->end && *reader->at < 0x80) return *reader->at++;
+    if (sk_reader_left(reader) < 8) return read_varint_by_bytes(reader);
     uint64_t word;
     memcpy(&word, reader->at, 8);
     word = le64toh(word);
     uint64_t ends = ~word & 0x8080808080808080u;
-    if (!ends && (sk_reader_left(reader) < 9 || reader->at[8] >= 0x80)) return read_varint_by_bytes(reader);
-    uint64_t ninth = ends ? 0 : (uint64_t)reader->at[8] << 56;
-    reader->at += ends ? (unsigned)__builtin_ctzll(ends) / 8 + 1 : 9;
+    uint64_t top = 0;
+    if (ends) {
+        reader->at += (unsigned)__builtin_ctzll(ends) / 8 + 1;
+    } else {
+        const uint8_t *at = reader->at;
+        if (sk_reader_left(reader) < 10 || (at[8] >= 0x80 && at[9] != 1)) return read_varint_by_bytes(reader);
+        top = (uint64_t)at[8] << 56; // the bit that announces a tenth byte is also that byte's value
+        reader->at += 9 + (at[8] >> 7);
+    }
     word &= ends ^ (ends - 1);
     word = (word & 0x007f007f007f007fu) | (word & 0x7f007f007f007f00u) >> 1;
     word = (word & 0x00003fff00003fffu) | (word & 0x3fff00003fff0000u) >> 2;
-    return (word & 0x000000000fffffffu) | (word & 0x0fffffff00000000u) >> 4 | ninth;
+    return (word & 0x000000000fffffffu) | (word & 0x0fffffff00000000u) >> 4 | top;
 }
 
 sk_slice sk_read_bytes(sk_reader *reader, size_t size)
@@ -84,12 +87,13 @@ sk_slice sk_read_bytes(sk_reader *reader, size_t size)
 
 sk_slice sk_read_sized(sk_reader *reader)
 {
-    uint64_t size = sk_read_varint(reader);
+    uint64_t size = sk_reader_left(reader) && *reader->at < 0x80 ? *reader->at++ : sk_read_varint(reader);
     if (size > sk_reader_left(reader)) {
         reader->bad = true;
         return sk_slice_make(NULL, 0);
     }
-    return sk_read_bytes(reader, (size_t)size);
+    const uint8_t *at = take(reader, (size_t)size);
+    return sk_slice_make(at, (size_t)size);
 }
 
 uint8_t *sk_put_u16(uint8_t *at, uint16_t value)
@@ -182,6 +186,6 @@ void sk_write_varint(sk_buffer *out, uint64_t value)
 
 void sk_write_sized(sk_buffer *out, sk_slice bytes)
 {
-    sk_write_varint(out, bytes.size);
-    sk_buffer_append_slice(out, bytes);
+    uint8_t *at = sk_put_varint(sk_buffer_reserve(out, SK_VARINT_SIZE_MAX + bytes.size), bytes.size);
+    out->size = (size_t)(sk_slice_put(at, bytes) - out->data);
 }

@@ -1,21 +1,43 @@
 #include "wire/lz77.h"
 
+#include <endian.h>
+
 enum { MATCH_MIN = 4, HASH_BITS = 10, WAYS = 4 };
 
 // Where bytes with each hash were seen last, plus 1.
 typedef uint32_t sightings[1 << HASH_BITS][WAYS];
 
-static uint32_t *row_for(sightings seen, const uint8_t *at)
+static inline uint64_t word_at(const uint8_t *at, size_t size)
 {
-    return seen[sk_get_u32(at) * 2654435761u >> (32 - HASH_BITS)];
+    uint64_t word = 0;
+    memcpy(&word, at, size);
+    return le64toh(word);
 }
 
-static void note(sightings seen, sk_slice bytes, size_t at)
+static inline uint32_t *row_for(sightings seen, const uint8_t *at)
+{
+    return seen[(uint32_t)word_at(at, MATCH_MIN) * 2654435761u >> (32 - HASH_BITS)];
+}
+
+static inline void note(sightings seen, sk_slice bytes, size_t at)
 {
     if (at + MATCH_MIN > bytes.size) return;
     uint32_t *row = row_for(seen, bytes.data + at);
-    memmove(row + 1, row, (WAYS - 1) * sizeof *row);
+    uint32_t kept[WAYS - 1];
+    memcpy(kept, row, sizeof kept);
+    memcpy(row + 1, kept, sizeof kept);
     row[0] = (uint32_t)at + 1;
+}
+
+static size_t common_size(const uint8_t *one, const uint8_t *other, size_t most)
+{
+    size_t size = 0;
+    for (; size + 8 <= most; size += 8) {
+        uint64_t differences = word_at(one + size, 8) ^ word_at(other + size, 8);
+        if (differences) return size + (size_t)__builtin_ctzll(differences) / 8;
+    }
+    while (size < most && one[size] == other[size]) size++;
+    return size;
 }
 
 static size_t longest_match(sightings seen, sk_slice bytes, size_t at, size_t *back)
@@ -23,8 +45,7 @@ static size_t longest_match(sightings seen, sk_slice bytes, size_t at, size_t *b
     const uint32_t *row = row_for(seen, bytes.data + at);
     size_t best = 0;
     for (size_t way = 0; way < WAYS && row[way]; way++) {
-        size_t from = row[way] - 1, size = 0;
-        while (at + size < bytes.size && bytes.data[from + size] == bytes.data[at + size]) size++;
+        size_t from = row[way] - 1, size = common_size(bytes.data + from, bytes.data + at, bytes.size - at);
         if (size <= best) continue;
         best = size;
         *back = at - from;
@@ -62,7 +83,8 @@ bool sk_lz77_unpack(sk_buffer *out, sk_slice packed, size_t size_max)
         if (in.bad || !back || back > out->size || size > size_max - out->size) return false;
         uint8_t *to = sk_buffer_reserve(out, (size_t)size);
         const uint8_t *from = to - back;
-        for (size_t i = 0; i < size; i++) to[i] = from[i]; // they may overlap
+        if (back >= size) memcpy(to, from, (size_t)size);
+        for (size_t i = 0; back < size && i < size; i++) to[i] = from[i]; // the copy repeats itself
         out->size += (size_t)size;
     }
     return true;

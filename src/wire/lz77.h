@@ -1,6 +1,5 @@
-// Packs the writes of a gathered entry (link_entry.h), whose keys and times are much alike, so that half a second of
-// readings fits one block of the log. It is plain LZ77. Applying must not need a library that may be absent, and the
-// same input must give the same bytes, which liblzf does not promise.
+// Plain LZ77, for readings on their way into the log, whose keys and times are much alike. Reading the log must not need
+// a library that may be absent, and the same input must give the same bytes, which liblzf does not promise.
 //
 //     again and again: sized bytes; unless they are the last, two varints: how many to copy, and from how far back
 #ifndef SK_WIRE_LZ77_H
