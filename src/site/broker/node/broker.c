@@ -215,6 +215,14 @@ static void on_event(sk_broker *broker, const sk_mqtt_record *event)
     }
 }
 
+static bool links_channels(const sk_keyspace *keyspace)
+{
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+        if (sk_mqtt_route_parse(scan.value.bytes).kind == SK_MQTT_ROUTE_CHANNELS) return true;
+    }
+    return false;
+}
+
 // Afterwards, and until the engine runs again, the replicated state is exactly what the broker has heard of.
 static void take_events(sk_broker *broker)
 {
@@ -232,13 +240,15 @@ static void take_events(sk_broker *broker)
     broker->events.content = content;
     sk_buffer_clear(&broker->last_routes.topic);
     broker->changed = true;
-    uint64_t dropped = broker->totals.dropped;
+    uint64_t dropped = broker->totals.dropped, routes_version = broker->totals.routes_version,
+             links = broker->link_count;
     broker->totals = sk_mqtt_totals_of(broker->keyspace);
     if (broker->attachment.id && broker->totals.dropped > dropped)
         broker->events.dropping_until = broker->env->now + dropping_shown;
     broker->link_count = broker->totals.qos0_routes ? sk_mqtt_count(broker->keyspace, SK_MQTT_KEY(LINK)) : 0;
     broker->has_rights = broker->totals.routes && sk_mqtt_rights_version(broker->keyspace);
-    broker->engines->spaces->overheard = broker->link_count;
+    if (!broker->attachment.id || routes_version != broker->totals.routes_version || links != broker->link_count)
+        broker->engines->spaces->overheard = broker->link_count && links_channels(broker->keyspace);
 }
 
 // ---- What has been completed ----

@@ -216,7 +216,7 @@ static bool is_linked(sk_broker *broker, sk_slice topic)
 void sk_mqtt_deliver(sk_broker *broker, const sk_mqtt_message *message, uint64_t sequence, unsigned receivers)
 {
     if (broker->recent.until != SK_NEVER && (receivers & SK_MQTT_TO_CHANNELS)) sk_mqtt_recent_note(broker, message);
-    if (broker->link_count && (receivers & SK_MQTT_TO_CHANNELS) && is_linked(broker, message->topic))
+    if (broker->engines->spaces->overheard && (receivers & SK_MQTT_TO_CHANNELS) && is_linked(broker, message->topic))
         sk_subscribers_deliver(broker->channels,
                                &(sk_notice){SK_NOTICE_MESSAGE, .name = message->topic, .text = message->payload});
     audience to = audience_of(broker, message->topic);
@@ -255,7 +255,7 @@ void sk_mqtt_deliver_share(sk_broker *broker, sk_slice id, sk_mqtt_options optio
 
 void sk_mqtt_deliver_channels(sk_broker *broker)
 {
-    for (size_t i = 0; broker->link_count && i < broker->engines->active_count; i++) {
+    for (size_t i = 0; broker->engines->spaces->overheard && i < broker->engines->active_count; i++) {
         sk_slice rest = sk_buffer_slice(&broker->engines->active[i]->notices);
         for (sk_notice notice; sk_notice_take(&rest, &notice);) {
             if (notice.kind != SK_NOTICE_MESSAGE || notice.text.size > broker->config->packet_size_max) continue;
