@@ -204,7 +204,7 @@ static void replace(sk_tree *tree, sk_path *path, sk_entry *entry)
     sk_entry_prepare(entry);
     tree->bytes += (uint64_t)entry->value.bytes.size - old.value.bytes.size;
     if (sk_leaf_overwrite(leaf, index, entry)) {
-        leaf = sk_leaf_shrink(leaf);
+        if (entry->value.bytes.size <= old.value.bytes.size || entry->value_blob) leaf = sk_leaf_shrink(leaf);
         set_node(tree, path, level, &leaf->node);
         if (sk_leaf_bytes(leaf) < SK_LEAF_BYTES_MIN) sk_tree_rebalance(tree, path, level);
     } else {

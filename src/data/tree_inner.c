@@ -22,13 +22,6 @@ sk_separator sk_separator_between(sk_slice left, sk_slice right)
     return separator;
 }
 
-sk_blob *sk_separator_blob(const sk_separator *separator)
-{
-    sk_blob *blob = NULL;
-    if (separator->size == SK_SEPARATOR_IN_BLOB) memcpy(&blob, separator->bytes, sizeof blob);
-    return blob;
-}
-
 void sk_separator_release(sk_separator *separator)
 {
     sk_blob *blob = sk_separator_blob(separator);
@@ -50,6 +43,7 @@ sk_inner *sk_inner_open(uint8_t level)
     SK_ASSERT(level > 0 && level < SK_TREE_DEPTH_MAX);
     sk_inner *inner = sk_alloc(sizeof *inner);
     inner->node = (sk_tree_node){.references = 1, .level = level};
+    inner->memo = NULL;
     return inner;
 }
 
@@ -57,6 +51,7 @@ sk_inner *sk_inner_copy(const sk_inner *inner)
 {
     sk_inner *copy = sk_inner_open(inner->node.level);
     uint32_t count = inner->node.count;
+    copy->memo = sk_memo_share(inner->memo);
     copy->node.count = inner->node.count;
     copy->node.prefix = inner->node.prefix;
     memcpy(copy->hint, inner->hint, count * sizeof inner->hint[0]);
@@ -72,6 +67,7 @@ sk_inner *sk_inner_copy(const sk_inner *inner)
 
 void sk_inner_free(sk_inner *inner)
 {
+    sk_memo_release(inner->memo);
     sk_free(inner);
 }
 

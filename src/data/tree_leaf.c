@@ -234,10 +234,16 @@ bool sk_leaf_overwrite(sk_leaf *leaf, uint32_t index, const sk_entry *entry)
     sk_entry old;
     size_t old_size = sk_cell_read(sk_leaf_cell(leaf, index), &old);
     size_t size = sk_cell_size(entry);
-    if (size > old_size) return false;
+    uint16_t *slot = &sk_leaf_slots(leaf)[index];
+    if (size > old_size) { // the lowest cell can grow downwards, as the head of a series does with each sample
+        size_t more = size - old_size;
+        if (*slot != leaf->heap || more > room(leaf) || sk_leaf_bytes(leaf) + more > SK_LEAF_BYTES_MAX) return false;
+        *slot = leaf->heap = (uint16_t)(leaf->heap - more);
+    } else {
+        leaf->dead = (uint16_t)(leaf->dead + old_size - size);
+    }
     leaf->blobs = (uint16_t)(leaf->blobs - blobs_of(&old) + blobs_of(entry));
-    leaf->dead = (uint16_t)(leaf->dead + old_size - size);
-    sk_cell_write((uint8_t *)leaf + sk_leaf_slots(leaf)[index], entry);
+    sk_cell_write((uint8_t *)leaf + *slot, entry);
     verify(leaf);
     return true;
 }

@@ -80,7 +80,7 @@ static bool is_as_guessed(const sk_tree *tree, sk_slice key, const sk_tree_guess
     sk_slice found;
     sk_value value;
     sk_cell_get(sk_leaf_cell(leaf, guess->at[0]), &found, &value);
-    place->found = found.size == key.size && !sk_bytes_order(found.data, key.data, key.size);
+    place->found = found.size == key.size && (!key.size || !memcmp(found.data, key.data, key.size));
     if (place->found) *out = value;
     return place->found;
 }

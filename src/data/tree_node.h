@@ -76,6 +76,7 @@ typedef struct sk_inner {
     sk_tree_node *child[SK_INNER_CHILDREN_MAX];
     uint64_t entries[SK_INNER_CHILDREN_MAX];
     sk_separator separator[SK_INNER_CHILDREN_MAX];
+    struct sk_tree_memo *memo; // of a root (tree_memo.h), shared with its copies; mostly NULL
 } sk_inner;
 
 static inline sk_leaf *sk_leaf_of(const sk_tree_node *node)
@@ -102,7 +103,7 @@ static inline uint32_t sk_hint_of(sk_slice key, size_t prefix)
         const uint8_t *at = key.data + prefix;
         return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
     }
-    for (size_t i = 0; i < 4; i++) hint = hint << 8 | (prefix + i < key.size ? key.data[prefix + i] : 0);
+    for (size_t i = prefix, shift = 24; i < key.size; i++, shift -= 8) hint |= (uint32_t)key.data[i] << shift;
     return hint;
 }
 
@@ -249,7 +250,7 @@ void sk_leaf_cut(sk_leaf *leaf, uint32_t index); // the entry is gone; its blobs
 // A cut of neighbours, in two steps: each is vacated, which reads it, and then their slots go together.
 void sk_leaf_vacate(sk_leaf *leaf, uint32_t index, sk_entry *entry);
 void sk_leaf_close_up(sk_leaf *leaf, uint32_t index, uint32_t count);
-// The entry's cell is written anew in its place; false if it is larger than the old one. Blobs as with cut.
+// The entry's cell is written anew in its place; false if it has no room there. Blobs as with cut.
 bool sk_leaf_overwrite(sk_leaf *leaf, uint32_t index, const sk_entry *entry);
 sk_leaf *sk_leaf_shrink(sk_leaf *leaf); // gives memory back when it pays; returns where the leaf is
 sk_leaf *sk_leaf_fit(sk_leaf *leaf);    // gives all back that it can
@@ -274,7 +275,13 @@ sk_leaf *sk_cells_build(const sk_cells *cells, uint32_t from, uint32_t to);
 // left < right, or both empty; owns a blob when it is long
 sk_separator sk_separator_between(sk_slice left, sk_slice right);
 void sk_separator_release(sk_separator *separator);
-sk_blob *sk_separator_blob(const sk_separator *separator); // NULL: none
+
+static inline sk_blob *sk_separator_blob(const sk_separator *separator) // NULL: none
+{
+    sk_blob *blob = NULL;
+    if (separator->size == SK_SEPARATOR_IN_BLOB) memcpy(&blob, separator->bytes, sizeof blob);
+    return blob;
+}
 
 static inline sk_slice sk_separator_slice(const sk_separator *separator)
 {
@@ -301,6 +308,10 @@ bool sk_inner_join(sk_inner *left, sk_inner *right, sk_separator between, sk_sep
 void sk_inner_check(const sk_inner *inner);
 
 uint64_t sk_node_entries(const sk_tree_node *node);
+
+// ---- tree_memo.c ----
+struct sk_tree_memo *sk_memo_share(struct sk_tree_memo *memo); // both take NULL
+void sk_memo_release(struct sk_tree_memo *memo);
 
 // ---- tree_garbage.c ----
 void sk_node_release(sk_tree_garbage *garbage, sk_tree_node *node); // one reference less; at 0 it is garbage

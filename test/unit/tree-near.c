@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 #include "base/prng.h"
-#include "data/tree_near.h"
+#include "data/tree_memo.h"
 
 enum { KEYS = 6000, KEY_SIZE_MAX = 64 };
 
@@ -78,8 +78,45 @@ static void any_guess_finds_the_same_place(void **state)
     sk_tree_garbage_deinit(&garbage);
 }
 
+static void compare_recall(const sk_tree *tree, sk_slice key)
+{
+    sk_value recalled = {0}, got = {0};
+    assert_int_equal(sk_tree_recall(tree, key, &(sk_tree_guess){0}, &recalled), sk_tree_get(tree, key, &got));
+    assert_true(recalled.meta == got.meta && recalled.bytes.data == got.bytes.data);
+}
+
+// A tree and its snapshot share a memo, while one of them grows and shrinks by levels.
+static void a_memo_misleads_no_search(void **state)
+{
+    static const uint8_t filler[300];
+    sk_tree_garbage garbage = {0};
+    sk_tree tree, snapshot;
+    sk_tree_init(&tree, &garbage);
+    sk_tree_init(&snapshot, &garbage);
+    sk_prng prng;
+    sk_prng_init(&prng, 2);
+    char room[KEY_SIZE_MAX];
+    for (uint64_t i = 0; i < 3 * KEYS; i++) {
+        sk_slice key = key_of(i < 2 * KEYS ? sk_prng_below(&prng, KEYS) : i - 2 * KEYS, room);
+        compare_recall(&tree, key);
+        if (i >= 2 * KEYS) sk_tree_remove(&tree, key);
+        else sk_tree_put(&tree, key, (sk_value){.bytes = {filler, sk_prng_next(&prng) % sizeof filler}, .meta = i});
+        compare_recall(&tree, key);
+        compare_recall(&snapshot, key);
+        if (i % 500) continue;
+        sk_tree_check(&tree);
+        sk_tree_drop(&snapshot);
+        sk_tree_collect(&garbage, SIZE_MAX);
+        snapshot = sk_tree_snapshot(&tree);
+    }
+    assert_null(tree.root);
+    sk_tree_drop(&snapshot);
+    sk_tree_garbage_deinit(&garbage);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(any_guess_finds_the_same_place)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(any_guess_finds_the_same_place),
+                                       cmocka_unit_test(a_memo_misleads_no_search)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

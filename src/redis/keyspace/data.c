@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "data/tree_memo.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
@@ -71,8 +72,7 @@ static bool look_again(sk_keyspace *keyspace, sk_slice key, sk_tree_place *place
 
 bool sk_keyspace_look_to_take(sk_keyspace *keyspace, sk_slice key, sk_value *out)
 {
-    sk_tree_place place;
-    return look_again(keyspace, key, &place, out);
+    return sk_tree_recall(&keyspace->keys, key, &keyspace->guess, out) && is_live(keyspace, out);
 }
 
 bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out)

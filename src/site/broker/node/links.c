@@ -10,6 +10,7 @@
 #include "site/broker/node/waiting.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
+#include "redis/keyspace/recall.h"
 #include "redis/request.h"
 #include "site/series/state/options.h"
 #include "site/series/state/record.h"
@@ -284,7 +285,7 @@ static enum sk_link_outcome check_write(admission *in, const linked *one, sk_sli
     bool is_tight = copy && sk_keyspace_is_full(copy, coming), in_reserve = has_shares && is_tight, wrong = false;
     for (sk_key key = {0}; sk_request_next_key(&read.request, &key);) {
         sk_value value;
-        bool found = copy && sk_keyspace_look(copy, read.argv[key.at], &value);
+        bool found = copy && sk_keyspace_recall(copy, read.argv[key.at], &value);
         if (is_untimed && one->write.level >= SK_LEVEL_4) check_pace(in, one, read.argv[key.at], found ? &value : NULL);
         if (!found) room.amount += NEW_KEY_BYTES + 2 * read.argv[key.at].size; // in labels and the index too
         if (!found && has_shares) check_share(in, copy, read.argv + key.at, promised);

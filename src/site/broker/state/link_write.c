@@ -6,6 +6,7 @@
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/readings.h"
+#include "redis/keyspace/recall.h"
 #include "redis/request.h"
 #include "resp/number.h"
 #include "site/series/format/text.h"
@@ -51,7 +52,7 @@ static void make_entry(const sk_link_write *write, sk_slice key, sk_buffer *comm
 static bool may_create(const sk_keyspace *copy, const sk_readings *readings)
 {
     for (size_t i = 1; copy && i < readings->argc; i += 2) {
-        if (!sk_keyspace_look(copy, readings->argv[i], &(sk_value){0})) return true;
+        if (!sk_keyspace_recall(copy, readings->argv[i], &(sk_value){0})) return true;
     }
     return !copy;
 }
@@ -145,7 +146,7 @@ static bool has_wrong_type(const sk_keyspace *keyspace, sk_slice command)
         enum sk_key_type type = sk_slice_equal_nocase(read.argv[0], "xadd") ? SK_TYPE_STREAM : SK_TYPE_SERIES;
         sk_value value;
         for (sk_key key = {0}; !wrong && sk_request_next_key(&read.request, &key);)
-            wrong = sk_keyspace_look(keyspace, read.argv[key.at], &value) && (value.tag & SK_TYPE_MASK) != type;
+            wrong = sk_keyspace_recall(keyspace, read.argv[key.at], &value) && (value.tag & SK_TYPE_MASK) != type;
     }
     sk_request_read_end(&read);
     return wrong;

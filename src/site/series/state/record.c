@@ -1,5 +1,6 @@
 #include "site/series/state/record.h"
 
+#include "data/tree_spread.h"
 #include "site/series/format/account.h"
 #include "site/series/format/description.h"
 #include "site/series/format/labels.h"
@@ -110,10 +111,8 @@ void sk_series_put_part(sk_branch *branch, enum sk_series_part part, sk_slice by
 
 void sk_series_view(const sk_branch *branch, sk_series *out)
 {
-    sk_tree_cursor cursor;
-    sk_slice key, parts[SK_PARTS] = {0};
-    sk_tree_seek_at(&cursor, &branch->tree[SK_SERIES_PARTS], 0);
-    for (sk_value value; sk_tree_next(&cursor, &key, &value);) parts[key.data[0]] = value.bytes;
+    sk_slice parts[SK_PARTS] = {0};
+    sk_tree_spread(&branch->tree[SK_SERIES_PARTS], parts, SK_PARTS);
     *out = (sk_series){.load = sk_series_load,
                        .branch = branch,
                        .labels = parts[SK_PART_LABELS],

@@ -18,6 +18,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "data/tree_memo.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/stub.h"
 #include "site/series/state/index.h"
@@ -145,14 +146,9 @@ static void wait_for_none(series_row *row)
 }
 
 // Leaves `key` borrowed from the table.
-static bool read_row(row_visit *visit, uint64_t number)
+static bool read_row(row_visit *visit, sk_slice bytes)
 {
-    sk_value value;
-    sk_tree_place place;
-    visit->row.number = number;
-    if (!sk_tree_look_again(table_of(visit->keyspace), name_in(visit, BY_NUMBER), &visit->by_number, &place, &value))
-        return false;
-    sk_reader reader = sk_reader_make(value.bytes);
+    sk_reader reader = sk_reader_make(bytes);
 #define X(field) visit->row.field = sk_read_varint(&reader);
     ROW_NUMBERS(X)
 #undef X
@@ -165,8 +161,13 @@ static bool read_row(row_visit *visit, uint64_t number)
 
 static bool visit_number(row_visit *visit, uint64_t number)
 {
+    sk_value value;
+    sk_tree_place place;
+    visit->row.number = number;
     visit->by_number.at[0]++; // mostly it is the next
-    bool found = read_row(visit, number);
+    bool found =
+        sk_tree_look_again(table_of(visit->keyspace), name_in(visit, BY_NUMBER), &visit->by_number, &place, &value) &&
+        read_row(visit, value.bytes);
     sk_buffer_set(&visit->read_key, found ? visit->key : (sk_slice){0});
     visit->key = sk_buffer_slice(&visit->read_key);
     return found;
@@ -177,7 +178,11 @@ static bool visit_key(row_visit *visit, sk_slice key)
 {
     sk_value value;
     visit->key = key;
-    bool found = sk_tree_get(table_of(visit->keyspace), name_in(visit, BY_KEY), &value) && read_row(visit, value.meta);
+    const sk_tree *table = table_of(visit->keyspace);
+    bool found = sk_tree_recall(table, name_in(visit, BY_KEY), &(sk_tree_guess){0}, &value);
+    visit->row.number = found ? value.meta : 0;
+    found = found && sk_tree_recall(table, name_in(visit, BY_NUMBER), &visit->by_number, &value) &&
+            read_row(visit, value.bytes);
     visit->key = key;
     if (found) return true;
     visit->row = (series_row){.touched = NO_TIME};
