@@ -79,7 +79,7 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
         sk_rule_claim(editor, rule, event->series->labels, appeared, &track);
     track.depth = sk_rule_row_number(keyspace, SK_RULE_ROW(DEPTH, .id = 0));
     if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
-    if (!had || memcmp(before, &track, sizeof track) != 0) sk_rule_track_put(editor, rule->id, event->key, &track);
+    sk_rule_track_replace(editor, rule->id, event->key, had ? before : NULL, &track);
     bool has_earlier_timer = track.timer && (!before->timer || track.timer < before->timer);
     if (track.due < before->due || has_earlier_timer || track.queued > before->queued) sk_rule_stamp_change(editor);
 }

@@ -2,12 +2,28 @@
 
 #include "site/rules/state/index.h"
 
+_Static_assert(SK_RULE_ROW_LISTED == SK_RULE_ROW_STAMP + 1, "the listed rules follow the stamp");
+
+// Mostly no rule is listed. The row behind the stamp shows that, which saves each sample a search.
+static void begin_by_index(sk_rule_search *search)
+{
+    static const uint8_t stamp = SK_RULE_ROW_STAMP;
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_value row;
+    sk_tree_seek(&cursor, sk_rule_table(search->keyspace), sk_slice_make(&stamp, 1));
+    if (!sk_tree_next(&cursor, &key, &row) || key.size != 1 || key.data[0] != stamp || !row.meta) return;
+    bool has_listed = sk_tree_next(&cursor, &key, &row) && key.data[0] <= SK_RULE_ROW_LISTED;
+    search->among = has_listed ? SK_AMONG_LISTED : SK_AMONG_WATCHERS;
+}
+
 void sk_rule_search_begin(sk_rule_search *search, const sk_keyspace *keyspace, sk_slice key, bool takes_all)
 {
     search->keyspace = keyspace;
     search->key = key;
     search->takes_all = takes_all;
-    search->among = takes_all || !sk_rule_stamp(keyspace) ? SK_AMONG_ALL : SK_AMONG_LISTED;
+    search->among = SK_AMONG_ALL;
+    if (!takes_all) begin_by_index(search);
     search->work = search->at = 0;
     search->found_listed = false;
 }

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/words.h"
+#include "data/tree_memo.h"
 #include "site/series/state/record.h"
 
 enum { WITH_ID = 'r', HEAD_SIZE_MAX = 2 + 3 * 8 };
@@ -34,7 +35,10 @@ static void key_end(row_key *key)
 bool sk_rule_row_get(const sk_keyspace *keyspace, const sk_rule_row *row, sk_value *out)
 {
     row_key key;
-    bool found = sk_tree_get(sk_rule_table(keyspace), key_begin(&key, row), out);
+    const sk_tree *table = sk_rule_table(keyspace);
+    key_begin(&key, row);
+    bool found = row->kind == SK_RULE_ROW_TRACK ? sk_tree_recall(table, key.slice, &(sk_tree_guess){0}, out)
+                                                : sk_tree_get(table, key.slice, out);
     key_end(&key);
     if (!found) *out = (sk_value){0};
     return found;
@@ -57,8 +61,11 @@ bool sk_rule_row_at(const sk_keyspace *keyspace, const sk_rule_row *group, uint6
 {
     row_key key;
     const sk_tree *table = sk_rule_table(keyspace);
-    uint64_t first = sk_tree_rank(table, key_begin(&key, group));
-    bool found = sk_tree_at(table, first + index, rest, value) && sk_text_begins(*rest, key.slice);
+    sk_tree_cursor cursor;
+    key_begin(&key, group);
+    if (index) sk_tree_seek_at(&cursor, table, sk_tree_rank(table, key.slice) + index);
+    else sk_tree_seek(&cursor, table, key.slice);
+    bool found = sk_tree_next(&cursor, rest, value) && sk_text_begins(*rest, key.slice);
     if (found) *rest = sk_text_after(*rest, key.slice.size);
     key_end(&key);
     return found;

@@ -68,8 +68,17 @@ static void move_claim(sk_rule_editor *editor, uint64_t id, sk_slice key, sk_rul
 
 void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *track)
 {
-    sk_rule_track old, new = track ? *track : (sk_rule_track){.due = SK_RULE_NEVER};
-    bool had = sk_rule_track_get(editor->keyspace, id, key, &old);
+    sk_rule_track stored;
+    sk_rule_track_replace(editor, id, key, sk_rule_track_get(editor->keyspace, id, key, &stored) ? &stored : NULL,
+                          track);
+}
+
+void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *stored,
+                           const sk_rule_track *track)
+{
+    static const sk_rule_track none = {.due = SK_RULE_NEVER};
+    sk_rule_track old = stored ? *stored : none, new = track ? *track : none;
+    bool had = stored;
     if (had && track && !memcmp(&old, &new, sizeof old)) return;
     sk_rule_row agenda = {SK_RULE_ROW_AGENDA, id, key, 1, {old.due}};
     list(editor, &agenda, old.due != SK_RULE_NEVER, old.due == new.due &&old.due != SK_RULE_NEVER);

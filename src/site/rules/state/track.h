@@ -76,6 +76,9 @@ static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
 bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out);
 // Keeps the agenda and the lists of alarms. NULL removes it. `key` is not borrowed from the table.
 void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *track);
+// The same for a caller that has read the stored track, which is NULL if there is none.
+void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *stored,
+                           const sk_rule_track *track);
 // The series with the earliest due time.
 uint64_t sk_rule_agenda_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key);
 uint64_t sk_rule_timer_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key); // by the space's clock
