@@ -4,9 +4,10 @@
 
 // ---- Checking. Each function takes what it is named after off `rest`, or returns false ----
 
-static void skip_space(sk_slice *rest)
+static inline void skip_space(sk_slice *rest)
 {
-    while (rest->size && rest->data[0] <= ' ' && sk_text_take_one_of(rest, " \t\r\n")) continue;
+    const uint64_t spaces = 1ull << ' ' | 1 << '\t' | 1 << '\r' | 1 << '\n';
+    while (rest->size && rest->data[0] <= ' ' && (spaces >> rest->data[0] & 1)) *rest = sk_text_after(*rest, 1);
 }
 
 static bool take_digits(sk_slice *rest)
@@ -139,10 +140,13 @@ enum sk_json_type sk_json_type_of(sk_slice value)
 // Takes a value and the white space around it.
 static sk_slice pass_value(sk_slice *rest)
 {
+    static const bool matters[256] = {['"'] = true, ['\\'] = true, ['{'] = true, ['['] = true,
+                                      ['}'] = true, [']'] = true,  [','] = true, [':'] = true};
     skip_space(rest);
     size_t size = 0, depth = 0;
     for (bool quoted = false; size < rest->size; size++) {
         uint8_t byte = rest->data[size];
+        if (!matters[byte] && byte > ' ') continue;
         if (byte == '"') quoted = !quoted;
         else if (quoted) size += byte == '\\' && size + 1 < rest->size;
         else if (byte == '{' || byte == '[') depth++;

@@ -239,9 +239,10 @@ static void add_unreadable(payload_walk *all, size_t depth, const field_choice *
 
 static bool read_number(sk_slice text, double *out)
 {
-    bool yes = sk_slice_equal_nocase(text, "true") || sk_slice_equal_nocase(text, "on");
+    bool is_word = text.size && text.data[0] > '9';
+    bool yes = is_word && (sk_slice_equal_nocase(text, "true") || sk_slice_equal_nocase(text, "on"));
     *out = yes;
-    if (yes || sk_slice_equal_nocase(text, "false") || sk_slice_equal_nocase(text, "off")) return true;
+    if (is_word && (yes || sk_slice_equal_nocase(text, "false") || sk_slice_equal_nocase(text, "off"))) return true;
     bool hexadecimal = text.size && (memchr(text.data, 'x', text.size) || memchr(text.data, 'X', text.size));
     return !hexadecimal && sk_sample_parse(text, out) && isfinite(*out);
 }
