@@ -30,7 +30,8 @@ static void batch_clear(sk_wal *wal, sk_wal_batch *batch)
     batch->records = 0;
     batch->serial = ++wal->serial;
     batch->run_count = batch->state_count = 0;
-    batch->optional = false;
+    batch->optional = batch->may_pack = false;
+    batch->saved = 0;
 }
 
 static sk_wal_batch *batch_take(sk_wal *wal)
@@ -334,6 +335,7 @@ static void settle_written(sk_wal *wal)
     wal->current->durable = wal->current->used;
     if (wal->written) {
         sk_wal_index_batch(wal, wal->written, wal->written_at, wal->current->used);
+        wal->current->saved += wal->written->saved;
         batch_give_back(wal, wal->written);
         // Its entries may have replaced the last ones of an old segment, and no other batch may follow to free that.
         if (sk_wal_is_far_over(wal) && sk_wal_oldest_needed(wal) > wal->oldest_sealed) wal->batch_wanted = true;
@@ -495,6 +497,7 @@ void sk_wal_write_next(sk_wal *wal)
     wal->write_error = 0;
     if (records) {
         sk_wal_batch *batch = SK_CONTAINER(wal->pending.next, sk_wal_batch, link);
+        sk_wal_pack(wal, batch);
         if (make_room(wal, batch->bytes.size, false)) {
             wal->writing = true;
             write_batch(wal, batch, wal->current != before);

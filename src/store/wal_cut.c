@@ -298,6 +298,7 @@ static int keep(sk_wal_scan *scan, sk_wal_file *file)
     segment->header_copied = file->header_copied;
     // A file cut at an odd place takes no more batches.
     if (segment->used != sk_wal_aligned(segment->used)) segment->used = segment->size;
+    segment->saved = file->saved;
     segment->file = file->file;
     file->file = 0;
     sk_list_push_back(&wal->segments, &segment->link);

@@ -6,6 +6,7 @@
 #include "base/crc.h"
 #include "base/error.h"
 #include "wire/codec.h"
+#include "wire/lz77.h"
 
 enum { NEXT_BIT = 31, PROTOCOL_SHIFT = 4, KIND_MASK = (1 << PROTOCOL_SHIFT) - 1 };
 
@@ -90,6 +91,44 @@ bool sk_wal_batch_header_get(const uint8_t bytes[SK_WAL_BATCH_HEADER_SIZE], uint
            out->oldest > 0;
 }
 
+static bool is_packed(const sk_record *record)
+{
+    return (int)record->kind == SK_WAL_RECORD_PACKED;
+}
+
+static bool unpack(const sk_record *record, sk_buffer *out)
+{
+    return sk_lz77_unpack(out, record->payload, SK_WAL_UNPACKED_MAX) && out->size == record->number &&
+           out->size > record->payload.size;
+}
+
+static bool packed_valid(const sk_record *packed)
+{
+    sk_buffer bytes = {0};
+    bool valid = unpack(packed, &bytes);
+    for (sk_slice rest = sk_buffer_slice(&bytes); valid && rest.size;) {
+        uint32_t space;
+        sk_record record;
+        valid = sk_wal_record_take(&rest, &space, &record) && !is_packed(&record) && record.kind != SK_RECORD_STATE;
+    }
+    sk_buffer_deinit(&bytes);
+    return valid;
+}
+
+bool sk_wal_records_next(sk_wal_records *records, uint32_t *space, sk_record *out)
+{
+    while (sk_wal_record_take(records->inner.size ? &records->inner : &records->rest, space, out)) {
+        if (!is_packed(out)) return true;
+        bool unpacked = unpack(out, &records->unpacked);
+        SK_ASSERT(unpacked);
+        records->inner = sk_buffer_slice(&records->unpacked);
+        records->saved += records->inner.size - out->payload.size;
+    }
+    SK_ASSERT(!records->inner.size && !records->rest.size);
+    sk_buffer_deinit(&records->unpacked);
+    return false;
+}
+
 bool sk_wal_batch_body_valid(const sk_wal_batch_header *header, uint32_t seed, sk_slice records)
 {
     SK_ASSERT(records.size == header->size - SK_WAL_BATCH_HEADER_SIZE);
@@ -98,6 +137,7 @@ bool sk_wal_batch_body_valid(const sk_wal_batch_header *header, uint32_t seed, s
         uint32_t space;
         sk_record record;
         if (!sk_wal_record_take(&records, &space, &record)) return false;
+        if (is_packed(&record) && (i > 0 || !packed_valid(&record))) return false;
     }
     return records.size == 0;
 }
@@ -154,7 +194,7 @@ bool sk_wal_record_take(sk_slice *from, uint32_t *space, sk_record *out)
     out->position = sk_read_varint(&reader);
     out->epoch = sk_read_varint(&reader);
     out->payload = sk_read_sized(&reader);
-    if (reader.bad || id > UINT32_MAX || kind < SK_RECORD_ENTRY || kind > SK_WAL_RECORD_SNAPSHOT) return false;
+    if (reader.bad || id > UINT32_MAX || kind < SK_RECORD_ENTRY || kind > SK_WAL_RECORD_PACKED) return false;
     *space = (uint32_t)id;
     out->kind = configuration ? SK_RECORD_CONFIGURATION : (enum sk_record_kind)kind;
     *from = sk_slice_make(reader.at, (size_t)(reader.end - reader.at));

@@ -46,6 +46,8 @@ enum {
     SK_WAL_BATCH_SIZE_MAX = 0x7fffff00,
     // An internal record kind: the space has a durable snapshot at `position`. Carried into new segments like STATE.
     SK_WAL_RECORD_SNAPSHOT = 4,
+    SK_WAL_RECORD_PACKED = 5, // another, which holds records (wal_pack.h)
+    SK_WAL_UNPACKED_MAX = 512 * 1024,
 };
 
 #define SK_WAL_FILLER_SPACE UINT32_MAX
@@ -101,6 +103,17 @@ uint32_t sk_wal_fill(sk_buffer *batch, uint64_t block, uint64_t at);
 void sk_wal_record_put(sk_buffer *out, uint32_t space, const sk_record *record);
 // Takes one record off the front; the payload is borrowed. False if malformed.
 bool sk_wal_record_take(sk_slice *from, uint32_t *space, sk_record *out);
+
+// Walks the records of a valid batch. In place of a packed one it gives those that it holds.
+typedef struct sk_wal_records {
+    sk_slice rest;  // at first the batch's records; all else begins as zeros
+    uint64_t saved; // bytes, by packing
+    sk_slice inner; // what is left of `unpacked`
+    sk_buffer unpacked;
+} sk_wal_records;
+
+// The payload is borrowed until the next call. Must be called until it returns false, which frees the walk's memory.
+bool sk_wal_records_next(sk_wal_records *records, uint32_t *space, sk_record *out);
 
 void sk_wal_segment_name(char out[SK_DISK_NAME_MAX], const char *folder, uint64_t number);
 // The number in "0123456789abcdef.log"; 0 if it is no segment's name.

@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "store/wal_pack.h"
 
 static size_t lower_bound(const sk_wal *wal, uint32_t id)
 {
@@ -210,23 +211,12 @@ uint64_t sk_wal_oldest_needed(const sk_wal *wal)
 
 bool sk_wal_over(const sk_wal *wal)
 {
-    return wal->full || wal->condemned || wal->stats.size > wal->config.size_max;
+    return wal->full || wal->condemned || sk_wal_unpacked_size(wal, 0) > wal->config.size_max;
 }
 
 bool sk_wal_is_far_over(const sk_wal *wal)
 {
     return wal->full || wal->condemned || wal->stats.size > 2 * wal->config.size_max;
-}
-
-static uint64_t size_from(const sk_wal *wal, uint64_t number)
-{
-    uint64_t size = wal->stats.size;
-    for (const sk_list *node = wal->segments.next; node != &wal->segments; node = node->next) {
-        const sk_wal_segment *segment = SK_CONTAINER(node, sk_wal_segment, link);
-        if (segment->number >= number) break;
-        size -= segment->size;
-    }
-    return size;
 }
 
 // Segments that a snapshot has just released go with the next batch, and are no reason for another.
@@ -237,5 +227,5 @@ bool sk_wal_pressed(const sk_wal *wal, uint32_t id)
     if (!space || space->points.count == 0) return false;
     const sk_wal_point *first = sk_ring_at(&space->points, 0);
     if (first->segment >= wal->current->number || first->segment > sk_wal_oldest_needed(wal)) return false;
-    return wal->full || wal->condemned || size_from(wal, first->segment) > wal->config.size_max;
+    return wal->full || wal->condemned || sk_wal_unpacked_size(wal, first->segment) > wal->config.size_max;
 }

@@ -2,6 +2,7 @@
 #include "store/wal_private.h"
 
 #include "base/alloc.h"
+#include "base/arena.h"
 #include "base/assert.h"
 #include "base/error.h"
 
@@ -16,12 +17,15 @@ typedef struct sk_wal_read_state {
     sk_disk_request request;
     uint8_t *bytes;
     size_t capacity;
+    sk_arena copies; // of the payloads that were packed
+    size_t copied;
 } sk_wal_read_state;
 
 static void state_free(sk_wal_read_state *state)
 {
     sk_list_remove(&state->link);
     sk_free(state->bytes);
+    sk_arena_deinit(&state->copies);
     sk_free(state);
 }
 
@@ -43,18 +47,26 @@ static void void_from(sk_wal_read *read, uint64_t position)
     while (read->count > 0 && read->list[read->count - 1].position >= position) read->count--;
 }
 
-static void take_records(sk_wal_read_state *state, const sk_wal_batch_header *header, sk_slice records)
+// Packed batches hold many times the bytes that were asked for, so the read ends at the entry that makes them enough.
+static void copy_payload(sk_wal_read_state *state, sk_record *record)
+{
+    record->payload = sk_arena_copy(&state->copies, record->payload);
+    state->copied += record->payload.size;
+    if (state->copied > state->read->bytes_max) state->to = record->position;
+}
+
+static void take_records(sk_wal_read_state *state, sk_slice records)
 {
     sk_wal_read *read = state->read;
-    for (uint32_t i = 0; i < header->records; i++) {
-        uint32_t space;
-        sk_record record;
-        bool parsed = sk_wal_record_take(&records, &space, &record);
-        SK_ASSERT(parsed);
+    sk_wal_records all = {.rest = records};
+    uint32_t space;
+    for (sk_record record; sk_wal_records_next(&all, &space, &record);) {
         if (space != read->space || (!sk_record_is_entry(record.kind) && record.kind != SK_RECORD_TRUNCATE)) continue;
         void_from(read, record.position);
         bool wanted = record.position >= read->from && record.position <= state->to;
-        if (sk_record_is_entry(record.kind) && wanted) entry_add(read, &record);
+        if (!sk_record_is_entry(record.kind) || !wanted) continue;
+        if (all.saved) copy_payload(state, &record);
+        entry_add(read, &record);
     }
 }
 
@@ -84,7 +96,7 @@ static void take_batches(sk_wal_read_state *state, size_t size)
         }
         if (damaged && header.chain != chain) state->read->count = 0;
         chain = header.header;
-        take_records(state, &header, records);
+        take_records(state, records);
         at += (size_t)sk_wal_aligned(header.size);
     }
 }

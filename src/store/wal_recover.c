@@ -211,14 +211,11 @@ static uint64_t accept(sk_wal_scan *scan, sk_wal_file *file, uint64_t offset)
     scan->next_announced = header.next;
     uint64_t end = offset + sk_wal_aligned(header.size);
     if (end > file->size) end = file->size; // only padding is missing: the file was cut there
-    sk_slice rest = sk_slice_make(records, header.size - SK_WAL_BATCH_HEADER_SIZE);
-    for (uint32_t i = 0; i < header.records; i++) {
-        uint32_t space;
-        sk_record record;
-        bool parsed = sk_wal_record_take(&rest, &space, &record);
-        SK_ASSERT(parsed);
+    sk_wal_records all = {.rest = sk_slice_make(records, header.size - SK_WAL_BATCH_HEADER_SIZE)};
+    uint32_t space;
+    for (sk_record record; sk_wal_records_next(&all, &space, &record);)
         note_record(scan, file, offset, end, space, &record);
-    }
+    file->saved += all.saved;
     file->accepted++;
     return end;
 }

@@ -44,6 +44,7 @@ typedef struct sk_wal_file {
     bool recycled;          // an older segment's bytes follow its last batch
     bool header_copied;     // its last bytes are a copy of its header
     uint64_t used;          // end of the last accepted batch
+    uint64_t saved;         // bytes, by packing
     uint64_t accepted;
     uint64_t number_last; // of the last accepted batch
 } sk_wal_file;

@@ -8,6 +8,7 @@
 #include "store/snapshot.h"
 #include "store/wal.h"
 #include "store/wal_format.h"
+#include "store/wal_pack.h"
 #include "test/support/fuzz.h"
 
 static sk_identity identity_of(void) // as in test/unit/golden.c, so that the golden files are a corpus
@@ -44,7 +45,7 @@ static void open_log(sim_disk *disk, sk_slice segment)
         int error = sk_wal_open(&wal, sim_disk_face(disk), &identity, &config, &owner, NULL, on_record, &bytes, &found);
         SK_ASSERT(error == 0 || error == SK_EFOREIGN || error == SK_EVERSION);
         if (error) return;
-        SK_ASSERT(bytes <= segment.size * 2);
+        SK_ASSERT(bytes <= segment.size * 2 + sk_wal_unpacked_size(wal, 0) - sk_wal_stats_of(wal).size);
         while (sim_disk_step(disk)) {
         }
         sk_wal_close(wal);

@@ -1,6 +1,8 @@
 // The log, line by line of the pitfalls (section C, "WAL and storage"): writing, freeing, reading back.
 #include "base/crc.h"
+#include "base/crc.h"
 #include "test/unit/wal_model.h"
+#include "wire/lz77.h"
 
 // ---- Appending and writing ----
 
@@ -561,6 +563,104 @@ static void reads_verify(void **state)
     end(&rig, &model);
 }
 
+// ---- Packing ----
+
+enum { PACKED_SEGMENT = 16384, ALIKE = 20, ALIKE_SIZE = 150 };
+
+static void put_alike(model *model, rig *rig)
+{
+    rig->packs = true;
+    for (int i = 1; i < ALIKE; i++) append_entry(model, rig, 1, ALIKE_SIZE);
+    put(model, rig, 1, ALIKE_SIZE);
+}
+
+static void packed_entries_are_read_back_and_replayed(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 1, PACKED_SEGMENT);
+    for (uint64_t i = 0; i < 12; i++) {
+        if (i % 4 == 1) append_truncate(&model, &rig, 1, model.positions[1] - 5);
+        if (i == 6) append_state(&model, &rig, 1, 2);
+        append_entry(&model, &rig, 2, 30);
+        put_alike(&model, &rig);
+    }
+    assert_true(sk_wal_stats_of(rig.wal).batch_bytes < 12 * ALIKE * ALIKE_SIZE / 2);
+    for (size_t bytes = 1; bytes < 200000; bytes *= 50) read_all_back(&model, &rig, 1, 1, model.positions[1], bytes);
+    uint64_t unpacked = sk_wal_unpacked_size(rig.wal, 0);
+    rig_close(&rig);
+    expect_whole(reopen(rig.disk, &model, &rig, PACKED_SEGMENT), model.count);
+    assert_int_equal(sk_wal_unpacked_size(rig.wal, 0), unpacked);
+    read_all_back(&model, &rig, 2, 1, model.positions[2], 100);
+    end(&rig, &model);
+}
+
+static void a_packed_batch_is_written_again_with_later_records(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 2, PACKED_SEGMENT);
+    put_alike(&model, &rig);
+    for (int with_state = 0; with_state < 2; with_state++) {
+        sim_disk_knobs(rig.disk)->write_error_ppm = 1000000;
+        put_alike(&model, &rig);
+        assert_true(sk_wal_is_failing(rig.wal));
+        if (with_state) append_state(&model, &rig, 1, 2);
+        put_alike(&model, &rig);
+        sim_disk_knobs(rig.disk)->write_error_ppm = 0;
+        sk_wal_try_again(rig.wal);
+        rig_drain(&rig);
+        assert_int_equal(rig.durable, model.count);
+    }
+    read_all_back(&model, &rig, 1, 1, model.positions[1], 1000);
+    rig_close(&rig);
+    expect_whole(reopen(rig.disk, &model, &rig, PACKED_SEGMENT), model.count);
+    end(&rig, &model);
+}
+
+static void packing_does_not_put_snapshots_off(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 3, PACKED_SEGMENT);
+    while (!sk_wal_pressed(rig.wal, 1)) put_alike(&model, &rig);
+    assert_in_range(model.count * ALIKE_SIZE, rig.config.size_max / 2, rig.config.size_max);
+    assert_false(sk_wal_is_behind(rig.wal));
+    end(&rig, &model);
+}
+
+static bool is_valid_packed(sk_slice plain, uint64_t size, size_t cut)
+{
+    sk_buffer payload = {0}, body = {0};
+    sk_lz77_pack(&payload, plain);
+    payload.size -= cut;
+    sk_wal_record_put(
+        &body, SK_WAL_FILLER_SPACE,
+        &(sk_record){(enum sk_record_kind)SK_WAL_RECORD_PACKED, size, .payload = sk_buffer_slice(&payload)});
+    sk_wal_batch_header header = {.size = SK_WAL_BATCH_HEADER_SIZE + (uint32_t)body.size,
+                                  .records = 1,
+                                  .body = sk_crc32c(0, body.data, body.size)};
+    bool valid = sk_wal_batch_body_valid(&header, 0, sk_buffer_slice(&body));
+    sk_buffer_deinit(&payload);
+    sk_buffer_deinit(&body);
+    return valid;
+}
+
+static void a_malformed_packed_record_spoils_its_batch(void **state)
+{
+    static const uint8_t zeros[200];
+    for (int kind = SK_RECORD_ENTRY; kind <= SK_WAL_RECORD_PACKED; kind++) {
+        sk_buffer plain = {0};
+        sk_wal_record_put(&plain, 1, &(sk_record){(enum sk_record_kind)kind, .payload = {zeros, sizeof zeros}});
+        sk_slice all = sk_buffer_slice(&plain);
+        assert_int_equal(is_valid_packed(all, all.size, 0), kind != SK_RECORD_STATE && kind != SK_WAL_RECORD_PACKED);
+        assert_false(is_valid_packed(all, all.size + 1, 0));
+        assert_false(is_valid_packed(all, all.size, 1));
+        assert_false(is_valid_packed(sk_slice_make(all.data, all.size - 1), all.size - 1, 0));
+        sk_buffer_deinit(&plain);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -583,6 +683,10 @@ int main(void)
         cmocka_unit_test(reads_verify),
         cmocka_unit_test(reads_skip_damage_before_their_entries),
         cmocka_unit_test(reads_of_a_shortened_file_bring_no_replaced_entry),
+        cmocka_unit_test(packed_entries_are_read_back_and_replayed),
+        cmocka_unit_test(a_packed_batch_is_written_again_with_later_records),
+        cmocka_unit_test(packing_does_not_put_snapshots_off),
+        cmocka_unit_test(a_malformed_packed_record_spoils_its_batch),
     };
     return cmocka_run_group_tests_name("wal", tests, NULL, NULL);
 }

@@ -23,6 +23,8 @@ static uint64_t from(uint64_t seed)
 }
 
 static uint64_t block_size; // of the disks of the running test
+static bool packs;
+static uint64_t packed_images;
 
 static sim_disk *disk_for(uint64_t seed)
 {
@@ -49,6 +51,7 @@ static bool recover(sim_disk *image, const model *model, const rig *of, judge *j
         return false;
     }
     images++;
+    packed_images += sk_wal_unpacked_size(out->wal, 0) > sk_wal_stats_of(out->wal).size;
     if (out->found.damaged) judge_bad(judge, "a crash taken for damage", 0);
     if (out->found.torn_bytes) tails_cut++;
     judge_compare_durable(judge, of->durable);
@@ -105,6 +108,7 @@ static void random_op(sk_prng *prng, model *model, rig *rig)
 {
     uint32_t space = (uint32_t)sk_prng_below(prng, 3) + 1;
     uint64_t lot = sk_prng_below(prng, 100);
+    rig->packs = packs;
     if (lot < 55) {
         append_entry(model, rig, space, sk_prng_below(prng, 400));
     } else if (lot < 58) {
@@ -234,6 +238,19 @@ static void lives_one_after_another(void **state)
     }
 }
 
+static void packed_batches_survive_crashes(void **state)
+{
+    packs = true;
+    images = packed_images = 0;
+    for (uint64_t seed = from(300); seed < from(300) + times(4); seed++) {
+        block_size = seed % 2 ? 256 : 0;
+        crash_script(seed, 150, 1, (int)(seed % 3));
+    }
+    assert_true(packed_images > images / 2);
+    packs = false;
+    block_size = 0;
+}
+
 static void D15_a_spoilt_block_takes_no_earlier_write(void **state)
 {
     block_size = 256;
@@ -292,6 +309,7 @@ int main(void)
         cmocka_unit_test(a_roll_after_everything_was_released),
         cmocka_unit_test(lives_one_after_another),
         cmocka_unit_test(D15_a_spoilt_block_takes_no_earlier_write),
+        cmocka_unit_test(packed_batches_survive_crashes),
         cmocka_unit_test(zeros_go_ahead_of_small_batches),
         cmocka_unit_test(D15_a_filler_ends_with_its_block),
     };

@@ -23,6 +23,7 @@
 #include "sim/disk/disk.h"
 #include "store/wal.h"
 #include "store/wal_format.h"
+#include "store/wal_pack.h"
 
 enum { SPACES = 4, POSITIONS_MAX = 2048, RECORDS_MAX = 20000, PAYLOAD_MAX = 64 << 10 };
 
@@ -56,11 +57,15 @@ typedef struct rig { // a log on a disk
     uint64_t base;    // model sequence before the wal's first
     uint64_t durable; // model sequence
     uint64_t durable_calls;
+    bool packs; // its entries are alike, and may be packed
 } rig;
+
+#define SEED_ALIKE (UINT64_C(1) << 63) // payloads of such seeds differ only in their first bytes
 
 static inline sk_slice payload_of(uint64_t seed, size_t size, uint8_t *into)
 {
     for (size_t i = 0; i < size; i++) into[i] = (uint8_t)(sk_hash_mix(seed, i / 8) >> (8 * (i % 8)));
+    for (size_t i = 16; (seed & SEED_ALIKE) && i < size; i++) into[i] = (uint8_t)i;
     return sk_slice_make(into, size);
 }
 
@@ -178,7 +183,10 @@ static inline uint64_t append_entry(model *model, rig *rig, uint32_t space, size
 {
     sk_record record = {.kind = SK_RECORD_ENTRY, .position = ++model->positions[space], .epoch = 1};
     record.payload.size = size;
-    return model_append(model, rig, space, record, model->count * 7919 + 13);
+    uint64_t sequence =
+        model_append(model, rig, space, record, (model->count * 7919 + 13) | (rig->packs ? SEED_ALIKE : 0));
+    if (rig->packs) sk_wal_allow_packing(rig->wal);
+    return sequence;
 }
 
 static inline uint64_t append_state(model *model, rig *rig, uint32_t space, uint64_t epoch)

@@ -1,9 +1,11 @@
 #include "node/engine/durability.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "node/engine/cause.h"
 #include "redis/part.h"
 #include "store/pages.h"
+#include "store/wal_pack.h"
 
 typedef struct durability_mark {
     uint64_t number, sequence, epoch;
@@ -60,6 +62,16 @@ static uint32_t writers_of(const sk_engine *engine, const sk_record *record)
     return 1;
 }
 
+// For readings that wait for sync-every. A flood fills its batches sooner than this, and is not slowed down by packing.
+static bool is_worth_packing(const sk_engine *engine)
+{
+    static const sk_ns gathering_min = 100 * SK_MS;
+    const sk_env *env = engine->env;
+    const durability_mark *oldest = sk_ring_at(&engine->marks, 0);
+    return engine->space.status.counted && env->now >= oldest->at + gathering_min && env->level >= SK_LEVEL_5 &&
+           env->identity.level >= SK_LEVEL_5;
+}
+
 void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
 {
     sk_space *space = &engine->space;
@@ -89,6 +101,7 @@ void sk_engine_persist(sk_engine *engine, const sk_effect *effect)
     if (!within && sk_record_is_entry(record.kind))
         sk_gather_add(&engine->all->gather, writers_of(engine, &record), engine->env->now);
     else if (!within) engine->all->gather.hurried = true;
+    if (effect->persist.within && is_worth_packing(engine)) sk_wal_allow_packing(engine->all->wal);
     if (sk_list_empty(&engine->marked)) sk_list_push_back(&engine->all->marked, &engine->marked);
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "node/history/history.h"
+#include "store/wal_pack.h"
 
 // Small keys count several times their bytes in a snapshot. For them the last one and the log are the better guess.
 uint64_t sk_next_snapshot_size(const sk_space *space)
@@ -11,7 +12,7 @@ uint64_t sk_next_snapshot_size(const sk_space *space)
     uint64_t logical = space->kind->facts(space->machine).bytes;
     if (engine->history && engine->history->keyspace->limits.history_max)
         logical += engine->history->keyspace->history.resident;
-    return sk_min(logical, engine->snapshot.size + sk_wal_stats_of(engine->all->wal).size);
+    return sk_min(logical, engine->snapshot.size + sk_wal_unpacked_size(engine->all->wal, 0));
 }
 
 uint64_t sk_log_room_needed(const sk_engines *engines)
