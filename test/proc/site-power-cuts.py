@@ -7,6 +7,7 @@ import collections
 import contextlib
 import itertools
 import random
+import re
 import signal
 import subprocess
 import threading
@@ -233,6 +234,27 @@ def a_lone_node_skips_what_it_lost(chance):
             check("FEEDGONE" in str(reply), f"a reader of the feed is not told of the gap: {reply}")
 
 
+def readings_that_have_waited_are_packed(chance):
+    with FaultyBrokers(1, ["--request-timeout", "20s"]) as site:
+        site.call(1, "SPACE", "ALTER", "default", "OPTION", "sync-every", "30s")
+        key, times, count = "air" * 60, itertools.count(1), 300
+
+        def logged():
+            return int(re.search(r"log_bytes_written:(\d+)", str(site.call(1, "INFO", "skein")))[1])
+
+        def are_packed():
+            put_at_risk(site)
+            before = logged()
+            time.sleep(0.2)  # the age from which a batch is packed
+            site.pipeline(1, [("TS.ADD", key, next(times), 21.5) for _ in range(count)])
+            site.call(1, "SET", "key", "synced")
+            return logged() - before < count * len(key) / 2
+        wait_for("readings take less of the log than their keys", are_packed, 60, 0.1)
+        site.cut_power(chance, everything=True)
+        site.start(1)
+        expect([stamp for stamp, _ in site.call(1, "TS.RANGE", key, "-", "+")], list(range(1, next(times))))
+
+
 def a_recovery_records_the_gap(chance):
     with FaultyBrokers(2, ["--request-timeout", "20s"]) as site:
         site.call(1, "SPACE", "ALTER", "default", "OPTION", "sync-every", "30s")
@@ -251,6 +273,7 @@ def main():
     only_the_last_readings_are_lost(chance)
     all_else_is_kept(chance)
     a_lone_node_skips_what_it_lost(chance)
+    readings_that_have_waited_are_packed(chance)
     a_recovery_records_the_gap(chance)
     check(ignored_syncs_are_noticed(chance), "the check passes although no sync has reached a disk")
 
