@@ -7,7 +7,6 @@
 //   value         size and bytes, or a pointer to a blob
 #include "base/assert.h"
 #include "data/tree_node.h"
-#include "data/tree_spread.h"
 
 enum { HAS_META = 0x80, KEY_IN_BLOB = 0x40, VALUE_IN_BLOB = 0x20, HAS_TAG_BYTE = 0x10, TAG_MASK = 0x0f };
 _Static_assert(SK_CELL_KEY_MOVED == (KEY_IN_BLOB | HAS_TAG_BYTE), "sk_cell_key reads the other cells");
@@ -123,22 +122,6 @@ void sk_cell_get(const uint8_t *cell, sk_slice *key, sk_value *value)
 {
     sk_blob *key_blob;
     read_cell(cell, key, &key_blob, value);
-}
-
-static void spread(const sk_tree_node *node, sk_slice *values, size_t count) // NOLINT(misc-no-recursion): by levels
-{
-    for (uint32_t i = 0; node->level && i < node->count; i++) spread(sk_inner_of(node)->child[i], values, count);
-    for (uint32_t i = 0; !node->level && i < node->count; i++) {
-        sk_entry entry;
-        read_cell(sk_leaf_cell(sk_leaf_of(node), i), &entry.key, &entry.key_blob, &entry.value);
-        SK_ASSERT(entry.key.size == 1 && entry.key.data[0] < count);
-        values[entry.key.data[0]] = entry.value.bytes;
-    }
-}
-
-void sk_tree_spread(const sk_tree *tree, sk_slice *values, size_t count)
-{
-    if (tree->root) spread(tree->root, values, count);
 }
 
 sk_slice sk_cell_any_key(const uint8_t *cell)

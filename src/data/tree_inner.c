@@ -51,7 +51,8 @@ sk_inner *sk_inner_copy(const sk_inner *inner)
 {
     sk_inner *copy = sk_inner_open(inner->node.level);
     uint32_t count = inner->node.count;
-    copy->memo = sk_memo_share(inner->memo);
+    copy->memo = inner->memo;
+    if (copy->memo) copy->memo->references++;
     copy->node.count = inner->node.count;
     copy->node.prefix = inner->node.prefix;
     memcpy(copy->hint, inner->hint, count * sizeof inner->hint[0]);
@@ -65,9 +66,15 @@ sk_inner *sk_inner_copy(const sk_inner *inner)
     return copy;
 }
 
+void sk_inner_drop_memo(sk_inner *inner)
+{
+    if (inner->memo && !--inner->memo->references) sk_free(inner->memo);
+    inner->memo = NULL;
+}
+
 void sk_inner_free(sk_inner *inner)
 {
-    sk_memo_release(inner->memo);
+    sk_inner_drop_memo(inner);
     sk_free(inner);
 }
 

@@ -7,21 +7,7 @@
 // With four slots for each key, about one key in five shares its slot.
 enum { SLOTS_OF_KEY = 4, SLOTS_MAX = 32 * 1024 };
 
-typedef struct sk_tree_memo {
-    uint32_t references, count;       // of slots: a power of two
-    uint8_t slots[][SK_TREE_GUESSED]; // an index beyond a byte only makes a wrong guess
-} sk_tree_memo;
-
-sk_tree_memo *sk_memo_share(sk_tree_memo *memo)
-{
-    if (memo) memo->references++;
-    return memo;
-}
-
-void sk_memo_release(sk_tree_memo *memo)
-{
-    if (memo && !--memo->references) sk_free(memo);
-}
+_Static_assert(SK_TREE_GUESSED == 4, "a slot holds a guess");
 
 // NULL: the tree is one leaf, or has so many keys that most guesses would be wrong.
 static sk_tree_memo *memo_of(const sk_tree *tree)
@@ -31,7 +17,7 @@ static sk_tree_memo *memo_of(const sk_tree *tree)
     uint32_t count = root->memo ? root->memo->count : 1;
     while (count < SLOTS_MAX && count < SLOTS_OF_KEY * tree->count) count *= 2;
     if (root->memo && root->memo->count == count) return root->memo;
-    sk_memo_release(root->memo);
+    sk_inner_drop_memo(root);
     root->memo = sk_alloc_zeroed(sizeof *root->memo + count * sizeof *root->memo->slots);
     root->memo->references = 1;
     root->memo->count = count;

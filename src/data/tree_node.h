@@ -70,13 +70,19 @@ typedef struct sk_separator {
 
 enum { SK_SEPARATOR_IN_BLOB = 255 };
 
+// See tree_memo.h.
+typedef struct sk_tree_memo {
+    uint32_t references, count; // of slots: a power of two
+    uint8_t slots[][4];         // an index beyond a byte only makes a wrong guess
+} sk_tree_memo;
+
 typedef struct sk_inner {
     sk_tree_node node;
     uint32_t hint[SK_INNER_CHILDREN_MAX];
     sk_tree_node *child[SK_INNER_CHILDREN_MAX];
     uint64_t entries[SK_INNER_CHILDREN_MAX];
     sk_separator separator[SK_INNER_CHILDREN_MAX];
-    struct sk_tree_memo *memo; // of a root (tree_memo.h), shared with its copies; mostly NULL
+    sk_tree_memo *memo; // of a root, shared with its copies; mostly NULL
 } sk_inner;
 
 static inline sk_leaf *sk_leaf_of(const sk_tree_node *node)
@@ -305,13 +311,10 @@ sk_inner *sk_inner_split(sk_inner *inner, uint32_t at, sk_tree_node *child, sk_s
 // children are redistributed and `up` is the new separator.
 bool sk_inner_join(sk_inner *left, sk_inner *right, sk_separator between, sk_separator *up);
 
+void sk_inner_drop_memo(sk_inner *inner);
 void sk_inner_check(const sk_inner *inner);
 
 uint64_t sk_node_entries(const sk_tree_node *node);
-
-// ---- tree_memo.c ----
-struct sk_tree_memo *sk_memo_share(struct sk_tree_memo *memo); // both take NULL
-void sk_memo_release(struct sk_tree_memo *memo);
 
 // ---- tree_garbage.c ----
 void sk_node_release(sk_tree_garbage *garbage, sk_tree_node *node); // one reference less; at 0 it is garbage

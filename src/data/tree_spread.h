@@ -1,4 +1,4 @@
-// Reads a whole tree whose keys are single bytes, such as the parts of a series, in half the time of a cursor.
+// Reads a whole tree whose keys are single bytes, such as the parts of a series, with less work than a cursor.
 #ifndef SK_DATA_TREE_SPREAD_H
 #define SK_DATA_TREE_SPREAD_H
 

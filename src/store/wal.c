@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "store/pages.h"
+#include "wire/lz77.h"
 
 // ---- Requests ----
 
@@ -285,6 +286,44 @@ bool sk_wal_is_behind(const sk_wal *wal)
     return sk_wal_is_failing(wal) || wal->waiting > wal->config.size_max / 4;
 }
 
+// ---- Packing ----
+
+enum { RECORD_HEADER_MAX = 16 }; // of a packed record
+
+void sk_wal_allow_packing(sk_wal *wal)
+{
+    SK_ASSERT(!sk_list_empty(&wal->pending));
+    SK_CONTAINER(wal->pending.previous, sk_wal_batch, link)->may_pack = true;
+}
+
+// A batch whose write has failed comes here again, perhaps with more records.
+static bool may_pack(const sk_wal *wal, const sk_wal_batch *batch)
+{
+    if (!batch->may_pack || batch->saved || batch->state_count || batch->bytes.size > SK_WAL_UNPACKED_MAX) return false;
+    // No snapshot frees the current segment, so it must not hold much of the log (I9).
+    return batch->bytes.size > wal->config.block_size && wal->current->saved < wal->config.size_max / 2;
+}
+
+static void pack(sk_wal *wal, sk_wal_batch *batch)
+{
+    if (!may_pack(wal, batch)) return;
+    batch->may_pack = false;
+    size_t before = batch->bytes.size, size = before - SK_WAL_BATCH_HEADER_SIZE;
+    sk_buffer packed = {0};
+    sk_lz77_pack(&packed, sk_buffer_part(&batch->bytes, SK_WAL_BATCH_HEADER_SIZE, size));
+    size_t after = SK_WAL_BATCH_HEADER_SIZE + RECORD_HEADER_MAX + packed.size;
+    if (after < before && sk_wal_size_in(wal, wal->current, after) < sk_wal_size_in(wal, wal->current, before)) {
+        sk_record record = {(enum sk_record_kind)SK_WAL_RECORD_PACKED, size, .payload = sk_buffer_slice(&packed)};
+        batch->bytes.size = SK_WAL_BATCH_HEADER_SIZE;
+        sk_wal_record_put(&batch->bytes, SK_WAL_FILLER_SPACE, &record);
+        SK_ASSERT(batch->bytes.size <= after);
+        batch->records = 1;
+        batch->saved = size - packed.size;
+        wal->waiting -= before - batch->bytes.size;
+    }
+    sk_buffer_deinit(&packed);
+}
+
 // ---- Writing ----
 
 static void seal(sk_wal *wal, sk_buffer *bytes, uint32_t records, uint64_t oldest)
@@ -497,7 +536,7 @@ void sk_wal_write_next(sk_wal *wal)
     wal->write_error = 0;
     if (records) {
         sk_wal_batch *batch = SK_CONTAINER(wal->pending.next, sk_wal_batch, link);
-        sk_wal_pack(wal, batch);
+        pack(wal, batch);
         if (make_room(wal, batch->bytes.size, false)) {
             wal->writing = true;
             write_batch(wal, batch, wal->current != before);

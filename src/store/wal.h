@@ -27,6 +27,7 @@
 //   I6  a segment is freed only when a newer one is durable and every space has released its entries
 //   I7  bytes recovered from the page cache are synced before they are acted on (R21)
 //   I8  no write changes a block that holds a durable batch
+//   I9  snapshots come by the unpacked size of the log, so packing does not make a restart replay more entries
 #ifndef SK_STORE_WAL_H
 #define SK_STORE_WAL_H
 
@@ -100,6 +101,10 @@ uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record);
 // Adds a copy of records that are on disk already. It is a single batch, so recovery finds all of it or none. A large
 // copy is given up if the disk has no room, since all later records would wait behind it.
 void sk_wal_append_copy(sk_wal *wal, uint32_t space, const sk_record *list, size_t count);
+// The batch that has the last append will be packed, if that saves a block. Older programs cannot read it then.
+void sk_wal_allow_packing(sk_wal *wal);
+// The bytes of all segments from this one on, and what packing has saved in them.
+uint64_t sk_wal_unpacked_size(const sk_wal *wal, uint64_t from_segment);
 // Starts writing what is pending, if anything is and no write is under way.
 void sk_wal_flush(sk_wal *wal);
 // For a clean shutdown: writes an empty batch that vouches for the last one, so later damage to it is not mistaken for

@@ -23,6 +23,9 @@
 // space, that takes it to the end of its block. Only the segment header shares a block with a later write. Until that
 // one is durable, the file's last bytes hold a copy of the header. Readers that know neither see nothing wrong.
 //
+// From level 5 on, a batch may begin with a *packed* record. Its payload is records in LZ77 (wire/lz77.h), and its number
+// is their size, at most SK_WAL_UNPACKED_MAX. It holds no state and no other packed record.
+//
 // The seed is the CRC of cluster, node and segment number. So bytes of another log, of a recycled segment or of a
 // client's value never parse as a batch (D07). The header has its own CRC, so a size is checked before use and
 // searching for batches after damage takes one pass (D08).
@@ -46,7 +49,7 @@ enum {
     SK_WAL_BATCH_SIZE_MAX = 0x7fffff00,
     // An internal record kind: the space has a durable snapshot at `position`. Carried into new segments like STATE.
     SK_WAL_RECORD_SNAPSHOT = 4,
-    SK_WAL_RECORD_PACKED = 5, // another, which holds records (wal_pack.h)
+    SK_WAL_RECORD_PACKED = 5, // another, which holds records
     SK_WAL_UNPACKED_MAX = 512 * 1024,
 };
 

@@ -3,7 +3,6 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "store/wal_pack.h"
 
 static size_t lower_bound(const sk_wal *wal, uint32_t id)
 {
@@ -217,6 +216,16 @@ bool sk_wal_over(const sk_wal *wal)
 bool sk_wal_is_far_over(const sk_wal *wal)
 {
     return wal->full || wal->condemned || wal->stats.size > 2 * wal->config.size_max;
+}
+
+uint64_t sk_wal_unpacked_size(const sk_wal *wal, uint64_t from_segment)
+{
+    uint64_t size = 0;
+    for (const sk_list *node = wal->segments.next; node != &wal->segments; node = node->next) {
+        const sk_wal_segment *segment = SK_CONTAINER(node, sk_wal_segment, link);
+        if (segment->number >= from_segment) size += segment->size + segment->saved;
+    }
+    return size;
 }
 
 // Segments that a snapshot has just released go with the next batch, and are no reason for another.

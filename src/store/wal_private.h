@@ -4,7 +4,6 @@
 //   wal_index.c    spaces: where entries are, what is released, last states
 //   wal_recover.c  the scan at start      wal_cut.c  what it does about damage
 //   wal_read.c     entries read back
-//   wal_pack.c     batches that are packed before they are written
 //
 // One batch write is under way at a time, so everything submitted before it is durable when it is sealed. A
 // roll writes two batches in one go, the carry and the batch itself, and counts as one write with one sync.
@@ -230,11 +229,6 @@ const sk_wal_point *sk_wal_index_find(const sk_wal_space *space, uint64_t positi
 void sk_wal_record_snapshot(sk_buffer *out, const sk_wal_space *space);
 // Every space's last state and what is known of its snapshots, as records; returns how many.
 uint32_t sk_wal_carry(const sk_wal *wal, sk_buffer *out);
-
-// ---- wal_pack.c ----
-
-// Packs a pending batch, if that is allowed and pays.
-void sk_wal_pack(sk_wal *wal, sk_wal_batch *batch);
 
 // ---- wal_read.c ----
 

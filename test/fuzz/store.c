@@ -8,7 +8,6 @@
 #include "store/snapshot.h"
 #include "store/wal.h"
 #include "store/wal_format.h"
-#include "store/wal_pack.h"
 #include "test/support/fuzz.h"
 
 static sk_identity identity_of(void) // as in test/unit/golden.c, so that the golden files are a corpus

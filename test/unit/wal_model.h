@@ -23,7 +23,6 @@
 #include "sim/disk/disk.h"
 #include "store/wal.h"
 #include "store/wal_format.h"
-#include "store/wal_pack.h"
 
 enum { SPACES = 4, POSITIONS_MAX = 2048, RECORDS_MAX = 20000, PAYLOAD_MAX = 64 << 10 };
 

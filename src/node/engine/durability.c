@@ -5,7 +5,6 @@
 #include "node/engine/cause.h"
 #include "redis/part.h"
 #include "store/pages.h"
-#include "store/wal_pack.h"
 
 typedef struct durability_mark {
     uint64_t number, sequence, epoch;

@@ -2,7 +2,6 @@
 
 #include "base/numbers.h"
 #include "node/history/history.h"
-#include "store/wal_pack.h"
 
 // Small keys count several times their bytes in a snapshot. For them the last one and the log are the better guess.
 uint64_t sk_next_snapshot_size(const sk_space *space)
