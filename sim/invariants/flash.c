@@ -36,10 +36,11 @@ void sim_flash_check(const sim_computer *computer)
 static bool is_intact(const sim_computer *computer, const sk_run *run)
 {
     char name[SK_DISK_NAME_MAX];
-    sk_history_name(name, SK_SPACE_DEFAULT, run->file->number, false);
+    sk_history_name(name, SK_SPACE_DEFAULT, sk_run_file(run)->number, false);
     sk_slice bytes = sim_disk_file(computer->drive, name);
-    return sk_history_head_check(bytes, SK_SPACE_DEFAULT) == (int)run->file->count &&
-           bytes.size >= run->offset + run->size && sk_crc32c(0, bytes.data + run->offset, run->size) == run->crc;
+    return sk_history_head_check(bytes, SK_SPACE_DEFAULT) == (int)sk_run_file(run)->count &&
+           bytes.size >= run->offset + sk_run_size(run) &&
+           sk_crc32c(0, bytes.data + run->offset, sk_run_size(run)) == run->crc;
 }
 
 static bool has_runs(const sim_computer *computer, bool also_bad)

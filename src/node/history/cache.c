@@ -74,15 +74,15 @@ static cached_run *look(sk_history_cache *cache, const sk_run_id *id)
 static cached_run *add(sk_history_cache *cache, const sk_run *run, sk_disk_request *request)
 {
     size_t size = sk_history_cache_size(cache);
-    shrink(cache, size > run->size ? size - run->size : 0, COUNT_MAX - 1);
-    cached_run *one = sk_alloc(sizeof *one + run->size);
-    *one = (cached_run){.id = run->id, .number = run->file->number, .size = run->size};
+    shrink(cache, size > sk_run_size(run) ? size - sk_run_size(run) : 0, COUNT_MAX - 1);
+    cached_run *one = sk_alloc(sizeof *one + sk_run_size(run));
+    *one = (cached_run){.id = run->id, .number = sk_run_file(run)->number, .size = sk_run_size(run)};
     sk_list_push_front(&cache->list, &one->link);
     cache->count++;
-    cache->bytes += run->size;
+    cache->bytes += sk_run_size(run);
     cache->reads++;
-    *request =
-        (sk_disk_request){.op = SK_DISK_READ_FILE, .offset = run->offset, .into = one->record, .into_size = run->size};
+    *request = (sk_disk_request){
+        .op = SK_DISK_READ_FILE, .offset = run->offset, .into = one->record, .into_size = sk_run_size(run)};
     sk_history_name(request->name, cache->files->space->id, one->number, false);
     sk_space_touch(cache->files->space); // for the deadline
     return one;
@@ -121,7 +121,7 @@ static void on_read(sk_disk_request *request)
     cache->coming_count--;
     cache->coming_bytes -= one->size;
     sk_run *run = sk_history_find(cache->files, &one->id);
-    bool moved = !run || run->file->number != one->number; // its old file may be gone
+    bool moved = !run || sk_run_file(run)->number != one->number; // its old file may be gone
     if (moved || !sk_run_judge(cache->files, run, result, record_of(one, result))) drop(cache, one);
 }
 

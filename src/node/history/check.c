@@ -10,9 +10,10 @@ static void judge_runs(sk_history_check *check, sk_history_file *file, int64_t r
     for (; check->index < file->count && file->runs[check->index].offset < end; check->index++) {
         sk_run *run = &file->runs[check->index];
         size_t at = (size_t)(run->offset - check->request.offset);
-        bool whole = result >= (int64_t)(at + run->size);
+        bool whole = result >= (int64_t)(at + sk_run_size(run));
         if (!run->replaced)
-            (void)sk_run_judge(check->files, run, result, sk_buffer_part(&check->piece, at, whole ? run->size : 0));
+            (void)sk_run_judge(check->files, run, result,
+                               sk_buffer_part(&check->piece, at, whole ? sk_run_size(run) : 0));
     }
 }
 
@@ -53,7 +54,7 @@ bool sk_history_check_step(sk_history_check *check)
     uint32_t from = check->head_seen ? file->runs[check->index].offset : 0,
              size = file->runs[check->index].offset - from;
     for (uint32_t i = check->index; check->head_seen && i < file->count && size < PIECE_SIZE; i++)
-        size += file->runs[i].size;
+        size += sk_run_size(&file->runs[i]);
     check->request = (sk_disk_request){.op = SK_DISK_READ_FILE,
                                        .offset = from,
                                        .into = sk_buffer_reserve(&check->piece, size),

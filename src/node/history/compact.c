@@ -58,7 +58,7 @@ static bool copy_some(sk_compactor *compactor, const sk_history_file *file)
         const sk_run *run = &file->runs[end];
         if (!sk_run_is_live(run, floor) || run->bad) continue;
         coming |= sk_history_cache_is_coming(compactor->cache, &run->id, !compactor->asked);
-        bytes += run->size;
+        bytes += sk_run_size(run);
         count++;
     }
     compactor->asked = coming;

@@ -9,6 +9,7 @@
 
 _Static_assert((int)SK_RUN_ID_SIZE == (int)SK_HISTORY_ID_SIZE && SK_RUN_SIZE_MAX + 256 <= SK_HISTORY_RECORD_MAX,
                "a run fits a record");
+_Static_assert(SK_HISTORY_ROWS_MAX - 1 <= UINT16_MAX, "a run has room for its index");
 
 enum { FILE_SIZE_MAX = 8 * 1024 * 1024, HEAD_GUESS = 32 * 1024 };
 
@@ -147,7 +148,7 @@ static void add_file(sk_history_files *files, uint32_t number, sk_slice head, ui
     for (uint32_t i = 0; i < count; i++) {
         sk_history_row row = sk_history_head_row(head, i);
         sk_run *run = &file->runs[i];
-        *run = (sk_run){.file = file, .offset = file->size, .size = row.size, .crc = row.crc, .mark = mark};
+        *run = (sk_run){.index = (uint16_t)i, .offset = file->size, .crc = row.crc, .mark = mark};
         run->is_unclaimed = is_unclaimed;
         memcpy(run->id.bytes, row.id, sizeof row.id);
         file->size += row.size;
@@ -169,6 +170,17 @@ sk_history_file *sk_history_file_from(const sk_history_files *files, uint32_t nu
     return file;
 }
 
+sk_history_file *sk_run_file(const sk_run *run)
+{
+    return SK_CONTAINER(run - run->index, sk_history_file, runs);
+}
+
+uint32_t sk_run_size(const sk_run *run)
+{
+    const sk_history_file *file = sk_run_file(run);
+    return (run->index + 1u < file->count ? run[1].offset : file->size) - run->offset;
+}
+
 bool sk_run_is_live(const sk_run *run, uint32_t floor)
 {
     return !run->replaced && run->mark >= floor;
@@ -185,13 +197,14 @@ static void log_damage(sk_history_files *files, uint32_t number, int error)
 
 bool sk_run_judge(sk_history_files *files, sk_run *run, int64_t result, sk_slice record)
 {
-    bool good = result >= 0 && record.size == run->size && sk_crc32c(0, record.data, record.size) == run->crc;
+    bool good = result >= 0 && record.size == sk_run_size(run) && sk_crc32c(0, record.data, record.size) == run->crc;
     if (result == SK_EMFILE || result == SK_ENOMEM || run->bad == !good) return good;
     run->bad = !good;
     files->changed = files->suspect = true;
     sk_space_touch(files->space);
-    if (!good && !run->file->damaged) log_damage(files, run->file->number, result < 0 ? (int)result : SK_ECORRUPT);
-    run->file->damaged = true;
+    if (!good && !sk_run_file(run)->damaged)
+        log_damage(files, sk_run_file(run)->number, result < 0 ? (int)result : SK_ECORRUPT);
+    sk_run_file(run)->damaged = true;
     return good;
 }
 
@@ -280,8 +293,8 @@ static void survey_file(sk_history_file *file, uint32_t floor)
     file->live = file->copyable = 0;
     for (const sk_run *run = file->runs; run < file->runs + file->count; run++) {
         if (!sk_run_is_live(run, floor)) continue;
-        file->live += run->size + SK_HISTORY_ROW_SIZE;
-        file->copyable += run->bad ? 0 : run->size + SK_HISTORY_ROW_SIZE;
+        file->live += sk_run_size(run) + SK_HISTORY_ROW_SIZE;
+        file->copyable += run->bad ? 0 : sk_run_size(run) + SK_HISTORY_ROW_SIZE;
     }
 }
 

@@ -14,15 +14,16 @@
 
 typedef struct sk_history_file sk_history_file;
 
+// There is one for every few thousand samples of all the years, so it has nothing that can be derived.
 typedef struct sk_run {
     sk_run_id id;
-    struct sk_run *next; // in its bucket
-    sk_history_file *file;
-    uint32_t offset, size, crc; // of its record
+    struct sk_run *next;  // in its bucket
+    uint32_t offset, crc; // of its record
     uint32_t mark;
-    bool replaced;
-    bool is_unclaimed; // it came for a peer's snapshot that has not been taken yet, so no stub here names it
-    bool bad;          // the last attempt to read it failed
+    uint16_t index; // in its file
+    bool replaced : 1;
+    bool is_unclaimed : 1; // it came for a peer's snapshot that has not been taken yet, so no stub here names it
+    bool bad : 1;          // the last attempt to read it failed
 } sk_run;
 
 struct sk_history_file {
@@ -75,6 +76,8 @@ bool sk_history_is_cramped(
 sk_run *sk_history_find(const sk_history_files *files, const sk_run_id *id);           // NULL: no file has it
 bool sk_history_has(const sk_history_files *files, const sk_run_id *id);               // and it is not bad
 sk_history_file *sk_history_file_from(const sk_history_files *files, uint32_t number); // the first; NULL: none
+sk_history_file *sk_run_file(const sk_run *run);
+uint32_t sk_run_size(const sk_run *run); // of its record
 bool sk_run_is_live(const sk_run *run, uint32_t floor);
 // What came of reading a run's record. True: it is intact.
 bool sk_run_judge(sk_history_files *files, sk_run *run, int64_t result, sk_slice record);
