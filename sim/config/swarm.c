@@ -402,7 +402,7 @@ static void shape_rivals(sim_swarm *swarm)
 static void draw_history(sim_swarm *swarm, sk_prng prng)
 {
     bool has_series = swarm->weights[SIM_WORKLOADS_SERIES] || (swarm->site.on && !swarm->site.scene);
-    if (has_series && swarm->site.on && swarm->seed % 256 == 250) { // sim/roles/chatter.c
+    if (has_series && swarm->site.on && swarm->seed % 16 == 10) { // sim/roles/chatter.c
         swarm->history.on = true;
         swarm->history.memory_max = 100000;
         swarm->history.disk_size = PICK(1500, 1750, 2000) << 10;

@@ -16,12 +16,24 @@ static const sk_history *history_of(const sim_computer *computer)
     return computer->node && computer->world->swarm.history.on ? sk_engine_of(space_of(computer))->history : NULL;
 }
 
+// A node on a small disk may give up its outdated history for a peer's. It must be whole again by the run's end.
+static bool is_between_states(const sim_computer *computer, bool lacks)
+{
+    uint64_t *shed_for = &computer->world->computers[computer->id].shed_for;
+    const sk_engine *engine = sk_engine_of(space_of(computer));
+    bool has_arrived = engine->snapshot.position >= *shed_for && engine->space.applied >= *shed_for;
+    if (has_arrived && !lacks) *shed_for = 0;
+    if (engine->history->shed_for > engine->snapshot.position) *shed_for = engine->history->shed_for;
+    return *shed_for && computer->world->swarm.history.disk_size;
+}
+
 void sim_flash_check(const sim_computer *computer)
 {
     sim_world *world = computer->world;
     const sk_history *history = history_of(computer);
     if (!history) return;
-    bool lacks = sk_history_is_damaged(history) || space_of(computer)->diverged || history->files.damaged_count;
+    bool lacks = sk_history_is_damaged(history) || space_of(computer)->diverged;
+    lacks = (!is_between_states(computer, lacks) && lacks) || history->files.damaged_count;
     if (lacks && !computer->amnesia && !computer->history_harms)
         sim_world_fail(world, SIM_VERDICT_WRONG, "node %" PRIu32 " lacks history, although its files were not harmed",
                        computer->id);

@@ -1,8 +1,7 @@
 // In runs with small disks of different sizes, two chatty devices take the archivists' place. Together they send more
 // samples than the two smaller disks can hold, under a history-max that no disk has room for.
 //
-// They send at a steady pace, and most of it after the faults: a small disk has no room to replace its whole history by
-// a transfer, so a node must not miss that much.
+// They send as fast as they are answered, also during the faults, so a node may miss the turnover of its whole history.
 //
 // The run is stuck unless all of them are taken, and the newest can be read. The site's other devices are
 // judged as in any run, so none of their readings or alarms may be lost meanwhile.
@@ -18,7 +17,6 @@ enum { BATCH = 3000, STEP_MS = 1000, SAMPLE_BYTES = 6 }; // a sample takes at le
 typedef struct chatty_device {
     enum { TURNS_ON, SENDS, READS } asked;
     bool is_on, has_read;
-    sk_ns sends_at;
     uint32_t stored; // samples
 } chatty_device;
 
@@ -51,11 +49,7 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     chatty_device *self = own(call);
     self->asked = !self->is_on ? TURNS_ON : has_sent_all(call, self) ? READS : SENDS;
     if (self->asked == TURNS_ON) sk_buffer_append_text(out, "SPACE ALTER default OPTION history-max 1gb\r\n");
-    bool may_send = call->world->now >= self->sends_at && (call->world->healed || self->stored < 5 * BATCH);
-    if (self->asked == SENDS && may_send) {
-        self->sends_at = call->world->now + 150 * SK_MS;
-        send_batch(call, self->stored, out);
-    }
+    if (self->asked == SENDS) send_batch(call, self->stored, out);
     if (self->asked == READS && !self->has_read) sk_buffer_printf(out, "TS.GET :chatter%" PRIu32 "\r\n", call->agent);
 }
 

@@ -100,6 +100,7 @@ typedef struct sim_computer {
     // it since.
     uint64_t held_last[2], held_epoch[2];
     uint64_t rotted_boot;   // number of the last process under which a bit went bad
+    uint64_t shed_for;      // it has shed history for a snapshot of this position, and is not whole again yet
     uint32_t history_harms; // to its files of history, so far
     bool history_harmed;    // and not repaired yet
     uint64_t damaged_boot;  // number of the process during or before which the disk was damaged; 0: it is whole

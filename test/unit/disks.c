@@ -54,6 +54,43 @@ static void Y40_history_ends_at_the_smallest_disk(void **state)
     assert_in_range(sk_history_limit(keyspace_of(3)), 850 * KIB, 1100 * KIB);
 }
 
+static void miss_a_turnover(void)
+{
+    open_site((uint64_t[]){20000, 20000, 1800, 0});
+    add(0, 60);
+    sim_gateway_power_off(&site.gateways[3]);
+    pass(5);
+    add(60, 130);
+    sim_gateway_start(&site.gateways[3]);
+    for (int i = 0; i < 3000 && !engine_of(3)->history->shed_for; i++) sim_site_run(&site, 10 * SK_MS);
+    assert_true(engine_of(3)->history->shed_for);
+}
+
+static void expect_caught_up(void)
+{
+    pass(40);
+    assert_int_equal(sk_space_digest(&engine_of(3)->space), sk_space_digest(&engine_of(1)->space));
+    assert_false(HAS_TROUBLE(3, history_damaged) || HAS_TROUBLE(3, disk_full) || HAS_TROUBLE(3, disk_small));
+    sim_gateway_power_off(&site.gateways[3]);
+    sim_gateway_start(&site.gateways[3]); // a start looks for every run
+    assert_false(sk_history_is_damaged(engine_of(3)->history));
+}
+
+static void Y42_a_small_node_catches_up_with_a_whole_turnover(void **state)
+{
+    miss_a_turnover();
+    expect_caught_up();
+}
+
+static void Y42_also_if_its_power_fails_meanwhile(void **state)
+{
+    miss_a_turnover();
+    sim_site_run(&site, 300 * SK_MS);
+    sim_gateway_power_off(&site.gateways[3]);
+    sim_gateway_start(&site.gateways[3]);
+    expect_caught_up();
+}
+
 static void another_program_on_one_machine_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
@@ -187,6 +224,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(Y40_history_ends_at_the_smallest_disk),
+        TEST(Y42_a_small_node_catches_up_with_a_whole_turnover),
+        TEST(Y42_also_if_its_power_fails_meanwhile),
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(a_passing_file_on_the_only_disk_erases_nothing),
         cmocka_unit_test(a_disk_that_shrinks_slowly_is_followed_only_so_far),

@@ -99,6 +99,7 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
         sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
         if (!engine->history || engine->space.closing) continue;
         sk_history_set_room(engine->history, share, reserved_by(engine, use));
+        engine->history->fits = !disks->is_too_small;
         engine->history->cannot_fit = to_hold > usable && i == SK_SPACE_DEFAULT;
     }
 }

@@ -38,7 +38,7 @@ typedef struct sk_incoming {
     sk_snapshot_parser *parser;
     sk_machine_restore *restore;
     sk_snapshot_head head;
-    bool head_seen, reading;
+    bool head_seen, reading, is_installed;
     uint64_t next;
 } sk_incoming;
 
@@ -220,6 +220,8 @@ static void drop_incoming(sk_incoming *in)
 {
     SK_ASSERT(!in->receiver);
     end_fetching(in);
+    sk_history *history = in->engine->history;
+    if (history && history->shed_for == in->info.position && !in->is_installed) history->files.suspect = true;
     sk_flash_release(flash_of(in->engine), in->floor);
     if (in->source) sk_snapshot_source_close(in->source);
     if (in->parser) sk_snapshot_parser_abort(in->parser);
@@ -261,6 +263,7 @@ static int scan_chunk(void *context, sk_slice bytes)
         in->has_stubs = incoming(engine) == in;
         in->restore = machine->ops->restore_open(machine);
         sk_snapshot_receiver_hold(in->receiver);
+        if (in->has_stubs) sk_history_clear_names(&engine->history->files);
     }
     if (!in->restore) return 0;
     if (!in->has_stubs) return SK_EFAILED; // abandoned
@@ -342,6 +345,7 @@ static void install(sk_incoming *in)
     }
     sk_snapshot_head_take(&in->head, engine);
     sk_mend_installed(engine);
+    in->is_installed = true;
     engine->snapshots_installed++;
     engine->snapshot_unused = engine->snapshot.position != in->info.position;
     engine->transfers.failures = 0;
@@ -533,6 +537,7 @@ static bool fetch_runs(sk_incoming *in, bool deposed)
     }
     int result = deposed ? SK_EFAILED : sk_exchange_result(exchange);
     if (result == SK_EAGAIN) return false;
+    if (result == SK_ENOSPC && sk_history_make_way(in->engine->history, in->info.position)) return true;
     end_fetching(in);
     in->began = in->engine->env->now; // the runs stay, so a failure has not wasted the time that they took
     if (!result) sk_history_settle_unclaimed(exchange->files, true);

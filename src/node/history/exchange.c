@@ -4,7 +4,7 @@
 
 enum { WINDOW_MAX = 64, USUAL_RUN_SIZE = 16 * 1024, SERVING_MAX = 4 * WINDOW_MAX, STEPS_A_SLICE = 8192 };
 enum { ROUNDS_MAX = 2 }; // over all peers, for one run
-static const sk_ns answer_within = 2 * SK_S, retry_pause = 5 * SK_S;
+static const sk_ns answer_within = 2 * SK_S, retry_pause = 5 * SK_S, resume_pause = SK_S / 2;
 
 typedef struct question {
     sk_run_id id;
@@ -238,6 +238,17 @@ void sk_exchange_end(sk_exchange *exchange)
 static const sk_run_id *needed_at(const sk_exchange *exchange, size_t at)
 {
     return (const sk_run_id *)(const void *)(exchange->needed.data + at);
+}
+
+void sk_exchange_resume(sk_exchange *exchange)
+{
+    for (size_t at = 0; at < exchange->needed.size; at += sizeof(sk_run_id)) {
+        sk_run *run = sk_history_find(exchange->files, needed_at(exchange, at));
+        if (run) run->is_named = true;
+    }
+    exchange->needed_at = 0;
+    exchange->retry_at = exchange->files->env->now + resume_pause;
+    sk_exchange_fetch(exchange, exchange->sender);
 }
 
 static bool needs_more(const sk_exchange *exchange)

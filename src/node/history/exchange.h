@@ -56,6 +56,8 @@ void sk_exchange_need(sk_exchange *exchange, const sk_run_id *id);
 void sk_exchange_fetch(sk_exchange *exchange, sk_node_id sender);
 int sk_exchange_result(const sk_exchange *exchange); // 0: all are durable; SK_EAGAIN; or why they will not be
 void sk_exchange_end(sk_exchange *exchange);         // at any time
+// After SK_ENOSPC: sets `is_named` for the runs that have come, and asks for the others again in a moment.
+void sk_exchange_resume(sk_exchange *exchange);
 
 // Whether this member has a copy of the space.
 bool sk_history_is_holder(const sk_space *space, sk_node_id member);

@@ -134,7 +134,17 @@ static void index_add(sk_history_files *files, sk_run *run)
     run->next = old->next;
     if (old->mark > run->mark) run->mark = old->mark;
     run->is_unclaimed &= old->is_unclaimed;
+    run->is_named = old->is_named;
     old->replaced = true;
+}
+
+static void index_remove(sk_history_files *files, sk_run *run)
+{
+    sk_run **slot = slot_of(files, &run->id);
+    SK_ASSERT(*slot == run); // F2
+    *slot = run->next;
+    files->run_count--;
+    run->replaced = true;
 }
 
 // `head` is intact, or `count` is 0.
@@ -319,6 +329,25 @@ void sk_history_settle_unclaimed(sk_history_files *files, bool claimed)
     files->changed |= !claimed;
 }
 
+void sk_history_clear_names(sk_history_files *files)
+{
+    for (sk_history_file *file = file_at(files, files->list.next); file; file = file_at(files, file->link.next)) {
+        for (uint32_t i = 0; i < file->count; i++) file->runs[i].is_named = false;
+    }
+}
+
+size_t sk_history_shed_unnamed(sk_history_files *files)
+{
+    size_t before = files->run_count;
+    for (sk_history_file *file = file_at(files, files->list.next); file; file = file_at(files, file->link.next)) {
+        for (sk_run *run = file->runs; run < file->runs + file->count; run++) {
+            if (!run->replaced && !run->is_named) index_remove(files, run);
+        }
+    }
+    files->changed = true;
+    return before - files->run_count;
+}
+
 // A file that stays is found dead again at the next start.
 static void on_unlinked(sk_disk_request *request)
 {
@@ -337,12 +366,8 @@ void sk_history_delete_next(sk_history_files *files)
         if (!file->live) break;
     }
     if (!file) return;
-    for (const sk_run *run = file->runs; run < file->runs + file->count; run++) {
-        if (run->replaced) continue;
-        sk_run **slot = slot_of(files, &run->id);
-        SK_ASSERT(*slot == run); // F2
-        *slot = run->next;
-        files->run_count--;
+    for (sk_run *run = file->runs; run < file->runs + file->count; run++) {
+        if (!run->replaced) index_remove(files, run);
     }
     files->unlink = (sk_disk_request){.op = SK_DISK_UNLINK, .done = on_unlinked, .owner = files};
     sk_history_name(files->unlink.name, files->space->id, file->number, false);

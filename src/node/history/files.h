@@ -3,7 +3,7 @@
 //
 // Invariants:
 //   F1  The index has a run only once its file is durable under its final name.
-//   F2  Of several copies of a run the index has the newest. The others are `replaced`.
+//   F2  Of several copies of a run the index has the newest. The others are `replaced`, as is a run that was shed.
 //   F3  A file is deleted only if each of its runs is replaced, or marked below the lowest floor (flash.h).
 #ifndef SK_NODE_HISTORY_FILES_H
 #define SK_NODE_HISTORY_FILES_H
@@ -23,6 +23,7 @@ typedef struct sk_run {
     uint16_t index; // in its file
     bool replaced : 1;
     bool is_unclaimed : 1; // it came for a peer's snapshot that has not been taken yet, so no stub here names it
+    bool is_named : 1;     // by the snapshot that is being received
     bool bad : 1;          // the last attempt to read it failed
 } sk_run;
 
@@ -93,6 +94,9 @@ void sk_history_delete_next(sk_history_files *files); // one that the survey fou
 
 // Ends the state `is_unclaimed` of all runs. Unless they are `claimed`, they lose their marks.
 void sk_history_settle_unclaimed(sk_history_files *files, bool claimed);
+void sk_history_clear_names(sk_history_files *files); // ends the state `is_named` of all runs
+// Takes all runs that are not named out of the index, whatever their marks. Returns how many they were.
+size_t sk_history_shed_unnamed(sk_history_files *files);
 
 // ---- Writing a file ----
 

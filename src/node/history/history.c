@@ -36,6 +36,7 @@ static void flash_mark(sk_flash *flash, const sk_run_id *id)
     sk_history *history = history_of(flash);
     sk_run *run = sk_history_find(&history->files, id);
     if (run) run->mark = history->files.generation;
+    if (run && history->noting_needs) run->is_named = true;
     if (run && !run->bad) return;
     if (history->noting_needs) sk_exchange_need(&history->exchange, id);
     else history->files.suspect = true;
@@ -105,6 +106,21 @@ void sk_history_set_room(sk_history *history, uint64_t room, uint64_t reserved)
     if (was_cramped || !sk_history_is_cramped(files)) return;
     files->changed = true;
     sk_space_touch(files->space);
+}
+
+bool sk_history_make_way(sk_history *history, uint64_t position)
+{
+    sk_history_files *files = &history->files;
+    if (!history->fits) return false;
+    sk_exchange_resume(&history->exchange);
+    if (sk_pager_holds_back(&history->pager)) return true; // its runs must stay until their stubs are in
+    size_t count = sk_history_shed_unnamed(files);
+    if (!count) return history->compactor.active || files->unlinking;
+    sk_log(files->env->sink, SK_LOG_INFO, "msg=\"outdated history makes way for a peer's\" space=%s runs=%zu",
+           files->space->name, count);
+    history->shed_for = position;
+    history->tidy_from = history->compactor.retry_at = 0;
+    return true;
 }
 
 void sk_history_forget_fetched(sk_history *history)

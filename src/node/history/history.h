@@ -7,7 +7,7 @@
 //
 // Invariants, beside those of files.h and redis/keyspace/stub.h:
 //   H1  A stub enters the state only when its run is durable here. So the snapshot, the files and the log are a whole
-//       copy of the space at every moment.
+//       copy of the space at every moment. Only sk_history_make_way gives that up, for a state that is outdated.
 //   H2  Every run of the state, and of the snapshot on disk, has a mark of at least flash.floor.
 #ifndef SK_NODE_HISTORY_HISTORY_H
 #define SK_NODE_HISTORY_HISTORY_H
@@ -34,6 +34,8 @@ typedef struct sk_history {
     sk_ns snapshot_at;       // for the sake of little garbage
     sk_ns bound_from;        // a leader orders no other bound before (node/cluster/disks.h)
     bool cannot_fit;         // the leader has more history than this disk could take, so none is fetched
+    bool fits;               // the leader's history is within this disk's room
+    uint64_t shed_for;       // the position of the snapshot for which runs were last shed; 0: none were
 } sk_history;
 
 // NULL: spaces of this protocol have no history. Close it after the space's machine.
@@ -45,6 +47,10 @@ void sk_history_restored(sk_history *history);
 void sk_history_drop(sk_history *history); // the space is dropped: deletes its files
 
 void sk_history_set_room(sk_history *history, uint64_t room, uint64_t reserved); // see sk_history_files
+// The disk has no room for the runs of a peer's snapshot beside our own. This *sheds* those that the snapshot does not
+// name, and goes on fetching. Until the snapshot is installed, the state lacks them as if they were damaged.
+// False: that makes no room.
+bool sk_history_make_way(sk_history *history, uint64_t position);
 // The disk has had no room for a peer's snapshot: frees the runs that were fetched for it, and for earlier ones.
 void sk_history_forget_fetched(sk_history *history);
 
