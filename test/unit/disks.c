@@ -119,14 +119,14 @@ static void a_passing_file_on_the_only_disk_erases_nothing(void **state)
 }
 
 // The history that is left when so many of three disks shrink to nothing, a little at a time.
-static uint64_t left_after_shrinking(size_t shrinking, uint64_t bytes)
+static uint64_t left_after_shrinking(size_t shrinking, uint64_t bytes, uint64_t others)
 {
     sk_disk_holder holders[3];
     sk_disk_bound bound = {0};
     for (uint64_t most = 3 * bytes, room = most; room > 100; room -= room / 100) {
         for (size_t i = 0; i < 3; i++)
             holders[i] = (sk_disk_holder){.room = i < shrinking ? room : most, .votes = true};
-        sk_disk_bound next = sk_disk_bound_next(bound, bytes, holders, 3);
+        sk_disk_bound next = sk_disk_bound_next(bound, bytes, others, holders, 3);
         if (sk_disk_bounds_differ(bound, next)) bound = next;
         if (bytes > bound.smallest / 32 * 31) bytes = bound.smallest / 16 * 15;
     }
@@ -135,8 +135,10 @@ static uint64_t left_after_shrinking(size_t shrinking, uint64_t bytes)
 
 static void a_disk_that_shrinks_slowly_is_followed_only_so_far(void **state)
 {
-    assert_in_range(left_after_shrinking(1, 1000000), 700000, 800000);
-    assert_in_range(left_after_shrinking(2, 1000000), 460000, 520000);
+    assert_in_range(left_after_shrinking(1, 1000000, 0), 960000, 1000000);
+    assert_in_range(left_after_shrinking(2, 1000000, 0), 960000, 1000000);
+    assert_in_range(left_after_shrinking(3, 1000000, 1000), 930000, 1000000);
+    assert_in_range(left_after_shrinking(3, 1000000, 1000000), 460000, 520000);
 }
 
 static void spaces_share_a_disk(void **state)

@@ -122,6 +122,16 @@ static size_t list_holders(const sk_space *space, const sk_health *health, sk_di
     return count;
 }
 
+static uint64_t other_histories(const sk_space *space)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < space->all->count; i++) {
+        const sk_history *history = history_of(space->all->list[i]);
+        if (history && space->all->list[i] != space) bytes += history->keyspace->history.bytes;
+    }
+    return bytes;
+}
+
 static void order_bound(sk_space *space, const sk_health *health)
 {
     sk_history *history = history_of(space);
@@ -131,8 +141,8 @@ static void order_bound(sk_space *space, const sk_health *health)
     const sk_keyspace *keyspace = history->keyspace;
     sk_disk_holder holders[SK_NODES_MAX];
     sk_disk_bound now = space->controls.disk;
-    sk_disk_bound next =
-        sk_disk_bound_next(now, keyspace->history.bytes, holders, list_holders(space, health, holders));
+    sk_disk_bound next = sk_disk_bound_next(now, keyspace->history.bytes, other_histories(space), holders,
+                                            list_holders(space, health, holders));
     // Disks with room to spare cause no entries. Files may hold more than history-max, if that was lowered.
     if (next.majority >= keyspace->limits.history_max && next.majority / 2 >= history->files.bytes)
         next.majority = UINT64_MAX;

@@ -58,7 +58,16 @@ static bool is_followed(const sk_disk_holder *holder, uint64_t held, uint64_t ke
     return holder->room >= held - held / 8 && holder->room >= kept - kept / 4;
 }
 
-sk_disk_bound sk_disk_bound_next(sk_disk_bound now, uint64_t bytes, const sk_disk_holder *holders, size_t count)
+// The bound below which no disk takes the history. It never raises a bound, nor lets what was deleted grow back.
+static uint64_t least_bound(sk_disk_bound now, uint64_t held, uint64_t kept, uint64_t others)
+{
+    uint64_t least = sk_min(sk_minus(kept + kept / 31, others), held + held / 8);
+    if (now.smallest) least = sk_min(least, now.smallest);
+    return least > kept / 2 ? least : kept / 2;
+}
+
+sk_disk_bound sk_disk_bound_next(sk_disk_bound now, uint64_t bytes, uint64_t others, const sk_disk_holder *holders,
+                                 size_t count)
 {
     // What is above the bound is about to go anyway.
     uint64_t held = now.smallest ? sk_min(bytes, now.smallest) : bytes, least = UINT64_MAX;
@@ -69,11 +78,13 @@ sk_disk_bound sk_disk_bound_next(sk_disk_bound now, uint64_t bytes, const sk_dis
                           .kept = has_shrunk_freely || held > now.kept ? held : now.kept};
     if (next.majority < held - held / 8)
         next.majority = sk_min(now.majority ? now.majority : UINT64_MAX, held + held / 16);
-    if (next.majority < next.kept / 2) next.majority = next.kept / 2;
+    uint64_t lowest = least_bound(now, held, next.kept, others);
+    if (next.majority < lowest) next.majority = lowest;
     next.smallest = next.majority;
     for (size_t i = 0; i < count; i++) {
         if (is_followed(&holders[i], held, next.kept)) next.smallest = sk_min(next.smallest, holders[i].room);
     }
+    if (next.smallest < lowest) next.smallest = lowest;
     return next;
 }
 

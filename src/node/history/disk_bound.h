@@ -5,12 +5,10 @@
 //     | other files | reserve: log, snapshots |  room (2/3)  | garbage, compaction, a transfer (1/3) |
 //
 // History is bounded by the smallest room. But a room also shrinks when another program fills the disk, and that must
-// not erase the years on all machines. So the bound follows a shrinking disk only so far:
+// not erase the years on all machines. So a shrinking disk only stops the history's growth: it keeps its size, and new
+// samples replace the oldest. It gives room back only to other spaces' histories, down to 1/2 of what was kept.
 //
-//     a disk that the majority can spare   down to 3/4 of what was kept, and in steps of at most 1/8 of the history.
-//                                          Beyond that it is left out, and fills alone
-//     the majority's disks                 down to 1/2 of what was kept, in such steps too. After a larger step the
-//                                          history keeps its size
+// A disk that the majority can spare is left out once it lacks an eighth of the history, and then fills alone.
 #ifndef SK_NODE_HISTORY_DISK_BOUND_H
 #define SK_NODE_HISTORY_DISK_BOUND_H
 
@@ -29,8 +27,9 @@ typedef struct sk_disk_holder {
     bool is_joining, is_full; // either way no sample goes for its sake alone
 } sk_disk_holder;
 
-// The next bound of a history of `bytes`, which has had the bound `now`.
-sk_disk_bound sk_disk_bound_next(sk_disk_bound now, uint64_t bytes, const sk_disk_holder *holders, size_t count);
+// The next bound of a history of `bytes`, which has had the bound `now`. `others`: the bytes of all other histories.
+sk_disk_bound sk_disk_bound_next(sk_disk_bound now, uint64_t bytes, uint64_t others, const sk_disk_holder *holders,
+                                 size_t count);
 bool sk_disk_bounds_differ(sk_disk_bound a, sk_disk_bound b); // by enough to be worth an entry
 
 #endif
