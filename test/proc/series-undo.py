@@ -38,7 +38,6 @@ def snapshot(site, number):
 
 
 def settings(site):
-    # History is dropped in whole runs, which are cut by a hash of their times. With some times these samples are a single run.
     values, now = random.Random(1), 1750000000000
     site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "1gb")
     site.call(1, "TS.CREATE", "meter", "DUPLICATE_POLICY", "last")

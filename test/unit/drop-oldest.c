@@ -173,6 +173,41 @@ static void a_small_series_does_not_pay_for_one_that_is_being_downsampled(void *
     assert_non_null(strstr(say("TS.GET large@count:2d"), "+172800\r\n"));
 }
 
+static void Y43_many_small_series_of_one_device_push_out_no_other(void **state)
+{
+    char key[40];
+    bound(BOUND, "drop");
+    add("cold{device=freezer}", 3); // more than any one of the gateway's gets
+    for (int i = 0; i < 120; i++) {
+        snprintf(key, sizeof key, "rssi{device=gateway,n=%d}", i);
+        assert_int_equal(add(key, 1), 1);
+    }
+    assert_int_equal(samples("cold{device=freezer}"), 3 * BATCH);
+    assert_true(has_trouble("over_share"));
+    assert_non_null(strstr(say("NODE COSTS COUNT 1"), "gateway"));
+    assert_non_null(strstr(say("NODE COSTS COUNT 1"), "over\r\n$7\r\nhistory"));
+
+    wait_ms(2 * DAY);
+    add("shake{device=pump}", 30); // nor does the gateway pay for a chatty series
+    assert_in_range(info("shake{device=pump}", "memoryUsage"), 1, BOUND / 8);
+    assert_false(has_trouble("over_share"));
+}
+
+static void series_of_one_run_lose_their_oldest_too(void **state)
+{
+    enum { SERIES = 8, EACH = 256, ROUNDS = 30 }; // whole chunks, so that no sample is in a tail
+    bound(BOUND / 32, "drop");
+    for (int64_t i = 0; i < SERIES * ROUNDS; i++) {
+        const char key[] = {(char)('a' + i % SERIES), 0};
+        int64_t first = EPOCH - YEAR + i / SERIES * EACH * STEP_MS;
+        assert_string_equal(ingest(key, (sk_batch_head){0}, first, STEP_MS, EACH, 20.123, 977.7), "*1\r\n:256\r\n");
+        wait_ms(100);
+        assert_int_equal(info(key, "lastTimestamp"), first + (EACH - 1) * STEP_MS);
+        assert_in_range(samples(key), EACH, 16 * EACH);
+    }
+    assert_false(has_trouble("history_full"));
+}
+
 static void with_nothing_to_drop_it_refuses_and_rests(void **state)
 {
     bound(BOUND / 4, "drop");
@@ -199,6 +234,8 @@ int main(void)
         TEST(unsent_and_downsampled_samples_go_last),
         TEST(a_backlog_is_spared_only_up_to_half),
         TEST(a_small_series_does_not_pay_for_one_that_is_being_downsampled),
+        TEST(Y43_many_small_series_of_one_device_push_out_no_other),
+        TEST(series_of_one_run_lose_their_oldest_too),
         TEST(with_nothing_to_drop_it_refuses_and_rests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

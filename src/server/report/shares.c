@@ -5,7 +5,7 @@
 #include "site/series/state/share.h"
 
 // For so long after its last note an excess holds, unless the state shows that it is over.
-enum { LASTS_MS = 3 * SK_EXCESS_RENEWAL_MS };
+enum { LASTS_MS = 3 * SK_EXCESS_RENEWAL_MS, HISTORY_LASTS_MS = 24 * 3600 * 1000 };
 
 static const struct {
     const char *name, *cause, *remedy;
@@ -19,6 +19,8 @@ static const struct {
                             "Make it publish less, or find the subscriber that is behind with MQTT CLIENTS"},
     [SK_RESOURCE_WRITES] = {"writes", "publishes or connects so often that it wears out the disks",
                             "Correct its firmware or disable it; or raise mqtt-write-share"},
+    [SK_RESOURCE_HISTORY] = {"history", "has more than half of the full history, so its oldest samples go first",
+                             "See skein device costs, and store less of it; or raise history-max"},
 };
 
 const char *sk_resource_name(enum sk_resource resource)
@@ -29,6 +31,9 @@ const char *sk_resource_name(enum sk_resource resource)
 static bool holds(const sk_space *space, const sk_keyspace *keyspace, const sk_excess *excess)
 {
     if (excess->resource == SK_RESOURCE_SERIES) return sk_series_exceed_share(keyspace, excess->account, 0);
+    if (excess->resource == SK_RESOURCE_HISTORY)
+        return sk_space_clock_now(&space->clock) < excess->clock_ms + HISTORY_LASTS_MS &&
+               keyspace->limits.history_max && keyspace->history.bytes > sk_history_limit(keyspace) / 4 * 3;
     if (sk_space_clock_now(&space->clock) < excess->clock_ms + LASTS_MS) return true;
     return excess->resource == SK_RESOURCE_RETAINED &&
            sk_mqtt_retained_by(keyspace, excess->account) >

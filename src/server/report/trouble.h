@@ -23,7 +23,7 @@
     X(history_full,                                                                                                    \
       "its history is full and refuses writes: SPACE ALTER name OPTION history-max size, or history-full drop")        \
     X(history_losing,                                                                                                  \
-      "its history is so full that it drops unsent or downsampled samples: raise history-max, or keep less")           \
+      "its history is so full that it drops unsent, downsampled or recent samples: raise history-max, or keep less")   \
     X(replicas_differ,                                                                                                 \
       "a peer holds other data than it does: its log says where; see 'The scrub' in docs/manual/recovery.md")          \
     X(refilling, "it has lost records and is fetching them from the other nodes: leave them running; if all run "      \

@@ -1,7 +1,9 @@
 #include "site/series/state/drop_oldest.h"
 
+#include "base/numbers.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/history_share.h"
 #include "site/series/state/index.h"
 #include "site/series/state/table.h"
 #include "site/series/state/tiers.h"
@@ -10,7 +12,7 @@
 
 // These decide which samples go, so all replicas must have the same values.
 enum { VISIT_WORK = 64, DROP_WORK = 256, BLOCKED_REST_MS = 1000, EXHAUSTED_REST_MS = 10000 };
-enum { STAGE_SENT, STAGE_UNSENT, STAGE_ALL, STAGES, STAGE_BACKLOG };
+enum { STAGE_SENT, STAGE_UNSENT, STAGE_ALL, STAGE_LAST, STAGE_BACKLOG };
 
 enum { LOSING_SHOWN_MS = 24 * 3600 * 1000, BEGINNING_SHOWN_MS = 7 * LOSING_SHOWN_MS };
 
@@ -30,6 +32,7 @@ typedef struct drop_state {
     uint64_t backlog;     // bytes so far in this pass, of the series whose oldest run is unsent
     uint64_t begun_under; // the bound at which dropping was last announced
     uint64_t begun_until;
+    sk_history_share share;
 } drop_state;
 
 enum { DROPPING_NUMBERS = sizeof(drop_state) / sizeof(uint64_t) };
@@ -90,13 +93,14 @@ static bool is_urgent(const sk_keyspace *keyspace)
 
 enum drop_verdict { KEEP, WAIT, DROP, SPARE }; // SPARE: it would be dropped if it had been sent
 
-// The horizon that frees its oldest run. A bucket of a rule stays whole, so that it can be calculated again.
+// The horizon that frees its chunks before `end`. A bucket of a rule stays whole, so that it can be calculated again.
 static enum drop_verdict judge(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t stage,
-                               uint64_t *horizon)
+                               uint64_t end, uint64_t *horizon)
 {
-    uint64_t end = sk_chunks_run_end(series->branch, 0), unsent = UINT64_MAX;
+    uint64_t unsent = UINT64_MAX;
     sk_downsampling rule;
-    if (!end || end >= series->sealed_end || (stage != STAGE_ALL && (series->source.size || series->settings.is_tier)))
+    bool takes_derived = stage == STAGE_ALL || stage == STAGE_LAST;
+    if (!end || end >= series->sealed_end || (!takes_derived && (series->source.size || series->settings.is_tier)))
         return KEEP;
     *horizon = end > series->horizon ? end : series->horizon;
     for (sk_slice rules = series->rules; sk_downsampling_next(&rules, &rule);) {
@@ -114,6 +118,32 @@ static enum drop_verdict judge(sk_keyspace *keyspace, sk_slice key, const sk_ser
     bool waits = sk_keyspace_is_locked(keyspace, key) || sk_series_needed_from(series, *horizon) < end;
     if (unsent < *horizon) return waits ? KEEP : stage == STAGE_BACKLOG ? DROP : SPARE;
     return stage == STAGE_BACKLOG ? KEEP : waits ? WAIT : DROP;
+}
+
+static bool may_split_run(const drop_state *state, const sk_series *series)
+{
+    return state->stage == STAGE_LAST || (state->stage != STAGE_BACKLOG && !series->resolutions.size &&
+                                          sk_history_share_is_exceeded_by(&state->share, series));
+}
+
+// For a quarter of the chunks of a series that can lose no whole run. They are read only once its turn has come.
+static enum drop_verdict judge_chunks(sk_keyspace *keyspace, sk_slice key, const sk_series *series,
+                                      const drop_state *state, uint64_t *horizon)
+{
+    sk_sample block[SK_CHUNK_SAMPLES_MAX];
+    sk_slice first;
+    uint64_t chunks = sk_chunks_total(series->branch);
+    if (chunks < 2 || !sk_tree_at(&series->branch->tree[SK_SERIES_CHUNKS], 0, &first, &(sk_value){0})) return KEEP;
+    enum drop_verdict verdict = judge(keyspace, key, series, state->stage, sk_time_of_key(first.data) + 1, horizon);
+    if (verdict == DROP && sk_history_bytes_of(series->branch) > state->level) {
+        uint64_t end = 0;
+        for (uint64_t left = sk_min((chunks + 3) / 4, SK_FREED_MAX); left; left--) {
+            size_t count = sk_chunks_load(series->branch, end, false, block);
+            if (count) end = block[count - 1].time + 1;
+        }
+        verdict = judge(keyspace, key, series, state->stage, end, horizon);
+    }
+    return verdict == SPARE ? KEEP : verdict; // the stage BACKLOG would not find it
 }
 
 // Of a series whose raw samples can lose no more.
@@ -138,7 +168,7 @@ static void drop_buckets(sk_keyspace *keyspace, sk_slice key, size_t index, uint
     sk_series_writer_close(&writer);
 }
 
-static void drop(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t horizon)
+static void drop(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t horizon, bool splits_run)
 {
     sk_series_writer writer;
     sk_series_event going = {
@@ -147,6 +177,7 @@ static void drop(sk_keyspace *keyspace, sk_slice key, const sk_series *series, u
     sk_series_writer_open(&writer, keyspace, key, 0);
     writer.series.horizon = horizon;
     writer.series.spared_ms = 0;
+    writer.splits_runs = splits_run;
     sk_series_writer_close(&writer);
 }
 
@@ -168,12 +199,16 @@ static bool visit(sk_keyspace *keyspace, drop_state *state, sk_slice key)
     uint64_t horizon = 0;
     size_t index = SIZE_MAX; // of the resolution that loses, if one does
     if (!sk_series_get(&store, key, &series)) return false;
-    enum drop_verdict verdict = judge(keyspace, key, &series, state->stage, &horizon);
+    enum drop_verdict verdict =
+        judge(keyspace, key, &series, state->stage, sk_chunks_run_end(series.branch, 0), &horizon);
+    bool splits_run = verdict == KEEP && may_split_run(state, &series);
+    if (splits_run) verdict = judge_chunks(keyspace, key, &series, state, &horizon);
     if (verdict == KEEP && state->stage == STAGE_ALL) verdict = judge_buckets(keyspace, key, &series, &horizon, &index);
     if (verdict == KEEP) return false;
     uint64_t bytes = sk_history_bytes_of(series.branch), before = keyspace->history.bytes;
     if (verdict == SPARE || (state->stage == STAGE_BACKLOG && bytes <= state->level)) state->backlog += bytes;
     if (verdict == SPARE) return false;
+    if (state->stage != STAGE_BACKLOG && sk_history_share_spares(&state->share, keyspace, &series)) return false;
     bool passes_by = verdict == WAIT && is_urgent(keyspace);
     state->is_blocked |= passes_by || (verdict == WAIT && bytes > state->level);
     if (passes_by) return false;
@@ -181,8 +216,9 @@ static bool visit(sk_keyspace *keyspace, drop_state *state, sk_slice key)
         if (bytes > state->largest) state->largest = bytes;
         return false;
     }
+    sk_history_share_note_drop(&state->share, keyspace, key, &series);
     sk_copies_note_dropping(keyspace, key, horizon);
-    if (index == SIZE_MAX) drop(keyspace, key, &series, horizon);
+    if (index == SIZE_MAX) drop(keyspace, key, &series, horizon, splits_run);
     else drop_buckets(keyspace, key, index, horizon);
     state->is_exhausted = false;
     announce(keyspace, state);
@@ -204,15 +240,22 @@ static void end_pass(const sk_keyspace *keyspace, drop_state *state)
 {
     state->level = state->largest ? next_level(keyspace, state->largest) : UINT64_MAX;
     bool is_greedy = is_level_5(keyspace) && state->backlog > sk_history_limit(keyspace) / 2;
+    bool is_spent = !state->largest && (!state->is_blocked || is_urgent(keyspace));
+    bool spares_others = sk_history_share_end_pass(&state->share, keyspace, is_spent);
+    uint64_t last_stage = is_level_5(keyspace) ? STAGE_LAST : STAGE_ALL;
     if (is_greedy != (state->stage == STAGE_BACKLOG)) {
         state->stage = is_greedy ? STAGE_BACKLOG : STAGE_SENT;
         state->level = UINT64_MAX;
+    } else if (spares_others) {
+        state->level = UINT64_MAX;
     } else if (state->is_blocked && (!state->largest || !is_urgent(keyspace))) {
         state->rests_until = keyspace->clock_ms + BLOCKED_REST_MS;
-    } else if (!state->largest && ++state->stage >= STAGES) {
+    } else if (!state->largest && ++state->stage > last_stage) {
         state->in_round = false;
         state->is_exhausted = true;
         state->rests_until = keyspace->clock_ms + EXHAUSTED_REST_MS;
+    } else if (!state->largest) {
+        sk_history_share_next_stage(&state->share);
     }
     state->largest = state->is_blocked = state->has_key = state->backlog = 0;
 }
@@ -235,6 +278,9 @@ static void step(sk_keyspace *keyspace, drop_state *state, sk_buffer *last, sk_b
         *work += DROP_WORK;
         return;
     }
+    sk_series series;
+    store = sk_series_store_of(keyspace);
+    if (sk_series_get(&store, sk_buffer_slice(key), &series)) sk_history_share_count(&state->share, &series);
     sk_buffer_set(last, sk_buffer_slice(key));
     state->has_key = true;
 }
@@ -252,6 +298,8 @@ void sk_drop_oldest_advance(sk_keyspace *keyspace, uint64_t budget)
         state.in_round = true;
         state.stage = STAGE_SENT;
         state.level = UINT64_MAX;
+        if (is_level_5(keyspace))
+            state.share = (sk_history_share){.phase = SK_SHARE_VOTING, .named = state.share.named};
     }
     uint64_t work = 0;
     while (is_wanted && work < budget && state.rests_until <= keyspace->clock_ms) {
@@ -262,7 +310,8 @@ void sk_drop_oldest_advance(sk_keyspace *keyspace, uint64_t budget)
         state = (drop_state){.dropped_under = state.dropped_under,
                              .lost_until = state.lost_until,
                              .begun_under = state.begun_under,
-                             .begun_until = state.begun_until};
+                             .begun_until = state.begun_until,
+                             .share.named = state.share.named};
     write_state(keyspace, &state, sk_buffer_slice(&last));
     keyspace->machine.work += work / SK_SERIES_WORK_SAMPLES;
     sk_buffer_deinit(&last);

@@ -8,11 +8,13 @@
 //     SENT      raw samples for which no uplink waits
 //     UNSENT    any raw samples
 //     ALL       also buckets, the finest first, and the samples of series that a rule writes
+//     LAST      from level 5 on: the older chunks of a series' last run, which has to be read for that
 //
 // From level 5 on, SENT spares the uplinks' backlog only up to half of the bound. Beyond that the stage BACKLOG comes
-// in between, in which only those series lose.
+// in between, in which only those series lose. And each stage begins with the account that is over its share
+// (history_share.h), whose last runs are not spared either unless they are downsampled.
 //
-// A series keeps its newest run, and the samples of buckets that are not calculated yet. Dropping moves its horizon, as
+// A series keeps its newest chunk, and the samples of buckets that are not calculated yet. Dropping moves its horizon, as
 // retention does.
 #ifndef SK_SITE_SERIES_STATE_DROP_OLDEST_H
 #define SK_SITE_SERIES_STATE_DROP_OLDEST_H

@@ -8,7 +8,14 @@
 #include "site/series/format/account.h"
 
 // The numbers are stored.
-enum sk_resource { SK_RESOURCE_SERIES, SK_RESOURCE_RETAINED, SK_RESOURCE_QUEUED, SK_RESOURCE_WRITES, SK_RESOURCES };
+enum sk_resource {
+    SK_RESOURCE_SERIES,
+    SK_RESOURCE_RETAINED,
+    SK_RESOURCE_QUEUED,
+    SK_RESOURCE_WRITES,
+    SK_RESOURCE_HISTORY,
+    SK_RESOURCES
+};
 
 // These decide outcomes.
 enum {

@@ -41,6 +41,14 @@ void sk_series_payers_of_new(const sk_keyspace *keyspace, sk_slice labels, sk_sl
     out->maker = pays ? writer : (sk_slice){0};
 }
 
+uint64_t sk_series_count_of(const sk_keyspace *keyspace, sk_slice account)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    uint64_t made = sk_series_with_label(&store, SK_LABEL_MAKER, account, NULL, 0);
+    if (!sk_account_is(account, SK_ACCOUNT_DEVICE)) return made;
+    return made + sk_series_with_label(&store, sk_slice_text("device"), sk_account_name(account), NULL, 0);
+}
+
 uint64_t sk_series_weight(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
     sk_value value;

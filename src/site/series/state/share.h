@@ -28,7 +28,13 @@ typedef struct sk_series_payers {
 
 void sk_series_payers_of(const sk_series *series, sk_series_payers *out);
 void sk_series_payers_of_new(const sk_keyspace *keyspace, sk_slice labels, sk_slice writer, sk_series_payers *out);
+// Where only one can be charged: a gateway, rather than the device that it has invented. May be empty.
+static inline sk_slice sk_series_main_payer(const sk_series_payers *payers)
+{
+    return payers->maker.size ? payers->maker : payers->device;
+}
 
+uint64_t sk_series_count_of(const sk_keyspace *keyspace, sk_slice account); // that it pays for; O(log n)
 uint64_t sk_series_weight(const sk_keyspace *keyspace, sk_slice key, const sk_series *series); // of memory-max
 
 // These take O(log n). `coming`: bytes that are on their way to the space, and are counted for the account.

@@ -519,7 +519,8 @@ static bool free_chunks(sk_series_writer *writer)
     }
     if (sk_trash_copies(writer->keyspace)->count)
         needed = sk_copies_limit_freeing(writer->keyspace, writer->key, needed);
-    sk_extent freed = sk_chunks_freeable(writer->branch, needed, writer->keyspace->limits.history_max);
+    sk_extent freed =
+        sk_chunks_freeable(writer->branch, needed, writer->keyspace->limits.history_max && !writer->splits_runs);
     if (!freed.count) return false;
     writer->series.stored -= cut_chunks(writer, freed.first, freed.last);
     find_end(writer);
