@@ -212,6 +212,21 @@ static void Z12_rules_take_turns_within_a_message(void **state)
     is_told(s, "COUNT 4", "hot firing firing, hotter firing firing, a firing firing, x firing firing");
 }
 
+static void Z12_one_devices_storm_goes_behind_anothers_alarm(void **state)
+{
+    site *s = *state;
+    sk_buffer names = {0};
+    begin(s);
+    for (int i = 0; i < 20; i++) sk_buffer_printf(&names, " t{device=gateway,n=%d} warm", i);
+    succeed(s, "ALARM SET warm", text_of(&names));
+    pass(s, 1);
+    succeed(s, "ALARM SET warm t{device=freezer} warm", text_of(&names));
+    const char *told = next(s, "");
+    assert_ptr_equal(strstr(told, "t{device=freezer} firing"), told);
+    assert_non_null(strstr(told, "n=19"));
+    sk_buffer_deinit(&names);
+}
+
 static void Z12_a_refused_alarm_goes_last(void **state)
 {
     site *s = *state;
@@ -539,6 +554,7 @@ int main(void)
         TEST(Z11_short_troubles_and_ends_are_told),
         TEST(Z12_rules_take_turns_from_message_to_message),
         TEST(Z12_rules_take_turns_within_a_message),
+        TEST(Z12_one_devices_storm_goes_behind_anothers_alarm),
         TEST(Z12_a_refused_alarm_goes_last),
         TEST(Z13_a_retry_is_free_and_a_repeat_is_not),
         TEST(Z13_the_reserve_serves_each_rule_once_and_ends),

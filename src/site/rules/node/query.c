@@ -26,7 +26,7 @@ struct sk_rule_query {
     sk_promql_query *promql;
     sk_findings *findings;
     sk_query_inputs *inputs; // NULL: they are not judged
-    bool is_at_inputs;
+    bool is_at_inputs, is_cut;
     sk_vanished_judge vanished;
     sk_buffer name, labels, clashes;
     sk_input_space *held; // the source's spaces
@@ -185,7 +185,11 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, const sk_rule 
             self->vanished.judge = judge_vanished;
             sk_findings_end_conditions(self->findings, keyspace, &self->vanished);
             report_clashes(self, rule, why);
-            return SK_QUERY_ENDED;
+            if (!self->is_cut) return SK_QUERY_ENDED;
+            if (!why->size)
+                sk_buffer_append_text(why,
+                                      "it holds for more than 10,000 series: count() them, or see skein device costs");
+            return SK_QUERY_CUT;
         }
         if (state == SK_PROMQL_FAILED) {
             sk_buffer_append_slice(why, sk_promql_failure(self->promql));
@@ -195,9 +199,7 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, const sk_rule 
         work += self->clashes.size / FINDING_SAMPLES;
         if (has_clash(self, finding.bytes)) continue;
         if (self->inputs) sk_query_inputs_note_result(self->inputs, finding.name, finding.bytes);
-        if (sk_findings_add(self->findings, keyspace, &finding)) continue;
-        sk_buffer_append_text(why, "it holds for more than 10,000 series: count() them");
-        return SK_QUERY_CUT;
+        self->is_cut |= !sk_findings_add(self->findings, keyspace, &finding); // another device's may still fit
     }
     return SK_QUERY_GOES_ON;
 }

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/share.h"
 #include "wire/codec.h"
 
 enum { HAS_ENDED, HOLDS, IS_DROPPED };
@@ -85,6 +86,16 @@ static bool differs(const sk_value *row, const sk_finding *finding)
            !sk_slice_equal(row->bytes, finding->bytes);
 }
 
+// Beyond the bound there is a reserve, for the accounts that have too few series to be the cause.
+static bool has_room(const sk_keyspace *keyspace, sk_slice name, uint64_t taken)
+{
+    sk_series_payers room;
+    if (taken < SK_FINDINGS_MAX) return true;
+    if (taken >= SK_FINDINGS_MAX + SK_FINDINGS_MAX / 4) return false;
+    sk_slice account = sk_alarm_payer(keyspace, name, &room);
+    return account.size && sk_series_count_of(keyspace, account) <= SK_FINDINGS_MAX / 16;
+}
+
 bool sk_findings_add(sk_findings *findings, const sk_keyspace *keyspace, const sk_finding *finding)
 {
     sk_rule_row row = row_of(findings, finding->kind, finding->name), group = {.kind = row.kind, .id = row.id};
@@ -96,15 +107,16 @@ bool sk_findings_add(sk_findings *findings, const sk_keyspace *keyspace, const s
     }
     // One that has its row is noted even beyond the bound, or it would seem to have ended.
     bool fits = count_of(&findings->holding[finding->kind]) < SK_FINDINGS_MAX;
-    if (fits || had) note_name(&findings->holding[finding->kind], finding->name);
-    if (!fits) return false;
+    bool begins =
+        !had && has_room(keyspace, finding->name, sk_rule_row_count(keyspace, &group) + findings->begun[finding->kind]);
+    if (fits || had || begins) note_name(&findings->holding[finding->kind], finding->name);
     if (had) {
         if (differs(&stored, finding) && has_event_soon(findings, keyspace, finding)) add_change(findings, finding);
-    } else if (sk_rule_row_count(keyspace, &group) + findings->begun[finding->kind] < SK_FINDINGS_MAX) {
+    } else if (begins) {
         findings->begun[finding->kind]++;
         add_change(findings, finding);
     }
-    return true;
+    return fits;
 }
 
 bool sk_findings_keep(sk_findings *findings, const sk_keyspace *keyspace, enum sk_finding_kind kind, sk_slice name)

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "site/rules/state/share.h"
 #include "wire/codec.h"
 
 // ---- When each rule was last told of ----
@@ -149,6 +150,8 @@ typedef struct ranked_news {
     enum sk_news_class class;
     uint64_t place;   // among those of its class and rule
     uint64_t turn_at; // when its rule last had a turn
+    uint64_t payer;   // a hash; 0: nobody
+    bool is_over_share;
 } ranked_news;
 
 static int compare_numbers(uint64_t one, uint64_t other)
@@ -167,6 +170,7 @@ static int compare_by_rule(const void *first, const void *second)
     const ranked_news *one = first, *other = second;
     int order = compare_numbers(one->class, other->class);
     if (!order) order = sk_slice_compare(one->rule, other->rule);
+    if (!order) order = compare_numbers(one->is_over_share, other->is_over_share);
     return order ? order : compare_ages(one, other);
 }
 
@@ -177,6 +181,29 @@ static int compare_by_turn(const void *first, const void *second)
     if (!order) order = compare_numbers(one->place, other->place);
     if (!order) order = compare_numbers(one->turn_at, other->turn_at);
     return order ? order : compare_ages(one, other);
+}
+
+static int compare_by_payer(const void *first, const void *second)
+{
+    return compare_numbers(((const ranked_news *)first)->payer, ((const ranked_news *)second)->payer);
+}
+
+static uint64_t payer_of(const sk_news_look *look, const sk_news *news)
+{
+    sk_series_payers room;
+    sk_slice account = sk_alarm_payer(look->keyspace, news->subject, &room);
+    return account.size ? sk_hash64(0, account.data, account.size) : 0;
+}
+
+// Within its rule, the news of an account that has much of it goes last.
+static void mark_over_share(ranked_news *list, size_t count)
+{
+    enum { SHARE = 8 };
+    qsort(list, count, sizeof *list, compare_by_payer);
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && list[end].payer == list[first].payer) end++;
+        for (size_t i = first; i < end; i++) list[i].is_over_share = list[i].payer && end - first > SHARE;
+    }
 }
 
 // Critical beginnings go by the last of their kind, so that an urgent one is the very first.
@@ -211,9 +238,11 @@ static void rank(sk_news_look *look, const sk_recipient *recipient, const recipi
         list[out->count++] = (ranked_news){.key = news.key,
                                            .episode = of_refused ? retry_at : news.episode,
                                            .rule = of_refused ? (sk_slice){0} : news.rule,
+                                           .payer = of_refused ? 0 : payer_of(look, &news),
                                            .class = of_refused ? SK_NEWS_CHANGE : class};
     }
     SK_ASSERT(out->count == count);
+    mark_over_share(list, count);
     give_turns(look, recipient, list, count);
     out->keys = sk_alloc(count * sizeof *out->keys);
     for (size_t i = 0; i < count; i++) out->keys[i] = list[i].key;
