@@ -122,7 +122,7 @@ static bool answer_alike(void)
 
 #define POLICY "TS.DOWNSAMPLE SET s RAW 10h KEEP sum 10m 30d KEEP max,var.p 1h forever"
 
-static void slips_leave_no_trace(void **state)
+static void Y44_slips_leave_no_trace(void **state)
 {
     static const char *const slips[] = {"TS.ALTER s RETENTION 360000", "TS.REMOVE s", "TS.DOWNSAMPLE SET s RAW 6m",
                                         "TS.DOWNSAMPLE SET s RAW 1h KEEP sum 10m 1h KEEP max 1h 2h",
@@ -203,6 +203,22 @@ static void it_lasts_a_day(void **state)
     CALL(&slipped, "TS.ALTER s RETENTION 1");
     assert_int_equal(space()->metadata.tables[SK_TABLE_TRASH].count, 0);
     end();
+}
+
+static void Y44_a_date_that_is_ahead_leaves_a_day(void **state)
+{
+    for (int is_undone = 0; is_undone < 2; is_undone++) {
+        begin(1, 1);
+        CALL(&slipped, "TS.REMOVE s");
+        pass((uint64_t)400 * SK_TRASH_KEPT_MS);
+        restart(&slipped);
+        pass(SK_TRASH_KEPT_MS - 1);
+        if (is_undone) undo(newest_deletion());
+        assert_int_equal(answer_alike(), is_undone);
+        pass(1);
+        assert_int_equal(space()->metadata.tables[SK_TABLE_TRASH].count, 0);
+        end();
+    }
 }
 
 static void it_goes_before_any_living_sample(void **state)
@@ -330,10 +346,11 @@ static void a_state_keeps_its_words(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slips_leave_no_trace),
+        cmocka_unit_test(Y44_slips_leave_no_trace),
         cmocka_unit_test(a_correction_stays),
         cmocka_unit_test(a_links_retention_and_a_bound_are_undone),
         cmocka_unit_test(it_lasts_a_day),
+        cmocka_unit_test(Y44_a_date_that_is_ahead_leaves_a_day),
         cmocka_unit_test(it_goes_before_any_living_sample),
         cmocka_unit_test(it_overwrites_nothing),
         cmocka_unit_test(a_series_made_anew_loses_nothing),

@@ -6,9 +6,10 @@
 
 enum { ROW_DELETION = 'd', ROW_ITEM = 'i', ROW_OPEN = 'o' };
 enum { ID_SIZE = SK_TIME_KEY_SIZE, DELETION_NAME_SIZE = 1 + ID_SIZE, ITEM_HEAD_SIZE = DELETION_NAME_SIZE + 1 };
-enum { JOINED_MS = 60 * 1000, ROW_OVERHEAD = 16 }; // decide outcomes
+enum { JOINED_MS = 60 * 1000, OVERDUE_MS = 10 * 60 * 1000, ROW_OVERHEAD = 16 }; // decide outcomes
 
-#define TOTAL_NAME sk_slice_text("t")
+#define TOTAL_NAME     sk_slice_text("t")
+#define POSTPONED_NAME sk_slice_text("p")
 
 static const sk_tree *rows_of(const sk_keyspace *keyspace)
 {
@@ -156,6 +157,13 @@ uint64_t sk_deletion_join(sk_keyspace *keyspace, enum sk_deletion_cause cause, e
     open.last_ms = keyspace->clock_ms;
     put_deletion(keyspace, &open);
     return open.id;
+}
+
+uint64_t sk_deletion_end_ms(const sk_keyspace *keyspace, const sk_deletion *deletion)
+{
+    sk_value row;
+    uint64_t end_ms = deletion->began_ms + SK_TRASH_KEPT_MS;
+    return sk_tree_get(rows_of(keyspace), POSTPONED_NAME, &row) && row.meta > end_ms ? row.meta : end_ms;
 }
 
 // ---- Items ----
@@ -364,7 +372,7 @@ uint64_t sk_trash_deadline(const sk_keyspace *keyspace)
 {
     sk_deletion oldest;
     if (!rows_of(keyspace)->count || !deletion_at(keyspace, 0, &oldest)) return UINT64_MAX;
-    uint64_t end_ms = oldest.began_ms + SK_TRASH_KEPT_MS;
+    uint64_t end_ms = sk_deletion_end_ms(keyspace, &oldest);
     return end_ms <= keyspace->clock_ms || sk_trash_is_in_the_way(keyspace) ? keyspace->clock_ms : end_ms;
 }
 
@@ -373,7 +381,7 @@ static bool choose_victim(const sk_keyspace *keyspace, sk_deletion *out)
 {
     enum { PASSED_MAX = 64 };
     for (uint64_t i = 0; i < PASSED_MAX && deletion_at(keyspace, i, out); i++) {
-        if (out->copies || out->began_ms + SK_TRASH_KEPT_MS <= keyspace->clock_ms) return true;
+        if (out->copies || sk_deletion_end_ms(keyspace, out) <= keyspace->clock_ms) return true;
     }
     return deletion_at(keyspace, 0, out);
 }
@@ -383,7 +391,7 @@ static bool choose_victim(const sk_keyspace *keyspace, sk_deletion *out)
 static uint64_t choose_series(const sk_keyspace *keyspace, const sk_deletion *deletion)
 {
     enum { COMPARED = 8 }; // decides outcomes
-    if (deletion->began_ms + SK_TRASH_KEPT_MS <= keyspace->clock_ms ||
+    if (sk_deletion_end_ms(keyspace, deletion) <= keyspace->clock_ms ||
         !fits_in_trash(keyspace, (sk_trash_cost){.history = total_of(keyspace).history}))
         return 0;
     uint64_t count = sk_deletion_count(keyspace, deletion->id, SK_ITEM_SERIES), chosen = 0, least = UINT64_MAX;
@@ -416,6 +424,9 @@ void sk_trash_advance(sk_keyspace *keyspace, size_t budget)
     sk_buffer name = {0};
     sk_deletion victim;
     sk_trash_item item;
+    if (rows_of(keyspace)->count && deletion_at(keyspace, 0, &victim) &&
+        keyspace->clock_ms > sk_deletion_end_ms(keyspace, &victim) + OVERDUE_MS) // T3
+        put_row(keyspace, POSTPONED_NAME, &(sk_buffer){0}, keyspace->clock_ms + SK_TRASH_KEPT_MS);
     for (; budget && sk_trash_deadline(keyspace) <= keyspace->clock_ms && choose_victim(keyspace, &victim); budget--) {
         if (sk_trash_at(keyspace, victim.id, SK_ITEM_SERIES, choose_series(keyspace, &victim), &item) ||
             sk_trash_at(keyspace, victim.id, SK_ITEM_DEVICE, 0, &item)) {

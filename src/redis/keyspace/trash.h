@@ -7,11 +7,13 @@
 //              'i' id, type, name  -> an item
 //              'o' cause, subject  -> the deletion that is open for more items
 //              't'                 -> the sums of all items' costs
+//              'p'                 -> nothing; the time before which no deletion ends
 //
 // Invariants:
 //   T1  The trash counts against no bound, so it never makes a space refuse a write.
 //   T2  It only borrows room. Items go, the oldest first, while they and the space's data together pass a bound.
-//   T3  Only entries of level 5 begin a deletion, and each ends a day later.
+//   T3  Only entries of level 5 begin a deletion, and each ends a day later. If the site is off then, or its clock leaps
+//       over that time, it ends a day after that.
 #ifndef SK_REDIS_KEYSPACE_TRASH_H
 #define SK_REDIS_KEYSPACE_TRASH_H
 
@@ -58,7 +60,8 @@ void sk_deletion_close(sk_keyspace *keyspace, enum sk_deletion_cause cause, sk_s
 // For commands that take one thing each. Those that follow each other closely, with different names, are one deletion.
 uint64_t sk_deletion_join(sk_keyspace *keyspace, enum sk_deletion_cause cause, enum sk_item_type type, sk_slice name);
 bool sk_deletion_get(const sk_keyspace *keyspace, uint64_t id, sk_deletion *out);
-bool sk_deletion_before(const sk_keyspace *keyspace, uint64_t id, sk_deletion *out); // the newest with a lower id
+bool sk_deletion_before(const sk_keyspace *keyspace, uint64_t id, sk_deletion *out);   // the newest with a lower id
+uint64_t sk_deletion_end_ms(const sk_keyspace *keyspace, const sk_deletion *deletion); // by the space's clock
 uint64_t sk_deletion_count(const sk_keyspace *keyspace, uint64_t id, enum sk_item_type type);
 
 // ---- Items. Those that change the trash take no name that is borrowed from it ----

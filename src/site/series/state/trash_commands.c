@@ -40,7 +40,7 @@ static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64
     sk_pair_integer(reply, "id", one->id);
     sk_pair_text(reply, "cause", causes[one->cause]);
     sk_pair_integer(reply, "time", (uint64_t)sk_call_wall_of(call, one->began_ms));
-    sk_pair_integer(reply, "until", (uint64_t)sk_call_wall_of(call, one->began_ms + SK_TRASH_KEPT_MS));
+    sk_pair_integer(reply, "until", (uint64_t)sk_call_wall_of(call, sk_deletion_end_ms(call->keyspace, one)));
     sk_pair_integer(reply, "series", one->copies);
     sk_pair_integer(reply, "devices", devices);
     sk_pair_integer(reply, "lost", one->lost);
