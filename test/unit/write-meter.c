@@ -29,8 +29,12 @@ static void a_loop_is_slowed_until_it_is_mended(void **state)
     assert_int_equal(loop(&meter, &now, SK_MS, 39), 39000);
     loop(&meter, &now, SK_MS, 2);
     assert_true(sk_write_meter_is_over(&meter));
-    assert_int_equal(loop(&meter, &now, SK_MS, 600), 600 * SHARE);
-    loop(&meter, &now, SK_S, 21);
+    assert_in_range(loop(&meter, &now, SK_MS, 600), 600 * SHARE / 10, 600 * SHARE / 7);
+    sk_write_meter brisk = meter; // it is mended, but wants more than a slowed one gets
+    sk_ns then = now;
+    loop(&brisk, &then, 4 * SK_S / SHARE, 320);
+    assert_false(sk_write_meter_is_over(&brisk));
+    loop(&meter, &now, 2 * SK_S, 23);
     assert_false(sk_write_meter_is_over(&meter));
 }
 
