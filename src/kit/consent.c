@@ -48,16 +48,26 @@ static const char *way_back(sk_server *server)
     return " `skein undo` takes that back for a day, unless the room is needed.";
 }
 
-bool sk_consent_to_delete(sk_server *server, const sk_arguments *arguments, const char *what, json_t *figures,
-                          int *code)
+static bool consents(const sk_arguments *arguments, const char *what, const char *outlook, json_t *figures, int *code)
 {
     bool is_dry = sk_is_dry_run(arguments);
     if (is_dry && sk_output_wants_json(arguments)) sk_output_json(figures);
-    else if (is_dry) printf("this would delete %s\n", what ? what : "nothing");
-    else if (what) fprintf(stderr, "skein %s: this deletes %s.%s\n", arguments->verb->name, what, way_back(server));
+    else if (is_dry) printf(SK_WOULD_DELETE "%s\n", what ? what : SK_NOTHING);
+    else if (what) fprintf(stderr, "skein %s: this deletes %s.%s\n", arguments->verb->name, what, outlook);
     json_decref(figures);
     *code = is_dry || !what || sk_consent_ask(arguments) ? SK_EXIT_OK : SK_EXIT_FAILED;
     return !is_dry && !*code;
+}
+
+bool sk_consent_to_delete(sk_server *server, const sk_arguments *arguments, const char *what, json_t *figures,
+                          int *code)
+{
+    return consents(arguments, what, what && !sk_is_dry_run(arguments) ? way_back(server) : "", figures, code);
+}
+
+bool sk_consent_to_lose(const sk_arguments *arguments, const char *what, json_t *figures, int *code)
+{
+    return consents(arguments, what, " That cannot be undone.", figures, code);
 }
 
 bool sk_consent_to_policy(sk_server *server, const sk_arguments *arguments, size_t argc, const sk_slice *argv,

@@ -8,6 +8,9 @@
 #define SK_FLAG_YES     {"--yes", NULL, NULL, "delete without asking; only a terminal is asked"}
 #define SK_FLAG_DRY_RUN {"--dry-run", NULL, NULL, "only say how much would be deleted"}
 
+#define SK_WOULD_DELETE "this would delete " // begins the line of a dry run
+#define SK_NOTHING      "nothing"
+
 bool sk_is_dry_run(const sk_arguments *arguments);
 bool sk_consent_is_needed(const sk_arguments *arguments); // a person is at the terminal, and has not said --yes
 
@@ -15,6 +18,8 @@ bool sk_consent_is_needed(const sk_arguments *arguments); // a person is at the 
 // A dry run prints it, or with --json the figures. They are freed.
 bool sk_consent_to_delete(sk_server *server, const sk_arguments *arguments, const char *what, json_t *figures,
                           int *code);
+// The same for what does not go to the trash.
+bool sk_consent_to_lose(const sk_arguments *arguments, const char *what, json_t *figures, int *code);
 // The same for the reply of TS.DOWNSAMPLE TEST to these arguments. `is_exact` false: that is the most that can go.
 bool sk_consent_to_policy(sk_server *server, const sk_arguments *arguments, size_t argc, const sk_slice *argv,
                           bool is_exact, int *code);

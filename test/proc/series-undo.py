@@ -73,6 +73,28 @@ def settings(site):
     say(site, "undo", code=1)
 
 
+def lower_memory(site):
+    slip = "space", "alter", "default", "option", "memory-max"
+    expect(say(site, *slip, "128mb", "--dry-run"), "this would delete nothing\n")
+    check("would delete the oldest" in say(site, *slip, "128", "--dry-run"), "the index needs memory")
+    check("of keys" in say(site, *slip, "128", "option", "memory-policy", "allkeys-lru", "--dry-run"), "so do keys")
+    expect((at_terminal(site, b"n\n", *slip, "128"), count(site, "meter")), (1, SAMPLES))
+
+
+def site_file(site):
+    path = site.path(1, "site.txt")
+    for slip in "space alter default option history-max 100kb", "link add m series meter retention 6m", "series downsample meter raw 6m":
+        with open(path, "w") as file:
+            file.write(f"skein link add harmless series harmless\nskein {slip}\n")
+        done = subprocess.run([SKEIN, "site", "apply", path, "--dry-run", "--addr", site.address(1)], capture_output=True, text=True, timeout=120)
+        check("line 2: this would delete" in done.stderr and done.stderr.count("\n") == 1, f"{slip}: {done.stderr}")
+        expect((at_terminal(site, b"\n", "site", "apply", path), count(site, "meter")), (1, SAMPLES))
+        check("harmless" not in say(site, "link", "list"), "no line is applied before the answer")
+    expect((at_terminal(site, b"y\n", "site", "apply", path), count(site, "meter")), (0, 1))
+    say(site, "undo")
+    expect(count(site, "meter"), SAMPLES)
+
+
 def devices(site):
     def logs_in(name):
         if Client(site.mqtt_port(1), name, login=(name, "wrong")).code == 0:
@@ -118,7 +140,7 @@ def main():
     with Brokers(settings=("--history-memory-max", "32kb", "--snapshot-entries", "100")) as site:
         site.create_space("far", "raft")
         site.call(1, "NODE", "LEVEL", "RAISE")
-        for part in settings, devices, selectors:
+        for part in settings, lower_memory, site_file, devices, selectors:
             part(site)
 
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/byte_size.h"
 #include "cli/cluster/advise.h"
+#include "cli/cluster/bounds.h"
 #include "kit/consent.h"
 #include "kit/server.h"
 #include "kit/view.h"
@@ -135,35 +135,6 @@ static int show(const sk_arguments *arguments, const sk_resp_value *reply)
     return SK_EXIT_OK;
 }
 
-// A history drops its oldest samples down to 15/16 of its bound, unless it refuses new ones instead.
-static bool consents_to_bound(sk_server *server, const sk_arguments *arguments, int *code)
-{
-    uint64_t bound = 0, bytes = 0, going = 0;
-    sk_slice when_full = {0};
-    for (int i = 2; i + 1 < arguments->count; i++) {
-        sk_slice word = sk_slice_text(arguments->list[i]), value = sk_slice_text(arguments->list[i + 1]);
-        if (sk_slice_equal_nocase(word, "history-max")) (void)sk_byte_size_parse(value, &bound);
-        if (sk_slice_equal_nocase(word, "history-full")) when_full = value;
-    }
-    if (!bound && sk_is_dry_run(arguments)) {
-        *code = sk_cli_usage(arguments->verb, "--dry-run is for alter NAME option history-max SIZE");
-        return false;
-    }
-    if (!bound) return true;
-    if (sk_server_ask(server, (const char *const[]){"SPACE", "INFO", arguments->list[1], NULL})) {
-        *code = server->code;
-        return !sk_is_dry_run(arguments);
-    }
-    bytes = (uint64_t)sk_resp_field(server->reply, "history_bytes")->integer;
-    if (!when_full.size) when_full = sk_resp_field(sk_resp_field(server->reply, "options"), "history-full")->text;
-    if (bytes > bound - bound / 32 && !sk_slice_equal_nocase(when_full, "refuse")) going = bytes - (bound - bound / 16);
-    char what[128], sizes[2][32];
-    (void)snprintf(what, sizeof what, "the oldest %s of the space's %s of history",
-                   sk_view_bytes(sizes[0], sizeof sizes[0], going), sk_view_bytes(sizes[1], sizeof sizes[1], bytes));
-    return sk_consent_to_delete(server, arguments, going ? what : NULL,
-                                json_pack("{s:I, s:I}", "bytes", (json_int_t)going, "of", (json_int_t)bytes), code);
-}
-
 static int run(const sk_arguments *arguments)
 {
     if (!arguments->count)
@@ -180,7 +151,7 @@ static int run(const sk_arguments *arguments)
     sk_server server;
     sk_server_init_cluster(&server, arguments, CALL_TIMEOUT_S * SK_S);
     int code = SK_EXIT_OK;
-    if (!alters || consents_to_bound(&server, arguments, &code)) {
+    if (!alters || sk_consent_to_bounds(&server, arguments, &code)) {
         code = sk_server_call(&server, (size_t)arguments->count + 1, argv);
         if (!code) code = show(arguments, server.reply);
     }

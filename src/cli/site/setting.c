@@ -9,6 +9,7 @@
 #include "kit/action_words.h"
 #include "cli/rule/replace.h"
 #include "cli/site/spaces.h"
+#include "kit/consent.h"
 #include "kit/spelling.h"
 
 enum { ATTEMPTS_MAX = 10, SAID_MAX = 256 };
@@ -255,6 +256,38 @@ int sk_setting_make(const sk_arguments *site, const sk_site_setting *present, co
         if (present && replaces) sk_words_add(&line, "--replace");
     }
     return run(site, &line, wanted->kind == SK_SETTING_USER ? password : NULL);
+}
+
+// A dry run may fail for want of what an earlier line makes. If the line itself is wrong, making it says so.
+static int run_without_complaints(const sk_arguments *site, const sk_word_list *line, sk_buffer *said)
+{
+    int file = memfd_create("complaints", MFD_CLOEXEC), shown = dup(STDERR_FILENO);
+    bool is_hidden = file >= 0 && shown >= 0 && dup2(file, STDERR_FILENO) >= 0;
+    int code = run(site, line, said);
+    if (is_hidden) (void)dup2(shown, STDERR_FILENO);
+    if (file >= 0) close(file);
+    if (shown >= 0) close(shown);
+    return code;
+}
+
+bool sk_setting_would_delete(const sk_arguments *site, const sk_site_setting *present, const sk_site_setting *wanted,
+                             sk_buffer *said)
+{
+    sk_word_list line = {.arena = wanted->line.arena};
+    if (sk_setting_is_met(present, wanted)) return false;
+    if (present && wanted->kind == SK_SETTING_SPACE) {
+        sk_words_add_each(&line, "space alter --dry-run");
+        sk_words_add(&line, wanted->name.list[0]);
+        (void)sk_space_differences(&line, &present->line, &wanted->line);
+    } else if (wanted->kind == SK_SETTING_LINK || wanted->kind == SK_SETTING_DOWNSAMPLING) {
+        sk_words_add_list(&line, wanted->line.list, 2);
+        sk_words_add(&line, "--dry-run");
+        sk_words_add_list(&line, wanted->line.list + 2, wanted->line.count - 2);
+    }
+    sk_buffer_clear(said);
+    if (!line.count || run_without_complaints(site, &line, said)) return false;
+    sk_slice what = sk_buffer_slice(said);
+    return sk_text_take(&what, SK_WOULD_DELETE) && !sk_slice_equal(what, sk_slice_text(SK_NOTHING));
 }
 
 int sk_setting_remove(const sk_arguments *site, const sk_site_setting *present)

@@ -28,5 +28,8 @@ bool sk_setting_lacks_limit(const sk_site_setting *present, const sk_site_settin
 int sk_setting_make(const sk_arguments *site, const sk_site_setting *present, const sk_site_setting *wanted,
                     sk_buffer *password);
 int sk_setting_remove(const sk_arguments *site, const sk_site_setting *present);
+// Whether making it would delete data. `said` then has its verb's sentence on how much. It changes nothing.
+bool sk_setting_would_delete(const sk_arguments *site, const sk_site_setting *present, const sk_site_setting *wanted,
+                             sk_buffer *said);
 
 #endif

@@ -10,13 +10,15 @@
 #include "cli/user/user.h"
 #include "client/text_file.h"
 #include "kit/ask.h"
+#include "kit/consent.h"
 #include "kit/output.h"
 
 enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
 
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
-    {"--dry-run", NULL, NULL, "apply: only show the differences"},
+    {"--dry-run", NULL, NULL, "apply: only show the differences, and how much they would delete"},
+    SK_FLAG_YES,
     {"--prune", NULL, NULL, "apply: also remove what the file does not have"},
     {"--reload", NULL, NULL, "apply: define the file's connectors anew, so that they read their files again"},
     {"--json", NULL, NULL, "print JSON"},
@@ -247,6 +249,23 @@ static int turn_of(const application *job, const sk_site_setting *setting)
     return !strcmp(setting->name.list[0], job->own_user) ? 2 : is_default(setting);
 }
 
+// One question for the whole file, before any change. A script is told by each line's verb as it runs.
+static bool consents(const application *job)
+{
+    if (!job->is_dry && !sk_consent_is_needed(job->arguments)) return true;
+    bool deletes = false;
+    sk_buffer said = {0};
+    for (size_t i = 0; i < job->wanted.count; i++) {
+        const sk_site_setting *one = setting_at(&job->wanted, i);
+        if (!sk_setting_would_delete(job->arguments, find(&job->present, one), one, &said)) continue;
+        fprintf(stderr, "skein site: %s, line %zu: %.*s\n", job->path, one->number, (int)said.size,
+                (const char *)said.data);
+        deletes = true;
+    }
+    sk_buffer_deinit(&said);
+    return !deletes || job->is_dry || sk_consent_ask(job->arguments);
+}
+
 static int change_site(application *job)
 {
     int code = 0;
@@ -258,6 +277,7 @@ static int change_site(application *job)
         const char *problem = sk_setting_obstacle(find(&job->present, one), one);
         if (problem) code = refuse(job, one->number, problem);
     }
+    if (!code && !consents(job)) return SK_EXIT_FAILED;
     for (int turn = 0; turn <= 2 && !code; turn++) {
         for (size_t i = 0; i < job->wanted.count && !code; i++) {
             if (turn_of(job, setting_at(&job->wanted, i)) == turn) code = make(job, setting_at(&job->wanted, i));

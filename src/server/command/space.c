@@ -655,7 +655,7 @@ void sk_node_run_space_info(sk_node_call *call)
     char loss[48];
     const char *volatile_refused = protocol ? sk_durability_refused(protocol, SK_DURABILITY_GROUP) : NULL;
     sk_reply *reply = &call->reply;
-    sk_reply_map(reply, RECORD_PAIRS + 18 + 10 + SK_HISTORY_PAIRS);
+    sk_reply_map(reply, RECORD_PAIRS + 18 + 11 + SK_HISTORY_PAIRS);
     reply_record(reply, record);
     sk_pair_text(reply, "promise", protocol ? protocol->promise : "unknown to this version");
     sk_pair_integer(reply, "linearizable", protocol && is_linearizable(protocol, &facts));
@@ -684,6 +684,8 @@ void sk_node_run_space_info(sk_node_call *call)
     sk_pair_text(reply, "why", why ? why : "");
     reply_positions(reply, &facts);
     sk_history_reply_pairs(reply, space);
+    const sk_keyspace *keyspace = space ? sk_keyspace_of(space->machine) : NULL;
+    sk_pair_integer(reply, "history_chunks", keyspace ? keyspace->history.chunks : 0);
     sk_gaps gaps = space ? sk_gaps_of(space->machine) : (sk_gaps){0};
     sk_pair_integer(reply, "at_risk", facts.status.at_risk);
     sk_pair_integer(reply, "possible_gaps", gaps.count);
