@@ -56,11 +56,11 @@ static void Y40_history_ends_at_the_smallest_disk(void **state)
 
 static void miss_a_turnover(void)
 {
-    open_site((uint64_t[]){20000, 20000, 1800, 0});
-    add(0, 60);
+    open_site((uint64_t[]){20000, 20000, 3200, 0});
+    add(0, 115);
     sim_gateway_power_off(&site.gateways[3]);
     pass(5);
-    add(60, 130);
+    add(115, 240);
     sim_gateway_start(&site.gateways[3]);
     for (int i = 0; i < 3000 && !engine_of(3)->history->shed_for; i++) sim_site_run(&site, 10 * SK_MS);
     assert_true(engine_of(3)->history->shed_for);
@@ -126,7 +126,7 @@ static uint64_t left_after_shrinking(size_t shrinking, uint64_t bytes, uint64_t 
     for (uint64_t most = 3 * bytes, room = most; room > 100; room -= room / 100) {
         for (size_t i = 0; i < 3; i++)
             holders[i] = (sk_disk_holder){.room = i < shrinking ? room : most, .votes = true};
-        sk_disk_bound next = sk_disk_bound_next(bound, bytes, others, holders, 3);
+        sk_disk_bound next = sk_disk_bound_next(bound, (sk_disk_load){bytes, others, 0}, holders, 3);
         if (sk_disk_bounds_differ(bound, next)) bound = next;
         if (bytes > bound.smallest / 32 * 31) bytes = bound.smallest / 16 * 15;
     }
@@ -139,6 +139,15 @@ static void a_disk_that_shrinks_slowly_is_followed_only_so_far(void **state)
     assert_in_range(left_after_shrinking(2, 1000000, 0), 960000, 1000000);
     assert_in_range(left_after_shrinking(3, 1000000, 1000), 930000, 1000000);
     assert_in_range(left_after_shrinking(3, 1000000, 1000000), 460000, 520000);
+}
+
+static void growing_snapshots_are_not_taken_for_another_program(void **state)
+{
+    const sk_disk_holder holders[] = {
+        {.room = 700, .votes = true}, {.room = 5000, .votes = true}, {.room = 5000, .votes = true}};
+    sk_disk_bound full = {.smallest = 900, .majority = 5000, .kept = 860};
+    assert_int_equal(sk_disk_bound_next(full, (sk_disk_load){860, 0, 100}, holders, 3).smallest, 700);
+    assert_int_equal(sk_disk_bound_next(full, (sk_disk_load){860, 0, 1}, holders, 3).smallest, 5000);
 }
 
 static void spaces_share_a_disk(void **state)
@@ -231,6 +240,7 @@ int main(void)
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(a_passing_file_on_the_only_disk_erases_nothing),
         cmocka_unit_test(a_disk_that_shrinks_slowly_is_followed_only_so_far),
+        cmocka_unit_test(growing_snapshots_are_not_taken_for_another_program),
         cmocka_unit_test(spaces_share_a_disk),
         TEST(Y41_full_disks_take_a_command_that_frees_room),
         TEST(Y41_a_full_node_answers_reads_after_restarts),

@@ -90,6 +90,7 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
     for (size_t i = 0; i < KEPT; i++) room = disks->rooms[i] > room ? disks->rooms[i] : room;
     uint64_t share = share_of(engines->spaces, room);
     if (env->level >= SK_LEVEL_5) {
+        health->news |= !sk_health_own(health)->disk.room;
         sk_health_own(health)->disk.room = share;
         sk_health_own(health)->disk.history = use.common;
     }
@@ -122,14 +123,15 @@ static size_t list_holders(const sk_space *space, const sk_health *health, sk_di
     return count;
 }
 
-static uint64_t other_histories(const sk_space *space)
+static sk_disk_load load_of(const sk_space *space)
 {
-    uint64_t bytes = 0;
+    sk_disk_load load = {.snapshots = use_of(sk_engine_of(space)->all).snapshots};
     for (size_t i = 0; i < space->all->count; i++) {
         const sk_history *history = history_of(space->all->list[i]);
-        if (history && space->all->list[i] != space) bytes += history->keyspace->history.bytes;
+        if (history)
+            *(space->all->list[i] == space ? &load.history : &load.other_histories) += history->keyspace->history.bytes;
     }
-    return bytes;
+    return load;
 }
 
 static void order_bound(sk_space *space, const sk_health *health)
@@ -141,8 +143,7 @@ static void order_bound(sk_space *space, const sk_health *health)
     const sk_keyspace *keyspace = history->keyspace;
     sk_disk_holder holders[SK_NODES_MAX];
     sk_disk_bound now = space->controls.disk;
-    sk_disk_bound next = sk_disk_bound_next(now, keyspace->history.bytes, other_histories(space), holders,
-                                            list_holders(space, health, holders));
+    sk_disk_bound next = sk_disk_bound_next(now, load_of(space), holders, list_holders(space, health, holders));
     // Disks with room to spare cause no entries. Files may hold more than history-max, if that was lowered.
     if (next.majority >= keyspace->limits.history_max && next.majority / 2 >= history->files.bytes)
         next.majority = UINT64_MAX;
@@ -162,11 +163,16 @@ static void order_bound(sk_space *space, const sk_health *health)
 }
 
 // The first order also turns on level 5's way of dropping, so it must come before an import has filled the history.
-static bool lacks_first_bound(const sk_space *space)
+// And a history that has outgrown a disk by then would keep its size, as if another program had taken the room.
+static bool lacks_first_bound(const sk_space *space, const sk_health *health)
 {
     const sk_history *history = history_of(space);
-    return history && !space->controls.disk.smallest &&
-           history->keyspace->history.bytes > sk_history_limit(history->keyspace) / 2;
+    if (!history || space->controls.disk.smallest) return false;
+    for (size_t i = 0; i < health->count; i++) {
+        uint64_t room = health->list[i].vitals.disk.room;
+        if (room && room < history->keyspace->limits.history_max) return true;
+    }
+    return history->keyspace->history.bytes > sk_history_limit(history->keyspace) / 2;
 }
 
 // ---- The last room ----
@@ -248,7 +254,7 @@ void sk_disks_turn(sk_disks *disks, sk_engines *engines, sk_health *health)
     if (!disks->measurements || has_changed || now >= disks->measured_at + (is_busy ? busy_pause : idle_pause))
         measure(disks, engines, health);
     if (is_due || is_tight) keep_last_room(disks, engines, health);
-    if (!is_due && !lacks_first_bound(engines->spaces->list[SK_SPACE_DEFAULT])) return;
+    if (!is_due && !lacks_first_bound(engines->spaces->list[SK_SPACE_DEFAULT], health)) return;
     if (is_due) disks->looked_at = now;
     for (size_t i = 0; i < engines->spaces->count; i++) order_bound(engines->spaces->list[i], health);
 }

@@ -51,11 +51,11 @@ static uint64_t majority_room(const sk_disk_holder *holders, size_t count)
     return found ? found : UINT64_MAX;
 }
 
-static bool is_followed(const sk_disk_holder *holder, uint64_t held, uint64_t kept)
+static bool is_followed(const sk_disk_holder *holder, uint64_t held, uint64_t kept, uint64_t own)
 {
     if (holder->is_full && held < holder->room / 2) return false; // it is not the history that has filled it
     if (holder->is_joining) return holder->room > held + held / 16;
-    return holder->room >= held - held / 8 && holder->room >= kept - kept / 4;
+    return holder->room >= held - held / 8 - own && holder->room >= kept - kept / 4 - own;
 }
 
 // The bound below which no disk takes the history. It never raises a bound, nor lets what was deleted grow back.
@@ -66,23 +66,23 @@ static uint64_t least_bound(sk_disk_bound now, uint64_t held, uint64_t kept, uin
     return least > kept / 2 ? least : kept / 2;
 }
 
-sk_disk_bound sk_disk_bound_next(sk_disk_bound now, uint64_t bytes, uint64_t others, const sk_disk_holder *holders,
-                                 size_t count)
+sk_disk_bound sk_disk_bound_next(sk_disk_bound now, sk_disk_load load, const sk_disk_holder *holders, size_t count)
 {
     // What is above the bound is about to go anyway.
-    uint64_t held = now.smallest ? sk_min(bytes, now.smallest) : bytes, least = UINT64_MAX;
+    uint64_t held = now.smallest ? sk_min(load.history, now.smallest) : load.history, least = UINT64_MAX;
+    uint64_t own = sk_min(2 * load.snapshots, held / 4); // the room that their reserve has taken, and no other program
     for (size_t i = 0; i < count; i++) least = sk_min(least, holders[i].room);
     // A history that is far below its bound has not shrunk for want of room.
     bool has_shrunk_freely = least / 2 > held || now.kept / 4 > held;
     sk_disk_bound next = {.majority = majority_room(holders, count),
                           .kept = has_shrunk_freely || held > now.kept ? held : now.kept};
-    if (next.majority < held - held / 8)
+    if (next.majority < held - held / 8 - own)
         next.majority = sk_min(now.majority ? now.majority : UINT64_MAX, held + held / 16);
-    uint64_t lowest = least_bound(now, held, next.kept, others);
+    uint64_t lowest = least_bound(now, held, next.kept, own + load.other_histories);
     if (next.majority < lowest) next.majority = lowest;
     next.smallest = next.majority;
     for (size_t i = 0; i < count; i++) {
-        if (is_followed(&holders[i], held, next.kept)) next.smallest = sk_min(next.smallest, holders[i].room);
+        if (is_followed(&holders[i], held, next.kept, own)) next.smallest = sk_min(next.smallest, holders[i].room);
     }
     if (next.smallest < lowest) next.smallest = lowest;
     return next;

@@ -6,7 +6,8 @@
 //
 // History is bounded by the smallest room. But a room also shrinks when another program fills the disk, and that must
 // not erase the years on all machines. So a shrinking disk only stops the history's growth: it keeps its size, and new
-// samples replace the oldest. It gives room back only to other spaces' histories, down to 1/2 of what was kept.
+// samples replace the oldest. It gives room back only to the site itself: to other spaces' histories, down to
+// 1/2 of what was kept, and up to 1/4 to the snapshots.
 //
 // A disk that the majority can spare is left out once it lacks an eighth of the history, and then fills alone.
 #ifndef SK_NODE_HISTORY_DISK_BOUND_H
@@ -27,9 +28,13 @@ typedef struct sk_disk_holder {
     bool is_joining, is_full; // either way no sample goes for its sake alone
 } sk_disk_holder;
 
-// The next bound of a history of `bytes`, which has had the bound `now`. `others`: the bytes of all other histories.
-sk_disk_bound sk_disk_bound_next(sk_disk_bound now, uint64_t bytes, uint64_t others, const sk_disk_holder *holders,
-                                 size_t count);
+typedef struct sk_disk_load {
+    uint64_t history;
+    uint64_t other_histories, snapshots;
+} sk_disk_load;
+
+// The next bound of a history that has had the bound `now`.
+sk_disk_bound sk_disk_bound_next(sk_disk_bound now, sk_disk_load load, const sk_disk_holder *holders, size_t count);
 bool sk_disk_bounds_differ(sk_disk_bound a, sk_disk_bound b); // by enough to be worth an entry
 
 #endif
