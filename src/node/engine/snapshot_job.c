@@ -157,6 +157,7 @@ static void on_written(void *context, int error, const sk_snapshot_info *info)
         engine->snapshot_unused = false;
         if (engine->byzantine) engine->byzantine->digest = sk_byzantine_end_digest(engine->byzantine->written, info);
     }
+    if (engine->history) engine->history->resident_saved = engine->history->resident_saving;
     engine->snapshot_damaged = false;
     engine->snapshots_taken++;
     sk_engine_step(engine, (sk_event){.kind = SK_EVENT_SNAPSHOT_TAKEN,
@@ -172,12 +173,24 @@ static bool is_room(const sk_engines *engines)
     return under_way < SK_SNAPSHOTS_AT_A_TIME;
 }
 
+// Chunks that found no room in a file went into the snapshot, and now take the disk twice. A node that lacks room
+// for its log or for a peer's snapshot applies nothing, so no later position would free that.
+static bool is_swollen(const sk_engine *engine)
+{
+    const sk_history *history = engine->history;
+    if (!history || history->resident_saved <= history->keyspace->history.resident + engine->snapshot.size / 4)
+        return false;
+    return history->files.room && !history->pager.pass && sk_list_empty(&engine->transfers.incoming) &&
+           (engine->transfers.failures || sk_wal_stats_of(engine->all->wal).full);
+}
+
 static bool wanted(const sk_engine *engine)
 {
     if (engine->job.writer || engine->job.retry_at > engine->env->now || engine->space.diverged) return false;
     if (engine->space.applied < engine->snapshot.position || engine->space.status.loading) return false;
     if (engine->env->stopping && engine->space.status.at_risk) return false;
     if (sk_risk_is_stalled(&engine->space)) return false; // it would only take the room of another space's
+    if (is_swollen(engine)) return is_room(engine->all);
     bool again = engine->snapshot_damaged || (engine->snapshot_unused && sk_list_empty(&engine->transfers.incoming));
     if (engine->space.applied == engine->snapshot.position && !again) return false;
     bool pressed = sk_wal_pressed(engine->all->wal, engine->space.id) && !sk_engine_keeps_log(engine);

@@ -346,6 +346,7 @@ static void install(sk_incoming *in)
     sk_snapshot_head_take(&in->head, engine);
     sk_mend_installed(engine);
     in->is_installed = true;
+    if (engine->history) engine->history->resident_saved = engine->history->keyspace->history.resident;
     engine->snapshots_installed++;
     engine->snapshot_unused = engine->snapshot.position != in->info.position;
     engine->transfers.failures = 0;

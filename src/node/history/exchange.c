@@ -363,6 +363,7 @@ bool sk_exchange_work(sk_exchange *exchange)
     }
     ask_needed(exchange);
     bool walks_on = repair(exchange);
+    exchange->batch.is_for_snapshot = exchange->sender != 0;
     exchange->batch.is_unclaimed =
         exchange->sender && !exchange->walking && !exchange->missing && !exchange->files->suspect;
     if (exchange->batch.count && !exchange->asked.count && !walks_on)

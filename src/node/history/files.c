@@ -461,7 +461,8 @@ static bool has_room_for(const sk_history_files *files, const sk_history_batch *
     sk_node_host *host = files->env->host;
     if (!files->room || batch->copies) return true;
     sk_capacity has = host->ops->capacity(host);
-    return !has.disk_total || has.disk_free >= files->reserved + batch->head.size + batch->records.size;
+    uint64_t reserved = batch->is_for_snapshot ? files->env->config.wal.segment_size : files->reserved;
+    return !has.disk_total || has.disk_free >= reserved + batch->head.size + batch->records.size;
 }
 
 void sk_history_batch_write(sk_history_files *files, sk_history_batch *batch)

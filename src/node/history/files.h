@@ -105,8 +105,9 @@ typedef struct sk_history_batch {
     enum { SK_BATCH_FILLING, SK_BATCH_WRITING, SK_BATCH_WRITTEN, SK_BATCH_FAILED } state;
     sk_buffer head, records;
     uint32_t count;
-    bool copies;       // of runs that are in the index, which keep their marks
-    bool is_unclaimed; // see sk_run
+    bool copies;          // of runs that are in the index, which keep their marks
+    bool is_unclaimed;    // see sk_run
+    bool is_for_snapshot; // of a peer, which is on the disk already and will free ours
     int error;
     // While it is written:
     sk_history_files *files;

@@ -89,6 +89,7 @@ int sk_history_load(sk_history *history)
 void sk_history_restored(sk_history *history)
 {
     history->files.flash.floor = history->files.generation;
+    history->resident_saved = history->keyspace->history.resident;
 }
 
 void sk_history_drop(sk_history *history)
@@ -167,6 +168,7 @@ bool sk_history_wants_snapshot(sk_history *history, uint64_t snapshot_size)
 uint32_t sk_history_snapshot_begun(sk_history *history)
 {
     history->slack_low = slack_of(history, &(uint64_t){0});
+    history->resident_saving = history->keyspace->history.resident;
     return ++history->files.generation;
 }
 

@@ -36,6 +36,7 @@ typedef struct sk_history {
     bool cannot_fit;         // the leader has more history than this disk could take, so none is fetched
     bool fits;               // the leader's history is within this disk's room
     uint64_t shed_for;       // the position of the snapshot for which runs were last shed; 0: none were
+    uint64_t resident_saved, resident_saving; // bytes of chunks in the snapshot on disk, and in the next one
 } sk_history;
 
 // NULL: spaces of this protocol have no history. Close it after the space's machine.

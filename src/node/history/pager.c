@@ -219,6 +219,7 @@ static void give_up(sk_pager *pager)
     uint32_t doublings = pager->lacked_room ? 3 : 8; // looking for room writes nothing
     pager->retry_at = pager->files->env->now + (SK_S << (pager->failures < doublings ? pager->failures : doublings));
     pager->failures++;
+    pager->files_then = pager->files->bytes;
     pager->pass = SK_PASS_NONE;
     sk_history_walk_reset(&pager->walk);
     end_file(pager);
@@ -256,6 +257,9 @@ bool sk_pager_work(sk_pager *pager)
         if (pager->counted_at != pager->keyspace->history.resident) sk_history_recount(pager->files);
         pager->counted_at = pager->keyspace->history.resident;
         if (!is_due(pager)) pager->failures = 0;
+        // Chunks that wait swell the snapshot, which would take the room that has just come free.
+        if (pager->lacked_room && pager->files->bytes < pager->files_then && !pager->files->unlinking)
+            pager->retry_at = 0;
         if (!is_due(pager) || pager->files->env->now < pager->retry_at || pager->files->env->stopping) return false;
         pager->pass = SK_PASS_WHOLE;
         pager->bytes_before = pager->keyspace->history.bytes;

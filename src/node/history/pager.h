@@ -33,8 +33,9 @@ typedef struct sk_pager {
     sk_history_batch batch;
     bool holds; // `floor`, from writing a file until its stubs are in
     uint32_t floor;
-    uint32_t failures; // in a row
-    bool lacked_room;  // the last of them
+    uint32_t failures;   // in a row
+    bool lacked_room;    // the last of them
+    uint64_t files_then; // their bytes at that one
     sk_ns retry_at;
 } sk_pager;
 
