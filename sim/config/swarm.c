@@ -406,6 +406,8 @@ static void draw_history(sim_swarm *swarm, sk_prng prng)
         swarm->history.on = true;
         swarm->history.memory_max = 100000;
         swarm->history.disk_size = PICK(1500, 1750, 2000) << 10;
+        // Three snapshots of the largest spaces would not fit even without any history.
+        if (swarm->space_memory_max > 400 << 10) swarm->history.disk_size += 1200 << 10;
         swarm->space_memory_max += 6000;
     }
     if (!has_series || swarm->seed % 2 == 0 || swarm->disaster) return;
