@@ -6,7 +6,6 @@
 #include "base/numbers.h"
 #include "base/words.h"
 #include "kit/view.h"
-#include "redis/keyspace/history_sums.h"
 
 static sk_slice given(const sk_arguments *arguments, const char *option)
 {
@@ -32,13 +31,12 @@ static uint64_t number_of(const sk_resp_value *info, const char *name)
 // A history drops its oldest samples down to 15/16 of its bound, unless it refuses new ones instead.
 static uint64_t history_going(const sk_arguments *arguments, const sk_resp_value *info, uint64_t memory_max)
 {
-    sk_history_sums sums = {.chunks = number_of(info, "history_chunks"), .bytes = number_of(info, "history_bytes")};
-    uint64_t bound = 0;
+    uint64_t bytes = number_of(info, "history_bytes"), index = number_of(info, "history_index_bytes"), bound = 0;
     (void)sk_byte_size_parse(option_of(arguments, info, "history-max"), &bound);
-    if (sums.bytes < sums.chunks || sk_slice_equal_nocase(option_of(arguments, info, "history-full"), "refuse"))
-        return 0;
-    bound = sk_history_sums_limit(&sums, bound, memory_max);
-    return bound && sums.bytes > bound - bound / 32 ? sums.bytes - (bound - bound / 16) : 0;
+    if (!bound || sk_slice_equal_nocase(option_of(arguments, info, "history-full"), "refuse")) return 0;
+    if (memory_max && index > memory_max / 2) // the index may take three quarters
+        bound = sk_min(bound, (uint64_t)((double)bytes / (double)index * (double)memory_max * 0.75));
+    return bytes > bound - bound / 32 ? bytes - (bound - bound / 16) : 0;
 }
 
 static bool evicts(const sk_arguments *arguments, const sk_resp_value *info)

@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "node/engine/log_room.h"
+#include "node/engine/snapshot_job.h"
 #include "node/history/disk_bound.h"
 #include "node/history/history.h"
 
@@ -209,8 +210,7 @@ static bool needs_short_disk(const sk_space *space, const sk_health *health)
 static bool snapshot_would_free(const sk_engine *engine)
 {
     const sk_space *space = &engine->space;
-    // Each snapshot of a crdt replica takes a record, and postpones the release of its log.
-    if (space->protocol->mergeable && space->status.first <= engine->snapshot.position) return false;
+    if (sk_snapshot_awaits_release(engine)) return false;
     uint64_t worth = engine->env->config.wal.segment_size / 64; // an empty space's is not empty either
     return sk_next_snapshot_size(space) + worth < engine->snapshot.size / 4 * 3 ||
            (engine->history && engine->history->snapshot_at != SK_NEVER); // its files have garbage

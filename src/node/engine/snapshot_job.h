@@ -36,5 +36,7 @@ bool sk_snapshot_job_is_failing(const sk_engine *engine); // the last one failed
 bool sk_snapshot_is_foreign(const sk_space *space, sk_node_id author);
 // Restores the newest intact snapshot, if any. 0 or the store's error.
 int sk_snapshot_job_restore(sk_engine *engine);
+// A crdt replica releases its log one sync after a snapshot. Another snapshot before then would postpone that.
+bool sk_snapshot_awaits_release(const sk_engine *engine);
 
 #endif

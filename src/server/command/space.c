@@ -685,7 +685,7 @@ void sk_node_run_space_info(sk_node_call *call)
     reply_positions(reply, &facts);
     sk_history_reply_pairs(reply, space);
     const sk_keyspace *keyspace = space ? sk_keyspace_of(space->machine) : NULL;
-    sk_pair_integer(reply, "history_chunks", keyspace ? keyspace->history.chunks : 0);
+    sk_pair_integer(reply, "history_index_bytes", keyspace ? keyspace->history.chunks * SK_CHUNK_MEMORY : 0);
     sk_gaps gaps = space ? sk_gaps_of(space->machine) : (sk_gaps){0};
     sk_pair_integer(reply, "at_risk", facts.status.at_risk);
     sk_pair_integer(reply, "possible_gaps", gaps.count);
