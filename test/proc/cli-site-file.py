@@ -74,7 +74,8 @@ class Site:
     def definitions(self):
         """As the node has them, so that an export which forgets something does not pass."""
         ask = lambda *words: json.loads(self.skein("call", "--json", *words))
-        return [sorted(ask("RULE", "LIST") + ask("RULE", "LIST", "gw:"), key=str), sorted(ask("MQTT", "LINKS"), key=str),
+        rules = [{**rule, "unknown": 0, "alarms": 0, "events": 0} for rule in ask("RULE", "LIST") + ask("RULE", "LIST", "gw:")]  # these grow with its age
+        return [sorted(rules, key=str), sorted(ask("MQTT", "LINKS"), key=str),
                 ask("TS.DOWNSAMPLE", "LIST"), ask("TS.DOWNSAMPLE", "LIST", "gw:"), [re.sub(r" #\S+", " #", user) for user in ask("ACL", "LIST")]]
 
 
