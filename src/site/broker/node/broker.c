@@ -54,7 +54,8 @@ void sk_broker_init(sk_broker *broker, sk_engines *engines, sk_access *access, s
                           .local = {.watch = sk_mqtt_recent_watch,
                                     .broker = broker,
                                     .reply_client = sk_mqtt_reply_connection,
-                                    .dropped = sk_mqtt_dropped_for}};
+                                    .dropped = sk_mqtt_dropped_for,
+                                    .unlogged = sk_mqtt_unlogged_subscriptions}};
     broker->connections.sweep_at = broker->connections.waiting_at = broker->overlay.save_at = SK_NEVER;
     broker->status.due_at = broker->recent.until = broker->links.resume_at = broker->waiting.look_at = SK_NEVER;
     sk_mqtt_link_queues *queues = &broker->link_queues;

@@ -229,6 +229,12 @@ uint64_t sk_mqtt_dropped_for(uint64_t connection)
     return connection_at(connection)->sender.dropped;
 }
 
+uint64_t sk_mqtt_unlogged_subscriptions(uint64_t connection)
+{
+    const sk_mqtt_connection *one = connection_at(connection);
+    return one->stored ? 0 : sk_mqtt_subscriber_count(one);
+}
+
 bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply)
 {
     const sk_mqtt_connection *one = connection_at(connection);

@@ -12,6 +12,7 @@ void sk_mqtt_status_offer(sk_mqtt_connection *connection, sk_slice filter, sk_mq
 void sk_mqtt_loads_sample(sk_broker *broker); // before input is counted, so that it needs no wake-up of its own
 void sk_mqtt_status_turn(sk_broker *broker);
 bool sk_mqtt_reply_connection(uint64_t connection, sk_reply *reply); // see sk_mqtt_local
+uint64_t sk_mqtt_unlogged_subscriptions(uint64_t connection);        // likewise
 uint64_t sk_mqtt_dropped_for(uint64_t connection);                   // likewise
 
 #endif

@@ -311,6 +311,7 @@ static void reply_session(sk_command_call *call, sk_slice id, const sk_mqtt_sess
     bool is_here = local && sk_tree_get(&local->ids, id, &here);
     bool connected = sk_mqtt_get(call->keyspace, SK_MQTT_KEY1(ATTACHMENT, session->attachment), &attachment);
     uint64_t subscriptions = sk_mqtt_count(call->keyspace, SK_MQTT_KEY1(SUBSCRIPTION, session->number));
+    if (is_here) subscriptions += local->unlogged(here.meta);
     sk_mqtt_reply_client(reply, &(sk_mqtt_client_facts){
                                     id, session->address, connected ? sk_mqtt_value_number(&attachment) : 0,
                                     session->expiry_s, subscriptions, sk_mqtt_backlog(call->keyspace, session->number),

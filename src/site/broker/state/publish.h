@@ -32,7 +32,8 @@ struct sk_mqtt_local {
     const sk_tree *visits;
     // Appends that connection to MQTT CLIENTS. False: it is not open.
     bool (*reply_client)(uint64_t connection, sk_reply *reply);
-    uint64_t (*dropped)(uint64_t connection); // messages that it was not sent
+    uint64_t (*dropped)(uint64_t connection);  // messages that it was not sent
+    uint64_t (*unlogged)(uint64_t connection); // subscriptions that only its node knows
 };
 
 enum { SK_MQTT_OVERLAY_HEAD = 4 * 8, SK_MQTT_RECENT_HEAD = 2 * 8, SK_MQTT_PAYLOAD_SHOWN = 256 };
