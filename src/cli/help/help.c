@@ -3,6 +3,7 @@
 #include <limits.h>
 
 #include "base/words.h"
+#include "cli/board/board.h"
 #include "kit/action.h"
 #include "kit/action_words.h"
 #include "kit/suggest.h"
@@ -16,6 +17,7 @@ static const struct help_row {
     {&sk_verb_status, "See how the site is", "health info"},
     {&sk_verb_promise, NULL, "promises waive"},
     {&sk_verb_top, NULL, "dashboard"},
+    {&sk_verb_board, NULL, "boards pin"},
     {&sk_verb_refusals, NULL, ""},
     {&sk_verb_doctor, NULL, ""},
 

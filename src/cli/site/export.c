@@ -4,6 +4,7 @@
 
 #include "base/level.h"
 #include "base/words.h"
+#include "cli/board/board.h"
 #include "cli/series/set.h"
 #include "connectors/runner/kinds.h"
 #include "cli/link/link.h"
@@ -212,6 +213,29 @@ static void export_connectors(const exporter *job)
     }
 }
 
+// They lie in an ordinary key, to which a user who may read all other settings need not have the right.
+static void export_boards(const exporter *job)
+{
+    sk_server *server = job->server;
+    if (server->code) return;
+    sk_ring boards;
+    sk_ring_init(&boards, sizeof(sk_word_list));
+    int attempts = 0;
+    do sk_boards_read(server, job->arena, &boards);
+    while (server->code == SK_EXIT_TRY_LATER && sk_server_retry(server, &attempts));
+    if (server->code == SK_EXIT_NO_PERMISSION || server->code == SK_EXIT_FAILED) {
+        fprintf(stderr, "skein site: the boards are left out: %s\n", server->problem);
+        server->code = 0;
+    }
+    for (size_t i = 0; i < boards.count; i++) {
+        const sk_word_list *board = sk_ring_at(&boards, i);
+        sk_word_list *line = begin(job, "board add --");
+        sk_words_add_list(line, board->list, board->count);
+        line->is_cut |= board->is_cut;
+    }
+    sk_ring_deinit(&boards);
+}
+
 static void export_users(const exporter *job)
 {
     sk_resp_value users = ask(job, "ACL LIST", NULL);
@@ -238,6 +262,7 @@ void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, 
     case SK_SETTING_DOWNSAMPLING: in_spaces(&job, "raft primary", export_downsampling); break;
     case SK_SETTING_RULE: in_spaces(&job, "raft primary", export_rules); break;
     case SK_SETTING_CONNECTOR: export_connectors(&job); break;
+    case SK_SETTING_BOARD: export_boards(&job); break;
     case SK_SETTING_USER: export_users(&job); break;
     case SK_SETTING_KINDS: SK_UNREACHABLE();
     }

@@ -7,6 +7,7 @@
 
 #include "base/words.h"
 #include "kit/action_words.h"
+#include "cli/board/board.h"
 #include "cli/rule/replace.h"
 #include "cli/site/spaces.h"
 #include "kit/consent.h"
@@ -25,17 +26,18 @@ static const struct line_form {
     {&sk_verb_rule, "add", SK_SETTING_RULE},           {&sk_verb_call, "RULE CREATE", SK_SETTING_RULE},
     {&sk_verb_connector, "add", SK_SETTING_CONNECTOR}, {&sk_verb_user, "add", SK_SETTING_USER},
     {&sk_verb_series, "set", SK_SETTING_DESCRIPTION},  {&sk_verb_device, "adopt", SK_SETTING_DISCOVERY},
+    {&sk_verb_board, "add", SK_SETTING_BOARD},
 };
 enum { FORM_COUNT = sizeof forms / sizeof *forms };
 
 static const char no_setting[] =
     "a site's file has only these lines: skein space add, space alter, link add, series set, series downsample, "
-    "device adopt, rule add, connector add, user add, call RULE CREATE and call FUNCTION LOAD";
+    "device adopt, rule add, connector add, board add, user add, call RULE CREATE and call FUNCTION LOAD";
 
 const char *sk_setting_kind_name(enum sk_site_kind kind)
 {
-    static const char *const names[SK_SETTING_KINDS] = {"space",        "function", "description", "link", "discovery",
-                                                        "downsampling", "rule",     "connector",   "user"};
+    static const char *const names[SK_SETTING_KINDS] = {"space",        "function", "description", "link",  "discovery",
+                                                        "downsampling", "rule",     "connector",   "board", "user"};
     return names[kind];
 }
 
@@ -128,7 +130,7 @@ const char *sk_setting_read(sk_site_setting *out, const sk_word_list *line)
     if (out->kind == SK_SETTING_FUNCTION && count == 1) sk_words_add(&out->line, "REPLACE");
     bool has_dashes = false; // a tenant's pattern or filter may look like a flag
     for (size_t i = at; i < (size_t)arguments.count; i++) {
-        if (form->verb == &sk_verb_series) has_dashes |= arguments.list[i][0] == '-';
+        if (form->verb == &sk_verb_series || form->verb == &sk_verb_board) has_dashes |= arguments.list[i][0] == '-';
         else if (!strncmp(arguments.list[i], "--", 2)) return "a word that is no flag begins with two dashes";
     }
     if (!has_dashes) sk_words_add_list(&out->line, arguments.list + at, count);
@@ -247,8 +249,9 @@ int sk_setting_make(const sk_arguments *site, const sk_site_setting *present, co
         sk_words_add_each(&line, "space alter");
         sk_words_add(&line, wanted->name.list[0]);
         (void)sk_space_differences(&line, &present->line, &wanted->line);
-    } else if (present && wanted->kind == SK_SETTING_DESCRIPTION) {
-        sk_words_add_each(&line, "series set --replace");
+    } else if (present && (wanted->kind == SK_SETTING_DESCRIPTION || wanted->kind == SK_SETTING_BOARD)) {
+        sk_words_add_list(&line, wanted->line.list, 2);
+        sk_words_add(&line, "--replace");
         sk_words_add_list(&line, wanted->line.list + 2, wanted->line.count - 2);
     } else {
         sk_words_add_list(&line, wanted->line.list, wanted->line.count);
@@ -310,7 +313,7 @@ int sk_setting_remove(const sk_arguments *site, const sk_site_setting *present)
         sk_words_add_each(&line, "--drop --");
     } else {
         sk_words_add(&line, sk_setting_kind_name(present->kind));
-        sk_words_add(&line, "remove");
+        sk_words_add_each(&line, present->kind == SK_SETTING_BOARD ? "remove --" : "remove");
     }
     sk_words_add_list(&line, present->name.list, present->name.count);
     return run(site, &line, NULL);

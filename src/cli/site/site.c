@@ -332,7 +332,7 @@ const sk_verb sk_verb_site = {
             "  skein site apply site.txt --dry-run\n"
             "  skein site apply site.txt\n\n"
             "The file has the skein lines that make the spaces, functions, descriptions, links, downsampling, rules,\n"
-            "connectors and users.\n"
+            "connectors, boards and users.\n"
             "It has no passwords, and only names the files of connectors. apply shows and makes the differences,\n"
             "and can be repeated. It prints the password of each new user. See docs/manual/site-file.md.\n",
     .flags = flags,
