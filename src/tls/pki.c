@@ -518,6 +518,15 @@ bool sk_pki_is_aging(const sk_certificate *certificate, int64_t now)
     return left < life / 3 || (life > 2 * reserve && left < reserve);
 }
 
+bool sk_pki_read_authorities(const char *dir, sk_buffer *out, sk_tls_problem *problem)
+{
+    char path[PATH_MAX];
+    sk_x509_list *list = sk_x509_read(path_of(dir, SK_TLS_AUTHORITIES, path), problem);
+    bool ok = list && put_list(list, out, problem);
+    sk_x509_list_free(list);
+    return ok;
+}
+
 bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem)
 {
     authority by;

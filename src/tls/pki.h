@@ -43,6 +43,7 @@ bool sk_pki_retire(const char *dir, sk_tls_problem *problem);
 bool sk_pki_issue(const char *dir, const sk_pki_subject *subject, const char *out, sk_tls_problem *problem);
 // Describes the first *count certificates of a file, and sets *count.
 bool sk_pki_describe(const char *dir, const char *name, sk_certificate *out, size_t *count, sk_tls_problem *problem);
+bool sk_pki_read_authorities(const char *dir, sk_buffer *out, sk_tls_problem *problem); // nothing else of their file
 // Whether the node's certificate has this name or address.
 bool sk_pki_names_host(const char *dir, const char *host);
 void sk_pki_list_hosts(const char *dir, sk_buffer *out); // appends those that it has, each with a comma

@@ -173,6 +173,8 @@ def A07_old_versions_and_weak_suites(site, hello):
     for ciphers in ("ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA384", "eNULL", "aNULL"):
         must_refuse(ciphers, answer(site.port(1), limited(site, pair, versions.TLSv1_2, ciphers), b"QUIT\r\n"))
     must_refuse("no client certificate", answer(site.port(1), context(site.authorities), b"QUIT\r\n"))
+    with open(site.authorities, "rb") as file:
+        expect(answer(site.http_port(1), context(site.authorities), b"GET /ca.crt HTTP/1.0\r\n\r\n").partition(b"\r\n\r\n")[2], file.read())
     browse = b"GET /browse?commands=TYPE+a%0A HTTP/1.0\r\nX-Requested-With: test\r\n\r\n"
     check(b"needs a client certificate" in answer(site.http_port(1), context(site.authorities), browse), "nor is data read by HTTP without one")
     for path in b"/write", b"/api/v2/write", b"/api/v1/write", b"/api/v1/read":

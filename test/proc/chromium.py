@@ -13,7 +13,7 @@ def prepare():
     if not all(map(shutil.which, ("chromium", "node", "npm"))):
         cannot_run("apt install chromium nodejs npm")
     with installing(FOLDER):
-        if not os.path.isdir(os.path.join(FOLDER, "node_modules", "playwright-core")):
+        if not all(os.path.isdir(os.path.join(FOLDER, "node_modules", name)) for name in ("playwright-core", "axe-core")):
             subprocess.run(["npm", "install", "--no-package-lock", "--no-audit", "--no-fund", "--silent"], cwd=FOLDER, check=True)
 
 

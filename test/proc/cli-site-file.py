@@ -38,6 +38,8 @@ skein call RULE CREATE outside EXTERNAL SEVERITY info
 skein connector add phone notify --to http://127.0.0.1:PORT
 skein connector add cloud uplink --to redis://127.0.0.1:PORT --stream gw:log --trim
 skein rule remove health
+skein board add 'Küche 1' reading 't{room=a}' query 'sum(power{place="b"})'
+skein board add Export query export
 skein user add anna --admin
 skein user add grafana --viewer
 skein user add heating '~heating:*' +@read -@dangerous -keys '(+set ~x*)' 'topic=home/%u/#' '>a-secret-of-heating'
@@ -84,7 +86,7 @@ def copy(first, second):
     text, empty = first.export(), second.export()
     check(not re.search("secret-of|pbkdf2|connector:", text), text)
     for line in FIRST.splitlines():
-        check(not line.startswith(("skein link", "skein series", "skein rule add gw", "skein rule add lost")) or line in text, f"{line} is not in {text}")
+        check(not line.startswith(("skein link", "skein series", "skein board add '", "skein rule add gw", "skein rule add lost")) or line in text, f"{line} is not in {text}")
     check("would be made" in second.apply(text, "--dry-run", "--prune"), "no summary")
     expect(second.export(), empty)
     said = second.apply(text, "--prune")
@@ -97,10 +99,10 @@ def copy(first, second):
 def edits(site, text):
     changed = text
     for old, new in ("> -15", "> -12"), ("WINDOW 60000", "WINDOW 90000"), ("memory-max 8mb", "memory-max 9mb"), ("maxlen 1000", "maxlen 7"), \
-            ("raw 30d", "raw 60d"), ("return 2", "return 3"), (" -keys", " -flushall"), ("--to http:", "--to https:"):
+            ("raw 30d", "raw 60d"), ("return 2", "return 3"), (" -keys", " -flushall"), ("--to http:", "--to https:"), ("Export query export", "-- Export query -power"):
         check(old in changed, old)
         changed = changed.replace(old, new)
-    expect(len(site.changes(changed)), 8)
+    expect(len(site.changes(changed)), 9)
     expect(site.export(), changed)
     expect(site.skein("call", "ACL", "WHOAMI"), "default\n")
     site.skein("call", "AUTH", "heating", "a-secret-of-heating")  # its password has stayed

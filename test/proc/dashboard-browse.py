@@ -1,4 +1,4 @@
-"""What the dashboard reads and changes by: /browse, /act, MQTT TOPICS and MQTT CLIENTS. SKEIN_LONG=1: with 100,000 topics."""
+"""What the dashboard reads and changes by: /browse, /act, /may, MQTT TOPICS and MQTT CLIENTS. SKEIN_LONG=1: with 100,000 topics."""
 import urllib.parse
 
 from harness import LONG, RespError, check, expect, run, wait_for
@@ -10,8 +10,8 @@ WIDE = 100_000 if LONG else 3000
 HEADER = {"X-Requested-With": "test"}
 
 
-def browse(port, *lines, headers=HEADER, **options):
-    path = "/browse?" + urllib.parse.urlencode({"commands": "".join(f"{line}\n" for line in lines)})
+def browse(port, *lines, headers=HEADER, route="/browse", **options):
+    path = f"{route}?" + urllib.parse.urlencode({"commands": "".join(f"{line}\n" for line in lines)})
     with request(port, path, headers=headers, **options) as response:
         return response.status, response.read()
 
@@ -72,6 +72,9 @@ def clients(site):
         site.call(1, "MQTT", "PUBLISH", "big", payload)
     small.payloads(1)
     expect([fields(one)["dropped"] for one in site.call(1, "MQTT", "CLIENTS", "s*")], [2, None])  # small, stored
+    mortal = site.connect(1, "mortal", will=("gone", "", 0, False, {}))
+    mortal.subscribe("big")
+    expect([fields(site.call(1, "MQTT", "CLIENTS", name)[0])["subscriptions"] for name in ("mortal", "stored")], [1, 1])
     long = [site.connect(1, "a" * 20000 + str(i)) for i in range(4)]
     with site.client(1, 60) as client:
         costly = "*" + "a" * 10000 + "b"
@@ -86,7 +89,7 @@ def reads_only(site, port):
            (200, b"$2\r\n\xff\0\r\n-WRONGTYPE Operation against a key holding the wrong kind of value\r\n+none\r\n"))
     for lines in ([], [""], ["DEL large"], ["TYPE a", "DEL large"], ["MQTT PUBLISH a b"], ["MQTT"], ["DEVICE EXPORT"], ['TYPE "a'], ["TYPE a"] * 65,
                   ["*2\r\n$3\r\nDEL\r\n$5\r\nlarge\r"], ["*1000000000\r"], ["NODE QUERY ALL PARTIAL TIMEOUT 9 DEVICE EXPORT"],
-                  ["NODE QUERY ALL PARTIAL TIMEOUT"], ["NODE QUERY ALL PARTIAL TIMEOUT 9"], ["CONFIG GET *"], ["CONFIG SET mqtt-port"]):
+                  ["NODE QUERY ALL PARTIAL TIMEOUT"], ["NODE QUERY ALL PARTIAL TIMEOUT 9"], ["NODE LEVEL RAISE"], ["ACL LIST"], ["CONFIG GET *"], ["CONFIG SET mqtt-port"]):
         expect(browse(port, *lines)[0], 400)
     expect(browse(port, *["STRLEN large"] * 64), (200, b":2000000\r\n" * 64))
     expect(browse(port, "GETRANGE large 0 -1")[0], 413)
@@ -104,7 +107,7 @@ def changes(site, port):
     refused = [act(port, line, "GET"), act(port, line, "OPTIONS"), act(port, None), act(port, line, login=None), act(port, line, Host="other.example"),
                *(act(port, line, **{"Sec-Fetch-Site": where}) for where in ("cross-site", "same-site"))]
     expect([status for status, _ in refused], [405, 405, 403, 401, 403, 403, 403])
-    for command in "DEL large", "MQTT", "MQTT RESTORE x", "TYPE large", 'MQTT PUBLISH acted "a', "*1", "ACL SETUSER x on":
+    for command in "DEL large", "MQTT", "MQTT RESTORE x", "TYPE large", 'MQTT PUBLISH acted "a', "*1", "ACL LOAD", "ZADD other 1 a", "DEL skein:boards":
         expect(act(port, command)[0], 400)
     expect(site.call(1, "MQTT", "GET", "acted"), [])
     expect(act(port, line, **{"Sec-Fetch-Site": "same-origin"})[0], 200)
@@ -121,6 +124,11 @@ def rights(site, port):
     expect(act(port, "DEVICE ADD one", login="default:wrong")[0], 401)
     for command in "MQTT PUBLISH b x", "MQTT KICK far", "DEVICE ADD one", "MQTT LINK b SERIES k":
         expect(act(port, command, login="narrow:n")[1][:7], b"-NOPERM")
+    asked = "MQTT PUBLISH a/dry x RETAIN", "MQTT PUBLISH b x", "DEVICE ADD one", "DEVICE ADD"
+    expect([browse(port, *asked, route="/may", login=login) for login in ("narrow:n", "default:secret")],
+           [(200, b":1\r\n:0\r\n:0\r\n:0\r\n"), (200, b":1\r\n:1\r\n:1\r\n:0\r\n")])
+    expect([browse(port, *asked, route="/may", login=login)[0] for login in (None, "narrow:wrong")], [401, 401])
+    expect(browse(port, "DEVICE GET one", "MQTT TOPICS a/dry WHOLE", login="default:secret")[1].replace(b"*", b"$"), b"$-1\r\n" * 2)
 
 
 def main():

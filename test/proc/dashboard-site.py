@@ -12,17 +12,14 @@ import threading
 import time
 
 from chromium import play, prepare
-from harness import cannot_run, check, expect, ROOT, run, wait_for
+from harness import cannot_run, check, expect, run, wait_for
 from nodes import fields
+from web import request
 from web_site import Site
 
 DEVICES, LOST, MINUTE = 500, 3, 60_000
 ROOMS = ["cellar", "kitchen", "hall-1", "hall-2", "dock"]
-
-
-def manual_user():
-    with open(os.path.join(ROOT, "docs", "manual", "dashboard.md")) as page:
-        return next(line for line in page if line.startswith("    ACL SETUSER duty")).replace("PASSWORD", "word").split()
+DUTY = "ACL SETUSER duty on >word ~* topic-read=# topic-read=$skein/device/# +@read +@connection +space|list +node|report +alarm|ack +alarm|shelve"
 
 
 def page_kib(site):
@@ -54,7 +51,7 @@ def fill(site):
         ("TS.ADD", "energy", now - 400 * 1440 * MINUTE, 1), ("MQTT", "LINK", "devices/+/temp", "SERIES", "temp", "LABELS", "device"),
         ("RULE", "CREATE", "warm", "SERIES", "FILTER", "__name__=temp", "ABOVE", -12, "SEVERITY", "critical", "SAY", "{device} is at {value} °C"),
         ("RULE", "CREATE", "door", "EXTERNAL"), ("DEVICE", "DESIRE", "freezer-001", '{"target":-19}'),
-        ("ACL", "SETUSER", "ann", "on", ">word", "~door*", "+alarm|list", "+alarm|ack"), manual_user(),
+        ("ACL", "SETUSER", "ann", "on", ">word", "~door*", "+alarm|list", "+alarm|ack"), DUTY.split(),
         ("TS.CREATE", "tank level"), ("TS.MADD", *(word for age in range(30 * 24, -1, -1) for word in ("tank level", now - age * 60 * MINUTE, age))),
         ("TS.ALTER", "power{device=freezer-001}", "UNIT", "W", "TITLE", "Power <b>drawn</b>"),
         ("TS.DOWNSAMPLE", "SET", "tank*", "RAW", "3d", "KEEP", "avg", "1h", "1y"),
@@ -99,6 +96,8 @@ def main():
         with publishing(clients[101:200:3]):  # those of node 1, which lives
             play("site.mjs", {"desk": desk.http_port(1), "phone": phone.http_port(1), "fleet": fleet.http_port(1), "redis": fleet.port(2),
                               "victim": fleet.processes[3].pid})
+        with request(desk.http_port(1), "/dygraph.min.js") as response:  # anew, since the node may have released it meanwhile
+            response.read()
         check(page_kib(desk)[0][0] > 0, "the mapping that was measured is not the page's")
         changes = ["space|alter", "device|add", "mqtt|link", "rule|create", "rule|drop", "mqtt|unlink", "device|del"]
         wait_for("the last change is in the audit log", lambda: changes[-1] in audited(desk), 60)

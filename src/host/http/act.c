@@ -1,17 +1,21 @@
 #include "host/http/act.h"
 
 #include "host/http/browse.h"
+#include "wire/boards.h"
 
 static const struct {
-    char name[8], subcommand[8];
+    char name[12], subcommand[12];
 } changes[] = {
-    {"alarm", "ack"},     {"alarm", "shelve"}, {"device", "add"}, {"device", "del"},
-    {"device", "desire"}, {"mqtt", "kick"},    {"mqtt", "link"},  {"mqtt", "publish"},
-    {"mqtt", "unlink"},   {"rule", "create"},  {"rule", "drop"},
+    {"alarm", "ack"},      {"alarm", "shelve"},     {"device", "add"},   {"device", "del"},    {"device", "desire"},
+    {"mqtt", "kick"},      {"mqtt", "link"},        {"mqtt", "publish"}, {"mqtt", "unlink"},   {"rule", "create"},
+    {"rule", "drop"},      {"device", "set"},       {"acl", "setuser"},  {"acl", "deluser"},   {"connector", "set"},
+    {"connector", "test"}, {"connector", "remove"}, {"receiver", "set"}, {"receiver", "drop"}, {"node", "transfer"},
 };
 
-static bool is_change(size_t argc, const sk_slice *argv)
+bool sk_http_is_change(size_t argc, const sk_slice *argv)
 {
+    if (argc > 1 && sk_slice_equal(argv[1], sk_slice_text(SK_BOARDS_KEY)))
+        return sk_slice_equal_nocase(argv[0], "zadd") || sk_slice_equal_nocase(argv[0], "zrem");
     for (size_t i = 0; argc > 1 && i < sizeof changes / sizeof *changes; i++) {
         if (sk_slice_equal_nocase(argv[0], changes[i].name) && sk_slice_equal_nocase(argv[1], changes[i].subcommand))
             return true;
@@ -34,7 +38,7 @@ unsigned sk_http_act_command(const sk_http_message *request, sk_buffer *out, con
     if (!sk_http_header(request, "Authorization")) return refuse(why, 401, "a change needs a login");
     sk_buffer line = {0};
     sk_buffer_printf(&line, "%s\n", command);
-    size_t count = sk_http_allowed_commands(sk_buffer_slice(&line), is_change, out);
+    size_t count = sk_http_allowed_commands(sk_buffer_slice(&line), sk_http_is_change, out);
     sk_buffer_deinit(&line);
     if (count == 1) return 200;
     sk_buffer_clear(out);

@@ -13,7 +13,8 @@ static const struct {
     {"ts.info", ""},        {"ts.get", ""},      {"ts.range", ""},      {"device", "find"},   {"device", "get"},
     {"device", "stats"},    {"mqtt", "clients"}, {"mqtt", "topics"},    {"uplink", "list"},   {"rule", "list"},
     {"node", "refusals"},   {"alarm", "list"},   {"ts.queryindex", ""}, {"mqtt", "linkinfo"}, {"device", "connections"},
-    {"device", "rollouts"}, {"node", "costs"},
+    {"device", "rollouts"}, {"node", "costs"},   {"device", "orders"},  {"acl", "users"},     {"device", "entities"},
+    {"connector", "list"},
 };
 
 // The words with which the page asks all nodes for one of those reads: NODE QUERY ALL PARTIAL TIMEOUT ms.
@@ -31,6 +32,7 @@ static bool is_read(size_t argc, const sk_slice *argv)
 {
     if (argc == 3 && sk_slice_equal_nocase(argv[0], "config"))
         return sk_slice_equal_nocase(argv[1], "get") && sk_slice_equal_nocase(argv[2], "mqtt-port");
+    if (argc == 2 && sk_slice_equal_nocase(argv[0], "node") && sk_slice_equal_nocase(argv[1], "level")) return true;
     size_t skipped = query_size(argc, argv);
     if (skipped) argc -= skipped, argv += skipped;
     for (size_t i = 0; argc && i < sizeof allowed / sizeof *allowed; i++) {

@@ -7,6 +7,7 @@
 #include "host/http/routes.h"
 #include "host/state.h"
 #include "resp/resp.h"
+#include "server/dry_run.h"
 #include "server/kept_login.h"
 #include "server/limits.h"
 
@@ -191,6 +192,15 @@ static void fail(http_connection *one, unsigned status, sk_slice text)
 
 static void ask(http_connection *one, bool login)
 {
+    sk_http_route *route = &one->route;
+    if (route->is_dry && !login) {
+        if (one->client)
+            sk_node_dry_run(one->port->host->node, one->client, sk_buffer_slice(&route->command), &route->text);
+        route->response.body = sk_buffer_slice(&route->text);
+        if (one->client) respond(one, &route->response);
+        else fail(one, 503, sk_slice_text("the node closed this client\n"));
+        return;
+    }
     one->stage = login ? LOGGING_IN : ASKING;
     one->unsent = sk_buffer_slice(login ? &one->route.login : &one->route.command);
 }
@@ -449,7 +459,8 @@ static void route(http_connection *one)
     one->number = ++one->port->requests;
     sk_stream_expire(&one->stream, response_time_max, "its response took too long");
     // With TLS, the browser has checked the name against our certificate.
-    sk_http_route_find(&one->route, &one->request, host->node, one->stream.tls ? NULL : one->port->hosts);
+    sk_http_route_find(&one->route, &one->request, host->node, one->stream.tls ? NULL : one->port->hosts,
+                       host->security.config.tls_dir);
     if (host->stopping) fail(one, 503, sk_slice_text("this node is stopping\n"));
     else if ((one->route.replies || one->route.job) && host->security.config.client_certificates)
         fail(one, 403, sk_slice_text("data needs a client certificate here, which this port does not ask for\n"));

@@ -6,6 +6,7 @@
 #include "host/http/page.h"
 #include "host/http/series/influx.h"
 #include "resp/resp.h"
+#include "tls/pki.h"
 
 static const struct fixed_route {
     const char *path, *type;
@@ -68,9 +69,15 @@ static void route_browse(sk_http_route *route, const sk_http_message *request)
         answer(route, 403, "this path needs the header X-Requested-With, with any value");
     } else if (set_login(route, request)) {
         route->response = (sk_http_response){.status = 200, .type = "application/octet-stream"};
-        route->replies = sk_http_browse_commands(sk_buffer_slice(&lines), &route->command);
+        route->is_dry = !strcmp(request->path, "/may");
+        route->replies = route->is_dry
+                             ? sk_http_allowed_commands(sk_buffer_slice(&lines), sk_http_is_change, &route->command)
+                             : sk_http_browse_commands(sk_buffer_slice(&lines), &route->command);
         if (!route->replies) sk_buffer_clear(&route->command);
-        if (!route->replies) answer(route, 400, "this path takes up to 64 lines, each one of the dashboard's reads");
+        if (!route->replies)
+            answer(route, 400,
+                   route->is_dry ? "this path takes up to 64 lines, each one of the dashboard's changes"
+                                 : "this path takes up to 64 lines, each one of the dashboard's reads");
     }
     sk_buffer_deinit(&lines);
 }
@@ -134,7 +141,19 @@ static void route_file(sk_http_route *route, const sk_http_message *request, con
     }
 }
 
-static void route_get(sk_http_route *route, const sk_http_message *request, sk_node *node)
+// They are no secret, and a browser should have them before it sends a password.
+static void route_authorities(sk_http_route *route, const char *tls_dir)
+{
+    sk_tls_problem problem;
+    if (!*tls_dir) answer(route, 404, "this node has no TLS, and so no " SK_TLS_AUTHORITIES);
+    else if (!sk_pki_read_authorities(tls_dir, &route->text, &problem))
+        answer(route, 503, "this node cannot read its " SK_TLS_AUTHORITIES ": try another");
+    else
+        route->response = (sk_http_response){
+            .status = 200, .type = "application/x-x509-ca-cert", .body = sk_buffer_slice(&route->text)};
+}
+
+static void route_get(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *tls_dir)
 {
     const sk_http_page_row *file = sk_http_page_file(request->path);
     if (file) {
@@ -153,7 +172,8 @@ static void route_get(sk_http_route *route, const sk_http_message *request, sk_n
     const char *space = after(request->path, "/ready/");
     if (space || !strcmp(request->path, "/ready") || !strcmp(request->path, "/-/ready"))
         route_ready(route, node, space);
-    else if (!strcmp(request->path, "/browse")) route_browse(route, request);
+    else if (!strcmp(request->path, "/browse") || !strcmp(request->path, "/may")) route_browse(route, request);
+    else if (!strcmp(request->path, "/" SK_TLS_AUTHORITIES)) route_authorities(route, tls_dir);
     else if (!strcmp(sk_influx_path(request), "/health")) route_health(route, node);
     else if (!strcmp(sk_influx_path(request), "/ping"))
         route->response = (sk_http_response){
@@ -223,7 +243,8 @@ static void route_job(sk_http_route *route, const sk_http_message *request, cons
     sk_buffer_deinit(&space);
 }
 
-void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *hosts)
+void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk_node *node, const char *hosts,
+                        const char *tls_dir)
 {
     const char *handover = after(request->path, "/leader/");
     bool job = sk_http_job_body_max(request) > 0, acknowledges = !strcmp(request->path, "/alarm/ack");
@@ -240,7 +261,7 @@ void sk_http_route_find(sk_http_route *route, const sk_http_message *request, sk
     } else if (job && (!strcmp(request->method, "POST") || (route->is_query && !strcmp(request->method, "GET")))) {
         route_job(route, request, node);
     } else if (!changes && !job && (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD"))) {
-        route_get(route, request, node);
+        route_get(route, request, node, tls_dir);
     } else {
         answer(route, 405, "method not allowed");
         route->response.allow = route->is_query ? "GET, POST" : changes || job ? "POST" : "GET, HEAD";

@@ -218,6 +218,10 @@ async function minority() {
   await photograph("minority");
   await go("Keys");
   await shows("#headline", "Space default: ");
+  await go("Alarms");
+  await shows("h1", "Not all alarms can be read");
+  await go("Home");
+  await shows("#content", "cannot read the present values");
   await go("Site");
   await shows("#headline h1.bad", /./);
   await shows(".tile .toned.bad", "3 spaces cannot be written here");

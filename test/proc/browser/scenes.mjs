@@ -1,5 +1,6 @@
 // What the dashboard's tests share: a browser whose tabs note all that a page must not do, and ways to wait and to look.
 import assert from "node:assert/strict";
+import axe from "axe-core";
 import { chromium } from "playwright-core";
 
 export const PHONE = { width: 360, height: 800 }, DESKTOP = { width: 1280, height: 800 };
@@ -7,9 +8,9 @@ export const setup = JSON.parse(process.argv[2]);
 
 const browser = await chromium.launch({ executablePath: setup.browser, args: ["--disable-gpu", "--disable-quic"] });
 
-export async function openTab(viewport = DESKTOP) {
-  const page = await browser.newPage({ viewport, hasTouch: true });
-  page.setDefaultTimeout(60000);
+export async function openTab(viewport = DESKTOP, options = {}) {
+  const context = await browser.newContext({ viewport, hasTouch: true, ...options }), page = await context.newPage();
+  context.setDefaultTimeout(60000);
 
   const problems = [];
   page.on("pageerror", (error) => problems.push(error.stack));
@@ -44,12 +45,26 @@ export async function openTab(viewport = DESKTOP) {
     assert.equal(await page.locator("main img, dialog img").count(), 0);
   }
 
-  async function photograph(name, desktop = "light", phone = "dark") {
+  async function audit(name) {
+    if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+    const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], preload: false }));
+    for (const { id, impact, nodes } of violations) if (["serious", "critical"].includes(impact)) problems.push(`${name}: ${id} at ${nodes[0].html}`);
+  }
+
+  // A part of a tab has its link only while that tab is open.
+  async function go(name, scope) {
+    const parts = !scope && page.locator("#parts div", { hasText: name });
+    if (parts && await parts.count()) await page.locator(`#tabs [href="${await parts.locator("a").first().getAttribute("href")}"]`).click();
+    await page.locator(scope ?? "nav").getByRole("link", { name }).first().click();
+  }
+
+  async function photograph(name, desktop = "light", phone = "dark", audited = Boolean(process.env.SKEIN_LONG)) {
     for (const [device, size, colorScheme] of [["phone", PHONE, phone], ["desktop", DESKTOP, desktop]]) {
       await page.setViewportSize(size);
       await page.emulateMedia({ colorScheme });
       await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
       await snap(`${name}-${device}`);
+      if (audited) await audit(`${name}-${device}`);
     }
   }
 
@@ -66,9 +81,8 @@ export async function openTab(viewport = DESKTOP) {
   }
 
   return {
-    page, press, fill, submit, logIn, snap, photograph, play,
+    page, press, fill, submit, logIn, snap, photograph, audit, go, play,
     shows: (selector, hasText) => page.locator(selector, { hasText }).filter({ visible: true }).first().waitFor(),
-    go: (name, scope = "nav") => page.locator(scope).getByRole("link", { name }).first().click(),
     rows: (selector, wanted) => page.waitForFunction(([all, count]) => document.querySelectorAll(all).length === count, [selector, wanted]),
   };
 }

@@ -12,7 +12,7 @@ const call = (...words) => execFileSync("redis-cli", ["-e", "-p", redis, ...word
 const plotted = () => page.locator(".plot").first().evaluate(({ plot }) => plot);
 
 async function firstPage() {
-  await page.goto(`http://127.0.0.1:${fleet}/`);
+  await page.goto(`http://127.0.0.1:${fleet}/#site`);
   await shows("h1", "3 devices lost");
   call("MQTT", "PUBLISH", "devices/freezer-004/temp", -9.5);
   await shows("#headline", "1 alarm firing3 devices lost.");
@@ -24,7 +24,6 @@ async function firstPage() {
   await rows(".lost .item", 3);
   await photograph("site");
   await page.waitForFunction(() => document.querySelector(".tile polyline").points.length > 1);
-  await snap("picture", { clip: { x: 40, y: 0, width: 1200, height: 686 } });
 }
 
 // A forecast takes an hour of watching, so the page's own functions get a report that has one.
@@ -150,6 +149,8 @@ async function wholePayload() {
 
 async function storm() {
   call("ALARM", "SET", "door", ...Array.from({ length: 200 }, (_, index) => [`d${index}`, `Door ${index} ${MARKUP} is open`]).flat());
+  await go("Rules");
+  await shows("h1", /^201 alarms$/);
   await go("Site");
   await shows("h1", "201 alarms firing");
   await rows(".alarm", 5);
@@ -180,17 +181,15 @@ async function narrowUser() {
   await shows("h1", "This user may not see the nodes");
   await page.getByLabel("Only rules that begin with").fill("door");
   await page.keyboard.press("Enter");
-  await press("Shelve");
-  await press("Shelve", "dialog");
-  await shows("dialog .note", /no permissions/i);
-  await press("Cancel", "dialog");
+  await shows(".alarm button", "Acknowledge");
+  assert.equal(await page.getByRole("button", { name: "Shelve" }).count(), 0);
   await press("Acknowledge");
   await submit("Acknowledge");
   await go("Show 195 more", "#content");
   await shows(".alarm", /acknowledged.*ann/);
 }
 
-// The manual's user.
+// A user who may look, acknowledge and shelve.
 async function onDuty() {
   await page.getByText("Log out").click();
   await page.locator("#account").click();

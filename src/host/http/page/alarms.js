@@ -2,7 +2,8 @@
 import { askAll, fieldsOf, session, spaces } from "./client.js";
 import { timeOf } from "./clock.js";
 import { openForm } from "./dialog.js";
-import { button, card, count, goTo, link, make, problem, since, tag, text } from "./elements.js";
+import { card, count, goTo, link, make, problem, since, tag, text } from "./elements.js";
+import { action } from "./rights.js";
 
 const SHOWN_AT_FIRST = 5;
 const REFRESH_MS = 15000; // of texts, while the counts stay the same
@@ -22,8 +23,9 @@ function subjectOf({ series }, rule, space) {
 }
 
 // Commands name a rule with its space's prefix. A numbered database has none, so its alarms are only shown.
-async function readSpace({ name, prefix = "" }, beginning) {
+async function readSpace({ name, prefix = "", readable }, beginning) {
   if (beginning && !beginning.startsWith(prefix)) return [];
+  if (readable === 0) return [new Error(`This node cannot read the alarms of the space ${name}.`)];
   const only = beginning ? [beginning.slice(prefix.length)] : [];
   const [reply, listed] = await askAll([["ALARM", "LIST", ...only], ["RULE", "LIST", ...only]], name).catch((error) => [error]);
   if (reply instanceof Error) return [reply];
@@ -40,7 +42,7 @@ export async function readAlarms(counts, beginning) {
   if (counts && known.key === key && Date.now() < known.until) return known;
   const has = (space) => (counts ? counts.some((rule) => rule.space === space.name) : ["raft", "primary"].includes(space.protocol) && space.name !== "system");
   const all = await spaces().catch(() => [{ name: "default", protocol: "raft" }]);
-  const found = (await Promise.all(all.filter((space) => has(space) && space.readable !== 0).map((space) => readSpace(space, beginning)))).flat();
+  const found = (await Promise.all(all.filter(has).map((space) => readSpace(space, beginning)))).flat();
   const rank = (alarm) => STATES.indexOf(alarm.state) * SEVERITIES.length + SEVERITIES.indexOf(alarm.severity);
   const alarms = found.filter((one) => !(one instanceof Error)).sort((a, b) => rank(a) - rank(b)), failures = found.filter((one) => one instanceof Error);
   return (known = { alarms, failures, key, until: failures.length ? 0 : Date.now() + REFRESH_MS });
@@ -80,14 +82,16 @@ const unshelve = (alarm) => openForm({
 
 // ---- Drawing ----
 
+const toAcknowledge = ({ rule }) => ["ALARM", "ACK", rule, 1], toShelve = ({ rule }) => ["ALARM", "SHELVE", rule, "", 0];
 const isUnseen = ({ id, state }) => id > 0 && ["firing", "resolved"].includes(state);
 
 function drawAlarm(alarm) {
   const { id, state, severity, user, comment, subject } = alarm;
   const tone = state === "firing" ? (severity === "info" ? "warn" : "bad") : state === "acknowledged" ? "warn" : "none";
   const buttons = id > 0 && [
-    state === "firing" && button("Shelve", () => shelve(alarm)), state === "shelved" && button("Unshelve", () => unshelve(alarm)),
-    isUnseen(alarm) && button("Acknowledge", () => acknowledge(alarm), state === "firing" ? "primary" : ""),
+    state === "firing" && action(toShelve(alarm), "Shelve", () => shelve(alarm)),
+    state === "shelved" && action(toShelve(alarm), "Unshelve", () => unshelve(alarm)),
+    isUnseen(alarm) && action(toAcknowledge(alarm), "Acknowledge", () => acknowledge(alarm), state === "firing" ? "primary" : ""),
   ];
   return make("div", `alarm ${tone}`, make("div", "",
     make("p", "", make("b", "", text(alarm.text, 512))),
@@ -104,5 +108,5 @@ export function drawAlarms({ alarms, failures }, open, all) {
     : link({ alarms: "all" }, `Show ${count(more)} more`);
   return (alarms.length > 0 || failures.length > 0) && card("full alarms", null, shown.map(drawAlarm), failures.map(problem),
     alarms.length > SHOWN_AT_FIRST && make("p", "item row", toggle,
-      unseen.length > 1 && button(`Acknowledge all ${count(unseen.length)}`, () => acknowledgeAll(unseen), "small")));
+      unseen.length > 1 && action(unseen.map(toAcknowledge), `Acknowledge all ${count(unseen.length)}`, () => acknowledgeAll(unseen), "small")));
 }

@@ -4,7 +4,7 @@ import { escaped } from "./elements.js";
 
 const COMMANDS_MAX = 64, QUERY_MAX = 6000; // of one request
 const SPACES_AT_ONCE = 16; // whose commands fit in one
-const PATIENCE_MS = 15000;
+const PATIENCE_MS = 15000, KEPT_MS_MAX = 60000;
 
 // The login lasts as long as the tab. It is no cookie, so no other page can make the browser send it.
 export let session = null;
@@ -55,7 +55,7 @@ const quoted = (word) => `"${String(word).replace(/["\\]/g, "\\$&").replace(/[^ 
 const lineOf = (command) => encodeURIComponent(`${command.map(quoted).join(" ")}\n`);
 
 async function repliesOf(response) {
-  if (!response.ok) throw new Error((await response.text()).trim());
+  if (!response.ok) throw Object.assign(new Error((await response.text()).trim()), { status: response.status });
   const body = new Uint8Array(await response.arrayBuffer());
   let bytes = "";
   for (let at = 0; at < body.length; at += 8192) bytes += String.fromCharCode(...body.subarray(at, at + 8192));
@@ -65,9 +65,9 @@ async function repliesOf(response) {
 export const get = (path, patience = PATIENCE_MS) => request(path, { signal: AbortSignal.timeout(patience) })
   .catch(() => Promise.reject(new Error("No contact with this node.")));
 
-async function send(query) {
+async function send(path, query) {
   if (query.length > QUERY_MAX) throw new Error("This name is too long for the page: use redis-cli.");
-  return repliesOf(await get(`browse?commands=${query}`));
+  return repliesOf(await get(`${path}?commands=${query}`));
 }
 
 // The reply to one command that changes something.
@@ -85,12 +85,12 @@ export function sure(reply) {
 }
 
 // The replies to commands, each a list of words. With a space, its keys lack their prefix.
-export async function askAll(commands, space) {
+export async function askAll(commands, space, path = "browse") {
   const select = space && space !== "default" ? lineOf(["SELECT", space]) : "", lines = commands.map(lineOf), replies = [];
   while (lines.length) {
     let query = select + lines.shift();
     for (let count = 2; lines.length && count < COMMANDS_MAX && query.length + lines[0].length <= QUERY_MAX; count++) query += lines.shift();
-    const some = await send(query);
+    const some = await send(path, query);
     if (select) sure(some.shift());
     replies.push(...some);
   }
@@ -112,9 +112,30 @@ export async function sparingly(key, read) {
   const name = JSON.stringify([session, key]), began = performance.now();
   if (remembered.has(name)) return remembered.get(name).value;
   const value = await read();
-  remembered.set(name, { value, until: began + Math.min(60000, 10 * (performance.now() - began)) });
+  remembered.set(name, { value, until: began + Math.min(KEPT_MS_MAX, 10 * (performance.now() - began)) });
   return value;
 }
+
+// As askAll, for what seldom changes: a reply that is younger than `ms` is used again.
+const answered = new Map();
+export async function askEvery(ms, commands, path) {
+  const time = Date.now(), names = commands.map((command) => JSON.stringify([session, path, command])), replies = new Map(), due = new Map();
+  for (const [name, { at }] of answered) if (Math.abs(time - at) > KEPT_MS_MAX) answered.delete(name);
+  names.forEach((name, index) => (time - answered.get(name)?.at < ms ? replies.set(name, answered.get(name).reply) : due.set(name, commands[index])));
+  const fresh = await askAll([...due.values()], undefined, path);
+  [...due.keys()].forEach((name, index) => {
+    replies.set(name, fresh[index]);
+    if (time > changedAt) answered.set(name, { reply: fresh[index], at: time });
+  });
+  return names.map((name) => replies.get(name));
+}
+
+let changedAt = 0;
+addEventListener("changed", () => {
+  changedAt = Date.now();
+  answered.clear();
+  remembered.clear();
+});
 
 // One more than a page is asked for, to know whether there is a next.
 export const PAGE = 50;

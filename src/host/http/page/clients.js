@@ -1,9 +1,9 @@
 // The MQTT clients of all nodes.
 import { askAll, fieldsOf, nextOf, PAGE, paging, pairsOf, patternOf } from "./client.js";
-import { button, card, count, make, nothing, pager, problem, quiet, table, tag, text } from "./elements.js";
+import { card, count, make, nothing, pager, problem, quiet, table, tag, text } from "./elements.js";
 import { bytes, counted } from "./model.js";
 import { live } from "./report.js";
-import { kick } from "./topic_forms.js";
+import { drawKick } from "./topic_forms.js";
 
 const PATIENCE_MS = 2000; // with a node
 
@@ -30,7 +30,7 @@ function rowOf(client) {
     text(client.id, 120), client.node ? tag("good", `node ${client.node}`) : tag("none", "away"), client.node > 0 && text(client.address),
     client.expiry ? "stored" : "clean", count(client.subscriptions), count(client.backlog),
     client.dropped === null ? quiet("–") : make("span", client.dropped ? "toned warn" : "", count(client.dropped)),
-    button("Kick", () => kick(client.id), "small"),
+    drawKick(client.id),
   ];
 }
 

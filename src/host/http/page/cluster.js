@@ -1,5 +1,5 @@
 // The cluster's page: nodes, spaces, links and the time line, from one report.
-import { request, session } from "./client.js";
+import { askEvery, request, session } from "./client.js";
 import { ago, drawRate, make, quiet, RATES_SHOWN, update } from "./elements.js";
 import { drawHistoryLine } from "./history.js";
 import {
@@ -77,6 +77,9 @@ function drawLeader({ facts, lead }) {
   return make("p", "", `Node ${lead.leader} has led for ${duration(lead.elected_ms)}. `, quiet(`${capital(why)}.`));
 }
 
+const RIGHTS_MS = 30000;
+let mayHandOver; // the login that has this right
+
 function drawHandover(space, nodes) {
   const others = nodes.filter((node) => node.report && node.role === "voter" && node.id !== space.lead.leader);
   return others.length > 0 && make("select", { name: space.name, "aria-label": `Hand over ${space.name}` },
@@ -93,7 +96,7 @@ function drawSpace(space, { nodes, self }) {
       make("p", "quiet", `${counted(facts.keys, "key")} · ${bytes(facts.bytes)}`, facts.bytes_max > 0 && ` of ${bytes(facts.bytes_max)}`,
         facts.protocol === "cache" && " on the node with the most"),
       drawHistoryLine(space),
-      session && space.lead?.leader === self && drawHandover(space, nodes)),
+      session && session === mayHandOver && space.lead?.leader === self && drawHandover(space, nodes)),
     make("div", "",
       make("div", "access", nodes.filter((node) => node.role !== "witness").map(({ id }) => drawAccess(id, views.get(id)))),
       drawLeader(space),
@@ -158,6 +161,8 @@ function drawSlow({ command, took_us, id, ageMs }) {
 }
 
 export function showCluster(cluster) {
+  const asker = session;
+  if (asker) askEvery(RIGHTS_MS, [["NODE", "TRANSFER", 1, "default"]], "may").then(([may]) => (mayHandOver = may === 1 && asker), console.warn);
   const spaces = spacesOf(cluster);
   const orNothing = (list) => (list.length ? list : [make("p", "quiet", "Nothing so far.")]);
   update($("#nodes"), cluster.nodes.map((node) => drawNode(node, spaces)));

@@ -2,6 +2,7 @@
 import { get } from "./client.js";
 import { ago, card, count, encode, goTo, heading, make, nothing, quiet, table, tag, text } from "./elements.js";
 import { counted } from "./model.js";
+import { drawAddReceiver, drawReceiverButtons } from "./receiver_forms.js";
 
 const BY_WEIGHT = ["nowhere", "cut off", "starting", "failing"];
 const ON_FIRST_PAGE = 6;
@@ -47,10 +48,10 @@ const successOf = ({ successes }) => successes.length > 0 && ago(Math.min(...suc
 function rowOf(connector) {
   const { name, kind, holder, state } = connector;
   return [name, kind, tag(toneOf(connector), state), holder ? `Node ${holder.id}` : "", count(holder?.waiting ?? 0), successOf(connector) || "never",
-    wordsOf(connector)];
+    wordsOf(connector), kind === "notify" && drawReceiverButtons(name)];
 }
 
-// For the first page. Those in trouble come first, with the far side's last words.
+// For the page Site. Those in trouble come first, with the far side's last words.
 export function drawConnectors(cluster) {
   const troubled = (one) => one.alert || one.state === "failing";
   const all = connectorsOf(cluster).sort((a, b) => troubled(b) - troubled(a));
@@ -65,11 +66,12 @@ export async function connectors() {
   const response = await get("report");
   if (!response.ok) throw new Error((await response.text()).trim());
   const all = connectorsOf(await response.json()), alerts = all.filter(({ alert }) => alert).length;
-  const headings = ["Connector", "Kind", "State", "On", "#Waiting", "#Last success", "Last words"];
+  const headings = ["Connector", "Kind", "State", "On", "#Waiting", "#Last success", "Last words", "#"];
   return {
     tone: alerts ? "warn" : "none",
     title: alerts ? `${counted(alerts, "connector")} ${alerts > 1 ? "need" : "needs"} attention` : counted(all.length, "connector"),
     detail: "Each runs on one machine at a time. Another takes over when that one dies or cannot reach the far side.",
-    cards: [card("full", null, all.length ? table(headings, all.map(rowOf)) : nothing("skein connector add makes one."))],
+    buttons: drawAddReceiver(),
+    cards: [card("full", null, all.length ? table(headings, all.map(rowOf)) : nothing("A receiver sends alarms to a phone or by mail. skein connector add makes the other kinds, such as a backup."))],
   };
 }

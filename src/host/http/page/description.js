@@ -2,8 +2,24 @@
 import { fieldsOf } from "./client.js";
 import { text } from "./elements.js";
 
-// A node of an earlier release refuses the question.
-export const descriptionOf = (reply) => (reply instanceof Error ? {} : fieldsOf(reply));
+// What off and on mean for Home Assistant's classes of binary sensors.
+const MEANINGS = [[/^(door|garage_door|window|opening)$/, "closed", "open"], [/^moisture$/, "dry", "wet"], [/^battery$/, "normal", "low"],
+  [/^(motion|occupancy|smoke|gas|carbon_monoxide|vibration|tamper)$/, "clear", "detected"]];
+
+// A node of an earlier release refuses the question. An entity knows what the series of an older link does not.
+export function descriptionOf(reply, entity) {
+  const own = reply instanceof Error ? {} : fieldsOf(reply);
+  const meaning = entity?.component === "binary_sensor" && own.words?.length === 2 && MEANINGS.find(([classes]) => classes.test(entity.class));
+  return { ...own, ...(meaning && { words: meaning.slice(1) }), title: own.title || entity?.title, unit: own.unit || entity?.unit };
+}
+
+// For a glance. Plots have all digits. A comma between thousands would be a decimal one to many.
+export function rounded(value) {
+  const size = Math.abs(value);
+  if (!Number.isFinite(size)) return String(value);
+  if (size >= 1e12 || (size > 0 && size < 1e-4)) return Number(value).toExponential(2);
+  return Number(value).toLocaleString("en", size < 1000 ? { maximumSignificantDigits: 4 } : { maximumFractionDigits: 1 }).replaceAll(",", "\u202f");
+}
 
 // A value as its word, or with its unit. `number` is the value as text.
 export function reading(number, { unit, words = [] } = {}) {

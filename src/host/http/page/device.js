@@ -2,44 +2,55 @@
 import { askAll, fieldsOf, literally, pairsOf, spaces, sure } from "./client.js";
 import { readClients } from "./clients.js";
 import { timeOf } from "./clock.js";
-import { desire, removeDevice } from "./device_forms.js";
-import { ago, button, card, code, count, facts, goTo, heading, make, nothing, problem, quiet, since, tag, text } from "./elements.js";
+import { drawSaveButton } from "./csv.js";
+import { desire, editDevice, removeDevice } from "./device_forms.js";
+import { ago, card, code, count, facts, goTo, heading, make, nothing, problem, quiet, since, tag, text } from "./elements.js";
 import { capital, counted, duration } from "./model.js";
+import { drawPinButton } from "./pins.js";
 import { drawPlot } from "./plot.js";
+import { drawReadings, listReadings, placeOf, readValues } from "./readings.js";
 import { readRefusals } from "./refusals.js";
+import { action } from "./rights.js";
 import { addRule } from "./rule_forms.js";
 import { readLines, readSeries } from "./samples.js";
 import { drawRuleButton } from "./series.js";
-import { drawSpans } from "./spans.js";
-import { kick, publish } from "./topic_forms.js";
+import { drawSpans, spanOf } from "./spans.js";
+import { drawKick, drawPublish } from "./topic_forms.js";
 import { drawStoring, linksIn, notesOf } from "./topics.js";
 
-const PLOTS_MAX = 8, TOPICS_MAX = 12, BRANCHES_MAX = 4, REFUSALS_MAX = 10;
+const READINGS_MAX = 60, PLOTS_MAX = 8, TOPICS_MAX = 12, BRANCHES_MAX = 4, REFUSALS_MAX = 10;
 
 export const TONES = { online: "good", sleeping: "good", offline: "none", lost: "bad", unknown: "none" };
 
-// ---- Readings: the series with the label device=ID ----
+// ---- Readings ----
 
 function titleOf({ key, labels, description }) {
-  const { __name__: name = key, ...others } = Object.fromEntries(labels.filter(([label]) => label !== "device"));
+  const { __name__: name = key, ...others } = Object.fromEntries(labels.filter(([label]) => label !== "device" && (label !== "entity" || !description.title)));
   return [text(description.title || name, 80), Object.values(others).map((value) => quiet([" ", text(value, 40)]))];
 }
 
-async function drawReadings(found, state) {
-  const keys = sure(found).sort(), all = await spaces();
-  if (!keys.length) return card("full", "Readings", nothing(["None yet. Series with the label ", code(`device=${state.id}`), " appear here."]));
-  const homeOf = (key) => all.filter(({ prefix }) => prefix && key.startsWith(prefix)).sort((a, b) => b.prefix.length - a.prefix.length)[0]
-    ?? all.find(({ name }) => name === "default");
-  const read = (key) => readSeries(key.slice(homeOf(key).prefix.length), homeOf(key).name);
-  const { span, range, lines } = await readLines(await Promise.all(keys.slice(0, PLOTS_MAX).map(read)), state);
-  const plots = lines.map((line) => {
-    const { key, space } = line.series;
-    return card("reading", null, heading(goTo("series", { space, key }, titleOf(line.series)),
-      drawRuleButton(all.find(({ name }) => name === space), (prefix) => addRule(line.series, prefix), "small")),
-    drawPlot({ range, lines: [line], bare: true }));
-  });
-  return make("div", "full", drawSpans(state, span), make("div", "halves", plots), keys.length > PLOTS_MAX
-    && make("p", "pager", goTo("series", { match: `*device=${state.id}[,}]*` }, `All ${count(keys.length)} series`)));
+async function drawPlots(readings, all, state) {
+  const found = await Promise.all(readings.map(({ key, entity }) => readSeries(placeOf(key, all).key, placeOf(key, all).space, entity))), span = spanOf(state, found);
+  const plots = await Promise.all(found.map(async (series, at) => {
+    const { key, space } = series, plot = { ...await readLines([series], { ...state, span }), bare: true };
+    return card("reading", null, heading(goTo("series", { space, key }, titleOf(series)), drawSaveButton(plot, "small"), drawPinButton("reading", readings[at].key, "small"),
+      drawRuleButton(all.find(({ name }) => name === space), (prefix) => addRule(series, prefix), "small")), drawPlot(plot));
+  }));
+  return plots.length > 0 && make("div", "full", drawSpans(state, span), make("div", "halves", plots));
+}
+
+async function drawAllReadings(one, state) {
+  const [[{ readings, unread }], all] = await Promise.all([listReadings([one.id], 0), spaces()]), values = await readValues(readings.slice(0, READINGS_MAX));
+  const telling = values.filter(({ housekeeping }) => !housekeeping), others = values.filter(({ housekeeping }) => housekeeping);
+  const list = (some) => make("div", "presents", drawReadings(some, all, one));
+  return [
+    card("full", "Readings", values.length ? list(telling) : nothing(["None yet. Series with the label ", code(`device=${one.id}`), " appear here."]),
+      others.length > 0 && [make("h3", "", "About itself"), list(others)],
+      readings.length > values.length && make("p", "pager", goTo("series", { match: `*device=${one.id}[,}]*` }, `All ${count(readings.length)} series`))),
+    await drawPlots(telling.filter(({ time }) => time !== undefined).slice(0, PLOTS_MAX), all, state),
+    unread.length > 0 && card("full unread", "Announced, and not stored",
+      unread.map((entity) => make("div", "item", make("b", "", text(entity.title || entity.key)), make("div", "words quiet", text(entity.problem))))),
+  ];
 }
 
 // ---- Topics: its own branch, and one level more ----
@@ -97,21 +108,21 @@ function drawFacts(one) {
 
 export async function device(state) {
   const { id } = state, branch = `devices/${id}/`;
-  const [reply, keys, topics, links, past] = await askAll([["DEVICE", "GET", id], ["TS.QUERYINDEX", `device="${id}"`],
+  const [reply, topics, links, past] = await askAll([["DEVICE", "GET", id],
     ["MQTT", "TOPICS", branch, "COUNT", TOPICS_MAX], ["MQTT", "LINKINFO"], ["DEVICE", "CONNECTIONS", id]]);
   if (!sure(reply)) return { title: text(id), detail: "There is no such device.", cards: [] };
   const one = fieldsOf(reply), [readings, messages, refusals, client] = await Promise.all([
-    drawReadings(keys, state).catch((error) => card("full", "Readings", problem(error))), drawTopics(topics, linksIn(links), branch).catch(problem),
+    drawAllReadings(one, state).catch((error) => card("full", "Readings", problem(error))), drawTopics(topics, linksIn(links), branch).catch(problem),
     drawRefusals(id).catch(problem), readClients(literally(id)).then(({ list }) => list[0], (error) => error)]);
   const presence = one.presence === "unknown" ? "Never seen" : `${capital(one.presence)}${one.since > 0 ? ` since ${timeOf(one.since, false)}` : ""}`;
   return {
-    tone: TONES[one.presence], title: text(id), detail: [presence, [one.name, one.place].filter(Boolean).map((words) => [" · ", text(words, 80)])],
-    buttons: button("Publish", () => publish(branch)),
+    tone: TONES[one.presence], title: text(one.name || id), detail: [presence, [one.name && id, one.place].filter(Boolean).map((words) => [" · ", text(words, 80)])],
+    buttons: [action(["DEVICE", "SET", id, "NAME", ""], "Edit", () => editDevice(one)), drawPublish("Publish", branch)],
     cards: [readings, make("div", "halves full",
       make("div", "column", card("topics", "Topics", messages), card("refusals", "Refusals", refusals),
-        card("connections", null, heading("Connections", client?.id && button("Kick", () => kick(id), "small")),
+        card("connections", null, heading("Connections", client?.id && drawKick(id)),
           client instanceof Error ? problem(client) : drawConnections(client, past))),
-      make("div", "column", card("twin", null, heading("Twin", button("Set desired state", () => desire(one), "small")), drawTwin(one)),
-        card("about", null, heading("About", button("Remove", () => removeDevice(id), "small")), drawFacts(one))))],
+      make("div", "column", card("twin", null, heading("Twin", action(["DEVICE", "DESIRE", id, "{}"], "Set desired state", () => desire(one), "small")), drawTwin(one)),
+        card("about", null, heading("About", action(["DEVICE", "DEL", id], "Remove", () => removeDevice(id), "small")), drawFacts(one))))],
   };
 }

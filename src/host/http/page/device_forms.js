@@ -1,16 +1,15 @@
-// Adding and removing a device, and setting its desired state.
+// Adding, naming and removing a device, and setting its desired state.
 import { ask } from "./client.js";
-import { closeForm, openForm } from "./dialog.js";
+import { closeForm, hex, openForm, randomSecret } from "./dialog.js";
+import { readDirectory } from "./directory.js";
 import { address, button, facts, make, nothing, text } from "./elements.js";
-
-const SECRET_BYTES = 16; // as skein device add
-
-const hex = (bytes) => Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+import { action } from "./rights.js";
+import { drawCertificateLink } from "./users.js";
 
 // The secret is made here, and only its hash is sent.
 async function makeSecret() {
   if (!crypto.subtle) throw new Error("A browser makes a secret only on a page with HTTPS: use skein device add.");
-  const secret = hex(crypto.getRandomValues(new Uint8Array(SECRET_BYTES)));
+  const secret = randomSecret();
   return { secret, hash: hex(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(secret))) };
 }
 
@@ -27,12 +26,12 @@ function drawLogin(id, secret, port) {
   return [
     make("h2", { id: "question" }, `${id} is added`), nothing("Put these into its firmware. The secret is shown only this once."),
     facts([["Broker", selectable(port ? `${location.hostname}:${port}` : host)], ["User", selectable(id)], ["Password", selectable(secret)],
-      ["Its topics", selectable(`devices/${id}/#`)]]),
+      ["Its topics", selectable(`devices/${id}/#`)], ["Certificate", tls && drawCertificateLink()]]),
     make("h3", "", "To try it"), make("div", "block", selectable(line)), make("div", "buttons", button("Open its page", open, "primary")),
   ];
 }
 
-export const addDevice = () => openForm({
+const addDevice = () => openForm({
   title: "Add a device", verb: "Add",
   fields: [
     { name: "id", label: "Id", hint: "Also its user name. Letters, digits and _ - . : @", attributes: { required: "", pattern: "[\\w.:@\\-]{1,128}" } },
@@ -47,6 +46,22 @@ export const addDevice = () => openForm({
     return drawLogin(id, secret, port);
   },
 });
+
+export const drawAddDevice = (style) => action(["DEVICE", "ADD", "id"], "Add a device", addDevice, style);
+
+export async function editDevice(device) {
+  const places = [...new Set((await readDirectory().catch(() => [])).map(({ place }) => place).filter(Boolean))];
+  const field = (name, label, more) => ({ name, label, value: device[name] ?? "", ...more });
+  openForm({
+    title: ["Edit ", text(device.id)], verb: "Save",
+    fields: [field("name", "Name"), field("place", "Place", { half: true, suggestions: places }), field("kind", "Kind", { half: true })],
+    async run(values, act) {
+      const changes = Object.entries(values).filter(([name, value]) => value !== (device[name] ?? ""));
+      if (changes.length) await act(["DEVICE", "SET", device.id, ...changes.flat()]);
+      return "Saved.";
+    },
+  });
+}
 
 export const removeDevice = (id) => openForm({
   title: ["Remove ", text(id)], about: "Its login, twin and session end. Its readings stay.", verb: "Remove", danger: true,

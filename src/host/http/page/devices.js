@@ -2,24 +2,34 @@
 import { askAll, fieldsOf, literally, nextOf, PAGE, paging, sure } from "./client.js";
 import { costs } from "./costs.js";
 import { device, TONES } from "./device.js";
-import { addDevice } from "./device_forms.js";
-import { button, card, choice, code, count, goTo, make, meter, nothing, pager, problem, quiet, since, table, tag, text } from "./elements.js";
+import { drawAddDevice } from "./device_forms.js";
+import { hasWords, readDirectory } from "./directory.js";
+import { card, choice, code, count, goTo, make, meter, nothing, pager, problem, quiet, since, table, tag, text } from "./elements.js";
 import { capital } from "./model.js";
 
+const TERMS_MAX = 16;
 const BY_PATTERN = ["id", "name", "model", "firmware"];
 const fields = [
-  { name: "by", label: "Search by", options: [...BY_PATTERN, "kind", "capability", "label", "place", "via"] },
+  { name: "by", label: "Search by", options: ["anything", ...BY_PATTERN, "kind", "capability", "label", "place", "via"] },
   { name: "match", label: "Search devices" },
 ];
 
-function searchOf({ by = "id", match, presence, after }) {
+function searchOf({ by, match, presence, after }) {
   const condition = match ? [by, BY_PATTERN.includes(by) && !/[*?[]/.test(match) ? `*${literally(match)}*` : match] : [];
   return ["DEVICE", "FIND", ...(presence ? ["PRESENCE", presence] : []), ...condition, ...paging(after), "FULL"];
 }
 
-function drawList(reply) {
-  if (reply instanceof Error) return problem(reply);
-  const list = reply.map(fieldsOf);
+// The registry finds a place or a kind only by its whole name, so the directory says which have these words.
+async function find(state) {
+  const { by = "anything", match } = state, isWide = by === "anything" && match, all = isWide ? await readDirectory() : [];
+  const termsOf = (field) => [...new Set(all.map((one) => one[field]))].filter((term) => term && hasWords(term, match)).slice(0, TERMS_MAX).map((term) => ({ by: field, match: term }));
+  const searches = isWide ? [...BY_PATTERN.map((field) => ({ by: field })), ...["place", "kind"].flatMap(termsOf)] : [{}];
+  const found = (await askAll(searches.map((search) => searchOf({ ...state, ...search })))).flatMap((reply) => sure(reply).map(fieldsOf));
+  return [...new Map(found.map((one) => [one.id, one])).values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+function drawList(list) {
+  if (list instanceof Error) return problem(list);
   const rows = list.slice(0, PAGE).map((one) => [
     [goTo("devices", { id: one.id }, text(one.id)), one.name && quiet([" ", text(one.name, 60)])],
     tag(TONES[one.presence], one.presence), since(one.since), one.kind && text(one.kind, 40), one.place && text(one.place, 60),
@@ -44,14 +54,14 @@ function rowOfRollout(rollout) {
 export async function devices(state) {
   if (state.id) return device(state);
   if (state.show === "costs") return costs();
-  const [counts, found, rollouts] = await askAll([["DEVICE", "STATS"], searchOf(state), ["DEVICE", "ROLLOUTS"]]);
+  const [[counts, rollouts], found] = await Promise.all([askAll([["DEVICE", "STATS"], ["DEVICE", "ROLLOUTS"]]), find(state).catch((error) => error)]);
   const stats = counts instanceof Error ? null : fieldsOf(counts);
   if (!stats) sure(found);
   const filters = [null, ...Object.keys(TONES)].map((presence) => choice((state.presence ?? null) === presence, { presence, after: null },
     capital(presence ?? "all"), stats && quiet(` ${count(stats[presence ?? "devices"])}`)));
   return {
     ...headlineOf(stats),
-    buttons: [goTo("devices", { show: "costs" }, "Costliest devices"), button("Add a device", addDevice, "primary")],
+    buttons: [goTo("devices", { show: "costs" }, "Costliest devices"), drawAddDevice("primary")],
     fields,
     cards: [
       rollouts.length > 0 && card("full", "Rollouts",

@@ -16,6 +16,7 @@ export function make(tag, attributes, ...children) {
 export function update(parent, children) {
   children.forEach((child, index) => {
     const old = parent.childNodes[index];
+    if (old?.ariaChecked && child.ariaChecked) old.ariaChecked = child.ariaChecked; // a switch keeps the focus as it moves
     if (!old) parent.append(child);
     else if (!old.cloneNode().isEqualNode(child.cloneNode())) old.replaceWith(child);
     else if (child.plot) old.plot = child.plot; // plot.js draws its inside
@@ -80,7 +81,7 @@ export const problem = (error) => make("p", "note warn", text(capital(error.mess
 
 export function place() {
   const [view, query] = location.hash.slice(1).split("?");
-  return { view: view || "site", state: Object.fromEntries(new URLSearchParams(query)) };
+  return { view: view || "home", state: Object.fromEntries(new URLSearchParams(query)) };
 }
 
 // The present place with these changes. Null removes a part.
@@ -106,7 +107,7 @@ export function pager(next) {
 // A heading that begins with # is that of numbers. On a phone each row becomes a block, whose cells carry their headings.
 export function table(headings, rows) {
   const style = (index) => (headings[index].startsWith("#") ? "number" : ""), name = (index) => headings[index].replace("#", "");
-  return make("table", "", make("thead", "", make("tr", "", headings.map((_, index) => make("th", style(index), name(index))))),
+  return make("table", "", make("thead", "", make("tr", "", headings.map((_, index) => make(name(index) ? "th" : "td", style(index), name(index))))),
     make("tbody", "", rows.map((row) =>
       make("tr", "", row.map((cell, index) => make("td", { class: style(index), "data-name": name(index) }, cell))))));
 }

@@ -23,7 +23,7 @@ export function drawHistoryLine(space) {
   return history && [make("p", "quiet history", [size, reachOf(history), forecastOf(history)].filter(Boolean).join(" · ")), drawDisks(history)];
 }
 
-// For the first page: the space that has the least room left.
+// For the page Site: the space that has the least room left.
 export function drawRoom(spaces) {
   const kept = spaces.map((space) => ({ name: space.name, ...historyOf(space) })).filter(({ limit }) => limit > 0);
   const [history] = kept.sort((a, b) => b.bytes / b.limit - a.bytes / a.limit);

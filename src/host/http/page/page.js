@@ -12,6 +12,7 @@ const SILENCE_MS = 10000;
 const RETRY_MS = 2000;
 
 const $ = (selector) => document.querySelector(selector);
+const otherTabs = new BroadcastChannel("login");
 let watching = new AbortController();
 
 // The cluster's page has its own verdict. The site's is on every page, as the first tab's dot and the window's title.
@@ -19,7 +20,7 @@ function showVerdicts(ofCluster, ofSite) {
   update($("#verdict"), [make("h1", ofCluster.tone, ofCluster.title), make("p", "quiet", ofCluster.detail)]);
   $("#health").className = ofSite.tone;
   document.title = `${ofSite.title} · Skein`;
-  if (place().view === "site") refreshView();
+  if (["home", "site"].includes(place().view)) refreshView();
 }
 
 function showObstacle(verdict) {
@@ -91,15 +92,20 @@ async function watch() {
 
 // On a phone the tabs scroll.
 function centreTab() {
-  const tab = $("nav [aria-current=true]");
-  if (tab) $("nav").scrollLeft = tab.offsetLeft - ($("nav").clientWidth - tab.clientWidth) / 2;
+  const tab = $("#tabs [aria-current=true]");
+  if (tab) $("#tabs").scrollLeft = tab.offsetLeft - ($("#tabs").clientWidth - tab.clientWidth) / 2;
 }
 
 function navigate() {
   if (document.body.classList.contains("locked")) return;
   const here = place(), shown = showView(here);
   document.body.classList.toggle("elsewhere", shown);
-  for (const tab of $("nav").children) tab.setAttribute("aria-current", tab.hash === `#${shown ? here.view : "cluster"}`);
+  document.body.dataset.view = here.view;
+  // A tab is the first of its parts.
+  const hash = `#${shown ? here.view : "cluster"}`, parts = $(`#parts [href="${hash}"]`)?.parentNode;
+  for (const group of $("#parts").children) group.hidden = group !== parts;
+  for (const part of parts?.children ?? []) part.setAttribute("aria-current", part.hash === hash);
+  for (const tab of $("#tabs").children) tab.setAttribute("aria-current", tab.hash === (parts?.firstChild.hash ?? hash));
   centreTab();
 }
 
@@ -124,6 +130,7 @@ addEventListener("changed", ({ detail: login }) => (login === session ? queueMic
 
 $("#account").addEventListener("click", () => {
   if (session) {
+    otherTabs.postMessage({ ended: session.user });
     begin(null);
   } else {
     $("#login").hidden = !$("#login").hidden && !$("#cluster").hidden;
@@ -145,4 +152,15 @@ document.addEventListener("visibilitychange", () => {
   if (!document.hidden) watch();
 });
 
+// A new tab, such as that of a notification's link, borrows the login of one that is open.
+let borrows = !session;
+otherTabs.addEventListener("message", ({ data: { asks, login, ended } }) => {
+  if (asks && session) otherTabs.postMessage({ login: session });
+  if (login && borrows && !session) begin(login);
+  if (login) borrows = false;
+  if (ended && ended === session?.user) begin(null);
+});
+if (borrows) otherTabs.postMessage({ asks: true });
+
+$("#certificate").hidden = location.protocol !== "https:";
 begin(session);

@@ -1,8 +1,10 @@
 // Plots, drawn by dygraphs, which is loaded with the first. A view makes an element that carries the data; drawPlots then
 // gives each such element its graph. Names from the cluster never reach the library: the legend is ours.
+import { nameOfPeriod } from "./calendar.js";
 import { now, timeOf } from "./clock.js";
-import { reading } from "./description.js";
+import { reading, rounded } from "./description.js";
 import { address, make, quiet, since, text, update } from "./elements.js";
+import { colourOfState, drawBand, drawBars, statesIn } from "./shapes.js";
 
 const COLOURS = 8, FEW_POINTS = 60, ZOOM_PIXELS_MIN = 12, DRAWN_MAX = 1e300, NOTE_STRIP_PIXELS = 5;
 
@@ -26,7 +28,10 @@ async function load() {
 
 // ---- What the library is given ----
 
-// Null stands where a line has no point of its own, and does not break it.
+const shiftOf = ({ unit, step }) => (unit ? Math.floor(step / 2) : 0);
+const isStepped = ({ series }) => series?.description.type === "state" || series?.description.hold === "change";
+
+// Null stands where a line has no point of its own, and does not break it. A bar's point is in its middle.
 function rowsOf({ lines, range }) {
   const rows = new Map(), drawn = (value) => Math.max(-DRAWN_MAX, Math.min(DRAWN_MAX, value));
   lines.forEach(({ points }, index) => {
@@ -36,7 +41,7 @@ function rowsOf({ lines, range }) {
     }
   });
   if (!rows.size) rows.set(range.from, lines.map(() => null));
-  return [...rows].sort(([a], [b]) => a - b).map(([time, values]) => [new Date(time), ...values]);
+  return [...rows].sort(([a], [b]) => a - b).map(([time, values]) => [new Date(time + shiftOf(range)), ...values]);
 }
 
 function levelsOf(rows, limits) {
@@ -92,24 +97,32 @@ function drawRules(context, area, graph, { lines, range }, colourOf) {
 
 function optionsOf(element) {
   const { plot } = element, { lines, range } = plot, file = rowsOf(plot), style = getComputedStyle(element);
-  const colourOf = (name) => style.getPropertyValue(`--${name}`).trim(), valueRange = levelsOf(file, lines.flatMap((line) => line.limits ?? []));
+  const colourOf = (name) => style.getPropertyValue(`--${name}`).trim(), valueRange = levelsOf(file, range.unit ? [0] : lines.flatMap((line) => line.limits ?? []));
+  const isBand = Boolean(statesIn(plot)), hasLines = !isBand && !range.unit;
+  if (range.unit && lines.every(({ points }) => points.every(([, use]) => use >= 0))) valueRange[0] = 0;
   const small = element.closest(".reading"), widest = Math.max(...valueRange.map((level) => labelOfLevel(+level.toPrecision(3)).length));
   return {
     file, valueRange, dateWindow: [range.from, range.to], labels: ["time", ...lines.map((_, index) => String(index))],
-    colors: lines.map((_, index) => colourOf(`line-${index % COLOURS}`)), drawPoints: file.length < FEW_POINTS,
+    colors: lines.map((_, index) => colourOf(`line-${index % COLOURS}`)), drawPoints: hasLines && file.length < FEW_POINTS,
+    strokeWidth: hasLines ? 1.6 : 0, fillAlpha: hasLines ? 0.18 : 0, highlightCircleSize: isBand ? 0 : 4,
+    series: Object.fromEntries(lines.map((line, index) => [index, { stepPlot: isStepped(line) }])),
     gridLineColor: colourOf("line"), axisLineColor: colourOf("card"),
     axes: {
       x: { drawGrid: false, pixelsPerLabel: 58, axisLabelWidth: 56, axisLabelFormatter: (date) => labelOfTime(date, range) },
-      y: { pixelsPerLabel: small ? 24 : 36, axisLabelWidth: 6 + 7 * Math.max(3, widest), axisLabelFormatter: labelOfLevel },
+      y: { drawGrid: !isBand, pixelsPerLabel: small ? 24 : 36, axisLabelWidth: 6 + 7 * Math.max(3, widest), axisLabelFormatter: isBand ? () => "" : labelOfLevel },
     },
-    underlayCallback: (context, area, graph) => [drawRules, drawNotes].forEach((draw) => draw(context, area, graph, plot, colourOf)),
+    underlayCallback: (context, area, graph) => [drawRules, drawNotes, drawBand, drawBars].forEach((draw) => draw(context, area, graph, plot, colourOf)),
   };
 }
 
 // ---- The legend ----
 
 // The age is that of a sample. A query's result has none, but it may have ended.
-function describe({ points, newest, until, silent, series }, hovered, { step }) {
+function describe({ points, newest, until, silent, series }, hovered, { step, unit }) {
+  if (unit) {
+    const bars = points.filter(([time]) => hovered === undefined || time === hovered), use = bars.reduce((sum, [, one]) => sum + one, 0);
+    return bars.length ? [make("b", "", reading(rounded(use), series.description)), hovered === undefined && [" ", quiet(`in all, by the ${unit}`)]] : quiet("–");
+  }
   if (hovered === undefined) {
     const [time, value] = newest ?? [];
     const age = time === undefined ? until && `until ${timeOf(until)}` : time > now() + 6e4 ? `at ${timeOf(time)}` : since(time);
@@ -131,8 +144,10 @@ function drawLegend(element) {
   const { legend, hovered } = graphs.get(element), { lines, range, bare } = element.plot;
   update(legend, [
     ...lines.map((line, index) => make("span", `key line-${index % COLOURS}`, !bare && [text(line.name, 120), " "], describe(line, hovered, range))),
+    ...(statesIn(element.plot) ?? []).map((value) => make("span", `word ${colourOfState(value)}`, reading(value, lines[0].series.description))),
     ...(notesOf(element.plot).length ? [make("span", "notes quiet", describeNotes(element.plot, hovered))] : []),
-    make("time", "", hovered === undefined ? !lines.some(({ points }) => points.length) && "Nothing in this time" : timeOf(hovered, range.step < 6e4)),
+    make("time", "", hovered === undefined ? !lines.some(({ points }) => points.length) && "Nothing in this time"
+      : range.unit ? nameOfPeriod(range.unit, hovered) : timeOf(hovered, range.step < 6e4)),
   ]);
 }
 
@@ -173,9 +188,9 @@ function open(Dygraph, element) {
   };
   const { file, ...options } = optionsOf(element);
   state.graph = new Dygraph(area, file, {
-    ...options, customBars: true, connectSeparatedPoints: true, fillAlpha: 0.18, strokeWidth: 1.6, pointSize: 2.5, highlightCircleSize: 4,
+    ...options, customBars: true, connectSeparatedPoints: true, pointSize: 2.5,
     axisLabelFontSize: 12, gridLineWidth: 1, rightGap: 0, xRangePad: 4, interactionModel: {}, resizable: "passive",
-    highlightCallback: (_, time) => hover(time), unhighlightCallback: () => hover(undefined),
+    highlightCallback: (_, time) => hover(time - shiftOf(element.plot.range)), unhighlightCallback: () => hover(undefined),
   });
   listenForZoom(area, state.graph);
 }
@@ -192,7 +207,7 @@ export async function drawPlots() {
     const { graph, hovered } = graphs.get(element) ?? {};
     if (graph) graph.updateOptions(optionsOf(element));
     else open(Dygraph, element);
-    if (hovered !== undefined) graph.setSelection(graph.getRowForX(hovered) ?? false);
+    if (hovered !== undefined) graph.setSelection(graph.getRowForX(hovered + shiftOf(element.plot.range)) ?? false);
     drawLegend(element);
   }
 }

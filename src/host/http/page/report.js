@@ -23,3 +23,9 @@ export function forgetReports() {
   counters.clear();
   Object.assign(live, { cluster: null, obstacle: null, rates: [] });
 }
+
+// A read of a space that is out of reach would hold the page up until its timeout.
+export function isDefaultReadable() {
+  const { nodes = [], self } = live.cluster ?? {};
+  return nodes.find(({ id }) => id === self)?.report.spaces.find(({ name }) => name === "default")?.readable !== false;
+}

@@ -1,8 +1,9 @@
 // The rules of all spaces, and the alarms of one series.
 import { askAll, fieldsOf, fromSpaces } from "./client.js";
-import { button, card, code, count, goTo, make, nothing, problem, quiet, table, tag, text } from "./elements.js";
+import { card, code, count, goTo, make, nothing, problem, quiet, table, tag, text } from "./elements.js";
 import { counted, duration } from "./model.js";
-import { removeRule } from "./rule_forms.js";
+import { action } from "./rights.js";
+import { editRule, removeRule } from "./rule_forms.js";
 
 const NAMED_MAX = 5; // series in a rule's row
 const EVENTS_MAX = 1000, STREAMS_MAX = 4; // that are searched for a series' alarms
@@ -118,11 +119,14 @@ function seriesIn(rule) {
 }
 
 function rowOf(rule) {
+  const name = rule.space.prefix + rule.name, drop = ["RULE", "DROP", name];
+  const isEditable = (rule.severity || limitOf(rule) !== null) && (rule.space.prefix || rule.space.name === "default");
   const state = tag({ running: "good", failing: "bad", unmatched: "warn" }[rule.state] ?? "none", rule.state);
   return [
-    text(rule.space.prefix + rule.name), [state, rule.state === "failing" && rule.error && make("div", "toned bad", text(rule.error))],
+    text(name), [state, rule.state === "failing" && rule.error && make("div", "toned bad", text(rule.error))],
     [conditionOf(rule), remarksOn(rule)], alarmsIn(rule), ...(rule.type === "stream" ? [quiet("–"), count(rule.inputs)] : [count(rule.series), count(rule.events)]),
-    make("span", rule.failed ? "toned bad" : "", count(rule.failed)), button("Remove", () => removeRule(rule.space.prefix + rule.name), "small"),
+    make("span", rule.failed ? "toned bad" : "", count(rule.failed)),
+    [isEditable && action([["RULE", "CREATE", name, "EXTERNAL"], drop], "Edit", () => editRule(rule), "small"), " ", action(drop, "Remove", () => removeRule(name), "small")],
   ];
 }
 

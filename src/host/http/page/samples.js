@@ -1,5 +1,6 @@
 // Stored series as the lines of a plot. The node sums them up, so the page gets as much for a billion samples as for a thousand.
 // It also knows how long each value held, where samples have been downsampled, and what it could not know.
+import { periodsIn, unitOf } from "./calendar.js";
 import { askAll, fieldsOf, sparingly, sure } from "./client.js";
 import { now } from "./clock.js";
 import { captionOf, descriptionOf } from "./description.js";
@@ -8,10 +9,10 @@ import { rangeOf, spanOf } from "./spans.js";
 
 const DAY_MS = 864e5;
 
-export async function readSeries(key, space) {
+export async function readSeries(key, space, entity) {
   const [described, ...replies] = await askAll([["TS.INFO", key, "DESCRIPTION"], ["TS.INFO", key], ["TS.GET", key]], space);
   const [info, newest] = replies.map(sure), facts = fieldsOf(info);
-  return { ...facts, key, space, description: descriptionOf(described), first: facts.firstTimestamp, last: newest[0], value: newest[1] };
+  return { ...facts, key, space, description: descriptionOf(described, entity), first: facts.firstTimestamp, last: newest[0], value: newest[1] };
 }
 
 // Points are [time, low, mean, high], one for each step that has a value. One of NaN breaks the line where a step has none.
@@ -36,20 +37,40 @@ async function readLine({ key, space, labels, first }, { start, to, step }) {
   const [rows, noted] = sure(held), [means, lows, highs] = [rows, sure(least), sure(greatest)].map((some) => new Map(some));
   // A step may have a held value and no sample, or a sample too late to have held.
   const points = [...new Set([...means.keys(), ...lows.keys()])].sort((a, b) => a - b).map((time) => {
-    const values = [means, lows, highs].map((some) => Number(some.get(time))).filter((value) => !Number.isNaN(value));
+    const values = [means, lows, highs].map((some) => +Number(some.get(time)).toPrecision(14)).filter((value) => !Number.isNaN(value));
     return [time, Math.min(...values), values[0], Math.max(...values)];
   });
   const notes = noted.map(([kind, from, end, words]) => ({ kind, from, to: end, words })).filter((note) => note.kind !== "gap" || note.to !== first);
   return { points: withGaps(points, step), notes: notesWithin(notes, points), ...await alarmsOf(rules, key, labels, space) };
 }
 
+// A meter's use in each period. Periods of the same length share a request, so the node needs no rule for our zone.
+async function readBars({ key, space }, { periods }) {
+  const runs = [];
+  for (const [start, end] of periods) {
+    if (runs.at(-1)?.width === end - start) runs.at(-1).end = end;
+    else runs.push({ start, end, width: end - start });
+  }
+  const replies = (await askAll(runs.map(({ start, end, width }) =>
+    ["TS.RANGE", key, start, end - 1, "ALIGN", start, "AGGREGATION", "increase", width, "NOTES"]), space)).map(sure);
+  const points = replies.flatMap(([rows]) => rows.map(([time, use]) => [time, +use, +use, +use])).filter((point) => point.every(Number.isFinite));
+  return { points, notes: notesWithin(replies.flatMap(([, notes]) => notes.map(([kind, from, to, words]) => ({ kind, from, to, words }))), points) };
+}
+
+// Meters alone get bars. Their range has whole `periods` of a `unit`.
+function rangeFor(all, range) {
+  const unit = all.length > 0 && all.every(({ description }) => description.type === "counter") && unitOf(range), periods = unit && periodsIn(range, unit);
+  if (unit && typeof range.name === "string" && range.name !== "All") periods.shift(); // so that 7 days are 7 bars, with today
+  return unit ? { unit, periods, from: periods[0][0], to: periods.at(-1)[1], step: periods[0][1] - periods[0][0], name: [unit, periods[0], periods.length] } : range;
+}
+
 // The span that the address asks for or that fits, its range, and a line for each series that has samples.
 export async function readLines(all, state) {
   const some = all.filter((series) => series.last !== undefined), span = spanOf(state, some);
   const oldest = span === "All" && await Promise.all(some.map((series) => sparingly(["oldest", series.space, series.key], () => oldestOf(series))));
-  const range = rangeOf(state, span, Math.min(...(oldest || [])));
+  const range = rangeFor(some, rangeOf(state, span, Math.min(...(oldest || []))));
   const lines = await Promise.all(some.map(async (series) => {
-    const line = await sparingly([series.space, series.key, range.name], () => readLine(series, range));
+    const line = await sparingly([series.space, series.key, range.name], () => (range.unit ? readBars : readLine)(series, range));
     const isEmpty = !line.points.length && series.last < range.from && now() - range.to < range.step;
     const silent = isEmpty || line.notes.some(({ kind, from }) => kind === "gap" && from >= series.last);
     return { ...line, series, name: captionOf(series.key, series.description), newest: [series.last, series.value], silent };

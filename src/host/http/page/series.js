@@ -1,12 +1,15 @@
 // Any series as a plot: stored ones, alone or together, or the result of a query.
 import { sparingly } from "./client.js";
 import { now, timeOf } from "./clock.js";
+import { drawSaveButton } from "./csv.js";
 import { reading } from "./description.js";
-import { address, button, card, choice, code, count, decode, facts, heading, make, nothing, problem, table, tag, text } from "./elements.js";
+import { address, card, choice, code, count, decode, facts, heading, make, nothing, problem, table, tag, text } from "./elements.js";
 import { browse } from "./keys.js";
 import { bytes, duration } from "./model.js";
+import { drawPinButton } from "./pins.js";
 import { drawPlot, valueOf } from "./plot.js";
 import { queryRange, sampleTimesOf } from "./promql.js";
+import { action } from "./rights.js";
 import { addQueryRule, addRule } from "./rule_forms.js";
 import { readLines, readSeries, withGaps } from "./samples.js";
 import { drawSpans, rangeOf, spanOf } from "./spans.js";
@@ -31,7 +34,7 @@ function drawName(key, chosen) {
     (shown ? chosen.length > 1 : chosen.length > 0 && chosen.length < LINES_MAX) && make("a", { href, title: words, "aria-label": words }, shown ? "−" : "+"));
 }
 
-function drawAlarms({ periods, failure }) {
+function drawAlarms({ periods = [], failure }) {
   const rows = periods.slice(-ALARMS_LISTED).reverse().map(({ rule, kind, from, to }) =>
     [text(rule), tag(to === null ? "bad" : "none", to === null ? kind : `was ${kind}`), from === null ? "earlier" : timeOf(from), to !== null && timeOf(to)]);
   return [rows.length > 0 && table(["Rule", "Alarm", "From", "Until"], rows), failure && problem(failure)];
@@ -53,14 +56,16 @@ function drawFacts(one) {
 // Rules run in spaces that have a leader, and a rule's name chooses its space by the prefix.
 export function drawRuleButton(space, add, style) {
   const able = ["raft", "primary"].includes(space?.protocol) && (space.prefix || space.name === "default");
-  return able && button("Add a rule", () => add(space.prefix), style);
+  return able && action(["RULE", "CREATE", `${space.prefix}rule`, "WHEN", "a > 0"], "Add a rule", () => add(space.prefix), style);
 }
 
 async function drawStored(keys, space, state) {
   const all = await Promise.all(keys.map((key) => readSeries(key, state.space ?? "default"))), alone = keys.length === 1;
   const { span, range, lines } = await readLines(all, state);
   return [
-    heading(alone ? text(keys[0]) : `${keys.length} series`, alone && drawRuleButton(space, (prefix) => addRule(all[0], prefix))),
+    heading(alone ? text(keys[0]) : `${keys.length} series`, drawSaveButton({ range, lines }),
+      alone && (space?.prefix || space?.name === "default") && drawPinButton("reading", space.prefix + keys[0]),
+      alone && drawRuleButton(space, (prefix) => addRule(all[0], prefix))),
     lines.length ? [drawSpans(state, span), drawPlot({ range, lines, bare: alone })] : nothing("It has no samples yet."),
     alone && lines.map((line) => [drawFacts(line.series), drawAlarms(line)]),
   ];
@@ -71,8 +76,8 @@ async function readQuery(query, range, space) {
   return { ...answer, times: await sampleTimesOf(query, answer.lines, range, options) };
 }
 
-async function drawQuery(home, state) {
-  const { query, space = "default" } = state, span = spanOf(state, []), range = rangeOf(state, span, now() - DECADE_MS);
+export async function readQueryPlot(query, space, state) {
+  const range = rangeOf(state, spanOf(state, []), now() - DECADE_MS);
   const { lines, notes, remarks, times } = await sparingly([query, space, range.name], () => readQuery(decode(query), range, space));
   const drawn = lines.slice(0, LINES_MAX).map(({ name, points }, index) => {
     const [last, value] = points.at(-1), silent = last + 2 * range.step <= range.to;
@@ -80,9 +85,15 @@ async function drawQuery(home, state) {
   });
   const said = [...(lines.length > LINES_MAX ? [`Only the first ${LINES_MAX} series are drawn: narrow the query, or use topk or avg by.`] : []),
     ...remarks.filter((words) => !words.startsWith("results truncated"))];
-  return [heading(code(query, 2000), drawRuleButton(home, (prefix) => addQueryRule(query, prefix))), drawSpans(state, span),
-    drawn.length ? drawPlot({ range, lines: drawn, notes }) : nothing("It finds nothing in this time."),
-    said.map((words) => nothing(text(words))),
+  return { plot: { range, lines: drawn, notes }, remarks: said };
+}
+
+async function drawQuery(home, state) {
+  const { query, space = "default" } = state, { plot, remarks } = await readQueryPlot(query, space, state), { range } = plot;
+  const buttons = [drawSaveButton(plot), space === "default" && drawPinButton("query", query), drawRuleButton(home, (prefix) => addQueryRule(query, prefix))];
+  return [heading(code(query, 2000), buttons), drawSpans(state, spanOf(state, [])),
+    plot.lines.length ? drawPlot(plot) : nothing("It finds nothing in this time."),
+    remarks.map((words) => nothing(text(words))),
     range.step > COARSE_STEP_MS && !query.includes("[") && nothing(["Each point is the value at one moment. ",
       code(`avg_over_time(NAME[${range.step / 6e4}m])`), " takes all the time between them."])];
 }

@@ -1,13 +1,13 @@
-// The first page: is my site well?
+// The page Site: is my site well?
 import { drawAlarms, readAlarms } from "./alarms.js";
 import { ask, fieldsOf } from "./client.js";
 import { drawConnectors } from "./connectors.js";
-import { addDevice } from "./device_forms.js";
-import { button, card, count, drawRate, goTo, heading, make, meter, nothing, problem, quiet, since, tag, text } from "./elements.js";
+import { drawAddDevice } from "./device_forms.js";
+import { card, count, drawRate, goTo, heading, make, meter, nothing, problem, quiet, since, tag, text } from "./elements.js";
 import { drawRoom } from "./history.js";
 import { counted, spacesOf } from "./model.js";
-import { live } from "./report.js";
-import { publish } from "./topic_forms.js";
+import { isDefaultReadable, live } from "./report.js";
+import { drawPublish } from "./topic_forms.js";
 import { alarmCountsOf, clusterVerdictOf, deviceCountsOf, healthOf, siteVerdictOf } from "./verdict.js";
 
 const LOST_SHOWN = 6, BROKEN_SHOWN = 6;
@@ -46,15 +46,13 @@ function drawBroken(promises) {
     broken.length > BROKEN_SHOWN && nothing([`And ${broken.length - BROKEN_SHOWN} more: `, make("code", "", "skein promise"), " lists all."]));
 }
 
-// A read of a space that is out of reach would hold the page up until its timeout.
-async function readLost({ nodes, self }) {
-  const home = nodes.find(({ id }) => id === self).report.spaces.find(({ name }) => name === "default");
-  if (home?.readable === false) throw new Error("This node cannot read which they are.");
+async function readLost() {
+  if (!isDefaultReadable()) throw new Error("This node cannot read which they are.");
   return ask(["DEVICE", "FIND", "PRESENCE", "lost", "COUNT", LOST_SHOWN, "FULL"]);
 }
 
-async function drawLost(cluster, counts) {
-  const found = counts?.lost ? await readLost(cluster).catch((error) => error) : [];
+async function drawLost(counts) {
+  const found = counts?.lost ? await readLost().catch((error) => error) : [];
   const drawOne = (one) => make("div", "item row", make("span", "", goTo("devices", { id: one.id }, text(one.id)),
     quiet([one.name, one.place].filter(Boolean).map((words, index) => [index ? " · " : " ", text(words, 60)]))), tag("bad", `lost ${since(one.since) || ""}`));
   return card("lost", null, heading("Lost devices", counts?.lost > 0 && goTo("devices", { presence: "lost" }, `All ${count(counts.lost)}`)),
@@ -62,32 +60,28 @@ async function drawLost(cluster, counts) {
       : nothing("None. A device is lost when it goes without a goodbye, or is overdue."));
 }
 
-function drawFirstSteps() {
-  const step = (title, words) => make("li", "", make("b", "", title), nothing(words));
-  return card("full", "From a sensor to an alarm", make("ol", "steps",
-    step("Add a device", "It gets a secret to log in with, and topics of its own."),
-    step("Let it publish", "Its page shows what arrives, and stores it as series. You can publish there too, to try it."),
-    step("Add a rule", "Press that button at a plot. Its alarms come to the top of this page.")));
-}
-
-export async function site(state) {
+// A view that begins with the verdict and the open alarms. `drawRest` gives its buttons, fields and further cards.
+export async function withVerdict(state, drawRest) {
   const { cluster, obstacle } = live;
   if (!cluster && !obstacle) return { title: "", cards: [] };
   if (cluster && obstacle) return { ...obstacle, stale: true };
-  const rules = cluster && alarmCountsOf(cluster), devices = cluster && deviceCountsOf(cluster);
+  const rules = cluster && alarmCountsOf(cluster);
   const open = (rules ?? []).reduce((sum, rule) => sum + rule.firing + rule.acknowledged + rule.resolved + rule.shelved, 0);
-  const [alarms, lost] = await Promise.all([readAlarms(rules, state.rules), cluster && drawLost(cluster, devices)]);
+  const [alarms, { buttons, fields = [], cards }] = await Promise.all([readAlarms(rules, state.rules), drawRest(cluster)]);
   const narrow = state.rules || alarms.failures.some((error) => error.message.startsWith("NOPERM"));
-  const isNew = cluster && !devices?.registered && !open && !cluster.nodes.some((node) => node.report?.mqtt?.received);
   return {
-    ...(obstacle ?? siteVerdictOf(cluster)),
-    buttons: cluster && [button("Publish", () => publish("")), button("Add a device", addDevice, isNew ? "primary" : "")],
-    fields: narrow ? [{ name: "rules", label: "Only rules that begin with" }] : [],
-    cards: [drawAlarms(alarms, state.rules ? 0 : open, state.alarms === "all"), cluster && [
-      drawBroken(healthOf(cluster)?.promises ?? []), isNew && drawFirstSteps(),
-      make("div", "tiles full", tile("Devices", "devices", drawDevices(devices)), tile("Messages", "topics", drawMessages(cluster)),
-        tile("History", "series", drawRoom(spacesOf(cluster))), tile("Cluster", "cluster", drawCluster(cluster))),
-      make("div", "halves full", lost, drawConnectors(cluster)),
-    ]],
+    ...(live.obstacle ?? obstacle ?? siteVerdictOf(live.cluster ?? cluster)), buttons,
+    fields: [...(narrow ? [{ name: "rules", label: "Only rules that begin with" }] : []), ...fields],
+    cards: [drawAlarms(alarms, state.rules ? 0 : open, state.alarms === "all"), cards],
   };
 }
+
+export const site = (state) => withVerdict(state, async (cluster) => (!cluster ? {} : {
+  buttons: [drawPublish("Publish", ""), drawAddDevice()],
+  cards: [
+    drawBroken(healthOf(cluster)?.promises ?? []),
+    make("div", "tiles full", tile("Devices", "devices", drawDevices(deviceCountsOf(cluster))), tile("Messages", "topics", drawMessages(cluster)),
+      tile("History", "series", drawRoom(spacesOf(cluster))), tile("Cluster", "cluster", drawCluster(cluster))),
+    make("div", "halves full", await drawLost(deviceCountsOf(cluster)), drawConnectors(cluster)),
+  ],
+}));

@@ -1,6 +1,8 @@
 // The time that a plot shows: a span that ends now, or the range into which the user has zoomed.
+import { localDate, startOf } from "./calendar.js";
 import { now } from "./clock.js";
-import { choice, link, make } from "./elements.js";
+import { openForm } from "./dialog.js";
+import { address, button, choice, link, make } from "./elements.js";
 
 const POINTS_MAX = 600, DAY_MS = 864e5;
 const SPANS = new Map([["5 min", 3e5], ["1 h", 36e5], ["1 day", DAY_MS], ["7 days", 7 * DAY_MS], ["30 days", 30 * DAY_MS], ["1 year", 365 * DAY_MS], ["All", Infinity]]);
@@ -27,8 +29,21 @@ export function rangeOf(state, span, oldest) {
   return { from, to, step, start: Math.max(0, from - (from % step)), name: zoomOf(state) || span };
 }
 
+function chooseDates({ from, to }) {
+  const field = (name, label, time) => ({ name, label, half: true, value: localDate(time), attributes: { type: "date", required: "", min: "1970-01-02", max: "9999-01-01" } });
+  openForm({
+    title: "Choose the days", verb: "Show", local: true, fields: [field("first", "First day", from), field("last", "Last day", to)],
+    run({ first, last }) {
+      if (last < first) throw new Error("The last day is before the first.");
+      location.hash = address({ from: startOf("day", Date.parse(`${first}T12:00`)), to: startOf("day", Date.parse(`${last}T12:00`), 1) - 1 });
+      return "";
+    },
+  });
+}
+
 export function drawSpans(state, span) {
-  const whole = { from: null, to: null }, zoomed = zoomOf(state);
-  return make("div", "choices", [...SPANS.keys()].map((name) => choice(!zoomed && name === span, { span: name, ...whole }, name)),
-    zoomed && link(whole, "Zoom out"));
+  const whole = { from: null, to: null }, zoomed = zoomOf(state), month = { from: startOf("month", now(), -1), to: startOf("month", now()) - 1 };
+  const isMonth = zoomed.from === month.from && zoomed.to === month.to;
+  return make("div", "choices", [...SPANS.keys()].map((name) => choice(!zoomed && name === span, { span: name, ...whole }, name)), choice(isMonth, month, "Last month"),
+    button("Dates", () => chooseDates(zoomed || { from: month.to + 1, to: now() }), "small"), zoomed && !isMonth && link(whole, "Zoom out"));
 }

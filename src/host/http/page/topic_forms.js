@@ -1,11 +1,12 @@
 // Publishing, making and ending links, and closing a client's connection.
 import { openForm } from "./dialog.js";
 import { code, text } from "./elements.js";
+import { action } from "./rights.js";
 
 const DAY_MS = 864e5;
 const required = { required: "" };
 
-export const publish = (topic) => openForm({
+const publish = (topic) => openForm({
   title: "Publish a message", verb: "Publish",
   fields: [
     { name: "topic", label: "Topic", value: topic, attributes: required },
@@ -14,6 +15,8 @@ export const publish = (topic) => openForm({
   ],
   run: (values, act) => act(["MQTT", "PUBLISH", values.topic, values.payload, "QOS", 1, ...(values.retain ? ["RETAIN"] : [])]).then(() => "Published."),
 });
+
+export const drawPublish = (words, topic) => action(["MQTT", "PUBLISH", topic || "topic", ""], words, () => publish(topic));
 
 // Below devices/, one link serves all devices, and gives the label by which a device's page finds its series.
 function proposalFor(topic) {
@@ -47,8 +50,10 @@ export const removeLink = (words) => openForm({
   run: (_, act) => act(["MQTT", "UNLINK", ...words.slice(0, 3)]).then(() => "Removed."),
 });
 
-export const kick = (id) => openForm({
+const kick = (id) => openForm({
   title: ["Kick ", text(id, 120)], about: "Its connection is closed. It may connect again.", verb: "Kick", danger: true,
   fields: [{ name: "forget", label: "Its stored session", options: [["", "Stays"], ["yes", "Ends, with its subscriptions and queued messages"]] }],
   run: ({ forget }, act) => act(["MQTT", "KICK", id, ...(forget ? ["FORGET"] : [])]).then(() => "Kicked."),
 });
+
+export const drawKick = (id) => action(["MQTT", "KICK", ""], "Kick", () => kick(id), "small");

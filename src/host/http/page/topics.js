@@ -2,10 +2,11 @@
 // No topic has a +, so that separates the open branches in the address.
 import { ask, askAll, fieldsOf, nextOf, PAGE, paging, sure } from "./client.js";
 import {
-  address, ago, button, card, choice, code, count, goTo, heading, link, make, nothing, place, problem, quiet, since, table, tag, text,
+  address, ago, card, choice, code, count, goTo, heading, link, make, nothing, place, problem, quiet, since, table, tag, text,
 } from "./elements.js";
 import { bytes, counted } from "./model.js";
-import { addLink, publish, removeLink } from "./topic_forms.js";
+import { action } from "./rights.js";
+import { addLink, drawPublish, removeLink } from "./topic_forms.js";
 
 const OPEN_MAX = 12; // branches
 const PAYLOAD_SHOWN = 1024 * 1024;
@@ -25,7 +26,7 @@ export const linksIn = (reply) => (reply instanceof Error ? [] : reply.map(field
 // Where the topic's readings go, or the button that has them stored.
 export function drawStoring(topic, links, style) {
   const [, , name] = links.map((one) => one.link).find(([filter, kind]) => kind === "SERIES" && matches(filter, topic)) ?? [];
-  return name === undefined ? button("Store as series", () => addLink(topic), style)
+  return name === undefined ? action(["MQTT", "LINK", "topic", "SERIES", "name"], "Store as series", () => addLink(topic), style)
     : quiet(["stored as ", name ? goTo("series", { match: name }, code(name)) : goTo("series", {}, "series")]);
 }
 
@@ -35,7 +36,7 @@ function rowOfLink({ link: words, state, failed, unread }) {
     code(words[0]), code(words.slice(1).map((word) => (word === "" ? '""' : word)).join(" ")), tag(state === "ok" ? "good" : "bad", state),
     troubles.map(([what, tally]) => make("div", "", `${count(tally.count)} ${what}. `,
       quiet([`The last, ${since(tally.time)}, on `, text(tally.topic), ": ", text(tally.reason)]))),
-    button("Remove", () => removeLink(words), "small"),
+    action(["MQTT", "UNLINK", ...words.slice(0, 3)], "Remove", () => removeLink(words), "small"),
   ];
 }
 
@@ -76,7 +77,7 @@ function drawLevel(branch, levels, open) {
 async function drawWhole(topic, links) {
   const reply = await ask(["MQTT", "TOPICS", topic, "WHOLE"]).catch((error) => error), entry = Array.isArray(reply) && fieldsOf(reply);
   return card("full detail", null,
-    heading(text(topic), drawStoring(topic, links), button("Publish here", () => publish(topic)), link({ topic: null }, "Close")),
+    heading(text(topic), drawStoring(topic, links), drawPublish("Publish here", topic), link({ topic: null }, "Close")),
     reply instanceof Error ? problem(reply) : !entry ? nothing("Nothing is retained here, and nothing has come yet.") : [
       nothing(notesOf(entry)), make("div", "block", code(entry.payload, PAYLOAD_SHOWN)),
       entry.size > entry.payload.length && problem(new Error("The node has kept only the beginning of so large a message: skein sub shows all of the next.")),
@@ -93,7 +94,7 @@ export async function topics(state) {
   return {
     title: "Topics",
     detail: "What is retained, and what has been published in the cluster since somebody opened this view.",
-    buttons: button("Publish", () => publish(root)),
+    buttons: drawPublish("Publish", root),
     fields: [{ name: "branch", label: "Branch, such as plant/hall2/" }],
     cards: [
       state.topic && await drawWhole(state.topic, links),

@@ -4,18 +4,22 @@ import { clients } from "./clients.js";
 import { connectors } from "./connectors.js";
 import { devices } from "./devices.js";
 import { address, decode, encode, make, problem, update } from "./elements.js";
+import { home } from "./home.js";
 import { keys } from "./keys.js";
+import { alarms } from "./past_alarms.js";
 import { drawPlots } from "./plot.js";
 import { refusals } from "./refusals.js";
+import { removeForbidden } from "./rights.js";
 import { rules } from "./rules.js";
 import { series } from "./series.js";
 import { site } from "./site.js";
 import { topics } from "./topics.js";
 import { uplinks } from "./uplinks.js";
+import { users } from "./users.js";
 
 const INTERVAL_MS = 2000;
 
-const views = new Map(Object.entries({ site, devices, clients, refusals, topics, series, rules, uplinks, connectors, keys }));
+const views = new Map(Object.entries({ home, alarms, users, site, devices, clients, refusals, topics, series, rules, uplinks, connectors, keys }));
 const [headline, search, content] = ["headline", "search", "content"].map((id) => document.getElementById(id));
 const settled = new WeakMap(); // what the address has for a field; what is typed over that stays
 let shown = null; // a place
@@ -27,14 +31,20 @@ function drawField({ name, label, options }) {
 }
 
 function draw({ tone = "none", title, detail, buttons, fields = [], verb = "Search", cards }, state) {
-  update(headline, [make("h1", tone, title), make("p", "quiet", detail), make("div", "buttons", buttons)]);
+  update(headline, [make("h1", tone, title), make("p", "quiet", detail), buttons]);
   update(search, fields.length ? [...fields.map(drawField), make("button", "", verb)] : []);
   for (const { name, options } of fields) {
     const field = search.elements[name], value = decode(state[name] ?? options?.[0] ?? "");
     if (settled.get(field) !== value) field.value = value;
     settled.set(field, value);
   }
-  if (cards) update(content, cards.flat().filter(Boolean));
+  if (cards) update(content, [...cards.children]);
+}
+
+async function read({ view, state }) {
+  const drawn = await views.get(view)(state), buttons = make("div", "buttons", drawn.buttons), cards = make("div", "", drawn.cards);
+  await removeForbidden(buttons, cards);
+  return { ...drawn, buttons, cards: drawn.cards && cards };
 }
 
 // The next request waits for this one, and the longer for a node that is slow.
@@ -43,7 +53,7 @@ async function refresh(mine, first) {
   clearTimeout(timer);
   [busy, outdated] = [mine, false];
   if (first || !document.hidden) {
-    const view = await views.get(mine.view)(mine.state).catch((error) => error);
+    const view = await read(mine).catch((error) => error);
     if (shown !== mine) return;
     const failed = view instanceof Error;
     if (failed) update(headline, [make("h1", "warn", "This cannot be shown"), problem(view)]);

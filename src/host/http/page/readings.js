@@ -1,0 +1,103 @@
+// The readings of devices: which each has, and their present values. They are the series of its entities, and all
+// others that have the label device=ID.
+import { askAll, askEvery, fieldsOf, sure } from "./client.js";
+import { now, timeOf } from "./clock.js";
+import { descriptionOf, rounded } from "./description.js";
+import { goTo, make, problem, quiet, since, text } from "./elements.js";
+import { drawOrder, drawSwitch, wordsToSend } from "./switches.js";
+
+const LISTED_MS = 10000, TREND_MS = 30000; // how often those are read
+const TREND_STEPS = 48, TREND_STEP_MS = 18e5;
+
+// What people look for first, and what a device says about itself. A series that nobody has described has only its name.
+const LEADING = [/leak|smoke|door|window|contact|lock|motion|occupancy/i, /temp/i, /humid/i, /power/i, /energy/i];
+const HOUSEKEEPING = /(^|[_.:])(device|sys|wifi|mqtt|cloud|rssi|linkquality|uptime|heap|ts|id)([_.:]|$)/i;
+
+const nameOf = (key) => key.split("{")[0];
+
+// Commands take a key with its space's prefix, and the page of series takes the two apart.
+export function placeOf(key, spaces) {
+  const home = spaces.filter(({ prefix }) => prefix && key.startsWith(prefix)).sort((a, b) => b.prefix.length - a.prefix.length)[0];
+  return { space: home?.name ?? "default", key: key.slice(home?.prefix.length ?? 0) };
+}
+
+function rankOf({ key, entity, housekeeping }) {
+  const index = LEADING.findIndex((pattern) => pattern.test(nameOf(key)));
+  return housekeeping ? LEADING.length + 1 : wordsToSend(entity).length ? -1 : index < 0 ? LEADING.length : index;
+}
+
+// A site below level 5 has no entities. An entity's series may be that of an older link, and then lacks the label.
+function listOf(id, found, listed) {
+  const keys = new Set(sure(found)), entities = Array.isArray(listed) ? listed.map(fieldsOf) : [];
+  const known = entities.filter((entity) => entity.series && (entity.heard || (wordsToSend(entity).length && !entity.source.startsWith("profile:"))));
+  for (const { series } of known) keys.delete(series);
+  const readings = [...known.map((entity) => ({ id, key: entity.series, entity, housekeeping: entity.housekeeping > 0 })),
+    ...[...keys].map((key) => ({ id, key, housekeeping: HOUSEKEEPING.test(nameOf(key)) }))];
+  return { readings: readings.sort((a, b) => rankOf(a) - rankOf(b) || (a.key < b.key ? -1 : 1)), unread: entities.filter((entity) => entity.problem) };
+}
+
+// For each device its `readings`, the most telling first, and the entities that are `unread`.
+export async function listReadings(ids, everyMs = LISTED_MS) {
+  const replies = await askEvery(everyMs, ids.flatMap((id) => [["TS.QUERYINDEX", `device="${id}"`], ["DEVICE", "ENTITIES", id]]));
+  return ids.map((id) => listOf(id, ...replies.splice(0, 2)));
+}
+
+// Adds to each its description, its newest sample, the last day, and the order that it was last given.
+export async function readValues(readings) {
+  const to = now() - (now() % TREND_MS), from = to - (to % TREND_STEP_MS) - (TREND_STEPS - 1) * TREND_STEP_MS;
+  const switched = [...new Set(readings.filter(({ entity }) => wordsToSend(entity).length).map(({ id }) => id))];
+  const described = (await askEvery(LISTED_MS, readings.map(({ key }) => ["TS.INFO", key, "DESCRIPTION"]))).map((reply, at) => descriptionOf(reply, readings[at].entity));
+  const [newest, trends, orders] = await Promise.all([askAll(readings.map(({ key }) => ["TS.GET", key])),
+    askEvery(TREND_MS, readings.map(({ key }) => ["TS.RANGE", key, from, to, "AGGREGATION", "mean", TREND_STEP_MS, "NOTES"])),
+    askAll(switched.map((id) => ["DEVICE", "ORDERS", id]))]);
+  const given = orders.filter(Array.isArray).flatMap((reply) => fieldsOf(reply).orders.map(fieldsOf));
+  return Promise.all(readings.map(async (one, at) => {
+    const [time, value] = Array.isArray(newest[at]) ? newest[at] : [], [rows, notes] = Array.isArray(trends[at]) ? trends[at] : [[], []];
+    const hasNewWord = described[at].type === "state" && time !== undefined && !described[at].words?.[value];
+    return {
+      ...one, time, value, failure: newest[at] instanceof Error && !wordsToSend(one.entity).length && newest[at],
+      description: hasNewWord ? descriptionOf((await askAll([["TS.INFO", one.key, "DESCRIPTION"]]))[0], one.entity) : described[at],
+      isOld: (!rows.length && time < from) || notes.some(([kind, start, end]) => kind === "gap" && start >= time && end >= to),
+      trend: rows.map(([start, mean]) => [(start - from) / TREND_STEP_MS, Number(mean)]).filter(([, mean]) => Number.isFinite(mean)),
+      order: given.find(({ id, point }) => id === one.id && point === one.entity?.key),
+    };
+  }));
+}
+
+// ---- Drawing ----
+
+// A line for a gauge, steps for a state, and for a meter bars of how fast it has risen.
+function drawTrend({ trend, description: { type, hold, unit } }) {
+  const follows = (index) => trend[index - 1]?.[0] === trend[index][0] - 1, isMeter = type === "counter";
+  const points = isMeter ? trend.map(([x, mean], index) => [x, follows(index) ? Math.max(0, mean - trend[index - 1][1]) : 0])
+    : trend.map(([x, mean]) => [x, type === "state" ? Math.ceil(mean) : mean]);
+  const values = [...points.map(([, value]) => value), ...(type === "state" ? [0, 1] : [])], low = Math.min(...values), high = Math.max(...values);
+  const yOf = (value) => (high - low > Math.abs(high) * 1e-9 ? (high / 2 - value / 2) / (high / 2 - low / 2) : isMeter ? 1 : 0.5).toFixed(2);
+  const d = points.map(([x, value], index) => (isMeter ? `M${x},1V${yOf(value)}` : !follows(index) ? `M${x},${yOf(value)}h.1`
+    : type === "state" || hold === "change" ? `H${x}V${yOf(value)}` : `L${x},${yOf(value)}`)).join("");
+  const colour = type === "state" ? 5 : /^[kM]?(W|Wh|V|A)$/.test(unit) ? 1 : unit === "%" ? 2 : 0;
+  return make("svg", { class: `trend line-${colour}${isMeter ? " bars" : ""}`, viewBox: `0 0 ${TREND_STEPS} 1`, preserveAspectRatio: "none", "aria-hidden": true }, make("path", { d }));
+}
+
+const plainTitleOf = ({ key, description }) => description.title || nameOf(key).replaceAll("_", " ").replace(/^[a-z]/, (first) => first.toUpperCase());
+
+// Readings of one title are told apart by their other labels.
+function titleAmong(one, all) {
+  const labels = [...one.key.matchAll(/[{,](?!device=)[^=]*=([^,}]*)/g)].map(([, value]) => value);
+  return [plainTitleOf(one), ...(all.some((other) => other !== one && plainTitleOf(other) === plainTitleOf(one)) ? labels : [])].join(" ");
+}
+
+function drawValue({ value, description: { unit, words = [] } }) {
+  if (value === undefined) return quiet("–");
+  return words[value] ? make("b", "", text(words[value])) : [make("b", "", rounded(value)), unit && [" ", quiet(text(unit))]];
+}
+
+// The values of a lost device are all out of date.
+export const drawReadings = (readings, spaces, device) => readings.map((one) => {
+  const { key, time, failure } = one, title = titleAmong(one, readings), isOld = time !== undefined && (one.isOld || device.presence === "lost");
+  const age = time === undefined ? !failure && "no value yet" : time > now() + 6e4 ? `at ${timeOf(time)}` : since(time);
+  return make("div", isOld ? "present old" : "present",
+    make("div", "", goTo("series", placeOf(key, spaces), text(title, 80)), make("small", isOld ? "toned warn" : "quiet", isOld && "out of date, ", age)),
+    drawTrend(one), make("div", "value", make("span", "", drawValue(one)), drawSwitch(one, `${device.name || device.id}: ${title}`)),
+    drawOrder(one), failure && problem(failure));
+});

@@ -1,0 +1,36 @@
+// Switching a device. A press gives an order, and the switch moves only when the device reports that it has followed.
+import { now } from "./clock.js";
+import { actAtOnce, openForm } from "./dialog.js";
+import { decode, encode, make, text } from "./elements.js";
+import { action } from "./rights.js";
+
+const CONFIRMED_SHOWN_MS = 30000, FAILED_SHOWN_MS = 864e5;
+
+export const wordsToSend = (entity) => (entity?.command && !entity.disabled ? entity.sends.map(([word]) => word) : []);
+
+// Only what is on or off moves at one touch. A lock or a set-point asks first.
+export function drawSwitch({ id, entity, value }, title) {
+  const words = wordsToSend(entity), needs = ["DEVICE", "DESIRE", id, "{}"];
+  const order = (wanted, act) => act(["DEVICE", "DESIRE", id, encode(JSON.stringify({ [entity.key]: wanted }))]).then(() => "");
+  if (words.length === 2 && words.includes("on") && words.includes("off") && value !== undefined) {
+    const isOn = Number(value) === 1, wanted = isOn ? "off" : "on";
+    const one = action(needs, "", () => actAtOnce({ title: text(title), verb: `Switch ${wanted}`, run: (_, act) => order(wanted, act) }), "switch");
+    for (const pair of [["role", "switch"], ["aria-checked", isOn], ["aria-label", decode(title)]]) one.setAttribute(...pair);
+    return one;
+  }
+  const isNumber = words.includes("*");
+  const field = isNumber ? { value, attributes: { type: "number", step: "any", required: "" } } : { options: words.map((word) => [decode(word), text(word)]) };
+  return words.length > 0 && action(needs, "Set", () => openForm({
+    title: text(title), verb: "Set", fields: [{ name: "wanted", label: "Set it to", ...field }],
+    run: ({ wanted }, act) => order(isNumber ? Number(wanted) : decode(wanted), act),
+  }), "small");
+}
+
+export function drawOrder({ order }) {
+  if (!order) return false;
+  const { state, why, given } = order, wanted = text(order.value.replace(/^"(.*)"$/, "$1")), age = now() - given;
+  const line = (tone, ...words) => make("p", { class: `order toned ${tone}`, role: "status" }, words);
+  if (state === "confirmed") return age < CONFIRMED_SHOWN_MS && line("good", "The device has followed");
+  if (["given", "writing"].includes(state)) return line("warn", "Switching to ", wanted, state === "given" ? " once the device is back" : "…");
+  return age < FAILED_SHOWN_MS && line("bad", "Not switched to ", wanted, ": ", text(why || state));
+}

@@ -1,0 +1,229 @@
+// An owner's first week, in Berlin. Only the devices are outside the page. Started by dashboard-home.py.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { call, callAll, KWH_AN_HOUR, MARKUP, openHouse, until } from "./house.mjs";
+import { DESKTOP, finish, openTab, PHONE, setup } from "./scenes.mjs";
+
+const { http, password, hook, devices, onPhone, thorough } = setup, base = `http://127.0.0.1:${http}/`, size = onPhone ? PHONE : DESKTOP;
+const { page, press, fill, submit, logIn, shows, go, rows, snap, photograph, audit, play } = await openTab(size, { timezoneId: "Europe/Berlin", locale: "de-DE" });
+
+const BOARD = "Strom & Wärme", passwords = {};
+const within = (selector, words) => `${selector}:has-text("${words}")`;
+let house;
+
+async function look(name, audited = thorough) {
+  if (!audited) return snap(`${devices}-${name}`);
+  await photograph(`${devices}-${name}`, "light", "dark", audited);
+  await page.setViewportSize(size);
+}
+
+async function openDevice(name) {
+  await go("Home");
+  await go(name, ".places");
+  await shows("h1", name);
+}
+
+async function saved(scope) {
+  const [file] = await Promise.all([page.waitForEvent("download"), press("CSV", scope)]);
+  return readFileSync(await file.path(), "utf8").split("\r\n").slice(0, -1);
+}
+
+async function presentValues() {
+  await page.goto(base);
+  await logIn("admin", password);
+  await shows("#content", "From a sensor to an alarm");
+  house = await openHouse();
+  await page.reload();
+  await rows(".device", Math.min(devices, 24));
+  await shows(".place", /^Living roomHeaterSwitch.*onPower.* ago807.6 W/);
+  await shows(".device", /^FreezerTemperature[^L]*-18.5 °C$/);
+  await shows(".present.old", /^Temperatureout of date, 6.h ago/);
+  await rows(".present.old", 1);
+  await shows(".present", `7 ${MARKUP}`);
+  await look("home", true);
+  if (!onPhone) await snap("picture", { clip: { x: 40, y: 0, width: 1200, height: 776 } });
+}
+
+async function search() {
+  if (devices > 24) {
+    await go("Next page", "#content");
+    await shows("#content", `Devices 25 to 48 of ${devices}`);
+    await look("second-page");
+  }
+  for (const [tab, label, found] of [["Devices", "Search devices", "tbody tr"], ["Home", "Device or place", ".device"]]) {
+    await go(tab);
+    await page.getByLabel(label).fill("living");
+    await page.keyboard.press("Enter");
+    await rows(found, 3);
+  }
+}
+
+// The switch stays where it is until the device reports.
+async function switches() {
+  const heater = page.getByRole("switch", { name: "Heater: Switch" });
+  await heater.tap();
+  await shows(".order", "Switching to off");
+  await until(() => house.commands.includes("Heater OFF"));
+  assert.ok(await heater.isChecked());
+  await house.report("Heater", { relay: "OFF", power: 0 });
+  await page.getByRole("switch", { name: "Heater: Switch", checked: false }).waitFor();
+  await rows(".order:not(.good)", 0);
+  await go("Heater", ".places");
+  await rows(".reading .word", 2);
+  await press("Edit");
+  await submit("Save", { Place: "Attic" });
+  await shows("#headline", "Attic");
+  await look("device");
+}
+
+// The clocks go back in October, so one of its days has 25 hours.
+async function energy() {
+  const today = new Date(), year = today.getUTCFullYear() - (today.getUTCMonth() < 10 ? 1 : 0), meter = within(".reading", "Energy");
+  await openDevice("Main meter");
+  await press("Dates");
+  await submit("Show", { "First day": `${year}-10-01`, "Last day": `${year}-10-31` });
+  await shows(".legend", `${(31 * 24 + 1) * KWH_AN_HOUR} kWh in all, by the day`);
+  const [head, ...days] = await saved(meter), longest = 31 - new Date(Date.UTC(year, 9, 31)).getUTCDay();
+  assert.match(head, /^\ufeff"day \(Europe\/Berlin\)";"Energy .* \(kWh\)";"note"$/);
+  assert.deepEqual(days, Array.from({ length: 31 }, (_, index) => `${year}-10-${String(index + 1).padStart(2, "0")};${index + 1 === longest ? "12,5" : "12"};`));
+  await look("month");
+  await go("All", ".choices");
+  await shows(".legend", "by the month");
+  assert.ok((await saved(meter)).includes(`${year}-10-01;372,5;`));
+  await press("Pin", meter);
+  await submit("Pin", { Board: BOARD });
+}
+
+async function board() {
+  await openDevice(MARKUP);
+  assert.match((await saved(".reading"))[0], /;"'=<img src=""x"">/);
+  await press("Pin");
+  await submit("Pin", { Board: BOARD });
+  await page.goto(`${base}#series?query=sum(power)`);
+  await shows(".detail h2", "sum(power)");
+  await press("Pin");
+  await submit("Pin", { Board: BOARD });
+  await go("Home");
+  await go(BOARD, ".rooms");
+  await rows(".reading .legend", 3);
+  await look("board");
+  await press("Unpin", within(".reading", "img"));
+  await submit("Unpin");
+  await rows(".reading", 2);
+}
+
+async function receivers() {
+  await go("Connectors");
+  await press("Add a receiver");
+  await fill({ "Address of the topic": "my topic", Name: "phone" });
+  await press("Add", "dialog");
+  await shows("dialog .note", "The address is like");
+  await submit("Add", { "Address of the topic": hook });
+  await press("Add a receiver");
+  await page.getByLabel("Send by").selectOption("mail");
+  await fill({ "Mail server": new URL(hook).host, "User at": "me", "Its password": ' "a=b ', From: "site@example.org", Recipients: "a@example.org, b@example.org", Name: "post" });
+  await look("receiver");
+  await submit("Add");
+  await shows("tbody tr", /^postnotify\w+Node 1/); // its machine has accepted it, though no mail server answers there
+  await press("Remove", within("tr", "post"));
+  await submit("Remove");
+  await shows("tbody tr", /^phonenotifyready/);
+  await press("Test");
+  await press("Send", "dialog");
+  await shows("dialog", "The message was taken");
+  await press("Done", "dialog");
+}
+
+async function rules() {
+  await openDevice("Front door");
+  for (const [title, label] of [["Lock", "LOCKED"], ["Door", "closed"]]) {
+    await press("Add a rule", within(".reading", title));
+    await page.getByLabel("When it is").selectOption({ label });
+    await submit("Add the rule", { "Name of the rule": label });
+    await house.report("Front door", { lock: "LOCKED", door: "OFF" });
+    await until(() => call("ALARM", "LIST", label).length === 1);
+    call("RULE", "DROP", label);
+  }
+  await openDevice("Freezer");
+  await press("Add a rule");
+  await submit("Add the rule", { Above: "-10", Hysteresis: "1", "Name of the rule": "warm" });
+  await go("Rules");
+  await press("Edit", within("tr", "warm"));
+  assert.equal(await page.getByLabel("Hysteresis").inputValue(), "1");
+  await look("rule");
+  await submit("Save", { Above: "-15", Hysteresis: "2.1", "Text of the alarm": "The freezer thaws" });
+  await shows("tbody tr", /> -15clear at -17.1/);
+}
+
+// Saving a form that was not touched leaves any rule as it is.
+async function rulesStay() {
+  const definitions = [`WHEN "t < 2 or t > 8" CLEAR 3 7.5 PUBLISH t/t VALID -50 50 UNKNOWN OFF SAY "a\\nb" FOR 1001`, 'WHEN "a - b > 3" EVERY 1m', "WHEN a IDLE 10m STILL 1h",
+    'WHEN "a == 1"', 'WHEN "a > 3" CHANGE 10m', "DEVICES KIND pump", "WHEN a BELOW 0 FOR 1m", "EXTERNAL SEVERITY info", "HEALTH FOR 1h",
+    "SERIES FILTER k=t WINDOW 60000 AGGREGATION avg EVERY 30000 LATE 5 ABOVE 30 CLEAR 28 TO events MAXLEN 50 KEYS a* DESIRE d0 {} {}"];
+  const read = () => call("RULE", "LIST", "x").map((rule) => ({ ...rule, state: 0, unknown: 0, waiting: 0, alarms: 0, events: 0, inputs: 0, absent: 0, absent_series: 0 }));
+  callAll(definitions.map((words, index) => `RULE CREATE x${index} ${words}`));
+  const before = read();
+  assert.equal(before.length, definitions.length);
+  for (const { name } of before) {
+    await press("Edit", within("tr", name));
+    await submit("Save");
+  }
+  assert.deepEqual(read(), before);
+  callAll(before.map(({ name }) => `RULE DROP ${name}`));
+}
+
+async function users() {
+  await go("Users");
+  for (const [name, index] of [["guest", 0], ["anna", 1]]) {
+    await press("Add a user");
+    await fill({ Name: name });
+    await page.getByLabel("May").selectOption({ index });
+    await press("Add", "dialog");
+    passwords[name] = await page.locator("dialog code").textContent();
+    await press("Done", "dialog");
+  }
+  await look("users");
+}
+
+async function become(name) {
+  await page.getByText("Log out").click();
+  await logIn(name, passwords[name]);
+}
+
+async function viewer() {
+  await house.report("Freezer", { temperature: -9 });
+  await become("guest");
+  const pages = [["home", "The freezer thaws"], ["devices?id=d15", "Twin"], ["rules", "clear at"], ["connectors", "phone"], ["series", "Newest"], ["users", "permissions"]];
+  for (const [address, words] of pages) {
+    await page.goto(`${base}#${address}`);
+    await shows("#content", words);
+    const buttons = await page.locator("#headline button, #content button").allTextContents();
+    assert.deepEqual(buttons.filter((name) => !["CSV", "Dates"].includes(name)), [], address);
+    if (thorough) await audit(address);
+  }
+}
+
+// A notification's link opens in a tab of its own, which needs no second login.
+async function alarm() {
+  await become("anna");
+  await go("Home");
+  await page.getByRole("switch", { name: "Lathe" }).tap();
+  await until(() => house.commands.includes("Lathe ON"));
+  await house.report("Lathe", { relay: "ON" });
+  const link = `${base}#alarms?rule=warm&id=${call("ALARM", "LIST", "warm")[0].id}`, other = await page.context().newPage();
+  await other.goto(link);
+  await other.getByText("This alarm is firing").waitFor();
+  await other.close();
+  await page.goto(link);
+  await shows("h1", "This alarm is firing");
+  await press("Acknowledge");
+  await submit("Acknowledge", { Comment: "door shut" });
+  await house.report("Freezer", { temperature: -18 });
+  await shows("h1", "This alarm is over");
+  await look("alarm");
+  await go("Alarms");
+  await shows(".past tr", /^The freezer thawswarm.*anna: door shut$/);
+  await look("past");
+}
+
+await finish(play([presentValues, search, switches, energy, board, receivers, rules, rulesStay, users, viewer, alarm]).finally(() => house?.close()));
