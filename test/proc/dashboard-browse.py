@@ -89,7 +89,8 @@ def reads_only(site, port):
            (200, b"$2\r\n\xff\0\r\n-WRONGTYPE Operation against a key holding the wrong kind of value\r\n+none\r\n"))
     for lines in ([], [""], ["DEL large"], ["TYPE a", "DEL large"], ["MQTT PUBLISH a b"], ["MQTT"], ["DEVICE EXPORT"], ['TYPE "a'], ["TYPE a"] * 65,
                   ["*2\r\n$3\r\nDEL\r\n$5\r\nlarge\r"], ["*1000000000\r"], ["NODE QUERY ALL PARTIAL TIMEOUT 9 DEVICE EXPORT"],
-                  ["NODE QUERY ALL PARTIAL TIMEOUT"], ["NODE QUERY ALL PARTIAL TIMEOUT 9"], ["NODE LEVEL RAISE"], ["ACL LIST"], ["CONFIG GET *"], ["CONFIG SET mqtt-port"]):
+                  ["NODE QUERY ALL PARTIAL TIMEOUT"], ["NODE QUERY ALL PARTIAL TIMEOUT 9"],
+                  ["NODE LEVEL RAISE"], ["ACL LIST"], ["CONFIG GET *"], ["CONFIG SET mqtt-port"]):
         expect(browse(port, *lines)[0], 400)
     expect(browse(port, *["STRLEN large"] * 64), (200, b":2000000\r\n" * 64))
     expect(browse(port, "GETRANGE large 0 -1")[0], 413)

@@ -38,7 +38,7 @@ def first_week(devices, on_phone):
         play("home.mjs", {"http": site.http_port(), "redis": site.port(1), "mqtt": site.mqtt_port(1), "password": ADMIN["SKEIN_PASS"],
                           "hook": hook.url("topic"), "devices": devices, "onPhone": on_phone, "thorough": bool(LONG)})
         check(any(b"Alarms reach you" in request.body for request in hook.at("topic", 1)), "the test has not come")
-        check(re.search(r"^skein board add 'Strom & Wärme' reading .*energy.* query 'sum\(power\)'$", site.skein("site", "export"), re.M), "no board is exported")
+        check(re.search(r"^skein board add 'Strom & Wärme' reading .*energy.* query 'sum\(power\)'$", site.skein("site", "export"), re.M), "no board")
         same_as_by_the_shell(site, hook)
 
 

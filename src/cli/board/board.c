@@ -1,14 +1,14 @@
-// skein board: the dashboard's boards (wire/boards.h), for scripts and the site's file.
+// skein board: the dashboard's boards (base/boards.h), for scripts and the site's file.
 #include "cli/board/board.h"
 
 #include <stdio.h>
 
+#include "base/boards.h"
 #include "base/text.h"
 #include "base/words.h"
 #include "kit/action.h"
 #include "kit/output.h"
 #include "kit/spelling.h"
-#include "wire/boards.h"
 
 static bool is_kind(sk_slice word)
 {

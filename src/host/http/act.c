@@ -1,7 +1,7 @@
 #include "host/http/act.h"
 
+#include "base/boards.h"
 #include "host/http/browse.h"
-#include "wire/boards.h"
 
 static const struct {
     char name[12], subcommand[12];

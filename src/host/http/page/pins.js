@@ -1,4 +1,4 @@
-// Pinning readings and queries to boards. src/wire/boards.h says how they are stored.
+// Pinning readings and queries to boards. src/base/boards.h says how they are stored.
 import { ask } from "./client.js";
 import { now } from "./clock.js";
 import { openForm } from "./dialog.js";

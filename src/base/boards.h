@@ -5,8 +5,8 @@
 //     BOARD <tab> query <tab> PROMQL
 //
 // A board exists while it has a pin. Two people who pin at once therefore never undo each other's change.
-#ifndef SK_WIRE_BOARDS_H
-#define SK_WIRE_BOARDS_H
+#ifndef SK_BASE_BOARDS_H
+#define SK_BASE_BOARDS_H
 
 #define SK_BOARDS_KEY "skein:boards"
 
