@@ -38,7 +38,7 @@ async function journey({ page, press, fill, submit, shows, go, snap }, name) {
   await snap(`${name}-6-device`);
   await go("Site");
   await shows("h1", "1 alarm firing");
-  await shows(".alarm", "is at -11.5");
+  await shows(".alarm", `Cellar ${MARKUP}: temp is -11.5`);
   await snap(`${name}-7-alarm`);
   const { height } = await page.getByRole("button", { name: "Acknowledge" }).boundingBox();
   assert.ok(name !== "phone" || height >= 44, "the button is too small for a finger");
