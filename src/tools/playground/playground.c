@@ -68,6 +68,10 @@ static bool all_serve(const playground *ground)
     return true;
 }
 
+static const char *const new_settings[] = {"SPACE ALTER default OPTION promql sensors",
+                                           "DEVICE ADOPT HOMEASSISTANT READINGS", "DEVICE ADOPT HOMIE READINGS"};
+enum { NEW_SETTINGS = sizeof new_settings / sizeof *new_settings, SETTING_WORDS_MAX = 6 };
+
 // A write that leaves no trace: removing a key that is not there is ordered and answered like any other. Before that,
 // a new playground chooses the arithmetic that skein-setup chooses.
 static void probe(playground *ground, sk_ns now)
@@ -81,11 +85,11 @@ static void probe(playground *ground, sk_ns now)
     const playground_node *node = &ground->nodes[leader->id - 1];
     sk_remote_close(&ground->prober);
     if (sk_remote_start(&ground->prober, &node->poller.endpoint)) return;
-    sk_slice argv[] = {sk_slice_text("DEL"), sk_slice_text("skein:playground:probe")};
-    sk_slice choice[] = {sk_slice_text("SPACE"),  sk_slice_text("ALTER"),  sk_slice_text("default"),
-                         sk_slice_text("OPTION"), sk_slice_text("promql"), sk_slice_text("sensors")};
-    if (ground->is_new) sk_remote_request(&ground->prober, sizeof choice / sizeof *choice, choice);
-    else sk_remote_request(&ground->prober, 2, argv);
+    sk_slice line = sk_slice_text(ground->is_new ? new_settings[ground->settings_made] : "DEL skein:playground:probe");
+    sk_slice argv[SETTING_WORDS_MAX];
+    size_t argc = 0;
+    while (argc < SETTING_WORDS_MAX && sk_text_next_word(&line, &argv[argc])) argc++;
+    sk_remote_request(&ground->prober, argc, argv);
     ground->probe_deadline = now + 2 * SK_S;
 }
 
@@ -95,9 +99,9 @@ static void on_probe(playground *ground, short events)
     if (sk_remote_ready(&ground->prober, events) == 0) {
         int found = sk_remote_next(&ground->prober, &reply);
         if (found == 0) return;
-        // A skeind of an older release refuses the option for good.
+        // A skeind of an older release refuses these settings for good.
         if (found == 1 && (reply->type != SK_RESP_FAILURE || sk_text_begins(reply->text, sk_slice_text("ERR"))))
-            ground->is_new = false;
+            ground->is_new = ground->is_new && reply->type != SK_RESP_FAILURE && ++ground->settings_made < NEW_SETTINGS;
         if (found == 1 && reply->type == SK_RESP_INTEGER) {
             ground->written = true;
             ground->written_at = sk_client_now();

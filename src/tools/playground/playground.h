@@ -66,7 +66,8 @@ typedef struct playground {
 
     // readiness
     bool ready;
-    bool is_new;  // it was founded by this start, and has not yet chosen sensors' arithmetic
+    bool is_new; // it was founded by this start, and lacks some of a new site's settings
+    size_t settings_made;
     bool written; // a write has succeeded
     sk_ns written_at;
     sk_remote prober;     // sends that write

@@ -105,7 +105,8 @@ static void forget_switching(sk_keyspace *keyspace)
 void sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
 {
     forget_switching(keyspace);
-    if (!sk_device_table(keyspace)->count || (!has_rules && !has_orders(keyspace))) return;
+    bool is_empty = sk_device_table(keyspace)->count == sk_device_row_count(keyspace, SK_DEVICE_ROWS(ADOPTION));
+    if (is_empty || (!has_rules && !has_orders(keyspace))) return;
     sk_mqtt_change change;
     sk_mqtt_change_begin(&change, keyspace);
     sk_device_row_put(keyspace, WHOLE_SITE, (sk_slice){0}, 0);
