@@ -26,7 +26,7 @@ series set 't*' --unit K; series set; series list --long; series set 't*' --drop
 series downsample 'q*' keep avg 1h 1y; series downsample
 rule add warm 't > 100'; rule list; rule show warm; rule set warm --unknown 5m; alarm list; alarm quiet warm x 1h; alarm quiet; alarm history; rule remove warm
 device add pump; device list; device show pump; device stats; device costs; device orders; device release; device discard
-device export; device remove pump; undo --list
+device discover; device reading pump absent on -> 1; device export; device remove pump; undo --list
 board add Hall query t; board list; board show Hall; board remove Hall
 user add ann --viewer; user list; user show ann; user password ann; user remove ann
 connector kinds; connector add usb backup --to /absent --passphrase-file in.csv; connector list; connector show usb; connector remove usb

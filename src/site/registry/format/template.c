@@ -252,13 +252,16 @@ static template_term read_atom(rendering *in)
     return in->input->value.size > TEXT_MAX ? of_kind(FAILED) : of_text(in->input->value);
 }
 
-static void read_arguments(rendering *in, template_term arguments[2])
+// Returns whether there are two.
+static bool read_arguments(rendering *in, template_term arguments[2])
 {
     arguments[0] = arguments[1] = of_kind(UNDEFINED);
-    if (!take(in, "(") || take(in, ")")) return;
+    if (!take(in, "(") || take(in, ")")) return false;
     arguments[0] = read_expression(in);
-    if (take(in, ",")) arguments[1] = read_expression(in);
+    bool has_two = take(in, ",");
+    if (has_two) arguments[1] = read_expression(in);
     expect(in, ")");
+    return has_two;
 }
 
 static template_term with_case(rendering *in, sk_slice text, uint8_t from)
@@ -281,17 +284,27 @@ static template_term filter_number(sk_slice name, const template_term *term, dou
     return of_number(sk_text_is_among(name, "abs") ? fabs(number) : number);
 }
 
+// A text that would be cut is no reading, so only the length matters.
+static template_term read_truncation(rendering *in, const template_term *term)
+{
+    expect(in, "(");
+    template_term arguments = read_cells(in, LIST, ")"), first = of_number(0);
+    return (double)term->text.size <= look_up(in, &arguments, &first).number ? *term : of_kind(FAILED);
+}
+
 static template_term read_filter(rendering *in, const template_term *term)
 {
     sk_slice name = take_name(in);
+    if (sk_text_is_among(name, "truncate")) return read_truncation(in, term);
     template_term arguments[2];
-    read_arguments(in, arguments);
+    bool has_two = read_arguments(in, arguments);
     if (sk_text_is_among(name, "default d"))
         return term->kind == UNDEFINED || (is_true(&arguments[1]) && !is_true(term)) ? arguments[0] : *term;
-    if (arguments[1].kind != UNDEFINED) return give_up(in);
+    if (has_two) return give_up(in);
     if (sk_text_is_among(name, "int float round abs")) return filter_number(name, term, arguments[0].number);
     if (!sk_text_is_among(name, "is_defined string trim lower upper")) return give_up(in);
     if (term->kind == FAILED || sk_text_is_among(name, "is_defined")) return *term;
+    if (term->kind >= JSON) return *term; // which is no reading in any spelling
     sk_slice text = text_of(in, term);
     if (sk_text_is_among(name, "lower upper")) return with_case(in, text, name.data[0] == 'l' ? 'A' : 'a');
     return of_text(sk_text_is_among(name, "trim") ? sk_text_trim(text) : text);
@@ -322,9 +335,9 @@ static template_term read_factor(rendering *in)
         if (take(in, ".")) {
             term = read_member(in, &term);
         } else if (take(in, "[")) {
-            template_term key = read_expression(in);
+            template_term key = take(in, "-") ? give_up(in) : read_expression(in);
             expect(in, "]");
-            term = key.number < 0 ? give_up(in) : look_up(in, &term, &key);
+            term = look_up(in, &term, &key);
         } else if (take(in, "|")) {
             term = read_filter(in, &term);
         } else {
@@ -499,7 +512,7 @@ enum sk_rendered sk_template_render(sk_slice template, sk_template_input *input,
     sk_arena_deinit(&in.arena);
     if (in.is_unknown) return SK_RENDERED_UNKNOWN;
     if (in.saw_json && !in.saw_value) return in.saw_null ? SK_RENDERED_NULL : SK_RENDERED_ABSENT;
-    return in.has_failed ? SK_RENDERED_NULL : SK_RENDERED_TEXT;
+    return in.has_failed ? SK_RENDERED_FAILED : SK_RENDERED_TEXT;
 }
 
 bool sk_template_is_understood(sk_slice template)

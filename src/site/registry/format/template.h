@@ -3,7 +3,7 @@
 //     statements   {{ }}, {% if %}, {% elif %}, {% else %}, {% endif %}, {% set %}
 //     values       value, value_json, numbers, strings, true, false, none, [lists], {tables}, .name, [index], .get()
 //     operators    + - * /, comparisons, in, not, and, or, A if B else C, is [not] defined|none|number
-//     filters      default int float round abs string lower upper trim is_defined
+//     filters      default int float round abs string lower upper trim truncate is_defined
 //
 // There are no loops, and every branch is evaluated. So one pass finds all that is not understood, whatever the message.
 // Entries are applied by these results: a later level may understand more, but nothing may change.
@@ -26,7 +26,8 @@ sk_template_input sk_template_input_of(sk_slice payload);
 enum sk_rendered {
     SK_RENDERED_TEXT,
     SK_RENDERED_ABSENT,
-    SK_RENDERED_NULL,    // those members are null, or nothing can be calculated from them
+    SK_RENDERED_NULL,    // those members are null
+    SK_RENDERED_FAILED,  // no text can be made of them
     SK_RENDERED_UNKNOWN, // the template is not understood
 };
 

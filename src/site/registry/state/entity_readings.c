@@ -227,6 +227,7 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     sk_description description = exists ? sk_description_of(series.description) : (sk_description){0};
     const sk_description *stored = exists ? &description : NULL;
     entity_value value = {.kind = VALUE_UNREADABLE};
+    if (rendered == SK_RENDERED_FAILED) all->loss = "a template makes neither a number nor a word of it";
     if (rendered == SK_RENDERED_TEXT) value = interpret(all, entity, stored, sk_text_trim(sk_buffer_slice(&all->text)));
     if (value.kind == VALUE_NONE || (!exists && (value.kind != VALUE_READ || is_left_to_link(all, entity, value))))
         return;
