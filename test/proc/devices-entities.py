@@ -73,7 +73,8 @@ def odd_values(site, client):
     for values in {"temperature": None, "water_leak": None}, {"temperature": "21,5", "water_leak": "maybe", "count": "many"}, {}:
         odd.report(**values)
     say(client, "zigbee2mqtt/odd", "no JSON")
-    expect(site.stored(odd.id), {"temperature": [20], "water_leak": ["on"], "count": [3], "meter": [1.234], "climate_action": ["heating"], "climate_setpoint": [19.5]})
+    expect(site.stored(odd.id), {"temperature": [20], "water_leak": ["on"], "count": [3], "meter": [1.234],
+                                 "climate_action": ["heating"], "climate_setpoint": [19.5]})
     found = site.entities(odd.id)
     expect([found["meter"][name] for name in ("name", "type", "unit", "hold")], [b"energy", b"counter", b"kWh", b"90s"])
     expect(len([key for key in found if key.startswith("note")]), 2)
@@ -103,7 +104,8 @@ def odd_values(site, client):
 def whole_devices(site, client):
     def announce(parts, ids=("rack",)):
         say(client, "homeassistant/device/rack/config", {"dev": {"ids": ids}, "~": "rack", "stat_t": "~/state", "cmps": parts}, True)
-    announce({"in": {"p": "sensor", "dev_cla": "temperature", "uniq_id": "t", "val_tpl": "{{ value_json.t | float / 10 }}"}, "fan": {"p": "fan", "cmd_t": "~/fan"}})
+    announce({"in": {"p": "sensor", "dev_cla": "temperature", "uniq_id": "t", "val_tpl": "{{ value_json.t | float / 10 }}"},
+              "fan": {"p": "fan", "cmd_t": "~/fan"}})
     say(client, "rack/state", {"t": "215"})
     announce({"inlet": {"p": "sensor", "dev_cla": "temperature", "uniq_id": "t", "stat_t": "~/t"}, "fan": {"p": "fan"}}, ("serial-7", "rack"))
     say(client, "rack/t", "22")
@@ -136,7 +138,7 @@ def commands_are_no_readings(site, client):
     site.do("MQTT", "PUBLISH", "devices/fridge/dial", "9")
     expect(site.keys("*=fridge*") + site.keys("*=shelf*"), ["cold{device=fridge}", "power{device=fridge}", "cold{device=shelf}"])
     for text, *words in (("without + and #", "TOPIC", "a/#"), ("cannot follow", "TOPIC", "a", "TEMPLATE", "{{ now() }}"), ("lacks a value", "SEND", "on"),
-                         ("gauge, counter", "TYPE", "dial"), ("needs a TOPIC", "UNIT", "W"), ("no such reading", "OFF")):
+                         ("gauge, counter", "TYPE", "dial"), ("needs a TOPIC", "UNIT", "W"), ("no such reading", "OFF"), ("not allow", "COMMAND", "a\1")):
         site.refuses(text, "DEVICE", "ENTITY", "fridge", "new", *words)
 
 
@@ -144,7 +146,8 @@ def narrow_announcers(site, client):
     site.do("ACL", "SETUSER", "guest", "on", ">password", "topic=%c/#", "topic=homeassistant/+/%c/#")
     for name, sender in ("probe", site.log_in("probe", "USER", "guest")), ("visitor", site.connect(2, "visitor", login=("guest", "password"))):
         def refused(name=name, sender=sender):
-            for key, topics in {"own": {"stat_t": f"{name}/own"}, "foreign": {"stat_t": "safe/code"}, "lever": {"stat_t": f"{name}/a", "cmd_t": "safe/open"}}.items():
+            for key, topics in {"own": {"stat_t": f"{name}/own"}, "foreign": {"stat_t": "safe/code"},
+                                "lever": {"stat_t": f"{name}/a", "cmd_t": "safe/open"}}.items():
                 say(sender, f"homeassistant/number/{name}/{key}/config", {"dev": {"ids": name}, **topics}, True)
             return [key for key, one in site.entities(name).items() if b"may not read" in one["problem"] and not one["command"]]
         wait_for("the broker's copy of the rights", lambda: refused() == ["foreign", "lever"])

@@ -146,7 +146,11 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     others -= exists;
     if (others > SK_ENTITIES_MAX) return;
     sk_buffer_set(&in->items, items);
-    if (!may_use(in, &entity)) refuse(in, &entity, "the login that has announced it may not read its topics");
+    if (!sk_entity_has_valid_topics(&entity)) refuse(in, &entity, "MQTT does not allow one of its topics");
+    else if (!may_use(in, &entity))
+        refuse(in, &entity,
+               in->heard->message->account.size ? "the login that has announced it may not read its topics"
+                                                : "its announcer is not known: skein device discover accepts it");
     else if (others == SK_ENTITIES_MAX && (!exists || old.fields[SK_ENTITY_PROBLEM].size))
         refuse(in, &entity, "a device has at most 256 readings, and any further ones are not listed");
     sk_entity_save(in->change, in->id, key, sk_buffer_slice(&in->items));

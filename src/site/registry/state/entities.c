@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/words.h"
+#include "mqtt/topic.h"
 #include "site/broker/state/entity_link.h"
 
 bool sk_entity_get(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_entity *out)
@@ -26,6 +27,15 @@ bool sk_entity_is_enabled(const sk_keyspace *keyspace, sk_slice id, sk_slice key
     return sk_device_row_get(keyspace, SK_DEVICE_IN(CHOICE, id, key), &choice)
                ? choice.meta != 0
                : !entity->fields[SK_ENTITY_DISABLED].size;
+}
+
+bool sk_entity_has_valid_topics(const sk_entity *entity)
+{
+    sk_slice items = entity->items, topic = entity->fields[SK_ENTITY_COMMAND];
+    do {
+        if (topic.size && !sk_mqtt_topic_valid(topic)) return false;
+    } while (sk_entity_next(&items, SK_ENTITY_FEED, &topic, &(sk_slice){0}));
+    return true;
 }
 
 static uint64_t rows_of(const sk_keyspace *keyspace, enum sk_device_row letter)

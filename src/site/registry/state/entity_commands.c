@@ -35,6 +35,7 @@ static bool read_declaration(sk_command_call *call, const sk_entity *old, sk_buf
         return false;
     }
     sk_entity entity = sk_entity_read(sk_buffer_slice(items));
+    if (!sk_entity_has_valid_topics(&entity)) return sk_call_fail(call, "ERR MQTT does not allow one of these topics");
     if (!entity.fields[SK_ENTITY_COMMAND].size &&
         !sk_entity_next(&entity.items, SK_ENTITY_FEED, &(sk_slice){0}, &(sk_slice){0}))
         return sk_call_fail(call, "ERR an entity needs a TOPIC or a COMMAND");

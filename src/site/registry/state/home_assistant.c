@@ -152,6 +152,7 @@ static sk_slice describe(const announced *in, const struct aspect *aspect)
 // A command that cannot be spelled is not offered.
 static void add_command(const announced *in, sk_slice word, sk_slice value)
 {
+    if (value.size > SK_TEMPLATE_SIZE_MAX) return; // it has been cut
     sk_buffer payload = {0};
     if (sk_template_render(in->command_template, &(sk_template_input){.value = value}, &payload) == SK_RENDERED_TEXT)
         (void)sk_entity_put(&in->out->items, SK_ENTITY_SEND, word, sk_text_trim(sk_buffer_slice(&payload)));
