@@ -36,7 +36,7 @@ class House(Namespaces):
 
     def alarms(self, rule, *devices):
         def are_raised():
-            found = [json.dumps(one) for one in self.listed("alarm list") if one["rule"] == rule]
+            found = [json.dumps(one) for one in self.listed("alarm list") if one["rule"] == rule and one["state"] == "firing"]
             return len(found) == len(devices) and all(device in "".join(found) for device in devices)
         wait_for(f"the alarms of {rule} are those of {devices}", are_raised, every_s=0.2)
 
@@ -89,7 +89,7 @@ def main():
         series = house.listed("series list --long")
         check(all(one["title"] for one in series), series)
         expect(Counter((one["key"].split("{")[0], one["type"], one.get("unit") or "") for one in series), wanted)
-        expect(house.skein("series query 'sum(power)'").split()[-1], "5450")
+        expect(house.skein("series query 'sum(power)' 2>/dev/null").split()[-1], "5450")
         expect(house.listed("refusals"), [])
 
         cellar, kettle = zigbee["cellar/leak"], zigbee["kettle"]
@@ -109,7 +109,7 @@ def main():
         house.alarms("leak", "shed", cellar.id, zigbee["bath"].id)
         house.alarms("load", "heater")
         expect([one["key"] for one in house.listed("series list --long")], [one["key"] for one in series])
-        expect(house.skein("""series query 'max_over_time(power{name="new/kettle"}[1h])'""").split()[-1], "2000")
+        expect(house.skein("""series query 'max_over_time(power{name="new/kettle"}[1h])' 2>/dev/null""").split()[-1], "2000")
 
 
 run(main)

@@ -70,6 +70,7 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_RIGHTS,  // revoke.h
     SK_MQTT_TASK_ROLLOUT, // extension.h; level 4
     SK_MQTT_TASK_ORDER,   // extension.h; level 5
+    SK_MQTT_TASK_RETIRE,  // likewise
 };
 
 typedef struct sk_mqtt_totals {

@@ -7,8 +7,6 @@
 #include "site/registry/state/announcement.h"
 #include "site/registry/state/discovery.h"
 #include "site/registry/state/entities.h"
-#include "site/registry/state/hooks.h"
-#include "redis/part.h"
 #include "site/broker/state/publish.h"
 
 // They decide outcomes. The first two bound what one message can cost.
@@ -130,7 +128,7 @@ static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
         for (enum sk_device_field field = SK_DEVICE_ADOPTED; field <= SK_DEVICE_TOLD; field++)
             sk_buffer_clear(&draft.fields[field]);
     }
-    if (gone && !draft.fields[SK_DEVICE_KEPT].size) sk_device_remove(change, id);
+    if (gone && !draft.fields[SK_DEVICE_KEPT].size) sk_device_withdraw(change, id);
     else sk_device_save(change, id, &draft);
     sk_device_draft_deinit(&draft);
     sk_buffer_deinit(&kept);
@@ -262,15 +260,8 @@ static void take_announcement(sk_mqtt_change *change, const sk_discovery *heard,
     bool reads = sk_adoption_reads(keyspace, message->topic, heard->rest);
     if (reads) sk_discovery_identify(keyspace, heard, &said->id);
     sk_slice id = sk_buffer_slice(&said->id);
-    bool is_new = !sk_device_get(keyspace, id, &(sk_device){0});
-    if (!may_announce(change, id, message->publisher) || !take(change, heard->convention, message->topic, said) ||
-        !reads)
-        return;
-    sk_discovery_take(change, heard, id);
-    if (!is_new) return;
-    // Zigbee2MQTT withdraws a device while it renames it. Rules must not wait for the next reading to watch it again.
-    SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
-        ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, id);
+    if (may_announce(change, id, message->publisher) && take(change, heard->convention, message->topic, said) && reads)
+        sk_discovery_take(change, heard, id);
 }
 
 static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, bool is_vouched)

@@ -126,6 +126,11 @@ static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64
         sk_orders_run_task(change, name);
         return true;
     }
+    if (task == SK_MQTT_TASK_RETIRE) {
+        *budget -= ORDER_COST;
+        sk_device_retire_if_gone(change, name);
+        return true;
+    }
     if (task == SK_MQTT_TASK_ROLLOUT) return sk_rollout_run_task(change, name, budget);
     return (task == SK_MQTT_TASK_ADOPT ? sk_adoption_walk : mark_absent)(change, name, budget);
 }

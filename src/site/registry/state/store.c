@@ -234,7 +234,7 @@ void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
     sk_buffer_deinit(&other);
 }
 
-bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
+static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_buffer bytes = {0};
@@ -243,7 +243,7 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
     visit_rows(&(listing){remove_row, keyspace, id}, &old);
     visit_presence(&(listing){remove_row, keyspace, id}, sk_presence_of(keyspace, id));
     if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
-    retire(change, id);
+    if (retires) retire(change, id);
     sk_device_unwatch(keyspace, id, old.fields[SK_DEVICE_WATCHED]);
     for (sk_slice topic; sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL);) {
         sk_buffer_set(&change->key, topic);
@@ -270,6 +270,25 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
         sk_device_publish(change, id, leaves[i], (sk_slice){0}, true);
     sk_buffer_deinit(&bytes);
     return true;
+}
+
+bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
+{
+    return remove_device(change, id, true);
+}
+
+void sk_device_withdraw(sk_mqtt_change *change, sk_slice id)
+{
+    enum { GRACE_MS = 60 * 1000 }; // it decides outcomes
+    // On a grid, so that a device that comes and goes has few tasks.
+    uint64_t due_ms = (change->keyspace->clock_ms / GRACE_MS + 2) * GRACE_MS;
+    if (remove_device(change, id, false) && change->totals.level >= SK_LEVEL_5)
+        sk_mqtt_plan(change, SK_MQTT_TASK_RETIRE, id, due_ms - GRACE_MS, due_ms);
+}
+
+void sk_device_retire_if_gone(sk_mqtt_change *change, sk_slice id)
+{
+    if (!sk_device_get(change->keyspace, id, &(sk_device){0})) retire(change, id);
 }
 
 // ---- Invitations ----

@@ -11,6 +11,10 @@ uint64_t sk_devices_bytes(const sk_keyspace *keyspace);
 bool sk_devices_are_full(const sk_keyspace *keyspace);
 void sk_device_save(sk_mqtt_change *change, sk_slice id, const sk_device_draft *draft); // adds or replaces it
 bool sk_device_remove(sk_mqtt_change *change, sk_slice id);                             // false: there is none
+// The same, but the alarms of its series end only if it is still gone when its task comes. Zigbee2MQTT withdraws a
+// device for two seconds while it renames it.
+void sk_device_withdraw(sk_mqtt_change *change, sk_slice id);
+void sk_device_retire_if_gone(sk_mqtt_change *change, sk_slice id);
 void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic);
 void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state state, uint64_t attachment);
 // After its twin, presence or record has changed: has its rollout look at it, if that waits for something of it.
