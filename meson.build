@@ -91,7 +91,7 @@ seldom_sources = run_command(sources, 'src/rdb', 'src/protocol/chain', 'src/prot
                              'src/protocol/paxos', 'src/protocol/primary', 'src/tlog', 'src/trust', 'src/protocol/causal',
                              'src/protocol/crdt', 'src/protocol/merger', 'src/redis/family', 'src/redis/mergespace',
                              'src/redis/registers', 'src/redis/cachespace', 'src/redis/commit', 'src/node/notify', 'src/node/pending',
-                             'src/acl', check: true).stdout().split()
+                             'src/acl', 'src/store', 'src/node/space', 'src/node/client', 'src/node/router', check: true).stdout().split()
 unpadded_args = seldom_args.length() > 0 ? cc.get_supported_arguments('-fno-align-functions', '-fno-align-jumps') : []
 other_sources = []
 foreach file : core_sources
@@ -110,7 +110,7 @@ check = static_library('check', check_sources, include_directories: include)
 check_dep = declare_dependency(link_with: check, include_directories: include, dependencies: core_dep)
 
 net_sources = run_command(sources, 'src/tls', 'src/net', check: true).stdout().split()
-net = static_library('net', net_sources, include_directories: include, dependencies: [uring, uv, openssl])
+net = static_library('net', net_sources, c_args: seldom_args, include_directories: include, dependencies: [uring, uv, openssl])
 net_dep = declare_dependency(link_with: net, include_directories: include, dependencies: [core_dep, uring, uv])
 
 host_sources = run_command(sources, 'src/host', check: true).stdout().split()
