@@ -32,7 +32,7 @@ VARYING = [SECRET, r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?( UTC|Z)?", r"[
            r"[\u2800-\u28ff][\u2800-\u28ff ]*",  # a plot's dots
            r"(?<= uplink) +\d\b|(?<=    node )\d(?=:)"]  # the node that runs a connector
 # These change nothing, so they are repeated until the site has caught up with the page.
-LOOKS = r"(sudo )?skein (status|refusals|promise$|device (orders|costs)|series (query|plot)|\w+ (list|show))\b|curl .*/api/v1/"
+LOOKS = r"(sudo )?skein (status|refusals|promise$|device (orders|costs)|series (query|plot)|\w+ (list|show))\b|sudo grep |curl .*/api/v1/"
 # The virtual IP address takes a moment to arrive, and the certificates to name it.
 DIALS = r".*\b10\.0\.0\.5\b"
 
