@@ -21,8 +21,9 @@ from transcripts import Block, Reader, Terminal, blocks_of
 MANUAL = Path(ROOT, "docs/manual")
 PAGES_AT_ONCE = 8  # they mostly wait
 INSTALL = "sudo apt install ./skein_*.deb"
-# For `prepare`: publishes as a device that may use the topic would.
-PUBLISH = 'publish() { skein call -- MQTT PUBLISH "$@" QOS 1; }'
+# For `prepare`. The freezer logs in itself, since what others publish on its topics counts as a command.
+PUBLISH = ('publish() { if [[ $1 = devices/freezer/* ]]; then skein pub "$1" "$2" -h 10.0.0.1 --cacert /etc/skein/ca.crt --user freezer --pass PASSWORD; '
+           'else skein call -- MQTT PUBLISH "$@" QOS 1; fi; }')
 
 
 def start_modbus_device():
@@ -41,7 +42,7 @@ class Owner:
         if self.number not in self.terminals:
             self.site.switch_on(self.number)
             self.terminals[self.number] = Terminal([*self.site.shell(self.number), "LANG=C.UTF-8 exec bash"])
-            self.terminals[self.number].type(f"ln -sf /usr/share/zoneinfo/Europe/Berlin /etc/localtime; {PUBLISH}")
+            self.terminals[self.number].type("ln -sf /usr/share/zoneinfo/Europe/Berlin /etc/localtime")
         return self.terminals[self.number]
 
     def type(self, place, *lines):
@@ -56,8 +57,7 @@ class Owner:
         for self.number in range(2, count + 1):
             self.prepare("the site", INSTALL, f"sudo skein-setup 10.0.0.{self.number} --join 10.0.0.1:7379 --token TOKEN")
         self.number = 1
-        self.prepare("the site", "sudo skein device add freezer", "skein pub devices/freezer/state '{\"temperature\":-18.5}' "
-                     "-h 10.0.0.1 --cacert /etc/skein/ca.crt --user freezer --pass PASSWORD")
+        self.prepare("the site", "sudo skein device add freezer", PUBLISH, """publish devices/freezer/state '{"temperature":-18.5}'""")
 
     def follow(self, block):
         marks = block.marks
