@@ -94,9 +94,10 @@ def json_values(shell):
     done = shell.run("""lock job --json -- sh -c 'printf "a\\"\\\\n\\\\377"; exit 3'""")
     expect((done.returncode, values(done.stdout)), (3, [{"lines": ['a"', {"hex": "ff"}], "exit_code": 3}]))
     # A signal reaches the subcommand, which gives its lock up.
-    words = shell.words(f"lock held --json --ttl 1h --addr {shell.nodes.address(1)} -- sleep 600")
-    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as holder:
-        wait_for("the lock", lambda: shell.nodes.call(1, "HOLDERS", "held") or holder.poll() is not None)
+    words = shell.words(f"lock held --json --ttl 1h --addr {shell.nodes.address(1)} -- sh -c 'touch begun; exec sleep 600'")
+    with subprocess.Popen(words, cwd=shell.nodes.folder, stdout=subprocess.PIPE, text=True) as holder:
+        wait_for("the command", lambda: os.path.exists(shell.nodes.path("begun")) or holder.poll() is not None)
+        check(shell.nodes.call(1, "HOLDERS", "held"), "it holds the lock")
         holder.send_signal(signal.SIGTERM)
         expect(json.loads(holder.communicate(timeout=120)[0])["exit_code"], holder.returncode)
     expect(shell.nodes.call(1, "HOLDERS", "held"), [])
