@@ -16,7 +16,7 @@ enum {
     SETTLED_MS = 3000, // a device that has had the value already may not answer
     REPEAT_MS = 10000,
     PATIENCE_MS = 120000, // for a shutter to arrive, or a broken connection to be noticed
-    SENDS_MAX = 10,       // however often the device comes and goes
+    SENDS_MAX = 20,       // however often the device comes and goes
     SAMPLES_AT_ONCE = 64,
 };
 
@@ -239,8 +239,9 @@ static bool advance(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_d
         order->state = SK_ORDER_FAILED;
         SAY(order->why, "the device was told %s, and has not reported it", order->value);
     } else {
-        return !order->is_spent && order->tries < SK_ORDER_TRIES_MAX &&
-               now_ms >= order->sent_ms + order->tries * REPEAT_MS;
+        // To the end, since a device whose node has died may take a minute to find another, and is never seen away.
+        uint64_t pauses = order->tries > 2 ? 2 * (order->tries - 1) : order->tries;
+        return !order->is_spent && now_ms >= order->sent_ms + pauses * REPEAT_MS;
     }
     return false;
 }
