@@ -84,7 +84,8 @@ void sk_alarm_append_subject(sk_buffer *out, const sk_alarm_wording *wording)
         sk_buffer_append(out, wording->key.data, (size_t)sk_min(wording->key.size, SUBJECT_SIZE_MAX + 1));
     }
     if (out->size <= end) return;
-    for (int i = 0; i < 3 && (out->data[end] & 0xc0) == 0x80; i++) end--; // not within a character
+    // Not within a character. But a plain key is cut as at level 4, since all replicas must store the same text.
+    for (int i = 0; wording->is_described && i < 3 && (out->data[end] & 0xc0) == 0x80; i++) end--;
     out->size = end;
 }
 
