@@ -31,6 +31,7 @@ export function drawOrder({ order }) {
   const { state, why, given } = order, wanted = text(order.value.replace(/^"(.*)"$/, "$1")), age = now() - given;
   const line = (tone, ...words) => make("p", { class: `order toned ${tone}`, role: "status" }, words);
   if (state === "confirmed") return age < CONFIRMED_SHOWN_MS && line("good", "The device has followed");
+  if (state === "delivered") return age < CONFIRMED_SHOWN_MS && line("warn", "Sent, but no reading can confirm it");
   if (["given", "writing"].includes(state)) return line("warn", "Switching to ", wanted, state === "given" ? " once the device is back" : "…");
   return age < FAILED_SHOWN_MS && line("bad", "Not switched to ", wanted, ": ", text(why || state));
 }
