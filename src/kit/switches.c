@@ -1,6 +1,7 @@
 #include "kit/switches.h"
 
 #include "base/json_write.h"
+#include "base/words.h"
 #include "kit/request.h"
 
 // Frees the text.
@@ -14,15 +15,23 @@ const char *sk_switch_choose(sk_server *server, sk_arena *arena, sk_slice id, sk
 {
     const sk_slice request[] = {sk_slice_text("DEVICE"), sk_slice_text("ENTITIES"), id};
     if (sk_server_call(server, 3, request)) return NULL;
-    sk_word_list keys = {.arena = arena}, chief = {.arena = arena};
+    sk_word_list keys = {.arena = arena}, chief = {.arena = arena}, heard = {.arena = arena};
+    const char *usual = NULL;
     for (size_t i = 0; i < server->reply->count; i++) {
         const sk_resp_value *entity = &server->reply->items[i];
         sk_slice key = sk_resp_field(entity, "key")->text;
         if (!sk_resp_field(entity, "command")->text.size) continue;
         sk_words_add_slice(&keys, key);
-        if (sk_slice_equal(key, name.size ? name : sk_slice_text("switch"))) return sk_words_last(&keys);
-        if (!sk_resp_field(entity, "housekeeping")->integer) sk_words_add_slice(&chief, key);
+        if (sk_slice_equal(key, name)) return sk_words_last(&keys);
+        if (sk_slice_equal(key, sk_slice_text("switch"))) usual = sk_words_last(&keys);
+        if (sk_resp_field(entity, "housekeeping")->integer) continue;
+        sk_words_add_slice(&chief, key);
+        if (sk_resp_field(entity, "heard")->integer) sk_words_add_slice(&heard, key);
     }
+    // A profile declares a relay also for the dimmers and shutters of its family.
+    if (!name.size && usual)
+        return heard.count == 1 && sk_text_is_among(sk_slice_text(heard.list[0]), "light cover") ? heard.list[0]
+                                                                                                 : usual;
     if (!name.size && chief.count == 1) return chief.list[0];
     sk_buffer why = {0};
     sk_buffer_append_slice(&why, id);

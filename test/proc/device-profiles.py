@@ -79,6 +79,13 @@ def tasmota(site):
                                     "BME280": {"Temperature": 68.0, "Humidity": 40.5, "Pressure": 750.1}})
     has(site, "dual", switch="1", switch_2="0", input_1="1", energy="3 kWh", power="10 W", power_2="20 W", temperature_BME280="20 °C",
         humidity_BME280="40.5 %", pressure_BME280="1000 hPa")
+    shell(site, "device", "reading", "dual", "humidity_BME280", "off")
+    send(dual, "tele/dual/SENSOR", {"Time": "2026-03-02T14:00:00", "Switch3": "ON", "SCD40": {"Id": "17", "CarbonDioxide": 612, "DewPoint": 9},
+                                    "BME280": {"Temperature": 20, "Humidity": 41, "Pressure": 990}, "PMS": {"PM2.5": [7, None]}, "TempUnit": "C"})
+    others = {key.decode(): float(site.call(1, "TS.GET", key)[1]) for key in site.call(1, "TS.QUERYINDEX", "entity=others")}
+    expect({key.split("{")[0]: value for key, value in others.items()}, {"switch3": 1, "scd40_carbondioxide": 612, "pms_pm2_5_1": 7})
+    shown = shell(site, "device", "show", "dual")
+    check(all(key in shown for key in others), shown)
     return dual
 
 
@@ -98,6 +105,10 @@ def shelly(site):
     heater.publish("heater/events/rpc", json.dumps({"method": "NotifyStatus", "params": {"switch:0": {"id": 0, "apower": 807.6}}}), qos=0)
     gets(heater, "heater/command/switch:0", "off")
     check("Heater: power is 808 W" in shell(site, "alarm", "list"), "the alarm does not name its device")
+    dimmer = add(site, "dimmer", "shelly", ["dimmer/rpc"])
+    send(dimmer, "dimmer/events/rpc", {"params": {"light:0": {"output": False}}})
+    shell(site, "rule", "add", "warn", "power > 800", "--switch", "dimmer=on")
+    gets(dimmer, "dimmer/rpc", '{"id":1,"src":"dimmer/skein","method":"Light.Set","params":{"id":0,"on":true}}')
 
 
 def own(site):

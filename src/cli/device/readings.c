@@ -50,6 +50,20 @@ static bool is_shown(const sk_resp_value *entity)
            !sk_text_begins(sk_resp_field(entity, "source")->text, sk_slice_text("profile:"));
 }
 
+// The series of a profile's line `others`.
+static void add_others(sk_device_session *session, json_t *list)
+{
+    sk_buffer filter = {0};
+    sk_buffer_printf(&filter, "device=%s", session->arguments->list[1]);
+    sk_server_send(&session->server, "TS.QUERYINDEX %s entity=others", sk_buffer_slice(&filter));
+    const sk_resp_value *keys = sk_server_reply(&session->server);
+    for (size_t i = 0; keys->type != SK_RESP_FAILURE && i < keys->count; i++)
+        json_array_append_new(list, json_pack("{sbsbsssssssssoss}", "heard", 1, "housekeeping", 0, "key", "others",
+                                              "title", "", "type", "", "unit", "", "series",
+                                              sk_device_text(keys->items[i].text), "problem", ""));
+    sk_buffer_deinit(&filter);
+}
+
 // An older node lacks the command, and a user may lack the right to it.
 void sk_device_add_readings(sk_device_session *session, json_t *device)
 {
@@ -57,8 +71,10 @@ void sk_device_add_readings(sk_device_session *session, json_t *device)
     sk_server_send(&session->server, "DEVICE ENTITIES %s", sk_slice_text(session->arguments->list[1]));
     const sk_resp_value *all = sk_server_reply(&session->server);
     json_t *list = json_array();
+    bool has_others = false;
     for (size_t i = 0; all->type == SK_RESP_ARRAY && i < all->count; i++) {
         const sk_resp_value *entity = &all->items[i];
+        has_others |= sk_text_is_among(sk_resp_field(entity, "component")->text, "others");
         if (!is_shown(entity)) continue;
         json_t *one = json_pack("{sbsb}", "heard", sk_resp_field(entity, "heard")->integer != 0, "housekeeping",
                                 sk_resp_field(entity, "housekeeping")->integer != 0);
@@ -66,6 +82,7 @@ void sk_device_add_readings(sk_device_session *session, json_t *device)
             json_object_set_new(one, texts[k], sk_device_text(sk_resp_field(entity, texts[k])->text));
         json_array_append_new(list, one);
     }
+    if (has_others) add_others(session, list);
     if (json_array_size(list)) json_object_set(device, "readings", list);
     json_decref(list);
 }

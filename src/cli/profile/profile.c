@@ -175,6 +175,22 @@ static bool read_entity(profile_reader *reader, const sk_word_list *line)
            complete_entity(reader, entity); // which checks the defaults too
 }
 
+// others [MEMBER ...]
+static bool read_others(profile_reader *reader, const sk_word_list *line)
+{
+    sk_word_list reading = new_list(reader);
+    if (!reader->topic) return refuse(reader, "others", "it needs a topic before it");
+    if (line->count > LINE_WORDS_MAX / 2) return refuse(reader, "", "it is too long");
+    sk_words_add_each(&reading, "reading others component others topic");
+    sk_words_add(&reading, reader->topic);
+    for (size_t i = 1; i < line->count; i++) {
+        sk_words_add(&reading, "word");
+        sk_words_add(&reading, line->list[i]);
+        sk_words_add(&reading, "");
+    }
+    return read_entity(reader, &reading);
+}
+
 // ---- Lines ----
 
 static bool read_line(profile_reader *reader, const sk_word_list *typed)
@@ -198,6 +214,7 @@ static bool read_line(profile_reader *reader, const sk_word_list *typed)
         return refuse(reader, "", "it is too long");
     if (rule && line.count > 1) return read_rights(reader, &line, rule);
     if (is(verb, "reading") && line.count > 1) return read_entity(reader, &line);
+    if (is(verb, "others")) return read_others(reader, &line);
     if (is(verb, "topic") && line.count == 2) reader->topic = line.list[1];
     else if (is(verb, "setup") && line.count == 2) sk_words_add(&reader->profile->setup, line.list[1]);
     else return refuse(reader, verb, "a line is allow FILTER, topic TOPIC, reading NAME ..., setup 'TEXT' or for ...");

@@ -70,6 +70,7 @@ static template_term of_json(rendering *in, sk_slice json)
     enum sk_json_type type = sk_json_type_of(json);
     template_term term = {JSON, .text = json};
     in->saw_json = true;
+    if (in->input->named && json.size) in->input->named->data[json.data - in->input->json.data] = 1;
     in->saw_null |= type == SK_JSON_NULL;
     if (type == SK_JSON_NONE || type == SK_JSON_NULL) return of_kind(json.size ? NOTHING : UNDEFINED);
     if (type == SK_JSON_ARRAY || type == SK_JSON_OBJECT) return term;

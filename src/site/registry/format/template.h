@@ -17,6 +17,7 @@ enum { SK_TEMPLATE_SIZE_MAX = 2048 };
 typedef struct sk_template_input {
     sk_slice value, json; // the latter is empty unless the former is JSON
     uint64_t scanned;     // bytes that rendering has gone through; it adds to them
+    sk_buffer *named;     // NULL, or a byte for each of `json`. It is set where a value begins that a template names
 } sk_template_input;
 
 sk_template_input sk_template_input_of(sk_slice payload);

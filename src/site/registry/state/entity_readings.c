@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/alloc.h"
+#include "base/json_read.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -245,6 +246,88 @@ static void end_walk(entity_walk *all)
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
 }
 
+// ---- What no entity names ----
+
+static bool is_of_others(const sk_entity *entity)
+{
+    return is(entity->fields[SK_ENTITY_COMPONENT], "others");
+}
+
+static bool is_spent(entity_walk *all, bool adds)
+{
+    all->input.scanned += SCANNED_FOR_ROW;
+    if (all->input.scanned <= SCANNED_MAX && !(adds && all->count == SK_READINGS_MAX)) return false;
+    all->loss = "its topic has too many readings for one message of this size";
+    return true;
+}
+
+typedef struct others_walk {
+    sk_slice id, key;
+    const sk_entity *entity;
+    sk_buffer named, title, template, name, items;
+} others_walk;
+
+// As an entity that is named by its path. Other texts than on and off are mostly dates and serial numbers.
+static void read_other(entity_walk *all, others_walk *in, sk_slice value)
+{
+    if (in->named.data[value.data - all->input.json.data]) return;
+    if (sk_json_type_of(value) == SK_JSON_STRING && !is(value, "\"on\"") && !is(value, "\"off\"")) return;
+    sk_slice title = sk_text_trim(sk_buffer_slice(&in->title));
+    sk_buffer_clear(&in->name);
+    sk_buffer_clear(&in->items);
+    sk_entity_key_append(&in->name, title);
+    sk_buffer_append_text(&in->template, "}}");
+    (void)sk_entity_put(&in->items, SK_ENTITY_NAME, sk_buffer_slice(&in->name), (sk_slice){0});
+    (void)sk_entity_put(&in->items, SK_ENTITY_TITLE, title, (sk_slice){0});
+    if (sk_entity_put(&in->items, SK_ENTITY_FEED, all->topic, sk_buffer_slice(&in->template)))
+        all->loss = "a member's name is too long, or has a backslash";
+    sk_entity entity = sk_entity_read(sk_buffer_slice(&in->items));
+    read_entity(all, in->id, in->key, &entity);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): at most SK_JSON_DEPTH_MAX deep
+static void read_members(entity_walk *all, others_walk *in, sk_slice whole)
+{
+    size_t title_size = in->title.size, template_size = in->template.size;
+    sk_slice name, value;
+    all->input.scanned += whole.size;
+    for (unsigned index = 0; sk_json_next(&whole, &name, &value) && !is_spent(all, true); index++) {
+        in->title.size = title_size;
+        in->template.size = template_size;
+        all->input.scanned += template_size;
+        if (name.size) {
+            sk_slice bare = sk_slice_make(name.data + 1, name.size - 2);
+            if (find_word(in->entity, bare, &(sk_slice){0})) continue;
+            sk_buffer_printf(&in->title, " %.*s", (int)bare.size, (const char *)bare.data);
+            sk_buffer_printf(&in->template, "[%.*s]", (int)name.size, (const char *)name.data);
+        } else {
+            sk_buffer_printf(&in->title, " %u", index + 1);
+            sk_buffer_printf(&in->template, "[%u]", index);
+        }
+        if (sk_json_type_of(value) >= SK_JSON_ARRAY) read_members(all, in, value);
+        else read_other(all, in, value);
+    }
+}
+
+// An entity that is turned off still names its value.
+static void read_others(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
+{
+    others_walk in = {id, key, .entity = entity};
+    sk_entity other;
+    for (size_t i = 0; i < all->input.json.size; i++) sk_buffer_append_byte(&in.named, 0);
+    all->input.named = &in.named;
+    for (sk_slice at = {0}; sk_entity_after(all->keyspace, id, &at, &other) && !is_spent(all, false);) {
+        for (sk_slice topic, template; sk_entity_next(&other.items, SK_ENTITY_FEED, &topic, &template);) {
+            if (sk_slice_equal(topic, all->topic)) (void)sk_template_render(template, &all->input, &all->text);
+        }
+    }
+    all->input.named = NULL;
+    sk_buffer_append_text(&in.template, "{{value_json");
+    read_members(all, &in, all->input.json);
+    sk_buffer *buffers[] = {&in.named, &in.title, &in.template, &in.name, &in.items};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
 // ---- Messages ----
 
 static void read_feeds(entity_walk *all)
@@ -254,16 +337,12 @@ static void read_feeds(entity_walk *all)
     sk_entity entity;
     for (sk_slice name = {0}, last = {0};
          sk_device_row_after(all->keyspace, SK_DEVICE_IN(FEED, all->topic, name), &name, &feed);) {
-        all->input.scanned += SCANNED_FOR_ROW;
-        if (all->input.scanned > SCANNED_MAX || (feed.meta && all->count == SK_READINGS_MAX)) {
-            all->loss = "its topic has too many readings for one message of this size";
-            return;
-        }
+        if (is_spent(all, feed.meta != 0)) return;
         sk_slice key = name, id;
         sk_text_next(&key, '/', &id);
         if (!sk_slice_equal(id, last)) sk_device_get(all->keyspace, last = id, &device);
         if (feed.meta && !device.fields[SK_DEVICE_DISABLED].size && sk_entity_get(all->keyspace, id, key, &entity))
-            read_entity(all, id, key, &entity);
+            (is_of_others(&entity) ? read_others : read_entity)(all, id, key, &entity);
     }
 }
 
