@@ -156,6 +156,46 @@ def narrow_announcers(site, client):
         expect(site.stored(name), {"own": [1]})
 
 
+def neighbours(site, client):
+    def announce(key, device, **topics):
+        say(tenant, f"homeassistant/switch/flat/{key}/config", {"dev": {"ids": device, "name": "Mine"}, **topics}, True)
+        return site.entities(device).get(key)
+    gate = Zigbee(client, 7, "gate", LOCK)
+    site.do("DEVICE", "ADD", "meter", "VIA", "modbus:cellar")
+    site.do("ACL", "SETUSER", "tenant", "on", ">password", "topic=flat/#", "topic=homeassistant/+/flat/#", "topic-read=zigbee2mqtt/#")
+    tenant = site.connect(2, "tenant", login=("tenant", "password"))
+    wait_for("the broker's copy of the rights", lambda: announce("safe", "flat", stat_t="safe/code")["problem"])
+    expect([announce(key, "flat", stat_t="flat/a", cmd_t=topic)["command"] for key, topic in (("own", "flat/set"), ("gate", "zigbee2mqtt/gate/set"))],
+           [b"flat/set", b""])
+    expect([announce(f"of_{device}", device, stat_t="flat/a") for device in (gate.id, "meter", "shelf")], [None] * 3)
+    before = site.entities("flat")
+    site.do("ACL", "DELUSER", "tenant")
+    site.do("DEVICE", "ADOPT", "HOMEASSISTANT", "OFF")
+    say(client, "homeassistant/valve/last/config", {"dev": {"ids": "last"}, "stat_t": "last"}, True)
+    site.skein("device", "discover")
+    wait_for("all that is retained has been heard again", lambda: site.entities("last"))
+    expect((site.entities("flat"), site.entities("meter"), fields(site.call(1, "DEVICE", "GET", gate.id))["name"]), (before, {}, b"gate"))
+
+
+def full_registry(site, client):
+    leak = Zigbee(client, 8, "cellar", LEAK)
+    site.do("SPACE", "ALTER", "default", "OPTION", "memory-max", "1mb")
+
+    def crowd(batch):
+        client.send(b"".join(client.publication(f"homeassistant/sensor/{batch}{number}/config", json.dumps(
+            {"dev": {"ids": f"{batch}{number}"}, "stat_t": "passing", "val_tpl": "1" * 2000})) for number in range(150)))
+        say(client, f"homeassistant/sensor/{batch}/config", {"dev": {"ids": batch}}, True)
+    wait_for("the link says so", lambda: crowd("a") or "the registry is full" in str(site.call(1, "MQTT", "LINKINFO")))
+    leak.name = "basement"
+    leak.announce()
+    leak.report(water_leak=True)
+    say(client, leak.config_topic(*LEAK), "", True)
+    crowd("b")
+    leak.announce()
+    leak.report(water_leak=False)
+    expect(site.stored(leak.id), {"water_leak": ["on", "off"]})
+
+
 def carried(site, _):
     text = site.skein("site", "export")
     check("skein device adopt homie\n" in text and LINK not in text, text)
@@ -179,7 +219,7 @@ def main():
     with Site(3, ["--request-timeout", "10s"]) as site:
         site.wait_all_serve()
         client = site.connect(2, "gateway")
-        for part in turned_on_beside_a_link, odd_values, whole_devices, homie, commands_are_no_readings, narrow_announcers, carried:
+        for part in turned_on_beside_a_link, odd_values, whole_devices, homie, commands_are_no_readings, narrow_announcers, neighbours, carried, full_registry:
             part(site, client)
 
 

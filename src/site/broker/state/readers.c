@@ -79,13 +79,24 @@ bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt
     return !sk_mqtt_rights_version(keyspace) || may(keyspace, id, session, access, topic);
 }
 
-bool sk_mqtt_sender_may_read(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice topic)
+bool sk_mqtt_sender_is_gone(const sk_keyspace *keyspace, const sk_mqtt_message *message)
+{
+    if (!sk_mqtt_rights_version(keyspace) || !message->account.size) return false;
+    sk_slice name = sk_account_name(message->account);
+    if (sk_account_is(message->account, SK_ACCOUNT_DEVICE))
+        return !sk_mqtt_extension_in(NULL)->has_login(keyspace, name, &(sk_slice){0});
+    return sk_account_is(message->account, SK_ACCOUNT_LOGIN) &&
+           !sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &(sk_value){0});
+}
+
+bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *message, enum sk_topic_access access,
+                        sk_slice topic)
 {
     sk_slice account = message->account, id = {0}, lender;
     if (!sk_mqtt_rights_version(keyspace)) return true;
     if (sk_account_is(account, SK_ACCOUNT_DEVICE))
         return sk_mqtt_extension_in(NULL)->has_login(keyspace, sk_account_name(account), &lender) &&
-               login_may(keyspace, sk_account_name(account), lender, SK_TOPIC_READ, topic);
+               login_may(keyspace, sk_account_name(account), lender, access, topic);
     // A message has only a hash of its client's id. A rule with %c can matter only if the topic has that id.
     for (sk_slice rest = topic, level; sk_text_next(&rest, '/', &level);) {
         if (sk_mqtt_publisher(level) == message->publisher) id = level;
@@ -96,7 +107,7 @@ bool sk_mqtt_sender_may_read(const sk_keyspace *keyspace, const sk_mqtt_message 
     if (!sk_mqtt_get(keyspace, SK_MQTT_NAME1(RIGHTS, SK_MQTT_USER_NAMES, name), &named) ||
         !find_user(keyspace, named.meta, &user))
         return account.size > 0;
-    return sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, name, id}, SK_TOPIC_READ, topic);
+    return sk_mqtt_rights_allow(&(sk_mqtt_rights){user.rules, user.unrestricted, name, id}, access, topic);
 }
 
 // The caller has checked that the space has a copy of the topic rules.

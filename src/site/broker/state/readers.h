@@ -34,8 +34,11 @@ sk_slice sk_mqtt_user_name(const sk_keyspace *keyspace, uint32_t user); // empty
 bool sk_mqtt_session_may(const sk_keyspace *keyspace, sk_slice id, const sk_mqtt_session *session,
                          enum sk_topic_access access, sk_slice topic);
 
-// Whether the sender of a message may read a topic, by its account. A message without one counts as the default user's.
-bool sk_mqtt_sender_may_read(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice topic);
+// Whether the sender of a message may use a topic, by its account. A message without one counts as the default user's.
+bool sk_mqtt_sender_may(const sk_keyspace *keyspace, const sk_mqtt_message *message, enum sk_topic_access access,
+                        sk_slice topic);
+// For a message that was retained, and so is not newer than the copy: whether its login has been removed.
+bool sk_mqtt_sender_is_gone(const sk_keyspace *keyspace, const sk_mqtt_message *message);
 
 // The rest take an encoded message.
 bool sk_mqtt_client_may_read(const sk_keyspace *keyspace, sk_slice id, sk_slice message); // true without an id

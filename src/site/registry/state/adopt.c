@@ -215,7 +215,8 @@ static void follow_name(sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_de
 }
 
 // False: it has told only a presence, or there is no room for it.
-static bool take(sk_mqtt_change *change, enum sk_convention convention, sk_slice topic, sk_announcement *said)
+static bool take(sk_mqtt_change *change, enum sk_convention convention, sk_slice topic, sk_announcement *said,
+                 bool reads)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_slice id = sk_buffer_slice(&said->id);
@@ -224,7 +225,8 @@ static bool take(sk_mqtt_change *change, enum sk_convention convention, sk_slice
     bool same = known && sk_slice_equal(row.bytes, id);
     if (known && !same) withdraw(change, topic, false);
     if (same && said->presence) sk_presence_set(change, id, said->presence, 0);
-    if ((same && said->presence) || sk_devices_are_full(keyspace) ||
+    if ((same && said->presence) ||
+        (reads ? !sk_discovery_has_room(change, topic, id) : sk_devices_are_full(keyspace)) ||
         (!same && sk_device_row_count(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id)) >= ANNOUNCEMENTS_MAX))
         return false;
     sk_device_draft draft;
@@ -260,8 +262,9 @@ static void take_announcement(sk_mqtt_change *change, const sk_discovery *heard,
     bool reads = sk_adoption_reads(keyspace, message->topic, heard->rest);
     if (reads) sk_discovery_identify(keyspace, heard, &said->id);
     sk_slice id = sk_buffer_slice(&said->id);
-    if (may_announce(change, id, message->publisher) && take(change, heard->convention, message->topic, said) && reads)
-        sk_discovery_take(change, heard, id);
+    if (!may_announce(change, id, message->publisher) || (reads && !sk_discovery_may_describe(change, heard, id)))
+        return;
+    if (take(change, heard->convention, message->topic, said, reads) && reads) sk_discovery_take(change, heard, id);
 }
 
 static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, bool is_vouched)

@@ -3,10 +3,15 @@
 #include "base/hash.h"
 #include "base/json_read.h"
 #include "base/text.h"
+#include "site/broker/state/entity_link.h"
+#include "site/broker/state/link_health.h"
 #include "site/broker/state/readers.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/home_assistant.h"
 #include "site/registry/state/homie.h"
+#include "site/registry/state/order_rows.h"
+#include "site/registry/state/store.h"
+#include "site/registry/state/withdrawn.h"
 
 enum { IDENTIFIERS_MAX = 8, BYTES_PER_UNIT = 8, ENTITIES_PER_UNIT = 4 }; // they decide outcomes
 
@@ -51,6 +56,60 @@ void sk_discovery_identify(const sk_keyspace *keyspace, const sk_discovery *hear
     sk_drafts_deinit(&texts);
 }
 
+// ---- Whether it is taken ----
+
+static bool is_orphan(const sk_keyspace *keyspace, const sk_discovery *heard)
+{
+    return heard->is_vouched && sk_mqtt_sender_is_gone(keyspace, heard->message);
+}
+
+static bool sender_may(const sk_keyspace *keyspace, const sk_discovery *heard, enum sk_topic_access access,
+                       sk_slice topic)
+{
+    if (!topic.size || (heard->is_vouched && !heard->message->account.size)) return true;
+    return !is_orphan(keyspace, heard) && sk_mqtt_sender_may(keyspace, heard->message, access, topic);
+}
+
+static bool decline(sk_mqtt_change *change, enum sk_link_news_kind kind, sk_slice topic, const char *why)
+{
+    sk_value row;
+    if (sk_entity_link_get(change->keyspace, &row))
+        sk_link_note(change, (unsigned)change->totals.level, sk_link_id(sk_mqtt_route_parse(row.bytes)),
+                     (sk_link_news){kind, topic, sk_slice_text(why)});
+    return false;
+}
+
+// A device without a login belongs to those who could replace its announcements, or send its readings.
+bool sk_discovery_may_describe(sk_mqtt_change *change, const sk_discovery *heard, sk_slice id)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    sk_slice topic = heard->message->topic, first;
+    sk_device device, gateway;
+    if (!heard->message->account.size || !sk_device_get(keyspace, id, &device) || sk_device_has_credential(&device) ||
+        sk_device_row_get(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &(sk_value){0}))
+        return true;
+    sk_buffer needed = {0};
+    if (sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &first, NULL)) sk_buffer_set(&needed, first);
+    else if (sk_orders_apply_to(&device) ||
+             (sk_device_get(keyspace, device.fields[SK_DEVICE_VIA], &gateway) && sk_device_has_credential(&gateway)))
+        sk_buffer_printf(&needed, "devices/%.*s/state", (int)id.size, (const char *)id.data);
+    bool may = sender_may(keyspace, heard, SK_TOPIC_WRITE, sk_buffer_slice(&needed));
+    sk_buffer_deinit(&needed);
+    return may || decline(change, SK_LINK_UNREAD, topic, "it announces a device that belongs to another login");
+}
+
+// A known device has a reserve, or a rename would leave it listening to its old topic.
+bool sk_discovery_has_room(sk_mqtt_change *change, sk_slice topic, sk_slice id)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    if (!sk_devices_are_full(keyspace)) return true;
+    bool is_known = sk_device_get(keyspace, id, &(sk_device){0}) || sk_device_is_withdrawn(keyspace, id);
+    uint64_t bound = sk_mqtt_bytes_max(keyspace);
+    return (is_known && sk_devices_bytes(keyspace) < bound + bound / 8) ||
+           decline(change, SK_LINK_FAILED, topic,
+                   "the registry is full: remove devices or raise memory-max, and then run skein device discover");
+}
+
 // ---- Which entity ----
 
 typedef struct discovering {
@@ -63,11 +122,9 @@ typedef struct discovering {
 
 static bool may_use(const discovering *in, const sk_entity *entity)
 {
-    const sk_mqtt_message *message = in->heard->message;
     sk_slice items = entity->items, topic = entity->fields[SK_ENTITY_COMMAND];
-    if (in->heard->is_vouched && !message->account.size) return true;
     do {
-        if (topic.size && !sk_mqtt_sender_may_read(in->change->keyspace, message, topic)) return false;
+        if (!sender_may(in->change->keyspace, in->heard, SK_TOPIC_READ, topic)) return false;
     } while (sk_entity_next(&items, SK_ENTITY_FEED, &topic, &(sk_slice){0}));
     return true;
 }
@@ -109,7 +166,10 @@ static bool choose_key(discovering *in, sk_slice wanted, const sk_entity *entity
         if (!shares(&old, entity, SK_ENTITY_UNIQUE) || !shares(&old, entity, SK_ENTITY_COMPONENT) || is_taken(in, key))
             continue;
         sk_buffer_set(&in->key, key);
-        if (shares(&old, entity, SK_ENTITY_SOURCE) || (may_use(in, &old) && may_use(in, entity))) return true;
+        if (shares(&old, entity, SK_ENTITY_SOURCE) ||
+            (sender_may(keyspace, in->heard, SK_TOPIC_WRITE, old.fields[SK_ENTITY_SOURCE]) && may_use(in, &old) &&
+             may_use(in, entity)))
+            return true;
     }
     // Of two that want one key, the second has got another. It must find its history again if it comes first next time.
     make_distinct(in, wanted, entity, place);
@@ -134,6 +194,14 @@ static void refuse(discovering *in, const sk_entity *entity, const char *why)
     }
 }
 
+// Of two items for one field, the later counts.
+static void drop_command(sk_buffer *items)
+{
+    sk_write_u8(items, SK_ENTITY_COMMAND);
+    sk_write_sized(items, (sk_slice){0});
+    sk_write_sized(items, (sk_slice){0});
+}
+
 static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64_t place)
 {
     sk_keyspace *keyspace = in->change->keyspace;
@@ -146,7 +214,9 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     others -= exists;
     if (others > SK_ENTITIES_MAX) return;
     sk_buffer_set(&in->items, items);
-    if (!sk_entity_has_valid_topics(&entity)) refuse(in, &entity, "MQTT does not allow one of its topics");
+    if (!sender_may(keyspace, in->heard, SK_TOPIC_WRITE, entity.fields[SK_ENTITY_COMMAND])) drop_command(&in->items);
+    if (exists && is_orphan(keyspace, in->heard)) sk_buffer_set(&in->items, old.items); // as it was judged then
+    else if (!sk_entity_has_valid_topics(&entity)) refuse(in, &entity, "MQTT does not allow one of its topics");
     else if (!may_use(in, &entity))
         refuse(in, &entity,
                in->heard->message->account.size ? "the login that has announced it may not read its topics"

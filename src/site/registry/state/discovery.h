@@ -1,7 +1,7 @@
 // Keeps a device's entities in step with its announcements, from level 5 on.
 //
 // An announcement has the rights of its sender. It cannot have a topic stored that the sender may not read, nor put a
-// switch before the owner that publishes on such a topic, nor replace an entity that has one.
+// switch before the owner that publishes where the sender may not, nor change a device that another has described.
 #ifndef SK_SITE_REGISTRY_STATE_DISCOVERY_H
 #define SK_SITE_REGISTRY_STATE_DISCOVERY_H
 
@@ -18,6 +18,9 @@ typedef struct sk_discovery {
 // Replaces the id that the announcement gives, if the registry has that device under another: as the login that has
 // sent it, or by one of its further identifiers.
 void sk_discovery_identify(const sk_keyspace *keyspace, const sk_discovery *heard, sk_buffer *id);
+// These two tell the entities' link why they say no.
+bool sk_discovery_may_describe(sk_mqtt_change *change, const sk_discovery *heard, sk_slice id);
+bool sk_discovery_has_room(sk_mqtt_change *change, sk_slice topic, sk_slice id);
 void sk_discovery_take(sk_mqtt_change *change, const sk_discovery *heard, sk_slice id); // the device exists
 
 #endif

@@ -10,6 +10,7 @@
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/presence_series.h"
+#include "site/registry/state/withdrawn.h"
 
 // ---- The index ----
 
@@ -279,11 +280,9 @@ bool sk_device_remove(sk_mqtt_change *change, sk_slice id)
 
 void sk_device_withdraw(sk_mqtt_change *change, sk_slice id)
 {
-    enum { GRACE_MS = 60 * 1000 }; // it decides outcomes
-    // On a grid, so that a device that comes and goes has few tasks.
-    uint64_t due_ms = (change->keyspace->clock_ms / GRACE_MS + 2) * GRACE_MS;
+    uint64_t due_ms = sk_withdrawn_due_ms(change->keyspace);
     if (remove_device(change, id, false) && change->totals.level >= SK_LEVEL_5)
-        sk_mqtt_plan(change, SK_MQTT_TASK_RETIRE, id, due_ms - GRACE_MS, due_ms);
+        sk_mqtt_plan(change, SK_MQTT_TASK_RETIRE, id, due_ms - SK_WITHDRAWN_GRACE_MS, due_ms);
 }
 
 void sk_device_retire_if_gone(sk_mqtt_change *change, sk_slice id)
