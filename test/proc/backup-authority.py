@@ -64,6 +64,11 @@ def does_not_wait_with_a_useless_backup(site, vault, passphrase):
     skein("pki", "rotate", "--dir", site.path(1, "tls"))
     look_again(site)
     saved(site, "nightly", 5)
+    for number, kind in (5, "backup"), (6, "pack"):
+        for path in glob.glob(f"{vault}/*-{number:06}-*.{kind}"):
+            os.truncate(path, os.path.getsize(path) - 20)
+        look_again(site)
+        saved(site, "nightly", number + 1)
 
 
 def rehearses(site, vault, passphrase):

@@ -214,6 +214,19 @@ static void the_next_backup_does_without_a_pack_that_is_damaged_or_missing(void 
     }
 }
 
+static void a_small_archive_of_many_packs_is_mended_by_the_next_backup(void **state)
+{
+    for (size_t day = 0; day < 9; day++) {
+        grow(30 * KIB);
+        assert_true(back_up());
+    }
+    for (size_t i = 0; i < FILES_MAX; i++) {
+        if (strstr(world.files[i].name, ".pack")) world.files[i].bytes.data[world.files[i].bytes.size / 2] ^= 1;
+    }
+    assert_false(reads_back(8));
+    assert_true(back_up() && reads_back(9));
+}
+
 static void a_damaged_manifest_is_refused_and_keeps_its_packs(void **state)
 {
     assert_true(back_up());
@@ -247,6 +260,7 @@ int main(void)
         TEST(every_kept_backup_outlives_deaths_pruning_and_a_new_passphrase),
         TEST(nothing_is_sent_twice_even_after_a_death),
         TEST(the_next_backup_does_without_a_pack_that_is_damaged_or_missing),
+        TEST(a_small_archive_of_many_packs_is_mended_by_the_next_backup),
         TEST(a_damaged_manifest_is_refused_and_keeps_its_packs),
         TEST(a_machine_that_prunes_late_takes_nothing_from_a_newer_backup),
     };

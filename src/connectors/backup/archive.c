@@ -95,6 +95,29 @@ enum sk_archive_result sk_archive_read_pack(const sk_archive *archive, const sk_
     return SK_ARCHIVE_READ;
 }
 
+enum sk_archive_result sk_archive_read_ends(const sk_archive *archive, sk_backup_name backup,
+                                            const sk_manifest_head *head)
+{
+    enum { PACKS_MAX = 8 };
+    char name[SK_BACKUP_NAME_SIZE];
+    sk_backup_name_write(name, archive->prefix, backup);
+    sk_buffer bytes = {0};
+    enum sk_archive_result result = SK_ARCHIVE_FAILED;
+    uint64_t end = head->size + sk_secret_encrypted_size(head->body_size);
+    if (sk_store_get(archive->store, name, end - SK_SECRET_TAG_SIZE, SK_SECRET_TAG_SIZE, &bytes))
+        result = bytes.size == SK_SECRET_TAG_SIZE ? SK_ARCHIVE_READ : fail_as_damaged(archive->store, name);
+    size_t left = head->key_id == sk_backup_key_id(&archive->key) ? PACKS_MAX : 0;
+    for (size_t i = head->packs.count; result == SK_ARCHIVE_READ && left && i; i--) {
+        const sk_backup_pack *pack = &head->packs.list[i - 1];
+        if (pack->number != backup.number) continue;
+        size_t size = sk_backup_pack_size(pack);
+        result = sk_archive_read_pack(archive, pack, size - 1, size, &bytes);
+        left--;
+    }
+    sk_buffer_deinit(&bytes);
+    return result;
+}
+
 // A manifest that looks damaged may be read well another time, so it keeps every pack that it could name.
 static bool mark_needed(sk_archive *archive, sk_backup_name backup)
 {

@@ -41,6 +41,10 @@ enum sk_archive_result sk_archive_read_head(sk_store *store, const char *name, s
 // Sets `out` to that part of the pack's plain text.
 enum sk_archive_result sk_archive_read_pack(const sk_archive *archive, const sk_backup_pack *pack, size_t from,
                                             size_t to, sk_buffer *out);
+// Reads the last bytes of a manifest, and the last block of those packs that were written for it, a few at most. These
+// are the files that a power cut of the store leaves short, even after they were read back.
+enum sk_archive_result sk_archive_read_ends(const sk_archive *archive, sk_backup_name backup,
+                                            const sk_manifest_head *head);
 // Deletes all but the newest `keep` backups, and the packs that only the others needed. The list is then outdated.
 bool sk_archive_prune(sk_archive *archive, size_t keep);
 

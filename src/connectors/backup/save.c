@@ -118,8 +118,11 @@ static bool read_newest(sk_saver *saver)
     char name[SK_BACKUP_NAME_SIZE];
     sk_backup_name_write(name, archive->prefix, archive->backups[archive->count - 1]);
     enum sk_archive_result result = sk_archive_read_head(archive->store, name, &saver->newest);
+    if (result == SK_ARCHIVE_READ && !sk_archive_has_packs(archive, saver->newest.packs)) result = SK_ARCHIVE_DAMAGED;
+    if (result == SK_ARCHIVE_READ)
+        result = sk_archive_read_ends(archive, archive->backups[archive->count - 1], &saver->newest);
     if (result == SK_ARCHIVE_FAILED) return false;
-    saver->is_whole = result != SK_ARCHIVE_DAMAGED && sk_archive_has_packs(archive, saver->newest.packs);
+    saver->is_whole = result != SK_ARCHIVE_DAMAGED;
     if (!saver->is_whole) sk_connector_log(archive->store->connector, "%s", archive->store->why);
     return true;
 }

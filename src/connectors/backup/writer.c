@@ -9,7 +9,9 @@
 
 enum { SMALL_PACK_SIZE = 512 * 1024, SMALL_PACKS_MAX = 16 }; // more of them are joined
 enum { MOVED_SIZE_MIN = 16 << 20, MOVED_SHARE = 400 };       // a backup moves at most that size and that share of all
-enum { SCRUB_PERIOD_MAX = 256 };                             // backups, in which all packs are read whole about once
+// All kept backups share their packs, so one bad block spoils them all until a backup has read it.
+enum { SCRUB_PERIOD_MAX = 256 };                            // backups, in which all packs are read whole once
+enum { SCRUB_SIZE = 8 << 20, FOLDER_SCRUB_SIZE = 1 << 30 }; // that a backup may read for a shorter period
 
 typedef struct known_pack {
     sk_backup_pack pack;
@@ -91,13 +93,15 @@ static bool learn_pack(sk_archive_writer *writer, const sk_backup_pack *pack, bo
 
 static bool learn_newest(sk_archive_writer *writer, sk_backup_packs packs)
 {
-    uint64_t budget = MOVED_SIZE_MIN, period = 1;
+    uint64_t budget = MOVED_SIZE_MIN, period = 1, size = 0;
     size_t small = 0;
     for (size_t i = 0; i < packs.count; i++) {
         budget += packs.list[i].used / MOVED_SHARE;
+        size += packs.list[i].data_size;
         small += packs.list[i].data_size < SMALL_PACK_SIZE;
     }
-    while (period < sk_min(packs.count, SCRUB_PERIOD_MAX)) period *= 2;
+    uint64_t scrub_size = writer->archive->store->kind->put ? SCRUB_SIZE : FOLDER_SCRUB_SIZE;
+    while (period < SCRUB_PERIOD_MAX && size / period > scrub_size) period *= 2;
     for (size_t i = 0; i < packs.count; i++) {
         const sk_backup_pack *pack = &packs.list[i];
         if (!sk_backup_packs_find(writer->archive->packs, pack)) continue;
