@@ -74,6 +74,22 @@ def changes_options(site):
     expect(site.type(2, "cat /etc/skein/skein.conf"), settings)
 
 
+def makes_no_second_site(site):
+    check("may be well" in site.type(2, "systemctl stop skein.service; skein-setup --recover --yes", code=1), "only this node is down")
+    check("was interrupted" in site.type(2, "touch /var/lib/skein/restoring; skein-setup 10.0.0.2", code=1), "half a restore")
+    site.type(2, "rm /var/lib/skein/restoring; skein-setup --finish")
+    wait_for("the site is whole", lambda: site.attempt(2, "skein status --check").returncode == 0, 60, 0.2)
+
+
+def goes_back_with_its_authority(site):
+    authority = site.type(4, "cat /etc/skein/ca.crt")
+    site.type(4, "skein backup own && skein-setup 10.0.0.4 --restore own --anew")
+    # As a card with too early a date leaves it.
+    site.type(4, "systemctl stop skein.service; cd /var/lib/skein; rm tls/node.crt; echo unfinished = restore >>setup")
+    site.type(4, "skein-setup 10.0.0.4 --restore own && skein device show pump")
+    expect(site.type(4, "cat /etc/skein/ca.crt"), authority)
+
+
 def keeps_its_administrator(site):
     """A machine that has joined logs in by a certificate, and so names no user."""
     check("logged in as this user" in site.type(2, "skein user remove admin", code=1), "it has removed its own user")
@@ -126,9 +142,11 @@ def main():
         stores_readings(site, login)
         mends_a_login(site)
         changes_options(site)
+        makes_no_second_site(site)
         keeps_its_administrator(site)
         takes_only_free_addresses(site)
         restores(site, login)
+        goes_back_with_its_authority(site)
 
 
 run(main)
