@@ -12,6 +12,7 @@
 #include "site/broker/state/payload.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/text.h"
+#include "site/series/state/namesake.h"
 #include "site/series/state/series.h"
 #include "resp/number.h"
 
@@ -185,7 +186,7 @@ static bool has_key(const payload_walk *all)
     return false;
 }
 
-// `word`: of a state, in place of the value; else empty.
+// `word`: of a state, in place of the value; else empty. A value that is NaN gives a batch without a sample.
 static void write_batch(payload_walk *all, size_t depth, double value, sk_slice word)
 {
     const sk_readings_link *link = all->link;
@@ -204,7 +205,7 @@ static void write_batch(payload_walk *all, size_t depth, double value, sk_slice 
                                                  .changed_ms = link->changed_ms,
                                                  .former_retention_ms = link->former_retention_ms,
                                                  .description = sk_buffer_slice(&all->description)});
-    sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value});
+    if (!isnan(value)) sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value});
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
 
@@ -222,18 +223,24 @@ static void add(payload_walk *all, size_t depth, const field_choice *chosen, dou
     write_batch(all, depth, value, word);
 }
 
-// Only a series that exists is told, so that the other words of a message cost no write.
-static void add_unreadable(payload_walk *all, size_t depth, const field_choice *chosen)
+// Only a series that exists is told, so that the other words of a message cost no write. A null may make it.
+static void add_unreadable(payload_walk *all, size_t depth, const field_choice *chosen, bool is_null)
 {
     if (!all->link->keyspace || all->count == SK_READINGS_MAX || !spell_key(all, depth, chosen)) return;
     sk_series_store store = sk_series_store_of(all->link->keyspace);
     all->out->work++;
-    if (!sk_series_get(&store, sk_buffer_slice(&all->key), &(sk_series){0}) || has_key(all)) return;
+    sk_slice key = sk_buffer_slice(&all->key);
+    bool exists = sk_series_get(&store, key, &(sk_series){0});
+    if (!(exists || (is_null && sk_series_is_expected(all->link->keyspace, key))) || has_key(all)) return;
     all->count++;
     all->unreadable_count++;
+    sk_write_sized(&all->out->words, key);
+    if (!exists) {
+        write_batch(all, depth, NAN, (sk_slice){0});
+        return;
+    }
     sk_buffer_clear(&all->batch);
     sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
-    sk_write_sized(&all->out->words, sk_buffer_slice(&all->key));
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
 
@@ -288,7 +295,7 @@ static void take_text(payload_walk *all, size_t depth, const field_choice *chose
         sk_buffer_deinit(&room);
         return;
     }
-    add_unreadable(all, depth, chosen);
+    add_unreadable(all, depth, chosen, sk_json_type_of(value) == SK_JSON_NULL);
     all->has_comma |= has_comma(all, without_quotes(value));
     if (!is_string || all->dropped.size || !sk_link_text_is_word(without_quotes(value))) return;
     sk_slice member = name.size ? sk_slice_make(name.data, (size_t)(value.data + value.size - name.data)) : value;
@@ -390,7 +397,7 @@ static void read_payload(payload_walk *all, sk_slice topic, sk_slice payload)
     if (json.size) visit(all, (sk_slice){0}, json, depth);
     bool is_chosen = !json.size && choose(all, depth, &chosen) == SK_FIELD_MATCHES;
     if (is_chosen && is_read) add(all, depth, &chosen, number, (sk_slice){0});
-    else if (is_chosen) add_unreadable(all, depth, &chosen);
+    else if (is_chosen) add_unreadable(all, depth, &chosen, false);
     all->has_comma |= is_chosen && is_comma;
     if (all->has_comma) all->loss = "a value has a comma: send 21.5 for 21,5, or leave the field out with SKIP";
     if (all->count == all->unreadable_count && !all->loss)

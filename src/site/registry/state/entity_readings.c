@@ -13,6 +13,7 @@
 #include "site/broker/state/publish.h"
 #include "site/registry/format/template.h"
 #include "site/series/format/description.h"
+#include "site/series/state/namesake.h"
 #include "site/series/state/series.h"
 
 enum { SCANNED_MAX = 4 * 1024 * 1024, SCANNED_PER_UNIT = 256, SCANNED_FOR_ROW = 512 }; // for one message
@@ -201,7 +202,7 @@ static void write_sample(entity_walk *all, const sk_entity *entity, const sk_des
                                                  .changed_ms = all->link->changed_ms,
                                                  .former_retention_ms = all->link->former_retention_ms,
                                                  .description = sk_buffer_slice(&all->description)});
-    sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value.number});
+    if (value.kind == VALUE_READ) sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value.number});
 }
 
 static bool is_left_to_link(entity_walk *all, const sk_entity *entity, entity_value value)
@@ -209,6 +210,13 @@ static bool is_left_to_link(entity_walk *all, const sk_entity *entity, entity_va
     bool is_untyped_word = !entity->fields[SK_ENTITY_TYPE].size && value.word.size;
     return find_link(all->keyspace, entity, is_untyped_word ? value.word : typical_value(entity), &all->series,
                      &all->input.scanned);
+}
+
+// Only a unit shows before the first value that the series will be one of numbers.
+static bool makes_series(const entity_walk *all, const sk_entity *entity, entity_value value)
+{
+    return value.kind == VALUE_READ ||
+           (entity->fields[SK_ENTITY_UNIT].size && sk_series_is_expected(all->keyspace, sk_buffer_slice(&all->series)));
 }
 
 static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
@@ -230,10 +238,11 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     entity_value value = {.kind = VALUE_UNREADABLE};
     if (rendered == SK_RENDERED_FAILED) all->loss = "a template makes neither a number nor a word of it";
     if (rendered == SK_RENDERED_TEXT) value = interpret(all, entity, stored, sk_text_trim(sk_buffer_slice(&all->text)));
-    if (value.kind == VALUE_NONE || (!exists && (value.kind != VALUE_READ || is_left_to_link(all, entity, value))))
+    if (value.kind == VALUE_NONE ||
+        (!exists && (!makes_series(all, entity, value) || is_left_to_link(all, entity, value))))
         return;
     sk_buffer_clear(&all->batch);
-    if (value.kind == VALUE_READ) write_sample(all, entity, stored, value);
+    if (value.kind == VALUE_READ || !exists) write_sample(all, entity, stored, value);
     else sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
     if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->series));
     if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->batch));
