@@ -80,7 +80,9 @@ void sk_action_suggest(const sk_verb *verb, const char *word)
 {
     sk_slice actions[SK_ACTIONS_MAX];
     size_t count = sk_actions_of(verb, actions);
-    if (is_among(sk_slice_text(word), actions, count)) return;
+    // The runner starts its children by these words, which no help shows.
+    bool is_internal = !strcmp(verb->name, "connector") && sk_text_is_among(sk_slice_text(word), "keeper tester");
+    if (is_internal || is_among(sk_slice_text(word), actions, count)) return;
     sk_suggestion meant = {.typed = word};
     for (size_t i = 0; i < count; i++) sk_suggestion_offer(&meant, actions[i]);
     for (size_t i = 0; i < sizeof habits / sizeof *habits; i++) {

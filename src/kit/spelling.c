@@ -156,15 +156,18 @@ static char *keep(sk_arena *arena, sk_buffer *text)
     return (char *)copy;
 }
 
-// A failure counts as absence. The subcommand will meet it again, and report it.
-static bool exists(const sk_arguments *arguments, const char *key)
+enum key_state { KEY_ABSENT, KEY_EXISTS, KEY_FORBIDDEN };
+
+// Any other failure counts as absence. The subcommand will meet it again, and report it.
+static enum key_state look_up(const sk_arguments *arguments, const char *key)
 {
-    if (!arguments->node_count) return false;
+    if (!arguments->node_count) return KEY_ABSENT;
     sk_server server;
     sk_server_init_cluster(&server, arguments, SK_SERVER_GREETING);
     bool found = !sk_server_ask(&server, (const char *const[]){"EXISTS", key, NULL}) && server.reply->integer;
+    bool is_forbidden = server.code == SK_EXIT_NO_PERMISSION;
     sk_server_deinit(&server);
-    return found;
+    return found ? KEY_EXISTS : is_forbidden ? KEY_FORBIDDEN : KEY_ABSENT;
 }
 
 // The words of TS.QUERYINDEX for the labels that a key spells. False: it has another form.
@@ -212,12 +215,15 @@ static char *key_for(const sk_arguments *arguments, char *word, enum word_kind k
     sk_buffer text = {0};
     if (!sk_spelling_key(&text, sk_slice_text(word), false)) return word;
     char *as_typed = keep(arena, &text);
-    if (exists(arguments, word)) return word;
-    if (exists(arguments, as_typed)) return as_typed;
+    if (look_up(arguments, word) == KEY_EXISTS) return word;
+    if (look_up(arguments, as_typed) == KEY_EXISTS) return as_typed;
     text = (sk_buffer){0};
     sk_spelling_key(&text, sk_slice_text(word), true);
     char *sorted = keep(arena, &text);
-    if (kind == WHOLE_KEY || exists(arguments, sorted)) return sorted;
+    enum key_state state = look_up(arguments, sorted);
+    if (state == KEY_FORBIDDEN)
+        return word; // a script that has always used the key with quotes must not move to another
+    if (kind == WHOLE_KEY || state == KEY_EXISTS) return sorted;
     text = (sk_buffer){0};
     return sk_spelling_find(&text, arguments, sk_slice_text(word)) ? keep(arena, &text) : sorted;
 }

@@ -157,6 +157,14 @@ def both_spellings(shell):
     check(done.returncode == 1 and "2 series have these labels" in done.stderr, done)
 
 
+def as_released(shell):
+    for line, code in (("series query absent --json", 1), ("rule add x 't > 1' --for z", 1), ("rule add x 't > 1' --for 5", 64),
+                       ("alarm shelve warm t z", 1)):
+        expect((line, shell.run(line).returncode), (line, code))
+    shell.nodes.call(1, "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+ts.range")
+    shell.output("""series export 'v{{a="1"}}' --user reader --pass secret""")
+
+
 def held_in_plot(shell):
     shell.nodes.call(1, "TS.ADD", "door", 1710408600000, 1, "TYPE", "state")
     drawn = shell.output("series plot door --from 2024-04-01 --to 2024-04-02")
@@ -201,6 +209,7 @@ def main():
         json_values(shell)
         times_everywhere(shell, verbs)
         both_spellings(shell)
+        as_released(shell)
         held_in_plot(shell)
         advice(shell)
         one_way(shell)

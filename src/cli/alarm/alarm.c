@@ -143,7 +143,7 @@ static int shelve(sk_server *server, const sk_arguments *arguments)
     char **list = arguments->list;
     const char *comment = arguments->count > 4 ? list[4] : NULL;
     bool shelves = strcmp(list[3], "0") != 0;
-    if (!sk_duration_read(list[3], 0, UINT64_MAX, &(uint64_t){0}))
+    if (shelves && !list[3][strspn(list[3], "0123456789")]) // the node would take it for milliseconds
         return sk_cli_usage(arguments->verb, "shelve takes a time with its unit, such as 30m or 8h");
     if (ask_shelve(server, arguments, comment)) return 0;
     if (sk_output_wants_json(arguments)) printf("{\"shelved\": %s}\n", shelves ? "true" : "false");

@@ -50,9 +50,10 @@ static int check_option(const sk_arguments *arguments, const sk_rule_option *opt
     const char *value = sk_cli_value(arguments, option->flag);
     bool is_time =
         option->kind == SK_OPTION_TIME || (option->kind == SK_OPTION_TIME_OR_OFF && value && strcmp(value, "off") != 0);
-    if (!is_time || sk_duration_read(value, 0, UINT64_MAX, &(uint64_t){0})) return 0;
-    return sk_cli_usage(arguments->verb, "%s takes a time with its unit, such as 90s, 5m or 8h%s", option->flag,
-                        option->kind == SK_OPTION_TIME ? "" : ", or off");
+    if (!value || !is_time || sk_duration_read(value, 0, UINT64_MAX, &(uint64_t){0})) return 0;
+    int code = sk_cli_usage(arguments->verb, "%s takes a time with its unit, such as 90s, 5m or 8h%s", option->flag,
+                            option->kind == SK_OPTION_TIME ? "" : ", or off");
+    return value[strspn(value, "0123456789")] ? SK_EXIT_FAILED : code; // both codes are released
 }
 
 // With the defaults that RULE CREATE does not have. NULL: the option is left out.

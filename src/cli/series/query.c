@@ -175,6 +175,7 @@ int sk_series_evaluate(sk_series_session *session)
     if ((code = ask(session, argc, argv, &reply, &notes)) || !reply) return code;
     if (sk_output_wants_json(arguments) && !as_csv) {
         sk_series_json_print_result(reply);
+        if (reply->type != SK_RESP_BULK && !reply->count) code = SK_EXIT_FAILED;
     } else if (reply->type == SK_RESP_BULK) {
         sk_buffer line = {0};
         sk_terminal_append(&line, reply->text);
