@@ -5,6 +5,7 @@
 
 #include "base/calendar.h"
 #include "base/numbers.h"
+#include "base/words.h"
 #include "connectors/notify/alarm_list.h"
 #include "connectors/notify/send.h"
 #include "kit/duration.h"
@@ -36,9 +37,13 @@ typedef struct site_watch {
     sk_ns changed_at;    // when a trouble last began or ended
     uint64_t began_ms;   // the time of day at which the last one began
 
+    // Of the node's last answer.
+    sk_buffer other_senders; // the addresses of voters whose machines watch too
+    int64_t majority;
+
     // The outage that is being told of. It lasts until its end was taken.
     uint64_t outage_ms; // its time of day, which names it; 0: none
-    bool is_tried, is_told, cannot_send, is_held_down;
+    bool is_tried, is_told, cannot_send, is_held_down, is_left_to_others;
     sk_ns send_at, ended_at, repeat_at;
 
     sk_ns beat_at;
@@ -68,6 +73,8 @@ static enum trouble ask_verdict(site_watch *watch)
     watch->speaks = sk_resp_field(node->reply, "speaks")->integer;
     watch->is_alone = sk_resp_field(node->reply, "alone")->integer;
     watch->shelved_until = sk_client_now() + (sk_ns)sk_resp_field(node->reply, "shelved_ms")->integer * SK_MS;
+    sk_buffer_set(&watch->other_senders, sk_resp_field(node->reply, "other_senders")->text);
+    watch->majority = sk_resp_field(node->reply, "majority")->integer;
     if (*watch->no_writes) return NO_WRITES;
     return sk_resp_field(node->reply, "health_fails")->integer ? HEALTH_FAILS : NO_TROUBLE;
 }
@@ -93,6 +100,32 @@ static void look(site_watch *watch)
     if (trouble && !watch->trouble) watch->began_ms = now_ms;
     if (trouble) watch->last_trouble = trouble;
     watch->trouble = trouble;
+}
+
+// It sends no password. A refusal, such as that for want of TLS, also shows that the node runs.
+static bool answers(sk_slice address)
+{
+    char text[SK_HOST_SIZE_MAX];
+    sk_endpoint endpoint;
+    sk_remote other;
+    const sk_resp_value *reply;
+    if (sk_endpoint_parse(sk_terminal_copy(text, sizeof text, address), 0, &endpoint)) return false;
+    sk_slice ping = sk_slice_text("PING");
+    sk_ns deadline = sk_client_now() + node_patience;
+    sk_remote_init(&other);
+    bool has_answered =
+        !sk_remote_open(&other, &endpoint, deadline) && !sk_remote_call(&other, 1, &ping, deadline, &reply);
+    sk_remote_deinit(&other);
+    return has_answered;
+}
+
+static bool majority_runs(const site_watch *watch)
+{
+    int64_t count = 0;
+    for (sk_slice rest = sk_buffer_slice(&watch->other_senders), address; sk_text_next_word(&rest, &address);) {
+        if (answers(address) && ++count >= watch->majority) return true;
+    }
+    return false;
 }
 
 // ---- Telling ----
@@ -209,7 +242,7 @@ static bool is_for_people(const sk_notify_receiver *receiver)
 static void begin_outage(site_watch *watch)
 {
     watch->outage_ms = watch->began_ms | 1;
-    watch->is_tried = watch->is_told = false;
+    watch->is_tried = watch->is_told = watch->is_left_to_others = false;
     watch->is_held_down = is_for_people(watch->receiver) && watch->ended_at &&
                           watch->changed_at < watch->ended_at + HOLD_DOWN_PERIODS * watch->receiver->period;
     watch->send_at = 0;
@@ -224,6 +257,14 @@ static void tell_of_trouble(site_watch *watch)
     bool is_expected = now < watch->excused_until;
     // Alertmanager forgets what it is not told again.
     bool is_due = watch->is_told ? watch->receiver->protocol == SK_NOTIFY_ALERTMANAGER : watch->speaks && !is_expected;
+    if (is_due && !watch->is_told && watch->trouble == NO_ANSWER && majority_runs(watch)) {
+        if (!watch->is_left_to_others)
+            sk_connector_log(watch->receiver->connector,
+                             "its node does not answer, but a majority does, and tells of that");
+        watch->is_left_to_others = true;
+        watch->send_at = now + watch->receiver->period;
+        return;
+    }
     if (is_due) watch->is_told |= tell(watch, "firing");
 }
 

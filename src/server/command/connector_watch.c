@@ -52,6 +52,20 @@ static bool has_company(const sk_node *node)
     return false;
 }
 
+// The other voters whose machines can send. While a majority of the members answers at these addresses, this node's
+// death needs no message from its own machine: they raise node/N, or else say that they cannot store.
+static const char *other_senders(sk_node *node, uint64_t bit, sk_promises *list)
+{
+    const char *addresses = "";
+    if (node->env.level < SK_LEVEL_5 || !list->health_is_heard) return addresses;
+    for (const sk_member_health *one = node->health.list + 1; one < node->health.list + node->health.count; one++) {
+        const sk_peer *peer = sk_members_peer(&node->members, one->id);
+        if (peer && one->votes && (sk_connectors_at(node, one).sending & bit))
+            addresses = sk_promises_print(list, "%s%s ", addresses, peer->client_address);
+    }
+    return addresses;
+}
+
 // CONNECTOR WATCH milliseconds
 void sk_node_run_connector_watch(sk_node_call *call)
 {
@@ -76,12 +90,14 @@ void sk_node_run_connector_watch(sk_node_call *call)
     sk_promises_judge(node, bit, &list);
     const char *no_beat = list.no_writes ? list.no_writes : list.no_room ? list.no_room : list.no_health;
     sk_reply *reply = &call->reply;
-    sk_reply_map(reply, 6);
+    sk_reply_map(reply, 8);
     sk_pair_text(reply, "no_writes", list.no_writes ? list.no_writes : "");
     sk_pair_integer(reply, "health_fails", list.health_fails);
     sk_pair_text(reply, "no_heartbeat", no_beat ? no_beat : "");
     sk_pair_integer(reply, "speaks", !is_passing && is_speaker(node, bit, sends_ms > 0));
     sk_pair_integer(reply, "alone", !has_company(node));
     sk_pair_integer(reply, "shelved_ms", shelved_ms(node));
+    sk_pair_text(reply, "other_senders", other_senders(node, bit, &list));
+    sk_pair_integer(reply, "majority", sk_members_majority(&node->members));
     sk_promises_deinit(&list);
 }

@@ -7,6 +7,7 @@
 #include "node/catalogue/kind.h"
 #include "resp/number.h"
 #include "site/rules/state/track.h"
+#include "site/uplinks/node/status.h"
 
 // A connector `notify`, with the flags that choose its alarms (docs/manual/notifications.md).
 typedef struct receiver {
@@ -22,7 +23,7 @@ typedef struct connector_judgement {
     enum sk_promise_state broken; // P3
     unsigned waived;
     sk_site_vitals site; // of all members in reach
-    uint64_t vouched, backups;
+    uint64_t vouched, stalled, backups;
     receiver receivers[SK_CONNECTORS_MAX];
     size_t receiver_count;
 } connector_judgement;
@@ -66,6 +67,34 @@ uint64_t sk_connectors_working(const sk_node *node)
     return gather(node).working;
 }
 
+static bool sends_uplink(sk_slice definition, sk_slice uplink)
+{
+    if (!sk_text_is_among(sk_connectors_field(definition, "kind"), "notify"))
+        return sk_slice_equal(sk_connectors_field(definition, "uplink-name"), uplink);
+    sk_slice prefix = sk_connectors_field(definition, "notify-prefix");
+    if (!sk_text_begins(uplink, prefix)) return false;
+    uplink = sk_text_after(uplink, prefix.size);
+    return sk_text_take(&uplink, "notify:") && sk_slice_equal(sk_connectors_field(definition, "name"), uplink);
+}
+
+uint64_t sk_connectors_stalled(const sk_node *node)
+{
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        if (node->spaces.list[i]->status.remote) return 0; // its uplinks are not known here
+    }
+    sk_slice all[SK_CONNECTORS_MAX];
+    size_t count = sk_connectors_get(system_keys(node), all), at = 0;
+    uint64_t set = 0;
+    sk_buffer names = {0};
+    sk_uplinks_append_stalled(&node->engines, &names);
+    for (sk_slice rest = sk_buffer_slice(&names), name; at < count && sk_text_next_word(&rest, &name);) {
+        for (at = 0; at < count && !sends_uplink(all[at], name);) at++;
+        set = at < count ? set | UINT64_C(1) << at : 0;
+    }
+    sk_buffer_deinit(&names);
+    return set;
+}
+
 // ---- connector/NAME and address/NAME ----
 
 // It may well work there, and the member's own alarm is the cause.
@@ -94,7 +123,11 @@ static void judge_connector(const connector_judgement *self, sk_slice definition
     const char *own = PRINT("%.*s", (int)given.size, (const char *)given.data);
     const char *name = PRINT("%s/%s", is_address ? "address" : "connector", own);
     const char *subject = PRINT("The %s %s", is_address ? "virtual IP" : "connector", own);
-    if (self->site.working & bit)
+    // One that connects and fails in turn must not escape the alarm.
+    if (self->site.working & self->stalled & bit)
+        add(self, self->broken, name, PRINT("%s does not work", subject),
+            PRINT("%s has delivered nothing for a minute: see skein connector list", subject));
+    else if (self->site.working & bit)
         add(self, SK_PROMISE_KEPT, name, "",
             PRINT("%s %s", subject, is_address ? "is on one member, and no stranger answers for it" : "works"));
     else if (is_pinned_to_absent(self, definition))
@@ -218,6 +251,7 @@ static const char *rules_named(const connector_judgement *self, const char *firs
 static void judge_heartbeat(const connector_judgement *self, const hearing *found)
 {
     sk_promises *list = self->list;
+    list->health_is_heard = found->health_is_heard;
     list->health_fails = found->health_fails && !found->has_health;
     if (list->health_fails) list->no_health = "the rule health fails";
     else if (self->broken != SK_PROMISE_BROKEN || (self->waived & SK_WAIVED_DELIVERY)) list->no_health = NULL;
@@ -252,7 +286,7 @@ static void judge_delivery(const connector_judgement *self)
     else add(self, SK_PROMISE_KEPT, name, "", "The alarms of every rule reach somebody");
 }
 
-void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, sk_promises *list)
+void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, uint64_t stalled, sk_promises *list)
 {
     const sk_space_record *home = sk_catalogue_by_id(&node->spaces.cache.known, SK_SPACE_DEFAULT);
     connector_judgement self = {.node = node,
@@ -260,7 +294,8 @@ void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, sk_prom
                                 .broken = node->env.level >= SK_LEVEL_5 ? SK_PROMISE_BROKEN : SK_PROMISE_NOTED,
                                 .waived = home ? sk_space_options_waived(home->options) : 0,
                                 .site = gather(node),
-                                .vouched = vouched};
+                                .vouched = vouched,
+                                .stalled = stalled};
     sk_slice all[SK_CONNECTORS_MAX];
     for (size_t i = 0, count = sk_connectors_get(system_keys(node), all); i < count; i++) {
         uint64_t bit = UINT64_C(1) << i;

@@ -10,6 +10,8 @@
 uint64_t sk_connectors_working(const sk_node *node); // on some member that is in reach
 // Of the member, if that is in reach and has the definitions that this node has; else zeros.
 sk_site_vitals sk_connectors_at(const sk_node *node, const sk_member_health *member);
-void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, sk_promises *list);
+// Those whose uplinks are stalled, if that accounts for every stalled uplink of the site; else none.
+uint64_t sk_connectors_stalled(const sk_node *node);
+void sk_promises_judge_connectors(const sk_node *node, uint64_t vouched, uint64_t stalled, sk_promises *list);
 
 #endif

@@ -26,7 +26,8 @@ typedef struct sk_promises {
     sk_arena texts;
     // What the heartbeat vouches for. NULL: it is so. Else the reason why it is not.
     const char *no_writes, *no_room, *no_health;
-    bool health_fails; // which is then the reason in `no_health`
+    bool health_fails;    // which is then the reason in `no_health`
+    bool health_is_heard; // by a receiver that works, whatever is waived
 } sk_promises;
 
 void sk_promises_init(sk_promises *list);

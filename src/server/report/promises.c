@@ -258,8 +258,10 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
         const sk_member_health *member = sk_health_member(health, node->members.list[i].id);
         if (member && !member->leaving) judge_member(&self, member, working);
     }
+    uint64_t stalled = self.is_new && (self.present & BIT(uplink_stalled)) ? sk_connectors_stalled(node) : 0;
+    if (stalled) self.present &= ~BIT(uplink_stalled); // the rows of these connectors tell of it
     judge_shared(&self);
-    sk_promises_judge_connectors(node, vouched, out);
+    sk_promises_judge_connectors(node, vouched, stalled, out);
     sk_promises_judge_orders(node->broker.keyspace, broken_if_new(&self), out);
     judge_certificates(&self);
 }

@@ -66,12 +66,26 @@ void sk_uplinks_append_metrics(const sk_engines *engines, sk_buffer *out)
 #undef X
 }
 
+static bool is_stalled(const uplink_walk *walk)
+{
+    return walk->age_ms >= STALLED_MS && walk->now_ms >= walk->uplink.acknowledged_ms + STALLED_MS;
+}
+
 bool sk_uplinks_are_stalled(const sk_engines *engines)
 {
     for (uplink_walk walk = {0}; next_uplink(engines, &walk);) {
-        if (walk.age_ms >= STALLED_MS && walk.now_ms >= walk.uplink.acknowledged_ms + STALLED_MS) return true;
+        if (is_stalled(&walk)) return true;
     }
     return false;
+}
+
+void sk_uplinks_append_stalled(const sk_engines *engines, sk_buffer *out)
+{
+    for (uplink_walk walk = {0}; next_uplink(engines, &walk);) {
+        if (!is_stalled(&walk)) continue;
+        sk_buffer_append_slice(out, sk_buffer_slice(&walk.space->prefix));
+        sk_buffer_printf(out, "%s ", walk.uplink.name);
+    }
 }
 
 // `losing` ends with the next good batch, which on a busy uplink is before anybody has looked.
