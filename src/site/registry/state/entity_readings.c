@@ -139,6 +139,7 @@ typedef struct entity_value {
     enum { VALUE_NONE, VALUE_UNREADABLE, VALUE_READ } kind;
     double number;
     sk_slice word; // of a state, in place of the number
+    bool is_null;  // the device says that it has no value
 } entity_value;
 
 static entity_value unreadable(entity_walk *all, const char *why)
@@ -163,7 +164,7 @@ static entity_value interpret(entity_walk *all, const sk_entity *entity, const s
     if (!text.size) return (entity_value){0};
     bool is_mapped = find_word(entity, text, &word);
     if (!(is_mapped && word.size) && sk_text_is_among(text, "None null nan NaN unknown unavailable"))
-        return (entity_value){.kind = VALUE_UNREADABLE};
+        return (entity_value){.kind = VALUE_UNREADABLE, .is_null = true};
     if (is_mapped && !word.size) {
         all->loss = "a value is none of those that its device has declared";
         return (entity_value){0};
@@ -215,8 +216,8 @@ static bool is_left_to_link(entity_walk *all, const sk_entity *entity, entity_va
 // Only a unit shows before the first value that the series will be one of numbers.
 static bool makes_series(const entity_walk *all, const sk_entity *entity, entity_value value)
 {
-    return value.kind == VALUE_READ ||
-           (entity->fields[SK_ENTITY_UNIT].size && sk_series_is_expected(all->keyspace, sk_buffer_slice(&all->series)));
+    return value.kind == VALUE_READ || (value.is_null && entity->fields[SK_ENTITY_UNIT].size &&
+                                        sk_series_is_expected(all->keyspace, sk_buffer_slice(&all->series)));
 }
 
 static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_entity *entity)
