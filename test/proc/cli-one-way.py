@@ -163,6 +163,10 @@ def as_released(shell):
         expect((line, shell.run(line).returncode), (line, code))
     shell.nodes.call(1, "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+ts.range")
     shell.output("""series export 'v{{a="1"}}' --user reader --pass secret""")
+    shell.nodes.call(1, "ACL", "SETUSER", "reader", "&*", "+@all", "-device")
+    shell.output("site export --user reader --pass secret")
+    shell.output("device adopt homie")
+    check("adopt" not in shell.output("site apply site --prune --dry-run"), "a file of release 0.4.0 turns discovery off")
 
 
 def held_in_plot(shell):

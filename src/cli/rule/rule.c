@@ -78,7 +78,8 @@ static int spell(const sk_arguments *arguments, sk_word_list *words)
     for (const sk_rule_option *option = sk_rule_options; option->flag; option++) {
         const char *value = value_of(arguments, option);
         const char *comma = value && option->kind == SK_OPTION_NUMBERS ? strchr(value, ',') : NULL;
-        if (check_option(arguments, option)) return SK_EXIT_USAGE;
+        int refusal = check_option(arguments, option);
+        if (refusal) return refusal;
         if (value) sk_words_add(words, option->word);
         if (comma) sk_words_add_slice(words, sk_slice_make(value, (size_t)(comma - value)));
         if (value) sk_words_add(words, comma ? comma + 1 : value);

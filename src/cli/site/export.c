@@ -170,7 +170,12 @@ static void export_links(const exporter *job)
 
 static void export_discovery(const exporter *job)
 {
+    if (job->server->code) return;
     sk_resp_value prefixes = ask(job, "DEVICE ADOPTIONS", NULL);
+    if (job->server->code == SK_EXIT_NO_PERMISSION) { // release 0.4.0 did not need this right
+        fprintf(stderr, "skein site: discovery is left out: %s\n", job->server->problem);
+        job->server->code = 0;
+    }
     for (size_t i = 0; i + 1 < prefixes.count; i += 2) {
         sk_word_list *line = begin(job, "device adopt");
         sk_words_add_slice(line, prefixes.items[i + 1].text);

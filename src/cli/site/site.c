@@ -222,6 +222,16 @@ static int make(application *job, const sk_site_setting *wanted)
     return code;
 }
 
+// The files of release 0.4.0 have no lines for discovery, and must not turn it off.
+static bool is_outside_file(const application *job, const sk_site_setting *present)
+{
+    if (present->kind != SK_SETTING_DISCOVERY) return false;
+    for (size_t i = 0; i < job->wanted.count; i++) {
+        if (setting_at(&job->wanted, i)->kind == present->kind) return false;
+    }
+    return true;
+}
+
 // Backwards, so that nothing is removed before what uses it. A connector may have made a rule, so it looks again.
 static int prune(application *job)
 {
@@ -231,7 +241,7 @@ static int prune(application *job)
     int code = job->server->code;
     for (size_t i = now.count; i-- > 0 && !code;) {
         const sk_site_setting *one = setting_at(&now, i);
-        if (find(&job->wanted, one) || is_default(one)) continue;
+        if (find(&job->wanted, one) || is_default(one) || is_outside_file(job, one)) continue;
         bool stays = !sk_cli_value(job->arguments, "--prune") ||
                      (one->kind == SK_SETTING_USER && !strcmp(job->own_user, one->name.list[0]));
         if (!stays && !job->is_dry) code = sk_setting_remove(job->arguments, one);
