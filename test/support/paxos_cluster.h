@@ -158,7 +158,8 @@ static inline void paxos_stop(paxos_cluster *c, sk_node_id id)
 // After a power cut. Messages that are on their way stay so.
 static inline void paxos_restart(paxos_cluster *c, sk_node_id id, bool damaged)
 {
-    static const sk_member founders[] = {{1, 0, 1}, {2, 0, 2}, {3, 0, 3}, {4, 0, 4}, {5, 0, 5}};
+    static const sk_member founders[] = {
+        {.id = 1, .mark = 1}, {.id = 2, .mark = 2}, {.id = 3, .mark = 3}, {.id = 4, .mark = 4}, {.id = 5, .mark = 5}};
     paxos_node *node = &c->nodes[id];
     paxos_stop(c, id);
     node->machine = sk_registers_open();

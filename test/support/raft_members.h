@@ -13,7 +13,8 @@ static void members_decide(cluster *c, const char *letters)
     for (sk_node_id id = 1; letters[id - 1]; id++) {
         const char *role = strchr(roles, letters[id - 1]);
         if (role)
-            c->wanted.list[c->wanted.count++] = (sk_member){id, (enum sk_member_role)(role - roles), c->nodes[id].mark};
+            c->wanted.list[c->wanted.count++] =
+                (sk_member){.id = id, .role = (enum sk_member_role)(role - roles), .mark = c->nodes[id].mark};
     }
 }
 
