@@ -132,7 +132,8 @@ static int report(sk_takeover *job)
         printf("No cluster answered (%s), so its users and its room are not checked. Rehearse again when it runs.\n",
                job->skein.problem);
     if (setting.size > 0)
-        printf("Put this into each node's skein.conf, and restart the nodes one by one:\n\nmqtt-listeners = %.*s\n",
+        printf("Each machine needs this setting. Give its value to skein-setup --listeners, or put the line into "
+               "skein.conf:\n\nmqtt-listeners = %.*s\n",
                (int)setting.size, (const char *)setting.data);
     if (job->bridges > 0)
         printf(
