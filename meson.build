@@ -91,7 +91,8 @@ seldom_sources = run_command(sources, 'src/rdb', 'src/protocol/chain', 'src/prot
                              'src/protocol/paxos', 'src/protocol/primary', 'src/tlog', 'src/trust', 'src/protocol/causal',
                              'src/protocol/crdt', 'src/protocol/merger', 'src/redis/family', 'src/redis/mergespace',
                              'src/redis/registers', 'src/redis/cachespace', 'src/redis/commit', 'src/node/notify', 'src/node/pending',
-                             'src/acl', 'src/store', 'src/node/space', 'src/node/client', 'src/node/router', check: true).stdout().split()
+                             'src/acl', 'src/store', 'src/node/space', 'src/node/client', 'src/node/router',
+                             'src/redis/keyspace', check: true).stdout().split()
 unpadded_args = seldom_args.length() > 0 ? cc.get_supported_arguments('-fno-align-functions', '-fno-align-jumps') : []
 other_sources = []
 foreach file : core_sources
