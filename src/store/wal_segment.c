@@ -226,6 +226,7 @@ static void prepare_start(sk_wal *wal, uint64_t size, bool must)
         wal->next->recycled = true;
         wal->next->header_copied = false;
         wal->next->durable = 0;
+        wal->next->saved = 0;
         write_header(wal);
         return;
     }
