@@ -1,6 +1,7 @@
 // The log, line by line of the pitfalls (section C, "WAL and storage"): writing, freeing, reading back.
 #include "base/crc.h"
 #include "base/crc.h"
+#include "store/wal_prune.h"
 #include "test/unit/wal_model.h"
 #include "wire/lz77.h"
 
@@ -563,6 +564,34 @@ static void reads_verify(void **state)
     end(&rig, &model);
 }
 
+static void released_entries_do_not_wait_for_a_full_disk(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 5, 16384);
+    put(&model, &rig, 2, 30);
+    sim_disk_knobs(rig.disk)->capacity = 1;
+    for (int i = 0; i < 30; i++) {
+        if (i == 20) append_state(&model, &rig, 1, 2);
+        append_entry(&model, &rig, 2, 30);
+        put(&model, &rig, 1, i < 27 ? 6000 : 40);
+    }
+    assert_true(sk_wal_stats_of(rig.wal).full && rig.durable < 10);
+    sk_wal_release(rig.wal, 1, model.released[1] = 28);
+    sk_wal_prune(rig.wal, 1);
+    rig_drain(&rig);
+    assert_int_equal(rig.durable, model.count);
+    sk_wal_check(rig.wal);
+    read_all_back(&model, &rig, 1, 29, 30, 1000);
+    sim_disk_knobs(rig.disk)->capacity = 1 << 20;
+    rig_close(&rig);
+    assert_int_equal(rig_open(&rig, &model, NULL, NULL), 0);
+    assert_false(rig.found.damaged);
+    read_all_back(&model, &rig, 1, 28, 30, 1000);
+    read_all_back(&model, &rig, 2, 1, 31, 1000);
+    end(&rig, &model);
+}
+
 // ---- Packing ----
 
 enum { PACKED_SEGMENT = 16384, ALIKE = 20, ALIKE_SIZE = 150 };
@@ -629,6 +658,22 @@ static void packing_does_not_put_snapshots_off(void **state)
     end(&rig, &model);
 }
 
+static void a_recycled_segment_forgets_what_packing_saved(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 4, PACKED_SEGMENT);
+    for (int i = 0; i < 20; i++) put_alike(&model, &rig);
+    rig.packs = false;
+    for (int i = 0; i < 100; i++) {
+        put(&model, &rig, 1, 1000);
+        sk_wal_release(rig.wal, 1, model.released[1] = model.positions[1] - 1);
+        if (i > 20) assert_int_equal(sk_wal_unpacked_size(rig.wal, 0), sk_wal_stats_of(rig.wal).size);
+    }
+    assert_true(sk_wal_stats_of(rig.wal).recycled);
+    end(&rig, &model);
+}
+
 static bool is_valid_packed(sk_slice plain, uint64_t size, size_t cut)
 {
     sk_buffer payload = {0}, body = {0};
@@ -683,9 +728,11 @@ int main(void)
         cmocka_unit_test(reads_verify),
         cmocka_unit_test(reads_skip_damage_before_their_entries),
         cmocka_unit_test(reads_of_a_shortened_file_bring_no_replaced_entry),
+        cmocka_unit_test(released_entries_do_not_wait_for_a_full_disk),
         cmocka_unit_test(packed_entries_are_read_back_and_replayed),
         cmocka_unit_test(a_packed_batch_is_written_again_with_later_records),
         cmocka_unit_test(packing_does_not_put_snapshots_off),
+        cmocka_unit_test(a_recycled_segment_forgets_what_packing_saved),
         cmocka_unit_test(a_malformed_packed_record_spoils_its_batch),
     };
     return cmocka_run_group_tests_name("wal", tests, NULL, NULL);

@@ -5,6 +5,7 @@
 #include "node/engine/cause.h"
 #include "redis/part.h"
 #include "store/pages.h"
+#include "store/wal_prune.h"
 
 typedef struct durability_mark {
     uint64_t number, sequence, epoch;
@@ -162,15 +163,28 @@ bool sk_engine_is_durable(const sk_engine *engine, uint64_t number)
     return engine->marks.count == 0 || ((const durability_mark *)sk_ring_at(&engine->marks, 0))->number > number;
 }
 
+// A full log must not wait for records that only it can write. Of the entries that the snapshot covers, a start needs
+// only the last, to tell whether those after it are of the same history.
+static bool must_free_covered(const sk_engine *engine)
+{
+    const sk_protocol *protocol = engine->space.protocol;
+    if (!engine->marks.count || !sk_protocol_trusts_leader(protocol) || protocol->failover_may_lose) return false;
+    if (engine->snapshot_unused || engine->snapshot_damaged) return false;
+    return sk_wal_is_far_over(engine->all->wal) && sk_wal_stats_of(engine->all->wal).full;
+}
+
 // Lets the log drop what the replica has compacted. Entries for a slow peer stay until the log is twice its limit.
 void sk_engine_release_log(sk_engine *engine)
 {
     uint64_t first = engine->space.status.first, kept = engine->space.status.kept;
     if (kept && kept < first && !sk_wal_is_far_over(engine->all->wal)) first = kept;
+    bool frees_covered = must_free_covered(engine);
+    if (frees_covered && first < engine->snapshot.position) first = engine->snapshot.position;
     if (first > 1 && first - 1 > engine->released) {
         engine->released = first - 1;
         sk_wal_release(engine->all->wal, engine->space.id, engine->released);
     }
+    if (frees_covered) sk_wal_prune(engine->all->wal, engine->space.id);
 }
 
 bool sk_engine_keeps_log(const sk_engine *engine)
