@@ -457,6 +457,14 @@ static void describe_peers(const sim_checks *checks, const sim_computer *compute
     }
 }
 
+static void describe_files(const sim_checks *checks, const sim_disk *drive)
+{
+    for (size_t i = 0; i < sim_disk_file_count(drive); i++) {
+        const char *name = sim_disk_file_name(drive, i);
+        SIM_TRACE(&checks->world->trace, "  file %s: %zu bytes", name, sim_disk_file(drive, name).size);
+    }
+}
+
 void sim_checks_describe(const sim_checks *checks)
 {
     const sim_world *world = checks->world;
@@ -480,6 +488,7 @@ void sim_checks_describe(const sim_checks *checks)
                       facts.why_not ? facts.why_not : "");
             if (status->role == SK_ROLE_LEADER) describe_peers(checks, computer, facts.id);
         }
+        if (count && world->swarm.history.disk_size) describe_files(checks, computer->drive);
     }
 }
 

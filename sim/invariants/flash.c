@@ -16,13 +16,35 @@ static const sk_history *history_of(const sim_computer *computer)
     return computer->node && computer->world->swarm.history.on ? sk_engine_of(space_of(computer))->history : NULL;
 }
 
-// A node on a small disk may give up its outdated history for a peer's. It must be whole again by the run's end.
+static bool has_a_run_for_each_stub(const sk_history *history)
+{
+    sk_history_walk walk = {0};
+    sk_walked_series series;
+    bool has = true;
+    for (size_t steps = SIZE_MAX; sk_history_walk_find(&walk, history->keyspace, &steps, &series);) {
+        sk_slice key;
+        for (sk_value value; series.branch->flash && sk_tree_next(&series.cursor, &key, &value);) {
+            if (!sk_is_stub(&value)) continue;
+            sk_stub stub = sk_stub_of(key, &value);
+            has &= sk_history_has(&history->files, &stub.id);
+        }
+        sk_history_walk_pass(&walk);
+    }
+    sk_history_walk_reset(&walk);
+    return has;
+}
+
+// A node on a small disk may give up its outdated history for a peer's. A snapshot that it installs must be whole at
+// once, though the node may take a while to find that out. If it catches up by the log, it has until the run's end.
 static bool is_between_states(const sim_computer *computer, bool lacks)
 {
     uint64_t *shed_for = &computer->world->computers[computer->id].shed_for;
     const sk_engine *engine = sk_engine_of(space_of(computer));
     bool has_arrived = engine->snapshot.position >= *shed_for && engine->space.applied >= *shed_for;
-    if (has_arrived && !lacks) *shed_for = 0;
+    bool has_installed = engine->snapshots_installed && engine->transfers.arriving == engine->snapshot.position &&
+                         engine->job.position < engine->snapshot.position && !engine->snapshot_unused;
+    if (*shed_for && has_arrived && (!lacks || (has_installed && !has_a_run_for_each_stub(engine->history))))
+        *shed_for = 0;
     if (engine->history->shed_for > engine->snapshot.position) *shed_for = engine->history->shed_for;
     return *shed_for && computer->world->swarm.history.disk_size;
 }

@@ -1,8 +1,10 @@
 // Writing a snapshot and receiving one: the same way to disk, one request at a time.
 //
 //   folder -> top synced -> create .part -> write* -> sync -> (received: read back and verify*) -> close -> rename
-//          -> folder synced -> list -> unlink older* -> folder synced -> done(0)
+//          -> folder synced -> list -> unlink older* -> folder synced -> (outdated: unlink) -> done(0)
 //   any failure -> close -> unlink .part -> done(error)
+#include "store/snapshot_write.h"
+
 #include <inttypes.h>
 #include "base/alloc.h"
 #include "base/assert.h"
@@ -32,6 +34,7 @@ enum file_step {
     LIST,
     UNLINK_OLDER,
     SYNC_UNLINKED,
+    UNLINK_OUTDATED,
     FAILED_CLOSE,
     FAILED_UNLINK,
 };
@@ -43,7 +46,7 @@ typedef struct snapshot_file {
     sk_snapshot_info info;
     const char *ending; // of the unfinished file
     bool received, holds;
-    bool uncached;
+    bool uncached, is_outdated;
     enum file_step step;
     bool busy;     // a request is with the disk
     bool complete; // nothing more will be added
@@ -168,7 +171,12 @@ static void on_done(sk_disk_request *request)
     snapshot_file *file = request->owner;
     SK_ASSERT(file->busy);
     file->busy = false;
-    if (file->step == FAILED_UNLINK || file->step == SYNC_UNLINKED) {
+    if (file->step == SYNC_UNLINKED && file->is_outdated) {
+        file->step = UNLINK_OUTDATED;
+        advance(file);
+        return;
+    }
+    if (file->step == FAILED_UNLINK || file->step == SYNC_UNLINKED || file->step == UNLINK_OUTDATED) {
         finish(file);
         return;
     }
@@ -278,6 +286,7 @@ static void advance_step(snapshot_file *file)
     case UNLINK_OLDER: unlink_next(file); break;
     case SYNC_FOLDER:
     case SYNC_UNLINKED: submit(file, (sk_disk_request){.op = SK_DISK_SYNC_FOLDER, .name = "snap"}); break;
+    case UNLINK_OUTDATED: submit_named(file, SK_DISK_UNLINK, "snap"); break;
     case FAILED_UNLINK: submit_named(file, SK_DISK_UNLINK, file->ending); break;
     case HELD:
     case WRITE: SK_UNREACHABLE();
@@ -362,6 +371,11 @@ void sk_snapshot_writer_finish(sk_snapshot_writer *writer)
 void sk_snapshot_writer_abort(sk_snapshot_writer *writer)
 {
     abort_file(&writer->file);
+}
+
+void sk_snapshot_writer_outdate(sk_snapshot_writer *writer)
+{
+    writer->file.is_outdated = true;
 }
 
 void sk_snapshot_writer_drop(sk_snapshot_writer *writer)

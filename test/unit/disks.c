@@ -91,6 +91,30 @@ static void Y42_also_if_its_power_fails_meanwhile(void **state)
     expect_caught_up();
 }
 
+static void Y42_also_if_the_sender_dies_meanwhile(void **state)
+{
+    miss_a_turnover();
+    sim_gateway *sender = &site.gateways[engine_of(3)->history->exchange.sender];
+    sim_gateway_power_off(sender);
+    sim_site_run(&site, 10 * SK_S);
+    sim_gateway_start(sender);
+    expect_caught_up();
+}
+
+static void a_disk_without_its_margin_still_catches_up(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 5000, 0});
+    add(0, 170);
+    sim_gateway_power_off(&site.gateways[3]);
+    pass(5);
+    add(170, 320);
+    leave_room(3, 3850 * KIB);
+    sim_gateway_start(&site.gateways[3]);
+    pass(30);
+    assert_true(HAS_TROUBLE(3, disk_small) && engine_of(3)->history->shed_for);
+    assert_int_equal(sk_space_digest(&engine_of(3)->space), sk_space_digest(&engine_of(1)->space));
+}
+
 static void another_program_on_one_machine_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 20000, 20000, 0});
@@ -237,6 +261,8 @@ int main(void)
         TEST(Y40_history_ends_at_the_smallest_disk),
         TEST(Y42_a_small_node_catches_up_with_a_whole_turnover),
         TEST(Y42_also_if_its_power_fails_meanwhile),
+        TEST(Y42_also_if_the_sender_dies_meanwhile),
+        TEST(a_disk_without_its_margin_still_catches_up),
         TEST(another_program_on_one_machine_erases_nothing),
         TEST(a_passing_file_on_the_only_disk_erases_nothing),
         cmocka_unit_test(a_disk_that_shrinks_slowly_is_followed_only_so_far),

@@ -2,6 +2,7 @@
 #include "base/crc.h"
 #include "test/unit/wal_model.h"
 #include "store/snapshot_format.h"
+#include "store/snapshot_write.h"
 
 static const sk_snapshot_info old_info = {.space = 5, .position = 100, .epoch = 2};
 static const sk_snapshot_info new_info = {.space = 5, .position = 250, .epoch = 3};
@@ -89,6 +90,19 @@ static void written_and_read_back(void **state)
     assert_int_equal(found_whole(disk), 250);
     assert_false(there(disk, "0064.snap")); // the older one is gone
     assert_false(there(disk, ".part"));
+    sim_disk_close(disk);
+}
+
+static void one_that_is_overtaken_removes_itself(void **state)
+{
+    sim_disk *disk = disk_new(1);
+    outcome outcome = {0};
+    assert_int_equal(write_whole(disk, &new_info), 0);
+    sk_snapshot_writer_outdate(write_start(disk, &old_info, &outcome));
+    while (sim_disk_step(disk)) continue;
+    assert_true(outcome.calls == 1 && !outcome.error);
+    assert_false(there(disk, "0064.snap"));
+    assert_int_equal(found_whole(disk), 250);
     sim_disk_close(disk);
 }
 
@@ -582,6 +596,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(written_and_read_back),
+        cmocka_unit_test(one_that_is_overtaken_removes_itself),
         cmocka_unit_test(N05_D03_power_fails_at_every_request),
         cmocka_unit_test(R21_what_was_found_stays),
         cmocka_unit_test(every_request_fails_once_and_forever),

@@ -75,6 +75,14 @@ static uint64_t reserved_by(const sk_engine *engine, disk_use use)
     return whole - sk_minus(engine->snapshot.size, paged_size);
 }
 
+// For the leader's history in place of ours. That is less than `room` asks for, which has a margin for garbage, and on
+// a node that is behind is reckoned from an outdated snapshot.
+static uint64_t needed_to_catch_up(const sk_engine *engine, uint64_t history)
+{
+    uint64_t snapshot = sk_list_empty(&engine->transfers.incoming) ? engine->snapshot.size : 0; // else it has its room
+    return history + history / 8 + snapshot + engine->env->config.wal.segment_size;
+}
+
 static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
 {
     enum { KEPT = sizeof disks->rooms / sizeof *disks->rooms };
@@ -101,7 +109,8 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
         sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
         if (!engine->history || engine->space.closing) continue;
         sk_history_set_room(engine->history, share, reserved_by(engine, use));
-        engine->history->fits = !disks->is_too_small;
+        engine->history->fits =
+            !disks->is_too_small || has.disk_free + use.files >= needed_to_catch_up(engine, to_hold);
         engine->history->cannot_fit = to_hold > usable && i == SK_SPACE_DEFAULT;
     }
 }

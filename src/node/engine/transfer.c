@@ -9,6 +9,7 @@
 #include "node/history/history.h"
 #include "node/space/tentative.h"
 #include "redis/keyspace/image.h"
+#include "store/snapshot_write.h"
 
 // With more than RECEIVED_PENDING_MAX waiting for the disk, we delay our ACCEPT. Beyond RECEIVED_HELD_MAX the sender is
 // ignoring that, and its pieces are dropped.
@@ -30,7 +31,8 @@ typedef struct sk_incoming {
     sk_digest vouched, digest; // byzantine: what it must be, and that of the chunks so far
     sk_ns began, progress_at;
     // History: see scan_chunk.
-    uint32_t floor; // that it holds
+    uint32_t floor;      // that it holds
+    uint32_t generation; // with which its restore marks the runs
     uint64_t chunks, runs_told;
     bool has_stubs, fetching;
     // RESTORING
@@ -287,6 +289,7 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
         engine->snapshot = *info;
         engine->snapshot_unused = true;
         if (engine->byzantine) engine->byzantine->digest = in->vouched;
+        if (engine->job.writer && engine->job.position < info->position) sk_snapshot_writer_outdate(engine->job.writer);
     }
     if (incoming(engine) != in) { // abandoned, even if the abort came too late for the file
         drop_incoming(in);
@@ -299,6 +302,7 @@ static void on_received(void *context, int error, const sk_snapshot_info *info)
     in->info.size = info->size;
     in->state = RESTORING;
     in->next = 0;
+    if (flash) in->generation = ++engine->history->files.generation;
     in->source = sk_snapshot_source_open(engine->env->disk, &in->info);
     in->parser = sk_snapshot_parser_open(&engine->env->identity, &in->info, on_chunk, in);
     in->restore = engine->space.machine->ops->restore_open(engine->space.machine);
@@ -316,6 +320,16 @@ static bool is_deposed(const sk_engine *engine, sk_node_id from)
 {
     const sk_status *status = &engine->space.status;
     return engine->space.protocol->failover_may_lose && status->leader != from;
+}
+
+// The runs of the replaced state must not wait for a snapshot of our own, since they may have taken its room.
+static void let_old_history_go(const sk_incoming *in)
+{
+    sk_engine *engine = in->engine;
+    engine->history->resident_saved = engine->history->keyspace->history.resident;
+    // One of ours of the same position may be the file that stays, with other stubs (H2).
+    if (engine->snapshot.position == in->info.position && engine->job.position < in->info.position)
+        sk_history_snapshot_taken(engine->history, in->generation);
 }
 
 // Swaps in the restored state, unless the log has overtaken it meanwhile.
@@ -346,7 +360,7 @@ static void install(sk_incoming *in)
     sk_snapshot_head_take(&in->head, engine);
     sk_mend_installed(engine);
     in->is_installed = true;
-    if (engine->history) engine->history->resident_saved = engine->history->keyspace->history.resident;
+    if (engine->history) let_old_history_go(in);
     engine->snapshots_installed++;
     engine->snapshot_unused = engine->snapshot.position != in->info.position;
     engine->transfers.failures = 0;
@@ -525,6 +539,15 @@ size_t sk_transfer_held(const sk_engine *engine)
     return in && in->receiver ? sk_snapshot_receiver_pending(in->receiver) : 0;
 }
 
+// The log may overtake a transfer, as after a change of leader. The runs that the snapshot does not name are the newer
+// ones then.
+static bool is_only_way_on(const sk_incoming *in)
+{
+    const sk_status *status = &in->engine->space.status;
+    return sk_mend_takes(in->engine, &in->info) ||
+           (status->leader == in->from && status->committed < in->info.position);
+}
+
 // True: it has begun.
 static bool fetch_runs(sk_incoming *in, bool deposed)
 {
@@ -538,7 +561,8 @@ static bool fetch_runs(sk_incoming *in, bool deposed)
     }
     int result = deposed ? SK_EFAILED : sk_exchange_result(exchange);
     if (result == SK_EAGAIN) return false;
-    if (result == SK_ENOSPC && sk_history_make_way(in->engine->history, in->info.position)) return true;
+    if (result == SK_ENOSPC && is_only_way_on(in) && sk_history_make_way(in->engine->history, in->info.position))
+        return true;
     end_fetching(in);
     in->began = in->engine->env->now; // the runs stay, so a failure has not wasted the time that they took
     if (!result) sk_history_settle_unclaimed(exchange->files, true);
