@@ -95,6 +95,21 @@ static void O06_a_node_that_has_just_started_learns_the_time(void **state)
     group_close(&g);
 }
 
+static void followers_keep_up_although_no_key_has_a_deadline(void **state)
+{
+    group g;
+    group_prepare(&g, 3);
+    for (sk_node_id id = 1; id <= 3; id++) g.nodes[id].config.lease.drift_ppm = 100000;
+    group_open(&g);
+    GROUP_UNTIL(&g, group_leader(&g) == 1);
+    ask_node(&g, 1, "SET k v");
+    group_run(&g, 20 * SK_S);
+    assert_string_equal(ask_node(&g, 2, "GET k"), "$1\r\nv\r\n");
+    assert_in_range(sk_space_clock_now(&group_space(&g, 1)->clock) - sk_space_clock_now(&group_space(&g, 2)->clock), 0,
+                    150);
+    group_close(&g);
+}
+
 static bool node_1_is_cut_off;
 
 static enum post post_without_clocks(group *g, const letter *l)
@@ -436,6 +451,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(O06_a_time_to_live_runs_on_over_changes_of_leader),
         cmocka_unit_test(O06_a_node_that_has_just_started_learns_the_time),
+        cmocka_unit_test(followers_keep_up_although_no_key_has_a_deadline),
         cmocka_unit_test(O06_a_later_leader_is_right),
         cmocka_unit_test(O07_an_outage_of_all_nodes_counts),
         cmocka_unit_test(O07_an_outage_counts_soon_after_the_first_deadline),

@@ -2,6 +2,7 @@
 
 #include <string.h>
 #include "base/assert.h"
+#include "base/numbers.h"
 #include "node/catalogue/catalogue.h"
 #include "node/members/wall.h"
 
@@ -279,11 +280,23 @@ void sk_space_clock_link_up(sk_space_clock *clock, sk_node_id peer)
     *told_at(clock, peer) = 0;
 }
 
+// A follower that hears no count falls behind by twice the possible drift. Even without a deadline that shows: reads ask
+// it what is due, such as a message about alarms.
+static bool may_lag_far(const sk_space_clock *clock, sk_ns told)
+{
+    const uint64_t lag_max_ms = 100;
+    if (!clock->leading || clock->machine->mergeable) return false;
+    uint64_t silent_ms = sk_min((clock->env->now - told) / SK_MS, sk_space_clock_now(clock) - clock->applied_ms);
+    return silent_ms * 2 * clock->env->config.lease.drift_ppm / 1000000 >= lag_max_ms;
+}
+
 void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
 {
     sk_ns *told = told_at(clock, peer->id);
-    if (!now && *told && clock->env->now < *told + tell_pause) return;
-    if (clock->id != SK_SPACE_SYSTEM && !counts(clock)) return; // the system space's frames carry the wall time
+    bool is_due = now || !*told || clock->env->now >= *told + tell_pause;
+    if (clock->id != SK_SPACE_SYSTEM) // whose frames carry the wall time
+        is_due = (is_due && counts(clock)) || may_lag_far(clock, *told);
+    if (!is_due) return;
     *told = clock->env->now;
     uint8_t bytes[5 * SK_VARINT_SIZE_MAX];
     uint8_t *at = sk_put_varint(bytes, sk_wall_own_ms(clock->members));
