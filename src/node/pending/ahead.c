@@ -165,10 +165,16 @@ static sk_ns last_moment(const sk_ahead *ahead, sk_ns deadline)
     return deadline - ahead->space->env->config.request_timeout / 4;
 }
 
-static bool own_must_wait(sk_ahead *ahead, bool late)
+static ahead_parcel *own_parcel(const sk_ahead *ahead)
 {
     ahead_parcel *own = SK_CONTAINER(ahead->parcels.next, ahead_parcel, link);
     while (!is_own(ahead, own)) own = SK_CONTAINER(own->link.next, ahead_parcel, link);
+    return own;
+}
+
+static bool own_must_wait(sk_ahead *ahead, bool late)
+{
+    ahead_parcel *own = own_parcel(ahead);
     if (!late && (own->awaits_go || !is_near(ahead->space, own))) return true;
     own->proposed = true;
     ahead->own = (sk_slice){0};
@@ -179,7 +185,8 @@ bool sk_ahead_holds(sk_ahead *ahead, sk_slice command, sk_ns deadline)
 {
     sk_space *space = ahead->space;
     bool late = space->env->now >= last_moment(ahead, deadline);
-    if (ahead->own.data == command.data) return own_must_wait(ahead, late);
+    // A later command may have the address of one that was refused meanwhile.
+    if (ahead->own.data == command.data && own_parcel(ahead)->until == deadline) return own_must_wait(ahead, late);
     ahead_parcel model = {.from = space->env->identity.node,
                           .size = command.size,
                           .awaits_go = !sk_space_leads(space),
