@@ -108,8 +108,10 @@ static void a_disk_without_its_margin_still_catches_up(void **state)
     sim_gateway_power_off(&site.gateways[3]);
     pass(5);
     add(170, 320);
-    leave_room(3, 3850 * KIB);
     sim_gateway_start(&site.gateways[3]);
+    leave_room(3, 1); // until it has heard how much the leader holds
+    pass(20);
+    leave_room(3, 3850 * KIB);
     pass(30);
     assert_true(HAS_TROUBLE(3, disk_small) && engine_of(3)->history->shed_for);
     assert_int_equal(sk_space_digest(&engine_of(3)->space), sk_space_digest(&engine_of(1)->space));
