@@ -37,7 +37,7 @@ static const char *const tasmota[] = {
     "    DS18B20_4,DS18B20-4 AM2301,AM2301 DHT11,DHT11 SI7021,SI7021 SHT3X,SHT3X HTU21,HTU21 \\",
     "    BME280,BME280 BME680,BME680 BMP280,BMP280 SHT4X,SHT4X AHT2X,AHT2X",
     "  reading temperature_{key} name temperature title 'Temperature ({chip})' \\",
-    "      template \"{{ none if '{chip}' not in value_json else \\",
+    "      template \"{{ '' if '{chip}' not in value_json else \\",
     "((value_json['{chip}'].Temperature - 32) / 1.8) | round(2) \\",
     "if value_json.TempUnit == 'F' else value_json['{chip}'].Temperature }}\"",
     "end",
