@@ -47,7 +47,7 @@ static const char *const tasmota[] = {
     "for chip in BME280 BME680 BMP280",
     "  reading pressure_{chip} name pressure title 'Pressure ({chip})' template \"{{ (value_json.{chip}.Pressure \\",
     "* {'mmHg': 1.33322, 'inHg': 33.8639}.get(value_json.PressureUnit, 1)) | round(1) \\",
-    "if '{chip}' in value_json else none }}\"",
+    "if '{chip}' in value_json else '' }}\"",
     "end",
     "reading illuminance path BH1750.Illuminance path TSL2561.Illuminance",
     "# Any other value is stored by its path, but for these, which follow from the readings above.",
