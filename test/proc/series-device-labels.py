@@ -68,7 +68,7 @@ def rules(site):
     site.call(1, "DEVICE", "SET", "f1", "KIND", "fridge")
     add(site, "temp{device=f2}", 7)
     wait_for("the rule follows the kinds", lambda: alarms(site, "warm") == ["Tall one in the cellar"])
-    wait_for("a filter follows the place", lambda: [text.split()[0] for text in alarms(site, "filtered")] == ["temp{device=f2}"])
+    wait_for("a filter follows the place", lambda: [text.split(":")[0] for text in alarms(site, "filtered")] == ["Tall one"])
     site.call(1, "DEVICE", "DEL", "f2")
     wait_for("a removed device has no kind", lambda: not alarms(site, "warm") and not alarms(site, "filtered"))
     site.call(1, "DEVICE", "SET", "f1", "KIND", "freezer")
