@@ -86,7 +86,8 @@ def copy(first, second):
     text, empty = first.export(), second.export()
     check(not re.search("secret-of|pbkdf2|connector:", text), text)
     for line in FIRST.splitlines():
-        check(not line.startswith(("skein link", "skein series", "skein board add '", "skein rule add gw", "skein rule add lost")) or line in text, f"{line} is not in {text}")
+        check(not line.startswith(("skein link", "skein series", "skein board add '", "skein rule add gw", "skein rule add lost")) or line in text,
+              f"{line} is not in {text}")
     check("would be made" in second.apply(text, "--dry-run", "--prune"), "no summary")
     expect(second.export(), empty)
     said = second.apply(text, "--prune")
@@ -99,7 +100,8 @@ def copy(first, second):
 def edits(site, text):
     changed = text
     for old, new in ("> -15", "> -12"), ("WINDOW 60000", "WINDOW 90000"), ("memory-max 8mb", "memory-max 9mb"), ("maxlen 1000", "maxlen 7"), \
-            ("raw 30d", "raw 60d"), ("return 2", "return 3"), (" -keys", " -flushall"), ("--to http:", "--to https:"), ("Export query export", "-- Export query -power"):
+            ("raw 30d", "raw 60d"), ("return 2", "return 3"), (" -keys", " -flushall"), ("--to http:", "--to https:"),
+            ("Export query export", "-- Export query -power"):
         check(old in changed, old)
         changed = changed.replace(old, new)
     expect(len(site.changes(changed)), 9)
