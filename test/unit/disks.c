@@ -95,6 +95,9 @@ static void Y42_also_if_the_sender_dies_meanwhile(void **state)
 {
     miss_a_turnover();
     sim_gateway *sender = &site.gateways[engine_of(3)->history->exchange.sender];
+    // A lost link closes the snapshot, and the simulated cut would drop the completion that frees it.
+    for (sk_node_id peer = 1; peer <= 3; peer++) sim_site_link(&site, sender->id, peer, false);
+    sim_site_run(&site, 200 * SK_MS);
     sim_gateway_power_off(sender);
     sim_site_run(&site, 10 * SK_S);
     sim_gateway_start(sender);
