@@ -100,7 +100,7 @@ def copy(first, second):
 def edits(site, text):
     changed = text
     for old, new in ("> -15", "> -12"), ("WINDOW 60000", "WINDOW 90000"), ("memory-max 8mb", "memory-max 9mb"), ("maxlen 1000", "maxlen 7"), \
-            ("raw 30d", "raw 60d"), ("return 2", "return 3"), (" -keys", " -flushall"), ("--to http:", "--to https:"),
+            ("raw 30d", "raw 60d"), ("return 2", "return 3"), (" -keys", " -flushall"), ("--to http:", "--to https:"), \
             ("Export query export", "-- Export query -power"):
         check(old in changed, old)
         changed = changed.replace(old, new)
