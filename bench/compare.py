@@ -92,12 +92,13 @@ def middle(rounds, *path):
     return median(values)
 
 
-def row(kind, rounds):
+def row(kind, rounds, in_manual):
     rate = [short(middle(rounds, job, "per_second")) for job in ("w1", "w64", "w256")]
     return [kind.name, " / ".join(rate), short(middle(rounds, "p16", "per_second")),
             f"{number(middle(rounds, 'w1', 'p50_ms'), 2)}; {number(middle(rounds, 'w64', 'p99_ms'), 1)} / {number(middle(rounds, 'w256', 'p99_ms'), 1)}",
             f"{number(middle(rounds, 'w64', 'cpu_us'))} / {number(middle(rounds, 'w256', 'cpu_us'))}",
             f"{short(middle(rounds, 'r64', 'per_second'))}, p99 {number(middle(rounds, 'r64', 'p99_ms'), 1)} ms; {kind.reads}",
+            "[above](#failover)" if kind is systems.Skein and in_manual else
             f"{number(middle(rounds, 'kill_ms'))} / {number(middle(rounds, 'stop_ms'))}"]
 
 
@@ -133,7 +134,7 @@ def section(kinds, rounds, facts, floors, arguments):
     once = [kind.name for kind in kinds if len(rounds[kind.name]) < len(rounds["Skein"])]
     fewer = f" (one round for failovers and for {'; '.join(once)})" if once else ""
     lines = [f"{machine_text(facts)}. Medians of {len(rounds['Skein'])}{fewer}; {VALUE}-byte values, {KEYS:,} keys, {arguments.seconds:g} s a figure.", "",
-             table(heads, [row(kind, rounds[kind.name]) for kind in kinds]), ""]
+             table(heads, [row(kind, rounds[kind.name], not arguments.dry) for kind in kinds]), ""]
     etcd = rounds.get("etcd")
     if etcd:
         lines += [f"etcd with many calls on one connection: {short(middle(etcd, 'm256', 'per_second'))} writes/s with 256 calls on 16 connections "

@@ -6,7 +6,7 @@ import os
 import time
 
 from harness import Failure, bytes_written, wakeups
-from measure import common_flags, device_bytes, Directory, finish, machine, machine_text, number, say, short, table
+from measure import common_flags, device_bytes, Directory, finish, machine, machine_text, number, say, table
 from clusters import Ground
 
 # So large that no snapshot falls due.
@@ -92,15 +92,15 @@ def main(words):
             ground.load(connections=64, pipeline=16, fill=True, keys=arguments.keys, value=256, seconds=1, warm_up=0)
             raw["whole"] = with_snapshots(ground, arguments.seconds, arguments.keys, 600)
             say("with snapshots: done")
-    rows = [[label, number(raw[name]["bytes"]), number(raw[name]["device_bytes"]), f"{raw[name]['writes']:,}", short(raw[name].get("per_second"))]
+    rows = [[label, number(raw[name]["bytes"]), number(raw[name]["device_bytes"])]
             for label, name in (("one connection: each write is a batch of its own", "alone"),
                                 ("8 connections", "few"),
                                 (f"8 connections, {DELAYED[2:]}", "delayed"),
                                 ("256 connections, the log only", "log"),
                                 (f"256 connections, with {raw['whole']['snapshots']} snapshots of {arguments.keys:,} keys and fresh segments", "whole"))]
     text = (f"{machine_text(raw['machine'])}. 256-byte values; bytes for each acknowledged write. In a log's first 96 MiB, as here, "
-            "batches of up to 16 KiB are written twice, first as zeros; later they cost half.\n\n"
-            + table(["", "bytes a write a node", "on the device, a node's share, the file system's journal included", "writes", "a second"], rows) + "\n\n"
+            "batches of up to 16 KiB are written twice, first as zeros; later that happens only in new segments.\n\n"
+            + table(["", "bytes a write a node", "on the device, a node's share, the file system's journal included"], rows) + "\n\n"
             + f"Idle, {arguments.idle_seconds} s: "
             + "; ".join(f"{'leader' if node['leads'] else 'follower'} {node['bytes']} bytes, {node['wakeups_per_s']:.1f} wake-ups/s"
                         for node in raw["idle"]) + ".")

@@ -347,8 +347,8 @@ def report(arguments: argparse.Namespace, raw: Figures) -> str:
             f"\n\nSkein gets the year as line protocol, and the rest by `TS.INGEST`, as from an import. Of three nodes, the leader is killed after a third of "
             f"that, and fetches the rest at the end. Every sample is compared on every node by `DUMP`, {RANGED_SERIES} series and the year also by `TS.RANGE`, "
             f"and one `TS.MRANGE` reads all. A node is killed before its start is measured, and the others are stopped cleanly. Bytes on disk leave out "
-            f"the write-ahead logs; Skein's has {own['log_bytes'] / MIB:.0f} MiB. Ingest is line protocol, compared in processor time: {speeds['ns']:.0f} ns a "
-            f"sample with history on. Of the bytes written, the log's {own['log_a_day'] / 1e9:.2f} GB are measured, with {len(readings.FIELDS)} numbers in a "
+            f"the write-ahead logs; Skein's has {own['log_bytes'] / MIB:.0f} MiB. Ingest is line protocol, compared in processor time. "
+            f"Of the bytes written, [the log's](#flash) are measured, with {len(readings.FIELDS)} numbers in a "
             f"reading. The rest is an upper bound, calculated from the bytes a sample and the snapshot: it has {own['snapshot_bytes'] / 1e6:.1f} MB, "
             f"and would have {snapshot_of_a_year(own) / 1e6:.1f} MB with a year of {RATE} samples a second.")
 

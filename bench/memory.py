@@ -122,7 +122,7 @@ def connections_rows(directory, arguments, raw):
         idlers.close()
         found = raw["connections"] = idle_connections(ground, arguments.idle, arguments.rounds, arguments.seconds)
     share = median([after / before for before, after in zip(found["without"], found["with"])])
-    return [[f"what {arguments.idle:,} idle connections add to a node", f"{raw['idle_alone_mib'][1] - fresh:.1f} MiB"],
+    return [[f"what {arguments.idle:,} idle RESP connections add to a node", f"{raw['idle_alone_mib'][1] - fresh:.1f} MiB"],
             [f"writes/s of 64 connections with {arguments.idle:,} idle ones on the same node, medians of {arguments.rounds}",
              f"{share * 100:.0f} % of those without"]]
 
@@ -130,8 +130,9 @@ def connections_rows(directory, arguments, raw):
 def site_rows(directory, arguments, raw):
     found = raw["site"] = memory_site.whole_site(directory, arguments)
     return [[f"the largest of three nodes, with {arguments.devices:,} devices over TLS, {arguments.devices * memory_site.SERIES_OF_DEVICE:,} series of "
-             f"{memory_site.SAMPLES_OF_SERIES:,} samples with history, two rules, an uplink and a web hook; without the connectors' own processes",
-             f"{found['mib']:.0f} MiB; at most {found['peak_mib']:.0f} MiB, with the import of those samples"]]
+             f"{memory_site.SAMPLES_OF_SERIES:,} samples with history, two rules, an uplink and a web hook",
+             f"{found['mib']:.0f} MiB; at most {found['peak_mib']:.0f} MiB, with the import of those samples"],
+            ["the processes of that site's connectors, on all three machines together, as proportional set size", f"{found['connectors_mib']:.0f} MiB"]]
 
 
 def start_rows(_, arguments, raw):

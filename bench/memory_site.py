@@ -11,6 +11,7 @@ from typing import Any
 
 import history
 import readings
+from connectors import family
 from harness import check, expect, memory_kib, SKEIN, wait_for
 from nodes import fields
 from notified import Hook, Site
@@ -77,6 +78,12 @@ def publish(devices: list[Any], value: float) -> None:
         expect(device.wait(readings.tests_mqtt["PUBACK"])[2:3] or b"\0", b"\0")
 
 
+def proportional_mib(pid: int) -> float:
+    """A connector is several processes of one program, so their resident sizes would count its code many times."""
+    with open(f"/proc/{pid}/smaps_rollup") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("Pss:")) / 1024
+
+
 def whole_site(directory: str, arguments: argparse.Namespace) -> Figures:
     """Of three nodes, the leader has all the devices."""
     tls = os.path.join(directory, "tls")
@@ -103,4 +110,5 @@ def whole_site(directory: str, arguments: argparse.Namespace) -> Figures:
         wait_for("the uplink has sent the readings", lambda: (info := fields(site.ask("UPLINK", "INFO", "cloud")))["sent"] and not info["depth"], 120, 0.2)
         time.sleep(arguments.rest)
         pids = history.pids_of(site)
-        return {"mib": max(map(memory_kib, pids)) / 1024, "peak_mib": max(map(peak_mib, pids))}
+        return {"mib": max(map(memory_kib, pids)) / 1024, "peak_mib": max(map(peak_mib, pids)),
+                "connectors_mib": sum(proportional_mib(pid) for runner in site.runners.values() for pid in family(runner.pid))}

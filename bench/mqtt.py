@@ -58,6 +58,16 @@ def serving(directory: str, ports: list[int], commands: list[list[str]], environ
         end(processes)
 
 
+def flashmq(directory: str, program: str) -> contextlib.AbstractContextManager[Broker]:
+    """With one thread, as a node has, and with queues that drop nothing."""
+    port, path = free_base(1) + 1, os.path.join(directory, "flashmq.conf")
+    with open(path, "w") as file:
+        file.write("thread_count 1\nallow_anonymous true\nlog_level error\nmax_qos_msg_pending_per_client 65535\n"
+                   "max_qos_bytes_pending_per_client 100000000\n"
+                   f"listen {{\nprotocol mqtt\ninet_protocol ip4\ninet4_bind_address 127.0.0.1\nport {port}\ntcp_nodelay true\n}}\n")
+    return serving(directory, [port], [[program, "--config-file", path]])
+
+
 def slow_disk(directory: str, sync_ms: float) -> dict[str, str]:
     """The environment of nodes whose syncs take so much longer."""
     if not sync_ms:
@@ -121,7 +131,7 @@ def text_of(raw: dict[str, Any], arguments: argparse.Namespace) -> str:
         written = median([one["disk_bytes"] / one["messages"] for one in brokers["Skein"]])
         rows.append([LOADS[key].name, LOADS[key].nodes, *(short(median(some)) for some in rates.values()), *ratios, "{:,.1f}, {:,.1f}".format(*used),
                      f"{written:,.0f}" if written >= 10 else f"{written:.2g}"])
-    others = ["Mosquitto", *(other.partition("=")[0] for other in arguments.other)]
+    others = list(raw["rounds"][arguments.only[0]])[1:]
     heads = ["load", "nodes", "Skein", *others, *(f"Skein / {name}" for name in others), "processor µs a message: all nodes, Mosquitto",
              "Skein's bytes to disk a message"]
     sizes = [[name, f"{one['idle_mib'] / raw['memory']['Skein']['idle_mib']:.1f}", f"{one['connection_bytes']:,.0f} B"]
@@ -149,6 +159,7 @@ def main(words: list[str]) -> int:
     parser.add_argument("--warm-up", type=int, default=1)
     parser.add_argument("--idle", type=int, default=10000, help="connections, for the memory")
     parser.add_argument("--only", type=lambda text: text.split(","), default=list(LOADS), help="of " + ",".join(LOADS))
+    parser.add_argument("--flashmq", metavar="PROGRAM", help="the path of FlashMQ")
     parser.add_argument("--other", action="append", default=[], metavar="NAME=IP:PORT", help="a running broker that needs no login and drops nothing")
     parser.add_argument("--sync-ms", type=float, default=0, help="added to each sync; an SD card takes about 5. Prints only")
     common_flags(parser)
@@ -158,6 +169,8 @@ def main(words: list[str]) -> int:
         raise Failure(f"this needs Mosquitto (apt install mosquitto) and {GENERATOR} (script/build package)")
     if not set(arguments.only) <= set(LOADS) or not all("=" in other for other in arguments.other):
         parser.error("--only or --other is wrong")
+    if arguments.flashmq and not shutil.which(arguments.flashmq):
+        parser.error(f"{arguments.flashmq} is no program")
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     version = re.findall(r"version (\S+)", subprocess.run([program, "-h"], capture_output=True, text=True).stdout)[0]
     with Directory(arguments.dir) as directory, contextlib.ExitStack() as stack:
@@ -168,6 +181,8 @@ def main(words: list[str]) -> int:
         disk = slow_disk(directory, arguments.sync_ms)
         sites = {nodes: stack.enter_context(skein(directory, nodes, arguments.settings, disk)) for nodes in {LOADS[key].nodes for key in arguments.only}}
         others = {"Mosquitto": stack.enter_context(mosquitto(directory, program))}
+        if arguments.flashmq:
+            others["FlashMQ"] = stack.enter_context(flashmq(directory, arguments.flashmq))
         others.update({name: Broker([address], []) for name, _, address in (other.partition("=") for other in arguments.other)})
         for key in arguments.only * arguments.rounds:
             for name, broker in {"Skein": sites[LOADS[key].nodes], **others}.items():

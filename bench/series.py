@@ -175,6 +175,6 @@ def main(words: list[str]) -> int:
     text = (f"{machine_text(raw['machine'])}. {count:,} samples of {series:,} series as line protocol, from {WRITERS} writers, {BODY_LINES:,} lines a "
             f"request; medians of {arguments.rounds}. Skein and InfluxDB sync before they answer. VictoriaMetrics does not, and is timed until it has "
             "flushed.\n\n" + table(["system", "samples/s", "processor ns a sample", "peak MiB a node", "samples/s averaged"], rows) +
-            f"\n\nOne node takes {short(middle(raw['messages'], 'per_second'))} MQTT messages a second through a link to series" +
+            f"\n\nOne node takes {short(middle(raw['messages'], 'per_second'))} MQTT messages a second from a single connection, through a link to series" +
             (" and a rule." if middle(raw["messages"], "ruled") else "; this build has no rules."))
     return int(finish(arguments, "series", text, raw))

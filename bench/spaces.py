@@ -167,9 +167,9 @@ def idle(arguments, directory, raw):
         raw[protocol] = {"before": before, "after": after}
         grown = [(after[one][1] - before[one][1]) / 1024 for one in after]
         more = [after[one][0] - before[one][0] for one in after]
-        rows.append([protocol, f"{max(grown):.1f} MiB", f"{max(more):+.2f}", f"{max(one[0] for one in after.values()):.1f}"])
+        rows.append([protocol, f"{max(grown):.1f} MiB", f"{max(more):+.2f}"])
         say(f"idle, {protocol}: {rows[-1][1:]}")
-    heads = ["protocol", "memory more", "wake-ups/s more", "wake-ups/s in all"]
+    heads = ["protocol", "memory more", "wake-ups/s more"]
     return finish(arguments, "idle-spaces", f"{machine_text(raw['machine'])}. {arguments.spaces} idle spaces beside none but the default one; the node "
                   f"that takes most.\n\n" + table(heads, rows), raw)
 

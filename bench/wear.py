@@ -14,7 +14,7 @@ from unittest import mock
 import journey
 import mqtt
 import wear_sites
-from harness import Failure, free_base
+from harness import Failure
 from measure import common_flags, Directory, finish, machine, machine_text, ratio_text, say, table
 from readings import NODES, tests_mqtt
 from wear_sites import TRAFFIC
@@ -25,7 +25,9 @@ RACES = {"stored1": f"syncs of {SYNC_MS} ms, three nodes / FlashMQ: stored QoS 1
          "stored1-alone": "this disk, one node / FlashMQ: stored QoS 1",
          "stored2-alone": "this disk, one node / FlashMQ: stored QoS 2"}
 JOURNEY = "the journey of readings, until the uplink has sent them: three nodes / Mosquitto with InfluxDB"
-ROWS = [*TRAFFIC, *RACES, "journey"]
+SEGMENTS = "times those bytes in the long run, with the new segments of the log"
+ROWS = [*TRAFFIC, "segments", *RACES, "journey"]
+MANUAL_ROWS = [*TRAFFIC, "segments", "stored1", "devices"]  # the tables of `mqtt` and `journey` have the others
 Rounds = dict[str, list[float]]
 
 
@@ -38,16 +40,6 @@ def measure_bytes(keys: list[str], arguments: argparse.Namespace) -> Rounds:
     if not all(map(all, found.values())):
         raise Failure("a round has counted no bytes: --watch is too short, or this file system counts none")
     return found
-
-
-def flashmq(directory: str, program: str) -> contextlib.AbstractContextManager[mqtt.Broker]:
-    """With one thread, as a node has, and with queues that drop nothing."""
-    port, path = free_base(1) + 1, os.path.join(directory, "flashmq.conf")
-    with open(path, "w") as file:
-        file.write("thread_count 1\nallow_anonymous true\nlog_level error\nmax_qos_msg_pending_per_client 65535\n"
-                   "max_qos_bytes_pending_per_client 100000000\n"
-                   f"listen {{\nprotocol mqtt\ninet_protocol ip4\ninet4_bind_address 127.0.0.1\nport {port}\ntcp_nodelay true\n}}\n")
-    return mqtt.serving(directory, [port], [[program, "--config-file", path]])
 
 
 @contextlib.contextmanager
@@ -63,7 +55,7 @@ def on_cards(directory: str, settings: str) -> Iterator[mqtt.Broker]:
 def measure_races(keys: list[str], directory: str, arguments: argparse.Namespace) -> Rounds:
     found: Rounds = {}
     with contextlib.ExitStack() as stack:
-        theirs = stack.enter_context(flashmq(directory, arguments.flashmq))
+        theirs = stack.enter_context(mqtt.flashmq(directory, arguments.flashmq))
         ours = {nodes: stack.enter_context(on_cards(directory, arguments.settings) if nodes > 1 else mqtt.skein(directory, 1, arguments.settings))
                 for nodes in {mqtt.LOADS[key].nodes for key in keys}}
         for key in keys * arguments.rounds:
@@ -83,7 +75,7 @@ def measure_journey(directory: str, mosquitto: str, arguments: argparse.Namespac
 
 
 def row_of(key: str, rounds: Rounds) -> list[str]:
-    name = f"GB a day and node: {TRAFFIC[key].name}" if key in TRAFFIC else RACES.get(key, JOURNEY)
+    name = f"GB a day and node: {TRAFFIC[key].name}" if key in TRAFFIC else {**RACES, "journey": JOURNEY, "segments": SEGMENTS}[key]
     from_memory = TRAFFIC[key].from_memory if key in TRAFFIC else key in RACES and mqtt.LOADS[key].nodes > 1
     lacks = "--flashmq" if key in RACES else "Mosquitto and InfluxDB"
     return [name, "5s" if from_memory else "off", ratio_text(rounds[key], 2) if key in rounds else f"not measured: it needs {lacks}"]
@@ -102,7 +94,7 @@ def parse(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--rounds", type=int, default=8)
     parser.add_argument("--watch", type=float, default=60, help="seconds of a round of bytes; best a multiple of 5")
     parser.add_argument("--seconds", type=int, default=5, help="of a round of rates")
-    parser.add_argument("--only", type=lambda text: list(TRAFFIC) if text == "bytes" else text.split(","), default=ROWS,
+    parser.add_argument("--only", type=lambda text: list(TRAFFIC) if text == "bytes" else text.split(","), default=MANUAL_ROWS,
                         help="bytes, which need no quiet machine, or some of " + ",".join(ROWS))
     common_flags(parser)
     parser.set_defaults(warm_up=0, sync_ms=0, devices=1000)  # for mqtt.py and journey.py
@@ -123,13 +115,15 @@ def main(words: list[str]) -> int:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     rounds: Rounds = {}
     with Directory(arguments.dir) as directory:
-        raw = {"machine": machine(directory, timed=len(sites) < len(arguments.only)), "rounds": rounds}
+        raw = {"machine": machine(directory, timed=bool(races) or "journey" in arguments.only), "rounds": rounds}
         tempfile.tempdir = directory
         if sites:
             rounds |= measure_bytes(sites, arguments)
+        if "segments" in arguments.only:
+            rounds["segments"] = wear_sites.new_segments(shlex.split(arguments.settings), arguments.rounds)
         if races and arguments.flashmq:
             rounds |= measure_races(races, directory, arguments)
         if "journey" in arguments.only and mosquitto and shutil.which("influxd"):
             rounds["journey"] = list(measure_journey(directory, mosquitto, arguments))
-    arguments.dry |= len(rounds) < len(ROWS)  # a part must not replace the manual's table
+    arguments.dry |= arguments.only != MANUAL_ROWS
     return int(finish(arguments, "wear", report(raw, arguments), raw))

@@ -1,6 +1,5 @@
 """The sites of script/bench wear: each has three nodes and one kind of traffic, and tells what its busiest node writes."""
 import contextlib
-import os
 import threading
 import time
 from collections.abc import Iterator
@@ -11,9 +10,7 @@ import readings
 from harness import bytes_written, expect, wait_for
 from readings import Brokers, Client, NODES, Sensor, tests_mqtt
 
-# A small log is soon past its fresh segments, which are written twice.
-LOG_MIB = 16
-SETTINGS = ("--log-segment-size", "2mb", "--log-size-max", f"{LOG_MIB}mb")
+BLOCK_SIZE = 4096
 
 
 class Traffic(NamedTuple):
@@ -42,18 +39,27 @@ def commit_from_memory(site: Brokers) -> None:
     site.call(1, "SPACE", "ALTER", "default", "OPTION", "sync-every", "5s")
 
 
-def age_log(site: Brokers) -> None:
-    value = os.urandom(readings.MIB // 16)
-    for _ in range(2 * LOG_MIB):
-        site.pipeline(1, [("SET", "filler", value)] * 16)
-    site.call(1, "DEL", "filler")
+def new_segments(settings: list[str], rounds: int) -> list[float]:
+    """In each pass through the log some segments are new files, whose blocks are written twice. Readings take an hour or more for a pass,
+    so this makes passes of lone writes. Returns their bytes, as multiples of one block a write."""
+    found = []
+    with tests_mqtt["Brokers"](1, tuple(settings)) as site:
+        site.wait_all_serve()
+        readings.age_log(site)
+        with site.client(1, 60) as client:
+            for _ in range(1 + rounds):
+                before = bytes_written(site.processes[1].pid)
+                for at in range(readings.LOG_SIZE_MAX // BLOCK_SIZE):
+                    client.call("SET", "counter", at)
+                found.append((bytes_written(site.processes[1].pid) - before) / readings.LOG_SIZE_MAX)
+    return found[1:]  # the first begins with what large values have left
 
 
 @contextlib.contextmanager
 def site_for(traffic: Traffic, settings: list[str]) -> Iterator[Brokers]:
-    with tests_mqtt["Brokers"](len(NODES), (*SETTINGS, *settings)) as site, contextlib.ExitStack() as stack:
+    with tests_mqtt["Brokers"](len(NODES), tuple(settings)) as site, contextlib.ExitStack() as stack:
         site.wait_all_serve()
-        age_log(site)
+        readings.age_log(site)
         readings.link(site)
         site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "1gb")
         site.call(1, "RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=air_temperature", "ABOVE", 90)

@@ -56,6 +56,10 @@ def main():
                          "--devices", "2", "--rest", "0", "--series", "2000")
         check(raw["site"]["mib"] > raw["rest_mib"][0] and raw["start"]["saved_s"] > 0, raw)
         check(raw["full_mib"][0] > raw["rest_mib"][0] > 1 and raw["idle_alone_mib"][1] > raw["idle_alone_mib"][0], raw)
+        check(raw["site"]["connectors_mib"] > 1, raw)
+
+        text, raw = part(folder, "sizes", "--series", "2000", "--days", "4")
+        check(raw["series"] > 100 and all(0 < sample < bucket for sample, bucket in raw["decimals"].values()), raw)
 
         text, raw = part(folder, "spaces", "--cold", "--only", "crdt,pbft", "--rounds", "1", "--seconds", "1")
         check(raw["rounds"]["crdt"][0]["down"]["per_second"] > 0 and raw["rounds"]["pbft"][0]["four"]["per_second"] > 0, raw)
