@@ -63,7 +63,7 @@ def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="script/bench tables", description=__doc__)
     parser.add_argument("sections", nargs="*", metavar="SECTION", help="of " + ", ".join(SECTIONS))
     parser.add_argument("--timed", action="store_true", help="only those that need a quiet machine")
-    parser.add_argument("--flashmq", metavar="PROGRAM", help="the path of FlashMQ; without it, the tables lose that comparison")
+    parser.add_argument("--flashmq", metavar="PROGRAM", help="the path of FlashMQ; without it, mqtt loses that comparison and wear is only printed")
     parser.add_argument("--dir", help="where the servers' directories go")
     parser.add_argument("--dry", action="store_true", help="print, and write nothing")
     arguments = parser.parse_args(words)

@@ -125,5 +125,5 @@ def main(words: list[str]) -> int:
             rounds |= measure_races(races, directory, arguments)
         if "journey" in arguments.only and mosquitto and shutil.which("influxd"):
             rounds["journey"] = list(measure_journey(directory, mosquitto, arguments))
-    arguments.dry |= arguments.only != MANUAL_ROWS
+    arguments.dry |= set(rounds) != set(MANUAL_ROWS)  # a part must not replace the manual's table
     return int(finish(arguments, "wear", report(raw, arguments), raw))
