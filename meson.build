@@ -110,7 +110,7 @@ net = static_library('net', net_sources, c_args: small_args, include_directories
 net_dep = declare_dependency(link_with: net, include_directories: include, dependencies: [core_dep, uring, uv])
 
 host_sources = run_command(sources, 'src/host', check: true).stdout().split()
-subdir('src/host/http') # page
+subdir('src/dashboard') # page
 llhttp = dependency('libllhttp', method: 'pkg-config', required: false)
 if not llhttp.found() # Debian 12 has it as source, in node-llhttp
     if not import('fs').exists('/usr/share/llhttp/llhttp.c')

@@ -177,7 +177,7 @@ def copies(site):
 
 
 def dashboard_has_the_same():
-    with open(f"{ROOT}/src/host/http/page/profiles.json", "rb") as file:
+    with open(f"{ROOT}/src/dashboard/profiles.json", "rb") as file:
         check(file.read() == subprocess.check_output([f"{ROOT}/script/profiles", SKEIN]), "profiles.json is out of date: see script/profiles")
 
 

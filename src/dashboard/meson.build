@@ -1,4 +1,4 @@
-# The dashboard's files as rows of a table, for page.c: a path, and its bytes.
+# The dashboard's files as rows of a table, for host/http/page.c: a path, and its bytes.
 page_files = []
 foreach name : ['index.html', 'page.css', 'icon.svg', 'page.js', 'model.js', 'elements.js', 'client.js', 'clock.js', 'dialog.js', 'views.js',
                 'report.js', 'verdict.js', 'site.js', 'cluster.js', 'alarms.js', 'connectors.js', 'history.js',
@@ -6,7 +6,7 @@ foreach name : ['index.html', 'page.css', 'icon.svg', 'page.js', 'model.js', 'el
                 'series.js', 'description.js', 'samples.js', 'present.js', 'promql.js', 'spans.js', 'plot.js', 'rules.js', 'rule_forms.js', 'uplinks.js', 'keys.js',
                 'home.js', 'directory.js', 'readings.js', 'switches.js', 'board.js', 'pins.js', 'calendar.js', 'shapes.js', 'csv.js',
                 'past_alarms.js', 'rule_words.js', 'receiver_forms.js', 'users.js', 'rights.js', 'profiles.js', 'profiles.json']
-    page_files += files('page' / name)
+    page_files += files(name)
 endforeach
 
 dygraphs = '/usr/share/javascript/dygraphs/dygraph.min.js'
