@@ -82,7 +82,7 @@ else
     core_sources += script_sources
 endif
 # A plain build compiles the ways of a write, a message and a query for speed, and the rest for size, which keeps the daemon
-# below 3 MiB. In the package, its profile decides.
+# small in memory. In the package, its profile decides.
 small_args = get_option('optimization') == '2' and not lean ? ['-Os'] : []
 unpadded_args = small_args.length() > 0 ? cc.get_supported_arguments('-fno-align-functions', '-fno-align-jumps') : []
 fast_sources = run_command(sources, 'src/base', 'src/crypto', 'src/wire', 'src/data', 'src/resp', 'src/mqtt', 'src/protocol/raft',

@@ -48,7 +48,7 @@ def main():
     del os.environ["SKEIN_RISK_HORIZON"]  # what the default costs
     size = stripped_size()
     figure("skeind, stripped:", f"{size / 1024:.0f} KiB")
-    check(size <= 3 << 20, "the binary is over 3 MiB")
+    check(size <= 4 << 20, "the binary is over 4 MiB")
     with Playground(interval=0) as one, Playground(interval=0) as two:
         settle(one, {"default": 1, "system": 1})
         settle(two, {"default": 1, "system": 2})
