@@ -3,7 +3,7 @@
 #ifndef SK_BASE_VERSION_H
 #define SK_BASE_VERSION_H
 
-#define SK_VERSION       "0.5.0"
+#define SK_VERSION       "0.6.0"
 #define SK_REDIS_VERSION "7.2.4"
 
 #endif

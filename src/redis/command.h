@@ -37,7 +37,8 @@ enum sk_command_flag {
     SK_COMMAND_NAMES_KEYS = 1 << 17, // its reply names keys (reply_prefix.h)
     SK_COMMAND_SEARCHES = 1 << 18,   // a write that may read all of the value it changes
     SK_COMMAND_LEVEL_3 = 1 << 19,    // its first use raises the cluster's level (node/members/level.h)
-    SK_COMMAND_OF = 1 << 20,         // times the number of the part that it belongs to (part.h), in six bits
+    SK_COMMAND_OF = 1 << 20,         // times the number of the part that it belongs to (part.h), in five bits
+    SK_COMMAND_LEVEL_6 = 1 << 25,    // refused until the owner has raised the level
     SK_COMMAND_LISTS = 1 << 26,      // shows all that is named like its key or with that prefix; without one, all
     SK_COMMAND_FINDS = 1 << 27,      // reads the keys that a filter finds, in all spaces
     SK_COMMAND_WALKS = 1 << 28,      // may visit all elements of its keys (keyspace/long_run.h)
@@ -133,12 +134,13 @@ const sk_command *sk_command_select_scripted(size_t argc, const sk_slice *argv, 
 const sk_command *sk_command_select_in(const sk_command *command, size_t argc, const sk_slice *argv, sk_reply *reply);
 static inline unsigned sk_command_part(const sk_command *row) // enum sk_part_id
 {
-    return row->flags % SK_COMMAND_LISTS / SK_COMMAND_OF;
+    return row->flags % SK_COMMAND_LEVEL_6 / SK_COMMAND_OF;
 }
 
 // The cluster's level that the row's flags ask for.
 static inline unsigned sk_command_level(const sk_command *row)
 {
+    if (row->flags & SK_COMMAND_LEVEL_6) return SK_LEVEL_6;
     if ((row->flags & SK_COMMAND_LEVEL_5) == SK_COMMAND_LEVEL_5) return SK_LEVEL_5;
     return row->flags & SK_COMMAND_LEVEL_4 ? SK_LEVEL_4 : row->flags & SK_COMMAND_LEVEL_3 ? SK_LEVEL_3 : 0;
 }

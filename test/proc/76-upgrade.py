@@ -57,7 +57,7 @@ def old_program_stays_out(site, old):
 
     os.rename(site.path(4), site.path("kept"))
     site.start(4, "--node", 4, "--peers", site.peers, program=old)
-    wait_for("the old program says why it is refused", lambda: "this cluster needs level 5: upgrade it" in site.log(4), 60, 0.1)
+    wait_for("the old program says why it is refused", lambda: "this cluster needs level 6: upgrade it" in site.log(4), 60, 0.1)
     check(isinstance(site.once(4, "GET", "raft:0"), RespError), "the old program serves")
     site.end(4)
     shutil.rmtree(site.path(4))

@@ -12,8 +12,9 @@ import time
 from harness import ROOT, SKEIND, ConnectionLost, RespError, cannot_run, check, expect, wait_for
 from owners import MEMBERS
 
-LEVEL = 5  # of this tree
+LEVEL = 6  # of this tree
 RELEASE_0_4 = "a6d58e341b997b910d5eee7d79541afd83c10338"
+RELEASE_0_5 = "db3d6be462fcd07f2c6eb92ec6ba346968b7b682"
 
 
 def programs_of_0_4():
@@ -23,8 +24,8 @@ def programs_of_0_4():
 
 
 def build_release(commit, targets="skeind"):
-    """Tests that run side by side share it: one builds, and the others wait."""
-    folder = os.path.join(ROOT, f"build-{commit[:8]}")
+    """Tests that run side by side share it: one builds, and the others wait. All checkouts share it too, since a commit never changes."""
+    folder = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "skein-releases", commit[:8])
     os.makedirs(folder, exist_ok=True)
     with open(os.path.join(folder, "lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -176,3 +176,12 @@ enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *wh
                        level, unpledged(members, level));
     return SK_LEVEL_REFUSED;
 }
+
+enum sk_level_answer sk_level_admit(sk_members *members, unsigned level, char *why, size_t why_size)
+{
+    if (level <= SK_LEVEL_AUTOMATIC_MAX || level <= members->env->level)
+        return sk_level_need(members, level, why, why_size);
+    if (sk_level_is_rising(members)) return SK_LEVEL_WAIT;
+    (void)snprintf(why, why_size, "%s", SK_ERR_NEEDS_LEVEL_6);
+    return SK_LEVEL_REFUSED;
+}

@@ -24,6 +24,8 @@ enum { SK_LEVEL_WHY_MAX = 240 };
 // Begins to raise the level if it is lower. WAIT: ask again in a later turn, which will come; it lasts at most
 // request-timeout. REFUSED: `why` is an error reply that names the member in the way, and nothing was changed.
 enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *why, size_t why_size);
+// The same for an ordinary command, which raises the level no further than SK_LEVEL_AUTOMATIC_MAX.
+enum sk_level_answer sk_level_admit(sk_members *members, unsigned level, char *why, size_t why_size);
 bool sk_level_is_rising(const sk_members *members); // sk_level_need would say WAIT
 
 void sk_level_reach(sk_members *members, unsigned level); // as the catalogue or a peer says

@@ -81,7 +81,7 @@ static bool meets_level(sk_node *node, sk_client *client, sk_request *asked, boo
 {
     unsigned level = sk_needed_level(node, asked, once);
     char why[SK_LEVEL_WHY_MAX] = "TRYAGAIN the cluster's level is still rising: certainly not applied";
-    enum sk_level_answer answer = sk_level_need(&node->members, level, why, sizeof why);
+    enum sk_level_answer answer = sk_level_admit(&node->members, level, why, sizeof why);
     if (answer == SK_LEVEL_REACHED) return true;
     if (answer == SK_LEVEL_WAIT && sk_client_block(client)) return false;
     asked->command = NULL;

@@ -141,11 +141,17 @@ static bool needs_level_5(const sk_command *row, const sk_request *request)
     return sk_command_level(row) == SK_LEVEL_5;
 }
 
+static bool needs_level_6(const sk_command *row, const sk_request *request)
+{
+    return sk_command_level(row) == SK_LEVEL_6;
+}
+
 unsigned sk_needed_level(const sk_node *node, const sk_request *request, bool once)
 {
     const sk_command *row = request->command;
     if (row && (row->flags & SK_COMMAND_NODE)) row = sk_row_of_request(node->commands, request->argc, request->argv);
     if (!row) return SK_LEVEL_FIRST;
+    if (needs_level_6(row, request)) return SK_LEVEL_6;
     if (needs_level_5(row, request)) return SK_LEVEL_5;
     if (needs_level_4(row, request)) return SK_LEVEL_4;
     return once || needs_level_3(row, request) ? SK_LEVEL_3 : SK_LEVEL_FIRST;
