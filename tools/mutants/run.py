@@ -71,7 +71,7 @@ def own_pattern(pitfall):
 
 
 def test_names(tree, test):
-    return re.findall(r"(?:cmocka_unit_test\w*|TEST)\((\w+)", read(os.path.join(tree, "test", test + ".c")))
+    return re.findall(r"(?:cmocka_unit_test\w*|TEST|WITH_DRIVER|AT_LEVEL)\((?:\d+, )?(\w+)", read(os.path.join(tree, "test", test + ".c")))
 
 
 def own_tests(base, pitfall):
