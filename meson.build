@@ -29,6 +29,7 @@ if get_option('b_sanitize') != 'none'
     # The checks that sanitizers add make gcc believe in null formats and overlaps.
     add_project_arguments(cc.get_supported_arguments('-Wno-format-truncation', '-Wno-restrict'), language: 'c')
 endif
+packed = []
 if get_option('b_sanitize') == 'none'
     add_project_arguments('-fstack-protector-strong', language: 'c')
     if get_option('optimization') != '0'
@@ -39,7 +40,7 @@ if get_option('b_sanitize') == 'none'
     add_project_link_arguments('-Wl,--gc-sections', language: 'c')
     # An older musl ignores packed relocations, and Debian 12's mold writes them so that glibc refuses the program.
     if cc.get_define('__GLIBC__', prefix: '#include <features.h>') != '' and cc.get_linker_id() == 'ld.bfd'
-        add_project_link_arguments(cc.get_supported_link_arguments('-Wl,-z,pack-relative-relocs'), language: 'c')
+        packed = cc.get_supported_link_arguments('-Wl,-z,pack-relative-relocs')
     endif
 endif
 # Released programs have no unwind tables, which would be an eighth of their size. With -Ddebug=true they keep them.
@@ -135,7 +136,7 @@ library_map = meson.project_source_root() / 'src/library/libskein.map'
 libskein = both_libraries('skein', library_sources, 'src/tls/blocking.c', 'src/tls/context.c', 'src/tls/openssl.c', 'src/tls/verify.c',
                           'src/tls/x509.c', soversion: '0', install: true, include_directories: include,
                           dependencies: library_needs + [openssl], c_args: ['-fasynchronous-unwind-tables', '-fno-semantic-interposition'],
-                          link_args: '-Wl,--version-script=' + library_map, link_depends: library_map,
+                          link_args: [packed, '-Wl,--version-script=' + library_map], link_depends: library_map,
                           override_options: ['b_lto=false', 'b_pgo=off'])
 install_headers('include/skein/skein.h', subdir: 'skein')
 import('pkgconfig').generate(name: 'skein', description: 'Client library for Skein clusters', libraries: ['-L${libdir}', '-lskein'],
@@ -170,7 +171,7 @@ foreach file : run_command(sources, 'src/daemon', check: true).stdout().split()
 endforeach
 daemon = static_library('daemon', daemon_parts, c_args: small_args, include_directories: include)
 daemon_dep = declare_dependency(link_with: daemon, include_directories: include, dependencies: [host_dep, client_dep, core_dep])
-skeind = executable('skeind', daemon_main, install: true, include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
+skeind = executable('skeind', daemon_main, install: true, link_args: packed, include_directories: include, dependencies: [daemon_dep, host_dep, core_dep])
 cli_main = []
 cli_parts = []
 foreach file : run_command(sources, 'src/kit', 'src/import', 'src/connectors', 'src/agent', 'src/tools', 'src/cli', check: true).stdout().split()
@@ -182,7 +183,7 @@ foreach file : run_command(sources, 'src/kit', 'src/import', 'src/connectors', '
 endforeach
 cli = static_library('cli', cli_parts, include_directories: include, dependencies: [jansson, zlib])
 cli_dep = declare_dependency(link_with: cli, include_directories: include, dependencies: [library_dep, client_dep, check_dep, core_dep, jansson, zlib])
-skein = executable('skein', cli_main, install: true, include_directories: include, dependencies: cli_dep)
+skein = executable('skein', cli_main, install: true, link_args: packed, include_directories: include, dependencies: cli_dep)
 # The load generator over other systems' wires, for script/bench compare.
 if not get_option('fuzz')
     executable('bench-peers', 'bench/peers.c', 'bench/load_etcd.c', 'bench/load_memcached.c', 'bench/load_nats.c', 'bench/load_zookeeper.c',
@@ -194,28 +195,32 @@ if not get_option('fuzz')
     executable('bench-forecast', 'bench/forecast.c', build_by_default: tests.length() > 0, include_directories: include, dependencies: cli_dep)
 endif
 # Installed because `skein space advise` runs it.
-executable('skein-sim', sim_main, install: true, include_directories: include, dependencies: [world_dep, core_dep])
+executable('skein-sim', sim_main, install: true, link_args: packed, include_directories: include, dependencies: [world_dep, core_dep])
 if tests.length() == 0
     subdir('packaging')
 endif
 
-# A plain build makes tests only when they are named, as script/test does for its quick set. The tests' own files are then
-# not optimised, which would take longer than they run.
+# A plain build makes tests only when they are named, as script/test does for its quick set. There and under the
+# sanitizers, the tests' own files are not optimised, which would take longer than they run.
 test_options = []
 test_flags = []
 plain = tests.length() == 0
 if plain and cmocka.found()
     tests = ['unit', 'paper', 'script', 'fuzz']
+endif
+if plain or (get_option('b_sanitize') != 'none' and not get_option('fuzz'))
     test_options = ['optimization=0']
     test_flags = ['-U_FORTIFY_SOURCE']
 endif
+# There are hundreds of tests, and these linkers take a third or half of the usual one's time.
+test_linker = get_option('b_lto') or meson.is_cross_build() ? [] : cc.first_supported_link_argument('-fuse-ld=lld', '-fuse-ld=gold')
 
 # Fuzz targets: with -Dfuzz=true (clang) for libFuzzer, else with a main that replays a corpus and mutations of it.
 foreach file : tests.contains('fuzz') ? run_command(sources, '--depth1', 'test/fuzz', check: true).stdout().split() : []
     name = file.split('/')[-1].replace('.c', '')
     executable('test-fuzz-@0@'.format(name), get_option('fuzz') ? [file] : [file, 'test/support/fuzz_replay.c'],
                build_by_default: not plain, override_options: test_options, c_args: test_flags,
-               include_directories: include, link_args: get_option('fuzz') ? ['-fsanitize=fuzzer'] : [],
+               include_directories: include, link_args: get_option('fuzz') ? ['-fsanitize=fuzzer'] : test_linker,
                dependencies: [world_dep, cli_dep, daemon_dep, core_dep])
 endforeach
 
@@ -223,7 +228,7 @@ endforeach
 foreach kind : ['unit', 'paper', 'script', 'model']
     foreach file : not tests.contains(kind) ? [] : run_command(sources, '--depth1', 'test/' + kind, check: true).stdout().split()
         name = file.split('/')[-1].replace('.c', '')
-        program = executable('test-@0@-@1@'.format(kind, name), file, include_directories: include,
+        program = executable('test-@0@-@1@'.format(kind, name), file, include_directories: include, link_args: test_linker,
                              build_by_default: not plain, override_options: test_options, c_args: test_flags,
                              dependencies: [world_dep, daemon_dep, cli_dep, host_dep, client_dep, check_dep, core_dep, cmocka])
         if not plain
