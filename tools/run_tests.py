@@ -3,6 +3,8 @@
     script/test             the quick set, to run before every commit; it needs only the optimised build
     script/test --all       also slow tests, more seeds, models, planted bugs, the nemesis, benchmarks and Node.js clients
     script/test NAME...     tests whose name contains NAME (wal, unit/codec, proc/mqtt); builds only what they need
+    script/test --changed   tests of the folders that differ from main, by test/by-folder; --changed=COMMIT compares with that
+    script/test --ci        --all, with script/tidy, script/lint and clang's build beside it, and the quick set in script/bare
     script/test --all --skip-quick    without what the quick set runs in just the same way
     script/test --strict    a test that cannot run fails, as with --all
     script/test --list      list all tests
@@ -28,14 +30,17 @@ import sys
 import threading
 import time
 
+from tools import changed_tests, test_times
 from tools.common import PYTHON, ROOT, in_parallel, kill_group, read, read_rows
 
 LOGS = os.path.join("build-debug", "log")
 MAY_SKIP = read_rows(os.path.join(ROOT, "test", "may-skip"))
+BARE = "ci/bare"
 LONG = os.environ.get("SKEIN_LONG") == "1"
 FOLDERS = {"release": "build", "debug": "build-debug", "verify": "build-verify"}
 CORES = len(os.sched_getaffinity(0))
 CLUSTERS = 3  # process tests at a time; they mostly wait
+CLUSTERS_ALL = 5  # with --all, whose tests wait even more
 BACKGROUND = ["nice", "-n", "15"]  # for CPU-bound work that runs beside them
 IDLE = ["chrt", "--idle", "0"]  # gets only the time that nobody else wants, and gives way at once
 # C tests that take more than ten seconds under the sanitizers and are left to --all.
@@ -55,6 +60,7 @@ class Test:
         self.builds = builds
         self.limit_s = limit_s * 6 if LONG else limit_s
         self.status = None
+        self.stage = name if name.startswith("ci/") else "alone" if alone else name.split("/")[0]
 
 
 def program_test(name, kind, target, *arguments, **options):
@@ -146,17 +152,27 @@ def discover(checked):
     yield Test("mutants/apply-and-sample", [("verify", "skein-sim")], ["script/mutants", "--quick"], builds=True)
 
 
+def checks_of_ci():
+    yield Test("ci/tidy", [], ["script/tidy"], limit_s=3600)
+    yield Test("ci/lint", [], ["script/lint"], limit_s=3600)
+    yield Test("ci/clang", [], ["script/build", "clang"], limit_s=3600)
+
+
 def is_same_in_all(test):
     """Does --all run it as the quick set does? Not if it has sanitizers then, or asks whether it should do more."""
     asks = test.command[0] == PYTHON and "SKEIN_ALL" in read(test.command[1])
     return test.quick and all(kind == "release" for kind, _ in test.needs) and not asks
 
 
-def build(kind, tests, prefix=()):
+def build(times, kind, tests, prefix=()):
     targets = sorted({target for test in tests for its_kind, target in test.needs if its_kind == kind})
     if targets:
         began = time.monotonic()
-        subprocess.run([*prefix, "script/build", kind, *targets], check=True)
+        process = subprocess.Popen([*prefix, "script/build", kind, *targets])
+        _, status, usage = os.wait4(process.pid, 0)
+        if status:
+            raise subprocess.CalledProcessError(status, process.args)
+        times.add("build " + kind, "build " + kind, began, usage.ru_utime + usage.ru_stime)
         print(f"built {kind} ({time.monotonic() - began:.0f} s)", flush=True)
 
 
@@ -164,7 +180,7 @@ class Runner:
     """Runs each test in its own process group, so that nothing it starts outlives it."""
 
     def __init__(self, strict):
-        self.strict = strict
+        self.strict, self.times = strict, test_times.Times()
         self.running, self.stopped, self.lock = set(), False, threading.Lock()
 
     def stop(self):
@@ -196,6 +212,7 @@ class Runner:
                 if test.status == 77 and self.strict and not may_skip(test, lines):
                     test.status = 1
                     lines.append("FAILED: it could not run, and test/may-skip does not allow that")
+                self.times.add(test.stage, test.name, began, usage.ru_utime + usage.ru_stime)
                 report(test, lines, time.monotonic() - began, usage.ru_utime + usage.ru_stime)
 
 
@@ -209,21 +226,22 @@ def report(test, lines, seconds, cpu_seconds):
     print(f"{verdict} {test.name} ({seconds:.1f} s, CPU {cpu_seconds:.1f} s)")
     if test.status:
         print(f"    {' '.join(test.command)}: {'timed out' if seconds >= test.limit_s else f'status {test.status}'}")
-        if len(lines) > 80:  # a failed assertion is often followed by pages of leak reports
+        if len(lines) > 80 and not test.name.startswith("ci/"):  # a failed assertion is often followed by pages of leak reports
             lines = [line for line in lines[:-60] if re.search("ERROR|FAILED", line)][:20] + ["..."] + lines[-60:]
-    for line in lines if test.status else [line for line in lines if line.startswith("figure: ")]:
+    for line in lines if test.status or test.name == BARE else [line for line in lines if line.startswith("figure: ")]:
         print("    " + line)
     sys.stdout.flush()
 
 
-def run_all(runner, tests, to_build):
+def run_all(runner, tests, to_build, clusters_max):
     """Process tests start as soon as the daemon is built. The other builds and tests use the CPU that they leave.
 
     Simulations come last. They need neither disk nor clock, so they go on during the tests that run alone, which mostly wait.
     """
     can_idle = subprocess.run(["env", *IDLE, "true"], capture_output=True).returncode == 0
-    shared = [test for test in tests if not test.alone]
-    clusters = [test for test in shared if test.name.startswith("proc/") and all(kind == "release" for kind, _ in test.needs)]
+    seconds = test_times.remembered()
+    shared = sorted((test for test in tests if not test.alone), key=lambda test: (test.name != BARE, -seconds.get(test.name, 0)))
+    clusters = [test for test in shared if test.name.startswith(("proc/", BARE)) and all(kind == "release" for kind, _ in test.needs)]
     simulated = [test for test in shared if can_idle and test.command[0].endswith("/skein-sim")]
     others = sorted((test for test in shared if test not in clusters + simulated),
                     key=lambda test: (not test.name.startswith("proc/"), not test.builds))
@@ -236,7 +254,7 @@ def run_all(runner, tests, to_build):
     def on_cores():
         try:
             for kind in ("debug", "verify"):
-                build(kind, to_build, BACKGROUND if clusters else ())
+                build(runner.times, kind, to_build, BACKGROUND if clusters else ())
             in_parallel(run_other, others, CORES)
         except BaseException:
             runner.stop()
@@ -246,13 +264,13 @@ def run_all(runner, tests, to_build):
         in_parallel(lambda test: runner.run(test, IDLE), simulated, CORES)
 
     def beside():
-        in_parallel(runner.run, clusters, CLUSTERS)
+        in_parallel(runner.run, clusters, clusters_max)
         others_done.wait()
         for test in tests:
             if test.alone:
                 runner.run(test)
 
-    build("release", to_build)
+    build(runner.times, "release", to_build)
     in_parallel(lambda lane: lane(), [on_cores, beside], 2)
 
 
@@ -260,15 +278,32 @@ def main():
     os.chdir(ROOT)
     wanted = [argument for argument in sys.argv[1:] if not argument.startswith("--")]
     options = set(sys.argv[1:]) - set(wanted)
-    if options - {"--all", "--list", "--no-build", "--skip-quick", "--strict"}:
+    since = {option: option.partition("=")[2] or "main" for option in options if option.partition("=")[0] == "--changed"}
+    if options - set(since) - {"--all", "--ci", "--list", "--no-build", "--skip-quick", "--strict"}:
         print(__doc__, file=sys.stderr)
         return 64
-    checked = "debug" if wanted or "--all" in options else "release"
+    # Where no root can be made, script/bare says so, and the quick set runs with the rest.
+    is_bare = "--ci" in options and subprocess.run(["script/bare", "--possible"]).returncode == 0
+    if "--ci" in options:
+        options |= {"--all", "--skip-quick"} if is_bare else {"--all"}
+    checked = "debug" if wanted or since or "--all" in options else "release"
     os.environ["SKEIN_CHECKED"] = FOLDERS[checked]
     tests = [test for test in discover(checked)
-             if (any(name in test.name for name in wanted) if wanted else test.quick or options & {"--all", "--list"})]
+             if (any(name in test.name for name in wanted) if wanted else test.quick or since or options & {"--all", "--list"})]
+    if since:
+        try:
+            paths = [path for commit in since.values() for path in changed_tests.changed_files(commit)]
+        except subprocess.CalledProcessError:  # git has said why
+            return 64
+        chosen = changed_tests.choose(paths, [test.name for test in tests])
+        tests = [test for test in tests if test.name in chosen]
+        if not tests:
+            print(f"{len(paths)} files differ from {' and '.join(since.values())}, and no test belongs to them")
+            return 0
     if "--skip-quick" in options:
         tests = [test for test in tests if not is_same_in_all(test)]
+    if "--ci" in options:
+        tests = [*checks_of_ci(), *tests] + ([Test(BARE, [], ["script/bare"], limit_s=3600)] if is_bare else [])
     if not tests:
         print(f"no test is called {' or '.join(wanted)}; script/test --list shows them", file=sys.stderr)
         return 64
@@ -282,7 +317,7 @@ def main():
     try:
         if "--no-build" not in options and not os.environ.get("SKEIN_NO_BOOTSTRAP"):
             subprocess.run(["script/bootstrap", *([] if "--all" in options else ["test"])], check=True)
-        run_all(runner, tests, [] if "--no-build" in options else tests)
+        run_all(runner, tests, [] if "--no-build" in options else tests, CLUSTERS_ALL if "--all" in options else CLUSTERS)
     except subprocess.CalledProcessError:
         print("the build failed\n0 passed, 1 failed")
         return 1
@@ -290,6 +325,9 @@ def main():
         return 130
     finally:
         runner.stop()
+    if "--all" in options:
+        runner.times.remember()
+        print(runner.times.report())
     lacking = [test.name for test in tests if test.status == 77]
     failed = [test.name for test in tests if test.status not in (0, 77)]
     if lacking:

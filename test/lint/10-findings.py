@@ -29,7 +29,8 @@ def lint(tree, texts):
 
 
 def main():
-    assert "\nnice -n 15 script/lint\n" in (ROOT / ".ci/run").read_text()
+    assert "\nexec script/test --ci\n" in (ROOT / ".ci/run").read_text()
+    assert "ci/lint" in subprocess.check_output([ROOT / "script/test", "--ci", "--list"], text=True).split()
     with tempfile.TemporaryDirectory(prefix="skein-test.") as folder:
         tree = Path(folder)
         for path in "script/lint tools/lint.py tools/common.py test/lint/exempt .clang-tidy .flake8 .eslintrc.json .gitignore meson.build".split():
