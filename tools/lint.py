@@ -1,9 +1,11 @@
-"""Runs clang-tidy on C, shellcheck on shell, flake8 on Python, mypy on Python that is not a test, and eslint on the dashboard.
+"""Runs clang-tidy on C, shellcheck on shell, flake8 on Python, mypy on Python that is not a test, eslint on JavaScript,
+and tsc on the dashboard.
 
     script/lint             every file that git does not ignore and test/lint/exempt does not list
     script/lint FILE...     these files, unless they are exempt
 
-.clang-tidy, .flake8 and .eslintrc.json choose the checks. Who moves an exempt file changes its line in the list.
+.clang-tidy, .flake8, .eslintrc.json and src/dashboard/tsconfig.json choose the checks.
+Who moves an exempt file changes its line in the list.
 C that was found clean is remembered in ~/.cache/skein-lint, until it, a header, the checks or clang-tidy changes.
 """
 import contextlib
@@ -21,6 +23,11 @@ from tools.common import PYTHON, ROOT, in_parallel, read
 CLANG_TIDY = "clang-tidy-19"
 # Debian's eslint. A Node.js from elsewhere does not look for Debian's modules by itself.
 ESLINT = ("env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix")
+TSC = ("env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/tsc", "--pretty", "false")
+DASHBOARD = "src/dashboard/"
+# The JavaScript that is as old as the files of test/lint/exempt. The dashboard's gets only eslint, and the tests' gets nothing.
+UNTYPED = (DASHBOARD + "model.js", DASHBOARD + "page.js")
+OLD_TESTS = {f"test/proc/{name}.mjs" for name in ("browser/dashboard", "node/ioredis", "node/node-redis", "node/rolling", "node/write")}
 FIXTURES = "test/tidy/"  # wrong on purpose
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "skein-lint")
 
@@ -43,7 +50,7 @@ def language(path: str) -> str:
     ending = os.path.splitext(path)[1]
     if ending in (".c", ".h"):
         return "c"
-    if ending == ".js" and path.startswith("src/"):
+    if ending in (".js", ".mjs"):
         return "javascript"
     with open(path, "rb") as file:
         first = file.readline(100)
@@ -99,6 +106,12 @@ def check_types(paths: list[str]) -> str:
                       "--cache-dir=build-lint", *paths)
 
 
+def check_dashboard() -> str:
+    """The files give each other their types, so all are checked whichever has changed."""
+    findings = re.split(r"^(?=\S)", complaints(*TSC, "--project", DASHBOARD), flags=re.M)
+    return "".join(finding for finding in findings if finding.split("(")[0] not in UNTYPED)
+
+
 def main() -> int:
     if any(word.startswith("-") for word in sys.argv[1:]):
         print(__doc__, file=sys.stderr)
@@ -112,7 +125,7 @@ def main() -> int:
     if not paths:
         listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], text=True)
         paths = [path for path in listed.split("\0") if os.path.isfile(path) and not path.startswith(FIXTURES)]
-    exempt = set(read("test/lint/exempt").splitlines())
+    exempt = set(read("test/lint/exempt").splitlines()) | OLD_TESTS
     c, shell, python, javascript = ([path for path in paths if path not in exempt and language(path) == name]
                                     for name in ("c", "shell", "python", "javascript"))
     typed = [path for path in python if not path.startswith("test/")]
@@ -126,6 +139,8 @@ def main() -> int:
         jobs.append(functools.partial(complaints, "shellcheck", "--format=gcc", *shell))
     if javascript:
         jobs.append(functools.partial(complaints, *ESLINT, *javascript))
+    if any(path.startswith(DASHBOARD) for path in paths):
+        jobs.append(check_dashboard)
     flags = compiler_flags() if c else []
     jobs += [functools.partial(lint_c, path, flags, exempt) for path in c]
     found = "".join(in_parallel(lambda job: job(), jobs, len(os.sched_getaffinity(0))))

@@ -12,6 +12,7 @@ import { drawOrder, drawSwitch } from "./switches.js";
 
 const NAMED_MS = 30000;
 
+/** @param {string} key @param {State} state @param {Space[]} allSpaces @param {Child} unpin */
 async function drawReading(key, state, allSpaces, unpin) {
   const place = placeOf(key, allSpaces), series = await readSeries(place.key, place.space), { device: id, __name__: name = key } = Object.fromEntries(series.labels);
   const [device] = id ? await askEvery(NAMED_MS, [["DEVICE", "GET", id]]) : [], isKnown = Array.isArray(device);
@@ -22,12 +23,14 @@ async function drawReading(key, state, allSpaces, unpin) {
     plot.lines.length ? drawPlot(plot) : nothing("It has no samples yet."), present && drawOrder(present));
 }
 
+/** @param {string} query @param {State} state @param {Space[]} _ @param {Child} unpin */
 async function drawQuery(query, state, _, unpin) {
   const { plot, remarks } = await readQueryPlot(query, "default", state), bare = plot.lines.length === 1;
   return card(bare ? "reading" : "reading several", null, heading(goTo("series", { query }, text(query, 120)), drawSaveButton(plot, "small"), unpin),
     plot.lines.length ? drawPlot({ ...plot, bare }) : nothing("It finds nothing in this time."), remarks.map((words) => nothing(text(words))));
 }
 
+/** @param {string} name @param {Pin[]} pins @param {State} state */
 export async function drawBoard(name, pins, state) {
   if (!pins) return card("full", null, nothing("This board has no pins. Press Pin at any plot."));
   const span = spanOf(state, []), allSpaces = await spaces();

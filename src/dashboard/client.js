@@ -7,11 +7,13 @@ const SPACES_AT_ONCE = 16; // whose commands fit in one
 const PATIENCE_MS = 15000, KEPT_MS_MAX = 60000;
 
 // The login lasts as long as the tab. It is no cookie, so no other page can make the browser send it.
+/** @type {Login | null} */
 export let session = null;
 try {
   session = JSON.parse(sessionStorage.getItem("login"));
 } catch { /* storage is turned off */ }
 
+/** @param {Login | null} value */
 export function setSession(value) {
   session = value;
   try {
@@ -20,11 +22,13 @@ export function setSession(value) {
   } catch { /* then it lasts until a reload */ }
 }
 
+/** @param {string} name @param {string} password */
 export function loginOf(name, password) {
   const user = name || "default";
   return { user, header: `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}` };
 }
 
+/** @param {string} path @param {RequestInit} [options] @param {Login} login */
 export async function request(path, options, login = session) {
   const headers = { "X-Requested-With": "skein", ...(login && { Authorization: login.header }), ...options?.headers }, sent = Date.now();
   const response = await fetch(path, { ...options, headers, credentials: "omit" });
@@ -32,9 +36,15 @@ export async function request(path, options, login = session) {
   return response;
 }
 
+// TypeScript 4.8 does not know this function yet.
+/** @param {number} ms */
+const timeout = (ms) => /** @type {typeof AbortSignal & { timeout(ms: number): AbortSignal }} */ (AbortSignal).timeout(ms);
+
 // RESP2. An error becomes an Error, which is not thrown.
+/** @param {string} bytes */
 function parse(bytes) {
   let at = 0;
+  /** @returns {Reply} */
   function value() {
     const end = bytes.indexOf("\r\n", at), kind = bytes[at], line = bytes.slice(at + 1, end), size = Number(line);
     at = end + 2;
@@ -51,9 +61,12 @@ function parse(bytes) {
   return values;
 }
 
+/** @param {Word} word */
 const quoted = (word) => `"${String(word).replace(/["\\]/g, "\\$&").replace(/[^ -~]/g, escaped)}"`;
+/** @param {Command} command */
 const lineOf = (command) => encodeURIComponent(`${command.map(quoted).join(" ")}\n`);
 
+/** @param {Response} response */
 async function repliesOf(response) {
   if (!response.ok) throw Object.assign(new Error((await response.text()).trim()), { status: response.status });
   const body = new Uint8Array(await response.arrayBuffer());
@@ -62,29 +75,58 @@ async function repliesOf(response) {
   return parse(bytes);
 }
 
-export const get = (path, patience = PATIENCE_MS) => request(path, { signal: AbortSignal.timeout(patience) })
+/** @param {string} path @param {number} patience */
+export const get = (path, patience = PATIENCE_MS) => request(path, { signal: timeout(patience) })
   .catch(() => Promise.reject(new Error("No contact with this node.")));
 
+/** @param {string} path @param {string} query */
 async function send(path, query) {
   if (query.length > QUERY_MAX) throw new Error("This name is too long for the page: use redis-cli.");
   return repliesOf(await get(`${path}?commands=${query}`));
 }
 
 // The reply to one command that changes something.
+/**
+ * @template {string} Name
+ * @template {Word} Verb
+ * @param {[Name, Verb, ...Word[]]} command
+ * @param {Login} [login]
+ */
 export async function act(command, login) {
   const line = command.map(quoted).join(" ");
   if (line.length > QUERY_MAX) throw new Error("This is more than the 6 kB that the page can send: use skein.");
-  const response = await request("act", { method: "POST", headers: { "X-Skein-Command": line }, signal: AbortSignal.timeout(2 * PATIENCE_MS) }, login)
+  const response = await request("act", { method: "POST", headers: { "X-Skein-Command": line }, signal: timeout(2 * PATIENCE_MS) }, login)
     .catch(() => Promise.reject(new Error("This node has not answered, so the change may have been made or not.")));
-  return sure((await repliesOf(response))[0]);
+  return /** @type {ReplyTo<[Name, Verb]>} */ (sure((await repliesOf(response))[0]));
 }
 
+/** @param {unknown} reply @returns {reply is Error} */
+export const isError = (reply) => reply instanceof Error;
+
+/**
+ * @template T
+ * @param {T | Error} reply
+ * @returns {reply is T}
+ */
+export const isSure = (reply) => !isError(reply);
+
+/**
+ * @template T
+ * @param {T | Error} reply
+ * @returns {T}
+ */
 export function sure(reply) {
   if (reply instanceof Error) throw reply;
   return reply;
 }
 
 // The replies to commands, each a list of words. With a space, its keys lack their prefix.
+/**
+ * @template {Command[] | []} List
+ * @param {List} commands
+ * @param {string} [space]
+ * @param {string} path
+ */
 export async function askAll(commands, space, path = "browse") {
   const select = space && space !== "default" ? lineOf(["SELECT", space]) : "", lines = commands.map(lineOf), replies = [];
   while (lines.length) {
@@ -94,30 +136,60 @@ export async function askAll(commands, space, path = "browse") {
     if (select) sure(some.shift());
     replies.push(...some);
   }
-  return replies;
+  return /** @type {RepliesTo<List>} */ (replies);
 }
 
+/**
+ * @template {Command} C
+ * @param {C} command
+ * @param {string} [space]
+ * @returns {Promise<ReplyTo<C>>}
+ */
 export const ask = async (command, space) => sure((await askAll([command], space))[0]);
-export const pairsOf = (list) => list.flatMap((name, index) => (index % 2 ? [] : [[name, list[index + 1]]]));
-export const fieldsOf = (list) => Object.fromEntries(pairsOf(list));
+/**
+ * @template Name, Value
+ * @param {Pairs<Name, Value>} list
+ */
+export const pairsOf = (list) => /** @type {[Name, Value][]} */ (list.flatMap((name, index) => (index % 2 ? [] : [[name, list[index + 1]]])));
+/**
+ * @template Fields
+ * @param {Flat<Fields>} list
+ * @returns {Fields}
+ */
+export const fieldsOf = (list) => /** @type {Fields} */ (Object.fromEntries(pairsOf(/** @type {Flat<Fields> & Pairs<string, Reply>} */ (list))));
 
 // Words without a wildcard are looked for at the beginning, which costs no more than the answer.
+/** @param {string} name */
 export const literally = (name) => name.replace(/[*?[\\]/g, "\\$&");
+/** @param {string} match */
 export const patternOf = (match = "") => (/[*?[]/.test(match) ? match : `${literally(match)}*`);
 
 // What was slow to read is read less often: a node spends at most a tenth of its time on it.
+/** @type {Map<string, { value: unknown, until: number }>} */
 const remembered = new Map();
+/**
+ * @template T
+ * @param {unknown} key
+ * @param {() => Promise<T>} read
+ */
 export async function sparingly(key, read) {
   for (const [old, { until }] of remembered) if (performance.now() > until) remembered.delete(old);
   const name = JSON.stringify([session, key]), began = performance.now();
-  if (remembered.has(name)) return remembered.get(name).value;
+  if (remembered.has(name)) return /** @type {T} */ (remembered.get(name).value);
   const value = await read();
   remembered.set(name, { value, until: began + Math.min(KEPT_MS_MAX, 10 * (performance.now() - began)) });
   return value;
 }
 
 // As askAll, for what seldom changes: a reply that is younger than `ms` is used again.
+/** @type {Map<string, { reply: Reply, at: number }>} */
 const answered = new Map();
+/**
+ * @template {Command[] | []} List
+ * @param {number} ms
+ * @param {List} commands
+ * @param {string} [path]
+ */
 export async function askEvery(ms, commands, path) {
   const time = Date.now(), names = commands.map((command) => JSON.stringify([session, path, command])), replies = new Map(), due = new Map();
   for (const [name, { at }] of answered) if (Math.abs(time - at) > KEPT_MS_MAX) answered.delete(name);
@@ -127,7 +199,7 @@ export async function askEvery(ms, commands, path) {
     replies.set(name, fresh[index]);
     if (time > changedAt) answered.set(name, { reply: fresh[index], at: time });
   });
-  return names.map((name) => replies.get(name));
+  return /** @type {RepliesTo<List>} */ (names.map((name) => replies.get(name)));
 }
 
 let changedAt = 0;
@@ -139,11 +211,22 @@ addEventListener("changed", () => {
 
 // One more than a page is asked for, to know whether there is a next.
 export const PAGE = 50;
+/** @param {string} after */
 export const paging = (after) => [...(after ? ["AFTER", after] : []), "COUNT", PAGE + 1];
+/**
+ * @template {string} Name
+ * @param {Record<Name, string>[]} list
+ * @param {Name} name
+ */
 export const nextOf = (list, name) => list.length > PAGE && list[PAGE - 1][name];
 export const spaces = async () => (await ask(["SPACE", "LIST"])).map(fieldsOf);
 
 // A list from every space of these protocols. One that is out of reach here is named, and not asked.
+/**
+ * @template {Command} C
+ * @param {C} command
+ * @param {string[]} protocols
+ */
 export async function fromSpaces(command, protocols) {
   const able = (await spaces()).filter(({ protocol }) => protocols.includes(protocol));
   const items = [], failures = [];
@@ -152,9 +235,9 @@ export async function fromSpaces(command, protocols) {
     const replies = await askAll(some.flatMap(({ name, readable }) => (readable ? [["SELECT", name], command] : [])));
     for (const space of some) {
       const [selected, reply] = space.readable ? replies.splice(0, 2) : [new Error(space.why || "it cannot be read here")];
-      const error = [selected, reply].find((one) => one instanceof Error);
+      const error = [selected, reply].find(isError);
       if (error) failures.push(new Error(`Space ${space.name}: ${error.message.replace(/^[A-Z]+ /, "")}`));
-      else items.push(...reply.map((item) => ({ ...fieldsOf(item), space })));
+      else items.push(.../** @type {Flat<ItemOf<ReplyTo<C>>>[]} */ (reply).map((item) => ({ ...fieldsOf(item), space })));
     }
   }
   return { items, failures };

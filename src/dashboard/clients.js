@@ -9,22 +9,29 @@ const PATIENCE_MS = 2000; // with a node
 
 // Each node lists the cluster's sessions and its own connections. Only a client's own node knows what it has dropped for it, so
 // that node's row wins. A user who may not ask all nodes gets this one's list.
+/** @param {string} pattern @param {string} [after] */
 export async function readClients(pattern, after) {
+  /** @type {["MQTT", "CLIENTS", ...Word[]]} */
   const command = ["MQTT", "CLIENTS", pattern, ...paging(after)];
   const [all] = await askAll([["NODE", "QUERY", "ALL", "PARTIAL", "TIMEOUT", PATIENCE_MS, ...command]]);
-  const nodes = all instanceof Error ? [[0, (await askAll([command]))[0]]] : pairsOf(all), byId = new Map();
-  const failed = nodes.filter(([, reply]) => reply instanceof Error);
-  if (failed.length === nodes.length) throw failed[0][1];
+  /** @type {[node: number, reply: Flat<MqttClient>[] | Error][]} */
+  const nodes = all instanceof Error ? [[0, (await askAll([command]))[0]]] : pairsOf(all);
+  /** @type {Map<string, MqttClient>} */
+  const byId = new Map();
+  const failed = nodes.flatMap(([node, error]) => (error instanceof Error ? [{ node, error }] : []));
+  if (failed.length === nodes.length) throw failed[0].error;
   for (const client of nodes.flatMap(([, reply]) => (reply instanceof Error ? [] : reply.map(fieldsOf)))) {
     if (!byId.has(client.id) || client.dropped !== null) byId.set(client.id, client);
   }
+  /** @param {string} whose @param {Error} error */
   const lacks = (whose, error) => new Error(`Clients of ${whose} may be missing: ${error.message.replace(/^[A-Z]+ /, "")}`);
   return {
     list: [...byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1)),
-    failures: all instanceof Error ? [lacks("other nodes", all)] : failed.map(([node, error]) => lacks(`node ${node}`, error)),
+    failures: all instanceof Error ? [lacks("other nodes", all)] : failed.map(({ node, error }) => lacks(`node ${node}`, error)),
   };
 }
 
+/** @param {MqttClient} client */
 function rowOf(client) {
   return [
     text(client.id, 120), client.node ? tag("good", `node ${client.node}`) : tag("none", "away"), client.node > 0 && text(client.address),
@@ -34,6 +41,7 @@ function rowOf(client) {
   ];
 }
 
+/** @param {string | Error} info */
 function headlineOf(info) {
   if (info instanceof Error) return { title: "MQTT clients" };
   const figures = Object.fromEntries([...info.matchAll(/^mqtt_(\w+):(\d+)/gm)].map((match) => [match[1], Number(match[2])]));
@@ -47,9 +55,10 @@ function headlineOf(info) {
   };
 }
 
+/** @param {State} state @returns {Promise<View>} */
 export async function clients({ match, after }) {
   const [[info], { list, failures }] = await Promise.all([askAll([["INFO", "mqtt"]]),
-    readClients(patternOf(match), after).catch((error) => ({ failures: [error] }))]);
+    readClients(patternOf(match), after).catch((error) => ({ list: null, failures: [error] }))]);
   const headings = ["Client", "Connected", "Address", "Session", "#Subscriptions", "#Backlog", "#Dropped", "#"];
   return {
     ...headlineOf(info),

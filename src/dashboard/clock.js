@@ -6,13 +6,15 @@ let offset = 0;
 export const now = () => Date.now() + offset;
 
 // `date` is a response's header, and `sent` the browser's time of its request.
+/** @param {string} date @param {number} sent */
 export function noteClock(date, sent) {
-  const theirs = Date.parse(date) + 500, isNear = (shift) => theirs > sent + shift - TOLERANCE_MS && theirs < Date.now() + shift + TOLERANCE_MS;
+  const theirs = Date.parse(date) + 500, isNear = (/** @type {number} */ shift) => theirs > sent + shift - TOLERANCE_MS && theirs < Date.now() + shift + TOLERANCE_MS;
   if (Number.isNaN(theirs) || isNear(offset)) return;
   offset = isNear(0) ? 0 : theirs - Date.now();
 }
 
 // With the day, unless it is today.
+/** @param {number} ms @param {boolean} seconds */
 export function timeOf(ms, seconds = true) {
   const date = new Date(ms), today = new Date(now());
   if (Number.isNaN(date.getTime())) return String(ms);

@@ -6,11 +6,14 @@ import {
   bytes, capital, causes, counted, duration, eventsOf, gathered, idsOf, latency, linksOf, named, number, sidesOf, spacesOf,
 } from "./model.js";
 
+/** @param {string} selector @returns {HTMLElement} */
 const $ = (selector) => document.querySelector(selector);
+/** @type {Map<number, Trend>} */
 const trends = new Map(); // by node: its previous report, and rates
 
 // ---- Nodes ----
 
+/** @param {Member} member */
 function trendOf({ id, report }) {
   let trend = trends.get(id);
   if (!trend || report.uptime_ms < trend.report.uptime_ms) trends.set(id, (trend = { report, rates: [] }));
@@ -22,6 +25,7 @@ function trendOf({ id, report }) {
   return trend;
 }
 
+/** @param {NodeReport} report @param {Trend} trend */
 function factsOf(report, trend) {
   const flash = "daily_bytes" in report ? `${bytes(report.daily_bytes)} a day` : `${bytes(report.written_bytes)} so far`;
   return [
@@ -37,7 +41,9 @@ function factsOf(report, trend) {
   ].filter(Boolean);
 }
 
+/** @param {Member} node @param {SpaceViews[]} spaces */
 function drawNode(node, spaces) {
+  /** @param {string} tone @param {string} tag */
   const heading = (tone, tag) => make("div", "row", make("h3", "", `Node ${node.id}`), make("span", `tag ${tone}`, tag));
   const { report } = node;
   if (!report) {
@@ -57,6 +63,7 @@ function drawNode(node, spaces) {
 
 // ---- Spaces ----
 
+/** @param {number} id @param {SpaceReport} view */
 function drawAccess(id, view) {
   const [tone, text] = !view ? ["none", "unknown"]
     : view.writable ? ["good", "read, write"]
@@ -65,8 +72,10 @@ function drawAccess(id, view) {
   return make("span", `tag ${tone}`, make("b", "", `Node ${id}`), ` ${text}`);
 }
 
+/** @type {Texts} */
 const withoutLeader = { cache: "each key has its owners", paxos: "a majority agrees on each key" };
 
+/** @param {SpaceViews} spaceViews */
 function drawLeader({ facts, lead }) {
   if ("tip" in facts)
     return make("p", "", `Block ${facts.tip} is the tip, and ${facts.final} is final. `,
@@ -78,16 +87,20 @@ function drawLeader({ facts, lead }) {
 }
 
 const RIGHTS_MS = 30000;
+/** @type {Login} */
 let mayHandOver; // the login that has this right
 
+/** @param {SpaceViews} space @param {Member[]} nodes */
 function drawHandover(space, nodes) {
   const others = nodes.filter((node) => node.report && node.role === "voter" && node.id !== space.lead.leader);
   return others.length > 0 && make("select", { name: space.name, "aria-label": `Hand over ${space.name}` },
     make("option", { value: "" }, "Hand over to…"), others.map(({ id }) => make("option", { value: id }, `node ${id}`)));
 }
 
+/** @param {SpaceViews} space @param {Cluster} cluster */
 function drawSpace(space, { nodes, self }) {
   const { facts, views, lags } = space;
+  /** @type {Map<string, number[]>} */
   const hindrances = new Map();
   for (const [id, { why_not }] of views) if (why_not) hindrances.set(why_not, [...(hindrances.get(why_not) ?? []), id]);
   const behind = [...lags].map(([id, lag]) => `node ${id} is ${counted(lag, "change")} behind`).join(", ");
@@ -106,6 +119,7 @@ function drawSpace(space, { nodes, self }) {
 
 // ---- Links ----
 
+/** @param {Cluster} cluster @param {PeerLink[]} links */
 function describeLinks(cluster, links) {
   const { near, far, majority } = sidesOf(cluster, links);
   const within = links.filter((link) => near.includes(link.a) && near.includes(link.b));
@@ -121,6 +135,7 @@ function describeLinks(cluster, links) {
   return lines.length ? lines : [links.length ? "Every node reaches every other." : "A cluster of one."];
 }
 
+/** @param {Cluster} cluster @param {PeerLink[]} links @param {number} leader */
 function drawLinks(cluster, links, leader) {
   const count = cluster.nodes.length;
   const places = new Map(cluster.nodes.map(({ id }, index) => {
@@ -149,21 +164,25 @@ function drawLinks(cluster, links, leader) {
 
 // ---- The whole ----
 
+/** @param {LogEvent} logEvent */
 function drawEvent({ title, detail, level, ageMs, ids }) {
   const tone = { warn: "toned warn", error: "toned bad" }[level] ?? "";
   return make("div", "event", make("time", "", ago(ageMs)),
     make("span", "", make("span", tone, title), detail && quiet(` · ${detail}`)), quiet(named(ids)));
 }
 
+/** @param {SlowCommand} slowCommand */
 function drawSlow({ command, took_us, id, ageMs }) {
   return make("div", "row", make("span", "", make("code", "", command.replace("|", " ").toUpperCase()), quiet(` node ${id}, ${ago(ageMs)}`)),
     make("span", "", latency(took_us)));
 }
 
+/** @param {Cluster} cluster */
 export function showCluster(cluster) {
   const asker = session;
   if (asker) askEvery(RIGHTS_MS, [["NODE", "TRANSFER", 1, "default"]], "may").then(([may]) => (mayHandOver = may === 1 && asker), console.warn);
   const spaces = spacesOf(cluster);
+  /** @param {Element[]} list */
   const orNothing = (list) => (list.length ? list : [make("p", "quiet", "Nothing so far.")]);
   update($("#nodes"), cluster.nodes.map((node) => drawNode(node, spaces)));
   update($("#spaces"), spaces.map((space) => drawSpace(space, cluster)));
@@ -175,8 +194,8 @@ export function showCluster(cluster) {
 }
 
 $("#spaces").addEventListener("change", async ({ target }) => {
-  const { name, value } = target;
-  target.value = "";
+  const select = /** @type {HTMLSelectElement} */ (target), { name, value } = select;
+  select.value = "";
   if (!confirm(`Hand over ${name} to node ${value}?`)) return;
   const response = await request(`leader/${name}/${value}`, { method: "POST" }).catch(() => null);
   $("#outcome").textContent = response?.ok ? `Asked node ${value} to take over ${name}.` : (await response?.text()) ?? "No answer.";

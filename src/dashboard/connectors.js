@@ -8,6 +8,7 @@ const BY_WEIGHT = ["nowhere", "cut off", "starting", "failing"];
 const ON_FIRST_PAGE = 6;
 
 // Which machine's state is the connector's: the holder's, else that of one that knows why nobody holds it.
+/** @param {ConnectorReport} connectorReport */
 function weightOf({ holds, state, words }) {
   if (holds) return 4;
   if (state === "elsewhere") return 0;
@@ -15,6 +16,7 @@ function weightOf({ holds, state, words }) {
   return state === "standby" ? 2 : 1;
 }
 
+/** @param {ConnectorName} connectorName @param {Member[]} nodes @returns {Connector} */
 function stateOf({ name, kind }, nodes) {
   const machines = nodes.flatMap(({ id, age_ms: age, report }) =>
     report.connectors.here.filter((one) => one.name === name).map((one) => ({ ...one, id, age })));
@@ -24,6 +26,7 @@ function stateOf({ name, kind }, nodes) {
   return { name, kind, holder, state, machines, successes, alert: weight < 2 || machines.some(({ alert }) => alert) };
 }
 
+/** @param {Cluster} report */
 export function connectorsOf(report) {
   const nodes = report.nodes.filter((node) => node.report?.connectors);
   const newest = nodes.map((node) => node.report.connectors).sort((a, b) => b.version - a.version)[0];
@@ -32,19 +35,23 @@ export function connectorsOf(report) {
   return [...new Map(all.map((one) => [one.name, one])).values()].map((one) => stateOf(one, nodes));
 }
 
+/** @param {Connector} connector */
 function toneOf({ alert, state, holder }) {
   if (alert) return "bad";
   if (state === "failing") return "warn";
   return holder && state !== "starting" ? "good" : "none";
 }
 
+/** @param {Connector} connector */
 function wordsOf({ state, machines }) {
   if (state === "nowhere") return make("div", "", "No machine that may run it has skein-connectors running, or answers.");
   return machines.filter((one) => one.words).map((one) => make("div", "", quiet(`Node ${one.id}: `), text(encode(one.words), 600)));
 }
 
+/** @param {Connector} connector */
 const successOf = ({ successes }) => successes.length > 0 && ago(Math.min(...successes));
 
+/** @param {Connector} connector */
 function rowOf(connector) {
   const { name, kind, holder, state } = connector;
   return [name, kind, tag(toneOf(connector), state), holder ? `Node ${holder.id}` : "", count(holder?.waiting ?? 0), successOf(connector) || "never",
@@ -52,9 +59,11 @@ function rowOf(connector) {
 }
 
 // For the page Site. Those in trouble come first, with the far side's last words.
+/** @param {Cluster} cluster */
 export function drawConnectors(cluster) {
+  /** @param {Connector} one */
   const troubled = (one) => one.alert || one.state === "failing";
-  const all = connectorsOf(cluster).sort((a, b) => troubled(b) - troubled(a));
+  const all = connectorsOf(cluster).sort((a, b) => Number(troubled(b)) - Number(troubled(a)));
   const rows = all.slice(0, ON_FIRST_PAGE).map((one) => make("div", "item",
     make("div", "row", make("span", "", make("b", "", one.name), quiet([` ${one.kind}`, successOf(one) && ` · worked ${successOf(one)}`])),
       tag(toneOf(one), one.state)), troubled(one) && make("div", "words", wordsOf(one))));
@@ -62,6 +71,7 @@ export function drawConnectors(cluster) {
     rows.length ? rows : nothing([make("code", "", "skein connector add"), " sends alarms, readings or backups elsewhere. This site has none."]));
 }
 
+/** @returns {Promise<View>} */
 export async function connectors() {
   const response = await get("report");
   if (!response.ok) throw new Error((await response.text()).trim());

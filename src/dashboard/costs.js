@@ -5,12 +5,14 @@ import { bytes, counted } from "./model.js";
 
 const SHOWN_MAX = 50;
 
+/** @param {Cost} cost */
 function rowOf({ kind, name, percent, series, memory, history, retained, queued, estimated, over, example }) {
   const about = estimated ? "~" : "";
   return [[text(name, 120), quiet(` ${kind}`)], `${about}${percent} %`, `${about}${count(series)}`,
     ...[memory, history, retained, queued].map((size) => size > 0 && bytes(size)), over && tag("warn", over), example && code(example, 120)];
 }
 
+/** @returns {Promise<View>} */
 export async function costs() {
   const all = (await sparingly("costs", () => ask(["NODE", "COSTS", "COUNT", SHOWN_MAX]))).map(fieldsOf);
   const over = all.filter((one) => one.over).length;

@@ -24,11 +24,13 @@ export const TONES = { online: "good", sleeping: "good", offline: "none", lost: 
 
 // ---- Readings ----
 
+/** @param {Series} series */
 function titleOf({ key, labels, description }) {
   const { __name__: name = key, ...others } = Object.fromEntries(labels.filter(([label]) => label !== "device" && (label !== "entity" || !description.title)));
   return [text(description.title || name, 80), Object.values(others).map((value) => quiet([" ", text(value, 40)]))];
 }
 
+/** @param {Reading[]} readings @param {Space[]} all @param {State} state */
 async function drawPlots(readings, all, state) {
   const found = await Promise.all(readings.map(({ key, entity }) => readSeries(placeOf(key, all).key, placeOf(key, all).space, entity))), span = spanOf(state, found);
   const plots = await Promise.all(found.map(async (series, at) => {
@@ -39,9 +41,11 @@ async function drawPlots(readings, all, state) {
   return plots.length > 0 && make("div", "full", drawSpans(state, span), make("div", "halves", plots));
 }
 
+/** @param {Device} one @param {State} state */
 async function drawAllReadings(one, state) {
   const [[{ readings, unread }], all] = await Promise.all([listReadings([one.id], 0), spaces()]), values = await readValues(readings.slice(0, READINGS_MAX));
   const telling = values.filter(({ housekeeping }) => !housekeeping), others = values.filter(({ housekeeping }) => housekeeping);
+  /** @param {Present[]} some */
   const list = (some) => make("div", "presents", drawReadings(some, all, one));
   return [
     card("full", "Readings", values.length ? list(telling) : nothing(["None yet. Series with the label ", code(`device=${one.id}`), " appear here."]),
@@ -55,6 +59,7 @@ async function drawAllReadings(one, state) {
 
 // ---- Topics: its own branch, and one level more ----
 
+/** @param {Flat<Topic>[] | Error} reply @param {LinkInfo[]} links @param {string} branch */
 async function drawTopics(reply, links, branch) {
   const entries = sure(reply).map(fieldsOf), branches = entries.filter((entry) => !("payload" in entry)).slice(0, BRANCHES_MAX);
   const deeper = await askAll(branches.map(({ name }) => ["MQTT", "TOPICS", name, "COUNT", TOPICS_MAX]));
@@ -68,13 +73,16 @@ async function drawTopics(reply, links, branch) {
 
 // ---- The rest ----
 
+/** @param {Device} one */
 function drawTwin(one) {
+  /** @param {string} title @param {string} json @param {number} [version] */
   const state = (title, json, version) => [make("h3", "", title, version > 0 && quiet(` version ${version}`)), make("div", { class: "block", tabindex: 0 }, code(json, 32768))];
   return [state("Desired", one.desired, one["desired-version"]), state("Reported", one.reported, one["reported-version"]),
     !one.synced && state("Desired and not reported", one.delta)];
 }
 
 // `past` is the reply to DEVICE CONNECTIONS, which has the open one too.
+/** @param {MqttClient} client @param {Flat<Connection>[] | Error} past */
 function drawConnections(client, past) {
   const rows = (Array.isArray(past) ? past : []).map(fieldsOf).map(({ node, address, began, ended, open, why }) => make("div", "item",
     make("div", "row", make("span", "", began > 0 ? timeOf(began) : "Earlier", began > 0 && ended > 0 && ` for ${duration(ended - began)}`),
@@ -87,6 +95,7 @@ function drawConnections(client, past) {
   ];
 }
 
+/** @param {string} id */
 async function drawRefusals(id) {
   const { all, failures } = await readRefusals(literally(id)), own = all.filter((row) => row.id === id || row.user === id);
   const rows = own.slice(0, REFUSALS_MAX).map(({ action, object, why, count: times, age }) => make("div", "item",
@@ -95,7 +104,9 @@ async function drawRefusals(id) {
   return [rows.length ? rows : nothing("No node has refused it anything since its start."), failures.map(problem)];
 }
 
+/** @param {Device} one */
 function drawFacts(one) {
+  /** @type {DeviceText[]} */
   const described = ["name", "kind", "manufacturer", "model", "firmware", "place", "longitude", "latitude", "via", "user", "adopted"];
   return facts([
     ["Presence", tag(TONES[one.presence], one.presence)], ["Last seen", one.presence !== "online" && since(one.seen)],
@@ -106,21 +117,22 @@ function drawFacts(one) {
   ]);
 }
 
+/** @param {State} state @returns {Promise<View>} */
 export async function device(state) {
   const { id } = state, branch = `devices/${id}/`;
   const [reply, topics, links, past] = await askAll([["DEVICE", "GET", id],
     ["MQTT", "TOPICS", branch, "COUNT", TOPICS_MAX], ["MQTT", "LINKINFO"], ["DEVICE", "CONNECTIONS", id]]);
-  if (!sure(reply)) return { title: text(id), detail: "There is no such device.", cards: [] };
-  const one = fieldsOf(reply), [readings, messages, refusals, client] = await Promise.all([
+  if (!reply) return { title: text(id), detail: "There is no such device.", cards: [] };
+  const one = fieldsOf(sure(reply)), [readings, messages, refusals, client] = await Promise.all([
     drawAllReadings(one, state).catch((error) => card("full", "Readings", problem(error))), drawTopics(topics, linksIn(links), branch).catch(problem),
-    drawRefusals(id).catch(problem), readClients(literally(id)).then(({ list }) => list[0], (error) => error)]);
+    drawRefusals(id).catch(problem), readClients(literally(id)).then(({ list }) => list[0], (/** @type {Error} */ error) => error)]);
   const presence = one.presence === "unknown" ? "Never seen" : `${capital(one.presence)}${one.since > 0 ? ` since ${timeOf(one.since, false)}` : ""}`;
   return {
     tone: TONES[one.presence], title: text(one.name || id), detail: [presence, [one.name && id, one.place].filter(Boolean).map((words) => [" · ", text(words, 80)])],
     buttons: [action(["DEVICE", "SET", id, "NAME", ""], "Edit", () => editDevice(one)), drawPublish("Publish", branch)],
     cards: [readings, make("div", "halves full",
       make("div", "column", card("topics", "Topics", messages), card("refusals", "Refusals", refusals),
-        card("connections", null, heading("Connections", client?.id && drawKick(id)),
+        card("connections", null, heading("Connections", client && !(client instanceof Error) && drawKick(id)),
           client instanceof Error ? problem(client) : drawConnections(client, past))),
       make("div", "column", card("twin", null, heading("Twin", action(["DEVICE", "DESIRE", id, "{}"], "Set desired state", () => desire(one), "small")), drawTwin(one)),
         card("about", null, heading("About", action(["DEVICE", "DEL", id], "Remove", () => removeDevice(id), "small")), drawFacts(one))))],

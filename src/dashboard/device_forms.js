@@ -17,8 +17,9 @@ async function makeSecret() {
 // This node's port for MQTT, if it has one and the user may know.
 const portOf = () => ask(["CONFIG", "GET", "mqtt-port"]).then(([, port]) => Number(port), () => 0);
 
+/** @param {{ id: string, secret: string, port: number, tls: boolean, profile?: Profile, failure?: Error }} login */
 function drawLogin({ id, secret, port, tls, profile, failure }) {
-  const selectable = (words) => make("code", "selectable", words), host = location.hostname.replace(/^\[|\]$/g, "");
+  const selectable = (/** @type {string} */ words) => make("code", "selectable", words), host = location.hostname.replace(/^\[|\]$/g, "");
   const line = `mosquitto_pub -h ${host}${port ? ` -p ${port}` : ""}${tls ? " --cafile ca.crt" : ""} -u ${id} -P ${secret} -t devices/${id}/temp -m 21.5`;
   const open = () => {
     closeForm();
@@ -54,22 +55,26 @@ const addDevice = () => openForm({
   },
 });
 
+/** @param {string} [style] */
 export const drawAddDevice = (style) => action(["DEVICE", "ADD", "id"], "Add a device", addDevice, style);
 
+/** @param {Device} device */
 export async function editDevice(device) {
-  const places = [...new Set((await readDirectory().catch(() => [])).map(({ place }) => place).filter(Boolean))];
+  const places = [...new Set((await readDirectory().catch(() => /** @type {Device[]} */ ([]))).map(({ place }) => place).filter(Boolean))];
+  /** @param {DeviceText} name @param {string} label @param {Partial<Field>} [more] */
   const field = (name, label, more) => ({ name, label, value: device[name] ?? "", ...more });
   openForm({
     title: ["Edit ", text(device.id)], verb: "Save",
     fields: [field("name", "Name"), field("place", "Place", { half: true, suggestions: places }), field("kind", "Kind", { half: true })],
     async run(values, act) {
-      const changes = Object.entries(values).filter(([name, value]) => value !== (device[name] ?? ""));
+      const changes = Object.entries(values).filter(([name, value]) => value !== (device[/** @type {DeviceText} */ (name)] ?? ""));
       if (changes.length) await act(["DEVICE", "SET", device.id, ...changes.flat()]);
       return "Saved.";
     },
   });
 }
 
+/** @param {string} id */
 export const removeDevice = (id) => openForm({
   title: ["Remove ", text(id)], about: "Its login, twin and session end. Its readings stay.", verb: "Remove", danger: true,
   async run(_, act) {
@@ -80,6 +85,7 @@ export const removeDevice = (id) => openForm({
 });
 
 // The patch starts as the present state, so the change is refused if somebody else has changed that meanwhile.
+/** @param {Device} device */
 export const desire = (device) => openForm({
   title: ["Desired state of ", text(device.id)], verb: "Set",
   fields: [{ name: "patch", label: "JSON", rows: 7, value: device.desired, hint: "Members that you leave out stay as they are, and null removes one." }],

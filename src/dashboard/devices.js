@@ -14,20 +14,24 @@ const fields = [
   { name: "match", label: "Search devices" },
 ];
 
+/** @param {State} state @returns {["DEVICE", "FIND", ...Word[]]} */
 function searchOf({ by, match, presence, after }) {
   const condition = match ? [by, BY_PATTERN.includes(by) && !/[*?[]/.test(match) ? `*${literally(match)}*` : match] : [];
   return ["DEVICE", "FIND", ...(presence ? ["PRESENCE", presence] : []), ...condition, ...paging(after), "FULL"];
 }
 
 // The registry finds a place or a kind only by its whole name, so the directory says which have these words.
+/** @param {State} state */
 async function find(state) {
   const { by = "anything", match } = state, isWide = by === "anything" && match, all = isWide ? await readDirectory() : [];
+  /** @param {DeviceText} field */
   const termsOf = (field) => [...new Set(all.map((one) => one[field]))].filter((term) => term && hasWords(term, match)).slice(0, TERMS_MAX).map((term) => ({ by: field, match: term }));
-  const searches = isWide ? [...BY_PATTERN.map((field) => ({ by: field })), ...["place", "kind"].flatMap(termsOf)] : [{}];
+  const searches = isWide ? [...BY_PATTERN.map((field) => ({ by: field })), ...termsOf("place"), ...termsOf("kind")] : [{}];
   const found = (await askAll(searches.map((search) => searchOf({ ...state, ...search })))).flatMap((reply) => sure(reply).map(fieldsOf));
   return [...new Map(found.map((one) => [one.id, one])).values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
+/** @param {Device[] | Error} list */
 function drawList(list) {
   if (list instanceof Error) return problem(list);
   const rows = list.slice(0, PAGE).map((one) => [
@@ -38,6 +42,7 @@ function drawList(list) {
   return [rows.length ? table(["Device", "Presence", "Since", "Kind", "Place", "Twin"], rows) : nothing("No device found."), pager(nextOf(list, "id"))];
 }
 
+/** @param {DeviceStats} stats */
 function headlineOf(stats) {
   if (!stats) return { title: "Devices" };
   if (!stats.devices) return { title: "No devices yet", detail: "A device gets a login of its own, a twin and a presence." };
@@ -45,26 +50,28 @@ function headlineOf(stats) {
   return stats.lost ? { tone: "warn", title: `${count(stats.lost)} of ${all} ${stats.lost > 1 ? "are" : "is"} lost`, detail } : { title: all, detail };
 }
 
+/** @param {Rollout} rollout */
 function rowOfRollout(rollout) {
   const { name, state, patch, devices: all, done } = rollout, failed = rollout.failed + rollout["timed-out"] + rollout.lost;
   return [text(name), tag({ running: "good", stopped: "bad", paused: "warn" }[state] ?? "none", state), code(patch, 120),
     meter([["good", done], ["bad", failed], ["none", rollout["under-way"]]], all), `${count(done)} of ${count(all)}`, count(failed)];
 }
 
+/** @param {State} state @returns {Promise<View>} */
 export async function devices(state) {
   if (state.id) return device(state);
   if (state.show === "costs") return costs();
-  const [[counts, rollouts], found] = await Promise.all([askAll([["DEVICE", "STATS"], ["DEVICE", "ROLLOUTS"]]), find(state).catch((error) => error)]);
+  const [[counts, rollouts], found] = await Promise.all([askAll([["DEVICE", "STATS"], ["DEVICE", "ROLLOUTS"]]), find(state).catch((/** @type {Error} */ error) => error)]);
   const stats = counts instanceof Error ? null : fieldsOf(counts);
   if (!stats) sure(found);
-  const filters = [null, ...Object.keys(TONES)].map((presence) => choice((state.presence ?? null) === presence, { presence, after: null },
+  const filters = [null, .../** @type {Presence[]} */ (Object.keys(TONES))].map((presence) => choice((state.presence ?? null) === presence, { presence, after: null },
     capital(presence ?? "all"), stats && quiet(` ${count(stats[presence ?? "devices"])}`)));
   return {
     ...headlineOf(stats),
     buttons: [goTo("devices", { show: "costs" }, "Costliest devices"), drawAddDevice("primary")],
     fields,
     cards: [
-      rollouts.length > 0 && card("full", "Rollouts",
+      Array.isArray(rollouts) && rollouts.length > 0 && card("full", "Rollouts",
         table(["Rollout", "State", "Desired", "Progress", "#Done", "#Failed"], rollouts.map(fieldsOf).map(rowOfRollout))),
       card("full", null, make("div", "choices", filters), drawList(found)),
     ],

@@ -10,10 +10,12 @@ const LOGIN = [
 ];
 
 const dialog = document.querySelector("dialog"), done = document.querySelector("#done");
+/** @type {number} */
 let doneTimer;
 
 // `options` are pairs of a value and its words. With `rows` the field takes several lines. With `only` it is there
 // only while the form's first field has that value.
+/** @param {Field} field */
 function drawField({ name, label, hint, value = "", options, suggestions, rows, half, attributes }) {
   const common = { name, autocapitalize: "none", autocomplete: "off", spellcheck: false, ...(suggestions && { list: "suggestions" }), ...attributes };
   const field = options ? make("select", common, options.map(([one, words]) => make("option", { value: one, ...(one === value && { selected: "" }) }, words)))
@@ -22,16 +24,19 @@ function drawField({ name, label, hint, value = "", options, suggestions, rows, 
     suggestions && make("datalist", { id: "suggestions" }, suggestions.map((one) => make("option", { value: decode(one) }))));
 }
 
+/** @param {HTMLFormElement} form @param {Field[]} fields */
 function showChosen(form, fields) {
   for (const { name, only } of fields.filter((field) => field.only)) {
-    const field = form.elements[name];
-    field.disabled = field.closest(".field").hidden = form.elements[0].value !== only;
+    const field = /** @type {HTMLInputElement} */ (form.elements.namedItem(name)), first = /** @type {HTMLSelectElement} */ (form.elements[0]);
+    field.disabled = /** @type {HTMLElement} */ (field.closest(".field")).hidden = first.value !== only;
   }
 }
 
+/** @param {ArrayBuffer | Uint8Array} bytes */
 export const hex = (bytes) => Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
 export const randomSecret = () => hex(crypto.getRandomValues(new Uint8Array(SECRET_BYTES)));
 
+/** @param {string} words */
 function say(words) {
   done.textContent = words;
   clearTimeout(doneTimer);
@@ -42,13 +47,14 @@ export const closeForm = () => dialog.close();
 
 // `run` gets the fields' values as bytes, and a function that sends a command. It returns a line that says what was done, or the
 // elements that take the form's place. What it throws is shown, and the form stays as it was filled in. A `local` form sends nothing.
+/** @param {Form} form */
 export function openForm({ title, about, fields = [], verb, danger, local, run }) {
   const outcome = make("div", { role: "alert" }), submit = make("button", danger ? "primary bad" : "primary", verb);
   const form = make("form", "", make("h2", { id: "question" }, title), about && make("p", "quiet", about),
     make("div", "fields", [...fields, ...(session || local ? [] : LOGIN)].map(drawField)), outcome, make("div", "buttons", button("Cancel", closeForm), submit));
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
-    const typed = Object.fromEntries(new FormData(form)), login = session ?? loginOf(typed.login, typed.password);
+    const typed = /** @type {Texts} */ (Object.fromEntries(new FormData(form))), login = session ?? loginOf(typed.login, typed.password);
     submit.disabled = true;
     try {
       const result = await run(Object.fromEntries(fields.map(({ name }) => [name, encode(typed[name] ?? "")])), (command) => act(command, login));
@@ -71,6 +77,7 @@ export function openForm({ title, about, fields = [], verb, danger, local, run }
 }
 
 // For a form without fields, which opens only if it has to ask for a login.
+/** @param {Omit<Form, "run"> & { run: (values: Texts, act: Act) => Promise<string> }} form */
 export async function actAtOnce(form) {
   if (!session) return openForm(form);
   try {
@@ -81,6 +88,7 @@ export async function actAtOnce(form) {
   dispatchEvent(new CustomEvent("changed", { detail: session }));
 }
 
+/** @param {Element[]} elements */
 function show(elements) {
   dialog.replaceChildren(...elements);
   dialog.setAttribute("aria-labelledby", "question");

@@ -3,20 +3,25 @@ import { make, meter, nothing, quiet } from "./elements.js";
 import { bytes, duration } from "./model.js";
 
 // A space's figures from a node that knows its growth, with the nodes whose disks are full first. Undefined: it keeps no history.
+/** @param {SpaceViews} spaceViews */
 export function historyOf({ views }) {
   const all = [...views].filter(([, view]) => view.history).map(([id, view]) => ({ id, ...view.history }));
   const history = all.find((one) => one.daily_bytes > 0) ?? all.sort((a, b) => b.bytes - a.bytes)[0];
   return history && { ...history, disks: all.filter((one) => one.disk_full_in_ms > 0) };
 }
 
+/** @param {HistoryReport} historyReport */
 function reachOf({ oldest_ms: ms }) {
   const oldest = new Date(ms);
   return !Number.isNaN(oldest.getTime()) && `back to ${oldest.toLocaleDateString("en-GB", { dateStyle: "medium" })}`;
 }
 
+/** @param {HistoryReport} historyReport */
 const forecastOf = ({ full_in_ms: left }) => (left === 0 ? "full, so the oldest samples go" : left > 0 && `full in ${duration(left)}`);
+/** @param {ReturnType<typeof historyOf>} history */
 const drawDisks = ({ disks }) => disks.map((one) => make("p", "toned warn", `It fills the disk of node ${one.id} first, in ${duration(one.disk_full_in_ms)}.`));
 
+/** @param {SpaceViews} space */
 export function drawHistoryLine(space) {
   const history = historyOf(space);
   const size = history && `History: ${bytes(history.bytes)}${history.limit > 0 ? ` of ${bytes(history.limit)}` : ""}`;
@@ -24,6 +29,7 @@ export function drawHistoryLine(space) {
 }
 
 // For the page Site: the space that has the least room left.
+/** @param {SpaceViews[]} spaces */
 export function drawRoom(spaces) {
   const kept = spaces.map((space) => ({ name: space.name, ...historyOf(space) })).filter(({ limit }) => limit > 0);
   const [history] = kept.sort((a, b) => b.bytes / b.limit - a.bytes / a.limit);

@@ -13,12 +13,14 @@ const DEVICES_SHOWN = 24, READINGS_SHOWN = 5, PLACES_SHOWN = 24, SEARCHED_FROM =
 
 const { compare } = new Intl.Collator(undefined, { numeric: true });
 
+/** @param {Device[]} devices */
 function inOrder(devices) {
   const named = devices.map((one) => ({ one, place: decode(one.place ?? ""), name: decode(one.name || one.id) }));
-  return named.sort((a, b) => !a.place - !b.place || compare(a.place, b.place) || compare(a.name, b.name)).map(({ one }) => one);
+  return named.sort((a, b) => Number(!a.place) - Number(!b.place) || compare(a.place, b.place) || compare(a.name, b.name)).map(({ one }) => one);
 }
 
 function drawFirstSteps() {
+  /** @param {string} title @param {Child} words */
   const step = (title, words) => make("li", "", make("b", "", title), nothing(words));
   return card("full", "From a sensor to an alarm", make("ol", "steps",
     step("Add a device", "It gets a secret to log in with. Once it publishes, its readings are on this page."),
@@ -26,27 +28,33 @@ function drawFirstSteps() {
     step("Add a receiver", ["Under ", goTo("connectors", {}, "Connectors"), ", have the alarms sent to your phone or by mail."])));
 }
 
+/** @param {Device} device @param {Present[]} readings @param {number} more @param {Space[]} allSpaces */
 function drawDevice(device, readings, more, allSpaces) {
-  const { id, name, presence } = device, state = { lost: ["bad", "lost"], offline: ["none", "offline"], unknown: !readings.length && ["none", "never seen"] }[presence];
-  return make("div", "device", make("div", "row", make("h3", "", goTo("devices", { id }, text(name || id, 80))), state && tag(...state)),
+  const { id, name, presence } = device;
+  /** @type {Partial<Record<Presence, [tone: string, words: string]>>} */
+  const tags = { lost: ["bad", "lost"], offline: ["none", "offline"], unknown: !readings.length && ["none", "never seen"] };
+  return make("div", "device", make("div", "row", make("h3", "", goTo("devices", { id }, text(name || id, 80))), tags[presence] && tag(...tags[presence])),
     readings.length ? drawReadings(readings, allSpaces, device) : !more && nothing("No readings yet"),
     more > 0 && make("small", "", goTo("devices", { id }, `${count(more)} more`)));
 }
 
 // Only the devices on this page are read, so a large site costs no more than a small one.
+/** @param {Device[]} shown */
 async function drawPlaces(shown) {
   const ids = shown.map(({ id }) => id), [lists, current, allSpaces] = await Promise.all([listReadings(ids), askAll(ids.map((id) => ["DEVICE", "GET", id])), spaces()]);
   const telling = lists.map(({ readings }) => readings.filter(({ housekeeping }) => !housekeeping));
   const values = await readValues(telling.flatMap((readings) => readings.slice(0, READINGS_SHOWN))), places = new Map();
   shown.forEach(({ id, place }, at) => {
     const own = values.filter((one) => one.id === id), more = (own.length ? telling[at] : lists[at].readings).length - own.length;
-    if (sure(current[at])) places.set(place || "", [...(places.get(place || "") ?? []), drawDevice(fieldsOf(current[at]), own, more, allSpaces)]);
+    if (current[at]) places.set(place || "", [...(places.get(place || "") ?? []), drawDevice(fieldsOf(sure(current[at])), own, more, allSpaces)]);
   });
   return make("div", "full places", [...places].map(([place, devices]) => card(places.size === 1 || devices.length > DEVICES_SHOWN / 3 ? "place large" : "place", null,
     heading(place ? text(place, 80) : "No place yet"), make("div", "", devices))));
 }
 
+/** @param {string[]} places @param {string[]} boards @param {State} state */
 function drawChoices(places, boards, { place, board }) {
+  /** @param {boolean} chosen @param {State} state @param {Child} words @param {string} style */
   const one = (chosen, state, words, style = "") => make("a", { href: address(state, "home"), "aria-current": chosen, class: style }, words);
   return (places.length > 1 || boards.length > 0) && make("div", "full choices rooms", one(!place && !board, {}, "All places"),
     boards.map((name) => one(name === board, { board: name }, text(name, 60), "board")),
@@ -54,14 +62,23 @@ function drawChoices(places, boards, { place, board }) {
     places.length > PLACES_SHOWN && quiet(`Search for the other ${count(places.length - PLACES_SHOWN)}`));
 }
 
+/** @param {State} state @returns {Promise<View>} */
 async function drawHome(state) {
   if (!isDefaultReadable()) throw new Error("This node cannot read the present values. Try another node's page.");
-  const { match, place, board } = state, first = Math.max(0, Math.floor(state.after) || 0), failures = [];
+  const { match, place, board } = state, first = Math.max(0, Math.floor(Number(state.after)) || 0);
+  /** @type {Element[]} */
+  const failures = [];
+  /**
+   * @template T
+   * @param {T} empty
+   * @param {unknown} matters
+   * @returns {(error: Error) => T}
+   */
   const orElse = (empty, matters) => (error) => {
     if (matters) failures.push(problem(error));
     return empty;
   };
-  const [all, boards] = await Promise.all([readDirectory().then(inOrder, orElse([], !board)), readBoards().catch(orElse(new Map(), board))]);
+  const [all, boards] = await Promise.all([readDirectory().then(inOrder, orElse(/** @type {Device[]} */ ([]), !board)), readBoards().catch(orElse(new Map(), board))]);
   const choices = drawChoices([...new Set(all.map((one) => one.place).filter(Boolean))], [...boards.keys()], state);
   if (failures.length) return { cards: [choices, card("full", null, failures)] };
   if (board) return { cards: [choices, await drawBoard(board, boards.get(board), state)] };
@@ -76,4 +93,5 @@ async function drawHome(state) {
   };
 }
 
+/** @param {State} state */
 export const home = (state) => withVerdict(state, () => drawHome(state).catch((error) => ({ cards: [card("full", null, problem(error))] })));

@@ -10,17 +10,19 @@ const EVENTS_AT_ONCE = 500, SEARCHED_PAGES = 20;
 const LISTED_MAX = 1000; // by ALARM LIST
 const BEGINNINGS = new Map([["resolved", ["firing"]], ["present", ["absent"]], ["dropped", ["firing", "absent"]]]); // by the event that ends them
 
-const newestFirst = (a, b) => b.at - a.at || b.entry.split("-")[1] - a.entry.split("-")[1];
+/** @param {PastEvent} a @param {PastEvent} b */
+const newestFirst = (a, b) => b.at - a.at || Number(b.entry.split("-")[1]) - Number(a.entry.split("-")[1]);
 
 // The stream `alarms` also has the events of rules that have been removed.
 async function readStreams() {
   if (!isDefaultReadable()) throw new Error("This node cannot read the past. Try another node's page.");
   const { items, failures } = await fromSpaces(["RULE", "LIST"], ["raft", "primary"]);
   const own = items.filter(({ severity, to, space }) => severity && to && (space.prefix || space.name === "default"));
-  return { streams: [...new Map([["alarms", ""], ...own.map(({ to, space: { prefix } }) => [prefix + to, prefix])])], failures };
+  return { streams: [...new Map([["alarms", ""], ...own.map(({ to, space: { prefix } }) => /** @type {const} */ ([prefix + to, prefix]))])], failures };
 }
 
 // The events before the entry `after`, as far back as all streams were read. `next` is where older ones begin.
+/** @param {[key: string, prefix: string][]} streams @param {string} after */
 async function readEvents(streams, after) {
   const lists = await Promise.all(streams.map(async ([key, prefix]) =>
     sure((await askAll([["XREVRANGE", key, after ? `(${after}` : "+", "-", "COUNT", EVENTS_AT_ONCE]]))[0]).map(([entry, fields]) =>
@@ -29,8 +31,10 @@ async function readEvents(streams, after) {
   return { events: lists.flat().filter((one) => one.event && (!horizon || newestFirst(one, horizon) <= 0)).sort(newestFirst), next: horizon?.entry };
 }
 
+/** @param {RuleEvent} ruleEvent */
 const drawWho = ({ user, comment }) => user && [text(user), comment && [": ", text(comment)]];
 
+/** @param {PastEvent} end @param {PastEvent[]} events */
 function rowOf(end, events) {
   const { rule, id, series } = end, own = events.filter((one) => one.rule === rule && one.id === id && one.series === series);
   const begin = own.slice(own.indexOf(end)).find(({ event }) => BEGINNINGS.get(end.event).includes(event)), words = text((begin ?? end).text ?? series, 200);
@@ -38,15 +42,17 @@ function rowOf(end, events) {
     begin && duration(end.at - begin.at), drawWho(own.find(({ event }) => event === "acknowledged") ?? {})];
 }
 
+/** @param {string} after */
 async function drawPast(after) {
   const { streams, failures } = await readStreams(), { events, next } = await readEvents(streams, after), ends = events.filter(({ event }) => BEGINNINGS.has(event));
   return [ends.length ? table(["Alarm", "Rule", "Began", "Ended", "#Lasted", "Acknowledged by"], ends.slice(0, PAGE).map((end) => rowOf(end, events)))
     : nothing(next || after ? "None has ended among these events." : "None so far."), pager(ends.length > PAGE ? ends[PAGE - 1].entry : next), failures.map(problem)];
 }
 
+/** @param {string} rule @param {string} id */
 async function readStory(rule, id) {
   const { streams } = await readStreams(), story = [];
-  for (let page = 0, after; page < SEARCHED_PAGES && (!page || after) && !["firing", "absent"].includes(story.at(-1)?.event); page++) {
+  for (let page = 0, after = ""; page < SEARCHED_PAGES && (!page || after) && !["firing", "absent"].includes(story.at(-1)?.event); page++) {
     const { events, next } = await readEvents(streams, after);
     story.push(...events.filter((one) => one.rule === rule && one.id === id));
     after = next;
@@ -54,11 +60,13 @@ async function readStory(rule, id) {
   return story;
 }
 
+/** @param {string} rule @param {string} id @returns {Promise<View>} */
 async function oneAlarm(rule, id) {
   const { alarms: open, failures } = await readAlarms(null, rule), alarm = open.find((one) => one.rule === rule && String(one.id) === id);
-  const story = await sparingly(["story", rule, id, alarm?.state], () => readStory(rule, id)).catch((error) => error);
+  const story = await sparingly(["story", rule, id, alarm?.state], () => readStory(rule, id)).catch((/** @type {Error} */ error) => error);
+  /** @param {PastEvent} one */
   const rowOfEvent = (one) => [timeOf(one.at), text(capital(one.event)), text(one.text ?? ""), ["acknowledged", "shelved"].includes(one.event) && drawWho(one)];
-  const isOver = !alarm && !failures.length && BEGINNINGS.has(story.find?.(({ event }) => event !== "acknowledged")?.event);
+  const isOver = !alarm && !failures.length && Array.isArray(story) && BEGINNINGS.has(story.find(({ event }) => event !== "acknowledged")?.event);
   return {
     tone: alarm?.state === "firing" ? "bad" : isOver || alarm?.state === "resolved" ? "good" : "warn",
     title: alarm ? `This alarm is ${alarm.state}` : isOver ? "This alarm is over" : "This alarm is not among the open ones that were read",
@@ -68,6 +76,7 @@ async function oneAlarm(rule, id) {
   };
 }
 
+/** @param {State} state @returns {Promise<View>} */
 export async function alarms(state) {
   if (state.rule && state.id) return oneAlarm(encode(state.rule), state.id);
   const [open, past] = await Promise.all([readAlarms(null), drawPast(state.after).catch(problem)]);

@@ -10,6 +10,7 @@ export const PINS_MAX = 24;
 
 // By name, each with its pins in their order.
 export async function readBoards() {
+  /** @type {Map<string, Pin[]>} */
   const boards = new Map();
   for (const member of await ask(["ZRANGE", KEY, 0, -1])) {
     const [, name, kind, what] = member.match(/^([^\t]+)\t(reading|query)\t(.+)$/s) ?? [];
@@ -18,6 +19,7 @@ export async function readBoards() {
   return new Map([...boards].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
+/** @param {string} kind @param {string} what */
 async function pin(kind, what) {
   const names = [...(await readBoards().catch(() => new Map())).keys()];
   openForm({
@@ -34,8 +36,10 @@ async function pin(kind, what) {
   });
 }
 
+/** @param {string} kind @param {string} what @param {string} [style] */
 export const drawPinButton = (kind, what, style) => action(["ZADD", KEY, 0, ""], "Pin", () => pin(kind, what), style);
 
+/** @param {string} board @param {Pin} pin */
 export const drawUnpinButton = (board, { member, what }) => action(["ZREM", KEY, ""], "Unpin", () => openForm({
   title: ["Take this off ", text(board)], about: [code(what, 160), ". A board ends with its last pin."], verb: "Unpin",
   run: (_, act) => act(["ZREM", KEY, member]).then(() => "Unpinned."),

@@ -8,13 +8,18 @@ import { colourOfState, drawBand, drawBars, statesIn } from "./shapes.js";
 
 const COLOURS = 8, FEW_POINTS = 60, ZOOM_PIXELS_MIN = 12, DRAWN_MAX = 1e300, NOTE_STRIP_PIXELS = 5;
 
-const graphs = new Map(); // by element: its Dygraph, parts, and the time under the pointer
+/** @typedef {{ legend: Element, graph?: Dygraph, hovered?: number }} Drawn `hovered` is the time under the pointer. */
+
+/** @type {Map<Element, Drawn>} */
+const graphs = new Map();
+/** @type {ReturnType<typeof load>} */
 let loading;
 
+/** @param {number | string} value */
 export const valueOf = (value) => String(Number.isFinite(+value) ? +(+value).toPrecision(10) : value);
 
-// `plot` has `range`, `lines` with `name` and `points` (samples.js), and `bare` if the legend needs no names. The plot and
-// each line may have `notes`, with `kind`, `from`, `to` and `words`.
+// A plot is `bare` if its legend needs no names.
+/** @param {Plot} plot */
 export const drawPlot = (plot) => Object.assign(make("div", { class: "plot", role: "group", "aria-label": "Plot" }), { plot });
 
 // The library writes its axes' labels as markup. This policy turns whatever is written so into plain text.
@@ -28,12 +33,15 @@ async function load() {
 
 // ---- What the library is given ----
 
+/** @param {PlotRange} plotRange */
 const shiftOf = ({ unit, step }) => (unit ? Math.floor(step / 2) : 0);
+/** @param {Line} line */
 const isStepped = ({ series }) => series?.description.type === "state" || series?.description.hold === "change";
 
 // Null stands where a line has no point of its own, and does not break it. A bar's point is in its middle.
+/** @param {Plot} plot @returns {PlotRow[]} */
 function rowsOf({ lines, range }) {
-  const rows = new Map(), drawn = (value) => Math.max(-DRAWN_MAX, Math.min(DRAWN_MAX, value));
+  const rows = new Map(), drawn = (/** @type {number} */ value) => Math.max(-DRAWN_MAX, Math.min(DRAWN_MAX, value));
   lines.forEach(({ points }, index) => {
     for (const [time, ...values] of points) {
       if (!rows.has(time)) rows.set(time, lines.map(() => null));
@@ -44,19 +52,22 @@ function rowsOf({ lines, range }) {
   return [...rows].sort(([a], [b]) => a - b).map(([time, values]) => [new Date(time + shiftOf(range)), ...values]);
 }
 
+/** @param {PlotRow[]} rows @param {number[]} limits */
 function levelsOf(rows, limits) {
-  const values = [...rows.flatMap((row) => row.slice(1).flat()), ...limits].filter((value) => Number.isFinite(value) && Math.abs(value) <= DRAWN_MAX);
+  const values = [...rows.flatMap(([, ...cells]) => cells.flat()), ...limits].filter((value) => Number.isFinite(value) && Math.abs(value) <= DRAWN_MAX);
   const low = values.reduce((a, b) => Math.min(a, b), Infinity), high = values.reduce((a, b) => Math.max(a, b), -Infinity);
   const margin = high - low > Math.abs(high) * 1e-9 ? (high - low) / 10 : Math.abs(high) / 20 || 1;
   return values.length ? [low - margin, high + margin] : [0, 1];
 }
 
+/** @param {number} value */
 function labelOfLevel(value) {
   const size = Math.abs(value);
   if (size >= 1e15 || (size < 1e-4 && size > 1e-12)) return value.toExponential(1);
   return size < 1e-12 ? "0" : value.toLocaleString("en", { notation: size >= 1e7 ? "compact" : "standard", maximumSignificantDigits: 8 });
 }
 
+/** @param {Date} date @param {Interval} interval */
 function labelOfTime(date, { from, to }) {
   const days = (to - from) / 864e5, midnight = !date.getHours() && !date.getMinutes() && !date.getSeconds();
   if (days > 200) return date.toLocaleDateString("en-GB", { month: "short", year: "numeric" });
@@ -64,9 +75,11 @@ function labelOfTime(date, { from, to }) {
   return date.toLocaleTimeString("en-GB", { timeStyle: date.getSeconds() ? "medium" : "short" });
 }
 
+/** @param {Plot} plot */
 const notesOf = ({ lines, notes = [] }) => [...notes, ...lines.flatMap((line) => line.notes ?? [])];
 
 // Behind the lines: gaps are grey, and a strip at the top marks the times at which a line is less sure.
+/** @type {Painter} */
 function drawNotes(context, area, graph, plot, colourOf) {
   const paths = { gap: new Path2D(), other: new Path2D() };
   for (const { kind, from, to } of notesOf(plot)) {
@@ -80,6 +93,7 @@ function drawNotes(context, area, graph, plot, colourOf) {
 }
 
 // Behind the lines: the times of alarms, and the rules' limits.
+/** @type {Painter} */
 function drawRules(context, area, graph, { lines, range }, colourOf) {
   context.save();
   Object.assign(context, { fillStyle: colourOf("bad-soft"), strokeStyle: colourOf("bad") });
@@ -95,9 +109,10 @@ function drawRules(context, area, graph, { lines, range }, colourOf) {
   context.restore();
 }
 
+/** @param {Element} element @returns {DygraphOptions} */
 function optionsOf(element) {
   const { plot } = element, { lines, range } = plot, file = rowsOf(plot), style = getComputedStyle(element);
-  const colourOf = (name) => style.getPropertyValue(`--${name}`).trim(), valueRange = levelsOf(file, range.unit ? [0] : lines.flatMap((line) => line.limits ?? []));
+  const colourOf = (/** @type {string} */ name) => style.getPropertyValue(`--${name}`).trim(), valueRange = levelsOf(file, range.unit ? [0] : lines.flatMap((line) => line.limits ?? []));
   const isBand = Boolean(statesIn(plot)), hasLines = !isBand && !range.unit;
   if (range.unit && lines.every(({ points }) => points.every(([, use]) => use >= 0))) valueRange[0] = 0;
   const small = element.closest(".reading"), widest = Math.max(...valueRange.map((level) => labelOfLevel(+level.toPrecision(3)).length));
@@ -108,7 +123,7 @@ function optionsOf(element) {
     series: Object.fromEntries(lines.map((line, index) => [index, { stepPlot: isStepped(line) }])),
     gridLineColor: colourOf("line"), axisLineColor: colourOf("card"),
     axes: {
-      x: { drawGrid: false, pixelsPerLabel: 58, axisLabelWidth: 56, axisLabelFormatter: (date) => labelOfTime(date, range) },
+      x: { drawGrid: false, pixelsPerLabel: 58, axisLabelWidth: 56, axisLabelFormatter: (/** @type {Date} */ date) => labelOfTime(date, range) },
       y: { drawGrid: !isBand, pixelsPerLabel: small ? 24 : 36, axisLabelWidth: 6 + 7 * Math.max(3, widest), axisLabelFormatter: isBand ? () => "" : labelOfLevel },
     },
     underlayCallback: (context, area, graph) => [drawRules, drawNotes, drawBand, drawBars].forEach((draw) => draw(context, area, graph, plot, colourOf)),
@@ -118,6 +133,7 @@ function optionsOf(element) {
 // ---- The legend ----
 
 // The age is that of a sample. A query's result has none, but it may have ended.
+/** @param {Line} line @param {number} hovered @param {PlotRange} plotRange */
 function describe({ points, newest, until, silent, series }, hovered, { step, unit }) {
   if (unit) {
     const bars = points.filter(([time]) => hovered === undefined || time === hovered), use = bars.reduce((sum, [, one]) => sum + one, 0);
@@ -129,17 +145,20 @@ function describe({ points, newest, until, silent, series }, hovered, { step, un
     return newest && [make("b", "", reading(valueOf(value), series?.description)), age && [" ", make("span", silent ? "toned warn" : "quiet", age)]];
   }
   const [, low, mean, high] = points.find(([time]) => time === hovered) ?? points.find(([time]) => Math.abs(time - hovered) <= 2 * step) ?? [];
+  /** @param {number} value */
   const brief = (value) => valueOf(low < high ? value.toPrecision(6) : value);
   if (low < high && series?.description.type === "state") return make("b", "", "changes"); // a mean of words is none
   return Number.isFinite(mean) ? [make("b", "", reading(brief(mean), series?.description)), low < high && quiet(` ${brief(low)} to ${brief(high)}`)] : quiet("–");
 }
 
 // All kinds that the plot has, or what applies to the step under the pointer.
+/** @param {Plot} plot @param {number} hovered */
 function describeNotes(plot, hovered) {
   const notes = notesOf(plot).filter(({ from, to }) => hovered === undefined || (from < hovered + plot.range.step && to > hovered));
   return [...new Map(notes.map(({ kind, words }) => [kind, words]))].map(([kind, words]) => make("span", { class: `noted ${kind}`, title: words }, kind));
 }
 
+/** @param {Element} element */
 function drawLegend(element) {
   const { legend, hovered } = graphs.get(element), { lines, range, bare } = element.plot;
   update(legend, [
@@ -153,8 +172,10 @@ function drawLegend(element) {
 
 // ---- Zooming: drag across the plot, with a mouse or a finger ----
 
+/** @param {HTMLElement} area @param {Dygraph} graph */
 function listenForZoom(area, graph) {
-  const band = make("div", "band"), place = ({ clientX }) => clientX - area.getBoundingClientRect().left;
+  const band = make("div", "band"), place = (/** @type {PointerEvent} */ { clientX }) => clientX - area.getBoundingClientRect().left;
+  /** @type {number} */
   let start;
   const end = () => {
     start = undefined;
@@ -168,7 +189,7 @@ function listenForZoom(area, graph) {
     area.append(band);
   });
   area.addEventListener("pointerup", (event) => {
-    const [first, last] = graph.xAxisRange(), timeAt = (x) => Math.round(Math.max(first, Math.min(last, graph.toDataXCoord(x))));
+    const [first, last] = graph.xAxisRange(), timeAt = (/** @type {number} */ x) => Math.round(Math.max(first, Math.min(last, graph.toDataXCoord(x))));
     const [from, to] = [start, place(event)].map(timeAt).sort((a, b) => a - b);
     if (band.isConnected && to > from) location.hash = address({ from, to });
     end();
@@ -178,10 +199,12 @@ function listenForZoom(area, graph) {
   area.addEventListener("dblclick", () => (location.hash = address({ from: null, to: null })));
 }
 
+/** @param {Window["Dygraph"]} Dygraph @param {Element} element */
 function open(Dygraph, element) {
-  const area = make("div", "area"), legend = make("div", "legend"), state = { legend };
+  const area = make("div", "area"), legend = make("div", "legend"), state = /** @type {Drawn} */ ({ legend });
   element.replaceChildren(legend, area);
   graphs.set(element, state);
+  /** @param {number} time */
   const hover = (time) => {
     state.hovered = time;
     drawLegend(element);

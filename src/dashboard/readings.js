@@ -1,6 +1,6 @@
 // The readings of devices: which each has, and their present values. They are the series of its entities, and all
 // others that have the label device=ID.
-import { askAll, askEvery, fieldsOf, sure } from "./client.js";
+import { askAll, askEvery, fieldsOf, isSure, sure } from "./client.js";
 import { now, timeOf } from "./clock.js";
 import { descriptionOf, rounded } from "./description.js";
 import { goTo, make, problem, quiet, since, text } from "./elements.js";
@@ -14,36 +14,43 @@ const TREND_STEPS = 48, TREND_STEP_MS = 18e5;
 const LEADING = [/leak|smoke|door|window|contact|lock|motion|occupancy/i, /temp/i, /humid/i, /power/i, /energy/i];
 const HOUSEKEEPING = /(^|[_.:])(device|sys|wifi|mqtt|cloud|rssi|linkquality|uptime|heap|ts|id)([_.:]|$)/i;
 
+/** @param {string} key */
 const nameOf = (key) => key.split("{")[0];
 
 // Commands take a key with its space's prefix, and the page of series takes the two apart.
+/** @param {string} key @param {Space[]} spaces */
 export function placeOf(key, spaces) {
   const home = spaces.filter(({ prefix }) => prefix && key.startsWith(prefix)).sort((a, b) => b.prefix.length - a.prefix.length)[0];
   return { space: home?.name ?? "default", key: key.slice(home?.prefix.length ?? 0) };
 }
 
+/** @param {Reading} reading */
 function rankOf({ key, entity, housekeeping }) {
   const index = LEADING.findIndex((pattern) => pattern.test(nameOf(key)));
   return housekeeping ? LEADING.length + 1 : wordsToSend(entity).length ? -1 : index < 0 ? LEADING.length : index;
 }
 
 // A site below level 5 has no entities. An entity's series may be that of an older link, and then lacks the label.
+/** @param {string} id @param {string[] | Error} found @param {Flat<Entity>[] | Error} listed */
 function listOf(id, found, listed) {
   const keys = new Set(sure(found)), entities = Array.isArray(listed) ? listed.map(fieldsOf) : [];
   const known = entities.filter((entity) => entity.series && (entity.heard || (wordsToSend(entity).length && !entity.source.startsWith("profile:"))));
   for (const { series } of known) keys.delete(series);
+  /** @type {Reading[]} */
   const readings = [...known.map((entity) => ({ id, key: entity.series, entity, housekeeping: entity.housekeeping > 0 })),
     ...[...keys].map((key) => ({ id, key, housekeeping: HOUSEKEEPING.test(nameOf(key)) }))];
   return { readings: readings.sort((a, b) => rankOf(a) - rankOf(b) || (a.key < b.key ? -1 : 1)), unread: entities.filter((entity) => entity.problem) };
 }
 
 // For each device its `readings`, the most telling first, and the entities that are `unread`.
+/** @param {string[]} ids @param {number} everyMs */
 export async function listReadings(ids, everyMs = LISTED_MS) {
   const replies = await askEvery(everyMs, ids.flatMap((id) => [["TS.QUERYINDEX", `device="${id}"`], ["DEVICE", "ENTITIES", id]]));
-  return ids.map((id) => listOf(id, ...replies.splice(0, 2)));
+  return ids.map((id) => listOf(id, .../** @type {[string[] | Error, Flat<Entity>[] | Error]} */ (replies.splice(0, 2))));
 }
 
 // Adds to each its description, its present value, the last day, and the order that it was last given.
+/** @param {Reading[]} readings @returns {Promise<Present[]>} */
 export async function readValues(readings) {
   const to = now() - (now() % TREND_MS), from = to - (to % TREND_STEP_MS) - (TREND_STEPS - 1) * TREND_STEP_MS;
   const switched = [...new Set(readings.filter(({ entity }) => wordsToSend(entity).length).map(({ id }) => id))];
@@ -51,12 +58,14 @@ export async function readValues(readings) {
   const [newest, trends, orders] = await Promise.all([askAll(readings.map(({ key }) => ["TS.GET", key])),
     askEvery(TREND_MS, readings.map(({ key }) => ["TS.RANGE", key, from, to, "AGGREGATION", "mean", TREND_STEP_MS, "NOTES"])),
     askAll(switched.map((id) => ["DEVICE", "ORDERS", id]))]);
-  const given = orders.filter(Array.isArray).flatMap((reply) => fieldsOf(reply).orders.map(fieldsOf));
+  const given = orders.filter(isSure).flatMap((reply) => fieldsOf(reply).orders.map(fieldsOf));
   return Promise.all(readings.map(async (one, at) => {
-    const [time, value] = Array.isArray(newest[at]) ? await presentOf(one.key, newest[at]) : [], [rows, notes] = Array.isArray(trends[at]) ? trends[at] : [[], []];
-    const hasNewWord = described[at].type === "state" && time !== undefined && !described[at].words?.[value];
+    const sample = newest[at], day = trends[at], [time, value] = Array.isArray(sample) ? await presentOf(one.key, sample) : [];
+    /** @type {NotedSamples} */
+    const [rows, notes] = Array.isArray(day) ? day : [[], []];
+    const hasNewWord = described[at].type === "state" && time !== undefined && !described[at].words?.[Number(value)];
     return {
-      ...one, time, value, failure: newest[at] instanceof Error && !wordsToSend(one.entity).length && newest[at],
+      ...one, time, value, failure: sample instanceof Error && !wordsToSend(one.entity).length && sample,
       description: hasNewWord ? descriptionOf((await askAll([["TS.INFO", one.key, "DESCRIPTION"]]))[0], one.entity) : described[at],
       isOld: (!rows.length && time < from) || notes.some(([kind, start, end]) => kind === "gap" && start >= time && end >= to),
       trend: rows.map(([start, mean]) => [(start - from) / TREND_STEP_MS, Number(mean)]).filter(([, mean]) => Number.isFinite(mean)),
@@ -68,11 +77,13 @@ export async function readValues(readings) {
 // ---- Drawing ----
 
 // A line for a gauge, steps for a state, and for a meter bars of how fast it has risen.
+/** @param {Present} present */
 function drawTrend({ trend, description: { type, hold, unit } }) {
-  const follows = (index) => trend[index - 1]?.[0] === trend[index][0] - 1, isMeter = type === "counter";
+  const follows = (/** @type {number} */ index) => trend[index - 1]?.[0] === trend[index][0] - 1, isMeter = type === "counter";
   const points = isMeter ? trend.map(([x, mean], index) => [x, follows(index) ? Math.max(0, mean - trend[index - 1][1]) : 0])
     : trend.map(([x, mean]) => [x, type === "state" ? Math.ceil(mean) : mean]);
   const values = [...points.map(([, value]) => value), ...(type === "state" ? [0, 1] : [])], low = Math.min(...values), high = Math.max(...values);
+  /** @param {number} value */
   const yOf = (value) => (high - low > Math.abs(high) * 1e-9 ? (high / 2 - value / 2) / (high / 2 - low / 2) : isMeter ? 1 : 0.5).toFixed(2);
   const d = points.map(([x, value], index) => (isMeter ? `M${x},1V${yOf(value)}` : !follows(index) ? `M${x},${yOf(value)}h.1`
     : type === "state" || hold === "change" ? `H${x}V${yOf(value)}` : `L${x},${yOf(value)}`)).join("");
@@ -80,20 +91,25 @@ function drawTrend({ trend, description: { type, hold, unit } }) {
   return make("svg", { class: `trend line-${colour}${isMeter ? " bars" : ""}`, viewBox: `0 0 ${TREND_STEPS} 1`, preserveAspectRatio: "none", "aria-hidden": true }, make("path", { d }));
 }
 
+/** @param {Present} present */
 const plainTitleOf = ({ key, description }) => description.title || nameOf(key).replaceAll("_", " ").replace(/^[a-z]/, (first) => first.toUpperCase());
 
 // Readings of one title are told apart by their other labels.
+/** @param {Present} one @param {Present[]} all */
 function titleAmong(one, all) {
   const labels = [...one.key.matchAll(/[{,](?!device=)[^=]*=([^,}]*)/g)].map(([, value]) => value);
   return [plainTitleOf(one), ...(all.some((other) => other !== one && plainTitleOf(other) === plainTitleOf(one)) ? labels : [])].join(" ");
 }
 
+/** @param {Present} present */
 function drawValue({ value, description: { unit, words = [] } }) {
   if (value === undefined) return quiet("–");
-  return words[value] ? make("b", "", text(words[value])) : [make("b", "", rounded(value)), unit && [" ", quiet(text(unit))]];
+  const word = words[Number(value)];
+  return word ? make("b", "", text(word)) : [make("b", "", rounded(value)), unit && [" ", quiet(text(unit))]];
 }
 
 // The values of a lost device are all out of date.
+/** @param {Present[]} readings @param {Space[]} spaces @param {Device} device */
 export const drawReadings = (readings, spaces, device) => readings.map((one) => {
   const { key, time, failure } = one, title = titleAmong(one, readings), isOld = time !== undefined && (one.isOld || device.presence === "lost");
   const age = time === undefined ? !failure && "no value yet" : isAhead(time) ? `at ${timeOf(time)}` : since(time);

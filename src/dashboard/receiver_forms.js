@@ -9,7 +9,9 @@ import { action } from "./rights.js";
 const LEVEL = 5, CONNECTORS_MAX = 64, GATHER_MS = 30000, RECIPIENTS_MAX = 32;
 const URL_FORM = /^([a-z+]+:\/\/(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::\d{1,5})?)([/?][\w/?&=%:@+,;~!$'()*.[\]-]*)?$/;
 
+/** @param {string} name @param {string} label @param {string} only @param {string} placeholder @param {Attributes} [more] */
 const needed = (name, label, only, placeholder, more) => ({ name, label, only, attributes: { required: "", placeholder, ...more } });
+/** @type {Field[]} */
 const FIELDS = [
   { name: "kind", label: "Send by", half: true, options: [["ntfy", "ntfy"], ["mail", "Mail"], ["telegram", "Telegram"], ["slack", "Slack"]] },
   { name: "severity", label: "Which alarms", half: true, options: [["", "All"], ["warning", "Warning and critical"], ["critical", "Only critical"]] },
@@ -24,6 +26,7 @@ const FIELDS = [
 ];
 
 // The path of a URL is a secret, which no list shows.
+/** @param {Texts} values */
 function destinationOf({ kind, topic, hook, token, server, user, secret }) {
   const url = { ntfy: topic, slack: hook, telegram: `https://api.telegram.org/bot${token.trim()}/sendMessage`,
     mail: server.includes("://") ? server : `${/:465\s*$/.test(server) ? "smtps" : "smtp+tls"}://${server.trim()}` }[kind].trim();
@@ -34,6 +37,7 @@ function destinationOf({ kind, topic, hook, token, server, user, secret }) {
   return path === "/" ? { "--to": url } : { "--to": `${origin}/***`, "secret:to": url };
 }
 
+/** @param {Texts} values */
 function settingsOf(values) {
   const { name, kind, severity, chat, from, to, user, secret } = values;
   const login = [["user", user], ["password", secret]].filter(([, value]) => value).map(([word, value]) => `${word}="${value}"\n`).join("");
@@ -43,11 +47,13 @@ function settingsOf(values) {
   }).filter(([, value]) => value).flat();
 }
 
+/** @param {string} name */
 const rightsOf = (name) => [`(+receiver|next +receiver|note +receiver|confirm +receiver|defer ~notify:${name})`, "(+xread ~alarms)", "(+rule|list ~health*)",
   "(+alarm|list ~*)", `(+get +set +publish +subscribe +readmode ~connector:${name} &connector:${name})`];
 const readDefinitions = async () => (await ask(["CONNECTOR", "LIST"])).map(fieldsOf);
 
 // The definition comes last, so the form can be sent again after any failure.
+/** @param {Texts} values @param {Act} act */
 async function define(values, act) {
   const { name, severity, to } = values, settings = settingsOf(values), password = randomSecret(), recipients = to ? [...new Set(to.split(","))] : ["hook"];
   if (recipients.length > RECIPIENTS_MAX) throw new Error(`A receiver has at most ${RECIPIENTS_MAX} recipients.`);
@@ -64,6 +70,7 @@ async function define(values, act) {
   return "Added. Press Test to send a message.";
 }
 
+/** @param {string} name */
 const tryOut = (name) => openForm({
   title: `Test ${name}`, about: "This machine sends one message.", verb: "Send",
   async run(_, act) {
@@ -73,6 +80,7 @@ const tryOut = (name) => openForm({
   },
 });
 
+/** @param {string} name */
 const remove = (name) => openForm({
   title: `Remove ${name}`, about: "No more alarms are sent there.", verb: "Remove", danger: true,
   async run(_, act) {
@@ -88,5 +96,6 @@ const remove = (name) => openForm({
 export const drawAddReceiver = () => action([["CONNECTOR", "SET", "", "kind", "notify"], ["ACL", "SETUSER", ""]], "Add a receiver",
   () => openForm({ title: "Add a receiver", about: "It is told of alarms, and of the site's own troubles.", fields: FIELDS, verb: "Add", run: define }), "primary");
 
+/** @param {string} name */
 export const drawReceiverButtons = (name) => [action(["CONNECTOR", "TEST", name], "Test", () => tryOut(name), "small"), " ",
   action([["CONNECTOR", "REMOVE", name], ["ACL", "DELUSER", ""]], "Remove", () => remove(name), "small")];

@@ -5,6 +5,7 @@ import { counted } from "./model.js";
 
 const SHOWN_MAX = 100, RECENT_MS = 60000;
 
+/** @param {Refusal & { node: number }} refusal */
 function rowOf({ node, action, id, user, address, object, why, count: times, age }) {
   return [
     id && text(id, 120), user && text(user, 120), text(address), tag(age < RECENT_MS ? "warn" : "none", action), object && code(object, 160),
@@ -13,14 +14,16 @@ function rowOf({ node, action, id, user, address, object, why, count: times, age
 }
 
 // The latest first, and an error for each node that has not answered.
+/** @param {string} pattern */
 export async function readRefusals(pattern) {
   const nodes = pairsOf(await ask(["NODE", "REFUSALS", "MATCH", pattern, "COUNT", SHOWN_MAX + 1]));
-  const failures = nodes.filter(([, rows]) => rows instanceof Error)
-    .map(([node, error]) => new Error(`Those of node ${node} are missing: ${error.message.replace(/^[A-Z]+ /, "")}`));
+  const failures = nodes.flatMap(([node, rows]) =>
+    (rows instanceof Error ? [new Error(`Those of node ${node} are missing: ${rows.message.replace(/^[A-Z]+ /, "")}`)] : []));
   const all = nodes.flatMap(([node, rows]) => (rows instanceof Error ? [] : rows.map((row) => ({ ...fieldsOf(row), node }))));
   return { all: all.sort((one, other) => one.age - other.age), failures };
 }
 
+/** @param {State} state @returns {Promise<View>} */
 export async function refusals({ match = "" }) {
   const { all, failures } = await readRefusals(/[*?[]/.test(match) ? match : `*${literally(match)}*`);
   const recent = new Set(all.filter(({ age }) => age < RECENT_MS).map(({ id, user, address }) => `${id} ${user} ${address.replace(/:\d+$/, "")}`)).size;

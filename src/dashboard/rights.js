@@ -5,9 +5,11 @@ import { button } from "./elements.js";
 const KNOWN_MS = 30000;
 
 // `needs` is a command like the one that it will send, or a list of such.
-export const action = (needs, ...rest) => Object.assign(button(...rest), { needs: Array.isArray(needs[0]) ? needs : [needs] });
+/** @param {Command | Command[]} needs @param {Child} words @param {() => void} onclick @param {string} [style] */
+export const action = (needs, words, onclick, style) => Object.assign(button(words, onclick, style), { needs: Array.isArray(needs[0]) ? needs : [needs] });
 
 // Without an answer none is offered, since the same node would have to take the change.
+/** @param {...Element} parents */
 export async function removeForbidden(...parents) {
   const buttons = parents.flatMap((parent) => [...parent.querySelectorAll("button")]).filter(({ needs }) => needs);
   const answers = await askEvery(KNOWN_MS, buttons.flatMap(({ needs }) => needs), "may").catch(() => []);

@@ -1,5 +1,5 @@
 // The rules of all spaces, and the alarms of one series.
-import { askAll, fieldsOf, fromSpaces } from "./client.js";
+import { askAll, fieldsOf, fromSpaces, isError, isSure } from "./client.js";
 import { card, code, count, goTo, make, nothing, problem, quiet, table, tag, text } from "./elements.js";
 import { counted, duration } from "./model.js";
 import { action } from "./rights.js";
@@ -7,16 +7,21 @@ import { editRule, removeRule } from "./rule_forms.js";
 
 const NAMED_MAX = 5; // series in a rule's row
 const EVENTS_MAX = 1000, STREAMS_MAX = 4; // that are searched for a series' alarms
+const KINDS = /** @type {const} */ (["firing", "absent"]);
 
+/** @param {number} ms */
 const interval = (ms) => (ms % 1000 ? `${ms} ms` : duration(ms));
+/** @param {Rule} rule */
 const limitOf = (rule) => rule.above ?? rule.below;
 
 // ---- A series' alarms ----
 
 const QUOTED = String.raw`"(?:[^"\\]|\\["\\])*"|'[^'\\]*'`, MATCHER = new RegExp(String.raw`\s*(\w+|${QUOTED})\s*(!?=)\s*(${QUOTED})\s*,?`, "gy");
+/** @param {string} word */
 const unquoted = (word) => (/^["']/.test(word) ? word.slice(1, -1).replace(/\\(.)/g, "$1") : word);
 
 // The selector of a plain comparison in PromQL, as FILTER has it. Null if it has a pattern, or a rare escape.
+/** @param {string} when */
 function filterOf(when) {
   const [, name, rest] = when.match(/^\s*([\w:]*)\s*(.*)$/s), matchers = rest.startsWith("{") ? [...rest.slice(1).matchAll(MATCHER)] : [];
   const behind = rest.slice(matchers.reduce((size, [whole]) => size + whole.length, Number(rest.startsWith("{"))));
@@ -25,8 +30,9 @@ function filterOf(when) {
 }
 
 // A missing label counts as empty.
+/** @param {Rule} rule @param {Map<string, string>} labels */
 function matches(rule, labels) {
-  return rule.type === "series" && (rule.when ? filterOf(rule.when) : rule.source)?.every((condition) => {
+  return rule.type === "series" && (rule.when ? filterOf(rule.when) : /** @type {string[]} */ (rule.source))?.every((condition) => {
     const [, name, not, wanted = ""] = condition.match(/^(.*?)(!?)=(.*)$/s) ?? [];
     const values = /^\(.*\)$/s.test(wanted) ? wanted.slice(1, -1).split(",") : [wanted];
     return values.map((value) => value.replace(/^(["'])(.*)\1$/s, "$2")).includes(labels.get(name) ?? "") !== Boolean(not);
@@ -34,8 +40,13 @@ function matches(rule, labels) {
 }
 
 // Pairs each beginning with its end. `from` is null if the beginning is older than the events; `to` while it lasts.
+/** @param {RuleEvent[]} events @param {Rule[]} rules @param {string} key */
 function periodsOf(events, rules, key) {
-  const periods = [], ends = { resolved: ["firing"], present: ["absent"], dropped: ["firing", "absent"] };
+  /** @type {AlarmPeriod[]} */
+  const periods = [];
+  /** @type {Record<string, string[]>} */
+  const ends = { resolved: ["firing"], present: ["absent"], dropped: ["firing", "absent"] };
+  /** @param {string} rule @param {string} kind */
   const lasting = (rule, kind) => periods.find((period) => period.rule === rule && period.kind === kind && period.to === null);
   for (const { rule, event, time } of events) {
     if (event === "firing" || event === "absent") periods.push({ rule, kind: event, from: Number(time), to: null });
@@ -45,7 +56,7 @@ function periodsOf(events, rules, key) {
     }
   }
   for (const rule of rules) {
-    for (const kind of ["firing", "absent"]) {
+    for (const kind of KINDS) {
       if (rule[`${kind}_series`].includes(key) && !lasting(rule.name, kind)) periods.push({ rule: rule.name, kind, from: null, to: null });
     }
   }
@@ -53,27 +64,30 @@ function periodsOf(events, rules, key) {
 }
 
 // `listed` is the reply to RULE LIST. The plot is drawn even if this fails, as it does in a space without rules.
+/** @param {Flat<Rule>[] | Error} listed @param {string} key @param {Labels} labels @param {string} space */
 export async function alarmsOf(listed, key, labels, space) {
   if (listed instanceof Error) return { limits: [], periods: [], failure: listed.message.startsWith("NOPERM") && listed };
   const own = new Map([["__name__", key], ...labels]);
   const rules = listed.map(fieldsOf).filter((rule) => rule.type === "series" && (rule.when || matches(rule, own))
     && (limitOf(rule) !== null || rule.idle || rule.still || rule.outside?.length));
   const streams = [...new Set(rules.map((rule) => rule.to).filter(Boolean))].slice(0, STREAMS_MAX);
+  /** @type {(Replies["XREVRANGE"] | Error)[]} */
   const replies = await askAll(streams.map((stream) => ["XREVRANGE", stream, "+", "-", "COUNT", EVENTS_MAX]), space).catch((error) => [error]);
-  const events = replies.filter(Array.isArray).flatMap((entries) => entries.reverse().map(([, fields]) => fieldsOf(fields)))
+  const events = replies.filter(isSure).flatMap((entries) => entries.reverse().map(([, fields]) => fieldsOf(fields)))
     .filter((event) => event.series === key && rules.some((rule) => rule.name === event.rule) && Number.isFinite(Number(event.time)));
   // A limit on a count or a sum is not in the unit of the samples.
   const comparable = rules.filter((rule) => matches(rule, own) && !rule.change && [null, "avg", "twa", "min", "max", "first", "last"].includes(rule.aggregation));
   return {
     limits: comparable.flatMap((rule) => (rule.outside?.length ? rule.outside.slice(0, 2) : [limitOf(rule) ?? NaN])).map(Number).filter(Number.isFinite),
     periods: periodsOf(events, rules, key),
-    failure: replies.find((reply) => reply instanceof Error)
-      ?? (replies.some((entries) => entries.length === EVENTS_MAX) && new Error(`Only the newest ${count(EVENTS_MAX)} events are searched for alarms.`)),
+    failure: replies.find(isError)
+      ?? (replies.filter(isSure).some((entries) => entries.length === EVENTS_MAX) && new Error(`Only the newest ${count(EVENTS_MAX)} events are searched for alarms.`)),
   };
 }
 
 // ---- The view ----
 
+/** @param {Rule} rule */
 function conditionOf(rule) {
   const source = code(rule.when || [rule.source].flat().join(" "), 120);
   if (rule.type === "stream") return ["each entry of ", source, " calls ", code(rule.call)];
@@ -97,8 +111,10 @@ function conditionOf(rule) {
 }
 
 // A node of release 0.4.0 counts only series.
+/** @param {Rule} rule */
 const alarmCount = (rule) => rule.alarms ?? rule.firing + rule.absent;
 
+/** @param {Rule} rule */
 function remarksOn(rule) {
   const misses = rule.severity && !rule.unknown_after && (rule.type === "query" || (rule.type === "series" && !rule.idle));
   const quietTimes = (rule.quiet ?? []).map(fieldsOf).map(({ pattern, during, zone, until }) =>
@@ -106,20 +122,23 @@ function remarksOn(rule) {
   return [...(misses ? ["makes no alarm of a silent sensor"] : []), ...quietTimes].map((remark) => make("div", "quiet", remark));
 }
 
+/** @param {InSpace<Rule>} rule */
 function alarmsIn(rule) {
   const unknown = rule.unknown > 0 && make("div", "", tag("warn", `${count(rule.unknown)} unknown`));
   return [rule.type === "series" ? seriesIn(rule) : alarmCount(rule) > 0 && tag("bad", counted(alarmCount(rule), "alarm")), unknown];
 }
 
+/** @param {InSpace<Rule>} rule */
 function seriesIn(rule) {
-  return ["firing", "absent"].filter((kind) => rule[kind]).map((kind) => make("div", "", tag("bad", `${count(rule[kind])} ${kind}`),
+  return KINDS.filter((kind) => rule[kind]).map((kind) => make("div", "", tag("bad", `${count(rule[kind])} ${kind}`),
     rule[`${kind}_series`].slice(0, NAMED_MAX)
       .map((key) => [" ", goTo("series", { space: rule.space.name, key }, code(key, 80))]),
     rule[kind] > NAMED_MAX && quiet(" …")));
 }
 
+/** @param {InSpace<Rule>} rule */
 function rowOf(rule) {
-  const name = rule.space.prefix + rule.name, drop = ["RULE", "DROP", name];
+  const name = rule.space.prefix + rule.name, drop = /** @type {Command} */ (["RULE", "DROP", name]);
   const isEditable = (rule.severity || limitOf(rule) !== null) && (rule.space.prefix || rule.space.name === "default");
   const state = tag({ running: "good", failing: "bad", unmatched: "warn" }[rule.state] ?? "none", rule.state);
   return [
@@ -130,6 +149,7 @@ function rowOf(rule) {
   ];
 }
 
+/** @returns {Promise<View>} */
 export async function rules() {
   const { items, failures } = await fromSpaces(["RULE", "LIST"], ["raft", "primary"]);
   const alarms = items.reduce((sum, rule) => sum + alarmCount(rule), 0), failing = items.filter((rule) => rule.state === "failing").length;

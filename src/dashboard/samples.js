@@ -10,29 +10,35 @@ import { rangeOf, spanOf } from "./spans.js";
 
 const DAY_MS = 864e5;
 
+/** @param {string} key @param {string} space @param {Entity} [entity] @returns {Promise<Series>} */
 export async function readSeries(key, space, entity) {
-  const [described, ...replies] = await askAll([["TS.INFO", key, "DESCRIPTION"], ["TS.INFO", key], ["TS.GET", key]], space);
-  const [info, newest] = replies.map(sure), facts = fieldsOf(info), [last, value] = await presentOf(key, newest, space);
+  const [described, info, newest] = await askAll([["TS.INFO", key, "DESCRIPTION"], ["TS.INFO", key], ["TS.GET", key]], space);
+  const facts = fieldsOf(sure(info)), [last, value] = await presentOf(key, sure(newest), space);
   return { ...facts, key, space, description: descriptionOf(described, entity), first: facts.firstTimestamp, last, value };
 }
 
 // Points are [time, low, mean, high], one for each step that has a value. One of NaN breaks the line where a step has none.
+/** @param {Point[]} points @param {number} step */
 export function withGaps(points, step) {
   const finite = points.filter((point) => point.every(Number.isFinite));
   return finite.flatMap((point, index) => (finite[index + 1]?.[0] - point[0] > step ? [point, [point[0] + step, NaN, NaN, NaN]] : [point]));
 }
 
 // The time before a line begins is no gap in it.
+/** @param {Note[]} notes @param {Point[]} points */
 export const notesWithin = (notes, points) => notes.filter(({ kind, to }) => points.length > 0 && (kind !== "gap" || to > points[0][0]));
 
 // `first` is only the first raw sample.
+/** @param {Series} series */
 async function oldestOf({ key, space, first }) {
   const [rows] = await askAll([["TS.RANGE", key, "-", first, "COUNT", 1, "AGGREGATION", "mean", DAY_MS]], space);
   const day = Array.isArray(rows) ? rows[0]?.[0] : undefined;
   return day < first - DAY_MS ? day : first;
 }
 
+/** @param {Series} series @param {PlotRange} plotRange @returns {Promise<Curve>} */
 async function readLine({ key, space, labels, first }, { start, to, step }) {
+  /** @type {<More extends "NOTES"[]>(how: string, ...more: More) => ["TS.RANGE", string, number, number, string, string, number, ...More]} */
   const ask = (how, ...more) => ["TS.RANGE", key, start, to, "AGGREGATION", how, step, ...more];
   const [held, least, greatest, rules] = await askAll([ask("mean", "NOTES"), ask("min"), ask("max"), ["RULE", "LIST"]], space);
   const [rows, noted] = sure(held), [means, lows, highs] = [rows, sure(least), sure(greatest)].map((some) => new Map(some));
@@ -46,7 +52,9 @@ async function readLine({ key, space, labels, first }, { start, to, step }) {
 }
 
 // A meter's use in each period. Periods of the same length share a request, so the node needs no rule for our zone.
+/** @param {Series} series @param {PlotRange} plotRange @returns {Promise<Curve>} */
 async function readBars({ key, space }, { periods }) {
+  /** @type {{ start: number, end: number, width: number }[]} */
   const runs = [];
   for (const [start, end] of periods) {
     if (runs.at(-1)?.width === end - start) runs.at(-1).end = end;
@@ -59,6 +67,7 @@ async function readBars({ key, space }, { periods }) {
 }
 
 // Meters alone get bars. Their range has whole `periods` of a `unit`.
+/** @param {Series[]} all @param {PlotRange} range @returns {PlotRange} */
 function rangeFor(all, range) {
   const unit = all.length > 0 && all.every(({ description }) => description.type === "counter") && unitOf(range), periods = unit && periodsIn(range, unit);
   if (unit && typeof range.name === "string" && range.name !== "All") periods.shift(); // so that 7 days are 7 bars, with today
@@ -66,10 +75,12 @@ function rangeFor(all, range) {
 }
 
 // The span that the address asks for or that fits, its range, and a line for each series that has samples.
+/** @param {Series[]} all @param {State} state */
 export async function readLines(all, state) {
   const some = all.filter((series) => series.last !== undefined), span = spanOf(state, some);
   const oldest = span === "All" && await Promise.all(some.map((series) => sparingly(["oldest", series.space, series.key], () => oldestOf(series))));
   const range = rangeFor(some, rangeOf(state, span, Math.min(...(oldest || []))));
+  /** @type {Line[]} */
   const lines = await Promise.all(some.map(async (series) => {
     const line = await sparingly([series.space, series.key, range.name], () => (range.unit ? readBars : readLine)(series, range));
     const isEmpty = !line.points.length && series.last < range.from && now() - range.to < range.step;

@@ -18,16 +18,19 @@ import { drawSpans, rangeOf, spanOf } from "./spans.js";
 const LINES_MAX = 8, ALARMS_LISTED = 10, COARSE_STEP_MS = 3e5, DECADE_MS = 3652 * 864e5;
 
 // The address has the first key as `key`, and the others in `also`, since a key may hold any separator.
+/** @param {State} state @returns {string[]} */
 function othersOf({ also }) {
   try {
-    return JSON.parse(also).filter((key) => typeof key === "string");
+    return JSON.parse(also).filter((/** @type {unknown} */ key) => typeof key === "string");
   } catch {
     return [];
   }
 }
 
+/** @param {string[]} keys @returns {Changes} */
 const choosing = ([key = null, ...others]) => ({ key, also: others.length ? JSON.stringify(others) : null, query: null });
 
+/** @param {string} key @param {string[]} chosen */
 function drawName(key, chosen) {
   const shown = chosen.includes(key), words = shown ? "Take it out of the plot" : "Add it to the plot";
   const href = address(choosing(shown ? chosen.filter((one) => one !== key) : [...chosen, key]));
@@ -35,12 +38,14 @@ function drawName(key, chosen) {
     (shown ? chosen.length > 1 : chosen.length > 0 && chosen.length < LINES_MAX) && make("a", { href, title: words, "aria-label": words }, shown ? "−" : "+"));
 }
 
+/** @param {Line} line */
 function drawAlarms({ periods = [], failure }) {
   const rows = periods.slice(-ALARMS_LISTED).reverse().map(({ rule, kind, from, to }) =>
     [text(rule), tag(to === null ? "bad" : "none", to === null ? kind : `was ${kind}`), from === null ? "earlier" : timeOf(from), to !== null && timeOf(to)]);
   return [rows.length > 0 && table(["Rule", "Alarm", "From", "Until"], rows), failure && problem(failure)];
 }
 
+/** @param {Series} one */
 function drawFacts(one) {
   const { title, type, hold } = one.description;
   return facts([
@@ -56,11 +61,13 @@ function drawFacts(one) {
 }
 
 // Rules run in spaces that have a leader, and a rule's name chooses its space by the prefix.
+/** @param {Space} space @param {(prefix: string) => void} add @param {string} [style] */
 export function drawRuleButton(space, add, style) {
   const able = ["raft", "primary"].includes(space?.protocol) && (space.prefix || space.name === "default");
   return able && action(["RULE", "CREATE", `${space.prefix}rule`, "WHEN", "a > 0"], "Add a rule", () => add(space.prefix), style);
 }
 
+/** @param {string[]} keys @param {Space} space @param {State} state */
 async function drawStored(keys, space, state) {
   const all = await Promise.all(keys.map((key) => readSeries(key, state.space ?? "default"))), alone = keys.length === 1;
   const { span, range, lines } = await readLines(all, state);
@@ -73,14 +80,17 @@ async function drawStored(keys, space, state) {
   ];
 }
 
+/** @param {string} query @param {PlotRange} range @param {string} space */
 async function readQuery(query, range, space) {
   const options = { space: space !== "default" && space, limit: LINES_MAX + 1 }, answer = await queryRange(query, range, options);
   return { ...answer, times: await sampleTimesOf(query, answer.lines, range, options) };
 }
 
+/** @param {string} query @param {string} space @param {State} state */
 export async function readQueryPlot(query, space, state) {
   const range = rangeOf(state, spanOf(state, []), now() - DECADE_MS);
   const { lines, notes, remarks, times } = await sparingly([query, space, range.name], () => readQuery(decode(query), range, space));
+  /** @type {Line[]} */
   const drawn = lines.slice(0, LINES_MAX).map(({ name, points }, index) => {
     const [last, value] = points.at(-1), silent = last + 2 * range.step <= range.to;
     return { name, newest: [times[index], value], until: silent && last, silent, points: withGaps(points.map(([time, one]) => [time, one, one, one]), range.step) };
@@ -90,6 +100,7 @@ export async function readQueryPlot(query, space, state) {
   return { plot: { range, lines: drawn, notes }, remarks: said };
 }
 
+/** @param {Space} home @param {State} state */
 async function drawQuery(home, state) {
   const { query, space = "default" } = state, { plot, remarks } = await readQueryPlot(query, space, state), { range } = plot;
   const buttons = [drawSaveButton(plot), space === "default" && drawPinButton("query", query), drawRuleButton(home, (prefix) => addQueryRule(query, prefix))];
@@ -100,6 +111,7 @@ async function drawQuery(home, state) {
       code(`avg_over_time(NAME[${range.step / 6e4}m])`), " takes all the time between them."])];
 }
 
+/** @param {State} state @returns {Promise<View>} */
 export async function series(state) {
   const { names, fields, list, space } = await browse(state, "TSDB-TYPE"), { key = names[0], query } = state;
   const keys = query || key === undefined ? [] : [...new Set([key, ...othersOf(state)])].slice(0, LINES_MAX);

@@ -4,10 +4,13 @@ import { now } from "./clock.js";
 const BAND_WORDS_MAX = 8;
 
 // A step in which the state changed counts as its greater value, so a door that was open for a second shows in a week.
+/** @param {Point} point */
 const stateOf = ([, , , high]) => Math.ceil(high);
+/** @param {number} value */
 export const colourOfState = (value) => (value === 0 ? "off" : `line-${(value - 1) % BAND_WORDS_MAX}`);
 
 // The values of a plot that is one state, if colours can tell them apart. Otherwise it is drawn as steps.
+/** @param {Plot} plot */
 export function statesIn({ lines }) {
   const { type, words } = lines[0]?.series?.description ?? {};
   if (lines.length !== 1 || type !== "state") return undefined;
@@ -15,8 +18,9 @@ export function statesIn({ lines }) {
   return values.every((value) => words?.[value]) && new Set(values.map(colourOfState)).size === values.length ? values : undefined;
 }
 
+/** @type {Painter} */
 export function drawBand(context, area, graph, plot, colourOf) {
-  const { lines: [{ points }], range } = plot, xOf = (time) => Math.round(graph.toDomXCoord(Math.max(range.from, Math.min(time, range.to, now()))));
+  const { lines: [{ points }], range } = plot, xOf = (/** @type {number} */ time) => Math.round(graph.toDomXCoord(Math.max(range.from, Math.min(time, range.to, now()))));
   for (const value of statesIn(plot) ?? []) {
     context.fillStyle = colourOf(colourOfState(value));
     for (const [time] of points.filter((point) => stateOf(point) === value)) {
@@ -25,6 +29,7 @@ export function drawBand(context, area, graph, plot, colourOf) {
   }
 }
 
+/** @type {Painter} */
 export function drawBars(context, _, graph, { lines, range }, colourOf) {
   if (!range.periods) return;
   const ends = new Map(range.periods), ground = graph.toDomYCoord(0);

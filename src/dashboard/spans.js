@@ -9,6 +9,7 @@ const SPANS = new Map([["5 min", 3e5], ["1 h", 36e5], ["1 day", DAY_MS], ["7 day
 const STEPS = [1, 10, 100, 500, 1e3, 2e3, 5e3, 1e4, 3e4, 6e4, 12e4, 3e5, 6e5, 12e5, 18e5, 36e5, 72e5, 216e5, 432e5];
 
 // Until the user chooses: a day, but less for series that are younger, and more for those that have been silent for longer.
+/** @param {State} state @param {Series[]} series */
 export function spanOf({ span }, series) {
   if (SPANS.has(span)) return span;
   if (!series.length) return "1 day";
@@ -17,19 +18,23 @@ export function spanOf({ span }, series) {
   return [...SPANS].find(([, ms]) => ms >= wanted)[0];
 }
 
+/** @param {State} state */
 function zoomOf(state) {
-  const from = Math.floor(state.from), to = Math.floor(state.to);
+  const from = Math.floor(Number(state.from)), to = Math.floor(Number(state.to));
   return from >= 0 && to > from && to < 8e15 && { from, to };
 }
 
 // Buckets of `step` lie at its multiples, so they stay the same from one refresh to the next.
+/** @param {State} state @param {string} span @param {number} oldest @returns {PlotRange} */
 export function rangeOf(state, span, oldest) {
   const end = now(), { from, to } = zoomOf(state) || { from: span === "All" ? Math.min(oldest, end - 6e4) : end - SPANS.get(span), to: end };
   const step = STEPS.find((ms) => ms * POINTS_MAX >= to - from) ?? Math.ceil((to - from) / POINTS_MAX / DAY_MS) * DAY_MS;
   return { from, to, step, start: Math.max(0, from - (from % step)), name: zoomOf(state) || span };
 }
 
+/** @param {Interval} interval */
 function chooseDates({ from, to }) {
+  /** @param {string} name @param {string} label @param {number} time */
   const field = (name, label, time) => ({ name, label, half: true, value: localDate(time), attributes: { type: "date", required: "", min: "1970-01-02", max: "9999-01-01" } });
   openForm({
     title: "Choose the days", verb: "Show", local: true, fields: [field("first", "First day", from), field("last", "Last day", to)],
@@ -41,8 +46,11 @@ function chooseDates({ from, to }) {
   });
 }
 
+/** @param {State} state @param {string} span */
 export function drawSpans(state, span) {
-  const whole = { from: null, to: null }, zoomed = zoomOf(state), month = { from: startOf("month", now(), -1), to: startOf("month", now()) - 1 };
+  /** @type {Changes} */
+  const whole = { from: null, to: null };
+  const zoomed = zoomOf(state), month = { from: startOf("month", now(), -1), to: startOf("month", now()) - 1 };
   const isMonth = zoomed.from === month.from && zoomed.to === month.to;
   return make("div", "choices", [...SPANS.keys()].map((name) => choice(!zoomed && name === span, { span: name, ...whole }, name)), choice(isMonth, month, "Last month"),
     button("Dates", () => chooseDates(zoomed || { from: month.to + 1, to: now() }), "small"), zoomed && !isMonth && link(whole, "Zoom out"));

@@ -6,19 +6,23 @@ import { action } from "./rights.js";
 
 const CONFIRMED_SHOWN_MS = 30000, FAILED_SHOWN_MS = 864e5;
 
+/** @param {Entity} entity */
 export const wordsToSend = (entity) => (entity?.command && !entity.disabled ? entity.sends.map(([word]) => word) : []);
 
 // Only what is on or off moves at one touch. A lock or a set-point asks first.
+/** @param {Present} present @param {string} title */
 export function drawSwitch({ id, entity, value }, title) {
-  const words = wordsToSend(entity), needs = ["DEVICE", "DESIRE", id, "{}"];
+  const words = wordsToSend(entity), needs = /** @type {Command} */ (["DEVICE", "DESIRE", id, "{}"]);
+  /** @param {string | number} wanted @param {Act} act */
   const order = (wanted, act) => act(["DEVICE", "DESIRE", id, encode(JSON.stringify({ [entity.key]: wanted }))]).then(() => "");
   if (words.length === 2 && words.includes("on") && words.includes("off") && value !== undefined) {
     const isOn = Number(value) === 1, wanted = isOn ? "off" : "on";
     const one = action(needs, "", () => actAtOnce({ title: text(title), verb: `Switch ${wanted}`, run: (_, act) => order(wanted, act) }), "switch");
-    for (const pair of [["role", "switch"], ["aria-checked", isOn], ["aria-label", decode(title)]]) one.setAttribute(...pair);
+    for (const pair of Object.entries({ role: "switch", "aria-checked": String(isOn), "aria-label": decode(title) })) one.setAttribute(...pair);
     return one;
   }
   const isNumber = words.includes("*");
+  /** @type {Partial<Field>} */
   const field = isNumber ? { value, attributes: { type: "number", step: "any", required: "" } } : { options: words.map((word) => [decode(word), text(word)]) };
   return words.length > 0 && action(needs, "Set", () => openForm({
     title: text(title), verb: "Set", fields: [{ name: "wanted", label: "Set it to", ...field }],
@@ -26,9 +30,11 @@ export function drawSwitch({ id, entity, value }, title) {
   }), "small");
 }
 
+/** @param {Present} present */
 export function drawOrder({ order }) {
   if (!order) return false;
   const { state, why, given } = order, wanted = text(order.value.replace(/^"(.*)"$/, "$1")), age = now() - given;
+  /** @param {string} tone @param {...Child} words */
   const line = (tone, ...words) => make("p", { class: `order toned ${tone}`, role: "status" }, words);
   if (state === "confirmed") return age < CONFIRMED_SHOWN_MS && line("good", "The device has followed");
   if (state === "delivered") return age < CONFIRMED_SHOWN_MS && line("warn", "Sent, but no reading can confirm it");

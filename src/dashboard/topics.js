@@ -13,6 +13,7 @@ const PAYLOAD_SHOWN = 1024 * 1024;
 
 // ---- Links ----
 
+/** @param {string} filter @param {string} topic */
 function matches(filter, topic) {
   const wanted = filter.split("/"), levels = topic.split("/");
   if (topic.startsWith("$") && /^[+#]/.test(filter)) return false;
@@ -21,17 +22,20 @@ function matches(filter, topic) {
 }
 
 // `reply` is that to MQTT LINKINFO, which not every user may run.
+/** @param {Flat<LinkInfo>[] | Error} reply */
 export const linksIn = (reply) => (reply instanceof Error ? [] : reply.map(fieldsOf));
 
 // Where the topic's readings go, or the button that has them stored.
+/** @param {string} topic @param {LinkInfo[]} links @param {string} [style] */
 export function drawStoring(topic, links, style) {
   const [, , name] = links.map((one) => one.link).find(([filter, kind]) => kind === "SERIES" && matches(filter, topic)) ?? [];
   return name === undefined ? action(["MQTT", "LINK", "topic", "SERIES", "name"], "Store as series", () => addLink(topic), style)
     : quiet(["stored as ", name ? goTo("series", { match: name }, code(name)) : goTo("series", {}, "series")]);
 }
 
+/** @param {LinkInfo} linkInfo */
 function rowOfLink({ link: words, state, failed, unread }) {
-  const troubles = [["not stored", fieldsOf(failed)], ["without a reading", fieldsOf(unread)]].filter(([, tally]) => tally.count);
+  const troubles = Object.entries({ "not stored": fieldsOf(failed), "without a reading": fieldsOf(unread) }).filter(([, tally]) => tally.count);
   return [
     code(words[0]), code(words.slice(1).map((word) => (word === "" ? '""' : word)).join(" ")), tag(state === "ok" ? "good" : "bad", state),
     troubles.map(([what, tally]) => make("div", "", `${count(tally.count)} ${what}. `,
@@ -42,18 +46,22 @@ function rowOfLink({ link: words, state, failed, unread }) {
 
 // ---- The tree ----
 
+/** @param {string} name */
 const parentOf = (name) => name.slice(0, name.slice(0, -1).lastIndexOf("/") + 1);
 
+/** @param {Topic} topic */
 export function notesOf({ retained, messages, age, size, payload }) {
   return [messages > 0 && `${counted(messages, "message")}, ${ago(age)}`, size > payload.length && bytes(size), retained && "retained"].filter(Boolean).join(" · ");
 }
 
+/** @param {Topic} entry @param {number} depth */
 function drawTopic(entry, depth) {
   const { name, size, payload } = entry;
   return make("div", "topic", choice(name === place().state.topic, { topic: name }, code(name.slice(depth))),
     make("span", "", code(payload), size > payload.length && quiet("…")), quiet(notesOf(entry)));
 }
 
+/** @param {string} branch @param {Map<string, Flat<Topic>[] | Error>} levels @param {string[]} open @returns {Element} */
 function drawLevel(branch, levels, open) {
   const reply = levels.get(branch);
   if (reply instanceof Error) return make("div", "tree", problem(reply));
@@ -74,8 +82,9 @@ function drawLevel(branch, levels, open) {
 
 // ---- The view ----
 
+/** @param {string} topic @param {LinkInfo[]} links */
 async function drawWhole(topic, links) {
-  const reply = await ask(["MQTT", "TOPICS", topic, "WHOLE"]).catch((error) => error), entry = Array.isArray(reply) && fieldsOf(reply);
+  const reply = await ask(["MQTT", "TOPICS", topic, "WHOLE"]).catch((/** @type {Error} */ error) => error), entry = Array.isArray(reply) && fieldsOf(reply);
   return card("full detail", null,
     heading(text(topic), drawStoring(topic, links), drawPublish("Publish here", topic), link({ topic: null }, "Close")),
     reply instanceof Error ? problem(reply) : !entry ? nothing("Nothing is retained here, and nothing has come yet.") : [
@@ -84,11 +93,13 @@ async function drawWhole(topic, links) {
     ]);
 }
 
+/** @param {State} state @returns {Promise<View>} */
 export async function topics(state) {
   const root = (state.branch ?? "").replace(/[^/]$/, "$&/");
   const open = (state.open?.split("+") ?? []).filter((name) => name !== root).slice(0, OPEN_MAX), branches = [root, ...open];
-  const [info, ...replies] = await askAll([["MQTT", "LINKINFO"],
-    ...branches.map((branch) => ["MQTT", "TOPICS", branch, ...paging(branch === root && state.after)])]);
+  /** @type {["MQTT", "TOPICS", ...Word[]][]} */
+  const listings = branches.map((branch) => ["MQTT", "TOPICS", branch, ...paging(branch === root && state.after)]);
+  const [info, ...replies] = await askAll([["MQTT", "LINKINFO"], ...listings]);
   sure(replies[0]);
   const levels = new Map(branches.map((branch, index) => [branch, replies[index]])), links = linksIn(info);
   return {

@@ -6,9 +6,12 @@ import { counted, duration } from "./model.js";
 
 const STALLED_MS = 60000; // as in the node's troubles
 
+/** @param {Uplink} uplink */
 const isStalled = (uplink) => uplink.age >= STALLED_MS && now() - uplink["last-success"] >= STALLED_MS;
+/** @param {number} value */
 const loss = (value) => make("span", value ? "toned bad" : "", count(value));
 
+/** @param {InSpace<Uplink>} uplink */
 function rowOf(uplink) {
   const { name, space, type, source, depth, age, sent, lost, rejected, "last-success": success } = uplink;
   return [
@@ -18,9 +21,10 @@ function rowOf(uplink) {
   ];
 }
 
+/** @returns {Promise<View>} */
 export async function uplinks() {
   const { items, failures } = await fromSpaces(["UPLINK", "LIST"], ["raft", "primary", "pbft"]);
-  const sum = (name) => items.reduce((total, uplink) => total + uplink[name], 0), stalled = items.filter(isStalled).length;
+  const sum = (/** @type {"depth" | "lost" | "rejected"} */ name) => items.reduce((total, uplink) => total + uplink[name], 0), stalled = items.filter(isStalled).length;
   const headings = ["Uplink", "State", "Source", "#Depth", "#Age", "#Sent", "#Lost", "#Rejected", "#Last success"];
   return {
     tone: stalled || failures.length || sum("lost") || sum("rejected") ? "warn" : "none",

@@ -6,6 +6,7 @@ import { action } from "./rights.js";
 
 // The first and the last are those of `skein user add`.
 const VIEWER = "%R~* +@read +@connection +@status +mqtt|links topic-read=# topic-read=$skein/device/#".split(" ");
+/** @type {[words: string, rights: string[]][]} */
 const ROLES = [
   ["Only look", VIEWER],
   ["Look, switch devices and acknowledge alarms", [...VIEWER, "topic-write=$skein/device/+/desire", "+device|desire", "(~* +alarm|ack +alarm|shelve)"]],
@@ -16,28 +17,31 @@ const addUser = () => openForm({
   title: "Add a user", verb: "Add",
   fields: [
     { name: "name", label: "Name", hint: "Letters, digits and _ - . @", attributes: { required: "", pattern: "[\\w.@\\-]{1,64}" } },
-    { name: "role", label: "May", options: ROLES.map(([words], index) => [index, words]) },
+    { name: "role", label: "May", options: ROLES.map(([words], index) => [String(index), words]) },
   ],
   async run({ name, role }, act) {
     if ((await ask(["ACL", "USERS"])).includes(name)) throw new Error("There is a user of this name.");
     const password = randomSecret();
-    await act(["ACL", "SETUSER", name, "on", `>${password}`, ...ROLES[role][1]]);
+    await act(["ACL", "SETUSER", name, "on", `>${password}`, ...ROLES[Number(role)][1]]);
     return [make("h2", { id: "question" }, `${name} is added`), nothing("The password is shown only this once."),
       facts([["User", name], ["Password", make("code", "selectable", password)]]), make("div", "buttons", button("Done", closeForm, "primary"))];
   },
 });
 
+/** @param {string} name */
 const removeUser = (name) => openForm({
   title: ["Remove the user ", text(name)], about: "Whatever logs in with it is cut off, and its rules and links may stop.", verb: "Remove", danger: true,
   run: (_, act) => act(["ACL", "DELUSER", name]).then(() => "Removed."),
 });
 
 // skein-setup saves the login of `admin` on each machine, for `sudo skein`.
+/** @param {string} name */
 const drawUser = (name) => make("div", "item row", text(name), name === session?.user ? quiet("you")
   : !["default", "admin"].includes(name) && action(["ACL", "DELUSER", ""], "Remove", () => removeUser(name), "small"));
 
 export const drawCertificateLink = () => make("a", { href: "ca.crt", download: "ca.crt" }, "Download ca.crt");
 
+/** @returns {Promise<View>} */
 export async function users() {
   const list = await ask(["ACL", "USERS"]).then((names) => names.filter((name) => !/^(connector|profile):/.test(name)).map(drawUser), problem);
   return {

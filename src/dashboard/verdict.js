@@ -7,9 +7,11 @@ const SOON_MS = 7 * 864e5;
 const RECENT_MS = 30 * 864e5;
 
 // This node's first, since the page's other reads come from there.
+/** @param {Cluster} cluster */
 const reportsOf = ({ nodes, self }) => [...nodes.filter(({ id }) => id === self), ...nodes].map((node) => node.report).filter(Boolean);
 
 // The rules that have open alarms, each as the first node that can read its space has it.
+/** @param {Cluster} cluster */
 export function alarmCountsOf(cluster) {
   const rules = [], seen = new Set();
   for (const report of reportsOf(cluster)) {
@@ -21,18 +23,22 @@ export function alarmCountsOf(cluster) {
 }
 
 // A witness holds no devices.
+/** @param {Cluster} cluster */
 export function deviceCountsOf(cluster) {
   return reportsOf({ ...cluster, nodes: cluster.nodes.filter(({ role }) => role !== "witness") }).find(({ devices }) => devices)?.devices;
 }
 
+/** @param {Cluster} cluster */
 export const clusterVerdictOf = (cluster) => verdictOf(cluster, spacesOf(cluster), linksOf(cluster));
 
 // The leader's, as in src/cli/promise/health.h.
+/** @param {Cluster} cluster */
 export function healthOf(cluster) {
   const all = reportsOf(cluster).map(({ health }) => health).filter(Boolean);
   return all.find(({ leads }) => leads) ?? all[0];
 }
 
+/** @param {Cluster} cluster */
 export function siteVerdictOf(cluster) {
   const health = healthOf(cluster);
   if (!health) return { tone: "bad", title: "The site cannot be judged", detail: "No node in reach can say whether all is well." };

@@ -20,27 +20,34 @@ import { users } from "./users.js";
 const INTERVAL_MS = 2000;
 
 const views = new Map(Object.entries({ home, alarms, users, site, devices, clients, refusals, topics, series, rules, uplinks, connectors, keys }));
-const [headline, search, content] = ["headline", "search", "content"].map((id) => document.getElementById(id));
+const [headline, content] = ["headline", "content"].map((id) => document.getElementById(id)), search = document.forms.namedItem("search");
+/** @type {WeakMap<Element, string>} */
 const settled = new WeakMap(); // what the address has for a field; what is typed over that stays
-let shown = null; // a place
-let timer, busy = null, outdated = false; // busy: the place that is being read; outdated: it has changed since that began
+/** @type {Place} */
+let shown = null;
+/** @type {Place} */
+let busy = null; // the place that is being read
+let timer = 0, outdated = false; // outdated: that place has changed since its reading began
 
+/** @param {SearchField} searchField */
 function drawField({ name, label, options }) {
   if (!options) return make("input", { name, type: "search", placeholder: label, "aria-label": label, autocapitalize: "none" });
   return make("select", { name, "aria-label": label }, options.map((option) => make("option", "", option)));
 }
 
+/** @param {View & { buttons: Element, cards?: Element }} view @param {State} state */
 function draw({ tone = "none", title, detail, buttons, fields = [], verb = "Search", cards }, state) {
   update(headline, [make("h1", tone, title), make("p", "quiet", detail), buttons]);
   update(search, fields.length ? [...fields.map(drawField), make("button", "", verb)] : []);
   for (const { name, options } of fields) {
-    const field = search.elements[name], value = decode(state[name] ?? options?.[0] ?? "");
+    const field = /** @type {HTMLInputElement} */ (search.elements.namedItem(name)), value = decode(state[name] ?? options?.[0] ?? "");
     if (settled.get(field) !== value) field.value = value;
     settled.set(field, value);
   }
   if (cards) update(content, [...cards.children]);
 }
 
+/** @param {Place} place */
 async function read({ view, state }) {
   const drawn = await views.get(view)(state), buttons = make("div", "buttons", drawn.buttons), cards = make("div", "", drawn.cards);
   await removeForbidden(buttons, cards);
@@ -48,12 +55,13 @@ async function read({ view, state }) {
 }
 
 // The next request waits for this one, and the longer for a node that is slow.
+/** @param {Place} mine @param {boolean} first */
 async function refresh(mine, first) {
   const began = performance.now();
   clearTimeout(timer);
   [busy, outdated] = [mine, false];
   if (first || !document.hidden) {
-    const view = await read(mine).catch((error) => error);
+    const view = await read(mine).catch((/** @type {Error} */ error) => error);
     if (shown !== mine) return;
     const failed = view instanceof Error;
     if (failed) update(headline, [make("h1", "warn", "This cannot be shown"), problem(view)]);
@@ -73,6 +81,7 @@ export function refreshView() {
 }
 
 // False: the place names no view, or is null.
+/** @param {Place | null} here */
 export function showView(here) {
   clearTimeout(timer);
   if (here?.view !== shown?.view || here?.state.id !== shown?.state.id) {
@@ -84,15 +93,16 @@ export function showView(here) {
   return Boolean(shown);
 }
 
+/** @param {Event} event */
 function submit(event) {
   event.preventDefault();
-  const values = Object.fromEntries([...new FormData(search)].map(([name, value]) => [name, value ? encode(value) : null]));
-  for (const field of search) settled.set(field, field.value);
+  const values = Object.fromEntries([...new FormData(search)].map(([name, value]) => [name, value ? encode(String(value)) : null]));
+  for (const field of search) settled.set(field, /** @type {HTMLInputElement} */ (field).value);
   location.hash = address({ ...values, after: null, key: null, also: null, id: null });
 }
 
 search.addEventListener("submit", submit);
-search.addEventListener("change", (event) => event.target.matches("select") && submit(event));
+search.addEventListener("change", (event) => event.target instanceof HTMLSelectElement && submit(event));
 
 // On a phone the details are above the list.
-content.addEventListener("click", ({ target }) => target.closest(".names a, .topic a, td a") && content.getBoundingClientRect().top < 0 && scrollTo(0, 0));
+content.addEventListener("click", ({ target }) => /** @type {Element} */ (target).closest(".names a, .topic a, td a") && content.getBoundingClientRect().top < 0 && scrollTo(0, 0));

@@ -6,6 +6,12 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+
+
+def reading(field):
+    return f'/** @param {{ReplyTo<["DEVICE", "GET", "id"]>["fields"]}} device */\nexport const f = (device) => device.{field};\n'
+
+
 # path: (wrong, the finding, right)
 FILES = {
     "src/null.c": ("int f(int *p)\n{\n    return p ? 0 : *p;\n}\n", "core.NullDereference", "int f(int *p)\n{\n    return p ? *p : 0;\n}\n"),
@@ -15,6 +21,9 @@ FILES = {
     "tools/typed.py": ('COUNT: int = "1"\n', "[assignment]", "COUNT: int = 1\n"),
     "src/page.js": ("export const f = (x) => x?.y ?? z;\n", "no-undef", "export const f = (x) => x?.y ?? document;\n"),
     "src/markup.js": ("document.body.innerHTML = location.hash;\n", "no-restricted-properties", "document.body.textContent = location.hash;\n"),
+    "src/dashboard/reply.js": (reading("colour"), "TS2339", reading("place")),
+    "src/dashboard/bare.js": ("export const f = (x) => x;\n", "TS7006", "/** @param {number} x */\nexport const f = (x) => x;\n"),
+    "test/browser.mjs": ("await fetch(argv[2]);\n", "no-undef", "await fetch(process.argv[2]);\n"),
     "script/bare": ("#!/usr/bin/python3\ndef f(x):\n    return x\n", "[no-untyped-def]", "#!/usr/bin/python3\ndef f(x: int) -> int:\n    return x\n"),
 }
 
@@ -33,12 +42,14 @@ def main():
     assert "ci/lint" in subprocess.check_output([ROOT / "script/test", "--ci", "--list"], text=True).split()
     with tempfile.TemporaryDirectory(prefix="skein-test.") as folder:
         tree = Path(folder)
-        for path in "script/lint tools/lint.py tools/common.py test/lint/exempt .clang-tidy .flake8 .eslintrc.json .gitignore meson.build".split():
+        for path in ("script/lint tools/lint.py tools/common.py test/lint/exempt .clang-tidy .flake8 .eslintrc.json .gitignore meson.build "
+                     "src/dashboard/tsconfig.json src/dashboard/types/replies.d.ts").split():
             (tree / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / path, tree / path)
         subprocess.run(["git", "init", "-q"], cwd=tree, check=True)
         right = {path: texts[2] for path, texts in FILES.items()}
-        assert lint(tree, right | {"tools/train.py": "import os\n"})[0] == 0, "right files and exempt ones pass"
+        old = {"tools/train.py": "import os\n", "src/dashboard/model.js": FILES["src/dashboard/bare.js"][0]}
+        assert lint(tree, right | old)[0] == 0, "right files and exempt ones pass"
         assert lint(tree, {"tools/typed.py": FILES["tools/typed.py"][0]})[0] == 1, "a type error alone fails"
         status, lines = lint(tree, {path: texts[0] for path, texts in FILES.items()})
         assert status == 1
