@@ -33,7 +33,7 @@ static void find_level(sk_node *node)
     const sk_status *system = &node->spaces.list[SK_SPACE_SYSTEM]->status;
     sk_level_reach(&node->members, node->spaces.cache.known.level);
     if (!system->last && !system->founding && !node->spaces.cache.known.version && !node->members.table.version)
-        sk_level_found(&node->members);
+        sk_level_found_if_all_are_empty(&node->members);
 }
 
 static bool is_command(const sk_access *access, sk_slice name)

@@ -1,6 +1,6 @@
 # all: builds release 0.3.0
 # needs: release
-"""Rules that release 0.3.0 has made give the same entries and messages after an upgrade, at level 3 and at level 4.
+"""Rules that release 0.3.0 has made give the same entries and messages after an upgrade, at level 3 and at the newest.
 SKEIN_OTHER names a skeind of that release.
 """
 import os
@@ -8,7 +8,7 @@ import signal
 
 from harness import SKEIND, check, expect, run, wait_for
 from nodes import Nodes, fields
-from upgrade import build_release
+from upgrade import LEVEL, build_release
 
 RELEASE = "4e512195aa8c3dad0b8bb7d397f4d44352d8b907"
 RULES = {"hot": "ABOVE 90 CLEAR 85 PUBLISH told/{room}", "cold": "BELOW 20 TO cold", "mean": "WINDOW 3000 EVERY 1000 AGGREGATION avg ABOVE 60 TO mean",
@@ -36,7 +36,7 @@ def story(old, program, level, is_whole):
         wait_for("it is firing, and has said so", lambda: entries(node)["told"], 60)
         node.end(1, signal.SIGTERM)
         node.start(1, program=program)
-        if level == 5:
+        if level == LEVEL:
             node.call(1, "NODE", "LEVEL", "RAISE")
         feed(node, len(BEFORE), AFTER)
         wait_for("all entries are there", lambda: is_whole(entries(node)), 60)
@@ -53,7 +53,7 @@ def main():
         return all(len(found[stream]) >= count for stream, count in counts.items())
     wanted = story(old, old, 3, is_whole)
     check(all(len(entry) == 10 for entry in wanted["alarms"]), wanted)
-    for level in 3, 5:
+    for level in 3, LEVEL:
         expect(story(old, SKEIND, level, is_whole), wanted)
 
 

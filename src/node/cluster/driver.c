@@ -17,6 +17,7 @@
 #include "node/cluster/cluster.h"
 
 #include "node/catalogue/catalogue_machine.h"
+#include "node/members/level.h"
 
 // How long to wait before proposing a step again.
 static const sk_ns step_pause = 1 * SK_S;
@@ -210,6 +211,8 @@ static uint64_t first_history_max(sk_env *env)
 
 static bool drive(sk_cluster *cluster, const sk_catalogue *catalogue)
 {
+    // The founders may have restarted since their first election, and forgotten the level that they took then.
+    if (!sk_catalogue_by_id(catalogue, SK_SPACE_DEFAULT)) sk_level_found(cluster->members);
     bool asked = cluster->env->level > catalogue->level;
     if (asked) { // ahead of INIT, so that a new cluster is founded at its level
         sk_buffer what = {0};

@@ -84,11 +84,21 @@ void sk_level_reach(sk_members *members, unsigned level)
 
 void sk_level_found(sk_members *members)
 {
+    unsigned common = SK_LEVEL; // 0 if a peer has not been met
+    for (size_t i = 0; i < members->peer_count; i++) {
+        if (members->peers[i].feature_level < common) common = members->peers[i].feature_level;
+    }
+    // A pledge shows what all founders had in common before a restart.
+    sk_level_reach(members, common > members->pledge.level ? common : members->pledge.level);
+}
+
+void sk_level_found_if_all_are_empty(sk_members *members)
+{
     for (size_t i = 0; i < members->peer_count; i++) {
         const sk_peer *peer = &members->peers[i];
-        if (!peer->linked || peer->founded || peer->feature_level < SK_LEVEL) return;
+        if (!peer->linked || peer->founded) return;
     }
-    sk_level_reach(members, SK_LEVEL);
+    sk_level_found(members);
 }
 
 void sk_level_receive(sk_members *members, sk_peer *peer, sk_slice payload)
@@ -179,7 +189,7 @@ enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *wh
 
 enum sk_level_answer sk_level_admit(sk_members *members, unsigned level, char *why, size_t why_size)
 {
-    if (level <= SK_LEVEL_AUTOMATIC_MAX || level <= members->env->level)
+    if (level <= SK_LEVEL_AUTOMATIC_MAX || level <= members->pledge.level)
         return sk_level_need(members, level, why, why_size);
     if (sk_level_is_rising(members)) return SK_LEVEL_WAIT;
     (void)snprintf(why, why_size, "%s", SK_ERR_NEEDS_LEVEL_6);

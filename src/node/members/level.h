@@ -1,5 +1,5 @@
 // The cluster's level: what every member's program understands, now and from now on. It only rises, and only when
-// something needs it, so that until then a node can go back to its old program.
+// it is asked to, so that until then a node can go back to its old program.
 //
 //     all peers are linked and new enough --> pledge --> all pledges are on disk --> reached (env->level)
 //
@@ -29,8 +29,9 @@ enum sk_level_answer sk_level_admit(sk_members *members, unsigned level, char *w
 bool sk_level_is_rising(const sk_members *members); // sk_level_need would say WAIT
 
 void sk_level_reach(sk_members *members, unsigned level); // as the catalogue or a peer says
-// For a node that has no data. Takes this program's level if all peers are as new and as empty.
+// For a cluster that has no default space yet, and so no data. Takes the highest level that all its programs have.
 void sk_level_found(sk_members *members);
+void sk_level_found_if_all_are_empty(sk_members *members);    // for a node that has no data itself
 void sk_level_link(sk_members *members, const sk_peer *peer); // a link has come up
 void sk_level_receive(sk_members *members, sk_peer *peer, sk_slice payload);
 void sk_level_turn(sk_members *members);
