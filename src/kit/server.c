@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/words.h"
 #include "kit/advice.h"
+#include "kit/level_notice.h"
 #include "kit/terminal.h"
 #include "resp/errors.h"
 
@@ -41,6 +42,7 @@ void sk_server_init_cluster(sk_server *server, const sk_arguments *arguments, sk
 void sk_server_deinit(sk_server *server)
 {
     sk_remote_deinit(&server->remote);
+    sk_level_notice_end(server);
     sk_scratch_close(server->scratch);
 }
 
@@ -114,6 +116,7 @@ int sk_server_open(sk_server *server)
         else sk_server_send(server, "AUTH %s", sk_slice_text(server->password));
         sk_server_needed_reply(server);
     }
+    sk_level_notice_begin(server);
     if (server->local_reads) {
         sk_server_send(server, "READMODE local");
         sk_server_needed_reply(server);

@@ -32,6 +32,7 @@ typedef struct sk_server {
     sk_scratch *scratch;                 // owned; if set, it answers in place of `remote`
     const sk_resp_value *reply;          // to the last call, until the next; NULL: there is none
     const sk_resp_value *early;          // the next reply, if sk_server_await has read it
+    int level_before;                    // see level_notice.h; 0: not known
     bool in_doubt;                       // the last call was sent, and not answered
     int code;                            // 0, or the exit code for what went wrong
     char problem[SK_SERVER_PROBLEM_MAX]; // what that was, or else the last error reply
