@@ -13,4 +13,7 @@
 #define SK_PHRASE_STARTED          "msg=\"skeind starts\"" // in the log, on the line with the clients' address
 #define SK_PHRASE_ADVICE           "\nChoose:"             // in what skein-sim advise prints
 
+// In the reply of DEVICE CHECK, between a member's name and those of the set-points, which ", " separates.
+#define SK_PHRASE_NO_SET_POINT ": the device has no such set-point; it has "
+
 #endif

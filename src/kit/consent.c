@@ -16,10 +16,14 @@ bool sk_is_dry_run(const sk_arguments *arguments)
     return sk_cli_value(arguments, "--dry-run") != NULL;
 }
 
+bool sk_is_at_terminal(void)
+{
+    return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO);
+}
+
 bool sk_consent_is_needed(const sk_arguments *arguments)
 {
-    return !sk_cli_value(arguments, "--yes") && !sk_output_wants_json(arguments) && isatty(STDIN_FILENO) &&
-           isatty(STDOUT_FILENO) && isatty(STDERR_FILENO);
+    return !sk_cli_value(arguments, "--yes") && !sk_output_wants_json(arguments) && sk_is_at_terminal();
 }
 
 bool sk_consent_ask(const sk_arguments *arguments)
@@ -41,32 +45,44 @@ static const sk_resp_value *ask_if_possible(sk_server *server, const char *const
     return NULL;
 }
 
-static const char *way_back(sk_server *server)
+typedef struct outlook {
+    const char *sentence;
+    bool asks;
+} outlook;
+
+static outlook way_back(sk_server *server, const sk_arguments *arguments, const char *what)
 {
-    if (!sk_server_has_level(server, SK_LEVEL_5)) return server->code ? "" : " Below level 5 that cannot be undone.";
-    return " `skein undo` takes that back for a day, unless the room is needed.";
+    if (!what || sk_is_dry_run(arguments)) return (outlook){"", false};
+    if (sk_server_has_level(server, SK_LEVEL_5))
+        return (outlook){" `skein undo` takes that back for a day, unless the room is needed.", false};
+    return (outlook){server->code ? "" : " Below level 5 that cannot be undone.", true};
 }
 
-static bool consents(const sk_arguments *arguments, const char *what, const char *outlook, json_t *figures, int *code)
+static bool consents(const sk_arguments *arguments, const char *what, outlook after, json_t *figures, int *code)
 {
     bool is_dry = sk_is_dry_run(arguments);
     if (is_dry && sk_output_wants_json(arguments)) sk_output_json(figures);
     else if (is_dry) printf(SK_WOULD_DELETE "%s\n", what ? what : SK_NOTHING);
-    else if (what) fprintf(stderr, "skein %s: this deletes %s.%s\n", arguments->verb->name, what, outlook);
+    else if (what) fprintf(stderr, "skein %s: this deletes %s.%s\n", arguments->verb->name, what, after.sentence);
     json_decref(figures);
-    *code = is_dry || !what || sk_consent_ask(arguments) ? SK_EXIT_OK : SK_EXIT_FAILED;
+    *code = is_dry || !what || !after.asks || sk_consent_ask(arguments) ? SK_EXIT_OK : SK_EXIT_FAILED;
     return !is_dry && !*code;
 }
 
 bool sk_consent_to_delete(sk_server *server, const sk_arguments *arguments, const char *what, json_t *figures,
                           int *code)
 {
-    return consents(arguments, what, what && !sk_is_dry_run(arguments) ? way_back(server) : "", figures, code);
+    return consents(arguments, what, (outlook){way_back(server, arguments, what).sentence, true}, figures, code);
+}
+
+bool sk_consent_to_trash(sk_server *server, const sk_arguments *arguments, const char *what, json_t *figures, int *code)
+{
+    return consents(arguments, what, way_back(server, arguments, what), figures, code);
 }
 
 bool sk_consent_to_lose(const sk_arguments *arguments, const char *what, json_t *figures, int *code)
 {
-    return consents(arguments, what, " That cannot be undone.", figures, code);
+    return consents(arguments, what, (outlook){" That cannot be undone.", true}, figures, code);
 }
 
 bool sk_consent_to_policy(sk_server *server, const sk_arguments *arguments, size_t argc, const sk_slice *argv,
@@ -84,7 +100,7 @@ bool sk_consent_to_policy(sk_server *server, const sk_arguments *arguments, size
         snprintf(what, sizeof what, "%s%lld raw samples", is_exact ? "" : "up to ", sk_ask_number(figures, "samples"));
     if (buckets) size += snprintf(what + size, sizeof what - (size_t)size, " and up to %lld buckets", buckets);
     (void)snprintf(what + size, sizeof what - (size_t)size, " of %lld series", series);
-    return sk_consent_to_delete(server, arguments, series ? what : NULL, figures, code);
+    return sk_consent_to_trash(server, arguments, series ? what : NULL, figures, code);
 }
 
 // An empty trash needs no mark, which would raise an older cluster's level.

@@ -143,7 +143,6 @@ static const struct series_words {
     {"series", "list plot set", 2, 1, 1, KEY_OR_MATCH},
     {"series", "downsample delete", 2, 1, 1, WHOLE_KEY},
     {"series", "export retire", 2, 1, INT_MAX, KEY_OR_MATCH},
-    {"series", "import", 3, 1, 1, WHOLE_KEY},
     {"series", "query", 2, 1, 1, PROMQL},
     {"rule", "add", 3, 2, 2, PROMQL},
 };
@@ -238,6 +237,11 @@ static char *promql_for(const char *word, sk_arena *arena)
 const char *sk_spelling_as_key(const sk_arguments *arguments, char *word, sk_arena *arena)
 {
     return key_for(arguments, word, KEY_OR_MATCH, arena);
+}
+
+const char *sk_spelling_as_whole_key(const sk_arguments *arguments, char *word, sk_arena *arena)
+{
+    return key_for(arguments, word, WHOLE_KEY, arena);
 }
 
 const char *sk_spelling_as_result(const char *word, sk_arena *arena)

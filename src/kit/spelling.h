@@ -21,6 +21,9 @@ bool sk_spelling_find(sk_buffer *out, const sk_arguments *arguments, sk_slice se
 const char *sk_spelling_as_key(const sk_arguments *arguments, char *word, sk_arena *arena);
 const char *sk_spelling_as_result(const char *word, sk_arena *arena);
 
+// The key for a series that may be new, and so has no labels but those of the word.
+const char *sk_spelling_as_whole_key(const sk_arguments *arguments, char *word, sk_arena *arena);
+
 // Respells those words of a command line that name series; the new words live in the arena. A key may really have
 // quotes, so if the arguments have a node, it is asked which of the possible keys exists.
 void sk_spelling_apply(sk_arguments *arguments, sk_arena *arena);

@@ -143,6 +143,13 @@ def both_spellings(shell):
     for odd, given in ('v{a="1"}', """'v{{a="1"}}'"""), ("v{b=1,a=2}", """'v{{b="1",a="2"}}'"""):
         shell.nodes.call(1, "TS.ADD", odd, 1, 1)
         expect(json.loads(shell.output(f"series export {given} --json"))["key"], odd)
+    # Each column goes on with the series that it has.
+    columns = {'air_old{r="1"}': 2, 'air_both{r="1"}': 1, "air_both{r=1}": 2}
+    shell.nodes.pipeline(1, [("TS.ADD", column, 1, 1) for column in columns])
+    Path(shell.nodes.path("wide.csv")).write_text("time,old,both,new\n2024-03-14T09:30:00Z,1,2,3\n")
+    for flags in "--dry-run --addr {dead}", "":
+        shell.output("""series import 'air{{r="1"}}' wide.csv """ + flags)
+    expect({one.decode(): len(shell.nodes.call(1, "TS.RANGE", one, "-", "+")) for one in shell.nodes.call(1, "KEYS", "air_*")}, columns | {"air_new{r=1}": 1})
     # The README's selector lacks the label that the site's link adds.
     short, whole = """'w{{device="f"}}'""", """'w{{topic="state",device="f"}}'"""
     shell.output(f"series import {whole} in.csv")
@@ -201,10 +208,13 @@ def advice(shell):
 
 
 def one_way(shell):
-    done = shell.run("backup list")
-    check(done.returncode == 64 and "./list" in done.stderr and not os.path.exists(shell.nodes.path("list")), done)
-    shell.output("backup ./list")
-    check(os.path.getsize(shell.nodes.path("list")), "./list")
+    screen, terminal = os.openpty()
+    done = subprocess.run(shell.words("backup list --addr {dead}"), cwd=shell.nodes.folder, stdin=terminal, stdout=terminal, stderr=terminal, timeout=120)
+    check(done.returncode == 64 and os.read(screen, 4096), done)
+    for name in "list", "./list":
+        done = shell.run(f"backup {name}")
+        expect((done.returncode, "lists none" in done.stderr), (0, name == "list"))
+        os.remove(shell.nodes.path("list"))
     overview = shell.output("help")
     for verb in "bridge", "float":
         check(f"skein {verb} " not in overview and "skein connector add" in shell.output(f"help {verb}"), verb)

@@ -165,7 +165,12 @@ def on_one_machine():
         for words in ("desire", "drive"), ("all", "place", "hall", "desire"):
             said = site.skein("device", *words, '{"limt":1,"mute":10}', code=1)
             check("limt: the device has no such set-point; it has late, limit, mute" in said and "10 is outside 0..9" in said, said)
-        expect(site.skein("device", "desire", "drive", '{"limit":1010,"mute":1,"late":1,"note":1}', "--unchecked"), "1\n")
+        for patch in '{"limt":1}', '{"Mute":1,"note":1}', '{"mute":10,"note":1}':
+            site.skein("device", "desire", "drive", patch, code=1)
+        expect(site.skein("device", "desire", "drive", '{"limt":1}', "--unchecked"), "1\n")
+        said = site.skein("device", "desire", "drive", '{"late":1,"date":1,"mute_reason":1}')
+        expect(said.count("taken as a note"), 2)
+        site.skein("device", "desire", "drive", '{"limit":1010,"mute":1,"note":1}')
         wait_order(site, "drive", "mute", "delivered")
         wait_order(site, "drive", "late", "expired")
         wait_for("the watchdog is fed", lambda: sum(one.address == 10 for one in drive.writes()) >= 4, 90)

@@ -46,8 +46,8 @@ def settings(site):
     before = site.call(1, "TS.RANGE", "meter", "-", "+")
     slip = "series", "downsample", "meter", "raw", "6m"
     expect(say(site, *slip, "--dry-run"), f"this would delete {SAMPLES - 1} raw samples of 1 series\n")
-    expect((at_terminal(site, b"\n", *slip), count(site, "meter")), (1, SAMPLES))
-    expect((at_terminal(site, b"y\n", *slip), count(site, "meter")), (0, 1))
+    expect((at_terminal(site, b"\n", "series", "remove", "meter"), count(site, "meter")), (1, SAMPLES))
+    expect((at_terminal(site, b"n\n", *slip), count(site, "meter")), (0, 1))  # it is not asked, since undo can help
     for number in 1, 2, 3:
         wait_for("it has files", lambda: fields(site.call(number, "SPACE", "INFO", "default"))["history_file_bytes"])
         snapshot(site, number)
@@ -83,14 +83,16 @@ def lower_memory(site):
 
 def site_file(site):
     path = site.path(1, "site.txt")
-    for slip in "space alter default option history-max 100kb", "link add m series meter retention 6m", "series downsample meter raw 6m":
+    for slip in ("space alter default option memory-max 128", "space alter default option history-max 100kb", "link add m series meter retention 6m",
+                 "series downsample meter raw 6m"):
         with open(path, "w") as file:
             file.write(f"skein link add harmless series harmless\nskein {slip}\n")
         done = subprocess.run([SKEIN, "site", "apply", path, "--dry-run", "--addr", site.address(1)], capture_output=True, text=True, timeout=120)
         check("line 2: this would delete" in done.stderr and done.stderr.count("\n") == 1, f"{slip}: {done.stderr}")
-        expect((at_terminal(site, b"\n", "site", "apply", path), count(site, "meter")), (1, SAMPLES))
+        if "memory-max" in slip:
+            expect((at_terminal(site, b"\n", "site", "apply", path), count(site, "meter")), (1, SAMPLES))
         check("harmless" not in say(site, "link", "list"), "no line is applied before the answer")
-    expect((at_terminal(site, b"y\n", "site", "apply", path), count(site, "meter")), (0, 1))
+    expect((at_terminal(site, b"n\n", "site", "apply", path), count(site, "meter")), (0, 1))
     say(site, "undo")
     expect(count(site, "meter"), SAMPLES)
 
@@ -128,7 +130,7 @@ def selectors(site):
         expect(json.loads(say(site, "series", "remove", word, "--dry-run", "--json"))["series"], found)
     for word, code in ("", 64), ("{}", 64), ('air{room=~"h.*"}', 64), ("air{room", 64), ("air{} + 1", 64), ('{room!="x"}', 1), ("Air", 1):
         say(site, "series", "remove", word, code=code)
-    say(site, "series", "remove", "far:hall")
+    expect(at_terminal(site, b"y\n", "series", "remove", "far:hall"), 0)
     say(site, "series", "remove", "air")
     say(site, "undo", "far:1")
     expect(site.call(1, "TS.QUERYINDEX", "__name__=air"), [b"far:hall"])

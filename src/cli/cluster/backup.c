@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "cli/cluster/restore.h"
 #include "kit/backup.h"
+#include "kit/consent.h"
 #include "kit/new_file.h"
 #include "kit/output.h"
 #include "tools/playground/playground.h"
@@ -55,10 +56,12 @@ static int run_backup(const sk_arguments *arguments)
     if (without) choice.without = sk_slice_text(without);
     struct stat facts;
     if (arguments->count != 1) return sk_cli_usage(arguments->verb, "one file name is wanted");
-    if (!strcmp(arguments->list[0], "list"))
-        return sk_cli_usage(arguments->verb,
-                            "it makes a backup, and lists none. For scheduled ones, see skein connector list; to look "
-                            "into a file, skein restore FILE --check. For a file of this name, say ./list");
+    if (!strcmp(arguments->list[0], "list")) { // a person wants a listing, but a script means the file
+        const char *advice = "it makes a backup, and lists none. For scheduled ones, see skein connector list; to look "
+                             "into a file, skein restore FILE --check. For a file of this name, say ./list";
+        if (sk_is_at_terminal()) return sk_cli_usage(arguments->verb, "%s", advice);
+        fprintf(stderr, "skein backup: %s\n", advice);
+    }
     if (!lstat(arguments->list[0], &facts) && !S_ISREG(facts.st_mode))
         return sk_cli_usage(arguments->verb, "'%s' is not a regular file", arguments->list[0]);
     sk_server node;

@@ -72,6 +72,8 @@ bool sk_consent_to_bounds(sk_server *server, const sk_arguments *arguments, int 
                        sk_view_bytes(part, sizeof part, going), sk_view_bytes(whole, sizeof whole, history));
     json_t *figures = json_pack("{s:I, s:I, s:I}", "bytes", (json_int_t)going, "of", (json_int_t)history, "evicted",
                                 (json_int_t)evicted);
+    if (!changes_memory) return sk_consent_to_trash(server, arguments, going ? what : NULL, figures, code);
+    // The trash needs memory too, so it may not last.
     if (!evicted) return sk_consent_to_delete(server, arguments, going ? what : NULL, figures, code);
     size_t used = strlen(what);
     (void)snprintf(what + used, sizeof what - used, "%sup to %s of the space's %s of keys", going ? ", and " : "",

@@ -1,8 +1,11 @@
 // orders, release and discard; and the check before desire (docs/manual/orders.md).
 #include <stdio.h>
+#include "base/phrases.h"
+#include "base/text.h"
 #include "cli/device/print.h"
 #include "cli/device/words.h"
 #include "kit/output.h"
+#include "kit/suggest.h"
 
 static json_t *text_of(const sk_resp_value *map, const char *name)
 {
@@ -82,6 +85,32 @@ int sk_device_run_release(sk_device_session *session)
     return 0;
 }
 
+// Whether a member's name is nearly that of a set-point which the patch leaves out. `speed_reason` is no slip for `speed`.
+static bool is_misspelt(const char *name, sk_slice points, const json_t *patch)
+{
+    enum { SIZES_APART_MAX = 2 };
+    sk_suggestion meant = {.typed = name};
+    for (sk_slice point; sk_text_next(&points, ',', &point);) {
+        point = sk_text_trim(point);
+        bool is_as_long = point.size <= strlen(name) + SIZES_APART_MAX && strlen(name) <= point.size + SIZES_APART_MAX;
+        if (is_as_long && !json_object_getn(patch, (const char *)point.data, point.size))
+            sk_suggestion_offer(&meant, point);
+    }
+    return meant.best.size;
+}
+
+// Scripts keep members such as "ordered_by" beside their orders, and those must not keep a pump from stopping.
+static bool is_about_note(sk_slice fault, json_t *patch)
+{
+    for (void *member = json_object_iter(patch); member; member = json_object_iter_next(patch, member)) {
+        const char *name = json_object_iter_key(member);
+        sk_slice rest = fault;
+        if (sk_text_take(&rest, name) && sk_text_take(&rest, SK_PHRASE_NO_SET_POINT))
+            return sk_slice_equal(rest, sk_slice_text("none")) || !is_misspelt(name, rest, patch);
+    }
+    return false;
+}
+
 // Any error is left to DEVICE DESIRE: an older node lacks this command, and a user may lack the right to it.
 int sk_device_check_patch(sk_device_session *session, const char *id, const char *patch)
 {
@@ -89,8 +118,16 @@ int sk_device_check_patch(sk_device_session *session, const char *id, const char
     sk_server_send(&session->server, "DEVICE CHECK %s %s", sk_slice_text(id), sk_slice_text(patch));
     const sk_resp_value *faults = sk_server_reply(&session->server);
     if (faults->type != SK_RESP_ARRAY || !faults->count) return 0;
-    for (const sk_resp_value *one = faults->items; one < faults->items + faults->count; one++)
-        fprintf(stderr, "skein device: %s: %.*s\n", id, (int)one->text.size, (const char *)one->text.data);
+    json_t *members = json_loads(patch, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
+    bool is_refused = false;
+    for (const sk_resp_value *one = faults->items; one < faults->items + faults->count; one++) {
+        bool is_note = is_about_note(one->text, members);
+        fprintf(stderr, "skein device: %s: %.*s%s\n", id, (int)one->text.size, (const char *)one->text.data,
+                is_note ? " (taken as a note, which orders nothing)" : "");
+        is_refused |= !is_note;
+    }
+    json_decref(members);
+    if (!is_refused) return 0;
     fputs("skein device: nothing was desired; --unchecked stores the patch as it is\n", stderr);
     return SK_EXIT_FAILED;
 }

@@ -48,7 +48,10 @@ bool sk_device_removal_begin(sk_device_session *session, const json_t *ids, int 
     bool is_worth_saying =
         sk_is_dry_run(arguments) ? count > 0 : (count > 1 || keys.count) && sk_consent_is_needed(arguments);
     json_t *figures = json_pack("{s:o, s:I}", "devices", json_deep_copy(ids), "series", (json_int_t)keys.count);
-    if (!sk_consent_to_delete(&session->server, arguments, is_worth_saying ? what : NULL, figures, code)) return false;
+    const char *said = is_worth_saying ? what : NULL;
+    if (keys.count ? !sk_consent_to_delete(&session->server, arguments, said, figures, code)
+                   : !sk_consent_to_trash(&session->server, arguments, said, figures, code))
+        return false;
     if (keys.count) *code = require_trash(&session->server);
     else sk_consent_begin_removal(&session->server);
     return !*code;

@@ -274,7 +274,7 @@ static int run_without_complaints(const sk_arguments *site, const sk_word_list *
 }
 
 bool sk_setting_would_delete(const sk_arguments *site, const sk_site_setting *present, const sk_site_setting *wanted,
-                             sk_buffer *said)
+                             sk_buffer *said, bool *changes_memory)
 {
     sk_word_list line = {.arena = wanted->line.arena};
     if (sk_setting_is_met(present, wanted)) return false;
@@ -290,7 +290,10 @@ bool sk_setting_would_delete(const sk_arguments *site, const sk_site_setting *pr
     sk_buffer_clear(said);
     if (!line.count || run_without_complaints(site, &line, said)) return false;
     sk_slice what = sk_buffer_slice(said);
-    return sk_text_take(&what, SK_WOULD_DELETE) && !sk_slice_equal(what, sk_slice_text(SK_NOTHING));
+    if (!sk_text_take(&what, SK_WOULD_DELETE) || sk_slice_equal(what, sk_slice_text(SK_NOTHING))) return false;
+    for (size_t i = 0; i < line.count; i++)
+        *changes_memory |= sk_text_is_among(sk_slice_text(line.list[i]), "memory-max memory-policy");
+    return true;
 }
 
 int sk_setting_remove(const sk_arguments *site, const sk_site_setting *present)

@@ -29,7 +29,8 @@ int sk_setting_make(const sk_arguments *site, const sk_site_setting *present, co
                     sk_buffer *password);
 int sk_setting_remove(const sk_arguments *site, const sk_site_setting *present);
 // Whether making it would delete data. `said` then has its verb's sentence on how much. It changes nothing.
+// `*changes_memory` is set if it does so with another memory-max or memory-policy.
 bool sk_setting_would_delete(const sk_arguments *site, const sk_site_setting *present, const sk_site_setting *wanted,
-                             sk_buffer *said);
+                             sk_buffer *said, bool *changes_memory);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/level.h"
 #include "kit/action.h"
 #include "kit/shell_lines.h"
 #include "cli/site/setting.h"
@@ -11,6 +12,7 @@
 #include "client/text_file.h"
 #include "kit/ask.h"
 #include "kit/consent.h"
+#include "kit/optional.h"
 #include "kit/output.h"
 
 enum { FILE_SIZE_MAX = 16 << 20, SETTINGS_MAX = 4096 };
@@ -263,17 +265,19 @@ static int turn_of(const application *job, const sk_site_setting *setting)
 static bool consents(const application *job)
 {
     if (!job->is_dry && !sk_consent_is_needed(job->arguments)) return true;
-    bool deletes = false;
+    bool deletes = false, changes_memory = false;
     sk_buffer said = {0};
     for (size_t i = 0; i < job->wanted.count; i++) {
         const sk_site_setting *one = setting_at(&job->wanted, i);
-        if (!sk_setting_would_delete(job->arguments, find(&job->present, one), one, &said)) continue;
+        if (!sk_setting_would_delete(job->arguments, find(&job->present, one), one, &said, &changes_memory)) continue;
         fprintf(stderr, "skein site: %s, line %zu: %.*s\n", job->path, one->number, (int)said.size,
                 (const char *)said.data);
         deletes = true;
     }
     sk_buffer_deinit(&said);
-    return !deletes || job->is_dry || sk_consent_ask(job->arguments);
+    if (!deletes || job->is_dry) return true;
+    bool can_undo = !changes_memory && sk_server_has_level(job->server, SK_LEVEL_5);
+    return can_undo || sk_consent_ask(job->arguments);
 }
 
 static int change_site(application *job)

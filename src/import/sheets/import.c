@@ -12,6 +12,7 @@
 #include "import/sheets/times.h"
 #include "import/sheets/values.h"
 #include "client/text_file.h"
+#include "kit/spelling.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/text.h"
 
@@ -21,7 +22,7 @@ enum { ROWS_OF_A_PATTERN = 10 }; // after so many, a column has shown how long i
 typedef struct target {
     sk_buffer key, batch;
     size_t count; // in the batch
-    bool is_history;
+    bool is_history, labels_in_key;
     uint64_t before;
     size_t cell_size_min; // 0: it has had no number
     sk_series_tally tally;
@@ -35,6 +36,7 @@ typedef struct stamp {
 typedef struct import {
     sk_series_session *session;
     sk_slice key, text;
+    sk_slice typed_key; // with the quotes that `key` has lost
     sk_sheet_hints hints;
     bool labels_in_key, is_dry;
     size_t pending, rows, rows_in_all;
@@ -101,7 +103,7 @@ static int ingest_history(import *job, target *to, const sk_resp_value **reply)
         return sk_series_refused(sk_buffer_slice(&to->key), *reply);
     job->history_ms = 0;
     sk_buffer head = {0}; // of the same size
-    sk_batch_begin(&head, &(sk_batch_head){.labels_in_key = job->labels_in_key});
+    sk_batch_begin(&head, &(sk_batch_head){.labels_in_key = to->labels_in_key});
     memcpy(to->batch.data, head.data, head.size);
     sk_buffer_deinit(&head);
     return ingest(job, to, reply);
@@ -133,7 +135,7 @@ static int take_sample(import *job, target *to, sk_sample sample)
     int code = is_history != to->is_history ? send_batch(job, to) : 0;
     if (code) return code;
     if (!to->count++)
-        sk_batch_begin(&to->batch, &(sk_batch_head){.labels_in_key = job->labels_in_key, .is_history = is_history});
+        sk_batch_begin(&to->batch, &(sk_batch_head){.labels_in_key = to->labels_in_key, .is_history = is_history});
     sk_batch_add(&to->batch, to->before, sample);
     to->before = sample.time;
     to->is_history = is_history;
@@ -199,8 +201,40 @@ static void name_targets(import *job, const sk_csv_row *row)
 {
     for (size_t i = 0; i < job->sheet.width; i++) {
         sk_buffer_clear(&job->targets[i].key);
+        job->targets[i].labels_in_key = job->labels_in_key;
         if (job->sheet.columns[i].mark) sk_sheet_key(&job->sheet, job->key, i, row, &job->targets[i].key);
     }
+}
+
+// A key that the user may not read counts as absent.
+static bool exists(sk_server *server, const sk_buffer *key)
+{
+    if (server->code) return false;
+    if (!sk_server_call(server, 2, (sk_slice[]){sk_slice_text("EXISTS"), sk_buffer_slice(key)}))
+        return server->reply->integer;
+    if (server->code == SK_EXIT_NO_PERMISSION) server->code = 0;
+    return false;
+}
+
+// Release 0.4.0 kept the quotes of air{room="hall"} in each column's key. A column goes on with such a series, unless
+// it has one without quotes too.
+static int keep_quoted_targets(import *job, const sk_csv_row *row)
+{
+    sk_server *server = &job->session->server;
+    if (sk_slice_equal(job->key, job->typed_key)) return 0;
+    sk_buffer quoted = {0};
+    for (size_t i = 0; i < job->sheet.width; i++) {
+        target *to = &job->targets[i];
+        if (!job->sheet.columns[i].mark) continue;
+        sk_buffer_clear(&quoted);
+        sk_sheet_key(&job->sheet, job->typed_key, i, row, &quoted);
+        if (!exists(server, &quoted) || exists(server, &to->key)) continue;
+        sk_buffer_clear(&to->key);
+        sk_buffer_append_slice(&to->key, sk_buffer_slice(&quoted));
+        to->labels_in_key = sk_key_has_labels(job->typed_key);
+    }
+    sk_buffer_deinit(&quoted);
+    return job->is_dry ? 0 : sk_server_complain(server); // a dry run needs no node
 }
 
 static int compare_stamps(const void *left, const void *right)
@@ -281,8 +315,11 @@ static int take_table(import *job)
     if (!job->hints.has_zone) sk_zone_set(*sheet->zone ? sheet->zone : "UTC");
     sk_sheet_rows_init(&rows, sheet);
     while (!code && sk_sheet_rows_next(&rows)) {
-        if (rows.begins_source) code = end_source(job, code);
-        if (rows.begins_source) name_targets(job, &sheet->row);
+        if (rows.begins_source) {
+            code = end_source(job, code);
+            name_targets(job, &sheet->row);
+            if (!code) code = keep_quoted_targets(job, &sheet->row);
+        }
         if (!code) code = take_row(job, &sheet->row, rows.names_none);
     }
     sk_sheet_rows_deinit(&rows);
@@ -325,9 +362,11 @@ static int import_file(import *job, sk_buffer *text)
 int sk_series_import_csv(sk_series_session *session)
 {
     sk_buffer text = {0};
+    sk_arena arena = {0};
     import *job = sk_alloc_zeroed(sizeof *job);
     job->session = session;
-    job->key = sk_slice_text(session->arguments->list[1]);
+    job->typed_key = sk_slice_text(session->arguments->list[1]);
+    job->key = sk_slice_text(sk_spelling_as_whole_key(session->arguments, session->arguments->list[1], &arena));
     job->labels_in_key = sk_key_has_labels(job->key);
     job->is_dry = sk_cli_value(session->arguments, "--dry-run");
     job->report.path = session->arguments->list[2];
@@ -338,6 +377,7 @@ int sk_series_import_csv(sk_series_session *session)
     }
     sk_buffer_deinit(&job->stamps);
     sk_free(job);
+    sk_arena_deinit(&arena);
     sk_buffer_deinit(&text);
     return code;
 }

@@ -1,5 +1,6 @@
 // DEVICE ORDERS, DEVICE CHECK and DEVICE RELEASE (docs/manual/orders.md).
 #include "base/json_read.h"
+#include "base/phrases.h"
 #include "redis/arguments.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
@@ -123,7 +124,7 @@ static bool find_fault(const sk_keyspace *keyspace, sk_slice id, sk_slice name, 
         sk_orders_are_of_switches(keyspace, id))
         return false;
     if (!sk_order_get(keyspace, id, sk_buffer_slice(out), &order)) {
-        sk_buffer_append_text(out, ": the device has no such set-point; it has ");
+        sk_buffer_append_text(out, SK_PHRASE_NO_SET_POINT);
         append_names(keyspace, id, out);
         return true;
     }
