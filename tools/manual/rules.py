@@ -13,7 +13,7 @@ RULES = ["link", "anchor", "index", "date", "hash", "seed", "generated"]
 INDEXES = ["docs/README.md", "docs/programming/README.md", "docs/internals/README.md"]
 
 # Where an upgrade step may name the commit of a release.
-UPGRADE_PAGES = {"CHANGELOG.md", "docs/manual/upgrading.md"}
+UPGRADE_PAGES = {"CHANGELOG.md", "docs/manual/upgrading.md", "docs/reference/older-releases.md"}
 MONTH = "January|February|March|April|May|June|July|August|September|October|November|December"
 DIARY = {
     "date": re.compile(rf"\b20\d\d-\d\d-\d\d(?!\d)|\b(?:{MONTH})(?: \d\d?,)? 20\d\d\b"),
