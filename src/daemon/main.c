@@ -125,8 +125,7 @@ static int open_directory(daemon_state *daemon, bool threaded)
     if (error) return complain(status_of(error), daemon->problem);
     daemon->interface = sk_host_disk_interface(daemon->disk);
     if (sk_restore_is_unfinished(daemon->interface))
-        return complain(SK_EXIT_CONFIG,
-                        "dir: a restore was interrupted: repeat it (skein recover leaves its backup in lost/)");
+        return complain(SK_EXIT_CONFIG, "dir: a restore was interrupted, or a recovery: repeat it");
     if (threaded) sk_host_disk_before(daemon->disk, before_completions, daemon->host);
     return 0;
 }

@@ -37,6 +37,7 @@ typedef struct sk_options {
     bool check, force;           // for restore and recover
     bool rehearse, if_gone;      // for restore
     bool served;                 // `backup` is only a name: skein serves it on standard input (client/backup_file.h)
+    bool for_setup;              // for restore and recover (daemon/recover.h)
     sk_settings settings;
 } sk_options;
 

@@ -14,6 +14,7 @@
 #include "client/key_file.h"
 #include "client/passphrase.h"
 #include "client/remote.h"
+#include "client/text_file.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"
@@ -30,7 +31,8 @@
 #include "store/history_format.h"
 #include "tls/pki.h"
 
-#define MARKER "restoring"
+#define MARKER      "restoring"
+#define MARKER_DONE "recovered"
 
 // What belongs to one cluster. Certificates and the audit log stay.
 static const char *const cluster_files[] = {"identity", "identity.copy", "boot", "stopped",        "began",
@@ -46,7 +48,9 @@ typedef struct recovery {
     sk_restore restore;
     sk_backup_file file; // open once the restore has it
     char old_files[48];  // where they go, in the directory
-    sk_buffer text;      // for standard output
+    char own_backup[64]; // a recovery's, in the directory; empty for a restore
+    bool keeps_authority;
+    sk_buffer text; // for standard output
 } recovery;
 
 #define FAIL(status, format, ...) (fprintf(stderr, "skeind: " format "\n", __VA_ARGS__), (status))
@@ -55,13 +59,23 @@ static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
 {
     *job = (recovery){.options = options, .log = log, .restore = {.only = options->space, .mark = sk_random_u64() | 1}};
     job->restore.amend = sk_restore_hold_orders;
+    job->restore.is_brief = options->for_setup && options->verb == SK_VERB_RESTORE;
     job->restore.is_rehearsal = options->rehearse;
     sk_random_bytes(job->restore.cluster.bytes, SK_CLUSTER_ID_SIZE);
     snprintf(job->old_files, sizeof job->old_files, "lost/cluster-%" PRIu64, sk_clock_wall_us() / 1000);
 }
 
+static void print_facts(const recovery *job)
+{
+    char cluster[SK_CLUSTER_TEXT_MAX];
+    sk_found_format(&job->restore.old_cluster, cluster);
+    printf("node = %u\nold-cluster = %s\n%s\n", job->restore.node, cluster,
+           job->keeps_authority ? "keeps-authority = yes\n" : "");
+}
+
 static int end(recovery *job, int status)
 {
+    if (job->options->for_setup) print_facts(job);
     if (job->text.size) fwrite(job->text.data, 1, job->text.size, stdout);
     sk_buffer_deinit(&job->text);
     if (job->restore.file) close(job->file.descriptor);
@@ -126,13 +140,44 @@ static void link_history(recovery *job, const char *copy)
     closedir(listing);
 }
 
+// The marker appears whole, and only when the backup that it names is durable. False: see errno.
+static bool write_marker(const recovery *job)
+{
+    size_t size = strlen(job->own_backup);
+    int file = openat(job->directory, MARKER ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (file < 0) return false;
+    errno = ENOSPC; // a short write sets none
+    bool is_written = write(file, job->own_backup, size) == (ssize_t)size && (!size || !syncfs(file));
+    return !close(file) && is_written && !renameat(job->directory, MARKER ".new", job->directory, MARKER) &&
+           !fsync(job->directory);
+}
+
+// False: it is a restore's, or that of a release which wrote no name.
+static bool read_marker(recovery *job)
+{
+    char path[PATH_MAX];
+    sk_buffer name = {0};
+    snprintf(path, sizeof path, "%s/" MARKER, job->options->settings.dir);
+    bool has_name = !sk_text_file_read(path, PATH_MAX, &name) && name.size && name.size < sizeof job->own_backup;
+    if (has_name) memcpy(job->own_backup, name.data, name.size + 1);
+    sk_buffer_deinit(&name);
+    return has_name;
+}
+
+static int remove_marker(const recovery *job)
+{
+    if (job->options->for_setup && *job->own_backup)
+        return renameat(job->directory, MARKER, job->directory, MARKER_DONE);
+    (void)unlinkat(job->directory, MARKER_DONE, 0);
+    return unlinkat(job->directory, MARKER, 0);
+}
+
 // False: see errno.
 static bool clear_directory(recovery *job)
 {
     bool keeps_history = job->restore.has_stubs;
     if (keeps_history) (void)mkdirat(job->directory, SK_HISTORY_FOLDER, 0700); // it may be lost altogether
-    int marker = openat(job->directory, MARKER, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (marker < 0 || close(marker) || fsync(job->directory)) return false;
+    if (!write_marker(job)) return false;
     if (!holds_cluster(job)) return true;
     (void)mkdirat(job->directory, "lost", 0700);
     if (mkdirat(job->directory, job->old_files, 0700)) return false;
@@ -194,9 +239,11 @@ static int check_backup(recovery *job, const char *path)
     if (gmtime_r(&(time_t){(time_t)(restore->taken_ms / 1000)}, &parts))
         strftime(when, sizeof when, "%F %T UTC", &parts);
     if (!error) {
-        sk_buffer_printf(&job->text, "Node %u of cluster %s, at %s:\n", restore->node, cluster, when);
+        if (restore->is_brief) sk_buffer_printf(&job->text, "The backup is from %s.\n", when);
+        else sk_buffer_printf(&job->text, "Node %u of cluster %s, at %s:\n", restore->node, cluster, when);
         sk_buffer_append_slice(&job->text, sk_buffer_slice(&table));
-        if (job->file.authority_key.size) sk_buffer_append_text(&job->text, "  and the certificate authority\n");
+        if (job->file.authority_key.size && !restore->is_brief)
+            sk_buffer_append_text(&job->text, "  and the certificate authority\n");
     }
     sk_buffer_deinit(&table);
     if (job->file.why) return FAIL(SK_EXIT_FAILED, "%s: %s", path, job->file.why);
@@ -238,6 +285,8 @@ static int restore_authority(recovery *job)
               sk_pki_issue(dir, &node, dir, &problem);
     sk_buffer_deinit(&hosts);
     if (!ok) return FAIL(SK_EXIT_FAILED, "the data is restored, but not the authority: %s", problem.text);
+    job->keeps_authority = kept;
+    if (job->restore.is_brief) return 0;
     sk_buffer_printf(&job->text, "%s %s, and has a new certificate for this node.\n", dir,
                      kept ? "keeps its own authority" : "has the backup's authority");
     return 0;
@@ -276,7 +325,7 @@ static int found_cluster(recovery *job, const char *path, const char *event)
     const char *dir = job->options->settings.dir;
     job->restore.disk = &job->disk;
     int error = 0;
-    if (!clear_directory(job) || (error = sk_restore_run(&job->restore)) || unlinkat(job->directory, MARKER, 0) ||
+    if (!clear_directory(job) || (error = sk_restore_run(&job->restore)) || remove_marker(job) ||
         fsync(job->directory)) {
         if (job->file.why)
             return FAIL(SK_EXIT_FAILED, "%s: %s. When that is mended, repeat the restore", path, job->file.why);
@@ -284,15 +333,16 @@ static int found_cluster(recovery *job, const char *path, const char *event)
                     error ? sk_error_text(error) : strerror(errno), path, dir);
     }
     record_event(job, event);
-    sk_buffer_printf(
-        &job->text,
-        "%s is now node %u of a NEW cluster of one. Nodes of the old cluster cannot link to it.\n"
-        "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
-        "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
-        dir, job->restore.node);
+    if (!job->options->for_setup)
+        sk_buffer_printf(
+            &job->text,
+            "%s is now node %u of a NEW cluster of one. Nodes of the old cluster cannot link to it.\n"
+            "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
+            "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
+            dir, job->restore.node);
     sk_restore_tell_orders(&job->restore, &job->text);
     int status = restore_authority(job);
-    advise_on_certificates(job);
+    if (!job->restore.is_brief) advise_on_certificates(job);
     return status;
 }
 
@@ -339,7 +389,8 @@ int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
     recovery job;
     begin(&job, options, log);
     int status = check_backup(&job, options->backup);
-    if (!status && job.restore.has_stubs) sk_buffer_append_text(&job.text, "  but not the files of their history\n");
+    if (!status && job.restore.has_stubs && !job.restore.is_brief)
+        sk_buffer_append_text(&job.text, "  but not the files of their history\n");
     if (status || options->check) return end(&job, status);
     if (options->if_gone && !options->rehearse) status = check_site_is_gone(&job.restore.old_members);
     if (!status) status = open_directory(&job);
@@ -414,15 +465,19 @@ int sk_run_recover(const sk_options *options, sk_log_sink *log)
     if (access(dir, F_OK)) return FAIL(SK_EXIT_CONFIG, "there is no directory %s", dir);
     recovery job;
     begin(&job, options, log);
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/%s.backup", dir, job.old_files);
+    snprintf(job.own_backup, sizeof job.own_backup, "%s.backup", job.old_files);
     int status = open_directory(&job);
-    if (!status && sk_restore_is_unfinished(&job.disk.disk))
+    bool resumes = !status && sk_restore_is_unfinished(&job.disk.disk);
+    if (resumes && !read_marker(&job))
         status = FAIL(SK_EXIT_CONFIG, "this was interrupted before: run skein restore with the backup in %s/lost", dir);
-    if (!status) status = back_up_directory(&job, path);
+    else if (resumes && !options->force)
+        status = FAIL(SK_EXIT_CONFIG, "the recovery of %s was interrupted before: --force finishes it", dir);
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", dir, job.own_backup);
+    if (!status && !resumes) status = back_up_directory(&job, path);
     if (!status) status = check_backup(&job, path);
     if (!status && options->force) return end(&job, found_cluster(&job, path, "recover"));
-    (void)unlink(path);
+    if (!resumes) (void)unlink(path); // else it is the only whole copy
     if (!status)
         sk_buffer_append_text(
             &job.text,

@@ -1,7 +1,11 @@
 // skeind restore and skeind recover (docs/manual/recovery.md). Recovering makes a backup of the directory, and restores that.
 //
 // The file `restoring` exists while the directory is between two clusters. A node does not start then, and a restore
-// may be repeated. The old cluster's files are moved to lost/, never deleted.
+// may be repeated. The old cluster's files are moved to lost/, never deleted. A recovery writes the name of its backup
+// into that file, and goes on from there when it is repeated.
+//
+// With --for-setup, the output begins with `key = value` lines and an empty one, and lacks the advice on steps that
+// skein setup takes itself. A recovery then renames `restoring` to `recovered`, which the set-up removes (setup.h).
 //
 // The backup of a recovery has stubs in place of history, whose files stay where they are. So it needs no room for a
 // second copy, and works although some of them are lost.

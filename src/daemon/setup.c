@@ -53,8 +53,10 @@ static void read_setup(sk_setup_state *setup, sk_host *host)
 {
     sk_buffer text = {0};
     sk_config_line line = {0};
+    setup->inherits = setup->is_unfinished = load(setup, "recovered", &text);
+    sk_buffer_clear(&text);
     setup->exists = load(setup, "setup", &text);
-    setup->inherits = setup->is_unfinished = setup->has_told_places = false;
+    setup->has_told_places = false;
     if (host) sk_moving_try(host, (sk_slice){0});
     for (sk_slice rest = sk_buffer_slice(&text), one; sk_text_next_line(&rest, &one, &(size_t){0});) {
         if (sk_config_line_read(&line, one)) continue;

@@ -1,4 +1,4 @@
-// The daemon's side of skein-setup. They talk through three files in the data directory, since a machine that is being
+// The daemon's side of skein-setup. They talk through files in the data directory, since a machine that is being
 // set up has no login yet. A node without the first does none of this.
 //
 //   setup    from skein-setup, read at the start and at SIGHUP. `key = value`:
@@ -9,6 +9,7 @@
 //              unfinished  skein-setup has more to do
 //   places   for skein-setup, while the node inherits: the records of place.h
 //   moved    "OLD NEW": the machine has lost `address`, and has linked to a peer from another, which it now announces
+//   recovered   from a recovery (recover.h), until skein-setup has noted `inherits` and `unfinished`. It stands for both
 #ifndef SK_DAEMON_SETUP_H
 #define SK_DAEMON_SETUP_H
 

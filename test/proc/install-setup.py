@@ -34,7 +34,8 @@ def join(site, number, *more):
 def join_interrupted(site, number):
     """The first run ends when the node is made and its settings are not written yet."""
     line = re.search("skein-setup .*", site.type(1, "skein member add"))[0].replace("ITS-ADDRESS", f"10.0.0.{number}")
-    site.type(number, f'sed() {{ [[ $2 != *"join = "* ]] || exit 9; command sed "$@"; }}; export -f sed; {line}', code=9)
+    said = site.type(number, f"unshare -m sh -c 'mount --bind -o ro /etc/skein /etc/skein; {line}'", code=1)
+    check("cannot write /etc/skein/skein.conf" in said, said)
     check("repeat the line with --join" in site.type(number, "skein-setup --finish", code=1), "it cannot know its address")
     return site.type(number, line)
 

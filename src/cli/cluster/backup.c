@@ -131,6 +131,7 @@ static const sk_flag restore_flags[] = {
     {"--as", NULL, "USER", "for root: read the backup as root, and write DIR as this user"},
     {"--check", NULL, NULL, "only load the backup and show what it holds"},
     {"--force", NULL, NULL, "if DIR holds a node, move its files to DIR/lost"},
+    {"--for-setup", NULL, NULL, "for skein setup: print the facts that it reads, and no advice on the next steps"},
 };
 
 const sk_verb sk_verb_restore = {

@@ -4,6 +4,7 @@
 
 #include "base/words.h"
 #include "cli/board/board.h"
+#include "cli/setup/setup.h"
 #include "kit/action.h"
 #include "kit/action_words.h"
 #include "kit/suggest.h"
@@ -34,7 +35,8 @@ static const struct help_row {
     {&sk_verb_uplink, NULL, ""},
     {&sk_verb_bridge, NULL, ""},
 
-    {&sk_verb_site, "Set up and change the site", "config settings apply"},
+    {&sk_verb_setup, "Set up and change the site", "install join"},
+    {&sk_verb_site, NULL, "config settings apply"},
     {&sk_verb_member, NULL, "node nodes cluster"},
     {&sk_verb_space, NULL, ""},
     {&sk_verb_leader, NULL, ""},

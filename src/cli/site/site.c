@@ -7,6 +7,7 @@
 #include "base/level.h"
 #include "kit/action.h"
 #include "kit/shell_lines.h"
+#include "cli/site/init.h"
 #include "cli/site/setting.h"
 #include "cli/user/user.h"
 #include "client/text_file.h"
@@ -334,13 +335,14 @@ static int apply(sk_server *server, const sk_arguments *arguments)
 
 static int run(const sk_arguments *arguments)
 {
-    static const sk_action actions[] = {{"export", 1, 1, export}, {"apply", 2, 2, apply}, {0}};
+    static const sk_action actions[] = {
+        {"export", 1, 1, export}, {"apply", 2, 2, apply}, {"init", 1, 1, sk_site_init}, {0}};
     return sk_action_run(arguments, actions, "say export, which prints to standard output, or apply FILE");
 }
 
 const sk_verb sk_verb_site = {
     .name = "site",
-    .usage = "export | apply FILE [--dry-run] [--prune]",
+    .usage = "export | apply FILE [--dry-run] [--prune] | init",
     .summary = "writes the site's settings to one file, or makes the site as such a file says",
     .help = "  skein site export > site.txt\n"
             "  skein site apply site.txt --dry-run\n"
@@ -348,7 +350,8 @@ const sk_verb sk_verb_site = {
             "The file has the skein lines that make the spaces, functions, descriptions, links, downsampling, rules,\n"
             "connectors, boards and users.\n"
             "It has no passwords, and only names the files of connectors. apply shows and makes the differences,\n"
-            "and can be repeated. It prints the password of each new user. See docs/manual/site-file.md.\n",
+            "and can be repeated. It prints the password of each new user. See docs/manual/site-file.md.\n"
+            "init gives a bare cluster the link, discovery and rules that skein-setup gives a new site.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

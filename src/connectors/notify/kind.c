@@ -14,6 +14,7 @@
 #include "kit/duration.h"
 #include "kit/request.h"
 #include "connectors/notify/watch.h"
+#include "kit/new_site.h"
 #include "kit/optional.h"
 
 #define PREFIX_SETTING "notify-prefix"
@@ -174,8 +175,7 @@ static void watch_health(sk_server *admin)
 {
     sk_server_send(admin, "RULE INFO health");
     if (sk_server_reply(admin)->type != SK_RESP_FAILURE || admin->code) return;
-    sk_server_send(admin, "RULE CREATE health HEALTH REMIND 4h");
-    if (sk_server_reply(admin)->type != SK_RESP_FAILURE)
+    if (!sk_server_ask(admin, sk_new_site_words(SK_NEW_SITE_HEALTH)))
         puts("The site's own health is an alarm too. To end that: skein rule remove health");
     else sk_server_open(admin); // the receiver is of use without it
 }

@@ -20,6 +20,7 @@ typedef struct sk_restore {
     sk_cluster_id cluster; // random
     uint64_t mark;         // random, not 0
     sk_buffer *report;     // gets a table of the spaces; may be NULL
+    bool is_brief;         // that table has only the spaces which the backup lacks
     bool is_rehearsal;     // it gets no connectors, so it takes nothing from a site that still runs
     // May change each space but the system's, once it is loaded. May be NULL.
     void (*amend)(struct sk_restore *restore, sk_machine *machine);

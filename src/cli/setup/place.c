@@ -1,0 +1,82 @@
+// Reads the file `places`, in which the node lists the settings of the site's machines, past and present.
+#include "base/text.h"
+#include "cli/setup/admin.h"
+#include "cli/setup/settings.h"
+#include "cli/setup/steps.h"
+
+static const char *of_place(sk_setup_job *job, const char *node, const char *name)
+{
+    const char *start = sk_setup_format(job->arena, "%s %s ", node, name);
+    for (sk_slice rest = sk_slice_text(sk_setup_read_data(job, "places")), line;
+         sk_text_next_line(&rest, &line, &(size_t){0});) {
+        if (sk_text_take(&line, start)) return sk_setup_keep(job->arena, line);
+    }
+    return "";
+}
+
+bool sk_setup_has_role(sk_setup_job *job, const char *node, const char *role)
+{
+    return !strcmp(of_place(job, node, "role"), role);
+}
+
+// What the owner has set on this machine comes first.
+static void inherit_setting(sk_setup_job *job, const char *from, const char *name)
+{
+    const char *value = sk_setup_move_listeners(job, of_place(job, from, name), of_place(job, from, "advertise"));
+    const char *present = sk_setup_setting(job, name);
+    bool is_ours = !strcmp(name, "mqtt-port") && !strcmp(present, "8883");
+    if (!*value || !strcmp(value, present) || (sk_setup_line_get(job->arena, job->config, name) && !is_ours)) return;
+    sk_setup_configure(job, name, value);
+    sk_setup_say(job, "From the machine before it: %s = %s", name, value);
+}
+
+bool sk_setup_inherit(sk_setup_job *job)
+{
+    const char *noted = sk_setup_noted(job, "inherits");
+    if (!*noted) return false;
+    for (sk_ns deadline = sk_setup_deadline(SK_SETUP_PATIENCE_S); !sk_setup_has(job, "places");) {
+        if (sk_setup_pause(job, deadline)) continue;
+        sk_setup_fail(job, "the node has not heard from the others. When it can reach their port 7380, run: sudo "
+                           "skein-setup --finish");
+        return false;
+    }
+    bool is_own_place = !strcmp(noted, "self");
+    const char *from = is_own_place ? of_place(job, "self", "node") : noted;
+    if (!*of_place(job, from, "members")) {
+        if (!is_own_place) sk_setup_say(job, "The site has no settings of a node %s.", from);
+        return false;
+    }
+    const char *const *names = SK_WORDS("labels", "node-type", "location", "http-hosts", "mqtt-port", "mqtt-listeners");
+    while (*names) inherit_setting(job, from, *names++);
+    if (!sk_setup_restart_if_changed(job))
+        sk_setup_fail(job, "the node runs, but not with those settings: see journalctl -u skein. Bring the files that "
+                           "they name, or give other --listeners, and run: sudo skein-setup --finish");
+    return true;
+}
+
+static void show_vacancy(sk_setup_job *job, const char *node)
+{
+    const char *learner = sk_setup_has_role(job, node, "learner") ? "--learner" : NULL;
+    const char *token = sk_setup_skein(job, SK_WORDS("member", "token", learner));
+    const char *labels = of_place(job, node, "labels");
+    sk_setup_say(job, "\n    # In place of node %s, which was at %s%s%s:", node,
+                 sk_setup_host_of(job->arena, of_place(job, node, "advertise")), *labels ? " with " : "", labels);
+    sk_setup_say(job, "    sudo skein-setup ITS-ADDRESS --place %s%s --join %s --token %s", node,
+                 sk_setup_has_role(job, node, "witness") ? " --witness" : "",
+                 sk_setup_address(job->arena, job->address, job->port), token ? token : "TOKEN");
+}
+
+// After a restore or a recovery, it prints a line for each of the other machines that the site had.
+void sk_setup_show_vacancies(sk_setup_job *job)
+{
+    const char *self = of_place(job, "self", "node");
+    size_t count = 0;
+    for (sk_slice rest = sk_slice_text(of_place(job, self, "members")), node; sk_text_next_word(&rest, &node);) {
+        if (sk_slice_equal(node, sk_slice_text(self))) continue;
+        if (!count++)
+            sk_setup_say(job,
+                         "\nOn the other machines, within an hour. Later, sudo skein member add prints a new token.");
+        show_vacancy(job, sk_setup_keep(job->arena, node));
+    }
+    if (!count) sk_setup_say(job, "For each other machine, run: sudo skein member add");
+}

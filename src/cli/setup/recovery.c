@@ -1,0 +1,160 @@
+// --restore and --recover. skeind does the work on the directory, and daemon/recover.h says what --for-setup changes.
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "base/words.h"
+#include "cli/setup/admin.h"
+#include "cli/setup/settings.h"
+#include "cli/setup/steps.h"
+#include "tls/pki.h"
+
+enum { CLUSTER_ID_SIZE = 16, IDENTITY_START_SIZE = 256 };
+
+// Prints what skeind has to tell the owner, and returns the facts that come before it.
+static const char *pass_on(const sk_setup_job *job, const char *output)
+{
+    const char *end = strstr(output, "\n\n");
+    if (!end) return output;
+    sk_setup_say(job, "%s", end + 2);
+    return sk_setup_keep(job->arena, sk_slice_make(output, (size_t)(end - output)));
+}
+
+// ---- Restoring ----
+
+// Every format of the identity file has the cluster's id near its start.
+static bool was_node_of(const sk_setup_job *job, const char *cluster)
+{
+    uint8_t id[CLUSTER_ID_SIZE], start[IDENTITY_START_SIZE];
+    int file = open(sk_setup_format(job->arena, "%s/identity", job->aside), O_RDONLY | O_CLOEXEC);
+    if (file < 0) return false;
+    ssize_t size = read(file, start, sizeof start);
+    close(file);
+    return size > 0 && sk_text_read_hex(sk_slice_text(cluster), id, sizeof id) &&
+           memmem(start, (size_t)size, id, sizeof id);
+}
+
+static void keep_authority(sk_setup_job *job, const char *cluster)
+{
+    const char *old = sk_setup_format(job->arena, "%s/tls", job->aside);
+    sk_pki_bundle bundle = {0};
+    sk_tls_problem problem;
+    sk_setup_act_as_node(job, true);
+    if (sk_pki_has(old, SK_TLS_AUTHORITY_KEY) && was_node_of(job, cluster)) {
+        if (!sk_pki_export_authority(old, &bundle, &problem) ||
+            !sk_pki_import_authority(job->tls_dir, sk_buffer_slice(&bundle.authorities), sk_buffer_slice(&bundle.key),
+                                     &problem))
+            sk_setup_fail(job, "%s", problem.text);
+        sk_setup_say(job, "The backup has no CA, so the site keeps the one that this machine had.");
+    }
+    sk_setup_act_as_node(job, false);
+    sk_pki_bundle_deinit(&bundle);
+}
+
+static sk_word_list restore_words(const sk_setup_job *job)
+{
+    const sk_setup_request *asked = &job->asked;
+    sk_word_list words =
+        sk_setup_words(job, SK_WORDS(job->skein, "restore", asked->backup, "--dir", job->dir, "--for-setup"));
+    if (!geteuid()) sk_words_add_option(&words, "--as", SK_SETUP_USER);
+    sk_words_add_option(&words, "--passphrase-file", asked->passphrase_file);
+    sk_words_add_option(&words, "--credentials", asked->credentials);
+    if (asked->rehearse) sk_words_add(&words, "--rehearse");
+    if (job->plan.repeats_restore) sk_words_add(&words, "--force");
+    if (!asked->yes && isatty(STDIN_FILENO)) sk_words_add(&words, "--if-gone");
+    return words;
+}
+
+const char *sk_setup_restore(sk_setup_job *job)
+{
+    if (job->plan.repeats_restore)
+        sk_setup_say(job, "The files of the attempt before go to %s/lost, where you can delete them.", job->dir);
+    sk_setup_result result = sk_setup_run(job, SK_SETUP_TAKE_OUTPUT, restore_words(job));
+    const char *facts = result.code ? "" : pass_on(job, result.output);
+    const char *node = sk_setup_line_get(job->arena, facts, "node");
+    const char *cluster = sk_setup_line_get(job->arena, facts, "old-cluster");
+    if (!node || !cluster) {
+        sk_setup_fail(job, "cannot restore %s. Mend that, and run this again", job->asked.backup);
+        return "";
+    }
+    if (sk_setup_line_get(job->arena, facts, "keeps-authority"))
+        sk_setup_say(
+            job,
+            "The site keeps the CA that was in %s. If that is another than the backup's, run this again with --anew.",
+            job->tls_dir);
+    if (job->aside && !sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY)) keep_authority(job, cluster);
+    if (!sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY))
+        sk_setup_say(job, "THE BACKUP HAS NO CA, so the site gets a new authority. Every device with TLS needs the "
+                          "new " SK_SETUP_AUTHORITY ".");
+    return node;
+}
+
+// ---- Recovering ----
+
+// A recovery beside a living majority makes two sites of one. False: the site takes writes.
+static bool check_majority_is_lost(sk_setup_job *job)
+{
+    int code;
+    json_t *status = sk_setup_skein_json(job, SK_WORDS("status", "--check"), &code);
+    const json_t *nodes = json_object_get(status, "nodes");
+    size_t count = json_array_size(nodes), answering = 0;
+    for (size_t i = 0; i < count; i++)
+        answering += json_is_true(json_object_get(json_array_get(nodes, i), "reachable"));
+    json_decref(status);
+    if (count && (code == SK_EXIT_OK || code == SK_EXIT_FAILED)) return false;
+    if (job->asked.force) return true;
+    if (!answering)
+        sk_setup_fail(job, "sudo skein status fails here, so the other machines may be well. Try it on them. If they "
+                           "are dead for good, add --force");
+    if (2 * answering > count)
+        sk_setup_fail(job, "most machines answer, and sudo skein status says what they lack. If it advises a recovery, "
+                           "switch the others off or add --force");
+    return true;
+}
+
+void sk_setup_recover(sk_setup_job *job)
+{
+    if (!check_majority_is_lost(job)) {
+        if (strcmp(sk_setup_noted(job, "unfinished"), "recover") != 0)
+            sk_setup_fail(
+                job, "the site takes writes, so it needs no recovery. For a dead machine: sudo skein member replace N");
+        return;
+    }
+    if (*sk_setup_noted(job, "address") && !sk_setup_has_address(job, job->address))
+        sk_setup_fail(
+            job,
+            "this machine has lost its address %s. If the others have too, see --moved. Else begin with its new one",
+            job->address);
+    sk_setup_say(job, "The site will go on with this machine's data. Writes that only the others had are lost, and "
+                      "none of them can come back as it is.");
+    sk_setup_say(job, "From here, a broken cable looks the same. SWITCH THE OTHERS OFF FIRST: if they still run, there "
+                      "will be two sites.");
+    sk_setup_say(job, "If several machines live, do this only on the one that sudo skein status shows furthest ahead.");
+    if (!job->asked.yes && !isatty(STDIN_FILENO)) sk_setup_fail(job, "nothing was changed: add --yes");
+    if (!job->asked.yes) sk_setup_confirm(job);
+    sk_setup_resume_recovery(job);
+}
+
+void sk_setup_resume_recovery(sk_setup_job *job)
+{
+    // A lost terminal must not leave the site without a running node.
+    sighandler_t on_hangup = signal(SIGHUP, SIG_IGN), on_interrupt = signal(SIGINT, SIG_IGN);
+    sk_setup_units_must(job, "stop");
+    sk_word_list words = sk_setup_words(job, SK_WORDS(job->skeind, "recover", "--config", SK_SETUP_CONFIG,
+                                                      "--log-level", "error", "--force", "--for-setup"));
+    sk_setup_result result = {.output = ""};
+    if (sk_setup_has(job, "restoring") || !sk_setup_has(job, "recovered"))
+        result = sk_setup_run(job, SK_SETUP_AS_NODE | SK_SETUP_TAKE_OUTPUT, words);
+    if (result.code) {
+        (void)sk_setup_units(job, "start");
+        sk_setup_fail(job, "the site is not recovered");
+    }
+    sk_setup_forget_cluster(job);
+    sk_setup_note(job, "unfinished", "recover");
+    sk_setup_note(job, "inherits", "self");
+    sk_setup_remove(job, "recovered");
+    (void)signal(SIGHUP, on_hangup);
+    (void)signal(SIGINT, on_interrupt);
+    pass_on(job, result.output);
+    sk_setup_say(job, "The old files are in %s/lost. Delete them when you trust the site again.", job->dir);
+}

@@ -1,0 +1,46 @@
+# all: sets up two machines
+"""A recovery that stops halfway, as at a power cut, goes on when its line is typed again.
+
+A mount in the way stops it at a known point: first with half of the old files moved, and then between skeind's work and the set-up's."""
+import re
+
+from bare import Namespaces, enter_namespace
+from harness import check, expect, run, wait_for
+
+
+def recover_with(site, mount, options=""):
+    return site.type(1, f"unshare -m sh -c 'mount --bind {mount}; skein-setup --recover {options}'", code=1)
+
+
+def main():
+    enter_namespace()
+    with Namespaces() as site:
+        for number in 1, 2:
+            site.switch_on(number)
+            site.type(number, "apt install ./skein_*.deb")
+        said = site.type(1, "skein setup 10.0.0.1 --nodes 2 --virtual-ip 10.0.0.5 && skein status")
+        check("nowhere" not in said, f"the virtual IP is not up when the set-up ends: {said}")
+        site.type(2, re.search("skein-setup ITS-ADDRESS .*", said)[0].replace("ITS-ADDRESS", "10.0.0.2"))
+        wait_for("both vote", lambda: site.attempt(1, "skein member list").stdout.count("voter") == 2, 60, 0.2)
+        site.type(1, "skein put valve open; echo node = 1 >>/etc/skein/skein.conf")
+        site.switch_off(2)
+        wait_for("the majority is lost", lambda: site.attempt(1, "skein status --check").returncode == 75, 60, 0.2)
+
+        said = recover_with(site, "/var/lib/skein/wal /var/lib/skein/wal", "--yes")
+        check("is not recovered" in said, said)
+        site.type(1, "[ -e /var/lib/skein/restoring ] && [ ! -e /var/lib/skein/identity ]")
+        check("Run: sudo skein-setup --recover" in site.type(1, "skein-setup 10.0.0.1", code=1), "it founds another site")
+        check("--force finishes it" in site.type(1, "skein recover --dir /var/lib/skein", code=78), "a look finishes it")
+
+        said = recover_with(site, "-o ro /etc/skein /etc/skein")
+        check("cannot write /etc/skein/skein.conf" in said, said)
+        site.type(1, "systemctl restart skein.service")  # as when the power is back
+        wait_for("it serves", lambda: site.attempt(1, "skein put pump on").returncode == 0, 60, 0.2)
+
+        said = site.type(1, "skein-setup --recover")
+        check("--place 2 --join 10.0.0.1:7379" in said, f"it has forgotten the other machine: {said}")
+        expect(site.type(1, "skein get valve; skein get pump").split(), ["open", "on"])
+        check("needs no recovery" in site.type(1, "skein-setup --recover --yes", code=1), "it recovers twice")
+
+
+run(main)
