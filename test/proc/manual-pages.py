@@ -3,7 +3,8 @@
 
 Where a page shows no output, only the exit status counts.
 Each page gets a new site from skein-setup, with TLS and users, in a network that leads nowhere. The test lists the commands that it has not
-run, each with the reason. SKEIN_PAGES=alarms,recipes/grafana chooses pages. manual-tutorial.py has the tutorial, which needs no site."""
+run, each with the reason. SKEIN_PAGES=alarms,recipes/grafana chooses pages. manual-tutorial.py has the tutorial, which needs no site.
+A name such as alarms@0.5.0 is that page of a release: see released_pages.py."""
 import os
 import re
 import shlex
@@ -13,6 +14,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import released_pages
 from bare import OWN_ADDRESS, Namespaces, enter_namespace
 from harness import ROOT, check, expect, figure, run
 from meters import HOLDING, Scripted, background
@@ -35,8 +37,8 @@ def start_modbus_device():
 class Owner:
     """Has a terminal on each machine."""
 
-    def __init__(self, site):
-        self.site, self.reader, self.terminals, self.number = site, Reader(unshown="..."), {}, 1
+    def __init__(self, site, reader):
+        self.site, self.reader, self.terminals, self.number = site, reader, {}, 1
 
     def terminal(self):
         if self.number not in self.terminals:
@@ -80,10 +82,10 @@ class Owner:
 
 def one_page(name):
     enter_namespace()
-    blocks = list(blocks_of(f"docs/manual/{name}.md"))
+    blocks = released_pages.blocks(name) if "@" in name else list(blocks_of(f"docs/manual/{name}.md"))
     marks = {mark: value for block in blocks for mark, value in block.marks.items()}
     with Namespaces() as site:
-        owner = Owner(site)
+        owner = Owner(site, released_pages.StatusReader() if "@" in name else Reader(unshown="..."))
         start_modbus_device()
         if "bare" not in marks and any(block.language == "console" and "not run:" not in block.marks for block in blocks):
             owner.set_up(int(marks.get("machines", 1)))
@@ -99,7 +101,7 @@ def one_page(name):
 def main():
     if name := os.environ.get("SKEIN_PAGE"):
         return one_page(name)
-    names = sorted({str(path.relative_to(MANUAL).with_suffix("")) for path in MANUAL.rglob("*.md")} - {"tutorial"})
+    names = sorted({str(path.relative_to(MANUAL).with_suffix("")) for path in MANUAL.rglob("*.md")} - {"tutorial"}) + released_pages.changed()
     names = os.environ.get("SKEIN_PAGES", ",".join(names)).split(",")
 
     def attempt(name):

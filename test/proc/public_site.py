@@ -3,6 +3,7 @@ import json
 import shlex
 
 import stored_alarms
+import stored_house
 import stored_site
 from harness import wait_for
 from nodes import Nodes, skein
@@ -22,8 +23,12 @@ SUBCOMMANDS = (
     "user add anna --viewer", "user add bert", "user list", "user show anna", "user password anna", "user remove bert",
     "space add meters prefix meters: protocol raft", "space show meters", "connector list", "connector show log-hook", "connector show log-store",
     "connector show log-copies", "connector show log-meter", "series list", "refusals", "status",
+    "promise list", "board list", "board show logCellar", "undo --list", "series set", "series list --long", "series export logholed", "series query 1",
+    "series remove logholed --dry-run", "series damage", "alarm quiet", "alarm history", "rule show logcool", "device show logprobe", "device show logfan",
+    'device desire logfan {\\"switch\\":true}', "device orders", "device costs",
 )
 REPLIES = "ALARM LIST", "CONNECTOR LIST", "DEVICE ROLLOUTS", "DEVICE ROLLOUTS logv2", "DEVICE CONNECTIONS logvalve", "TS.DOWNSAMPLE LIST", "RULE INFO logwarm"
+REPLIES += ("TRASH LIST", "TS.DESCRIBE LIST", "DEVICE ENTITIES logfan", "DEVICE ORDERS", "RECEIVER INFO logpeople", "RULE INFO logopen", "NODE WEAR")
 
 
 class Site(Nodes):
@@ -74,6 +79,7 @@ def names(paths):
             site.create_space(prefix, prefix)
         stored_site.write(site, "log")
         stored_alarms.write(site, "log")
+        stored_house.write(site, "log")
         stored_site.connect(site, 1, "any", login=("logvalve", stored_site.SECRET)).goodbye()
         stored_site.Client(site.mqtt_port(1), "stranger", login=("logvalve", "wrong"))
         with stored_alarms.Runner(site, 1):

@@ -1,5 +1,6 @@
 # all: starts a cluster of each release twice
-"""The directories and the backup of every release open, and give the answers that the release gave. stored.py records them."""
+"""The directories and the backup of every release open, and give the answers that the release gave. stored.py records them.
+An argument chooses the release with that commit."""
 import ast
 import glob
 import os
@@ -7,8 +8,10 @@ import re
 import signal
 import struct
 import subprocess
+import sys
 
 import stored_alarms
+import stored_house
 import stored_site
 from harness import ROOT, check, expect, figure, run, wait_for
 from nodes import skein
@@ -69,8 +72,12 @@ def resume(site, kept, number):
 
 
 def release_orders(site, kept):
-    """Twins and rollouts of a backup wait for this, which raises the level."""
-    skein("device", "release", "--addr", site.address(ALONE))
+    """Twins and rollouts of a backup wait for this, which raises the level to 5, and says so."""
+    before = site.call(ALONE, "NODE", "LEVEL")[1]
+    check(before <= kept.get("level", 3), "the restore has raised the level")
+    said = skein("device", "release", "--addr", site.address(ALONE))
+    expect(re.findall(r"level has risen from (\d) to (\d)", said), [(str(before), "5")] if before < 5 else [])
+    expect(site.call(ALONE, "NODE", "LEVEL")[1], 5)
     for part in PARTS if "site" in kept else ():
         stored_site.resume_twin(site, ALONE, part)
         if "level" in kept:
@@ -93,11 +100,22 @@ def open_encrypted(site, kept):
     compare(site, ALONE, *map(list, zip(*pairs)))
 
 
+def open_packs(site, kept):
+    """They have all that the single file has, but another connector, with its login."""
+    stop(site)
+    site.restore("packs", "--force", "--passphrase-file", site.path("passphrase"))
+    pairs = [pair for pair in zip(kept["questions"], kept["restored"]) if pair[0][0] not in ("CONNECTOR", "ACL")]
+    compare(site, ALONE, *map(list, zip(*pairs)))
+    expect(site.call(ALONE, "NODE", "LEVEL")[1], kept["level"])
+
+
 def open_release(path):
     with Site() as site:
-        subprocess.run(["tar", "-xf", path, "--no-same-owner"], cwd=site.folder, check=True)
+        for archive in glob.glob(os.path.join(os.path.dirname(path), os.path.basename(path).replace("release", "*"))):
+            subprocess.run(["tar", "-xf", archive, "--no-same-owner"], cwd=site.folder, check=True)
         with open(site.path("answers")) as file:
             kept = ast.literal_eval(file.read())
+        has_house = kept.get("level", 3) >= 5
         site.recorded_at = os.path.getmtime(site.path("answers"))
         for number in kept["nodes"]:
             make_original(site.path(number, "identity"))
@@ -110,12 +128,17 @@ def open_release(path):
         stop(site)
         run_cluster(site, kept, 2)
         resume(site, kept, 2)
+        if has_house:
+            stored_house.resume(site, 2, PARTS)
         stop(site)
         if "restored" in kept:
             site.restore()
             compare(site, ALONE, kept["questions"], kept["restored"])
             resume(site, kept, ALONE)  # at the level of its release
             release_orders(site, kept)
+        if has_house:
+            stored_house.resume(site, ALONE, PARTS)
+            open_packs(site, kept)
         if "level" in kept:
             open_encrypted(site, kept)
         figure(os.path.basename(path), f"{len(kept['answers'])} answers on each of {len(kept['nodes'])} nodes")
@@ -123,9 +146,10 @@ def open_release(path):
 
 def main():
     releases = sorted(glob.glob(os.path.join(ROOT, "test", "golden", "release-*.tar.xz")))
-    check(len(releases) >= 4, "a release's directories are missing")
+    check(len(releases) >= 5, "a release's directories are missing")
     for path in releases:
-        open_release(path)
+        if all(commit in path for commit in sys.argv[1:]):
+            open_release(path)
 
 
 run(main)

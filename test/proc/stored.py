@@ -1,8 +1,10 @@
 """Records what a release stores, for release-stored.py:  SKEIN_BUILD=ITS_BUILD python3 test/proc/stored.py COMMIT
 
-test/golden/release-COMMIT.tar.xz gets the directories of a cluster, their signing keys, two backups, and what that release
-itself answered to the questions below. A recorded file is never recorded again.
+test/golden/release-COMMIT.tar.xz gets the directories of a cluster, their signing keys, a backup, and what that release
+itself answered to the questions below. Its encrypted backups, which do not compress, go to encrypted-COMMIT.tar.xz.
+A recorded file is never recorded again.
 """
+import glob
 import lzma
 import os
 import signal
@@ -13,6 +15,7 @@ import tarfile
 import time
 
 import stored_alarms
+import stored_house
 import stored_site
 from genesis import Keys
 from harness import ROOT, SKEIND, RespError, check, run, wait_for
@@ -87,8 +90,8 @@ class Site(Nodes):
         replies = self.pipeline(number, mode + questions)[len(mode):]
         return [lasting(question, reply) for question, reply in zip(questions, replies)]
 
-    def restore(self):
-        skein("restore", self.path("backup"), "--dir", self.path(ALONE))
+    def restore(self, name="backup", *flags):
+        skein("restore", self.path(name), "--dir", self.path(ALONE), *flags)
         self.start(ALONE)
         own = fields(self.call(ALONE, "NODE", "STATUS"))["node"]
         self.call(ALONE, *f"SPACE ALTER primary OPTION nodes {own} min-copies 1 primary 0 force-primary {own}".split())
@@ -124,8 +127,8 @@ def lasting(question, reply):
         return [deadline > 0 for deadline in (reply if isinstance(reply, list) else [reply])]
     if question[:2] == ["SPACE", "INFO"]:
         return [fields(reply)[name] for name in ("name", "number", "prefix", "protocol", "durability", "reads")]
-    if tuple(question[:2]) in stored_alarms.LASTING:
-        return stored_alarms.lasting(question, reply)
+    if names := (stored_alarms.LASTING | stored_house.LASTING).get(tuple(question[:2])):
+        return [[one[name] for name in names] for one in map(fields, reply)]
     if question == ["NODE", "LIST"]:
         return [[member.get(name) for name in ("id", "peer_address")] for member in map(fields, reply)]
     return reply
@@ -186,6 +189,24 @@ def found(site):
     return list(spaces)
 
 
+def archive(site, name, members):
+    with tarfile.open(os.path.join(ROOT, "test", "golden", f"{name}.tar.xz"), "x:xz", preset=9 | lzma.PRESET_EXTREME) as file:
+        for member in sorted(members):
+            file.add(site.path(member), member)
+
+
+def back_up_in_packs(site, kept):
+    """The other connectors go first, since they would change the answers."""
+    for number in kept["nodes"]:
+        site.start(number)
+    for connector in site.call(1, "CONNECTOR", "LIST"):
+        site.call(1, "CONNECTOR", "REMOVE", fields(connector)["name"])
+    os.mkdir(site.path("packs"))
+    skein("connector", "add", "nightly", "backup", "--to", site.path("packs"), "--passphrase-file", site.path("passphrase"), "-p", site.port(1))
+    with stored_alarms.Runner(site, 1):
+        wait_for("the manifest", lambda: glob.glob(site.path("packs", "*.backup")), 180, 0.2)
+
+
 def record(commit):
     with Site() as site:
         spaces = found(site)
@@ -196,14 +217,15 @@ def record(commit):
             for prefix in stored:
                 questions += write_data(site, prefix + part + "-")
             questions += write_system(site, part)
-            questions += stored_site.write(site, part) + stored_alarms.write(site, part)
+            questions += stored_site.write(site, part) + stored_alarms.write(site, part) + stored_house.write(site, part)
             if part == "snapshot":
                 for i in range(120):
                     site.pipeline(1, [("SET", prefix + "filler", i) for prefix in prefixes])
                 change_members(site)
-        questions += [["ACL", "LIST"], ["FUNCTION", "LIST", "WITHCODE"], ["SERVICE", "LIST"], *stored_alarms.WHOLE]
+        questions += [["ACL", "LIST"], ["FUNCTION", "LIST", "WITHCODE"], ["SERVICE", "LIST"], *stored_alarms.WHOLE, *stored_house.WHOLE]
         of_cluster = [["NODE", "LIST"], *stored_alarms.queries("snapshot")]
-        kept = {"nodes": list(site.processes), "prefixes": prefixes, "questions": questions + of_cluster, "site": True, "level": 4}
+        kept = {"nodes": list(site.processes), "prefixes": prefixes, "questions": questions + of_cluster, "site": True,
+                "level": fields(site.call(1, "NODE", "LEVEL"))["level"]}
         kept["answers"] = site.answers(1, kept["questions"])
         for number in site.processes:
             wait_for(f"node {number} agrees", lambda: not site.differences(number, kept["questions"], kept["answers"]), 60, 0.2)
@@ -216,10 +238,11 @@ def record(commit):
         kept["restored"] = site.answers(ALONE, questions)
         with open(site.path("answers"), "w") as file:
             file.write(repr(kept))
-        with tarfile.open(os.path.join(ROOT, "test", "golden", f"release-{commit}.tar.xz"), "x:xz", preset=9 | lzma.PRESET_EXTREME) as archive:
-            for name in sorted(os.listdir(site.folder)):
-                if not name.endswith(".log") and (not name.isdigit() or int(name) in kept["nodes"]):
-                    archive.add(site.path(name), name)
+        site.end(ALONE)
+        names = [name for name in os.listdir(site.folder) if not name.endswith(".log") and (not name.isdigit() or int(name) in kept["nodes"])]
+        archive(site, f"release-{commit}", set(names) - {"encrypted"})
+        back_up_in_packs(site, kept)
+        archive(site, f"encrypted-{commit}", ["encrypted", "packs"])
 
 
 if __name__ == "__main__":

@@ -26,10 +26,6 @@ LASTING = {
 }
 
 
-def lasting(question, reply):
-    return [[one[name] for name in LASTING[tuple(question[:2])]] for one in map(fields, reply)]
-
-
 def hook_port(site):
     return site.base + 19
 

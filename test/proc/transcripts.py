@@ -51,8 +51,8 @@ class Block:
         return found
 
 
-def blocks_of(page):
-    text = Path(ROOT, page).read_text()
+def blocks_of(page, text=None):
+    text = text or Path(ROOT, page).read_text()
     check(not re.search(r"\n\n {4}\S|\n +```", re.sub(r"(?m)^```.*?^```", "", text, flags=re.S)), f"{page} has an indented block, which would not be run")
     for found in re.finditer(r"^(?:<!-- test: ([^\n]*) -->\n)?(?:```(\w*)\n(.*?)^```|<!-- prepare: ([^\n]*) -->)$", text, re.M | re.S):
         place = f"{page}:{text.count(chr(10), 0, found.start()) + 1}"
@@ -133,6 +133,9 @@ class Reader:
             print(f"$ {line}\n{said}", end="", flush=True)
             check(is_right, f"{block.place}: {line}\nends with {code} and says:\n{said}The page shows:\n{shown}")
             self.typed += 1
-            for name, pattern in ("TOKEN", r"--token (\S+)"), ("PASSWORD", f"^({SECRET})$"):
-                if found := re.search(pattern, said, re.M):
-                    self.notes[name] = found[1]
+            self.note_secrets(said)
+
+    def note_secrets(self, said):
+        for name, pattern in ("TOKEN", r"--token (\S+)"), ("PASSWORD", f"^({SECRET})$"):
+            if found := re.search(pattern, said, re.M):
+                self.notes[name] = found[1]

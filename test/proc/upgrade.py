@@ -1,4 +1,5 @@
 """A released program, and a cluster under load whose programs are replaced one by one."""
+import collections
 import contextlib
 import fcntl
 import itertools
@@ -10,6 +11,7 @@ import threading
 import time
 
 from harness import ROOT, SKEIND, ConnectionLost, RespError, cannot_run, check, expect, wait_for
+from nodes import fields
 from owners import MEMBERS
 
 LEVEL = 6  # of this tree
@@ -20,6 +22,11 @@ RELEASE_0_5 = "db3d6be462fcd07f2c6eb92ec6ba346968b7b682"
 def programs_of_0_4():
     """The paths of its skeind and its skein. SKEIN_0_4 names a folder that has them already."""
     folder = os.environ.get("SKEIN_0_4") or os.path.dirname(build_release(RELEASE_0_4, "skeind skein"))
+    return os.path.join(folder, "skeind"), os.path.join(folder, "skein")
+
+
+def programs_of_0_5():
+    folder = os.path.dirname(build_release(RELEASE_0_5, "skeind skein"))
     return os.path.join(folder, "skeind"), os.path.join(folder, "skein")
 
 
@@ -49,6 +56,22 @@ def build_in(folder, commit, targets):
     return program
 
 
+def expect_equal_digests(site, spaces, after):
+    """A scrub compares only nodes of one release. This asks until it has seen all nodes at one position of each space."""
+    for space in spaces:
+        seen = collections.defaultdict(dict)
+
+        def meet():
+            for number in site.processes:
+                info = fields(site.call(number, "SPACE", "INFO", space))
+                if int(info["digest"], 16) and info["applied"] >= begin:
+                    seen[info["applied"]][number] = info["digest"]
+            return next((digests for digests in seen.values() if len(digests) == len(site.processes)), None)
+        begin = max(fields(site.call(number, "SPACE", "INFO", space))["applied"] for number in site.processes)
+        digests = wait_for(f"the nodes are at one position of {space} after {after}", meet)
+        check(len(set(digests.values())) == 1, f"the replicas of {space} differ after {after}: {digests}")
+
+
 class Writer(threading.Thread):
     """Writes new keys to one space, and goes to the next node when one fails."""
 
@@ -56,13 +79,15 @@ class Writer(threading.Thread):
         super().__init__(daemon=True)
         self.site, self.prefix = site, prefix
         self.acknowledged, self.pause, self.done = [], 0, threading.Event()
+        self.turn = threading.Lock()  # whoever else holds it pauses the writes
 
     def run(self):
         keys, last = (f"{self.prefix}{i}" for i in itertools.count()), time.monotonic()
         for number in itertools.cycle(MEMBERS):
             with contextlib.suppress(ConnectionLost, RespError), self.site.client(number, 30) as client:
                 for key in itertools.islice(keys, 20):
-                    client.call("SET", key, key)
+                    with self.turn:
+                        client.call("SET", key, key)
                     self.acknowledged.append(key.encode())
                     self.pause, last = max(self.pause, time.monotonic() - last), time.monotonic()
                     self.done.wait(0.01)

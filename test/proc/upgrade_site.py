@@ -8,6 +8,7 @@ from harness import check, expect, figure, wait_for
 from mqtt import PUBACK, Client, Closed
 from nodes import fields
 from owners import MEMBERS, Owners
+from upgrade import expect_equal_digests
 
 PREFIXES = {"raft": "raft:", "crdt": "crdt:"}
 BURST = 3
@@ -27,6 +28,7 @@ class Sensor(threading.Thread):
     def __init__(self, site):
         super().__init__(daemon=True)
         self.site, self.acknowledged, self.done = site, [], threading.Event()
+        self.turn = threading.Lock()  # as a Writer's
         self.start()
 
     def run(self):
@@ -40,7 +42,8 @@ class Sensor(threading.Thread):
     def publish(self, client, numbers):
         for _ in range(0 if client.code else 10):
             burst = {client.new_id(): number for number in itertools.islice(numbers, BURST)}
-            client.send(b"".join(client.publication("live/7", value, 1, number=number) for number, value in burst.items()))
+            with self.turn:
+                client.send(b"".join(client.publication("live/7", value, 1, number=number) for number, value in burst.items()))
             for _ in burst:
                 kind, _, body = client.read()
                 if kind != PUBACK:
@@ -73,6 +76,8 @@ def replace(cluster, sensor, number, program):
     check(site.call(1, "GET", "cache:key") in (None, b"%d" % number), "the cache is stale")
     site.pipeline(number, [("LEDGER.APPEND", "raft:book", count), ("DEVICE", "DESIRE", "oldvalve", f'{{"count":{count}}}')])
     expect(site.scrub(number)["different"], 0)
+    with sensor.turn, cluster.writers["raft"].turn:
+        expect_equal_digests(site, ("default", "raft", "ledger"), f"the restart of node {number}")
 
 
 def nothing_is_lost(site, sensor):
