@@ -50,6 +50,7 @@ static int run_one(const sim_options *all)
         printf("a leader %" PRIu64 " ms after healing, %" PRIu64 " of %zu operations acknowledged\n",
                world->led_after / SK_MS, sim_clients_acknowledged(world->clients),
                sim_clients_operations(world->clients));
+    sim_summary_properties(stdout, all, world->findings, 1);
     if (verdict != SIM_VERDICT_OK) printf("%s\n", world->problem);
     printf("trace hash %016" PRIx64 "\n", world->trace.hash);
     if (tla) tla_close(all, world, tla);

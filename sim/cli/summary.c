@@ -33,6 +33,29 @@ void sim_summary_replay(FILE *out, const sim_options *options, uint64_t seed)
     sk_buffer_deinit(&left_out);
 }
 
+static const char *const property_names[SIM_PROPERTIES] = {"termination", "agreement", "validity"};
+
+static const char *evidence_name(enum sim_property property, const sk_protocol *protocol)
+{
+    if (property == SIM_TERMINATION) return "operations completed after the faults ended";
+    if (property == SIM_VALIDITY) return "values read and compared with the proposals";
+    return protocol->per_key ? "keys checked for one order of their values" : "digests compared at equal positions";
+}
+
+void sim_summary_properties(FILE *out, const sim_options *options, const sim_finding *findings, uint64_t runs)
+{
+    const sk_protocol *protocol = sk_protocol_find(options->protocol);
+    for (enum sim_property i = 0; i < SIM_PROPERTIES; i++) {
+        const sim_finding *one = &findings[i];
+        uint64_t shown = one->violated ? one->violated : one->held;
+        fprintf(out, "%s: %s", property_names[i], one->violated ? "violated" : one->held ? "holds" : "not judged");
+        if (shown && runs > 1) fprintf(out, " in %" PRIu64 " of %" PRIu64 " runs", shown, runs);
+        if (!shown && i == SIM_AGREEMENT && (protocol->mergeable || protocol->kind == SK_KIND_CACHE))
+            fprintf(out, " (%s does not promise it)\n", protocol->name);
+        else fprintf(out, " (%" PRIu64 " %s)\n", one->evidence, evidence_name(i, protocol));
+    }
+}
+
 static void print_faults(FILE *out, const sim_batch_totals *totals)
 {
     fputs("faults: times fired, schedules\n", out);
@@ -92,6 +115,7 @@ void sim_summary_print(FILE *out, const sim_options *options, const sim_batch_re
             (double)totals->led_after_max / 100, totals->led_after_seed);
     print_faults(out, totals);
     print_sometimes(out, totals);
+    sim_summary_properties(out, options, totals->findings, totals->schedules);
     fprintf(out, "last seed done: %" PRIu64 "\n", report->last);
     print_failures(out, options, report);
 }
@@ -145,6 +169,11 @@ static void write_json(FILE *out, const sim_options *options, const sim_batch_re
     for (int i = 0; i < SIM_SOMETIMES_END; i++)
         fprintf(out, "%s\"%s\": %" PRIu64, i ? ", " : "", sim_sometimes_name((enum sim_sometimes)i),
                 totals->sometimes[i]);
+    fputs("}, \"properties\": {", out);
+    for (int i = 0; i < SIM_PROPERTIES; i++)
+        fprintf(out, "%s\"%s\": {\"held\": %" PRIu64 ", \"violated\": %" PRIu64 ", \"evidence\": %" PRIu64 "}",
+                i ? ", " : "", property_names[i], totals->findings[i].held, totals->findings[i].violated,
+                totals->findings[i].evidence);
     fputc('}', out);
     write_failures(out, report);
     fputs("}\n", out);

@@ -10,5 +10,7 @@ void sim_summary_replay(FILE *out, const sim_options *options, uint64_t seed);
 void sim_summary_print(FILE *out, const sim_options *options, const sim_batch_report *report);
 // Appends one line. 0 or SK_EIO.
 int sim_summary_append_json(const char *path, const sim_options *options, const sim_batch_report *report);
+// Prints a line for each of termination, agreement and validity.
+void sim_summary_properties(FILE *out, const sim_options *options, const sim_finding *findings, uint64_t runs);
 
 #endif

@@ -13,6 +13,7 @@
 #include "sim/history/churn.h"
 #include "sim/history/request.h"
 #include "sim/history/transaction.h"
+#include "sim/history/validity.h"
 #include "sim/invariants/checks.h"
 #include "sim/invariants/copies.h"
 #include "sim/invariants/merge_check.h"
@@ -151,6 +152,7 @@ static void ask(sim_clients *clients, client *one, sim_operation op)
         clients->long_value = 0;
     }
     if (op.kind == SIM_OPERATION_FOUND) snprintf(name, sizeof name, "%s", clients->world->swarm.protocol->name);
+    if (clients->world->plant == SIM_PLANT_FORGED_VALUE && op.kind == SIM_OPERATION_SET) op.value += UINT32_MAX;
     const char *argument = name;
     if (op.kind == SIM_OPERATION_SESSION_USE) {
         sk_buffer_append_byte(&one->session.token, 0);
@@ -496,6 +498,7 @@ static void finished(sim_clients *clients, client *one, const sim_operation *op)
     if (clients->stage == SIM_CLIENTS_FOUND && fine) one->proved = true;
     if (clients->stage == SIM_CLIENTS_AUDIT && one->id == clients->count && fine) note_audited(one, op->key);
     sim_world *world = clients->world;
+    world->findings[SIM_TERMINATION].evidence += fine && world->healed;
     // Exponential backoff. Without it, clients can keep a slow cluster busy with abandoned requests for ever.
     one->failures = fine ? 0 : one->failures < 7 ? one->failures + 1 : 7;
     sk_ns pause = clients->stage == SIM_CLIENTS_WORK ? draw_thought(clients, one)
@@ -778,9 +781,23 @@ void sim_clients_doubt(sim_clients *clients, sk_node_id id, sk_ns since)
     }
 }
 
+static bool is_used(const sim_history *history, uint32_t key)
+{
+    for (size_t i = 0; i < history->count; i++) {
+        if (history->list[i].key == key && !sim_request_reads(history->list[i].kind)) return true;
+    }
+    return false;
+}
+
 void sim_clients_check(sim_clients *clients)
 {
     char problem[240] = "";
+    sim_finding *findings = clients->world->findings;
+    if (!sim_validity_check(&clients->history, &clients->keys, &findings[SIM_VALIDITY].evidence, problem,
+                            sizeof problem)) {
+        sim_world_violate(clients->world, SIM_VALIDITY, "%s", problem);
+        return;
+    }
     if (sim_copies_forked(clients->world->copies)) {
         sim_copies_judge(clients->world->copies, &clients->keys);
         return;
@@ -793,7 +810,12 @@ void sim_clients_check(sim_clients *clients)
                                           &clients->judged, problem, sizeof problem)
                         : sim_judge(&clients->history, &clients->keys, i, &clients->world->swarm, &clients->judged,
                                     problem, sizeof problem);
-        if (!fine) sim_world_fail(clients->world, SIM_VERDICT_WRONG, "%s", problem);
+        // The checks of the later kinds of key are also about time, or about other spaces.
+        bool shows_agreement = clients->world->swarm.protocol->kind == SK_KIND_REGISTERS && kind <= SIM_KEY_SET &&
+                               is_used(&clients->history, i);
+        findings[SIM_AGREEMENT].evidence += shows_agreement;
+        if (!fine && shows_agreement) sim_world_violate(clients->world, SIM_AGREEMENT, "%s", problem);
+        else if (!fine) sim_world_fail(clients->world, SIM_VERDICT_WRONG, "%s", problem);
     }
     if (!sim_sessions_check(&clients->history, &clients->keys, &clients->world->swarm, problem, sizeof problem))
         sim_world_fail(clients->world, SIM_VERDICT_WRONG, "%s", problem);

@@ -19,6 +19,8 @@
     X(BLIND_RETRY, "blind-retry", "a client repeats an append of unknown outcome: it may count twice")               \
     X(STALE_READ, "stale-read", "a client's read is answered with what it read before")                              \
     X(FAST_CLOCKS, "fast-clocks", "leases, and clocks that differ by far more than the bound that leases allow for") \
+    X(FORGED_VALUE, "forged-value", "all replicas store another value than the client has proposed")                 \
+    X(STRAY_WRITE, "stray-write", "one replica applies a write that is not in the log")                              \
     X(DEAF, "deaf", "after healing one computer never hears the others again")
 
 enum sim_plant {

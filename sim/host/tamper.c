@@ -2,6 +2,7 @@
 
 #include <string.h>
 #include "base/assert.h"
+#include "server/command/command.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
 
@@ -22,6 +23,20 @@ static void damage_silently(uint8_t *bytes, size_t size)
     SK_ASSERT(made.size == size);
     memcpy(bytes, made.data, size);
     sk_buffer_deinit(&made);
+}
+
+void sim_plant_stray_write(const sim_computer *computer)
+{
+    const sk_space *space =
+        computer->node ? sk_spaces_find(&computer->node->spaces, computer->world->swarm.data_space) : NULL;
+    if (!space || space->protocol->leaderless) return;
+    const sk_slice argv[] = {sk_slice_text("set"), sk_slice_text("stray"), sk_slice_text("1")};
+    sk_command_context context = {.clock_ms = space->clock.applied_ms, .resp = 2};
+    sk_buffer command = {0}, reply = {0};
+    sk_command_encode(&command, sizeof argv / sizeof *argv, argv);
+    space->machine->ops->apply(space->machine, &context, sk_buffer_slice(&command), &reply);
+    sk_buffer_deinit(&command);
+    sk_buffer_deinit(&reply);
 }
 
 void sim_plant_frame(enum sim_plant plant, sim_world *world, sk_prng *prng, uint8_t *bytes, size_t size,

@@ -173,10 +173,12 @@ static void check_digest(sim_checks *checks, const sim_computer *computer, uint3
     if (at_risk && own->applied_epoch < at->epoch) return; // a lost entry, which risk.h judges
     at->at_risk &= at_risk;
     checks->world->checked++;
+    checks->world->findings[SIM_AGREEMENT].evidence +=
+        space == checks->world->swarm.data_space && !checks->world->merging;
     if (at->digest != digest)
-        sim_world_fail(checks->world, SIM_VERDICT_WRONG,
-                       "space %" PRIu32 ": node %" PRIu32 " differs from node %" PRIu32 " at position %" PRIu64, space,
-                       computer->id, at->seen_by, position);
+        sim_world_violate(checks->world, SIM_AGREEMENT,
+                          "space %" PRIu32 ": node %" PRIu32 " differs from node %" PRIu32 " at position %" PRIu64,
+                          space, computer->id, at->seen_by, position);
 }
 
 static void check_order(sim_checks *checks, const sim_computer *computer, const sk_space_progress *facts,

@@ -125,10 +125,11 @@ static void check_digest(sim_copies *copies, const sim_computer *computer, const
     while (written->digests.count <= at) *(uint64_t *)sk_ring_push(&written->digests) = 0;
     uint64_t *known = sk_ring_at(&written->digests, at), digest = sk_space_digest(space);
     copies->world->checked += *known != 0;
+    copies->world->findings[SIM_AGREEMENT].evidence += *known != 0;
     if (*known && *known != digest)
-        sim_world_fail(copies->world, SIM_VERDICT_WRONG,
-                       "node %" PRIu32 " differs from another copy at position %" PRIu64 " of epoch %" PRIu64,
-                       computer->id, space->applied, space->applied_epoch);
+        sim_world_violate(copies->world, SIM_AGREEMENT,
+                          "node %" PRIu32 " differs from another copy at position %" PRIu64 " of epoch %" PRIu64,
+                          computer->id, space->applied, space->applied_epoch);
     *known = digest;
 }
 

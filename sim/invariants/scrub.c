@@ -36,8 +36,8 @@ void sim_scrub_check(const sim_computer *computer)
     // Nothing but a backup gives the protocols a reason to repair.
     bool put_back = world->faults[SIM_FAULT_OPERATOR_BACKUP] || world->faults[SIM_FAULT_RESTORE];
     if (scrub->counts.different || (scrub->counts.repairing && !put_back))
-        sim_world_fail(world, SIM_VERDICT_WRONG, "the scrub of node %" PRIu32 " finds that replicas differ",
-                       computer->id);
+        sim_world_violate(world, SIM_AGREEMENT, "the scrub of node %" PRIu32 " finds that replicas differ",
+                          computer->id);
     if (scrub->counts.damaged && computer->rotted_boot != computer->boots && !computer->amnesia &&
         !computer->history_harms)
         sim_world_fail(world, SIM_VERDICT_WRONG, "the scrub of node %" PRIu32 " condemns an intact file", computer->id);

@@ -71,6 +71,15 @@ static void count_reached(sim_batch_totals *totals, const sim_world *world)
     totals->led_after_seed = world->swarm.seed;
 }
 
+static void add_findings(sim_batch_totals *totals, const sim_finding *findings)
+{
+    for (int i = 0; i < SIM_PROPERTIES; i++) {
+        totals->findings[i].held += findings[i].held;
+        totals->findings[i].violated += findings[i].violated;
+        totals->findings[i].evidence += findings[i].evidence;
+    }
+}
+
 static void count(sim_batch_totals *totals, const sim_world *world)
 {
     const sim_judge_counts *judged = sim_clients_judged(world->clients);
@@ -93,6 +102,7 @@ static void count(sim_batch_totals *totals, const sim_world *world)
     totals->full +=
         world->events >= SIM_FULL_EVENTS_MIN && kinds >= SIM_FULL_KINDS_MIN && acknowledged >= SIM_FULL_OPERATIONS_MIN;
     count_reached(totals, world);
+    add_findings(totals, world->findings);
 }
 
 static void run_seed(const sim_batch_options *options, worker *self, uint64_t seed)
@@ -148,6 +158,7 @@ static void on_exit_of(const sim_batch_options *options, batch *shared, worker *
     else snprintf(problem, sizeof problem, "the process ended with status %d", WEXITSTATUS(status));
     SK_ASSERT(seed > 0);
     self->totals.schedules++;
+    self->totals.findings[SIM_TERMINATION].violated += looped;
     note_failure(self, seed - 1, looped ? SIM_VERDICT_STUCK : SIM_VERDICT_CRASH, problem);
     if (!options->keep_going) atomic_store(&shared->stop, true);
     if (!atomic_load(&shared->stop)) start(options, shared, self);
@@ -231,6 +242,7 @@ static void add(sim_batch_totals *to, const sim_batch_totals *one)
 {
     to->schedules += one->schedules;
     to->full += one->full;
+    add_findings(to, one->findings);
     to->events += one->events;
     to->virtual_ns += one->virtual_ns;
     to->checked += one->checked;

@@ -20,6 +20,7 @@ typedef struct sim_batch_totals {
     uint64_t schedules, full, events, virtual_ns, checked;
     uint64_t operations, acknowledged;
     sim_judge_counts judged;
+    sim_finding findings[SIM_PROPERTIES];
     uint64_t faults[SIM_FAULT_END];          // times fired
     uint64_t fault_schedules[SIM_FAULT_END]; // schedules in which it did
     uint64_t sometimes[SIM_SOMETIMES_END];   // schedules that reached it

@@ -164,6 +164,18 @@ static sk_ns narrow_length(const sim_world *world)
     return 8 * world->swarm.timing.election_max;
 }
 
+// The run has reached its end, so what it has counted and not found violated has held.
+static void conclude(sim_world *world)
+{
+    sim_finding *findings = world->findings;
+    for (int i = 0; i < SIM_PROPERTIES; i++) findings[i].held = findings[i].evidence && !findings[i].violated;
+    // Healing bounds the delays, so progress after it says nothing about an asynchronous network.
+    if (world->swarm.preset.timing == SIM_TIMING_ASYNCHRONOUS) findings[SIM_TERMINATION].held = 0;
+    // The space's options have allowed it to take back what it had decided.
+    if (sim_copies_forked(world->copies) || world->sometimes[SIM_SOMETIMES_READINGS_LOST])
+        findings[SIM_AGREEMENT].held = 0;
+}
+
 static void enter(sim_world *world, course *at, enum run_stage stage)
 {
     enum run_stage before = at->stage;
@@ -235,6 +247,7 @@ static void enter(sim_world *world, course *at, enum run_stage stage)
     case STAGE_END:
         world->over = true;
         sim_clients_check(world->clients);
+        conclude(world);
         return;
     }
     sim_world_push(world, at->since + 20 * SK_MS, SIM_WORLD_PROBE, 0, 0, 0, NULL);

@@ -10,6 +10,7 @@
 #define SIM_WORLD_WORLD_H
 
 #include "server/node.h"
+#include "sim/base/property.h"
 #include "sim/base/queue.h"
 #include "sim/base/sometimes.h"
 #include "sim/base/trace.h"
@@ -185,10 +186,14 @@ struct sim_world {
 
     enum sim_verdict verdict;
     char problem[400];
+    sim_finding findings[SIM_PROPERTIES];
 };
 
-// The first failure of a run counts; it ends the run.
+// The first failure of a run counts; it ends the run. One that is STUCK violates termination.
 void sim_world_fail(sim_world *world, enum sim_verdict verdict, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+// Fails the run as WRONG, for a reason that violates this property.
+void sim_world_violate(sim_world *world, enum sim_property property, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void sim_world_push(sim_world *world, sk_ns time, enum sim_world_event kind, uint32_t a, uint32_t b, uint64_t c,
                     void *pointer);
