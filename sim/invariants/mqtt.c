@@ -60,7 +60,8 @@ struct sim_mqtt {
     sim_moment now;
     bool sessions_end;
     bool merged;
-    sim_moment knows[SK_NODES_MAX + 1]; // the node has applied what was acknowledged before
+    sim_moment knows[SK_NODES_MAX + 1];  // the node has applied what was acknowledged before
+    uint64_t knows_in[SK_NODES_MAX + 1]; // the process of that node which had
     device_view subscribers[SIM_DEVICES];
     sk_ring links; // pointers
     uint32_t count;
@@ -274,7 +275,10 @@ void sim_mqtt_on_connack(sim_mqtt *mqtt, sim_link *link, bool present)
     link->accepted = ++mqtt->now;
     link->attachment = broker_of(mqtt, link->node)->attachment.id;
     if (link->left && (!link->will_delay_s || !link->stored)) will_is_due(mqtt, link);
-    if (link->attachment) mqtt->knows[link->node] = link->opened;
+    if (link->attachment) {
+        mqtt->knows[link->node] = link->opened;
+        mqtt->knows_in[link->node] = mqtt->world->computers[link->node].boots;
+    }
     if (!link->left) own->link = link;
     if (link->left || mqtt->sessions_end || !link->attachment) return;
     if (own->kind == SIM_DEVICE_CLEAN ? present : own->kind == SIM_DEVICE_STORED && own->has_session && !present)
@@ -475,14 +479,25 @@ static void check_repeat(const sim_mqtt *mqtt, const sim_link *link, const sim_m
         fail(mqtt, link, message, "repeats without DUP or its id", NULL);
 }
 
-static void check_qos(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message, uint8_t qos)
+// A node that is cut off has a session's subscriptions as far as its present process has applied the log.
+static bool may_not_know(const sim_mqtt *mqtt, const sim_link *link, sim_moment granted)
+{
+    bool has_restarted = mqtt->knows_in[link->node] != mqtt->world->computers[link->node].boots;
+    return !link->attachment && granted < link->opened && (has_restarted || granted > mqtt->knows[link->node]);
+}
+
+// False: it came by an outdated subscription, and is still owed at the QoS of the present one.
+static bool check_qos(const sim_mqtt *mqtt, const sim_link *link, const sim_message *message, uint8_t qos)
 {
     const device_view *own = &mqtt->subscribers[link->device];
+    bool counts = true;
     for (size_t i = 0; qos < message->qos && !may_have_lost(mqtt, link) && i < SIM_FILTERS; i++) {
         bool owed = message->receipts[link->device].owed >> i & 1;
-        if (owed && own->granted[i] && own->granted[i] < message->sent && qos < own->qos[i])
-            fail(mqtt, link, message, "comes at less than its QoS", NULL);
+        if (!owed || !own->granted[i] || own->granted[i] > message->sent || qos >= own->qos[i]) continue;
+        if (!may_not_know(mqtt, link, own->granted[i])) fail(mqtt, link, message, "comes at less than its QoS", NULL);
+        counts = false;
     }
+    return counts;
 }
 
 static sim_message *message_of(sim_mqtt *mqtt, const sk_mqtt_publish *publish)
@@ -501,7 +516,8 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
     sim_message *message = message_of(mqtt, publish);
     if (!message && publish->payload.size) fail(mqtt, link, NULL, "was never published like that", NULL);
     if (publish->qos) check_window(mqtt, link, message, publish->id);
-    link->holds |= publish->qos == 2;
+    // What is buffered so may follow an UNSUBACK (MQTT 5, section 3.10.4).
+    link->holds |= publish->qos == 2 || (publish->qos && publish->retain && link->stored);
     bool fresh = !link->left && (!publish->qos || take_id(mqtt, link, message, publish));
     if (!message) return;
     if (replaces(message->link, link) && message->link->accepted && !mqtt->merged)
@@ -526,7 +542,7 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
         fail(mqtt, link, message, "comes without a subscription", NULL);
     if (publish->retain) return;
     check_repeat(mqtt, link, message, publish);
-    check_qos(mqtt, link, message, publish->qos);
+    if (!check_qos(mqtt, link, message, publish->qos)) return;
     if (!receipt->heard || publish->qos > receipt->qos)
         *receipt = (sim_receipt){receipt->owed, receipt->allowed, publish->qos, publish->id, true};
 }
