@@ -110,6 +110,29 @@ static void followers_keep_up_although_no_key_has_a_deadline(void **state)
     group_close(&g);
 }
 
+// Each entry is applied before the next one comes, a millisecond later. By itself the follower counts 82 ms in 100.
+static void a_follower_counts_on_after_a_dense_run_of_entries(void **state)
+{
+    sk_env env = {.config.lease.drift_ppm = 100000};
+    sk_members members = {.env = &env};
+    sk_space_clock clock;
+    sk_buffer bytes = {0};
+    sk_space_clock_init(&clock, &members, NULL, SK_SPACE_FIRST_ID);
+    for (uint64_t ms = 1; ms <= 2000; ms++) {
+        sk_envelope envelope = {.clock_ms = ms};
+        env.now = ms * SK_MS;
+        sk_buffer_clear(&bytes);
+        sk_envelope_write(&bytes, &envelope);
+        sk_record entry = {.kind = SK_RECORD_ENTRY, .epoch = 1, .position = ms, .payload = sk_buffer_slice(&bytes)};
+        sk_space_clock_logged(&clock, ms - 1, &entry);
+        sk_space_clock_apply(&clock, ms, 1, &envelope);
+    }
+    env.now += 100 * SK_MS;
+    assert_in_range(sk_space_clock_now(&clock), 2070, 2100);
+    sk_space_clock_deinit(&clock);
+    sk_buffer_deinit(&bytes);
+}
+
 static bool node_1_is_cut_off;
 
 static enum post post_without_clocks(group *g, const letter *l)
@@ -452,6 +475,7 @@ int main(void)
         cmocka_unit_test(O06_a_time_to_live_runs_on_over_changes_of_leader),
         cmocka_unit_test(O06_a_node_that_has_just_started_learns_the_time),
         cmocka_unit_test(followers_keep_up_although_no_key_has_a_deadline),
+        cmocka_unit_test(a_follower_counts_on_after_a_dense_run_of_entries),
         cmocka_unit_test(O06_a_later_leader_is_right),
         cmocka_unit_test(O07_an_outage_of_all_nodes_counts),
         cmocka_unit_test(O07_an_outage_counts_soon_after_the_first_deadline),

@@ -34,13 +34,18 @@ void sk_space_clock_deinit(sk_space_clock *clock)
     sk_ring_deinit(&clock->offsets);
 }
 
-uint64_t sk_space_clock_now(const sk_space_clock *clock)
+static uint64_t own_count(const sk_space_clock *clock)
 {
     const uint64_t million = 1000000, drift = clock->env->config.lease.drift_ppm;
     sk_ns passed = clock->env->now - clock->heard_at;
     // The leader's clock may be slow and ours fast.
     if (!clock->leading) passed = passed / (million + drift) * (million - drift);
-    uint64_t now_ms = clock->heard_ms + passed / SK_MS;
+    return clock->heard_ms + passed / SK_MS;
+}
+
+uint64_t sk_space_clock_now(const sk_space_clock *clock)
+{
+    uint64_t now_ms = own_count(clock);
     return now_ms > clock->applied_ms ? now_ms : clock->applied_ms;
 }
 
@@ -50,7 +55,7 @@ static bool hear(sk_space_clock *clock, uint64_t epoch, uint64_t clock_ms)
 {
     const uint64_t turn_ms = 5;
     if (epoch < clock->heard_epoch || (clock->leading && epoch == clock->heard_epoch)) return false;
-    if (epoch == clock->heard_epoch && clock_ms <= sk_space_clock_now(clock) + turn_ms) return true;
+    if (epoch == clock->heard_epoch && clock_ms <= own_count(clock) + turn_ms) return true;
     if (epoch != clock->heard_epoch) clock->whole = false; // until its leader says so
     clock->heard_epoch = epoch;
     clock->heard_ms = clock_ms > turn_ms ? clock_ms - turn_ms : 0;
