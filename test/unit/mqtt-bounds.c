@@ -307,6 +307,37 @@ static void a_renewed_retained_message_outlives_the_old(void **state)
     close_site(s);
 }
 
+static void one_login_on_all_nodes_leaves_room_to_retain(void **state)
+{
+    enum { BURST = 12 };
+    static const uint8_t payload[QUOTA / 24];
+    site *s = open_site(8);
+    connection admin = {0};
+    group_connect(&s->g, 1, &admin);
+    assert_string_equal(group_ask(&s->g, 1, &admin, "ACL SETUSER greedy on >secret +@all alltopics"), "+OK\r\n");
+    group_disconnect(&s->g, 1, &admin);
+    for (sk_node_id id = 1; id <= NODES; id++) {
+        node_of(s, id)->env.config.origin_bytes_max = QUOTA;
+        dial(s, &s->devices[id], id,
+             (sk_mqtt_connect){.clean_start = true,
+                               .has_user = true,
+                               .has_password = true,
+                               .user = sk_slice_text("greedy"),
+                               .password = sk_slice_text("secret")});
+        UNTIL(s, s->devices[id].accepted);
+    }
+    for (unsigned i = 0; i < NODES * BURST; i++) {
+        char topic[16];
+        snprintf(topic, sizeof topic, "junk/%u", i);
+        publish(
+            &s->devices[1 + i % NODES],
+            (sk_mqtt_publish){sk_slice_text(topic), sk_slice_make(payload, sizeof payload), .qos = 1, .retain = true});
+    }
+    for (sk_node_id id = 1; id <= NODES; id++) UNTIL(s, s->devices[id].pubacks == BURST);
+    assert_in_range(node_of(s, 1)->broker.totals.retained_bytes, QUOTA / 4 * 3, QUOTA - 2 * sizeof payload);
+    close_site(s);
+}
+
 // An MQTT client ends with its address (client.h). The address sanitizer finds whoever reads on.
 static void whatever_goes_through_all_clients_passes_those_without_slots(void **state)
 {
@@ -353,6 +384,7 @@ int main(void)
         cmocka_unit_test(a_backlog_takes_no_memory_of_its_connection),
         cmocka_unit_test(a_deferred_message_does_not_follow_a_newer_retained_one),
         cmocka_unit_test(a_renewed_retained_message_outlives_the_old),
+        cmocka_unit_test(one_login_on_all_nodes_leaves_room_to_retain),
         cmocka_unit_test(whatever_goes_through_all_clients_passes_those_without_slots),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -30,16 +30,25 @@ static bool is_small_change(const sk_broker *broker, const sk_mqtt_message *mess
            used + growth <= sk_mqtt_bytes_max(broker->keyspace) / 8 * 9;
 }
 
+// No node sees what the others have under way. Together that must stay within the quarter which shares keep free, or one
+// account could fill the quota through several nodes at once.
+static uint64_t coming_max(const sk_broker *broker)
+{
+    return sk_mqtt_bytes_max(broker->keyspace) / 8 / (broker->peers.count + 1);
+}
+
 enum sk_mqtt_room sk_mqtt_room_to_retain(const sk_broker *broker, const sk_mqtt_message *message)
 {
     uint64_t coming = broker->log.cost.retained;
-    if (has_room(broker, message, sk_mqtt_retained_weight(message), coming)) return SK_MQTT_ROOM;
+    uint64_t weight = sk_mqtt_retained_weight(message);
+    bool may_add = !coming || coming + weight <= coming_max(broker);
+    if (may_add && has_room(broker, message, weight, coming)) return SK_MQTT_ROOM;
     sk_value overlaid;
     uint64_t growth = sk_mqtt_retained_growth(broker->keyspace, message);
     uint64_t counted = sk_tree_get(&broker->local.overlay, message->topic, &overlaid) ? (uint32_t)overlaid.meta : 0;
     if (growth <= counted || is_small_change(broker, message, growth)) return SK_MQTT_ROOM;
     if (!has_room(broker, message, growth - counted, 0)) return SK_MQTT_NO_ROOM;
-    return has_room(broker, message, growth - counted, coming) ? SK_MQTT_ROOM : SK_MQTT_ROOM_UNKNOWN;
+    return may_add && has_room(broker, message, growth - counted, coming) ? SK_MQTT_ROOM : SK_MQTT_ROOM_UNKNOWN;
 }
 
 bool sk_mqtt_groups_have_room(sk_broker *broker, const sk_mqtt_message *message)
