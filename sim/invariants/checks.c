@@ -483,9 +483,10 @@ void sim_checks_describe(const sim_checks *checks)
             SIM_TRACE(&world->trace,
                       "  space %" PRIu32 ": role %d leader %" PRIu32 " epoch %" PRIu64 " first %" PRIu64
                       " last %" PRIu64 " committed %" PRIu64 " applied %" PRIu64 " snapshot %" PRIu64
-                      " digest %016" PRIx64 "%s %s %s",
+                      " digest %016" PRIx64 " clock %" PRIu64 "%s %s %s",
                       facts.id, (int)status->role, status->leader, status->epoch, status->first, status->last,
                       status->committed, facts.applied, facts.snapshot_position, facts.digest,
+                      sk_space_clock_now(&computer->node->spaces.list[i]->clock),
                       status->recovering ? " recovering" : "", status->why ? status->why : "",
                       facts.why_not ? facts.why_not : "");
             if (status->role == SK_ROLE_LEADER) describe_peers(checks, computer, facts.id);

@@ -12,8 +12,9 @@
 #define PLACE(name) (1u << SIM_PLACE_##name)
 
 enum { READINGS_MAX = 1000, WORK_READINGS = 700, WRONG_CLOCKS_MAX = 8 };
-enum { HOT_APART = 8 };          // acknowledged readings of one series
-enum { QUEUED_BYTES_MAX = 200 }; // that a queued message takes besides its payload
+enum { LEADERLESS_READINGS = 800 }; // the rest is kept until the healed site has its leaders, and can take them
+enum { HOT_APART = 8 };             // acknowledged readings of one series
+enum { QUEUED_BYTES_MAX = 200 };    // that a queued message takes besides its payload
 // Readings that come together take the next free milliseconds of their series. With a wrong clock, a node goes by
 // frames that may be late, and cannot know for how long it was off.
 enum { TIME_SLACK_MS = 2000, MISLED_SLACK_MS = 10000 };
@@ -201,7 +202,8 @@ const char *sim_conservation_missing(sim_conservation *books)
 sim_reading *sim_conservation_add(sim_conservation *books, enum sim_reading_kind kind, uint32_t sensor, uint8_t qos)
 {
     bool needed = books->world->healed || kind == SIM_READING_ONLINE;
-    if (books->count >= (needed ? READINGS_MAX : WORK_READINGS)) return NULL;
+    uint32_t most = books->world->led_after ? READINGS_MAX : needed ? LEADERLESS_READINGS : WORK_READINGS;
+    if (books->count >= most) return NULL;
     uint64_t now_ms = sim_world_wall_ms(books->world);
     books->stamp_ms = now_ms > books->stamp_ms ? now_ms : books->stamp_ms + 1;
     sim_reading *reading = &books->list[++books->count];

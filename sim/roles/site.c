@@ -20,7 +20,7 @@ enum { AUDITOR, CONSUMER, CLERK, FILLER, SENDER, FAR_SENDER };
 enum { SPACES = 4, OLD_SAMPLES = 200, LONG_RANGE = 60000, ENTRIES_MAX = 4096 };
 enum filler_step { FILL_SERIES, FILL_SAMPLES, FILL_BALLAST, FILL_MAKE_ROOM, FILL_EMPTY };
 
-#define PATIENCE (25 * SK_S) // after healing
+#define PATIENCE (25 * SK_S) // once all is healed and led; the election has a bound of its own
 
 typedef struct site_agent {
     sk_ns not_before;
@@ -35,7 +35,7 @@ typedef struct site_state {
     uint32_t step; // of the setup
     enum sim_place place;
     uint32_t whole_rounds; // of the audit, in a row
-    sk_ns healed_at;
+    sk_ns led_at;          // 0: not yet
     char missing[240];
     enum filler_step fill;
     bool fills_far, made_room, read_long;
@@ -177,7 +177,7 @@ static void end_round(const sim_role_call *call)
     if (!missing && !drained) missing = "an uplink does not get empty";
     state->whole_rounds = missing ? 0 : state->whole_rounds + 1;
     snprintf(state->missing, sizeof state->missing, "%s", missing ? missing : "the audit does not end");
-    if (missing && call->world->now > state->healed_at + PATIENCE)
+    if (missing && state->led_at && call->world->now > state->led_at + PATIENCE)
         sim_world_fail(call->world, drained ? SIM_VERDICT_WRONG : SIM_VERDICT_STUCK, "%s", missing);
     state->place = 0;
     agent_of(call)->not_before = call->world->now + SK_S;
@@ -421,7 +421,7 @@ static void ask(const sim_role_call *call, sk_buffer *out)
     site_state *state = call->state;
     site_agent *me = agent_of(call);
     bool healed = call->world->healed;
-    if (healed && !state->healed_at) state->healed_at = call->world->now;
+    if (call->world->led_after && !state->led_at) state->led_at = call->world->now;
     if (call->world->now < me->not_before) return;
     me->replies = 1;
     me->reading = NULL;
@@ -458,8 +458,8 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
 static const char *missing(const sim_role_call *call)
 {
     site_state *state = call->state;
-    if (call->world->outage_until > state->healed_at) { // all power has failed once more
-        state->healed_at = call->world->outage_until;
+    if (call->world->outage_until > state->led_at) { // all power has failed once more
+        state->led_at = call->world->outage_until;
         state->whole_rounds = 0;
         state->place = 0;
     }

@@ -1,0 +1,64 @@
+// With sync-every, a site may wait 30 s for a leader after a power cut. The workload `site` must outlast that.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include "base/alloc.h"
+#include "sim/invariants/conservation.h"
+#include "sim/roles/role.h"
+
+static sim_world *open_healed(void)
+{
+    char why[240];
+    sim_world *world = sk_alloc_zeroed(sizeof *world);
+    world->swarm.site.places = 1u << SIM_PLACE_SUBSCRIBER_A;
+    world->conservation = sim_conservation_open(world);
+    world->now = world->up_at = SK_S;
+    world->healed = true;
+    sim_conservation_setting_up(world->conservation, NULL);
+    assert_true(sim_conservation_begins(world->conservation, why, sizeof why));
+    return world;
+}
+
+static void close_world(sim_world *world)
+{
+    sim_conservation_close(world->conservation);
+    sk_free(world);
+}
+
+static void refused_sensors_have_readings_left_for_the_leader(void **state)
+{
+    sim_world *world = open_healed();
+    while (sim_conservation_add(world->conservation, SIM_READING_PLAIN, 0, 1)) continue;
+    world->led_after = 30 * SK_S;
+    for (uint32_t i = 0; i < SIM_SENSORS; i++)
+        assert_non_null(sim_conservation_add(world->conservation, SIM_READING_PLAIN, i, 1));
+    close_world(world);
+}
+
+static void a_reading_is_missing_25_s_after_the_election(void **state)
+{
+    sim_world *world = open_healed();
+    sim_role_call auditor = {.state = sk_alloc_zeroed(sim_role_site.state_size), .world = world};
+    sim_conservation_acknowledged(world->conservation,
+                                  sim_conservation_add(world->conservation, SIM_READING_PLAIN, 0, 1));
+    for (unsigned second = 0; second <= 56; second++) {
+        assert_string_equal(world->problem, "");
+        world->now = world->up_at + second * SK_S;
+        if (second == 30) world->led_after = 30 * SK_S;
+        sim_role_site.ask(&auditor, &(sk_buffer){0});
+    }
+    assert_non_null(strstr(world->problem, "missing 1 in subscriber A"));
+    sk_free(auditor.state);
+    close_world(world);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(refused_sensors_have_readings_left_for_the_leader),
+        cmocka_unit_test(a_reading_is_missing_25_s_after_the_election),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
