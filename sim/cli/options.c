@@ -223,21 +223,26 @@ static bool parse_telling(int letter, int argc, char **argv, sim_options *all)
     }
 }
 
+// Whether spaces of this protocol have the commands that the workload uses.
+static bool can_run(const sk_protocol *protocol, uint32_t workload)
+{
+    const char *name = sim_workload_at(workload)->name;
+    if (protocol->kind == SK_KIND_CACHE) return workload == SIM_WORKLOADS_REGISTER;
+    if (workload == SIM_WORKLOADS_OPERATOR && protocol->per_key) return true;
+    if (sim_workload_merges(workload) != protocol->mergeable) return false;
+    if (!strcmp(name, "bank") || !strcmp(name, "transaction") || !strcmp(name, "types")) return !protocol->created_only;
+    if (!strcmp(name, "acks")) return protocol->primary_backup;
+    if (!strcmp(name, "once") || !strcmp(name, "alarms"))
+        return protocol->kind == SK_KIND_KEYS && sk_protocol_trusts_leader(protocol);
+    if (!strcmp(name, "collections") || !strcmp(name, "uplink")) return !protocol->per_key;
+    return strcmp(name, "transfers") != 0 || !protocol->byzantine;
+}
+
 static void check_together(const sim_options *all)
 {
     uint32_t workload = all->batch.given.workload;
     bool merges = sk_protocol_find(all->protocol)->mergeable;
-    bool drops = workload == SIM_WORKLOADS_OPERATOR + 1 && sk_protocol_find(all->protocol)->per_key;
-    if (workload && !drops && sim_workload_merges(workload - 1) != merges)
-        sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
-    const sk_protocol *protocol = sk_protocol_find(all->protocol);
-    const char *name = workload ? sim_workload_at(workload - 1)->name : "";
-    bool watches = !strcmp(name, "bank") || !strcmp(name, "transaction") || !strcmp(name, "types");
-    if ((watches && protocol->created_only) || (!strcmp(name, "acks") && !protocol->primary_backup))
-        sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
-    if (workload && protocol->kind == SK_KIND_CACHE && workload - 1 != SIM_WORKLOADS_REGISTER)
-        sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
-    if (!strcmp(name, "once") && (protocol->kind != SK_KIND_KEYS || !sk_protocol_trusts_leader(protocol)))
+    if (workload && !can_run(sk_protocol_find(all->protocol), workload - 1))
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
     enum sim_preset_failure failure = all->batch.given.preset.failure;
     bool plain = failure == SIM_FAILURE_DRAWN || failure == SIM_FAILURE_CRASH_RECOVERY ||
