@@ -329,6 +329,18 @@ static void cut_heaviest(cutting *cut, bool only_flood)
     }
 }
 
+// A backlog's weight overlooks a few large messages among many small ones, so the heaviest need not have the flood. Only
+// one that takes most of the room loses before a lesser flood: its subscriber may never return.
+static bool flood_goes_first(const cutting *cut)
+{
+    const sk_mqtt_totals *totals = &cut->change->totals;
+    if (cut->flood.is_most || totals->level < SK_LEVEL_6) return cut->flood.is_most;
+    for (size_t i = 0; i < cut->count; i++) {
+        if (cut->list[i].weight > totals->queued_bytes / 2) return false;
+    }
+    return cut->flood.count > 0;
+}
+
 // Trims the queues to a little below their bound, so that it runs seldom: each run has to look at every queue.
 void sk_mqtt_make_room(sk_mqtt_change *change)
 {
@@ -342,7 +354,7 @@ void sk_mqtt_make_room(sk_mqtt_change *change)
     change->keyspace->machine.work += count;
     cutting cut = {change, list, count, .goal = goal};
     if (change->totals.level >= SK_LEVEL_5) cut.flood = sk_mqtt_flood_find(change->keyspace);
-    if (cut.flood.is_most) cut_heaviest(&cut, true);
+    if (flood_goes_first(&cut)) cut_heaviest(&cut, true);
     cut_heaviest(&cut, false);
     sk_buffer_deinit(&all);
 }
