@@ -14,6 +14,7 @@
 #include "kit/ask.h"
 #include "tools/playground/playground.h"
 #include "redis/command.h"
+#include "kit/published_port.h"
 
 static const sk_flag passed[] = {SK_FLAGS_ADVISE};
 
@@ -53,6 +54,7 @@ static int add_voter(survey *all, const sk_endpoint *entry, const json_t *member
         return SK_EXIT_TRY_LATER;
     }
     endpoint.credentials = entry->credentials;
+    sk_published_port_resolve(entry, &endpoint);
     size_t used = strlen(all->numbers);
     snprintf(all->numbers + used, LIST_SIZE - used, "%s%lld", used ? "," : "", id);
     all->ids[all->count] = id;

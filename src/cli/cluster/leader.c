@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include "kit/ask.h"
+#include "kit/published_port.h"
 
 enum { MOVE_S = 15, LOOK_MS = 200, NODE_ID_MAX = 255 };
 
@@ -78,6 +79,7 @@ static int tell_leaders(sk_server *entry, const bool *leads, const char *const *
             sk_endpoint_parse(sk_ask_text(member, "client_address"), 0, &address) == 0) {
             memcpy(endpoint.host, address.host, sizeof endpoint.host);
             memcpy(endpoint.port, address.port, sizeof endpoint.port);
+            sk_published_port_resolve(&entry->endpoint, &endpoint);
         }
         json_t *reply;
         code = sk_ask_node(&sk_verb_leader, &endpoint, words, &reply);

@@ -21,6 +21,7 @@
 #include "cli/cluster/topology.h"
 #include "cli/cluster/wear.h"
 #include "cli/promise/health.h"
+#include "kit/published_port.h"
 
 enum { ANSWER_MS = 2000, DEFAULT_SPACE = 1 };
 
@@ -58,6 +59,7 @@ static void ask_all(sk_cluster_view *cluster, const sk_endpoint *entry)
         bool known = sk_endpoint_parse(node->client_address, 0, &endpoint) == 0;
         endpoint.credentials = entry->credentials;
         if (node->self) endpoint = *entry;
+        else if (known) sk_published_port_resolve(entry, &endpoint);
         sk_poller_init(&pollers[i], &endpoint, node);
         if (known || node->self) sk_poller_ask(&pollers[i], sk_client_now(), ANSWER_MS * SK_MS);
         else sk_poller_reset(&pollers[i], "address unknown: it has not connected to the node you asked");

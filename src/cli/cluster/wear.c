@@ -4,6 +4,7 @@
 
 #include "kit/ask.h"
 #include "kit/terminal.h"
+#include "kit/published_port.h"
 
 enum { SHOWN_PERCENT_MIN = 5, LIFE_DAYS_MAX = 36500 };
 
@@ -31,6 +32,7 @@ static json_t *ask_causes(const sk_cluster_view *cluster, const sk_endpoint *ent
         if (node->id != id || !node->answered) continue;
         if (!node->self && sk_endpoint_parse(node->client_address, 0, &endpoint)) continue;
         endpoint.credentials = entry->credentials;
+        sk_published_port_resolve(entry, &endpoint);
         sk_ask_node(NULL, &endpoint, (const char *const[]){"NODE", "WEAR", NULL}, &causes);
     }
     return causes;

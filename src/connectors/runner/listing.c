@@ -9,6 +9,7 @@
 #include "connectors/runner/states.h"
 #include "kit/output.h"
 #include "kit/terminal.h"
+#include "kit/published_port.h"
 
 enum { TEXT_SIZE = 2048, NEW_LOOKS = 20, NEW_LOOK_MS = 100 };
 
@@ -111,6 +112,7 @@ static bool find_node(const sk_server *entry, const json_t *report, long long id
         const json_t *node = json_array_get(nodes, i);
         if (sk_ask_number(node, "id") != id || sk_endpoint_parse(sk_ask_text(node, "address"), 0, out)) continue;
         out->credentials = entry->endpoint.credentials;
+        sk_published_port_resolve(&entry->endpoint, out);
         return true;
     }
     return false;
