@@ -98,7 +98,10 @@ static bool can_serve(sk_connector *connector)
     const floating_job *job = connector->state;
     if (!job->holding && sk_floating_is_here(&job->address))
         return sk_connector_refuse(connector, "this machine has %s already", job->text);
-    return has_interface(connector);
+    // A container that won the claim would keep the address from a machine that can hold it.
+    return has_interface(connector) &&
+           (sk_floating_is_permitted() ||
+            sk_connector_refuse(connector, "cannot add %s here; it needs CAP_NET_ADMIN and CAP_NET_RAW", job->text));
 }
 
 // It keeps the address even so: no other member would do better, and a router that answers for every address (proxy ARP)

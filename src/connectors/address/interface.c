@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <linux/capability.h>
 #include <linux/if_addr.h>
 #include <linux/rtnetlink.h>
 #include <net/ethernet.h>
@@ -14,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static size_t size_of(const sk_floating *address)
@@ -63,6 +65,14 @@ bool sk_floating_is_here(const sk_floating *address)
 {
     char device[IF_NAMESIZE];
     return find(address, true, device);
+}
+
+bool sk_floating_is_permitted(void)
+{
+    const uint32_t needed = 1u << CAP_NET_ADMIN | 1u << CAP_NET_RAW;
+    struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
+    return syscall(SYS_capget, &head, sets) || (sets[0].effective & needed) == needed;
 }
 
 int sk_floating_find_device(sk_floating *address)

@@ -17,6 +17,7 @@ bool sk_floating_parse(sk_floating *address, const char *text);
 bool sk_floating_is_here(const sk_floating *address); // on any interface
 // Whether another host on one of this machine's subnets answers for it within half a second. It needs no capability.
 bool sk_floating_is_taken(const sk_floating *address);
+bool sk_floating_is_permitted(void); // this process has the capabilities to add and to announce an address
 int sk_floating_find_device(sk_floating *address);
 bool sk_floating_has_carrier(const sk_floating *address); // the kernel takes an address without one, too
 // Or renews it. The kernel takes it away after so many seconds, whatever becomes of this process.
