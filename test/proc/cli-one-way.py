@@ -32,7 +32,7 @@ user add ann --viewer; user list; user show ann; user password ann; user remove 
 connector kinds; connector add usb backup --to /absent --passphrase-file in.csv; connector list; connector show usb; connector remove usb
 service add job -- true; service list; service show job; service remove job; agent -> 64
 uplink rejected absent -> 1; bridge -> 64; float -> 64; modbus -> 64; playground kill -> 64; check -> 64
-site export; backup saved; restore saved --check; recover -> 64; setup -> 64; export keys.rdb --match none; import keys.rdb
+site export; site init; backup saved; restore saved --check; recover -> 64; setup -> 64; export keys.rdb --match none; import keys.rdb
 trust key key; trust public key; pki init --dir authority; audit -> 64; ledger -> 64; bench --seconds 100ms --warm-up 0 -c 1 --keys 1
 """
 # What comes before a flag of time, for the subcommands that would otherwise stop at something else first.

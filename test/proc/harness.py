@@ -298,7 +298,7 @@ def free_port():
 class Playground:
     """A running `skein playground`. Leaving the with block ends it; its directory stays if the test failed."""
 
-    def __init__(self, nodes=3, interval=1, restart=None, settings=(), directory=None, ready_limit_s=30, cuts=False, program=SKEIN):
+    def __init__(self, nodes=3, interval=1, restart=None, settings=(), directory=None, ready_limit_s=30, cuts=False, program=SKEIN, bare=True):
         self.program = program
         self.count = nodes
         self.numbers = list(range(1, nodes + 1))
@@ -309,6 +309,8 @@ class Playground:
         self.changed = threading.Condition()
         command = [program, "playground", "--nodes", str(nodes), "--dir", self.directory, "--base-port", str(self.base),
                    "--interval", str(interval)]
+        if bare and (program == SKEIN or b"--bare" in subprocess.check_output([program, "help", "playground"])):  # an older one is always bare
+            command.append("--bare")
         if not cuts:
             command.append("--direct")  # nothing in between that costs time
         if restart:

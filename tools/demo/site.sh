@@ -48,9 +48,7 @@ logger_has() { # node count topic
     [ "$(sort -u "$directory/logged" | grep -c "^$3")" = "$2" ]
 }
 
-echo "  On real machines skein-setup has done that, and this too: what devices publish becomes series, and connectors run."
-shown space alter default option promql sensors -p $((base + 1))
-shown link add 'devices/+/#' series '' leaf sorted labels device topic -p $((base + 1))
+echo "  It is the site that skein-setup makes on real machines: what devices publish becomes series, and connectors run."
 for node in 1 2 3; do
     mkdir "$directory/connectors-$node"
     no_proxy=127.0.0.1 build/skein connector run "$directory/node-$node/connectors.login" --state "$directory/connectors-$node" \

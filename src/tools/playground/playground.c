@@ -14,6 +14,7 @@
 
 #include "base/alloc.h"
 #include "base/words.h"
+#include "kit/new_site.h"
 
 enum {
     PORT_BASE = 7400,
@@ -31,6 +32,7 @@ static const sk_flag flags[] = {
     {"--restart", NULL, "S", "bring a dead node back after S seconds"},
     {"--interval", NULL, "S", "poll the nodes every S seconds (default 1; 0: not at all once they serve)"},
     {"--direct", NULL, NULL, "nodes dial each other directly, not through this process: links cannot be cut then"},
+    {"--bare", NULL, NULL, "a new playground gets no link for devices and no alarm rules, so it has only your keys"},
     {"--skeind", NULL, "PATH", "the daemon to run (default: beside this program, else in PATH)"},
 };
 
@@ -68,12 +70,8 @@ static bool all_serve(const playground *ground)
     return true;
 }
 
-static const char *const new_settings[] = {"SPACE ALTER default OPTION promql sensors",
-                                           "DEVICE ADOPT HOMEASSISTANT READINGS", "DEVICE ADOPT HOMIE READINGS"};
-enum { NEW_SETTINGS = sizeof new_settings / sizeof *new_settings, SETTING_WORDS_MAX = 6 };
-
 // A write that leaves no trace: removing a key that is not there is ordered and answered like any other. Before that,
-// a new playground chooses the arithmetic that skein-setup chooses.
+// a new playground gets what every new site has.
 static void probe(playground *ground, sk_ns now)
 {
     const sk_node_view *leader = sk_view_leader(ground->view);
@@ -85,10 +83,11 @@ static void probe(playground *ground, sk_ns now)
     const playground_node *node = &ground->nodes[leader->id - 1];
     sk_remote_close(&ground->prober);
     if (sk_remote_start(&ground->prober, &node->poller.endpoint)) return;
-    sk_slice line = sk_slice_text(ground->is_new ? new_settings[ground->settings_made] : "DEL skein:playground:probe");
-    sk_slice argv[SETTING_WORDS_MAX];
+    static const char *const write[] = {"DEL", "skein:playground:probe", NULL};
+    const char *const *words = ground->is_new ? sk_new_site_words((enum sk_new_site_part)ground->settings_made) : write;
+    sk_slice argv[SK_NEW_SITE_WORDS_MAX];
     size_t argc = 0;
-    while (argc < SETTING_WORDS_MAX && sk_text_next_word(&line, &argv[argc])) argc++;
+    for (; words[argc]; argc++) argv[argc] = sk_slice_text(words[argc]);
     sk_remote_request(&ground->prober, argc, argv);
     ground->probe_deadline = now + 2 * SK_S;
 }
@@ -99,10 +98,12 @@ static void on_probe(playground *ground, short events)
     if (sk_remote_ready(&ground->prober, events) == 0) {
         int found = sk_remote_next(&ground->prober, &reply);
         if (found == 0) return;
-        // A skeind of an older release refuses these settings for good.
+        bool was_new = ground->is_new;
+        size_t parts = ground->is_bare ? SK_NEW_SITE_BARE_PARTS : SK_NEW_SITE_PARTS;
+        // A skeind of an older release refuses some parts for good, as any does a rule that is sent twice.
         if (found == 1 && (reply->type != SK_RESP_FAILURE || sk_text_begins(reply->text, sk_slice_text("ERR"))))
-            ground->is_new = ground->is_new && reply->type != SK_RESP_FAILURE && ++ground->settings_made < NEW_SETTINGS;
-        if (found == 1 && reply->type == SK_RESP_INTEGER) {
+            ground->is_new = was_new && ++ground->settings_made < parts;
+        if (found == 1 && !was_new && reply->type == SK_RESP_INTEGER) {
             ground->written = true;
             ground->written_at = sk_client_now();
         }
@@ -262,6 +263,7 @@ static int read_flags(const sk_arguments *arguments, playground *ground)
     const char *interval = sk_cli_value(arguments, "--interval");
     const char *directory = sk_cli_value(arguments, "--dir");
     const char *skeind = sk_cli_value(arguments, "--skeind");
+    ground->is_bare = sk_cli_value(arguments, "--bare") != NULL;
     ground->direct = sk_cli_value(arguments, "--direct") != NULL;
     unsigned long number = 0;
     if (nodes) {

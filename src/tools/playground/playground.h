@@ -67,6 +67,7 @@ typedef struct playground {
     // readiness
     bool ready;
     bool is_new; // it was founded by this start, and lacks some of a new site's settings
+    bool is_bare;
     size_t settings_made;
     bool written; // a write has succeeded
     sk_ns written_at;
