@@ -19,8 +19,9 @@ COPY --from=build /skein.deb /
 RUN export DEBIAN_FRONTEND=noninteractive && apt-get update && \
     apt-get install -y --no-install-recommends /skein.deb && \
     apt-get satisfy -y --no-install-recommends "$(dpkg-deb --field /skein.deb Recommends)" && \
-    apt-get clean && rm -rf /skein.deb /var/lib/apt/lists/*
-COPY --from=build /source/packaging/docker/skein-with-connectors /usr/local/bin/
+    apt-get clean && rm -rf /skein.deb /var/lib/apt/lists/* && \
+    chown skein: /etc/skein
+COPY --from=build /source/packaging/docker/skein-* /usr/local/bin/
 USER skein
 VOLUME /var/lib/skein
 # Clients, other nodes, HTTP, and the usual two values of mqtt-port.

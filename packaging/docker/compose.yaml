@@ -1,10 +1,10 @@
-# Three nodes for trying Skein, without TLS or passwords. Their ports are published on this machine's loopback only.
+# A site of three nodes for trying Skein, without TLS or passwords. Their ports are published on this machine's loopback only.
 #
 #   docker compose -f packaging/docker/compose.yaml up --build
 #   redis-cli -p 7401 SET a 1
 #   mosquitto_pub -p 1883 -t hall/door -m open
 #
-# The dashboard is at http://127.0.0.1:7481/.
+# The dashboard is at http://127.0.0.1:7481/. For a real site, see nas.yaml.
 name: skein
 
 x-node: &node
