@@ -27,7 +27,7 @@ def completion():
     expect(set(completed("skein ")), set(re.findall(r"^  skein ([a-z]+) ", skein("help"), re.M)))
     for verb in "link", "user", "rule", "connector", "space":
         check({"add", "list", "show", "remove"} <= set(completed(f"skein {verb} ")), verb)
-    expect(completed("skein site --addr a:1 "), ["export", "apply"])
+    expect(completed("skein site --addr a:1 "), ["export", "apply", "init"])
     expect(completed("skein site apply "), [])  # so the shell offers files
     expect(completed("skein site --addr "), [])
     expect(completed("skein connector add phone no"), ["notify"])
