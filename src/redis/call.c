@@ -62,9 +62,10 @@ bool sk_call_may_run(sk_command_call *call)
     SK_EACH_PART (part, call->keyspace, allows)
         if (!part->allows(call)) return false;
     if (!(call->command->flags & SK_COMMAND_DENY_OOM) || call->context->admitted) return true;
-    if (!sk_keyspace_is_full(call->keyspace, 0)) return true;
+    if (!sk_keyspace_is_full(call->keyspace, 0) && !sk_keyspace_is_protected(call->keyspace)) return true;
     sk_request request = {call->command, call->argc, call->argv};
     const char *refusal = sk_keyspace_refusal(call->keyspace, sk_request_uses_history(&request), 0);
+    if (!refusal) refusal = sk_site_rations(call->keyspace, &request);
     if (!refusal) return true;
     SK_EACH_PART (part, NULL, makes_room)
         if (part->makes_room(call->keyspace, call->context, &request)) return true;

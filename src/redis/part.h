@@ -59,6 +59,14 @@ typedef struct sk_part {
     void (*entries_leave)(sk_keyspace *keyspace, sk_slice key, const sk_branch *stream, sk_stream_span span);
     void (*stream_rewinds)(sk_keyspace *keyspace, sk_slice key, sk_stream_id last); // IDs after it may come again
 
+    // ---- Likewise, for the site's own keys (site/protection); one part has these ----
+    // Is the key the site's? Without a value: is its name reserved?
+    bool (*owns)(const sk_keyspace *keyspace, sk_slice key, const sk_value *value);
+    // Before a command deletes the key, or stores `next` there. False: `next` does not belong there.
+    bool (*releases)(sk_keyspace *keyspace, sk_slice key, const sk_value *next);
+    void (*empty)(sk_keyspace *keyspace, bool with_site); // in place of sk_keyspace_remove_all
+    const char *(*rations)(const sk_keyspace *keyspace, const sk_request *request); // NULL, or why it gets no room
+
     // ---- In a mergeable space. Those that return false have replied the error ----
     bool (*merge_allows)(sk_command_call *call);
     bool (*merge_del)(sk_command_call *call);                     // first removes the hidden keys that go with DEL's
@@ -97,6 +105,27 @@ static inline uint64_t sk_parts_bytes(const sk_keyspace *keyspace)
 #define SK_EACH_PART(part, keyspace, field)                                       \
     for (const sk_part *(part) = NULL; ((part) = sk_part_below(keyspace, part));) \
         if ((part)->field)
+
+static inline bool sk_site_owns(const sk_keyspace *keyspace, sk_slice key, const sk_value *value)
+{
+    SK_EACH_PART (part, keyspace, owns) return part->owns(keyspace, key, value);
+    return false;
+}
+
+// False: the error has been replied.
+static inline bool sk_site_releases(sk_command_call *call, sk_slice key, const sk_value *next)
+{
+    bool releases = true;
+    SK_EACH_PART (part, call->keyspace, releases) releases = part->releases(call->keyspace, key, next);
+    if (!releases) sk_reply_error(&call->reply, SK_ERR_SITE_KEY);
+    return releases;
+}
+
+static inline const char *sk_site_rations(const sk_keyspace *keyspace, const sk_request *request)
+{
+    SK_EACH_PART (part, keyspace, rations) return part->rations(keyspace, request);
+    return NULL;
+}
 
 static inline bool sk_request_uses_history(const sk_request *request)
 {

@@ -68,13 +68,15 @@ static json_t *read_deletions(sk_server *server, bool *is_whole)
 static json_t *describe(const json_t *deletion)
 {
     long long series = sk_ask_number(deletion, "series"), devices = sk_ask_number(deletion, "devices");
+    bool has_boards = sk_ask_number(deletion, "boards");
     sk_buffer text = {0};
+    if (has_boards) sk_buffer_append_text(&text, series + devices ? "the boards and " : "the boards");
     if (devices) sk_buffer_printf(&text, "%lld device%s%s", devices, devices > 1 ? "s" : "", series ? " and " : "");
     const char *part = is_of_cause(deletion, "period") ? "a period of " : "the old samples of ";
     if (series) sk_buffer_printf(&text, "%s%lld series", is_of_cause(deletion, "removal") ? "" : part, series);
     if (series + devices)
         sk_buffer_printf(&text, "%s %s", series + devices > 1 ? ", such as" : ":", sk_ask_text(deletion, "first"));
-    else sk_buffer_append_text(&text, "nothing");
+    else if (!has_boards) sk_buffer_append_text(&text, "nothing");
     if (sk_ask_number(deletion, "lost"))
         sk_buffer_printf(&text, "; %lld had to make room, and are gone", sk_ask_number(deletion, "lost"));
     json_t *string = json_stringn((const char *)text.data, text.size);

@@ -284,6 +284,7 @@ typedef struct flushing {
     sk_subrequest subrequest;
     sk_spaces *spaces;
     uint32_t id; // of the last space that was asked; 0: none yet
+    bool with_site;
 } flushing;
 
 static const sk_space_record *next_to_flush(const flushing *flush)
@@ -317,8 +318,8 @@ static enum sk_wait_result poll_flush(sk_wait *wait, sk_reply *reply, bool late)
         return SK_WAIT_DONE;
     }
     sk_buffer command = {0};
-    sk_slice name = sk_slice_text("FLUSHALL");
-    sk_command_encode(&command, 1, &name);
+    const sk_slice words[] = {sk_slice_text("FLUSHALL"), sk_slice_text(SK_FLUSH_SITE)};
+    sk_command_encode(&command, flush->with_site ? 2 : 1, words);
     flush->id = space->id;
     sk_used_spaces_add(&wait->client->written, space->id);
     sk_subrequest_submit(&flush->subrequest, space, sk_buffer_slice(&command));
@@ -330,13 +331,16 @@ static bool start_flush(sk_databases *databases, sk_client *client, const sk_req
 {
     static const sk_wait_ops ops = {.poll = poll_flush, .close = sk_subrequest_close};
     if (sk_catalogue_created(known_by(databases)) || !sk_catalogue_has_databases(known_by(databases))) return false;
-    if (request->argc > 2 || (request->argc == 2 && !sk_slice_equal_nocase(request->argv[1], "sync") &&
+    bool with_site = request->argc == 2 && client->env->level >= SK_LEVEL_6 &&
+                     sk_slice_equal_nocase(request->argv[1], SK_FLUSH_SITE);
+    if (request->argc > 2 || (request->argc == 2 && !with_site && !sk_slice_equal_nocase(request->argv[1], "sync") &&
                               !sk_slice_equal_nocase(request->argv[1], "async"))) {
         answer_empty(client, request); // the error
         return true;
     }
     flushing *flush = sk_alloc_zeroed(sizeof *flush);
     flush->spaces = databases->spaces;
+    flush->with_site = with_site;
     client->last_command = request->command;
     sk_subrequest_begin(&databases->subrequests, &flush->subrequest, &ops, client,
                         sk_client_open_slot(client, request->command));

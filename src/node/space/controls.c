@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/list.h"
 #include "node/catalogue/catalogue.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/history.h"
@@ -19,6 +20,7 @@ enum control_order {
     ORDER_CHECKPOINT = 16,
     ORDER_READS = 24,
     ORDER_DISK = 32,
+    ORDER_PROTECTION = 56, // level 6
 };
 enum { FLAG_HISTORY = 8, FLAG_HISTORY_REFUSES = 16, FLAG_DISK = 32 };
 enum { RULES_VERSION = 1, RULES_VERSION_USERS = 2, FENCES_MAX = SK_SPACES_CREATED_MAX };
@@ -277,6 +279,21 @@ void sk_controls_write_disk(sk_buffer *out, sk_disk_bound bound)
     write_bound(out, bound);
 }
 
+void sk_controls_write_protection(sk_buffer *out, uint64_t version, bool is_on)
+{
+    sk_write_u8(out, ORDER_PROTECTION);
+    sk_write_varint(out, version);
+    sk_write_u8(out, is_on);
+}
+
+static void on_protection(sk_machine *machine, sk_reader *order)
+{
+    uint64_t version = sk_read_varint(order);
+    bool is_on = sk_read_u8(order);
+    if (sk_reader_done(order) && sk_keyspace_of(machine))
+        sk_keyspace_protect(SK_CONTAINER(machine, sk_keyspace, machine), version, is_on);
+}
+
 static void on_disk(sk_controls *controls, sk_machine *machine, sk_reader *order)
 {
     sk_disk_bound bound = read_bound(order);
@@ -353,6 +370,7 @@ void sk_controls_apply(sk_controls *controls, const sk_space_kind *kind, sk_mach
     }
     case ORDER_CLOSE: on_close(controls, kind, machine, &reader); break;
     case ORDER_DISK: on_disk(controls, machine, &reader); break;
+    case ORDER_PROTECTION: on_protection(machine, &reader); break;
     case ORDER_USERS: on_users(controls, &reader); break;
     case ORDER_LIMIT: on_limit(controls, kind, machine, &reader); break;
     case ORDER_READS: sk_eviction_apply_report(machine, sk_read_bytes(&reader, sk_reader_left(&reader))); break;

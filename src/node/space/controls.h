@@ -63,6 +63,7 @@ void sk_controls_add_history(sk_buffer *limit, enum sk_eviction_policy policy, s
 void sk_controls_write_reads(sk_buffer *out, sk_machine *machine); // redis/keyspace/eviction.h
 sk_slice sk_controls_checkpoint(void); // changes nothing: every replica notes its digest there, for the scrub
 void sk_controls_write_disk(sk_buffer *out, sk_disk_bound bound);
+void sk_controls_write_protection(sk_buffer *out, uint64_t version, bool is_on); // node/catalogue/protection.h
 void sk_controls_write_users(sk_buffer *out, uint32_t version, uint64_t epoch);
 // Applies an order. A malformed one is ignored.
 void sk_controls_apply(sk_controls *controls, const sk_space_kind *kind, sk_machine *machine, sk_slice order);

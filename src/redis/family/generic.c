@@ -4,6 +4,7 @@
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/packed.h"
+#include "redis/part.h"
 #include "resp/number.h"
 #include "redis/table.h"
 #include "redis/keyspace/views.h"
@@ -19,7 +20,10 @@ bool sk_generic_find(sk_keyspace *keyspace, sk_slice name, sk_value *out)
 void sk_run_del(sk_command_call *call)
 {
     int64_t count = 0;
-    for (size_t i = 1; i < call->argc; i++) count += sk_keyspace_remove(call->keyspace, call->argv[i]);
+    for (size_t i = 1; i < call->argc; i++) {
+        if (sk_keyspace_is_protected(call->keyspace)) (void)sk_site_releases(call, call->argv[i], NULL);
+        count += sk_keyspace_remove(call->keyspace, call->argv[i]);
+    }
     sk_reply_integer(&call->reply, count);
 }
 
@@ -49,11 +53,14 @@ void sk_run_flush(sk_command_call *call)
 {
     bool how = call->argc == 2 &&
                (sk_slice_equal_nocase(call->argv[1], "sync") || sk_slice_equal_nocase(call->argv[1], "async"));
-    if (call->argc > 1 && !how) {
+    bool with_site =
+        call->argc == 2 && call->context->level >= SK_LEVEL_6 && sk_slice_equal_nocase(call->argv[1], SK_FLUSH_SITE);
+    if (call->argc > 1 && !how && !with_site) {
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
         return;
     }
-    sk_keyspace_remove_all(call->keyspace);
+    if (!sk_keyspace_is_protected(call->keyspace)) sk_keyspace_remove_all(call->keyspace);
+    SK_EACH_PART (part, call->keyspace, empty) part->empty(call->keyspace, with_site);
     sk_reply_simple(&call->reply, "OK");
 }
 
@@ -99,6 +106,7 @@ static void rename_key(sk_command_call *call, bool only_new)
     }
     bool taken = only_new && sk_keyspace_find(call->keyspace, to, &other);
     if (!taken && !sk_slice_equal(from, to)) {
+        if (!sk_site_releases(call, to, &value)) return;
         sk_keyspace_put(call->keyspace, to, value);
         sk_keyspace_remove(call->keyspace, from);
         if (sk_type_of(value.tag)->renamed) sk_type_of(value.tag)->renamed(call->keyspace, from, to);
@@ -175,6 +183,7 @@ void sk_run_copy(sk_command_call *call)
         sk_reply_error(&call->reply, refusal);
         return;
     }
+    if (copy && !sk_site_releases(call, to, &value)) return;
     if (copy) sk_keyspace_put(call->keyspace, to, value);
     sk_reply_integer(&call->reply, copy);
 }

@@ -131,6 +131,7 @@ static void store(const restored_value *job, uint64_t deadline)
         sk_reply_error(&call->reply, refusal);
         return;
     }
+    if (!sk_site_releases(call, call->argv[1], &value)) return;
     bool all_expired = job->type == SK_TYPE_HASH && !sk_collection_count(job->branch);
     if (all_expired) sk_keyspace_remove(call->keyspace, call->argv[1]);
     else sk_keyspace_put(call->keyspace, call->argv[1], value);

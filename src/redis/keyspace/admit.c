@@ -18,14 +18,15 @@ static bool watches_hold(sk_keyspace *keyspace, sk_transaction *transaction)
     return hold;
 }
 
-static const char *refusal_of(const sk_keyspace *keyspace, sk_slice command)
+static const char *refusal_of(const sk_keyspace *keyspace, sk_slice command, bool full)
 {
     sk_request_read read;
     sk_request_read_begin(&read, command);
     const sk_request *request = &read.request;
     bool adds =
         request->command && (sk_command_needs(request->command, request->argc, request->argv) & SK_COMMAND_DENY_OOM);
-    const char *refusal = adds ? sk_keyspace_refusal(keyspace, sk_request_uses_history(request), 0) : NULL;
+    const char *refusal = adds && full ? sk_keyspace_refusal(keyspace, sk_request_uses_history(request), 0) : NULL;
+    if (adds && !refusal) refusal = sk_site_rations(keyspace, request);
     sk_request_read_end(&read);
     return refusal;
 }
@@ -43,7 +44,8 @@ bool sk_keyspace_admit(sk_keyspace *keyspace, const sk_command_context *context,
     for (sk_slice command, argv[3]; sk_transaction_next(&rest, &command);) {
         bool fenced = sk_command_peek(command, argv, 3) == 3 && sk_slice_equal_nocase(argv[0], "iftoken");
         if (fenced && !sk_lock_check(keyspace, argv[1], argv[2], reply)) return false;
-        const char *refusal = full ? refusal_of(keyspace, command) : NULL;
+        const char *refusal =
+            full || sk_keyspace_is_crowded(keyspace, command.size) ? refusal_of(keyspace, command, full) : NULL;
         if (refusal) {
             sk_reply_errorf(reply, "EXECABORT Transaction discarded because of: %s", refusal);
             return false;

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/numbers.h"
 #include "data/tree_memo.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
@@ -90,6 +91,12 @@ static void move_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t from, ui
     keyspace->content += hash_deadline(key, to) - hash_deadline(key, from);
 }
 
+uint64_t sk_entry_bytes_in_series(sk_slice key, const sk_value *value)
+{
+    if ((value->tag & SK_TYPE_MASK) != SK_TYPE_SERIES) return 0;
+    return key.size + sk_collection_bytes(sk_value_branch(value)) + KEY_OVERHEAD;
+}
+
 // A value enters the sums and indexes of the key space, or leaves them.
 static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
@@ -98,6 +105,7 @@ static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected += own.collected;
     sk_history_count(&keyspace->history, value, 1);
+    keyspace->in_series += sk_entry_bytes_in_series(key, value);
     keyspace->permanent += sk_is_permanent(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, 0, sk_hash_first_deadline(value));
     sk_recent_note(keyspace, key, value);
@@ -110,6 +118,7 @@ static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
     keyspace->collected -= own.collected;
     sk_history_count(&keyspace->history, value, -1);
+    keyspace->in_series -= sk_entry_bytes_in_series(key, value);
     keyspace->permanent -= sk_is_permanent(value);
     sk_expiry_move(&keyspace->field_expiries, &keyspace->expiry_key, key, sk_hash_first_deadline(value), 0);
     sk_recent_forget(keyspace, key, value);
@@ -222,6 +231,19 @@ bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key)
     return sk_tree_get(&keyspace->keys, key, &old) && remove_entry(keyspace, key, &old);
 }
 
+static void drop_keys(sk_keyspace *keyspace)
+{
+    keyspace->changes += keyspace->keys.count;
+    keyspace->content = 0;
+    keyspace->collected = 0;
+    keyspace->in_series = 0;
+    sk_tree_drop(&keyspace->keys);
+    sk_tree_drop(&keyspace->expiries);
+    sk_tree_drop(&keyspace->field_expiries);
+    sk_tree_drop(&keyspace->recent);
+    sk_eviction_forget_all(keyspace);
+}
+
 void sk_keyspace_remove_all(sk_keyspace *keyspace)
 {
     if (keyspace->permanent) return;
@@ -229,15 +251,28 @@ void sk_keyspace_remove_all(sk_keyspace *keyspace)
     sk_tree_drop(&keyspace->index.postings);
     sk_tree_drop(&keyspace->index.due);
     SK_EACH_PART (part, keyspace, flush) part->flush(keyspace);
-    keyspace->changes += keyspace->keys.count;
-    keyspace->content = 0;
-    keyspace->collected = 0;
     keyspace->history = (sk_history_sums){0};
-    sk_tree_drop(&keyspace->keys);
-    sk_tree_drop(&keyspace->expiries);
-    sk_tree_drop(&keyspace->field_expiries);
-    sk_tree_drop(&keyspace->recent);
-    sk_eviction_forget_all(keyspace);
+    drop_keys(keyspace);
+}
+
+void sk_keyspace_keep_only(sk_keyspace *keyspace, sk_tree kept)
+{
+    SK_ASSERT(!keyspace->permanent && kept.garbage == keyspace->garbage);
+    sk_history_sums history = keyspace->history;
+    uint64_t in_series = keyspace->in_series;
+    sk_keyspace_report(keyspace, keyspace->touched.call);
+    sk_keyspace_touch_all(keyspace);
+    drop_keys(keyspace);
+    keyspace->keys = kept;
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_tree_seek_at(&cursor, &keyspace->keys, 0);
+    for (sk_value value; sk_tree_next(&cursor, &key, &value);) {
+        count_in(keyspace, key, &value);
+        move_deadline(keyspace, key, 0, value.meta);
+    }
+    keyspace->history = history;
+    SK_ASSERT(keyspace->in_series == in_series);
 }
 
 // While a locked key holds up the removals, the clock must still reach the deadlines of other keys.
@@ -287,10 +322,15 @@ uint64_t sk_keyspace_entry_bytes(sk_slice key, const sk_value *value)
     return value->meta ? bytes + SK_DEADLINE_SIZE + key.size + EXPIRY_OVERHEAD : bytes;
 }
 
-uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
+static uint64_t bytes_of_keys(const sk_keyspace *keyspace)
 {
     return keyspace->keys.bytes + keyspace->collected + keyspace->keys.count * KEY_OVERHEAD + keyspace->expiries.bytes +
-           keyspace->expiries.count * EXPIRY_OVERHEAD + keyspace->index.postings.bytes +
+           keyspace->expiries.count * EXPIRY_OVERHEAD;
+}
+
+uint64_t sk_keyspace_bytes(const sk_keyspace *keyspace)
+{
+    return bytes_of_keys(keyspace) + keyspace->index.postings.bytes +
            keyspace->index.postings.count * POSTING_OVERHEAD + sk_parts_bytes(keyspace) + sk_eviction_bytes(keyspace) -
            (keyspace->limits.history_max ? sk_history_sums_discount(&keyspace->history) : 0);
 }
@@ -328,6 +368,32 @@ bool sk_keyspace_is_full(const sk_keyspace *keyspace, uint64_t more)
     return sk_keyspace_refusal(keyspace, true, more) != NULL;
 }
 
+static const char protection_row[] = "protection";
+
+uint64_t sk_keyspace_protection_version(const sk_keyspace *keyspace)
+{
+    return sk_metadata_counter(&keyspace->metadata, protection_row).meta;
+}
+
+void sk_keyspace_protect(sk_keyspace *keyspace, uint64_t version, bool is_on)
+{
+    if (version <= sk_keyspace_protection_version(keyspace)) return;
+    sk_metadata_next(&keyspace->metadata, protection_row, version);
+    sk_metadata_clear(&keyspace->metadata, SK_TABLE_PROTECTION);
+    if (is_on)
+        sk_metadata_put(&keyspace->metadata, SK_TABLE_PROTECTION, sk_slice_text(protection_row), (sk_slice){0}, 0);
+}
+
+// Together they have the share of one account (site/series/format/account.h). This decides outcomes.
+bool sk_keyspace_is_crowded(const sk_keyspace *keyspace, uint64_t more)
+{
+    uint64_t max = keyspace->limits.memory_max;
+    if (!max || !sk_keyspace_is_protected(keyspace) || (!keyspace->is_default && !keyspace->in_series)) return false;
+    uint64_t left = sk_minus(max, sk_keyspace_bytes(keyspace) + more);
+    uint64_t taken = sk_minus(bytes_of_keys(keyspace), keyspace->in_series) + more;
+    return left < max / 4 && taken > left && taken > max / 16;
+}
+
 static void check_value(const sk_value *value)
 {
     sk_tree_garbage garbage = {0};
@@ -346,7 +412,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
     sk_tree_check(&keyspace->expiries);
     uint64_t content = 0;
     uint64_t expiries = 0, field_expiries = 0;
-    uint64_t collected = 0, permanent = 0;
+    uint64_t collected = 0, permanent = 0, in_series = 0;
     sk_history_sums history = {0};
     SK_ASSERT(!keyspace->changing);
     sk_tree_cursor cursor;
@@ -358,6 +424,7 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
         content += sk_keyspace_entry_hash(key, &value);
         collected += collected_in(&value);
         permanent += sk_is_permanent(&value);
+        in_series += sk_entry_bytes_in_series(key, &value);
         check_value(&value);
         sk_history_count(&history, &value, 1);
         sk_value nothing;
@@ -375,6 +442,6 @@ void sk_keyspace_check(const sk_keyspace *keyspace)
         sk_history_sums_add_copy(&history, sk_value_branch(&value), 1);
     }
     SK_ASSERT(content == keyspace->content && !memcmp(&history, &keyspace->history, sizeof history));
-    SK_ASSERT(collected == keyspace->collected && permanent == keyspace->permanent);
+    SK_ASSERT(collected == keyspace->collected && permanent == keyspace->permanent && in_series == keyspace->in_series);
     SK_ASSERT(expiries == keyspace->expiries.count && field_expiries == keyspace->field_expiries.count);
 }

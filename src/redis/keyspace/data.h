@@ -54,6 +54,7 @@ struct sk_keyspace {
     uint64_t content;    // sum of a hash of each entry, modulo 2^64
     uint64_t collected;  // logical bytes of all collections, less the packed bytes that `keys` counts
     uint64_t permanent;  // keys of such types
+    uint64_t in_series;  // sk_keyspace_entry_bytes of all series, without their deadlines
     sk_branch *changing; // open for writing (collection.h); not counted in `content` and `collected` meanwhile
     sk_slice changing_key;
     uint64_t content_before; // shows whether it did change
@@ -97,6 +98,25 @@ static inline bool sk_is_permanent(const sk_value *value)
 }
 #define SK_ERR_FLUSH_PERMANENT "ERR a space with ledgers cannot be emptied"
 
+// ---- The site's own keys (site/protection) ----
+
+#define SK_ERR_SITE_KEY "WRONGTYPE this key holds the site's readings, alarms or boards: use another name"
+#define SK_FLUSH_SITE   "site" // the option by which a flush takes them too
+
+static inline bool sk_keyspace_is_protected(const sk_keyspace *keyspace)
+{
+    return keyspace->metadata.tables[SK_TABLE_PROTECTION].count > 0;
+}
+
+// As the catalogue of this version says. An older version changes nothing.
+void sk_keyspace_protect(sk_keyspace *keyspace, uint64_t version, bool is_on);
+uint64_t sk_keyspace_protection_version(const sk_keyspace *keyspace);
+// Whether the keys that are no series would, with `more` bytes, take room that a protected space keeps for sensors.
+bool sk_keyspace_is_crowded(const sk_keyspace *keyspace, uint64_t more);
+uint64_t sk_entry_bytes_in_series(sk_slice key, const sk_value *value); // its part of `in_series`
+
+// ---- Keys ----
+
 // A live key's value, borrowed until the next write. False: there is none, or its deadline is not after the clock.
 bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out);
 // the same, not counted as a hit or miss
@@ -111,6 +131,9 @@ void sk_keyspace_set_deadline(sk_keyspace *keyspace, sk_slice key, uint64_t dead
 // True if it was live. An expired one goes too.
 bool sk_keyspace_remove(sk_keyspace *keyspace, sk_slice key);
 void sk_keyspace_remove_all(sk_keyspace *keyspace);
+// Drops all keys but those of `kept`, which has their present values and is taken over. No part is told, so no series or
+// stream may be among those that go.
+void sk_keyspace_keep_only(sk_keyspace *keyspace, sk_tree kept);
 // Take a key's branch for writing (NULL: it is not live), and give it back afterwards. For collection.c.
 sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type);
 void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);

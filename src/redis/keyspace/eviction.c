@@ -6,9 +6,11 @@
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/lock.h"
 #include "redis/pack.h"
+#include "redis/part.h"
 
 // These decide outcomes: never change them.
 enum { DRAWS = 12, EVICTED_PER_ENTRY = 512, USE_OVERHEAD = 24, COUNT_BITS = 8, COUNT_MAX = 255, BEHIND = 0x100 };
+enum { REDRAWS_MAX = 1024 }; // for draws that have met a key of the site
 enum { NAME_SIZE = 8, REPORT_SIZE_MAX = 64 * 1024, REPORTS_PER_TURNOVER = 16 };
 
 static const char policy_key[] = "policy";
@@ -86,8 +88,15 @@ bool sk_eviction_is_behind(const sk_keyspace *keyspace)
     return state_of(keyspace) & BEHIND;
 }
 
+bool sk_eviction_is_on(const sk_keyspace *keyspace)
+{
+    return policy_of(keyspace) != SK_POLICY_NONE;
+}
+
 bool sk_eviction_makes_room(const sk_keyspace *keyspace)
 {
+    // Other keys go before such a space is full, so it is then full of what cannot be evicted.
+    if (sk_keyspace_is_protected(keyspace) && keyspace->in_series) return false;
     enum sk_eviction_policy policy = policy_of(keyspace);
     const sk_tree *candidates = candidates_of(keyspace, policy);
     return policy && candidates->count > (candidates == &keyspace->keys ? keyspace->permanent : 0);
@@ -221,16 +230,21 @@ static bool choose(sk_keyspace *keyspace, enum sk_eviction_policy policy, sk_buf
     const sk_tree *candidates = candidates_of(keyspace, policy);
     sk_prng prng;
     sk_prng_init(&prng, sk_hash_mix(keyspace->changes, keyspace->clock_ms));
-    uint64_t least = UINT64_MAX;
-    for (uint64_t i = 0; candidates->count && least && i < DRAWS; i++, keyspace->machine.work++) {
+    uint64_t least = UINT64_MAX, redraws = 0;
+    for (uint64_t i = 0; candidates->count && least && i < DRAWS + redraws; i++, keyspace->machine.work++) {
         uint64_t rank =
             policy == SK_POLICY_VOLATILE_TTL ? i % candidates->count : sk_prng_below(&prng, candidates->count);
         sk_slice key = {0};
         if (candidates == &keyspace->keys) sk_tree_at(candidates, rank, &key, NULL);
         else sk_expiry_at(candidates, rank, &key);
+        sk_value value;
+        if (sk_keyspace_is_protected(keyspace) && sk_tree_get(&keyspace->keys, key, &value) &&
+            sk_site_owns(keyspace, key, &value)) {
+            redraws += redraws < REDRAWS_MAX;
+            continue;
+        }
         uint64_t worth = worth_of(keyspace, policy, key);
         if (worth >= least || sk_keyspace_is_locked(keyspace, key) || sk_lock_is_held(keyspace, key)) continue;
-        sk_value value;
         if (keyspace->permanent && sk_tree_get(&keyspace->keys, key, &value) && sk_is_permanent(&value)) continue;
         least = worth;
         sk_buffer_set(victim, key);
@@ -244,7 +258,9 @@ void sk_eviction_run(sk_keyspace *keyspace)
     enum sk_eviction_policy policy = (enum sk_eviction_policy)(state % BEHIND);
     if (!policy) return;
     size_t count = 0;
-    for (; count < EVICTED_PER_ENTRY && max && sk_keyspace_bytes(keyspace) > max; count++) {
+    for (;
+         count < EVICTED_PER_ENTRY && max && (sk_keyspace_bytes(keyspace) > max || sk_keyspace_is_crowded(keyspace, 0));
+         count++) {
         if (!choose(keyspace, policy, &keyspace->expired_key)) break;
         sk_keyspace_report(keyspace, NULL);
         keyspace->touched.evicting = true;

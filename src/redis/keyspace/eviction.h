@@ -38,6 +38,7 @@ bool sk_policy_parse(sk_slice name, enum sk_eviction_policy *out);
 // ---- For the node. These do nothing to a machine that is no key space ----
 
 void sk_eviction_set_policy(sk_machine *machine, enum sk_eviction_policy policy); // at the same entry on all replicas
+bool sk_eviction_is_on(const sk_keyspace *keyspace);
 bool sk_eviction_report_is_due(const sk_machine *machine);
 void sk_eviction_write_report(sk_machine *machine, sk_buffer *out);  // appends the reads, and forgets them
 void sk_eviction_apply_report(sk_machine *machine, sk_slice report); // of any node

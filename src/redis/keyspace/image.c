@@ -308,7 +308,7 @@ struct sk_machine_restore {
     enum image_stage stage;
     uint8_t version;
     uint64_t clock_ms, changes, content;
-    uint64_t collected, permanent; // as in the key space
+    uint64_t collected, permanent, in_series; // as in the key space
     sk_history_sums history;
     uint64_t count, count_wanted;
     sk_buffer pending;     // bytes of an element that is not complete
@@ -406,6 +406,7 @@ static bool add_entry(sk_machine_restore *restore, sk_slice key, const sk_value 
     if (type->is_whole && !type->is_whole(sk_value_branch(value))) return false;
     if ((sk_is_permanent(value) && value->meta) || !sk_tree_builder_add(restore->builder, key, *value)) return false;
     restore->permanent += sk_is_permanent(value);
+    restore->in_series += sk_entry_bytes_in_series(key, value);
     restore->content += sk_keyspace_entry_hash(key, value);
     restore->collected += sk_value_weight(value) - value->bytes.size;
     sk_expiry_move(&restore->field_expiries, &restore->expiry_key, key, 0, sk_hash_first_deadline(value));
@@ -682,6 +683,7 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
     keyspace->collected = restore->collected;
     keyspace->history = restore->history;
     keyspace->permanent = restore->permanent;
+    keyspace->in_series = restore->in_series;
     sk_keyspace_restore_abort(restore);
     return 0;
 }

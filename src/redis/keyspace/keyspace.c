@@ -391,6 +391,7 @@ sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
     fork->floor = sk_keyspace_floor(keyspace);
     sk_flash_hold(fork->flash, fork->floor);
     fork->permanent = keyspace->permanent;
+    fork->in_series = keyspace->in_series;
     return fork;
 }
 
@@ -417,6 +418,7 @@ void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
     EXCHANGE(collected);
     EXCHANGE(history);
     EXCHANGE(permanent);
+    EXCHANGE(in_series);
 }
 
 // It has garbage of its own: what it gives back is what it alone had.

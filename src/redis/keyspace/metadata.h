@@ -31,6 +31,7 @@ enum sk_table {
     SK_TABLE_SERIES = 19,        // see site/series/state/table.h
     SK_TABLE_TRASH = 20,         // see trash.h
     SK_TABLE_COPIES = 21,        // the only one whose values are branches
+    SK_TABLE_PROTECTION = 22,    // see site/protection/state/owned.h
     SK_TABLES
 };
 

@@ -252,7 +252,7 @@ void sk_trash_remove(sk_keyspace *keyspace, uint64_t id, enum sk_item_type type,
         sk_metadata_remove(&keyspace->metadata, SK_TABLE_COPIES, sk_buffer_slice(&whole));
     }
     deletion.copies -= has_copy;
-    deletion.lost += is_lost && (has_copy || type == SK_ITEM_DEVICE);
+    deletion.lost += is_lost && (has_copy || type != SK_ITEM_SERIES);
     recount(keyspace, &deletion, item.cost, (sk_trash_cost){0});
     sk_metadata_remove(&keyspace->metadata, SK_TABLE_TRASH, item_name(&whole, id, type, name));
     sk_buffer_deinit(&whole);
@@ -429,7 +429,8 @@ void sk_trash_advance(sk_keyspace *keyspace, size_t budget)
         put_row(keyspace, POSTPONED_NAME, &(sk_buffer){0}, keyspace->clock_ms + SK_TRASH_KEPT_MS);
     for (; budget && sk_trash_deadline(keyspace) <= keyspace->clock_ms && choose_victim(keyspace, &victim); budget--) {
         if (sk_trash_at(keyspace, victim.id, SK_ITEM_SERIES, choose_series(keyspace, &victim), &item) ||
-            sk_trash_at(keyspace, victim.id, SK_ITEM_DEVICE, 0, &item)) {
+            sk_trash_at(keyspace, victim.id, SK_ITEM_DEVICE, 0, &item) ||
+            sk_trash_at(keyspace, victim.id, SK_ITEM_BOARDS, 0, &item)) {
             sk_buffer_set(&name, item.name);
             sk_trash_remove(keyspace, victim.id, item.type, sk_buffer_slice(&name), true);
         } else {

@@ -6,12 +6,14 @@
 #include "base/assert.h"
 #include "node/client/dialect.h"
 #include "node/client/prefetch.h"
+#include "redis/table.h"
 #include "server/command/family.h"
 #include "server/command/guard.h"
 #include "server/command/needed_level.h"
 #include "server/command/once.h"
 #include "node/members/level.h"
 #include "resp/too_large.h"
+#include "site/protection/node/flush.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
 
@@ -131,6 +133,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     if (node->clients.pause_until && asked.command && sk_client_is_paused(client, asked.command)) return false;
     if (asked.command && sk_databases_concern(client, asked.command) && !has_database(node, client, &asked, &reply))
         return false;
+    if (asked.command && asked.command->run == sk_run_flush && !sk_flush_prepare(client, &asked, &reply))
+        asked.command = NULL;
     if (client->redirects && asked.command && sk_redirect(node, client, &asked, &reply)) {
         sk_client_fail_transaction(node, client, asked.command);
         return sk_client_refuse(client, asked.command, refusal);

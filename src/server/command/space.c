@@ -1,5 +1,6 @@
 // SPACE: creating, altering, dropping and listing spaces.
 #include "base/byte_size.h"
+#include "node/catalogue/protection.h"
 #include "server/command/family.h"
 
 #include <inttypes.h>
@@ -212,6 +213,16 @@ static bool read_sync_option(sk_node_call *call, const sk_protocol *protocol, sk
     return false;
 }
 
+static bool read_protect_option(sk_node_call *call, sk_slice value)
+{
+    if (!sk_slice_equal(call->argv[2], sk_slice_text("default")) || !is_yes_or_no(value))
+        sk_reply_error(&call->reply,
+                       "ERR OPTION " SK_OPTION_PROTECT " is yes or no, and the default space has it for all");
+    else if (call->node->env.level < SK_LEVEL_6) sk_reply_error(&call->reply, SK_ERR_NEEDS_LEVEL_6);
+    else return true;
+    return false;
+}
+
 // memory-max, lookback, promql and compress are every kind's; the others go to the kind. `bytes` gets those as they are kept.
 static bool read_options(sk_node_call *call, const sk_protocol *protocol, arguments *out, sk_buffer *bytes)
 {
@@ -251,6 +262,13 @@ static bool read_options(sk_node_call *call, const sk_protocol *protocol, argume
             kept[count++] = value;
             if (sk_space_waived_parse(value, &(unsigned){0})) continue;
             sk_reply_error(&call->reply, "ERR OPTION waived is backup, delivery, both with a comma, or none");
+            return false;
+        }
+        if (sk_slice_equal_nocase(name, SK_OPTION_PROTECT)) {
+            kept[count++] = sk_slice_text(SK_OPTION_PROTECT);
+            kept[count++] = value;
+            out->what |= SK_ALTER_POLICY; // so that this client's next write waits until it holds
+            if (read_protect_option(call, value)) continue;
             return false;
         }
         if (sk_slice_equal_nocase(name, SK_OPTION_SYNC)) {

@@ -241,7 +241,9 @@ bool sk_rule_input_begin(sk_rule_step *step, uint64_t depth)
 static bool must_wait(const sk_rule_step *step)
 {
     sk_slice reply = sk_buffer_slice(&step->reply);
-    if (sk_text_begins(reply, sk_slice_text("-OOM "))) return sk_keyspace_is_full(step->run->keyspace, 0);
+    if (sk_text_begins(reply, sk_slice_text("-OOM ")))
+        return sk_keyspace_is_full(step->run->keyspace, 0) ||
+               sk_keyspace_is_crowded(step->run->keyspace, step->arguments.size + SK_WORK_BYTES);
     bool lacks_lua = !*step->run->setup->engine;
     return step->rule->of_stream &&
            (lacks_lua || sk_slice_equal(reply, sk_slice_text("-" SK_PHRASE_NO_FUNCTION "\r\n")));

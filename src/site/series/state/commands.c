@@ -3,6 +3,7 @@
 
 #include "base/level.h"
 #include "redis/arguments.h"
+#include "redis/part.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/describe.h"
@@ -67,6 +68,7 @@ static const char *create(const sk_command_call *call, sk_slice key, const sk_se
 {
     sk_slice labels = sk_buffer_slice(&options->labels), over = {0};
     sk_series_payers payers;
+    if (sk_site_owns(call->keyspace, key, NULL)) return SK_ERR_SITE_KEY;
     sk_series_payers_of_new(call->keyspace, labels, options->writer, &payers);
     if (call->context->level >= SK_LEVEL_5 && !call->context->within_share)
         over = sk_series_payer_over_share(call->keyspace, &payers, 0);

@@ -8,6 +8,7 @@
 #include "site/series/format/description.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/policy_changes.h"
+#include "site/series/state/removed_boards.h"
 #include "site/series/state/table.h"
 #include "site/series/state/tiers.h"
 
@@ -262,6 +263,7 @@ void sk_run_ts_undo(sk_command_call *call)
     sk_deletion open;
     if (sk_deletion_find_open(call->keyspace, self.cause, (sk_slice){0}, &open) && open.id == self.id)
         sk_deletion_close(call->keyspace, self.cause, (sk_slice){0});
+    sk_boards_bring_back(call->keyspace, self.id);
     sk_reply_map(&call->reply, 2);
     sk_reply_text(&call->reply, "skipped");
     size_t begin = call->reply.out->size, listed = 0;

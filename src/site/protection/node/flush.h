@@ -1,0 +1,12 @@
+// Whose flush takes the site's keys too. Replicas do not know who has sent an entry, so the node adds the option SITE to an
+// administrator's flush. One that comes in another way, as from a script, therefore spares them.
+#ifndef SK_SITE_PROTECTION_NODE_FLUSH_H
+#define SK_SITE_PROTECTION_NODE_FLUSH_H
+
+#include "node/client/client.h"
+#include "redis/request.h"
+
+// For a client's FLUSHDB or FLUSHALL. It may give the request other words. False: it is refused, with an error.
+bool sk_flush_prepare(const sk_client *client, sk_request *request, sk_reply *refusal);
+
+#endif
