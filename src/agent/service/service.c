@@ -2,6 +2,8 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
+#include "kit/ask.h"
+#include "kit/report.h"
 #include "kit/server.h"
 #include "agent/service/explain.h"
 #include "agent/service/results.h"
@@ -80,7 +82,33 @@ static bool print_notices(sk_server *server, const sk_service *service)
     return printed > 0;
 }
 
-static void print_state(sk_server *server, const sk_survey *survey, int index)
+// NULL if the node does not give it; the rest is then said without it.
+static json_t *ask_report(sk_server *server)
+{
+    if (server->code) return NULL;
+    json_t *report = NULL;
+    if (!sk_server_ask(server, (const char *const[]){"NODE", "REPORT", NULL}) && server->reply->text.size)
+        report = json_loadb((const char *)server->reply->text.data, server->reply->text.size, 0, NULL);
+    if (server->code) (void)sk_server_open(server);
+    return report;
+}
+
+// A service may hold its lock and still not work. The nodes judge that.
+static void print_broken_promise(const json_t *report, const sk_service *service)
+{
+    char name[SK_SERVICE_KEY_MAX];
+    snprintf(name, sizeof name, "service/%s", service->name);
+    const json_t *promises = json_object_get(sk_health_in(report), "promises");
+    for (size_t i = 0; i < json_array_size(promises); i++) {
+        const json_t *one = json_array_get(promises, i);
+        const char *text = sk_ask_text(one, "text");
+        if (!strcmp(sk_ask_text(one, "name"), name) && !strcmp(sk_ask_text(one, "state"), "broken"))
+            printf(" (%.*s)", (int)strcspn(text, ":"), text);
+    }
+}
+
+// True: all its copies hold the lock.
+static bool print_holders(sk_server *server, const sk_survey *survey, int index)
 {
     const sk_service *service = &survey->services[index];
     sk_server_send(server, "HOLDERS %s", sk_slice_text(service->lock));
@@ -89,17 +117,26 @@ static void print_state(sk_server *server, const sk_survey *survey, int index)
     if (*service->failed) printf("failed: %s", service->failed);
     else if (*service->done) printf("done: %s", service->done);
     else if (reply->type == SK_RESP_FAILURE) printf("unknown: %s", server->problem);
-    if (*service->failed || *service->done || reply->type == SK_RESP_FAILURE) return;
+    if (*service->failed || *service->done || reply->type == SK_RESP_FAILURE) return false;
     for (const sk_resp_value *holder = reply->items; copies < reply->count; holder++) {
         char name[SK_MACHINE_NAME_MAX + 1];
         sk_machine_name(sk_resp_item(holder, 1)->text, name);
         printf("%son %s, token %lld", copies++ ? "; " : "", name, (long long)sk_resp_item(holder, 0)->integer);
     }
-    if (copies >= (service->placed ? service->demand.replicas : 1) || (!copies && print_notices(server, service)))
-        return;
+    if (copies >= (service->placed ? service->demand.replicas : 1)) return true;
+    if (!copies && print_notices(server, service)) return false;
     if (copies) printf("; %zu of %u copies, ", copies, service->demand.replicas);
     if (service->placed) sk_explain_waiting(survey, index);
     else printf("waiting for an agent with its program%s%s", *service->on ? " and " : "", service->on);
+    return false;
+}
+
+// `report` is asked for when it is first needed.
+static void print_state(sk_server *server, const sk_survey *survey, int index, json_t **report)
+{
+    if (!print_holders(server, survey, index)) return;
+    if (!*report) *report = ask_report(server);
+    print_broken_promise(*report, &survey->services[index]);
 }
 
 static void list_services(sk_server *server, sk_survey *survey, sk_arena *arena)
@@ -124,12 +161,14 @@ static void run_list(sk_server *server, const sk_arguments *arguments)
     for (int i = 0; i < survey->site.service_count; i++) any_placed |= survey->services[i].demand.replicas > 0;
     if (any_placed) read_site(server, survey);
     if (!server->code) printf("%-16s %-9s %-30s %s\n", "NAME", "STRATEGY", "COMMAND", "STATE");
+    json_t *report = NULL;
     for (int i = 0; i < survey->site.service_count; i++) {
         const sk_service *service = &survey->services[i];
         printf("%-16s %-9s %-30s ", service->name, service->strategy, service->command);
-        print_state(server, survey, i);
+        print_state(server, survey, i, &report);
         putchar('\n');
     }
+    json_decref(report);
     sk_free(survey);
     sk_arena_deinit(&arena);
 }
@@ -160,7 +199,9 @@ static void explain(sk_server *server, sk_survey *survey, int index)
     const sk_service *service = &survey->services[index];
     bool ended = *service->failed || *service->done;
     printf("%s: ", service->name);
-    print_state(server, survey, index);
+    json_t *report = NULL;
+    print_state(server, survey, index, &report);
+    json_decref(report);
     putchar('\n');
     if (ended) return;
     if (!service->placed)

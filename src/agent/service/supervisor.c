@@ -21,6 +21,7 @@ typedef struct supervisor {
     sk_shift *shift;
     char machine[SK_MACHINE_NAME_MAX + 1]; // fit to print, and for SERVICE FAIL
     char notice[24];                       // the token of ours on the service's notice board; empty: none
+    unsigned exits;                        // that it has posted
     int output;                            // of a task's part while it runs; else 0
 } supervisor;
 
@@ -67,6 +68,18 @@ static void post_notice(supervisor *self, const char *outlook, sk_ns ttl)
     const char *words[] = {"LOCK", key, ttl_ms, "OWNER", text, "LIMIT", "64", NULL};
     if (sk_lease_ask(&self->lease, words, sk_client_now() + call_timeout) == SK_ANSWER_YES)
         snprintf(self->notice, sizeof self->notice, "%lld", (long long)self->lease.reply->integer);
+}
+
+// Two holders take turns, so that a fast loop does not fill the lock.
+static void post_exit(supervisor *self)
+{
+    char key[SK_SERVICE_KEY_MAX], text[sizeof self->lease.owner + 40], ttl_ms[24];
+    sk_service_key(self->service, ":exits", key);
+    snprintf(text, sizeof text, "%.20s %s/%u", self->service->revision, self->lease.owner, self->exits++ % 2);
+    snprintf(ttl_ms, sizeof ttl_ms, "%llu", (unsigned long long)(notice_ttl / SK_MS));
+    const char *words[] = {"LOCK", key, ttl_ms, "OWNER", text, "LIMIT", "256", NULL};
+    (void)sk_lease_ask(&self->lease, words,
+                       sk_client_now() + self->lease.ttl / 4); // the lease must not run out meanwhile
 }
 
 // ---- Running ----
@@ -141,6 +154,7 @@ static enum tenure_end run_tenure(supervisor *self)
             restored = false;
         }
         self->shift->failures++;
+        if (!self->alone && !has_strategy(self, "once")) post_exit(self);
         if (has_strategy(self, "failover")) return TENURE_HAND_OVER;
         if (self->shift->failures <= self->service->attempts) {
             if (!keep(self, sk_client_now() + backoff(self))) return TENURE_OVER;

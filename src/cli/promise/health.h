@@ -5,9 +5,9 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-// From NODE REPORT: the leader's verdict, else that of the node which was asked, else any. Borrowed; NULL: none has one.
-// The functions below take that too.
-json_t *sk_health_in(const json_t *report);
+#include "kit/report.h"
+
+// These take what sk_health_in returns, NULL too.
 bool sk_health_is_well(const json_t *health);
 void sk_health_print(const json_t *health); // the verdict, and the promises that are broken
 

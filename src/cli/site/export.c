@@ -6,6 +6,7 @@
 #include "base/words.h"
 #include "cli/board/board.h"
 #include "cli/series/set.h"
+#include "cli/site/services.h"
 #include "connectors/runner/kinds.h"
 #include "cli/link/link.h"
 #include "cli/rule/switch.h"
@@ -48,7 +49,7 @@ static sk_resp_value ask(const exporter *job, const char *command, const char *l
     return (sk_resp_value){0};
 }
 
-// For settings that release 0.4.0 did not have, so that its users need no further right.
+// For settings that the files of earlier releases did not have, so that their users need no further right.
 static sk_resp_value ask_if_allowed(const exporter *job, const char *command, const char *last, const char *otherwise)
 {
     if (job->server->code) return (sk_resp_value){0};
@@ -265,6 +266,16 @@ static void export_users(const exporter *job)
     }
 }
 
+static void export_services(const exporter *job)
+{
+    sk_resp_value services = ask_if_allowed(job, "SERVICE LIST", NULL, "services are left out");
+    for (size_t i = 0; i < services.count; i++) {
+        sk_slice part = sk_resp_field(&services.items[i], "part")->text;
+        if (!part.size || sk_slice_equal_nocase(part, "1"))
+            sk_service_spell(begin(job, "service add"), &services.items[i]);
+    }
+}
+
 void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, sk_ring *out)
 {
     exporter job = {.server = server, .arena = arena, .out = out};
@@ -279,6 +290,7 @@ void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, 
     case SK_SETTING_CONNECTOR: export_connectors(&job); break;
     case SK_SETTING_BOARD: export_boards(&job); break;
     case SK_SETTING_USER: export_users(&job); break;
+    case SK_SETTING_SERVICE: export_services(&job); break;
     case SK_SETTING_KINDS: SK_UNREACHABLE();
     }
 }

@@ -17,6 +17,7 @@ enum sk_site_kind {
     SK_SETTING_CONNECTOR,
     SK_SETTING_BOARD,
     SK_SETTING_USER,
+    SK_SETTING_SERVICE,
     SK_SETTING_KINDS
 };
 

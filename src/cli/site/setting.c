@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/words.h"
+#include "cli/site/services.h"
 #include "kit/action_words.h"
 #include "cli/board/board.h"
 #include "cli/rule/replace.h"
@@ -26,18 +27,19 @@ static const struct line_form {
     {&sk_verb_rule, "add", SK_SETTING_RULE},           {&sk_verb_call, "RULE CREATE", SK_SETTING_RULE},
     {&sk_verb_connector, "add", SK_SETTING_CONNECTOR}, {&sk_verb_user, "add", SK_SETTING_USER},
     {&sk_verb_series, "set", SK_SETTING_DESCRIPTION},  {&sk_verb_device, "adopt", SK_SETTING_DISCOVERY},
-    {&sk_verb_board, "add", SK_SETTING_BOARD},
+    {&sk_verb_board, "add", SK_SETTING_BOARD},         {&sk_verb_service, "add", SK_SETTING_SERVICE},
 };
 enum { FORM_COUNT = sizeof forms / sizeof *forms };
 
 static const char no_setting[] =
     "a site's file has only these lines: skein space add, space alter, link add, series set, series downsample, "
-    "device adopt, rule add, connector add, board add, user add, call RULE CREATE and call FUNCTION LOAD";
+    "device adopt, rule add, connector add, board add, user add, service add, call RULE CREATE and call FUNCTION LOAD";
 
 const char *sk_setting_kind_name(enum sk_site_kind kind)
 {
-    static const char *const names[SK_SETTING_KINDS] = {"space",        "function", "description", "link",  "discovery",
-                                                        "downsampling", "rule",     "connector",   "board", "user"};
+    static const char *const names[SK_SETTING_KINDS] = {"space",     "function",     "description", "link",
+                                                        "discovery", "downsampling", "rule",        "connector",
+                                                        "board",     "user",         "service"};
     return names[kind];
 }
 
@@ -107,6 +109,9 @@ static const char *take_flags(sk_site_setting *out, const sk_arguments *argument
         if (!strcmp(flag->name, "--drop")) return "leave the line out instead, and say --prune";
         if (!strcmp(flag->name, "--space") && out->kind == SK_SETTING_RULE)
             return "begin the rule's name with the space's prefix, in place of --space";
+        if (out->kind == SK_SETTING_SERVICE &&
+            sk_service_flag_is_default(flag->name, sk_slice_text(arguments->values[i])))
+            continue;
         sk_words_add(&out->line, flag->name);
         if (flag->value) sk_words_add(&out->line, arguments->values[i]);
     }
@@ -128,8 +133,13 @@ const char *sk_setting_read(sk_site_setting *out, const sk_word_list *line)
     out->kind = form->kind;
     take_name(out, &arguments, arguments.list + at, count);
     if (out->kind == SK_SETTING_FUNCTION && count == 1) sk_words_add(&out->line, "REPLACE");
-    bool has_dashes = false; // a tenant's pattern or filter may look like a flag
-    for (size_t i = at; i < (size_t)arguments.count; i++) {
+    // A program's arguments may look like flags, and so may a tenant's pattern or filter.
+    bool has_dashes = out->kind == SK_SETTING_SERVICE;
+    if (has_dashes && arguments.list[at][0] != '-') {
+        sk_words_add(&out->line, arguments.list[at++]);
+        count--;
+    }
+    for (size_t i = at; !has_dashes && i < (size_t)arguments.count; i++) {
         if (form->verb == &sk_verb_series || form->verb == &sk_verb_board) has_dashes |= arguments.list[i][0] == '-';
         else if (!strncmp(arguments.list[i], "--", 2)) return "a word that is no flag begins with two dashes";
     }

@@ -143,32 +143,56 @@ bool sk_services_apply(sk_keyspace *keyspace, const sk_command_context *context,
     return true;
 }
 
-static bool is_task(size_t count, const sk_slice *words)
+static sk_slice option_of(size_t count, const sk_slice *words, const char *name)
 {
     for (size_t i = 0; i + 1 < count; i += 2) {
-        if (sk_slice_equal_nocase(words[i], "strategy")) return sk_slice_equal_nocase(words[i + 1], "once");
+        if (sk_slice_equal_nocase(words[i], name)) return words[i + 1];
     }
-    return false;
+    return sk_slice_text("");
+}
+
+// `end` gets an agent's word on how it has ended, if it is done or has failed.
+static sk_registered_service read_service(const sk_keyspace *keyspace, sk_slice name, size_t count,
+                                          const sk_slice *words, sk_value *end)
+{
+    char room[KEY_SIZE_MAX];
+    int64_t copies;
+    sk_registered_service one = {name, option_of(count, words, "revision"), option_of(count, words, "lock"),
+                                 .copies = 1};
+    if (sk_number_parse(option_of(count, words, "replicas"), &copies)) one.copies = (uint64_t)copies;
+    bool has_ended = sk_keyspace_look(keyspace, key_of(room, failures, name), end);
+    one.is_task = sk_slice_equal_nocase(option_of(count, words, "strategy"), "once");
+    one.is_done = one.is_task && has_ended && sk_text_begins(end->bytes, sk_slice_text("status 0 "));
+    one.has_failed = has_ended && !one.is_done;
+    return one;
+}
+
+bool sk_services_at(const sk_keyspace *keyspace, size_t index, sk_registered_service *out)
+{
+    sk_slice key, words[SK_SERVICE_WORDS_MAX];
+    sk_value definition;
+    uint64_t first = sk_tree_rank(&keyspace->keys, sk_slice_text(definitions));
+    if (!sk_tree_at(&keyspace->keys, first + index, &key, &definition) || !sk_text_take(&key, definitions))
+        return false;
+    *out = read_service(keyspace, key, decode(definition.bytes, words), words, &(sk_value){0});
+    return true;
 }
 
 static void reply_service(const sk_keyspace *keyspace, sk_slice name, sk_slice definition, sk_reply *reply)
 {
-    char room[KEY_SIZE_MAX];
     sk_slice words[SK_SERVICE_WORDS_MAX];
     size_t count = decode(definition, words);
-    sk_value failure;
-    bool failed = sk_keyspace_look(keyspace, key_of(room, failures, name), &failure);
-    bool task = is_task(count, words);
-    bool done = task && failed && sk_text_begins(failure.bytes, sk_slice_text("status 0 "));
-    sk_reply_array(reply, count + (task ? 6 : 4));
+    sk_value end = {0};
+    sk_registered_service one = read_service(keyspace, name, count, words, &end);
+    sk_reply_array(reply, count + (one.is_task ? 6 : 4));
     sk_reply_text(reply, "name");
     sk_reply_bulk(reply, name);
     for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, words[i]);
     sk_reply_text(reply, "failed");
-    sk_reply_bulk(reply, failed && !done ? failure.bytes : sk_slice_text(""));
-    if (!task) return;
+    sk_reply_bulk(reply, one.has_failed ? end.bytes : sk_slice_text(""));
+    if (!one.is_task) return;
     sk_reply_text(reply, "done");
-    sk_reply_bulk(reply, done ? failure.bytes : sk_slice_text(""));
+    sk_reply_bulk(reply, one.is_done ? end.bytes : sk_slice_text(""));
 }
 
 bool sk_services_query(sk_keyspace *keyspace, sk_slice command, sk_buffer *out)

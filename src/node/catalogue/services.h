@@ -22,4 +22,13 @@ enum { SK_SERVICES_MAX = 128, SK_SERVICE_WORDS_MAX = 48, SK_SERVICE_WORDS_BEFORE
 bool sk_services_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command, sk_buffer *out);
 bool sk_services_query(sk_keyspace *keyspace, sk_slice command, sk_buffer *out);
 
+// Borrowed from the key space.
+typedef struct sk_registered_service {
+    sk_slice name, revision, lock;
+    uint64_t copies; // that should run
+    bool is_task, is_done, has_failed;
+} sk_registered_service;
+
+bool sk_services_at(const sk_keyspace *keyspace, size_t index, sk_registered_service *out); // false: there are fewer
+
 #endif

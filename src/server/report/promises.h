@@ -4,6 +4,7 @@
 //   promises.c            store, node/N, certificates, and the troubles that all members share
 //   promise_connectors.h  connector/NAME, address/NAME, backup, delivery
 //   promise_orders.h      orders
+//   promise_programs.h    service/NAME, programs/SPACE
 //   verdict.h             whether all is well, for NODE REPORT
 //   health_alarms.h       the alarms of the rule `health`
 //

@@ -1,0 +1,100 @@
+#include "server/report/promise_programs.h"
+
+#include "base/words.h"
+#include "node/catalogue/catalogue_machine.h"
+#include "node/catalogue/services.h"
+#include "redis/keyspace/eviction.h"
+#include "redis/keyspace/lock.h"
+
+enum { CRASH_LOOP_EXITS = 2 };
+
+#define PRINT(...) sk_promises_print(out, __VA_ARGS__)
+
+static sk_keyspace *copy_of(const sk_space *space)
+{
+    if (!space || space->closing || space->status.remote || !sk_keyspace_of(space->machine)) return NULL;
+    return SK_CONTAINER(space->machine, sk_keyspace, machine);
+}
+
+// Those whose owner's text begins so. A lock of which this node has no copy has none.
+static size_t count_holders(sk_node *node, sk_slice key, const char *owner)
+{
+    const sk_space_record *record = sk_catalogue_owner(&node->spaces.cache.known, key);
+    sk_keyspace *keyspace = copy_of(sk_spaces_find(&node->spaces, record ? record->id : SK_SPACE_DEFAULT));
+    sk_buffer error = {0};
+    sk_lock lock;
+    size_t count = 0;
+    if (record) key = sk_text_after(key, record->prefix.size);
+    bool is_lock = keyspace && sk_lock_read(keyspace, key, &lock, &(sk_reply){.out = &error, .resp = 2});
+    for (size_t i = 0; is_lock && i < lock.count; i++)
+        count += sk_text_begins(lock.holders[i].owner, sk_slice_text(owner));
+    sk_buffer_deinit(&error);
+    return count;
+}
+
+// An agent holds service:NAME beside any other lock, if it has the right to.
+static size_t count_copies(sk_node *node, const sk_registered_service *service, sk_promises *out)
+{
+    const char *key = PRINT("service:%.*s", (int)service->name.size, (const char *)service->name.data);
+    size_t count = count_holders(node, sk_slice_text(key), "");
+    return count ? count : count_holders(node, service->lock, "");
+}
+
+// NULL: none. A task may wait for its turn while others run.
+static const char *fault_of(sk_node *node, const sk_registered_service *service, const char *name, bool tasks_run,
+                            sk_promises *out)
+{
+    if (service->has_failed) return "has failed";
+    if (service->is_task) return service->is_done || tasks_run ? NULL : "runs nowhere";
+    const char *revision = PRINT("%.*s ", (int)service->revision.size, (const char *)service->revision.data);
+    if (count_holders(node, sk_slice_text(PRINT("service:%s:exits", name)), revision) >= CRASH_LOOP_EXITS)
+        return "has ended twice within five minutes";
+    size_t copies = count_copies(node, service, out);
+    if (copies >= service->copies) return NULL;
+    return copies ? PRINT("has only %zu of its %u copies", copies, (unsigned)service->copies) : "runs nowhere";
+}
+
+static void judge_services(sk_node *node, sk_promises *out)
+{
+    const sk_keyspace *system = sk_catalogue_machine_keyspace(node->spaces.list[SK_SPACE_SYSTEM]->machine);
+    // Below level 6 a member that does not know these alarms may lead next.
+    enum sk_promise_state broken = node->env.level >= SK_LEVEL_6 ? SK_PROMISE_BROKEN : SK_PROMISE_NOTED;
+    sk_registered_service one;
+    bool tasks_run = false;
+    for (size_t i = 0; !tasks_run && sk_services_at(system, i, &one); i++)
+        tasks_run = one.is_task && count_copies(node, &one, out);
+    for (size_t i = 0; sk_services_at(system, i, &one); i++) {
+        const char *name = PRINT("%.*s", (int)one.name.size, (const char *)one.name.data);
+        const char *fault = fault_of(node, &one, name, tasks_run, out);
+        const char *state = fault         ? fault
+                            : one.is_done ? "is done"
+                            : one.is_task ? "runs, or waits for its turn"
+                                          : "runs";
+        const char *promise = PRINT("service/%s", name),
+                   *text = PRINT("The %s %s %s", one.is_task ? "task" : "service", name, state);
+        if (fault)
+            sk_promises_add(out,
+                            (sk_promise){broken, promise, text, PRINT("%s: see skein service show %s", text, name)});
+        else sk_promises_add(out, (sk_promise){SK_PROMISE_KEPT, promise, "", text});
+    }
+}
+
+// A write is refused if it would pass the share, so the keys stop a little short of it.
+static void judge_room(const sk_space *space, sk_promises *out)
+{
+    const sk_keyspace *keyspace = copy_of(space);
+    if (!keyspace || sk_eviction_is_on(keyspace) || !sk_keyspace_is_crowded(keyspace, keyspace->limits.memory_max / 64))
+        return;
+    sk_promises_add(
+        out, (sk_promise){SK_PROMISE_BROKEN, PRINT("programs/%s", space->name), "Programs have no more room",
+                          PRINT("Programs have used up their share of the space %s, and the rest is kept for sensors: "
+                                "delete keys, or raise its memory-max",
+                                space->name)});
+}
+
+void sk_promises_judge_programs(sk_node *node, sk_promises *out)
+{
+    if (node->env.identity.witness) return; // it has no locks to look at
+    judge_services(node, out);
+    for (size_t i = 0; i < node->spaces.count; i++) judge_room(node->spaces.list[i], out);
+}
