@@ -14,6 +14,7 @@
 #define SK_ERR_RULE_EXISTS "ERR another rule has this name"
 #define SK_ERR_RULES_FULL  "ERR a space has at most 64 rules"
 #define SK_ERR_ONLY_MAX    "ERR TSDB: a mergeable space has no order of all changes, so its only DUPLICATE_POLICY is MAX"
+#define SK_ERR_NO_WORDS    "ERR TSDB: a mergeable space has no order in which to number words"
 
 // A code may cover later ones: an SK_ERROR_NO_SERIES is also an SK_ERROR_OF_SERIES, and an SK_ERROR_GENERAL.
 #define SK_ERROR_CODES(X)                                                         \
@@ -32,6 +33,7 @@
     X(TOO_MANY_RULES, SK_ERR_RULES_FULL)                                          \
     X(OF_SERIES, "ERR TSDB:")                                                     \
     X(ONLY_MAX, SK_ERR_ONLY_MAX)                                                  \
+    X(NO_WORDS, SK_ERR_NO_WORDS)                                                  \
     /* The rest have the words of Redis and RedisTimeSeries. */                   \
     X(UNKNOWN_COMMAND, "ERR unknown ") /* or subcommand, as from an older node */ \
     X(SYNTAX, "ERR syntax error")                                                 \

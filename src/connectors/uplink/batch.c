@@ -66,6 +66,10 @@ static void spell_id(batch_reading *reading, const sk_uplink_record *record)
 {
     sk_buffer *id = &reading->text;
     sk_buffer_set(id, sk_slice_text(reading->name));
+    if (reading->batch->site) { // sites that were restored from one backup have the same epoch
+        sk_buffer_append_byte(id, '@');
+        sk_buffer_append_text(id, reading->batch->site);
+    }
     sk_buffer_append_byte(id, '/');
     append_hex(id, reading->batch->epoch, 1);
     sk_buffer_append_byte(id, '/');
@@ -110,11 +114,26 @@ static uint64_t take_marks(batch_reading *reading, int count)
     return sk_number_parse(digits, &number) ? (uint64_t)number : 0;
 }
 
-// [key, [label, value, ...], [[time, value], ...]]
+static const sk_resp_value *with_site(sk_uplink_batch *batch, const sk_resp_value *labels)
+{
+    if (!batch->site) return labels;
+    for (size_t i = 0; i < labels->count; i += 2) {
+        if (sk_slice_equal(labels->items[i].text, sk_slice_text("site"))) return labels;
+    }
+    sk_resp_value *all = sk_arena_take(&batch->arena, (labels->count + 3) * sizeof *all);
+    *all = (sk_resp_value){.type = SK_RESP_ARRAY, .items = all + 1};
+    for (size_t i = 0; i < labels->count; i++) all->items[all->count++] = labels->items[i];
+    all->items[all->count++] = (sk_resp_value){.type = SK_RESP_BULK, .text = sk_slice_text("site")};
+    all->items[all->count++] = (sk_resp_value){.type = SK_RESP_BULK, .text = sk_slice_text(batch->site)};
+    return all;
+}
+
+// [key, [label, value, ...], [[time, value], ...]], and perhaps its meaning
 static bool add_series(batch_reading *reading, const sk_resp_value *series)
 {
     sk_uplink_record record = {.key = whole_key(reading, sk_resp_item(series, 0)->text),
-                               .fields = sk_resp_item(series, 1),
+                               .fields = with_site(reading->batch, sk_resp_item(series, 1)),
+                               .meaning = sk_resp_item(series, 3),
                                .series = reading->batch->series_count++};
     // A sample that is changed, and changed back, must not look like a repeat. Each change gives its series' row another
     // number or version, with which the row's six marks in the cursor begin (site/uplinks/state/series.c).

@@ -6,10 +6,11 @@
 #include "resp/resp.h"
 
 typedef struct sk_uplink_record {
-    sk_slice key;                // with its space's prefix
-    const sk_resp_value *fields; // names and values: an entry's fields, or a series' labels
-    sk_slice text;               // an entry's ID, or a sample's value
-    int64_t time_ms;             // of a sample
+    sk_slice key;                 // with its space's prefix
+    const sk_resp_value *fields;  // names and values: an entry's fields, or a series' labels
+    const sk_resp_value *meaning; // a series', as a map; empty unless WITH DESCRIPTIONS has given it
+    sk_slice text;                // an entry's ID, or a sample's value
+    int64_t time_ms;              // of a sample
     double value;
     size_t series;       // a sample's: the same for all samples of one series, and below the batch's `series_count`
     const char *id;      // the same whenever the record is sent; printable ASCII
@@ -26,6 +27,7 @@ static inline bool sk_uplink_record_settled(const sk_uplink_record *record)
 
 // It borrows from the reply.
 typedef struct sk_uplink_batch {
+    const char *site; // NULL, or the label `site` for series that have none. Reading keeps it
     bool series;
     sk_slice cursor;
     sk_uplink_record *records;

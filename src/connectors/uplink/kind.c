@@ -2,13 +2,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/level.h"
 #include "base/words.h"
 #include "connectors/uplink/options.h"
 #include "connectors/uplink/sender.h"
 #include "kit/errors.h"
 
-#define NAME_SETTING "uplink-name" // with its space's prefix
-#define MADE_SETTING "uplink-made" // by the connector, and so it goes with it
+#define NAME_SETTING  "uplink-name"  // with its space's prefix
+#define MADE_SETTING  "uplink-made"  // by the connector, and so it goes with it
+#define PLACE_SETTING "uplink-place" // kind and place are sent; a connector of an earlier release keeps its labels
 
 enum { NAME_SIZE = 512, WORDS_MAX = 48, SPACE_NAME_SIZE = 128 };
 enum { COPY_DAYS = 30, COPY_DAYS_MAX = 36500 };
@@ -50,6 +52,7 @@ static const char *fault_of_flags(const sk_connector *connector)
     if (!is_number(connector, "--copy-days", COPY_DAYS_MAX) || (setting(connector, "--copy-days") && !copies))
         return "--copy-days takes a number of days, and is for --copy-to";
     if (setting(connector, "--trim") && !stream) return "--trim is for --stream";
+    if (setting(connector, "--site") && (stream || copies)) return "--site is for series that are sent with --to";
     if (setting(connector, "--keys") && !series) return "--keys is for --series";
     if (existing &&
         (setting(connector, "--maxage") || setting(connector, "--space") || setting(connector, "--gateway")))
@@ -68,12 +71,15 @@ static bool check(sk_connector *connector)
     const char *timeout = setting(connector, "--timeout");
     if (fault) return sk_connector_refuse(connector, "%s", fault);
     if (!url) {
+        receiver->numbers_only = true;
         const char *days = setting(connector, "--copy-days");
         receiver->retention_ms = (uint64_t)(days ? strtoul(days, NULL, 10) : COPY_DAYS) * 86400 * 1000;
         sk_buffer_printf(&receiver->payload, "redis://localhost?prefix=%s", setting(connector, "--copy-to"));
         url = sk_receiver_keep(receiver, sk_buffer_slice(&receiver->payload));
     }
     receiver->name = setting(connector, NAME_SETTING);
+    receiver->site = setting(connector, "--site");
+    receiver->sends_place = !receiver->numbers_only && (receiver->site || setting(connector, PLACE_SETTING));
     receiver->timeout = (timeout ? strtoul(timeout, NULL, 10) : SK_SENDER_TIMEOUT_S) * SK_S;
     if (!sk_receiver_parse(receiver, connector, url, setting(connector, "--credentials"),
                            setting(connector, "--compression")) ||
@@ -220,6 +226,25 @@ static bool fits_uplink(sk_connector *connector, sk_server *admin, const char *n
                                name);
 }
 
+// Below level 6 a machine of an earlier release may take the connector over, and would send other labels.
+static bool choose_labels(sk_connector *connector, sk_server *admin)
+{
+    if (!setting(connector, "--to") || setting(connector, "--stream")) return true;
+    sk_server_send(admin, "NODE LEVEL");
+    if (sk_resp_field(sk_server_reply(admin), "level")->integer < SK_LEVEL_6)
+        return !setting(connector, "--site") || admin->code ||
+               sk_connector_refuse(connector, "--site needs cluster level 6: see NODE LEVEL RAISE");
+    sk_server_send(admin, "CONNECTOR LIST");
+    const sk_resp_value *old = sk_connector_find(sk_server_needed_reply(admin), connector->name);
+    if (old ? sk_resp_field(old, PLACE_SETTING)->text.size > 0 : !setting(connector, "--uplink"))
+        sk_connector_remember(connector, PLACE_SETTING, "yes");
+    if (!admin->code && !old && setting(connector, "--series") && !setting(connector, "--site"))
+        (void)fputs(
+            "skein connector: if other sites send to this receiver too, add --site NAME, or equal series become one\n",
+            stderr);
+    return true;
+}
+
 static bool prepare(sk_connector *connector, sk_server *admin)
 {
     const char *existing = setting(connector, "--uplink"), *stream = setting(connector, "--stream");
@@ -233,7 +258,7 @@ static bool prepare(sk_connector *connector, sk_server *admin)
         return sk_connector_refuse(connector, "the space %s has no prefix, by which an uplink is found", space);
     size_t size = existing ? 0 : strlen(name);
     (void)snprintf(name + size, sizeof name - size, "%s", existing ? existing : connector->name);
-    if (!is_free(connector, admin, name)) return false;
+    if (!is_free(connector, admin, name) || !choose_labels(connector, admin)) return false;
     if (copies && !make_merged_space(connector, admin, copies, space)) return false;
     if (!existing) make_uplink(connector, admin, name);
     else if (!fits_uplink(connector, admin, name)) return false;

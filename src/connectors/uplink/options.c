@@ -8,6 +8,8 @@
 
 #define WRONG SK_RECEIVER_WRONG
 
+enum { SITE_SIZE_MAX = 64 };
+
 extern const sk_receiver_kind sk_to_mqtt, sk_to_nats, sk_to_kafka, sk_to_prometheus, sk_to_influx, sk_to_redis;
 
 static const sk_receiver_kind *const kinds[] = {&sk_to_mqtt,       &sk_to_nats,   &sk_to_kafka,
@@ -122,6 +124,9 @@ bool sk_receiver_parse(sk_receiver *receiver, sk_connector *connector, const cha
                        const char *compression)
 {
     if (!parse_url(receiver, url) || (credentials && !read_credentials(receiver, connector, credentials))) return false;
+    if (receiver->site &&
+        (!sk_text_is_name(sk_slice_text(receiver->site), "-_.") || strlen(receiver->site) > SITE_SIZE_MAX))
+        return WRONG(receiver, "--site takes a name of up to %d letters, digits, '-', '_' and '.'", SITE_SIZE_MAX);
     const sk_receiver_kind *kind = receiver->kind;
     if (compression && !sk_text_is_among(sk_slice_text(compression), kind->compressions))
         return WRONG(receiver, "--compression for %s:// is one of:%s", kind->scheme, kind->compressions);

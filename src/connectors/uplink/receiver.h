@@ -32,7 +32,7 @@ typedef struct sk_receiver sk_receiver;
 typedef struct sk_receiver_kind {
     const char *scheme;
     uint16_t port, tls_port;
-    bool series_only, many_hosts;
+    bool series_only, many_hosts, takes_meaning;
     // What it takes, with a space before and after each. "header" may be repeated; "kafka.*" stands for many names.
     const char *compressions, *secrets;
     size_t state_size;
@@ -66,7 +66,10 @@ struct sk_receiver {
     size_t extra_count;
     const char *compression; // NULL: none
     sk_packer *packer;
-    const char *name; // of the uplink
+    const char *name;  // of the uplink
+    const char *site;  // of --site; may be NULL
+    bool sends_place;  // another Skein gets a device's kind and place as labels
+    bool numbers_only; // and not even descriptions
     sk_ns timeout;
     uint64_t retention_ms;  // for the series that redis:// makes; 0: as the receiver likes
     unsigned silences;      // time-outs since the last confirmation

@@ -24,6 +24,7 @@ typedef struct uplink_sender {
     const char *name;
     sk_connector *connector;
     bool drains, polls;
+    bool asks_meaning;
     bool has_answer; // from the receiver. Until then, a connector does not say that it works
     size_t count;    // to ask for: after a batch that went only in part, that part, so that it can be acknowledged
     sk_server *node;
@@ -98,9 +99,13 @@ static const sk_resp_value *ask(uplink_sender *sender, size_t argc, const sk_sli
     }
     if (code == SK_EXIT_UNAVAILABLE) sender->polls = false;
     // A node without a copy of the space refuses to block. Any other refusal comes again.
-    bool blocked = !sender->polls && argc == 7 && sk_slice_equal_nocase(argv[1], "next");
+    bool blocked =
+        !sender->polls && sk_slice_equal_nocase(argv[1], "next") && sk_slice_equal_nocase(argv[argc - 2], "block");
     bool refused = code == SK_EXIT_FAILED && sk_server_failed_with(sender->node, SK_ERROR_GENERAL);
-    if (refused && blocked) sender->polls = true;
+    // A node of release 0.5.0 has no WITH DESCRIPTIONS.
+    if (refused && sender->asks_meaning && sk_server_failed_with(sender->node, SK_ERROR_SYNTAX))
+        sender->asks_meaning = false;
+    else if (refused && blocked) sender->polls = true;
     else if (refused || code == SK_EXIT_NO_PERMISSION) give_up(sender, code, sender->node->problem);
     else back_off(sender, &sender->here, SK_S, false, sender->node->problem);
     return NULL;
@@ -239,18 +244,30 @@ static void rest(uplink_sender *sender)
     if (sender->polls) sk_client_sleep(sender->there.logged[0] ? 10 * poll_pause : poll_pause);
 }
 
+static const sk_resp_value *ask_next(uplink_sender *sender)
+{
+    char count[24];
+    snprintf(count, sizeof count, "%zu", sender->count);
+    sk_slice argv[9] = {sk_slice_text("UPLINK"), sk_slice_text("NEXT"), sk_slice_text(sender->name),
+                        sk_slice_text("COUNT"), sk_slice_text(count)};
+    size_t argc = 5;
+    if (sender->asks_meaning) {
+        argv[argc++] = sk_slice_text("WITH");
+        argv[argc++] = sk_slice_text("DESCRIPTIONS");
+    }
+    if (!sender->drains && !sender->polls && !sender->holds && !is_untried(sender)) {
+        argv[argc++] = sk_slice_text("BLOCK");
+        argv[argc++] = sk_slice_text(BLOCK_MS);
+    }
+    return ask(sender, argc, argv);
+}
+
 // False: it is drained, or `code` is set.
 static bool step(uplink_sender *sender)
 {
     if (sender->holds) hold(sender);
     if (sender->code) return false;
-    char count[24];
-    snprintf(count, sizeof count, "%zu", sender->count);
-    const sk_slice argv[] = {sk_slice_text("UPLINK"), sk_slice_text("NEXT"), sk_slice_text(sender->name),
-                             sk_slice_text("COUNT"),  sk_slice_text(count),  sk_slice_text("BLOCK"),
-                             sk_slice_text(BLOCK_MS)};
-    bool blocks = !sender->drains && !sender->polls && !sender->holds && !is_untried(sender);
-    const sk_resp_value *reply = ask(sender, blocks ? 7 : 5, argv);
+    const sk_resp_value *reply = ask_next(sender);
     if (!reply) return !sender->code;
     if (reply->type == SK_RESP_NULL) {
         if (sender->holds) acknowledge(sender);
@@ -277,7 +294,10 @@ int sk_sender_run(sk_receiver *receiver, sk_server *node, sk_connector *connecto
     uplink_sender sender = {.name = receiver->name,
                             .connector = connector,
                             .drains = drains,
+                            .asks_meaning = receiver->kind->takes_meaning && !receiver->numbers_only,
                             .count = COUNT_MAX,
+                            .batch.site = receiver->site,
+                            .earlier.site = receiver->site,
                             .node = node,
                             .receiver = receiver,
                             .here.name = "the node",

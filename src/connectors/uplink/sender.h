@@ -10,11 +10,12 @@ enum { SK_SENDER_TIMEOUT_S = 30, SK_SENDER_TIMEOUT_S_MAX = 3600 };
 
 #define SK_SENDER_NODE_PATIENCE (20 * SK_S)
 
-#define SK_SENDER_FLAGS                                                                     \
-    {"--to", NULL, "URL", "the receiver"},                                                  \
-        {"--credentials", NULL, "FILE",                                                     \
-         "for the receiver: lines such as user=, password=, token=, cacert=, cert=, key="}, \
-        {"--compression", NULL, "NAME", "gzip or zstd; for Kafka also lz4 or snappy"},      \
+#define SK_SENDER_FLAGS                                                                                           \
+    {"--to", NULL, "URL", "the receiver"},                                                                        \
+        {"--site", NULL, "NAME", "add the label site=NAME, so that the receiver can tell this site from others"}, \
+        {"--credentials", NULL, "FILE",                                                                           \
+         "for the receiver: lines such as user=, password=, token=, cacert=, cert=, key="},                       \
+        {"--compression", NULL, "NAME", "gzip or zstd; for Kafka also lz4 or snappy"},                            \
         {"--timeout", NULL, "SECONDS", "after which a silent receiver is dialled again (default 30)"}
 
 // `receiver` is loaded, and has the uplink's name. With a `connector`, troubles are reported there and not logged.

@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/words.h"
+#include "connectors/uplink/ingest.h"
 #include "connectors/uplink/receiver.h"
 #include "client/progress.h"
 #include "kit/errors.h"
@@ -24,6 +25,7 @@ typedef struct to_redis {
     size_t bytes;             // of the part that is under way
     enum sk_delivery failure; // of the last function that returned false or NULL
     bool merges;              // a crdt or causal space has said that the greater value wins there
+    enum sk_ingest_form form; // the fullest that it has not refused on this connection
 } to_redis;
 
 static bool check_redis(sk_receiver *receiver)
@@ -37,6 +39,11 @@ static bool check_redis(sk_receiver *receiver)
                                  "--to is redis://host, perhaps with /DATABASE, and ?prefix=TEXT for the keys");
     to->database = sk_slice_make(receiver->path, digits);
     to->prefix = sk_slice_text(query[0] ? query + strlen(option) : "");
+    if (!query[0] && receiver->site) { // a label does not keep equal keys apart
+        sk_buffer_set(&receiver->plain, sk_slice_text(receiver->site));
+        sk_buffer_append_byte(&receiver->plain, '/');
+        to->prefix = sk_slice_text(sk_receiver_keep(receiver, sk_buffer_slice(&receiver->plain)));
+    }
     sk_tls_config tls = {
         .authorities = receiver->cacert, .certificate = receiver->cert, .key = receiver->key, .allow_1_2 = true};
     sk_tls_problem problem;
@@ -105,6 +112,7 @@ static bool connect_redis(sk_receiver *receiver)
     to_redis *to = receiver->state;
     if (to->remote.state != SK_REMOTE_CLOSED) return true;
     to->progress = (sk_progress){0};
+    to->form = SK_INGEST_COPY;
     if (sk_remote_open(&to->remote, &receiver->endpoint, sk_client_now() + receiver->timeout))
         return fail(receiver, SK_DELIVERY_UNREACHED, to->remote.problem);
     if (!to->database.size) return true;
@@ -193,9 +201,76 @@ static bool add_entries(sk_receiver *receiver, sk_uplink_record *records, size_t
 
 enum series_stage { UNSEEN, FIRST_SENT, EXISTS };
 
+static void request_ingest(sk_receiver *receiver, const sk_uplink_record *record)
+{
+    request(receiver, "TS.INGEST", record, (sk_slice[]){sk_buffer_slice(&receiver->payload)}, 1, 0);
+}
+
+// Tells each series' meaning ahead of its samples, in the present form. If that is refused, it chooses the next.
+static bool describe_once(sk_receiver *receiver, const sk_uplink_record *records, size_t count, uint8_t *stages)
+{
+    to_redis *to = receiver->state;
+    enum sk_ingest_form form = to->form;
+    for (const sk_uplink_record *one = records; one < records + count; one++) {
+        bool has_news = receiver->sends_place || sk_resp_field(one->meaning, "type")->text.size;
+        if (!has_news || sk_uplink_record_settled(one) || stages[one->series] != UNSEEN) continue;
+        sk_ingest_write_series(&receiver->payload, one, form, receiver->sends_place);
+        request_ingest(receiver, one);
+        stages[one->series] = FIRST_SENT;
+    }
+    for (const sk_uplink_record *one = records; one < records + count; one++) {
+        if (sk_uplink_record_settled(one) || stages[one->series] != FIRST_SENT) continue;
+        const sk_resp_value *reply = next_reply(receiver);
+        bool is_refused = is_error(receiver, reply);
+        if (!reply) return false;
+        stages[one->series] = !is_refused && reply->count == 1 ? EXISTS : UNSEEN;
+        if (!is_refused || sk_reply_failed_with(reply, SK_ERROR_FULL)) continue; // a full space may still take samples
+        if (to->failure == SK_DELIVERY_NOT_NOW) return false;
+        to->form = form == SK_INGEST_COPY ? SK_INGEST_DESCRIBED : SK_INGEST_NONE;
+    }
+    return true;
+}
+
+static bool describe(sk_receiver *receiver, const sk_uplink_record *records, size_t count, uint8_t *stages)
+{
+    const to_redis *to = receiver->state;
+    for (enum sk_ingest_form tried = SK_INGEST_NONE; to->form != tried && to->form != SK_INGEST_NONE;) {
+        tried = to->form;
+        if (!describe_once(receiver, records, count, stages)) return false;
+    }
+    return true;
+}
+
+// A crdt or causal space has no words.
+static bool goes_as_word(const to_redis *to, const sk_uplink_record *record)
+{
+    return to->form != SK_INGEST_NONE && !to->merges && sk_ingest_is_word(record);
+}
+
+// The reply is [1], or [0, index, count, error].
+static bool settle_word(sk_receiver *receiver, sk_uplink_record *record)
+{
+    to_redis *to = receiver->state;
+    const sk_resp_value *reply = next_reply(receiver);
+    if (is_error(receiver, reply)) return false;
+    record->confirmed = sk_resp_item(reply, 0)->integer == 1;
+    if (record->confirmed) return true;
+    sk_slice why = sk_resp_item(reply, 3)->text;
+    if (!why.size) return fail(receiver, SK_DELIVERY_UNCLEAR, "the reply to TS.INGEST has another form");
+    to->failure = sk_receiver_say(receiver, SK_DELIVERY_NOT_NOW, "%.*s", (int)why.size, (const char *)why.data);
+    to->merges = sk_error_is(why, SK_ERROR_NO_WORDS);
+    if (!to->merges) sk_receiver_refuse(receiver, record, 1);
+    return !to->merges;
+}
+
 static void request_sample(sk_receiver *receiver, const sk_uplink_record *record, bool with_labels)
 {
     const to_redis *to = receiver->state;
+    if (goes_as_word(to, record)) {
+        sk_ingest_write_word(&receiver->payload, record);
+        request_ingest(receiver, record);
+        return;
+    }
     char time[24], retention[24];
     snprintf(time, sizeof time, "%" PRId64, record->time_ms);
     snprintf(retention, sizeof retention, "%" PRIu64, receiver->retention_ms);
@@ -213,6 +288,7 @@ static void request_sample(sk_receiver *receiver, const sk_uplink_record *record
 static bool settle_sample(sk_receiver *receiver, sk_uplink_record *record)
 {
     to_redis *to = receiver->state;
+    if (goes_as_word(to, record)) return settle_word(receiver, record);
     const sk_resp_value *reply = next_reply(receiver);
     if (!is_error(receiver, reply)) {
         record->confirmed = reply->type == SK_RESP_INTEGER;
@@ -237,11 +313,11 @@ static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t
 {
     size_t series_count = receiver->batch->series_count;
     uint8_t *stages = sk_alloc_zeroed(series_count + count), *is_sent = stages + series_count;
+    bool good = describe(receiver, records, count, stages);
     for (const sk_uplink_record *earlier = receiver->batch->records;
          earlier < receiver->batch->records + receiver->batch->count; earlier++) {
         if (earlier->confirmed) stages[earlier->series] = EXISTS;
     }
-    bool good = true;
     for (int firsts = 1; good && firsts >= 0; firsts--) {
         for (size_t i = 0; i < count; i++) {
             uint8_t *stage = &stages[records[i].series];
@@ -282,6 +358,7 @@ const sk_receiver_kind sk_to_redis = {
     .scheme = "redis",
     .port = 6379,
     .tls_port = 6379,
+    .takes_meaning = true,
     .compressions = " none ",
     .secrets = " user password cacert cert key ",
     .state_size = sizeof(to_redis),

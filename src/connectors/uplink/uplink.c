@@ -14,6 +14,8 @@ static int run_sender(const sk_arguments *arguments, sk_server *node)
     if (timeout && sk_cli_number(timeout, 1, SK_SENDER_TIMEOUT_S_MAX, &seconds))
         return sk_cli_usage(verb, "--timeout is from 1 to 3600 seconds");
     sk_receiver receiver = {.name = arguments->list[1], .timeout = seconds * SK_S};
+    receiver.site = sk_cli_value(arguments, "--site");
+    receiver.sends_place = receiver.site != NULL;
     int code = SK_EXIT_FAILED;
     if (!sk_receiver_parse(&receiver, NULL, url, sk_cli_value(arguments, "--credentials"),
                            sk_cli_value(arguments, "--compression")))

@@ -10,7 +10,8 @@ enum {
     FLAG_DESCRIBED = 8,
     FLAG_WRITER = 0x10,
     FLAG_UNREADABLE = 0x20,
-    FLAG_HISTORY = 0x40
+    FLAG_HISTORY = 0x40,
+    FLAG_COPY = 0x80
 };
 enum { TIMING_REPEATABLE = 0x80 };
 enum { PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
@@ -62,6 +63,7 @@ static void write_flags(sk_buffer *out, uint8_t flags, sk_batch_timing timing)
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
     uint8_t flags = (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0);
+    if (head->is_copy) flags |= FLAG_COPY;
     if (head->is_unreadable) flags |= FLAG_UNREADABLE;
     if (head->description.size) flags |= FLAG_DESCRIBED;
     if (head->writer.size) flags |= FLAG_WRITER;
@@ -114,6 +116,8 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
         if (!sk_account_is_valid(batch->head.writer)) return false;
         flags ^= FLAG_WRITER;
     }
+    batch->head.is_copy = flags == FLAG_COPY && !sk_reader_left(&batch->rest);
+    if (batch->head.is_copy) flags = 0;
     return !batch->rest.bad && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
 }
 

@@ -44,6 +44,10 @@ typedef struct sk_batch_head {
 
     // From level 5 on, and only in a command's first batch: the account (account.h) that has sent all of them.
     sk_slice writer;
+
+    // From level 6 on, and only without samples: the series is a copy of another site's, so one that exists takes the
+    // labels site, kind and place from `labels`.
+    bool is_copy;
 } sk_batch_head;
 
 // Whether a series that exists takes the batch's retention. It does so once, and not if it was given one of its own.

@@ -272,6 +272,28 @@ static const char *open_for_batch(const sk_command_call *call, sk_series_writes 
     return error;
 }
 
+// Appends those labels that say where a copy is from, or else all the others.
+static void pick_labels(sk_buffer *out, sk_slice labels, bool of_origin)
+{
+    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
+        if (sk_text_is_among(name, "site kind place") == of_origin) sk_labels_add(out, name, value);
+    }
+}
+
+static void follow_origin(sk_series_writes *writes, sk_slice given)
+{
+    sk_slice stored = writes->writer.series.labels;
+    if (sk_slice_equal(stored, given) || sk_labels_check(given)) return;
+    sk_buffer labels = {0};
+    pick_labels(&labels, stored, false);
+    pick_labels(&labels, given, true);
+    if (!sk_slice_equal(stored, sk_buffer_slice(&labels)) && !sk_labels_check(sk_buffer_slice(&labels))) {
+        sk_series_writer_set_labels(&writes->writer, sk_buffer_slice(&labels));
+        writes->altered = true;
+    }
+    sk_buffer_deinit(&labels);
+}
+
 // Returns the batch's words.
 static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head *head)
 {
@@ -345,6 +367,7 @@ void sk_run_ts_ingest(sk_command_call *call)
         }
         const char *error = open_for_batch(call, &writes, call->argv[i], &batch.head), *first = error;
         size_t refused = error ? batch.count : 0;
+        if (!error && batch.head.is_copy) follow_origin(&writes, batch.head.labels);
         sk_slice words = error ? (sk_slice){0} : describe_by_batch(&writes, &batch.head);
         if (words.size && !batch.count) first = take_words(&writes, words);
         if (!error && batch.head.is_history) sk_downsample_hold(&writes);

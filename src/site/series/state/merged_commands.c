@@ -246,8 +246,7 @@ void sk_merge_ts_ingest(sk_command_call *call)
             is_absent(call, call->argv[i]) ? sk_batch_labels(&batch.head, call->argv[i], &options.labels) : NULL;
         sk_series_card card = card_of(&options, VERSION_WITH_SAMPLE);
         sk_description given = sk_description_of(batch.head.description);
-        if (given.words.size)
-            error = "ERR TSDB: a mergeable space has no order in which to number words: use one of PROTOCOL raft";
+        if (given.words.size) error = SK_ERR_NO_WORDS ": use one of PROTOCOL raft";
         if (!error) error = open_series(&all, call->argv[i], &card);
         sk_description_change change = sk_description_change_to(&given);
         if (!error && batch.head.description.size) describe_as_writer(call, call->argv[i], &change);

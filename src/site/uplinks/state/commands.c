@@ -158,6 +158,9 @@ static bool parse_next(sk_command_call *call, int64_t *count)
         int64_t block_ms;
         if (sk_call_option(call, at, "count", 1)) {
             if (!sk_call_at_least(call, at + 1, 1, "ERR COUNT must be positive", count)) return false;
+        } else if (sk_call_option(call, at, "with", 1) && sk_call_is(call, at + 1, "descriptions")) {
+            // Within an entry the reply must be what an older replica gives.
+            if (call->context->level < SK_LEVEL_6 && !call->context->user_may) return sk_call_fail(call, SK_ERR_SYNTAX);
         } else if (!sk_call_option(call, at, "block", 1)) {
             return sk_call_fail(call, SK_ERR_SYNTAX);
         } else if (!sk_call_at_least(call, at + 1, 0, "ERR BLOCK is a number of milliseconds", &block_ms)) {

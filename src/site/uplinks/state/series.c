@@ -23,6 +23,7 @@
 #include "redis/keyspace/stub.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
+#include "site/uplinks/state/meaning.h"
 #include "site/uplinks/state/source.h"
 #include "wire/codec.h"
 
@@ -589,14 +590,15 @@ static uint64_t reply_span(sk_reply *reply, sk_series_reader *reader, time_span 
     return from <= span.to ? from : span.to + 1;
 }
 
-// [key, [label, value, ...], [[time, value], ...]]
+// [key, [label, value, ...], [[time, value], ...]], and perhaps its meaning
 static void reply_row(sk_command_call *call, const row_visit *visit, const sk_series *series, batch_cut *cut,
                       sk_buffer *cursor)
 {
     sk_reply *reply = &call->reply;
     sk_series_reader reader;
     sk_series_reader_init(&reader, series);
-    sk_reply_array(reply, 3);
+    bool has_meaning = sk_uplink_wants_meaning(call);
+    sk_reply_array(reply, has_meaning ? 4 : 3);
     sk_reply_bulk(reply, visit->key);
     sk_reply_array(reply, 2 * sk_labels_count(series->labels));
     for (sk_slice rest = series->labels, name, value; sk_labels_next(&rest, &name, &value);) {
@@ -618,6 +620,7 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     sk_uplink_cursor_add(cursor, digests.whole);
     sk_uplink_cursor_add(cursor, digests.tail);
     sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - cut->left));
+    if (has_meaning) sk_uplink_reply_meaning(call, visit->uplink, series);
     sk_collection_charge(call, 1 + wanted - cut->left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
 }
 

@@ -1,0 +1,56 @@
+#include "connectors/uplink/ingest.h"
+
+#include "site/series/format/batch.h"
+#include "site/series/format/description.h"
+#include "site/series/format/labels.h"
+
+bool sk_ingest_is_word(const sk_uplink_record *record)
+{
+    double value = record->value, count = (double)sk_resp_field(record->meaning, "words")->count;
+    return value >= SK_STATE_WORD_FIRST && value < count && value == (unsigned)value;
+}
+
+// All is given as the writer's, so that the receiver's owner has the last word.
+static void write_description(sk_buffer *out, const sk_resp_value *meaning)
+{
+    const sk_resp_value *list = sk_resp_field(meaning, "words");
+    sk_buffer words = {0};
+    for (size_t i = SK_STATE_WORD_FIRST; i < list->count; i++) sk_write_sized(&words, list->items[i].text);
+    sk_description description = {.words = sk_buffer_slice(&words)};
+    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++)
+        description.given[field][SK_AUTHOR_WRITER] = sk_resp_field(meaning, sk_description_field_name(field))->text;
+    sk_description_write(out, &description);
+    sk_buffer_deinit(&words);
+}
+
+static void write_labels(sk_buffer *out, const sk_uplink_record *record, bool with_place)
+{
+    static const char *const of_device[] = {"kind", "place"};
+    for (size_t i = 0; i + 1 < record->fields->count; i += 2)
+        sk_labels_add(out, record->fields->items[i].text, record->fields->items[i + 1].text);
+    for (size_t i = 0; with_place && i < sizeof of_device / sizeof *of_device; i++) {
+        sk_slice name = sk_slice_text(of_device[i]), value = sk_resp_field(record->meaning, of_device[i])->text;
+        size_t before = out->size;
+        if (value.size && !sk_labels_get(sk_buffer_slice(out), name, &(sk_slice){0})) sk_labels_add(out, name, value);
+        if (sk_labels_check(sk_buffer_slice(out))) out->size = before; // the series matters more than this label
+    }
+}
+
+void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, enum sk_ingest_form form, bool with_place)
+{
+    sk_buffer labels = {0}, description = {0};
+    write_labels(&labels, record, with_place);
+    write_description(&description, record->meaning);
+    sk_buffer_clear(out);
+    sk_batch_begin(out, &(sk_batch_head){.labels = sk_buffer_slice(&labels),
+                                         .description = sk_buffer_slice(&description),
+                                         .is_copy = with_place && form == SK_INGEST_COPY});
+    sk_buffer_deinit(&labels);
+    sk_buffer_deinit(&description);
+}
+
+void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record)
+{
+    sk_ingest_write_series(out, record, SK_INGEST_DESCRIBED, false);
+    sk_batch_add(out, 0, (sk_sample){.time = (uint64_t)record->time_ms, .value = record->value});
+}

@@ -1,0 +1,21 @@
+// Batches of TS.INGEST (site/series/format/batch.h), by which another Skein learns what a series' numbers mean. It numbers a
+// state's words for itself, so a sample that is a word travels in such a batch too.
+#ifndef SK_CONNECTORS_UPLINK_INGEST_H
+#define SK_CONNECTORS_UPLINK_INGEST_H
+
+#include "connectors/uplink/batch.h"
+
+// How much a batch says. A receiver that refuses one form gets the next.
+enum sk_ingest_form {
+    SK_INGEST_COPY,      // a series that exists also takes the labels site, kind and place; it needs level 6
+    SK_INGEST_DESCRIBED, // only a new one gets them
+    SK_INGEST_NONE,      // it is no Skein, or the login lacks the command
+};
+
+bool sk_ingest_is_word(
+    const sk_uplink_record *record); // other than `off` and `on`, which have the same numbers everywhere
+// These replace `out`. The first has no sample. Either creates the series if it is absent.
+void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, enum sk_ingest_form form, bool with_place);
+void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record);
+
+#endif

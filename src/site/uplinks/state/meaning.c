@@ -1,0 +1,58 @@
+#include "site/uplinks/state/meaning.h"
+
+#include "redis/arguments.h"
+#include "resp/pairs.h"
+#include "site/series/format/description.h"
+#include "site/series/state/device_labels.h"
+
+bool sk_uplink_wants_meaning(const sk_command_call *call)
+{
+    for (size_t at = 3; at < call->argc; at += 2) {
+        if (sk_call_is(call, at, "with")) return true;
+    }
+    return false;
+}
+
+// These return how many pairs they have replied.
+static size_t reply_description(sk_reply *reply, sk_slice stored)
+{
+    sk_description description = sk_description_of(stored);
+    size_t pairs = 0, count = 0;
+    for (enum sk_description_field field = 0; stored.size && field < SK_DESCRIPTION_FIELDS; field++) {
+        sk_slice text = sk_description_get(&description, field);
+        if (field == SK_FIELD_TYPE) text = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
+        if (text.size) sk_pair_bytes(reply, sk_description_field_name(field), text);
+        pairs += text.size > 0;
+    }
+    if (sk_description_type(&description) != SK_QUANTITY_STATE) return pairs;
+    sk_reply_text(reply, "words");
+    size_t begin = reply->out->size;
+    for (sk_slice word; sk_state_word(description.words, (double)count, &word); count++) sk_reply_bulk(reply, word);
+    sk_reply_insert_head(reply, begin, sk_reply_array, count);
+    return pairs + 1;
+}
+
+static size_t reply_device(sk_reply *reply, const sk_keyspace *keyspace, sk_slice stored)
+{
+    static const char *const names[] = {"kind", "place"};
+    sk_device_labels devices = sk_device_labels_of(keyspace);
+    sk_buffer room = {0};
+    sk_slice labels = sk_device_labels_add(&devices, SK_DEVICE_LABELS_ALL, stored, &room), value;
+    size_t pairs = 0;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (!sk_labels_get(labels, sk_slice_text(names[i]), &value)) continue;
+        sk_pair_bytes(reply, names[i], value);
+        pairs++;
+    }
+    sk_buffer_deinit(&room);
+    return pairs;
+}
+
+void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, const sk_series *series)
+{
+    sk_reply *reply = &call->reply;
+    size_t begin = reply->out->size, pairs = reply_description(reply, series->description);
+    // As in a query, whoever may read all keys may know the devices. A maker with KEYS may read only some.
+    if (!uplink->maker || !uplink->keys_size) pairs += reply_device(reply, call->keyspace, series->labels);
+    sk_reply_insert_head(reply, begin, sk_reply_map, pairs);
+}

@@ -1,0 +1,12 @@
+// What a series' numbers mean, for UPLINK NEXT ... WITH DESCRIPTIONS.
+#ifndef SK_SITE_UPLINKS_STATE_MEANING_H
+#define SK_SITE_UPLINKS_STATE_MEANING_H
+
+#include "site/series/state/series.h"
+#include "site/uplinks/state/table.h"
+
+bool sk_uplink_wants_meaning(const sk_command_call *call); // whose options are valid
+// A map of type, unit, title, hold, words, kind and place, without those that the series lacks.
+void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, const sk_series *series);
+
+#endif
