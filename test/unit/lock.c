@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "test/support/driver.h"
+#include "redis/keyspace/gap.h"
 
 #define STALE              "-STALE this token does not hold the lock\r\n"
 #define NIL                "$-1\r\n"
@@ -146,6 +147,38 @@ static void bad_input_is_refused(void **state)
     driver_close(&d);
 }
 
+// Of the request that was made last.
+static bool is_reading(const driver *d)
+{
+    return sk_reading_weight(sk_keyspace_of(d->machine), d->context.clock_ms, sk_buffer_slice(&d->command));
+}
+
+static void a_lost_renewal_lets_no_second_copy_of_a_service_start(void **state)
+{
+    SETUP;
+    long long token = take(&d, "lock service:pump 2400");
+    d.context.level = SK_LEVEL_5;
+    EXPECT(":1\r\n", "renew service:pump %lld 2400", token);
+    assert_false(is_reading(&d));
+    d.context.level = SK_LEVEL_6;
+    EXPECT(":1\r\n", "renew service:pump %lld 2400", token);
+    assert_true(is_reading(&d));
+    EXPECT(":0\r\n", "renew service:pump 1 2401");
+    assert_false(is_reading(&d));
+    EXPECT(":0\r\n", "renew other 1 2400");
+    assert_false(is_reading(&d));
+
+    sk_gap_apply(d.machine, 0);
+    d.context.clock_ms += 10000; // the holder has renewed all this time
+    EXPECT(NIL, "lock service:pump 2400");
+    take(&d, "lock other 2400");
+    d.context.clock_ms += 2400;
+    EXPECT(NIL, "lock service:pump 2400");
+    d.context.clock_ms++;
+    assert_true(take(&d, "lock service:pump 2400") > token);
+    driver_close(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +188,7 @@ int main(void)
         cmocka_unit_test(L07_the_time_of_day_ends_no_lease),
         cmocka_unit_test(L09_a_retry_gets_the_same_token),
         cmocka_unit_test(holders_of_a_semaphore_expire_apart),
+        cmocka_unit_test(a_lost_renewal_lets_no_second_copy_of_a_service_start),
         cmocka_unit_test(bad_input_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -369,6 +369,31 @@ static void a_state_keeps_its_words(void **state)
     end();
 }
 
+static void a_protected_space_loses_no_sample_to_a_flush(void **state)
+{
+    static const char *const slips[] = {"FLUSHDB", "FLUSHDB SITE", "UNLINK s"};
+    for (uint64_t i = 0; i < sizeof slips / sizeof *slips; i++) {
+        begin(i, 4);
+        slipped.context.level = sound.context.level = SK_LEVEL_6;
+        sk_keyspace_protect(keyspace_of(slipped.plain), 1, true);
+        sk_keyspace_protect(space(), 1, true);
+        BOTH("TS.ALTER s LABELS __name__ s");
+        BOTH(POLICY);
+        pass(0);
+        restart(&slipped);
+        CALL(&slipped, "SET page text EX 100");
+        CALL(&slipped, "TS.ADD hits 1 1");
+        CALL(&slipped, "LOCK service:pump 100000");
+        CALL(&slipped, "%s", slips[i]);
+        sk_keyspace_check(space());
+        restart(&slipped);
+        assert_int_equal(answer_alike(), i == 0);
+        if (i) undo(newest_deletion());
+        assert_true(answer_alike());
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -376,6 +401,7 @@ int main(void)
         cmocka_unit_test(a_period_comes_back),
         cmocka_unit_test(a_correction_stays),
         cmocka_unit_test(a_links_retention_and_a_bound_are_undone),
+        cmocka_unit_test(a_protected_space_loses_no_sample_to_a_flush),
         cmocka_unit_test(it_lasts_a_day),
         cmocka_unit_test(Y44_a_date_that_is_ahead_leaves_a_day),
         cmocka_unit_test(it_goes_before_any_living_sample),

@@ -4,6 +4,7 @@
 #include "base/boards.h"
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/zset.h"
+#include "site/series/format/samples.h"
 #include "wire/codec.h"
 
 void sk_boards_keep(sk_keyspace *keyspace, uint64_t deletion, const sk_value *boards)

@@ -1,0 +1,156 @@
+"""Programs flush, overwrite, evict and fill a protected space, and the site's readings, alarms and boards stay."""
+import importlib.util
+import json
+import time
+
+from harness import RespError, check, expect, figure, run, wait_for
+from nodes import Nodes, skein
+
+SERIES, NOW = "temperature{device=freezer}", int(time.time()) * 1000
+PIN = b"Cold\treading\t" + SERIES.encode()
+
+
+def say(site, *words):
+    return skein(*words, "--addr", site.address(1))
+
+
+def program(site):
+    client = site.client(1, 30)
+    client.call("AUTH", "shop", "secret")
+    return client
+
+
+def refused(client, start, *words):
+    reply, = client.pipeline([words])
+    check(isinstance(reply, RespError) and str(reply).startswith(start), (words, reply))
+
+
+def protect(site, choice, *more):
+    site.pipeline(1, [("SPACE", "ALTER", "default", "OPTION", "protect-site", choice, *more), ("DEL", "none")])
+
+
+def is_whole(site):
+    expect(len(site.call(1, "TS.RANGE", SERIES, "-", "+")), 500)
+    expect(site.call(1, "ZRANGE", "skein:boards", 0, -1), [PIN])
+
+
+def names_are_reserved(site):
+    with program(site) as shop:
+        shop.call("SET", "text", "x")
+        for key in "alarms", "events", "raw", "skein:boards", SERIES:
+            for words in [("RPUSH", key, "x"), ("SET", key, "x"), ("MSET", "a", 1, key, 2), ("RENAME", "text", key), ("EXPIRE", key, 1),
+                          ("COPY", "text", key, "REPLACE"), ("ZUNIONSTORE", key, 1, "none"), ("LOCK", key, 1000),
+                          ("RESTORE", key, 0, shop.call("DUMP", "text"), "REPLACE"), ("EVAL", "return redis.call('set', ARGV[1], 1)", 0, key)]:
+                refused(shop, "WRONGTYPE", *words)
+        refused(shop, "WRONGTYPE", "TS.ADD", "alarms", "*", 1)
+        site.call(1, "RULE", "DROP", "other")
+        expect(shop.call("SET", "events", "x"), "OK")
+
+
+def a_program_flushes(site):
+    site.call(1, "XADD", "alarms", "*", "a", 1)
+    site.call(1, "MQTT", "PUBLISH", "raw/1", "x", "QOS", 1)
+    site.call(1, "SET", "connector:phones", "nobody")
+    token = site.call(1, "LOCK", "service:pump", 3600000)
+    kept = sorted(key.encode() for key in (SERIES, "alarms", "raw", "skein:boards", "connector:phones", "service:pump"))
+    for flush in ([("FLUSHDB",)], [("FLUSHALL", "ASYNC")], [("MULTI",), ("FLUSHDB",), ("EXEC",)], [("EVAL", "redis.call('flushdb')", 0)],
+                  [("IFTOKEN", "service:pump", token, "FLUSHDB")], [("SELECT", 3), ("SET", "a", 1), ("FLUSHALL",)]):
+        with program(site) as shop:
+            own = [("SET", "service:page", 1, "EX", 999), ("HSET", "service:cart", "a", 1), ("XADD", "jobs", "*", "a", 1), ("TS.ADD", "hits", 1, 1)]
+            check(not any(isinstance(reply, RespError) for reply in shop.pipeline(own + flush)), flush)
+        expect(sorted(site.call(1, "KEYS", "*")), kept)
+    with program(site) as shop:
+        refused(shop, "NOPERM", "FLUSHDB", "SITE")
+        refused(shop, "NOPERM", "IFTOKEN", "service:pump", token, "FLUSHALL", "SITE")
+        refused(shop, "ERR ACL", "EVAL", "redis.call('flushdb', 'site')", 0)
+
+
+def django_clears_its_cache(site):
+    if not importlib.util.find_spec("django_redis"):
+        figure("Django", "not installed")
+        return
+    from django.conf import settings
+    settings.configure()
+    from django_redis.cache import RedisCache
+    cache = RedisCache(f"redis://shop:secret@{site.address(1)}/0", {})
+    cache.set("page", "text")
+    expect(cache.get("page"), "text")
+    cache.clear()
+    expect(cache.get("page"), None)
+
+
+def an_administrator_deletes(site):
+    for words in ("FLUSHDB",), ("FLUSHALL", "SYNC"), ("DEL", SERIES, "skein:boards"):
+        site.call(1, *words)
+        expect(site.call(1, "EXISTS", SERIES, "skein:boards"), 0)
+        with program(site) as shop:
+            shop.call("FLUSHDB")  # which leaves the trash alone
+        check("the boards and 1 series" in say(site, "undo"), words)
+        is_whole(site)
+
+
+def promise(site, name):
+    return [one["state"] for one in json.loads(say(site, "promise", "--json")) if one["name"] == name]
+
+
+def a_queue_grows(site):
+    protect(site, "yes", "memory-max", "1mb")
+    with program(site) as shop:
+        push = "RPUSH", "queue", "x" * 4000
+        taken = sum(isinstance(reply, int) for reply in shop.pipeline([push] * 300))
+        check(150 < taken < 200, taken)
+        check("EXECABORT" in str(shop.pipeline([("MULTI",), push, ("EXEC",)])[-1]), "a transaction gets no more")
+        refused(shop, "OOM", "EVAL", "return redis.call(unpack(ARGV))", 0, *push)
+        for n in range(100):
+            shop.call("TS.ADD", f"new{{device=d{n}}}", NOW, 1, "LABELS", "__name__", "new", "device", f"d{n}")
+        check(shop.call("LOCK", "service:other", 1000), "a service can start")
+        expect((promise(site, "programs/default"), promise(site, "store")), (["broken"], ["kept"]))
+        shop.call("DEL", "queue")
+        expect((shop.call(*push), promise(site, "programs/default")), (1, []))
+
+
+def a_cache_evicts(site):
+    protect(site, "yes", "memory-policy", "allkeys-lru")
+    with program(site) as shop:
+        expect(set(shop.pipeline([("SET", f"page:{n}", "x" * 10000) for n in range(400)])), {"OK"})
+        expect((len(shop.call("KEYS", "new*")), len(shop.call("KEYS", "page:*")) < 100), (100, True))
+
+
+def other_spaces(site):
+    site.call(1, "ACL", "SETUSER", "shop", "resetkeys", "~shop:*")
+    for name, protocol, number, answer in ("gw", "primary", 11, "OK"), ("copies", "crdt", 12, "NOPERM"):
+        site.create_space(name, protocol, "NUMBER", number)
+        site.call(1, "TS.ADD", f"{name}:level", NOW, 1, "LABELS", "__name__", "level")
+        with program(site) as shop:
+            expect(str(shop.pipeline([("SELECT", number), ("FLUSHDB",)])[1]).split()[0], answer)
+        expect(site.call(1, "EXISTS", f"{name}:level"), 1)
+
+
+def a_restart(site):
+    site.end(1)
+    site.start(1)
+    site.call(1, "SET", "page", 1)
+    with program(site) as shop:
+        expect((shop.call("FLUSHDB"), site.call(1, "EXISTS", "page")), ("OK", 0))
+
+
+def main():
+    with Nodes(1) as site:
+        protect(site, "yes")
+        site.call(1, "ACL", "SETUSER", "shop", "on", ">secret", "~*", "+@all", "-@admin")
+        site.call(1, "TS.CREATE", SERIES, "LABELS", "__name__", "temperature", "device", "freezer")
+        site.call(1, "TS.MADD", *(word for n in range(499, -1, -1) for word in (SERIES, NOW - 1000 * n, -18)))
+        site.call(1, "ZADD", "skein:boards", 1, PIN)
+        site.call(1, "MQTT", "LINK", "raw/#", "STREAM", "raw", "MAXLEN", 100)
+        site.call(1, "RULE", "CREATE", "warm", "WHEN", "temperature > -15")
+        site.call(1, "RULE", "CREATE", "other", "WHEN", "temperature > 50", "TO", "events")
+        for part in (names_are_reserved, a_program_flushes, django_clears_its_cache, an_administrator_deletes, a_queue_grows, a_cache_evicts,
+                     other_spaces, a_restart):
+            part(site)
+            is_whole(site)
+        protect(site, "no")
+        with program(site) as shop:
+            expect((shop.call("FLUSHDB"), shop.call("DBSIZE")), ("OK", 0))
+
+
+run(main)
