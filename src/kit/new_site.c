@@ -1,6 +1,7 @@
 #include "kit/new_site.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 
 static const char *const commands[SK_NEW_SITE_PARTS][SK_NEW_SITE_WORDS_MAX] = {
     [SK_NEW_SITE_ARITHMETIC] = {"SPACE", "ALTER", "default", "OPTION", "promql", "sensors"},
@@ -8,6 +9,7 @@ static const char *const commands[SK_NEW_SITE_PARTS][SK_NEW_SITE_WORDS_MAX] = {
     [SK_NEW_SITE_HOMIE] = {"DEVICE", "ADOPT", "HOMIE", "READINGS"},
     [SK_NEW_SITE_HEALTH] = {"RULE", "CREATE", "health", "HEALTH", "REMIND", "4h"},
     [SK_NEW_SITE_LOST_DEVICES] = {"RULE", "CREATE", "lost-devices", "DEVICES", "FOR", "1m", "REMIND", "4h"},
+    [SK_NEW_SITE_PROTECTION] = {"SPACE", "ALTER", "default", "OPTION", "protect-site", "yes"},
     [SK_NEW_SITE_LINK] = {"MQTT", "LINK", "devices/+/#", "SERIES", "", "LEAF", "SORTED", "OWN", "LABELS", "device",
                           "topic"},
 };
@@ -21,6 +23,9 @@ const char *const *sk_new_site_words(enum sk_new_site_part part)
 int sk_new_site_add(sk_server *server, enum sk_new_site_part part)
 {
     const char *const *words = sk_new_site_words(part);
+    if (part == SK_NEW_SITE_PROTECTION && (sk_server_ask(server, (const char *const[]){"NODE", "LEVEL", NULL}) ||
+                                           sk_resp_field(server->reply, "level")->integer < SK_LEVEL_6))
+        return server->code;
     bool is_rule = !strcmp(words[0], "RULE");
     if (is_rule && sk_server_ask(server, (const char *const[]){"RULE", "INFO", words[2], NULL}) != SK_EXIT_FAILED)
         return server->code;

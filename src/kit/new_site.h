@@ -13,6 +13,7 @@ enum sk_new_site_part {
     SK_NEW_SITE_HOMIE,
     SK_NEW_SITE_HEALTH,
     SK_NEW_SITE_LOST_DEVICES,
+    SK_NEW_SITE_PROTECTION, // sk_new_site_add leaves it out below level 6
     SK_NEW_SITE_LINK,
     SK_NEW_SITE_PARTS,
 };

@@ -119,7 +119,7 @@ def a_cache_evicts(site):
 def other_spaces(site):
     site.call(1, "ACL", "SETUSER", "shop", "resetkeys", "~shop:*")
     for name, protocol, number, answer in ("gw", "primary", 11, "OK"), ("copies", "crdt", 12, "NOPERM"):
-        site.create_space(name, protocol, "NUMBER", number)
+        site.create_space(name, protocol, "NUMBER", number, *(("OPTION", "nodes", 1, "failover", "manual") if name == "gw" else ()))
         site.call(1, "TS.ADD", f"{name}:level", NOW, 1, "LABELS", "__name__", "level")
         with program(site) as shop:
             expect(str(shop.pipeline([("SELECT", number), ("FLUSHDB",)])[1]).split()[0], answer)

@@ -75,8 +75,7 @@ def total(node, *conditions):
 
 def meaning(node, key):
     """Its type and unit, and the words of its samples."""
-    info = node.call(1, "TS.INFO", key)
-    pairs = info[info.index("description") + 1]
+    pairs = node.call(1, "TS.INFO", key, "DESCRIPTION")
     about = dict(zip(pairs[::2], pairs[1::2]))
     return about["type"], about["unit"], [about["words"][int(value)] for _, value in node.call(1, "TS.RANGE", key, "-", "+") if about["words"]]
 

@@ -48,5 +48,8 @@ void sk_setup_upgrade(sk_setup_job *job)
     if (!sk_resp_field(options, "promql")->text.size)
         sk_setup_say(job, "Queries and rules calculate as before. For sensors, choose: sudo skein space alter default "
                           "option promql sensors");
+    if (!sk_resp_field(options, "protect-site")->text.size)
+        sk_setup_say(job, "A program's flush can still erase readings. To prevent that: sudo skein space alter default "
+                          "option protect-site yes");
     sk_setup_say(job, "sudo skein status says whether anything else needs you.");
 }

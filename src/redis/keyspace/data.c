@@ -260,7 +260,6 @@ void sk_keyspace_keep_only(sk_keyspace *keyspace, sk_tree kept)
     SK_ASSERT(!keyspace->permanent && kept.garbage == keyspace->garbage);
     sk_history_sums history = keyspace->history;
     uint64_t in_series = keyspace->in_series;
-    sk_keyspace_report(keyspace, keyspace->touched.call);
     sk_keyspace_touch_all(keyspace);
     drop_keys(keyspace);
     keyspace->keys = kept;

@@ -158,7 +158,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     } else if (!admit(node, client, &asked, once)) {
         return false;
     }
-    if (asked.command && !sk_list_empty(&node->clients.monitors)) sk_guard_monitor(node, client, &asked);
+    if (asked.command && !sk_list_empty(&node->clients.monitors))
+        sk_guard_monitor(node, client, &(sk_request){asked.command, argc, argv});
     return true;
 }
 

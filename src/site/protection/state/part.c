@@ -100,7 +100,10 @@ static void empty(sk_keyspace *keyspace, bool with_site)
     }
     if (with_site) sk_deletion_close(keyspace, SK_BY_REMOVAL, (sk_slice){0});
     keyspace->machine.work += keyspace->keys.count / KEYS_PER_UNIT + kept.count + told.count;
-    for (sk_tree_seek_at(&cursor, &told, 0); sk_tree_next(&cursor, &key, NULL);) sk_keyspace_remove(keyspace, key);
+    for (sk_tree_seek_at(&cursor, &told, 0); sk_tree_next(&cursor, &key, NULL);) {
+        sk_keyspace_remove(keyspace, key);
+        keyspace->touched.open = false; // the flush is one event for all keys
+    }
     sk_tree_drop(&told);
     sk_keyspace_keep_only(keyspace, kept);
 }
