@@ -3,7 +3,7 @@ import importlib.util
 import json
 import time
 
-from harness import RespError, check, expect, figure, run, wait_for
+from harness import RespError, check, expect, figure, run
 from nodes import Nodes, skein
 
 SERIES, NOW = "temperature{device=freezer}", int(time.time()) * 1000

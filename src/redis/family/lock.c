@@ -1,7 +1,6 @@
 // Locks with fencing tokens: LOCK, RENEW, UNLOCK, HOLDERS, IFTOKEN. docs/programming/locks.md says what they promise.
 #include "base/phrases.h"
 #include "redis/arguments.h"
-#include "redis/keyspace/gap.h"
 #include "redis/part.h"
 #include "redis/keyspace/lock.h"
 #include "resp/number.h"
@@ -92,7 +91,7 @@ void sk_run_lock(sk_command_call *call)
     }
     lock.limit = (uint64_t)asked.limit;
     sk_lock_holder *holder = find_owner(&lock, asked.owner);
-    if (!holder && (lock.count == lock.limit || sk_gap_delays_lock(call->keyspace, call->argv[1]))) {
+    if (!holder && (lock.count == lock.limit || sk_lock_is_delayed(call->keyspace, call->argv[1]))) {
         sk_reply_null(&call->reply);
         return;
     }
@@ -123,7 +122,7 @@ void sk_run_renew(sk_command_call *call)
     sk_lock_holder *holder = read_ttl(call, 3, &ttl_ms) ? find_token(call, &lock) : NULL;
     if (holder) extend(call, &lock, holder, ttl_ms);
     if (holder && call->context->level >= SK_LEVEL_6)
-        sk_gap_note_renewal(call->keyspace, call->argv[1], (uint64_t)ttl_ms);
+        sk_lock_note_renewal(call->keyspace, call->argv[1], (uint64_t)ttl_ms);
 }
 
 // UNLOCK name token

@@ -1,10 +1,9 @@
 #include "redis/keyspace/gap.h"
 
 #include "base/list.h"
-#include "base/words.h"
 #include "redis/keyspace/feed.h"
+#include "redis/keyspace/lock.h"
 #include "redis/part.h"
-#include "resp/number.h"
 #include "wire/codec.h"
 
 // After a minute without readings the next one waits for disks, and those at risk span two intervals at most. The rest
@@ -12,43 +11,6 @@
 enum { HORIZON_MS = 180 * 1000, IDS_A_GAP = 1000 * 1000 };
 
 static const char counter[] = "gaps";
-static const char longest_lease[] = "service-lease", delay_end[] = "service-delay";
-static const uint64_t not_begun = UINT64_MAX;
-
-// The agents' other locks have a second colon, or a dot in front of their names.
-static bool is_lock_of_service(sk_slice key)
-{
-    return sk_text_take(&key, "service:") && sk_text_is_name(key, "-_.") && key.data[0] != '.';
-}
-
-void sk_gap_note_renewal(sk_keyspace *keyspace, sk_slice lock, uint64_t ttl_ms)
-{
-    if (!is_lock_of_service(lock) || ttl_ms > SK_SYNC_EVERY_MS_MAX) return;
-    if (ttl_ms > sk_metadata_counter(&keyspace->metadata, longest_lease).meta)
-        (void)sk_metadata_next(&keyspace->metadata, longest_lease, ttl_ms);
-}
-
-static void set_delay_end(sk_keyspace *keyspace, uint64_t clock_ms)
-{
-    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(delay_end), (sk_slice){0}, clock_ms);
-}
-
-// The delay begins with the first request, since just after a gap the clock still leaps over the time that was lost.
-bool sk_gap_delays_lock(sk_keyspace *keyspace, sk_slice lock)
-{
-    uint64_t end_ms = is_lock_of_service(lock) ? sk_metadata_counter(&keyspace->metadata, delay_end).meta : 0;
-    if (end_ms == not_begun)
-        set_delay_end(keyspace, keyspace->clock_ms + sk_metadata_counter(&keyspace->metadata, longest_lease).meta + 1);
-    return keyspace->clock_ms < end_ms;
-}
-
-static bool renews_service(const sk_keyspace *keyspace, const sk_request *request)
-{
-    int64_t ttl_ms;
-    return !strcmp(request->command->name, "renew") && request->argc == 4 && is_lock_of_service(request->argv[1]) &&
-           sk_number_parse(request->argv[3], &ttl_ms) && ttl_ms > 0 &&
-           (uint64_t)ttl_ms <= sk_metadata_counter(&keyspace->metadata, longest_lease).meta;
-}
 
 static uint32_t weigh_command(const sk_keyspace *keyspace, sk_slice command)
 {
@@ -61,7 +23,7 @@ static uint32_t weigh_command(const sk_keyspace *keyspace, sk_slice command)
     sk_request_read_begin(&read, command);
     const sk_part *part = read.request.command ? sk_part_for(read.request.command) : NULL;
     uint32_t weight = part && part->weigh ? part->weigh(keyspace, &read.request) : 0;
-    if (part && renews_service(keyspace, &read.request)) weight = 1;
+    if (part && sk_lock_renewal_may_be_lost(keyspace, &read.request)) weight = 1;
     sk_request_read_end(&read);
     return weight;
 }
@@ -98,7 +60,7 @@ void sk_gap_apply(sk_machine *machine, int64_t after_ms)
     (void)sk_put_u64(sk_put_u64(bytes, gaps.after_ms), gaps.horizon_ms);
     sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(counter), sk_slice_make(bytes, sizeof bytes),
                     gaps.count + 1);
-    if (sk_metadata_counter(&keyspace->metadata, longest_lease).meta) set_delay_end(keyspace, not_begun);
+    sk_lock_note_gap(keyspace);
     if (sk_feed_is_on(keyspace)) sk_feed_skip(keyspace, SK_GAP_SKIP);
     SK_EACH_PART (part, keyspace, gap) part->gap(keyspace);
 }

@@ -26,13 +26,4 @@ void sk_gap_apply(sk_machine *machine, int64_t after_ms);
 // `id` was chosen by the time `now_ms`. Raises its sequence if a lost entry may have had it.
 void sk_gap_avoid_id(const sk_keyspace *keyspace, int64_t now_ms, sk_stream_id *id);
 
-// ---- The leases of services, from level 6 on ----
-//
-// Renewing a lock service:NAME is a reading, so that an idle service causes no sync of its own. A holder may then count on
-// a renewal that a gap has lost. So after a gap no such lock gets a new holder until the longest of these leases has passed.
-// That length is on disk, since a renewal that raises it is no reading.
-
-void sk_gap_note_renewal(sk_keyspace *keyspace, sk_slice lock, uint64_t ttl_ms);
-bool sk_gap_delays_lock(sk_keyspace *keyspace, sk_slice lock); // asked before it gets a new holder
-
 #endif

@@ -1,5 +1,6 @@
 #include "redis/keyspace/lock.h"
 
+#include "base/words.h"
 #include "redis/keyspace/hash.h"
 #include "resp/number.h"
 
@@ -94,4 +95,51 @@ bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_repl
     if (sk_lock_holder_of(&lock, number)) return true;
     sk_reply_error(reply, "STALE this token does not hold the lock");
     return false;
+}
+
+// ---- The leases of services ----
+
+enum { LOSABLE_LEASE_MS_MAX = 30 * 1000 }; // it bounds the delay after a gap, and decides outcomes
+
+static const char longest_lease[] = "service-lease", delay_end[] = "service-delay";
+static const uint64_t not_begun = UINT64_MAX;
+
+// The agents' other locks have a second colon, or a dot in front of their names.
+static bool is_lock_of_service(sk_slice key)
+{
+    return sk_text_take(&key, "service:") && sk_text_is_name(key, "-_.") && key.data[0] != '.';
+}
+
+void sk_lock_note_renewal(sk_keyspace *keyspace, sk_slice lock, uint64_t ttl_ms)
+{
+    if (!is_lock_of_service(lock) || ttl_ms > LOSABLE_LEASE_MS_MAX) return;
+    if (ttl_ms > sk_metadata_counter(&keyspace->metadata, longest_lease).meta)
+        (void)sk_metadata_next(&keyspace->metadata, longest_lease, ttl_ms);
+}
+
+static void set_delay_end(sk_keyspace *keyspace, uint64_t clock_ms)
+{
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(delay_end), (sk_slice){0}, clock_ms);
+}
+
+// The delay begins with the first request, since just after a gap the clock still leaps over the time that was lost.
+bool sk_lock_is_delayed(sk_keyspace *keyspace, sk_slice lock)
+{
+    uint64_t end_ms = is_lock_of_service(lock) ? sk_metadata_counter(&keyspace->metadata, delay_end).meta : 0;
+    if (end_ms == not_begun)
+        set_delay_end(keyspace, keyspace->clock_ms + sk_metadata_counter(&keyspace->metadata, longest_lease).meta + 1);
+    return keyspace->clock_ms < end_ms;
+}
+
+bool sk_lock_renewal_may_be_lost(const sk_keyspace *keyspace, const sk_request *request)
+{
+    int64_t ttl_ms;
+    return !strcmp(request->command->name, "renew") && request->argc == 4 && is_lock_of_service(request->argv[1]) &&
+           sk_number_parse(request->argv[3], &ttl_ms) && ttl_ms > 0 &&
+           (uint64_t)ttl_ms <= sk_metadata_counter(&keyspace->metadata, longest_lease).meta;
+}
+
+void sk_lock_note_gap(sk_keyspace *keyspace)
+{
+    if (sk_metadata_counter(&keyspace->metadata, longest_lease).meta) set_delay_end(keyspace, not_begun);
 }

@@ -6,6 +6,7 @@
 #define SK_REDIS_KEYSPACE_LOCK_H
 
 #include "redis/keyspace/data.h"
+#include "redis/request.h"
 
 enum { SK_LOCK_HOLDERS_MAX = 256, SK_LOCK_OWNER_MAX = 256 }; // decide outcomes: never change
 
@@ -29,5 +30,16 @@ uint64_t sk_lock_room(sk_keyspace *keyspace, sk_slice name);     // for how many
 bool sk_lock_is_held(sk_keyspace *keyspace, sk_slice name);
 // Does this token (as a client wrote it) hold the lock now? False: the error has been replied.
 bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_reply *reply);
+
+// ---- The leases of services, from level 6 on ----
+//
+// Renewing a lock service:NAME is a reading (gap.h), so that an idle service causes no sync of its own. A holder may then count on
+// a renewal that a gap has lost. So after a gap no such lock gets a new holder until the longest of these leases has passed.
+// That length is on disk, since a renewal that raises it is no reading.
+
+void sk_lock_note_renewal(sk_keyspace *keyspace, sk_slice lock, uint64_t ttl_ms);
+bool sk_lock_renewal_may_be_lost(const sk_keyspace *keyspace, const sk_request *request); // of any command
+void sk_lock_note_gap(sk_keyspace *keyspace);
+bool sk_lock_is_delayed(sk_keyspace *keyspace, sk_slice lock); // asked before it gets a new holder
 
 #endif
