@@ -76,8 +76,9 @@ def release_orders(site, kept):
     before = site.call(ALONE, "NODE", "LEVEL")[1]
     check(before <= kept.get("level", 3), "the restore has raised the level")
     said = skein("device", "release", "--addr", site.address(ALONE))
-    expect(re.findall(r"level has risen from (\d) to (\d)", said), [(str(before), "5")] if before < 5 else [])
-    expect(site.call(ALONE, "NODE", "LEVEL")[1], 5)
+    after = 5 if "site" in kept else before  # without devices, nothing waits
+    expect(re.findall(r"level has risen from (\d) to (\d)", said), [(str(before), "5")] if before < after else [])
+    expect(site.call(ALONE, "NODE", "LEVEL")[1], after)
     for part in PARTS if "site" in kept else ():
         stored_site.resume_twin(site, ALONE, part)
         if "level" in kept:
