@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "node/env/audit.h"
 #include "node/users/recorded_login.h"
+#include "redis/table.h"
 
 enum { ARGUMENT_SIZE_MAX = 160, TEXT_SIZE_MAX = 1200, SIGNED_AT = 5 };
 
@@ -31,10 +32,18 @@ static sk_request unwrap(const sk_request *request)
     return inner;
 }
 
+static bool deletes_readings(const sk_request *request)
+{
+    sk_command_run *run = request->command->run;
+    return run == sk_run_ts_del || run == sk_run_ts_remove || run == sk_run_flush;
+}
+
 static bool is_audited(const sk_request *request)
 {
     const sk_command *row = request->command;
-    if (!row || (row->flags & SK_COMMAND_NODE) || !strchr(row->name, '|')) return false; // finding categories is slow
+    if (!row || (row->flags & SK_COMMAND_NODE)) return false;
+    if (deletes_readings(request)) return true;
+    if (!strchr(row->name, '|')) return false;
     if (!(row->flags & SK_COMMAND_WRITE)) return is_named(request, sk_rights_of(row)->audited);
     return !is_named(request, sk_rights_of(row)->unaudited) && (sk_categories_of(row) & 1u << SK_CATEGORY_ADMIN);
 }
@@ -48,7 +57,7 @@ bool sk_audited_describe(sk_buffer *out, const sk_users *users, uint32_t user, u
     sk_buffer_printf(out, "%s%c%s", sk_users_name(users, user), '\0', inner.command->name);
     const sk_part_rights *part = sk_rights_of(inner.command);
     size_t end = is_named(&inner, part->audited_by_name) ? 0 : inner.argc;
-    for (size_t at = 2; at < end && out->size < TEXT_SIZE_MAX; at++) {
+    for (size_t at = strchr(inner.command->name, '|') ? 2 : 1; at < end && out->size < TEXT_SIZE_MAX; at++) {
         sk_slice word = !part->is_public || part->is_public(&inner, at) ? inner.argv[at] : sk_slice_text("(redacted)");
         if (!word.size) word = sk_slice_text("\"\"");
         bool is_long = word.size > ARGUMENT_SIZE_MAX; // so that one cannot hide those behind it

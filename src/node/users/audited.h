@@ -1,5 +1,5 @@
 // What the audit log gets of logins, and of the admin commands that run in a space: those that change devices, links,
-// sessions, rules and uplinks. server/command/guard.c has the node's own commands.
+// sessions, rules and uplinks. It also gets those that delete readings. server/command/guard.c has the node's own.
 #ifndef SK_NODE_USERS_AUDITED_H
 #define SK_NODE_USERS_AUDITED_H
 
