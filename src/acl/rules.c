@@ -16,6 +16,7 @@ static const char *const stored_forms[SK_HASH_KINDS] = {"pbkdf2-sha256:", "pbkdf
 enum { COMMAND_RULE_MAX = 160, SHOWN_MAX = 128 };
 
 static const char syntax_error[] = "Syntax error";
+static const char needs_level_6[] = "This needs cluster level 6: see NODE LEVEL RAISE";
 static const char one_salt[] = "All passwords of a user have the same salt. Try 'resetpass' first";
 static const char unknown_command[] = "Unknown command or category name in ACL";
 
@@ -273,6 +274,12 @@ static const char *apply(sk_user_edit *edit, sk_user *user, sk_slice rule)
     } else if (is(rule, "nopass") || is(rule, "resetpass")) {
         user->nopass = is(rule, "nopass");
         user->password_count = 0;
+    } else if (is(rule, "disconnect")) {
+        if (!edit->now_ms) return needs_level_6;
+        user->disconnected = edit->table->version;
+    } else if (is(rule, "resetcerts")) {
+        if (!edit->now_ms) return needs_level_6;
+        user->revoked_ms = edit->now_ms;
     } else if (is(rule, "clearselectors")) {
         sk_user_keep_selectors(user, 1);
     } else if (is(rule, "reset")) {
@@ -371,7 +378,7 @@ bool sk_rules_load(sk_user_edit *edit, sk_slice text)
     for (size_t i = table->count - 1; i > 0; i--) {
         sk_user *user = &table->users[i];
         bool is_connector = sk_text_begins(sk_slice_text(user->name), sk_slice_text(SK_CONNECTOR_USER));
-        if (user->changed != table->version && !is_connector) sk_user_remove(table, user);
+        if (user->changed != table->version && !is_connector) sk_user_remove(table, user, edit->now_ms);
     }
     return true;
 }

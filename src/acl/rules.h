@@ -11,6 +11,7 @@ typedef struct sk_user_edit sk_user_edit;
 struct sk_user_edit {
     sk_user_table *table; // with the version that it will have
     sk_salt salt;         // random; the salts of users who get their first password are derived from it
+    uint64_t now_ms;      // the time at which certificates end; 0: the cluster is below level 6
     bool (*is_command)(sk_user_edit *edit, sk_slice name); // "get", "client|kill"
     sk_password_hash (*derive)(sk_user_edit *edit, const sk_salt *salt, const sk_password_hash *digest);
     char problem[SK_RULE_PROBLEM_SIZE]; // after a failure. Never holds a password

@@ -3,10 +3,12 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/hash.h"
 #include "wire/codec.h"
 
-// A table has the second format only while a user has one of the last two flags.
-enum { FORMAT = 1, FORMAT_MQTT = 2, FLAG_ON = 1, FLAG_NOPASS = 2, FLAG_TOPICS = 4, FLAG_HASH_KIND = 8 };
+// A table has the lowest format that can hold it.
+enum { FORMAT = 1, FORMAT_MQTT = 2, FORMAT_ENDINGS = 3 };
+enum { FLAG_ON = 1, FLAG_NOPASS = 2, FLAG_TOPICS = 4, FLAG_HASH_KIND = 8, FLAG_ENDINGS = 16 };
 
 // ---- One user ----
 
@@ -44,6 +46,36 @@ static bool is_list(const sk_buffer *list, const char *text)
     return sk_slice_equal(sk_buffer_slice(list), sk_slice_text(text));
 }
 
+// ---- Former users ----
+
+static uint64_t hash_of_name(const sk_user *user)
+{
+    return sk_hash64(0, user->name, strlen(user->name));
+}
+
+static uint64_t take_former(sk_user_table *table, size_t index)
+{
+    uint64_t removed_ms = table->former[index].removed_ms;
+    memmove(&table->former[index], &table->former[index + 1], (--table->former_count - index) * sizeof *table->former);
+    return removed_ms;
+}
+
+static void add_former(sk_user_table *table, sk_former_user former)
+{
+    if (!table->former) table->former = sk_alloc(SK_FORMER_USERS_MAX * sizeof *table->former);
+    if (table->former_count == SK_FORMER_USERS_MAX) table->forgotten_ms = take_former(table, 0);
+    table->former[table->former_count++] = former;
+}
+
+static uint64_t inherit_revocation(sk_user_table *table, const sk_user *user)
+{
+    uint64_t hash = hash_of_name(user);
+    for (size_t i = 0; i < table->former_count; i++) {
+        if (table->former[i].name_hash == hash) return take_former(table, i);
+    }
+    return table->forgotten_ms;
+}
+
 // ---- The table ----
 
 void sk_user_table_init(sk_user_table *table)
@@ -58,7 +90,8 @@ void sk_user_table_init(sk_user_table *table)
 
 void sk_user_table_deinit(sk_user_table *table)
 {
-    while (table->count) sk_user_remove(table, &table->users[table->count - 1]);
+    while (table->count) sk_user_remove(table, &table->users[table->count - 1], 0);
+    sk_free(table->former);
     sk_free(table->users);
     *table = (sk_user_table){0};
 }
@@ -97,18 +130,20 @@ const char *sk_user_name_refused(sk_slice name)
 sk_user *sk_user_add(sk_user_table *table, sk_slice name)
 {
     SK_ASSERT(!sk_user_name_refused(name));
-    if (table->count == SK_USERS_MAX || table->next_id == UINT32_MAX) return NULL;
+    if (table->count == SK_USERS_MAX || table->next_id >= SK_USER_ENDED) return NULL;
     if (!(table->count & (table->count + 1)))
         table->users = sk_realloc(table->users, (2 * table->count + 1) * sizeof *table->users);
     sk_user *user = &table->users[table->count++];
     *user = (sk_user){.id = table->next_id++};
     memcpy(user->name, name.data, name.size);
+    user->revoked_ms = inherit_revocation(table, user);
     sk_user_add_selector(user);
     return user;
 }
 
-void sk_user_remove(sk_user_table *table, sk_user *user)
+void sk_user_remove(sk_user_table *table, sk_user *user, uint64_t now_ms)
 {
+    if (now_ms) add_former(table, (sk_former_user){hash_of_name(user), now_ms});
     sk_user_keep_selectors(user, 0);
     sk_free(user->selectors);
     sk_buffer_deinit(&user->topics);
@@ -122,7 +157,8 @@ static uint8_t flags_of(const sk_user *user)
 {
     bool other_kind = user->password_count && user->salt.kind != SK_HASH_OWN;
     return (uint8_t)((user->on ? FLAG_ON : 0) | (user->nopass ? FLAG_NOPASS : 0) |
-                     (user->topics.size ? FLAG_TOPICS : 0) | (other_kind ? FLAG_HASH_KIND : 0));
+                     (user->topics.size ? FLAG_TOPICS : 0) | (other_kind ? FLAG_HASH_KIND : 0) |
+                     (user->disconnected || user->revoked_ms ? FLAG_ENDINGS : 0));
 }
 
 static void write_user(const sk_user *user, sk_buffer *out)
@@ -136,6 +172,10 @@ static void write_user(const sk_user *user, sk_buffer *out)
     if (flags & FLAG_HASH_KIND) {
         sk_write_u8(out, (uint8_t)user->salt.kind);
         sk_write_u8(out, (uint8_t)user->salt.size);
+    }
+    if (flags & FLAG_ENDINGS) {
+        sk_write_u32(out, user->disconnected);
+        sk_write_u64(out, user->revoked_ms);
     }
     sk_write_u8(out, (uint8_t)user->password_count);
     if (user->password_count) {
@@ -153,13 +193,25 @@ static void write_user(const sk_user *user, sk_buffer *out)
     }
 }
 
+static void write_former(const sk_user_table *table, sk_buffer *out)
+{
+    sk_write_varint(out, table->forgotten_ms);
+    sk_write_varint(out, table->former_count);
+    for (size_t i = 0; i < table->former_count; i++) {
+        sk_write_u64(out, table->former[i].name_hash);
+        sk_write_u64(out, table->former[i].removed_ms);
+    }
+}
+
 void sk_user_table_write(const sk_user_table *table, sk_buffer *out)
 {
     uint8_t flags = 0;
     for (size_t i = 0; i < table->count; i++) flags |= flags_of(&table->users[i]);
     sk_write_u32(out, table->version);
-    sk_write_u8(out, flags & (FLAG_TOPICS | FLAG_HASH_KIND) ? FORMAT_MQTT : FORMAT);
+    bool has_endings = (flags & FLAG_ENDINGS) || table->former_count || table->forgotten_ms;
+    sk_write_u8(out, has_endings ? FORMAT_ENDINGS : flags & (FLAG_TOPICS | FLAG_HASH_KIND) ? FORMAT_MQTT : FORMAT);
     sk_write_u32(out, table->next_id);
+    if (has_endings) write_former(table, out);
     for (size_t i = 0; i < table->count; i++) write_user(&table->users[i], out);
 }
 
@@ -197,6 +249,8 @@ static bool read_user(sk_user_table *table, sk_reader *reader)
             user->salt.size > SK_SALT_SIZE_MAX)
             return false;
     }
+    user->disconnected = flags & FLAG_ENDINGS ? sk_read_u32(reader) : 0;
+    user->revoked_ms = flags & FLAG_ENDINGS ? sk_read_u64(reader) : 0;
     size_t count = read_passwords(user, reader) ? sk_read_u8(reader) : 0;
     if (!count || count > SK_USER_SELECTORS_MAX) return false;
     for (size_t i = 0; i < count; i++) {
@@ -211,13 +265,26 @@ static bool read_user(sk_user_table *table, sk_reader *reader)
     return !reader->bad;
 }
 
+static bool read_former(sk_user_table *table, sk_reader *reader)
+{
+    table->forgotten_ms = sk_read_varint(reader);
+    uint64_t count = sk_read_varint(reader);
+    if (count > SK_FORMER_USERS_MAX) return false;
+    while (count--) {
+        uint64_t name_hash = sk_read_u64(reader);
+        add_former(table, (sk_former_user){name_hash, sk_read_u64(reader)});
+    }
+    return !reader->bad;
+}
+
 int sk_user_table_read(sk_user_table *table, sk_slice bytes)
 {
     sk_reader reader = sk_reader_make(bytes);
     sk_user_table fresh = {.version = sk_read_u32(&reader)};
     uint8_t format = sk_read_u8(&reader);
-    bool good = (format == FORMAT || format == FORMAT_MQTT) && bytes.size <= SK_USER_TABLE_SIZE_MAX;
+    bool good = format >= FORMAT && format <= FORMAT_ENDINGS && bytes.size <= SK_USER_TABLE_SIZE_MAX;
     uint32_t next_id = sk_read_u32(&reader);
+    if (good && format == FORMAT_ENDINGS) good = read_former(&fresh, &reader);
     while (good && sk_reader_left(&reader)) good = read_user(&fresh, &reader);
     if (!good || !fresh.count || fresh.users->id != SK_USER_DEFAULT || next_id < fresh.next_id) {
         sk_user_table_deinit(&fresh);

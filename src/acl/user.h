@@ -19,6 +19,7 @@ enum {
     SK_USERS_MAX = 1024,
     SK_USER_TABLE_SIZE_MAX = 256 * 1024, // encoded
     SK_SELECTOR_ROWS_MAX = 512,
+    SK_FORMER_USERS_MAX = 512,
 };
 
 // Ids. They are never reused.
@@ -28,7 +29,8 @@ enum {
     SK_USER_DEFAULT = 2,
 };
 
-#define SK_USER_DEVICE UINT32_MAX // a registered device: it is in no table, and has no rights as a user
+#define SK_USER_DEVICE UINT32_MAX       // a registered device: it is in no table, and has no rights as a user
+#define SK_USER_ENDED  (UINT32_MAX - 1) // of a connection whose login has ended: it is in no table
 
 // Who a request runs for, and the version of the table by which it was last checked.
 typedef struct sk_caller {
@@ -47,7 +49,9 @@ typedef struct sk_selector {
 
 typedef struct sk_user {
     uint32_t id;
-    uint32_t changed; // the table's version at its last change
+    uint32_t changed;      // the table's version at its last change
+    uint32_t disconnected; // the table's version at its last rule `disconnect`
+    uint64_t revoked_ms;   // its certificates that were issued until then have ended; 0: none
     char name[SK_USER_NAME_MAX + 1];
     bool on, nopass;
     bool unrestricted; // may do everything; set by sk_user_table_read and _init
@@ -59,12 +63,20 @@ typedef struct sk_user {
     sk_buffer topics; // words between blanks: see topics.h
 } sk_user;
 
+// A certificate has only a name, so a user who takes a removed one's name inherits the end of its certificates.
+typedef struct sk_former_user {
+    uint64_t name_hash, removed_ms;
+} sk_former_user;
+
 // Invariants: ids ascend and are below next_id; the first user is the default one.
 typedef struct sk_user_table {
     uint32_t version; // 0: never changed
     uint32_t next_id;
     sk_user *users;
     size_t count;
+    sk_former_user *former; // the oldest first
+    size_t former_count;
+    uint64_t forgotten_ms; // the latest removal that `former` has had no room for. It counts for every new user
 } sk_user_table;
 
 sk_selector *sk_user_add_selector(sk_user *user); // without any rights
@@ -78,7 +90,8 @@ sk_user *sk_user_by_id(const sk_user_table *table, uint32_t id);
 sk_user *sk_user_by_name(const sk_user_table *table, sk_slice name);
 const char *sk_user_name_refused(sk_slice name);           // NULL if it is valid, else the reason
 sk_user *sk_user_add(sk_user_table *table, sk_slice name); // a valid, new name. NULL: the table is full
-void sk_user_remove(sk_user_table *table, sk_user *user);
+// Its certificates end at `now_ms`. That is 0 below level 6, which cannot store it.
+void sk_user_remove(sk_user_table *table, sk_user *user, uint64_t now_ms);
 
 void sk_user_table_write(const sk_user_table *table, sk_buffer *out);
 int sk_user_table_read(sk_user_table *table, sk_slice bytes); // replaces; 0 or SK_ECORRUPT (then unchanged)

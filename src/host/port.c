@@ -139,6 +139,7 @@ static void introduce(const client_connection *one)
     const sk_port_config *config = one->port->config;
     sk_certificate shown = one->stream.tls ? sk_tls_other(one->stream.tls) : (sk_certificate){0};
     bool counts = *shown.name && !shown.node && (!*config->authorities || config->certificate_is_login);
+    if (one->stream.tls) sk_node_client_encrypted(one->client, shown.issued_ms, shown.machine);
     if (is_for_mqtt(one->port)) {
         sk_admission_set(one->client, counts ? shown.name : "",
                          &(sk_admission_rules){config->anonymous, config->users, config->login_required,

@@ -1,6 +1,6 @@
 #include "server/kept_login.h"
 
-#include "node/client/client.h"
+#include "node/client/credential.h"
 
 bool sk_kept_login_resume(sk_kept_login *kept, sk_client *client, sk_slice credentials)
 {
@@ -9,8 +9,12 @@ bool sk_kept_login_resume(sk_kept_login *kept, sk_client *client, sk_slice crede
     sk_sha256(credentials, asked.digest);
     bool holds = kept->user && users->known && kept->version == asked.version &&
                  !memcmp(kept->digest, asked.digest, sizeof asked.digest);
-    if (holds) client->caller.user = kept->user;
-    else *kept = asked;
+    if (holds) {
+        client->caller.user = kept->user;
+        client->credential = (sk_credential){.kind = SK_CREDENTIAL_PASSWORD, .version = users->table.version};
+    } else {
+        *kept = asked;
+    }
     return holds;
 }
 

@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/access/spread.h"
+#include "node/client/credential.h"
 #include "node/client/dialect.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
@@ -487,10 +488,23 @@ bool sk_node_note_refusal(sk_node *node, const char *action, const char *address
     return sk_refused_add(&node->users.refused_table, node->env.now, &refused) != 0;
 }
 
+void sk_node_client_encrypted(sk_client *client, uint64_t issued_ms, uint64_t machine)
+{
+    client->credential =
+        (sk_credential){.certificate = machine ? machine : issued_ms, .is_machine = machine != 0, .is_encrypted = true};
+}
+
 void sk_node_client_certified(sk_node *node, sk_client *client, const char *name)
 {
     const sk_user *user = sk_user_by_name(&node->users.table, sk_slice_text(name));
-    if (node->users.known && user && user->on) sk_client_log_in(client, user->id, "certificate");
+    if (!node->users.known || !user || !user->on) return;
+    const char *ending = sk_certificate_ending(client, user);
+    if (ending) {
+        (void)sk_node_note_refusal(node, "login", client->address, ending);
+        return;
+    }
+    client->credential.kind = SK_CREDENTIAL_CERTIFICATE;
+    sk_client_log_in(client, user->id, "certificate");
 }
 
 bool sk_node_client_logged_in(const sk_client *client)

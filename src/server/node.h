@@ -91,7 +91,9 @@ extern const sk_dialect sk_resp_dialect;
 // NULL: too many; the host says so in the dialect's words (client/dialect.h) and closes.
 sk_client *sk_node_client_open_as(sk_node *node, const sk_dialect *dialect, void *handle, const char *address);
 sk_client *sk_node_client_open(sk_node *node, void *handle, const char *address); // as RESP
-// Before its first request: its verified certificate has this name. Logs it in if there is such a user, and it is on.
+// Before its first request: it has TLS. The numbers are those of its certificate (tls/certificate.h), or 0.
+void sk_node_client_encrypted(sk_client *client, uint64_t issued_ms, uint64_t machine);
+// After that: its verified certificate has this name. Logs it in if such a user is on, and the certificate counts.
 void sk_node_client_certified(sk_node *node, sk_client *client, const char *name);
 // The host has turned a connection away. For NODE REFUSALS; `action` is a constant. True: it is due for the log.
 bool sk_node_note_refusal(sk_node *node, const char *action, const char *address, const char *why);

@@ -12,6 +12,11 @@
 
 // A node's certificate has this URI, followed by the node's number, among its alternative names.
 #define SK_TLS_NODE_URI "skein:node:"
+// A user's has one of these, followed by the number that sk_certificate describes.
+#define SK_TLS_ISSUED_URI  "skein:issued:"
+#define SK_TLS_MACHINE_URI "skein:machine:"
+
+#define SK_TLS_AUTHORITY_NAME "Skein authority " // and a number
 
 enum {
     SK_TLS_NAME_MAX = 65,
@@ -27,6 +32,8 @@ typedef struct sk_certificate {
     char name[SK_TLS_NAME_MAX];               // its one common name, if that is printable ASCII; else empty
     char fingerprint[SK_TLS_FINGERPRINT_MAX]; // the first 128 bits of its SHA-256, in hexadecimal
     int64_t not_before, not_after;            // seconds since 1970
+    uint64_t issued_ms; // since 1970. Of another authority's certificate, only its beginning is known
+    uint64_t machine;   // the tag of the machine whose saved login it is; 0: none
 } sk_certificate;
 
 // What went wrong, for the operator.

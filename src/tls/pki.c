@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <libgen.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -265,7 +266,7 @@ bool sk_pki_add_authority(const char *dir, const char *limits, sk_tls_problem *p
     }
     uint32_t number = 0; // some clients tell authorities apart only by name
     sk_ssl.RAND_bytes((uint8_t *)&number, sizeof number);
-    snprintf(name, sizeof name, "Skein authority %08x", number);
+    snprintf(name, sizeof name, SK_TLS_AUTHORITY_NAME "%08x", number);
     profile what = {.name = name,
                     .days = SK_PKI_AUTHORITY_DAYS,
                     .constraints = "critical,CA:TRUE,pathlen:0",
@@ -326,6 +327,18 @@ bool sk_pki_make_key(sk_pki_bundle *bundle, sk_tls_problem *problem)
     return true;
 }
 
+// What decides when a user's certificate ends. Its dates have only seconds, and a script may remove a user, add it again
+// and issue its certificate within one.
+static void name_credential(const sk_pki_subject *subject, sk_buffer *names)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    if (subject->machine) sk_buffer_printf(names, "URI:" SK_TLS_MACHINE_URI "%" PRIu64, subject->machine);
+    else sk_buffer_printf(names, "URI:" SK_TLS_ISSUED_URI "%" PRIu64, now_ms);
+    sk_buffer_append_byte(names, 0);
+}
+
 bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *bundle, sk_tls_problem *problem)
 {
     authority by;
@@ -334,6 +347,7 @@ bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *
               (subject->node ? sk_names_of_node(subject->node, subject->hosts, &names, problem) &&
                                    sk_names_permitted(by.issuer, subject->hosts, problem)
                              : subject->is_device || check_user(subject->user, problem));
+    if (!subject->node && !subject->is_device) name_credential(subject, &names);
     EVP_PKEY *key = ok ? parse_public_key(&bundle->public_key, problem) : NULL;
     char node[SK_TLS_NAME_MAX];
     snprintf(node, sizeof node, SK_PKI_NODE_NAME, subject->node);

@@ -21,6 +21,7 @@ enum {
 typedef struct sk_pki_subject {
     uint32_t node;      // 0: a client
     const char *user;   // of a client
+    uint64_t machine;   // of a client: it is the saved login of the machine with this tag (NODE MACHINE); or 0
     const char *hosts;  // of a node: its names and addresses, separated by commas; loopback is always added
     int days;           // for a node, at most SK_PKI_NODE_DAYS are given
     int days_back;      // it begins so much earlier than usual

@@ -118,23 +118,37 @@ static void copy_text(const ASN1_STRING *string, char out[SK_TLS_NAME_MAX])
     out[string->length] = 0;
 }
 
-// 0 unless it names exactly one node.
-static uint32_t node_of(X509 *certificate)
+// The number behind the prefix. 0 unless exactly one of the names is a URI that begins so.
+static uint64_t number_in(const OPENSSL_STACK *names, const char *prefix, size_t digits_max)
 {
-    OPENSSL_STACK *names = sk_ssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    uint32_t node = 0, count = 0;
+    uint64_t found = 0, count = 0;
     for (int i = 0; i < sk_ssl.OPENSSL_sk_num(names); i++) {
         const GENERAL_NAME *name = sk_ssl.OPENSSL_sk_value(names, i);
         char uri[SK_TLS_NAME_MAX] = "";
         if (name->type == GEN_URI) copy_text(name->d.uniformResourceIdentifier, uri);
-        if (strncmp(uri, SK_TLS_NODE_URI, strlen(SK_TLS_NODE_URI)) != 0) continue;
-        const char *number = uri + strlen(SK_TLS_NODE_URI);
+        if (strncmp(uri, prefix, strlen(prefix)) != 0) continue;
+        const char *number = uri + strlen(prefix);
         size_t digits = strspn(number, "0123456789");
-        if (*number != '0' && digits <= 9 && !number[digits]) node = (uint32_t)atoi(number);
+        if (*number != '0' && digits <= digits_max && !number[digits]) found = (uint64_t)atoll(number);
         count++;
     }
-    sk_ssl.GENERAL_NAMES_free((GENERAL_NAMES *)names);
-    return count == 1 ? node : 0;
+    return count == 1 ? found : 0;
+}
+
+static void copy_common_name(const X509_NAME *name, char out[SK_TLS_NAME_MAX])
+{
+    int at = sk_ssl.X509_NAME_get_index_by_NID(name, NID_commonName, -1);
+    if (at >= 0 && sk_ssl.X509_NAME_get_index_by_NID(name, NID_commonName, at) < 0)
+        copy_text(sk_ssl.X509_NAME_ENTRY_get_data(sk_ssl.X509_NAME_get_entry(name, at)), out);
+}
+
+// Skein's own certificates begin a day before they are issued.
+static uint64_t estimate_issue_ms(const X509 *certificate, int64_t not_before)
+{
+    char issuer[SK_TLS_NAME_MAX] = "";
+    copy_common_name(sk_ssl.X509_get_issuer_name(certificate), issuer);
+    if (!strncmp(issuer, SK_TLS_AUTHORITY_NAME, strlen(SK_TLS_AUTHORITY_NAME))) not_before += SK_TLS_DAY_S;
+    return not_before > 0 ? (uint64_t)not_before * 1000 : 0;
 }
 
 // Not by way of time_t, which may end in 2038.
@@ -149,13 +163,15 @@ static int64_t seconds_of(const ASN1_TIME *when)
 
 sk_certificate sk_x509_describe(X509 *certificate)
 {
-    sk_certificate out = {.node = node_of(certificate),
+    OPENSSL_STACK *names = sk_ssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    sk_certificate out = {.node = (uint32_t)number_in(names, SK_TLS_NODE_URI, 9),
+                          .issued_ms = number_in(names, SK_TLS_ISSUED_URI, 18),
+                          .machine = number_in(names, SK_TLS_MACHINE_URI, 18),
                           .not_before = seconds_of(sk_ssl.X509_get0_notBefore(certificate)),
                           .not_after = seconds_of(sk_ssl.X509_get0_notAfter(certificate))};
-    const X509_NAME *subject = sk_ssl.X509_get_subject_name(certificate);
-    int at = sk_ssl.X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    if (at >= 0 && sk_ssl.X509_NAME_get_index_by_NID(subject, NID_commonName, at) < 0)
-        copy_text(sk_ssl.X509_NAME_ENTRY_get_data(sk_ssl.X509_NAME_get_entry(subject, at)), out.name);
+    sk_ssl.GENERAL_NAMES_free((GENERAL_NAMES *)names);
+    if (!out.issued_ms) out.issued_ms = estimate_issue_ms(certificate, out.not_before);
+    copy_common_name(sk_ssl.X509_get_subject_name(certificate), out.name);
     uint8_t digest[EVP_MAX_MD_SIZE];
     if (sk_ssl.X509_digest(certificate, sk_ssl.EVP_sha256(), digest, NULL)) {
         for (size_t i = 0; i < SK_TLS_FINGERPRINT_MAX / 2; i++) snprintf(out.fingerprint + 2 * i, 3, "%02x", digest[i]);

@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "kit/cli.h"
+#include "resp/number.h"
 #include "tls/pki.h"
 
 enum { SHOWN_MAX = 16, NODE_MAX = 255 };
@@ -13,6 +14,7 @@ static const sk_flag flags[] = {
     {"--node", NULL, "N", "init: the first node's number, which a restore may have chosen (default 1)"},
     {"--days", NULL, "DAYS",
      "how long the certificate is valid (a node's: at most and by default 823; a client's: 1825)"},
+    {"--machine", NULL, "TAG", "client: it ends when the machine leaves whose NODE MACHINE gives this tag"},
     {"--names", NULL, "LIST",
      "init, rotate: limit the authority to these domains and networks, such as site.example,10.0.0.0/24"},
 };
@@ -143,11 +145,18 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(arguments->verb, "--names is for init and rotate");
     if (days_text && node && days > SK_PKI_NODE_DAYS)
         fprintf(stderr, "skein pki: a node's certificate lasts %d days at most, and renews itself\n", SK_PKI_NODE_DAYS);
+    const char *tag = sk_cli_value(arguments, "--machine");
+    int64_t machine = 0;
+    if (tag &&
+        (action->run != run_client || !sk_number_parse(sk_slice_text(tag), &machine) || machine <= 0 || machine >> 52))
+        return sk_cli_usage(arguments->verb,
+                            "--machine is for client, and takes what `skein call NODE MACHINE` prints");
     const char *last = arguments->list[words];
     pki_job job = {.dir = dir ? dir : "skein-data/tls",
                    .out = sk_cli_value(arguments, "--out"),
                    .subject = {.node = (uint32_t)node,
                                .user = last,
+                               .machine = (uint64_t)machine,
                                .hosts = words > action->words_min ? last : "",
                                .days = (int)days,
                                .limits = names}};

@@ -6,9 +6,11 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/level.h"
 #include "kit/action.h"
 #include "kit/ask.h"
 #include "kit/login.h"
+#include "kit/optional.h"
 #include "kit/output.h"
 #include "kit/terminal.h"
 #include "client/text_file.h"
@@ -154,12 +156,31 @@ static const char *add_password(sk_server *server, const sk_arguments *arguments
     return path ? NULL : sk_words_last(request) + 1;
 }
 
+static bool has_rule(const sk_word_list *request, const char *rules)
+{
+    enum { FIRST_RULE = 3 }; // behind ACL SETUSER NAME
+    for (size_t i = FIRST_RULE; i < request->count; i++) {
+        if (sk_text_is_among(sk_slice_text(request->list[i]), rules)) return true;
+    }
+    return false;
+}
+
 static bool ends_saved_login(const sk_arguments *arguments, const sk_word_list *request)
 {
     const char *saved = sk_login_saved(arguments, "SKEIN_USER");
-    bool resets = false;
-    for (size_t i = 0; i < request->count; i++) resets |= !strcmp(request->list[i], "resetpass");
-    return resets && saved && sk_login_saved(arguments, "SKEIN_PASS") && !strcmp(saved, arguments->list[1]);
+    return has_rule(request, "resetpass") && saved && sk_login_saved(arguments, "SKEIN_PASS") &&
+           !strcmp(saved, arguments->list[1]);
+}
+
+// If the request ends a login of that user, its connections must end too.
+static void add_disconnect(sk_server *server, const sk_listed_user *old, sk_word_list *request)
+{
+    bool ends =
+        has_rule(request, "off reset") || ((old->has_password || old->is_open) && has_rule(request, "resetpass"));
+    if (server->code || !ends) return;
+    if (sk_server_has_level(server, SK_LEVEL_6)) sk_words_add(request, "disconnect");
+    else if (!server->code && isatty(STDERR_FILENO))
+        fputs("skein user: below level 6, open connections stay open until you remove the user\n", stderr);
 }
 
 static void send_change(sk_server *server, const sk_arguments *arguments, const sk_word_list *request,
@@ -218,6 +239,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
         sk_words_add_each(&request,
                           "%R~* +@read +@connection +@status +mqtt|links topic-read=# topic-read=$skein/device/#");
     sk_words_add_list(&request, arguments->list + 2, (size_t)arguments->count - 2);
+    if (exists) add_disconnect(server, &old, &request);
     send_change(server, arguments, &request, password);
     sk_arena_deinit(&arena);
     return 0;
@@ -226,11 +248,28 @@ static int add(sk_server *server, const sk_arguments *arguments)
 static int change_password(sk_server *server, const sk_arguments *arguments)
 {
     sk_arena arena = {0};
+    sk_listed_user old = {0};
+    if (!find(server, &arena, arguments->list[1], &old)) refuse(server, no_such_user);
+    sk_word_list request = {.arena = &arena};
+    sk_words_add_each(&request, "ACL SETUSER");
+    sk_words_add(&request, arguments->list[1]);
+    const char *password = add_password(server, arguments, &request);
+    add_disconnect(server, &old, &request);
+    send_change(server, arguments, &request, password);
+    sk_arena_deinit(&arena);
+    return 0;
+}
+
+static int revoke_certificates(sk_server *server, const sk_arguments *arguments)
+{
+    sk_arena arena = {0};
     if (!find(server, &arena, arguments->list[1], &(sk_listed_user){0})) refuse(server, no_such_user);
     sk_word_list request = {.arena = &arena};
     sk_words_add_each(&request, "ACL SETUSER");
     sk_words_add(&request, arguments->list[1]);
-    send_change(server, arguments, &request, add_password(server, arguments, &request));
+    sk_words_add(&request, "resetcerts");
+    send_change(server, arguments, &request, NULL);
+    if (!server->code && !sk_cli_value(arguments, "--json")) puts("revoked the user's certificates");
     sk_arena_deinit(&arena);
     return 0;
 }
@@ -252,22 +291,26 @@ static int run(const sk_arguments *arguments)
                                         {"show", 2, 2, show},
                                         {"remove", 2, 2, remove_user},
                                         {"password", 2, 2, change_password},
+                                        {"revoke", 2, 2, revoke_certificates},
                                         {0}};
     if (arguments->count > 1 && strcmp(arguments->list[0], "show") != 0 &&
         sk_text_begins(sk_slice_text(arguments->list[1]), sk_slice_text(SK_CONNECTOR_USER)))
         return sk_cli_usage(arguments->verb, "this is a connector's user, which `skein connector` adds and removes");
-    return sk_action_run(arguments, actions, "say add NAME, list, show NAME, remove NAME or password NAME");
+    return sk_action_run(arguments, actions,
+                         "say add NAME, list, show NAME, remove NAME, password NAME or revoke NAME");
 }
 
 const sk_verb sk_verb_user = {
     .name = "user",
-    .usage = "add NAME [--admin | --viewer] [RULE...] | list | show NAME | remove NAME | password NAME",
+    .usage = "add NAME [--admin | --viewer] [RULE...] | list | show NAME | remove NAME | password NAME | revoke NAME",
     .summary = "adds, lists and removes the logins of people and programs",
-    .help = "  skein user add anna --admin\n"
-            "  skein user add grafana --viewer\n"
-            "  skein user add heating '~heating:*' +@read +@write -@dangerous 'topic=heating/#'\n\n"
-            "add and password make a password and print it, only this once. The rules are those of ACL SETUSER\n"
-            "(docs/manual/users.md); a user without any may do nothing. Devices get theirs by `skein device add`.\n",
+    .help =
+        "  skein user add anna --admin\n"
+        "  skein user add grafana --viewer\n"
+        "  skein user add heating '~heating:*' +@read +@write -@dangerous 'topic=heating/#'\n\n"
+        "add and password make a password and print it, only this once. The rules are those of ACL SETUSER\n"
+        "(docs/manual/users.md); a user without any may do nothing. Devices get theirs by `skein device add`.\n"
+        "revoke ends the certificates that the user has got so far. A login that ends takes its connections with it.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,

@@ -4,6 +4,7 @@
 #include "node/access/change.h"
 #include "node/access/login.h"
 #include "node/access/spread.h"
+#include "node/client/credential.h"
 #include "node/client/rights.h"
 #include "node/env/audit.h"
 #include "node/notify/subscribers.h"
@@ -17,6 +18,7 @@ void sk_access_init(sk_access *access, sk_engines *engines, sk_clients *clients)
                           .spaces = engines->spaces,
                           .barrier.resolved = &access->passed,
                           .logins.look_at = SK_NEVER};
+    access->users->members = &access->members->table;
     sk_list_init(&access->passed);
     sk_list_init(&access->changes);
     sk_list_init(&access->resolved);
@@ -43,23 +45,32 @@ void sk_access_deinit(sk_access *access)
     sk_buffer_deinit(&access->barrier.reply);
 }
 
-static bool may_stay(const sk_users *users, const sk_client *client)
+static bool may_go_on_listening(const sk_client *client)
 {
-    const sk_user *user = sk_user_by_id(&users->table, client->caller.user);
-    if (!user && client->caller.user != SK_USER_ANONYMOUS) return false;
     if (!sk_client_has_slots(client)) return true;
+    const sk_user *user = sk_client_user(client);
     return sk_client_may_go_on_monitoring(client, user) && sk_subscriptions_are_allowed(client, user);
+}
+
+static void review_connections(sk_access *access)
+{
+    access->enforced_members = access->members->table.version;
+    for (sk_list *at = access->clients->list.next; at != &access->clients->list; at = at->next) {
+        sk_client *client = SK_CONTAINER(at, sk_client, link);
+        const char *ending = sk_credential_ending(client);
+        if (ending) sk_credential_end(client, ending);
+        else client->credential.version = access->users->table.version;
+        bool may_stay = !ending && may_go_on_listening(client);
+        // A client that ends its own login gets the reply first.
+        if (!may_stay && !sk_change_closes_later(access, client)) sk_client_close(client);
+    }
 }
 
 static void enforce(sk_access *access)
 {
     const sk_user_table *table = &access->users->table;
     access->enforced = table->version;
-    for (sk_list *at = access->clients->list.next; at != &access->clients->list; at = at->next) {
-        sk_client *client = SK_CONTAINER(at, sk_client, link);
-        // A client that deletes its own user gets the reply first.
-        if (!may_stay(access->users, client) && !sk_change_closes_later(access, client)) sk_client_close(client);
-    }
+    review_connections(access);
     for (size_t i = 0; i < access->spaces->count; i++) sk_space_touch(access->spaces->list[i]); // see space/rights.h
     char what[64];
     snprintf(what, sizeof what, "version %u with %zu users", table->version, table->count);
@@ -72,6 +83,7 @@ void sk_access_turn(sk_access *access)
 {
     sk_spread_turn(access);
     if (access->enforced != access->users->table.version) enforce(access);
+    if (access->enforced_members != access->members->table.version) review_connections(access);
     sk_changes_turn(access);
     access->copier->turn(access);
     access->users->known = access->heard && !access->awaits_first;

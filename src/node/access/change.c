@@ -3,7 +3,9 @@
 #include <stdio.h>
 #include "acl/rules.h"
 #include "base/alloc.h"
+#include "base/numbers.h"
 #include "node/access/spread.h"
+#include "node/client/credential.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "node/env/operator.h"
@@ -87,7 +89,7 @@ static bool delete_users(user_change *change, size_t count, const sk_slice *name
             snprintf(change->edit.problem, sizeof change->edit.problem, "The 'default' user cannot be removed");
             return false;
         }
-        sk_user_remove(change->edit.table, user);
+        sk_user_remove(change->edit.table, user, change->edit.now_ms);
         change->deleted++;
     }
     return true;
@@ -132,6 +134,8 @@ static bool compute(user_change *change, sk_buffer *out, bool *closes)
     SK_ASSERT(!error);
     change->version = ++table.version;
     change->edit.table = &table;
+    sk_node_host *host = users->env->host;
+    if (users->env->level >= SK_LEVEL_6) change->edit.now_ms = sk_max(host->ops->wall_us(host) / 1000, 1);
     sk_request_read read;
     sk_request_read_begin(&read, sk_buffer_slice(&change->arguments));
     bool good = apply_arguments(change, read.request.argc, read.argv);
@@ -228,8 +232,10 @@ static void on_resolved(user_change *change)
     change->state = type == '+' ? SPREADING : PREPARING;
     if (type == '+') {
         // Whoever sets the first password stays logged in.
-        if (change->wait.client && change->anonymous && !is_open(&change->access->users->table))
+        if (change->wait.client && change->anonymous && !is_open(&change->access->users->table)) {
             change->wait.client->caller.user = SK_USER_DEFAULT;
+            change->wait.client->credential.kind = SK_CREDENTIAL_PASSWORD;
+        }
         change->patient_until = change->wait.deadline;
         change->wait.deadline = sk_earlier(change->patient_until, env->now + env->config.request_timeout / 2);
         leave_queue(change);

@@ -127,6 +127,7 @@ static void finish(sk_login *login, uint32_t user)
     sk_list_remove(&login->link);
     login->done = true;
     login->user = user;
+    login->version = login->access->users->table.version;
     if (login->wait.client) sk_wait_look(&login->wait);
 }
 
@@ -192,6 +193,12 @@ void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client,
         login->version = access->users->table.version;
         try_waiting(login);
     }
+}
+
+uint32_t sk_login_user(const sk_login *login)
+{
+    const sk_user *user = sk_user_by_id(&login->access->users->table, login->user);
+    return user && user->disconnected <= login->version ? login->user : 0;
 }
 
 bool sk_login_has_failed(const sk_login *login)

@@ -15,13 +15,13 @@
 typedef struct sk_login {
     sk_wait wait; // the caller's; polled when the login is done
     bool done;
-    uint32_t user; // when done: the id to give the connection; 0: refused
     // Private.
+    uint32_t user;
     sk_access *access;
     sk_list link;
     sk_backoff *backoff;
     bool hashing;
-    uint32_t version; // of the users, when it began
+    uint32_t version; // of the users, when it began; once it is done, when it ended
     uint64_t attempt; // see sk_wrong_logins
     sk_ns refuse_at;  // 0: it is not known to be wrong
     sk_derivation derivation;
@@ -30,6 +30,8 @@ typedef struct sk_login {
 
 // The login must be zeroed. It may be done at once.
 void sk_login_begin(sk_login *login, sk_access *access, const sk_client *client, sk_slice name, sk_slice password);
+// Once it is done: the id to give the connection. 0: it was refused, or its password has ended since.
+uint32_t sk_login_user(const sk_login *login);
 // Whether it was refused, or would count as a wrong guess if it ended now.
 bool sk_login_has_failed(const sk_login *login);
 void sk_login_end(sk_login *login); // done or not

@@ -63,13 +63,14 @@ struct sk_access {
     bool (*is_command)(const sk_access *access, sk_slice name);
     const sk_users_copier *copier;
 
-    bool heard;        // the table was current at some time, in this run or an earlier one
-    bool asking;       // `barrier` is under way
-    sk_future barrier; // a read of the system space
-    sk_list passed;    // holds it when it is resolved
-    uint64_t applied;  // the system space's position when we last looked
-    uint32_t enforced; // the version that connections were last held against
-    uint32_t durable;  // the version on disk
+    bool heard;                // the table was current at some time, in this run or an earlier one
+    bool asking;               // `barrier` is under way
+    sk_future barrier;         // a read of the system space
+    sk_list passed;            // holds it when it is resolved
+    uint64_t applied;          // the system space's position when we last looked
+    uint32_t enforced;         // the version that connections were last held against
+    uint32_t enforced_members; // likewise, of the member table
+    uint32_t durable;          // the version on disk
     sk_ns repair_at;
     struct {
         uint32_t matched; // the version at which it was found to be right

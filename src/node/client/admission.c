@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/glob.h"
 #include "base/words.h"
+#include "node/client/credential.h"
 #include "node/client/rights.h"
 
 void sk_admission_set(sk_client *client, const char *certified, const sk_admission_rules *rules)
@@ -46,7 +47,7 @@ static const sk_user *named(const sk_client *client, const char *name)
 static const sk_user *certified_user(const sk_client *client)
 {
     const sk_user *user = named(client, client->certified);
-    if (!user) return NULL;
+    if (!user || sk_certificate_ending(client, user)) return NULL;
     bool literally = client->foreign_authority && (user->id == SK_USER_DEFAULT || sk_acl_is_administrator(user));
     return (!client->admitted && !literally) || is_listed(client, sk_slice_text(user->name), literally) ? user : NULL;
 }
@@ -60,10 +61,12 @@ bool sk_admission_checks_password(const sk_client *client, sk_slice name)
     return name.size > 0 && !certified && !guest && table->version > 0 && sk_admission_knows(client, name);
 }
 
-uint32_t sk_admission_user(const sk_client *client, uint32_t login)
+uint32_t sk_admission_user(sk_client *client, uint32_t login)
 {
+    client->credential.kind = SK_CREDENTIAL_PASSWORD;
     if (login != SK_USER_ANONYMOUS) return login;
     const sk_user *user = certified_user(client);
+    client->credential.kind = user ? SK_CREDENTIAL_CERTIFICATE : SK_CREDENTIAL_OTHER;
     if (!user) user = named(client, client->anonymous);
     if (user) return user->on ? user->id : 0;
     bool open = sk_user_by_id(&client->all->users->table, SK_USER_ANONYMOUS) != NULL;

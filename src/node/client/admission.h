@@ -26,7 +26,7 @@ sk_slice sk_admission_fingerprint(const sk_client *client); // only if it is `ce
 
 bool sk_admission_knows(const sk_client *client, sk_slice name);           // of a user or a device
 bool sk_admission_checks_password(const sk_client *client, sk_slice name); // empty: none was sent
-uint32_t sk_admission_user(const sk_client *client, uint32_t login);
+uint32_t sk_admission_user(sk_client *client, uint32_t login);             // notes the kind of its credential
 // What %u stands for in the rights of the client, which has a user: nothing if it is anonymous.
 sk_slice sk_admission_name(const sk_client *client);
 

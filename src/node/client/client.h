@@ -8,6 +8,7 @@
 //   quota.c        how processor time is divided among clients
 //   wait.h         commands that reply later, and pushed messages
 //   interest.h     who wants to hear about which key or channel
+//   credential.h   whether its login still counts
 //   rights.h       a connection's user; MONITOR
 //   statistics.h, slow_log.h, latency_events.h   for INFO, LATENCY and SLOWLOG
 //
@@ -189,6 +190,15 @@ typedef struct sk_client_names {
     char library[SK_CLIENT_NAME_MAX], library_version[SK_CLIENT_NAME_MAX];
 } sk_client_names;
 
+// What a connection has logged in with. See credential.h.
+typedef struct sk_credential {
+    uint64_t certificate; // that it has shown: when that was issued, in ms, or else its machine's tag; 0: none
+    uint32_t version;     // of the users, when the login was last found to count
+    uint8_t kind;         // enum sk_credential_kind
+    bool is_machine;      // the certificate is a machine's saved login
+    bool is_encrypted;    // the connection has TLS
+} sk_credential;
+
 // A client of a `slotless` dialect is allocated only up to the end of the text in `address`, and has none of the fields
 // behind that. So code that goes through all clients asks sk_client_has_slots before it uses one of those.
 struct sk_client {
@@ -201,6 +211,7 @@ struct sk_client {
     uint64_t id;
     sk_ns opened, active;
     sk_caller caller;
+    sk_credential credential;
     sk_quota quota;
     sk_buffer out;
     bool draining;       // the host has not written all of `out` yet

@@ -34,6 +34,7 @@ bool sk_client_allows(sk_client *client, const sk_request *request, const char *
 void sk_client_log_in(sk_client *client, uint32_t user, const char *how)
 {
     client->caller.user = user;
+    client->credential.version = client->all->users->table.version;
     if (user != SK_USER_ANONYMOUS) sk_audited_login(client->all->users, user, client->address, how);
 }
 

@@ -38,6 +38,7 @@ typedef struct sk_refusal {
 typedef struct sk_users {
     sk_env *env;
     const sk_catalogue *catalogue;
+    const sk_member_table *members;
     const uint64_t *position; // how far the system space is applied
     sk_user_table table;
     sk_buffer bytes; // the table, encoded; empty at version 0

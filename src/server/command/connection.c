@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/version.h"
 #include "node/access/login.h"
+#include "node/client/credential.h"
 #include "node/client/rights.h"
 #include "node/client/wait.h"
 #include "resp/number.h"
@@ -74,11 +75,13 @@ static void greet(sk_client *client, const greeting *hello, sk_reply *reply)
 
 static void end_login(const pending_login *pending, sk_client *client, sk_reply *reply)
 {
-    if (!pending->login.user) {
+    uint32_t id = sk_login_user(&pending->login);
+    if (!id) {
         sk_reply_error(reply, WRONGPASS);
         return;
     }
-    sk_client_log_in(client, pending->login.user, pending->command);
+    client->credential.kind = SK_CREDENTIAL_PASSWORD;
+    sk_client_log_in(client, id, pending->command);
     const sk_user *user = sk_client_user(client);
     if (!sk_subscriptions_are_allowed(client, user) || !sk_client_may_go_on_monitoring(client, user))
         sk_client_close(client);

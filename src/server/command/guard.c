@@ -103,9 +103,10 @@ static const char *const with_arguments[] = {"acl|deluser",      "acl|getuser",
 // The part of an argument that cannot be a password. A word that is no rule may be one that lacks its ">".
 static size_t public_size(const sk_request *request, size_t at)
 {
-    static const char *const words[] = {"on",         "off",       "nopass",      "reset",         "resetpass",
-                                        "allkeys",    "resetkeys", "allchannels", "resetchannels", "allcommands",
-                                        "nocommands", "alldbs",    "resetdbs",    "clearselectors"};
+    static const char *const words[] = {"on",         "off",       "nopass",      "reset",          "resetpass",
+                                        "allkeys",    "resetkeys", "allchannels", "resetchannels",  "allcommands",
+                                        "nocommands", "alldbs",    "resetdbs",    "clearselectors", "disconnect",
+                                        "resetcerts"};
     sk_slice text = request->argv[at], before = request->argv[at - 1];
     if (!strcmp(request->command->name, "connector|set")) return at <= 4 ? text.size : 0; // its name and kind
     if (!strcmp(request->command->name, "config|set")) {

@@ -2,6 +2,7 @@
 // the change. The spaces follow by themselves, and NODE LIST shows how far they are.
 #include "server/command/family.h"
 
+#include "node/client/credential.h"
 #include "node/cluster/voters.h"
 #include "node/engine/byzantine.h"
 #include "node/members/wall.h"
@@ -203,6 +204,11 @@ void sk_node_run_node_authority(sk_node_call *call)
     sk_reply_array(&call->reply, 2);
     sk_reply_text(&call->reply, tls.authority);
     sk_reply_integer(&call->reply, tls.issues);
+}
+
+void sk_node_run_node_machine(sk_node_call *call)
+{
+    sk_reply_integer(&call->reply, (int64_t)sk_machine_tag(call->node->members.self));
 }
 
 // NODE CERTIFY secret nonce public-key hosts. The certificate is for the member that joined with this secret and nonce.

@@ -320,7 +320,7 @@ static void end_login(sk_mqtt_connection *connection)
 static bool find_user(sk_mqtt_connection *connection, const sk_mqtt_connect *connect, uint32_t *user)
 {
     sk_broker *broker = connection->broker;
-    const sk_client *client = connection->client;
+    sk_client *client = connection->client;
     enum sk_mqtt_verdict verdict =
         broker->hooks.log_in ? broker->hooks.log_in(broker->hooks.owner, connection, connect, user) : SK_MQTT_NOT_MINE;
     if (verdict != SK_MQTT_NOT_MINE) {
@@ -336,7 +336,7 @@ static bool find_user(sk_mqtt_connection *connection, const sk_mqtt_connect *con
         sk_login_begin(connection->login, broker->access, client, connect->user, connect->password);
     }
     if (!connection->login->done) return false;
-    *user = sk_admission_user(client, connection->login->user);
+    *user = sk_admission_user(client, sk_login_user(connection->login));
     end_login(connection);
     return true;
 }

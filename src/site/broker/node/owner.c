@@ -209,7 +209,8 @@ void sk_mqtt_follow_users(sk_broker *broker)
         if (!connection->client || connection->phase <= SK_MQTT_ADMITTING) continue;
         const sk_user *user = sk_client_user(connection->client);
         const char *why = NULL;
-        if (!user)
+        if (connection->client->caller.user == SK_USER_ENDED) why = "its login has ended";
+        else if (!user)
             why = connection->client->caller.user == SK_USER_ANONYMOUS ? "it must log in" : "its user is deleted";
         else if (user->changed > before && may_fail_a_group(connection))
             why = "its user has changed, and may not read all topics of a shared subscription";

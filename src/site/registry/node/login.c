@@ -1,10 +1,12 @@
 #include "site/registry/node/login.h"
 
+#include <stdio.h>
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/words.h"
 #include "crypto/sha256.h"
 #include "node/client/admission.h"
+#include "node/client/credential.h"
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"
@@ -165,6 +167,9 @@ void sk_device_check_login(sk_devices *devices, sk_slice id)
         if (connection->credential == credential_of(&device)) return;
     }
     devices->revocations++;
+    char what[SK_DEVICE_WORD_MAX + 48];
+    snprintf(what, sizeof what, "the login of device %.*s has changed", (int)id.size, (const char *)id.data);
+    sk_credential_end(connection->client, what);
     sk_mqtt_close(connection, SK_MQTT_NOT_AUTHORIZED, "the device's login has changed");
 }
 
