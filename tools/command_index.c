@@ -34,6 +34,45 @@ static bool has_rights(const struct row_text *row)
     return found;
 }
 
+// As rights.def spells them. A command's own line stands behind its family's.
+static const char *listed_categories(const struct row_text *row)
+{
+    const char *found = "0";
+#undef FAMILY
+#undef RIGHTS
+#define FAMILY(name_, categories) found = strcmp(row->family, name_) ? found : #categories;
+#define RIGHTS(name_, categories) found = strcmp(row->name, name_) ? found : #categories;
+#include "acl/rights.def"
+    return found;
+}
+
+// The flags READ and WRITE also say how a command travels, so some commands have them that touch no data.
+static bool may_touch_data(const struct row_text *row)
+{
+    return strcmp(row->family, "scripting") != 0 && !strstr(row->name, "|help") &&
+           strcmp(row->name, "memory|doctor") != 0;
+}
+
+// A second table, for src/acl/category.c, with the node's commands too. A hash alone finds a name there.
+static bool print_rights(void)
+{
+    enum { ROWS = sizeof rows / sizeof *rows, SIZE = ROWS + ROWS / 2 };
+    static const char *taken[SIZE];
+    printf("enum { INDEX_RIGHTS_SIZE = %d };\n#define INDEX_RIGHTS", SIZE);
+    for (const struct row_text *row = rows; row < rows + ROWS; row++) {
+        uint32_t hash = sk_name_hash_whole(row->name), at = hash % SIZE;
+        while (taken[at] && sk_name_hash_whole(taken[at]) != hash) at = (at + 1) % SIZE;
+        if (taken[at]) {
+            fprintf(stderr, "the commands '%s' and '%s' have the same hash\n", taken[at], row->name);
+            return false;
+        }
+        taken[at] = row->name;
+        printf(" \\\n    [%u] = {%uu, %s, %d},", at, hash, listed_categories(row), may_touch_data(row));
+    }
+    printf("\n");
+    return true;
+}
+
 int main(void)
 {
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -62,5 +101,5 @@ int main(void)
     printf("\n};\nstatic const uint8_t index_sizes[INDEX_ROWS] = {");
     for (unsigned i = 0; i < COUNT; i++) printf("%s%zu,", i % 16 ? " " : "\n    ", strlen(names[i]));
     printf("\n};\n");
-    return 0;
+    return !print_rights();
 }

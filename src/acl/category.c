@@ -1,5 +1,8 @@
 #include "acl/category.h"
 
+#include "redis/command_index.h" // made by tools/command_index.c
+#include "redis/name_hash.h"
+
 #define IN(category) (1u << SK_CATEGORY_##category)
 
 static const char *const names[SK_CATEGORIES] = {
@@ -9,14 +12,12 @@ static const char *const names[SK_CATEGORIES] = {
     "@lock",     "@status", "@timeseries",  "@ledger",
 };
 
-#define FAMILY(name_, categories_) {.family = name_, .categories = categories_},
-#define RIGHTS(name_, categories_) {.command = name_, .categories = categories_},
+// What rights.def says of each command, in an open-addressed table.
 static const struct {
-    const char *family, *command;
-    uint32_t categories;
-} lines[] = {
-#include "acl/rights.def"
-};
+    uint32_t name_hash; // 0: the place is free
+    unsigned categories : SK_CATEGORIES;
+    unsigned may_touch_data : 1;
+} listed[INDEX_RIGHTS_SIZE] = {INDEX_RIGHTS};
 
 const char *sk_category_name(enum sk_category category)
 {
@@ -31,21 +32,13 @@ uint32_t sk_category_bit(sk_slice name)
     return 0;
 }
 
-// The flags READ and WRITE also say how a command travels, so some commands have them that touch no data.
-static bool touches_data(const sk_command *row)
-{
-    return !(row->flags & (SK_COMMAND_PUBLISH | SK_COMMAND_PARENT)) && strcmp(row->family, "scripting") != 0 &&
-           !strstr(row->name, "|help") && strcmp(row->name, "memory|doctor") != 0;
-}
-
 uint32_t sk_categories_of(const sk_command *row)
 {
-    uint32_t found = 0;
-    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
-        if (lines[i].family ? !strcmp(lines[i].family, row->family) : !strcmp(lines[i].command, row->name))
-            found = lines[i].categories;
-    }
-    bool is_data = touches_data(row) && !(found & IN(ADMIN)); // +@write must not let anybody give a device a login
+    uint32_t hash = sk_name_hash_whole(row->name), at = hash % INDEX_RIGHTS_SIZE;
+    while (listed[at].name_hash && listed[at].name_hash != hash) at = (at + 1) % INDEX_RIGHTS_SIZE;
+    uint32_t found = listed[at].categories;
+    bool touches_data = listed[at].may_touch_data && !(row->flags & (SK_COMMAND_PUBLISH | SK_COMMAND_PARENT));
+    bool is_data = touches_data && !(found & IN(ADMIN)); // +@write must not let anybody give a device a login
     if ((row->flags & SK_COMMAND_READ) && is_data) found |= IN(READ);
     if ((row->flags & SK_COMMAND_WRITE) && is_data) found |= IN(WRITE);
     if (row->flags & SK_COMMAND_ADMIN) found |= IN(ADMIN) | IN(DANGEROUS);

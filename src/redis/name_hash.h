@@ -29,4 +29,12 @@ static inline uint32_t sk_name_slot(uint64_t hash)
     return (uint32_t)(hash * 0x9e3779b97f4a7c15u >> 48);
 }
 
+// FNV-1a of all of a row's name. Never 0.
+static inline uint32_t sk_name_hash_whole(const char *name)
+{
+    uint32_t hash = 0x811c9dc5;
+    for (; *name; name++) hash = (hash ^ (uint8_t)*name) * 0x01000193;
+    return hash | 1u << 31;
+}
+
 #endif
