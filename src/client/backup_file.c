@@ -25,7 +25,7 @@ static bool read_served(int socket, uint64_t offset, size_t size, sk_buffer *out
     sk_backup_request request = {offset, size};
     uint64_t got = 0;
     if (send(socket, &request, sizeof request, MSG_NOSIGNAL) != sizeof request || !receive(socket, &got, sizeof got) ||
-        got > size || (got && !receive(socket, sk_buffer_reserve(out, size), (size_t)got)))
+        got > size || (got && !receive(socket, sk_buffer_reserve(out, (size_t)got), (size_t)got)))
         return false;
     out->size += (size_t)got;
     return true;
@@ -120,6 +120,15 @@ const char *sk_backup_file_init_served(sk_backup_file *file, int socket)
 {
     *file = (sk_backup_file){.source.read = read_backup, .descriptor = socket, .is_served = true};
     return take_authority(file);
+}
+
+const char *sk_backup_file_read_endings(sk_backup_file *file, sk_buffer *set, bool *are_known)
+{
+    if (!read_served(file->descriptor, SK_BACKUP_ENDINGS_OFFSET, SIZE_MAX, set) || !set->size)
+        return "its ended logins cannot be read";
+    *are_known = set->data[0];
+    sk_buffer_consume(set, 1);
+    return NULL;
 }
 
 const char *sk_backup_file_unlock(sk_backup_file *file, sk_slice passphrase)

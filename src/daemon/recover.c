@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/numbers.h"
 #include "client/backup_file.h"
 #include "client/key_file.h"
 #include "client/passphrase.h"
@@ -26,6 +27,7 @@
 #include "node/backup/restore.h"
 #include "node/backup/salvage.h"
 #include "server/command/command.h"
+#include "server/login_list.h"
 #include "server/node.h"
 #include "server/restored_orders.h"
 #include "store/history_format.h"
@@ -51,15 +53,38 @@ typedef struct recovery {
     char own_backup[64]; // a recovery's, in the directory; empty for a restore
     bool keeps_authority;
     sk_buffer text; // for standard output
+    struct {
+        bool are_known;
+        sk_buffer set, report;
+    } endings; // the logins that have ended since the backup
 } recovery;
 
 #define FAIL(status, format, ...) (fprintf(stderr, "skeind: " format "\n", __VA_ARGS__), (status))
 
+static void amend_space(sk_restore *restore, sk_machine *machine)
+{
+    recovery *job = SK_CONTAINER(restore, recovery, restore);
+    if (restore->disk && sk_keyspace_of(machine))
+        sk_login_list_end_devices(SK_CONTAINER(machine, sk_keyspace, machine), sk_buffer_slice(&job->endings.set),
+                                  &job->endings.report);
+    sk_restore_hold_orders(restore, machine);
+}
+
+// A fresh card's clock may be far behind, so certificates end no earlier than the backup was made.
+static bool amend_users(sk_restore *restore, sk_user_table *users, unsigned level)
+{
+    recovery *job = SK_CONTAINER(restore, recovery, restore);
+    uint64_t now_ms = level < SK_LEVEL_6 ? 0 : sk_max(sk_clock_wall_us() / 1000, restore->taken_ms);
+    if (restore->disk) sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
+    return job->endings.report.size > 0;
+}
+
 static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
 {
     *job = (recovery){.options = options, .log = log, .restore = {.only = options->space, .mark = sk_random_u64() | 1}};
-    job->restore.amend = sk_restore_hold_orders;
     job->restore.is_brief = options->for_setup && options->verb == SK_VERB_RESTORE;
+    job->restore.amend = amend_space;
+    job->restore.amend_users = amend_users;
     job->restore.is_rehearsal = options->rehearse;
     sk_random_bytes(job->restore.cluster.bytes, SK_CLUSTER_ID_SIZE);
     snprintf(job->old_files, sizeof job->old_files, "lost/cluster-%" PRIu64, sk_clock_wall_us() / 1000);
@@ -78,6 +103,8 @@ static int end(recovery *job, int status)
     if (job->options->for_setup) print_facts(job);
     if (job->text.size) fwrite(job->text.data, 1, job->text.size, stdout);
     sk_buffer_deinit(&job->text);
+    sk_buffer_deinit(&job->endings.set);
+    sk_buffer_deinit(&job->endings.report);
     if (job->restore.file) close(job->file.descriptor);
     sk_backup_file_deinit(&job->file);
     if (!job->locked) return status;
@@ -206,6 +233,7 @@ static int decrypt_backup(recovery *job, const char *path)
 static int open_served(recovery *job, const char *name)
 {
     const char *why = sk_backup_file_init_served(&job->file, STDIN_FILENO);
+    if (!why) why = sk_backup_file_read_endings(&job->file, &job->endings.set, &job->endings.are_known);
     job->restore.file = &job->file.source;
     return why ? FAIL(SK_EXIT_FAILED, "%s: %s", name, why) : 0;
 }
@@ -371,6 +399,20 @@ static int check_site_is_gone(const sk_member_table *members)
     return 0;
 }
 
+static void tell_of_logins(recovery *job)
+{
+    if (job->endings.report.size)
+        sk_buffer_append_text(
+            &job->text, "These logins have ended since the backup, and stay ended (--revive-logins keeps them):\n");
+    else if (job->endings.are_known) sk_buffer_append_text(&job->text, "No login has ended since the backup.\n");
+    sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));
+    if (!job->endings.are_known)
+        sk_buffer_append_text(&job->text,
+                              "No whole list of ended logins was found beside the backup, or none was wanted.\n"
+                              "Revoked certificates, old passwords, and removed devices and users are VALID AGAIN.\n"
+                              "Repeat those changes first: skein device revoke, skein user remove.\n");
+}
+
 // No backup knows what came after it.
 static void tell_what_is_undone(recovery *job)
 {
@@ -378,10 +420,9 @@ static void tell_what_is_undone(recovery *job)
         &job->text,
         job->options->rehearse
             ? "This is a rehearsal, so it has no connectors: no virtual IP, messages, uplinks, Modbus or backups.\n"
-            : "What changed after the backup's time is undone. Revoked certificates, old passwords, and removed "
-              "devices\n"
-              "and users are VALID AGAIN. Newer devices, certificates, rules and readings are missing.\n"
-              "Repeat those changes, the revocations first: skein device revoke.\n");
+            : "What changed after the backup's time is undone. Newer devices, logins, rules and readings are "
+              "missing.\n");
+    tell_of_logins(job);
 }
 
 int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
@@ -466,6 +507,7 @@ int sk_run_recover(const sk_options *options, sk_log_sink *log)
     recovery job;
     begin(&job, options, log);
     snprintf(job.own_backup, sizeof job.own_backup, "%s.backup", job.old_files);
+    job.restore.is_same_machine = true;
     int status = open_directory(&job);
     bool resumes = !status && sk_restore_is_unfinished(&job.disk.disk);
     if (resumes && !read_marker(&job))

@@ -88,7 +88,7 @@ static int run_in_skeind(const sk_arguments *arguments)
     const char *argv[4 + 2 * SK_FLAGS_MAX] = {skeind, verb->name}, **at = argv + 2;
     if (restore) *at++ = arguments->list[0];
     for (size_t i = 0; i < verb->flag_count; i++) {
-        if (sk_text_is_among(sk_slice_text(verb->flags[i].name), "--credentials --as")) continue;
+        if (sk_text_is_among(sk_slice_text(verb->flags[i].name), "--credentials --as --revive-logins")) continue;
         if (arguments->values[i]) *at++ = verb->flags[i].name;
         if (arguments->values[i] && verb->flags[i].value) *at++ = arguments->values[i];
     }
@@ -128,6 +128,7 @@ static const sk_flag restore_flags[] = {
     {"--credentials", NULL, "FILE", "for SFTP or S3, as for the connector backup"},
     {"--rehearse", NULL, NULL, "leave out all connectors, so that it can run beside the site"},
     {"--if-gone", NULL, NULL, "refuse while a machine of the backup's site answers, unless it is a rehearsal"},
+    {"--revive-logins", NULL, NULL, "keep the backup's logins that have ended since, as after a removal by mistake"},
     {"--as", NULL, "USER", "for root: read the backup as root, and write DIR as this user"},
     {"--check", NULL, NULL, "only load the backup and show what it holds"},
     {"--force", NULL, NULL, "if DIR holds a node, move its files to DIR/lost"},

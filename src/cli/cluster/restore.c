@@ -16,6 +16,7 @@
 #include "base/glob.h"
 #include "base/words.h"
 #include "client/passphrase.h"
+#include "connectors/backup/endings.h"
 #include "connectors/backup/settings.h"
 #include "connectors/backup/stored.h"
 #include "connectors/runner/definition.h"
@@ -28,6 +29,7 @@ typedef struct store_restore {
     sk_store store;
     char name[NAME_MAX + 1]; // of the backup; empty until it is known
     sk_stored_backup backup;
+    sk_buffer endings; // as they are served
 } store_restore;
 
 bool sk_restore_needs_store(const sk_arguments *arguments)
@@ -82,6 +84,25 @@ static bool choose_newest(store_restore *job)
     return found;
 }
 
+static bool find_endings(store_restore *job, const sk_arguments *arguments)
+{
+    sk_archive archive = job->backup.archive;
+    sk_backup_name name = {0};
+    sk_found_endings found = {0};
+    memcpy(archive.salt, job->backup.head.salt, sizeof archive.salt);
+    (void)sk_backup_name_split(sk_slice_text(job->name), &name);
+    bool is_wanted = job->backup.head.size && !sk_cli_value(arguments, "--revive-logins"); // single files have none
+    bool good = !is_wanted || sk_endings_find(&archive, (uint64_t)name.time_s, &found);
+    if (found.unread.size)
+        (void)fprintf(stderr, "These lists of ended logins cannot be read, or have another passphrase:\n%.*s",
+                      (int)found.unread.size, (const char *)found.unread.data);
+    sk_buffer_append_byte(&job->endings, found.has_own && !found.unread.size);
+    sk_buffer_append_slice(&job->endings, sk_buffer_slice(&found.set));
+    sk_buffer_deinit(&found.set);
+    sk_buffer_deinit(&found.unread);
+    return good;
+}
+
 static int open_backup(store_restore *job, const sk_arguments *arguments)
 {
     const char *path = sk_cli_value(arguments, "--passphrase-file"),
@@ -92,7 +113,8 @@ static int open_backup(store_restore *job, const sk_arguments *arguments)
     const char *why = path ? sk_passphrase_read(path, &passphrase) : NULL;
     if (why) sk_store_fail(&job->store, false, "%s: %s", path, why);
     bool good = !why && (*job->name || choose_newest(job)) &&
-                sk_stored_backup_init(&job->backup, &job->store, job->name, sk_buffer_slice(&passphrase));
+                sk_stored_backup_init(&job->backup, &job->store, job->name, sk_buffer_slice(&passphrase)) &&
+                find_endings(job, arguments);
     sk_buffer_deinit(&passphrase);
     return good ? 0 : complain(job, job->store.why);
 }
@@ -113,7 +135,9 @@ static void serve(store_restore *job, int socket)
     sk_ns told_at = sk_client_now();
     for (sk_backup_request request; recv(socket, &request, sizeof request, MSG_WAITALL) == sizeof request;) {
         sk_buffer_clear(&bytes);
-        if (!job->backup.source.read(&job->backup.source, request.offset, (size_t)request.size, &bytes)) {
+        if (request.offset == SK_BACKUP_ENDINGS_OFFSET) {
+            sk_buffer_set(&bytes, sk_buffer_slice(&job->endings));
+        } else if (!job->backup.source.read(&job->backup.source, request.offset, (size_t)request.size, &bytes)) {
             complain(job, job->store.why);
             break;
         }
@@ -163,6 +187,7 @@ int sk_restore_from_store(const sk_arguments *arguments, const char **argv)
     (void)signal(SIGPIPE, SIG_IGN);
     int code = open_backup(&job, arguments);
     if (!code) code = run_skeind(&job, argv, user);
+    sk_buffer_deinit(&job.endings);
     sk_stored_backup_deinit(&job.backup);
     sk_store_hang_up(&job.store);
     sk_connector_deinit(&job.connector);

@@ -1,9 +1,10 @@
 // The connector `backup`. The store itself says when the last one was made, so nothing is written to the cluster, and
 // what counts is what could really be restored.
-#include <poll.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/numbers.h"
+#include "connectors/backup/endings.h"
 #include "connectors/backup/save.h"
 #include "connectors/backup/settings.h"
 #include "kit/duration.h"
@@ -15,6 +16,7 @@ enum { CLOCKS_APART_S = 300, PAUSE_S_MIN = 2, PAUSE_S_MAX = 600, SAVE_PAUSE_S_MI
 typedef struct schedule {
     sk_store store;
     sk_saver saver;
+    sk_endings endings;
     int64_t every_s;
     unsigned long keep; // 0: all
     bool is_pruned;     // since the last backup
@@ -60,6 +62,7 @@ static void close_schedule(sk_connector *connector)
     schedule *job = connector->state;
     sk_store_hang_up(&job->store);
     sk_saver_deinit(&job->saver);
+    sk_endings_deinit(&job->endings);
 }
 
 // ---- One round ----
@@ -95,6 +98,7 @@ static int64_t go_round(sk_connector *connector)
     sk_archive *archive = &saver->archive;
     job->store.persists = false;
     if (!sk_saver_look(saver)) return -1;
+    bool has_endings = !saver->is_incremental || sk_endings_save(&job->endings, archive); // a failure stops no backup
     job->store.persists = true;
     sk_backup_name next = {sk_archive_next_number(archive), time(NULL)};
     int64_t age_s = saver->is_whole && !saver->is_outdated ? age_of(&archive->backups[archive->count - 1]) : -1;
@@ -116,12 +120,23 @@ static int64_t go_round(sk_connector *connector)
         expect_next(connector, 0);
     }
     job->is_pruned = job->is_pruned || !job->keep || sk_archive_prune(archive, job->keep);
+    if (job->is_pruned && !has_endings && !sk_endings_save(&job->endings, archive)) return -1;
     return !job->is_pruned ? -1 : age_s >= 0 && age_s < job->every_s ? job->every_s - age_s : 1;
 }
 
 static int64_t least(int64_t a, int64_t b)
 {
     return a < b ? a : b;
+}
+
+// If an ended login cannot be noted, the next round begins at once, and reports that. One that has failed keeps its pause.
+static void rest(sk_connector *connector, int64_t seconds)
+{
+    schedule *job = connector->state;
+    sk_ns until = sk_client_now() + (sk_ns)seconds * SK_S;
+    job->store.persists = false;
+    if (!sk_endings_watch(&job->endings, until) && sk_connector_is_failing(connector))
+        sk_client_sleep(sk_minus(until, sk_client_now()));
 }
 
 // It looks every hour, to notice a store that has gone or been emptied before the next backup is due. A save costs the
@@ -146,7 +161,7 @@ static void run(sk_connector *connector)
             if (job->save_failed) save_pause_s = least(4 * save_pause_s, LOOK_S);
             else pause_s = least(2 * pause_s, PAUSE_S_MAX);
         }
-        poll(NULL, 0, (int)least(least(wait_s, job->every_s), LOOK_S) * 1000);
+        rest(connector, least(least(wait_s, job->every_s), LOOK_S));
     }
 }
 

@@ -4,6 +4,7 @@
 #include "node/backup/restored_history.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/engine/snapshot_job.h"
+#include "node/users/users.h"
 #include "redis/keyspace/feed.h"
 #include "redis/keyspace/image.h"
 
@@ -16,6 +17,7 @@ typedef struct restore_job {
     sk_catalogue catalogue;
     sk_buffer first; // the CLUSTER record
     sk_slice users;  // as the file `spaces` has them
+    sk_buffer amended_users;
     uint64_t id_min; // of the next space
     bool found_only;
 } restore_job;
@@ -77,6 +79,8 @@ static int read_cluster(restore_job *job)
     if (job->catalogue.level > SK_LEVEL_FIRST) job->identity.level = job->catalogue.level;
     job->identity.founders[0].id = order->node;
     renew_members(&job->catalogue, &members, &job->identity);
+    job->catalogue.members.list[0].nonce = // see sk_machine_tag
+        order->is_same_machine ? sk_member_table_find(&members, order->node)->nonce : order->mark;
     return sk_backup_next(&job->reader) ? 0 : SK_ECORRUPT;
 }
 
@@ -94,6 +98,23 @@ static int write_cluster(restore_job *job)
     }
     sk_catalogue_cache_deinit(&cache);
     return error ? error : sk_identity_found(disk, &job->identity);
+}
+
+// The file `spaces` and the system space each have the users, and either may be the newer.
+static void amend_users(restore_job *job, sk_machine *system)
+{
+    sk_slice newest = {0};
+    sk_catalogue_machine_find(system, sk_slice_text(SK_USERS_KEY), &newest);
+    if (sk_user_table_version(job->users) > sk_user_table_version(newest)) newest = job->users;
+    sk_user_table table;
+    sk_user_table_init(&table);
+    if (!sk_user_table_read(&table, newest) && job->order->amend_users(job->order, &table, job->catalogue.level)) {
+        table.version++;
+        sk_user_table_write(&table, &job->amended_users);
+        job->users = sk_buffer_slice(&job->amended_users);
+        sk_catalogue_machine_put(system, sk_slice_text(SK_USERS_KEY), job->users);
+    }
+    sk_user_table_deinit(&table);
 }
 
 // ---- A space ----
@@ -227,6 +248,7 @@ static int restore_space(restore_job *job, restored_space *space)
     error = load_image(job, space);
     if (!error && system) sk_catalogue_machine_set(machine, &job->catalogue);
     if (!error && system && order->is_rehearsal) sk_catalogue_machine_remove_connectors(machine);
+    if (!error && system && order->amend_users) amend_users(job, machine);
     if (!error && !system && order->amend) order->amend(order, machine);
     if (!error && !system) skip_feed(job, machine);
     if (!error && order->disk && space->info.position) error = write_snapshot(job, space);
@@ -252,6 +274,7 @@ int sk_restore_run(sk_restore *restore)
     if (!error && restore->disk) error = write_cluster(&job);
     sk_catalogue_deinit(&job.catalogue);
     sk_buffer_deinit(&job.first);
+    sk_buffer_deinit(&job.amended_users);
     sk_backup_reader_deinit(&job.reader);
     return error;
 }

@@ -7,6 +7,7 @@
 #ifndef SK_NODE_BACKUP_RESTORE_H
 #define SK_NODE_BACKUP_RESTORE_H
 
+#include "acl/user.h"
 #include "node/members/table.h"
 #include "protocol/machine.h"
 #include "store/identity.h"
@@ -24,6 +25,9 @@ typedef struct sk_restore {
     bool is_rehearsal;     // it gets no connectors, so it takes nothing from a site that still runs
     // May change each space but the system's, once it is loaded. May be NULL.
     void (*amend)(struct sk_restore *restore, sk_machine *machine);
+    // May change the users of a backup of that level, and says whether it has. May be NULL.
+    bool (*amend_users)(struct sk_restore *restore, sk_user_table *users, unsigned level);
+    bool is_same_machine; // as the one that had the backup's node, so its saved login goes on
 
     // What the backup says of itself.
     sk_cluster_id old_cluster;

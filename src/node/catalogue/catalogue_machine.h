@@ -19,5 +19,6 @@ const sk_catalogue *sk_catalogue_machine_get(const sk_machine *machine, uint64_t
 bool sk_catalogue_machine_find(const sk_machine *machine, sk_slice key, sk_slice *value);
 // Replaces the catalogue, in a machine that is no replica yet.
 void sk_catalogue_machine_set(sk_machine *machine, const sk_catalogue *catalogue);
+void sk_catalogue_machine_put(sk_machine *machine, sk_slice key, sk_slice value); // likewise, any value
 
 #endif

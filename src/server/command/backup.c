@@ -9,6 +9,7 @@
 #include "node/client/wait.h"
 #include "redis/commit/decisions.h"
 #include "resp/number.h"
+#include "server/login_list.h"
 
 static const sk_ns reader_patience = 60 * SK_S;
 
@@ -132,6 +133,40 @@ static bool lacks_data(sk_node_call *call, sk_backup_choice choice)
         return true;
     }
     return false;
+}
+
+// It changes whenever a login may have. The registry's own hash also changes with each report of a device, so that is
+// only for a node that is not told of changes.
+static uint64_t stamp_of_logins(const sk_node *node)
+{
+    const sk_broker *broker = &node->broker;
+    const uint64_t parts[] = {node->users.table.version, broker->attachment.id,
+                              broker->attachment.id ? node->devices.changes
+                                                    : broker->keyspace->metadata.content[SK_TABLE_DEVICES],
+                              sk_device_row_count(broker->keyspace, SK_DEVICE_ROWS(INVITATION))};
+    return sk_hash64(0, parts, sizeof parts) >> 1 | 1;
+}
+
+// BACKUP LOGINS stamp
+void sk_node_run_backup_logins(sk_node_call *call)
+{
+    sk_node *node = call->node;
+    int64_t stamp;
+    if (refuses_as_witness(call) || lacks_data(call, (sk_backup_choice){.only = sk_slice_text("default")})) return;
+    if (!sk_number_parse(call->argv[2], &stamp)) {
+        sk_reply_error(&call->reply, SK_ERR_NOT_INTEGER);
+    } else if ((uint64_t)stamp == stamp_of_logins(node)) {
+        sk_reply_null(&call->reply);
+    } else {
+        sk_buffer ids = {0};
+        sk_login_list(&node->users.table, node->broker.keyspace, &ids);
+        sk_reply_map(&call->reply, 4);
+        sk_pair_integer(&call->reply, "stamp", stamp_of_logins(node));
+        sk_pair_integer(&call->reply, "users", node->users.table.version);
+        sk_pair_integer(&call->reply, "position", node->broker.home->applied);
+        sk_pair_bytes(&call->reply, "ids", sk_buffer_slice(&ids));
+        sk_buffer_deinit(&ids);
+    }
 }
 
 static void reply_piece(sk_node *node, sk_reply *reply, const sk_buffer *piece, bool more)

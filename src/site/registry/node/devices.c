@@ -87,6 +87,7 @@ static void on_record(void *owner, const sk_mqtt_record *record)
         sk_visits_hear(owner, record->name, record->bytes);
         return;
     }
+    ((sk_devices *)owner)->changes++;
     sk_device_check_login(owner, record->name);
     sk_visits_forget_removed(owner, record->name);
     sk_presence_changed(owner, record->name);

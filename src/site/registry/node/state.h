@@ -40,6 +40,7 @@ typedef struct sk_devices {
     bool adopts;                              // whether topics outside $skein/ mattered then
 
     uint64_t logins, refusals, revocations, notices; // since the start
+    uint64_t changes;                                // of devices, that it was told of while attached
 } sk_devices;
 
 static inline bool sk_devices_exist(const sk_devices *devices)

@@ -1,0 +1,26 @@
+// The file that says which logins have ended (endings.h).
+//
+//   magic 8, salt 16, time u64, a random u64; then encrypted, by a key that depends on all of those:
+//   the users' version and the default space's position as varints, and the sets `live` and `ended`, sized
+#ifndef SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
+#define SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
+
+#include "connectors/backup/manifest.h"
+#include "wire/login_set.h"
+
+enum { SK_ENDINGS_FILE_SIZE_MAX = 3 * SK_LOGIN_SET_SIZE_MAX };
+
+// Invariant: no login is in both sets.
+typedef struct sk_endings_file {
+    uint8_t salt[SK_BACKUP_SALT_SIZE]; // of the site's backups
+    uint64_t time_s, nonce;
+    uint64_t users_version, position; // of the state that had `live`
+    sk_buffer live, ended;
+} sk_endings_file;
+
+void sk_endings_file_write(const sk_endings_file *file, const sk_secret *key, sk_buffer *out);
+// `file` must be zeroed. False: it is damaged or has another key, and at most its salt, time and nonce are set.
+bool sk_endings_file_read(sk_endings_file *file, const sk_secret *key, sk_slice bytes);
+void sk_endings_file_deinit(sk_endings_file *file); // zeroes it
+
+#endif
