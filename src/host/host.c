@@ -122,6 +122,16 @@ static uint64_t face_seal_authority(sk_node_host *interface, const uint8_t *publ
     return sk_security_seal_authority(&host_of(interface)->security, public_key, box);
 }
 
+static bool face_trust(sk_node_host *interface, sk_slice authorities, sk_buffer *why)
+{
+    return sk_renewal_trust(&host_of(interface)->renewal, authorities, why);
+}
+
+static void face_renew(sk_node_host *interface)
+{
+    sk_renewal_hurry(&host_of(interface)->renewal);
+}
+
 static void face_client_output(sk_node_host *interface, void *handle, sk_buffer *out)
 {
     ((sk_handle *)handle)->ops->output(handle, out);
@@ -206,6 +216,8 @@ static const sk_node_host_ops host_ops = {
     .tls_facts = face_tls_facts,
     .certify = face_certify,
     .seal_authority = face_seal_authority,
+    .trust = face_trust,
+    .renew = face_renew,
     .client_output = face_client_output,
     .client_close = face_client_close,
     .client_resume = face_client_resume,

@@ -96,7 +96,7 @@ static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
     if (strcmp(own->name, name) != 0 || now >= own->not_after) return false; // another's work, or a clock to doubt
     if (renewal->renewed_at && sk_clock_boot() < renewal->renewed_at + renewal_pause) return false;
     list_missing(renewal->security, hosts);
-    bool due = hosts->size || sk_pki_is_aging(own, now) || now < own->not_before ||
+    bool due = renewal->hurries || hosts->size || sk_pki_is_aging(own, now) || now < own->not_before ||
                life > (int64_t)SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S;
     sk_pki_list_hosts(renewal->security->config.tls_dir, hosts);
     sk_buffer_append_byte(hosts, 0);
@@ -119,10 +119,11 @@ static void install(sk_renewal *renewal, sk_slice certificate)
 {
     sk_security *security = renewal->security;
     sk_tls_problem problem;
-    if (!sk_pki_take_certificate(security->config.tls_dir, security->self, certificate, &problem)) {
+    if (!sk_pki_take_certificate(security->config.tls_dir, security->self, certificate, renewal->hurries, &problem)) {
         say_failed(security, &problem);
         return;
     }
+    renewal->hurries = false;
     renewal->renewed_at = sk_clock_boot();
     sk_log(security->sink, SK_LOG_INFO, "msg=\"certificate renewed\"");
     renewal->ops->reload(renewal);
@@ -225,4 +226,27 @@ void sk_renewal_receive(sk_renewal *renewal, sk_node_id peer, sk_slice payload)
     case ANSWER: on_answer(renewal, sk_read_bytes(&reader, sk_reader_left(&reader))); break;
     default: break;
     }
+}
+
+// ---- Replacing the authority ----
+
+bool sk_renewal_trust(sk_renewal *renewal, sk_slice authorities, sk_buffer *why)
+{
+    sk_tls_problem problem;
+    if (!sk_pki_take_authorities(renewal->security->config.tls_dir, authorities, &problem)) {
+        sk_buffer_append_text(why, problem.text);
+        return false;
+    }
+    renewal->hurries = false;
+    renewal->ops->reload(renewal);
+    if (renewal->security->reload_failed) sk_buffer_append_text(why, "its certificates cannot be loaded: see its log");
+    return !renewal->security->reload_failed;
+}
+
+void sk_renewal_hurry(sk_renewal *renewal)
+{
+    char path[SK_TLS_PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/" SK_TLS_NODE_CERT, renewal->security->config.tls_dir);
+    renewal->hurries = !sk_pki_is_from_newest(renewal->security->config.tls_dir, path);
+    renewal->ops->reload(renewal); // a look follows, from the loop
 }

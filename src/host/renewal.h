@@ -28,11 +28,16 @@ struct sk_renewal {
     const sk_renewal_ops *ops;
     sk_security *security;
     sk_ns renewed_at; // 0: not since the start
+    bool hurries;     // its certificate is due until it is from the newest authority
 };
 
 // At the start, after a reload, every hour, and when the node is reached at a new address.
 void sk_renewal_look(sk_renewal *renewal);
 void sk_renewal_link_up(sk_renewal *renewal, sk_node_id peer);
 void sk_renewal_receive(sk_renewal *renewal, sk_node_id peer, sk_slice payload);
+
+// The two steps by which `skein ca replace` moves a node to another authority. They give the node no input.
+bool sk_renewal_trust(sk_renewal *renewal, sk_slice authorities, sk_buffer *why);
+void sk_renewal_hurry(sk_renewal *renewal);
 
 #endif

@@ -64,8 +64,10 @@ static bool load_into(const sk_security *security, const sk_port_config *port, b
 
 static bool load(sk_security *security, sk_tls_problem *problem)
 {
+    sk_certificate before = security->tls ? security->tls->authority : (sk_certificate){0};
     if (!load_into(security, NULL, security->config.tls_1_2, &security->tls, problem)) return false;
     const sk_tls *tls = security->tls;
+    if (strcmp(before.fingerprint, tls->authority.fingerprint) != 0) security->authority_since = sk_clock_boot();
     sk_security_find_key(security);
     int64_t now = (int64_t)(sk_clock_wall_us() / 1000000);
     sk_log(security->sink, SK_LOG_INFO, "msg=\"certificates loaded\" certificate=%s authority=%s days_left=%" PRId64,
@@ -188,6 +190,7 @@ void sk_security_describe(const sk_security *security, sk_tls_facts *out)
                           .reload_failed = security->reload_failed,
                           .certificate_expires = tls->own.not_after,
                           .authority_expires = tls->authority.not_after,
+                          .authority_age = sk_clock_boot() - security->authority_since,
                           .authority = tls->authority.fingerprint};
 }
 

@@ -39,6 +39,7 @@ typedef struct sk_security {
     char reached_at[SK_HOST_NAME_MAX]; // the own address of the latest connection with another machine
     sk_buffer floating;                // addresses that it may come to have, each with a zero byte
     sk_ns noticed_at;                  // when a connection last called for a look
+    sk_ns authority_since;             // its certificate has been from the present authority
     uv_timer_t review, look;
     void (*on_look)(struct sk_security *security); // for renewal.h; called from the loop
     sk_budget budgets[SK_PORT_COUNT];

@@ -89,6 +89,7 @@ extern const sk_verb sk_verb_undo;
 extern const sk_verb sk_verb_top;
 extern const sk_verb sk_verb_leader;
 extern const sk_verb sk_verb_playground;
+extern const sk_verb sk_verb_ca;
 extern const sk_verb sk_verb_pki;
 extern const sk_verb sk_verb_trust;
 extern const sk_verb sk_verb_get;

@@ -463,11 +463,14 @@ bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_proble
     return ok;
 }
 
-static bool may_follow(const sk_x509_list *trusted, X509 *present, X509 *next, sk_tls_problem *problem)
+static bool may_follow(const sk_x509_list *trusted, X509 *present, X509 *next, bool wants_newest,
+                       sk_tls_problem *problem)
 {
     X509 *issuer;
     for (int i = 0; (issuer = sk_x509_at(trusted, i)) && !has_signed(issuer, next);) i++;
     if (!issuer) return sk_tls_fail(problem, "the new one is from an authority that " SK_TLS_AUTHORITIES " lacks");
+    if (wants_newest)
+        return issuer == sk_x509_at(trusted, 0) || sk_tls_fail(problem, "the new one is from an old authority");
     int64_t now = time(NULL);
     return has_signed(issuer, present) ||
            now > sk_x509_describe(issuer).not_before + (int64_t)(1 + SPREAD_DAYS) * SK_TLS_DAY_S ||
@@ -476,7 +479,8 @@ static bool may_follow(const sk_x509_list *trusted, X509 *present, X509 *next, s
                                 "skein pki node does not wait");
 }
 
-bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, sk_tls_problem *problem)
+bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, bool wants_newest,
+                             sk_tls_problem *problem)
 {
     char path[PATH_MAX];
     EVP_PKEY *key = sk_x509_read_key(path_of(dir, SK_TLS_NODE_KEY, path), problem);
@@ -489,7 +493,7 @@ bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificat
     bool fits = facts.node == node && facts.not_before <= time(NULL) && time(NULL) < facts.not_after &&
                 sk_ssl.X509_check_private_key(next, key);
     bool ok = present && (fits || sk_tls_fail(problem, "the new one is not for this node, its key and this time")) &&
-              may_follow(trusted, sk_x509_at(present, 0), next, problem) &&
+              may_follow(trusted, sk_x509_at(present, 0), next, wants_newest, problem) &&
               write_text(dir, SK_TLS_NODE_CERT, certificate, 0644, problem);
     sk_ssl.X509_free(next);
     sk_ssl.BIO_free(bio);
@@ -519,7 +523,7 @@ bool sk_pki_extend(const char *dir, uint32_t node, sk_tls_problem *problem)
                               .days_back = (int)((now - own.not_before) / SK_TLS_DAY_S)};
     sk_pki_bundle bundle = {0};
     bool ok = sk_pki_own_public_key(dir, &bundle, problem) && sk_pki_sign(dir, &subject, &bundle, problem) &&
-              sk_pki_take_certificate(dir, node, sk_buffer_slice(&bundle.certificate), problem);
+              sk_pki_take_certificate(dir, node, sk_buffer_slice(&bundle.certificate), false, problem);
     sk_pki_bundle_deinit(&bundle);
     sk_buffer_deinit(&hosts);
     return ok;
@@ -575,4 +579,38 @@ bool sk_pki_take_key(const char *dir, sk_slice text, sk_tls_problem *problem)
     sk_ssl.BIO_free(bio);
     sk_x509_list_free(trusted);
     return ok;
+}
+
+bool sk_pki_take_authorities(const char *dir, sk_slice text, sk_tls_problem *problem)
+{
+    char path[PATH_MAX];
+    int rank = sk_pki_key_rank(dir, problem);
+    sk_x509_list *own = read_list(dir, SK_TLS_NODE_CERT, problem);
+    if (!own) return false;
+    BIO *bio = open_text(text);
+    sk_buffer list = {0};
+    bool ok = true, has_issuer = false;
+    for (X509 *one; ok && bio && (one = sk_ssl.PEM_read_bio_X509(bio, NULL, NULL, "")); sk_ssl.X509_free(one)) {
+        has_issuer |= has_signed(one, sk_x509_at(own, 0));
+        ok = put_certificate(one, &list, problem);
+    }
+    sk_ssl.ERR_clear_error();
+    ok = ok && (has_issuer || sk_tls_fail(problem, "none of these authorities has signed this node's certificate")) &&
+         write_file(dir, SK_TLS_AUTHORITIES, &list, 0644, problem);
+    // Else that file would keep a peer's new key out.
+    if (ok && rank > 0 && sk_pki_key_rank(dir, problem) < 0) unlink(path_of(dir, SK_TLS_AUTHORITY_KEY, path));
+    sk_buffer_deinit(&list);
+    sk_ssl.BIO_free(bio);
+    sk_x509_list_free(own);
+    return ok;
+}
+
+bool sk_pki_is_from_newest(const char *dir, const char *path)
+{
+    sk_tls_problem problem;
+    sk_x509_list *trusted = read_list(dir, SK_TLS_AUTHORITIES, &problem), *own = sk_x509_read(path, &problem);
+    bool is = trusted && own && has_signed(sk_x509_at(trusted, 0), sk_x509_at(own, 0));
+    sk_x509_list_free(trusted);
+    sk_x509_list_free(own);
+    return is;
 }

@@ -69,8 +69,10 @@ void sk_pki_bundle_deinit(sk_pki_bundle *bundle); // wipes the key
 
 bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem);
 // Replaces the node's certificate, if this one is for its number and key. One from another authority is taken only once
-// the operator has had a week to spread that, unless the present one is about to end.
-bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, sk_tls_problem *problem);
+// the operator has had a week to spread that, unless the present one is about to end. With `wants_newest`, only one of
+// the newest authority is taken, and at once.
+bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, bool wants_newest,
+                             sk_tls_problem *problem);
 // Gives the node's certificate, which has expired, another month. It keeps its first day, so it is valid whether or not
 // the clock is right, and is due for a proper renewal. False with an empty `problem`: it is no such certificate of ours.
 bool sk_pki_extend(const char *dir, uint32_t node, sk_tls_problem *problem);
@@ -81,5 +83,8 @@ bool sk_pki_import_authority(const char *dir, sk_slice authorities, sk_slice key
 // Stores the key of a trusted authority. False with an empty `problem`: the directory has as new a key, or one that is
 // not understood and so not ours to overwrite.
 bool sk_pki_take_key(const char *dir, sk_slice key, sk_tls_problem *problem);
+// Replaces the trusted authorities, unless the node's certificate needs another. An older one's key goes with it.
+bool sk_pki_take_authorities(const char *dir, sk_slice authorities, sk_tls_problem *problem);
+bool sk_pki_is_from_newest(const char *dir, const char *path); // whether its newest authority signed that certificate
 
 #endif

@@ -28,12 +28,12 @@ rule add warm 't > 100'; rule list; rule show warm; rule set warm --unknown 5m; 
 device add pump; device list; device show pump; device stats; device costs; device orders; device release; device discard
 device discover; device reading pump absent on -> 1; device export; device remove pump; undo --list
 board add Hall query t; board list; board show Hall; board remove Hall
-user add ann --viewer; user list; user show ann; user password ann; user remove ann
+user add ann --viewer; user list; user show ann; user password ann; user revoke ann; user remove ann
 connector kinds; connector add usb backup --to /absent --passphrase-file in.csv; connector list; connector show usb; connector remove usb
 service add job -- true; service list; service show job; service remove job; agent -> 64
 uplink rejected absent -> 1; bridge -> 64; float -> 64; modbus -> 64; playground kill -> 64; check -> 64
 site export; site init; backup saved; restore saved --check; recover -> 64; setup -> 64; export keys.rdb --match none; import keys.rdb
-trust key key; trust public key; pki init --dir authority; audit -> 64; ledger -> 64; bench --seconds 100ms --warm-up 0 -c 1 --keys 1
+trust key key; trust public key; pki init --dir authority; ca -> 64; audit -> 64; ledger -> 64; bench --seconds 100ms --warm-up 0 -c 1 --keys 1
 """
 # What comes before a flag of time, for the subcommands that would otherwise stop at something else first.
 BEFORE_TIMES = {"rule": "add x 't > 1'", "series": "query 1 --from 2024-03-14", "modbus": "probe {line} holding 0",

@@ -43,6 +43,7 @@ static const struct help_row {
     {&sk_verb_float, NULL, "vip"},
 
     {&sk_verb_user, "Decide who may do what", "acl password"},
+    {&sk_verb_ca, NULL, "authority"},
     {&sk_verb_pki, NULL, "cert tls"},
     {&sk_verb_audit, NULL, ""},
     {&sk_verb_ledger, NULL, ""},

@@ -15,6 +15,7 @@ typedef struct sk_tls_facts {
     bool issues;                                    // it had the authority's key at the last reload
     int64_t certificate_expires, authority_expires; // seconds since 1970
     const char *authority;                          // its fingerprint
+    sk_ns authority_age;                            // for how long this process has shown a certificate of that one
 } sk_tls_facts;
 
 typedef struct sk_node_host_ops {
@@ -33,6 +34,9 @@ typedef struct sk_node_host_ops {
     // Appends the authority and its key in a box (crypto/box.h), and returns a number that changes when they do.
     // 0: this machine has no key to give. May be NULL.
     uint64_t (*seal_authority)(sk_node_host *host, const uint8_t *public_key, sk_buffer *box);
+    // These two only with TLS. The authorities are PEM text, the newest first, and replace those that it trusts.
+    bool (*trust)(sk_node_host *host, sk_slice authorities, sk_buffer *why);
+    void (*renew)(sk_node_host *host); // begins to get a certificate from the newest, unless it has one
     // As sk_packer_open; the node closes it. NULL in a host without compression.
     sk_packer *(*open_packer)(sk_node_host *host, enum sk_codec codec, sk_buffer *why);
     // Cuts the link. `why` is static text.

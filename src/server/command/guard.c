@@ -80,10 +80,11 @@ void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_req
 
 // All admin commands are audited, except these: they change nothing, and tools repeat them.
 static const char *const unaudited[] = {
-    "acl|dryrun",    "acl|users",      "backup|next",    "backup|sync",       "client|list",     "client|no-evict",
-    "config|get",    "debug",          "latency|doctor", "latency|histogram", "latency|history", "latency|latest",
-    "module|list",   "mqtt|clients",   "scrub|status",   "service|list",      "slowlog|get",     "slowlog|len",
-    "node|refusals", "connector|list", "connector|sync", "node|costs",        "backup|logins",   NULL};
+    "acl|dryrun",      "acl|users",      "backup|next",   "backup|sync",    "client|list",
+    "client|no-evict", "config|get",     "debug",         "latency|doctor", "latency|histogram",
+    "latency|history", "latency|latest", "module|list",   "mqtt|clients",   "scrub|status",
+    "service|list",    "slowlog|get",    "slowlog|len",   "node|refusals",  "connector|list",
+    "connector|sync",  "node|costs",     "backup|logins", "node|lacking",   NULL};
 // Without arguments, these too.
 static const char *const showing[] = {"node|level", "node|profile", NULL};
 // Only these are recorded with their arguments.
