@@ -10,7 +10,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/numbers.h"
 #include "client/backup_file.h"
 #include "client/key_file.h"
 #include "client/passphrase.h"
@@ -74,7 +73,9 @@ static void amend_space(sk_restore *restore, sk_machine *machine)
 static bool amend_users(sk_restore *restore, sk_user_table *users, unsigned level)
 {
     recovery *job = SK_CONTAINER(restore, recovery, restore);
-    uint64_t now_ms = level < SK_LEVEL_6 ? 0 : sk_max(sk_clock_wall_us() / 1000, restore->taken_ms);
+    uint64_t now_ms = sk_clock_wall_us() / 1000;
+    if (now_ms < restore->taken_ms) now_ms = restore->taken_ms;
+    if (level < SK_LEVEL_6) now_ms = 0;
     if (restore->disk) sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
     return job->endings.report.size > 0;
 }

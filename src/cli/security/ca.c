@@ -33,6 +33,7 @@ static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--dir", NULL, "DIR", "the tls directory of the node on this machine (default " DIR_DEFAULT ")"},
     {"--now", NULL, NULL, "replace: end the old CA too; a client that lacks the new one cannot connect then"},
+    {"--names", NULL, "LIST", "replace: limit the new CA to these domains and networks (default: as the old one)"},
     SK_FLAG_JSON,
 };
 
@@ -152,7 +153,9 @@ static bool make_authority(ca_job *job)
 {
     if (job->files.config.certificate && !sk_login_saved(job->arguments, "SKEIN_CERT"))
         return FAIL(job, "your certificate would end on the way: use the saved login, or a password");
-    if (job->authority_count == 1) return sk_pki_add_authority(job->dir, NULL, &job->problem) && read_authorities(job);
+    const char *names = sk_cli_value(job->arguments, "--names");
+    if (job->authority_count == 1) return sk_pki_add_authority(job->dir, names, &job->problem) && read_authorities(job);
+    if (names) return FAIL(job, "the new CA is made already: go on without --names");
     return sk_pki_key_rank(job->dir, &job->problem) == 0 ||
            FAIL(job, "this machine lacks the new CA's key: go on where you began");
 }

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include "acl/rules.h"
 #include "base/alloc.h"
-#include "base/numbers.h"
 #include "node/access/spread.h"
 #include "node/client/credential.h"
 #include "node/client/rights.h"
@@ -135,7 +134,7 @@ static bool compute(user_change *change, sk_buffer *out, bool *closes)
     change->version = ++table.version;
     change->edit.table = &table;
     sk_node_host *host = users->env->host;
-    if (users->env->level >= SK_LEVEL_6) change->edit.now_ms = sk_max(host->ops->wall_us(host) / 1000, 1);
+    if (users->env->level >= SK_LEVEL_6) change->edit.now_ms = host->ops->wall_us(host) / 1000 + 1;
     sk_request_read read;
     sk_request_read_begin(&read, sk_buffer_slice(&change->arguments));
     bool good = apply_arguments(change, read.request.argc, read.argv);

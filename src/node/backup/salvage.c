@@ -31,7 +31,12 @@ static void keep_users(sk_space *system)
     sk_slice logged = {0};
     sk_catalogue_machine_find(system->machine, sk_slice_text(SK_USERS_KEY), &logged);
     if (!users->table.version || users->table.version < sk_user_table_version(logged)) return;
-    sk_catalogue_machine_put(system->machine, sk_slice_text(SK_USERS_KEY), sk_buffer_slice(&users->bytes));
+    sk_slice argv[] = {sk_slice_text("SET"), sk_slice_text(SK_USERS_KEY), sk_buffer_slice(&users->bytes)};
+    sk_buffer command = {0};
+    sk_command_encode(&command, 3, argv);
+    sk_command_context context = {.clock_ms = system->clock.applied_ms, .resp = 2};
+    system->machine->ops->apply(system->machine, &context, sk_buffer_slice(&command), &system->reply);
+    sk_buffer_deinit(&command);
 }
 
 // Only the replica can read this log, and it hands out what has a commit certificate.

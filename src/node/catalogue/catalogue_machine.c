@@ -234,12 +234,7 @@ void sk_catalogue_machine_set(sk_machine *base, const sk_catalogue *catalogue)
 
 void sk_catalogue_machine_put(sk_machine *base, sk_slice key, sk_slice value)
 {
-    sk_buffer command = {0}, reply = {0};
-    sk_command_encode(&command, 3, (sk_slice[]){sk_slice_text("SET"), key, value});
-    sk_command_context context = {.clock_ms = sk_catalogue_machine_keyspace(base)->clock_ms, .resp = 2};
-    base->ops->apply(base, &context, sk_buffer_slice(&command), &reply);
-    sk_buffer_deinit(&command);
-    sk_buffer_deinit(&reply);
+    sk_keyspace_put(keyspace_of(own(base)), key, (sk_value){.bytes = value});
 }
 
 bool sk_catalogue_machine_find(const sk_machine *base, sk_slice key, sk_slice *out)

@@ -1,6 +1,7 @@
 // What `skein ca` asks of each node to replace the certificate authority.
 #include "server/command/family.h"
 
+#include "redis/arguments.h"
 #include "resp/number.h"
 #include "site/broker/node/connection.h"
 #include "site/registry/state/visit.h"

@@ -1,0 +1,103 @@
+# all: three nodes with TLS
+"""A login ends on every node and in every dialect, and its name does not bring it back."""
+import base64
+import re
+import shutil
+import subprocess
+
+from harness import SKEIND, check, expect, run, wait_for
+from logins import GuardedSite
+from secure import connect, until_closed, works
+
+NOT_AUTHORIZED = 0x87
+
+
+def by_password(site, name, password):
+    client = site.client(2)
+    client.call("AUTH", name, password)
+    return client
+
+
+def a_new_password(site):
+    password = site.skein("user", "add", "anna", "--admin")
+    program, certified = by_password(site, "anna", password), site.client(2, site.user("anna"))
+    phone = site.mqtt(2, "phone", login=("anna", password), will=("door", "open", 1, False, {}))
+    door = site.mqtt(2, "door", site.path("anna/client"))
+    door.subscribe("door")
+    page = connect(site.http_port(2))
+    page.sendall(b"GET /events HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic " + base64.b64encode(f"anna:{password}".encode()) + b"\r\n\r\n")
+    check(b" 200 " in page.recv(4096), "the dashboard is refused")
+
+    site.skein("user", "add", "anna", "--admin", "--replace")
+    site.skein("call", "ACL", "SETUSER", "anna", "resetpass", ">as in Redis")
+    check(works(program, "PING"), "a connection has ended without `disconnect`")
+
+    password = site.skein("user", "password", "anna")
+    expect(phone.reason(), NOT_AUTHORIZED)
+    until_closed(program.socket)
+    wait_for("the dashboard's stream ends", lambda: not page.recv(1 << 16))
+    site.mqtt(2, "phone", login=("anna", password)).publish("door", "shut")
+    expect(door.payloads(1), ["shut"])
+    check(works(certified, "PING"), "a new password has ended a certificate")
+    wait_for("three records", lambda: len(re.findall(r'event=logout user="anna".*its password has ended', site.audit(2))) == 3)
+
+    site.skein("user", "add", "anna", "--admin", "off", "--replace")
+    expect(door.reason(), NOT_AUTHORIZED)
+    until_closed(certified.socket)
+
+
+def a_reused_name(site):
+    old = site.user("ben")
+    site.skein("user", "remove", "anna")
+    site.skein("user", "add", "ben", "--admin")
+    check(site.admits(2, old), "a certificate that is older than its user is refused")
+    site.skein("user", "remove", "ben")
+    site.skein("user", "add", "ben", "--admin")
+    check(not site.admits(2, old), "the name has revived the certificate")
+    expect(site.mqtt(2, "ben", old).code, NOT_AUTHORIZED)
+    new = site.user("ben")
+    client = site.client(2, new)
+    client.call("PING")
+    site.skein("user", "revoke", "ben")
+    until_closed(client.socket)
+    check(not site.admits(2, new), "a revoked certificate logs in")
+    site.skein("user", "revoke", "admin")
+    expect(site.skein("call", "ACL", "WHOAMI"), "admin")
+
+
+def deletions_are_audited(site):
+    site.skein("call", "TS.ADD", "cold", 1, 5)
+    for command in "ts.del cold 0 9", "ts.remove cold", "flushall":
+        site.skein("call", *command.split())
+        wait_for(command, lambda: re.search(f'user="admin".*what="{command}"', site.audit(1)))
+
+
+def a_machine_leaves(site):
+    old = site.saved_login(3, "old")
+    check(site.admits(2, old), "a machine's login does not count on another")
+    site.stop(3)
+    shutil.rmtree(site.path(3))
+    token = re.search(r"--token (\S+)", site.skein("member", "replace", 3))[1]
+    words = ["--dir", site.path(3), "--port", site.port(3), "--peer-port", site.peer_port(3), "--http-port", "off",
+             "--join", f"127.0.0.1:{site.port(1)}", "--token", token]
+    with open(site.path("3.log"), "w") as log:
+        site.processes[3] = subprocess.Popen([SKEIND, *map(str, words)], stderr=log)
+    site.wait_log(3, 'msg="ready"')
+    wait_for("the replaced machine's login ends", lambda: not site.admits(2, old))
+    new = site.saved_login(3, "new")
+    client = site.client(2, new)
+    client.call("PING")
+    site.stop(3)
+    site.skein("member", "remove", 3, "--force")
+    until_closed(client.socket)
+    check(not site.admits(2, new), "a removed machine's login counts")
+
+
+def main():
+    with GuardedSite(3) as site:
+        site.found()
+        for step in a_new_password, a_reused_name, deletions_are_audited, a_machine_leaves:
+            step(site)
+
+
+run(main)

@@ -1,0 +1,82 @@
+# all: many slow key derivations
+"""A restore keeps ended what has ended since its backup, and nothing else."""
+import glob
+import json
+import os
+import shutil
+
+import mqtt
+from backups import saved
+from connectors import Machines
+from harness import check, expect, free_port, run, wait_for
+from nodes import fields, skein
+
+USERS, DEVICES = ("removed", "changed", "off", "kept"), ("door", "sold", "undone", "freezer")
+
+
+def admitted(port, passwords):
+    return {name for name, password in passwords.items() if mqtt.Client(port, name, login=(name, password)).code == 0}
+
+
+def noted(vault, change):
+    newest = max(glob.glob(f"{vault}/*.logins"))
+    change()
+    wait_for("a new list", lambda: max(glob.glob(f"{vault}/*.logins")) > newest)
+
+
+def end_logins(site, vault):
+    """First while no connector runs, and then while one does."""
+    site.kill_runner(1)
+    for line in ("user remove removed", "user password changed", "user add off off --replace", "user revoke kept", "device revoke meter",
+                 "device remove sold --yes", "device remove undone --yes"):
+        site.skein(*line.split())
+    noted(vault, lambda: site.start_runner(1))
+    noted(vault, lambda: site.skein("undo"))
+    noted(vault, lambda: site.skein("device", "secret", "door"))
+    expect(len(glob.glob(f"{vault}/*.backup")), 1)
+    wait_for("older lists go", lambda: len(glob.glob(f"{vault}/*.logins")) == 2)
+
+
+def main():
+    port = free_port()
+    with Machines(1, lambda number: ("--mqtt-port", port)) as site:
+        vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", "four plain words"))
+        os.mkdir(vault)
+        passwords = {name: json.loads(site.skein(kind, "add", name, "--json"))["password"]
+                     for kind, names in (("user", USERS), ("device", DEVICES)) for name in names}
+        site.call(1, "DEVICE", "ADD", "meter", "CERTIFICATE", "ab" * 16)
+        machine = site.call(1, "NODE", "MACHINE")
+        site.skein("connector", "add", "nightly", "backup", "--to", vault, *passphrase)
+        saved(site, "nightly", 1)
+        end_logins(site, vault)
+        site.kill(1)
+        skein("recover", "--dir", site.path(1), "--force")
+        site.start(1)
+        expect(site.call(1, "NODE", "MACHINE"), machine)
+
+        def restore(*flags):
+            site.end(1)
+            shutil.rmtree(site.path(1))
+            said = skein("restore", vault, "--dir", site.path(1), *passphrase, *flags)
+            site.start(1)
+            site.call(1, "DBSIZE")
+            return said
+
+        said = restore()
+        expect(admitted(port, passwords), {"kept", "undone", "freezer"})
+        check("VALID AGAIN" not in said and "user kept: its certificates" in said and "device door: its secret" in said, said)
+        check(b"ab" * 16 not in fields(site.call(1, "DEVICE", "GET", "meter")).values(), "the certificate is back")
+        check(site.call(1, "NODE", "MACHINE") != machine, "the lost machine's login counts")
+        site.skein("user", "password", "changed")
+
+        check("VALID AGAIN" in restore("--revive-logins"), "it does not warn")
+        expect(admitted(port, passwords), set(passwords))
+        check(b"ab" * 16 in fields(site.call(1, "DEVICE", "GET", "meter")).values(), "the certificate is not back")
+
+        os.truncate(max(glob.glob(f"{vault}/*.logins")), 50)
+        said = restore()
+        check("cannot be read" in said and "VALID AGAIN" in said, said)
+        expect(admitted(port, passwords), {"kept", "undone", "freezer", "door"})
+
+
+run(main)
