@@ -17,8 +17,9 @@ static sk_password_hash derive(sk_user_edit *edit, const sk_salt *salt, const sk
 static bool load(sk_user_table *table, sk_slice text)
 {
     table->version++;
-    return sk_rules_load(&(sk_user_edit){.table = table, .salt.rounds = 1, .is_command = is_command, .derive = derive},
-                         text);
+    return sk_rules_load(
+        &(sk_user_edit){.table = table, .salt.rounds = 1, .now_ms = 1, .is_command = is_command, .derive = derive},
+        text);
 }
 
 static void print_and_check(const sk_user_table *table, sk_buffer *out)

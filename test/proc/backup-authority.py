@@ -86,7 +86,7 @@ def outlives_a_fire(site, vault, passphrase):
     site.kill(1)
     shutil.rmtree(site.path(1))
     os.rename(old, old.rpartition("-")[0] + "-20200101T000000Z.backup")
-    check("No login has ended" in skein("restore", vault, "--dir", site.path(1), *passphrase), "it does not say what is undone")
+    check("Revoked certificates" in skein("restore", vault, "--dir", site.path(1), *passphrase), "it does not say what is undone")
     expect(authority(site, 1), before)
     site.boot(1)
     saved(site, "nightly", 1)

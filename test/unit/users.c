@@ -350,6 +350,41 @@ static void devices_that_share_a_user_cost_one_hash(void **state)
     assert_string_equal(talk_answer(t, AT3), "OK");
 }
 
+static void disconnect_ends_what_a_new_password_leaves_open(void **state)
+{
+    talk *t = with_app(state);
+    ASK(AT1, "ACL SETUSER app resetpass >next", "OK");
+    ASK(AT3, "PING", "PONG");
+    ASK(ALSO3, "ACL SETUSER app disconnect", "OK");
+    talk_run(t, 5);
+    assert_true(t->list[AT3].closed && t->list[ALSO3].closed);
+    ASK(AT2, "AUTH app next", "OK");
+    ASK(AT1, "ACL SETUSER app off", "OK");
+    ASK(AT2, "PING", "PONG");
+}
+
+static void a_name_inherits_the_end_of_its_certificates(void **state)
+{
+    sk_user_table table;
+    sk_buffer name = {0}, bytes = {0};
+    sk_user_table_init(&table);
+    for (unsigned ms = 1; ms <= SK_FORMER_USERS_MAX + 2; ms++) {
+        sk_buffer_clear(&name);
+        sk_buffer_printf(&name, "u%u", ms);
+        sk_user_remove(&table, sk_user_add(&table, sk_buffer_slice(&name)), ms);
+    }
+    assert_int_equal(sk_user_add(&table, sk_slice_text("u7"))->revoked_ms, 7);
+    sk_user_table_write(&table, &bytes);
+    assert_int_equal(sk_user_table_read(&table, sk_buffer_slice(&bytes)), 0);
+    assert_int_equal(table.users[0].revoked_ms, 0);
+    assert_int_equal(table.users[1].revoked_ms, 7);
+    assert_int_equal(sk_user_add(&table, sk_slice_text("u9"))->revoked_ms, 9);
+    assert_int_equal(sk_user_add(&table, sk_slice_text("u1"))->revoked_ms, 2); // its own is forgotten
+    sk_user_table_deinit(&table);
+    sk_buffer_deinit(&name);
+    sk_buffer_deinit(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -370,6 +405,8 @@ int main(void)
         TALK_TEST(hosts_without_a_wrong_password_are_hashed_first),
         TALK_TEST(hashes_from_mosquitto_and_topic_rules_reach_all_nodes),
         TALK_TEST(devices_that_share_a_user_cost_one_hash),
+        TALK_TEST(disconnect_ends_what_a_new_password_leaves_open),
+        cmocka_unit_test(a_name_inherits_the_end_of_its_certificates),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -163,9 +163,9 @@ void sk_setup_add_admin(sk_setup_job *job)
 }
 
 // A voter can issue any certificate, so one for admin gives its root nothing new, and may last as long as the authority.
-static bool issue_candidate(sk_setup_job *job)
+static bool issue_candidate(sk_setup_job *job, uint64_t machine)
 {
-    sk_pki_subject admin = {.user = "admin", .hosts = "", .days = SK_PKI_AUTHORITY_DAYS};
+    sk_pki_subject admin = {.user = "admin", .machine = machine, .hosts = "", .days = SK_PKI_AUTHORITY_DAYS};
     sk_tls_problem problem;
     if (!sk_pki_issue(job->tls_dir, &admin, CANDIDATE, &problem)) {
         sk_setup_warn(job, "%s", problem.text);
@@ -175,6 +175,22 @@ static bool issue_candidate(sk_setup_job *job)
         if (!sk_setup_pause(job, deadline)) return false;
     }
     return true;
+}
+
+// The tag by which a certificate ends when this machine leaves the site. 0: the node has an older program.
+static uint64_t machine_tag(sk_setup_job *job, admin_login login)
+{
+    return (uint64_t)call(job, login, NEW_LOGIN_PATIENCE_S, SK_WORDS("NODE", "MACHINE"), SK_NEW_SITE_PARTS)->integer;
+}
+
+static bool is_up_to_date(sk_setup_job *job, admin_login login)
+{
+    sk_certificate own = {0};
+    if (!login.tls.certificate || access(LASTING, F_OK) || !is_admin(job, login)) return false;
+    if (!sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY)) return true; // it can get no better one
+    (void)sk_pki_describe(SK_SETUP_ADMIN, "client.crt", &own, &(size_t){1}, &(sk_tls_problem){0});
+    return own.machine == machine_tag(job, login) && (sk_pki_is_from_newest(job->tls_dir, login.tls.certificate) ||
+                                                      sk_pki_key_rank(job->tls_dir, &(sk_tls_problem){0}));
 }
 
 static void end_candidate(sk_setup_job *job, bool is_kept)
@@ -208,12 +224,12 @@ static void save_login(sk_setup_job *job)
 // The new login replaces the present one only once it has worked.
 const char *sk_setup_issue_login(sk_setup_job *job)
 {
-    admin_login present = saved_login(job);
-    if (job->has_failed || (present.tls.certificate && !access(LASTING, F_OK) && is_admin(job, present))) return NULL;
+    if (job->has_failed || is_up_to_date(job, saved_login(job))) return NULL;
     if (!sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY))
         return "it gets the authority's key only as a voter. When it is one, run: sudo skein-setup --finish";
     if (mkdir(SK_SETUP_ADMIN, 0700) && errno != EEXIST) return "/etc/skein cannot be written";
-    bool works = issue_candidate(job);
+    // A node may demand a certificate even for telling its tag.
+    bool works = issue_candidate(job, 0) && issue_candidate(job, machine_tag(job, login_at(job, LOOPBACK, CANDIDATE)));
     end_candidate(job, works);
     if (works) {
         save_login(job);

@@ -254,7 +254,6 @@ static void show_site(sk_setup_job *job, const char *task)
                      "--virtual-ip IP",
                      address);
     if (asked->plain_port && !*task) sk_setup_say(job, "Give the same --plain-port on the site's other machines.");
-    if (is_restored) sk_setup_say(job, "The logins are those of the backup.");
     if (!strcmp(task, "join")) show_next(job);
     else if ((is_restored || !strcmp(task, "recover")) && !asked->rehearse) sk_setup_show_vacancies(job);
 }

@@ -106,7 +106,8 @@ static const sk_resp_value *ask_for_logins(sk_endings *endings)
 // The file that follows `stored`, by the node's reply.
 static sk_endings_file successor_of(const sk_endings_file *stored, const sk_resp_value *logins)
 {
-    sk_endings_file next = {.users_version = (uint64_t)sk_resp_field(logins, "users")->integer,
+    sk_endings_file next = {.since_s = stored->since_s,
+                            .users_version = (uint64_t)sk_resp_field(logins, "users")->integer,
                             .position = (uint64_t)sk_resp_field(logins, "position")->integer};
     sk_slice live = sk_resp_field(logins, "ids")->text;
     sk_buffer_set(&next.live, live);
@@ -125,6 +126,7 @@ static bool put(const sk_archive *archive, const endings_name *name, sk_endings_
         return sk_store_fail(archive->store, true, "this machine gives no random bytes");
     memcpy(file->salt, archive->salt, sizeof file->salt);
     file->time_s = (uint64_t)time(NULL);
+    if (!file->since_s) file->since_s = file->time_s;
     sk_buffer bytes = {0};
     sk_endings_file_write(file, &archive->key, &bytes);
     bool stored = sk_store_put(archive->store, spell(name, (char[SK_BACKUP_NAME_SIZE]){0}), &bytes);
@@ -236,7 +238,7 @@ bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, sk_found
         bool counts = is_own || (!memcmp(file.salt, archive->salt, sizeof file.salt) && file.time_s >= backup_time_s);
         if (result == SK_ARCHIVE_READ) {
             done = name;
-            out->has_own |= is_own;
+            out->has_own |= is_own && file.since_s <= backup_time_s;
             if (counts) sk_buffer_append_slice(&out->set, sk_buffer_slice(&file.ended));
         } else if (result == SK_ARCHIVE_FAILED && is_own) {
             good = false;

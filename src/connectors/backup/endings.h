@@ -32,7 +32,7 @@ void sk_endings_deinit(sk_endings *endings);
 
 // What a restore finds.
 typedef struct sk_found_endings {
-    bool has_own; // the backup's connector has left a file
+    bool has_own; // the backup's connector has left a file that reaches back to it
     sk_buffer set;
     sk_buffer unread; // a line for each file that may matter, but is damaged or has another passphrase
 } sk_found_endings;

@@ -17,6 +17,7 @@ void sk_endings_file_write(const sk_endings_file *file, const sk_secret *key, sk
     sk_write_u64(out, file->nonce);
     sk_secret own = key_of(key, out->data + out->size - HEAD_SIZE);
     sk_buffer plain = {0};
+    sk_write_varint(&plain, file->since_s);
     sk_write_varint(&plain, file->users_version);
     sk_write_varint(&plain, file->position);
     sk_write_sized(&plain, sk_buffer_slice(&file->live));
@@ -28,9 +29,11 @@ void sk_endings_file_write(const sk_endings_file *file, const sk_secret *key, sk
 static bool read_body(sk_endings_file *file, sk_slice plain)
 {
     sk_reader reader = sk_reader_make(plain);
+    uint64_t since_s = sk_read_varint(&reader);
     uint64_t users_version = sk_read_varint(&reader), position = sk_read_varint(&reader);
     sk_slice live = sk_read_sized(&reader), ended = sk_read_sized(&reader);
     if (reader.bad || live.size % SK_LOGIN_ID_SIZE || ended.size % SK_LOGIN_ID_SIZE) return false;
+    file->since_s = since_s;
     file->users_version = users_version;
     file->position = position;
     sk_buffer_set(&file->live, live);

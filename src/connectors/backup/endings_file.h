@@ -1,7 +1,7 @@
 // The file that says which logins have ended (endings.h).
 //
 //   magic 8, salt 16, time u64, a random u64; then encrypted, by a key that depends on all of those:
-//   the users' version and the default space's position as varints, and the sets `live` and `ended`, sized
+//   `since_s`, the users' version and the default space's position as varints, and the sets `live` and `ended`, sized
 #ifndef SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
 #define SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
 
@@ -14,6 +14,7 @@ enum { SK_ENDINGS_FILE_SIZE_MAX = 3 * SK_LOGIN_SET_SIZE_MAX };
 typedef struct sk_endings_file {
     uint8_t salt[SK_BACKUP_SALT_SIZE]; // of the site's backups
     uint64_t time_s, nonce;
+    uint64_t since_s;                 // when the first file was written; earlier endings are unknown
     uint64_t users_version, position; // of the state that had `live`
     sk_buffer live, ended;
 } sk_endings_file;
