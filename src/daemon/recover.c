@@ -26,7 +26,7 @@
 #include "node/backup/restore.h"
 #include "node/backup/salvage.h"
 #include "server/command/command.h"
-#include "server/login_list.h"
+#include "site/registry/node/login_list.h"
 #include "server/node.h"
 #include "server/restored_orders.h"
 #include "store/history_format.h"

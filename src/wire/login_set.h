@@ -1,5 +1,5 @@
 // A set of logins, as bytes: the ids of their credentials, each of 8 bytes, in the order of memcmp. An id is a hash of
-// the credential and its owner (server/login_list.h), so it lets nobody in.
+// the credential and its owner (site/registry/node/login_list.h), so it lets nobody in.
 #ifndef SK_WIRE_LOGIN_SET_H
 #define SK_WIRE_LOGIN_SET_H
 

@@ -34,8 +34,10 @@ static sk_request unwrap(const sk_request *request)
 
 static bool deletes_readings(const sk_request *request)
 {
-    sk_command_run *run = request->command->run;
-    return run == sk_run_ts_del || run == sk_run_ts_remove || run == sk_run_flush;
+    const sk_command *row = request->command;
+    if (!(row->flags & SK_COMMAND_WRITE)) return false;
+    return row->run == sk_run_flush ||
+           (sk_command_part(row) && (is_named(request, "ts.del") || is_named(request, "ts.remove")));
 }
 
 static bool is_audited(const sk_request *request)

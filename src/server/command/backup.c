@@ -9,7 +9,7 @@
 #include "node/client/wait.h"
 #include "redis/commit/decisions.h"
 #include "resp/number.h"
-#include "server/login_list.h"
+#include "site/registry/node/login_list.h"
 
 static const sk_ns reader_patience = 60 * SK_S;
 

@@ -1,4 +1,4 @@
-#include "server/login_list.h"
+#include "site/registry/node/login_list.h"
 
 #include "base/hash.h"
 #include "base/log.h"

@@ -2,8 +2,8 @@
 // (connectors/backup/endings.h), and a restore ends those. So no command has to report that it ends a login.
 //
 // Listing and ending are one walk, so they cannot disagree on an id. Ids are stored: never change how they are made.
-#ifndef SK_SERVER_LOGIN_LIST_H
-#define SK_SERVER_LOGIN_LIST_H
+#ifndef SK_SITE_REGISTRY_NODE_LOGIN_LIST_H
+#define SK_SITE_REGISTRY_NODE_LOGIN_LIST_H
 
 #include "acl/user.h"
 #include "redis/keyspace/data.h"
