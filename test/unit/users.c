@@ -357,7 +357,7 @@ static void disconnect_ends_what_a_new_password_leaves_open(void **state)
     ASK(AT3, "PING", "PONG");
     ASK(ALSO3, "ACL SETUSER app disconnect", "OK");
     talk_run(t, 5);
-    assert_true(t->list[AT3].closed && t->list[ALSO3].closed);
+    assert_true(!t->list[AT3].client && !t->list[ALSO3].client);
     ASK(AT2, "AUTH app next", "OK");
     ASK(AT1, "ACL SETUSER app off", "OK");
     ASK(AT2, "PING", "PONG");
