@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "connectors/uplink/formats.h"
+#include "connectors/uplink/ingest.h"
 #include "site/uplinks/state/source.h"
 #include "test/support/driver.h"
 #include "test/support/fuzz.h"
@@ -38,7 +39,7 @@ static void write_json(const sk_uplink_batch *batch, sk_buffer *out)
 static void as_batch(sk_slice input)
 {
     sk_resp_value reply = {0};
-    sk_uplink_batch batch = {0};
+    sk_uplink_batch batch = {.site = input.size % 2 ? "north" : NULL};
     sk_buffer out = {0};
     size_t used, argc;
     if (sk_resp_value_parse(input, &reply, &used) == 1 && sk_uplink_batch_read(&batch, "gw/cloud", &reply)) {
@@ -48,6 +49,10 @@ static void as_batch(sk_slice input)
         sk_uplink_batch_ack(&batch, "gw/cloud", &argc);
         SK_ASSERT(!batch.series || count_lines(&out) + (argc - 4) / 3 == batch.count);
         if (batch.series) sk_format_prometheus(batch.records, batch.count, &out);
+        for (size_t i = 0; batch.series && i < batch.count; i++) {
+            sk_ingest_write_series(&out, &batch.records[i], SK_INGEST_COPY, true);
+            if (sk_ingest_is_word(&batch.records[i])) sk_ingest_write_word(&out, &batch.records[i]);
+        }
     }
     sk_buffer_deinit(&out);
     sk_uplink_batch_deinit(&batch);

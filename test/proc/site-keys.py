@@ -3,7 +3,7 @@ import importlib.util
 import json
 import time
 
-from harness import RespError, check, expect, figure, run
+from harness import RespError, check, expect, figure, run, wait_for
 from nodes import Nodes, skein
 
 SERIES, NOW = "temperature{device=freezer}", int(time.time()) * 1000
@@ -95,6 +95,8 @@ def promise(site, name):
 
 def a_queue_grows(site):
     protect(site, "yes", "memory-max", "1mb")
+    site.call(1, "FUNCTION", "LOAD", "#!lua name=own\nredis.register_function('note', function() redis.call('rpush', 'queue', 1) end)")
+    site.call(1, "RULE", "CREATE", "high", "WHEN", "new > 5", "CALL", "note", "TO", "highs")
     with program(site) as shop:
         push = "RPUSH", "queue", "x" * 4000
         taken = sum(isinstance(reply, int) for reply in shop.pipeline([push] * 300))
@@ -103,6 +105,8 @@ def a_queue_grows(site):
         refused(shop, "OOM", "EVAL", "return redis.call(unpack(ARGV))", 0, *push)
         for n in range(100):
             shop.call("TS.ADD", f"new{{device=d{n}}}", NOW, 1, "LABELS", "__name__", "new", "device", f"d{n}")
+        shop.call("TS.ADD", "new{device=d0}", "*", 9)
+        wait_for("a rule fires although its function finds no room", lambda: site.call(1, "XLEN", "highs"))
         check(shop.call("LOCK", "service:other", 1000), "a service can start")
         expect((promise(site, "programs/default"), promise(site, "store")), (["broken"], ["kept"]))
         shop.call("DEL", "queue")

@@ -237,13 +237,14 @@ bool sk_rule_input_begin(sk_rule_step *step, uint64_t depth)
     return !deep && !broad;
 }
 
-// Errors that are not the input's fault, and pass.
+// Errors that are not the input's fault, and pass. No alarm waits because programs have used up their share.
 static bool must_wait(const sk_rule_step *step)
 {
     sk_slice reply = sk_buffer_slice(&step->reply);
     if (sk_text_begins(reply, sk_slice_text("-OOM ")))
         return sk_keyspace_is_full(step->run->keyspace, 0) ||
-               sk_keyspace_is_crowded(step->run->keyspace, step->arguments.size + SK_WORK_BYTES);
+               (step->rule->of_stream &&
+                sk_keyspace_is_crowded(step->run->keyspace, step->arguments.size + SK_WORK_BYTES));
     bool lacks_lua = !*step->run->setup->engine;
     return step->rule->of_stream &&
            (lacks_lua || sk_slice_equal(reply, sk_slice_text("-" SK_PHRASE_NO_FUNCTION "\r\n")));
