@@ -7,7 +7,7 @@
 bool sk_ingest_is_word(const sk_uplink_record *record)
 {
     double value = record->value, count = (double)sk_resp_field(record->meaning, "words")->count;
-    return value >= SK_STATE_WORD_FIRST && value < count && value == (unsigned)value;
+    return value >= (double)SK_STATE_WORD_FIRST && value < count && value == (unsigned)value;
 }
 
 // All is given as the writer's, so that the receiver's owner has the last word.
