@@ -48,7 +48,13 @@ static void set_host(char out[SK_HOST_NAME_MAX], sk_slice host)
     out[size] = 0;
 }
 
-// `host` may be NULL.
+static void set_first_password(sk_settings *settings, const sk_buffer *password)
+{
+    if (!*settings->requirepass && !*settings->aclfile && password->size < sizeof settings->requirepass)
+        memcpy(settings->requirepass, password->data, password->size + 1);
+}
+
+// `host` is NULL at the start.
 static void read_setup(sk_setup_state *setup, sk_host *host)
 {
     sk_buffer text = {0};
@@ -66,6 +72,7 @@ static void read_setup(sk_setup_state *setup, sk_host *host)
         if (!strcmp(line.key, "succeeds") && sk_number_parse(sk_buffer_slice(&line.value), &id))
             setup->succeeds = id > 0 && id <= SK_NODE_ID_MAX ? (sk_node_id)id : 0;
         if (!strcmp(line.key, "address")) set_host(setup->address, sk_buffer_slice(&line.value));
+        if (!strcmp(line.key, "first-password") && !host) set_first_password(setup->settings, &line.value);
         if (!strcmp(line.key, "others") && host) sk_moving_try(host, sk_buffer_slice(&line.value));
     }
     sk_buffer_deinit(&line.value);

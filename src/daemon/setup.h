@@ -7,6 +7,7 @@
 //              inherits    the settings are not complete yet, and must not replace the record of the machine before
 //              succeeds    the node whose place this one has taken under a new number
 //              unfinished  skein-setup has more to do
+//              first-password  stands for requirepass while a new site has no administrator, so it is never open
 //   places   for skein-setup, while the node inherits: the records of place.h
 //   moved    "OLD NEW": the machine has lost `address`, and has linked to a peer from another, which it now announces
 //   recovered   from a recovery (recover.h), until skein-setup has noted `inherits` and `unfinished`. It stands for both

@@ -1,7 +1,7 @@
 # all: sets up two machines
-"""A recovery that stops halfway, as at a power cut, goes on when its line is typed again.
+"""A set-up or a recovery that stops halfway, as at a power cut, goes on when its line is typed again.
 
-A mount in the way stops it at a known point: first with half of the old files moved, and then between skeind's work and the set-up's."""
+A mount in the way stops the recovery at a known point: first with half of the old files moved, and then between skeind's work and the set-up's."""
 import re
 
 from bare import Namespaces, enter_namespace
@@ -12,12 +12,21 @@ def recover_with(site, mount, options=""):
     return site.type(1, f"unshare -m sh -c 'mount --bind {mount}; skein-setup --recover {options}'", code=1)
 
 
+def is_never_open(site):
+    """The run ends when the node has started, and has no administrator yet."""
+    site.type(1, """printf '#!/bin/sh\\nskein-setup "$@" && [ $2 != start ]\\n' >units; chmod +x units""")
+    site.type(1, "skein setup 10.0.0.1 --units ./units", code=1)
+    code, = wait_for("the node answers", lambda: {site.attempt(1, "skein put valve shut").returncode} - {69, 75}, 60, 0.2)
+    expect(code, 77)
+
+
 def main():
     enter_namespace()
     with Namespaces() as site:
         for number in 1, 2:
             site.switch_on(number)
             site.type(number, "apt install ./skein_*.deb")
+        is_never_open(site)
         said = site.type(1, "skein setup 10.0.0.1 --nodes 2 --virtual-ip 10.0.0.5 && skein status")
         check("nowhere" not in said, f"the virtual IP is not up when the set-up ends: {said}")
         site.type(2, re.search("skein-setup ITS-ADDRESS .*", said)[0].replace("ITS-ADDRESS", "10.0.0.2"))
@@ -34,7 +43,7 @@ def main():
 
         said = recover_with(site, "-o ro /etc/skein /etc/skein")
         check("cannot write /etc/skein/skein.conf" in said, said)
-        site.type(1, "systemctl restart skein.service")  # as when the power is back
+        site.type(1, "head -c 20 /dev/zero >/var/lib/skein/moved; systemctl restart skein.service")  # as when the power is back
         wait_for("it serves", lambda: site.attempt(1, "skein put pump on").returncode == 0, 60, 0.2)
 
         said = site.type(1, "skein-setup --recover")

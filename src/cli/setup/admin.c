@@ -158,8 +158,11 @@ bool sk_setup_is_admin_at(sk_setup_job *job, const char *host, const char *folde
 void sk_setup_add_admin(sk_setup_job *job)
 {
     const char *const *words = SK_WORDS("ACL", "SETUSER", "admin", "on", "~*", "&*", "+@all");
+    const char *password = sk_setup_noted(job, "first-password");
+    admin_login first = login_at(job, LOOPBACK, NULL);
+    if (*password) first.node.credentials = (sk_credentials){.user = "default", .password = password};
     if (!is_admin(job, saved_login(job)))
-        require(job, words, call(job, login_at(job, LOOPBACK, NULL), SK_SETUP_PATIENCE_S, words, SK_NEW_SITE_PARTS));
+        require(job, words, call(job, first, SK_SETUP_PATIENCE_S, words, SK_NEW_SITE_PARTS));
 }
 
 // A voter can issue any certificate, so one for admin gives its root nothing new, and may last as long as the authority.

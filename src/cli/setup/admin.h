@@ -19,7 +19,7 @@ json_t *sk_setup_skein_json(sk_setup_job *job, const char *const *words, int *co
 
 // Whether the node at `host` takes the certificate in `folder` for admin's.
 bool sk_setup_is_admin_at(sk_setup_job *job, const char *host, const char *folder);
-void sk_setup_add_admin(sk_setup_job *job); // to a new site, which serves only this machine and asks for no login
+void sk_setup_add_admin(sk_setup_job *job); // to a new site, with its first password (daemon/setup.h)
 // Saves a certificate as this machine's login, unless it has one that works. Returns NULL, or why there is none.
 const char *sk_setup_issue_login(sk_setup_job *job);
 

@@ -87,7 +87,7 @@ const char *sk_setup_read(sk_setup_job *job, const char *path)
 {
     sk_buffer text = {0};
     const char *why = sk_text_file_read(path, TEXT_SIZE_MAX, &text);
-    if (why && errno != ENOENT) sk_setup_fail(job, "%s: %s", path, why);
+    if (why && errno && errno != ENOENT) sk_setup_fail(job, "%s: %s", path, why);
     const char *kept = sk_setup_keep(job->arena, sk_buffer_slice(&text));
     sk_buffer_deinit(&text);
     return kept;

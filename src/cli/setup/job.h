@@ -48,7 +48,8 @@ bool sk_setup_pause(const sk_setup_job *job, sk_ns deadline);
 
 // Root works in the data directory as the node's user, so that a link which that user has put there leads no further.
 void sk_setup_act_as_node(const sk_setup_job *job, bool as_node);
-const char *sk_setup_read(sk_setup_job *job, const char *path); // "" if it does not exist
+// "" if it does not exist or is no text. A power cut can leave zeros in a file that was not synced.
+const char *sk_setup_read(sk_setup_job *job, const char *path);
 // Replaces it atomically and durably, behind any symbolic link. With `mode` 0 it keeps its owner and mode.
 void sk_setup_write(sk_setup_job *job, const char *path, const char *text, mode_t mode);
 

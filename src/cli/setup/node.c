@@ -1,8 +1,10 @@
 // Makes, configures and starts this machine's node.
 #include <dirent.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -38,6 +40,15 @@ static void certify(sk_setup_job *job, const char *node)
     sk_setup_must(job, SK_SETUP_AS_NODE | SK_SETUP_TAKE_OUTPUT, words);
 }
 
+// Without it, every user of this machine could administer a new site until the default user is off.
+static void note_first_password(sk_setup_job *job)
+{
+    uint64_t random[2] = {0};
+    if (getrandom(random, sizeof random, 0) != sizeof random) sk_setup_fail(job, "getrandom: %s", strerror(errno));
+    sk_setup_note(job, "first-password",
+                  sk_setup_format(job->arena, "%016" PRIx64 "%016" PRIx64, random[0], random[1]));
+}
+
 static void fill_directory(sk_setup_job *job)
 {
     const sk_setup_request *asked = &job->asked;
@@ -48,6 +59,7 @@ static void fill_directory(sk_setup_job *job)
     sk_setup_note(job, "made-by", sk_setup_made_by(asked, job->arena));
     sk_setup_note(job, "unfinished", asked->task ? asked->task : "found");
     if (asked->task) sk_setup_note(job, "inherits", asked->place ? asked->place : "self");
+    else note_first_password(job);
     sk_setup_note(job, "unconfigured", asked->task);
     sk_setup_note(job, "succeeds", asked->place);
     if (asked->join) join(job);

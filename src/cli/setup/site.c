@@ -145,7 +145,8 @@ void sk_setup_found_site(sk_setup_job *job)
     sk_setup_add_admin(job);
     const char *why = sk_setup_issue_login(job);
     if (why) sk_setup_fail(job, "this machine has no saved login: %s", why);
-    sk_setup_send(job, SK_WORDS("ACL", "SETUSER", "default", "off"));
+    sk_setup_send(job, SK_WORDS("ACL", "SETUSER", "default", "off", "nopass"));
+    sk_setup_note(job, "first-password", NULL);
     const char *password = needed_output(job, SK_WORDS("user", "password", "admin"));
     for (enum sk_new_site_part part = 0; part < SK_NEW_SITE_PARTS; part++) sk_setup_add_part(job, part);
     change_site(job);
