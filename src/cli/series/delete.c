@@ -172,12 +172,32 @@ static int one_round(sk_series_session *session, bool gives_up, size_t *given_up
     return code;
 }
 
+// A node knows only of the damage that some read has met. A pass that is under way may be past a file that has just gone
+// bad, so a whole one follows it. A user who may not start the scrub gets what is known.
+static int read_all_files(sk_server *node)
+{
+    enum { LOOKS_UNTIL_NOTICE = 30 };
+    static const char *const status[] = {"SCRUB", "STATUS", NULL}, *const start[] = {"SCRUB", "START", NULL};
+    bool has_started = false;
+    for (uint64_t look = 0; !sk_server_ask(node, status); look++) {
+        if (!sk_resp_field(node->reply, "running")->integer) {
+            if (has_started || sk_server_ask(node, start)) break;
+            has_started = true;
+        }
+        if (look == LOOKS_UNTIL_NOTICE) fputs("skein series: the node is reading all its files\n", stderr);
+        poll(NULL, 0, LOOK_AGAIN_MS);
+    }
+    if (node->code != SK_EXIT_NO_PERMISSION) return sk_server_complain(node);
+    fprintf(stderr, "skein series: only damage that is known already is listed: %s\n", node->problem);
+    return node->code = 0;
+}
+
 // One reply has only so many runs.
 int sk_series_damage(sk_series_session *session)
 {
     bool gives_up = sk_cli_value(session->arguments, "--give-up");
     size_t given_up = 1, left = 0;
-    int code = 0, round = 0;
+    int code = read_all_files(&session->server), round = 0;
     for (; !code && given_up && !left && round < ROUNDS_MAX; round++) {
         given_up = 0;
         code = one_round(session, gives_up, &given_up, &left);

@@ -163,7 +163,7 @@ const sk_verb sk_verb_series = {
         "Without words it lists the policies whose patterns begin with PATTERN.\n"
         "delete removes a key's samples and buckets from --from to --to, and names the buckets that reach beyond "
         "them.\n"
-        "damage lists the periods that the node cannot read from its files.\n",
+        "damage has the node read all its files, and lists the periods that it cannot read.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

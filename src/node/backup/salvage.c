@@ -66,12 +66,14 @@ static void warn_of_copy(const sk_space *space, sk_buffer *warnings)
                                   : "may lack writes made while this node was away");
 }
 
-static void warn_of_history(const sk_space *space, sk_buffer *warnings)
+static void warn_of_history(const sk_space *space, sk_serial_disk *disk, sk_buffer *warnings)
 {
-    const sk_history *history = sk_engine_of(space)->history;
+    sk_history *history = sk_engine_of(space)->history;
     if (!history) return;
+    while (sk_history_check_step(&history->check)) sk_serial_disk_drain(disk);
     if (sk_history_is_damaged(history))
-        sk_buffer_printf(warnings, "WARNING: some history of %s cannot be read here. Reads will name the periods\n",
+        sk_buffer_printf(warnings,
+                         "WARNING: some history of %s cannot be read here. skein series damage names the periods\n",
                          space->name);
     if (history->files.flash.failures.count)
         sk_buffer_printf(warnings, "WARNING: writes in the log of %s have met that, and were applied without it\n",
@@ -101,7 +103,7 @@ void sk_salvage(sk_engines *engines, sk_serial_disk *disk, sk_buffer *warnings)
         }
         if (space->protocol->failover_may_lose) warn_of_copy(space, warnings);
         if (space->status.unsure) record_gap(space, warnings);
-        warn_of_history(space, warnings);
+        warn_of_history(space, disk, warnings);
         if (read.error || engines->found.damaged || space->status.recovering)
             sk_buffer_printf(warnings, "WARNING: this directory is damaged, and may have lost data of %s\n",
                              space->name);

@@ -73,9 +73,12 @@ typedef struct sk_snapshot_job {
 } sk_snapshot_job;
 
 typedef struct sk_mend {
-    sk_ns at;        // when to ask a peer again
-    size_t asked;    // peers, so far
-    uint64_t logged; // all->logged when the backlog was last empty
+    sk_ns at;          // when to ask a peer again
+    size_t asked;      // peers, so far
+    uint64_t logged;   // all->logged when the backlog was last empty
+    uint64_t position; // of the entry that has failed
+    uint64_t alike;    // a bit for the slot of each peer at which it has failed too
+    bool stands;       // our result is everybody's, as soon as a snapshot has it
 } sk_mend;
 
 typedef struct sk_relog {

@@ -1,6 +1,7 @@
 #include "node/engine/mend.h"
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "node/engine/offer.h"
 #include "node/history/history.h"
 
@@ -27,7 +28,8 @@ void sk_mend_entry_failed(sk_engine *engine)
                (unsigned long long)failures->last);
         // A replay would meet other damage, or none, and must not come to another result.
         engine->snapshot_wanted |= !diverged;
-        engine->mend = (sk_mend){.at = diverged ? now : now + 60 * SK_S, .logged = engine->all->logged};
+        engine->mend = (sk_mend){
+            .at = diverged ? now : now + 60 * SK_S, .logged = engine->all->logged, .position = engine->space.applied};
     }
     engine->space.diverged = engine->backlog.halted = diverged;
     engine->all->spaces->status_changed = true;
@@ -52,10 +54,45 @@ static void forget_backlog(sk_engine *engine)
     engine->mend.logged = engine->all->logged;
 }
 
+// The others can install the snapshot only if the repair has found out which runs are lost (history/exchange.h).
+static bool may_stand(const sk_engine *engine)
+{
+    const sk_members *members = engine->members;
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        if (!sk_history_is_holder(&engine->space, peer->id)) continue;
+        if (peer->id < engine->env->identity.node || !peer->linked || !(engine->mend.alike >> peer->slot & 1))
+            return false;
+    }
+    return engine->env->level >= SK_LEVEL_6 && engine->mend.alike && engine->space.applied == engine->mend.position &&
+           (!sk_history_is_damaged(engine->history) || engine->history->exchange.walks >= 2);
+}
+
+static void let_stand(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    if (!engine->mend.stands) {
+        engine->mend.stands = engine->snapshot_wanted = true;
+        sk_space_touch(space);
+    }
+    engine->mend.at = engine->env->now + ask_pause;
+    if (engine->snapshot.position != space->applied) return;
+    sk_log(engine->env->sink, SK_LOG_ERROR,
+           "msg=\"no node can read that history: the write stands without those samples\" space=%s position=%llu",
+           space->name, (unsigned long long)space->applied);
+    sk_mend_installed(engine);
+    if (*space->all->listeners) sk_notice_add(&space->notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
+    sk_proposals_installed(&engine->pending.proposals);
+    sk_space_touch(space);
+}
+
 void sk_mend_work(sk_engine *engine)
 {
     enum { BACKLOG_BYTES_MIN = 16 * 1024 * 1024 };
     if (!engine->space.diverged) return;
+    if (engine->mend.stands || may_stand(engine)) {
+        let_stand(engine);
+        return;
+    }
     uint64_t logged = engine->all->logged - engine->mend.logged;
     if (logged > BACKLOG_BYTES_MIN && logged > engine->env->config.limits.window_bytes_max) forget_backlog(engine);
     if (engine->env->now < engine->mend.at) return;
@@ -86,6 +123,8 @@ void sk_mend_receive(sk_engine *engine, sk_node_id from, sk_slice payload)
         return;
     }
     uint64_t position = sk_read_varint(&in);
+    const sk_peer *peer = sk_members_peer(engine->members, from);
+    if (peer && space->diverged && position == engine->mend.position) engine->mend.alike |= UINT64_C(1) << peer->slot;
     bool has_it = position <= engine->snapshot.position || (position <= space->applied && !space->diverged);
     if (sk_reader_done(&in) && position && has_it && !space->status.remote) sk_transfer_offer(engine, from, position);
 }
@@ -93,7 +132,7 @@ void sk_mend_receive(sk_engine *engine, sk_node_id from, sk_slice payload)
 // Position and epoch name an entry and all before it, also where a failover may lose writes.
 bool sk_mend_takes(const sk_engine *engine, const sk_snapshot_info *info)
 {
-    if (!engine->space.diverged) return false;
+    if (!engine->space.diverged || engine->mend.stands) return false;
     if (info->position == engine->space.applied) return info->epoch == engine->space.applied_epoch;
     for (size_t i = 0; info->position > engine->space.applied && i < engine->backlog.waiting.count; i++) {
         const sk_effect *effect = sk_ring_at(&engine->backlog.waiting, i);

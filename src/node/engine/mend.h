@@ -3,6 +3,9 @@
 // On a space's only holder that stands: there is no other result. Any other replica has now *diverged*. It withholds the
 // entry's reply, and applies, reads and saves nothing more, but goes on logging, voting and leading. It asks its peers
 // for a snapshot of that position or a later one, which replaces its state. Only the runs that it lacks travel.
+//
+// If every holder has diverged at the same entry, none has a better result, and none has given its own out. From level 6
+// that of the holder with the lowest number then *stands*. It saves a snapshot for the others, and only then goes on.
 #ifndef SK_NODE_ENGINE_MEND_H
 #define SK_NODE_ENGINE_MEND_H
 

@@ -191,7 +191,8 @@ static bool is_swollen(const sk_engine *engine)
 
 static bool wanted(const sk_engine *engine)
 {
-    if (engine->job.writer || engine->job.retry_at > engine->env->now || engine->space.diverged) return false;
+    if (engine->job.writer || engine->job.retry_at > engine->env->now) return false;
+    if (engine->space.diverged && !engine->mend.stands) return false;
     if (engine->space.applied < engine->snapshot.position || engine->space.status.loading) return false;
     if (engine->env->stopping && engine->space.status.at_risk) return false;
     if (sk_risk_is_stalled(&engine->space)) return false; // it would only take the room of another space's

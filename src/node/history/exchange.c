@@ -1,9 +1,11 @@
 #include "node/history/exchange.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 
 enum { WINDOW_MAX = 64, USUAL_RUN_SIZE = 16 * 1024, SERVING_MAX = 4 * WINDOW_MAX, STEPS_A_SLICE = 8192 };
-enum { ROUNDS_MAX = 2 }; // over all peers, for one run
+enum { ROUNDS_MAX = 2 };  // over all peers, for one run
+enum { LOST_MAX = 4096 }; // runs; a disk that has lost more stops a transfer until they are given up
 static const sk_ns answer_within = 2 * SK_S, retry_pause = 5 * SK_S, resume_pause = SK_S / 2;
 
 typedef struct question {
@@ -12,7 +14,8 @@ typedef struct question {
     sk_buffer key;    // owned
     sk_node_id peer;
     size_t attempts;
-    bool read_begun; // of a peer's question
+    uint64_t denials; // a bit for each of the members' peers that has said that it lacks the run
+    bool read_begun;  // of a peer's question
 } question;
 
 void sk_exchange_init(sk_exchange *exchange, sk_history_cache *cache, sk_keyspace *keyspace)
@@ -41,7 +44,22 @@ void sk_exchange_deinit(sk_exchange *exchange)
     free_questions(&exchange->serving);
     sk_history_batch_clear(&exchange->batch);
     sk_buffer_deinit(&exchange->needed);
+    sk_buffer_deinit(&exchange->waived);
+    sk_buffer_deinit(&exchange->lost);
     sk_history_walk_reset(&exchange->walk);
+}
+
+static bool has_id(const sk_buffer *ids, const sk_run_id *id)
+{
+    for (size_t at = 0; at < ids->size; at += sizeof *id) {
+        if (!memcmp(ids->data + at, id, sizeof *id)) return true;
+    }
+    return false;
+}
+
+static void add_id(sk_buffer *ids, const sk_run_id *id)
+{
+    if (ids->size < LOST_MAX * sizeof *id && !has_id(ids, id)) sk_buffer_append(ids, id, sizeof *id);
 }
 
 bool sk_history_is_holder(const sk_space *space, sk_node_id member)
@@ -86,7 +104,10 @@ static void answer(sk_exchange *exchange, const question *one)
     sk_buffer *frame = begin_frame(exchange, SK_HISTORY_RUN, &one->id);
     sk_slice record = sk_history_cache_read(exchange->cache, &one->id);
     sk_buffer_append_slice(frame, record);
-    if (!record.size && !build_run(exchange, one, frame)) frame = begin_frame(exchange, SK_HISTORY_NONE, &one->id);
+    if (!record.size && !build_run(exchange, one, frame)) {
+        bool is_lost = exchange->files->env->level >= SK_LEVEL_6 && has_id(&exchange->lost, &one->id);
+        frame = begin_frame(exchange, is_lost ? SK_HISTORY_LOST : SK_HISTORY_NONE, &one->id);
+    }
     send_frame(exchange, one->peer, frame);
 }
 
@@ -138,8 +159,27 @@ static sk_node_id peer_after(const sk_exchange *exchange, sk_node_id last)
     return 0;
 }
 
+static uint64_t bit_of_peer(const sk_members *members, sk_node_id id)
+{
+    for (size_t i = 0; i < members->peer_count; i++) {
+        if (members->peers[i].id == id) return UINT64_C(1) << i;
+    }
+    return 0;
+}
+
+// A holder that is away or silent may still have it.
+static bool is_denied_by_all(const sk_space *space, const question *one)
+{
+    for (size_t i = 0; i < space->members->peer_count; i++) {
+        if (!(one->denials >> i & 1) && sk_history_is_holder(space, space->members->peers[i].id)) return false;
+    }
+    return true;
+}
+
 static void give_up(sk_exchange *exchange, question *one)
 {
+    if (one->extent.count && exchange->walks && is_denied_by_all(exchange->files->space, one))
+        add_id(&exchange->lost, &one->id);
     exchange->gave_up |= !one->extent.count;
     exchange->lacking += one->extent.count > 0;
     if (one->extent.count) exchange->found = sk_extent_in_ms(one->extent);
@@ -173,7 +213,7 @@ static bool may_ask(const sk_exchange *exchange)
            !sk_history_batch_is_full(exchange->files, &exchange->batch);
 }
 
-static void on_answer(sk_exchange *exchange, sk_node_id from, const sk_run_id *id, sk_slice record)
+static void on_answer(sk_exchange *exchange, sk_node_id from, const sk_run_id *id, sk_slice record, bool is_lost)
 {
     sk_slice run = sk_history_record_run(record);
     sk_run_id found = sk_run_id_of(run);
@@ -185,7 +225,9 @@ static void on_answer(sk_exchange *exchange, sk_node_id from, const sk_run_id *i
         sk_ring_pop_front(&exchange->asked, 1);
         exchange->answer_by = exchange->files->env->now + answer_within;
         if (!good) {
-            ask(exchange, one);
+            if (!record.size) one.denials |= bit_of_peer(exchange->files->space->members, from);
+            if (is_lost && !one.extent.count && from == exchange->sender) add_id(&exchange->waived, id);
+            else ask(exchange, one);
             return;
         }
         size_t before = exchange->batch.records.size;
@@ -206,8 +248,8 @@ void sk_exchange_receive(sk_exchange *exchange, sk_node_id from, sk_slice payloa
     if (in.bad) return;
     memcpy(id.bytes, bytes.data, sizeof id.bytes);
     if (kind == SK_HISTORY_ASK) on_ask(exchange, from, &id, &in);
-    else if (kind == SK_HISTORY_RUN || kind == SK_HISTORY_NONE)
-        on_answer(exchange, from, &id, sk_read_bytes(&in, sk_reader_left(&in)));
+    else if (kind == SK_HISTORY_RUN || kind == SK_HISTORY_NONE || kind == SK_HISTORY_LOST)
+        on_answer(exchange, from, &id, sk_read_bytes(&in, sk_reader_left(&in)), kind == SK_HISTORY_LOST);
 }
 
 // ---- For a snapshot ----
@@ -229,6 +271,7 @@ void sk_exchange_end(sk_exchange *exchange)
     exchange->sender = 0;
     exchange->needed_at = 0;
     sk_buffer_deinit(&exchange->needed);
+    sk_buffer_deinit(&exchange->waived);
     for (size_t left = exchange->asked.count; left; left--) {
         question one = take_first(&exchange->asked);
         if (one.extent.count) *(question *)sk_ring_push(&exchange->asked) = one;
@@ -271,7 +314,8 @@ int sk_exchange_result(const sk_exchange *exchange)
     if (exchange->gave_up) return exchange->lacks_room ? SK_ENOSPC : SK_ENOENT;
     if (needs_more(exchange) || exchange->asked.count || exchange->batch.count) return SK_EAGAIN;
     for (size_t at = 0; at < exchange->needed.size; at += sizeof(sk_run_id)) {
-        if (!sk_history_has(exchange->files, needed_at(exchange, at))) return SK_EIO;
+        const sk_run_id *id = needed_at(exchange, at);
+        if (!sk_history_has(exchange->files, id) && !has_id(&exchange->waived, id)) return SK_EIO;
     }
     return 0;
 }

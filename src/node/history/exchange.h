@@ -4,6 +4,9 @@
 //     ASK    first time, count, key      A peer that has cut its runs otherwise builds it from that key's chunks
 //     RUN    its record                  Used only if its hash is the id
 //     NONE
+//     LOST                               As NONE, and every other holder has answered NONE to this peer's own repair.
+//                                        From level 6. A snapshot is then installed without the run, since waiting for
+//                                        it would leave a damaged disk as the only copy of all the rest
 //
 // A peer keeps nothing for the asker. Any frame may be lost; a run is then asked of the next peer.
 #ifndef SK_NODE_HISTORY_EXCHANGE_H
@@ -13,7 +16,13 @@
 #include "node/history/cache.h"
 #include "node/history/walk.h"
 
-enum sk_history_frame { SK_HISTORY_ASK = 1, SK_HISTORY_RUN = 2, SK_HISTORY_NONE = 3, SK_HISTORY_SNAPSHOT = 4 };
+enum sk_history_frame {
+    SK_HISTORY_ASK = 1,
+    SK_HISTORY_RUN = 2,
+    SK_HISTORY_NONE = 3,
+    SK_HISTORY_SNAPSHOT = 4,
+    SK_HISTORY_LOST = 5
+};
 
 typedef struct sk_exchange {
     sk_history_files *files;
@@ -28,6 +37,7 @@ typedef struct sk_exchange {
     // For a snapshot.
     sk_buffer needed; // ids
     size_t needed_at;
+    sk_buffer waived;  // those that the sender has called lost
     sk_node_id sender; // 0: it is not being fetched
     bool gave_up;
     uint64_t received; // runs, since the start
@@ -40,6 +50,7 @@ typedef struct sk_exchange {
     uint64_t missing;         // the same two, as of the last walk that ended
     sk_extent missing_extent; //
     uint32_t walks;           // in a row that left some
+    sk_buffer lost; // ids that no holder had in a repeated walk. They stay, since an older snapshot may name them
     sk_ns walk_at;
     bool mended;     // a walk has ended with nothing missing; the caller clears it
     bool lacks_room; // that is why it gave up

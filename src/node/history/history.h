@@ -7,7 +7,8 @@
 //
 // Invariants, beside those of files.h and redis/keyspace/stub.h:
 //   H1  A stub enters the state only when its run is durable here. So the snapshot, the files and the log are a whole
-//       copy of the space at every moment. Only sk_history_make_way gives that up, for a state that is outdated.
+//       copy of the space at every moment. Only sk_history_make_way gives that up, for a state that is outdated;
+//       and a snapshot is installed without the runs that all holders have lost (exchange.h).
 //   H2  Every run of the state, and of the snapshot on disk, has a mark of at least flash.floor.
 #ifndef SK_NODE_HISTORY_HISTORY_H
 #define SK_NODE_HISTORY_HISTORY_H

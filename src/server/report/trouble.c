@@ -279,7 +279,7 @@ const char *sk_trouble_text(const sk_node *node, enum sk_trouble trouble, char r
     if (space) {
         (void)snprintf(room, SK_TROUBLE_TEXT_MAX,
                        "it has lost samples of space %s, among them those from %" PRIu64 " to %" PRIu64
-                       ", and no other node has supplied them: start the others, or see docs/manual/history.md",
+                       ", and no other node has supplied them: start the others, or see skein series damage",
                        space->name, first, last);
         return room;
     }

@@ -28,7 +28,8 @@
 #include "wire/codec.h"
 
 enum { BY_KEY = 'k', BY_AGE = 'q', BY_NUMBER = 'r', LATE_SPANS = 'g' };
-enum { FRESH = SK_SPANS_MAX, SPANS }; // the spans before FRESH are `again`
+enum { FRESH = SK_SPANS_MAX, SPANS };               // the spans before FRESH are `again`
+enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 }; // of one UPLINK NEXT
 enum { AGAIN_END, FRESH_END, ENDS };
 enum { CUT_SAMPLES_MAX = 64 * 1024 };                  // decoded, perhaps from flash, to choose one batch
 enum { CUT_ROWS_MIN = 32, AHEAD_MS = 10 * 60 * 1000 }; // Prometheus takes samples up to an hour behind its newest
@@ -65,6 +66,12 @@ enum { ROW_NUMBERS_SIZE_MAX = ROW_NUMBERS(X) };
 
 enum { NAME_START = 1 + 8, NAME_NUMBERS = 2 * 8 };
 
+// The rows that a batch passes over, since their series cannot be read where they wait.
+typedef struct damaged_rows {
+    uint64_t numbers[DAMAGED_ROWS_MAX];
+    size_t count;
+} damaged_rows;
+
 // One row while it is read or changed.
 typedef struct row_visit {
     const sk_keyspace *keyspace;
@@ -76,6 +83,7 @@ typedef struct row_visit {
     sk_buffer read_key, bytes;
     uint8_t name[NAME_START + NAME_NUMBERS];
     sk_tree_guess by_number, by_age; // a batch has neighbours in both
+    damaged_rows *damaged;           // NULL but in UPLINK NEXT
 } row_visit;
 
 static time_span before(uint64_t time)
@@ -199,12 +207,23 @@ static void seek_queue(row_visit *visit, sk_tree_cursor *queue)
     sk_tree_seek(queue, table_of(visit->keyspace), sk_slice_make(name_in(visit, BY_AGE).data, NAME_START));
 }
 
+static bool is_passed_over(const row_visit *visit, uint64_t number)
+{
+    for (size_t i = 0; visit->damaged && i < visit->damaged->count; i++) {
+        if (visit->damaged->numbers[i] == number) return true;
+    }
+    return false;
+}
+
 static bool visit_next(row_visit *visit, sk_tree_cursor *queue)
 {
     sk_slice name;
     sk_value value;
-    return sk_tree_next(queue, &name, &value) && name.size > NAME_START && name.data[0] == BY_AGE &&
-           sk_time_of_key(name.data + 1) == visit->uplink->epoch && visit_number(visit, value.meta);
+    do {
+        if (!sk_tree_next(queue, &name, &value)) return false;
+    } while (is_passed_over(visit, value.meta));
+    return name.size > NAME_START && name.data[0] == BY_AGE && sk_time_of_key(name.data + 1) == visit->uplink->epoch &&
+           visit_number(visit, value.meta);
 }
 
 static bool visit_oldest(row_visit *visit)
@@ -514,6 +533,13 @@ static bool offer_time(time_heap *heap, uint64_t time)
     return true;
 }
 
+static void note_damage(const row_visit *visit, const sk_series_reader *reader)
+{
+    damaged_rows *damaged = visit->damaged;
+    if (damaged && reader->failures.count && damaged->count < DAMAGED_ROWS_MAX)
+        damaged->numbers[damaged->count++] = visit->row.number;
+}
+
 static void offer_row(time_heap *heap, sk_series_reader *reader, const series_row *row, uint64_t since_ms)
 {
     for (int i = 0; i < SPANS; i++) {
@@ -554,6 +580,7 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
         if (!sk_series_get(store, visit->key, &series)) continue;
         sk_series_reader_init(&reader, &series);
         offer_row(&heap, &reader, &visit->row, since_ms);
+        note_damage(visit, &reader);
         decoded += reader.work;
         bytes += visit->key.size + series.labels.size;
     }
@@ -616,6 +643,7 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     }
     for (int i = 0; i < ENDS; i++) sk_uplink_cursor_add(cursor, ends[i]);
     row_digests digests = digest(visit, &reader, ends, cut->since_ms, &(uint64_t){wanted});
+    note_damage(visit, &reader);
     if (!cut->error) cut->error = sk_series_reader_error(&reader, cut->room);
     sk_uplink_cursor_add(cursor, digests.whole);
     sk_uplink_cursor_add(cursor, digests.tail);
@@ -624,12 +652,12 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     sk_collection_charge(call, 1 + wanted - cut->left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
 }
 
-static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
-                     sk_buffer *cursor)
+static uint64_t reply_batch(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
+                            sk_buffer *cursor, damaged_rows *damaged)
 {
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0; // an expired series waits until it is removed, which is when its samples are lost
-    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
+    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .damaged = damaged};
     size_t start = call->reply.out->size, rows = 0;
     batch_cut cut = find_cut(call, &visit, &store, count, since_ms);
     sk_tree_cursor queue;
@@ -646,6 +674,35 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
     end_visit(&visit);
     if (cut.error) sk_buffer_set(cursor, sk_slice_text(cut.error));
     return cut.error ? SK_UPLINK_FAILED : count - cut.left;
+}
+
+// A series that cannot be read waits, and holds up no other: the batch is made again without it. Its error is the reply
+// only when nothing else waits. In an entry all replicas must reply alike, so nothing is passed over there.
+static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
+                     sk_buffer *cursor)
+{
+    sk_flash *flash = call->keyspace->flash;
+    if (!flash || !call->context->user_may) return reply_batch(call, uplink, count, since_ms, cursor, NULL);
+    damaged_rows damaged = {0};
+    sk_flash_failures earlier = flash->failures;
+    size_t reply_size = call->reply.out->size;
+    sk_buffer first = {0};
+    sk_buffer_set(&first, sk_buffer_slice(cursor));
+    uint64_t result = SK_UPLINK_FAILED;
+    for (int attempt = 0; attempt < ATTEMPTS_MAX && result == SK_UPLINK_FAILED; attempt++) {
+        uint64_t failures = flash->failures.count;
+        call->reply.out->size = reply_size;
+        sk_buffer_set(cursor, sk_buffer_slice(&first));
+        result = reply_batch(call, uplink, count, since_ms, cursor, &damaged);
+        if (failures != flash->failures.count) result = SK_UPLINK_FAILED;
+    }
+    sk_buffer_deinit(&first);
+    if (result == SK_UPLINK_FAILED || (!result && damaged.count)) {
+        sk_buffer_set(cursor, sk_slice_text(sk_flash_error(&flash->failures, flash->error)));
+        return SK_UPLINK_FAILED;
+    }
+    flash->failures = earlier;
+    return result;
 }
 
 static bool take_mark(sk_slice *cursor, row_mark *out)
