@@ -108,6 +108,8 @@ def witness():
         site.start(2)
         site.call(2, "PING")
         wait_for("status says why", lambda: "the witness elects nobody else" in site.tool("status", at=2), 60, 0.2)
+        wait_for("its advice is one that works", lambda: "skein-setup --recover --force" in site.tool("status", at=2), 60, 0.2)
+        check("member replace" not in site.tool("status", at=2), "it advises what is refused")
         for verb in ("replace", "remove"):
             check("do not erase its disk" in site.tool("member", verb, 1, at=2, code=1), "no warning")
         check("skein recover" in site.tool("backup", site.path("backup"), "--stale", at=2, code=75), "no way out is named")

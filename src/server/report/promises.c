@@ -117,6 +117,13 @@ static const char *remedy_for_absence(const judgement *self, sk_node_id id)
     if (self->node->troubles.address_lost) return ""; // which has its own
     if (!sk_members_reach_majority(members))
         return ". If most machines are dead for good, run on one that lives: sudo skein-setup --recover";
+    // The witness makes a majority, but elects nobody, so no member can be replaced.
+    for (size_t i = SK_SPACE_SYSTEM; i <= SK_SPACE_DEFAULT; i++) {
+        const sk_space *space = self->node->spaces.list[i];
+        if (!space->status.leader && sk_voter_is_missed(&self->node->health, space, id))
+            return ". Only it has the latest writes. If it is dead for good, give them up: sudo skein-setup --recover "
+                   "--force";
+    }
     if (member && member->state == SK_STATE_JOINING)
         return PRINT(". It has not finished joining. To give it up: sudo skein member remove %u", id);
     return PRINT(". If it is dead for good: sudo skein member replace %u", id);
