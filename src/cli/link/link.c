@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "cli/link/options.h"
 #include "kit/action.h"
 #include "kit/ask.h"
 #include "kit/consent.h"
@@ -11,29 +12,11 @@
 #include "kit/output.h"
 #include "kit/suggest.h"
 
-static const sk_flag flags[] = {SK_FLAGS_SERVER, {"--json", NULL, NULL, "print JSON"}, SK_FLAG_DRY_RUN, SK_FLAG_YES};
-
-enum { ALL_THE_REST = 255, TARGET_COUNT = 3 };
-
-// The first three say where a link leads.
-static const struct link_word {
-    const char *word;
-    uint8_t values;
-    bool is_time;
-} keywords[] = {
-    {"series", 1, false},    {"stream", 1, false},
-    {"channels", 0, false},  {"maxlen", 1, false},
-    {"retention", 1, true},  {"gather", 1, true},
-    {"time", 1, false},      {"zone", 1, false},
-    {"field", 1, false},     {"as", 1, false},
-    {"skip", 1, false},      {"tag", 2, false},
-    {"separator", 1, false}, {"sorted", 0, false},
-    {"leaf", 0, false},      {"own", 0, false},
-    {"describe", 1, false},  {"type", 1, false},
-    {"unit", 1, false},      {"title", 1, false},
-    {"hold", 1, false},      {"labels", ALL_THE_REST, false},
-};
-enum { KEYWORD_COUNT = sizeof keywords / sizeof *keywords };
+static const sk_flag flags[] = {SK_FLAGS_SERVER,
+                                {"--json", NULL, NULL, "print JSON"},
+                                {"--unset", NULL, "WORD,...", "set: take these away, such as retention or 'skip rssi'"},
+                                SK_FLAG_DRY_RUN,
+                                SK_FLAG_YES};
 
 static const char *const tallies[][2] = {
     {"failed", "not stored"},
@@ -44,20 +27,12 @@ static const char *const tallies[][2] = {
     {"words", "with a word that is left out (describe PATH type state would store it)"}};
 enum { TALLY_COUNT = sizeof tallies / sizeof *tallies };
 
-static const struct link_word *keyword_of(sk_slice word)
-{
-    for (const struct link_word *one = keywords; one < keywords + KEYWORD_COUNT; one++) {
-        if (sk_slice_equal_nocase(word, one->word)) return one;
-    }
-    return NULL;
-}
-
 void sk_link_spell(sk_word_list *out, const sk_resp_value *link)
 {
     sk_words_add_slice(out, sk_resp_item(link, 0)->text);
     for (size_t at = 1; at < link->count;) {
         sk_slice word = link->items[at++].text;
-        const struct link_word *keyword = keyword_of(word);
+        const sk_link_keyword *keyword = sk_link_keyword_of(word);
         if (sk_slice_equal_nocase(word, "retention") && !sk_resp_item(link, at)->integer) {
             at++;
             continue;
@@ -163,7 +138,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
 static int refuse_word(const sk_arguments *arguments, const char *word, size_t choices)
 {
     sk_suggestion meant = {.typed = word};
-    for (size_t i = 0; i < choices; i++) sk_suggestion_offer(&meant, sk_slice_text(keywords[i].word));
+    for (size_t i = 0; i < choices; i++) sk_suggestion_offer(&meant, sk_slice_text(sk_link_keywords[i].word));
     if (!meant.best.size) return sk_cli_usage(arguments->verb, "'%s' is not understood here", word);
     return sk_cli_usage(arguments->verb, "'%s' is not understood here; did you mean %s?", word,
                         (const char *)meant.best.data);
@@ -178,17 +153,18 @@ static bool add_time(sk_word_list *request, const char *text)
     return true;
 }
 
-// Returns an exit code.
-static int spell_request(const sk_arguments *arguments, sk_word_list *request)
+// Returns an exit code. The first word is one of the first `first_choices` keywords.
+static int spell_request(const sk_arguments *arguments, size_t first_choices, sk_word_list *request)
 {
     sk_words_add_each(request, "MQTT LINK");
     sk_words_add(request, arguments->list[1]);
     for (int at = 2; at < arguments->count;) {
-        const struct link_word *keyword = keyword_of(sk_slice_text(arguments->list[at]));
-        size_t choices = at == 2 ? TARGET_COUNT : KEYWORD_COUNT;
-        if (!keyword || keyword >= keywords + choices) return refuse_word(arguments, arguments->list[at], choices);
-        int values =
-            keyword->values == ALL_THE_REST && at + 1 < arguments->count ? arguments->count - at - 1 : keyword->values;
+        const sk_link_keyword *keyword = sk_link_keyword_of(sk_slice_text(arguments->list[at]));
+        size_t choices = at == 2 ? first_choices : SK_LINK_KEYWORD_COUNT;
+        if (!keyword || keyword >= sk_link_keywords + choices)
+            return refuse_word(arguments, arguments->list[at], choices);
+        int values = keyword->values == SK_LINK_ALL_THE_REST && at + 1 < arguments->count ? arguments->count - at - 1
+                                                                                          : keyword->values;
         if (++at + values > arguments->count) return sk_cli_usage(arguments->verb, "%s lacks a value", keyword->word);
         sk_words_add(request, keyword->word);
         if (!keyword->is_time) sk_words_add_list(request, arguments->list + at, (size_t)values);
@@ -197,7 +173,7 @@ static int spell_request(const sk_arguments *arguments, sk_word_list *request)
                                 keyword->word);
         at += values;
     }
-    if (!strcmp(request->list[3], "stream") && request->count == 5)
+    if (first_choices == SK_LINK_TARGET_COUNT && !strcmp(request->list[3], "stream") && request->count == 5)
         return sk_cli_usage(arguments->verb, "a stream needs a bound, such as maxlen 100000");
     return 0;
 }
@@ -207,7 +183,7 @@ static uint64_t retention_in(char *const *words, size_t count)
 {
     uint64_t ms = 0;
     for (size_t at = 0; at + 1 < count;) {
-        const struct link_word *keyword = keyword_of(sk_slice_text(words[at]));
+        const sk_link_keyword *keyword = sk_link_keyword_of(sk_slice_text(words[at]));
         if (keyword && !strcmp(keyword->word, "retention") && !sk_duration_read(words[at + 1], 0, UINT64_MAX, &ms))
             ms = 0;
         at += 1 + (size_t)(keyword ? keyword->values : 0);
@@ -236,14 +212,67 @@ static bool consents(sk_server *server, const sk_arguments *arguments, sk_arena 
     return sk_consent_to_policy(server, arguments, sizeof preview / sizeof *preview, preview, false, code);
 }
 
-static int add(sk_server *server, const sk_arguments *arguments)
+// Appends the words behind the filter of the link that the first `count` arguments name. Returns how many links they name.
+static size_t find_link(sk_server *server, const sk_arguments *arguments, int count, sk_word_list *out)
+{
+    size_t found = 0;
+    if (sk_server_ask(server, (const char *const[]){"MQTT", "LINKS", NULL})) return 0;
+    for (size_t i = 0; i < server->reply->count; i++) {
+        if (!matches(&server->reply->items[i], arguments->list + 1, count) || found++) continue;
+        sk_word_list words = {.arena = out->arena};
+        sk_link_spell(&words, &server->reply->items[i]);
+        sk_words_add_list(out, words.list + 1, words.count - 1);
+    }
+    return found;
+}
+
+static bool find_one_link(sk_server *server, const sk_arguments *arguments, int count, sk_word_list *out)
+{
+    size_t found = find_link(server, arguments, count, out);
+    if (found != 1)
+        sk_server_fail(server, SK_EXIT_FAILED,
+                       sk_slice_text(found ? "several links have this filter: add series NAME, stream KEY or channels"
+                                           : "there is no such link: see skein link list"));
+    return found == 1;
+}
+
+static int define(sk_server *server, const sk_arguments *arguments)
 {
     sk_arena arena = {0};
-    sk_word_list request = {.arena = &arena};
-    int code = spell_request(arguments, &request);
-    if (!code && consents(server, arguments, &arena, &code) && !sk_words_call(server, &request)) {
-        if (sk_cli_value(arguments, "--json")) code = show(server, arguments);
-        else printf("linked %s\n", arguments->list[1]);
+    sk_word_list request = {.arena = &arena}, old = request, now = request, dropped = request;
+    int code = spell_request(arguments, SK_LINK_TARGET_COUNT, &request);
+    if (!code && consents(server, arguments, &arena, &code)) {
+        (void)find_link(server, arguments, arguments->count - 1, &old); // a user who may not list links is not told
+        sk_words_add_list(&now, arguments->list + 2, (size_t)arguments->count - 2);
+        sk_link_options_dropped(&dropped, &old, &now);
+        if (!sk_words_call(server, &request)) {
+            if (dropped.count) fprintf(stderr, "skein link: dropped %s\n", sk_words_quote(&dropped));
+            if (sk_cli_value(arguments, "--json")) code = show(server, arguments);
+            else printf("linked %s\n", arguments->list[1]);
+        }
+    }
+    sk_arena_deinit(&arena);
+    return code;
+}
+
+static int set(sk_server *server, const sk_arguments *arguments)
+{
+    const char *unset = sk_cli_value(arguments, "--unset");
+    const sk_link_keyword *first = arguments->count > 2 ? sk_link_keyword_of(sk_slice_text(arguments->list[2])) : NULL;
+    int naming = first && first < sk_link_keywords + SK_LINK_TARGET_COUNT ? 2 + first->values : 1;
+    sk_arena arena = {0};
+    sk_word_list old = {.arena = &arena}, changes = old, line = old, checked = old;
+    int code = spell_request(arguments, SK_LINK_KEYWORD_COUNT, &checked);
+    if (!code && !unset && arguments->count == 1 + naming)
+        code = sk_cli_usage(arguments->verb, "say what is to change, such as retention 30d");
+    if (!code && find_one_link(server, arguments, naming, &old)) {
+        sk_words_add_list(&changes, arguments->list + 1 + naming, (size_t)(arguments->count - 1 - naming));
+        sk_words_add_list(&line, arguments->list, 2);
+        const char *problem = sk_link_options_merge(&line, &old, &changes, unset ? unset : "");
+        sk_arguments whole = *arguments;
+        whole.list = line.list;
+        whole.count = (int)line.count;
+        code = problem ? sk_cli_usage(arguments->verb, "%s", problem) : define(server, &whole);
     }
     sk_arena_deinit(&arena);
     return code;
@@ -251,22 +280,14 @@ static int add(sk_server *server, const sk_arguments *arguments)
 
 static int remove_link(sk_server *server, const sk_arguments *arguments)
 {
-    if (sk_is_dry_run(arguments)) return sk_cli_usage(arguments->verb, "--dry-run is only for add");
-    if (sk_server_ask(server, (const char *const[]){"MQTT", "LINKS", NULL})) return 0;
+    if (sk_is_dry_run(arguments)) return sk_cli_usage(arguments->verb, "--dry-run is only for add and set");
     sk_arena arena = {0};
-    sk_word_list request = {.arena = &arena};
+    sk_word_list request = {.arena = &arena}, link = request;
+    bool is_found = find_one_link(server, arguments, arguments->count - 1, &link);
     sk_words_add_each(&request, "MQTT UNLINK");
-    size_t found = 0;
-    for (size_t i = 0; i < server->reply->count; i++) {
-        const sk_resp_value *link = &server->reply->items[i];
-        if (!matches(link, arguments->list + 1, arguments->count - 1) || found++) continue;
-        for (size_t k = 0; k < link->count && k < 3; k++) sk_words_add_slice(&request, link->items[k].text);
-    }
-    if (found != 1)
-        sk_server_fail(server, SK_EXIT_FAILED,
-                       sk_slice_text(found ? "several links have this filter: add series NAME, stream KEY or channels"
-                                           : "there is no such link: see skein link list"));
-    else if (!sk_words_call(server, &request))
+    sk_words_add(&request, arguments->list[1]);
+    sk_words_add_list(&request, link.list, link.count < 2 ? link.count : 2);
+    if (is_found && !sk_words_call(server, &request))
         puts(sk_cli_value(arguments, "--json") ? "{\"removed\": true}" : "removed the link; what it has stored stays");
     sk_arena_deinit(&arena);
     return 0;
@@ -274,19 +295,24 @@ static int remove_link(sk_server *server, const sk_arguments *arguments)
 
 static int run(const sk_arguments *arguments)
 {
-    static const sk_action actions[] = {
-        {"add", 3, INT32_MAX, add}, {"list", 1, 1, show}, {"show", 2, 4, show}, {"remove", 2, 4, remove_link}, {0}};
-    return sk_action_run(arguments, actions, "say add FILTER series NAME, list, show FILTER or remove FILTER");
+    static const sk_action actions[] = {{"add", 3, INT32_MAX, define}, {"set", 2, INT32_MAX, set},
+                                        {"list", 1, 1, show},          {"show", 2, 4, show},
+                                        {"remove", 2, 4, remove_link}, {0}};
+    if (sk_cli_value(arguments, "--unset") && !sk_action_fits(arguments, "set", 1, INT32_MAX))
+        return sk_cli_usage(arguments->verb, "--unset is only for set");
+    return sk_action_run(arguments, actions,
+                         "say add FILTER series NAME, set FILTER WORD..., list, show FILTER or remove FILTER");
 }
 
 const sk_verb sk_verb_link = {
     .name = "link",
-    .usage = "add FILTER series NAME [WORD...] | list | show FILTER | remove FILTER [series NAME]",
+    .usage = "add FILTER series NAME [WORD...] | set FILTER WORD... | list | show FILTER | remove FILTER [series NAME]",
     .summary = "stores the messages of MQTT topics as series, or in a stream",
     .help =
         "  skein link add 'site/+/+' series air retention 30d labels room sensor\n"
         "  skein link add 'meter/#' stream log maxlen 100000\n"
-        "  skein link add 'news/#' channels\n\n"
+        "  skein link add 'news/#' channels\n"
+        "  skein link set 'site/+/+' retention 90d\n\n"
         "The first makes {\"temp\": 21.5} on site/hall/7 a sample of the series air_temp{room=hall,sensor=7}.\n"
         "These words can follow the name of the series (docs/manual/readings.md):\n"
         "    retention TIME         how long samples are kept, such as 30d\n"
@@ -301,7 +327,8 @@ const sk_verb sk_verb_link = {
         "    own                    leave out commands to devices, and the readings that devices have declared\n"
         "    describe PATH ...      then type, unit, title or hold, each with a value; type state stores words too\n"
         "    labels NAME...         a name for each + and # of the filter; it comes last\n"
-        "Adding a link again replaces its options. show says why messages were not stored.\n",
+        "set changes the words that you give, and adding a link again replaces them all.\n"
+        "show says why messages were not stored.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .run = run,
