@@ -11,13 +11,15 @@ static void try_names(sk_slice bytes)
     for (size_t i = 0; i < packs.count; i++) SK_ASSERT(sk_backup_packs_find(packs, &packs.list[i]));
     sk_free(packs.list);
     SK_ASSERT(sk_backup_name_split(bytes, &(sk_backup_name){0}) <= bytes.size);
+    sk_backup_origin origin;
+    if (sk_backup_origin_read(bytes, &origin)) SK_ASSERT(origin.epoch <= SK_BACKUP_EPOCH_MAX);
 }
 
-static void try_head(sk_slice bytes)
+static void try_head(const char *magic, sk_slice bytes)
 {
     uint8_t hash[SK_SHA256_SIZE];
     sk_buffer file = {0};
-    sk_buffer_append_text(&file, "SKEINMF1");
+    sk_buffer_append_text(&file, magic);
     sk_write_u32(&file, (uint32_t)(SK_MANIFEST_START_SIZE + bytes.size + sizeof hash));
     sk_buffer_append_slice(&file, bytes);
     sk_sha256(sk_buffer_slice(&file), hash);
@@ -43,7 +45,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     sk_slice bytes = sk_slice_make(data, size);
     try_names(bytes);
-    try_head(bytes);
+    try_head("SKEINMF1", bytes);
+    try_head("SKEINMF2", bytes);
     try_body(bytes);
     (void)sk_backup_unwrap(&bytes, &(uint32_t){0});
     return 0;

@@ -31,7 +31,8 @@ def ready_outside_the_genesis(nodes):
 
 def no_node_has_all_spaces(nodes):
     backup(nodes, 5, "--space", "pair")
-    contains(backup(nodes, 5, code=1), "no copy of space 'ledger'")
+    backup(nodes, 5)
+    contains(skein("restore", nodes.path("backup"), "--check"), r"ledger +pbft +1 keys.*\s+pair +primary +1 keys.*\s+solo +primary +1 keys")
     contains(backup(nodes, 1, "--stale", "--without", "pai,pairs", code=1), "no copy of space 'solo'")
     backup(nodes, 5, "--without", "ledger,solo")
     contains(skein("restore", nodes.path("backup"), "--check"), r"default +raft +1 keys.*\s+ledger +is NOT.*\s+pair +primary +1 keys.*\s+solo +is NOT")

@@ -18,5 +18,5 @@ def add_as_of_0_4(site, name, *flags):
 
 def saved(site, name, number, machine=1):
     """Waits for that incremental backup. Returns its size, and the bytes that were sent and fetched for it."""
-    pattern = rf"saved {name}-\w+-{number:06}-\w+.backup: (\d+) bytes.*; sent (\d+), fetched (\d+)"
+    pattern = rf"saved {name}-\w+(?:-e\d+)?-{number:06}-\w+.backup: (\d+) bytes.*; sent (\d+), fetched (\d+)"
     return tuple(map(int, wait_for(f"backup {number} of {name}", lambda: re.search(pattern, site.runner_log(machine)), 300, 0.1).groups()))

@@ -19,7 +19,7 @@ status; top; refusals; doctor --seconds 0 -> 64; leader; member list; member tok
 promise list; promise waive backup; promise require backup
 space add s prefix s: protocol raft; space list; space show s; space route s:a; space protocols; space alter s reads session
 put k v; get k; keys; del k; watch -> 64; call PING; query DBSIZE; lock job --wait 0 true
-link add air/+ series air labels room; link list; link show air/+; link remove air/+
+link add air/+ series air labels room; link set air/+ sorted; link list; link show air/+; link remove air/+
 pub hall warm --retain --addr {broker}; sub hall --count 1 --addr {broker}
 series import t{{room=hall}} in.csv; series list; series export t{{room=hall}}; series plot t{{room=hall}}; series query 1
 series set 't*' --unit K; series set; series list --long; series set 't*' --drop
@@ -29,7 +29,8 @@ device add pump; device list; device show pump; device stats; device costs; devi
 device discover; device reading pump absent on -> 1; device export; device remove pump; undo --list
 board add Hall query t; board list; board show Hall; board remove Hall
 user add ann --viewer; user list; user show ann; user password ann; user revoke ann; user remove ann
-connector kinds; connector add usb backup --to /absent --passphrase-file in.csv; connector list; connector show usb; connector remove usb
+connector kinds; connector add usb backup --to /absent --passphrase-file in.csv; connector set usb --keep 9
+connector list; connector show usb; connector remove usb
 service add job -- true; service list; service show job; service remove job; agent -> 64
 uplink rejected absent -> 1; bridge -> 64; float -> 64; modbus -> 64; playground kill -> 64; check -> 64
 site export; site init; backup saved; restore saved --check; recover -> 64; setup -> 64; export keys.rdb --match none; import keys.rdb

@@ -1,5 +1,5 @@
 # all: several backups, each with a slow key derivation
-"""Scheduled backups to OpenSSH's sshd, and to an S3 server of this test's own that checks signatures. With minio in PATH, to that too.
+"""Scheduled backups to OpenSSH's sshd, and to an S3 server of this test's own that checks signatures. With minio or rclone in PATH, to those too.
 Single files, as connectors of 0.4.0 write them, are too large for one request or connection. Incremental backups cross a link that breaks,
 and their machine is killed. SKEIN_LONG=1: several are made, and not only one beside old ones."""
 import base64
@@ -56,8 +56,10 @@ class Bucket(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
-    def answer(self, status, body=b""):
+    def answer(self, status, body=b"", **headers):
         self.send_response(status)
+        for name, value in headers.items():
+            self.send_header(name, value)
         self.send_header("ETag", f'"{hashlib.md5(self.body).hexdigest()}"')
         self.send_header("Content-Length", len(body))
         self.end_headers()
@@ -94,7 +96,13 @@ class Bucket(http.server.BaseHTTPRequestHandler):
 
     def serve_range(self, key):
         first, last = map(int, self.headers["Range"].removeprefix("bytes=").split("-"))
-        self.answer(*(503, b"<Error><Code>SlowDown</Code></Error>") if first and self.fails_once(key) else (206, self.objects[key][first:last + 1]))
+        whole = self.objects[key]
+        if self.mood == "ignores ranges":
+            self.answer(200, whole)
+        elif self.mood == "as rclone":
+            self.answer(200, whole[first:last + 1], **{"Content-Range": f"bytes {first}-{min(last, len(whole) - 1)}/{len(whole)}"})
+        else:
+            self.answer(*(503, b"<Error><Code>SlowDown</Code></Error>") if first and self.fails_once(key) else (206, whole[first:last + 1]))
 
     def serve(self):
         body = self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -312,6 +320,10 @@ def by_own_s3(site):
     saves_and_prunes(site, "cloud", to, login, lambda: list(Bucket.objects), Bucket.objects.get,
                      lambda name, content: Bucket.objects.update({f"sites/7/{name}": content}))
     check(abandoned not in Bucket.uploads and foreign in Bucket.uploads and len(Bucket.failed) >= 2, (list(Bucket.uploads), Bucket.failed))
+    Bucket.mood = "ignores ranges"
+    test(site, "cloud", "gives no part of an object", 1)
+    Bucket.mood = "as rclone"
+    test(site, "cloud", "restored it")
 
     # The last one is too old, and the next cannot be made.
     site.call(1, "DEL", "large")
@@ -354,6 +366,23 @@ def by_minio(site):
         sends_what_is_new(site, "locked", port, lambda port: (f"s3://127.0.0.1:{port}/locked", login + SECRET_KEY))
 
 
+def by_rclone(site):
+    port = site.port(9)
+    os.makedirs(site.path("rclone/bucket"))
+    with serving(port, "rclone", "serve", "s3", site.path("rclone"), "--addr", f"127.0.0.1:{port}", "--auth-key", f"{ACCESS_KEY},{SECRET_KEY}",
+                 env={"HOME": site.folder, "PATH": os.environ["PATH"]}):
+        to, login = f"s3://127.0.0.1:{port}/bucket/site7", f"access-key={ACCESS_KEY}\nsecret-key={SECRET_KEY}\n"
+        site.call(1, "SET", "large", large := os.urandom(5_500_000))
+        add(site, "rclone", to, login)
+        saved(site, "rclone", 1)
+        test(site, "rclone", "restored it, and has 1 backup")
+        site.kill(1)
+        shutil.rmtree(site.path(1))
+        skein("restore", to, "--dir", site.path(1), "--rehearse", *secrets(site, login))
+    site.start(1)
+    check(site.call(1, "GET", "large") == large, "the restored value differs")
+
+
 def leaves_room(site):
     """On a disk of 2 MiB, which only the runner sees. And what a holder that died has left there goes."""
     disk, prefix = site.path("disk"), prefix_of(site, "usb")
@@ -378,6 +407,7 @@ def main():
     mounts = not subprocess.run(["unshare", "-rm", "mount", "-t", "tmpfs", "none", "/tmp"], capture_output=True).returncode
     parts = [(by_own_s3,)] + [(by_sftp, sshd), (sftp_fails, sshd)] * bool(sshd) + [(leaves_room,)] * mounts + [(by_minio,)] * bool(shutil.which("minio"))
     parts += [(increments_by_sftp, sshd)] * bool(sshd) + [(sftp_is_full, sshd)] * bool(sshd and mounts and os.geteuid() == 0)
+    parts += [(by_rclone,)] * bool(shutil.which("rclone"))
     with concurrent.futures.ThreadPoolExecutor(len(parts)) as pool:
         for one in [pool.submit(on_a_machine, *part) for part in parts]:
             one.result()

@@ -15,13 +15,15 @@
 #include "client/passphrase.h"
 
 // An earlier backup of that name is replaced only by a whole one.
-static void write_file(sk_server *node, sk_backup_choice choice, bool stale, const char *path, sk_backup_output *out)
+static void write_file(sk_backup_fetcher *fetcher, const char *path, sk_backup_output *out)
 {
+    sk_server *node = fetcher->node;
     out->file = sk_new_file_open(path);
     sk_server_check_io(node, out->file != NULL);
     if (!out->file) return;
-    sk_backup_fill(node, choice, stale, out);
+    sk_backup_fill(fetcher, out);
     sk_server_check_io(node, sk_new_file_close(out->file, path, !node->code));
+    if (!node->code && *fetcher->lack) fprintf(stderr, "skein backup: it lacks %s\n", fetcher->lack);
 }
 
 static void print_result(const sk_arguments *arguments, const sk_backup_output *out)
@@ -68,8 +70,11 @@ static int run_backup(const sk_arguments *arguments)
     sk_server_init_cluster(&node, arguments, 0);
     sk_backup_output out = {0};
     int code = read_secrets(arguments, &out);
-    if (!code && !sk_server_open(&node))
-        write_file(&node, choice, sk_cli_value(arguments, "--stale") != NULL, arguments->list[0], &out);
+    sk_backup_fetcher fetcher = {.node = &node,
+                                 .choice = choice,
+                                 .is_stale = sk_cli_value(arguments, "--stale"),
+                                 .may_lack = sk_cli_value(arguments, "--partial")};
+    if (!code && !sk_server_open(&node)) write_file(&fetcher, arguments->list[0], &out);
     if (!sk_server_finish(&node) && !code) print_result(arguments, &out);
     sk_buffer_deinit(&out.passphrase);
     sk_buffer_deinit(&out.sealed);
@@ -104,6 +109,7 @@ static const sk_flag backup_flags[] = {
     SK_FLAGS_SERVER,
     {"--space", NULL, "NAME", "the keys of this space only"},
     {"--without", NULL, "NAME,...", "leave out the keys of these spaces"},
+    {"--partial", NULL, NULL, "leave out spaces that are out of reach, and history that cannot be read"},
     {"--stale", NULL, NULL, "take what this node has, even if it reaches no majority"},
     {"--passphrase-file", NULL, "FILE", "encrypt it with the first line of FILE, or of standard input for -"},
     {"--authority", NULL, "DIR", "with that: include the authority and its key, from a voter's tls directory"},
@@ -114,7 +120,7 @@ const sk_verb sk_verb_backup = {
     .name = "backup",
     .usage = "FILE [flags]",
     .summary = "saves a running cluster to a file",
-    .help = "Saves all spaces as one node has them at one instant, with their settings, users, services and scripts.\n"
+    .help = "Saves all spaces, on whichever nodes they lie, with their settings, users, services and scripts.\n"
             "The cluster serves meanwhile. Without --passphrase-file the file is not encrypted.\n",
     .flags = backup_flags,
     .flag_count = sizeof backup_flags / sizeof backup_flags[0],

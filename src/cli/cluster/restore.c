@@ -116,6 +116,9 @@ static int open_backup(store_restore *job, const sk_arguments *arguments)
                 sk_stored_backup_init(&job->backup, &job->store, job->name, sk_buffer_slice(&passphrase)) &&
                 find_endings(job, arguments);
     sk_buffer_deinit(&passphrase);
+    if (good && job->backup.head.is_partial)
+        (void)fprintf(stderr, "WARNING: %s lacks a space or some history, which an older backup there may have\n",
+                      job->name);
     return good ? 0 : complain(job, job->store.why);
 }
 

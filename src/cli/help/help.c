@@ -88,7 +88,7 @@ static const struct report_actions {
     const char *actions;
 } reports[] = {
     {&sk_verb_series, "import downsample"},
-    {&sk_verb_connector, "add remove test kinds run"},
+    {&sk_verb_connector, "add set remove test kinds run"},
     {&sk_verb_service, "list register remove explain"},
     {&sk_verb_space, "advise"},
     {&sk_verb_member, "add token replace remove leave promote demote"},

@@ -13,15 +13,19 @@ void sk_archive_deinit(sk_archive *archive)
     archive->packs = (sk_backup_packs){0};
 }
 
+void sk_archive_take_list(sk_archive *archive, sk_slice lines)
+{
+    sk_archive_deinit(archive);
+    archive->backups = sk_backup_names_read(lines, archive->prefix, &archive->count);
+    archive->packs = sk_backup_packs_read(lines, archive->prefix);
+}
+
 bool sk_archive_list(sk_archive *archive)
 {
     sk_buffer lines = {0};
-    sk_archive_deinit(archive);
     bool listed = sk_store_list(archive->store, archive->prefix, &lines);
-    if (listed) {
-        archive->backups = sk_backup_names_read(sk_buffer_slice(&lines), archive->prefix, &archive->count);
-        archive->packs = sk_backup_packs_read(sk_buffer_slice(&lines), archive->prefix);
-    }
+    if (listed) sk_archive_take_list(archive, sk_buffer_slice(&lines));
+    else sk_archive_deinit(archive);
     sk_buffer_deinit(&lines);
     return listed;
 }
@@ -138,7 +142,6 @@ static bool mark_needed(sk_archive *archive, sk_backup_name backup)
 bool sk_archive_prune(sk_archive *archive, size_t keep)
 {
     char name[SK_BACKUP_NAME_SIZE];
-    SK_ASSERT(keep);
     size_t first_kept = (size_t)sk_minus(archive->count, keep);
     for (size_t i = 0; i < first_kept; i++) { // A1
         sk_backup_name_write(name, archive->prefix, archive->backups[i]);
@@ -149,7 +152,7 @@ bool sk_archive_prune(sk_archive *archive, size_t keep)
     }
     for (size_t i = 0; i < archive->packs.count; i++) {
         const sk_backup_pack *pack = &archive->packs.list[i];
-        if (pack->used || pack->number >= sk_archive_newest_number(archive)) continue; // A3
+        if (pack->used || (keep && pack->number >= sk_archive_newest_number(archive))) continue; // A3
         sk_backup_pack_name(name, archive->prefix, pack);
         if (!sk_store_remove(archive->store, name)) return false;
     }

@@ -31,6 +31,7 @@ enum sk_archive_result {
 };
 
 bool sk_archive_list(sk_archive *archive);
+void sk_archive_take_list(sk_archive *archive, sk_slice lines); // the same, from a list that the store has given
 void sk_archive_deinit(sk_archive *archive);
 uint64_t sk_archive_newest_number(const sk_archive *archive); // 0: there is no backup
 uint64_t sk_archive_next_number(const sk_archive *archive);
@@ -46,6 +47,7 @@ enum sk_archive_result sk_archive_read_pack(const sk_archive *archive, const sk_
 enum sk_archive_result sk_archive_read_ends(const sk_archive *archive, sk_backup_name backup,
                                             const sk_manifest_head *head);
 // Deletes all but the newest `keep` backups, and the packs that only the others needed. The list is then outdated.
+// 0 is only for an archive that nobody writes to any more.
 bool sk_archive_prune(sk_archive *archive, size_t keep);
 
 #endif

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "crypto/sha256.h"
 
-static const char magic[] = "SKEINMF1";
+static const char magic[] = "SKEINMF1", magic_2[] = "SKEINMF2"; // the second has the fields of level 6
 enum { MAGIC_SIZE = sizeof magic - 1, HEAD_SIZE_MAX = 16 << 20, BODY_SIZE_MAX = 1 << 30, PACK_FIELDS_SIZE = 24 };
 enum { ROUNDS = 600 * 1000 }; // part of the format
 
@@ -33,7 +33,7 @@ uint64_t sk_backup_key_id(const sk_secret *key)
 
 void sk_backup_pack_name(char out[SK_BACKUP_NAME_SIZE], const char *prefix, const sk_backup_pack *pack)
 {
-    (void)snprintf(out, SK_BACKUP_NAME_SIZE, "%.74s%06" PRIu32 "-%016" PRIx64 "-%" PRIx32 "-%" PRIx32 ".pack", prefix,
+    (void)snprintf(out, SK_BACKUP_NAME_SIZE, "%.81s%06" PRIu32 "-%016" PRIx64 "-%" PRIx32 "-%" PRIx32 ".pack", prefix,
                    pack->number, pack->id, pack->data_size, pack->chunk_count);
 }
 
@@ -140,7 +140,8 @@ void sk_manifest_write(const sk_manifest_head *head, const sk_manifest_body *bod
     sk_write_sized(&plain, body->sections);
     sk_write_sized(&plain, body->extents);
 
-    sk_buffer_set(out, sk_slice_text(magic));
+    bool is_second = head->is_partial || *head->ancestors;
+    sk_buffer_set(out, sk_slice_text(is_second ? magic_2 : magic));
     sk_write_u32(out, 0);
     sk_write_u32(out, (uint32_t)plain.size);
     sk_buffer_append(out, head->salt, sizeof head->salt);
@@ -148,6 +149,10 @@ void sk_manifest_write(const sk_manifest_head *head, const sk_manifest_body *bod
     sk_write_u64(out, head->key_id);
     sk_write_u64(out, head->authority_version);
     sk_write_sized(out, sk_slice_text(head->prefix));
+    if (is_second) {
+        sk_write_u8(out, head->is_partial);
+        sk_write_sized(out, sk_slice_text(head->ancestors));
+    }
     for (size_t i = 0; i < head->packs.count; i++) {
         const sk_backup_pack *pack = &head->packs.list[i];
         sk_write_u64(out, pack->id);
@@ -169,7 +174,8 @@ void sk_manifest_write(const sk_manifest_head *head, const sk_manifest_body *bod
 
 size_t sk_manifest_head_size(sk_slice start)
 {
-    if (start.size < SK_MANIFEST_START_SIZE || memcmp(start.data, magic, MAGIC_SIZE) != 0) return 0;
+    if (start.size < SK_MANIFEST_START_SIZE) return 0;
+    if (memcmp(start.data, magic, MAGIC_SIZE) != 0 && memcmp(start.data, magic_2, MAGIC_SIZE) != 0) return 0;
     size_t size = sk_get_u32(start.data + MAGIC_SIZE);
     return size > SK_MANIFEST_START_SIZE && size <= HEAD_SIZE_MAX ? size : SK_MANIFEST_START_SIZE;
 }
@@ -206,6 +212,12 @@ bool sk_manifest_head_read(sk_slice bytes, sk_manifest_head *out)
     head.key_id = sk_read_u64(&in);
     head.authority_version = sk_read_u64(&in);
     sk_slice prefix = sk_read_sized(&in);
+    if (!memcmp(bytes.data, magic_2, MAGIC_SIZE)) {
+        head.is_partial = sk_read_u8(&in);
+        sk_slice ancestors = sk_read_sized(&in);
+        if (ancestors.size >= sizeof head.ancestors) return false;
+        if (ancestors.size) memcpy(head.ancestors, ancestors.data, ancestors.size);
+    }
     if (in.bad || head.body_size > BODY_SIZE_MAX || prefix.size >= sizeof head.prefix || !sk_text_is_name(prefix, "-_"))
         return false;
     memcpy(head.salt, salt.data, sizeof head.salt);

@@ -8,7 +8,11 @@
 #include "wire/backup.h"
 #include "wire/codec.h"
 
-enum { SK_BACKUP_SALT_SIZE = 16, SK_BACKUP_PREFIX_SIZE = 75 };
+enum {
+    SK_BACKUP_SALT_SIZE = 16,
+    SK_BACKUP_PREFIX_SIZE = 82,
+    SK_BACKUP_ANCESTORS_SIZE = 16 * (SK_BACKUP_CLUSTER_DIGITS + 1)
+};
 enum { SK_BACKUP_PACK_DATA_MAX = 4000 * 1024, SK_BACKUP_PACK_CHUNKS_MAX = 1024 }; // one request of S3 takes a pack
 enum { SK_BACKUP_CHUNK_ID_SIZE = 12, SK_BACKUP_ROW_SIZE = SK_BACKUP_CHUNK_ID_SIZE + 2 };
 enum { SK_MANIFEST_START_SIZE = 12 };
@@ -53,6 +57,9 @@ typedef struct sk_manifest_head {
     uint64_t key_id;
     uint64_t authority_version;         // 0: it has no authority
     char prefix[SK_BACKUP_PREFIX_SIZE]; // of its packs' names
+    // From level 6.
+    bool is_partial;                          // it lacks a space or some history
+    char ancestors[SK_BACKUP_ANCESTORS_SIZE]; // the clusters that its own has succeeded, as in names, between blanks
     sk_backup_packs packs;
     // Set by reading it.
     size_t size, body_size;

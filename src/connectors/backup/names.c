@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/text.h"
 #include "kit/duration.h"
+#include "resp/number.h"
 
 #define TIME_FORMAT "%Y%m%dT%H%M%SZ"
 
@@ -17,7 +18,7 @@ void sk_backup_name_write(char out[SK_BACKUP_NAME_SIZE], const char *prefix, sk_
     time_t time = (time_t)name.time_s;
     struct tm parts;
     if (gmtime_r(&time, &parts)) (void)strftime(stamp, sizeof stamp, TIME_FORMAT, &parts);
-    (void)snprintf(out, SK_BACKUP_NAME_SIZE, "%.74s%06" PRIu64 "-%.20s.backup", prefix, name.number, stamp);
+    (void)snprintf(out, SK_BACKUP_NAME_SIZE, "%.81s%06" PRIu64 "-%.20s.backup", prefix, name.number, stamp);
 }
 
 // Only what would be written in just this way, since whatever is taken for a backup may be deleted.
@@ -41,6 +42,27 @@ size_t sk_backup_name_split(sk_slice line, sk_backup_name *out)
         if (prefix[size - 1] == '-' && read_name(line, prefix, out)) return size;
     }
     return 0;
+}
+
+// Takes the last part, and the dash behind it, off `prefix`.
+static sk_slice take_last_part(sk_slice *prefix)
+{
+    size_t end = prefix->size ? --prefix->size : 0;
+    while (prefix->size && prefix->data[prefix->size - 1] != '-') prefix->size--;
+    return sk_text_after(sk_slice_make(prefix->data, end), prefix->size);
+}
+
+bool sk_backup_origin_read(sk_slice prefix, sk_backup_origin *out)
+{
+    sk_slice part = take_last_part(&prefix);
+    int64_t epoch = 0;
+    if (part.size < SK_BACKUP_CLUSTER_DIGITS) {
+        if (!sk_text_take(&part, "e") || !sk_number_parse(part, &epoch) || epoch < 1) return false;
+        part = take_last_part(&prefix);
+    }
+    if (part.size != SK_BACKUP_CLUSTER_DIGITS || !prefix.size) return false;
+    *out = (sk_backup_origin){sk_slice_make(prefix.data, prefix.size - 1), part, (uint32_t)epoch};
+    return true;
 }
 
 static int compare(const void *left, const void *right)

@@ -217,8 +217,10 @@ static bool get(sk_store *store, const char *name, uint64_t offset, size_t size,
     char path[PATH_SIZE];
     (void)snprintf(path, sizeof path, "%s%s", store->path, name);
     store->curl.status = 0;
-    bool good = request(store, "GET", path, "", &(sk_transfer){.from = offset, .to = offset + size}, PART);
-    if (curl->status == WHOLE && offset)
+    sk_transfer transfer = {.from = offset, .to = offset + size};
+    bool good = request(store, "GET", path, "", &transfer, PART);
+    // rclone sends the part with the status of a whole object, so Content-Range decides.
+    if (curl->status == WHOLE && transfer.answer.range_from != offset)
         return sk_store_fail(store, false, "%s gives no part of an object", store->host);
     if (curl->status == WHOLE || curl->status == PART)
         sk_buffer_append_slice(out, sk_buffer_part(&curl->answer, 0, (size_t)sk_min(size, curl->answer.size)));

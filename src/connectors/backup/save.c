@@ -15,15 +15,19 @@
 #define SALT_FIELD "backup-salt"
 #define KEY_FIELD  SK_CONNECTOR_SECRET "key"
 
-// With the 30 s for which a transfer may be silent, this stays below the minute that a node waits.
-static const sk_ns alive_pause = 15 * SK_S;
-
 // ---- Keys ----
 
 bool sk_saver_check(sk_saver *saver, sk_connector *connector)
 {
     sk_archive *archive = &saver->archive;
     const char *given = sk_connector_setting(connector, "--passphrase-file");
+    saver->keeps_passphrase = given && sk_connector_keeps_file(connector, given);
+    if (saver->keeps_passphrase) {
+        sk_connector_inherit(connector, SALT_FIELD);
+        sk_connector_inherit(connector, KEY_FIELD);
+        sk_connector_inherit(connector, SK_BACKUP_RECIPIENT);
+        (void)sk_connector_file(connector, given); // so that the next change finds it too
+    }
     const char *salt = sk_connector_setting(connector, SALT_FIELD), *key = sk_connector_setting(connector, KEY_FIELD);
     if (!given) return sk_connector_refuse(connector, "--passphrase-file is missing: these backups are encrypted");
     if ((salt && !sk_text_read_hex(sk_slice_text(salt), archive->salt, sizeof archive->salt)) ||
@@ -69,6 +73,7 @@ static bool warn_of_authority(sk_connector *connector, const char *why)
 bool sk_saver_prepare(sk_saver *saver, sk_connector *connector, sk_server *admin)
 {
     uint8_t salt[SK_BACKUP_SALT_SIZE], recipient[SK_BOX_KEY_SIZE];
+    if (saver->keeps_passphrase) return true;
     if (admin->code || !sk_server_has_level(admin, SK_LEVEL_5))
         return !admin->code &&
                warn_of_authority(connector, "the site is below level 5: add it again after the upgrade");
@@ -87,6 +92,7 @@ bool sk_saver_prepare(sk_saver *saver, sk_connector *connector, sk_server *admin
 void sk_saver_deinit(sk_saver *saver)
 {
     sk_archive_deinit(&saver->archive);
+    sk_archive_deinit(&saver->level5);
     sk_pack_scrub_deinit(&saver->scrub);
     sk_buffer_deinit(&saver->passphrase);
     sk_buffer_deinit(&saver->authority);
@@ -131,10 +137,28 @@ static bool read_newest(sk_saver *saver)
     return true;
 }
 
+// The store is asked before the node, so that the node knows of every backup that a sound site has put there (L1).
+bool sk_saver_list(sk_saver *saver)
+{
+    sk_archive *archive = &saver->archive;
+    sk_store *store = archive->store;
+    sk_buffer lines = {0};
+    bool good = sk_store_list(store, store->connector->name, &lines) &&
+                sk_backup_lineage_judge(&saver->lineage, store, sk_buffer_slice(&lines));
+    if (good && saver->lineage.epoch) {
+        (void)snprintf(archive->prefix, sizeof archive->prefix, "%.63s-%.8s-e%" PRIu32 "-", store->connector->name,
+                       store->connector->cluster_id, saver->lineage.epoch % (SK_BACKUP_EPOCH_MAX + 1));
+        sk_archive_take_list(&saver->level5, sk_buffer_slice(&lines));
+    }
+    if (good) sk_archive_take_list(archive, sk_buffer_slice(&lines));
+    sk_buffer_deinit(&lines);
+    return good;
+}
+
 bool sk_saver_look(sk_saver *saver)
 {
     sk_archive *archive = &saver->archive;
-    if (!sk_archive_list(archive)) return false;
+    if (!sk_saver_list(saver)) return false;
     saver->is_whole = archive->count;
     if (!saver->is_incremental) return true;
     if (saver->passphrase.size)
@@ -148,6 +172,47 @@ bool sk_saver_look(sk_saver *saver)
     return true;
 }
 
+// Numbers never go back, even in another store: there they would pass for the past of an old image.
+uint64_t sk_saver_next_number(const sk_saver *saver)
+{
+    uint64_t next =
+        sk_archive_next_number(saver->archive.count || saver->archive.packs.count ? &saver->archive : &saver->level5);
+    return next > saver->lineage.adopted ? next : saver->lineage.adopted;
+}
+
+bool sk_saver_could_complete(sk_saver *saver)
+{
+    sk_store *store = saver->archive.store;
+    sk_server node;
+    sk_server_init_node(&node, NULL, &store->connector->node, 0);
+    sk_backup_fetcher fetcher = {.node = &node, .choice = saver->choice, .may_lack = true};
+    if (!sk_server_open(&node)) sk_backup_foresee(&fetcher);
+    sk_server_deinit(&node);
+    if (node.code) return sk_store_fail(store, true, "%s", node.problem);
+    return !*fetcher.lack || sk_store_fail(store, false, "it saves all but %s", fetcher.lack);
+}
+
+// ---- Pruning ----
+
+// The last complete backups may be all that is left of a space or a period.
+bool sk_saver_prune(sk_saver *saver, size_t keep)
+{
+    sk_archive *archive = &saver->archive;
+    SK_ASSERT(keep && archive->count && !saver->lineage.is_behind);
+    if (saver->lineage.is_contested) return true;
+    size_t kept = 0, complete = 0;
+    for (; kept < archive->count && complete < keep; kept++) {
+        char name[SK_BACKUP_NAME_SIZE];
+        sk_manifest_head head = {0};
+        sk_backup_name_write(name, archive->prefix, archive->backups[archive->count - 1 - kept]);
+        if (saver->is_incremental && sk_archive_read_head(archive->store, name, &head) == SK_ARCHIVE_FAILED)
+            return false;
+        complete += !head.is_partial;
+        sk_free(head.packs.list);
+    }
+    return sk_archive_prune(&saver->level5, keep - complete) && sk_archive_prune(archive, kept);
+}
+
 // ---- Saving ----
 
 typedef struct running_backup {
@@ -155,22 +220,17 @@ typedef struct running_backup {
     sk_store *store;
     sk_archive_writer *writer;
     bool writer_failed;
-    sk_ns heard_at; // by the node
     uint64_t size;
 } running_backup;
 
 static void on_wait(void *context)
 {
-    running_backup *backup = context;
-    if (sk_client_now() < backup->heard_at + alive_pause) return;
-    sk_backup_keep_alive(&backup->node);
-    backup->heard_at = sk_client_now();
+    sk_backup_keep_alive(context);
 }
 
 static void on_record(sk_server *node, void *context, sk_slice record)
 {
     running_backup *backup = context;
-    backup->heard_at = sk_client_now();
     backup->size += record.size;
     backup->writer_failed = !sk_archive_writer_add(backup->writer, record);
     if (backup->writer_failed) sk_server_fail(node, SK_EXIT_FAILED, sk_slice_text(backup->store->why));
@@ -181,12 +241,15 @@ static bool save_increment(sk_saver *saver, running_backup *backup, sk_backup_na
     sk_store *store = backup->store;
     backup->writer = sk_archive_writer_open(&saver->archive, &saver->scrub, &saver->newest, name);
     if (!backup->writer) return false;
+    sk_backup_fetcher fetcher = {.node = &backup->node, .choice = saver->choice, .may_lack = saver->lineage.epoch > 0};
     store->on_wait = on_wait;
-    store->context = backup;
-    if (!sk_server_open(&backup->node)) sk_backup_fetch(&backup->node, saver->choice, false, on_record, backup);
+    store->context = &fetcher;
+    if (!sk_server_open(&backup->node)) sk_backup_fetch(&fetcher, on_record, backup);
     store->on_wait = NULL;
     store->context = NULL;
     if (backup->node.code && !backup->writer_failed) sk_store_fail(store, true, "%s", backup->node.problem);
+    sk_archive_writer_describe(backup->writer, saver->lineage.ancestors, *fetcher.lack);
+    if (*fetcher.lack) sk_connector_log(store->connector, "this backup lacks %s", fetcher.lack);
     bool saved = !backup->node.code &&
                  sk_archive_writer_finish(backup->writer, sk_buffer_slice(&saver->authority), saver->authority_version);
     sk_archive_writer_close(backup->writer);
@@ -211,7 +274,8 @@ bool sk_saver_save(sk_saver *saver, sk_backup_name name)
     sk_store *store = saver->archive.store;
     char text[SK_BACKUP_NAME_SIZE], traffic[96] = "";
     sk_backup_name_write(text, saver->archive.prefix, name);
-    if (store->kind->sweep) store->kind->sweep(store, saver->archive.prefix);
+    if (!sk_backup_lineage_adopt(&saver->lineage, store, name.number)) return false; // L1
+    if (store->kind->sweep) store->kind->sweep(store, saver->level5.prefix);         // the other prefix begins with it
     running_backup backup = {.store = store};
     sk_server_init_node(&backup.node, NULL, &store->connector->node, 0);
     store->sent = store->fetched = 0;

@@ -3,15 +3,19 @@
 #ifndef SK_CONNECTORS_BACKUP_SAVE_H
 #define SK_CONNECTORS_BACKUP_SAVE_H
 
+#include "connectors/backup/lineage.h"
 #include "connectors/backup/scrub.h"
 
-// Begin with it zeroed, and set the archive's store and prefix, and the scrub's period.
+// Begin with it zeroed, and set the store and prefix of both archives, and the scrub's period.
 typedef struct sk_saver {
     sk_archive archive;
+    sk_archive level5; // what it has saved before the site came to level 6; empty below that
+    sk_backup_lineage lineage;
     sk_pack_scrub scrub;
     sk_backup_choice choice;
     bool is_incremental;
-    sk_buffer passphrase; // empty if the archive has its key
+    bool keeps_passphrase; // skein connector set has named no new one
+    sk_buffer passphrase;  // empty if the archive has its key
     // From sk_saver_look.
     sk_manifest_head newest; // zeroed if there is none
     bool is_whole;           // there is a newest backup, and none of its files is missing or seen to be short
@@ -26,8 +30,13 @@ bool sk_saver_check(sk_saver *saver, sk_connector *connector);
 bool sk_saver_prepare(sk_saver *saver, sk_connector *connector, sk_server *admin);
 void sk_saver_deinit(sk_saver *saver);
 
-// After a failure of these two, see the store's `why`.
-bool sk_saver_look(sk_saver *saver);                      // lists the archive, and judges its newest backup
-bool sk_saver_save(sk_saver *saver, sk_backup_name name); // right after that
+// After a failure of these, see the store's `why`.
+bool sk_saver_list(sk_saver *saver); // lists the archives, and fails if the site is behind them
+bool sk_saver_look(sk_saver *saver); // that, and judges the newest backup
+// Right after a look:
+uint64_t sk_saver_next_number(const sk_saver *saver);
+bool sk_saver_could_complete(sk_saver *saver); // whether a backup would lack nothing now
+bool sk_saver_save(sk_saver *saver, sk_backup_name name);
+bool sk_saver_prune(sk_saver *saver, size_t keep); // partial backups do not count among those that are kept
 
 #endif

@@ -1,10 +1,11 @@
-// The connector `backup`. The store itself says when the last one was made, so nothing is written to the cluster, and
-// what counts is what could really be restored.
+// The connector `backup`. The store itself says when the last one was made, so what counts is what could
+// really be restored.
 #include <stdlib.h>
 #include <time.h>
 
 #include "base/numbers.h"
 #include "connectors/backup/endings.h"
+#include "connectors/backup/probe.h"
 #include "connectors/backup/save.h"
 #include "connectors/backup/settings.h"
 #include "kit/duration.h"
@@ -42,6 +43,7 @@ static bool check(sk_connector *connector)
     sk_archive *archive = &job->saver.archive;
     archive->store = &job->store;
     (void)snprintf(archive->prefix, sizeof archive->prefix, "%.63s-%.8s-", connector->name, connector->cluster_id);
+    job->saver.level5 = *archive;
     const char *to = sk_connector_setting(connector, "--to");
     if (!sk_store_parse(&job->store, connector, "--to", to ? to : "") || !sk_saver_check(&job->saver, connector))
         return false;
@@ -51,9 +53,22 @@ static bool check(sk_connector *connector)
     return true;
 }
 
+// A flag that was forgotten in `add --replace` must not delete backups.
+static void inherit_keep(sk_connector *connector, sk_server *admin)
+{
+    if (connector->former || sk_connector_setting(connector, "--keep")) return;
+    sk_server_send(admin, "CONNECTOR LIST");
+    const sk_resp_value *replaced = sk_connector_find(sk_server_needed_reply(admin), connector->name);
+    const char *keep = replaced ? sk_connector_keep(connector, sk_resp_field(replaced, "--keep")->text) : "";
+    if (strcmp(keep, "all") != 0 && strtoul(keep, NULL, 10) <= KEEP_DEFAULT) return;
+    sk_connector_remember(connector, "--keep", keep);
+    sk_connector_log(connector, "--keep %s stays, since the default of %d would delete backups", keep, KEEP_DEFAULT);
+}
+
 static bool prepare(sk_connector *connector, sk_server *admin)
 {
     schedule *job = connector->state;
+    inherit_keep(connector, admin);
     return sk_saver_prepare(&job->saver, connector, admin);
 }
 
@@ -97,11 +112,19 @@ static int64_t go_round(sk_connector *connector)
     sk_saver *saver = &job->saver;
     sk_archive *archive = &saver->archive;
     job->store.persists = false;
-    if (!sk_saver_look(saver)) return -1;
+    if (!sk_saver_look(saver)) {
+        if (saver->lineage.is_behind) sk_connector_forget_success(connector);
+        return -1;
+    }
     bool has_endings = !saver->is_incremental || sk_endings_save(&job->endings, archive); // a failure stops no backup
     job->store.persists = true;
-    sk_backup_name next = {sk_archive_next_number(archive), time(NULL)};
+    sk_backup_name next = {sk_saver_next_number(saver), time(NULL)};
     int64_t age_s = saver->is_whole && !saver->is_outdated ? age_of(&archive->backups[archive->count - 1]) : -1;
+    if (saver->newest.is_partial) { // the next is due as soon as it can be complete
+        sk_connector_forget_success(connector);
+        if (age_s >= 0 && age_s < job->every_s && !sk_saver_could_complete(saver)) return -1;
+        age_s = -1;
+    }
     if (age_s >= 0) sk_connector_succeeded(connector, (sk_ns)age_s * SK_S);
     else sk_connector_forget_success(connector);
     if (age_s >= 0 || !job->expects) expect_next(connector, age_s >= 0 ? age_s : job->every_s);
@@ -114,12 +137,19 @@ static int64_t go_round(sk_connector *connector)
             sk_store_fail(&job->store, false, "the new backup is missing from the store's list");
             return -1;
         }
+        if (saver->newest.is_partial) {
+            sk_connector_forget_success(connector);
+            job->save_failed = sk_saver_could_complete(saver);
+            if (job->save_failed)
+                sk_store_fail(&job->store, false, "the last backup is partial, and is to be repeated");
+            return -1;
+        }
         age_s = time(NULL) - next.time_s;
         if (!sk_connector_is_failing(connector)) report(connector, "saving");
         sk_connector_succeeded(connector, 0);
         expect_next(connector, 0);
     }
-    job->is_pruned = job->is_pruned || !job->keep || sk_archive_prune(archive, job->keep);
+    job->is_pruned = job->is_pruned || !job->keep || sk_saver_prune(saver, job->keep);
     if (job->is_pruned && !has_endings && !sk_endings_save(&job->endings, archive)) return -1;
     return !job->is_pruned ? -1 : age_s >= 0 && age_s < job->every_s ? job->every_s - age_s : 1;
 }
@@ -135,7 +165,7 @@ static void rest(sk_connector *connector, int64_t seconds)
     schedule *job = connector->state;
     sk_ns until = sk_client_now() + (sk_ns)seconds * SK_S;
     job->store.persists = false;
-    if (!sk_endings_watch(&job->endings, until) && sk_connector_is_failing(connector))
+    if (job->saver.lineage.is_behind || (!sk_endings_watch(&job->endings, until) && sk_connector_is_failing(connector)))
         sk_client_sleep(sk_minus(until, sk_client_now()));
 }
 
@@ -167,28 +197,17 @@ static void run(sk_connector *connector)
 
 // ---- The test ----
 
-// No backup, since a node serves one at a time and a second would end the worker's.
-static bool exchange_file(schedule *job)
-{
-    sk_store *store = &job->store;
-    char name[SK_BACKUP_NAME_SIZE];
-    (void)snprintf(name, sizeof name, "%stest", job->saver.archive.prefix);
-    sk_buffer text = {0};
-    sk_buffer_append_text(&text, "A test by skein connector test. This file may be deleted.\n");
-    bool stored = sk_store_put(store, name, &text);
-    sk_buffer_deinit(&text);
-    return stored && (store->kind->remove(store, name) || !job->keep);
-}
-
 static bool probe(sk_connector *connector)
 {
     schedule *job = connector->state;
-    sk_archive *archive = &job->saver.archive;
-    if (!exchange_file(job) || !sk_archive_list(archive)) return sk_connector_refuse(connector, "%s", job->store.why);
-    size_t count = archive->count;
+    sk_saver *saver = &job->saver;
+    if (!sk_store_probe(&job->store, saver->level5.prefix, job->keep) || !sk_saver_list(saver))
+        return sk_connector_refuse(connector, "%s", job->store.why);
+    const sk_archive *archive = saver->archive.count ? &saver->archive : &saver->level5;
+    size_t count = saver->archive.count + saver->level5.count;
     char newest[SK_BACKUP_NAME_SIZE] = "";
-    if (count) sk_backup_name_write(newest, archive->prefix, archive->backups[count - 1]);
-    return sk_connector_answer(connector, "it took a small file, and has %zu backup%s%s%s", count,
+    if (count) sk_backup_name_write(newest, archive->prefix, archive->backups[archive->count - 1]);
+    return sk_connector_answer(connector, "it took a small file and restored it, and has %zu backup%s%s%s", count,
                                count == 1 ? "" : "s", count ? "; the newest is " : "", newest);
 }
 

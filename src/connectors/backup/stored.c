@@ -6,69 +6,72 @@
 #include "base/list.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "connectors/backup/lineage.h"
 #include "crypto/box.h"
 
-enum { MIB = 1024 * 1024, WINDOW_SIZE_MAX = 248 * MIB, CLUSTER_PART_SIZE = 9 };
+enum { MIB = 1024 * 1024, WINDOW_SIZE_MAX = 248 * MIB };
 
 // ---- Choosing ----
 
-// The newest backup with one prefix.
 typedef struct backup_candidate {
-    char name[SK_BACKUP_NAME_SIZE];
-    size_t prefix_size;
-    sk_backup_name parts;
+    const sk_backup_tip *tip;
+    sk_backup_origin origin;
+    sk_manifest_head head; // without its packs; zeroed if it has none
 } backup_candidate;
 
-static void add_candidate(sk_ring *all, sk_slice line)
+// A restored or recovered site has a new cluster id, but its connectors keep their salt.
+static bool is_same_site(const backup_candidate *a, const backup_candidate *b)
 {
-    backup_candidate next = {0};
-    next.prefix_size = sk_backup_name_split(line, &next.parts);
-    if (next.prefix_size < CLUSTER_PART_SIZE) return;
-    memcpy(next.name, line.data, line.size);
-    for (size_t i = 0; i < all->count; i++) {
-        backup_candidate *one = sk_ring_at(all, i);
-        if (one->prefix_size != next.prefix_size || memcmp(one->name, next.name, next.prefix_size) != 0) continue;
-        if (next.parts.number > one->parts.number) *one = next;
-        return;
-    }
-    *(backup_candidate *)sk_ring_push(all) = next;
+    return sk_slice_equal(a->origin.cluster, b->origin.cluster) ||
+           (a->head.size && b->head.size && !memcmp(a->head.salt, b->head.salt, sizeof a->head.salt));
 }
 
-// A restored or recovered site has a new cluster id, but its connectors keep their salt.
-static bool is_same_site(sk_store *store, const backup_candidate *a, const backup_candidate *b)
+static bool is_succeeded(const backup_candidate *one, const backup_candidate *all, size_t count)
 {
-    if (!memcmp(a->name + a->prefix_size - CLUSTER_PART_SIZE, b->name + b->prefix_size - CLUSTER_PART_SIZE,
-                CLUSTER_PART_SIZE))
-        return true;
-    sk_manifest_head first = {0}, second = {0};
-    bool same = sk_archive_read_head(store, a->name, &first) == SK_ARCHIVE_READ &&
-                sk_archive_read_head(store, b->name, &second) == SK_ARCHIVE_READ &&
-                !memcmp(first.salt, second.salt, sizeof first.salt);
-    sk_free(first.packs.list);
-    sk_free(second.packs.list);
-    return same;
+    for (const backup_candidate *other = all; other < all + count; other++) {
+        if (other->origin.epoch > one->origin.epoch && (sk_slice_equal(other->origin.cluster, one->origin.cluster) ||
+                                                        sk_text_is_among(one->origin.cluster, other->head.ancestors)))
+            return true;
+    }
+    return false;
+}
+
+// Only between two connectors, or two clusters of which neither has succeeded the other, is there nothing but the clock.
+static const backup_candidate *choose(const backup_candidate *all, size_t count, sk_buffer *lines)
+{
+    const backup_candidate *newest = NULL;
+    bool is_one_site = true;
+    for (const backup_candidate *one = all; one < all + count; one++) {
+        bool is_past = is_succeeded(one, all, count);
+        if (count > 1) sk_buffer_printf(lines, "    %s%s\n", one->tip->name, is_past ? " (of an earlier epoch)" : "");
+        if (is_past) continue;
+        is_one_site &= !newest || is_same_site(newest, one);
+        if (!newest || one->tip->parts.time_s > newest->tip->parts.time_s) newest = one;
+    }
+    return is_one_site ? newest : NULL;
 }
 
 bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_buffer *candidates)
 {
     sk_buffer lines = {0};
-    sk_ring all;
-    sk_ring_init(&all, sizeof(backup_candidate));
+    sk_ring tips;
     bool good = sk_store_list(store, "", &lines);
-    for (sk_slice rest = sk_buffer_slice(&lines), line; good && sk_text_next_line(&rest, &line, &(size_t){0});)
-        add_candidate(&all, line);
-    if (good && !all.count) good = sk_store_fail(store, false, "%s has no scheduled backup", store->path);
-    const backup_candidate *newest = NULL;
-    for (size_t i = 0; i < all.count; i++) {
-        const backup_candidate *one = sk_ring_at(&all, i);
-        if (all.count > 1) sk_buffer_printf(candidates, "    %s\n", one->name);
-        if (good && newest && !is_same_site(store, newest, one))
-            good = sk_store_fail(store, false,
-                                 "these may be of different sites, so put the name of one behind the folder's");
-        if (!newest || one->parts.time_s > newest->parts.time_s) newest = one;
+    sk_backup_tips_read(sk_buffer_slice(&lines), &tips);
+    if (good && !tips.count) good = sk_store_fail(store, false, "%s has no scheduled backup", store->path);
+    backup_candidate *all = sk_alloc_zeroed((tips.count + 1) * sizeof *all);
+    for (size_t i = 0; good && i < tips.count; i++) {
+        all[i].tip = sk_ring_at(&tips, i);
+        all[i].origin = sk_backup_tip_origin(all[i].tip);
+        if (tips.count > 1) (void)sk_archive_read_head(store, all[i].tip->name, &all[i].head);
+        sk_free(all[i].head.packs.list);
     }
-    if (good && newest) memcpy(name, newest->name, sizeof newest->name);
-    sk_ring_deinit(&all);
+    const backup_candidate *newest = good ? choose(all, tips.count, candidates) : NULL;
+    if (newest) memcpy(name, newest->tip->name, sizeof newest->tip->name);
+    else if (good)
+        good =
+            sk_store_fail(store, false, "these may be of different sites, so put the name of one behind the folder's");
+    sk_free(all);
+    sk_ring_deinit(&tips);
     sk_buffer_deinit(&lines);
     return good;
 }

@@ -24,6 +24,8 @@ typedef struct open_pack {
 struct sk_archive_writer {
     sk_archive *archive;
     sk_backup_name name;
+    const char *ancestors; // borrowed; may be NULL
+    bool is_partial;
     uint64_t gear[256];
     sk_backup_index index;
     sk_ring packs; // of known_pack, which are numbered from 1
@@ -229,6 +231,12 @@ static bool is_still_next(sk_archive_writer *writer, sk_backup_packs packs)
            sk_store_fail(archive->store, false, "another machine has made this backup meanwhile");
 }
 
+void sk_archive_writer_describe(sk_archive_writer *writer, const char *ancestors, bool is_partial)
+{
+    writer->ancestors = ancestors;
+    writer->is_partial = is_partial;
+}
+
 bool sk_archive_writer_finish(sk_archive_writer *writer, sk_slice authority, uint64_t authority_version)
 {
     const sk_archive *archive = writer->archive;
@@ -244,6 +252,8 @@ bool sk_archive_writer_finish(sk_archive_writer *writer, sk_slice authority, uin
                              .packs = {sk_alloc(writer->slots * sizeof(sk_backup_pack)), writer->slots}};
     memcpy(head.salt, archive->salt, sizeof head.salt);
     memcpy(head.prefix, archive->prefix, sizeof head.prefix);
+    head.is_partial = writer->is_partial;
+    if (writer->ancestors) (void)snprintf(head.ancestors, sizeof head.ancestors, "%s", writer->ancestors);
     for (uint32_t i = 1; i <= writer->packs.count; i++) {
         const known_pack *known = pack_at(writer, i);
         if (known->slot) head.packs.list[known->slot - 1] = known->pack;

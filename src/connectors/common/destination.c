@@ -39,8 +39,11 @@ void sk_destination_hide(sk_connector *connector, const char *text)
 
 const char *sk_destination_secret_url(sk_connector *connector, const char *flag, const char *secret)
 {
+    const char *given = sk_connector_setting(connector, flag);
+    const char *former = connector->former ? sk_connector_setting(connector->former, flag) : NULL;
+    if (given && former && !strcmp(given, former)) sk_connector_inherit(connector, secret);
     const char *text = sk_connector_setting(connector, secret);
-    if (!text) text = sk_connector_setting(connector, flag);
+    if (!text) text = given;
     sk_url url = sk_url_split(text ? text : "", "/?#");
     if (!url.scheme.size || !*url.rest || !strcmp(url.rest, "/")) return text;
     sk_buffer shown = {0};

@@ -67,6 +67,8 @@ static size_t on_header(const char *bytes, size_t one, size_t size, void *contex
     (void)snprintf(value, sizeof value, "%.*s", (int)line.size, (const char *)line.data);
     if (sk_slice_equal_nocase(name, "retry-after") && !(answer->retry_at_s = read_date(value)))
         answer->retry_after_s = strtoull(value, NULL, 10);
+    if (sk_slice_equal_nocase(name, "content-range") && sk_text_begins(line, sk_slice_text("bytes ")))
+        answer->range_from = strtoull(value + strlen("bytes "), NULL, 10);
     if (sk_slice_equal_nocase(name, "etag") && sk_text_is_name(line, "\"-_.+/="))
         memcpy(answer->etag, value, strlen(value) + 1);
     if (sk_slice_equal_nocase(name, "date") && (answer->date_s = read_date(value)))

@@ -15,6 +15,7 @@ typedef struct sk_http_answer {
     int64_t ahead_ms;       // by how much that was ahead of this machine's clock when it came
     uint64_t retry_after_s; // Retry-After, in either form
     int64_t retry_at_s;     // the same, if it is a date
+    uint64_t range_from;    // the first byte that Content-Range names
     char etag[128];         // ETag, if it has only characters that need no escape in XML
 } sk_http_answer;
 

@@ -5,6 +5,7 @@
 #include "connectors/runner/connector.h"
 
 int sk_connector_add(const sk_arguments *arguments, const sk_connector_kind *kind); // change.c
+int sk_connector_change(const sk_arguments *arguments, size_t kind_flag_count);     // set; those flags come first
 int sk_connector_remove(const sk_arguments *arguments);
 int sk_connector_list(const sk_arguments *arguments); // listing.c
 int sk_connector_show(const sk_arguments *arguments);

@@ -1,5 +1,5 @@
-// skein connector add and remove. A connector's user is made before its definition and deleted after it, so no keeper
-// ever lacks its login, and either command can be repeated after a failure.
+// skein connector add, set and remove. A connector's user is made before its definition and deleted after it, so no
+// keeper ever lacks its login, and each command can be repeated after a failure.
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/labels.h"
 #include "base/words.h"
+#include "kit/request.h"
 #include "kit/view.h"
 #include "connectors/runner/actions.h"
 #include "connectors/runner/definition.h"
@@ -29,9 +30,42 @@ static sk_slice user_of(sk_connector *connector)
 
 // ---- The definition ----
 
-static bool read_arguments(sk_connector *connector, const sk_arguments *arguments, const sk_connector_kind *kind)
+static const char *without_dashes(const char *flag)
 {
-    const char *on = sk_cli_value(arguments, "--on"), *node = sk_cli_value(arguments, "--node");
+    return flag + strspn(flag, "-");
+}
+
+// Takes the next name of --unset, with or without its dashes.
+static bool next_unset(sk_slice *rest, sk_slice *name)
+{
+    if (!rest->size || !sk_text_next(rest, ',', name)) return false;
+    (void)sk_text_take(name, "--");
+    return true;
+}
+
+static sk_slice unset_of(const sk_arguments *arguments)
+{
+    return sk_slice_text(sk_cli_value(arguments, "--unset") ? sk_cli_value(arguments, "--unset") : "");
+}
+
+// What the command line says, or else in `set` what the definition has in that field.
+static const char *value_of(const sk_connector *connector, const sk_arguments *arguments, const char *flag,
+                            const char *field)
+{
+    for (size_t i = 0; i < arguments->verb->flag_count; i++) {
+        if (arguments->values[i] && !strcmp(arguments->verb->flags[i].name, flag)) return arguments->values[i];
+    }
+    for (sk_slice rest = unset_of(arguments), name; next_unset(&rest, &name);) {
+        if (sk_slice_equal(name, sk_slice_text(without_dashes(flag)))) return NULL;
+    }
+    return connector->former ? sk_connector_setting(connector->former, field) : NULL;
+}
+
+static bool read_arguments(sk_connector *connector, const sk_arguments *arguments, const sk_connector_kind *kind,
+                           const char *operand)
+{
+    const char *on = value_of(connector, arguments, "--on", "on"),
+               *node = value_of(connector, arguments, "--node", "node");
     char labels[SK_LABELS_SIZE];
     unsigned long number;
     connector->is_new = true;
@@ -39,9 +73,10 @@ static bool read_arguments(sk_connector *connector, const sk_arguments *argument
     if (sk_cli_value(arguments, "--files")) connector->local_files = sk_cli_value(arguments, "--files");
     connector->kind = kind;
     set_text(connector, "kind", kind->name);
-    if (kind->operand) set_text(connector, kind->operand, arguments->list[3]);
+    if (kind->operand) set_text(connector, kind->operand, operand);
     for (size_t i = 0; i < kind->flag_count; i++)
-        set_text(connector, kind->flags[i].name, sk_cli_value(arguments, kind->flags[i].name));
+        set_text(connector, kind->flags[i].name,
+                 value_of(connector, arguments, kind->flags[i].name, kind->flags[i].name));
     if (on && (!sk_labels_read(sk_slice_text(on), labels) || !*labels))
         return sk_connector_refuse(connector, "--on takes " SK_LABELS_HELP);
     if (on) set_text(connector, "on", labels);
@@ -164,18 +199,32 @@ static void set_definition(const sk_connector *connector, sk_server *admin)
     call(admin, &words);
 }
 
+static void tell_dropped(sk_connector *connector, const sk_resp_value *replaced)
+{
+    for (size_t i = 0; i + 1 < replaced->count; i += 2) {
+        const char *name = sk_connector_keep(connector, replaced->items[i].text);
+        bool is_flag = name[0] == '-' || sk_text_is_among(replaced->items[i].text, "on node");
+        if (is_flag && !sk_connector_setting(connector, name))
+            sk_connector_log(connector, "dropped --%s %s", without_dashes(name),
+                             sk_connector_keep(connector, replaced->items[i + 1].text));
+    }
+}
+
 // False: see `said`, unless `admin` has failed.
 static bool define(sk_connector *connector, sk_server *admin, bool replaces)
 {
     if (sk_server_ask(admin, (const char *const[]){"CONNECTOR", "LIST", NULL})) return false;
     const sk_resp_value *all = admin->reply;
     bool exists = sk_connector_find(all, connector->name);
+    sk_resp_value replaced =
+        exists ? sk_resp_copy(&connector->texts, sk_connector_find(all, connector->name)) : (sk_resp_value){0};
     if (!has_room(connector, all, replaces) || !has_machine(connector, admin)) return false;
     if (connector->kind->prepare && !connector->kind->prepare(connector, admin)) return false;
     complete(connector);
     set_user(connector, admin, !exists); // the one that runs keeps its login until it is replaced
     set_definition(connector, admin);
     if (exists) set_user(connector, admin, true);
+    if (!admin->code) tell_dropped(connector, &replaced);
     return !admin->code;
 }
 
@@ -184,7 +233,7 @@ int sk_connector_add(const sk_arguments *arguments, const sk_connector_kind *kin
     sk_connector connector;
     sk_connector_init(&connector);
     int code;
-    if (read_arguments(&connector, arguments, kind)) {
+    if (read_arguments(&connector, arguments, kind, kind->operand ? arguments->list[3] : NULL)) {
         sk_server admin;
         sk_server_init_cluster(&admin, arguments, 0);
         if (!define(&connector, &admin, sk_cli_value(arguments, "--replace")))
@@ -197,6 +246,95 @@ int sk_connector_add(const sk_arguments *arguments, const sk_connector_kind *kin
     sk_connector_deinit(&connector);
     return code;
 }
+
+// ---- set ----
+
+static const sk_flag *flag_named(const sk_connector_kind *kind, sk_slice name)
+{
+    for (size_t i = 0; i < kind->flag_count; i++) {
+        if (sk_slice_equal(name, sk_slice_text(without_dashes(kind->flags[i].name)))) return &kind->flags[i];
+    }
+    return NULL;
+}
+
+// Kinds count flags of one name in different units, so each is parsed again now that the kind is known. Returns an exit
+// code.
+static int parse_for_kind(sk_connector *connector, sk_arguments *arguments, size_t flag_count)
+{
+    const sk_connector_kind *kind = connector->former->kind;
+    for (size_t i = 0; i < flag_count; i++) {
+        const char *name = arguments->verb->flags[i].name;
+        if (!arguments->values[i]) continue;
+        sk_verb verb = *arguments->verb;
+        verb.flags = flag_named(kind, sk_slice_text(without_dashes(name)));
+        verb.flag_count = 1;
+        if (!verb.flags) return sk_cli_usage(arguments->verb, "the kind %s has no %s", kind->name, name);
+        sk_word_list words = {.arena = &connector->texts};
+        sk_words_add_option(&words, name, arguments->values[i]);
+        sk_arguments parsed;
+        char *rest[3];
+        if (sk_cli_sort(&verb, (int)words.count, words.list, &parsed, rest)) return SK_EXIT_USAGE;
+        arguments->values[i] = sk_connector_keep(connector, sk_slice_text(parsed.values[0]));
+        sk_buffer_printf(&connector->given_now, "%s\n", arguments->values[i]);
+    }
+    return 0;
+}
+
+static bool fetch_former(sk_connector *former, sk_server *admin, const char *name)
+{
+    if (sk_server_ask(admin, (const char *const[]){"BACKUP", "SYNC", "system", NULL}) ||
+        sk_server_ask(admin, (const char *const[]){"BACKUP", "CONNECTOR", name, NULL}))
+        return false;
+    if (sk_connector_decode(former, admin->reply->text))
+        former->kind = sk_connector_kind_named(sk_connector_setting(former, "kind"));
+    if (!sk_connector_is_known(former)) sk_server_fail(admin, SK_EXIT_FAILED, sk_slice_text(former->said));
+    return !admin->code;
+}
+
+static bool read_changes(sk_connector *connector, const sk_arguments *arguments)
+{
+    const sk_connector_kind *kind = connector->former->kind;
+    const char *operand = arguments->count > 2 ? arguments->list[2] : NULL;
+    if (operand && !kind->operand) return sk_connector_refuse(connector, "the kind %s takes only flags", kind->name);
+    if (operand) sk_buffer_printf(&connector->given_now, "%s\n", operand);
+    else if (kind->operand) operand = sk_connector_setting(connector->former, kind->operand);
+    for (sk_slice rest = unset_of(arguments), name; next_unset(&rest, &name);) {
+        if (!flag_named(kind, name) && !sk_text_is_among(name, "on node"))
+            return sk_connector_refuse(connector, "the kind %s has no --%s", kind->name,
+                                       sk_connector_keep(connector, name));
+    }
+    if (!connector->given_now.size && !unset_of(arguments).size && !sk_cli_value(arguments, "--on") &&
+        !sk_cli_value(arguments, "--node"))
+        return sk_connector_refuse(connector, "say what is to change: skein connector add NAME %s --help has the flags",
+                                   kind->name);
+    return read_arguments(connector, arguments, kind, operand);
+}
+
+int sk_connector_change(const sk_arguments *arguments, size_t kind_flag_count)
+{
+    if (arguments->count < 2 || arguments->count > 3)
+        return sk_cli_usage(arguments->verb, "set takes a name, and the flags that are to change");
+    sk_connector former, connector;
+    sk_connector_init(&former);
+    sk_connector_init(&connector);
+    connector.former = &former;
+    sk_server admin;
+    sk_server_init_cluster(&admin, arguments, 0);
+    int code = 0;
+    sk_arguments changes = *arguments;
+    if (fetch_former(&former, &admin, arguments->list[1]) &&
+        !(code = parse_for_kind(&connector, &changes, kind_flag_count))) {
+        if (!read_changes(&connector, &changes)) code = sk_cli_usage(arguments->verb, "%s", connector.said);
+        else if (!define(&connector, &admin, true))
+            sk_server_fail(&admin, SK_EXIT_FAILED, sk_slice_text(connector.said));
+        else printf("%s is changed. To try it: skein connector test %s\n", connector.name, connector.name);
+    }
+    sk_connector_deinit(&connector);
+    sk_connector_deinit(&former);
+    return sk_server_finish(&admin) ? admin.code : code;
+}
+
+// ---- remove ----
 
 int sk_connector_remove(const sk_arguments *arguments)
 {

@@ -77,12 +77,15 @@ struct sk_connector {
     sk_endpoint node, mqtt; // `mqtt.port` is empty if the node has no port for MQTT that it can use
     uint32_t node_id;
     const char *cluster_id;
+    const sk_connector *former; // in `skein connector set`, the stored definition with its secrets; else NULL
 
     // private
     sk_ring fields, files, secrets; // of sk_connector_field (definition.h), sk_connector_copy and sk_slice
     bool is_new;                    // it is being added
     const char *local_files;        // the folder of "local:NAME"
     sk_buffer rights;
+    sk_buffer given_now; // in `set`: its values, a line each
+    sk_buffer read_now;  // and the contents of the files that it has read
     char said[SK_CONNECTOR_WORDS_SIZE];
     sk_connector_status *status;
     sk_arena texts;
@@ -120,6 +123,9 @@ void sk_connector_pin(sk_connector *connector, uint32_t node);
 void sk_connector_remember(sk_connector *connector, const char *name, const char *value);
 // The definition does not get the contents of this file of sk_connector_file. False: it is a local one, and stays readable.
 bool sk_connector_withhold_file(sk_connector *connector, const char *path);
+// `set` reads a file anew if its command line names it, or a file that was read anew. True: it uses the stored copy.
+bool sk_connector_keeps_file(const sk_connector *connector, const char *path);
+void sk_connector_inherit(sk_connector *connector, const char *name); // that field of `former`, if there is one
 // The definition of this name in a reply to CONNECTOR LIST, or NULL.
 const sk_resp_value *sk_connector_find(const sk_resp_value *definitions, const char *name);
 

@@ -35,6 +35,8 @@ void sk_connector_deinit(sk_connector *connector)
     sk_ring_deinit(&connector->files);
     sk_ring_deinit(&connector->secrets);
     sk_buffer_deinit(&connector->rights);
+    sk_buffer_deinit(&connector->given_now);
+    sk_buffer_deinit(&connector->read_now);
     sk_arena_deinit(&connector->texts);
 }
 
@@ -90,9 +92,10 @@ const sk_resp_value *sk_connector_find(const sk_resp_value *definitions, const c
 }
 
 // A newer program may have stored a flag that matters, so it is not passed over.
-static bool knows_flags(sk_connector *connector)
+bool sk_connector_is_known(sk_connector *connector)
 {
     const sk_connector_kind *kind = connector->kind;
+    if (!kind) return sk_connector_refuse(connector, "this machine's skein does not know its kind: upgrade it");
     for (size_t i = 0; i < connector->fields.count; i++) {
         const char *name = ((const sk_connector_field *)sk_ring_at(&connector->fields, i))->name;
         bool known = name[0] != '-';
@@ -105,10 +108,9 @@ static bool knows_flags(sk_connector *connector)
 bool sk_connector_check(sk_connector *connector)
 {
     const sk_connector_kind *kind = connector->kind;
-    if (!kind) return sk_connector_refuse(connector, "this machine's skein does not know its kind: upgrade it");
+    if (!sk_connector_is_known(connector)) return false;
     if (kind->operand && !sk_connector_setting(connector, kind->operand))
         return sk_connector_refuse(connector, "%s is missing", kind->operand);
-    if (!knows_flags(connector)) return false;
     connector->state = sk_alloc_zeroed(kind->state_size + 1);
     return kind->check(connector);
 }
@@ -118,6 +120,12 @@ bool sk_connector_check(sk_connector *connector)
 void sk_connector_remember(sk_connector *connector, const char *name, const char *value)
 {
     if (connector->is_new) sk_connector_set(connector, sk_slice_text(name), sk_slice_text(value));
+}
+
+void sk_connector_inherit(sk_connector *connector, const char *name)
+{
+    const sk_connector_field *field = connector->former ? find_field(connector->former, sk_slice_text(name)) : NULL;
+    if (field) sk_connector_set(connector, sk_slice_text(name), field->value);
 }
 
 static const char *keep_printed(sk_connector *connector, const char *format, va_list arguments)
@@ -209,17 +217,48 @@ static bool read_local(sk_connector *connector, const char *name, sk_buffer *out
     return read_bytes(path, out) || sk_connector_refuse(connector, "%s: %s", path, strerror(errno));
 }
 
+static bool has_word(const sk_buffer *text, const char *word, const char *separators)
+{
+    for (size_t at = 0, size = strlen(word); size && at + size <= text->size; at++) {
+        if (!memcmp(text->data + at, word, size) && (!at || strchr(separators, text->data[at - 1])) &&
+            (at + size == text->size || strchr(separators, text->data[at + size])))
+            return true;
+    }
+    return false;
+}
+
+// A file may name another by a path from its own folder, so only the last part is looked for there.
+bool sk_connector_keeps_file(const sk_connector *connector, const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    sk_buffer name = {0};
+    sk_buffer_printf(&name, FILE_FIELD "%s", path);
+    const sk_connector_field *stored = connector->former ? find_field(connector->former, sk_buffer_slice(&name)) : NULL;
+    sk_buffer_deinit(&name);
+    if (!stored || has_word(&connector->given_now, path, "\n")) return false;
+    bool is_withheld = !stored->value.size;
+    return is_withheld || !has_word(&connector->read_now, slash ? slash + 1 : path, "\r\n\t =,;/\"'");
+}
+
 static bool read_contents(sk_connector *connector, const char *path, sk_buffer *out)
 {
     if (!strncmp(path, LOCAL, strlen(LOCAL))) return read_local(connector, path + strlen(LOCAL), out);
     sk_buffer name = {0};
     sk_buffer_printf(&name, FILE_FIELD "%s", path);
     const sk_connector_field *field = find_field(connector, sk_buffer_slice(&name));
+    if (!field && sk_connector_keeps_file(connector, path)) {
+        sk_connector_inherit(connector, sk_connector_keep(connector, sk_buffer_slice(&name)));
+        field = find_field(connector, sk_buffer_slice(&name));
+    }
     bool good = true;
     if (field) sk_buffer_append_slice(out, field->value);
     else if (!connector->is_new) good = sk_connector_refuse(connector, "%s is not in its definition", path);
     else if (!read_bytes(path, out)) good = sk_connector_refuse(connector, "%s: %s", path, strerror(errno));
     else sk_connector_set(connector, sk_buffer_slice(&name), sk_buffer_slice(out));
+    if (!field && connector->former) {
+        sk_buffer_append_slice(&connector->read_now, sk_buffer_slice(out));
+        sk_buffer_append_byte(&connector->read_now, '\n');
+    }
     sk_buffer_deinit(&name);
     return good;
 }

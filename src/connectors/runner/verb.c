@@ -1,4 +1,4 @@
-// skein connector: its words and flags. `add` has the flags of its kind too.
+// skein connector: its words and flags. `add` and `set` have the flags of the kind too.
 #include <stdio.h>
 
 #include "connectors/runner/actions.h"
@@ -7,12 +7,13 @@
 #include "kit/suggest.h"
 
 static const sk_flag flags[] = {
-    {"--on", NULL, "LABELS", "add: only machines whose node has these labels run it"},
-    {"--node", NULL, "N", "add: pin it to this node's machine, where it needs no majority; test: test there"},
+    {"--on", NULL, "LABELS", "add, set: only machines whose node has these labels run it"},
+    {"--node", NULL, "N", "add, set: pin it to this node's machine, where it needs no majority; test: test there"},
     {"--replace", NULL, NULL, "add: take the place of the connector of that name"},
+    {"--unset", NULL, "FLAG,...", "set: take these flags away, such as every,on"},
     {"--json", NULL, NULL, "print JSON"},
     {"--state", NULL, "DIR", "run: where it keeps the definitions, for a start without a majority"},
-    {"--files", NULL, "DIR", "add, run: where the files local:NAME are (default " SK_CONNECTOR_LOCAL_FILES ")"},
+    {"--files", NULL, "DIR", "add, set, run: where the files local:NAME are (default " SK_CONNECTOR_LOCAL_FILES ")"},
     SK_FLAGS_SERVER,
 };
 enum { FLAG_COUNT = sizeof flags / sizeof *flags };
@@ -47,6 +48,11 @@ static int add(const sk_arguments *arguments)
     return sk_connector_add(arguments, kind);
 }
 
+static int set(const sk_arguments *arguments)
+{
+    return sk_connector_change(arguments, arguments->verb->flag_count - FLAG_COUNT);
+}
+
 static const struct {
     const char *name;
     int (*run)(const sk_arguments *arguments);
@@ -58,7 +64,7 @@ static const struct {
     {"show", sk_connector_show, 2, true, "--json"},         {"remove", sk_connector_remove, 2, true, ""},
     {"test", sk_connector_probe, 2, true, "--node"},        {"kinds", list_kinds, 1, false, ""},
     {"run", sk_connector_run, 2, false, "--state --files"}, {"keeper", sk_connector_run_keeper, 2, true, ""},
-    {"tester", sk_connector_run_probe, 2, true, ""},
+    {"tester", sk_connector_run_probe, 2, true, ""},        {"set", set, 0, true, "--on --node --unset --files"},
 };
 
 static int run(const sk_arguments *arguments)
@@ -76,13 +82,12 @@ static int run(const sk_arguments *arguments)
         }
         return actions[i].run(arguments);
     }
-    return sk_cli_usage(verb, "say add, list, show, remove, test, kinds or run");
+    return sk_cli_usage(verb, "say add, set, list, show, remove, test, kinds or run");
 }
 
-// The kind in `add NAME KIND`, which only common flags may precede. A mistyped one must not make its flags look wrong.
-static const sk_connector_kind *kind_in(int argc, char **argv)
+// Those of `add NAME KIND` or `set NAME`, which only common flags may precede. Returns their number.
+static int first_words(int argc, char **argv, const char *words[3])
 {
-    const char *words[3];
     int count = 0;
     for (int i = 0; i < argc && count < 3; i++) {
         if (argv[i][0] != '-') words[count++] = argv[i];
@@ -93,12 +98,42 @@ static const sk_connector_kind *kind_in(int argc, char **argv)
             break;
         }
     }
-    return count == 3 && !strcmp(words[0], "add") ? nearest_kind(words[2]) : NULL;
+    return count;
+}
+
+static const sk_flag *flag_of_any_kind(const char *word)
+{
+    const sk_connector_kind *kind;
+    for (size_t i = 0; (kind = sk_connector_kind_at(i)); i++) {
+        for (const sk_flag *flag = kind->flags; kind->flag_count && flag < kind->flags + kind->flag_count; flag++) {
+            if (sk_slice_equal(sk_slice_make(word, strcspn(word, "=")), sk_slice_text(flag->name))) return flag;
+        }
+    }
+    return NULL;
+}
+
+// Only the site knows the connector's kind, so the flags of any kind pass here. They come first in the verb.
+static const sk_verb *refine_set(int argc, char **argv, sk_verb_room *room)
+{
+    size_t count = 0;
+    for (int i = 0; i < argc && count + FLAG_COUNT < SK_FLAGS_MAX; i++) {
+        const sk_flag *flag = flag_of_any_kind(argv[i]);
+        if (flag) room->flags[count++] = (sk_flag){flag->name, NULL, flag->value ? "VALUE" : NULL, flag->help};
+    }
+    memcpy(room->flags + count, flags, sizeof flags);
+    room->verb = sk_verb_connector;
+    room->verb.flags = room->flags;
+    room->verb.flag_count = count + FLAG_COUNT;
+    return &room->verb;
 }
 
 static const sk_verb *refine(int argc, char **argv, sk_verb_room *room)
 {
-    const sk_connector_kind *kind = kind_in(argc, argv);
+    const char *words[3];
+    int count = first_words(argc, argv, words);
+    if (count && !strcmp(words[0], "set")) return refine_set(argc, argv, room);
+    // A mistyped kind must not make its flags look wrong.
+    const sk_connector_kind *kind = count == 3 && !strcmp(words[0], "add") ? nearest_kind(words[2]) : NULL;
     if (!kind) return &sk_verb_connector;
     SK_ASSERT(kind->flag_count + FLAG_COUNT <= SK_FLAGS_MAX);
     for (size_t i = 0; i < kind->flag_count; i++) room->flags[i] = kind->flags[i];
@@ -121,12 +156,13 @@ static const char *kind_at(size_t index)
 
 const sk_verb sk_verb_connector = {
     .name = "connector",
-    .usage = "add NAME KIND ... | list | show NAME | remove NAME | test NAME | kinds | run LOGIN",
+    .usage = "add NAME KIND ... | set NAME ... | list | show NAME | remove NAME | test NAME | kinds | run LOGIN",
     .summary = "defines uplinks, bridges, backups and more, which any machine then runs",
     .help =
         "A connector talks to something outside the cluster, on one machine at a time. Define it once, through any\n"
         "node. Another machine takes over when that one dies or cannot reach the far side.\n"
         "  add     stores it with the files that it names. For a kind's flags: add NAME KIND --help\n"
+        "  set     changes the flags that you give, and reads the files that you name again. All else stays\n"
         "  list    where each runs, how it is, and the far side's last words if it fails\n"
         "  show    one connector's settings and rights, and its state on each machine\n"
         "  remove  stops it, and deletes its user and what it has made in the cluster\n"

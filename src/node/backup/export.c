@@ -91,7 +91,7 @@ static void describe_damage(const sk_space *space, const sk_flash_failures *fail
         sk_buffer_append_byte(out, key.data[i] < ' ' || key.data[i] == 0x7f ? '?' : key.data[i]);
     sk_buffer_printf(out,
                      "' in space '%s' cannot be read from this node's history: ask another node, or try again. If "
-                     "there is none, TS.DEL removes that period",
+                     "there is none, --partial saves the rest, and TS.DEL removes that period",
                      space->name);
 }
 
@@ -105,7 +105,9 @@ static int next_piece(sk_export *backup, sk_buffer *out)
     const sk_flash *flash = sk_engine_of(space)->history ? sk_keyspace_of(space->machine)->flash : NULL;
     uint64_t failures = sk_flash_failure_count(flash);
     backup->in_space = space->machine->ops->image_next(sk_engine_of(space)->exported, &piece, PIECE_BYTES);
-    int result = failures != sk_flash_failure_count(flash) ? SK_EIO : flash && !piece.size ? SK_EAGAIN : 1;
+    bool is_damaged = failures != sk_flash_failure_count(flash);
+    backup->lacks_history |= is_damaged;
+    int result = is_damaged && !backup->may_lack_history ? SK_EIO : flash && !piece.size ? SK_EAGAIN : 1;
     if (result == SK_EIO) describe_damage(space, &flash->failures, out);
     if (result == 1) sk_backup_append(out, &backup->chain, SK_BACKUP_IMAGE, sk_buffer_slice(&piece));
     sk_buffer_deinit(&piece);

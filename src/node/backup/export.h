@@ -20,6 +20,9 @@ typedef struct sk_export {
     uint32_t space; // whose image is being read,
     bool in_space;  // if any
 
+    bool may_lack_history; // the caller sets it: a run that cannot be read is no error, and stays a stub
+    bool lacks_history;    // that has happened
+
     // For BACKUP. The frozen state takes memory as the live one changes, so a silent reader loses it.
     uint64_t client;
     sk_ns expires;

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/list.h"
+#include "node/catalogue/backups.h"
 #include "node/catalogue/connectors.h"
 #include "node/catalogue/services.h"
 #include "redis/commit/decisions.h"
@@ -63,6 +64,7 @@ static void apply(sk_machine *base, const sk_command_context *context, sk_slice 
 {
     catalogue_machine *machine = own(base);
     if (sk_services_apply(keyspace_of(machine), context, command, reply)) return;
+    if (sk_backups_apply(keyspace_of(machine), context, command, reply)) return;
     if (sk_connectors_apply(keyspace_of(machine), context, command, reply)) return;
     if (sk_decisions_apply(keyspace_of(machine), context, command, reply)) return;
     sk_slice argv[3];

@@ -198,10 +198,11 @@ static void next_element(sk_machine_image *image, sk_buffer *out)
         if (image->version != VERSION_STUBS) {
             sk_slice run = sk_stub_run(image->branch, &stub);
             sk_buffer_append_slice(out, run);
-            if (!run.size) image->damaged_key = image->key;
-            return;
+            if (run.size) return;
+            image->damaged_key = image->key;
+        } else {
+            image->flash->ops->mark(image->flash, &stub.id);
         }
-        image->flash->ops->mark(image->flash, &stub.id);
     }
     image->value = begin_element(out, key, &value);
 }
@@ -506,13 +507,19 @@ static int take_tree(sk_machine_restore *restore, sk_slice *bytes)
     return collection->left ? TAKE_OK : end_tree(restore);
 }
 
+static sk_spilled_series spilled_series(const sk_machine_restore *restore)
+{
+    const unfinished_collection *collection = &restore->collection;
+    return (sk_spilled_series){sk_buffer_slice(&collection->key), collection->type->paging, collection->branch,
+                               collection->builder, restore->keyspace->flash};
+}
+
 static bool build_element(sk_machine_restore *restore, sk_slice key, const sk_value *value)
 {
     unfinished_collection *collection = &restore->collection;
     if (!restore->spill || !collection->type->paging || collection->tree || restore->version == VERSION_STUBS)
         return sk_tree_builder_add(collection->builder, key, *value);
-    sk_spilled_series series = {sk_buffer_slice(&collection->key), collection->type->paging, collection->branch,
-                                collection->builder, restore->keyspace->flash};
+    sk_spilled_series series = spilled_series(restore);
     return sk_spill_add(restore->spill, &series, key, value, collection->left == 1);
 }
 
@@ -527,13 +534,23 @@ static bool add_element(sk_machine_restore *restore, sk_slice key, const sk_valu
     return true;
 }
 
+// In an image without stubs, that of a lost run stands for all its elements.
+static bool pass_lost_run(sk_machine_restore *restore, const sk_extent *extent)
+{
+    unfinished_collection *collection = &restore->collection;
+    if (!extent->count || extent->count > collection->left) return false;
+    collection->left -= extent->count - 1;
+    sk_spilled_series series = spilled_series(restore);
+    return !restore->spill || sk_spill_skip(restore->spill, &series, extent, collection->left == 1);
+}
+
 static bool add_stub(sk_machine_restore *restore, sk_slice key, const sk_value *value)
 {
     unfinished_collection *collection = &restore->collection;
     sk_flash *flash = restore->keyspace->flash;
     sk_stub stub;
-    if (restore->version != VERSION_STUBS || !flash || collection->tree || !sk_stub_read(key, value, &stub))
-        return false;
+    if (!flash || collection->tree || !sk_stub_read(key, value, &stub)) return false;
+    if (restore->version != VERSION_STUBS && !pass_lost_run(restore, &stub.extent)) return false;
     if (!sk_tree_builder_add(collection->builder, key, *value)) return false;
     collection->branch->content += stub.extent.hash;
     sk_stub_count_in(collection->branch, flash, &stub, value->bytes.size);

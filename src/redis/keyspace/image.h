@@ -24,7 +24,8 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore);
 void sk_keyspace_restore_abort(sk_machine_restore *restore);
 
 // An image has the elements in place of each stub, which it reads from flash: compare the flash's failures around
-// each slice. After this call, before the first slice, it has the stubs instead and marks their runs.
+// each slice. A run that cannot be read stays a stub, which only programs of level 6 restore.
+// After this call, before the first slice, it has all stubs instead and marks their runs.
 void sk_keyspace_image_keep_stubs(sk_machine_image *image);
 bool sk_keyspace_image_has_stubs(sk_slice beginning); // its first slice
 // After this call an image asks for runs ahead, and ends a slice before one that is still on its way. Such a slice

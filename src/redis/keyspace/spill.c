@@ -70,6 +70,14 @@ bool sk_spill_add(sk_spill *spill, const sk_spilled_series *series, sk_slice key
     return true;
 }
 
+bool sk_spill_skip(sk_spill *spill, const sk_spilled_series *series, const sk_extent *extent, bool is_last)
+{
+    if (extent->first < spill->end || extent->last == UINT64_MAX) return false;
+    end_lane(spill, series);
+    if (!is_last) spill->end = extent->last + 1;
+    return true;
+}
+
 void sk_spill_deinit(sk_spill *spill)
 {
     sk_buffer_deinit(&spill->run);

@@ -28,6 +28,8 @@ typedef struct sk_spilled_series {
 
 // In place of sk_tree_builder_add, for a valid element. False: it does not lie behind the one before.
 bool sk_spill_add(sk_spill *spill, const sk_spilled_series *series, sk_slice key, const sk_value *value, bool is_last);
+// Before the caller adds a stub to the tree itself. False as above.
+bool sk_spill_skip(sk_spill *spill, const sk_spilled_series *series, const sk_extent *extent, bool is_last);
 void sk_spill_deinit(sk_spill *spill);
 
 #endif

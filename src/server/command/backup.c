@@ -7,6 +7,7 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "node/catalogue/connectors.h"
 #include "node/client/wait.h"
+#include "node/history/history.h"
 #include "redis/commit/decisions.h"
 #include "resp/number.h"
 #include "site/registry/node/login_list.h"
@@ -172,9 +173,10 @@ void sk_node_run_backup_logins(sk_node_call *call)
 static void reply_piece(sk_node *node, sk_reply *reply, const sk_buffer *piece, bool more)
 {
     node->backup.expires = node->env.now + reader_patience;
-    sk_reply_array(reply, 2);
+    sk_reply_array(reply, node->backup.lacks_history ? 3 : 2);
     sk_reply_bulk(reply, sk_buffer_slice(piece));
     sk_reply_integer(reply, more);
+    if (node->backup.lacks_history) sk_reply_integer(reply, 1);
 }
 
 void sk_node_run_backup_begin(sk_node_call *call)
@@ -195,14 +197,44 @@ void sk_node_run_backup_begin(sk_node_call *call)
     }
 }
 
+static bool has_backup(const sk_node *node, const sk_client *client, sk_reply *reply)
+{
+    if (node->backup.spaces && node->backup.client == client->id) return true;
+    sk_reply_error(reply, "ERR this connection has no backup: another has begun, or it was idle for a minute");
+    return false;
+}
+
+void sk_node_run_backup_partial(sk_node_call *call)
+{
+    if (!has_backup(call->node, call->client, &call->reply)) return;
+    call->node->backup.may_lack_history = true;
+    sk_reply_simple(&call->reply, "OK");
+}
+
+void sk_node_run_backup_sources(sk_node_call *call)
+{
+    const sk_node *node = call->node;
+    sk_tls_facts tls = sk_node_host_tls(node->env.host);
+    bool is_damaged = false;
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        const sk_history *history = node->spaces.list[i]->closing ? NULL : sk_engine_of(node->spaces.list[i])->history;
+        is_damaged |= history && sk_history_is_damaged(history);
+    }
+    sk_reply_map(&call->reply, 3);
+    sk_pair_integer(&call->reply, "damaged", is_damaged);
+    sk_pair_text(&call->reply, "authority", tls.on ? tls.authority : "");
+    sk_reply_text(&call->reply, "peers");
+    sk_reply_array(&call->reply, sk_members_linked(&node->members));
+    for (size_t i = 0; i < node->members.peer_count; i++) {
+        if (node->members.peers[i].linked) sk_reply_text(&call->reply, node->members.peers[i].client_address);
+    }
+}
+
 // False: nothing was replied, since history is being read.
 static bool reply_next(sk_node *node, const sk_client *client, sk_reply *reply)
 {
     sk_export *backup = &node->backup;
-    if (!backup->spaces || backup->client != client->id) {
-        sk_reply_error(reply, "ERR this connection has no backup: another has begun, or it was idle for a minute");
-        return true;
-    }
+    if (!has_backup(node, client, reply)) return true;
     sk_buffer piece = {0};
     int result = sk_export_next(backup, &piece);
     if (result == SK_EAGAIN) return false;

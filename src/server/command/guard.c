@@ -79,12 +79,15 @@ void sk_guard_monitor(const sk_node *node, const sk_client *client, const sk_req
 // ---- Audit ----
 
 // All admin commands are audited, except these: they change nothing, and tools repeat them.
-static const char *const unaudited[] = {
-    "acl|dryrun",      "acl|users",      "backup|next",   "backup|sync",    "client|list",
-    "client|no-evict", "config|get",     "debug",         "latency|doctor", "latency|histogram",
-    "latency|history", "latency|latest", "module|list",   "mqtt|clients",   "scrub|status",
-    "service|list",    "slowlog|get",    "slowlog|len",   "node|refusals",  "connector|list",
-    "connector|sync",  "node|costs",     "backup|logins", "node|lacking",   NULL};
+static const char *const unaudited[] = {"acl|dryrun",        "acl|users",       "backup|next",
+                                        "backup|sync",       "client|list",     "client|no-evict",
+                                        "config|get",        "debug",           "latency|doctor",
+                                        "latency|histogram", "latency|history", "latency|latest",
+                                        "module|list",       "mqtt|clients",    "scrub|status",
+                                        "service|list",      "slowlog|get",     "slowlog|len",
+                                        "node|refusals",     "connector|list",  "connector|sync",
+                                        "node|costs",        "backup|logins",   "node|lacking",
+                                        "backup|lineage",    "backup|sources",  NULL};
 // Without arguments, these too.
 static const char *const showing[] = {"node|level", "node|profile", NULL};
 // Only these are recorded with their arguments.

@@ -156,7 +156,7 @@ static void judge_backup(const connector_judgement *self)
             "There is no fresh backup yet; one is under way");
     else if (self->backups)
         add(self, self->broken, "backup", "There is no fresh backup",
-            "No backup is known that is younger than one and a half periods: see skein connector list");
+            "No complete backup is known that is younger than one and a half periods: see skein connector list");
     else if (self->waived & SK_WAIVED_BACKUP)
         add(self, SK_PROMISE_WAIVED, "backup", "", "The site makes no backups, and its owner knows");
     else

@@ -1,0 +1,109 @@
+# all: several slow key derivations
+"""A machine that starts from an old image of its card leaves the newer backups alone, and a restore chooses by epoch and not by the clock."""
+import glob
+import os
+import re
+import shutil
+
+from backups import saved
+from connectors import Machines
+from harness import check, expect, run, wait_for
+from nodes import fields, skein
+
+
+def backups(vault):
+    return sorted(glob.glob(f"{vault}/*.backup"))
+
+
+def redate(path, year):
+    os.rename(path, f"{path.rpartition('-')[0]}-{year}0101T000000Z.backup")
+
+
+def save_next(site, vault, number):
+    site.kill_runner(1)
+    redate(backups(vault)[-1], 2020)
+    site.start_runner(1)
+    saved(site, "nightly", number)
+
+
+def takes_over_from_level_5(site, vault, passphrase):
+    old = f"nightly-{fields(site.call(1, 'NODE', 'STATUS'))['cluster'].decode()[:8]}-"
+    names = [f"{old}000007-20200101T000000Z.backup", f"{old}000007-0123456789abcdef-10-1.pack"]
+    others = [site.write(f"vault/{old}{end}", "not a backup") for end in ("notes", "e1-notes")]
+    for name in names:
+        site.write(f"vault/{name}", "old")
+    site.skein("connector", "add", "nightly", "backup", "--to", vault, *passphrase, "--keep", 2, "--node", 1)
+    saved(site, "nightly", 8)
+    site.wait_state("nightly", "rests", lambda state: state["state"] == "waiting")
+    # Release 0.5.0 prunes what has a number behind its prefix.
+    expect({name for name in os.listdir(vault) if re.fullmatch(old + r"\d.*\.(backup|pack)", name)}, set(names))
+    save_next(site, vault, 9)
+    wait_for("the old files go in their turn", lambda: not set(names) & set(os.listdir(vault)))
+    check(all(map(os.path.exists, others)), "another file was deleted")
+
+
+def wait_until_behind(site, vault):
+    before = set(os.listdir(vault))
+    site.boot(1)
+    site.wait_state("nightly", "says so", lambda state: "newer than this site" in state["words"] and state["success_age_ms"] is None)
+    check("newer than this site" in site.skein("connector", "test", "nightly", code=1), "the test passes")
+    expect(set(os.listdir(vault)), before)
+
+
+def write_back(site, image):
+    site.kill(1)
+    shutil.rmtree(site.path(1))
+    shutil.copytree(image, site.path(1))
+
+
+def an_old_image_changes_nothing(site, vault):
+    site.kill(1)
+    spring = shutil.copytree(site.path(1), site.path("spring"))
+    site.boot(1)
+    site.call(1, "SET", "season", "summer")
+    save_next(site, vault, 10)
+    write_back(site, spring)
+    redate(backups(vault)[-1], 2020)
+    wait_until_behind(site, vault)
+
+    os.mkdir(site.path("other"))
+    site.skein("connector", "set", "nightly", "--to", site.path("other"))
+    wait_for("it saves elsewhere", lambda: backups(site.path("other")), 60)
+    site.call(1, "BACKUP", "ADOPT", "nightly", 10)
+    site.skein("connector", "set", "nightly", "--to", vault)
+    saved(site, "nightly", 11)
+
+
+def a_successor_comes_first(site, vault, passphrase):
+    site.kill(1)
+    abandoned = shutil.copytree(site.path(1), site.path("abandoned"))
+    redate(backups(vault)[-1], 2099)
+    skein("recover", "--dir", site.path(1), "--force")
+    site.boot(1)
+    saved(site, "nightly", 1)
+    said = skein("restore", vault, "--check", *passphrase)
+    check(re.search(r"Taking nightly-\w+-e2-000001-", said), said)
+    write_back(site, abandoned)
+    wait_until_behind(site, vault)
+
+
+def a_restored_older_backup_goes_on(site, vault, passphrase):
+    site.kill(1)
+    before = backups(vault)
+    shutil.rmtree(site.path(1))
+    skein("restore", *glob.glob(f"{vault}/*-000010-*.backup"), "--dir", site.path(1), *passphrase)
+    site.boot(1)
+    expect(site.call(1, "GET", "season"), b"summer")
+    site.wait_state("nightly", "saves", lambda state: state["state"] == "waiting")
+    check(set(backups(vault)) > set(before), backups(vault))
+
+
+def main():
+    with Machines(1) as site:
+        vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", "four plain words"))
+        takes_over_from_level_5(site, vault, passphrase)
+        an_old_image_changes_nothing(site, vault)
+        a_restored_older_backup_goes_on(site, vault, passphrase)
+
+
+run(main)
