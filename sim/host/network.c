@@ -449,7 +449,7 @@ static void on_hello(sim_network *network, const message *got)
     if (world->recorder) sim_recorder_receive(world->recorder, got->from, got->to, got->event, &frame);
     int error = sk_hello_read(frame.payload, &hello);
     SK_ASSERT(error == 0);
-    if (hello.members_size) sim_computer_input(computer);
+    if (hello.members_size || hello.lineage_size) sim_computer_input(computer);
     error = sk_node_peer_judge(computer->node, &hello, why, sizeof why);
     if (error) {
         SIM_TRACE(&world->trace, "link %" PRIu32 " refuses %" PRIu32 ": %s", got->to, got->from, why);

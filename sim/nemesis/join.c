@@ -28,6 +28,10 @@ static void ask(sim_nemesis *nemesis)
 void sim_join_begin(sim_nemesis *nemesis, sk_node_id id, sk_node_id replaces)
 {
     sim_world *world = nemesis->world;
+    if (id && nemesis->shelf.other && nemesis->shelf.other_of == id) { // it would retire: see sim/study/returns.c
+        sim_disk_close(nemesis->shelf.other);
+        nemesis->shelf.other = NULL;
+    }
     if (!id) {
         id = ++world->computer_count;
         world->computers[id].prng = sk_prng_split(&nemesis->prng);

@@ -185,7 +185,8 @@ static bool take_recovery_word(sk_options *options, int argc, char *const *argv,
     else if (restore && more && is(word, "--space", NULL)) options->space = argv[++*at];
     else if (restore && more && is(word, "--passphrase-file", NULL)) options->passphrase_file = argv[++*at];
     else if (restore && is(word, "--check", NULL)) options->check = true;
-    else if (restore && is(word, "--rehearse", NULL)) options->rehearse = true;
+    else if (restore && is(word, "--succeed", NULL)) options->succeed = true;
+    else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--rehearse", NULL)) options->rehearse = true;
     else if (restore && is(word, "--if-gone", NULL)) options->if_gone = true;
     else if (restore && is(word, "--served", NULL)) options->served = true;
     else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--force", NULL)) options->force = true;

@@ -36,6 +36,7 @@ typedef struct sk_options {
     const char *passphrase_file; // likewise
     bool check, force;           // for restore and recover
     bool rehearse, if_gone;      // for restore
+    bool succeed;                // likewise
     bool served;                 // `backup` is only a name: skein serves it on standard input (client/backup_file.h)
     bool for_setup;              // for restore and recover (daemon/recover.h)
     sk_settings settings;

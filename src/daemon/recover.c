@@ -87,6 +87,7 @@ static void begin(recovery *job, const sk_options *options, sk_log_sink *log)
     job->restore.amend = amend_space;
     job->restore.amend_users = amend_users;
     job->restore.is_rehearsal = options->rehearse;
+    job->restore.succeeds = options->verb == SK_VERB_RECOVER || options->succeed;
     sk_random_bytes(job->restore.cluster.bytes, SK_CLUSTER_ID_SIZE);
     snprintf(job->old_files, sizeof job->old_files, "lost/cluster-%" PRIu64, sk_clock_wall_us() / 1000);
 }
@@ -369,6 +370,12 @@ static int found_cluster(recovery *job, const char *path, const char *event)
             "Next: start it, without the settings peers and cluster-id. Then add the other machines, with empty\n"
             "directories: skein member add. Keep clients away from old nodes, which may still serve old data.\n",
             dir, job->restore.node);
+    if (job->restore.has_succeeded)
+        sk_buffer_append_text(&job->text,
+                              "Old machines that reach this site retire, or raise an alarm if they have newer data.\n");
+    else if (job->options->succeed)
+        sk_buffer_append_text(&job->text,
+                              "This backup is from before level 6, so its machines cannot retire: keep them off.\n");
     sk_restore_tell_orders(&job->restore, &job->text);
     int status = restore_authority(job);
     if (!job->restore.is_brief) advise_on_certificates(job);
@@ -428,6 +435,7 @@ static void tell_what_is_undone(recovery *job)
 
 int sk_run_restore_backup(const sk_options *options, sk_log_sink *log)
 {
+    if (options->succeed && options->rehearse) return FAIL(SK_EXIT_USAGE, "%s", "give either --succeed or --rehearse");
     recovery job;
     begin(&job, options, log);
     int status = check_backup(&job, options->backup);
@@ -495,6 +503,7 @@ static int back_up_directory(recovery *job, const char *path)
     char problem[SK_PROBLEM_MAX];
     if (sk_node_open(&node, &config, &identity, &host, disk, job->log, sk_clock_boot(), problem, sizeof problem))
         return FAIL(SK_EXIT_DISK, "%s", problem);
+    job->restore.successions_known = node->cluster.lineage.record.successor.successions;
     sk_salvage(&node->engines, &job->disk, &job->text);
     int status = write_backup(node, path);
     sk_node_close(node);

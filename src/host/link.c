@@ -7,10 +7,10 @@
 #include "net/socket.h"
 #include "wire/codec.h"
 
-enum { HELLO_FRAME_MAX = 256 + SK_MEMBER_TABLE_SIZE_MAX };
+enum { HELLO_FRAME_MAX = 256 + SK_MEMBER_TABLE_SIZE_MAX + SK_HELLO_LINEAGE_MAX };
 
 _Static_assert(8 + 2 + 10 + 8 + 2 + 2 + 16 + 4 + 8 + 1 + SK_HELLO_ADDRESS_MAX + 8 + 8 + 2 + 2 +
-                       SK_MEMBER_TABLE_SIZE_MAX <=
+                       SK_MEMBER_TABLE_SIZE_MAX + 2 + SK_HELLO_LINEAGE_MAX <=
                    HELLO_FRAME_MAX,
                "a hello fits");
 
@@ -102,6 +102,7 @@ static void on_hello(sk_link *link, const sk_frame *frame)
 {
     sk_hello hello;
     int error = frame->kind == SK_FRAME_HELLO ? sk_hello_read(frame->payload, &hello) : SK_EPROTOCOL;
+    if (!error && hello.feature_level < SK_LEVEL_6) link->own.lineage_size = 0; // it could not read that
     // Send our hello before checking theirs, so that both sides can log why the link fails.
     if (!link->dialled && error != SK_EPROTOCOL) send_hello(link);
     if (link->state == SK_LINK_CLOSED) return;

@@ -7,12 +7,14 @@
 #include "host/clock.h"
 #include "host/state.h"
 #include "net/socket.h"
+#include "node/catalogue/past.h"
 
 enum {
     BACKOFF_MIN_MS = 50,
     BACKOFF_MAX_MS = 1000,
     SECOND_BACKOFF_MIN_MS = 1000, // for the node with the higher number
     SECOND_BACKOFF_MAX_MS = 4000,
+    FORMER_BACKOFF_MS = 20000,
     HELLO_TIMEOUT_MS = 2000,
     CONNECT_TIMEOUT_MS = 3000,
 };
@@ -38,6 +40,11 @@ static bool has_direct(const sk_host_peer *peer)
     return peer->link && !peer->link->relayed;
 }
 
+static bool is_former(sk_node_id id)
+{
+    return id > SK_NODE_ID_MAX;
+}
+
 static uint32_t backoff_min_ms(const sk_host_peer *peer)
 {
     return peer->first ? BACKOFF_MIN_MS : SECOND_BACKOFF_MIN_MS;
@@ -45,6 +52,7 @@ static uint32_t backoff_min_ms(const sk_host_peer *peer)
 
 static uint32_t backoff_max_ms(const sk_host_peer *peer)
 {
+    if (is_former(peer->id)) return FORMER_BACKOFF_MS;
     bool relayed = peer->link && peer->link->relayed;
     return peer->first && !relayed ? BACKOFF_MAX_MS : SECOND_BACKOFF_MAX_MS;
 }
@@ -66,6 +74,7 @@ static sk_host_peer *find_or_add(sk_peers *peers, sk_node_id id)
     peer->first = peers->host->config.self < id;
     peer->address[0] = peer->recorded[0] = peer->seen[0] = peer->said[0] = 0;
     peer->attempts = 0;
+    peer->is_before_level_6 = false;
     peer->backoff_ms = backoff_min_ms(peer);
     return peer;
 }
@@ -74,7 +83,7 @@ static sk_host_peer *find_or_add(sk_peers *peers, sk_node_id id)
 static void say_no_link(sk_host_peer *peer, const char *address, const char *why)
 {
     sk_ns now = sk_clock_boot();
-    if (peer->link) return;
+    if (peer->link || is_former(peer->id)) return;
     sk_node_peer_absent(peer->peers->host->node, peer->id, why);
     if (!strcmp(peer->said, why) && now < peer->said_at + SAID_AGAIN_AFTER) return;
     snprintf(peer->said, sizeof peer->said, "%s", why);
@@ -111,12 +120,16 @@ static const char *judge(sk_peers *peers, const sk_link *link, const sk_hello *h
         snprintf(peers->why, sizeof peers->why, "node %u has the certificate of node %u", hello->node, certified);
         return peers->why;
     }
+    sk_host_input(peers->host);
+    sk_node_meet(peers->host->node, hello);
+    if (is_former(link->peer)) return quietly;
+    sk_host_peer *known = find(peers, hello->node);
+    if (known) known->is_before_level_6 = hello->feature_level < SK_LEVEL_6;
     if (hello->node == peers->host->config.self) return "it is this node itself: check the addresses in peers";
     if (link->peer && link->peer != hello->node) {
         snprintf(peers->why, sizeof peers->why, "node %u answers there: check the addresses in peers", hello->node);
         return peers->why;
     }
-    sk_host_input(peers->host);
     if (sk_node_peer_judge(peers->host->node, hello, peers->why, sizeof peers->why)) return peers->why;
     const sk_host_peer *peer = find_or_add(peers, hello->node);
     if (!peer) return "it is not a member of this cluster";
@@ -244,6 +257,7 @@ static void dial_with(sk_host_peer *peer, const sk_socket_address *to, sk_tls *t
 {
     sk_hello own;
     own_hello(peer->peers, &own);
+    if (peer->is_before_level_6) own.lineage_size = 0; // else it would hang up before either side knows why
     peer->trying = sk_link_dial(&peer->peers->setup, to, &own);
     if (peer->trying) {
         peer->trying->tried_tls = tls != NULL;
@@ -311,10 +325,22 @@ static bool next_address(sk_host_peer *peer, sk_address *out)
     return false;
 }
 
+// A former member's address may have gone to a present one.
+static bool is_needless(const sk_host_peer *peer)
+{
+    const sk_node *node = peer->peers->host->node;
+    if (!is_former(peer->id)) return sk_node_peer_shunned(node, peer->id);
+    const sk_member_table *table = sk_node_members(node);
+    for (const sk_member_record *member = table->list; member < table->list + table->count; member++) {
+        if (!strcmp(member->address, peer->address) || !strcmp(member->seen, peer->address)) return true;
+    }
+    return false;
+}
+
 static void attempt(sk_host_peer *peer)
 {
     if (peer->peers->closing || has_direct(peer) || peer->trying || peer->lookup) return;
-    if (peer->peers->host->node && sk_node_peer_shunned(peer->peers->host->node, peer->id)) {
+    if (peer->peers->host->node && is_needless(peer)) {
         schedule(peer);
         return;
     }
@@ -430,6 +456,8 @@ void sk_peers_start(sk_peers *peers)
         if (!sk_member_table_find(table, hint->id) && !sk_member_table_is_removed(table, hint->id))
             sk_peers_add(peers, hint->id, "", "");
     }
+    const sk_past *past = sk_node_past(peers->host->node);
+    for (uint32_t i = 0; i < past->former_count; i++) sk_peers_add(peers, SK_NODE_ID_MAX + 1 + i, past->formers[i], "");
 }
 
 // A cluster of one grows. Without the port it can still dial the others.

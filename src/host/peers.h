@@ -12,6 +12,9 @@
 // boot has dialled wins only once the peer uses it.
 //
 // A relayed link (node/relay/relay.h) is a stand-in: dialling goes on every few seconds, and any direct link wins.
+//
+// A site that has succeeded another also dials that one's *former members*, every 10 to 20 s, and only exchanges hellos
+// (node/lineage/lineage.h). Their entries have numbers above those of nodes.
 #ifndef SK_HOST_PEERS_H
 #define SK_HOST_PEERS_H
 
@@ -31,6 +34,7 @@ typedef struct sk_host_peer {
     char address[SK_ADDRESS_SIZE_MAX];  // from the member table,
     char recorded[SK_ADDRESS_SIZE_MAX]; // and where that says it was seen
     char seen[SK_ADDRESS_TEXT_MAX];     // its address according to the last link; empty: unknown
+    bool is_before_level_6;             // by its last hello
     bool first;                         // when both dial at once, ours stays
     sk_link *link;                      // UP
     sk_link *trying;                    // dialled, not UP yet

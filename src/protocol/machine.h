@@ -195,6 +195,7 @@ struct sk_machine {
     uint64_t hits, misses; // keys that reads looked for and found, or did not find
     uint64_t expired;      // keys removed because their deadline had passed
     uint64_t evicted;      // keys removed to make room
+    uint64_t stored;       // changes that clients and devices have made, as opposed to the site's own work
 };
 
 typedef struct sk_machine_job_ops {

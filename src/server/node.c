@@ -154,6 +154,7 @@ bool sk_node_stopping(sk_node *node)
     if (node->lead.draining || !sk_broker_is_idle(&node->broker)) return false;
     bool begins = !node->env.stopping;
     node->env.stopping = true;
+    if (begins) sk_lineage_stop(&node->cluster.lineage);
     if (begins) sk_engines_log_stop(&node->engines);
     if (!sk_engines_are_idle(&node->engines) || !sk_cluster_is_idle(&node->cluster)) return false;
     if (!sk_list_empty(&node->clients.dirty) || !sk_list_empty(&node->clients.later)) return false;
@@ -237,9 +238,14 @@ const sk_member_table *sk_node_members(const sk_node *node)
     return &node->members.table;
 }
 
+const sk_past *sk_node_past(const sk_node *node)
+{
+    return sk_lineage_past(&node->cluster.lineage);
+}
+
 bool sk_node_must_restart(const sk_node *node)
 {
-    return node->engines.contradicted;
+    return node->engines.contradicted || sk_lineage_must_restart(&node->cluster.lineage);
 }
 
 bool sk_node_is_removed(const sk_node *node)
@@ -270,6 +276,7 @@ sk_ns sk_node_turn(sk_node *node)
     take_members(node, sk_cluster_member_table(&node->cluster));
     note_saved_members(node);
     sk_members_announce(&node->members);
+    sk_lineage_turn(&node->cluster.lineage);
     sk_clients_shed(&node->clients);
     sk_disks_turn(&node->disks, &node->engines, &node->health);
     sk_troubles_turn(node);
@@ -294,6 +301,7 @@ sk_ns sk_node_turn(sk_node *node)
     // Replication comes first, so that the disk and the peers work while we do the rest.
     sk_devices_turn(&node->devices);
     sk_broker_turn(&node->broker);
+    sk_lineage_report(&node->cluster.lineage);
     sk_engines_turn(&node->engines);
     sk_broker_end_turn(&node->broker);
     sk_notifier_turn(&node->notifier);
@@ -326,6 +334,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_relay_deadline(&node->relay));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));
+    at = sk_earlier(at, sk_lineage_deadline(&node->cluster.lineage));
     at = sk_earlier(at, sk_level_deadline(&node->members));
     at = sk_earlier(at, sk_peers_deadline(&node->members));
     at = sk_earlier(at, sk_scrub_deadline(&node->scrub));
@@ -346,13 +355,21 @@ static uint64_t founding(const sk_node *node)
 void sk_node_hello(const sk_node *node, sk_hello *out)
 {
     sk_handshake_hello(&node->members, founding(node), out);
+    sk_lineage_greet(&node->cluster.lineage, out);
+}
+
+void sk_node_meet(sk_node *node, const sk_hello *hello)
+{
+    sk_lineage_meet(&node->cluster.lineage, founding(node), hello);
 }
 
 int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t why_size)
 {
     sk_member_table table;
     if (sk_handshake_table(&node->members, founding(node), hello, &table)) take_members(node, &table);
-    return sk_handshake_judge(&node->members, founding(node), hello, why, why_size);
+    sk_node_meet(node, hello);
+    int error = sk_handshake_judge(&node->members, founding(node), hello, why, why_size);
+    return error ? error : sk_lineage_judge(&node->cluster.lineage, hello, why, why_size);
 }
 
 static void link_up(sk_node *node, const sk_hello *hello, bool relayed)
@@ -363,6 +380,7 @@ static void link_up(sk_node *node, const sk_hello *hello, bool relayed)
     peer->relayed = relayed;
     sk_peer_up(&node->members, peer, hello);
     sk_level_link(&node->members, peer);
+    sk_lineage_link_up(&node->cluster.lineage, peer);
     find_level(node);
     sk_health_link_changed(&node->health, peer);
     sk_relay_link_changed(&node->relay, peer);
@@ -437,6 +455,7 @@ static void receive(sk_node *node, sk_peer *peer, const sk_frame *frame)
     else if (frame->kind == SK_FRAME_ASK) sk_query_on_ask(&node->queries, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_TELL) sk_query_on_tell(&node->queries, peer->id, frame->payload);
     else if (frame->kind == SK_FRAME_LEVEL) sk_level_receive(&node->members, peer, frame->payload);
+    else if (frame->kind == SK_FRAME_LINEAGE) sk_lineage_receive(&node->cluster.lineage, peer, frame->payload);
     else if (frame->kind == SK_FRAME_USERS) sk_spread_receive(&node->access, peer, frame->payload);
     else if (space) sk_engine_receive(sk_engine_of(space), peer, frame);
 }

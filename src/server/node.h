@@ -52,8 +52,10 @@ void sk_node_lacks_descriptors(sk_node *node);
 bool sk_node_is_log_failing(const sk_node *node); // the log could not be written when it was last tried
 
 const sk_member_table *sk_node_members(const sk_node *node);
-unsigned sk_node_level(const sk_node *node); // base/level.h
-// It has applied readings that the cluster has lost. The host should end it at once, to be started again.
+const struct sk_past *sk_node_past(const sk_node *node); // node/catalogue/past.h
+unsigned sk_node_level(const sk_node *node);             // base/level.h
+// It has applied readings that the cluster has lost, or has learnt that its directory is an outdated copy. The host
+// should end it at once, to be started again.
 bool sk_node_must_restart(const sk_node *node);
 bool sk_node_is_removed(const sk_node *node); // from the cluster: the host should stop it
 
@@ -68,6 +70,8 @@ sk_ns sk_node_turn(sk_node *node);
 // 0 to accept the link. Else SK_EFOREIGN or SK_EPROTOCOL, with the reason in `why`. This is an input: the node
 // first takes a newer member table from the hello, so the host must have authenticated the peer by now.
 int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t why_size);
+// The part of that by which sites learn of each other, for a host that may refuse a link without asking the node.
+void sk_node_meet(sk_node *node, const sk_hello *hello);
 void sk_node_hello(const sk_node *node, sk_hello *out); // what this node says
 void sk_node_peer_up(sk_node *node, const sk_hello *hello);
 void sk_node_peer_up_relayed(sk_node *node, const sk_hello *hello); // over a circuit; never in place of a direct link

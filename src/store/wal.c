@@ -236,6 +236,13 @@ uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record)
     return append_to(wal, batch_open(wal, record->payload.size + 64), space, record);
 }
 
+bool sk_wal_has_spare_room(const sk_wal *wal, size_t payload_size)
+{
+    if (sk_list_empty(&wal->pending)) return false;
+    const sk_wal_batch *last = SK_CONTAINER(wal->pending.previous, sk_wal_batch, link);
+    return last->bytes.size + payload_size + 64 <= wal->config.block_size;
+}
+
 void sk_wal_append_copy(sk_wal *wal, uint32_t space, const sk_record *list, size_t count)
 {
     size_t size = 0;

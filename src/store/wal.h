@@ -101,6 +101,8 @@ uint64_t sk_wal_append(sk_wal *wal, uint32_t space, const sk_record *record);
 // Adds a copy of records that are on disk already. It is a single batch, so recovery finds all of it or none. A large
 // copy is given up if the disk has no room, since all later records would wait behind it.
 void sk_wal_append_copy(sk_wal *wal, uint32_t space, const sk_record *list, size_t count);
+// Whether a batch is pending that would still be one block with a record of this payload.
+bool sk_wal_has_spare_room(const sk_wal *wal, size_t payload_size);
 // The batch that has the last append will be packed, if that saves a block. Older programs cannot read it then.
 void sk_wal_allow_packing(sk_wal *wal);
 // The bytes of all segments from this one on, and what packing has saved in them.

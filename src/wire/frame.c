@@ -87,9 +87,22 @@ void sk_hello_write(sk_buffer *out, const sk_hello *hello)
     sk_write_u64(&payload, hello->mark);
     sk_write_u64(&payload, hello->founding);
     sk_write_u16(&payload, hello->peer_port);
-    if (hello->members_size) sk_write_sized(&payload, sk_slice_make(hello->members, hello->members_size));
+    if (hello->members_size || hello->lineage_size)
+        sk_write_sized(&payload, sk_slice_make(hello->members, hello->members_size));
+    if (hello->lineage_size) sk_write_sized(&payload, sk_slice_make(hello->lineage, hello->lineage_size));
     sk_frame_write(out, &(sk_frame){.kind = SK_FRAME_HELLO, .payload = sk_buffer_slice(&payload)});
     sk_buffer_deinit(&payload);
+}
+
+// Copies a sized field that may be missing, and returns its size. It is empty only if another follows.
+static uint16_t read_optional(sk_reader *reader, uint8_t *into, size_t size_max)
+{
+    if (!sk_reader_left(reader)) return 0;
+    sk_slice field = sk_read_sized(reader);
+    if (field.size > size_max || (!field.size && !sk_reader_left(reader))) reader->bad = true;
+    if (reader->bad || !field.size) return 0;
+    memcpy(into, field.data, field.size);
+    return (uint16_t)field.size;
 }
 
 int sk_hello_read(sk_slice payload, sk_hello *out)
@@ -112,12 +125,8 @@ int sk_hello_read(sk_slice payload, sk_hello *out)
     hello.mark = sk_read_u64(&reader);
     hello.founding = sk_read_u64(&reader);
     hello.peer_port = sk_read_u16(&reader);
-    if (sk_reader_left(&reader)) {
-        sk_slice members = sk_read_sized(&reader);
-        if (!members.size || members.size > sizeof hello.members) return SK_EPROTOCOL;
-        memcpy(hello.members, members.data, members.size);
-        hello.members_size = (uint16_t)members.size;
-    }
+    hello.members_size = read_optional(&reader, hello.members, sizeof hello.members);
+    hello.lineage_size = read_optional(&reader, hello.lineage, sizeof hello.lineage);
     if (!sk_reader_done(&reader) || address.size >= sizeof hello.client_address) return SK_EPROTOCOL;
     memcpy(hello.cluster, cluster.data, sizeof hello.cluster);
     if (address.size) memcpy(hello.client_address, address.data, address.size);

@@ -51,6 +51,7 @@ enum sk_frame_kind {
     SK_FRAME_RESULT = 35,
     SK_FRAME_ASK = 36, // node/query/query.h
     SK_FRAME_TELL = 37,
+    SK_FRAME_LINEAGE = 41,      // node/lineage/lineage.c; level 6
     SK_FRAME_CERTIFICATES = 47, // between hosts: host/renewal.h
     SK_FRAME_MQTT_BATCH = 52,   // site/broker/node/peers.h
     SK_FRAME_MQTT_CONFIRM = 53,
@@ -85,10 +86,11 @@ int sk_frame_parse(sk_slice input, sk_frame *frame, size_t *used);
 // ---- Hello ----
 //   magic "SKEIN\0LK", format version u16, feature level u16, cluster id 16 bytes, node u32, boot u64,
 //   address for clients (sized; may be empty), mark u64, founding u64, peer port u16, and the member table
-//   (node/members/table.h) once it has changed
+//   (node/members/table.h) once it has changed. From level 6 on the table may be empty, and the lineage follows
+//   (sized; node/lineage/format.h)
 
 enum { SK_WIRE_VERSION = 3, SK_HELLO_ADDRESS_MAX = 64 };
-enum { SK_MEMBER_TABLE_SIZE_MAX = 2400 };
+enum { SK_MEMBER_TABLE_SIZE_MAX = 2400, SK_HELLO_LINEAGE_MAX = 2048 };
 
 typedef struct sk_hello {
     uint16_t version;
@@ -102,6 +104,8 @@ typedef struct sk_hello {
     uint16_t peer_port;                        // where it listens for peers; 0: nowhere
     uint16_t members_size;
     uint8_t members[SK_MEMBER_TABLE_SIZE_MAX];
+    uint16_t lineage_size;
+    uint8_t lineage[SK_HELLO_LINEAGE_MAX];
 } sk_hello;
 
 void sk_hello_write(sk_buffer *out, const sk_hello *hello); // the whole frame

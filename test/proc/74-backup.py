@@ -120,10 +120,11 @@ def recover(site, wanted):
     check("Nothing was recovered" in skein("recover", "--dir", site.path(4)), "no warning")
     check("NEW cluster" in skein("recover", "--dir", site.path(4), "--force"), "no warning")
     check(any("recover" in open(path).read() for path in glob.glob(site.path(4, "audit/*"))), "it was not audited")
-    for number in (2, 3, 4):  # the lost disks turn up again
+    for number in (2, 3):  # the lost disks turn up again, and go on before they hear of the recovery
         site.start(number)
-    expect(site.call(4, "GET", "last"), b"acknowledged")
     site.call(2, "SET", "k", "of the old cluster")
+    site.start(4)
+    expect(site.call(4, "GET", "last"), b"acknowledged")
     check_new_cluster(site, 4, (5, 6), wanted)
     check("another cluster" in site.log(2) + site.log(3), "the old nodes were not told why they are refused")
 

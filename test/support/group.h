@@ -101,6 +101,12 @@ static inline sk_space_facts group_facts(group *g, sk_node_id id)
 
 // ---- Nodes and links ----
 
+// A `post` with which no peer can tell an image from the original, as below level 6.
+static inline enum post group_reports_no_run(group *g, const letter *l)
+{
+    return l->frame.kind == SK_FRAME_LINEAGE ? POST_LOSE : POST_DELIVER;
+}
+
 static inline void group_unlink(group *g, sk_node_id a, sk_node_id b)
 {
     if (g->nodes[a].w.node) sk_node_peer_down(g->nodes[a].w.node, b);

@@ -203,6 +203,7 @@ static void R18_a_copy_of_one_start_ago_is_another_life(void **state)
     connection c;
     char why[200];
     group_prepare(&g, 3);
+    g.post = group_reports_no_run;
     group_open(&g);
     GROUP_UNTIL(&g, group_leader(&g) == 1);
     group_run(&g, SK_S);

@@ -59,6 +59,7 @@ static sk_word_list restore_words(const sk_setup_job *job)
     if (!geteuid()) sk_words_add_option(&words, "--as", SK_SETUP_USER);
     sk_words_add_option(&words, "--passphrase-file", asked->passphrase_file);
     sk_words_add_option(&words, "--credentials", asked->credentials);
+    if (asked->succeed) sk_words_add(&words, "--succeed");
     if (asked->rehearse) sk_words_add(&words, "--rehearse");
     if (asked->revive_logins) sk_words_add(&words, "--revive-logins");
     if (job->plan.repeats_restore) sk_words_add(&words, "--force");

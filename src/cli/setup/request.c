@@ -100,6 +100,7 @@ static const char *check_usage(const sk_setup_request *asked)
     if (asked->force && !asked->recover) return "--force needs --recover";
     if (asked->anew && !asked->join && !asked->backup) return "--anew needs --join or --restore";
     if (asked->revive_logins && !asked->backup) return "--revive-logins needs --restore";
+    if (asked->succeed && (!asked->backup || asked->rehearse)) return "--succeed needs --restore, without --rehearse";
     if (asked->rehearse && !asked->backup) return "--rehearse needs --restore";
     if (asked->rehearse && (asked->virtual_ip || asked->anew))
         return "a rehearsal takes no --virtual-ip and no --anew: it is for a spare machine";

@@ -30,6 +30,7 @@ typedef struct runner {
     sk_remote node;
     sk_ns dial_at;
     bool troubled;
+    bool is_retired; // its node is, so no connector runs
     int64_t version; // that the node has told on this connection; -1: none
     sk_known known;
     sk_keepers keepers;
@@ -134,7 +135,9 @@ static void on_reply(runner *job, const sk_resp_value *reply)
     job->version = sk_resp_field(reply, "version")->integer;
     sk_keepers_tell_dashboard(&job->keepers, sk_resp_field(reply, "dashboard")->text);
     bool changed = sk_known_learn(&job->known, reply);
-    if (changed) sk_keepers_follow(&job->keepers, &job->known);
+    bool is_retired = sk_resp_field(reply, "retired")->integer != 0;
+    if (changed || is_retired != job->is_retired) sk_keepers_follow(&job->keepers, is_retired ? NULL : &job->known);
+    job->is_retired = is_retired;
     sk_keepers_tend(&job->keepers);
     sk_slice tested = sk_resp_field(reply, "tested")->text;
     if (tested.size) begin_probe(job, sk_resp_field(reply, "test")->integer, tested);

@@ -18,12 +18,16 @@ static void write_cluster(const sk_spaces *spaces, sk_buffer *out)
     const sk_space *system = spaces->list[SK_SPACE_SYSTEM];
     const sk_catalogue *applied = sk_catalogue_machine_get(system->machine, NULL), *cached = &spaces->cache.known;
     sk_buffer catalogue = {0};
-    sk_catalogue_encode(cached->version > applied->version ? cached : applied, &catalogue);
+    const sk_catalogue *newest = cached->version > applied->version ? cached : applied;
+    sk_catalogue_encode(newest, &catalogue);
     sk_buffer_append(out, system->env->identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
     sk_write_u32(out, system->env->identity.node);
     sk_write_u64(out, sk_wall_look(system->members).now_ms);
     sk_write_sized(out, sk_buffer_slice(&catalogue));
-    sk_member_table_write(&system->members->table, out);
+    sk_member_table members = system->members->table;
+    uint64_t founding = system->protocol->status(system->replica).founding;
+    if (founding && newest->level >= SK_LEVEL_6) members.founding = founding; // a successor names its parent by it
+    sk_member_table_write(&members, out);
     sk_buffer_append_slice(out, sk_buffer_slice(&spaces->cache.users));
     sk_buffer_deinit(&catalogue);
 }

@@ -57,6 +57,20 @@ static void renew_members(sk_catalogue *catalogue, const sk_member_table *old, c
     catalogue->version++;
 }
 
+// Any other restore is a clone, which has nothing to do with the sites before it.
+static void renew_past(sk_catalogue *catalogue, sk_restore *order)
+{
+    order->has_succeeded = order->succeeds && !order->is_rehearsal && catalogue->level >= SK_LEVEL_6;
+    if (order->has_succeeded) {
+        sk_ancestor parent = {order->old_cluster, order->old_members.founding, order->fork};
+        sk_ancestry_succeed(&catalogue->past.ancestry, &parent, order->successions_known);
+        sk_past_add_formers(&catalogue->past, &order->old_members, order->fork.survivor);
+    } else {
+        catalogue->past = (sk_past){0};
+    }
+    order->fork = (sk_site_fork){.survivor = order->is_same_machine ? order->node : 0};
+}
+
 static int read_cluster(restore_job *job)
 {
     sk_restore *order = job->order;
@@ -81,6 +95,7 @@ static int read_cluster(restore_job *job)
     renew_members(&job->catalogue, &members, &job->identity);
     job->catalogue.members.list[0].nonce = // see sk_machine_tag
         order->is_same_machine ? sk_member_table_find(&members, order->node)->nonce : order->mark;
+    renew_past(&job->catalogue, order);
     return sk_backup_next(&job->reader) ? 0 : SK_ECORRUPT;
 }
 
@@ -239,6 +254,8 @@ static int restore_space(restore_job *job, restored_space *space)
     const sk_protocol *protocol = sk_protocol_find(created ? record->protocol : SK_PROTOCOL_DEFAULT);
     if (!protocol) return SK_EVERSION;
     space->info.protocol = protocol->number;
+    if (!system && sk_protocol_trusts_leader(protocol) && order->fork.count < SK_FORK_SPACES_MAX)
+        order->fork.points[order->fork.count++] = (sk_fork_point){id, space->info.epoch, space->info.position};
 
     const sk_space_kind *kind = system ? &sk_space_kind_system : sk_space_kind_of(protocol);
     sk_machine *machine = space->machine = kind->open(order->node, created ? record->options : (sk_slice){0});

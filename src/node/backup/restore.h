@@ -8,7 +8,7 @@
 #define SK_NODE_BACKUP_RESTORE_H
 
 #include "acl/user.h"
-#include "node/members/table.h"
+#include "node/members/ancestry.h"
 #include "protocol/machine.h"
 #include "store/identity.h"
 #include "store/serial_disk.h"
@@ -23,6 +23,9 @@ typedef struct sk_restore {
     sk_buffer *report;     // gets a table of the spaces; may be NULL
     bool is_brief;         // that table has only the spaces which the backup lacks
     bool is_rehearsal;     // it gets no connectors, so it takes nothing from a site that still runs
+    // The new site succeeds the backup's, if that has level 6. This needs the `fork` that a run without a disk finds.
+    bool succeeds;
+    uint32_t successions_known; // of an earlier successor of the backup's site; 0: none
     // May change each space but the system's, once it is loaded. May be NULL.
     void (*amend)(struct sk_restore *restore, sk_machine *machine);
     // May change the users of a backup of that level, and says whether it has. May be NULL.
@@ -34,6 +37,8 @@ typedef struct sk_restore {
     sk_member_table old_members;
     uint32_t node;
     uint64_t taken_ms;
+    sk_site_fork fork;
+    bool has_succeeded;
     bool has_stubs; // skein recover made it, and its history is in the files of that directory
     struct {
         bool are_held;

@@ -8,7 +8,7 @@
 
 // From level 3 on, tagged fields stand before those of format 1: {tag varint, bytes sized}*, 0.
 enum { FORMAT_VERSION = 1, FORMAT_VERSION_TAGGED = 3 };
-enum { TAG_END, TAG_LEVEL };
+enum { TAG_END, TAG_LEVEL, TAG_PAST };
 
 // ---- Life ----
 
@@ -131,7 +131,7 @@ sk_mark sk_catalogue_first_mark(const sk_catalogue *catalogue, uint32_t space, s
 void sk_catalogue_forget_members(sk_catalogue *catalogue)
 {
     catalogue->members = (sk_member_table){0};
-    catalogue->tokens.count = catalogue->seat_count = 0;
+    catalogue->tokens.count = catalogue->seat_count = catalogue->past.replaced.count = 0;
     for (size_t i = 0; i < catalogue->count; i++) {
         catalogue->records[i].first_count = 0;
         catalogue->records[i].first_complete = false;
@@ -409,6 +409,13 @@ static void write_tagged(const sk_catalogue *catalogue, sk_buffer *out)
     uint8_t levels[] = {(uint8_t)catalogue->level, (uint8_t)catalogue->founded_level};
     sk_write_varint(out, TAG_LEVEL);
     sk_write_sized(out, sk_slice_make(levels, sizeof levels));
+    if (catalogue->past.ancestry.count || catalogue->past.replaced.count) {
+        sk_buffer past = {0};
+        sk_past_write(&catalogue->past, &past);
+        sk_write_varint(out, TAG_PAST);
+        sk_write_sized(out, sk_buffer_slice(&past));
+        sk_buffer_deinit(&past);
+    }
     sk_write_varint(out, TAG_END);
 }
 
@@ -419,7 +426,7 @@ static bool read_tagged(sk_catalogue *fresh, sk_reader *reader)
         if (tag == TAG_LEVEL) {
             fresh->level = sk_read_u8(&field);
             fresh->founded_level = sk_read_u8(&field);
-        } else {
+        } else if (tag != TAG_PAST || !sk_past_read(&fresh->past, &field)) {
             return false;
         }
         if (!sk_reader_done(&field)) return false;

@@ -5,6 +5,7 @@
 //   member_change.h       how requests change its member table
 //   catalogue_machine.h   the system space's machine, which holds it
 //   catalogue_cache.h     this node's copy on disk, for use before a majority has been heard
+//   past.h                the sites and directories that have been succeeded
 //   kind.h                what a space of each protocol is made of
 //   internal_reply.h      results that a node acts on instead of passing them to the client
 //
@@ -46,6 +47,7 @@
 #include "base/words.h"
 #include "node/catalogue/kind.h"
 #include "node/catalogue/member_change.h"
+#include "node/catalogue/past.h"
 #include "wire/codec.h"
 
 enum {
@@ -129,6 +131,7 @@ typedef struct sk_catalogue {
     sk_join_tokens tokens;
     sk_seat seats[SK_NODES_MAX]; // by node
     size_t seat_count;
+    sk_past past;
     const sk_space_record **by_prefix; // created spaces that own their prefix, sorted by it
     size_t by_prefix_count;
 } sk_catalogue;

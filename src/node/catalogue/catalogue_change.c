@@ -184,6 +184,7 @@ static void on_seat(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     if (sk_member_table_is_removed(&catalogue->members, (sk_node_id)node)) return;
     catalogue->version++;
     if (known) {
+        sk_replaced_note_unseated(&catalogue->past.replaced, catalogue->seats[at].mark);
         catalogue->seats[at].mark = mark;
         catalogue->seats[at].times++;
         return;
@@ -192,15 +193,26 @@ static void on_seat(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
     catalogue->seats[at] = (sk_seat){.node = (sk_node_id)node, .mark = mark};
 }
 
+// A member gets another nonce when a machine joins in its place.
+static void note_replaced(sk_catalogue *catalogue, const sk_member_table *before)
+{
+    for (const sk_member_record *was = before->list; was < before->list + before->count; was++) {
+        const sk_member_record *now = sk_member_table_find(&catalogue->members, was->id);
+        const sk_seat *seat = sk_catalogue_seat(catalogue, was->id);
+        if (now && seat && now->nonce != was->nonce) sk_replaced_add(&catalogue->past.replaced, seat->mark);
+    }
+}
+
 static void on_member(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply)
 {
-    uint32_t before = catalogue->members.version;
+    const sk_member_table before = catalogue->members;
     if (catalogue->level >= 3 && sk_member_change_clashes(&catalogue->members, &catalogue->tokens, body)) {
         refuse(reply, SK_ERR_JOIN_ADDRESS);
         return;
     }
     sk_member_change_apply(&catalogue->members, &catalogue->tokens, body, reply);
-    if (catalogue->members.version == before) return;
+    if (catalogue->members.version == before.version) return;
+    if (catalogue->level >= SK_LEVEL_6) note_replaced(catalogue, &before);
     catalogue->version++;
     size_t kept = 0;
     for (size_t i = 0; i < catalogue->seat_count; i++) {

@@ -13,6 +13,7 @@
 #define SK_NODE_CLUSTER_CLUSTER_H
 
 #include "node/engine/engine.h"
+#include "node/lineage/lineage.h"
 
 typedef struct sk_drop_report {
     uint64_t heard;        // the catalogue version on the node's disk
@@ -34,6 +35,7 @@ typedef struct sk_cluster {
     sk_spaces *spaces;
     sk_parking *parking;
     sk_engines *engines;
+    sk_lineage lineage;
 
     unsigned level_seen;           // env->level, when we last looked
     bool announced;                // this boot has been proposed to the system space

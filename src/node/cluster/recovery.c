@@ -7,6 +7,10 @@
 static void on_replay(void *context, uint32_t id, const sk_record *record)
 {
     sk_cluster *cluster = context;
+    if (id == SK_LINEAGE_SPACE) {
+        sk_lineage_record_read(record->payload, &cluster->lineage.record);
+        return;
+    }
     sk_space *space = sk_spaces_find(cluster->spaces, id);
     if (id == SK_SPACE_SYSTEM) sk_unlisted_system_record(cluster, record);
     if (!space) space = sk_unlisted_in_log(cluster, id, record);
@@ -109,6 +113,7 @@ static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t 
         snprintf(problem, problem_size, "the file 'spaces' cannot be used: %s", sk_error_text(error));
         return error;
     }
+    sk_lineage_init(&cluster->lineage, cluster->engines);
     sk_cluster_open_cached(cluster);
     return recover(cluster, problem, problem_size);
 }
@@ -117,6 +122,7 @@ static int start(sk_cluster *cluster, uint64_t boot_seen, char *problem, size_t 
 // (sk_wal_conclude), so its loss means nothing.
 static bool log_was_put_back(const sk_cluster *cluster)
 {
+    if (sk_lineage_needs_new_mark(&cluster->lineage)) return true; // a peer has noticed it
     const sk_wal_found *found = &cluster->engines->found;
     return !found->damaged && found->last_batch + 1 < cluster->env->identity.stopped_at;
 }
@@ -141,6 +147,7 @@ int sk_cluster_recover(sk_cluster *cluster, char *problem, size_t problem_size)
         error = start(cluster, logged + 1024 * step_max, problem, problem_size);
     }
     if (error) return error;
+    sk_lineage_start(&cluster->lineage);
     error = sk_identity_forget_stop(cluster->env->disk, &cluster->env->identity);
     if (error) snprintf(problem, problem_size, "the file 'stopped' cannot be removed: %s", sk_error_text(error));
     else sk_wal_boot(cluster->engines->wal, cluster->env->identity.boot);

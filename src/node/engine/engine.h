@@ -16,6 +16,7 @@
 #include "node/engine/backlog.h"
 #include "node/engine/gather.h"
 #include "node/engine/meter.h"
+#include "node/engine/rider.h"
 #include "node/observe/wear.h"
 #include "node/pending/pending.h"
 #include "node/space/batch.h"
@@ -49,6 +50,7 @@ typedef struct sk_engines {
     sk_wal_found found; // by recovery
     sk_ns sync_at;      // when the records appended since the last flush must go to the disk; SK_NEVER: there are none
     size_t unsynced;    // their bytes
+    sk_rider rider;
     uint64_t logged;    // about how many bytes the replicas have appended since the start
     sk_list marked;     // engines with records that are not durable yet
     sk_ns sync_latency; // smoothed

@@ -64,6 +64,7 @@ void sk_engines_log_flush(sk_engines *engines)
     for (size_t i = 0; wait && i < engines->active_count; i++)
         wait = !sk_engine_wants_sync(sk_engine_of(engines->active[i]));
     if (wait) return;
+    if (engines->unsynced) sk_rider_offer(&engines->rider, engines->wal, engines->env->now);
     sk_wal_flush(engines->wal);
     sk_askers_flushed(&engines->wear.askers, engines->env->now);
     sk_gather_flushed(&engines->gather, engines->env->now);

@@ -31,6 +31,7 @@ void sk_engines_deinit(sk_engines *engines)
 {
     sk_engines_close_all(engines);
     sk_effects_deinit(&engines->effects);
+    sk_buffer_deinit(&engines->rider.state);
     sk_reads_spare_free(&engines->spare_read_groups);
 }
 

@@ -39,7 +39,7 @@ static const sk_peer *peer_of(const sk_members *members, sk_node_id id)
 // Only suggests emptying a node that holds no data, so that the message cannot lead anybody to wipe a working cluster.
 static void say_foreign(const sk_members *members, uint64_t founding, const sk_hello *hello, char *why, size_t why_size)
 {
-    bool replaces = founding && !hello->founding && peer_of(members, hello->node);
+    bool replaces = founding && !hello->founding && !hello->members_size && peer_of(members, hello->node);
     int used = snprintf(why, why_size, "it belongs to another cluster");
     if (!replaces || (size_t)used >= why_size) return;
     char id[2 * SK_CLUSTER_ID_SIZE + 1];

@@ -24,7 +24,7 @@ static void tell_peers(sk_members *members)
 
 // ---- Pledging ----
 
-static void pledge(sk_members *members, unsigned level)
+void sk_level_pledge(sk_members *members, unsigned level)
 {
     SK_ASSERT(level <= SK_LEVEL);
     if (level <= members->pledge.level) return;
@@ -76,7 +76,7 @@ static void write_pledge(sk_members *members)
 void sk_level_reach(sk_members *members, unsigned level)
 {
     if (level <= members->env->level) return;
-    pledge(members, level);
+    sk_level_pledge(members, level);
     members->env->level = level;
     tell_peers(members);
     sk_log(members->env->sink, SK_LOG_INFO, "msg=\"older programs can no longer be members\" level=%u", level);
@@ -108,7 +108,7 @@ void sk_level_receive(sk_members *members, sk_peer *peer, sk_slice payload)
     if (reader.bad || pledged > SK_LEVEL || reached > SK_LEVEL) return; // a later program will cut this link
     peer->pledged = (uint16_t)pledged;
     members->pledge.look = true;
-    pledge(members, (unsigned)pledged);
+    sk_level_pledge(members, (unsigned)pledged);
     sk_level_reach(members, (unsigned)reached);
 }
 
@@ -168,7 +168,7 @@ enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *wh
 {
     if (level <= members->env->level) return SK_LEVEL_REACHED;
     const sk_peer *old = too_old(members, level), *absent = away(members);
-    if (!old && !absent) pledge(members, level);
+    if (!old && !absent) sk_level_pledge(members, level);
     if (sk_level_is_rising(members)) return SK_LEVEL_WAIT;
     if (old)
         (void)snprintf(why, why_size,

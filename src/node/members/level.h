@@ -28,7 +28,8 @@ enum sk_level_answer sk_level_need(sk_members *members, unsigned level, char *wh
 enum sk_level_answer sk_level_admit(sk_members *members, unsigned level, char *why, size_t why_size);
 bool sk_level_is_rising(const sk_members *members); // sk_level_need would say WAIT
 
-void sk_level_reach(sk_members *members, unsigned level); // as the catalogue or a peer says
+void sk_level_pledge(sk_members *members, unsigned level); // as a peer has
+void sk_level_reach(sk_members *members, unsigned level);  // as the catalogue or a peer says
 // For a cluster that has no default space yet, and so no data. Takes the highest level that all its programs have.
 void sk_level_found(sk_members *members);
 void sk_level_found_if_all_are_empty(sk_members *members);    // for a node that has no data itself

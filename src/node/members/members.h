@@ -7,6 +7,8 @@
 //   send_queue.h   what waits to be sent to one peer
 //   compression.h  what of it goes packed
 //   handshake.h    whether to accept a new link
+//   runs.h         whether a directory has forgotten something
+//   ancestry.h     which sites this one has succeeded
 //   level.h        what all members' programs understand
 //   wall.h         the time of day according to the members' clocks
 #ifndef SK_NODE_MEMBERS_MEMBERS_H
@@ -80,6 +82,14 @@ typedef struct sk_peer {
     uint32_t told_sets; // sk_own_wall.sets when we last sent it our wall time
 } sk_peer;
 
+// Whether this node is the site's present or its past. Only lineage/lineage.h decides that.
+enum sk_standing {
+    SK_STANDING_PRESENT,
+    SK_STANDING_UNSURE,    // it has just started, and is asking a missing member. Connectors wait for that
+    SK_STANDING_CONTESTED, // a site of the same lineage acts too, and the owner must choose
+    SK_STANDING_RETIRED,   // it serves no clients or devices, and runs no connectors
+};
+
 typedef struct sk_members {
     sk_env *env;
     sk_member_table table;               // the newest known, from the catalogue or from a peer
@@ -93,6 +103,7 @@ typedef struct sk_members {
     size_t peer_count;
     sk_own_wall wall;
     sk_pledge pledge;
+    enum sk_standing standing;
     sk_packers packers;
 } sk_members;
 
@@ -119,10 +130,15 @@ static inline bool sk_members_are_behind(const sk_members *members, const sk_mem
     return table->version > members->table.version && !members->removed;
 }
 
+static inline bool sk_members_is_retired(const sk_members *members)
+{
+    return members->standing == SK_STANDING_RETIRED;
+}
+
 // This node takes no more requests for data.
 static inline bool sk_members_is_leaving(const sk_members *members)
 {
-    return members->removed || members->self->state == SK_STATE_LEAVING;
+    return members->removed || members->self->state == SK_STATE_LEAVING || sk_members_is_retired(members);
 }
 
 // ---- Links ----

@@ -92,9 +92,14 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
     // An empty command fails too, and does the same expiry work.
     if (!(envelope->flags & SK_ENVELOPE_TYPES) && space->id != SK_SPACE_SYSTEM && was_refused(command))
         command.size = 0;
+    uint64_t stored = space->machine->stored;
     if (space->rehearsal && space->rehearsed == effect->apply.position)
         sk_rehearsal_take(space->rehearsal, &context, &space->reply);
     else space->machine->ops->apply(space->machine, &context, command, &space->reply);
+    if (space->machine->stored != stored) {
+        space->stored = effect->apply.position;
+        space->stored_epoch = effect->apply.epoch;
+    }
     if (!space->reply.size) sk_buffer_append_slice(&space->reply, sk_dedup_not_kept());
 }
 

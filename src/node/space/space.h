@@ -68,6 +68,7 @@ typedef struct sk_space {
 
     uint64_t checkpoint, checkpoint_epoch, checkpoint_digest; // the last checkpoint entry, and the digest there
 
+    uint64_t stored, stored_epoch;       // the last entry that has raised machine->stored in this run
     sk_buffer notices;                   // redis/notice.h; taken by a room above in each turn
     uint64_t recovered, recovered_epoch; // the end of the log, and the epoch, when this node started
 

@@ -115,40 +115,45 @@ static void apply_once(sk_keyspace *keyspace, const sk_command_context *context,
     sk_once_end(&once, out);
 }
 
-static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out)
+// False: it is a part's own work. What the leader has run for a part, such as a rule's step, edits that part's table.
+static bool apply_all(sk_keyspace *keyspace, const sk_command_context *context, sk_slice bytes, sk_buffer *out)
 {
     sk_transaction transaction;
     sk_reply reply = {.out = out, .resp = context->resp};
     if (sk_transaction_read(bytes, &transaction) < 0) {
         sk_reply_error(&reply, "ERR malformed command");
-        return;
+        return true;
     }
     if (transaction.answer == SK_ANSWER_TICKET) {
         apply_watch(keyspace, &transaction, &reply);
-        return;
+        return true;
     }
     if (transaction.answer == SK_ANSWER_ONCE) {
         apply_once(keyspace, context, &transaction, out);
-        return;
+        return true;
     }
     if (transaction.answer == SK_ANSWER_PART) {
         SK_EACH_PART (part, NULL, apply) part->apply(keyspace, context, transaction.step, &reply);
-        return;
+        return false;
     }
     if (transaction.answer == SK_ANSWER_STEP) {
         sk_command_context bounded = *context;
         bounded.may_be_long = false; // a decision does not name the commands that it runs
         sk_prepared_apply(keyspace, &bounded, bytes, out);
-        return;
+        return true;
     }
     bool each = transaction.answer == SK_ANSWER_EACH;
-    if (each && !context->admitted && !sk_keyspace_admit(keyspace, context, &transaction, &reply)) return;
+    if (each && !context->admitted && !sk_keyspace_admit(keyspace, context, &transaction, &reply)) return true;
     uint64_t seed = each ? context->seed : transaction.seed;
     size_t begin = out->size;
     if (each) sk_reply_array(&reply, transaction.count);
+    bool is_clients = true;
     sk_slice command;
     for (size_t i = 0; sk_transaction_next(&transaction, &command); i++) {
-        if (!each && sk_metadata_edit_apply(&keyspace->metadata, command)) continue;
+        if (!each && sk_metadata_edit_apply(&keyspace->metadata, command)) {
+            is_clients = false;
+            continue;
+        }
         size_t before = out->size, used = before - begin;
         sk_command_context own = sk_transaction_context(context, seed, i);
         own.reply_max = used < SK_TRANSACTION_REPLY_MAX ? SK_TRANSACTION_REPLY_MAX - used : 1;
@@ -162,16 +167,20 @@ static void apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
         }
     }
     if (!each) sk_buffer_append_slice(out, transaction.reply);
+    return is_clients;
 }
 
 static void apply(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
     if (!context->is_part) begin_entry(keyspace, context->clock_ms, EXPIRED_PER_APPLY);
+    uint64_t content = keyspace->content;
+    bool is_clients = true;
     if (!context->is_part && sk_prepared_blocks_entry(keyspace, command, context->level))
         sk_buffer_append_text(reply, SK_REPLY_LOCKED);
-    else if (sk_is_transaction(command)) apply_all(keyspace, context, command, reply);
+    else if (sk_is_transaction(command)) is_clients = apply_all(keyspace, context, command, reply);
     else apply_one(keyspace, context, command, reply);
+    machine->stored += is_clients && keyspace->content != content;
     sk_keyspace_report(keyspace, NULL);
     give_back_scratch(keyspace);
 }

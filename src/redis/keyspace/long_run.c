@@ -246,6 +246,7 @@ void sk_rehearsal_take(sk_rehearsal *rehearsal, const sk_command_context *contex
     if (rehearsal->run.failures.count) keyspace->flash->failures = failed;
     keyspace->machine.expired += fork->machine.expired;
     keyspace->machine.evicted += fork->machine.evicted;
+    keyspace->machine.stored += fork->machine.stored;
     keyspace->machine.work += fork->machine.work;
     sk_buffer_append_slice(reply, sk_buffer_slice(&rehearsal->reply));
     if (keyspace->part_events) sk_buffer_append_slice(keyspace->part_events, sk_buffer_slice(&rehearsal->part_events));

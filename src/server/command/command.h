@@ -29,6 +29,7 @@
 #include "node/space/facts.h"
 #include "server/command/runner_link.h"
 
+#define SK_ERR_NODE_RETIRED "CLUSTERDOWN this node is retired: certainly not applied, see skein status"
 #define SK_ERR_NODE_LEAVING "TRYAGAIN this node is leaving the cluster: certainly not applied, use another node"
 
 typedef struct sk_node sk_node;

@@ -7,6 +7,7 @@
 #include "node/client/dialect.h"
 #include "node/client/prefetch.h"
 #include "redis/table.h"
+#include "node/client/rights.h"
 #include "server/command/family.h"
 #include "server/command/guard.h"
 #include "server/command/needed_level.h"
@@ -14,6 +15,7 @@
 #include "node/members/level.h"
 #include "resp/too_large.h"
 #include "site/protection/node/flush.h"
+#include "wire/connectors.h"
 
 enum { REPLY_BYTES_OF_UNIT = 64 }; // a node command is charged one unit of work for this much reply
 
@@ -101,6 +103,16 @@ static bool has_database(sk_node *node, sk_client *client, sk_request *asked, sk
     return true;
 }
 
+// NULL if this node takes the client's data commands. Without them a connector gets no claim, and so no address.
+static const char *why_no_data(const sk_node *node, const sk_client *client)
+{
+    if (sk_members_is_leaving(&node->members))
+        return sk_members_is_retired(&node->members) ? SK_ERR_NODE_RETIRED : SK_ERR_NODE_LEAVING;
+    const sk_user *user = node->members.standing == SK_STANDING_UNSURE ? sk_client_user(client) : NULL;
+    if (!user || !sk_text_begins(sk_slice_text(user->name), sk_slice_text(SK_CONNECTOR_USER))) return NULL;
+    return "CLUSTERDOWN this node has just started, and is asking for a missing member: certainly not applied";
+}
+
 // Of a data command. False: it must come again.
 static bool admit(sk_node *node, sk_client *client, const sk_request *asked, const sk_once *once)
 {
@@ -152,8 +164,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     } else if (own) {
         sk_guard_audit(node, client, &asked);
         node_request(node, client, own, argc, argv);
-    } else if (sk_members_is_leaving(&node->members)) {
-        sk_reply_error(&reply, SK_ERR_NODE_LEAVING);
+    } else if (why_no_data(node, client)) {
+        sk_reply_error(&reply, why_no_data(node, client));
         return sk_client_refuse(client, asked.command, refusal);
     } else if (!admit(node, client, &asked, once)) {
         return false;

@@ -283,7 +283,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     link->probe.sent = true;
     sk_buffer cluster = {0};
     sk_text_append_hex(&cluster, node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
-    sk_reply_map(reply, changed ? 9 : 8);
+    sk_reply_map(reply, changed ? 10 : 9);
     sk_reply_text(reply, "cluster");
     sk_reply_bulk(reply, sk_buffer_slice(&cluster));
     sk_buffer_deinit(&cluster);
@@ -294,6 +294,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     sk_pair_integer(reply, "version", link->version);
     sk_pair_integer(reply, "test", link->probe.id);
     sk_pair_text(reply, "tested", probes ? link->probe.name : "");
+    sk_pair_integer(reply, "retired", sk_members_is_retired(&node->members));
     if (!changed) return SK_WAIT_DONE;
     sk_slice all[SK_CONNECTORS_MAX];
     size_t count = get_definitions(node, all);

@@ -503,6 +503,7 @@ void sk_node_run_exec(sk_node_call *call)
         return;
     }
     if (multi->failed) sk_reply_error(&call->reply, "EXECABORT Transaction discarded because of previous errors.");
+    else if (sk_members_is_retired(&call->node->members)) sk_reply_error(&call->reply, SK_ERR_NODE_RETIRED);
     else if (sk_members_is_leaving(&call->node->members)) sk_reply_error(&call->reply, SK_ERR_NODE_LEAVING);
     else execute(multi, call);
     if (!call->deferred) end(call->client);

@@ -38,6 +38,7 @@ static const char *why_no_leader(const sk_node *node, const sk_space *space, con
 
 static const char *why_not_serving(const sk_node *node, const sk_space *space, const sk_status *status)
 {
+    if (sk_members_is_retired(&node->members)) return "this node is retired";
     if (sk_members_is_leaving(&node->members)) return "this node is leaving the cluster";
     if (status->role == SK_ROLE_WITNESS)
         return sk_voter_awaits_seat(&node->health, &node->spaces, node->env.identity.node)

@@ -312,6 +312,7 @@ static void section_skein(sk_node *node, sk_buffer *out)
                      node->env.identity.node, node->env.identity.boot, node->members.count, linked, node->turns,
                      node->engines.healing);
     sk_buffer_printf(out, "http_port:%" PRIu32 "\r\n", node->env.config.http_port);
+    sk_lineage_append_info(&node->cluster.lineage, out);
     sk_troubles_look(node);
     sk_buffer_append_text(out, "troubles:");
     sk_troubles_names(node, out);

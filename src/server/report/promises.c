@@ -20,7 +20,8 @@
 static const uint64_t shared = BIT(history_filling) | BIT(history_full) | BIT(history_losing) | BIT(clocks_differ) |
                                BIT(space_full) | BIT(mqtt_dropping) | BIT(link_failing) | BIT(link_zoneless) |
                                BIT(link_commas) | BIT(link_hidden) | BIT(rule_failing) | BIT(uplink_stalled) |
-                               BIT(uplink_losing) | BIT(rollout_stopped) | BIT(history_dropping) | BIT(over_share);
+                               BIT(uplink_losing) | BIT(rollout_stopped) | BIT(history_dropping) | BIT(over_share) |
+                               BIT(two_sites);
 // These follow from a member that is down.
 static const uint64_t implied = BIT(voter_absent) | BIT(peer_behind) | BIT(no_majority);
 // The promises `store` and `certificates` tell of these.
@@ -114,7 +115,7 @@ static const char *remedy_for_absence(const judgement *self, sk_node_id id)
 {
     const sk_members *members = &self->node->members;
     const sk_member_record *member = sk_member_table_find(&members->table, id);
-    if (self->node->troubles.address_lost) return ""; // which has its own
+    if (self->node->troubles.address_lost || sk_members_is_retired(members)) return ""; // which have their own
     if (!sk_members_reach_majority(members))
         return ". If most machines are dead for good, run on one that lives: sudo skein-setup --recover";
     // The witness makes a majority, but elects nobody, so no member can be replaced.

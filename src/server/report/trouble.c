@@ -174,7 +174,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_refilling:
         return node->members.peer_count && (node->engines.healing || any_space(node, is_recovering));
     case SK_TROUBLE_no_majority:
-        return !reaches_majority(node) && !node->troubles.address_lost &&
+        return !reaches_majority(node) && !node->troubles.address_lost && !sk_members_is_retired(&node->members) &&
                node->env.now >= node->env.started + start_patience;
     case SK_TROUBLE_majority_replaced: return majority_replaced(node);
     case SK_TROUBLE_voter_absent: return any_space(node, has_absent_voter);
@@ -209,6 +209,9 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
         return sk_wall_own_ms(&node->members) < SK_WALL_BEGIN_MS && !sk_wall_look(&node->members).own_wrong;
     case SK_TROUBLE_address_lost: return node->troubles.address_lost;
     case SK_TROUBLE_setup_unfinished: return node->troubles.setup_unfinished;
+    case SK_TROUBLE_site_succeeded: return sk_successor_retires(&node->cluster.lineage.record.successor);
+    case SK_TROUBLE_disk_replaced: return node->cluster.lineage.record.is_replaced;
+    case SK_TROUBLE_two_sites: return node->members.standing == SK_STANDING_CONTESTED;
     case SK_TROUBLE_COUNT: break;
     }
     return false;

@@ -77,7 +77,14 @@
       "its clock has not been set, so readings get wrong times: give it a time server, or a clock battery")            \
     X(address_lost, "its machine has lost its address. After a new router, run on one machine: sudo skein-setup "      \
                     "NEW-ADDRESS --moved OTHER-ADDRESS,OTHER-ADDRESS --virtual-ip NEW-IP")                             \
-    X(setup_unfinished, "skein-setup has not finished on its machine. Run there: sudo skein-setup --finish")
+    X(setup_unfinished, "skein-setup has not finished on its machine. Run there: sudo skein-setup --finish")           \
+    X(site_succeeded,                                                                                                  \
+      "it is retired, since a recovery or a restore has succeeded its site. Run sudo skein member add in the new "     \
+      "site, and that line here with --anew. Its files are kept: see 'Retired machines' in docs/manual/recovery.md")   \
+    X(disk_replaced, "it is retired, since another machine has taken its place. Switch it off, or add it again with "  \
+                     "--anew. Its files are kept: see 'Retired machines' in docs/manual/recovery.md")                  \
+    X(two_sites, "it runs twice since a recovery or a restore, and devices may reach either. Choose one, and switch "  \
+                 "the other's machines off: see 'Two sites' in docs/manual/recovery.md")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,

@@ -184,7 +184,8 @@ const char *sk_mqtt_attachment_turn(sk_broker *broker, char *why, size_t why_siz
     if (own->leaving) {
         if (own->given_up && led && !own->controlling)
             control(broker, SK_MQTT_RECORD(STEP_EXPEL, .attachment = own->given_up));
-        return "this node is stopping or leaving the cluster";
+        return sk_members_is_retired(broker->members) ? "this node is retired"
+                                                      : "this node is stopping or leaving the cluster";
     }
     if (broker->stall.stalled) return "this node cannot apply the log";
     if (own->id || own->controlling) return NULL;
@@ -227,6 +228,7 @@ void sk_mqtt_expel_absent(sk_broker *broker)
     if (!sk_space_leads(broker->home) || !sk_mqtt_has_leader(broker) || broker->env->stopping ||
         broker->env->level < SK_LEVEL_3)
         return;
+    if (sk_members_is_retired(broker->members)) return; // the wills could pass for readings
     for (sk_mqtt_scan scan = sk_mqtt_rows(broker->keyspace, SK_MQTT_KEY(ATTACHMENT), 0); sk_mqtt_scan_next(&scan);) {
         if (!is_over(broker, &scan.value)) continue;
         sk_log(broker->env->sink, SK_LOG_INFO, "msg=\"ending the MQTT connections of a node that has gone\" node=%u",

@@ -277,6 +277,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
         if (!in->outdated) sk_mqtt_retained_remove(change, step->name);
         break;
     case SK_MQTT_STEP_PUBLISH:
+        change->keyspace->machine.stored++;
         if (!in->outdated) publish(in, step);
         break;
     default:

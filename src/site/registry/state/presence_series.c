@@ -28,7 +28,9 @@ static void add_sample(sk_mqtt_change *change, sk_slice key, sk_sample sample)
                                   .level = (uint8_t)change->totals.level,
                                   .admitted = sample.value != 0,
                                   .within_share = true};
+    uint64_t stored = change->keyspace->machine.stored;
     (void)sk_link_write_apply(change->keyspace, &context, sk_buffer_slice(&command), &reply);
+    change->keyspace->machine.stored = stored; // no device has sent this sample
     sk_buffer_deinit(&batch);
     sk_buffer_deinit(&command);
     sk_buffer_deinit(&reply);

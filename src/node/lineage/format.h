@@ -1,0 +1,35 @@
+// What a node stores of its lineage, and what it says of it in a hello. The fields are written in the order given.
+#ifndef SK_NODE_LINEAGE_FORMAT_H
+#define SK_NODE_LINEAGE_FORMAT_H
+
+#include "node/catalogue/past.h"
+#include "node/members/runs.h"
+
+// It lies in the log, as the STATE record of a space that does not exist.
+#define SK_LINEAGE_SPACE (UINT32_MAX - 1)
+
+typedef struct sk_lineage_record {
+    sk_mark mark;     // to which `is_copy`, `runs` and `sightings` belong
+    bool is_copy;     // the next start draws another mark
+    bool is_replaced; // for good
+    sk_runs runs;
+    sk_sightings sightings;
+    sk_successor successor;
+} sk_lineage_record;
+
+typedef struct sk_lineage_hello {
+    bool acts; // it is not retired
+    bool knows_successor;
+    sk_runs runs;
+    sk_sightings sightings;
+    sk_replaced replaced;
+    sk_ancestry ancestry;
+} sk_lineage_hello;
+
+void sk_lineage_record_write(const sk_lineage_record *record, sk_buffer *out);
+void sk_lineage_hello_write(const sk_lineage_hello *hello, sk_buffer *out);
+// Both leave `out` zeroed if the bytes are malformed or empty. Bytes that follow are left to later releases.
+void sk_lineage_record_read(sk_slice bytes, sk_lineage_record *out);
+void sk_lineage_hello_read(sk_slice bytes, sk_lineage_hello *out);
+
+#endif

@@ -1,0 +1,82 @@
+# all: builds several clusters
+"""Real nodes meet their past: after a restore, a recovery and a replacement. sim/study/returns.c has the power cuts and images."""
+import contextlib
+import os
+import shutil
+import signal
+
+from harness import check, expect, run, wait_for
+from nodes import Nodes, skein
+
+
+def info(site, number):
+    return dict(line.split(":", 1) for line in site.call(number, "INFO", "skein").decode().splitlines() if ":" in line)
+
+
+def await_standing(site, numbers, standing, trouble=""):
+    def stands(number):
+        facts = info(site, number)
+        return facts["site_standing"] == standing and trouble in facts["troubles"]
+    wait_for(f"{numbers} are {standing} {trouble}", lambda: all(map(stands, numbers)), 60, 0.1)
+
+
+def fill(site):
+    site.call(1, "SET", "k", "v")
+    for number in (1, 2, 3):
+        expect(site.call(number, "GET", "k"), b"v")
+
+
+def only_a_restore_that_says_so_succeeds(site):
+    """The new site has another address, so it must dial."""
+    skein("backup", site.path("backup"), "--addr", site.address(1))
+    skein("restore", site.path("backup"), "--dir", site.path(4))
+    site.start(4)
+    expect([info(site, 4)[name] for name in ("site_epoch", "site_ancestors")], ["1", ""])
+    skein("restore", site.path("backup"), "--dir", site.path(5), "--succeed", "--rehearse", code=2)
+    skein("restore", site.path("backup"), "--dir", site.path(5), "--succeed")
+    site.start(5)
+    await_standing(site, (1, 2, 3), "retired", "site_succeeded")
+    await_standing(site, (4, 5), "present")
+    expect(info(site, 5)["site_epoch"], "2")
+    with site.client(2) as client:
+        check("retired" in str(client.pipeline([("SET", "k", "lost")])[0]), "a retired node takes a write")
+    site.end(2, signal.SIGTERM)
+    skein("recover", "--dir", site.path(2), "--force", "--rehearse")
+    site.start(2)
+    expect(site.call(2, "GET", "k"), b"v")
+    expect(info(site, 2)["site_epoch"], "1")
+
+
+def a_recovered_copy_ends_no_site(site):
+    site.end(3, signal.SIGTERM)
+    shutil.copytree(site.path(3), site.path(4))
+    with contextlib.suppress(FileNotFoundError):
+        os.remove(site.path(4, "spaces"))  # so the recovery must find the level in the log
+    site.start(3)
+    skein("recover", "--dir", site.path(4), "--force")
+    site.start(4)
+    await_standing(site, (1, 2, 4), "contested", "two_sites")
+    fill(site)
+
+
+def a_replaced_card_stays_out(site):
+    site.end(3)
+    secret = os.urandom(16).hex()
+    site.call(1, "NODE", "TOKEN", secret, "ID", 3, "REPLACES", 3)
+    site.start(4, "--join", site.address(1), "--token", secret)
+    site.call(4, "SET", "k", "v")
+    site.end(4)
+    site.start(3)
+    await_standing(site, (3,), "retired", "disk_replaced")
+    site.start(4)
+    site.call(4, "SET", "k", "v")
+
+
+def main():
+    for part in (only_a_restore_that_says_so_succeeds, a_recovered_copy_ends_no_site, a_replaced_card_stays_out):
+        with Nodes() as site:
+            fill(site)
+            part(site)
+
+
+run(main)
