@@ -110,6 +110,7 @@ int main(int argc, char **argv)
 {
     if (argc > 1 && strcmp(argv[1], "advise") == 0) return sim_command_advise(argc, argv);
     if (argc > 1 && strcmp(argv[1], "detectors") == 0) return sim_command_detectors(argc, argv);
+    if (argc > 1 && strcmp(argv[1], "lineage") == 0) return sim_command_lineage(argc, argv);
     if (argc > 1 && strcmp(argv[1], "energy") == 0) return sim_command_energy(argc, argv);
     if (argc > 1 && sk_protocol_find(argv[1]) && sk_protocol_find(argv[1])->mining)
         return sim_command_chain(argc, argv);

@@ -11,6 +11,7 @@ int sim_command_shrink(const sim_options *options, uint64_t seed);
 int sim_command_advise(int argc, char **argv);
 int sim_command_detectors(int argc, char **argv);
 int sim_command_energy(int argc, char **argv);
+int sim_command_lineage(int argc, char **argv);
 int sim_command_chain(int argc, char **argv);
 int sim_command_quantum(int argc, char **argv);
 

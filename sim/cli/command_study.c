@@ -1,8 +1,9 @@
-// skein-sim detectors, skein-sim energy: measurements that print a table.
+// skein-sim detectors, skein-sim energy: measurements that print a table. skein-sim lineage.
 #include <inttypes.h>
 #include <stdlib.h>
 #include "sim/cli/command.h"
 #include "sim/study/detectors.h"
+#include "sim/study/returns.h"
 #include "sim/study/solar.h"
 #include "sim/study/warnings.h"
 
@@ -41,6 +42,22 @@ int sim_command_detectors(int argc, char **argv)
     sim_detection_print(stdout, options[0].value, options[1].value, options[2].value);
     sim_warnings_print(stdout, options[2].value);
     return 0;
+}
+
+int sim_command_lineage(int argc, char **argv)
+{
+    study_option options[] = {{"--seed", "the first one", 1, 0, UINT32_MAX},
+                              {"--seeds", "how many to run", 100, 1, UINT32_MAX},
+                              {"--blind", "1 hides the lineage from the nodes, so that the runs fail", 0, 0, 1}};
+    parse(argc, argv, options, sizeof options / sizeof options[0]);
+    uint32_t failed = 0;
+    for (uint64_t seed = options[0].value; seed < (uint64_t)options[0].value + options[1].value; seed++) {
+        const char *problem = sim_returns_run(seed, options[2].value);
+        if (problem) printf("WRONG seed %" PRIu64 " (%s): %s\n", seed, sim_returns_story(seed), problem);
+        failed += problem != NULL;
+    }
+    printf("%" PRIu32 " of %" PRIu32 " seeds failed\n", failed, options[1].value);
+    return failed ? SIM_VERDICT_WRONG : 0;
 }
 
 int sim_command_energy(int argc, char **argv)

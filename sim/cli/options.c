@@ -14,6 +14,7 @@ static const char usage[] =
     "       skein-sim shrink --seed N [--seconds S] [--svg FILE] [options]\n"
     "       skein-sim advise [--help]      compares the protocols on given links and disks\n"
     "       skein-sim detectors [--help]   compares the failure detectors\n"
+    "       skein-sim lineage [--help]     old images, replaced cards and lost majorities come back\n"
     "       skein-sim energy [--help]      a day of three solar gateways, with and without care for their batteries\n"
     "       skein-sim chain [--help]       schedules of chain spaces, and the race of a private fork\n"
     "       skein-sim quantum [--help]     a study of agreement with entangled qubits\n"

@@ -15,6 +15,7 @@
 #include "sim/invariants/loss.h"
 #include "sim/invariants/merging.h"
 #include "sim/invariants/mqtt.h"
+#include "sim/invariants/standing.h"
 #include "sim/invariants/trace_tla.h"
 #include "sim/workload/workload.h"
 #include "sim/world/recorder.h"
@@ -104,6 +105,7 @@ void sim_computer_turn(sim_computer *computer)
     watch_disk(computer);
     if (world->recorder) sim_recorder_look(world->recorder, computer);
     sim_checks_turn(world->checks, computer);
+    sim_standing_check(computer);
     if (world->mqtt) sim_mqtt_turned(world->mqtt, computer);
     if (world->tla) sim_trace_tla_look(world->tla, computer, false);
     if (wake != SK_NEVER) {

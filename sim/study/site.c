@@ -178,7 +178,8 @@ void sim_gateway_start(sim_gateway *gateway)
                              &site->sink, site->now, problem, sizeof problem);
     SK_ASSERT(error == 0);
     sim_gateway_wake(gateway);
-    for (sk_node_id peer = 1; peer <= site->count; peer++) sim_site_link(site, gateway->id, peer, true);
+    for (sk_node_id peer = 1; !site->links_by_hand && peer <= site->count; peer++)
+        sim_site_link(site, gateway->id, peer, true);
 }
 
 void sim_gateway_power_off(sim_gateway *gateway)

@@ -51,7 +51,8 @@ struct sim_site {
     uint64_t bytes_per_s; // of each link and direction; 0: no limit
     uint64_t bytes_sent;
     uint64_t runs;
-    bool interrupted; // set it to make sim_site_run return early
+    bool links_by_hand; // a start makes no links
+    bool interrupted;   // set it to make sim_site_run return early
 };
 
 void sim_site_init(sim_site *site, uint32_t count, uint64_t seed); // all are off
