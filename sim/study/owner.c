@@ -193,7 +193,8 @@ void sim_owner_recover(sim_owner *owner, sk_node_id id, bool is_rehearsal)
     sim_disk_kill(gateway->disk);
     sim_disk_wipe(gateway->disk);
     sk_serial_disk_init(&disk, sim_disk_face(gateway->disk));
-    sk_restore restore = {.file = &backup.source, .succeeds = true, .is_recovery = true, .is_rehearsal = is_rehearsal};
+    sk_restore restore = {
+        .file = &backup.source, .succeeds = true, .is_same_machine = true, .is_rehearsal = is_rehearsal};
     restore.mark = sk_prng_next(&owner->site.prng) | 1;
     (void)sk_put_u64(restore.cluster.bytes, restore.mark);
     int error = sk_restore_run(&restore);
