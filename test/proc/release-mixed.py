@@ -67,7 +67,7 @@ MQTT PUBLISH %/x '{"a":1,"b":1,"c":1,"d":1,"e":1,"f":1,"g":1,"h":1}' QOS 1
 DEL %air_a{device=x}; UNLINK %air_b{device=x}; FCALL %drop 1 %air_c{device=x}
 SET %air_d{device=x} text; RENAME %air_e{device=x} %moved; PEXPIRE %air_f{device=x} 1
 SET %plain 1; COPY %plain %air_g{device=x} REPLACE; RENAME %plain %air_h{device=x}
-DEL alarms; LPUSH alarms mine; DEL alarms
+DEL alarms; LPUSH %list mine; RENAME %list alarms; DEL alarms
 TS.ADD side:%named 1 1 LABELS __name__ named; space alter side option memory-max 256kb memory-policy allkeys-lru
 SETRANGE side:a 100000 x; SETRANGE side:b 100000 x; SETRANGE side:c 100000 x; SETRANGE side:d 100000 x
 space alter side option memory-max 64mb memory-policy noeviction
