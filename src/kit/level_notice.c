@@ -18,27 +18,23 @@ static int ask_level(sk_remote *remote, sk_ns deadline, int *level)
     return error;
 }
 
-void sk_level_notice_begin(sk_server *server)
+int sk_level_notice_begin(const sk_verb *verb, sk_remote *remote, sk_ns deadline, int *before)
 {
-    if (server->code || server->level_before || !server->node_count || !server->verb) return;
-    if (!sk_text_is_among(sk_slice_text(server->verb->name), verbs_that_raise)) return;
-    if (ask_level(&server->remote, sk_client_now() + server->patience, &server->level_before))
-        sk_server_fail(server, SK_EXIT_UNAVAILABLE, sk_slice_text(server->remote.problem));
+    return sk_text_is_among(sk_slice_text(verb->name), verbs_that_raise) ? ask_level(remote, deadline, before) : 0;
 }
 
 // It connects anew, since the subcommand's own connection may be closed or owe replies.
-void sk_level_notice_end(sk_server *server)
+void sk_level_notice_end(const sk_verb *verb, const sk_endpoint *node, int before)
 {
-    int before = server->level_before, now = 0;
-    server->level_before = 0;
+    int now = 0;
     if (!before || before >= SK_LEVEL_AUTOMATIC_MAX) return;
     sk_remote remote;
     sk_ns deadline = sk_client_now() + 5 * SK_S;
     sk_remote_init(&remote);
-    if (!sk_remote_open(&remote, &server->endpoint, deadline) && !ask_level(&remote, deadline, &now) && now > before)
+    if (!sk_remote_open(&remote, node, deadline) && !ask_level(&remote, deadline, &now) && now > before)
         fprintf(stderr,
                 "skein %s: the cluster's level has risen from %d to %d, so no machine can go back to a release "
                 "before 0.%d.0\n",
-                server->verb->name, before, now, now);
+                verb->name, before, now, now);
     sk_remote_deinit(&remote);
 }

@@ -3,9 +3,11 @@
 #ifndef SK_KIT_LEVEL_NOTICE_H
 #define SK_KIT_LEVEL_NOTICE_H
 
-#include "kit/server.h"
+#include "kit/cli.h"
 
-void sk_level_notice_begin(sk_server *server); // on a new connection; only its loss is a failure
-void sk_level_notice_end(sk_server *server);   // tells standard error if the level has risen
+// Sets `*before` if this verb may raise the level, and the node tells it. Returns 0, or the error of sk_remote_call.
+int sk_level_notice_begin(const sk_verb *verb, sk_remote *remote, sk_ns deadline, int *before);
+// Tells standard error if the level has risen. It does nothing if `before` is 0.
+void sk_level_notice_end(const sk_verb *verb, const sk_endpoint *node, int before);
 
 #endif

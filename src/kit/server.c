@@ -42,7 +42,8 @@ void sk_server_init_cluster(sk_server *server, const sk_arguments *arguments, sk
 void sk_server_deinit(sk_server *server)
 {
     sk_remote_deinit(&server->remote);
-    sk_level_notice_end(server);
+    sk_level_notice_end(server->verb, &server->endpoint, server->level_before);
+    server->level_before = 0;
     sk_scratch_close(server->scratch);
 }
 
@@ -96,6 +97,13 @@ static const char *dial(sk_server *server, bool is_last)
     return serves ? NULL : sk_terminal_copy(server->problem, sizeof server->problem, reply->text);
 }
 
+static void note_level(sk_server *server)
+{
+    if (server->code || server->level_before || !server->node_count || !server->verb) return;
+    if (sk_level_notice_begin(server->verb, &server->remote, sk_client_now() + server->patience, &server->level_before))
+        sk_server_fail(server, SK_EXIT_UNAVAILABLE, sk_slice_text(server->remote.problem));
+}
+
 int sk_server_open(sk_server *server)
 {
     server->code = 0;
@@ -116,7 +124,7 @@ int sk_server_open(sk_server *server)
         else sk_server_send(server, "AUTH %s", sk_slice_text(server->password));
         sk_server_needed_reply(server);
     }
-    sk_level_notice_begin(server);
+    note_level(server);
     if (server->local_reads) {
         sk_server_send(server, "READMODE local");
         sk_server_needed_reply(server);
