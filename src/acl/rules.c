@@ -188,8 +188,10 @@ static bool is_password_rule(sk_slice rule)
     return rule.size && rule.data[0] && strchr("><#!", rule.data[0]);
 }
 
+// A password that is set again keeps its hash, or a restore would take it for one that has ended.
 static sk_salt first_salt(const sk_user_edit *edit, const sk_user *user)
 {
+    if (user->salt.kind == SK_HASH_OWN && user->salt.rounds == edit->salt.rounds) return user->salt;
     uint8_t input[SK_SALT_SIZE + sizeof user->name], mixed[SK_SHA256_SIZE];
     memcpy(input, edit->salt.bytes, SK_SALT_SIZE);
     memcpy(input + SK_SALT_SIZE, user->name, sizeof user->name);

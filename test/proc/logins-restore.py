@@ -48,6 +48,7 @@ def main():
         machine = site.call(1, "NODE", "MACHINE")
         site.skein("connector", "add", "nightly", "backup", "--to", vault, *passphrase)
         saved(site, "nightly", 1)
+        site.skein("user", "password", "kept", "--password-file", site.write("same", passwords["kept"]))
         end_logins(site, vault)
         site.kill(1)
         skein("recover", "--dir", site.path(1), "--force")
