@@ -16,6 +16,12 @@ skein service add logger --lease 60000 --lock log:lock -- runs --name 'a "b"' ''
 skein service add pair --lease 60000 --replicas 2 -- runs
 skein service add report --strategy once --attempts 0 -- ends 1
 """
+SPELLED_OUT = """\
+skein service add batch --parts 2 --strategy once --lease 2400 -- ends 0
+skein service add camera --on gpu --needs cpu=100m --replicas 1 --move no --dwell 600000 -- runs
+skein service add dosing --strategy RESTART --attempts 0 --lock service:dosing --alone NO -- ends 3
+skein service add report --strategy once --attempts 0 --replicas 1 -- ends 1
+"""
 JUDGED = {"batch.1": "kept is done", "batch.2": "kept is done", "camera": "broken runs nowhere", "dosing": "broken has failed",
           "heating": "broken has ended twice within five minutes", "logger": "kept runs", "pair": "broken has only 1 of its 2 copies",
           "report": "broken has failed"}
@@ -41,10 +47,12 @@ def in_the_file(site):
     say(site, "site", "apply", saved(site, "site.txt", LINES))
     registered, exported = site.call(1, "SERVICE", "LIST"), say(site, "site", "export")
     check(LINES in exported, exported)
-    for text in exported, exported.replace("batch --parts", "batch --lease 2400 --parts"), exported.replace(LINES, ""):
+    say(site, "site", "apply", saved(site, "site.txt", SPELLED_OUT))
+    for text in exported, exported.replace(LINES, ""):
         say(site, "site", "apply", "--prune", saved(site, "site.txt", text))
         expect(site.call(1, "SERVICE", "LIST"), registered)
-    site.call(1, "SERVICE", "REGISTER", "extra", "COMMAND", "runs")
+    say(site, "site", "apply", saved(site, "site.txt", "skein service add extra --move no -- runs\n"))
+    check("extra --replicas 1 -- runs" in say(site, "site", "export"), "a default of placement still places it")
     say(site, "site", "apply", "--prune", saved(site, "site.txt", exported))
     expect(site.call(1, "SERVICE", "LIST"), registered)
 

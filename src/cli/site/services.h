@@ -6,7 +6,7 @@
 
 // Appends what follows `service add`, from an item of SERVICE LIST. A task in parts is spelled from its first part.
 void sk_service_spell(sk_word_list *out, const sk_resp_value *service);
-// Such a flag is left out of a line, or each `apply` would find a difference, and restart the service.
-bool sk_service_flag_is_default(const char *flag, sk_slice value);
+// Gives lines that mean the same the same flags. Otherwise each `apply` would restart a service, or run a task again.
+void sk_service_normalize(sk_arguments *arguments, const char *name, sk_arena *arena);
 
 #endif

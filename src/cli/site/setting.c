@@ -109,9 +109,6 @@ static const char *take_flags(sk_site_setting *out, const sk_arguments *argument
         if (!strcmp(flag->name, "--drop")) return "leave the line out instead, and say --prune";
         if (!strcmp(flag->name, "--space") && out->kind == SK_SETTING_RULE)
             return "begin the rule's name with the space's prefix, in place of --space";
-        if (out->kind == SK_SETTING_SERVICE &&
-            sk_service_flag_is_default(flag->name, sk_slice_text(arguments->values[i])))
-            continue;
         sk_words_add(&out->line, flag->name);
         if (flag->value) sk_words_add(&out->line, arguments->values[i]);
     }
@@ -133,6 +130,7 @@ const char *sk_setting_read(sk_site_setting *out, const sk_word_list *line)
     out->kind = form->kind;
     take_name(out, &arguments, arguments.list + at, count);
     if (out->kind == SK_SETTING_FUNCTION && count == 1) sk_words_add(&out->line, "REPLACE");
+    if (out->kind == SK_SETTING_SERVICE) sk_service_normalize(&arguments, arguments.list[at], line->arena);
     // A program's arguments may look like flags, and so may a tenant's pattern or filter.
     bool has_dashes = out->kind == SK_SETTING_SERVICE;
     if (has_dashes && arguments.list[at][0] != '-') {
