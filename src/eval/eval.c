@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/list.h"
+#include "eval/routed_script.h"
 #include "eval/run.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
@@ -97,6 +98,15 @@ static sk_eval_handler *handler_of(const sk_command *row)
     return parts[sk_command_part(row)]->run;
 }
 
+static void run_handler(sk_eval_run *run, sk_request_read *read, sk_reply *reply)
+{
+    sk_buffer keys = {0};
+    if (run->setup->context.level >= SK_LEVEL_6) run->prefix = sk_routed_script_unmark(read, run->setup->prefix, &keys);
+    handler_of(read->request.command)(run, &read->request, reply);
+    run->prefix = (sk_slice){0};
+    sk_buffer_deinit(&keys);
+}
+
 static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
 {
     sk_request_read read;
@@ -108,7 +118,7 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
         if (guarded && parts[i]->note_functions) parts[i]->note_functions(run, &notes[i]);
         if (!done && parts[i]->order) done = parts[i]->order(run, &read.request, reply);
     }
-    if (row && row->run == sk_run_eval) handler_of(row)(run, &read.request, reply);
+    if (row && row->run == sk_run_eval) run_handler(run, &read, reply);
     else if (row) sk_eval_command(run, row, command, reply);
     else if (!done) sk_reply_error(reply, "ERR malformed command");
     for (size_t i = 0; guarded && i < SK_PART_COUNT; i++) {

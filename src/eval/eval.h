@@ -31,6 +31,7 @@ typedef struct sk_eval_setup {
     sk_script_engine **engine; // opened at the first script; the caller closes it
     sk_machine *fork;          // of a key space, with everything that was ordered before
     const sk_keyspace *shared; // if that is a database: the default space, whose scripts and functions it can call
+    sk_slice prefix;           // of the space
     uint32_t database;
     uint32_t user;              // the request's
     sk_command_context context; // of the entry that it will be

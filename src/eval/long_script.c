@@ -11,7 +11,7 @@ struct sk_long_script {
     sk_long_run run;
     sk_eval_setup setup;
     sk_script_engine *engine;
-    sk_buffer request, entry;
+    sk_buffer request, prefix, entry;
 };
 
 static void work(sk_long_run *run)
@@ -25,6 +25,7 @@ static void close_script(sk_long_run *run)
     sk_long_script *script = SK_CONTAINER(run, sk_long_script, run);
     sk_script_engine_close(script->engine);
     sk_buffer_deinit(&script->request);
+    sk_buffer_deinit(&script->prefix);
     sk_buffer_deinit(&script->entry);
     sk_free(script);
 }
@@ -37,6 +38,8 @@ sk_long_script *sk_long_script_begin(const sk_eval_setup *setup, sk_slice reques
     sk_buffer_append_slice(&script->request, request);
     if (memory_max > SK_LONG_SCRIPT_MEMORY_MAX) memory_max = SK_LONG_SCRIPT_MEMORY_MAX;
     script->setup = *setup;
+    sk_buffer_append_slice(&script->prefix, setup->prefix);
+    script->setup.prefix = sk_buffer_slice(&script->prefix);
     script->setup.engine = &script->engine;
     script->setup.fork = &script->run.fork->machine;
     script->setup.context.may_be_long = true;

@@ -4,9 +4,11 @@
 #include "base/numbers.h"
 #include "base/alloc.h"
 #include "base/version.h"
+#include "eval/routed_script.h"
 #include "redis/commit/prepared.h"
 #include "redis/family/generic.h"
 #include "redis/notice.h"
+#include "redis/reply_prefix.h"
 #include "resp/number.h"
 #include "redis/table.h"
 #include "redis/transaction.h"
@@ -226,7 +228,12 @@ static int on_check(void *context, size_t argc, const sk_slice *argv)
     const sk_command *row = find_keyless(argc, argv);
     sk_buffer_clear(&run->scratch);
     if (!row) row = sk_command_select(argc, argv, &(sk_reply){.out = &run->scratch, .resp = 2});
-    return row ? allows(run, &(sk_request){row, argc, argv}, NULL) : -1;
+    if (!row || !run->prefix.size) return row ? allows(run, &(sk_request){row, argc, argv}, NULL) : -1;
+    sk_slice *cut = memcpy(sk_alloc(argc * sizeof *cut), argv, argc * sizeof *cut);
+    bool allowed =
+        !sk_routed_script_cut(row, argc, cut, run->prefix) && allows(run, &(sk_request){row, argc, cut}, NULL);
+    sk_free(cut);
+    return allowed;
 }
 
 // Into run->scratch. False: it is a COPY to another database.
@@ -242,13 +249,8 @@ static bool encode_call(sk_eval_run *run, const sk_command *row, size_t argc, co
     return stays;
 }
 
-static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *out)
+static void run_call(sk_eval_run *run, const sk_command *row, size_t argc, const sk_slice *argv, sk_reply reply)
 {
-    sk_eval_run *run = context;
-    sk_reply reply = {.out = out, .resp = resp};
-    const sk_command *row = find_keyless(argc, argv);
-    if (!row) row = sk_command_select_scripted(argc, argv, &reply);
-    if (!row) return;
     // Counted before they are matched with key patterns or copied: a script can pass one long string thousands of
     // times.
     uint64_t size = 0;
@@ -270,11 +272,31 @@ static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *ar
     if (pace(run, 0)) return;
     if (!stays) sk_reply_error(&reply, SK_ERR_COPY_LEAVES);
     else if (run->setup->is_foreign(run->setup->owner, sk_buffer_slice(&run->scratch)))
-        sk_reply_error(&reply, "ERR the script calls for a key that belongs to another space");
+        sk_reply_error(&reply, SK_ERR_FOREIGN_KEY);
     else if (run->read_only && !(row->flags & SK_COMMAND_READ))
         sk_reply_error(&reply, "ERR Write commands are not allowed from read-only scripts.");
     else sk_eval_command(run, row, sk_buffer_slice(&run->scratch), &reply);
     sk_eval_check_limits(run, 0);
+}
+
+static void run_routed_call(sk_eval_run *run, const sk_command *row, size_t argc, const sk_slice *argv, sk_reply reply)
+{
+    sk_slice *cut = memcpy(sk_alloc(argc * sizeof *cut), argv, argc * sizeof *cut);
+    const char *error = sk_routed_script_cut(row, argc, cut, run->prefix);
+    size_t before = reply.out->size;
+    if (error) sk_reply_error(&reply, error);
+    else run_call(run, row, argc, cut, reply);
+    if (!run->cancelled && (row->flags & SK_COMMAND_NAMES_KEYS)) sk_reply_add_prefix(reply.out, before, run->prefix);
+    sk_free(cut);
+}
+
+static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *argv, sk_buffer *out)
+{
+    sk_eval_run *run = context;
+    sk_reply reply = {.out = out, .resp = resp};
+    const sk_command *row = find_keyless(argc, argv);
+    if (!row) row = sk_command_select_scripted(argc, argv, &reply);
+    if (row) (run->prefix.size ? run_routed_call : run_call)(run, row, argc, argv, reply);
 }
 
 static void on_log(void *context, int level, sk_slice text)

@@ -28,6 +28,7 @@ typedef struct sk_eval_run {
     bool cancelled;          // nothing of it is to take effect,
     sk_buffer error;         // and this is the reply
     sk_buffer library;       // the record of one that is being loaded
+    sk_slice prefix;         // that the running script sees before each key (routed_script.h)
     sk_buffer scratch;
 } sk_eval_run;
 

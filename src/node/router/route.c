@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/words.h"
+#include "eval/routed_script.h"
 #include "redis/family/generic.h"
 #include "redis/table.h"
 
@@ -135,6 +136,13 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
                     one ? one->name : "default", other ? other->name : "default");
 }
 
+static bool routes_script(const sk_router *router, const sk_command *command, const sk_space_record *owner)
+{
+    const sk_protocol *protocol = sk_protocol_find(owner->protocol);
+    return router->env->level >= SK_LEVEL_6 && sk_script_is_routable(command) && protocol &&
+           protocol->kind == SK_KIND_KEYS && sk_protocol_trusts_leader(protocol);
+}
+
 static enum sk_route_result routed_space(sk_router *router, const sk_command *command, size_t argc,
                                          const sk_slice *argv, sk_route *out, sk_reply *refusal)
 {
@@ -154,7 +162,8 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
     if (sk_routing_of(command)->stays && sk_routing_of(command)->stays(&(sk_request){command, argc, argv}))
         return SK_ROUTE_GO;
     if (sk_routing_of(command)->elsewhere) return sk_routing_of(command)->elsewhere(router, owner, argv, refusal);
-    if (!strcmp(command->family, "scripting")) {
+    bool is_script = !strcmp(command->family, "scripting");
+    if (is_script && !routes_script(router, command, owner)) {
         sk_reply_errorf(refusal,
                         "ERR a script names keys by itself, which would be without the prefix of space '%s' there: "
                         "SELECT that space (SPACE LIST has its "
@@ -172,6 +181,9 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
     if (!space || space->closing) return SK_ROUTE_WAIT;
     out->space = space;
     out->argv = cut(router, command, argc, argv, owner->prefix.size);
+    if (is_script)
+        sk_routed_script_mark(command, router->argv, space->status.remote ? NULL : sk_keyspace_of(space->machine),
+                              sk_keyspace_of(router->spaces->list[SK_SPACE_DEFAULT]->machine), &router->part_words);
     if (command->flags & SK_COMMAND_NAMES_KEYS) out->reply_prefix = owner->prefix;
     return SK_ROUTE_GO;
 }
