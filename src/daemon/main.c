@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "base/phrases.h"
 #include "base/version.h"
-#include "client/key_file.h"
+#include "daemon/signing_key.h"
 #include "daemon/directory.h"
 #include "daemon/found.h"
 #include "daemon/join.h"
@@ -289,7 +289,7 @@ static int open_node(daemon_state *daemon)
     config.outside =
         sk_daemon_operator_init(&daemon->outside, &daemon->options, daemon->host, &daemon->node, daemon->log);
     const sk_settings *settings = &daemon->options.settings;
-    const char *why = *settings->signing_key ? sk_key_file_load(settings->signing_key, &config.signer) : NULL;
+    const char *why = sk_signing_key_load(settings, &config.signer);
     if (why) {
         snprintf(daemon->problem, sizeof daemon->problem, "signing-key %.120s: %s", settings->signing_key, why);
         return complain(SK_EXIT_USAGE, daemon->problem);

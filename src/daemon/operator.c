@@ -12,6 +12,7 @@
 #include "client/text_file.h"
 #include "daemon/config_line.h"
 #include "daemon/node_config.h"
+#include "daemon/signing_key.h"
 #include "host/memory.h"
 
 enum { FILE_SIZE_MAX = 1024 * 1024, CLIENTS_MEMORY_MIN = 1024 * 1024 };
@@ -187,6 +188,12 @@ static bool save_settings(sk_operator *base)
     return good;
 }
 
+static bool own_key(sk_operator *base, sk_signer *out)
+{
+    const char *problem = sk_signing_key_own(&own(base)->options->settings, out);
+    return !problem || fail(base, problem);
+}
+
 sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *options, sk_host *host, sk_node **node,
                                      sk_log_sink *log)
 {
@@ -196,7 +203,8 @@ sk_operator *sk_daemon_operator_init(sk_daemon_operator *self, sk_options *optio
                                         .commit = commit,
                                         .read_users = read_users,
                                         .save_users = save_users,
-                                        .save_settings = save_settings};
+                                        .save_settings = save_settings,
+                                        .own_key = own_key};
     self->base = (sk_operator){.ops = &ops,
                                .has_acl_file = *options->settings.aclfile != '\0',
                                .reset_default_user = options->settings.reset_default_user,

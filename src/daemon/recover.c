@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "client/backup_file.h"
-#include "client/key_file.h"
+#include "daemon/signing_key.h"
 #include "client/passphrase.h"
 #include "client/remote.h"
 #include "client/text_file.h"
@@ -496,7 +496,7 @@ static int back_up_directory(recovery *job, const char *path)
     sk_node_config config;
     sk_settings_node_config(settings, &config);
     config.seed = sk_random_u64();
-    const char *why = *settings->signing_key ? sk_key_file_load(settings->signing_key, &config.signer) : NULL;
+    const char *why = sk_signing_key_load(settings, &config.signer);
     if (why) return FAIL(SK_EXIT_FAILED, "signing-key %s: %s", settings->signing_key, why);
     sk_node_host host = {&ops};
     sk_node *node;

@@ -71,7 +71,7 @@ int sk_node_open(sk_node **out, const sk_node_config *config, const sk_identity 
     sk_parking_init(&node->parking);
     sk_engines_init(&node->engines, &node->members, &node->spaces, &node->parking);
     sk_scrub_init(&node->scrub, &node->engines);
-    if (config->signer.scheme) node->signed_heads = sk_signed_heads_open(disk);
+    if (config->signer.scheme || config->outside) node->signed_heads = sk_signed_heads_open(disk);
     sk_coordinator_init(&node->coordinator, &node->env, &node->spaces);
     node->commit_recovery = (sk_commit_recovery){.coordinator = &node->coordinator, .sweep_at = SK_NEVER};
     sk_router_init(&node->router, &node->clients, &node->spaces, &node->parking);

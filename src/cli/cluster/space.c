@@ -7,6 +7,7 @@
 #include "cli/cluster/advise.h"
 #include "cli/cluster/bounds.h"
 #include "kit/consent.h"
+#include "kit/genesis.h"
 #include "kit/server.h"
 #include "kit/view.h"
 
@@ -146,16 +147,25 @@ static int run(const sk_arguments *arguments)
     if (stray) return sk_cli_usage(arguments->verb, "%s is only for advise", stray);
     bool alters = sk_slice_equal_nocase(sk_slice_text(arguments->list[0]), "alter");
     if (!alters && sk_is_dry_run(arguments)) return sk_cli_usage(arguments->verb, "--dry-run is only for alter");
-    sk_slice argv[WORDS_MAX] = {sk_slice_text("SPACE")};
-    for (int i = 0; i < arguments->count; i++) argv[i + 1] = sk_slice_text(arguments->list[i]);
+    sk_arena arena = {0};
+    sk_word_list request = {.arena = &arena};
+    sk_words_add(&request, "SPACE");
+    sk_words_add_list(&request, arguments->list, (size_t)arguments->count);
     sk_server server;
     sk_server_init_cluster(&server, arguments, CALL_TIMEOUT_S * SK_S);
     int code = SK_EXIT_OK;
     if (!alters || sk_consent_to_bounds(&server, arguments, &code)) {
-        code = sk_server_call(&server, (size_t)arguments->count + 1, argv);
+        bool gathers = sk_genesis_is_missing(&request);
+        code = gathers ? sk_genesis_gather(&server, &request) : 0;
+        if (!code) code = sk_words_call(&server, &request);
+        if (!code && gathers)
+            fputs("skein space: keep a copy of signing.key from each member's data directory. No backup has it, and a "
+                  "replaced machine needs it\n",
+                  stderr);
         if (!code) code = show(arguments, server.reply);
     }
     sk_server_finish(&server);
+    sk_arena_deinit(&arena);
     return code;
 }
 
@@ -176,7 +186,7 @@ const sk_verb sk_verb_space = {
             "                       [option memory-max 64mb] [option memory-policy allkeys-lru]\n"
             "  add NAME prefix P protocol paxos [option memory-max 64mb]\n"
             "  add NAME prefix P protocol cache [option replicas 2 memory-max 64mb]\n"
-            "  add NAME prefix P protocol pbft|chain option members LIST signatures LIST    (see skein help trust)\n"
+            "  add NAME prefix P protocol pbft|chain [option members 1,2,3,4]    (several owners: skein help trust)\n"
             "  add NAME prefix P protocol primary option nodes 1,2 [replication sync|semi-sync|async]\n"
             "                       [min-copies N] [max-lag N] [failover automatic|manual] [primary NODE]\n"
             "  add NAME prefix P protocol crdt|causal [durability always|volatile|group ms N] [reads "

@@ -23,21 +23,26 @@ void sk_byzantine_close(sk_engine *engine)
     sk_free(engine->byzantine);
 }
 
-const char *sk_byzantine_read_genesis(const sk_env *env, const sk_space_record *record, sk_trust *out)
+sk_genesis sk_byzantine_genesis(const sk_space_record *record)
 {
     sk_slice words[SK_SPACE_OPTION_WORDS_MAX];
     sk_space_options options = sk_space_options_decode(record->options, words);
     const sk_protocol *protocol = sk_protocol_find(record->protocol);
-    sk_genesis genesis = {.name = sk_slice_text(record->name),
-                          .prefix = record->prefix,
-                          .memory_max = record->memory_max,
-                          .members = sk_space_option(options, "members"),
-                          .signatures = sk_space_option(options, "signatures"),
-                          .mined = protocol && protocol->mining,
-                          .power = sk_space_option(options, "power"),
-                          .confirmations = sk_space_option(options, "confirmations"),
-                          .block_ms = sk_space_option(options, "block-ms"),
-                          .power_min = sk_space_option(options, "power-min")};
+    return (sk_genesis){.name = sk_slice_text(record->name),
+                        .prefix = record->prefix,
+                        .memory_max = record->memory_max,
+                        .members = sk_space_option(options, "members"),
+                        .signatures = sk_space_option(options, "signatures"),
+                        .mined = protocol && protocol->mining,
+                        .power = sk_space_option(options, "power"),
+                        .confirmations = sk_space_option(options, "confirmations"),
+                        .block_ms = sk_space_option(options, "block-ms"),
+                        .power_min = sk_space_option(options, "power-min")};
+}
+
+const char *sk_byzantine_read_genesis(const sk_env *env, const sk_space_record *record, sk_trust *out)
+{
+    sk_genesis genesis = sk_byzantine_genesis(record);
     return sk_genesis_open(&genesis, &env->config.signer, env->identity.node, out);
 }
 

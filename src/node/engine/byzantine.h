@@ -17,6 +17,7 @@ bool sk_byzantine_is_outsider(const sk_engine *engine); // its genesis does not 
 void sk_byzantine_close(sk_engine *engine);
 // NULL, or why `node` cannot take part in this space.
 const char *sk_byzantine_read_genesis(const sk_env *env, const sk_space_record *record, sk_trust *out);
+sk_genesis sk_byzantine_genesis(const sk_space_record *record); // unchecked; it borrows from the record
 // Takes the genesis from the catalogue, unless it has a valid one. True: it has just become valid.
 bool sk_byzantine_learn_genesis(sk_engine *engine);
 bool sk_byzantine_accepts(const sk_engine *engine, enum sk_frame_kind kind);

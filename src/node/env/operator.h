@@ -3,6 +3,7 @@
 #define SK_NODE_ENV_OPERATOR_H
 
 #include "base/bytes.h"
+#include "crypto/sign.h"
 
 enum { SK_OPERATOR_TEXT_MAX = 4096 };
 
@@ -22,6 +23,9 @@ typedef struct sk_operator_ops {
     // These begin to replace a file. When `saving` is false again, `save_error` has the result and a turn follows.
     bool (*save_users)(sk_operator *self, sk_slice text);
     bool (*save_settings)(sk_operator *self);
+
+    // The key with which the node signs for administrators. It is made if there is none.
+    bool (*own_key)(sk_operator *self, sk_signer *out);
 } sk_operator_ops;
 
 struct sk_operator {

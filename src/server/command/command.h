@@ -120,7 +120,7 @@ struct sk_node {
     sk_reports reports;
     sk_sentinel sentinel;
     sk_runner_link runner;
-    struct sk_signed_heads *signed_heads; // NULL without a signing key
+    struct sk_signed_heads *signed_heads; // NULL if it can get no signing key
     uint64_t turns;                       // for INFO
 };
 

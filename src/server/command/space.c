@@ -10,6 +10,7 @@
 #include "site/broker/node/link_status.h"
 #include "node/engine/byzantine.h"
 #include "resp/number.h"
+#include "server/command/own_key.h"
 #include "server/command/spread.h"
 #include "server/report/history.h"
 
@@ -412,6 +413,28 @@ void sk_node_run_space_create(sk_node_call *call)
     sk_buffer_deinit(&given);
     sk_buffer_deinit(&options);
     sk_buffer_deinit(&request);
+}
+
+void sk_node_run_space_sign(sk_node_call *call)
+{
+    arguments args;
+    if (!read_arguments(call, &args)) return;
+    const sk_protocol *protocol = args.protocol ? sk_protocol_find(args.record.protocol) : NULL;
+    if (!args.prefix || !protocol || !protocol->byzantine || args.option_count == SK_SPACE_OPTION_WORDS_MAX) {
+        sk_reply_error(&call->reply, "ERR a genesis has a PREFIX, a PROTOCOL whose members sign, and OPTION members");
+        return;
+    }
+    // The options are read as SPACE CREATE will read them, which insists on this one.
+    args.options[args.option_count++] = sk_slice_text("signatures");
+    args.options[args.option_count++] = sk_slice_text("none");
+    args.record.memory_max = SK_GENESIS_MEMORY_DEFAULT;
+    sk_buffer given = {0}, options = {0};
+    if (options_ok(call, protocol, &args, NULL, &given, &options)) {
+        args.record.options = sk_buffer_slice(&options);
+        sk_reply_own_signature(call, &args.record);
+    }
+    sk_buffer_deinit(&given);
+    sk_buffer_deinit(&options);
 }
 
 static const sk_space_record *find_named(sk_node_call *call, sk_slice name)

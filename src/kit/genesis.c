@@ -1,0 +1,135 @@
+#include "kit/genesis.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/words.h"
+#include "trust/trust.h"
+
+enum { FIRST_KEYWORD = 3, MINERS_MIN = 2 }; // the first is behind SPACE CREATE NAME
+
+typedef struct genesis_members {
+    size_t count;
+    int64_t ids[SK_ADDRESSES_MAX]; // ascending
+    sk_endpoint endpoints[SK_ADDRESSES_MAX];
+} genesis_members;
+
+// Where the value of a keyword or an option is. 0: nowhere.
+static size_t value_at(const sk_word_list *request, const char *name)
+{
+    for (size_t at = FIRST_KEYWORD; at + 1 < request->count; at += strcasecmp(request->list[at], "option") ? 2 : 1) {
+        if (!strcasecmp(request->list[at], name)) return at + 1;
+    }
+    return 0;
+}
+
+static sk_slice value_of(const sk_word_list *request, const char *name)
+{
+    size_t at = value_at(request, name);
+    return sk_slice_text(at ? request->list[at] : "");
+}
+
+bool sk_genesis_is_missing(const sk_word_list *request)
+{
+    sk_slice protocol = value_of(request, "protocol"), members = value_of(request, "members");
+    return (sk_slice_equal_nocase(protocol, "pbft") || sk_slice_equal_nocase(protocol, "chain")) &&
+           !strcasecmp(request->list[1], "create") && !value_at(request, "signatures") &&
+           !memchr(members.data, ':', members.size);
+}
+
+static bool is_listed(sk_slice numbers, int64_t id)
+{
+    char text[SK_NUMBER_TEXT_SIZE];
+    (void)snprintf(text, sizeof text, "%" PRId64, id);
+    for (sk_slice one; sk_text_next(&numbers, ',', &one);) {
+        if (sk_slice_equal(one, sk_slice_text(text))) return true;
+    }
+    return false;
+}
+
+static void fail_at(sk_server *server, int code, int64_t id, const char *why)
+{
+    char text[SK_SERVER_PROBLEM_MAX];
+    (void)snprintf(text, sizeof text, "every member must sign, and node %" PRId64 " has not: %.900s", id, why);
+    sk_server_fail(server, code, sk_slice_text(text));
+}
+
+static void add_member(sk_server *server, const sk_resp_value *node, sk_arena *arena, genesis_members *members)
+{
+    int64_t id = sk_resp_field(node, "id")->integer;
+    sk_endpoint endpoint = server->endpoint;
+    sk_word_list address = {.arena = arena};
+    sk_words_add_slice(&address, sk_resp_field(node, "client_address")->text);
+    if (!sk_resp_field(node, "self")->integer && sk_endpoint_parse(address.list[0], 0, &endpoint))
+        fail_at(server, SK_EXIT_UNAVAILABLE, id, "it is out of reach");
+    endpoint.credentials = server->endpoint.credentials;
+    size_t at = members->count++;
+    for (; at && members->ids[at - 1] > id; at--) {
+        members->ids[at] = members->ids[at - 1];
+        members->endpoints[at] = members->endpoints[at - 1];
+    }
+    members->ids[at] = id;
+    members->endpoints[at] = endpoint;
+}
+
+static void choose_members(sk_server *server, const sk_word_list *request, genesis_members *out)
+{
+    if (sk_server_ask(server, (const char *const[]){"NODE", "LIST", NULL})) return;
+    sk_slice wanted = value_of(request, "members");
+    sk_resp_value nodes = sk_resp_copy(request->arena, server->reply);
+    for (size_t i = 0; i < nodes.count && i < SK_ADDRESSES_MAX; i++) {
+        const sk_resp_value *node = &nodes.items[i];
+        bool is_wanted = !wanted.size || is_listed(wanted, sk_resp_field(node, "id")->integer);
+        if (is_wanted && sk_slice_equal_nocase(sk_resp_field(node, "role")->text, "voter"))
+            add_member(server, node, request->arena, out);
+    }
+    size_t named = 0;
+    for (sk_slice one; wanted.size && sk_text_next(&wanted, ',', &one);) named++;
+    bool mines = sk_slice_equal_nocase(value_of(request, "protocol"), "chain");
+    size_t least = mines ? MINERS_MIN : SK_TRUST_MEMBERS_MIN,
+           most = mines ? SK_GENESIS_MEMBERS_MAX : SK_TRUST_MEMBERS_MAX;
+    char why[SK_SERVER_PROBLEM_MAX] = "";
+    if (named && named != out->count)
+        (void)snprintf(why, sizeof why,
+                       "members are the numbers of voters, each once, such as 1,2,3,4: see skein status");
+    else if (out->count < least || out->count > most)
+        (void)snprintf(why, sizeof why, "this protocol needs %zu to %zu voters as its members, not %zu%s", least, most,
+                       out->count, out->count > most ? ": choose some with `option members 1,2,3,4`" : "");
+    if (*why) sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text(why));
+}
+
+// Returns their replies with commas between them, in the question's arena.
+static char *ask_each(sk_server *server, const genesis_members *members, const sk_word_list *question)
+{
+    sk_buffer all = {0};
+    for (size_t i = 0; i < members->count && !server->code; i++) {
+        sk_server node;
+        sk_server_init_node(&node, server->verb, &members->endpoints[i], server->patience);
+        if (i) sk_buffer_append_byte(&all, ',');
+        if (sk_words_call(&node, question)) fail_at(server, node.code, members->ids[i], node.problem);
+        else sk_buffer_append_slice(&all, node.reply->text);
+        sk_server_deinit(&node);
+    }
+    sk_word_list copy = {.arena = question->arena};
+    sk_words_add_slice(&copy, sk_buffer_slice(&all));
+    sk_buffer_deinit(&all);
+    return copy.list[0];
+}
+
+int sk_genesis_gather(sk_server *server, sk_word_list *request)
+{
+    genesis_members members = {0};
+    choose_members(server, request, &members);
+    sk_word_list key = {.arena = request->arena}, sign = key;
+    sk_words_add_each(&key, "SPACE KEY");
+    char *keys = ask_each(server, &members, &key);
+    size_t at = value_at(request, "members");
+    sk_words_add(request, "OPTION");
+    if (at) request->list[at] = keys;
+    else sk_words_add_option(request, "members", keys);
+    sk_words_add_each(&sign, "SPACE SIGN");
+    sk_words_add_list(&sign, request->list + 2, request->count - (at ? 3 : 2)); // without an OPTION that has none yet
+    sk_words_add_option(request, "signatures", ask_each(server, &members, &sign));
+    return server->code;
+}
