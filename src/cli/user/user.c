@@ -22,6 +22,7 @@ static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     {"--admin", NULL, NULL, "add: all rights"},
     {"--viewer", NULL, NULL, "add: may read all keys, topics and devices, and see the site's state"},
+    {"--program", NULL, "PREFIX", "add: may use the keys, locks and channels that begin with this, also in scripts"},
     {"--password-file", NULL, "FILE", "add, password: take the password from this file, or - for standard input"},
     {"--no-password", NULL, NULL, "add: it has none, and logs in by a certificate"},
     {"--replace", NULL, NULL, "add: if the user exists, replace its rights and keep its password"},
@@ -216,12 +217,33 @@ static bool rules_give_login(const sk_arguments *arguments)
     return false;
 }
 
+// Functions and SCRIPT FLUSH are left out, because they change what other users run.
+static void add_program_rights(sk_word_list *request, const char *prefix)
+{
+    sk_buffer pattern = {0};
+    for (; *prefix; prefix++) sk_buffer_printf(&pattern, "%s%c", strchr("?[\\", *prefix) ? "\\" : "", *prefix);
+    sk_buffer_append_byte(&pattern, '*');
+    sk_words_add_joined(request, "~", sk_buffer_slice(&pattern));
+    sk_words_add_joined(request, "&", sk_buffer_slice(&pattern));
+    sk_buffer_deinit(&pattern);
+    sk_words_add_each(
+        request,
+        "+@read +@write +@connection +@transaction +@scripting +@lock -@dangerous -function -script|flush "
+        "+publish +subscribe +unsubscribe +psubscribe +punsubscribe +time +node|list +space|route +space|info");
+}
+
 static int add(sk_server *server, const sk_arguments *arguments)
 {
     bool none = sk_cli_value(arguments, "--no-password"), from_file = sk_cli_value(arguments, "--password-file");
     if (none + from_file + rules_give_login(arguments) > 1)
         return sk_cli_usage(arguments->verb,
                             "give one of --password-file, --no-password and a password among the rules");
+    const char *prefix = sk_cli_value(arguments, "--program");
+    if (prefix && (!*prefix || strpbrk(prefix, "* \t\r\n")))
+        return sk_cli_usage(arguments->verb,
+                            "--program takes the beginning of its keys, such as heating:, without * or blanks");
+    if (prefix && sk_cli_value(arguments, "--admin"))
+        return sk_cli_usage(arguments->verb, "give one of --admin and --program");
     sk_arena arena = {0};
     sk_listed_user old;
     bool exists = find(server, &arena, arguments->list[1], &old);
@@ -234,6 +256,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
     const char *password = NULL;
     if (none || rules_give_login(arguments)) sk_words_add(&request, "resetpass");
     else if (from_file || !exists || !old.has_password) password = add_password(server, arguments, &request);
+    if (prefix) add_program_rights(&request, prefix);
     if (sk_cli_value(arguments, "--admin")) sk_words_add_each(&request, "~* &* +@all");
     if (sk_cli_value(arguments, "--viewer"))
         sk_words_add_each(&request,
@@ -302,12 +325,13 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_user = {
     .name = "user",
-    .usage = "add NAME [--admin | --viewer] [RULE...] | list | show NAME | remove NAME | password NAME | revoke NAME",
+    .usage = "add NAME [--admin | --viewer | --program PREFIX] [RULE...] | list | show NAME | remove NAME | password "
+             "NAME | revoke NAME",
     .summary = "adds, lists and removes the logins of people and programs",
     .help =
         "  skein user add anna --admin\n"
         "  skein user add grafana --viewer\n"
-        "  skein user add heating '~heating:*' +@read +@write -@dangerous 'topic=heating/#'\n\n"
+        "  skein user add heating --program heating: 'topic=heating/#'\n\n"
         "add and password make a password and print it, only this once. The rules are those of ACL SETUSER\n"
         "(docs/manual/users.md); a user without any may do nothing. Devices get theirs by `skein device add`.\n"
         "revoke ends the certificates that the user has got so far. A login that ends takes its connections with it.\n",
