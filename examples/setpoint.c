@@ -26,7 +26,9 @@ int main(int argc, char **argv)
     setpoint valve = {0};
     skein_result result = skein_open(argc > 1 ? argv[1] : "127.0.0.1", &login, &db);
     if (result == SKEIN_OK) result = setpoint_bind(db, "valve/7", &valve);
-    if (result == SKEIN_OK) result = raise_by(&valve, 0.5);
+    // The first run gives it a value. SKEIN_ABSENT says that it had one.
+    if (result == SKEIN_OK) result = skein_call(db, NULL, "SET", "valve/7", "20", "NX", NULL);
+    if (result == SKEIN_OK || result == SKEIN_ABSENT) result = raise_by(&valve, 0.5);
     if (result != SKEIN_OK) printf("%s\n", skein_problem());
 
     double shown;

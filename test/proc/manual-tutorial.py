@@ -17,7 +17,7 @@ from harness import BUILD, ROOT, check, figure, run, wait_for
 from transcripts import Reader, Terminal, blocks_of, matches
 
 NTFY = "https://ntfy.sh"
-README_ELSEWHERE = {"script/demo": "70-demo.py runs it", "script/test": "it runs the tests"}
+README_ELSEWHERE = {"script/demo": "70-demo.py runs it", "script/test": "it runs the tests", "build/skein playground tour": "playground-tour.py runs it"}
 
 
 def start_phone(messages):
@@ -77,6 +77,7 @@ def tutorial(reader):
 def readme(reader):
     """manual-readme.py types the journey. Every other block of commands must be known here."""
     text = re.sub(r"<!-- journey.*?```sh\n.*?```", "", Path(ROOT, "README.md").read_text(), flags=re.S)
+    text = re.sub(r"<!-- tested [^\n]*\n```\w+\n.*?```", "", text, flags=re.S)  # readme.py gives these to other tests
     check("```" not in text, "the README has a block that no test types")
     for line in re.findall(r"^ {4}(\S.*?) *(?:#.*)?$", text, re.M):
         check(line in README_ELSEWHERE, f"no test runs this command of the README: {line}")

@@ -36,10 +36,14 @@ typedef struct pair {
     uint16_t port, to_port;
 } pair;
 
+typedef struct cut_order {
+    uint32_t mask, heard;
+} cut_order;
+
 struct sk_links {
     pthread_t thread;
-    int orders[2]; // a pipe of masks; closing it stops the thread
-    uint32_t cut;
+    int orders[2]; // each cut_order is answered by a byte; closing it stops the thread
+    uint32_t cut, heard;
     size_t pair_count;
     pair pairs[SK_LINKS_PAIRS_MAX];
     relay_connection connections[SK_LINKS_CONNECTIONS_MAX];
@@ -57,6 +61,14 @@ static bool is_cut(const sk_links *links, size_t index)
 {
     const pair *of = &links->pairs[index];
     return links->cut >> (of->from - 1) & 1 || links->cut >> (of->to - 1) & 1;
+}
+
+// Whether what this side sends passes a cut.
+static bool is_heard(const sk_links *links, const relay_connection *link, size_t side)
+{
+    const pair *of = &links->pairs[link->pair];
+    return (side ? of->to : of->from) == links->heard && !link->connecting && link->sides[!side] >= 0 &&
+           !link->ways[side].end;
 }
 
 static void end_side(relay_connection *link, size_t side)
@@ -159,6 +171,7 @@ static void on_side(sk_links *links, relay_connection *link, size_t side, short 
     bool cut = is_cut(links, link->pair);
     if (cut) {
         if (events & (POLLERR | POLLHUP | POLLRDHUP | POLLNVAL)) lost(links, link, side);
+        else if (is_heard(links, link, side)) pass_on(links, link, side);
         return;
     }
     if (side == 1 && link->connecting && events) {
@@ -184,7 +197,9 @@ static void on_side(sk_links *links, relay_connection *link, size_t side, short 
 static struct pollfd watch_side(const sk_links *links, const relay_connection *link, size_t side)
 {
     if (!link->used || link->sides[side] < 0) return (struct pollfd){.fd = -1};
-    if (is_cut(links, link->pair)) return (struct pollfd){.fd = link->sides[side], .events = POLLRDHUP};
+    if (is_cut(links, link->pair))
+        return (struct pollfd){.fd = link->sides[side],
+                               .events = is_heard(links, link, side) ? POLLRDHUP | POLLIN : POLLRDHUP};
     const relay_direction *from = &link->ways[side], *to = &link->ways[!side];
     bool connecting = side == 1 && link->connecting;
     return (struct pollfd){.fd = link->sides[side],
@@ -194,9 +209,10 @@ static struct pollfd watch_side(const sk_links *links, const relay_connection *l
 
 // ---- The thread ----
 
-static void obey(sk_links *links, uint32_t mask)
+static void obey(sk_links *links, cut_order order)
 {
-    links->cut = mask;
+    links->cut = order.mask;
+    links->heard = order.heard;
     for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++) {
         relay_connection *link = &links->connections[i];
         if (link->used && !is_cut(links, link->pair) && (link->sides[0] < 0 || link->sides[1] < 0)) end(link);
@@ -242,10 +258,12 @@ static void *work(void *argument)
             if (items[FIRST_PAIR + i].revents & POLLIN) accept_one(links, i);
         }
         if (!items[0].revents) continue;
-        uint32_t mask = 0;
-        ssize_t got = read(links->orders[0], &mask, sizeof mask);
+        cut_order order;
+        ssize_t got = read(links->orders[0], &order, sizeof order);
         if (got == 0) return NULL;
-        if (got == (ssize_t)sizeof mask) obey(links, mask);
+        if (got != (ssize_t)sizeof order) continue;
+        obey(links, order);
+        while (write(links->orders[0], "", 1) < 0 && errno == EINTR) continue;
     }
 }
 
@@ -284,7 +302,7 @@ sk_links *sk_links_open(uint32_t count, const uint16_t *to)
     links->orders[0] = links->orders[1] = -1;
     for (size_t i = 0; i < SK_LINKS_CONNECTIONS_MAX; i++)
         links->connections[i].sides[0] = links->connections[i].sides[1] = -1;
-    int error = pipe2(links->orders, O_CLOEXEC);
+    int error = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, links->orders);
     for (uint32_t i = 0; !error && i < count * count; i++) {
         if (i / count == i % count) continue;
         pair *at = &links->pairs[links->pair_count++];
@@ -318,5 +336,12 @@ uint16_t sk_links_port(const sk_links *links, uint32_t from, uint32_t to)
 
 void sk_links_cut(sk_links *links, uint32_t mask)
 {
-    while (write(links->orders[1], &mask, sizeof mask) < 0 && errno == EINTR) continue;
+    sk_links_cut_but(links, mask, 0);
+}
+
+void sk_links_cut_but(sk_links *links, uint32_t mask, uint32_t heard)
+{
+    cut_order order = {mask, heard};
+    while (write(links->orders[1], &order, sizeof order) < 0 && errno == EINTR) continue;
+    while (read(links->orders[1], &(char){0}, 1) < 0 && errno == EINTR) continue;
 }

@@ -5,7 +5,7 @@
 // A cut is silent, like a pulled cable: data and connection closes are held until it is healed. A pair is cut when
 // either of its nodes is.
 //
-// Invariants: only the thread touches connections, and it gets its orders through a pipe. A cut connection is not read.
+// Invariants: only the thread touches connections, and it gets its orders through a socket. A cut side is not read.
 // Each direction buffers at most SK_LINKS_PIECE bytes.
 #ifndef SK_CLI_LINKS_H
 #define SK_CLI_LINKS_H
@@ -31,7 +31,9 @@ sk_links *sk_links_open(uint32_t count, const uint16_t *to);
 void sk_links_close(sk_links *links); // NULL is allowed
 // Where `from` dials `to` (numbers of nodes).
 uint16_t sk_links_port(const sk_links *links, uint32_t from, uint32_t to);
-// Which nodes are cut off: bit (number - 1) is set. Takes effect in the background, within a turn of the thread's loop.
+// Which nodes are cut off: bit (number - 1) is set. It has taken effect when this returns.
 void sk_links_cut(sk_links *links, uint32_t mask);
+// The same, but what node `heard` sends on an open connection still arrives.
+void sk_links_cut_but(sk_links *links, uint32_t mask, uint32_t heard);
 
 #endif

@@ -15,12 +15,14 @@
 #include "base/alloc.h"
 #include "base/words.h"
 #include "kit/new_site.h"
+#include "tools/playground/tour.h"
 
 enum {
     PORT_BASE = 7400,
-    ANSWER_MS = 900,    // a node that does not answer in this time is shown as silent
-    LOOK_EARLY_MS = 50, // polling interval until the cluster serves
-    SETTLE_MS = 5000,   // after the first write, for nodes that are still on their way
+    TOUR_PORT_BASE = 7420, // so that it runs beside a playground
+    ANSWER_MS = 900,       // a node that does not answer in this time is shown as silent
+    LOOK_EARLY_MS = 50,    // polling interval until the cluster serves
+    SETTLE_MS = 5000,      // after the first write, for nodes that are still on their way
     FIXED_ITEMS = 4,
     ITEMS_MAX = FIXED_ITEMS + SK_PLAYGROUND_NODES_MAX + SK_PLAYGROUND_CLIENTS_MAX,
 };
@@ -38,6 +40,7 @@ static const sk_flag flags[] = {
 
 void sk_playground_say(playground *ground, const char *format, ...)
 {
+    if (ground->tours) return;
     char text[SK_PLAYGROUND_EVENT_SIZE];
     va_list arguments;
     va_start(arguments, format);
@@ -244,6 +247,7 @@ static void loop(playground *ground)
     while (!ground->ending && !hopeless(ground)) {
         sk_ns due = on_time(ground, sk_client_now(), &look_at);
         judge(ground, sk_client_now());
+        if (ground->tours && ground->ready) return;
         sk_playground_screen_draw(ground);
         struct pollfd items[ITEMS_MAX];
         size_t count = gather(ground, items);
@@ -263,16 +267,19 @@ static int read_flags(const sk_arguments *arguments, playground *ground)
     const char *interval = sk_cli_value(arguments, "--interval");
     const char *directory = sk_cli_value(arguments, "--dir");
     const char *skeind = sk_cli_value(arguments, "--skeind");
-    ground->is_bare = sk_cli_value(arguments, "--bare") != NULL;
+    ground->is_bare = ground->tours || sk_cli_value(arguments, "--bare") != NULL;
     ground->direct = sk_cli_value(arguments, "--direct") != NULL;
     unsigned long number = 0;
+    if (ground->tours && (nodes || restart || ground->direct))
+        return sk_cli_usage(arguments->verb, "the tour takes none of --nodes, --restart and --direct");
+    if (ground->tours) ground->node_count = SK_TOUR_NODES;
     if (nodes) {
         if (sk_cli_number(nodes, 1, SK_PLAYGROUND_NODES_MAX, &number)) {
             return sk_cli_usage(arguments->verb, "--nodes takes 1 to %d", SK_PLAYGROUND_NODES_MAX);
         }
         ground->node_count = (uint32_t)number;
     }
-    number = PORT_BASE;
+    number = ground->tours ? TOUR_PORT_BASE : PORT_BASE;
     if (base && sk_cli_number(base, 1, 65400, &number))
         return sk_cli_usage(arguments->verb, "--base-port takes 1 to 65400");
     ground->port_base = (uint16_t)number;
@@ -340,20 +347,34 @@ static bool any_accident(const playground *ground)
     return false;
 }
 
+static int give_tour(const playground *ground)
+{
+    if (!ground->ready) return SK_EXIT_FAILED;
+    sk_tour_setup setup = {.links = ground->links, .directory = ground->temporary ? NULL : ground->directory};
+    for (size_t i = 0; i < SK_TOUR_NODES; i++) setup.nodes[i] = ground->nodes[i].poller.endpoint;
+    return sk_tour_run(&setup);
+}
+
 // Founds, starts, runs until told to end, ends. An exit code.
 static int play(playground *ground)
 {
     ground->signals = take_signals();
     int code = sk_playground_take_directory(ground);
+    if (!code && ground->tours && !ground->is_new) {
+        fprintf(stderr, "skein playground: %s has a playground already, and the tour needs a new one\n",
+                ground->directory);
+        code = SK_EXIT_USAGE;
+    }
     if (!code) code = sk_playground_found(ground);
     if (!code && sk_playground_listen(ground)) code = SK_EXIT_FAILED;
     if (code) {
         if (ground->temporary) sk_playground_remove_directory(ground);
         return code;
     }
-    if (isatty(STDOUT_FILENO)) sk_playground_screen_open(ground);
+    if (isatty(STDOUT_FILENO) && !ground->tours) sk_playground_screen_open(ground);
     code = start_all(ground);
     if (!code) loop(ground);
+    if (!code && ground->tours) code = give_tour(ground);
     bool failed = hopeless(ground);
     sk_playground_screen_close(ground);
     sk_playground_end_nodes(ground);
@@ -387,11 +408,15 @@ static int run_action(const sk_arguments *arguments)
 static int run(const sk_arguments *arguments)
 {
     // Words that begin with a dash came behind "--": they are for skeind.
-    if (arguments->count && arguments->list[0][0] != '-') return run_action(arguments);
+    bool tours = arguments->count && strcmp(arguments->list[0], "tour") == 0;
+    if (tours && arguments->count > 1 && arguments->list[1][0] != '-')
+        return sk_cli_usage(arguments->verb, "tour takes only flags");
+    if (!tours && arguments->count && arguments->list[0][0] != '-') return run_action(arguments);
     playground *ground = sk_alloc_zeroed(sizeof *ground);
     ground->view = sk_alloc_zeroed(sizeof *ground->view);
-    ground->extra = arguments->list;
-    ground->extra_count = arguments->count;
+    ground->tours = tours;
+    ground->extra = tours ? arguments->list + 1 : arguments->list;
+    ground->extra_count = arguments->count - tours;
     ground->lock = ground->listener = ground->folder = -1;
     ground->started_at = sk_client_now();
     sk_remote_init(&ground->prober);
@@ -409,13 +434,15 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_playground = {
     .name = "playground",
-    .usage = "[--nodes N] [--dir D] [--base-port P] [--restart S] | kill|stop|start|pause|resume|cut|heal N --dir D",
+    .usage =
+        "[--nodes N] [--dir D] [--base-port P] [--restart S] | tour | kill|stop|start|pause|resume|cut|heal N --dir D",
     .summary = "runs a cluster on this machine: kill nodes and watch",
     .help = "Starts a cluster of N skeind processes and shows their status until Ctrl-C.\n"
             "Node i answers Redis clients on port P+i and keeps its data in D/node-i (its process id in D/node-i/pid, "
             "its\n"
             "log in D/node-i.log).\n"
             "\n"
+            "  skein playground tour                puts one partition to six protocols, and checks what they did\n"
             "  skein playground --dir /tmp/p        in one terminal\n"
             "  skein playground kill 2 --dir /tmp/p in another: kill -9; stop sends SIGTERM; start restarts it;\n"
             "                                       pause and resume stop and continue its process\n"

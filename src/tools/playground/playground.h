@@ -54,6 +54,7 @@ typedef struct playground {
     sk_ns restart_after; // 0: dead nodes stay dead
     sk_ns interval;      // between status polls; 0: none once ready
     char skeind[SK_PLAYGROUND_PATH_MAX];
+    bool tours;      // once it serves, tour.c takes the place of the loop
     bool direct;     // nodes dial each other without a relay: nothing can be cut
     sk_links *links; // NULL: direct
     char **extra;    // more arguments for every skeind
