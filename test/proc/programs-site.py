@@ -1,6 +1,6 @@
 # needs: release libskein.so.0 libskein.a
 # all: sets up a site of four machines
-"""A programmer's first day on a new site: the README's program, every example, redis-py, and a pbft space.
+"""A programmer's first day on a new site: the README's program, every example, redis-py, a pbft space, and agents.
 
 Each program has only the login that `skein user add --program` makes."""
 import json
@@ -106,6 +106,20 @@ def pbft(site):
     check("only its owner signs" in site.type(4, "sudo skein space add more prefix more: protocol pbft", 1), "an owner's key signs for others")
 
 
+def agents(site):
+    for number in 3, 4, 3:  # it can be repeated
+        site.type(number, "cd /etc/skein; printf '#!/bin/sh\\ntouch /run/ran\\nexec sleep 600\\n' >job; install job programs; echo '# mine' >>agent.env")
+        site.type(number, "sudo skein-setup --agent")
+    expect(site.type(3, "cd /etc/skein; stat -c %a agent.env; grep -c mine agent.env; grep -c ^SKEIN_ agent.env").split(), ["600", "2", "4"])
+    site.type(3, "set -a; . /etc/skein/agent.env; skein get alarms", 77)
+    site.type(1, "sudo skein service add job -- job")
+    [holder, *_] = wait_for("it runs", lambda: [number for number in (3, 4) if not site.attempt(number, "test -e /run/ran").returncode], 90, 0.3)
+    site.switch_off(holder)
+    wait_for("the other agent takes over", lambda: not site.attempt(7 - holder, "test -e /run/ran").returncode, 90, 0.3)
+    wait_for("the machine is given up", lambda: not site.attempt(1, f"sudo skein member replace {holder}").returncode, 90, 0.3)
+    expect(re.findall(r"agent:\d", site.type(1, "sudo skein user list")), [f"agent:{7 - holder}"])
+
+
 def main():
     enter_namespace()
     with Namespaces() as site:
@@ -115,6 +129,7 @@ def main():
         examples(site, installed)
         redis_py(site)
         pbft(site)
+        agents(site)
 
 
 run(main)

@@ -262,8 +262,9 @@ static void log_answer(service_agent *agent, size_t node, bool answered)
     if (!answered && problem != agent->said[node])
         fprintf(stderr, "skein agent: %s%s\n", agent->link.problem,
                 sk_cli_exit_code(sk_slice_text(agent->link.problem)) == SK_EXIT_NO_PERMISSION
-                    ? " (it needs a user with an agent's rights, in SKEIN_USER and SKEIN_PASS; the package reads them "
-                      "from /etc/skein/agent.env)"
+                    ? " (it needs a user with an agent's rights, in SKEIN_USER and SKEIN_PASS; skein-setup --agent "
+                      "puts one "
+                      "into /etc/skein/agent.env)"
                     : "");
     agent->said[node] = problem;
     agent->failing = !answered;

@@ -1,9 +1,11 @@
 // skein member: a front end to the NODE commands that list and change the members.
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
+#include "cli/user/user.h"
 #include "base/log.h"
 #include "kit/ask.h"
 #include "kit/output.h"
@@ -46,6 +48,17 @@ static int call(member_session *session, const char *const *words, bool quiet)
 {
     int code = sk_server_ask(&session->node, words);
     return quiet ? code : sk_server_complain(&session->node);
+}
+
+// The password that skein-setup --agent has made lies on the card of the machine that goes.
+static void end_agent_login(member_session *session, const char *node)
+{
+    char user[32];
+    snprintf(user, sizeof user, SK_AGENT_USER "%lu", strtoul(node, NULL, 10));
+    if (call(session, (const char *[]){"ACL", "GETUSER", user, NULL}, true) || !session->node.reply->count) return;
+    if (call(session, (const char *[]){"ACL", "DELUSER", user, NULL}, true))
+        fprintf(stderr, "skein member: its agent can still log in: run skein user remove %s\n", user);
+    else fputs("skein member: its agent's login has ended. skein-setup --agent gives a machine a new one\n", stderr);
 }
 
 // ---- The list ----
@@ -191,6 +204,7 @@ static int run_token(member_session *session, const char *replaces, bool bare)
     if (bare && !admits) explain_lacking_key();
     if (bare) puts(tls ? token : secret);
     else print_join(session, tls ? token : secret, replaces, admits);
+    if (replaces) end_agent_login(session, replaces);
     return SK_EXIT_OK;
 }
 
@@ -241,6 +255,7 @@ static int run_change(member_session *session, const char *verb, unsigned long i
     snprintf(number, sizeof number, "%lu", id);
     bool force = !role && sk_cli_value(session->arguments, "--force");
     code = call(session, (const char *[]){"NODE", verb, number, force ? "FORCE" : NULL, NULL}, false);
+    if (!code && !role) end_agent_login(session, number);
     return code || sk_cli_value(session->arguments, "--no-wait") ? code : await(session, id, role, row && row->self);
 }
 

@@ -74,7 +74,7 @@ typedef struct sk_setup_result {
 
 sk_word_list sk_setup_words(const sk_setup_job *job, const char *const *words); // a copy that can grow
 sk_setup_result sk_setup_run(sk_setup_job *job, int how, sk_word_list words);
-bool sk_setup_units(sk_setup_job *job, const char *action); // check, start, stop, restart or reload
+bool sk_setup_units(sk_setup_job *job, const char *action); // check, start, stop, restart, reload or agent
 // If these fail, so does the job, with the same exit code. The program has said why.
 void sk_setup_must(sk_setup_job *job, int how, sk_word_list words);
 void sk_setup_units_must(sk_setup_job *job, const char *action);

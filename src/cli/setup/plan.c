@@ -57,6 +57,7 @@ static sk_setup_plan plan_existing_node(const sk_setup_request *asked, const sk_
         return refuse(
             sk_setup_format(arena, "it was interrupted early: repeat the line with --%s", facts->unconfigured));
     if (asked->upgrade) return (sk_setup_plan){.steps = {[SK_SETUP_CHECK] = true, [SK_SETUP_UPGRADE] = true}};
+    if (asked->agent) return (sk_setup_plan){.steps = {[SK_SETUP_CHECK] = true, [SK_SETUP_AGENT] = true}};
     if (asked->after_restart)
         return (sk_setup_plan){.steps = {[SK_SETUP_CHECK] = true, [SK_SETUP_AFTER_RESTART] = true}};
     bool founds = !asked->recover && !strcmp(facts->unfinished, "found");

@@ -33,7 +33,8 @@ void sk_setup_print_help(FILE *out)
     fputs("Makes this machine a node of a site with TLS and users, and starts the services. Run it as root.\n\n"
           "  skein-setup ADDRESS [--nodes N]                       on the first of N machines (default 3)\n"
           "  skein-setup ADDRESS --join HOST:PORT --token TOKEN    on each of the others; the first prints this line\n"
-          "  skein-setup ADDRESS --witness --join ...              a node that votes and stores no keys\n\n"
+          "  skein-setup ADDRESS --witness --join ...              a node that votes and stores no keys\n"
+          "  skein-setup --agent                                   afterwards, on each that may run your services\n\n"
           "ADDRESS is the IP address or name at which other machines reach this one. "
           "Run it again to change that, or one of these:\n\n",
           out);
@@ -105,6 +106,7 @@ static const char *check_usage(const sk_setup_request *asked)
     if (asked->rehearse && (asked->virtual_ip || asked->anew))
         return "a rehearsal takes no --virtual-ip and no --anew: it is for a spare machine";
     bool changes = asked->virtual_ip || asked->plain_port || asked->sync_every || asked->labels || asked->listeners;
+    if (asked->agent && (asked->address || changes)) return "--agent takes no other option: set the machine up first";
     return asked->upgrade && (asked->address || changes) ? "--upgrade takes no other option" : NULL;
 }
 

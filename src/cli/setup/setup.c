@@ -22,6 +22,7 @@ static step_function *const steps[SK_SETUP_STEPS] = {
     [SK_SETUP_CHECK] = sk_setup_check,
     [SK_SETUP_UPGRADE] = sk_setup_upgrade,
     [SK_SETUP_AFTER_RESTART] = sk_setup_after_restart,
+    [SK_SETUP_AGENT] = sk_setup_agent,
     [SK_SETUP_RECOVER] = sk_setup_recover,
     [SK_SETUP_RESUME_RECOVERY] = sk_setup_resume_recovery,
     [SK_SETUP_MAKE_NODE] = sk_setup_make_node,
@@ -140,7 +141,8 @@ const sk_verb sk_verb_setup = {
     .help = "The same as skein-setup. It founds a site, joins one, or brings one back, and starts the services.\n"
             "ADDRESS is the IP address or name at which other machines reach this one. It writes to /etc/skein and to\n"
             "the data directory. If it is interrupted, run the same line again.\n"
-            "Without systemd, give a PROGRAM that takes --units and one of check, start, stop, restart and reload.\n",
+            "Without systemd, give a PROGRAM that takes --units and one of check, start, stop, restart, reload and "
+            "agent.\n",
     .flags = flags,
     .flag_count = FLAG_COUNT,
     .run = run,

@@ -31,6 +31,9 @@ void sk_setup_show_vacancies(sk_setup_job *job);
 void sk_setup_found_site(sk_setup_job *job);
 void sk_setup_finish(sk_setup_job *job); // gives the machine what it gets from a site that exists already
 
+// agent.c
+void sk_setup_agent(sk_setup_job *job);
+
 // upgrade.c
 void sk_setup_after_restart(sk_setup_job *job); // waits until it is safe to upgrade the next machine
 void sk_setup_upgrade(sk_setup_job *job);

@@ -3,6 +3,8 @@
 
 #include "kit/request.h"
 
+#define SK_AGENT_USER "agent:" // and its node's number
+
 typedef struct sk_listed_user {
     const char *name;
     bool is_on, has_password, is_open; // open: any password is taken
