@@ -5,14 +5,15 @@ SET = "redis.call('SET', KEYS[1] .. ':b', ARGV[1]) return {KEYS[1], KEYS[2], red
 
 
 def main():
-    with Playground() as ground, ground.client(1) as client:
+    # Of four nodes, a follower hears the leader's reply before it has applied the entry.
+    with Playground(4) as ground, ground.client(1) as client:
         def refused(words, *command):
             [reply] = client.pipeline([command])
             check(isinstance(reply, RespError) and words in str(reply), f"{command}: {reply}")
         ground.create_space("app", "raft", 16)
         expect(client.call("EVAL", SET, 2, "app:a", "app:", "x"), [b"app:a", b"app:", b"x"])
         expect(client.call("GET", "app:a:b"), b"x")
-        for number in 1, 2, 3:
+        for number in ground.numbers:
             with ground.client(number) as other:
                 name = other.call("SCRIPT", "LOAD", f"return redis.call('INCR', KEYS[1]) -- {number}")
                 expect(other.call("EVALSHA", name, 1, "app:n"), 2 * number - 1)
@@ -27,7 +28,7 @@ def main():
             refused("name each key", "EVAL", f"return redis.call({call})", 1, "app:l")
         refused("SELECT", "FCALL", "f", 1, "app:n")
         client.call("SELECT", 16)
-        expect(client.call("EVAL", "return {KEYS[1], redis.call('GET', 'n')}", 1, "n"), [b"n", b"6"])
+        expect(client.call("EVAL", "return {KEYS[1], redis.call('GET', 'n')}", 1, "n"), [b"n", b"8"])
 
 
 run(main)

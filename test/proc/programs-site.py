@@ -71,7 +71,7 @@ def redis_py(site):
         check(client.ping(), "no pong")
         expect(client.pipeline().incr(prefix + "n").get(prefix + "n").execute(), [1, b"1"])
         with client.lock(prefix + "lock", 600) as lock:
-            check(lock.extend(60) and lock.reacquire() and not client.lock(prefix + "lock").acquire(False), "the lock is not held")
+            check(lock.extend(60) and lock.reacquire() and not client.lock(prefix + "lock").acquire(blocking=False), "the lock is not held")
         expect(client.exists(prefix + "lock"), 0)
         expect(client.publish(prefix + "news", 1), 0)
         for line in "SET webs 1", "GET alarms", "FLUSHDB", "FUNCTION FLUSH", "SCRIPT FLUSH", "PUBLISH news 1", "MQTT PUBLISH a 1", "SPACE KEY":

@@ -35,6 +35,17 @@ static void scripts(void **state)
     ASK(AT2, "EVAL \"return redis.call('PUBSUB', 'NUMSUB', 'c')\" 0", "c 1");
 }
 
+// An older leader would not understand it.
+static void a_script_is_routed_only_from_level_6(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SPACE CREATE app PREFIX app: PROTOCOL raft", "OK");
+    talk_run(t, 3000);
+    ASK(AT2, "EVAL \"return KEYS[1]\" 1 app:a", "app:a");
+    t->g.nodes[talk_node(AT2)].w.node->env.level = SK_LEVEL_5;
+    talk_begins(talk_ask(t, AT2, "EVAL \"return KEYS[1]\" 1 app:a"), "-ERR a script names keys by itself");
+}
+
 static void the_leaders_monitors_see_what_a_script_calls(void **state)
 {
     talk *t = *state;
@@ -51,6 +62,7 @@ int main(void)
         TALK_TEST(arguments_of_valkey),
         TALK_TEST(xread_plus_gives_the_last_entry),
         TALK_TEST(scripts),
+        TALK_TEST(a_script_is_routed_only_from_level_6),
         TALK_TEST(the_leaders_monitors_see_what_a_script_calls),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

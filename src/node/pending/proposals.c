@@ -407,6 +407,16 @@ void sk_proposals_installed(sk_proposals *proposals)
     pop_answered(proposals);
 }
 
+// The next EVALSHA may take the text from this node's copy to another space (eval/routed_script.h). So the client gets
+// its reply when this node has applied the entry, and not already when the leader has.
+static bool loads_shared_script(sk_proposals *proposals, uint64_t number)
+{
+    const sk_space *space = proposals->space;
+    if (space->id != SK_SPACE_DEFAULT || !sk_catalogue_created(&space->all->cache.known)) return false;
+    const sk_proposal *item = find(proposals, number);
+    return item && item->row && !strcmp(item->row->name, "script|load");
+}
+
 void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
 {
     sk_reader reader = sk_reader_make(payload);
@@ -417,7 +427,7 @@ void sk_proposals_answer_frame(sk_proposals *proposals, sk_slice payload)
         sk_slice reply = verdict ? sk_slice_make(NULL, 0) : sk_read_sized(&reader);
         if (reader.bad || verdict > 100) return;
         if (verdict) sk_proposals_refused(proposals, number, -(int)verdict);
-        else sk_proposals_answer(proposals, number, reply);
+        else if (!loads_shared_script(proposals, number)) sk_proposals_answer(proposals, number, reply);
     }
 }
 
