@@ -355,8 +355,9 @@ static void disconnect_ends_what_a_new_password_leaves_open(void **state)
     talk *t = with_app(state);
     ASK(AT1, "ACL SETUSER app resetpass >next", "OK");
     ASK(AT3, "PING", "PONG");
-    ASK(ALSO3, "ACL SETUSER app disconnect", "OK");
-    talk_run(t, 5);
+    talk_send(t, ALSO3, "ACL SETUSER app disconnect");
+    talk_run(t, 1000);
+    assert_string_equal(talk_heard(t, ALSO3), "OK");
     assert_true(!t->list[AT3].client && !t->list[ALSO3].client);
     ASK(AT2, "AUTH app next", "OK");
     ASK(AT1, "ACL SETUSER app off", "OK");
