@@ -53,6 +53,11 @@ void sk_mqtt_remote_ready(sk_mqtt_remote *remote, short events);
 // In place of reading: the broker cannot be heard, so its silence does not count.
 void sk_mqtt_remote_hold_back(sk_mqtt_remote *remote, struct pollfd *item);
 
+static inline bool sk_mqtt_remote_tls_failed(const sk_mqtt_remote *remote)
+{
+    return remote->stream.tls_failed;
+}
+
 static inline int sk_mqtt_remote_socket(const sk_mqtt_remote *remote)
 {
     return remote->stream.fd;

@@ -1,6 +1,7 @@
 # all: sets up five machines
 """What skein-setup leaves, beyond the README's journey: series, history, rules, logins and a plain port, also on a machine that comes later."""
 import re
+import ssl
 
 from bare import OWN_ADDRESS, Namespaces, enter_namespace
 from harness import check, expect, run, wait_for
@@ -62,9 +63,19 @@ def mends_a_login(site):
     settings = site.type(2, "cat /etc/skein/skein.conf")
     site.type(2, "rm /etc/skein/admin/client.crt; skein-setup --finish && skein device show pump")
     expect(site.type(2, "cat /etc/skein/skein.conf"), settings)
+    certificate = ssl.PEM_cert_to_DER_cert(site.type(2, "cat /etc/skein/admin/client.crt"))
+    check(f"skein:machine:{site.type(2, 'skein call NODE MACHINE').split()[-1]}".encode() in certificate, "the login would outlive its machine")
     expect(site.type(1, "cat /etc/skein/login"), site.type(2, "cat /etc/skein/login"))
     site.type(2, "mv /var/lib/skein/tls/ca.key /run; touch /var/lib/skein/tls/ca.key; rm /etc/skein/admin/lasting; skein-setup --finish")
     site.type(2, "mv /run/ca.key /var/lib/skein/tls; skein device show pump")  # no new login could be made, and the old one is kept
+
+
+def publishes_beside_a_foreign_certificate(site):
+    other = "/var/lib/skein/other"
+    site.type(2, f"skein pki init --dir {other} && skein-setup --listeners 'mqtts://:8883 cert={other}/node.crt key={other}/node.key'")
+    site.type(2, "skein pub hall/note warm --retain --expiry 600")
+    check("warm" in site.type(1, "skein sub hall/note --count 1"), "the message is lost")
+    site.type(2, f"skein-setup --listeners off && rm -r {other}")
 
 
 def changes_options(site):
@@ -154,6 +165,7 @@ def main():
         stores_readings(site, login)
         mends_a_login(site)
         changes_options(site)
+        publishes_beside_a_foreign_certificate(site)
         makes_no_second_site(site)
         keeps_its_administrator(site)
         takes_only_free_addresses(site)

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/words.h"
+#include "kit/login.h"
 #include "kit/output.h"
 #include "kit/server.h"
 #include "client/mqtt.h"
@@ -49,17 +50,23 @@ static sk_endpoint broker_at(const sk_arguments *arguments, size_t index)
     return broker;
 }
 
-// At the first address that accepts. 0 or an exit code; `remote` needs deinit in any case.
-static int open_broker(sk_mqtt_remote *remote, const sk_arguments *arguments, sk_mqtt_connect connect)
+// At the first address that accepts. `remote` has the problem, and needs deinit in any case.
+static bool try_brokers(sk_mqtt_remote *remote, const sk_arguments *arguments, sk_mqtt_connect connect)
 {
     for (size_t i = 0;; i++) {
         sk_endpoint broker = broker_at(arguments, i);
         bool is_last = i + 1 == arguments->node_count;
         if (!sk_mqtt_remote_open(remote, &broker, connect, is_last ? soon() : sk_client_now() + SK_SERVER_GREETING))
-            return 0;
-        if (is_last || exit_code(remote->reason, 0) == SK_EXIT_NO_PERMISSION) return complain(remote, "");
+            return true;
+        if (is_last || exit_code(remote->reason, 0) == SK_EXIT_NO_PERMISSION) return false;
         sk_mqtt_remote_deinit(remote);
     }
+}
+
+// 0 or an exit code.
+static int open_broker(sk_mqtt_remote *remote, const sk_arguments *arguments, sk_mqtt_connect connect)
+{
+    return try_brokers(remote, arguments, connect) ? 0 : complain(remote, "");
 }
 
 // ---- pub ----
@@ -76,6 +83,26 @@ static int publish(sk_mqtt_remote *remote, const sk_mqtt_publish *message)
         done = packet.type == SK_MQTT_PUBACK || packet.type == SK_MQTT_PUBCOMP;
     }
     return sk_mqtt_remote_leave(remote, soon()) || message->qos > 0 ? SK_EXIT_OK : complain(remote, doubt);
+}
+
+// The site's MQTT port may show another CA's certificate, as after an import from Mosquitto. The saved login does not
+// count there, but it does at the client port for which it was saved.
+static int publish_by_command(const sk_arguments *arguments, const sk_mqtt_publish *message)
+{
+    char qos[] = {(char)('0' + message->qos), 0}, expiry[16];
+    (void)snprintf(expiry, sizeof expiry, "%u", message->expiry_s);
+    sk_slice argv[9] = {sk_slice_text("MQTT"), sk_slice_text("PUBLISH"), message->topic,
+                        message->payload,      sk_slice_text("QOS"),     sk_slice_text(qos)};
+    size_t argc = 6;
+    if (message->retain) argv[argc++] = sk_slice_text("RETAIN");
+    if (message->expires) {
+        argv[argc++] = sk_slice_text("EX");
+        argv[argc++] = sk_slice_text(expiry);
+    }
+    sk_server node;
+    sk_server_init_cluster(&node, arguments, ANSWER_S * SK_S);
+    (void)sk_server_call(&node, argc, argv);
+    return sk_server_finish(&node);
 }
 
 static bool read_input(sk_buffer *out)
@@ -108,8 +135,10 @@ static int run_pub(const sk_arguments *arguments)
     if (!code) {
         sk_mqtt_remote remote;
         sk_mqtt_connect connect = {.version = SK_MQTT_5, .clean_start = true, .keep_alive_s = KEEP_ALIVE_S};
-        code = open_broker(&remote, arguments, connect);
-        if (!code) code = publish(&remote, &message);
+        if (try_brokers(&remote, arguments, connect)) code = publish(&remote, &message);
+        else if (sk_mqtt_remote_tls_failed(&remote) && sk_login_saved(arguments, "SKEIN_ADDR"))
+            code = publish_by_command(arguments, &message);
+        else code = complain(&remote, "");
         sk_mqtt_remote_deinit(&remote);
     }
     sk_buffer_deinit(&payload);
