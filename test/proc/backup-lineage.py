@@ -103,6 +103,7 @@ def main():
         vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", "four plain words"))
         takes_over_from_level_5(site, vault, passphrase)
         an_old_image_changes_nothing(site, vault)
+        a_successor_comes_first(site, vault, passphrase)
         a_restored_older_backup_goes_on(site, vault, passphrase)
 
 

@@ -2,6 +2,7 @@
 // answer from this node's copy, which BACKUP SYNC brings up to date.
 #include "server/command/family.h"
 
+#include "base/words.h"
 #include "node/catalogue/backups.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/catalogue/connectors.h"
@@ -46,9 +47,18 @@ void sk_node_run_backup_adopt(sk_node_call *call)
 
 static void reply_lineage(const sk_node *node, sk_reply *reply)
 {
-    sk_pair_integer(reply, "epoch", 1);
-    sk_pair_text(reply, "ancestors", "");
-    sk_pair_integer(reply, "contested", 0);
+    const sk_ancestry *ancestry = &sk_lineage_past(&node->cluster.lineage)->ancestry;
+    sk_buffer ids = {0};
+    for (uint32_t i = 0; i < ancestry->count; i++) {
+        if (i) sk_buffer_append_byte(&ids, ',');
+        sk_text_append_hex(&ids, ancestry->list[i].cluster.bytes, SK_CLUSTER_ID_SIZE);
+    }
+    sk_pair_integer(reply, "epoch", (uint64_t)ancestry->successions + 1);
+    sk_reply_text(reply, "ancestors");
+    sk_reply_bulk(reply, sk_buffer_slice(&ids));
+    enum sk_standing standing = node->members.standing;
+    sk_pair_integer(reply, "contested", standing == SK_STANDING_CONTESTED || standing == SK_STANDING_RETIRED);
+    sk_buffer_deinit(&ids);
 }
 
 void sk_node_run_backup_lineage(sk_node_call *call)
