@@ -92,6 +92,10 @@ static bool ask_node(sk_backup_lineage *lineage, sk_store *store, bool catches_u
     if (!node.code && sk_server_has_level(&node, SK_LEVEL_6) &&
         !sk_server_ask(&node, (const char *const[]){"BACKUP", "LINEAGE", store->connector->name, NULL}))
         read_lineage(lineage, node.reply);
+    // A pinned connector starts with what its runner remembers, which may be from before a recovery or a restore.
+    if (lineage->epoch &&
+        !sk_text_begins(sk_resp_field(node.reply, "cluster")->text, sk_slice_text(store->connector->cluster_id)))
+        sk_server_fail(&node, SK_EXIT_TRY_LATER, sk_slice_text("its node belongs to another cluster now"));
     return hang_up(&node, store);
 }
 

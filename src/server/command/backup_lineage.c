@@ -49,6 +49,10 @@ static void reply_lineage(const sk_node *node, sk_reply *reply)
 {
     const sk_ancestry *ancestry = &sk_lineage_past(&node->cluster.lineage)->ancestry;
     sk_buffer ids = {0};
+    sk_text_append_hex(&ids, node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
+    sk_reply_text(reply, "cluster");
+    sk_reply_bulk(reply, sk_buffer_slice(&ids));
+    sk_buffer_clear(&ids);
     for (uint32_t i = 0; i < ancestry->count; i++) {
         if (i) sk_buffer_append_byte(&ids, ',');
         sk_text_append_hex(&ids, ancestry->list[i].cluster.bytes, SK_CLUSTER_ID_SIZE);
@@ -65,7 +69,7 @@ void sk_node_run_backup_lineage(sk_node_call *call)
 {
     const sk_node *node = call->node;
     if (!sk_call_names_connector(call)) return;
-    sk_reply_map(&call->reply, 4);
+    sk_reply_map(&call->reply, 5);
     sk_pair_integer(&call->reply, "adopted", sk_backups_adopted(system_keys(node), call->argv[2], cluster_of(node)));
     reply_lineage(node, &call->reply);
 }
