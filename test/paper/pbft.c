@@ -756,6 +756,21 @@ static void an_idle_space_is_silent(void **state)
     finish(c);
 }
 
+static void a_quorum_does_not_outrun_a_slow_disk_without_bound(void **state)
+{
+    cluster *c = four(0);
+    process *slow = &c->processes[3];
+    slow->disk_stalled = true;
+    for (int i = 0; i < 100; i++) {
+        write_at(c, 0);
+        run_for(c, 20 * SK_MS);
+    }
+    assert_int_equal(c->processes[0].executed, 100);
+    assert_in_range(slow->records.count - slow->synced, SK_PBFT_WINDOW, 4 * SK_PBFT_WINDOW);
+    slow->disk_stalled = false;
+    finish(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -798,6 +813,7 @@ int main(void)
         cmocka_unit_test(status_is_asked_for_at_the_pace_of_the_answers),
         cmocka_unit_test(view_changes_send_a_bundle_over_each_link_once),
         cmocka_unit_test(a_bundle_that_was_slow_to_arrive_is_slow_to_be_repeated),
+        cmocka_unit_test(a_quorum_does_not_outrun_a_slow_disk_without_bound),
         cmocka_unit_test(an_idle_space_is_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -30,7 +30,7 @@ typedef struct machine_state {
 
 typedef struct process {
     unsigned member;
-    bool liar, off, snapshot_wanted, tells_snapshot;
+    bool liar, off, disk_stalled, snapshot_wanted, tells_snapshot;
     unsigned lie_percent;
     sk_signer signer;
     sk_trust trust;
@@ -193,6 +193,7 @@ static inline void step_once(cluster *c, unsigned i, sk_event *event)
 {
     event->now = c->now;
     event->wall_ms = WALL_START_MS + c->now / SK_MS;
+    event->disk_behind = c->processes[i].disk_stalled;
     c->steps++;
     c->protocol->step(c->processes[i].replica, event, &c->effects);
     carry_out(c, i);
@@ -204,7 +205,7 @@ static inline void step_once(cluster *c, unsigned i, sk_event *event)
 static inline void sync_disk(cluster *c, unsigned i)
 {
     process *p = &c->processes[i];
-    if (p->synced == p->records.count) return;
+    if (p->synced == p->records.count || p->disk_stalled) return;
     p->synced = p->records.count;
     p->durable = ((sk_record *)sk_ring_at(&p->records, p->synced - 1))->number;
     for (size_t k = 0; k < p->held.count; k++) {

@@ -413,6 +413,7 @@ static void step_once(sk_engine *engine, sk_event *event)
         event->disk_behind = sk_wal_is_behind(engine->all->wal);
     } else if (engine->byzantine && event->kind != SK_EVENT_SUBMIT) {
         event->wall_ms = sk_wall_own_ms(engine->members);
+        event->disk_behind = event->kind == SK_EVENT_RECEIVE && sk_wal_is_behind(engine->all->wal);
     }
     sk_effects_reset(&engine->all->effects);
     space->protocol->step(space->replica, event, &engine->all->effects);

@@ -166,6 +166,14 @@ static void start(sk_replica *replica, sk_ns now, bool damaged, sk_effects *out)
     advance(r);
 }
 
+// A quorum does not wait for our disk. If we took its batches faster than we write them, they would fill our memory, and
+// the votes of other spaces would wait behind them in the node's log. We fetch them when the disk has caught up.
+static bool is_outrun(const sk_pbft_replica *r, const sk_event *event)
+{
+    enum { RECORDS_OF_BATCH = 3 }; // itself, its lock and its commit
+    return event->disk_behind && r->records - r->durable > (uint64_t)RECORDS_OF_BATCH * SK_PBFT_WINDOW;
+}
+
 static void on_receive(sk_pbft_replica *r, const sk_event *event)
 {
     unsigned from = sk_trust_index(r->trust, event->receive.from);
@@ -177,6 +185,8 @@ static void on_receive(sk_pbft_replica *r, const sk_event *event)
     if (message.timeouts) sk_pbft_on_timeouts(r, message.timeouts);
     if (message.commit) sk_pbft_on_certificate(r, from, message.commit);
     if (message.lock) sk_pbft_on_certificate(r, from, message.lock);
+    bool has_batches = message.kind == SK_PBFT_PRE_PREPARE || message.kind == SK_PBFT_BATCHES;
+    if (has_batches && from != r->self && is_outrun(r, event)) return;
     switch (message.kind) {
     case SK_PBFT_BUNDLE: sk_pbft_on_bundle(r, message.bytes); break;
     case SK_PBFT_PRE_PREPARE:
