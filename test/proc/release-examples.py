@@ -7,6 +7,7 @@ node, page by page, and the keys that each page made. They are typed in a networ
 That leaves out docs/manual, which manual-pages.py types on a real site, and the pages whose examples an earlier file has.
 It prints each example that fails, so that you can see whether a file or a device is all that it lacks.
 """
+import itertools
 import os
 import re
 import subprocess
@@ -51,6 +52,20 @@ def examples_in(text):
             yield example
 
 
+def in_shell(node, lines):
+    environment = {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}"}
+    for line in lines:
+        done = subprocess.run(["sh", "-c", line], cwd=node.folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
+        yield f"exit {done.returncode}: {done.stderr}" if done.returncode else None
+
+
+def on_one_connection(node, lines):
+    with node.client(1, 60) as client:
+        for line in lines:
+            reply, = client.pipeline([[word.strip("'\"") for word in re.findall(r"""'[^']*'|"[^"]*"|\S+""", line)]])
+            yield str(reply) if isinstance(reply, RespError) else None
+
+
 def type_page(lines):
     """Returns the complaint of each line, which is None after a success, and the keys that they have made."""
     with Nodes(0, ["--mqtt-port", 1883, "--password-rounds", 1000, "--request-timeout", "20s"]) as node:
@@ -60,17 +75,10 @@ def type_page(lines):
         node.pipeline(1, GIVEN)
         for name, text in FILES.items():
             Path(node.path(name)).write_text(text)
-        complaints, environment = [], {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}"}
-        with node.client(1, 60) as watcher, node.client(1, 60) as client:
-            given = set(watcher.call("KEYS", "*"))
-            for line in lines:
-                if line.startswith("skein "):
-                    done = subprocess.run(["sh", "-c", line], cwd=node.folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
-                    complaints.append(f"exit {done.returncode}: {done.stderr}" if done.returncode else None)
-                else:
-                    reply, = client.pipeline([[word.strip("'\"") for word in re.findall(r"""'[^']*'|"[^"]*"|\S+""", line)]])
-                    complaints.append(str(reply) if isinstance(reply, RespError) else None)
-            return complaints, {key.decode() for key in set(watcher.call("KEYS", "*")) - given if not UNSTEADY.search(key.decode())}
+        complaints, given = [], set(node.call(1, "KEYS", "*"))
+        for is_shell, group in itertools.groupby(lines, lambda line: line.startswith("skein ")):
+            complaints += (in_shell if is_shell else on_one_connection)(node, group)
+        return complaints, {key.decode() for key in set(node.call(1, "KEYS", "*")) - given if not UNSTEADY.search(key.decode())}
 
 
 def recorded():
