@@ -5,6 +5,7 @@
 #include "acl/check.h"
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/words.h"
 #include "node/env/audit.h"
 #include "node/users/recorded_login.h"
 #include "redis/table.h"
@@ -32,21 +33,13 @@ static sk_request unwrap(const sk_request *request)
     return inner;
 }
 
-static bool deletes_readings(const sk_request *request)
-{
-    const sk_command *row = request->command;
-    if (!(row->flags & SK_COMMAND_WRITE)) return false;
-    return row->run == sk_run_flush ||
-           (sk_command_part(row) && (is_named(request, "ts.del") || is_named(request, "ts.remove")));
-}
-
 static bool is_audited(const sk_request *request)
 {
     const sk_command *row = request->command;
     if (!row || (row->flags & SK_COMMAND_NODE)) return false;
-    if (deletes_readings(request)) return true;
-    if (!strchr(row->name, '|')) return false;
-    if (!(row->flags & SK_COMMAND_WRITE)) return is_named(request, sk_rights_of(row)->audited);
+    const char *listed = sk_rights_of(row)->audited; // names, with blanks between them
+    if (row->run == sk_run_flush || (listed && sk_text_is_among(sk_slice_text(row->name), listed))) return true;
+    if (!(row->flags & SK_COMMAND_WRITE) || !strchr(row->name, '|')) return false;
     return !is_named(request, sk_rights_of(row)->unaudited) && (sk_categories_of(row) & 1u << SK_CATEGORY_ADMIN);
 }
 

@@ -111,4 +111,4 @@ static sk_denial check_write(const sk_user *user, const sk_key_scope *scope, con
     return denial;
 }
 
-const sk_part_rights sk_series_rights = {.of_keys = check_write};
+const sk_part_rights sk_series_rights = {.audited = "ts.del ts.remove", .of_keys = check_write};
