@@ -366,7 +366,9 @@ void sk_node_meet(sk_node *node, const sk_hello *hello)
 int sk_node_peer_judge(sk_node *node, const sk_hello *hello, char *why, size_t why_size)
 {
     sk_member_table table;
-    if (sk_handshake_table(&node->members, founding(node), hello, &table)) take_members(node, &table);
+    // A replaced directory keeps its own table, by which its machine's saved login can still ask for the status.
+    if (!node->cluster.lineage.record.is_replaced && sk_handshake_table(&node->members, founding(node), hello, &table))
+        take_members(node, &table);
     sk_node_meet(node, hello);
     int error = sk_handshake_judge(&node->members, founding(node), hello, why, why_size);
     return error ? error : sk_lineage_judge(&node->cluster.lineage, hello, why, why_size);
