@@ -20,6 +20,14 @@ def is_never_open(site):
     expect(code, 77)
 
 
+def keeps_exit_codes(site):
+    """They are those of release 0.5.0. Rights that admin lacks make single steps fail."""
+    site.type(1, "skein call ACL SETUSER admin '-connector|remove' '-space|info'")
+    site.type(1, "skein-setup --virtual-ip off", code=77)
+    check("The site is at level" in site.type(1, "skein-setup --upgrade"), "advice that fails stops the upgrade")
+    site.type(1, "skein call ACL SETUSER admin +@all")
+
+
 def main():
     enter_namespace()
     with Namespaces() as site:
@@ -29,6 +37,7 @@ def main():
         is_never_open(site)
         said = site.type(1, "skein setup 10.0.0.1 --nodes 2 --virtual-ip 10.0.0.5 && skein status")
         check("nowhere" not in said, f"the virtual IP is not up when the set-up ends: {said}")
+        keeps_exit_codes(site)
         site.type(2, re.search("skein-setup ITS-ADDRESS .*", said)[0].replace("ITS-ADDRESS", "10.0.0.2"))
         wait_for("both vote", lambda: site.attempt(1, "skein member list").stdout.count("voter") == 2, 60, 0.2)
         site.type(1, "skein put valve open; echo node = 1 >>/etc/skein/skein.conf")

@@ -120,16 +120,31 @@ static sk_word_list skein_words(const sk_setup_job *job, const char *const *word
     return list;
 }
 
-const char *sk_setup_skein(sk_setup_job *job, const char *const *words)
+static sk_setup_result run_patiently(sk_setup_job *job, const char *const *words)
 {
     sk_ns deadline = sk_setup_deadline(SK_SETUP_PATIENCE_S);
     sk_setup_result result;
     do result = sk_setup_run(job, SK_SETUP_TAKE_ALL, skein_words(job, words));
     while (may_pass(result.code) && sk_setup_pause(job, deadline));
-    if (!result.code) return result.output;
+    if (!result.code) return result;
     if (*result.output) fprintf(stderr, "%s\n", result.output);
     if (*result.errors) fprintf(stderr, "%s\n", result.errors);
-    return NULL;
+    return result;
+}
+
+const char *sk_setup_skein(sk_setup_job *job, const char *const *words)
+{
+    sk_setup_result result = run_patiently(job, words);
+    return result.code ? NULL : result.output;
+}
+
+const char *sk_setup_skein_must(sk_setup_job *job, const char *const *words)
+{
+    sk_setup_result result = run_patiently(job, words);
+    if (!result.code) return result.output;
+    if (!job->has_failed) job->exit_code = result.code;
+    job->has_failed = true;
+    return "";
 }
 
 json_t *sk_setup_skein_json(sk_setup_job *job, const char *const *words, int *code)

@@ -14,6 +14,8 @@ const sk_resp_value *sk_setup_send(sk_setup_job *job, const char *const *words);
 void sk_setup_add_part(sk_setup_job *job, enum sk_new_site_part part);           // likewise
 // Runs a subcommand of skein patiently, and returns its output. NULL: it has failed, and said why.
 const char *sk_setup_skein(sk_setup_job *job, const char *const *words);
+// Likewise, but a failure returns "", and fails the job with the subcommand's exit code.
+const char *sk_setup_skein_must(sk_setup_job *job, const char *const *words);
 // Runs one once, quietly, with --json. Returns a new reference or NULL, and its exit code unless `code` is NULL.
 json_t *sk_setup_skein_json(sk_setup_job *job, const char *const *words, int *code);
 

@@ -52,11 +52,6 @@ static void await_virtual_ip(sk_setup_job *job)
         continue;
 }
 
-static bool add_virtual_ip(sk_setup_job *job, const char *address)
-{
-    return sk_setup_skein(job, SK_WORDS("connector", "add", VIRTUAL_IP, "address", address));
-}
-
 // False: the site has the one from before.
 static bool change_virtual_ip(sk_setup_job *job, const char *wanted)
 {
@@ -68,9 +63,9 @@ static bool change_virtual_ip(sk_setup_job *job, const char *wanted)
         sk_setup_warn(job, "this machine is in no subnet with %s", wanted);
         return false;
     }
-    if (*old && !sk_setup_skein(job, SK_WORDS("connector", "remove", VIRTUAL_IP))) job->has_failed = true;
-    if (is_off || add_virtual_ip(job, wanted)) return true;
-    if (*old) (void)add_virtual_ip(job, old);
+    if (*old) sk_setup_skein_must(job, SK_WORDS("connector", "remove", VIRTUAL_IP));
+    if (is_off || sk_setup_skein(job, SK_WORDS("connector", "add", VIRTUAL_IP, "address", wanted))) return true;
+    if (*old) sk_setup_skein_must(job, SK_WORDS("connector", "add", VIRTUAL_IP, "address", old));
     return false;
 }
 
@@ -81,7 +76,7 @@ static void change_site(sk_setup_job *job)
         sk_setup_send(job, SK_WORDS("SPACE", "ALTER", "default", "OPTION", "sync-every", asked->sync_every));
     if (asked->plain_port && !asked->join) sk_setup_send(job, SK_WORDS("SET", PLAIN_PORT_KEY, asked->plain_port));
     if (!asked->virtual_ip) return;
-    if (!change_virtual_ip(job, asked->virtual_ip)) {
+    if (!change_virtual_ip(job, asked->virtual_ip) && !job->has_failed) {
         sk_setup_warn(job, "the site runs, but not at %s. To give it another address: sudo skein-setup --virtual-ip IP",
                       asked->virtual_ip);
         job->exit_code = SK_EXIT_FAILED;
@@ -124,17 +119,10 @@ static void show_next(const sk_setup_job *job)
 
 // ---- A new site ----
 
-static const char *needed_output(sk_setup_job *job, const char *const *words)
-{
-    const char *output = sk_setup_skein(job, words);
-    job->has_failed |= !output;
-    return output ? output : "";
-}
-
 static void invite_others(sk_setup_job *job, int count)
 {
     const char *token =
-        needed_output(job, SK_WORDS("member", "token", "--count", sk_setup_format(job->arena, "%d", count)));
+        sk_setup_skein_must(job, SK_WORDS("member", "token", "--count", sk_setup_format(job->arena, "%d", count)));
     sk_setup_say(job,
                  "\nOn each other machine, within an hour:\n\n    sudo skein-setup ITS-ADDRESS --join %s --token %s",
                  sk_setup_address(job->arena, job->address, job->port), token);
@@ -147,7 +135,7 @@ void sk_setup_found_site(sk_setup_job *job)
     if (why) sk_setup_fail(job, "this machine has no saved login: %s", why);
     sk_setup_send(job, SK_WORDS("ACL", "SETUSER", "default", "off", "nopass"));
     sk_setup_note(job, "first-password", NULL);
-    const char *password = needed_output(job, SK_WORDS("user", "password", "admin"));
+    const char *password = sk_setup_skein_must(job, SK_WORDS("user", "password", "admin"));
     for (enum sk_new_site_part part = 0; part < SK_NEW_SITE_PARTS; part++) sk_setup_add_part(job, part);
     change_site(job);
 

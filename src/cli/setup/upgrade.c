@@ -32,7 +32,10 @@ static int64_t level_of(sk_setup_job *job)
 
 void sk_setup_upgrade(sk_setup_job *job)
 {
-    const sk_resp_value *options = sk_resp_field(sk_setup_send(job, SK_WORDS("SPACE", "INFO", "default")), "options");
+    // This only decides the advice at the end, so its failure stops no upgrade.
+    const sk_resp_value *space = sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("SPACE", "INFO", "default"));
+    if (space->type == SK_RESP_FAILURE) sk_setup_warn(job, "%s", sk_setup_keep(job->arena, space->text));
+    const sk_resp_value *options = sk_resp_field(space, "options");
     int64_t level_before = level_of(job);
     const sk_resp_value *raised = sk_setup_ask(job, 0, SK_WORDS("NODE", "LEVEL", "RAISE"));
     if (raised->type == SK_RESP_FAILURE) {
@@ -45,10 +48,10 @@ void sk_setup_upgrade(sk_setup_job *job)
         sk_setup_add_part(job, SK_NEW_SITE_LOST_DEVICES);
         sk_setup_say(job, "A lost device or machine is an alarm now.");
     }
-    if (!sk_resp_field(options, "promql")->text.size)
+    if (space->type != SK_RESP_FAILURE && !sk_resp_field(options, "promql")->text.size)
         sk_setup_say(job, "Queries and rules calculate as before. For sensors, choose: sudo skein space alter default "
                           "option promql sensors");
-    if (!sk_resp_field(options, "protect-site")->text.size)
+    if (space->type != SK_RESP_FAILURE && !sk_resp_field(options, "protect-site")->text.size)
         sk_setup_say(job, "A program's flush can still erase readings. To prevent that: sudo skein space alter default "
                           "option protect-site yes");
     sk_setup_say(job, "sudo skein status says whether anything else needs you.");
