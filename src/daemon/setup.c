@@ -10,6 +10,7 @@
 #include "client/text_file.h"
 #include "daemon/config_line.h"
 #include "host/moving.h"
+#include "host/mqtt_ports.h"
 #include "resp/number.h"
 #include "server/command/command.h"
 
@@ -17,6 +18,7 @@ enum { FILE_SIZE_MAX = 16 * 1024 };
 
 static const sk_ns look_pause = 2 * SK_S;
 static const sk_ns setup_patience = 90 * SK_S; // skein-setup itself waits for a minute
+static const sk_ns new_site_patience = 30 * SK_S;
 
 // ---- The files ----
 
@@ -126,12 +128,33 @@ static bool follow_address(sk_setup_state *setup, sk_host *host, sk_node *node)
     return true;
 }
 
+// ---- A site that the image founds ----
+
+static bool is_new_site(const sk_setup_state *setup)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/new-site", setup->settings->dir);
+    return !access(path, F_OK);
+}
+
+// Before the site has its link, a reading would be acknowledged and not stored. The wait has an end, since the volume
+// may have gone to a bare skeind, where nobody removes the mark.
+static void watch_new_site(sk_setup_state *setup, sk_host *host, const sk_node *node)
+{
+    if (!sk_members_reach_majority(&node->members)) setup->devices_wait_until = SK_NEVER;
+    else setup->devices_wait_until = sk_earlier(setup->devices_wait_until, node->env.now + new_site_patience);
+    if (node->env.now < setup->devices_wait_until && is_new_site(setup)) return;
+    setup->devices_wait_until = 0;
+    sk_mqtt_ports_hold(host, false);
+}
+
 // ---- Life cycle ----
 
 void sk_setup_init(sk_setup_state *setup, sk_settings *settings)
 {
     *setup = (sk_setup_state){.settings = settings};
     read_setup(setup, NULL);
+    if (is_new_site(setup)) setup->devices_wait_until = SK_NEVER;
     sk_buffer text = {0};
     if (*setup->present && sk_moving_has_lost(setup->present)) (void)load(setup, "moved", &text);
     sk_slice rest = sk_text_trim(sk_buffer_slice(&text)), old;
@@ -145,11 +168,13 @@ void sk_setup_init(sk_setup_state *setup, sk_settings *settings)
 void sk_setup_reload(sk_setup_state *setup, sk_host *host)
 {
     read_setup(setup, host);
+    sk_mqtt_ports_hold(host, setup->devices_wait_until != 0);
     setup->place = (sk_place_state){0};
 }
 
 void sk_setup_turn(sk_setup_state *setup, sk_host *host, sk_node *node)
 {
+    if (setup->devices_wait_until) watch_new_site(setup, host, node);
     if (!setup->exists || node->env.stopping) return;
     node->troubles.setup_unfinished = setup->is_unfinished && node->env.now >= node->env.started + setup_patience;
     if (node->env.now >= setup->look_at) {

@@ -1,5 +1,5 @@
 // The daemon's side of skein-setup. They talk through files in the data directory, since a machine that is being
-// set up has no login yet. A node without the first does none of this.
+// set up has no login yet. A node without the first heeds only the last.
 //
 //   setup    from skein-setup, read at the start and at SIGHUP. `key = value`:
 //              address     the host in `advertise`, if it was this machine's own and not a router's
@@ -11,6 +11,7 @@
 //   places   for skein-setup, while the node inherits: the records of place.h
 //   moved    "OLD NEW": the machine has lost `address`, and has linked to a peer from another, which it now announces
 //   recovered   from a recovery (recover.h), until skein-setup has noted `inherits` and `unfinished`. It stands for both
+//   new-site    from the image's entry point, until it has run `skein site init`. Devices wait for that
 #ifndef SK_DAEMON_SETUP_H
 #define SK_DAEMON_SETUP_H
 
@@ -25,6 +26,7 @@ typedef struct sk_setup_state {
     char present[SK_HOST_NAME_MAX]; // `address`, or what has followed it; empty: the node follows no address
     sk_node_id succeeds;            // 0: none
     sk_ns look_at;
+    sk_ns devices_wait_until; // SK_NEVER: there is no majority yet; 0: they do not wait
     sk_place_state place;
 } sk_setup_state;
 

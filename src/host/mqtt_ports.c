@@ -132,6 +132,17 @@ static void update(mqtt_port *one, const sk_port_config *config, sk_tls *tls)
     else if (tls) sk_tls_replace(one->port.tls, tls);
 }
 
+void sk_mqtt_ports_hold(sk_host *host, bool holds)
+{
+    host->holds_mqtt = holds;
+}
+
+static bool is_held(void *owner)
+{
+    const sk_client_port *port = owner;
+    return port->host->holds_mqtt;
+}
+
 static void add(sk_host *host, const sk_port_config *config, const plan *step, uint16_t number)
 {
     mqtt_port *one = sk_alloc(sizeof *one);
@@ -140,6 +151,7 @@ static void add(sk_host *host, const sk_port_config *config, const plan *step, u
     one->port.config = &one->config;
     one->port.tls = step->tls;
     one->port.listener.burst = ACCEPT_BURST;
+    one->port.listener.is_busy = is_held;
     if (host->running) sk_client_port_start(&one->port);
 }
 

@@ -13,6 +13,7 @@ typedef struct sk_host sk_host;
 // bound to. 0, or as for sk_host_listen; then nothing has changed.
 int sk_mqtt_ports_set(sk_host *host, const sk_port_config *wanted, size_t count, uint16_t *numbers, char *problem,
                       size_t problem_size);
-void sk_mqtt_ports_free(sk_host *host); // once the loop has released their handles
+void sk_mqtt_ports_hold(sk_host *host, bool holds); // meanwhile, new connections wait in the kernel's queue
+void sk_mqtt_ports_free(sk_host *host);             // once the loop has released their handles
 
 #endif

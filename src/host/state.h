@@ -51,6 +51,7 @@ struct sk_host {
     sk_resumption resumption;
     sk_list ports;             // of sk_client_port
     uint32_t connection_count; // of all these
+    bool holds_mqtt;           // see sk_mqtt_ports_hold
     sk_client_port clients;
     sk_peers peers;
     sk_http_port http;
