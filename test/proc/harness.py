@@ -309,8 +309,8 @@ class Playground:
         self.changed = threading.Condition()
         command = [program, "playground", "--nodes", str(nodes), "--dir", self.directory, "--base-port", str(self.base),
                    "--interval", str(interval)]
-        if bare and (program == SKEIN or b"--bare" in subprocess.check_output([program, "help", "playground"])):  # an older one is always bare
-            command.append("--bare")
+        if not bare:
+            command.append("--site")
         if not cuts:
             command.append("--direct")  # nothing in between that costs time
         if restart:

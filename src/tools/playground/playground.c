@@ -34,7 +34,7 @@ static const sk_flag flags[] = {
     {"--restart", NULL, "S", "bring a dead node back after S seconds"},
     {"--interval", NULL, "S", "poll the nodes every S seconds (default 1; 0: not at all once they serve)"},
     {"--direct", NULL, NULL, "nodes dial each other directly, not through this process: links cannot be cut then"},
-    {"--bare", NULL, NULL, "a new playground gets no link for devices and no alarm rules, so it has only your keys"},
+    {"--site", NULL, NULL, "a new playground stores devices' readings and has alarm rules, as after skein-setup"},
     {"--skeind", NULL, "PATH", "the daemon to run (default: beside this program, else in PATH)"},
 };
 
@@ -74,7 +74,7 @@ static bool all_serve(const playground *ground)
 }
 
 // A write that leaves no trace: removing a key that is not there is ordered and answered like any other. Before that,
-// a new playground gets what every new site has.
+// a new playground gets its parts of a new site.
 static void probe(playground *ground, sk_ns now)
 {
     const sk_node_view *leader = sk_view_leader(ground->view);
@@ -267,7 +267,7 @@ static int read_flags(const sk_arguments *arguments, playground *ground)
     const char *interval = sk_cli_value(arguments, "--interval");
     const char *directory = sk_cli_value(arguments, "--dir");
     const char *skeind = sk_cli_value(arguments, "--skeind");
-    ground->is_bare = ground->tours || sk_cli_value(arguments, "--bare") != NULL;
+    ground->is_bare = ground->tours || !sk_cli_value(arguments, "--site");
     ground->direct = sk_cli_value(arguments, "--direct") != NULL;
     unsigned long number = 0;
     if (ground->tours && (nodes || restart || ground->direct))
