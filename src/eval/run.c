@@ -216,10 +216,20 @@ static void call_keyless(const sk_eval_run *run, const sk_request *call, sk_repl
     }
 }
 
+static bool flushes_site(const sk_request *call)
+{
+    const sk_command *row = call->command;
+    if (row->run == sk_run_iftoken && call->argc > SK_FENCED_AT) row = sk_command_find_fenced(call->argc, call->argv);
+    return row && row->run == sk_run_flush && sk_slice_equal_nocase(call->argv[call->argc - 1], SK_FLUSH_SITE);
+}
+
 static bool allows(const sk_eval_run *run, const sk_request *call, sk_reply *refusal)
 {
+    // Below level 6 that option is a syntax error for everybody, so it needs no right of its own.
+    sk_request asked = *call;
+    if (run->setup->context.level < SK_LEVEL_6 && flushes_site(call)) asked.argc--;
     if (run->setup->abandoned && *run->setup->abandoned) return true; // nothing of it takes effect
-    return !run->setup->allows || run->setup->allows(run->setup->owner, call, refusal);
+    return !run->setup->allows || run->setup->allows(run->setup->owner, &asked, refusal);
 }
 
 static int on_check(void *context, size_t argc, const sk_slice *argv)

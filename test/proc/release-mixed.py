@@ -129,6 +129,15 @@ def one_round(site, name, leader, number, program):
             wait_for(f"both have the same users after {line}", lambda: site.call(OLD, "ACL", "LIST") == site.call(NEW, "ACL", "LIST"))
 
 
+def scripts_get_the_same_errors(site):
+    site.call(OLD, "ACL", "SETUSER", "shop", "on", f">{SECRET}", "~*", "+@all", "-@admin")
+    for leader in OLD, NEW:
+        skein("leader", "move", leader, "-p", site.port(OLD))
+        site.pipeline(leader, [("AUTH", "shop", SECRET), ("EVAL", "redis.call('set', 'said', redis.pcall('flushdb', 'site').err)", 0)])
+        expect_equal_digests(site, SPACES, f"a script has stored an error, led by node {leader}")
+        expect(site.call(leader, "GET", "said"), b"ERR syntax error")
+
+
 def swap_programs(site, old):
     """No command shows the system space's digest. So each program saves what it has made of that, and a scrub compares within one release."""
     def snapshots(number):
@@ -153,6 +162,7 @@ def main():
             site.start(number, "--node", number, "--peers", peers, program=program)
         site.create_space("side", "raft")
         expect(level(site), 5)
+        scripts_get_the_same_errors(site)
         write_file(site, "passphrase", "the passphrase of a mixed site\n")
         one_round(site, "one", OLD, OLD, SKEIN)
         one_round(site, "two", NEW, NEW, old_skein)
