@@ -131,6 +131,12 @@ bool sk_lock_is_delayed(sk_keyspace *keyspace, sk_slice lock)
     return keyspace->clock_ms < end_ms;
 }
 
+uint64_t sk_lock_delay_end(const sk_keyspace *keyspace, sk_slice lock)
+{
+    uint64_t end_ms = sk_metadata_counter(&keyspace->metadata, delay_end).meta;
+    return end_ms != not_begun && is_lock_of_service(lock) ? end_ms : 0;
+}
+
 bool sk_lock_renewal_may_be_lost(const sk_keyspace *keyspace, const sk_request *request)
 {
     int64_t ttl_ms;

@@ -40,6 +40,7 @@ bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_repl
 void sk_lock_note_renewal(sk_keyspace *keyspace, sk_slice lock, uint64_t ttl_ms);
 bool sk_lock_renewal_may_be_lost(const sk_keyspace *keyspace, const sk_request *request); // of any command
 void sk_lock_note_gap(sk_keyspace *keyspace);
-bool sk_lock_is_delayed(sk_keyspace *keyspace, sk_slice lock); // asked before it gets a new holder
+bool sk_lock_is_delayed(sk_keyspace *keyspace, sk_slice lock);          // asked before it gets a new holder
+uint64_t sk_lock_delay_end(const sk_keyspace *keyspace, sk_slice lock); // on the space's clock; 0: none has begun
 
 #endif
