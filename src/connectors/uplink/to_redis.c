@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
+#include "base/glob.h"
 #include "base/words.h"
 #include "connectors/uplink/ingest.h"
 #include "connectors/uplink/receiver.h"
@@ -26,6 +27,7 @@ typedef struct to_redis {
     enum sk_delivery failure; // of the last function that returned false or NULL
     bool merges;              // a crdt or causal space has said that the greater value wins there
     enum sk_ingest_form form; // the fullest that it has not refused on this connection
+    bool knows_words;         // it has taken a description, so it would read this site's numbers as words of its own
 } to_redis;
 
 static bool check_redis(sk_receiver *receiver)
@@ -206,6 +208,13 @@ static void request_ingest(sk_receiver *receiver, const sk_uplink_record *record
     request(receiver, "TS.INGEST", record, (sk_slice[]){sk_buffer_slice(&receiver->payload)}, 1, 0);
 }
 
+// Other errors concern one key, or a full space. Redis and Skein both say "no permissions to run the ... command".
+static bool refuses_form(const sk_resp_value *reply)
+{
+    if (!sk_reply_failed_with(reply, SK_ERROR_NO_PERMISSION)) return sk_reply_failed_with(reply, SK_ERROR_GENERAL);
+    return sk_glob_match(sk_slice_text("* to run the *"), reply->text, false);
+}
+
 // Tells each series' meaning ahead of its samples, in the present form. If that is refused, it chooses the next.
 static bool describe_once(sk_receiver *receiver, const sk_uplink_record *records, size_t count, uint8_t *stages)
 {
@@ -224,9 +233,10 @@ static bool describe_once(sk_receiver *receiver, const sk_uplink_record *records
         bool is_refused = is_error(receiver, reply);
         if (!reply) return false;
         stages[one->series] = !is_refused && reply->count == 1 ? EXISTS : UNSEEN;
+        to->knows_words |= !is_refused;
         if (!is_refused || sk_reply_failed_with(reply, SK_ERROR_FULL)) continue; // a full space may still take samples
         if (to->failure == SK_DELIVERY_NOT_NOW) return false;
-        to->form = form == SK_INGEST_COPY ? SK_INGEST_DESCRIBED : SK_INGEST_NONE;
+        if (refuses_form(reply)) to->form = form == SK_INGEST_COPY ? SK_INGEST_DESCRIBED : SK_INGEST_NONE;
     }
     return true;
 }
@@ -244,7 +254,7 @@ static bool describe(sk_receiver *receiver, const sk_uplink_record *records, siz
 // A crdt or causal space has no words.
 static bool goes_as_word(const to_redis *to, const sk_uplink_record *record)
 {
-    return to->form != SK_INGEST_NONE && !to->merges && sk_ingest_is_word(record);
+    return (to->form != SK_INGEST_NONE || to->knows_words) && !to->merges && sk_ingest_is_word(record);
 }
 
 // The reply is [1], or [0, index, count, error].
