@@ -38,10 +38,12 @@ def names_are_reserved(site):
     with program(site) as shop:
         shop.call("SET", "text", "x")
         for key in "alarms", "events", "raw", "skein:boards", SERIES:
-            for words in [("RPUSH", key, "x"), ("SET", key, "x"), ("MSET", "a", 1, key, 2), ("RENAME", "text", key), ("EXPIRE", key, 1),
+            for words in [("RPUSH", key, "x"), ("SET", key, "x"), ("MSET", "a", 1, key, 2), ("RENAME", "text", key),
                           ("COPY", "text", key, "REPLACE"), ("ZUNIONSTORE", key, 1, "none"), ("LOCK", key, 1000),
                           ("RESTORE", key, 0, shop.call("DUMP", "text"), "REPLACE"), ("EVAL", "return redis.call('set', ARGV[1], 1)", 0, key)]:
                 refused(shop, "WRONGTYPE", *words)
+            if key != SERIES:
+                refused(shop, "WRONGTYPE", "EXPIRE", key, 1)
         refused(shop, "WRONGTYPE", "TS.ADD", "alarms", "*", 1)
         site.call(1, "RULE", "DROP", "other")
         expect(shop.call("SET", "events", "x"), "OK")
@@ -87,6 +89,25 @@ def an_administrator_deletes(site):
             shop.call("FLUSHDB")  # which leaves the trash alone
         check("the boards and 1 series" in say(site, "undo"), words)
         is_whole(site)
+
+
+def a_series_expires(site):
+    site.call(1, "TS.ADD", "trial", NOW, 1, "LABELS", "__name__", "trial")
+    with site.client(1, 30) as client:
+        expect(client.pipeline([("EXPIRE", SERIES, 3600), ("PERSIST", SERIES), ("PEXPIRE", "trial", 1), ("EXPIRE", SERIES, 0)]), [1] * 4)
+    wait_for("both are gone", lambda: not site.call(1, "EXISTS", "trial", SERIES))
+    say(site, "undo")
+
+
+def its_own_streams_grow(site):
+    protect(site, "yes", "memory-max", "1mb")
+    site.call(1, "MQTT", "LINK", "more/#", "STREAM", "raw", "MAXLEN", 100)  # it still counts once
+    site.pipeline(1, [("XADD", key, "*", "a", "x" * 10000) for key in ("raw", "alarms")] * 40)
+    expect(promise(site, "programs/default"), [])
+    with program(site) as shop:
+        taken = sum(isinstance(reply, int) for reply in shop.pipeline([("RPUSH", "queue", "x" * 4000)] * 60))
+    check(15 < taken < 35, taken)  # half of what was free
+    site.call(1, "DEL", "raw", "alarms", "queue")
 
 
 def promise(site, name):
@@ -148,8 +169,8 @@ def main():
         site.call(1, "MQTT", "LINK", "raw/#", "STREAM", "raw", "MAXLEN", 100)
         site.call(1, "RULE", "CREATE", "warm", "WHEN", "temperature > -15")
         site.call(1, "RULE", "CREATE", "other", "WHEN", "temperature > 50", "TO", "events")
-        for part in (names_are_reserved, a_program_flushes, django_clears_its_cache, an_administrator_deletes, a_queue_grows, a_cache_evicts,
-                     other_spaces, a_restart):
+        for part in (names_are_reserved, a_program_flushes, django_clears_its_cache, an_administrator_deletes, a_series_expires,
+                     its_own_streams_grow, a_queue_grows, a_cache_evicts, other_spaces, a_restart):
             part(site)
             is_whole(site)
         protect(site, "no")

@@ -1,6 +1,7 @@
 // Deadlines. Clients speak of wall time; the key space keeps times of the space's own clock.
 #include "redis/arguments.h"
 #include "redis/family/generic.h"
+#include "redis/part.h"
 #include "redis/table.h"
 
 static bool parse_conditions(sk_command_call *call, uint32_t *out)
@@ -41,6 +42,7 @@ static void expire(sk_command_call *call, int64_t unit_ms, bool relative)
     sk_value value;
     bool set = sk_keyspace_find(call->keyspace, call->argv[1], &value) &&
                sk_expiry_conditions_hold(conditions, value.meta, deadline);
+    if (set && deadline <= call->keyspace->clock_ms) (void)sk_site_releases(call, call->argv[1], NULL); // as DEL does
     if (set) sk_keyspace_set_deadline(call->keyspace, call->argv[1], deadline);
     sk_reply_integer(&call->reply, set);
 }

@@ -6,6 +6,7 @@
 #include "data/tree_memo.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
+#include "redis/keyspace/hooks.h"
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
@@ -390,7 +391,10 @@ bool sk_keyspace_is_crowded(const sk_keyspace *keyspace, uint64_t more)
     if (!max || !sk_keyspace_is_protected(keyspace) || (!keyspace->is_default && !keyspace->in_series)) return false;
     uint64_t left = sk_minus(max, sk_keyspace_bytes(keyspace) + more);
     uint64_t taken = sk_minus(bytes_of_keys(keyspace), keyspace->in_series) + more;
-    return left < max / 4 && taken > left && taken > max / 16;
+    if (left >= max / 4 || taken <= left) return false;
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_NONE])
+        taken = sk_minus(taken, ((const sk_keyspace_hooks *)part->hooks[SK_PART_NONE])->site_bytes(keyspace));
+    return taken > left && taken > max / 16;
 }
 
 static void check_value(const sk_value *value)

@@ -48,13 +48,39 @@ static bool is_stream_of_rule(const sk_keyspace *keyspace, sk_slice key)
     return is_listed;
 }
 
-static bool is_stream_of_link(const sk_keyspace *keyspace, sk_slice key)
+// It looks at the first `count` links only.
+static bool is_stream_of_link(const sk_keyspace *keyspace, sk_slice key, size_t count)
 {
-    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); count && sk_mqtt_scan_next(&scan); count--) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
         if (link.kind == SK_MQTT_ROUTE_STREAM && sk_slice_equal(sk_link_target(link), key)) return true;
     }
     return false;
+}
+
+static uint64_t bytes_of_stream(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_value value;
+    bool is_stream = sk_tree_get(&keyspace->keys, key, &value) && (value.tag & SK_TYPE_MASK) == SK_TYPE_STREAM;
+    return is_stream ? sk_keyspace_entry_bytes(key, &value) : 0;
+}
+
+uint64_t sk_site_streams_bytes(const sk_keyspace *keyspace)
+{
+    uint64_t bytes = 0;
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, rows_of(keyspace), sk_slice_text("s"));
+    for (sk_slice row; sk_tree_next(&cursor, &row, NULL) && sk_text_take(&row, "s");)
+        bytes += bytes_of_stream(keyspace, row);
+    size_t earlier = 0;
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan); earlier++) {
+        sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
+        if (link.kind != SK_MQTT_ROUTE_STREAM) continue;
+        sk_slice key = sk_link_target(link);
+        if (!is_stream_of_rule(keyspace, key) && !is_stream_of_link(keyspace, key, earlier))
+            bytes += bytes_of_stream(keyspace, key);
+    }
+    return bytes;
 }
 
 static bool has_name(const sk_value *series)
@@ -77,7 +103,7 @@ bool sk_is_site_data(const sk_keyspace *keyspace, sk_slice key, const sk_value *
     *type = is_boards ? SK_TYPE_ZSET : SK_TYPE_STREAM;
     if (value) *type = value->tag & SK_TYPE_MASK;
     if (*type == SK_TYPE_SERIES) return is_site_series(keyspace, value);
-    if (*type == SK_TYPE_STREAM) return is_stream_of_rule(keyspace, key) || is_stream_of_link(keyspace, key);
+    if (*type == SK_TYPE_STREAM) return is_stream_of_rule(keyspace, key) || is_stream_of_link(keyspace, key, SIZE_MAX);
     return *type == SK_TYPE_ZSET && is_boards;
 }
 

@@ -5,7 +5,7 @@
 //
 // Invariants
 //   O1  No eviction removes such a key, and no flush without the option SITE.
-//   O2  No command gives its data another type or a deadline. That holds for its streams and boards before they exist.
+//   O2  No command gives its data another type, or its streams and boards a deadline. That holds for these before they exist.
 //   O3  A series, or the boards, that a command of Redis deletes or replaces goes to the trash.
 //
 // SK_TABLE_PROTECTION has rows exactly while the space is protected. A write must not read every rule, so their streams are
@@ -20,6 +20,7 @@
 // `value` is the key's, or NULL if it has none. One of another type, from before the protection, stays a program's.
 bool sk_is_site_data(const sk_keyspace *keyspace, sk_slice key, const sk_value *value, enum sk_key_type *type);
 bool sk_is_site_note(sk_slice key, enum sk_key_type type);
-void sk_site_streams_refresh(sk_keyspace *keyspace); // before each entry
+void sk_site_streams_refresh(sk_keyspace *keyspace);         // before each entry
+uint64_t sk_site_streams_bytes(const sk_keyspace *keyspace); // it reads all links
 
 #endif

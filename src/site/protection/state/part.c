@@ -3,6 +3,7 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
+#include "redis/keyspace/hooks.h"
 #include "redis/part.h"
 #include "redis/table.h"
 #include "site/protection/state/owned.h"
@@ -32,7 +33,10 @@ static bool keeps_type(const sk_command *command, const sk_key *key, enum sk_key
 {
     // Those of these that store a value ask `releases`.
     if (sk_text_is_among(sk_slice_text(command->name), "del unlink rename renamenx copy restore persist")) return true;
-    if (type == SK_TYPE_SERIES || (key->use & SK_KEY_HOW) == SK_KEY_REPLACE) return false;
+    // A program may mean a key of its own by `alarms`, but not by a series' name.
+    if (type == SK_TYPE_SERIES)
+        return sk_text_is_among(sk_slice_text(command->name), "expire pexpire expireat pexpireat");
+    if ((key->use & SK_KEY_HOW) == SK_KEY_REPLACE) return false;
     return !strcmp(command->family, type == SK_TYPE_STREAM ? "stream" : "sorted-set");
 }
 
@@ -76,7 +80,7 @@ static bool releases(sk_keyspace *keyspace, sk_slice key, const sk_value *next)
     enum sk_key_type type;
     sk_value value;
     if (!names_site_data(keyspace, key, &type)) return true;
-    if (next && ((next->tag & SK_TYPE_MASK) != type || next->meta)) return false;
+    if (next && ((next->tag & SK_TYPE_MASK) != type || (next->meta && type != SK_TYPE_SERIES))) return false;
     if (sk_keyspace_look(keyspace, key, &value)) keep(keyspace, key, &value);
     return true;
 }
@@ -136,5 +140,11 @@ static void advance(sk_keyspace *keyspace, size_t budget)
     sk_site_streams_refresh(keyspace);
 }
 
-const sk_part sk_part_protection = {
-    .advance = advance, .allows = allows, .owns = owns, .releases = releases, .empty = empty, .rations = rations};
+const sk_part sk_part_protection = {.hooks[SK_PART_NONE] =
+                                        &(const sk_keyspace_hooks){.site_bytes = sk_site_streams_bytes},
+                                    .advance = advance,
+                                    .allows = allows,
+                                    .owns = owns,
+                                    .releases = releases,
+                                    .empty = empty,
+                                    .rations = rations};
