@@ -516,8 +516,8 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
     sim_message *message = message_of(mqtt, publish);
     if (!message && publish->payload.size) fail(mqtt, link, NULL, "was never published like that", NULL);
     if (publish->qos) check_window(mqtt, link, message, publish->id);
-    // What is buffered so may follow an UNSUBACK (MQTT 5, section 3.10.4).
-    link->holds |= publish->qos == 2 || (publish->qos && publish->retain && link->stored);
+    link->holds |= publish->qos == 2;
+    link->buffers |= publish->qos && publish->retain && link->stored;
     bool fresh = !link->left && (!publish->qos || take_id(mqtt, link, message, publish));
     if (!message) return;
     if (replaces(message->link, link) && message->link->accepted && !mqtt->merged)
@@ -526,7 +526,7 @@ void sim_mqtt_on_publish(sim_mqtt *mqtt, sim_link *link, const sk_mqtt_publish *
     if (message->expires && !mqtt->merged && message->expired_ms && message->sends == 1 && !publish->dup &&
         !link->holds && sk_broker_now_ms(broker_of(mqtt, link->node)) > message->expired_ms)
         fail(mqtt, link, message, "has expired", NULL);
-    if (publish->retain && !publish->dup && !link->left && !link->holds && link->attachment &&
+    if (publish->retain && !publish->dup && !link->left && !link->holds && !link->buffers && link->attachment &&
         !(mqtt->subscribers[link->device].maybe & BIT(RETAINED)))
         fail(mqtt, link, message, "comes as retained after UNSUBACK", NULL);
     if (publish->retain) check_retained(mqtt, link, message);

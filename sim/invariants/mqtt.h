@@ -71,7 +71,8 @@ typedef struct sim_link {
     bool stored;
     bool left; // its device does not listen any more
     bool clean_disconnect;
-    bool holds; // the node may have held packets back for a commit
+    bool holds;   // the node may have held packets back for a commit
+    bool buffers; // or behind a stored session's retained message, which may then follow an UNSUBACK (MQTT 5, 3.10.4)
     uint64_t bytes_sent, bytes_read;
     uint64_t attachment; // of its node; 0: that was cut off
     uint64_t waited_in;  // the node's history of attachments when it was opened, if that should serve it alone; else 0
