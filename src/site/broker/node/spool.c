@@ -328,10 +328,19 @@ static void log_step(sk_broker *broker, moved *one, move *all)
     all->bytes += bytes->size + (uint64_t)2 * SK_MQTT_ROW_BYTES;
 }
 
+static bool is_at_own(const sk_broker *broker, sk_tree_cursor cursor)
+{
+    sk_slice place;
+    return sk_tree_next(&cursor, &place, NULL) && origin_of(place.data) == broker->env->identity.node;
+}
+
+// Another node's messages are always a backlog. They arrive in pieces and take turns with this node's own, so the end
+// of a move need not be theirs: the pace is remembered for as long as the queues are more than half full.
 static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
 {
     sk_mqtt_spool *spool = &broker->spool;
-    uint64_t room = spool->backlog ? sk_mqtt_pace_room(broker) : MOVED_BYTES_MAX;
+    bool own = is_at_own(broker, *cursor), paced = !own || spool->backlog;
+    uint64_t room = paced ? sk_mqtt_pace_room(broker) : MOVED_BYTES_MAX;
     if (!room) return;
     move all = {0};
     bool ended = false;
@@ -348,10 +357,9 @@ static void begin_move(sk_broker *broker, sk_tree_cursor *cursor)
     }
     spool->moving_attachment = broker->attachment.id;
     spool->moving_batch = broker->log.last;
-    bool foreign = origin_of(((const moved *)(const void *)spool->moving.data)->key) != broker->env->identity.node;
-    spool->backlog = !ended && (spool->backlog || foreign);
-    if (spool->backlog) sk_mqtt_pace_spend(broker, all.bytes);
-    else sk_mqtt_pace_end(broker);
+    if (own && ended) spool->backlog = false;
+    if (paced) sk_mqtt_pace_spend(broker, all.bytes);
+    if (ended && broker->totals.queued_bytes <= sk_mqtt_bytes_max(broker->keyspace) / 2) sk_mqtt_pace_end(broker);
 }
 
 static void end_move(sk_broker *broker)

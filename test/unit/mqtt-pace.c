@@ -1,0 +1,87 @@
+// A node that moves another's spool does so at the pace of the connected subscribers.
+#include "test/support/mqtt_site.h"
+
+enum { READING = 4 * KB, BACKLOG = 2 * QUOTA / READING };
+
+static enum post keep_3_from_the_log(group *g, const letter *l)
+{
+    return l->from == 3 && l->frame.space == SK_SPACE_DEFAULT ? POST_LOSE : POST_DELIVER;
+}
+
+static void hear_in_order(device *self, const sk_mqtt_publish *message)
+{
+    assert_int_equal(message->payload.data[0], self->messages++);
+}
+
+static site *open_with_edge(void)
+{
+    site *s = open_site(8);
+    connection owner = {0};
+    group_connect(&s->g, 1, &owner);
+    assert_string_equal(group_ask(&s->g, 1, &owner, "SPACE CREATE edge PREFIX edge/ PROTOCOL crdt OPTION mqtt yes"),
+                        "+OK\r\n");
+    group_disconnect(&s->g, 1, &owner);
+    for (sk_node_id id = 1; id <= NODES; id++) UNTIL(s, node_of(s, id)->broker.merged.spaces.size);
+    return s;
+}
+
+// Node 3 dies with twice as much in its spool as the queues hold.
+static void leave_backlog(site *s, device *sensor)
+{
+    join(s, sensor, 3, false, 0);
+    s->g.post = keep_3_from_the_log;
+    for (uint32_t i = 0; i < BACKLOG; i++) {
+        uint8_t payload[READING] = {(uint8_t)i};
+        publish(sensor, (sk_mqtt_publish){sk_slice_text("edge/far"), sk_slice_make(payload, READING), .qos = 1});
+        UNTIL(s, sensor->pubacks > i);
+    }
+    UNTIL(s, node_of(s, 1)->broker.spool.messages.count == BACKLOG);
+    drop(s, sensor);
+    sensor->node = 0;
+    group_stop(&s->g, 3);
+}
+
+static void move_backlog(bool among_own)
+{
+    site *s = open_with_edge();
+    device *slow = &s->devices[0], *near = &s->devices[1];
+    const sk_broker *mover = &node_of(s, 1)->broker;
+    join(s, slow, 2, true, 1);
+    subscribe(s, slow, "edge/far", 1, 0);
+    slow->hear = hear_in_order;
+    join(s, near, 1, true, 0);
+    subscribe(s, near, "edge/near", 1, 0);
+    publish_number(near, "edge/near", 0, 1, false);
+    UNTIL(s, !mover->spool.backlog);
+    leave_backlog(s, &s->devices[2]);
+    UNTIL(s, mover->spool.moving.size);
+
+    // The subscriber reads nothing for a while, which is less than the mover's patience.
+    for (uint32_t ms = 0; ms < 600; ms++) {
+        if (among_own && ms % 30 == 0) publish_number(near, "edge/near", ms, 1, false);
+        serve(s, near);
+        group_turn(&s->g);
+    }
+    assert_int_equal(mover->totals.dropped, 0);
+    UNTIL(s, slow->messages == BACKLOG);
+    close_site(s);
+}
+
+static void the_first_round_is_paced(void **state)
+{
+    move_backlog(false);
+}
+
+static void own_messages_do_not_end_the_pace(void **state)
+{
+    move_backlog(true);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_round_is_paced),
+        cmocka_unit_test(own_messages_do_not_end_the_pace),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
