@@ -178,6 +178,36 @@ static void the_timeout_covers_an_election_on_slow_disks(void **state)
     cluster_close(c);
 }
 
+// The leader dies, and the other two need so long for each record.
+static void elect_with_disks(sk_ns election_max, sk_ns one, sk_ns other)
+{
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        cluster *c = cluster_new_idle(3, seed);
+        c->timing.election_min = 200 * SK_MS;
+        c->timing.election_max = election_max;
+        cluster_start_all(c);
+        sk_node_id old = cluster_elect(c), next = 1 + old % 3;
+        cluster_run(c, SK_S);
+        c->nodes[next].disk_latency = one;
+        c->nodes[1 + next % 3].disk_latency = other;
+        cluster_kill(c, old);
+        cluster_run(c, 20 * SK_S);
+        assert_true(cluster_leader(c));
+        cluster_close(c);
+    }
+}
+
+static void votes_may_take_longer_than_the_longest_timeout(void **state)
+{
+    elect_with_disks(400 * SK_MS, 300 * SK_MS, 300 * SK_MS);
+    elect_with_disks(400 * SK_MS, 700 * SK_MS, SK_S);
+}
+
+static void a_quick_candidate_learns_to_wait_for_a_slow_voter(void **state)
+{
+    elect_with_disks(2 * SK_S, SK_MS, 800 * SK_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -188,6 +218,8 @@ int main(void)
         cmocka_unit_test(R31_suspicion_does_not_count_a_stalled_disk),
         cmocka_unit_test(the_timeout_is_learnt_within_its_bounds),
         cmocka_unit_test(the_timeout_covers_an_election_on_slow_disks),
+        cmocka_unit_test(votes_may_take_longer_than_the_longest_timeout),
+        cmocka_unit_test(a_quick_candidate_learns_to_wait_for_a_slow_voter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,8 @@
 #include "protocol/quorum.h"
 #include "protocol/raft/raft.h"
 
-enum { PASSES_MAX = 3 }; // election timeouts that a reluctant node leaves to the others
+enum { PASSES_MAX = 3 };   // election timeouts that a reluctant node leaves to the others
+enum { FAILED_TERMS = 2 }; // without a leader, after which slow disks are a likelier cause than split votes
 
 static void forget_grants(sk_raft_replica *raft)
 {
@@ -308,10 +309,29 @@ void sk_raft_on_timeout_now(sk_raft_replica *raft, const sk_raft_message *messag
     campaign(raft, SK_RAFT_HANDED_OVER);
 }
 
+static bool elections_fail(const sk_raft_replica *raft)
+{
+    return !raft->leader && raft->vote && raft->term > sk_raft_log_last_term(&raft->log) + FAILED_TERMS;
+}
+
+// Two syncs do not fit into the longest timeout. So it starts anew when our vote leaves, after time for the others'
+// disks. That time is bounded, because ours may have stalled only once.
+static void allow_for_slow_disks(sk_raft_replica *raft)
+{
+    sk_ns took = raft->now - raft->disk_since, longest = raft->timing.election_max;
+    if (!elections_fail(raft) || 2 * took <= longest) return;
+    sk_ns wait = sk_raft_earlier(2 * took, 4 * longest) + sk_raft_election_timeout_random(raft);
+    raft->election_at = sk_raft_later(raft->election_at, raft->now + wait);
+}
+
 void sk_raft_election_tick(sk_raft_replica *raft)
 {
     if (raft->now < raft->election_at) return;
     SK_ASSERT(raft->role != SK_RAFT_LEADER);
+    if (elections_fail(raft) && raft->record_durable < raft->state_record) { // nobody has seen our vote yet
+        raft->election_at = raft->now + sk_raft_election_timeout_random(raft);
+        return;
+    }
     if (raft->role == SK_RAFT_PRECANDIDATE && awaits_comparison(raft)) raft->wary_attempts--;
     if (leaves_it_to_others(raft)) {
         sk_raft_become_follower(raft, raft->term, 0);
@@ -334,6 +354,7 @@ void sk_raft_election_tick(sk_raft_replica *raft)
 
 void sk_raft_election_durable(sk_raft_replica *raft)
 {
+    if (raft->record_durable == raft->state_record) allow_for_slow_disks(raft);
     if (raft->role != SK_RAFT_CANDIDATE || raft->record_durable < raft->state_record) return;
     sk_raft_peer *own = &raft->peers[raft->self_slot];
     if (own->granted) return;
@@ -416,6 +437,9 @@ void sk_raft_on_vote_answer(sk_raft_replica *raft, sk_raft_peer *from, const sk_
 {
     SK_ASSERT(message->term == raft->term);
     if (raft->role != SK_RAFT_CANDIDATE) {
+        // We gave up too early, on a disk that is slower than ours. This doubles the timeout, within its bounds.
+        if (elections_fail(raft) && message->flags & SK_RAFT_GRANTED)
+            raft->lateness = sk_raft_later(raft->lateness, sk_raft_election_timeout(raft) / 2);
         sk_raft_ignore(raft, SK_RAFT_IGNORE_wrong_role);
         return;
     }
