@@ -104,12 +104,19 @@ static void deliver(sk_broker *broker, sk_mqtt_peer *peer, uint64_t number, sk_s
     }
 }
 
+// Its origin had not heard of our attachment, so what we are owed of it comes through the log. The batch before it may
+// never come, and it would be delivered behind newer messages.
+static bool is_for_former_attachment(const sk_broker *broker, const held_frame *frame)
+{
+    return frame->sequence < broker->attachment.id;
+}
+
 // False: it must wait.
 static bool take(sk_broker *broker, const held_frame *frame)
 {
     if (!broker->attachment.id || frame->sequence > broker->totals.sequence) return false;
     sk_mqtt_peer *peer = sk_mqtt_peer_find(broker, frame->attachment);
-    if (!peer || peer->node != frame->from) return true;
+    if (!peer || peer->node != frame->from || is_for_former_attachment(broker, frame)) return true;
     if (frame->after > peer->delivered || (peer->blocked && frame->number > peer->delivered)) {
         peer->blocked = true;
         return false;
@@ -171,7 +178,7 @@ void sk_mqtt_peers_on_fallback(sk_broker *broker, uint64_t attachment, uint64_t 
         held_frame *frame = SK_CONTAINER(at, held_frame, link);
         at = at->next;
         if (frame->attachment != attachment || frame->number > number) continue;
-        deliver(broker, peer, frame->number, frame->records);
+        if (!is_for_former_attachment(broker, frame)) deliver(broker, peer, frame->number, frame->records);
         free_frame(broker, frame);
     }
     deliver(broker, peer, number, records);

@@ -1,0 +1,49 @@
+// A node that attaches again must not deliver the batches that were sent to its former attachment.
+#include "test/support/mqtt_site.h"
+
+// Node 2 cannot attach, and misses the batch that the next one has to wait for.
+static enum post hinder_2(group *g, const letter *l)
+{
+    if (l->to == 2 && l->frame.kind == SK_FRAME_MQTT_BATCH && !g->seen[2]++) return POST_LOSE;
+    return l->from == 2 && l->frame.space == SK_SPACE_DEFAULT ? POST_KEEP : POST_DELIVER;
+}
+
+static void hear_ascending(device *self, const sk_mqtt_publish *message)
+{
+    assert_true(number_in(message) > self->heard[0]);
+    self->heard[0] = number_in(message);
+}
+
+static void an_old_batch_does_not_follow_newer_messages(void **state)
+{
+    site *s = open_site(8);
+    device *sensor = &s->devices[0], *reader = &s->devices[1];
+    sk_broker *second = &node_of(s, 2)->broker;
+    join(s, sensor, 1, false, 0);
+    s->g.post = hinder_2;
+    sk_mqtt_detach(second, NULL);
+    publish_number(sensor, "t", 1, 1, false);
+    UNTIL(s, s->g.seen[2]);
+    publish_number(sensor, "t", 2, 1, false);
+    UNTIL(s, sensor->pubacks == 2);
+    assert_false(sk_list_empty(&second->peers.frames));
+
+    s->g.post = NULL;
+    group_release(&s->g);
+    UNTIL(s, sk_mqtt_is_ready(second));
+    join(s, reader, 2, false, 0);
+    subscribe(s, reader, "t", 1, 0);
+    reader->hear = hear_ascending;
+    for (uint32_t number = 3; number <= 4; number++) {
+        join(s, sensor, number == 3 ? 3 : 1, false, 0);
+        publish_number(sensor, "t", number, 1, false);
+        UNTIL(s, reader->heard[0] == number);
+    }
+    close_site(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(an_old_batch_does_not_follow_newer_messages)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
