@@ -24,7 +24,7 @@ def refuses_bad_options(site):
     broker = "import os, socket; s = socket.create_server(('', 8883)); exit(os.system('skein-setup 10.0.0.1') >> 8)"
     check("has port 8883" in site.type(1, f'python3 -c "{broker}"', code=1), "another broker")
     check("no node yet" in site.type(1, "skein-setup --finish", code=1), "--finish")
-    expect(site.type(1, "ls -A /var/lib/skein; ls /etc/skein"), "skein.conf\n")
+    expect(site.type(1, "ls -A /var/lib/skein; ls /etc/skein"), "programs\nskein.conf\n")
 
 
 def join(site, number, *more):
