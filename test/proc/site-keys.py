@@ -1,9 +1,9 @@
 """Programs flush, overwrite, evict and fill a protected space, and the site's readings, alarms and boards stay."""
-import importlib.util
 import json
+import os
 import time
 
-from harness import RespError, check, expect, figure, run, wait_for
+from harness import RespError, check, expect, run, wait_for
 from nodes import Nodes, skein
 
 SERIES, NOW = "temperature{device=freezer}", int(time.time()) * 1000
@@ -68,8 +68,7 @@ def a_program_flushes(site):
 
 
 def django_clears_its_cache(site):
-    if not importlib.util.find_spec("django_redis"):
-        figure("Django", "not installed")
+    if not os.environ.get("SKEIN_ALL"):  # The quick set does not install Django.
         return
     from django.conf import settings
     settings.configure()
