@@ -115,7 +115,8 @@ def main():
         other_troubles(nodes)
         tried |= no_rights(nodes)
     verbs = re.findall(r"^  skein (?!help)([a-z]+) ", skein("help", "--all"), re.M)
-    expect({verb for verb in verbs if "  --addr " in skein("help", verb)} - tried, {"trust"})  # which asks all of its addresses at once
+    # trust asks all of its addresses at once. ca needs TLS, so logins-authority.py tries it.
+    expect({verb for verb in verbs if "  --addr " in skein("help", verb)} - tried, {"trust", "ca"})
 
 
 run(main)

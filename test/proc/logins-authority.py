@@ -6,7 +6,7 @@ import shutil
 import time
 
 import mqtt
-from harness import check, expect, run, wait_for
+from harness import check, expect, free_port, run, wait_for
 from logins import GuardedSite
 
 
@@ -35,9 +35,19 @@ def refuses_what_would_lock_a_node_out(site):
     wait_for("the link", lambda: "down" not in site.skein("member", "list"))
 
 
+def takes_addresses_and_logins_as_other_verbs_do(site):
+    login = "--addr", f"127.0.0.1:{free_port()},127.0.0.1:{site.port(1)}", "--cacert", site.authorities
+    for user, rights, code in ("keeper", "+@all", 0), ("nobody", "-@all", 77), ("lister", "+node|list", 77):
+        site.skein("call", "ACL", "SETUSER", user, "on", "~*", "&*", rights)
+        pair = site.user(user)
+        wait_for("the user", lambda: code or all(site.admits(number, pair) for number in site.numbers))
+        ca(site, "status", *login, "--cert", f"{pair}.crt", "--key", f"{pair}.key", code=code)
+
+
 def main():
     with GuardedSite(3) as site:
         site.found()
+        takes_addresses_and_logins_as_other_verbs_do(site)
         refuses_what_would_lock_a_node_out(site)
         old_authority, old_login = shutil.copy(site.authorities, site.path("old.crt")), site.user("admin")
         logins = {name: (name, json.loads(site.skein("device", "add", name, "--json"))["password"]) for name in ("plain", "plug")}

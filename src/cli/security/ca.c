@@ -262,8 +262,9 @@ static int run_action(sk_server *entry, const sk_arguments *arguments)
     else if (good) print_state(&job, lacking, replaces);
     else if (!entry->code) fprintf(stderr, "skein ca: %s\n", job.problem.text);
     json_decref(lacking);
+    int code = good ? SK_EXIT_OK : job.node.code == SK_EXIT_NO_PERMISSION ? job.node.code : SK_EXIT_FAILED;
     sk_server_deinit(&job.node);
-    return good ? SK_EXIT_OK : SK_EXIT_FAILED;
+    return code;
 }
 
 static int run(const sk_arguments *arguments)
