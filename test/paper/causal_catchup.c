@@ -315,6 +315,36 @@ static void a_great_state_is_loaded(void **state)
     }
 }
 
+// A state of one step never hides the space, whatever the disk does. The next one is asked for when it is on disk.
+static void a_small_state_does_not_wait_for_the_disk(void **state)
+{
+    crdt_cluster c;
+    open_cluster(&c, 2, 12);
+    crdt_heal(&c);
+    merger_of(&c, 0)->limits.window_bytes_max = 1000;
+    crdt_cut(&c, 0, 1, true);
+    fill(&c, 10);
+    crdt_run(&c, SK_S);
+    computer *n = &c.nodes[1];
+    n->disk_behind = true;
+    crdt_cut(&c, 0, 1, false);
+    until_state_is_taken(&c, 1);
+    assert_false(merger_of(&c, 1)->loading);
+    reads_at(&c, 1, "dbsize", ":10\r\n");
+    size_t records = n->records.count;
+    for (int i = 0; i < 100; i++) {
+        submit(&c, 0, "incr n");
+        c.now += 100 * SK_MS;
+        exchange(&c);
+    }
+    assert_int_equal(n->records.count, records);
+    n->disk_behind = false;
+    crdt_heal(&c);
+    agree(&c);
+    reads(&c, "get n", "$3\r\n100\r\n");
+    crdt_close(&c);
+}
+
 // ---- What is not honest ----
 
 static void nonsense_changes_nothing(void **state)
@@ -393,6 +423,7 @@ int main(void)
         cmocka_unit_test(V08_silence_is_not_remembered_for_ever),
         cmocka_unit_test(the_log_is_handed_on),
         cmocka_unit_test(a_great_state_is_loaded),
+        cmocka_unit_test(a_small_state_does_not_wait_for_the_disk),
         cmocka_unit_test(nonsense_changes_nothing),
         cmocka_unit_test(an_idle_space_is_quiet),
         cmocka_unit_test(restarts_do_not_pile_up),

@@ -153,10 +153,8 @@ static bool merge_slice(sk_causal_replica *causal)
     return merge_staged(causal, causal->core.wall_ms, SK_CAUSAL_STEP_BYTES);
 }
 
-void sk_causal_load_tick(sk_causal_replica *causal)
+static void load_step(sk_causal_replica *causal)
 {
-    // A state can be of any size, so proceed at the disk's pace.
-    if (!causal->core.loading || causal->core.disk_behind) return;
     bool good = merge_slice(causal);
     if (good && causal->staged.count) return;
     causal->core.loading = false;
@@ -176,6 +174,13 @@ void sk_causal_load_tick(sk_causal_replica *causal)
         sk_causal_settle(causal);
     }
     ask_again(causal, good);
+}
+
+void sk_causal_load_tick(sk_causal_replica *causal)
+{
+    // A state can be of any size, so proceed at the disk's pace.
+    if (!causal->core.loading || causal->core.disk_behind) return;
+    load_step(causal);
 }
 
 void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk_merger_message *message)
@@ -205,7 +210,8 @@ void sk_causal_on_done(sk_causal_replica *causal, sk_causal_peer *peer, const sk
         causal->core.ask = (sk_merger_ask){0};
         return;
     }
-    sk_causal_load_tick(causal);
+    // Waiting for the disk would hide the space from readers. The backlog stays bounded, since the next ask waits.
+    load_step(causal);
 }
 
 void sk_causal_recover_chunk(sk_causal_replica *causal, uint64_t number, sk_slice bytes)
