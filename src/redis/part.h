@@ -66,6 +66,7 @@ typedef struct sk_part {
     bool (*releases)(sk_keyspace *keyspace, sk_slice key, const sk_value *next);
     void (*empty)(sk_keyspace *keyspace, bool with_site); // in place of sk_keyspace_remove_all
     const char *(*rations)(const sk_keyspace *keyspace, const sk_request *request); // NULL, or why it gets no room
+    uint64_t (*site_bytes)(const sk_keyspace *keyspace); // of keys that are no series, and yet no program's
 
     // ---- In a mergeable space. Those that return false have replied the error ----
     bool (*merge_allows)(sk_command_call *call);

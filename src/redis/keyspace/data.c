@@ -6,7 +6,6 @@
 #include "data/tree_memo.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
-#include "redis/keyspace/hooks.h"
 #include "redis/keyspace/packed.h"
 #include "redis/keyspace/recent.h"
 #include "redis/keyspace/watch.h"
@@ -392,8 +391,7 @@ bool sk_keyspace_is_crowded(const sk_keyspace *keyspace, uint64_t more)
     uint64_t left = sk_minus(max, sk_keyspace_bytes(keyspace) + more);
     uint64_t taken = sk_minus(bytes_of_keys(keyspace), keyspace->in_series) + more;
     if (left >= max / 4 || taken <= left) return false;
-    SK_EACH_PART (part, keyspace, hooks[SK_PART_NONE])
-        taken = sk_minus(taken, ((const sk_keyspace_hooks *)part->hooks[SK_PART_NONE])->site_bytes(keyspace));
+    SK_EACH_PART (part, keyspace, site_bytes) taken = sk_minus(taken, part->site_bytes(keyspace));
     return taken > left && taken > max / 16;
 }
 

@@ -3,7 +3,6 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
-#include "redis/keyspace/hooks.h"
 #include "redis/part.h"
 #include "redis/table.h"
 #include "site/protection/state/owned.h"
@@ -140,8 +139,7 @@ static void advance(sk_keyspace *keyspace, size_t budget)
     sk_site_streams_refresh(keyspace);
 }
 
-const sk_part sk_part_protection = {.hooks[SK_PART_NONE] =
-                                        &(const sk_keyspace_hooks){.site_bytes = sk_site_streams_bytes},
+const sk_part sk_part_protection = {.site_bytes = sk_site_streams_bytes,
                                     .advance = advance,
                                     .allows = allows,
                                     .owns = owns,
