@@ -30,12 +30,24 @@ static sk_slice value_of(const sk_word_list *request, const char *name)
     return sk_slice_text(at ? request->list[at] : "");
 }
 
-bool sk_genesis_is_missing(const sk_word_list *request)
+// Reads a flag of the protocol's row. A login that may not ask gets false, and its request goes out as it was typed.
+static bool protocol_has(sk_server *server, const sk_word_list *request, const char *flag)
 {
-    sk_slice protocol = value_of(request, "protocol"), members = value_of(request, "members");
-    return (sk_slice_equal_nocase(protocol, "pbft") || sk_slice_equal_nocase(protocol, "chain")) &&
-           !strcasecmp(request->list[1], "create") && !value_at(request, "signatures") &&
-           !memchr(members.data, ':', members.size);
+    if (sk_server_ask(server, (const char *const[]){"SPACE", "PROTOCOLS", NULL})) return false;
+    const char *name = request->list[value_at(request, "protocol")];
+    for (size_t i = 0; i < server->reply->count; i++) {
+        const sk_resp_value *row = &server->reply->items[i];
+        if (sk_slice_equal_nocase(sk_resp_field(row, "name")->text, name)) return sk_resp_field(row, flag)->integer;
+    }
+    return false;
+}
+
+bool sk_genesis_is_missing(sk_server *server, const sk_word_list *request)
+{
+    sk_slice members = value_of(request, "members");
+    return value_at(request, "protocol") && !strcasecmp(request->list[1], "create") &&
+           !value_at(request, "signatures") && !memchr(members.data, ':', members.size) &&
+           protocol_has(server, request, "byzantine");
 }
 
 static bool is_listed(sk_slice numbers, int64_t id)
@@ -75,6 +87,7 @@ static void add_member(sk_server *server, const sk_resp_value *node, sk_arena *a
 
 static void choose_members(sk_server *server, const sk_word_list *request, genesis_members *out)
 {
+    bool mines = protocol_has(server, request, "mining");
     if (sk_server_ask(server, (const char *const[]){"NODE", "LIST", NULL})) return;
     sk_slice wanted = value_of(request, "members");
     sk_resp_value nodes = sk_resp_copy(request->arena, server->reply);
@@ -86,7 +99,6 @@ static void choose_members(sk_server *server, const sk_word_list *request, genes
     }
     size_t named = 0;
     for (sk_slice one; wanted.size && sk_text_next(&wanted, ',', &one);) named++;
-    bool mines = sk_slice_equal_nocase(value_of(request, "protocol"), "chain");
     size_t least = mines ? MINERS_MIN : SK_TRUST_MEMBERS_MIN,
            most = mines ? SK_GENESIS_MEMBERS_MAX : SK_TRUST_MEMBERS_MAX;
     char why[SK_SERVER_PROBLEM_MAX] = "";

@@ -5,7 +5,7 @@
 #include "kit/request.h"
 
 // Whether this is a SPACE CREATE of such a space that brings neither keys nor signatures.
-bool sk_genesis_is_missing(const sk_word_list *request);
+bool sk_genesis_is_missing(sk_server *server, const sk_word_list *request);
 // Adds both to it. The members are the nodes that its option `members` lists by number, or else all voters. Returns
 // server->code.
 int sk_genesis_gather(sk_server *server, sk_word_list *request);

@@ -155,7 +155,7 @@ static int run(const sk_arguments *arguments)
     sk_server_init_cluster(&server, arguments, CALL_TIMEOUT_S * SK_S);
     int code = SK_EXIT_OK;
     if (!alters || sk_consent_to_bounds(&server, arguments, &code)) {
-        bool gathers = sk_genesis_is_missing(&request);
+        bool gathers = sk_genesis_is_missing(&server, &request);
         code = gathers ? sk_genesis_gather(&server, &request) : 0;
         if (!code) code = sk_words_call(&server, &request);
         if (!code && gathers)

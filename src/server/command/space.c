@@ -739,7 +739,7 @@ void sk_node_run_space_protocols(sk_node_call *call)
     sk_reply_array(reply, sk_protocol_count());
     for (size_t i = 0; i < sk_protocol_count(); i++) {
         const sk_protocol *protocol = sk_protocol_at(i);
-        sk_reply_map(reply, 6);
+        sk_reply_map(reply, 7);
         sk_pair_text(reply, "name", protocol->name);
         sk_pair_text(reply, "promise", protocol->promise);
         sk_pair_integer(reply, "causal_order", protocol->causal_order);
@@ -755,6 +755,7 @@ void sk_node_run_space_protocols(sk_node_call *call)
             sk_pair_text(reply, "words", variant.words);
             sk_pair_integer(reply, "nodes", variant.nodes);
         }
+        sk_pair_integer(reply, "mining", protocol->mining != NULL);
     }
 }
 

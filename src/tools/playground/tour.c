@@ -112,7 +112,8 @@ static void create_space(tour *self, size_t index)
         sk_arena arena = {0};
         sk_word_list request = {.arena = &arena};
         sk_words_add_each(&request, line);
-        if ((sk_genesis_is_missing(&request) && sk_genesis_gather(server, &request)) || sk_words_call(server, &request))
+        if ((sk_genesis_is_missing(server, &request) && sk_genesis_gather(server, &request)) ||
+            sk_words_call(server, &request))
             rest(self, &self->spaces[index], 1);
         sk_arena_deinit(&arena);
     }
