@@ -238,7 +238,7 @@ def run_all(runner, tests, to_build, clusters_max):
 
     Simulations come last. They need neither disk nor clock, so they go on during the tests that run alone, which mostly wait.
     """
-    can_idle = subprocess.run(["env", *IDLE, "true"], capture_output=True).returncode == 0
+    can_idle = any(test.alone for test in tests) and subprocess.run(["env", *IDLE, "true"], capture_output=True).returncode == 0
     seconds = test_times.remembered()
     shared = sorted((test for test in tests if not test.alone), key=lambda test: (test.name != BARE, -seconds.get(test.name, 0)))
     clusters = [test for test in shared if test.name.startswith(("proc/", BARE)) and all(kind == "release" for kind, _ in test.needs)]
