@@ -8,6 +8,7 @@
 #include "kit/action.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/labels.h"
+#include "site/series/format/selector.h"
 
 static bool begins_with_one_of(sk_slice text, const char *bytes)
 {
@@ -38,41 +39,6 @@ static sk_slice take_string(sk_slice *text)
     take_until(text, quote, *quote != '`');
     sk_text_take(text, quote);
     return sk_slice_make(start, (size_t)(text->data - start));
-}
-
-// ---- From a key to a selector ----
-
-// A key escapes its special bytes with a backslash. In a pattern, the backslash is the pattern's own.
-static void append_quoted_value(sk_buffer *out, sk_slice value, bool is_pattern)
-{
-    sk_buffer_append_byte(out, '"');
-    for (size_t i = 0; i < value.size; i++) {
-        if (!is_pattern && value.data[i] == '\\' && i + 1 < value.size) i++;
-        if (value.data[i] == '"' || value.data[i] == '\\') sk_buffer_append_byte(out, '\\');
-        sk_buffer_append_byte(out, value.data[i]);
-    }
-    sk_buffer_append_byte(out, '"');
-}
-
-// `text` follows the operator of a label matcher.
-static void quote_value(sk_buffer *out, sk_slice *text, bool is_pattern)
-{
-    sk_slice value = sk_text_trim(*text);
-    if (!value.size || begins_with_one_of(value, "\"'`#,}")) return;
-    append_quoted_value(out, sk_text_trim(take_until(text, ",}", true)), is_pattern);
-}
-
-void sk_spelling_quote(sk_buffer *out, sk_slice promql)
-{
-    for (bool in_braces = false; promql.size;) {
-        uint8_t byte = *promql.data;
-        bool is_pattern = sk_text_begins(promql, sk_slice_text("=~")) || sk_text_begins(promql, sk_slice_text("!~"));
-        if (begins_with_one_of(promql, "\"'`")) sk_buffer_append_slice(out, take_string(&promql));
-        else if (byte == '#') sk_buffer_append_slice(out, take_until(&promql, "\n", false));
-        else sk_buffer_append_slice(out, take_bytes(&promql, is_pattern ? 2 : 1));
-        if (byte == '{' || byte == '}') in_braces = byte == '{';
-        if (in_braces && (byte == '=' || is_pattern)) quote_value(out, &promql, is_pattern);
-    }
 }
 
 // ---- From a selector to a key ----
@@ -230,7 +196,7 @@ static char *key_for(const sk_arguments *arguments, char *word, enum word_kind k
 static char *promql_for(const char *word, sk_arena *arena)
 {
     sk_buffer text = {0};
-    sk_spelling_quote(&text, sk_slice_text(word));
+    sk_selector_quote(&text, sk_slice_text(word));
     return keep(arena, &text);
 }
 

@@ -6,8 +6,6 @@
 #include "base/arena.h"
 #include "kit/cli.h"
 
-// Appends the PromQL with quotes around each label value that has none. Valid PromQL is not changed.
-void sk_spelling_quote(sk_buffer *out, sk_slice promql);
 // Appends the key that a selector spells, with its labels in the given order or sorted by name. What follows the braces,
 // such as @avg:1h, stays. False, with nothing appended: the text is no name with NAME="VALUE" pairs in braces.
 bool sk_spelling_key(sk_buffer *out, sk_slice selector, bool sorts);

@@ -12,7 +12,7 @@
 #include "promql/uneven.h"
 #include "promql/walk.h"
 
-enum { STEP_WORK = 3, MATCHER_WORK = 4, QUANTILE_WORK = 3 };
+enum { STEP_WORK = 3, QUANTILE_WORK = 3 };
 // A list reads no samples, and so does not know a series' pace.
 static const int64_t listed_ms = 24 * 60 * 60 * 1000;
 
@@ -100,15 +100,14 @@ bool sk_select_walks_subquery(const sk_evaluation *evaluation, enum sk_function_
 
 static bool has_labels(sk_evaluation *evaluation, const sk_expr *selector, sk_slice labels)
 {
-    for (size_t i = 0; i < selector->matcher_count; i++) {
-        const sk_label_matcher *matcher = &selector->matchers[i];
-        sk_slice value = sk_label_set_get(labels, matcher->name);
-        bool equal = matcher->regex ? sk_evaluation_matches(evaluation, matcher->regex, value)
-                                    : sk_slice_equal(value, matcher->value);
-        evaluation->work += MATCHER_WORK + labels.size / 64;
-        if (equal == matcher->negated) return false;
-    }
-    return true;
+    if (evaluation->failure.size) return false;
+    sk_matching matching = {.memory = &evaluation->matcher, .stops_if_costly = true};
+    bool has = sk_label_matchers_accept(selector->matchers, selector->matcher_count, labels, &matching);
+    evaluation->work += matching.work;
+    if (matching.was_too_costly)
+        sk_evaluation_fail(evaluation, "a regular expression is too costly for a label of %zu bytes",
+                           matching.costly_size);
+    return has;
 }
 
 bool sk_select_lists(sk_evaluation *evaluation, const sk_expr *selector, const sk_promql_found *found, int64_t from)

@@ -2,8 +2,7 @@
 #ifndef SK_PROMQL_SYNTAX_H
 #define SK_PROMQL_SYNTAX_H
 
-#include "promql/labels.h"
-#include "promql/regex.h"
+#include "promql/matcher.h"
 #include "promql/request.h"
 
 // In groups that plan.c tells apart by their order.
@@ -105,12 +104,6 @@ static inline bool sk_binary_compares(enum sk_binary binary)
 {
     return binary >= SK_BINARY_EQUAL && binary <= SK_BINARY_AT_LEAST;
 }
-
-typedef struct sk_label_matcher {
-    sk_slice name, value;
-    bool negated;
-    const sk_regex *regex; // NULL: the value itself
-} sk_label_matcher;
 
 typedef struct sk_expr sk_expr;
 struct sk_expr {

@@ -4,14 +4,15 @@
 #include "base/text.h"
 #include "kit/shell_lines.h"
 #include "kit/spelling.h"
+#include "site/series/format/selector.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void respell(sk_slice text)
 {
     sk_buffer once = {0}, twice = {0}, key = {0};
-    sk_spelling_quote(&once, text);
-    sk_spelling_quote(&twice, sk_buffer_slice(&once));
+    sk_selector_quote(&once, text);
+    sk_selector_quote(&twice, sk_buffer_slice(&once));
     SK_ASSERT(sk_slice_equal(sk_buffer_slice(&once), sk_buffer_slice(&twice)));
     bool is_selector = sk_spelling_key(&key, sk_buffer_slice(&once), text.size % 2);
     SK_ASSERT(is_selector == (key.size > 0));

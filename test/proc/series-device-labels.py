@@ -52,6 +52,9 @@ def queries(site):
                          ('temp{device="f1"}', {"__name__=temp,device=f1": -19}),
                          ('temp{kind=~"fridge|oven"}', {"__name__=temp,device=f2,kind=fridge": 5}),
                          ('count({kind="freezer"})', {"": 3}),
+                         ('count({kind=~"fridge|contact"})', {"": 2}),
+                         ('count({__name__=~"temp|door", place="cellar"})', {"": 1}),
+                         ('count({name="Old chest"})', {"": 3}),
                          ('sum by (n) (label_join(power, "n", "/", "place", "name"))', {"n=kitchen/Old chest": 90}),
                          ("sum by (place) (power) / on (place) count by (place) (temp)", {"place=kitchen": 45})):
         expect(query(site.call(1, "TS.QUERY", text)), wanted)

@@ -9,6 +9,7 @@
 #include "kit/spelling.h"
 #include "resp/error_codes.h"
 #include "site/series/format/batcher.h"
+#include "site/series/format/selector.h"
 #include "site/series/format/text.h"
 #include "site/series/state/options.h"
 
@@ -37,12 +38,12 @@ static void bare_values_get_quotes(void **state)
                                             ""};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         sk_buffer out = {0};
-        sk_spelling_quote(&out, sk_slice_text(cases[i][0]));
+        sk_selector_quote(&out, sk_slice_text(cases[i][0]));
         expect(&out, cases[i][1]);
     }
     for (size_t i = 0; i < sizeof unchanged / sizeof *unchanged; i++) {
         sk_buffer out = {0};
-        sk_spelling_quote(&out, sk_slice_text(unchanged[i]));
+        sk_selector_quote(&out, sk_slice_text(unchanged[i]));
         expect(&out, unchanged[i]);
     }
 }
@@ -75,7 +76,7 @@ static void keys_come_back(void **state)
         sk_buffer_append_text(&key, "t{a=");
         sk_key_append_word(&key, sk_slice_text(value));
         sk_buffer_append_text(&key, ",b=c}");
-        sk_spelling_quote(&selector, sk_buffer_slice(&key));
+        sk_selector_quote(&selector, sk_buffer_slice(&key));
         assert_true(sk_spelling_key(&again, sk_buffer_slice(&selector), true));
         assert_true(sk_slice_equal(sk_buffer_slice(&again), sk_buffer_slice(&key)));
         sk_buffer_deinit(&key);

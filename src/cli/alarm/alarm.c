@@ -10,6 +10,7 @@
 #include "kit/errors.h"
 #include "kit/output.h"
 #include "kit/spelling.h"
+#include "site/series/format/selector.h"
 
 enum { NAME_SIZE = 512 };
 
@@ -125,7 +126,7 @@ static int ask_shelve(sk_server *server, const sk_arguments *arguments, const ch
     sk_buffer name = {0};
     for (int spelling = AS_TYPED; spelling <= (is_query ? AS_TYPED : BY_LABELS); spelling++) {
         sk_buffer_clear(&name);
-        if (is_query) sk_spelling_quote(&name, typed);
+        if (is_query) sk_selector_quote(&name, typed);
         else if (spelling == AS_TYPED) sk_buffer_append_slice(&name, typed);
         else if (spelling == BY_LABELS ? !sk_spelling_find(&name, arguments, typed)
                                        : !sk_spelling_key(&name, typed, spelling == SORTED))

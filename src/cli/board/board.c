@@ -9,6 +9,7 @@
 #include "kit/action.h"
 #include "kit/output.h"
 #include "kit/spelling.h"
+#include "site/series/format/selector.h"
 
 static bool is_kind(sk_slice word)
 {
@@ -109,7 +110,7 @@ static void add_pin(sk_word_list *request, const sk_arguments *arguments, int at
     sk_slice text = sk_slice_text(arguments->list[at + 1]);
     sk_buffer pin = {0};
     sk_buffer_printf(&pin, "%s\t%s\t", arguments->list[1], arguments->list[at]);
-    if (!strcmp(arguments->list[at], "query")) sk_spelling_quote(&pin, text);
+    if (!strcmp(arguments->list[at], "query")) sk_selector_quote(&pin, text);
     else if (!sk_spelling_find(&pin, arguments, text)) sk_buffer_append_slice(&pin, text);
     sk_words_add_number(request, at / 2);
     sk_words_add_slice(request, sk_buffer_slice(&pin));

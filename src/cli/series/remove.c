@@ -10,6 +10,7 @@
 #include "kit/series_removal.h"
 #include "kit/spelling.h"
 #include "kit/terminal.h"
+#include "site/series/format/selector.h"
 
 // ---- Selectors ----
 
@@ -46,7 +47,7 @@ static bool take_condition(sk_slice *text, sk_word_list *conditions)
 static bool read_selector(const char *selector, sk_word_list *conditions)
 {
     sk_buffer quoted = {0};
-    sk_spelling_quote(&quoted, sk_slice_text(selector));
+    sk_selector_quote(&quoted, sk_slice_text(selector));
     sk_slice text = sk_buffer_slice(&quoted), name = sk_text_trim(take_before(&text, "{"));
     if (name.size) sk_words_add_joined(conditions, "__name__=", name);
     bool is_valid = true;

@@ -190,6 +190,19 @@ static bool find_device(const sk_tree *table, sk_slice id, sk_slice out[SK_DEVIC
     return true;
 }
 
+// Names have no index, so any device may have one.
+static bool list_devices(const sk_tree *table, enum sk_device_label label, sk_slice value, sk_slice *id,
+                         uint64_t *count)
+{
+    if (label == SK_DEVICE_LABEL_NAME) return sk_device_row_after_in(table, SK_DEVICE_KEY(RECORD, *id), id, count);
+    sk_buffer term = {0};
+    sk_buffer_append_byte(&term, label == SK_DEVICE_LABEL_KIND ? SK_TERM_KIND : SK_TERM_PLACE);
+    sk_buffer_append_slice(&term, value);
+    bool found = sk_device_row_after_in(table, SK_DEVICE_IN(INDEX, sk_buffer_slice(&term), *id), id, count);
+    sk_buffer_deinit(&term);
+    return found;
+}
+
 static bool keeps_device(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_device device;
@@ -197,7 +210,8 @@ static bool keeps_device(const sk_keyspace *keyspace, sk_slice id)
            (device.fields[SK_DEVICE_KEPT].size || !device.fields[SK_DEVICE_ADOPTED].size);
 }
 
-static const sk_series_hooks series_hooks = {.find_device = find_device, .keeps_device = keeps_device};
+static const sk_series_hooks series_hooks = {
+    .find_device = find_device, .list_devices = list_devices, .keeps_device = keeps_device};
 
 static const sk_mqtt_extension extension = {is_reserved,
                                             sk_devices_want,

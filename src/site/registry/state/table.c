@@ -53,13 +53,13 @@ bool sk_device_get_in(const sk_tree *table, sk_slice id, sk_device *out)
     return found;
 }
 
-static bool seek(const sk_keyspace *keyspace, const sk_device_key *key, bool after, sk_slice *name, sk_value *value)
+static bool seek(const sk_tree *table, const sk_device_key *key, bool after, sk_slice *name, sk_value *value)
 {
     key_bytes text;
     sk_tree_cursor cursor;
     sk_slice found, from = spell(&text, key);
     from.size += after;
-    sk_tree_seek(&cursor, sk_device_table(keyspace), from);
+    sk_tree_seek(&cursor, table, from);
     if (!sk_tree_next(&cursor, &found, value) || !sk_text_begins(found, sk_slice_make(text.bytes, text.group_end)))
         return false;
     *name = sk_text_after(found, text.group_end);
@@ -68,12 +68,12 @@ static bool seek(const sk_keyspace *keyspace, const sk_device_key *key, bool aft
 
 bool sk_device_row_from(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value)
 {
-    return seek(keyspace, key, false, name, value);
+    return seek(sk_device_table(keyspace), key, false, name, value);
 }
 
 bool sk_device_row_after(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value)
 {
-    return seek(keyspace, key, true, name, value);
+    return seek(sk_device_table(keyspace), key, true, name, value);
 }
 
 uint64_t sk_device_row_rank(const sk_keyspace *keyspace, const sk_device_key *key)
@@ -82,14 +82,25 @@ uint64_t sk_device_row_rank(const sk_keyspace *keyspace, const sk_device_key *ke
     return sk_tree_rank(sk_device_table(keyspace), spell(&text, key));
 }
 
-uint64_t sk_device_row_count(const sk_keyspace *keyspace, const sk_device_key *key)
+static uint64_t count_group(const sk_tree *table, const sk_device_key *key)
 {
     key_bytes text;
     sk_slice group = spell(&text, key);
     group.size = text.group_end;
-    uint64_t before = sk_tree_rank(sk_device_table(keyspace), group);
+    uint64_t before = sk_tree_rank(table, group);
     text.bytes[group.size - 1] = 1;
-    return sk_tree_rank(sk_device_table(keyspace), group) - before;
+    return sk_tree_rank(table, group) - before;
+}
+
+uint64_t sk_device_row_count(const sk_keyspace *keyspace, const sk_device_key *key)
+{
+    return count_group(sk_device_table(keyspace), key);
+}
+
+bool sk_device_row_after_in(const sk_tree *table, const sk_device_key *key, sk_slice *name, uint64_t *count)
+{
+    if (count) *count = count_group(table, key);
+    return seek(table, key, true, name, NULL);
 }
 
 void sk_device_row_put(sk_keyspace *keyspace, const sk_device_key *key, sk_slice bytes, uint64_t number)

@@ -98,6 +98,8 @@ bool sk_device_row_from(const sk_keyspace *keyspace, const sk_device_key *key, s
 bool sk_device_row_after(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value);
 uint64_t sk_device_row_rank(const sk_keyspace *keyspace, const sk_device_key *key);  // rows before it
 uint64_t sk_device_row_count(const sk_keyspace *keyspace, const sk_device_key *key); // in its group
+// sk_device_row_after, and sk_device_row_count unless `count` is NULL, in a snapshot of the table.
+bool sk_device_row_after_in(const sk_tree *table, const sk_device_key *key, sk_slice *name, uint64_t *count);
 void sk_device_row_put(sk_keyspace *keyspace, const sk_device_key *key, sk_slice bytes, uint64_t number);
 void sk_device_row_remove(sk_keyspace *keyspace, const sk_device_key *key);
 

@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/when.h"
+#include "site/series/format/selector.h"
 #include "wire/codec.h"
 
 enum { SELECTORS_MAX = 32, SLICE_WORK = 8192, HASH_TEXT_SIZE = 20, RETIRED_LATELY_MS = 60 * 1000 };
@@ -221,8 +222,8 @@ static void judge_query(sk_query_inputs *self, const sk_rule *rule)
 // A copy counts only where its original is not selected too.
 static bool selects(const sk_expr *selector, const sk_promql_found *found)
 {
-    return found->labels.size && sk_when_selector_matches(selector, found->labels) &&
-           !(found->original.size && sk_when_selector_matches(selector, found->original));
+    return found->labels.size && sk_selector_accepts(selector, found->labels) &&
+           !(found->original.size && sk_selector_accepts(selector, found->original));
 }
 
 bool sk_query_inputs_slice(sk_query_inputs *self, const sk_rule *rule)

@@ -3,6 +3,7 @@
 #include <math.h>
 #include "promql/named.h"
 #include "site/series/format/labels.h"
+#include "site/series/format/selector.h"
 #include "site/series/format/shown.h"
 
 // Of one space's newest samples.
@@ -123,21 +124,6 @@ bool sk_when_needs_level_5(sk_slice text)
     return needs;
 }
 
-bool sk_when_selector_matches(const sk_expr *selector, sk_slice set)
-{
-    sk_regex_matcher memory = {0};
-    bool matches = true;
-    for (size_t i = 0; matches && i < selector->matcher_count; i++) {
-        const sk_label_matcher *matcher = &selector->matchers[i];
-        sk_slice value = sk_label_set_get(set, matcher->name);
-        bool fits = matcher->regex ? sk_regex_match(matcher->regex, value, &memory, &(uint64_t){0}) == SK_REGEX_MATCHES
-                                   : sk_slice_equal(matcher->value, value);
-        matches = fits != matcher->negated;
-    }
-    sk_regex_matcher_deinit(&memory);
-    return matches;
-}
-
 sk_slice sk_when_word(sk_slice text)
 {
     sk_syntax syntax = {0};
@@ -167,7 +153,7 @@ bool sk_when_selects(sk_slice text, sk_slice word, sk_slice key, sk_slice labels
     sk_series_show(&set, (sk_slice){0}, (sk_slice){0}, key, labels);
     if (word.size && !sk_labels_get(labels, SK_STATE_LABEL, &(sk_slice){0}))
         sk_label_set_put(&set, SK_STATE_LABEL, word);
-    bool selects = selector && sk_when_selector_matches(selector, sk_buffer_slice(&set));
+    bool selects = selector && sk_selector_accepts(selector, sk_buffer_slice(&set));
     sk_buffer_deinit(&set);
     sk_buffer_deinit(&why);
     sk_arena_deinit(&syntax.arena);

@@ -22,6 +22,5 @@ void sk_when_visit_labels(sk_slice text, void (*visit)(void *context, sk_slice n
 sk_slice sk_when_word(sk_slice text);
 // Of a plain text, and that word or none. `labels` are as stored. This decides outcomes.
 bool sk_when_selects(sk_slice text, sk_slice word, sk_slice key, sk_slice labels);
-bool sk_when_selector_matches(const sk_expr *selector, sk_slice set); // a label set of promql/labels.h
 
 #endif

@@ -19,7 +19,7 @@ enum { INSTRUCTIONS_MAX = 2 * SK_REMOTE_READ_REQUEST_MAX, SIZE_DIGITS = 4 };
 static const char *add_matcher(sk_remote_query *query, sk_slice bytes, size_t *instructions_left)
 {
     if (query->matcher_count == SK_MATCHERS_MAX) return "a query has at most 64 matchers";
-    sk_remote_matcher *matcher = &query->matchers[query->matcher_count++];
+    sk_label_matcher *matcher = &query->matchers[query->matcher_count++];
     uint64_t type = MATCH_EQUAL;
     sk_reader in = sk_reader_make(bytes);
     for (sk_proto_field field; sk_proto_next(&in, &field);) {
@@ -92,7 +92,7 @@ static void show(sk_remote_query *query, sk_remote_series series)
 
 // ---- Selecting ----
 
-static bool requires_value(const sk_remote_matcher *matcher)
+static bool requires_value(const sk_label_matcher *matcher)
 {
     return !matcher->negated && !matcher->regex && matcher->value.size;
 }
@@ -101,7 +101,7 @@ static bool requires_value(const sk_remote_matcher *matcher)
 void sk_remote_query_filter(const sk_remote_query *query, sk_filter *out)
 {
     out->count = 0;
-    for (const sk_remote_matcher *one = query->matchers; one < query->matchers + query->matcher_count; one++) {
+    for (const sk_label_matcher *one = query->matchers; one < query->matchers + query->matcher_count; one++) {
         if (requires_value(one) && !memchr(one->name.data, '_', one->name.size) && sk_shown_is_verbatim(one->name) &&
             sk_shown_is_verbatim(one->value))
             out->matchers[out->count++] = (sk_matcher){.name = one->name, .values = one->value};
@@ -121,15 +121,14 @@ static bool has_other_name(sk_remote_series series, sk_slice wanted)
     return name.size != wanted.size;
 }
 
-static bool matches(sk_remote_query *query, const sk_remote_matcher *matcher, sk_slice value, uint64_t *work)
+static bool matches(sk_remote_query *query, const sk_label_matcher *matcher, sk_slice value, uint64_t *work)
 {
-    if (!matcher->regex) return sk_slice_equal(matcher->value, value);
-    enum sk_regex_result result = sk_regex_match(matcher->regex, value, &query->matching, work);
+    enum sk_regex_result result = sk_label_matcher_compare(matcher, value, &query->matching, work);
     if (result == SK_REGEX_TOO_COSTLY) query->error = "a pattern takes too long to match";
     return result == SK_REGEX_MATCHES;
 }
 
-static bool holds(sk_remote_query *query, const sk_remote_matcher *matcher, uint64_t *work)
+static bool holds(sk_remote_query *query, const sk_label_matcher *matcher, uint64_t *work)
 {
     sk_slice shown = sk_label_set_get(sk_buffer_slice(&query->shown), matcher->name);
     sk_slice legacy = sk_label_set_get(sk_buffer_slice(&query->legacy), matcher->name);
@@ -142,14 +141,14 @@ static bool holds(sk_remote_query *query, const sk_remote_matcher *matcher, uint
 
 bool sk_remote_query_selects(sk_remote_query *query, sk_remote_series series, uint64_t *work)
 {
-    const sk_remote_matcher *end = query->matchers + query->matcher_count;
-    for (const sk_remote_matcher *one = query->matchers; one < end; one++) {
+    const sk_label_matcher *end = query->matchers + query->matcher_count;
+    for (const sk_label_matcher *one = query->matchers; one < end; one++) {
         if (requires_value(one) && sk_slice_equal(one->name, SK_METRIC_NAME) && has_other_name(series, one->value))
             return false;
     }
     show(query, series);
     *work += query->shown.size;
-    for (const sk_remote_matcher *one = query->matchers; one < end; one++) {
+    for (const sk_label_matcher *one = query->matchers; one < end; one++) {
         if (sk_slice_equal(one->name, RESOLUTION_LABEL)) continue;
         if (!holds(query, one, work) || query->error) return false;
     }
@@ -165,7 +164,7 @@ static sk_slice spell_resolution(sk_remote_query *query, uint64_t bucket_ms)
 
 bool sk_remote_query_selects_resolution(sk_remote_query *query, uint64_t bucket_ms)
 {
-    for (const sk_remote_matcher *one = query->matchers; one < query->matchers + query->matcher_count; one++) {
+    for (const sk_label_matcher *one = query->matchers; one < query->matchers + query->matcher_count; one++) {
         if (sk_slice_equal(one->name, RESOLUTION_LABEL) &&
             matches(query, one, spell_resolution(query, bucket_ms), &(uint64_t){0}) == one->negated)
             return false;

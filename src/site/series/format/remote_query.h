@@ -11,7 +11,7 @@
 #ifndef SK_SITE_SERIES_FORMAT_REMOTE_QUERY_H
 #define SK_SITE_SERIES_FORMAT_REMOTE_QUERY_H
 
-#include "promql/regex.h"
+#include "promql/matcher.h"
 #include "site/series/format/labels.h"
 #include "site/series/format/samples.h"
 
@@ -20,17 +20,11 @@ enum { SK_REMOTE_READ_REQUEST_MAX = 16 * 1024, SK_REMOTE_READ_RESPONSE_MAX = 16 
 #define SK_REMOTE_READ_MALFORMED "the body is no ReadRequest"
 #define SK_REMOTE_READ_TOO_LARGE "the answer would exceed 16 MiB: ask for less time or fewer series"
 
-typedef struct sk_remote_matcher {
-    sk_slice name, value;
-    bool negated;
-    const sk_regex *regex; // NULL: the value is a literal
-} sk_remote_matcher;
-
 typedef struct sk_remote_query {
     const char *error; // static. Once it is set, the query is of no more use
     int64_t from, to;
     size_t matcher_count;
-    sk_remote_matcher matchers[SK_MATCHERS_MAX];
+    sk_label_matcher matchers[SK_MATCHERS_MAX];
     sk_arena arena;
     sk_regex_matcher matching;
     sk_buffer shown, legacy; // the labels of the series at hand, with their own names and with legacy names

@@ -16,7 +16,7 @@ static bool fail(sk_remote_read *read, const char *error)
 // ---- Commands ----
 
 // False: a filter cannot say it.
-static bool spell_condition(sk_remote_query *query, const sk_remote_matcher *matcher, sk_buffer *out)
+static bool spell_condition(sk_remote_query *query, const sk_label_matcher *matcher, sk_buffer *out)
 {
     const sk_slice *values = &matcher->value, name = matcher->name;
     const sk_regex *list = matcher->regex ? sk_regex_of_literals(&query->arena, matcher->value) : NULL;
@@ -42,7 +42,7 @@ static size_t spell_filter(sk_remote_query *query, sk_reply *words)
     bool selects = false;
     sk_reply_text(words, "WITHLABELS");
     sk_reply_text(words, "FILTER");
-    for (const sk_remote_matcher *one = query->matchers; one < query->matchers + query->matcher_count; one++) {
+    for (const sk_label_matcher *one = query->matchers; one < query->matchers + query->matcher_count; one++) {
         if (!spell_condition(query, one, &text)) continue;
         sk_reply_bulk(words, sk_buffer_slice(&text));
         selects |= !one->negated;

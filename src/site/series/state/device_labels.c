@@ -35,8 +35,9 @@ sk_device_labels sk_device_labels_of(const sk_keyspace *keyspace)
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
         if (hooks->find_device)
-            devices =
-                (sk_device_labels){.table = keyspace->metadata.tables[SK_TABLE_DEVICES], .find = hooks->find_device};
+            devices = (sk_device_labels){.table = keyspace->metadata.tables[SK_TABLE_DEVICES],
+                                         .find = hooks->find_device,
+                                         .list = hooks->list_devices};
     }
     return devices;
 }

@@ -20,6 +20,7 @@ typedef struct sk_device_labels sk_device_labels;
 struct sk_device_labels {
     sk_tree table;
     sk_device_labels_finder *find;
+    sk_device_lister *list;
     bool (*may_know)(const void *owner, sk_slice id); // NULL: all devices
     const void *owner;
 };

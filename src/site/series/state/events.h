@@ -42,11 +42,16 @@ void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);
 // What the registry's table says of a device (device_labels.h). False: it has no such device.
 enum sk_device_label { SK_DEVICE_LABEL_KIND, SK_DEVICE_LABEL_NAME, SK_DEVICE_LABEL_PLACE, SK_DEVICE_LABEL_COUNT };
 typedef bool sk_device_labels_finder(const sk_tree *table, sk_slice id, sk_slice out[SK_DEVICE_LABEL_COUNT]);
+// Moves `id`, which begins empty, to the next device that may have this value. False: there is none. `count`, unless it is
+// NULL, gets the number of all such devices.
+typedef bool sk_device_lister(const sk_tree *table, enum sk_device_label label, sk_slice value, sk_slice *id,
+                              uint64_t *count);
 
 // Any may be NULL.
 typedef struct sk_series_hooks {
     void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
     sk_device_labels_finder *find_device;
+    sk_device_lister *list_devices;
     // True: the series must not end yet (ending.h).
     bool (*needs)(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     bool (*keeps_device)(const sk_keyspace *keyspace, sk_slice id); // it is registered, and not merely announced

@@ -37,9 +37,9 @@ void sk_promql_labels_search(sk_promql_labels *self, const sk_promql_guide *guid
     }
 }
 
-bool sk_promql_labels_adds(const sk_promql_labels *self, sk_slice name)
+bool sk_promql_label_is_described(sk_slice name)
 {
-    return (self->devices.find && sk_device_label_bit(name)) || field_bit(name) || sk_slice_equal(name, SK_STATE_LABEL);
+    return field_bit(name) || sk_slice_equal(name, SK_STATE_LABEL);
 }
 
 sk_slice sk_promql_labels_of(sk_promql_labels *self, const sk_series *series)

@@ -23,7 +23,7 @@ typedef struct sk_promql_labels {
 
 void sk_promql_labels_name(sk_promql_labels *self, sk_slice name);
 void sk_promql_labels_search(sk_promql_labels *self, const sk_promql_guide *guides, size_t count);
-bool sk_promql_labels_adds(const sk_promql_labels *self, sk_slice name); // so the index cannot answer for it
+bool sk_promql_label_is_described(sk_slice name); // it comes from a description, so no index can answer for it
 
 // The series' labels (labels.h) with those that are named. Valid until the next call.
 sk_slice sk_promql_labels_of(sk_promql_labels *self, const sk_series *series);

@@ -7,7 +7,7 @@
 #include "promql/promql.h"
 #include "site/series/format/description.h"
 #include "site/series/format/shown.h"
-#include "site/series/state/index.h"
+#include "site/series/state/candidates.h"
 #include "site/series/state/presence.h"
 #include "site/series/state/promql_labels.h"
 #include "site/series/state/timeline.h"
@@ -21,19 +21,16 @@ typedef struct held_space {
     bool for_sensors;
 } held_space;
 
-// A search goes through the spaces. In each it follows the index once for each value of `varying`, and then looks up
-// the values of `names` as keys, since the index does not know the names of series that have no __name__.
 struct sk_series_source {
     sk_promql_source base; // first
     const sk_series_answer_rights *rights;
     held_space **spaces;
     size_t space_count;
 
-    const sk_promql_guide *varying, *names; // each may be NULL
-    size_t space, turn;
+    const sk_promql_guide *guides; // of the search, which goes through the spaces
+    size_t guide_count, space;
     bool searching;
-    sk_filter filter; // the last condition is that of `varying`
-    sk_series_search search;
+    sk_candidates candidates;
     sk_buffer labels, original;
     sk_promql_labels named;
 
@@ -45,14 +42,6 @@ struct sk_series_source {
 
 // ---- Searching ----
 
-static bool can_guide(const sk_promql_guide *guide)
-{
-    for (size_t i = 0; i < guide->count; i++) {
-        if (!sk_shown_is_verbatim(guide->values[i])) return false;
-    }
-    return sk_shown_is_verbatim(guide->name) && !sk_slice_equal(guide->name, SK_SPACE_LABEL);
-}
-
 static void name_label(sk_promql_source *base, sk_slice label)
 {
     sk_promql_labels_name(&((sk_series_source *)base)->named, label);
@@ -61,21 +50,11 @@ static void name_label(sk_promql_source *base, sk_slice label)
 static void search(sk_promql_source *base, const sk_promql_guide *guides, size_t count)
 {
     sk_series_source *self = (sk_series_source *)base;
-    self->varying = self->names = NULL;
-    self->filter.count = self->space = self->turn = 0;
+    self->guides = guides;
+    self->guide_count = count;
+    self->space = 0;
     self->searching = false;
     sk_promql_labels_search(&self->named, guides, count);
-    for (size_t i = 0; i < count && self->filter.count + 1 < SK_MATCHERS_MAX; i++) {
-        const sk_promql_guide *guide = &guides[i];
-        if (!can_guide(guide) || sk_promql_labels_adds(&self->named, guide->name) ||
-            (guide->count > 1 && self->varying))
-            continue;
-        if (sk_slice_equal(guide->name, SK_METRIC_NAME)) self->names = guide;
-        if (guide->count > 1) self->varying = guide;
-        else
-            self->filter.matchers[self->filter.count++] = (sk_matcher){.name = guide->name, .values = guide->values[0]};
-    }
-    if (self->varying) self->filter.matchers[self->filter.count++] = (sk_matcher){.name = self->varying->name};
 }
 
 static int64_t hold_of(const sk_series *series)
@@ -125,44 +104,25 @@ static void present(sk_series_source *self, sk_slice key, const sk_series *serie
     sk_promql_labels_expand(&self->named, series, out);
 }
 
-static void look_up(sk_series_source *self, sk_slice name, sk_promql_found *out)
-{
-    const held_space *space = self->spaces[self->space];
-    sk_series series;
-    if (!sk_text_begins(name, sk_buffer_slice(&space->prefix))) return;
-    sk_slice key = sk_text_after(name, space->prefix.size); // borrowed from the query
-    if (sk_series_get(&space->store, key, &series) && !sk_series_is_hidden(&series) &&
-        !sk_labels_get(series.labels, SK_METRIC_NAME, &name))
-        present(self, key, &series, out);
-}
-
-static void follow_index(sk_series_source *self, sk_promql_found *out, uint64_t *work)
-{
-    if (!self->searching) {
-        if (self->varying) self->filter.matchers[self->filter.count - 1].values = self->varying->values[self->turn];
-        sk_series_search_begin(&self->search, &self->spaces[self->space]->store, &self->filter, NULL);
-    }
-    self->searching = sk_series_search_next(&self->search);
-    if (!self->searching) self->turn++;
-    else if (self->search.matches) present(self, self->search.key, &self->search.series, out);
-    *work += self->search.work * SK_SERIES_WORK_SAMPLES;
-    self->search.work = 0;
-}
-
 static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
 {
     sk_series_source *self = (sk_series_source *)base;
-    size_t searches = self->varying ? self->varying->count : 1, lookups = self->names ? self->names->count : 0;
     if (sk_promql_labels_next_word(&self->named, out)) {
         *work += CANDIDATE_WORK;
         return true;
     }
-    if (self->turn == searches + lookups) self->space++, self->turn = 0;
     if (self->space >= self->space_count) return false;
+    const held_space *space = self->spaces[self->space];
+    sk_candidates *found = &self->candidates;
     *out = (sk_promql_found){0};
-    if (self->turn < searches) follow_index(self, out, work);
-    else if (self->names) look_up(self, self->names->values[self->turn++ - searches], out);
-    *work += CANDIDATE_WORK + out->labels.size / 4;
+    if (!self->searching)
+        sk_candidates_begin(found, &space->store, sk_buffer_slice(&space->prefix), &self->named.devices, self->guides,
+                            self->guide_count);
+    self->searching = sk_candidates_step(found);
+    if (found->is_found) present(self, found->key, &found->series, out);
+    if (!self->searching) self->space++;
+    *work += CANDIDATE_WORK + found->work * SK_SERIES_WORK_SAMPLES + out->labels.size / 4;
+    found->work = 0;
     return true;
 }
 
