@@ -17,6 +17,8 @@ enum sk_part_id {
     SK_PART_COUNT
 };
 
+struct sk_outage;
+
 typedef struct sk_part {
     const sk_collection_type *type;   // of the keys that it brings
     const void *hooks[SK_PART_COUNT]; // for each lower part that it extends, the table which that one defines
@@ -54,6 +56,8 @@ typedef struct sk_part {
     void (*flush)(sk_keyspace *keyspace);                                  // before all keys go
     uint32_t (*weigh_due)(const sk_keyspace *keyspace, uint64_t clock_ms); // what `advance` adds to a reading then
     void (*gap)(sk_keyspace *keyspace); // readings may be lost: the numbers that they used must not come again
+    // The site is back from an outage, or has learnt its length (keyspace/site_time.h). It comes before `advance`.
+    void (*outage)(sk_keyspace *keyspace, const struct sk_outage *outage);
     // `gone`, unless NULL, is about to leave the key. `stays`: a new or changed stream is there afterwards.
     void (*stream_changes)(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays);
     void (*entries_leave)(sk_keyspace *keyspace, sk_slice key, const sk_branch *stream, sk_stream_span span);

@@ -1,0 +1,169 @@
+// The rows, in SK_TABLE_COUNTERS:
+//
+//     "outage"                                            -> the latest, as sk_outage_write makes it; its kind
+//     "time", a period's kind, its end in 8 sorting bytes -> nothing; its beginning
+#include "redis/keyspace/site_time.h"
+
+#include <string.h>
+#include "base/numbers.h"
+#include "redis/part.h"
+#include "wire/codec.h"
+
+static const char latest_row[] = "outage";
+
+enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
+
+bool sk_site_time_is_sure(const sk_keyspace *keyspace)
+{
+    return sk_metadata_counter(&keyspace->metadata, latest_row).meta != SK_OUTAGE_GUESSED;
+}
+
+sk_site_time sk_site_time_of(const sk_keyspace *keyspace, const sk_command_context *context)
+{
+    int64_t now_ms = (int64_t)context->clock_ms + context->wall_offset_ms;
+    return (sk_site_time){now_ms > 0 ? (uint64_t)now_ms : 0, sk_site_time_is_sure(keyspace)};
+}
+
+// ---- The record ----
+
+static sk_slice name_of(uint8_t room[NAME_SIZE], enum sk_time_period_kind kind, uint64_t to_ms)
+{
+    const uint8_t prefix[PREFIX_SIZE] = {'t', 'i', 'm', 'e', (uint8_t)kind};
+    memcpy(room, prefix, PREFIX_SIZE);
+    for (size_t i = NAME_SIZE; i-- > PREFIX_SIZE; to_ms >>= 8) room[i] = (uint8_t)to_ms;
+    return sk_slice_make(room, NAME_SIZE);
+}
+
+bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out)
+{
+    uint8_t room[NAME_SIZE];
+    sk_slice name;
+    sk_value row;
+    if (!record->count || time_ms == UINT64_MAX) return false;
+    if (!sk_tree_at(record, sk_tree_rank(record, name_of(room, kind, time_ms + 1)), &name, &row)) return false;
+    if (name.size != NAME_SIZE || memcmp(name.data, room, PREFIX_SIZE) != 0) return false;
+    *out = (sk_time_period){.from_ms = row.meta};
+    for (size_t i = PREFIX_SIZE; i < NAME_SIZE; i++) out->to_ms = out->to_ms << 8 | name.data[i];
+    return true;
+}
+
+static void remove_period(sk_keyspace *keyspace, enum sk_time_period_kind kind, sk_time_period period)
+{
+    uint8_t room[NAME_SIZE];
+    sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, name_of(room, kind, period.to_ms));
+}
+
+static void make_room(sk_keyspace *keyspace, enum sk_time_period_kind kind)
+{
+    if (sk_time_record(keyspace)->count < SK_TIME_PERIODS_MAX) return;
+    sk_time_period shortest = {0, UINT64_MAX};
+    size_t count = 0;
+    for (sk_time_period one = {0}; sk_time_period_after(sk_time_record(keyspace), kind, one.to_ms, &one); count++) {
+        if (one.to_ms - one.from_ms < shortest.to_ms - shortest.from_ms) shortest = one;
+    }
+    if (count >= SK_TIME_PERIODS_MAX) remove_period(keyspace, kind, shortest);
+}
+
+// It becomes one with those that it overlaps.
+static void add_period(sk_keyspace *keyspace, enum sk_time_period_kind kind, sk_time_period period)
+{
+    uint8_t room[NAME_SIZE];
+    sk_time_period old;
+    if (period.from_ms >= period.to_ms) return;
+    while (sk_time_period_after(sk_time_record(keyspace), kind, period.from_ms, &old) && old.from_ms < period.to_ms) {
+        period.from_ms = sk_min(period.from_ms, old.from_ms);
+        if (old.to_ms > period.to_ms) period.to_ms = old.to_ms;
+        remove_period(keyspace, kind, old);
+    }
+    make_room(keyspace, kind);
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, name_of(room, kind, period.to_ms), (sk_slice){0},
+                    period.from_ms);
+}
+
+static void end_periods_at(sk_keyspace *keyspace, enum sk_time_period_kind kind, uint64_t end_ms)
+{
+    for (sk_time_period one; sk_time_period_after(sk_time_record(keyspace), kind, end_ms, &one);) {
+        remove_period(keyspace, kind, one);
+        add_period(keyspace, kind, (sk_time_period){one.from_ms, end_ms});
+    }
+}
+
+// ---- Outages ----
+
+void sk_outage_write(sk_buffer *out, const sk_outage *outage)
+{
+    sk_write_u8(out, (uint8_t)outage->kind);
+    sk_write_u8(out, outage->moves_readings);
+    sk_write_varint(out, outage->dark.from_ms);
+    sk_write_varint(out, outage->dark.to_ms);
+    sk_write_varint(out, outage->back_clock_ms);
+    sk_write_varint(out, outage->lost_ms);
+    sk_write_varint(out, outage->now_ms);
+    sk_write_varint(out, outage->now_ms - (uint64_t)outage->step_ms);
+}
+
+static uint64_t read_time(sk_reader *reader)
+{
+    uint64_t ms = sk_read_varint(reader);
+    reader->bad |= ms >= (uint64_t)1 << 52;
+    return reader->bad ? 0 : ms;
+}
+
+bool sk_outage_read(sk_slice bytes, sk_outage *out)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    uint8_t kind = sk_read_u8(&reader);
+    if (kind == SK_OUTAGE_NONE || kind > SK_OUTAGE_CONFIRMED) return false;
+    *out = (sk_outage){.kind = (enum sk_outage_kind)kind, .moves_readings = sk_read_u8(&reader)};
+    out->dark.from_ms = read_time(&reader);
+    out->dark.to_ms = read_time(&reader);
+    out->back_clock_ms = read_time(&reader);
+    out->lost_ms = read_time(&reader);
+    out->now_ms = read_time(&reader);
+    out->step_ms = (int64_t)out->now_ms - (int64_t)read_time(&reader);
+    return sk_reader_done(&reader);
+}
+
+sk_outage sk_outage_latest(const sk_keyspace *keyspace)
+{
+    sk_outage outage;
+    return sk_outage_read(sk_metadata_counter(&keyspace->metadata, latest_row).bytes, &outage) ? outage
+                                                                                               : (sk_outage){0};
+}
+
+static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
+{
+    sk_time_period guess = {outage->dark.to_ms, outage->now_ms - (uint64_t)outage->step_ms};
+    uint64_t back_ms = sk_minus(outage->now_ms, sk_minus(guess.to_ms, guess.from_ms));
+    bool was_right = outage->step_ms < SK_STEP_MIN_MS && outage->step_ms > -SK_STEP_MIN_MS;
+    bool is_early = !sk_site_time_is_sure(keyspace) && keyspace->clock_ms < outage->back_clock_ms + SK_GUESS_WAIT_MS;
+    // Readings never move among those from before the outage.
+    outage->moves_readings = !was_right && is_early && back_ms > outage->dark.from_ms;
+    end_periods_at(keyspace, SK_PERIOD_GUESSED, guess.from_ms);
+    if (was_right) return;
+    end_periods_at(keyspace, SK_PERIOD_DARK, back_ms);
+    if (outage->moves_readings) {
+        add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){outage->dark.from_ms, back_ms});
+    } else {
+        add_period(keyspace, SK_PERIOD_GUESSED, guess);
+        add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){guess.to_ms, outage->now_ms});
+    }
+}
+
+void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)
+{
+    outage.moves_readings = false;
+    if (outage.kind == SK_OUTAGE_CONFIRMED) record_confirmation(keyspace, &outage);
+    else add_period(keyspace, SK_PERIOD_DARK, outage.dark);
+    if (outage.kind == SK_OUTAGE_GUESSED)
+        add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){outage.dark.to_ms, UINT64_MAX});
+    // A majority that is lost for a while ends no guess.
+    if (outage.kind != SK_OUTAGE_MEASURED || sk_site_time_is_sure(keyspace)) {
+        sk_buffer bytes = {0};
+        sk_outage_write(&bytes, &outage);
+        sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(latest_row), sk_buffer_slice(&bytes),
+                        outage.kind);
+        sk_buffer_deinit(&bytes);
+    }
+    SK_EACH_PART (part, keyspace, outage) part->outage(keyspace, &outage);
+}
