@@ -6,6 +6,7 @@
 #include "base/cause.h"
 #include "data/mergeable.h"
 #include "redis/keyspace/data.h"
+#include "redis/keyspace/outage.h"
 #include "redis/keyspace/stream.h"
 #include "redis/request.h"
 #include "redis/transaction.h"
@@ -16,8 +17,6 @@ enum sk_part_id {
 #include "redis/parts.def"
     SK_PART_COUNT
 };
-
-struct sk_outage;
 
 typedef struct sk_part {
     const sk_collection_type *type;   // of the keys that it brings
@@ -57,7 +56,7 @@ typedef struct sk_part {
     uint32_t (*weigh_due)(const sk_keyspace *keyspace, uint64_t clock_ms); // what `advance` adds to a reading then
     void (*gap)(sk_keyspace *keyspace); // readings may be lost: the numbers that they used must not come again
     // The site is back from an outage, or has learnt its length (keyspace/site_time.h). It comes before `advance`.
-    void (*outage)(sk_keyspace *keyspace, const struct sk_outage *outage);
+    void (*outage)(sk_keyspace *keyspace, const sk_outage *outage);
     // `gone`, unless NULL, is about to leave the key. `stays`: a new or changed stream is there afterwards.
     void (*stream_changes)(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays);
     void (*entries_leave)(sk_keyspace *keyspace, sk_slice key, const sk_branch *stream, sk_stream_span span);

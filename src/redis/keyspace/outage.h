@@ -1,0 +1,39 @@
+// What the parts of the site are told of an outage (site_time.h).
+#ifndef SK_REDIS_KEYSPACE_OUTAGE_H
+#define SK_REDIS_KEYSPACE_OUTAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+// Since 1970, without `to_ms`. Periods of one kind neither overlap nor are empty. A guess that lasts ends at UINT64_MAX.
+typedef struct sk_time_period {
+    uint64_t from_ms, to_ms;
+} sk_time_period;
+
+// The numbers are stored.
+enum sk_outage_kind {
+    SK_OUTAGE_NONE,
+    SK_OUTAGE_MEASURED,  // the site is back, and knows the time
+    SK_OUTAGE_GUESSED,   // the site is back, and any deadline from before may have passed
+    SK_OUTAGE_CONFIRMED, // the guess is over
+};
+
+typedef struct sk_outage {
+    enum sk_outage_kind kind;
+    sk_time_period dark;    // as the site believed at its return; the true end is `step_ms` later
+    uint64_t back_clock_ms; // the space's clock at the return: what was set earlier is from before the outage
+    uint64_t lost_ms;       // the part of the outage that the space's clock has not counted; 0 while it is GUESSED
+    uint64_t now_ms;        // the time of this entry, after the step
+    int64_t step_ms;        // of CONFIRMED: the true time minus the guess
+    bool moves_readings;    // of CONFIRMED: it came early
+} sk_outage;
+
+// What becomes of a deadline that was set at `set_clock_ms`. Both are by the space's clock. It may then be overdue.
+static inline uint64_t sk_outage_deadline(const sk_outage *outage, uint64_t set_clock_ms, uint64_t deadline_ms)
+{
+    if (set_clock_ms >= outage->back_clock_ms || deadline_ms <= set_clock_ms || deadline_ms == UINT64_MAX)
+        return deadline_ms;
+    return deadline_ms - set_clock_ms > outage->lost_ms ? deadline_ms - outage->lost_ms : set_clock_ms + 1;
+}
+
+#endif
