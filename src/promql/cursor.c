@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-enum { TAKEN_MAX = 1024, NEAR = 4 };
+enum { TAKEN_MAX = 1024, NEAR = 4, POINTS_OF_BUCKET = 3 };
 
 static void forget(sk_sample_cursor *cursor)
 {
@@ -34,11 +34,11 @@ static sk_points points_of_buckets(sk_sample_cursor *cursor, const sk_promql_blo
     if (block->count > cursor->room_count) {
         sk_evaluation_give(cursor->evaluation, cursor->room);
         cursor->room_count = block->count;
-        cursor->room =
-            sk_evaluation_take(cursor->evaluation, 2 * block->count * (sizeof(sk_promql_sample) + sizeof(sk_rollup *)));
+        cursor->room = sk_evaluation_take(cursor->evaluation, POINTS_OF_BUCKET * block->count *
+                                                                  (sizeof(sk_promql_sample) + sizeof(sk_rollup *)));
     }
     sk_promql_sample *samples = cursor->room;
-    const sk_rollup **closes = (const sk_rollup **)(void *)(samples + 2 * cursor->room_count);
+    const sk_rollup **closes = (const sk_rollup **)(void *)(samples + POINTS_OF_BUCKET * cursor->room_count);
     size_t count = 0;
     for (const sk_rollup *bucket = block->buckets; bucket < block->buckets + block->count; bucket++) {
         if (sk_bucket_opens(bucket)) {
@@ -47,7 +47,10 @@ static sk_points points_of_buckets(sk_sample_cursor *cursor, const sk_promql_blo
         }
         samples[count] = bucket->last;
         if (bucket->missing && !sk_rollup_has(bucket, SK_ROLLUP_LAST)) samples[count].value = NAN;
-        closes[count++] = bucket->count > 2 || bucket->nans || bucket->missing ? bucket : NULL;
+        closes[count++] = bucket->count > 2 || bucket->nans || bucket->missing || bucket->unknown_ms ? bucket : NULL;
+        if (!bucket->ends_ms || !cursor->shows_ends) continue;
+        samples[count] = (sk_promql_sample){bucket->last.time + bucket->ends_ms, NAN};
+        closes[count++] = NULL;
     }
     cursor->evaluation->work += block->count / 2;
     return (sk_points){samples, count, closes, block->bucket_ms};

@@ -30,6 +30,7 @@ typedef struct sk_sample_cursor {
     sk_evaluation *evaluation;
     enum sk_promql_track track;
     bool is_optional; // while this is set, what cannot be read is taken to be absent
+    bool shows_ends;  // a value that ended within its bucket is followed by a NaN at that time
     sk_points block;
     int64_t from, to; // the block has all points between these times
     size_t at;

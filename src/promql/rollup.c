@@ -81,7 +81,10 @@ static void merge_numbers(sk_rollup *rollup, const sk_rollup *later)
     rollup->sum += later->sum;
     if (later->min < rollup->min) rollup->min = later->min;
     if (later->max > rollup->max) rollup->max = later->max;
-    rollup->area += rollup->last.value * (double)between_ms;
+    int64_t held_ms = rollup->ends_ms && rollup->ends_ms < between_ms ? rollup->ends_ms : between_ms;
+    rollup->unknown_ms += between_ms - held_ms + later->unknown_ms;
+    rollup->ends_ms = later->ends_ms;
+    rollup->area += rollup->last.value * (double)held_ms;
     rollup->area += later->area;
     if (between_ms > rollup->pause_ms) rollup->pause_ms = between_ms;
     if (later->pause_ms > rollup->pause_ms) rollup->pause_ms = later->pause_ms;
@@ -109,11 +112,17 @@ void sk_rollup_merge(sk_rollup *rollup, const sk_rollup *later)
     rollup->estimated = (uint16_t)(missing & ~unknown);
 }
 
+void sk_rollup_end_value(sk_rollup *rollup, int64_t time)
+{
+    int64_t held_ms = time - rollup->last.time;
+    if (rollup->count && held_ms > 0 && (!rollup->ends_ms || held_ms < rollup->ends_ms)) rollup->ends_ms = held_ms;
+}
+
 void sk_rollup_add(sk_rollup *rollup, const sk_promql_sample *samples, size_t count)
 {
     for (const sk_promql_sample *sample = samples; sample < samples + count; sample++) {
         double value = sample->value;
-        if (!rollup->count || value != value || rollup->head.value == 0) {
+        if (!rollup->count || value != value || rollup->head.value == 0 || rollup->ends_ms) {
             sk_rollup one = sk_rollup_of(*sample);
             sk_rollup_merge(rollup, &one);
             continue;

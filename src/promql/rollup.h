@@ -42,6 +42,9 @@ typedef struct sk_rollup {
     int64_t pause_ms;             // the longest time between two of its samples
     sk_promql_sample head, tail;  // the first and the last sample that is not zero; with the value 0 if there is none
     double rise;                  // of a counter, from head to tail
+    // Both are 0 in buckets of level 5: only sk_rollup_end_value begins a time without a value.
+    int64_t unknown_ms; // between first and last, in which no value held. The area leaves it out
+    int64_t ends_ms;    // for how long the last value held, if that ended within the bucket; else 0
     // Buckets that release 0.4.0 made kept only some aggregates. These are the fields that were not kept, and those
     // among them that hold an estimate. Who uses an estimate adds a note; the other missing fields mean nothing.
     uint16_t missing, estimated;
@@ -97,6 +100,8 @@ sk_rollup sk_rollup_of(sk_promql_sample sample);
 void sk_rollup_merge(sk_rollup *rollup, const sk_rollup *later);
 // As merging the rollup of each sample in turn, but faster.
 void sk_rollup_add(sk_rollup *rollup, const sk_promql_sample *samples, size_t count);
+// The last value holds only until this time of its bucket. An earlier end stays.
+void sk_rollup_end_value(sk_rollup *rollup, int64_t time);
 
 static inline bool sk_rollup_is_valid(const sk_rollup *rollup)
 {

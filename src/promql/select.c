@@ -239,6 +239,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     opened.unused = fields_unused_by(self->function);
     self->has_presence = evaluation->source->open(evaluation->source, &opened);
     sk_sample_cursor_open(&self->cursor, evaluation, SK_TRACK_VALUES);
+    self->cursor.shows_ends = self->holds && self->base.expr->range_ms;
     self->seeks_gaps = is_for_sensors(evaluation, series) &&
                        (self->function == SK_FN_SUM_OVER_TIME || self->function == SK_FN_COUNT_OVER_TIME);
     if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function))

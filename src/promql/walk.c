@@ -323,7 +323,7 @@ static inline __attribute__((always_inline)) run_result run_over(const sk_sample
          time = next->time, value = next++->value) {
         const sk_rollup *bucket = of_buckets ? closes[next - first] : NULL;
         int64_t ms = next->time - time;
-        if (bucket ? bucket->missing || bucket->nans || bucket->pause_ms > walk->usual_ms_max
+        if (bucket ? bucket->missing || bucket->nans || bucket->unknown_ms || bucket->pause_ms > walk->usual_ms_max
                    : (uint64_t)ms - usual_ms > leeway_ms)
             break;
         if (function == SK_FN_INCREASE) {
@@ -476,8 +476,16 @@ static double level_of(const sk_sample_walk *walk, const sk_rollup *bucket)
         return sk_evaluation_uses(evaluation, bucket, SK_ROLLUP_MAX) ? bucket->max : NAN;
     if (walk->setup.is_strict && !(bucket->missing & SK_ROLLUP_MEAN)) return bucket->sum / (double)bucket->count;
     if (!sk_evaluation_uses(evaluation, bucket, SK_ROLLUP_AREA)) return NAN;
-    int64_t length = bucket->last.time - bucket->first.time;
-    return !length || (!bucket->missing && is_level(bucket)) ? bucket->last.value : bucket->area / (double)length;
+    int64_t length = bucket->last.time - bucket->first.time - bucket->unknown_ms;
+    return !length || (!bucket->missing && !bucket->unknown_ms && is_level(bucket)) ? bucket->last.value
+                                                                                    : bucket->area / (double)length;
+}
+
+// A bucket does not know where its unknown time lies, so that is spread evenly.
+static int64_t known_ms_until(const sk_rollup *bucket, int64_t time)
+{
+    int64_t ms = time - bucket->first.time, length = bucket->last.time - bucket->first.time;
+    return bucket->unknown_ms ? ms - (int64_t)((double)ms / (double)length * (double)bucket->unknown_ms) : ms;
 }
 
 // Up to `end`, of the bucket that the walk is in. False: there is a task.
@@ -490,7 +498,8 @@ static bool pass_bucket(sk_sample_walk *walk, const sk_rollup *bucket, int64_t e
     // A rate counts from the last zero before a meter's very first reading, whose time a bucket does not keep.
     bool lacks_start = walk->setup.function == SK_FN_RATE && walk->counter.reading == 0 && bucket->head.time > first;
     bool is_cut = walk->reached > first || end < last || lacks_start;
-    if (is_lost || bucket->nans || held.held_ms < bucket->pause_ms) note(walk, SK_NOTE_GAP, first, last + 1);
+    if (is_lost || bucket->nans || bucket->unknown_ms || held.held_ms < bucket->pause_ms)
+        note(walk, SK_NOTE_GAP, first, last + 1);
     else if (held.sure_ms < bucket->pause_ms) note(walk, SK_NOTE_GUESS, first, last + 1);
     if (is_cut) note(walk, SK_NOTE_COARSE, first, last + 1);
     if (sk_sample_walk_is_needed(walk->setup.function, bucket)) walk->bucket_end = last;
@@ -502,7 +511,9 @@ static bool pass_bucket(sk_sample_walk *walk, const sk_rollup *bucket, int64_t e
     walk->rest = level;
     if (isnan(level)) return true;
     if (sk_sample_walk_is_for_meters(walk->setup.function)) read_meter(walk, bucket, end, pane);
-    else add_level(walk, pane, level, end - later_of(walk->reached, first));
+    else
+        add_level(walk, pane, level,
+                  known_ms_until(bucket, end) - known_ms_until(bucket, later_of(walk->reached, first)));
     return true;
 }
 

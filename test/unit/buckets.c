@@ -487,6 +487,7 @@ static void pages_are_lossless_and_checked(void **state)
                                    ? odd[sk_prng_below(&prng, 7)]
                                    : (double)sk_prng_between(&prng, round % 4 >= 2, 999) / 10;
                 sk_rollup_add(bucket, &(sk_promql_sample){time, value}, 1);
+                if (round % 5 == 0 && time + 9 < from + 1000 && value > 80) sk_rollup_end_value(bucket, time + 9);
             }
             bucket->sum = sk_settled(bucket->sum), bucket->area = sk_settled(bucket->area),
             bucket->rise = sk_settled(bucket->rise);

@@ -26,6 +26,8 @@ enum page_column {
     TAIL_TIME,
     RISE,
     RISE_IS_GUESS,
+    UNKNOWN, // this and the next are of level 6
+    END_TIME,
     COLUMNS,
 };
 
@@ -87,7 +89,9 @@ static page_row row_of(const sk_rollup *bucket, int64_t from)
                         [HEAD_TIME] = bucket->head.value != 0 ? (double)(bucket->head.time - from) : 0,
                         [TAIL_TIME] = bucket->tail.value != 0 ? (double)(bucket->tail.time - from) : 0,
                         [RISE] = sk_settled(bucket->rise),
-                        [RISE_IS_GUESS] = bucket->rise_is_guess}};
+                        [RISE_IS_GUESS] = bucket->rise_is_guess,
+                        [UNKNOWN] = (double)bucket->unknown_ms,
+                        [END_TIME] = bucket->ends_ms ? (double)(bucket->last.time - from + bucket->ends_ms) : 0}};
     int64_t rounding = (int64_t)(sk_bits_of(fields.of[AREA]) - sk_bits_of(sk_settled(suggested_area(fields.of))));
     if (rounding > -ROUNDING_MAX && rounding < ROUNDING_MAX) fields.of[AREA_ROUNDING] = (double)rounding;
     return fields;
@@ -103,6 +107,7 @@ void sk_bucket_page_encode(const sk_rollup *buckets, size_t count, uint64_t buck
         SK_ASSERT(number == (uint64_t)buckets[i].last.time / bucket_ms);
         places[i] = number % SK_PAGE_BUCKETS;
         rows[i] = row_of(&buckets[i], (int64_t)(number * bucket_ms));
+        if (rows[i].of[END_TIME] >= (double)bucket_ms) rows[i].of[END_TIME] = 0; // it outlasts the bucket
     }
     sk_buffer columns = {0};
     uint64_t present = 0;
@@ -346,6 +351,22 @@ static void take_rises(page_decoder *self)
         self->at[one->time]->rise_is_guess = one->value != 0;
 }
 
+static void take_ends(page_decoder *self)
+{
+    take_list(self, UNKNOWN);
+    for (const sk_sample *one = self->list; one < self->list_end; one++) {
+        sk_rollup *bucket = self->at[one->time];
+        bucket->unknown_ms = (int64_t)number_below(self, one->value, span_of(bucket) + 1);
+    }
+    take_list(self, END_TIME);
+    for (const sk_sample *one = self->list; one < self->list_end; one++) {
+        sk_rollup *bucket = self->at[one->time];
+        int64_t end = time_of(self, one);
+        if (end > bucket->last.time) bucket->ends_ms = end - bucket->last.time;
+        else self->is_bad = true;
+    }
+}
+
 static bool take_buckets(page_decoder *self, size_t count, unsigned used)
 {
     self->is_bad = false;
@@ -353,6 +374,7 @@ static bool take_buckets(page_decoder *self, size_t count, unsigned used)
     self->end = self->buckets + (self->is_steady ? 1 : count);
     if (!take_counts_and_times(self)) return false;
     if (self->is_steady) repeat_first_bucket(self);
+    take_ends(self);
     take_readings(self, FIRST, offsetof(sk_rollup, first.value));
     take_readings(self, LAST, offsetof(sk_rollup, last.value));
     if (used & SK_ROLLUP_MIN) take_readings(self, LEAST, offsetof(sk_rollup, min));
