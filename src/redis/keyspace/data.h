@@ -69,6 +69,10 @@ struct sk_keyspace {
     sk_tree_guess guess;    // where in `keys` the collection is that was opened last
     sk_buffer *part_events; // from the part that has `apply` to its share of this node; NULL: nobody listens
     const void *part_local; // and what that share lets its reads see
+    // What has happened to series, for this node's rules (site/rules/state/journal.h). Whoever changes series in a way
+    // that it cannot show turns it off.
+    sk_buffer journal;
+    bool keeps_journal;
     sk_history_sums history;
     sk_flash *flash; // NULL: this node keeps all chunks in memory
     bool is_fork;

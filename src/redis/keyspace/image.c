@@ -679,6 +679,7 @@ int sk_keyspace_restore_finish(sk_machine_restore *restore)
         return SK_ECORRUPT;
     }
     sk_keyspace *keyspace = restore->keyspace;
+    keyspace->keeps_journal = false;
     sk_tree_drop(&keyspace->keys);
     sk_tree_drop(&keyspace->expiries);
     sk_tree_builder_finish(restore->builder, &keyspace->keys);

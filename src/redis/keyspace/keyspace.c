@@ -415,6 +415,7 @@ sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
 void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
 {
     SK_ASSERT(keyspace->garbage == fork->garbage && !keyspace->changing && !fork->changing);
+    keyspace->keeps_journal = false;
     EXCHANGE(keys);
     EXCHANGE(expiries);
     EXCHANGE(field_expiries);
@@ -450,6 +451,7 @@ static void close_keyspace(sk_machine *machine)
     sk_tree_drop(&keyspace->index.due);
     sk_metadata_drop(&keyspace->metadata);
     sk_tree_garbage_deinit(&keyspace->own_garbage);
+    sk_buffer_deinit(&keyspace->journal);
     sk_buffer_deinit(&keyspace->scratch);
     sk_buffer_deinit(&keyspace->name_key);
     sk_buffer_deinit(&keyspace->expiry_key);

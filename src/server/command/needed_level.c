@@ -143,6 +143,8 @@ static bool needs_level_5(const sk_command *row, const sk_request *request)
 
 static bool needs_level_6(const sk_command *row, const sk_request *request)
 {
+    if (!strcmp(row->name, "rule|create"))
+        return sk_rule_needs_level_6(&(sk_request){row, request->argc, request->argv});
     return sk_command_level(row) == SK_LEVEL_6;
 }
 

@@ -199,6 +199,8 @@ static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rul
         return false;
     }
     bool is_reviewed = sk_rule_row_exists(keyspace, SK_RULE_ROW(REVIEW, .id = rule->id));
+    is_reviewed |=
+        sk_rule_keeps_truth(rule, space->env->level) && sk_rule_row_exists(keyspace, SK_RULE_ROW(SCAN, .id = rule->id));
     if (is_reviewed || (is_query && !self->query && !sk_rule_query_can_open(space))) {
         end_turn_until(self, space->env->now + loading_pause);
         return false;
@@ -207,6 +209,8 @@ static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rul
         sk_look_begin(&self->look, space, rule, &turn_of(self, rule->id)->memory, &self->findings);
     if (is_health) sk_findings_end_conditions(&self->findings, keyspace, NULL);
     else if (is_query ? !evaluate(self, space, rule) : !look_at_subjects(self, rule)) return false;
+    if (sk_rule_keeps_truth(rule, space->env->level) && !self->error.size)
+        (void)sk_findings_add(&self->findings, keyspace, &(sk_finding){.holds = true, .kind = SK_FOUND_JUDGED});
     bool tells = sk_findings_write(&self->findings, keyspace, rule->name, sk_buffer_slice(&self->error), argument);
     end_turn(self, rule, space->env->now, tells);
     return tells;

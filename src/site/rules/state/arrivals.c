@@ -2,6 +2,8 @@
 
 #include "base/assert.h"
 #include "base/level.h"
+#include "base/numbers.h"
+#include "site/rules/state/stale.h"
 #include "wire/codec.h"
 
 // All of these decide outcomes.
@@ -228,6 +230,18 @@ static void skip_history(const sk_rule_view *view, const sk_series_event *event)
     if (!waits && event->kind == SK_SERIES_ADDED && next > view->track->next) view->track->next = next;
 }
 
+// `before` is the track as the write has found it.
+static void note_staleness(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before)
+{
+    if (event->to < view->track->seen) return;
+    uint64_t age_ms = event->has_arrival_times ? 0 : sk_minus(view->wall_ms, event->to);
+    view->track->flags &= ~(uint64_t)SK_TRACK_STALE;
+    if (sk_rule_keeps_truth(view->rule, view->level) &&
+        sk_reading_is_stale(age_ms, sk_minus(event->to, before->written),
+                            before->written_at ? view->clock_ms - before->written_at : 0))
+        view->track->flags |= SK_TRACK_STALE;
+}
+
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
@@ -241,7 +255,9 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     }
     uint64_t after = track->seen;
     note_presence(view, event);
+    const sk_rule_track before = *track;
     follow_clock(editor, view, event);
+    note_staleness(view, event, &before);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
     uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;
     sk_rule_count_add(editor, view->rule->name, SK_RULE_INPUTS, taken);

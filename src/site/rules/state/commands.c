@@ -147,7 +147,8 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     static const char *const counts[SK_RULE_COUNTS] = {"inputs", "events", "failed", "late_samples", "lost"};
     const sk_keyspace *keyspace = call->keyspace;
     sk_reply *reply = &call->reply;
-    sk_reply_map(reply, INFO_PAIRS);
+    bool has_extras = call->context->level >= SK_LEVEL_6;
+    sk_reply_map(reply, INFO_PAIRS + (has_extras ? sk_rule_extras_count() : 0));
     reply_text(reply, "name", rule->name);
     reply_text(reply, "state", sk_slice_text(state_of(keyspace, rule)));
     reply_definition(reply, rule);
@@ -164,6 +165,7 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     reply_text(reply, "keys", rule->keys);
     reply_alarm_options(reply, rule);
     reply_level_5(call, rule);
+    if (has_extras) sk_rule_extras_reply(&rule->extras, reply);
 }
 
 void sk_run_rule_info(sk_command_call *call)

@@ -14,7 +14,6 @@
 
 enum { SOURCE_AT = 3, OVERLAP_MAX = 1000, ALARMS_KEPT = 10000, NUMBERS = 12, ALARM_NUMBERS = 7, LEVEL_5_NUMBERS = 5 };
 enum { REMIND_MIN_MS = 1000, SPAN_STEPS = 10, QUERY_EVERY_MS = 10000, QUERY_EVERY_MIN_MS = 100, HEALTH_FOR_MS = 60000 };
-#define DURATION_MAX ((uint64_t)1 << 40)
 
 // ---- Parsing ----
 
@@ -48,7 +47,7 @@ static bool is_option(rule_parser *parser, const char *word, size_t count, const
 static const char *parse_duration(sk_slice text, int64_t least, uint64_t *out)
 {
     int64_t number;
-    if (!sk_number_parse(text, &number) || number < least || (uint64_t)number > DURATION_MAX)
+    if (!sk_number_parse(text, &number) || number < least || (uint64_t)number > SK_RULE_DURATION_MAX)
         return "ERR WINDOW, EVERY, LATE and IDLE are positive numbers of milliseconds, and MAXLEN is a count";
     *out = (uint64_t)number;
     return NULL;
@@ -107,7 +106,7 @@ static const char *parse_severity(sk_rule *rule, sk_slice text)
 
 static const char *parse_time(sk_slice text, uint64_t least, uint64_t *out)
 {
-    if (sk_duration_parse(text, out) && *out >= least && *out <= DURATION_MAX) return NULL;
+    if (sk_duration_parse(text, out) && *out >= least && *out <= SK_RULE_DURATION_MAX) return NULL;
     return "ERR a time is such as 90s or 15m; REMIND is at least 1s, and a query's EVERY 100ms";
 }
 
@@ -173,6 +172,16 @@ static bool parse_alarm_option(rule_parser *parser, const char **error)
     return true;
 }
 
+// False: it is none of options.def.
+static bool parse_extra(rule_parser *parser, const char **error)
+{
+    const sk_request *request = parser->request;
+    size_t taken =
+        sk_rule_extras_parse(&parser->rule->extras, request->argv + parser->at, request->argc - parser->at, error);
+    parser->at += taken;
+    return taken > 0;
+}
+
 static const char *parse_option(rule_parser *parser)
 {
     const char *error;
@@ -184,7 +193,7 @@ static const char *parse_option(rule_parser *parser)
         return NULL;
     }
     if (rule->of_stream) return "ERR a rule on a stream takes CALL function, and nothing else";
-    if (parse_alarm_option(parser, &error)) return error;
+    if (parse_alarm_option(parser, &error) || parse_extra(parser, &error)) return error;
     if (is_option(parser, "change", 1, &value)) return parse_span(parser, *value, false);
     if (is_option(parser, "still", 1, &value)) return parse_span(parser, *value, true);
     if (is_option(parser, "outside", 2, &value)) {
@@ -400,7 +409,7 @@ static const char *parse(sk_rule *rule, const sk_request *create, bool is_query)
     if (!error) error = complete_effects(rule);
     if (error) return error;
     if (!keys_agree(&parser)) return "ERR an argument 'to' must come after the option TO";
-    size_t size = rule->keys.size + rule->say.size + rule->when.size;
+    size_t size = rule->keys.size + rule->say.size + rule->when.size + sk_rule_extras_size(&rule->extras);
     for (size_t i = 0; i < SK_RULE_TEXTS; i++) size += rule->texts[i].size;
     return size > SK_RULE_TEXTS_MAX ? "ERR a rule has at most 4096 bytes" : NULL;
 }
@@ -439,6 +448,17 @@ bool sk_rule_needs_level_5(const sk_request *create)
     return create->argc > SOURCE_AT && !sk_rule_parse(&rule, create) && sk_rule_has_level_5_options(&rule);
 }
 
+bool sk_rule_has_level_6_options(const sk_rule *rule)
+{
+    return sk_rule_extras_size(&rule->extras) > 0;
+}
+
+bool sk_rule_needs_level_6(const sk_request *create)
+{
+    sk_rule rule;
+    return create->argc > SOURCE_AT && !sk_rule_parse(&rule, create) && sk_rule_has_level_6_options(&rule);
+}
+
 void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out)
 {
     size_t count = rule->when.size ? 0 : sk_command_peek(rule->texts[SK_RULE_SOURCE], conditions, SK_MATCHERS_MAX);
@@ -455,7 +475,7 @@ bool sk_rule_matches(const sk_rule *rule, sk_slice labels)
 
 // ---- As a row ----
 
-enum { KEEPS_CLAIMS = 1, HAS_DEVICE_LABELS = 2 };
+enum { KEEPS_CLAIMS = 1, HAS_DEVICE_LABELS = 2, HAS_EXTRAS = 4 };
 
 static void encode(const sk_rule *rule, uint32_t user, bool paused, uint8_t traits, sk_buffer *out)
 {
@@ -465,9 +485,12 @@ static void encode(const sk_rule *rule, uint32_t user, bool paused, uint8_t trai
     memcpy(&numbers[11], &rule->clear, sizeof(double));
     for (size_t i = 0; i < NUMBERS; i++) sk_write_varint(out, numbers[i]);
     for (size_t i = 0; i < SK_RULE_TEXTS; i++) sk_write_sized(out, rule->texts[i]);
+    if (sk_rule_extras_size(&rule->extras)) traits |= HAS_EXTRAS;
     if (!rule->keys.size && !traits && !sk_rule_has_alarm_options(rule)) return; // as at level 3
     sk_write_sized(out, rule->keys);
     sk_write_u8(out, traits);
+    if (traits & HAS_EXTRAS) sk_write_varint(out, sk_rule_extras_size(&rule->extras));
+    sk_rule_extras_encode(&rule->extras, out);
     if (!sk_rule_has_alarm_options(rule)) return;
     const uint64_t more[ALARM_NUMBERS] = {rule->watches,
                                           rule->severity,
@@ -560,6 +583,9 @@ static bool decode(sk_slice name, const sk_value *row, sk_rule *out)
     uint8_t traits = has_more ? sk_read_u8(&reader) : 0;
     out->keeps_claims = traits & KEEPS_CLAIMS;
     out->has_device_labels = traits & HAS_DEVICE_LABELS;
+    sk_slice extras = {0};
+    if (traits & HAS_EXTRAS) good = good && keep(out, &used, sk_read_sized(&reader), &extras);
+    good = good && sk_rule_extras_decode(&out->extras, extras);
     return good && decode_alarm_options(&reader, &used, out) && decode_level_5_options(&reader, out) && !reader.bad;
 }
 

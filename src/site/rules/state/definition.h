@@ -3,7 +3,9 @@
 #define SK_SITE_RULES_STATE_DEFINITION_H
 
 #include <math.h>
+#include "base/level.h"
 #include "redis/request.h"
+#include "site/rules/state/options.h"
 #include "site/rules/state/table.h"
 #include "site/series/state/aggregate.h"
 #include "site/series/format/labels.h"
@@ -67,6 +69,8 @@ typedef struct sk_rule {
     double valid_low, valid_high;
     sk_slice word; // a part of `when`. A sample counts as 1 if it is this word of its state, and else as 0
 
+    sk_rule_extras extras; // from level 6 on
+
     bool replaces; // RULE CREATE has said REPLACE; not stored
     uint8_t bytes[SK_RULE_NAME_MAX + SK_RULE_TEXTS_MAX];
 } sk_rule;
@@ -91,6 +95,12 @@ static inline bool sk_rule_tells_unknown(const sk_rule *rule)
     return rule->unknown == SK_UNKNOWN_ON;
 }
 
+// Only a rule that acts on a device needs the rows by which truth.h tells the present from the past.
+static inline bool sk_rule_keeps_truth(const sk_rule *rule, unsigned level)
+{
+    return level >= SK_LEVEL_6 && rule->texts[SK_RULE_DEVICE].size;
+}
+
 static inline bool sk_rule_is_valid(const sk_rule *rule, double value)
 {
     return rule->has_range ? value >= rule->valid_low && value <= rule->valid_high : !isnan(value);
@@ -105,8 +115,10 @@ const char *sk_rule_parse_as_query(sk_rule *rule, const sk_request *create); // 
 const char *sk_rule_parse_unknown(sk_rule *rule, sk_slice text);             // a time, or OFF
 const char *sk_rule_check_unknown(const sk_rule *rule);
 bool sk_rule_has_level_5_options(const sk_rule *rule);
+bool sk_rule_has_level_6_options(const sk_rule *rule);
 bool sk_rule_needs_level_4(const sk_request *create);
 bool sk_rule_needs_level_5(const sk_request *create);
+bool sk_rule_needs_level_6(const sk_request *create);
 bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other);
 // `conditions` is room for the filter to borrow from.
 void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out);

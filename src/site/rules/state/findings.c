@@ -22,7 +22,8 @@ static int compare_hashes(const void *one, const void *other)
 
 enum sk_rule_row_kind sk_finding_row(enum sk_finding_kind kind)
 {
-    static const enum sk_rule_row_kind rows[] = {SK_RULE_ROW_CONDITION, SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN};
+    static const enum sk_rule_row_kind rows[] = {SK_RULE_ROW_CONDITION, SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN,
+                                                 SK_RULE_ROW_STALE, SK_RULE_ROW_JUDGED};
     return rows[kind];
 }
 

@@ -15,6 +15,8 @@ enum sk_finding_kind {
     SK_FOUND_CONDITION, // of a query or of health
     SK_FOUND_UNKNOWN, // `bytes` are a sentence. `value` is the time of the last valid reading, or 0 if the alarm must wait
     SK_FOUND_UNSEEN, // the subject's condition held when it was last known, at the time `value`
+    SK_FOUND_STALE,  // it rests on an old reading (stale.h). This and the next are for truth.h
+    SK_FOUND_JUDGED, // it has no name, and says that the findings before it are all
     SK_FINDING_KINDS
 };
 

@@ -11,6 +11,7 @@
 #include "site/rules/state/labels.h"
 #include "site/rules/state/quiet.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/review_row.h"
 #include "site/series/state/index.h"
 
 // ---- Series ----
@@ -55,6 +56,13 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     sk_keyspace_pace(editor->keyspace, 1 + work / SK_SERIES_WORK_SAMPLES);
 }
 
+// A reading that makes no event may still be the first that tells of the present (truth.h).
+static bool may_change_truth(const sk_series_event *event, const sk_rule_track *before, const sk_rule_track *track)
+{
+    return event->are_first || !before->written_at ||
+           (before->flags & ~track->flags & (SK_TRACK_STALE | SK_TRACK_RAISED_LATE));
+}
+
 // `had`: the series has a track, which is `before`.
 static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event, bool had,
                         const sk_rule_track *before)
@@ -80,6 +88,12 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     track.depth = sk_rule_row_number(keyspace, SK_RULE_ROW(DEPTH, .id = 0));
     if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
     sk_rule_track_replace(editor, rule->id, event->key, had ? before : NULL, &track);
+    if (follows && sk_rule_keeps_truth(rule, event->level) && may_change_truth(event, before, &track)) {
+        if (rule->severity)
+            sk_rule_row_put(editor, SK_RULE_ROW(CHANGED, .id = rule->id, .name = event->key), (sk_slice){0}, 0);
+        else sk_rule_review_begin(editor, rule->id, 0); // which only brings a step
+        sk_rule_stamp_change(editor);
+    }
     bool has_earlier_timer = track.timer && (!before->timer || track.timer < before->timer);
     if (track.due < before->due || has_earlier_timer || track.queued > before->queued) sk_rule_stamp_change(editor);
 }

@@ -3,6 +3,7 @@
 #include <math.h>
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
 #include "site/series/format/shown.h"
 
@@ -175,6 +176,15 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
     return due;
 }
 
+static void plan_settling(const sk_rule_view *view)
+{
+    sk_rule_track *track = view->track;
+    uint64_t settles_at = track->written_at + SK_STALE_SETTLES_MS;
+    if (!sk_stale_reading_settles(view->reader->series->newest, view->wall_ms)) return;
+    if (settles_at <= view->clock_ms) track->flags &= ~(uint64_t)SK_TRACK_STALE;
+    else if (!track->timer || settles_at < track->timer) track->timer = settles_at;
+}
+
 uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
 {
     sk_rule_track *track = view->track;
@@ -185,5 +195,6 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     uint64_t of_presence = presence_due(view);
     track->due = of_window < of_presence ? of_window : of_presence;
     track->timer = track->silent_at > view->clock_ms ? track->silent_at : 0;
+    if (has(view, SK_TRACK_STALE)) plan_settling(view);
     return passed;
 }

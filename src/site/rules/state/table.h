@@ -8,6 +8,8 @@
 //   alarm.h        alarms that are acknowledged, reminded of and shelved
 //   news.h         what people were told of alarms, and are to be told; receiver.h has who they are
 //   when.h         a condition in PromQL
+//   condition.h    which series are behind a query's results; concerns.h has those behind any alarm
+//   truth.h        whether a rule holds now: true, false or unknown
 //   findings.h     what the leader has found for a query, or of the nodes' health
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //   unknown.h      series whose value is not known, and whose fault that is
@@ -75,6 +77,8 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_CONDITION = 'X',      //             name     value     the text of ALARM SET, or of a finding
     SK_RULE_ROW_UNKNOWN = 'Y',        //             subject  since     why; see findings.h for this and the next
     SK_RULE_ROW_UNSEEN = 'Z',         //             subject  since
+    SK_RULE_ROW_STALE = 'G',          //             subject            from level 6 on; see stale.h
+    SK_RULE_ROW_JUDGED = 'E',         //                                likewise: the leader has judged this definition
     SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_quiet
     // With the id of a receiver:
     SK_RULE_ROW_RECIPIENT = 'x',      //             its name its number sk_recipient

@@ -91,6 +91,7 @@ void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, co
     for (size_t i = 0; i < SK_RULE_CLAIMS; i++) move_claim(editor, id, key, old.claims[i], new.claims[i]);
     list(editor, SK_RULE_ROW(FIRING, .id = id, .name = key), old.flags & SK_TRACK_FIRING, new.flags &SK_TRACK_FIRING);
     list(editor, SK_RULE_ROW(ABSENT, .id = id, .name = key), old.flags & SK_TRACK_ABSENT, new.flags &SK_TRACK_ABSENT);
+    list(editor, SK_RULE_ROW(STALE, .id = id, .name = key), old.flags & SK_TRACK_STALE, new.flags &SK_TRACK_STALE);
     uint8_t bytes[16 * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)

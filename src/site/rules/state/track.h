@@ -42,6 +42,7 @@ enum {
     SK_TRACK_ABSENT = 8,
     SK_TRACK_SET_BACK = 16,    // its clock was: `seen` is where it is, though there are later samples
     SK_TRACK_RAISED_LATE = 32, // a late sample has begun the alarm, and no other has come since
+    SK_TRACK_STALE = 64,       // its newest reading is (stale.h)
 };
 
 // See labels.h.

@@ -92,6 +92,7 @@ static const char *check_new(const sk_rule_step *step, const sk_rule *rule, cons
         return "ERR UNKNOWN, VALID, IDLE for devices and DESIRE for a query need cluster level 5: see NODE LEVEL RAISE";
     if (step->run->setup->context.level < SK_LEVEL_5 && sk_when_needs_level_5(rule->when))
         return "ERR integrate in a rule needs cluster level 5: see NODE LEVEL RAISE";
+    if (step->run->setup->context.level < SK_LEVEL_6 && sk_rule_has_level_6_options(rule)) return SK_ERR_NEEDS_LEVEL_6;
     if (rule->watches == SK_RULE_DEVICES && !keyspace->is_default)
         return "ERR devices live in the default space, and so must a rule that watches them";
     if (rule->watches == SK_RULE_HEALTH && !keyspace->is_default)
@@ -147,6 +148,7 @@ static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old)
     sk_rule_put(editor, rule);
     sk_rule_index_define(editor, rule, is_new);
     sk_rule_row_discard(editor, SK_RULE_ROW(ERROR, .name = rule->name));
+    sk_rule_row_discard(editor, SK_RULE_ROW(JUDGED, .id = rule->id));
     if (old && is_new) sk_rule_forget(editor, old);
     if (rule->of_stream) {
         if (is_new) sk_rule_cursor_put(editor, rule->id, sk_rule_source_end(editor->keyspace, rule));

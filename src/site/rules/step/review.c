@@ -97,7 +97,8 @@ static void review_track(sk_rule_step *step, uint64_t reasons, sk_slice key)
 static bool is_obsolete(const sk_rule *rule, uint64_t reasons, enum sk_rule_row_kind kind)
 {
     bool is_of_unknown = kind == SK_RULE_ROW_UNKNOWN || kind == SK_RULE_ROW_UNSEEN;
-    bool is_of_subjects = kind == SK_RULE_ROW_CONDITION || kind == SK_RULE_ROW_CHANGED || kind == SK_RULE_ROW_QUEUE;
+    bool is_of_subjects = kind == SK_RULE_ROW_CONDITION || kind == SK_RULE_ROW_CHANGED || kind == SK_RULE_ROW_QUEUE ||
+                          kind == SK_RULE_ROW_STALE;
     if (is_of_unknown && !sk_rule_tells_unknown(rule)) return true;
     return (is_of_unknown || is_of_subjects) && (reasons & SK_REVIEW_SUBJECTS);
 }

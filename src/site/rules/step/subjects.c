@@ -148,7 +148,7 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
         bool held = sk_rule_row_exists(step->run->keyspace, &row);
         if (finding.holds) sk_rule_row_put(&step->editor, &row, finding.bytes, sk_bits_of(finding.value));
         else if (held) sk_rule_row_remove(&step->editor, &row);
-        if (held == finding.holds || finding.kind == SK_FOUND_UNSEEN) continue;
+        if (held == finding.holds || finding.kind >= SK_FOUND_UNSEEN) continue;
         sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = row.id, .name = row.name), (sk_slice){0},
                         finding.is_dropped && step->rule->watches != SK_RULE_DEVICES);
         if (held && finding.kind == SK_FOUND_UNKNOWN) note_end_of_unknown(step, finding.name);

@@ -1,0 +1,18 @@
+// Which series or devices an alarm is about, whatever its name is. It depends only on the state of the rule's space.
+#ifndef SK_SITE_RULES_STATE_CONCERNS_H
+#define SK_SITE_RULES_STATE_CONCERNS_H
+
+#include "site/rules/state/alarm.h"
+
+// `labels` are as series store them. A device has no key, and only the label `device`. The same may come twice. The
+// visitor must not write to the space. False: the visit is to stop.
+typedef bool sk_concern_visitor(void *context, sk_slice key, sk_slice labels);
+
+// Visits a plain rule's series, the inputs behind a query's result, or what the rule cannot see behind a gateway. An
+// alarm on health, or on the rule itself, has none. False: the visitor has stopped it, or some are in other spaces.
+bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause,
+                              sk_slice subject, sk_concern_visitor *visit, void *context);
+// The same for all that the rule watches. Retired series are left out of both.
+bool sk_rule_visit_watched(const sk_keyspace *keyspace, const sk_rule *rule, sk_concern_visitor *visit, void *context);
+
+#endif

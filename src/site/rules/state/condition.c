@@ -1,0 +1,166 @@
+#include "site/rules/state/condition.h"
+
+#include "base/alloc.h"
+#include "base/hash.h"
+
+static const sk_label_choice no_labels = {.keeps = true};
+
+// ---- Choices of labels ----
+
+static bool is_metadata(sk_slice name)
+{
+    return sk_label_names_have_metadata((sk_label_names){&name, 1});
+}
+
+bool sk_label_choice_has(const sk_label_choice *choice, sk_slice name)
+{
+    return sk_label_names_have(choice->list, name) == choice->keeps && !is_metadata(name);
+}
+
+uint64_t sk_label_choice_hash(const sk_label_choice *choice, sk_slice set)
+{
+    uint64_t hash = 0;
+    for (sk_slice name, value; sk_label_set_next(&set, &name, &value);) {
+        if (sk_label_choice_has(choice, name))
+            hash = sk_hash64(sk_hash64(hash, name.data, name.size), value.data, value.size);
+    }
+    return hash;
+}
+
+// Leaves in `choice` the labels that `other` has too.
+static void narrow(sk_condition *self, sk_label_choice *choice, sk_label_choice other)
+{
+    const sk_label_names lists[] = {choice->list, other.list};
+    sk_slice *names = sk_arena_take(&self->syntax.arena, (lists[0].count + lists[1].count + 1) * sizeof *names);
+    sk_label_choice both = {{names, 0}, choice->keeps || other.keeps};
+    for (size_t i = 0; i < 2; i++) {
+        for (size_t at = 0; at < lists[i].count; at++) {
+            sk_slice name = lists[i].names[at];
+            bool is_in_both = sk_label_choice_has(choice, name) && sk_label_choice_has(&other, name);
+            if (is_in_both == both.keeps && !sk_label_names_have(both.list, name)) names[both.list.count++] = name;
+        }
+    }
+    *choice = both;
+}
+
+bool sk_condition_may_give(const sk_condition_selector *selector, sk_slice set)
+{
+    for (sk_slice name, value; sk_label_set_next(&set, &name, &value);) {
+        if (!sk_label_choice_has(&selector->possible, name) && !is_metadata(name)) return false;
+    }
+    return true;
+}
+
+// ---- From the result down to the selectors. `role` is what a selector in that place would be ----
+
+// The operator keeps only these labels.
+static void reduce(sk_condition *self, sk_condition_selector *role, sk_label_choice kept)
+{
+    narrow(self, &role->shared, kept);
+    if (!role->is_renamed) narrow(self, &role->possible, kept);
+}
+
+// The operator keeps these, and takes the others from elsewhere.
+static void relabel(sk_condition *self, sk_condition_selector *role, sk_label_choice kept)
+{
+    narrow(self, &role->shared, kept);
+    role->is_renamed = true;
+}
+
+static bool counts_samples(enum sk_function_code code)
+{
+    return code == SK_FN_COUNT_OVER_TIME || code == SK_FN_SUM_OVER_TIME || code == SK_FN_PRESENT_OVER_TIME ||
+           code == SK_FN_CHANGES || code == SK_FN_RESETS;
+}
+
+static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_selector *role)
+{
+    enum sk_function_code code = call->function->code;
+    const sk_label_choice grouping = {call->grouping, call->keeps};
+    const sk_slice bound = sk_slice_text("le");
+    role->counts |= counts_samples(code);
+    if (code >= SK_FN_SUM) role->join = NULL;
+    if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) role->is_input = false;
+    if (code >= SK_FN_ABSENT && code <= SK_FN_VECTOR) {
+        relabel(self, role, no_labels);
+        self->group = no_labels;
+    }
+    if (code == SK_FN_LABEL_REPLACE || code == SK_FN_LABEL_JOIN || code == SK_FN_COUNT_VALUES)
+        relabel(self, role, (sk_label_choice){.list = {&call->arguments[code != SK_FN_COUNT_VALUES]->string, 1}});
+    if (code == SK_FN_HISTOGRAM_QUANTILE || code == SK_FN_HISTOGRAM_FRACTION)
+        reduce(self, role, (sk_label_choice){.list = {&bound, 1}});
+    if (code == SK_FN_TOPK || code == SK_FN_BOTTOMK) narrow(self, &self->group, grouping);
+    else if (sk_function_aggregates(code)) reduce(self, role, grouping);
+    // Functions such as hour() read the clock when they have no argument.
+    if (code == SK_FN_TIMESTAMP || (!call->argument_count && code != SK_FN_PI)) self->is_momentary = false;
+}
+
+static void enter_join(sk_condition *self, const sk_expr *join, bool is_right, sk_condition_selector *role)
+{
+    const sk_label_choice matching = {join->grouping, join->keeps};
+    narrow(self, &self->group, matching);
+    role->join = join->binary <= SK_BINARY_AND ? join : NULL;
+    if (join->binary == SK_BINARY_UNLESS && is_right) role->is_input = false;
+    if (join->binary == SK_BINARY_OR) {
+        role->is_required = false;
+    } else if (join->binary >= SK_BINARY_AND) {
+        if (is_right) relabel(self, role, matching);
+    } else if (join->cardinality == SK_ONE_TO_ONE) {
+        reduce(self, role, matching);
+    } else {
+        relabel(self, role, (sk_label_choice){.list = join->included});
+        if ((join->cardinality == SK_GROUP_RIGHT) != is_right) relabel(self, role, matching);
+    }
+}
+
+// As in absent(x), count(x) and `y unless x`, whose purpose is to notice that samples have stopped.
+static bool asks_for_existence(const sk_expr *expr, size_t argument)
+{
+    if (expr->arguments[argument]->kind != SK_EXPR_SELECTOR) return false;
+    if (expr->kind == SK_EXPR_BINARY) return expr->binary == SK_BINARY_UNLESS && argument == 1;
+    return expr->kind == SK_EXPR_CALL && (expr->function->code == SK_FN_ABSENT || expr->function->code == SK_FN_COUNT);
+}
+
+static void add_selector(sk_condition *self, const sk_expr *expr, sk_condition_selector role)
+{
+    role.expr = expr;
+    self->is_momentary &= role.reads_present;
+    narrow(self, &self->group, role.shared);
+    self->selectors = sk_realloc(self->selectors, (self->count + 1) * sizeof role);
+    self->selectors[self->count++] = role;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
+static void collect(sk_condition *self, const sk_expr *expr, sk_condition_selector role)
+{
+    if (expr->has_offset || expr->at) role.is_input = role.reads_present = false;
+    if (expr->range_ms) role.reads_present = self->is_momentary = false;
+    if (expr->kind == SK_EXPR_SELECTOR) add_selector(self, expr, role);
+    if (expr->kind == SK_EXPR_SUBQUERY) role.extra_reach_ms += (uint64_t)expr->range_ms;
+    if (expr->kind == SK_EXPR_CALL) enter_call(self, expr, &role);
+    bool joins = expr->kind == SK_EXPR_BINARY && expr->arguments[0]->type == SK_PROMQL_VECTOR &&
+                 expr->arguments[1]->type == SK_PROMQL_VECTOR;
+    for (size_t i = 0; i < expr->argument_count; i++) {
+        sk_condition_selector its = role;
+        if (joins) enter_join(self, expr, i == 1, &its);
+        its.reads_present &= !asks_for_existence(expr, i);
+        collect(self, expr->arguments[i], its);
+    }
+}
+
+bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
+{
+    *self = (sk_condition){.is_momentary = true};
+    self->expr = sk_promql_parse(&self->syntax, text, why);
+    if (self->expr)
+        collect(self, self->expr,
+                (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true});
+    return self->expr != NULL;
+}
+
+void sk_condition_deinit(sk_condition *self)
+{
+    sk_arena_deinit(&self->syntax.arena);
+    sk_free(self->selectors);
+    *self = (sk_condition){0};
+}

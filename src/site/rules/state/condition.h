@@ -1,0 +1,50 @@
+// A rule's query, parsed, and what each of its selectors has to do with its results.
+//
+//     avg by (place) (temperature) - on (place) setpoint > 3
+//
+// A result of this shares only `place` with the series behind it. So a hash of that label leads from a series to its
+// results and back, and each place is a *group* that can be evaluated without the others.
+#ifndef SK_SITE_RULES_STATE_CONDITION_H
+#define SK_SITE_RULES_STATE_CONDITION_H
+
+#include "promql/syntax.h"
+
+// The labels in a list (`keeps`), or all others. A metric's name and metadata are never among them. Zeroed: all labels.
+typedef struct sk_label_choice {
+    sk_label_names list;
+    bool keeps;
+} sk_label_choice;
+
+bool sk_label_choice_has(const sk_label_choice *choice, sk_slice name);
+uint64_t sk_label_choice_hash(const sk_label_choice *choice, sk_slice set); // of those labels of a set
+
+typedef struct sk_condition_selector {
+    const sk_expr *expr;
+    sk_label_choice shared;   // a result has the same values for these as the series behind it
+    sk_label_choice possible; // and it has no other labels than these
+    bool is_renamed;          // on the way to the result, labels may be added
+    bool reads_present;       // it stands for its series' present values, and not for their samples
+    bool is_input;            // the rule cannot know its answer without these series
+    bool is_required;         // nor can it hold if there are none
+    bool counts;              // a window without samples is an answer
+    const sk_expr *join;      // whose side it is, with its labels as they are; NULL: none
+    uint64_t extra_reach_ms;  // of subqueries around it
+} sk_condition_selector;
+
+typedef struct sk_condition {
+    sk_syntax syntax;
+    const sk_expr *expr;
+    sk_condition_selector *selectors;
+    size_t count;
+    sk_label_choice group;
+    bool is_momentary; // it depends on present values alone, so time does not change it
+} sk_condition;
+
+// False: `why` has gained what is wrong. It must be deinitialised either way.
+bool sk_condition_init(sk_condition *condition, sk_slice text, sk_buffer *why);
+void sk_condition_deinit(sk_condition *condition); // also of a zeroed one
+
+// False: no series of this selector is behind a result with this label set.
+bool sk_condition_may_give(const sk_condition_selector *selector, sk_slice set);
+
+#endif

@@ -1,0 +1,28 @@
+// A reading is *stale* if it is its series' newest, but was old when it came: a logger is emptying its buffer. It makes
+// alarms, but says nothing of the present (truth.h). All of this decides outcomes, from level 6 on.
+#ifndef SK_SITE_RULES_STATE_STALE_H
+#define SK_SITE_RULES_STATE_STALE_H
+
+#include "site/series/format/samples.h"
+
+enum {
+    SK_STALE_AGE_MS = 60 * 1000,
+    SK_STALE_SETTLES_MS = 30 * 1000,       // when no reading has followed for so long, the buffer is empty
+    SK_STALE_FOR_GOOD_MS = 60 * 60 * 1000, // a measurement of this age does not count even then
+    SK_STALE_JITTER_MS = 200,
+};
+
+// Since the reading before, the series' time has advanced by `moved_ms`, and ours by `passed_ms`. If the two agree, its
+// clock is merely behind.
+static inline bool sk_reading_is_stale(uint64_t age_ms, uint64_t moved_ms, uint64_t passed_ms)
+{
+    return age_ms > SK_STALE_AGE_MS && (moved_ms < passed_ms / 2 || moved_ms > 2 * passed_ms + SK_STALE_JITTER_MS);
+}
+
+// Whether it counts once the buffer is empty. A leak that is reported late must still close its valve.
+static inline bool sk_stale_reading_settles(sk_sample reading, uint64_t now_ms)
+{
+    return reading.value == 0 || reading.value == 1 || reading.time + SK_STALE_FOR_GOOD_MS > now_ms;
+}
+
+#endif
