@@ -1,9 +1,10 @@
 // Faults for mergeable spaces only: nodes that are away for weeks, and restored backups.
 //
-// A restored node could vote twice in the system and default spaces. So a backup is restored only if their leaders,
-// terms and logs have not changed since it was taken.
+// A restored node could vote twice in the spaces that do not merge, or forget what only it had. So a backup is restored
+// only if their leaders, terms and logs have not changed since it was taken.
 #include "sim/nemesis/private.h"
 
+#include "base/hash.h"
 #include "sim/clients/clients.h"
 #include "sim/host/network.h"
 #include "sim/host/process.h"
@@ -75,6 +76,19 @@ static bool quorum_stands(const sim_world *world, uint64_t last[2], uint64_t epo
     return true;
 }
 
+// A hash of how a node's further spaces stand that do not merge. Clients create such spaces while the run goes on.
+static uint64_t further_logs(const sim_computer *computer)
+{
+    uint64_t hash = 0;
+    for (size_t i = SK_SPACE_DEFAULT + 1; i < sk_node_space_count(computer->node); i++) {
+        if (sk_node_space_progress(computer->node, i).protocol->mergeable) continue;
+        sk_status status = sk_node_space_facts(computer->node, i, false).status;
+        const uint64_t parts[] = {status.epoch, status.last, status.committed};
+        hash = sk_hash64(hash, parts, sizeof parts);
+    }
+    return hash;
+}
+
 // One computer of a run is backed up; a backup that cannot be put back any more is replaced.
 void sim_nemesis_back_up(sim_nemesis *nemesis)
 {
@@ -83,7 +97,8 @@ void sim_nemesis_back_up(sim_nemesis *nemesis)
     uint64_t last[2], epoch[2];
     if (!world->swarm.fault[SIM_FAULT_RESTORE] || !quorum_stands(world, last, epoch)) return;
     bool current = backup->disk && last[0] == backup->last[0] && last[1] == backup->last[1] &&
-                   epoch[0] == backup->epoch[0] && epoch[1] == backup->epoch[1];
+                   epoch[0] == backup->epoch[0] && epoch[1] == backup->epoch[1] &&
+                   backup->further == further_logs(&world->computers[backup->of]);
     if (current && world->now - backup->taken < 20 * SK_S) return;
     if (!backup->of) backup->of = sim_nemesis_some(nemesis);
     const sim_computer *computer = &world->computers[backup->of];
@@ -91,6 +106,7 @@ void sim_nemesis_back_up(sim_nemesis *nemesis)
     if (backup->disk) sim_disk_close(backup->disk);
     backup->disk = sim_disk_crash_image(computer->drive, sk_prng_split(&nemesis->prng));
     backup->taken = world->now;
+    backup->further = further_logs(computer);
     for (int i = 0; i < 2; i++) {
         backup->last[i] = last[i];
         backup->epoch[i] = epoch[i];
@@ -107,6 +123,7 @@ static bool restore(sim_nemesis *nemesis)
         if (last[i] != backup->last[i] || epoch[i] != backup->epoch[i]) return false;
     }
     sim_computer *computer = &world->computers[backup->of];
+    if (further_logs(computer) != backup->further) return false;
     sim_clients_doubt(world->clients, computer->id, backup->taken);
     computer->restored_boot = sk_node_identity(computer->node)->boot;
     computer->amnesia++;

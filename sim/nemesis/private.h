@@ -9,7 +9,7 @@ typedef struct sim_nemesis_backup {
     sim_disk *disk; // NULL: none
     sk_node_id of;
     sk_ns taken;
-    uint64_t last[2], epoch[2];
+    uint64_t last[2], epoch[2], further;
 } sim_nemesis_backup;
 
 // Directories that are not in use.
