@@ -29,6 +29,7 @@ from nodes import fields, skein
 
 ACCESS_KEY, SECRET_KEY, REGION = "site7", "the/secret+key-of-site7", "eu-west-3"
 PART = 5 << 20
+RCLONE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "skein-peers/rclone/bin/rclone")
 
 
 def signature(method, target, headers, signed):
@@ -369,7 +370,7 @@ def by_minio(site):
 def by_rclone(site):
     port = site.port(9)
     os.makedirs(site.path("rclone/bucket"))
-    with serving(port, "rclone", "serve", "s3", site.path("rclone"), "--addr", f"127.0.0.1:{port}", "--auth-key", f"{ACCESS_KEY},{SECRET_KEY}",
+    with serving(port, RCLONE, "serve", "s3", site.path("rclone"), "--addr", f"127.0.0.1:{port}", "--auth-key", f"{ACCESS_KEY},{SECRET_KEY}",
                  env={"HOME": site.folder, "PATH": os.environ["PATH"]}):
         to, login = f"s3://127.0.0.1:{port}/bucket/site7", f"access-key={ACCESS_KEY}\nsecret-key={SECRET_KEY}\n"
         site.call(1, "SET", "large", large := os.urandom(5_500_000))
@@ -407,12 +408,14 @@ def main():
     mounts = not subprocess.run(["unshare", "-rm", "mount", "-t", "tmpfs", "none", "/tmp"], capture_output=True).returncode
     parts = [(by_own_s3,)] + [(by_sftp, sshd), (sftp_fails, sshd)] * bool(sshd) + [(leaves_room,)] * mounts + [(by_minio,)] * bool(shutil.which("minio"))
     parts += [(increments_by_sftp, sshd)] * bool(sshd) + [(sftp_is_full, sshd)] * bool(sshd and mounts and os.geteuid() == 0)
-    parts += [(by_rclone,)] * bool(shutil.which("rclone"))
+    parts += [(by_rclone,)] * os.path.exists(RCLONE)
     with concurrent.futures.ThreadPoolExecutor(len(parts)) as pool:
         for one in [pool.submit(on_a_machine, *part) for part in parts]:
             one.result()
     if not sshd or not mounts:
         cannot_run("it needs user namespaces" if sshd else "openssh-server is not installed")
+    if not os.path.exists(RCLONE):
+        cannot_run("all else has passed, but script/bootstrap needs micromamba to install rclone")
 
 
 run(main)
