@@ -8,7 +8,8 @@
 #include "crypto/sealed.h"
 #include "wire/backup.h"
 
-// At this offset it serves the logins that have ended since the backup: a byte that is 1 if all are known, and their set.
+// At this offset it serves the logins that have ended since the backup: a byte that is 1 if all are known, the time
+// by which they had ended as a uint64_t of milliseconds, and their set.
 #define SK_BACKUP_ENDINGS_OFFSET UINT64_MAX
 
 typedef struct sk_backup_request {
@@ -35,7 +36,8 @@ const char *sk_backup_file_init(sk_backup_file *file, int descriptor);
 const char *sk_backup_file_init_from(sk_backup_file *file, sk_backup_source *bytes);
 const char *sk_backup_file_init_served(sk_backup_file *file, int socket);
 const char *sk_backup_file_unlock(sk_backup_file *file, sk_slice passphrase);
-const char *sk_backup_file_read_endings(sk_backup_file *file, sk_buffer *set, bool *are_known); // of a served one
+// Only a served file has them.
+const char *sk_backup_file_read_endings(sk_backup_file *file, sk_buffer *set, bool *are_known, uint64_t *time_ms);
 void sk_backup_file_deinit(sk_backup_file *file); // also after a failure, or if it is only zeroed
 
 #endif

@@ -54,6 +54,7 @@ typedef struct recovery {
     sk_buffer text; // for standard output
     struct {
         bool are_known;
+        uint64_t time_ms;
         sk_buffer set, report;
     } endings; // the logins that have ended since the backup
 } recovery;
@@ -69,12 +70,12 @@ static void amend_space(sk_restore *restore, sk_machine *machine)
     sk_restore_hold_orders(restore, machine);
 }
 
-// A fresh card's clock may be far behind, so certificates end no earlier than the backup was made.
+// A fresh card's clock may be far behind, so certificates end no earlier than their end was noted.
 static bool amend_users(sk_restore *restore, sk_user_table *users, unsigned level)
 {
     recovery *job = SK_CONTAINER(restore, recovery, restore);
     uint64_t now_ms = sk_clock_wall_us() / 1000;
-    if (now_ms < restore->taken_ms) now_ms = restore->taken_ms;
+    if (now_ms < job->endings.time_ms) now_ms = job->endings.time_ms;
     if (level < SK_LEVEL_6) now_ms = 0;
     if (restore->disk) sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
     return job->endings.report.size > 0;
@@ -235,7 +236,9 @@ static int decrypt_backup(recovery *job, const char *path)
 static int open_served(recovery *job, const char *name)
 {
     const char *why = sk_backup_file_init_served(&job->file, STDIN_FILENO);
-    if (!why) why = sk_backup_file_read_endings(&job->file, &job->endings.set, &job->endings.are_known);
+    if (!why)
+        why =
+            sk_backup_file_read_endings(&job->file, &job->endings.set, &job->endings.are_known, &job->endings.time_ms);
     job->restore.file = &job->file.source;
     return why ? FAIL(SK_EXIT_FAILED, "%s: %s", name, why) : 0;
 }

@@ -1,11 +1,13 @@
 # all: three nodes with TLS
 """A login ends on every node and in every dialect, and its name does not bring it back."""
 import base64
+import pathlib
 import re
 import shutil
+import struct
 import subprocess
 
-from harness import SKEIND, check, expect, run, wait_for
+from harness import BUILD, SKEIND, check, expect, run, wait_for
 from logins import GuardedSite
 from secure import connect, until_closed, works
 
@@ -65,6 +67,20 @@ def a_reused_name(site):
     expect(site.skein("call", "ACL", "WHOAMI"), "admin")
 
 
+def a_clock_that_is_behind(site):
+    control = pathlib.Path(site.path("control"))
+    control.write_bytes(struct.pack("=304xq", -3600 * 10**9).ljust(4096, b"\0"))  # the shim's wall_offset_ns
+    site.stop(3)
+    site.start(3, environment={"LD_PRELOAD": f"{BUILD}/nemesis-shim.so", "NEMESIS_CONTROL": str(control)})
+    site.skein("user", "add", "carl", "--admin")
+    pair = site.user("carl")
+    site.wait_log(3, "trouble=clock")
+    with site.client(3, site.path("skein/client")) as node:
+        check(site.admits(2, pair), "a new certificate is refused")
+        wait_for("the revocation", lambda: works(node, "ACL", "SETUSER", "carl", "resetcerts"))
+    check(not site.admits(2, pair), "a machine whose clock is behind has spared the certificate")
+
+
 def deletions_are_audited(site):
     site.skein("call", "TS.ADD", "cold", 1, 5)
     for command in "ts.del cold 0 9", "ts.remove cold", "flushall":
@@ -96,7 +112,7 @@ def a_machine_leaves(site):
 def main():
     with GuardedSite(3) as site:
         site.found()
-        for step in a_new_password, a_reused_name, deletions_are_audited, a_machine_leaves:
+        for step in a_new_password, a_reused_name, a_clock_that_is_behind, deletions_are_audited, a_machine_leaves:
             step(site)
 
 

@@ -97,6 +97,7 @@ static bool find_endings(store_restore *job, const sk_arguments *arguments)
         (void)fprintf(stderr, "These lists of ended logins cannot be read, or have another passphrase:\n%.*s",
                       (int)found.unread.size, (const char *)found.unread.data);
     sk_buffer_append_byte(&job->endings, found.has_own && !found.unread.size);
+    sk_buffer_append(&job->endings, &(uint64_t){found.time_s * 1000}, sizeof(uint64_t));
     sk_buffer_append_slice(&job->endings, sk_buffer_slice(&found.set));
     sk_buffer_deinit(&found.set);
     sk_buffer_deinit(&found.unread);

@@ -240,6 +240,7 @@ bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, sk_found
             done = name;
             out->has_own |= is_own && file.since_s <= backup_time_s;
             if (counts) sk_buffer_append_slice(&out->set, sk_buffer_slice(&file.ended));
+            if (counts && file.time_s >= out->time_s) out->time_s = file.time_s + 1;
         } else if (result == SK_ARCHIVE_FAILED && is_own) {
             good = false;
         } else if (result == SK_ARCHIVE_FAILED || counts) {

@@ -133,8 +133,7 @@ static bool compute(user_change *change, sk_buffer *out, bool *closes)
     SK_ASSERT(!error);
     change->version = ++table.version;
     change->edit.table = &table;
-    sk_node_host *host = users->env->host;
-    if (users->env->level >= SK_LEVEL_6) change->edit.now_ms = host->ops->wall_us(host) / 1000 + 1;
+    if (users->env->level >= SK_LEVEL_6) change->edit.now_ms = sk_certificates_end_ms(change->access->members);
     sk_request_read read;
     sk_request_read_begin(&read, sk_buffer_slice(&change->arguments));
     bool good = apply_arguments(change, read.request.argc, read.argv);

@@ -2,6 +2,7 @@
 
 #include "crypto/sha256.h"
 #include "node/env/audit.h"
+#include "node/members/wall.h"
 
 // Hashed, since the nonce is part of what proves a joining node.
 uint64_t sk_machine_tag(const sk_member_record *member)
@@ -18,6 +19,12 @@ static bool is_member(const sk_member_table *members, uint64_t tag)
         if (sk_machine_tag(&members->list[i]) == tag) return true;
     }
     return false;
+}
+
+uint64_t sk_certificates_end_ms(sk_members *members)
+{
+    uint64_t own_ms = sk_wall_own_ms(members), site_ms = sk_wall_look(members).now_ms;
+    return (own_ms > site_ms ? own_ms : site_ms) + 1;
 }
 
 const char *sk_certificate_ending(const sk_client *client, const sk_user *user)

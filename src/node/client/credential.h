@@ -13,12 +13,16 @@
 #define SK_NODE_CLIENT_CREDENTIAL_H
 
 #include "node/client/client.h"
+#include "node/members/members.h"
 
 // OTHER: a guest or a device, which only borrows a user's rights.
 enum sk_credential_kind { SK_CREDENTIAL_OTHER, SK_CREDENTIAL_PASSWORD, SK_CREDENTIAL_CERTIFICATE };
 
 // Names a machine for as long as it is this member. It is never 0, and no secret.
 uint64_t sk_machine_tag(const sk_member_record *member);
+
+// The time of issue up to which certificates end now. One clock that is behind must not spare the newest of them.
+uint64_t sk_certificates_end_ms(sk_members *members);
 
 // These return why it has ended, or NULL if it counts.
 const char *sk_certificate_ending(const sk_client *client, const sk_user *user); // as a login for that user
