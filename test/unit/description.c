@@ -21,14 +21,14 @@ static void assert_text(sk_slice found, const char *wanted)
 
 static void edits_agree_with_a_table(void **state)
 {
-    static const char *const texts[SK_DESCRIPTION_FIELDS][3] = {
+    static const char *const texts[SK_BASIC_FIELDS][3] = {
         {"", "counter", "state"}, {"", "kWh", "°C"}, {"", "Meter", "a \"b\""}, {"", "15m", "change"}};
-    unsigned dice = 1, chosen[SK_DESCRIPTION_FIELDS][SK_AUTHORS] = {0};
+    unsigned dice = 1, chosen[SK_BASIC_FIELDS][SK_AUTHORS] = {0};
     sk_buffer stored = {0};
     for (int round = 0; round < 500; round++) {
         sk_description_change change = {0};
         enum sk_author author = (enum sk_author)(rand_r(&dice) % SK_AUTHORS);
-        for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++) {
             if (rand_r(&dice) % 2) continue;
             chosen[field][author] = (unsigned)rand_r(&dice) % 3;
             assert_null(sk_description_change_put(&change, field, sk_slice_text(texts[field][chosen[field][author]])));
@@ -36,7 +36,7 @@ static void edits_agree_with_a_table(void **state)
         sk_description_edit(&stored, author, &change);
         assert_true(sk_description_is_valid(sk_buffer_slice(&stored)));
         sk_description description = sk_description_of(sk_buffer_slice(&stored));
-        for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++) {
             const unsigned *by = chosen[field];
             assert_text(sk_description_get(&description, field),
                         texts[field][by[SK_AUTHOR_OWNER] ? by[SK_AUTHOR_OWNER] : by[SK_AUTHOR_WRITER]]);

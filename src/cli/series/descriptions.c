@@ -28,7 +28,8 @@ static json_t *description_json(const char *key, const sk_resp_value *info)
     json_t *out = json_pack("{s:o}", "key", sk_output_bytes(sk_slice_text(key))), *list = json_array();
     for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
         const char *name = sk_description_field_name(field);
-        json_object_set_new(out, name, sk_output_bytes(sk_resp_field(info, name)->text));
+        if (field < SK_BASIC_FIELDS || sk_resp_field(info, name)->text.size)
+            json_object_set_new(out, name, sk_output_bytes(sk_resp_field(info, name)->text));
     }
     for (size_t i = 0; i < words->count; i++) json_array_append_new(list, sk_output_bytes(words->items[i].text));
     json_object_set_new(out, "words", list);

@@ -24,7 +24,7 @@ enum { CALL_TIMEOUT_S = 60 };
 
 static const sk_flag flags[] = {
     {"--from", NULL, "TIME",
-     "export, plot, query, delete: a date, milliseconds since 1970, or an age such as 90m, 12h, 7d"},
+     "export, plot, query, delete, set: a date, milliseconds since 1970, or an age such as 90m, 12h, 7d"},
     {"--to", NULL, "TIME", "likewise; a date without a time is the start of that day"},
     {"--tz", NULL, "ZONE", "of dates that name none, and of an export: Europe/Berlin, +01:00 (default UTC)"},
     {"--time-column", NULL, "C", "import: its name or number (default: the first with dates)"},
@@ -50,6 +50,9 @@ static const sk_flag flags[] = {
     {"--unit", NULL, "TEXT", "set: such as kWh"},
     {"--title", NULL, "TEXT", "set: what legends call it"},
     {"--hold", NULL, "HOLD", "set: for how long a value holds: a time such as 15m, change, or auto"},
+    {"--valid", NULL, "LOW,HIGH", "set: other readings are the sensor's error codes"},
+    {"--offset", NULL, "NUMBER", "set: is added to each reading, or to those since --from"},
+    {"--scale", NULL, "NUMBER", "set: multiplies them first"},
     {"--replace", NULL, NULL, "set: takes back the pattern's other fields"},
     {"--alarms", NULL, "STREAM", "plot: where rules append their events (default: alarms, if it exists)"},
     {"--step", NULL, "TIME", "query with --from: such as 1h (default: what the plot can show)"},

@@ -5,9 +5,11 @@
 #include "cli/series/descriptions.h"
 #include "cli/series/list.h"
 #include "kit/output.h"
+#include "site/series/format/calibration.h"
 #include "site/series/format/description_pattern.h"
 
-static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {"--type", "--unit", "--title", "--hold"};
+static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {"--type",  "--unit",   "--title", "--hold",
+                                                              "--valid", "--offset", "--scale"};
 
 static sk_description fields_of(const sk_resp_value *row)
 {
@@ -47,13 +49,18 @@ static void read_patterns(setting *job)
         job->patterns = sk_resp_copy(&job->arena, job->server->reply);
 }
 
+static bool is_own(const setting *job, const sk_resp_value *row)
+{
+    return sk_slice_equal(sk_resp_item(row, 0)->text, sk_slice_text(job->pattern + strlen(job->prefix)));
+}
+
 // Adds to the change that each field which the pattern has so far is taken back, unless it is given again.
 static void take_back_former(setting *job)
 {
     read_patterns(job);
     for (size_t i = 0; i < job->patterns.count; i++) {
         const sk_resp_value *row = &job->patterns.items[i];
-        if (!sk_slice_equal(sk_resp_item(row, 0)->text, sk_slice_text(job->pattern + strlen(job->prefix)))) continue;
+        if (!is_own(job, row)) continue;
         sk_description former = fields_of(row);
         for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++)
             job->change.has[field] |= sk_description_get(&former, field).size > 0;
@@ -80,16 +87,49 @@ static void store_pattern(setting *job)
     read_patterns(job);
 }
 
-// It gets what a new series with its key would get, so a more exact pattern keeps its say.
-static void alter(const setting *job, const char *key)
+static sk_pattern_choice choose(const setting *job, const char *key)
 {
     sk_pattern_choice choice = {0};
-    sk_slice argv[2 + 2 * SK_DESCRIPTION_FIELDS] = {sk_slice_text("TS.ALTER"), sk_slice_text(key)};
     for (size_t i = 0; i < job->patterns.count; i++) {
         const sk_resp_value *row = &job->patterns.items[i];
         sk_description given = fields_of(row);
         sk_pattern_choice_offer(&choice, sk_slice_text(key + strlen(job->prefix)), sk_resp_item(row, 0)->text, &given);
     }
+    return choice;
+}
+
+// Earlier readings keep the offset and scale that this pattern, or a wider one, has given them.
+static void date_calibration(setting *job, int64_t from)
+{
+    read_patterns(job);
+    if (!job->has_patterns && !job->server->code)
+        sk_server_fail(
+            job->server, SK_EXIT_FAILED,
+            sk_slice_text(
+                "this space keeps no patterns: in place of --from, give all dates as NUMBER@MILLISECONDS,..."));
+    sk_pattern_choice former = choose(job, job->pattern);
+    for (size_t i = 0; i < job->patterns.count; i++) {
+        const sk_resp_value *row = &job->patterns.items[i];
+        if (!is_own(job, row)) continue;
+        sk_description own = fields_of(row); // a pattern with brackets does not match itself
+        for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
+            if (sk_description_get(&own, field).size) former.fields.texts[field] = sk_description_get(&own, field);
+        }
+    }
+    for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
+        if (!job->change.texts[field].size) continue;
+        sk_buffer text = {0};
+        sk_calibration_amend(&text, former.fields.texts[field], job->change.texts[field], from);
+        job->change.texts[field] = sk_arena_copy(&job->arena, sk_buffer_slice(&text));
+        sk_buffer_deinit(&text);
+    }
+}
+
+// It gets what a new series with its key would get, so a more exact pattern keeps its say.
+static void alter(const setting *job, const char *key)
+{
+    sk_pattern_choice choice = choose(job, key);
+    sk_slice argv[2 + 2 * SK_DESCRIPTION_FIELDS] = {sk_slice_text("TS.ALTER"), sk_slice_text(key)};
     const sk_slice *values = job->has_patterns ? choice.fields.texts : job->change.texts;
     sk_server_request(job->server, add_fields(job, values, argv, 2), argv);
 }
@@ -159,13 +199,16 @@ static int read_flags(const sk_arguments *arguments, sk_description_change *chan
         const char *error = value ? sk_description_change_put(change, field, sk_slice_text(value)) : NULL;
         if (error) return sk_cli_usage(arguments->verb, "%s:%s", flag_names[field], strchr(error, ':') + 1);
     }
+    if (sk_cli_value(arguments, "--from") && !change->texts[SK_FIELD_OFFSET].size &&
+        !change->texts[SK_FIELD_SCALE].size)
+        return sk_cli_usage(arguments->verb, "set takes --from only with --offset or --scale");
     int wishes = !sk_description_change_is_empty(change) + (sk_cli_value(arguments, "--drop") != NULL);
     if (wishes == arguments->count - 1 && (!wishes || *arguments->list[1])) return 0;
     return sk_cli_usage(arguments->verb,
-                        "set takes one pattern, in quotes, and --type, --unit, --title or --hold; or --drop");
+                        "set takes one pattern, in quotes, and fields such as --type, --unit or --hold; or --drop");
 }
 
-static void set(setting *job, const sk_arguments *arguments)
+static void set(setting *job, const sk_arguments *arguments, int64_t from)
 {
     job->pattern = arguments->list[1];
     job->prefix = sk_series_prefix_of(&job->spaces, job->pattern);
@@ -175,6 +218,7 @@ static void set(setting *job, const sk_arguments *arguments)
     if (!job->server->code && sk_description_change_is_empty(&job->change))
         sk_server_fail(job->server, SK_EXIT_FAILED,
                        sk_slice_text("there is no such pattern: skein series set lists them"));
+    if (sk_cli_value(arguments, "--from")) date_calibration(job, from);
     store_pattern(job);
     if (!job->server->code) set_present(job, arguments);
 }
@@ -187,7 +231,7 @@ int sk_series_set(sk_series_session *session)
     if (code) return code;
     if (!sk_series_spaces_read(job.server, &job.arena, &job.spaces)) {
         if (arguments->count == 1) print_patterns(&job, sk_output_wants_json(arguments));
-        else set(&job, arguments);
+        else set(&job, arguments, (int64_t)session->from);
     }
     sk_arena_deinit(&job.arena);
     return sk_server_complain(job.server);

@@ -471,7 +471,7 @@ static void read_description(const map_reader *job, sk_modbus_map *map, sk_modbu
     _Static_assert(HOLD - SERIES_TYPE == SK_FIELD_HOLD - SK_FIELD_TYPE, "the columns are in the order of the fields");
     sk_description description = {0};
     if (point->form == SK_MODBUS_BIT) description.given[SK_FIELD_TYPE][SK_AUTHOR_WRITER] = sk_slice_text("state");
-    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+    for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++) {
         sk_slice text = cell(job, (enum map_column)(SERIES_TYPE + (int)field));
         const char *error = sk_description_check(field, text);
         if (error)

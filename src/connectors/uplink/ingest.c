@@ -17,7 +17,7 @@ static void write_description(sk_buffer *out, const sk_resp_value *meaning)
     sk_buffer words = {0};
     for (size_t i = SK_STATE_WORD_FIRST; i < list->count; i++) sk_write_sized(&words, list->items[i].text);
     sk_description description = {.words = sk_buffer_slice(&words)};
-    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++)
+    for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++)
         description.given[field][SK_AUTHOR_WRITER] = sk_resp_field(meaning, sk_description_field_name(field))->text;
     sk_description_write(out, &description);
     sk_buffer_deinit(&words);

@@ -128,7 +128,7 @@ static bool needs_level_5(const sk_command *row, const sk_request *request)
     if (!strcmp(row->name, "ts.del"))
         return sk_series_del_gives_up(request->argc, request->argv) ||
                sk_series_del_keeps(request->argc, request->argv);
-    if (sk_request_describes(&(sk_request){row, request->argc, request->argv})) return true;
+    if (sk_request_description_level(&(sk_request){row, request->argc, request->argv})) return true;
     if (!strcmp(row->name, "mqtt|link") && sk_link_needs_level_5(request->argc, request->argv)) return true;
     if ((row->flags & SK_COMMAND_NODE) && sets_sync(row, request)) return true;
     if (has_word_for_orders(row, request)) return true;
@@ -145,6 +145,7 @@ static bool needs_level_6(const sk_command *row, const sk_request *request)
 {
     if (!strcmp(row->name, "rule|create"))
         return sk_rule_needs_level_6(&(sk_request){row, request->argc, request->argv});
+    if (sk_request_description_level(&(sk_request){row, request->argc, request->argv}) == SK_LEVEL_6) return true;
     return sk_command_level(row) == SK_LEVEL_6;
 }
 

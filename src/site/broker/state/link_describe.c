@@ -17,7 +17,7 @@ sk_description sk_link_description_of(const sk_readings_link *link, const sk_sli
         if (one.kind != SK_LINK_DESCRIBE || !matches(one.first, path, depth) || !sk_description_is_valid(one.second))
             continue;
         sk_description found = sk_description_of(one.second);
-        for (size_t field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        for (size_t field = 0; field < SK_BASIC_FIELDS; field++) {
             sk_slice *text = &all.given[field][SK_AUTHOR_WRITER];
             if (!text->size) *text = found.given[field][SK_AUTHOR_WRITER];
         }

@@ -120,7 +120,8 @@ typedef struct typed {
 
 static void take_fields(size_t argc, const sk_slice *argv, size_t *at, sk_description_change *out)
 {
-    for (enum sk_description_field field; *at + 1 < argc && sk_description_field_find(argv[*at], &field); *at += 2)
+    for (enum sk_description_field field; *at + 1 < argc && sk_description_field_find(argv[*at], SK_LEVEL_5, &field);
+         *at += 2)
         (void)sk_description_change_put(out, field, argv[*at + 1]);
 }
 
@@ -275,7 +276,7 @@ static const char *gather_description(gathered *all, typed one)
 {
     if (all->counts[one.keyword - keywords]++ == one.keyword->most) return "ERR a link has at most 64 DESCRIBE";
     const char *error = check_option(one);
-    for (enum sk_description_field field = 0; !error && field < SK_DESCRIPTION_FIELDS; field++)
+    for (enum sk_description_field field = 0; !error && field < SK_BASIC_FIELDS; field++)
         error = sk_description_check(field, one.fields.texts[field]);
     sk_buffer stored = {0};
     sk_description_edit(&stored, SK_AUTHOR_WRITER, &one.fields);
@@ -342,10 +343,10 @@ const char *sk_readings_link_spell(sk_buffer *out, unsigned level, size_t argc, 
 
 static size_t reply_fields(sk_reply *reply, sk_slice stored)
 {
-    static const char *const names[SK_DESCRIPTION_FIELDS] = {"TYPE", "UNIT", "TITLE", "HOLD"};
+    static const char *const names[SK_BASIC_FIELDS] = {"TYPE", "UNIT", "TITLE", "HOLD"};
     sk_description description = sk_description_of(sk_description_is_valid(stored) ? stored : (sk_slice){0});
     size_t count = 0;
-    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+    for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++) {
         sk_slice text = sk_description_get(&description, field);
         if (text.size && reply) sk_pair_bytes(reply, names[field], text);
         count += text.size ? 2 : 0;

@@ -9,7 +9,7 @@
 
 enum { TEXT_MAX = 512 }; // also of a topic; it decides outcomes
 
-_Static_assert((int)SK_ENTITY_HOLD == (int)SK_FIELD_HOLD && (int)SK_ENTITY_NAME == (int)SK_DESCRIPTION_FIELDS,
+_Static_assert((int)SK_ENTITY_HOLD == (int)SK_FIELD_HOLD && (int)SK_ENTITY_NAME == (int)SK_BASIC_FIELDS,
                "an entity begins with a description");
 
 static const char field_names[SK_ENTITY_FIELDS][13] = {"type",    "unit",      "title",        "hold",     "name",

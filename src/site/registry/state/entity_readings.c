@@ -191,7 +191,7 @@ static void write_sample(entity_walk *all, const sk_entity *entity, const sk_des
 {
     sk_description wanted = {0};
     bool is_known = stored && (!value.word.size || is(value.word, "on") || is(value.word, "off"));
-    for (size_t i = 0; i < SK_DESCRIPTION_FIELDS; i++) {
+    for (size_t i = 0; i < SK_BASIC_FIELDS; i++) {
         sk_slice text = i == SK_FIELD_TYPE && value.word.size ? sk_slice_text("state") : entity->fields[i];
         wanted.given[i][SK_AUTHOR_WRITER] = text;
         is_known = is_known && sk_slice_equal(stored->given[i][SK_AUTHOR_WRITER], text);

@@ -1,13 +1,14 @@
 #include "site/series/format/description.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/text.h"
+#include "site/series/format/calibration.h"
 #include "site/series/format/duration.h"
 #include "wire/codec.h"
 
 enum { TAG_WORDS = 127 };
 
-static const char field_names[SK_DESCRIPTION_FIELDS][6] = {"type", "unit", "title", "hold"};
 static const char quantity_names[SK_QUANTITIES][8] = {"gauge", "counter", "state"};
 static const char switch_words[SK_STATE_WORD_FIRST][4] = {"off", "on"};
 
@@ -21,19 +22,6 @@ static bool is_one_line(sk_slice text, size_t size_max)
 }
 
 // ---- Fields ----
-
-const char *sk_description_field_name(enum sk_description_field field)
-{
-    return field_names[field];
-}
-
-bool sk_description_field_find(sk_slice name, enum sk_description_field *out)
-{
-    for (*out = 0; *out < SK_DESCRIPTION_FIELDS; ++*out) {
-        if (sk_slice_equal_nocase(name, field_names[*out])) return true;
-    }
-    return false;
-}
 
 const char *sk_quantity_name(enum sk_quantity type)
 {
@@ -59,22 +47,65 @@ static bool parse_hold(sk_slice text, int64_t *out)
     return true;
 }
 
+static bool is_type(sk_slice text)
+{
+    return parse_type(text, &(enum sk_quantity){0});
+}
+
+static bool is_unit(sk_slice text)
+{
+    return is_one_line(text, SK_UNIT_SIZE_MAX);
+}
+
+static bool is_title(sk_slice text)
+{
+    return is_one_line(text, SK_TITLE_SIZE_MAX);
+}
+
+static bool is_hold(sk_slice text)
+{
+    return parse_hold(text, &(int64_t){0});
+}
+
+static const struct {
+    const char *name;
+    bool (*accepts)(sk_slice text);
+    const char *error;
+} fields[SK_DESCRIPTION_FIELDS] = {
+    [SK_FIELD_TYPE] = {"type", is_type, "ERR TSDB: a type is gauge, counter or state"},
+    [SK_FIELD_UNIT] = {"unit", is_unit, "ERR TSDB: a unit is one line of at most 32 bytes of UTF-8"},
+    [SK_FIELD_TITLE] = {"title", is_title, "ERR TSDB: a title is one line of at most 200 bytes of UTF-8"},
+    [SK_FIELD_HOLD] = {"hold", is_hold, "ERR TSDB: a hold is change, auto, or a time with its unit such as 15m"},
+    [SK_FIELD_VALID] = {"valid", sk_calibration_is_range, "ERR TSDB: a valid range is LOW,HIGH, such as -55,84"},
+    [SK_FIELD_OFFSET] =
+        {"offset", sk_calibration_is_offset,
+         "ERR TSDB: an offset is a number, or up to 16 of NUMBER@MILLISECONDS with commas, the earliest first"},
+    [SK_FIELD_SCALE] = {"scale", sk_calibration_is_scale,
+                        "ERR TSDB: a scale is a number other than 0, or up to 16 of NUMBER@MILLISECONDS with commas, "
+                        "the earliest first"},
+};
+
+const char *sk_description_field_name(enum sk_description_field field)
+{
+    return fields[field].name;
+}
+
+unsigned sk_description_field_level(enum sk_description_field field)
+{
+    return field < SK_BASIC_FIELDS ? SK_LEVEL_5 : SK_LEVEL_6;
+}
+
+bool sk_description_field_find(sk_slice name, unsigned level, enum sk_description_field *out)
+{
+    for (*out = 0; *out < SK_DESCRIPTION_FIELDS; ++*out) {
+        if (sk_slice_equal_nocase(name, fields[*out].name)) return level >= sk_description_field_level(*out);
+    }
+    return false;
+}
+
 const char *sk_description_check(enum sk_description_field field, sk_slice text)
 {
-    if (!text.size) return NULL;
-    switch (field) {
-    case SK_FIELD_TYPE:
-        return parse_type(text, &(enum sk_quantity){0}) ? NULL : "ERR TSDB: a type is gauge, counter or state";
-    case SK_FIELD_UNIT:
-        return is_one_line(text, SK_UNIT_SIZE_MAX) ? NULL : "ERR TSDB: a unit is one line of at most 32 bytes of UTF-8";
-    case SK_FIELD_TITLE:
-        return is_one_line(text, SK_TITLE_SIZE_MAX) ? NULL
-                                                    : "ERR TSDB: a title is one line of at most 200 bytes of UTF-8";
-    default:
-        return parse_hold(text, &(int64_t){0})
-                   ? NULL
-                   : "ERR TSDB: a hold is change, auto, or a time with its unit such as 15m";
-    }
+    return !text.size || fields[field].accepts(text) ? NULL : fields[field].error;
 }
 
 enum sk_quantity sk_description_type(const sk_description *description)
@@ -172,6 +203,16 @@ bool sk_description_is_valid(sk_slice stored)
         least = tag + 1;
     }
     return sk_reader_done(&in);
+}
+
+unsigned sk_description_level(sk_slice stored)
+{
+    unsigned level = stored.size ? SK_LEVEL_5 : 0;
+    for (sk_reader in = sk_reader_make(stored); sk_reader_left(&in); (void)sk_read_sized(&in)) {
+        uint8_t tag = sk_read_u8(&in);
+        if (tag != TAG_WORDS) level = sk_description_field_level(tag / SK_AUTHORS);
+    }
+    return level;
 }
 
 // ---- Changing a stored description ----

@@ -1,4 +1,4 @@
-// What a series measures. A *description* has four fields, and the words of a state.
+// What a series measures. A *description* has fields of text, and the words of a state.
 //
 // Each field may be given twice: by the series' writer, such as a link, and by its owner, whose value wins. No sum or
 // mean depends on the type, so a description that comes late cannot have spoiled the history.
@@ -12,8 +12,20 @@
 #include "base/bytes.h"
 #include "promql/pace.h"
 
-// The numbers of fields and authors are stored.
-enum sk_description_field { SK_FIELD_TYPE, SK_FIELD_UNIT, SK_FIELD_TITLE, SK_FIELD_HOLD, SK_DESCRIPTION_FIELDS };
+// The numbers of fields and authors are stored. A new field also needs its row in description.c.
+enum sk_description_field {
+    SK_FIELD_TYPE,
+    SK_FIELD_UNIT,
+    SK_FIELD_TITLE,
+    SK_FIELD_HOLD,
+    // From level 6 on. The first three are those of calibration.h.
+    SK_FIELD_VALID,
+    SK_FIELD_OFFSET,
+    SK_FIELD_SCALE,
+    SK_DESCRIPTION_FIELDS
+};
+// Those of level 5. Links, entities and Modbus maps give them, uplinks pass them on, and replies always have them.
+#define SK_BASIC_FIELDS SK_FIELD_VALID
 enum sk_author { SK_AUTHOR_WRITER, SK_AUTHOR_OWNER, SK_AUTHORS };
 
 enum sk_quantity { SK_QUANTITY_GAUGE, SK_QUANTITY_COUNTER, SK_QUANTITY_STATE, SK_QUANTITIES };
@@ -31,11 +43,14 @@ typedef struct sk_description {
 sk_description sk_description_of(sk_slice stored); // which is valid, or empty
 void sk_description_write(sk_buffer *out, const sk_description *description);
 bool sk_description_is_valid(sk_slice stored);
+unsigned sk_description_level(sk_slice stored); // that a valid one needs; 0 for an empty one
 
 // ---- Fields ----
 
 const char *sk_description_field_name(enum sk_description_field field);
-bool sk_description_field_find(sk_slice name, enum sk_description_field *out); // in any case
+unsigned sk_description_field_level(enum sk_description_field field);
+// In any case, among the fields that this level knows.
+bool sk_description_field_find(sk_slice name, unsigned level, enum sk_description_field *out);
 // NULL, or the error. An empty text is right.
 const char *sk_description_check(enum sk_description_field field, sk_slice text);
 

@@ -1,5 +1,6 @@
 #include "site/series/state/describe.h"
 
+#include "base/level.h"
 #include "base/words.h"
 #include "site/series/state/patterns.h"
 
@@ -42,8 +43,12 @@ void sk_reply_description(sk_reply *reply, sk_slice stored)
     shown[SK_FIELD_TYPE] = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
     if (hold_ms == SK_HOLD_CHANGE) shown[SK_FIELD_HOLD] = sk_slice_text("change");
     if (hold_ms == SK_HOLD_OBSERVED) shown[SK_FIELD_HOLD] = sk_slice_text("auto");
-    sk_reply_map(reply, SK_DESCRIPTION_FIELDS + 3);
+    size_t count = SK_BASIC_FIELDS;
+    for (enum sk_description_field field = SK_BASIC_FIELDS; field < SK_DESCRIPTION_FIELDS; field++)
+        count += shown[field].size > 0;
+    sk_reply_map(reply, count + 3);
     for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        if (field >= SK_BASIC_FIELDS && !shown[field].size) continue;
         sk_reply_simple(reply, sk_description_field_name(field));
         sk_reply_bulk(reply, shown[field]);
     }
@@ -55,16 +60,20 @@ void sk_reply_description(sk_reply *reply, sk_slice stored)
     sk_reply_given_fields(reply, &description, SK_AUTHOR_OWNER);
 }
 
-bool sk_request_describes(const sk_request *request)
+unsigned sk_request_description_level(const sk_request *request)
 {
     sk_slice name = sk_slice_text(request->command->name);
-    if (!sk_text_begins(name, sk_slice_text("ts."))) return false;
-    size_t first = sk_text_is_among(name, "ts.add")                ? 4
-                   : sk_text_is_among(name, "ts.incrby ts.decrby") ? 3
-                   : sk_text_is_among(name, "ts.create ts.alter")  ? 2
-                                                                   : request->argc;
+    if (!sk_text_begins(name, sk_slice_text("ts."))) return 0;
+    size_t first = sk_text_is_among(name, "ts.add")                                ? 4
+                   : sk_text_is_among(name, "ts.incrby ts.decrby ts.describe|set") ? 3
+                   : sk_text_is_among(name, "ts.create ts.alter")                  ? 2
+                                                                                   : request->argc;
+    unsigned level = 0;
+    enum sk_description_field field;
     for (size_t i = first; i + 1 < request->argc && !sk_slice_equal_nocase(request->argv[i], "labels"); i++) {
-        if (sk_description_field_find(request->argv[i], &(enum sk_description_field){0})) return true;
+        if (!sk_description_field_find(request->argv[i], SK_LEVEL, &field)) continue;
+        if (sk_description_field_level(field) > level) level = sk_description_field_level(field);
+        i++; // a title may well be "scale"
     }
-    return false;
+    return level;
 }

@@ -11,7 +11,7 @@
 void sk_series_describe(sk_series_writes *writes, sk_slice description);
 void sk_series_describe_as(sk_series_writes *writes, enum sk_author author, const sk_description_change *change);
 
-void sk_reply_description(sk_reply *reply, sk_slice stored); // of TS.INFO key DESCRIPTION
-bool sk_request_describes(const sk_request *request);        // it has words that need level 5
+void sk_reply_description(sk_reply *reply, sk_slice stored);      // of TS.INFO key DESCRIPTION
+unsigned sk_request_description_level(const sk_request *request); // that its fields need; 0: it has none
 
 #endif

@@ -41,7 +41,7 @@ static const char *parse_pair(const sk_command_call *call, size_t at, sk_series_
         return sk_time_parse(value, &settings->retention_ms) ? NULL : "ERR TSDB: Couldn't parse RETENTION";
     }
     enum sk_description_field field;
-    if (call->context->level >= SK_LEVEL_5 && at + 1 < call->argc && sk_description_field_find(call->argv[at], &field))
+    if (at + 1 < call->argc && sk_description_field_find(call->argv[at], call->context->level, &field))
         return sk_description_change_put(&options->description, field, value);
     if (sk_call_is(call, at, "duplicate_policy")) return parse_duplicates(value, &settings->duplicates);
     if (sk_call_is(call, at, "chunk_size")) {
@@ -117,8 +117,8 @@ bool sk_call_has_batches(sk_command_call *call)
     }
     for (size_t i = 2; i < call->argc; i += 2) {
         if (!sk_batch_open(&batch, call->argv[i]) || (batch.head.is_copy && call->context->level < SK_LEVEL_6) ||
-            ((batch.head.description.size || batch.head.is_unreadable || batch.head.writer.size) &&
-             call->context->level < SK_LEVEL_5) ||
+            sk_description_level(batch.head.description) > call->context->level ||
+            ((batch.head.is_unreadable || batch.head.writer.size) && call->context->level < SK_LEVEL_5) ||
             ((batch.head.is_history || batch.head.timing.step_ms || batch.head.changed_ms) &&
              call->context->level < SK_LEVEL_4))
             return sk_call_fail(call, SK_ERR_BAD_BATCH);

@@ -3,6 +3,7 @@
 #include "redis/part.h"
 #include "redis/table.h"
 #include "site/series/format/batch.h"
+#include "site/series/format/description.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/ending.h"
@@ -48,11 +49,10 @@ static sk_branch *restore(sk_keyspace *keyspace, sk_slice body, unsigned level)
     sk_branch *branch = sk_series_undump(keyspace, body);
     sk_series series = {0};
     if (branch) sk_series_view(branch, &series);
-    bool is_of_level_5 =
-        series.description.size || series.resolutions.size || (branch && sk_series_part(branch, SK_PART_SPLIT).size);
+    bool is_of_level_5 = series.resolutions.size || (branch && sk_series_part(branch, SK_PART_SPLIT).size);
     is_of_level_5 |= branch && sk_series_part(branch, SK_PART_MAKER).size;
     unsigned needed = is_of_level_5 ? SK_LEVEL_5 : series.spared_ms || series.settings.is_tier ? SK_LEVEL_4 : 0;
-    if (level >= needed && !series.written_ms) return branch;
+    if (level >= needed && level >= sk_description_level(series.description) && !series.written_ms) return branch;
     sk_branch_release(branch);
     return NULL;
 }

@@ -57,7 +57,7 @@ static bool read_fields(sk_command_call *call, sk_description_change *out)
 {
     for (size_t i = 3; i < call->argc; i += 2) {
         enum sk_description_field field;
-        if (i + 1 == call->argc || !sk_description_field_find(call->argv[i], &field))
+        if (i + 1 == call->argc || !sk_description_field_find(call->argv[i], call->context->level, &field))
             return sk_call_fail(call, "ERR TSDB: a pattern takes TYPE, UNIT, TITLE and HOLD, each with a value");
         const char *error = sk_description_change_put(out, field, call->argv[i + 1]);
         if (error) return sk_call_fail(call, error);

@@ -18,7 +18,7 @@ static size_t reply_description(sk_reply *reply, sk_slice stored)
 {
     sk_description description = sk_description_of(stored);
     size_t pairs = 0, count = 0;
-    for (enum sk_description_field field = 0; stored.size && field < SK_DESCRIPTION_FIELDS; field++) {
+    for (enum sk_description_field field = 0; stored.size && field < SK_BASIC_FIELDS; field++) {
         sk_slice text = sk_description_get(&description, field);
         if (field == SK_FIELD_TYPE) text = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
         if (text.size) sk_pair_bytes(reply, sk_description_field_name(field), text);

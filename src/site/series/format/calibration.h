@@ -1,0 +1,54 @@
+// What a stored reading means: three fields of its series' description, which are applied when it is read.
+//
+//     VALID  -55,84                   other readings are the sensor's error codes
+//     SCALE  0.001                    value = reading * scale + offset
+//     OFFSET -0.4,0.2@1767225600000   -0.4 at first, and 0.2 for the readings from that time on
+//
+// The range is one of readings as they are stored, since an error code does not move with the calibration.
+#ifndef SK_SITE_SERIES_FORMAT_CALIBRATION_H
+#define SK_SITE_SERIES_FORMAT_CALIBRATION_H
+
+#include "base/bytes.h"
+
+enum { SK_CALIBRATION_DATES_MAX = 16 };
+
+typedef struct sk_dated_numbers {
+    size_t count;
+    struct {
+        int64_t from;
+        double number;
+    } items[SK_CALIBRATION_DATES_MAX]; // the earliest first
+} sk_dated_numbers;
+
+typedef struct sk_calibration {
+    bool has_range;
+    double low, high; // both are valid
+    sk_dated_numbers offsets, scales;
+} sk_calibration;
+
+// What applies at some time, and until before `end`.
+typedef struct sk_correction {
+    double scale, offset;
+    int64_t end;
+} sk_correction;
+
+// From a stored description. False: it leaves every reading as it is.
+bool sk_calibration_read(sk_slice description, sk_calibration *out);
+sk_correction sk_calibration_at(const sk_calibration *calibration, int64_t time);
+double sk_calibrated(const sk_calibration *calibration, uint64_t time, double reading); // NaN: it is not valid
+
+static inline bool sk_calibration_accepts(const sk_calibration *calibration, double reading)
+{
+    return reading >= calibration->low && reading <= calibration->high;
+}
+
+double sk_corrected(sk_correction correction, double reading);
+
+// Whether a text is right for that field.
+bool sk_calibration_is_range(sk_slice text);
+bool sk_calibration_is_offset(sk_slice text);
+bool sk_calibration_is_scale(sk_slice text);
+// Appends the offset or scale `former` with `number` from that time on, in place of all that it had from then on.
+void sk_calibration_amend(sk_buffer *out, sk_slice former, sk_slice number, int64_t from);
+
+#endif
