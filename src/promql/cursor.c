@@ -47,7 +47,7 @@ static sk_points points_of_buckets(sk_sample_cursor *cursor, const sk_promql_blo
         }
         samples[count] = bucket->last;
         if (bucket->missing && !sk_rollup_has(bucket, SK_ROLLUP_LAST)) samples[count].value = NAN;
-        closes[count++] = bucket->count > 2 || bucket->nans || bucket->missing || bucket->unknown_ms ? bucket : NULL;
+        closes[count++] = sk_bucket_closes(bucket) ? bucket : NULL;
         if (!bucket->ends_ms || !cursor->shows_ends) continue;
         samples[count] = (sk_promql_sample){bucket->last.time + bucket->ends_ms, NAN};
         closes[count++] = NULL;

@@ -25,6 +25,12 @@ static inline bool sk_bucket_opens(const sk_rollup *bucket)
     return !(bucket->missing & SK_ROLLUP_TIMES) && bucket->first.time < bucket->last.time;
 }
 
+// Whether its points do not say all of it.
+static inline bool sk_bucket_closes(const sk_rollup *bucket)
+{
+    return bucket->count > 2 || bucket->nans || bucket->missing || bucket->unknown_ms;
+}
+
 // Zeroed before its first use.
 typedef struct sk_sample_cursor {
     sk_evaluation *evaluation;

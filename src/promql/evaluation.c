@@ -112,6 +112,11 @@ void sk_evaluation_note_uneven(sk_evaluation *evaluation, int64_t from, int64_t 
     add_note(evaluation, (sk_note){SK_NOTE_GUESS, SK_ROLLUP_SAMPLES, from, end});
 }
 
+void sk_evaluation_note_guess(sk_evaluation *evaluation, unsigned why, int64_t from, int64_t end)
+{
+    add_note(evaluation, (sk_note){SK_NOTE_GUESS, why, from, end});
+}
+
 static void note_missing(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields)
 {
     add_note(evaluation, (sk_note){SK_NOTE_MISSING, fields, bucket->first.time, bucket->last.time + 1});

@@ -78,6 +78,7 @@ void sk_evaluation_note_uneven(sk_evaluation *evaluation, int64_t from, int64_t 
 // Notes those of these fields that the bucket did not keep. False: it has not even an estimate of them.
 bool sk_evaluation_uses(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields);
 void sk_evaluation_note_samples(sk_evaluation *evaluation, const sk_rollup *bucket); // each of them would be needed
+void sk_evaluation_note_guess(sk_evaluation *evaluation, unsigned why, int64_t from, int64_t end); // see notes.h
 void sk_evaluation_file_notes(sk_evaluation *evaluation,
                               sk_slice labels); // the open series is done; borrows the labels
 

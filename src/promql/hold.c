@@ -2,32 +2,33 @@
 
 #include "base/assert.h"
 
-enum { UNUSUAL_SILENCE_WORK = 64 };
+enum { UNUSUAL_SILENCE_WORK = 64, RECEPTION_WORK = 8 };
 
 void sk_sample_hold_open(sk_sample_hold *hold, sk_evaluation *evaluation, int64_t declared_ms, int64_t least_ms,
                          bool has_presence)
 {
     SK_ASSERT(!hold->learns && !hold->line);
     hold->evaluation = evaluation;
-    hold->paced_until = hold->time = hold->presence_from = hold->lost_at = INT64_MIN;
+    hold->paced_until = hold->time = hold->presence_from = INT64_MIN;
     hold->steady_from = INT64_MAX;
     hold->steady_until = INT64_MIN;
-    hold->presence_end = has_presence ? INT64_MIN : INT64_MAX;
+    hold->presence_end = least_ms ? INT64_MIN : INT64_MAX;
+    hold->reception = sk_reception_clear();
+    hold->scale = 1;
+    hold->has_presence = has_presence;
     if (has_presence) sk_sample_cursor_open(&hold->presence, evaluation, SK_TRACK_PRESENCE);
     sk_pace_init(&hold->pace, declared_ms, least_ms);
 }
 
-// Takes the intervals of the cursor's block, backwards. Within a bucket there are none, and one that knows no times counts
-// as a sample at its end. True: the pace has the rest.
+// Takes the intervals of the cursor's block, backwards. True: the pace has the rest.
 static bool collect_intervals(sk_sample_hold *hold, const sk_sample_cursor *cursor)
 {
     const sk_points *block = &cursor->block;
-    for (size_t at = cursor->at; at-- && hold->count < SK_PACE_INTERVALS;) {
+    for (size_t at = cursor->at; at-- && hold->lesson.count < SK_PACE_INTERVALS;) {
         const sk_rollup *bucket = block->closes ? block->closes[at] : NULL;
         int64_t time = block->samples[at].time, start = bucket ? bucket->first.time : time;
-        if (hold->later != INT64_MIN) hold->intervals_ms[hold->count++] = hold->later - time;
+        sk_pace_lesson_add(&hold->lesson, block->samples[at], bucket);
         if (time == hold->paced_until) return true;
-        hold->later = bucket && sk_bucket_opens(bucket) ? INT64_MIN : time;
         hold->back_at = start - 1;
     }
     return false;
@@ -37,8 +38,7 @@ bool sk_sample_hold_learn(sk_sample_hold *hold, sk_sample_cursor *cursor, int64_
 {
     if (!hold->learns) {
         hold->back_at = time;
-        hold->later = INT64_MIN;
-        hold->count = 0;
+        sk_pace_lesson_begin(&hold->lesson);
     }
     // Damage in old samples must not fail a question about newer ones.
     hold->learns = cursor->is_optional = true;
@@ -46,12 +46,11 @@ bool sk_sample_hold_learn(sk_sample_hold *hold, sk_sample_cursor *cursor, int64_
     do {
         if (!sk_sample_cursor_seek_back(cursor, hold->back_at)) return false;
         joins = collect_intervals(hold, cursor);
-    } while (!joins && cursor->at && hold->count < SK_PACE_INTERVALS);
+    } while (!joins && cursor->at && hold->lesson.count < SK_PACE_INTERVALS);
     hold->learns = cursor->is_optional = false;
 
-    if (!joins) sk_pace_init(&hold->pace, hold->pace.declared_ms, hold->pace.least_ms);
-    hold->evaluation->work += 1 + hold->count / 2;
-    while (hold->count) sk_pace_add(&hold->pace, hold->intervals_ms[--hold->count]);
+    sk_pace_learn(&hold->pace, &hold->lesson, joins);
+    hold->evaluation->work += 1 + hold->lesson.count / 2;
     hold->paced_until = time;
     return true;
 }
@@ -113,15 +112,35 @@ bool sk_sample_hold_keep_up(sk_sample_hold *hold, sk_sample_cursor *cursor, int6
 bool sk_sample_hold_find_presence(sk_sample_hold *hold, int64_t time)
 {
     sk_sample_cursor *cursor = &hold->presence;
+    sk_promql_source *source = hold->evaluation->source;
     SK_RESUME(hold->line)
     {
         hold->presence_end = INT64_MIN;
-        SK_AWAIT(hold->line, sk_sample_cursor_seek_back(cursor, time));
-        sk_promql_sample last = sk_sample_cursor_behind(cursor);
-        hold->lost_at = last.value == 0 ? last.time : INT64_MIN;
-        SK_AWAIT(hold->line, sk_sample_cursor_seek(cursor, time + 1));
+        hold->reception = source->reception(source, time, &hold->scale);
+        hold->evaluation->work += RECEPTION_WORK;
+        if (hold->has_presence) {
+            SK_AWAIT(hold->line, sk_sample_cursor_seek_back(cursor, time));
+            sk_promql_sample last = sk_sample_cursor_behind(cursor);
+            if (last.value == 0) sk_reception_add(&hold->reception, SK_ABSENCE_LOST, last.time, true);
+            SK_AWAIT(hold->line, sk_sample_cursor_seek(cursor, time + 1));
+            sk_reception_limit(&hold->reception, sk_sample_cursor_ahead(cursor).time);
+        }
         hold->presence_from = time;
-        hold->presence_end = sk_sample_cursor_ahead(cursor).time;
+        hold->presence_end = hold->reception.end;
     }
     return sk_finished(&hold->line);
+}
+
+void sk_sample_hold_note(const sk_sample_hold *hold, const sk_value_span *span, int64_t from, int64_t end,
+                         bool gaps_only)
+{
+    int64_t held_end = span->held_end < end ? span->held_end : end;
+    if (!gaps_only && from < held_end) {
+        if (span->is_resumed)
+            sk_evaluation_note_guess(hold->evaluation, SK_GUESS_RESUMED, hold->presence_from, held_end);
+        else if (span->sure_end < held_end)
+            sk_evaluation_note(hold->evaluation, SK_NOTE_GUESS, span->sure_end, held_end);
+    }
+    if (from < end && held_end < end && span->absence != SK_ABSENCE_REMOVED)
+        sk_evaluation_note(hold->evaluation, SK_NOTE_GAP, held_end, end);
 }

@@ -1,4 +1,4 @@
-// For how long the values of the open series hold (pace.h), and when its device was lost.
+// For how long the values of the open series hold (pace.h), and what ends them early (reception.h).
 //
 // A query may begin anywhere in a series, and may jump. So the pace is not kept up to date: when a silence needs it, the
 // intervals that it lacks are read backwards. A silence within the lookback, or under a declared hold, reads nothing.
@@ -7,9 +7,6 @@
 
 #include "promql/cursor.h"
 #include "promql/pace.h"
-
-// A series that has had no value for so long is taken to be retired. Its last gap would else be noted in every answer.
-#define SK_RETIRED_MS (INT64_C(30) * 24 * 60 * 60 * 1000)
 
 typedef struct sk_sample_hold {
     sk_evaluation *evaluation;
@@ -22,20 +19,23 @@ typedef struct sk_sample_hold {
     // Behind each point from `steady_from` to `steady_until`, a silence of up to `steady_ms_max` is sure (sk_pace_usual).
     int64_t steady_from, steady_until, steady_ms_min, steady_ms_max;
 
-    // From `presence_from` until before `presence_end`, the device has been lost since `lost_at`. INT64_MIN: it is there.
-    int64_t presence_from, presence_end, lost_at;
+    // These two hold from `presence_from` until before `presence_end`.
+    sk_reception reception;
+    double scale; // of a meter's steps
+    int64_t presence_from, presence_end;
+    bool has_presence; // the series has that track
     sk_sample_cursor presence;
     int line;
 
-    // While it learns: the next time to look at, the start of the piece behind that, and the intervals, the latest first.
+    // While it learns: the next time to look at, and what it has seen.
     bool learns, keeps_up;
-    int64_t back_at, later;
-    size_t count;
-    int64_t intervals_ms[SK_PACE_INTERVALS];
+    int64_t back_at;
+    sk_pace_lesson lesson;
     sk_pace pace;
 } sk_sample_hold;
 
-// `hold` is zeroed, or that of an earlier series. The first two numbers are those of sk_pace_init.
+// `hold` is zeroed, or that of an earlier series. The first two numbers are those of sk_pace_init. The values
+// of a subquery have no `least_ms`, and no absences.
 void sk_sample_hold_open(sk_sample_hold *hold, sk_evaluation *evaluation, int64_t declared_ms, int64_t least_ms,
                          bool has_presence);
 
@@ -63,17 +63,34 @@ bool sk_sample_hold_look_ahead(sk_sample_hold *hold, sk_sample_cursor *cursor);
 // to lie there. May pause.
 bool sk_sample_hold_keep_up(sk_sample_hold *hold, sk_sample_cursor *cursor, int64_t time);
 
-// Makes `lost_at` that of this time. May pause.
+// Makes the reception that of this time. May pause.
 bool sk_sample_hold_find_presence(sk_sample_hold *hold, int64_t time);
 static inline bool sk_sample_hold_follow_presence(sk_sample_hold *hold, int64_t time)
 {
     return (time >= hold->presence_from && time < hold->presence_end) || sk_sample_hold_find_presence(hold, time);
 }
 
-// A sample that came after the loss shows that the device's word still arrives, so the loss does not end it.
+// False: the sample holds as its pace says, and needs no note for the reception.
 static inline bool sk_sample_hold_is_lost(const sk_sample_hold *hold, int64_t sample_time)
 {
-    return hold->lost_at != INT64_MIN && hold->lost_at >= sample_time;
+    return sample_time <= hold->reception.affected;
 }
+
+static inline sk_value_span sk_sample_hold_span(const sk_sample_hold *hold, int64_t sample_time, sk_held held)
+{
+    return sk_reception_cut(&hold->reception, hold->pace.declared_ms, sample_time, held);
+}
+
+// Whether the present reception has ended a declared hold within the bucket.
+static inline bool sk_sample_hold_ends_in(const sk_sample_hold *hold, const sk_rollup *bucket)
+{
+    int64_t first = bucket->first.time;
+    return sk_sample_hold_is_lost(hold, first) &&
+           sk_sample_hold_span(hold, first, (sk_held){INT64_MAX, INT64_MAX}).held_end <= bucket->last.time;
+}
+
+// Notes what is a guess or a gap from `from` until before `end`, within the present reception.
+void sk_sample_hold_note(const sk_sample_hold *hold, const sk_value_span *span, int64_t from, int64_t end,
+                         bool gaps_only);
 
 #endif

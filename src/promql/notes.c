@@ -94,6 +94,8 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_ROLLUP_RISE, "a meter may have restarted, rolled over, run backwards, or been replaced or misread"},
         {SK_ROLLUP_SAMPLES, "samples come unevenly but count alike; a subquery such as [1d:1m] weighs them by time"},
         {SK_ROLLUP_TIMES, "hours and dates are in UTC; hour(vector(time() + 3600)) is one hour east of it"},
+        {SK_GUESS_RESUMED, "a value has not been reported again since its device or the site was away"},
+        {SK_GUESS_CLOCK, "the site was not sure of the time after a power cut"},
     };
     const char *separator = "";
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {

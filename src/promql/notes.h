@@ -18,6 +18,8 @@ enum sk_note_kind {
 };
 
 enum { SK_NOTES_MAX = 64 };
+// Among the `fields` of a GUESS: a value has been through an absence; the site was not sure of its clock.
+enum { SK_GUESS_RESUMED = 1 << 14, SK_GUESS_CLOCK = 1 << 15 };
 
 typedef struct sk_note {
     enum sk_note_kind kind;

@@ -35,7 +35,7 @@ typedef struct selector_state {
     int64_t range_ms, reached;
     // Whether values hold at the series' own pace, and whether the panes are a walk's. A strict row walks only the windows
     // that need it.
-    bool holds, walks, has_presence;
+    bool holds, walks, has_presence, has_range;
     bool has_values; // and at most a second pass is left, which is one of these
     bool seeks_gaps, checks_spacing;
     size_t second_step;
@@ -45,8 +45,8 @@ typedef struct selector_state {
     // The last two samples. They stay so up to `held_until`, and count for `held_ms`. If that `may_grow`, it is only the
     // lookback so far.
     sk_promql_sample last, before;
-    int64_t held_until, held_ms;
-    bool may_grow;
+    int64_t held_until, held_ms, sure_ms;
+    bool may_grow, is_noted;
     int64_t untimed_ms; // the length of the last sample's bucket, if that does not know its samples' times. Else 0
     // Each of `older` sums up its pane and the later ones of `older`. `newer` holds single panes, and their sum is kept.
     panes older, newer;
@@ -237,13 +237,19 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     self->holds = needs_hold(evaluation, self->base.expr, self->function, series);
     sk_promql_stored opened = *series;
     opened.unused = fields_unused_by(self->function);
+    opened.marks_invalid = self->holds;
+    opened.counts_steps = self->holds && sk_sample_walk_is_for_meters(self->function) &&
+                          (self->function != SK_FN_DELTA || series->is_counter);
+    self->has_range = series->has_range;
     self->has_presence = evaluation->source->open(evaluation->source, &opened);
     sk_sample_cursor_open(&self->cursor, evaluation, SK_TRACK_VALUES);
-    self->cursor.shows_ends = self->holds && self->base.expr->range_ms;
+    self->cursor.shows_ends = self->holds && (self->base.expr->range_ms || series->has_range);
     self->seeks_gaps = is_for_sensors(evaluation, series) &&
                        (self->function == SK_FN_SUM_OVER_TIME || self->function == SK_FN_COUNT_OVER_TIME);
-    if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function))
+    if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function)) {
         open_hold(self, series->hold_ms, series->lookback_ms);
+        self->hold->pace.for_sensors = is_for_sensors(evaluation, series);
+    }
     self->checks_spacing = is_for_sensors(evaluation, series) && sk_uneven_matters(self->function);
     if (self->checks_spacing) sk_uneven_begin(&self->uneven);
     self->second_step = 0;
@@ -335,8 +341,10 @@ static bool find_last(selector_state *self, int64_t end)
         self->last = sk_sample_cursor_behind(cursor);
         self->before.time = INT64_MIN;
         self->held_ms = self->range_ms;
+        self->sure_ms = INT64_MAX;
         self->may_grow = self->holds;
         self->untimed_ms = 0;
+        self->is_noted = false;
         self->reached = time_before_next(cursor, end, INT64_MIN);
         if (cursor->block.closes) take_last_of_buckets(self, end);
         if (self->last.time != INT64_MIN && takes_two(self)) {
@@ -355,10 +363,9 @@ static bool find_last(selector_state *self, int64_t end)
     return sk_finished(&base->line);
 }
 
-// Finds for how long the last sample holds, and notes what follows. May pause.
-static bool find_hold(selector_state *self, int64_t end)
+// Finds for how long the last sample holds by its pace. May pause.
+static bool find_hold(selector_state *self)
 {
-    sk_evaluation *evaluation = self->base.evaluation;
     int64_t time = self->last.time, last_end = self->walk.setup.end;
     int64_t silence_ms = (self->held_until < last_end ? self->held_until : last_end) + 1 - time;
     sk_held held = {silence_ms, silence_ms};
@@ -376,11 +383,21 @@ static bool find_hold(selector_state *self, int64_t end)
         held.sure_ms = self->untimed_ms;
     self->held_ms = held.held_ms;
     self->may_grow = false;
-    if (held.sure_ms < held.held_ms && end < time + held.held_ms)
-        sk_evaluation_note(evaluation, SK_NOTE_GUESS, time + held.sure_ms, time + held.held_ms);
-    if (held.held_ms < silence_ms && end - time - held.held_ms <= SK_RETIRED_MS)
-        sk_evaluation_note(evaluation, SK_NOTE_GAP, time + held.held_ms, time + silence_ms);
+    self->sure_ms = held.sure_ms;
+    self->is_noted = false;
     return true;
+}
+
+// Notes the rest of the last sample's silence, as far as it is known.
+static void note_span(selector_state *self, const sk_value_span *span, int64_t end)
+{
+    const sk_sample_hold *hold = self->hold;
+    int64_t until = (self->held_until < self->walk.setup.end ? self->held_until : self->walk.setup.end) + 1;
+    if (until > hold->presence_end) until = hold->presence_end;
+    self->is_noted = !self->may_grow;
+    if (self->may_grow) until = end + 1;
+    sk_sample_hold_note(hold, span, end, until, false);
+    if (hold->reception.is_time_guessed) sk_evaluation_note_guess(hold->evaluation, SK_GUESS_CLOCK, end, until);
 }
 
 // Whether the last sample holds at the series' own pace. May pause.
@@ -394,13 +411,16 @@ static bool apply_hold(selector_state *self, int64_t end, bool *is_lost)
         return true;
     }
     if (self->may_grow && (hold->pace.declared_ms != SK_HOLD_OBSERVED || end - self->last.time >= self->held_ms) &&
-        !find_hold(self, end))
+        !find_hold(self))
         return false;
-    if (!self->has_presence) return true;
+    self->is_noted &= end < hold->presence_end;
     if (!sk_sample_hold_follow_presence(hold, end)) return false;
-    *is_lost = sk_sample_hold_is_lost(hold, self->last.time);
-    if (*is_lost && end - hold->lost_at <= SK_RETIRED_MS)
-        sk_evaluation_note(self->base.evaluation, SK_NOTE_GAP, hold->lost_at, end + 1);
+    bool is_invalid = self->has_range && isnan(self->last.value);
+    if (self->may_grow && !is_invalid && !sk_sample_hold_is_lost(hold, self->last.time)) return true;
+    sk_held held = {self->sure_ms < self->held_ms ? self->sure_ms : self->held_ms, self->held_ms};
+    sk_value_span span = sk_sample_hold_span(hold, self->last.time, is_invalid ? (sk_held){0} : held);
+    *is_lost = end >= span.held_end;
+    if (!self->is_noted) note_span(self, &span, end);
     return true;
 }
 

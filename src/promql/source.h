@@ -3,7 +3,7 @@
 #define SK_PROMQL_SOURCE_H
 
 #include "base/bytes.h"
-#include "promql/rollup.h"
+#include "promql/reception.h"
 
 // Every series that a search is after has this label, with one of these values. They differ, and none is empty.
 // A selector with __state__ always has a guide for that, which has no values if any may match.
@@ -21,6 +21,11 @@ typedef struct sk_promql_stored {
     bool for_sensors;    // its space has chosen sensors' arithmetic (walk.h)
     unsigned word;       // the source's own: 0, or which word of a state this series stands for
     unsigned unused;     // when it is opened: fields of its buckets (enum sk_rollup_field) that may be left as NaN
+    bool has_range;      // it has a valid range. A reading outside it is left out,
+    bool marks_invalid;  // or is NaN, if this is set when it is opened
+    bool is_counter;     // as it is declared
+    bool
+        counts_steps; // when it is opened: it gives readings without offset and scale, and the reader scales their steps
 } sk_promql_stored;
 
 typedef struct sk_promql_found {
@@ -30,7 +35,7 @@ typedef struct sk_promql_found {
     sk_slice original; // if it is the copy of another series of this source: the labels of that. Valid like `labels`
 } sk_promql_found;
 
-// What can be read of the open series: itself, and whether its device was there, which is 0 while it was lost.
+// What can be read of the open series: itself, and level 5's record of its device, which is 0 while that was lost.
 enum sk_promql_track { SK_TRACK_VALUES, SK_TRACK_PRESENCE, SK_TRACKS };
 
 // Consecutive *pieces*, valid until the next read of their track. They are samples, or downsampled buckets where the
@@ -58,6 +63,9 @@ struct sk_promql_source {
     // sentence, and other times can still be read.
     enum sk_promql_read (*read)(sk_promql_source *source, enum sk_promql_track track, int64_t time, bool back,
                                 sk_promql_block *out, uint64_t *work, sk_buffer *why);
+    // Of the open series, from that time on. `scale` is that of its steps meanwhile.
+    sk_reception (*reception)(sk_promql_source *source, int64_t time, double *scale);
+    bool (*is_time_guessed)(sk_promql_source *source, int64_t from, int64_t end); // by the site, for any of that time
     bool for_sensors; // some of its series are. This decides for subqueries, which belong to no space
 };
 

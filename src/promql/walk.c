@@ -75,7 +75,7 @@ bool sk_sample_walk_value(const sk_sample_walk *walk, const sk_window_summary *s
         if (summary->meter.since >= summary->meter.until) {
             if (walk->rate_is_coarse) note(walk, SK_NOTE_COARSE, walk->last.time, walk->reached + 1);
             if (walk->rate_is_guess) note_step(walk, walk->last.time, walk->reached + 1);
-            return !isnan(*out = walk->rate);
+            return !isnan(*out = walk->rate * walk->setup.hold->scale);
         }
         *out = summary->meter.used / ((double)(summary->meter.until - summary->meter.since) / 1000);
         return true;
@@ -107,7 +107,7 @@ static inline void add_use(const sk_sample_walk *walk, sk_window_summary *pane, 
                            int64_t until)
 {
     sk_window_summary part = {0};
-    part.meter = (sk_window_use){used, since, until};
+    part.meter = (sk_window_use){used * walk->setup.hold->scale, since, until};
     add(walk, pane, &part);
 }
 
@@ -450,15 +450,9 @@ static bool pass_silence(sk_sample_walk *walk, int64_t next, int64_t end, sk_win
     if (walk->has_rest && !isnan(walk->rest)) add_level(walk, pane, walk->rest, 1);
     from += walk->has_rest;
     walk->has_rest = false;
-    int64_t sure_end = last->time + held.sure_ms, held_end = last->time + held.held_ms;
-    if (sk_sample_hold_is_lost(walk->setup.hold, last->time)) held_end = earlier(held_end, walk->setup.hold->lost_at);
-    if (isnan(last->value)) held_end = last->time;
-    if (from < earlier(end, held_end)) {
-        add_level(walk, pane, last->value, earlier(end, held_end) - from);
-        if (sure_end < end) note(walk, SK_NOTE_GUESS, sure_end, earlier(end, held_end));
-    }
-    bool is_retired = next == INT64_MAX && from - held_end > SK_RETIRED_MS;
-    if (later_of(from, held_end) < end && !is_retired) note(walk, SK_NOTE_GAP, held_end, end);
+    sk_value_span span = sk_sample_hold_span(walk->setup.hold, last->time, isnan(last->value) ? (sk_held){0} : held);
+    if (from < earlier(end, span.held_end)) add_level(walk, pane, last->value, earlier(end, span.held_end) - from);
+    if (!walk->setup.is_quiet) sk_sample_hold_note(walk->setup.hold, &span, from, end, walk->setup.seeks_gaps);
     return true;
 }
 
@@ -494,7 +488,7 @@ static bool pass_bucket(sk_sample_walk *walk, const sk_rollup *bucket, int64_t e
     int64_t first = bucket->first.time, last = bucket->last.time;
     sk_held held = {bucket->pause_ms, bucket->pause_ms};
     if (sk_bucket_opens(bucket) && !find_held(walk, bucket->pause_ms, &held)) return false;
-    bool is_lost = sk_sample_hold_is_lost(walk->setup.hold, first);
+    bool is_lost = sk_sample_hold_ends_in(walk->setup.hold, bucket);
     // A rate counts from the last zero before a meter's very first reading, whose time a bucket does not keep.
     bool lacks_start = walk->setup.function == SK_FN_RATE && walk->counter.reading == 0 && bucket->head.time > first;
     bool is_cut = walk->reached > first || end < last || lacks_start;
@@ -522,9 +516,9 @@ static void arrive(sk_sample_walk *walk, sk_promql_sample point, const sk_rollup
 {
     sk_sample_hold *hold = walk->setup.hold;
     bool is_paced = walk->last.time != INT64_MIN && hold->paced_until == walk->last.time;
+    if (is_paced) sk_pace_pass(&hold->pace, walk->last, point, bucket);
     if (walk->last.time != INT64_MIN && !(bucket && sk_bucket_opens(bucket))) {
         int64_t interval_ms = point.time - walk->last.time;
-        if (is_paced) sk_pace_add(&hold->pace, interval_ms);
         if (interval_ms < walk->usual_ms_min || interval_ms > walk->usual_ms_max) expect_any_interval(walk);
         if (is_paced) sk_pace_usual(&hold->pace, &walk->usual_ms_min, &walk->usual_ms_max);
     }
@@ -588,6 +582,8 @@ bool sk_sample_walk_to(sk_sample_walk *walk, int64_t end, sk_window_summary *pan
             !sk_sample_hold_follow_presence(hold, walk->reached) || !sk_sample_cursor_seek(cursor, walk->reached + 1))
             return false;
         int64_t stop = earlier(end, hold->presence_end);
+        if (hold->reception.is_time_guessed)
+            sk_evaluation_note_guess(hold->evaluation, SK_GUESS_CLOCK, walk->reached, stop);
         size_t first = cursor->at;
         run(walk, stop, pane);
         bool ends_block = cursor->at != first && cursor->at == cursor->block.count;

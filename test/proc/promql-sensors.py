@@ -113,7 +113,7 @@ def notes(site, port):
 
     # More notes than can name their series: the last one's time is still noted.
     with site.client(1, 60) as client:
-        client.pipeline([("TS.ADD", f"many:{n}", n * 1000, 1, "LABELS", "__name__", "many", "n", f"{999 - n:03}") for n in range(600)])
+        client.pipeline([("TS.ADD", f"many:{n}", n * 1000, 1, "HOLD", "5m", "LABELS", "__name__", "many", "n", f"{999 - n:03}") for n in range(600)])
     found = site.call(1, "TS.QUERY", "count(many)", "AT", 60 * MINUTE, "NOTES")[1]
     expect((len(found), found[-1][1], found[-1][4]), (513, 5 * MINUTE, []))
     expect(skein(site, "series", "query", "count(many)", "--to", 60 * MINUTE).stderr.splitlines()[-1], "skein series: and 503 more notes")

@@ -83,6 +83,11 @@ static enum sk_promql_read read_block(sk_promql_source *source, enum sk_promql_t
     return SK_PROMQL_READ;
 }
 
+static sk_reception find_reception(sk_promql_source *source, int64_t time, double *scale)
+{
+    return sk_reception_clear();
+}
+
 // ---- The plant ----
 
 static int compare(const void *a, const void *b)
@@ -95,6 +100,17 @@ static int64_t stretch(int64_t interval_ms)
     return interval_ms * 5 / 2 > LOOKBACK_S * 1000 ? interval_ms * 5 / 2 : LOOKBACK_S * 1000;
 }
 
+// By the samples from `first` to `last`. No interval here is short enough for a burst.
+static bool has_shown_pace(const sk_promql_sample *first, const sk_promql_sample *last)
+{
+    size_t repeats = 0, others = 0;
+    for (const sk_promql_sample *one = first; one <= last; one++) {
+        others += one->value != 0 && one->value != 1 && !isnan(one->value);
+        repeats += one > first && one->value == one[-1].value;
+    }
+    return others ? last - first >= 2 : repeats >= 2;
+}
+
 static void find_values(plant *self)
 {
     for (size_t second = 0; second < SECONDS; second++) self->values[second] = NAN, self->guesses[second] = false;
@@ -105,6 +121,7 @@ static void find_values(plant *self)
         int64_t end = i + 1 < self->count ? self->samples[i + 1].time : SECONDS * 1000;
         if (end - time > LOOKBACK_S * 1000) qsort(seen, count, sizeof *seen, compare);
         int64_t held_ms = self->hold_ms ? self->hold_ms : stretch(count < 2 ? 0 : seen[count - 2]);
+        if (!self->hold_ms && !has_shown_pace(&self->samples[i - count], &self->samples[i])) held_ms = INT64_MAX;
         int64_t sure_ms = self->hold_ms ? self->hold_ms : stretch(count < 2 ? 0 : seen[(count - 1) / 2]);
         for (int64_t at = time; at < end && at - time < held_ms; at += 1000) {
             bool is_lost = self->presence_count && at >= self->presence[1].time && at < self->presence[2].time;
@@ -120,7 +137,7 @@ static void find_values(plant *self)
 static void grow(plant *self, uint64_t seed, bool with_nans)
 {
     *self =
-        (plant){.base = {.search = search, .next = next, .open = open_series, .read = read_block, .for_sensors = true},
+        (plant){.base = {.search = search, .next = next, .open = open_series, .read = read_block, .reception = find_reception, .for_sensors = true},
                 .dice = seed};
     int64_t pace_s = 2 * (1 + (int64_t)roll(self, 6)), kind = (int64_t)roll(self, 5);
     uint64_t calm = 4 + roll(self, 100);

@@ -34,17 +34,29 @@ static sk_slice name_of(uint8_t room[NAME_SIZE], enum sk_time_period_kind kind, 
     return sk_slice_make(room, NAME_SIZE);
 }
 
-bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out)
+static bool find_period(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, bool before,
+                        sk_time_period *out)
 {
     uint8_t room[NAME_SIZE];
     sk_slice name;
     sk_value row;
     if (!record->count || time_ms == UINT64_MAX) return false;
-    if (!sk_tree_at(record, sk_tree_rank(record, name_of(room, kind, time_ms + 1)), &name, &row)) return false;
+    uint64_t rank = sk_tree_rank(record, name_of(room, kind, time_ms + 1));
+    if ((before && !rank) || !sk_tree_at(record, rank - before, &name, &row)) return false;
     if (name.size != NAME_SIZE || memcmp(name.data, room, PREFIX_SIZE) != 0) return false;
     *out = (sk_time_period){.from_ms = row.meta};
     for (size_t i = PREFIX_SIZE; i < NAME_SIZE; i++) out->to_ms = out->to_ms << 8 | name.data[i];
     return true;
+}
+
+bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out)
+{
+    return find_period(record, kind, time_ms, false, out);
+}
+
+bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out)
+{
+    return find_period(record, kind, time_ms, true, out);
 }
 
 static void remove_period(sk_keyspace *keyspace, enum sk_time_period_kind kind, sk_time_period period)

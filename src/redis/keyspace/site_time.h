@@ -44,6 +44,8 @@ static inline const sk_tree *sk_time_record(const sk_keyspace *keyspace)
 
 // The first period that ends after `time_ms`, so it may have begun already. False: there is none.
 bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
+// The last that has ended by then.
+bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
 
 // ---- Outages ----
 

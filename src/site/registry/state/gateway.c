@@ -5,10 +5,15 @@
 
 sk_slice sk_gateway_of(const sk_keyspace *keyspace, sk_slice id, const sk_device *device)
 {
+    return sk_gateway_in(sk_device_table(keyspace), id, device);
+}
+
+sk_slice sk_gateway_in(const sk_tree *table, sk_slice id, const sk_device *device)
+{
     sk_value row;
     if (device->fields[SK_DEVICE_VIA].size || !device->fields[SK_DEVICE_ADOPTED].size)
         return device->fields[SK_DEVICE_VIA];
-    return sk_device_row_get(keyspace, GATEWAY_KEY(id), &row) ? row.bytes : (sk_slice){0};
+    return sk_device_row_get_in(table, GATEWAY_KEY(id), &row) ? row.bytes : (sk_slice){0};
 }
 
 void sk_gateway_announce(sk_keyspace *keyspace, sk_slice id, sk_slice gateway)

@@ -2,6 +2,7 @@
 #include "site/registry/state/apply.h"
 
 #include "base/words.h"
+#include "site/registry/state/absence.h"
 #include "site/registry/state/adopt.h"
 #include "site/registry/state/announcers.h"
 #include "site/registry/state/entity_readings.h"
@@ -210,8 +211,10 @@ static bool keeps_device(const sk_keyspace *keyspace, sk_slice id)
            (device.fields[SK_DEVICE_KEPT].size || !device.fields[SK_DEVICE_ADOPTED].size);
 }
 
-static const sk_series_hooks series_hooks = {
-    .find_device = find_device, .list_devices = list_devices, .keeps_device = keeps_device};
+static const sk_series_hooks series_hooks = {.find_device = find_device,
+                                             .list_devices = list_devices,
+                                             .keeps_device = keeps_device,
+                                             .find_absence = sk_device_find_absence};
 
 static const sk_mqtt_extension extension = {is_reserved,
                                             sk_devices_want,

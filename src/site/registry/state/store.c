@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/words.h"
+#include "site/registry/state/absence.h"
 #include "site/registry/state/announcement.h"
 #include "site/registry/state/announcers.h"
 #include "site/broker/state/session.h"
@@ -158,6 +159,7 @@ void sk_presence_set(sk_mqtt_change *change, sk_slice id, enum sk_presence_state
     sk_presence old = sk_presence_of(change->keyspace, id);
     if (old.state == state && old.attachment == attachment) return;
     visit_presence(&(listing){remove_row, change->keyspace, id}, old);
+    if (old.state != state) sk_absence_presence_ends(change, id, old);
     put_presence(change, id, (sk_presence){state, old.state == state ? old.since_ms : 0, attachment});
     if ((old.state == SK_PRESENCE_LOST) != (state == SK_PRESENCE_LOST)) tell_parts(change->keyspace, id);
     sk_presence_series_follow(change, id, state == SK_PRESENCE_LOST);
@@ -195,6 +197,7 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_
     visit_rows(&(listing){put_row, keyspace, id}, &device);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(RECORD, id), bytes, 0);
     if (!old_bytes.size) put_presence(change, id, (sk_presence){0});
+    if (!old_bytes.size) sk_absence_device_comes(change, id);
     tell_labels(keyspace, id, &old, &device);
     if (!sk_orders_apply_to(&device)) sk_orders_suspend(change, id);
     else if (sk_orders_are_of_switches(keyspace, id)) sk_orders_forget(change, id);
@@ -246,6 +249,7 @@ static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
     visit_rows(&(listing){remove_row, keyspace, id}, &old);
     visit_presence(&(listing){remove_row, keyspace, id}, sk_presence_of(keyspace, id));
     if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
+    sk_absence_device_goes(change, id);
     if (retires) retire(change, id);
     sk_device_unwatch(keyspace, id, old.fields[SK_DEVICE_WATCHED]);
     for (sk_slice topic; sk_device_row_from(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL);) {

@@ -40,8 +40,13 @@ sk_slice sk_device_digits(char out[SK_DEVICE_DIGITS], uint64_t number)
 
 bool sk_device_row_get(const sk_keyspace *keyspace, const sk_device_key *key, sk_value *out)
 {
+    return sk_device_row_get_in(sk_device_table(keyspace), key, out);
+}
+
+bool sk_device_row_get_in(const sk_tree *table, const sk_device_key *key, sk_value *out)
+{
     key_bytes text;
-    return sk_tree_get(sk_device_table(keyspace), spell(&text, key), out);
+    return sk_tree_get(table, spell(&text, key), out);
 }
 
 bool sk_device_get_in(const sk_tree *table, sk_slice id, sk_device *out)
@@ -154,8 +159,13 @@ sk_slice sk_presence_term(enum sk_presence_state state)
 
 sk_presence sk_presence_of(const sk_keyspace *keyspace, sk_slice id)
 {
+    return sk_presence_in(sk_device_table(keyspace), id);
+}
+
+sk_presence sk_presence_in(const sk_tree *table, sk_slice id)
+{
     sk_value row;
-    if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(PRESENCE, id), &row)) return (sk_presence){0};
+    if (!sk_device_row_get_in(table, SK_DEVICE_KEY(PRESENCE, id), &row)) return (sk_presence){0};
     sk_reader reader = sk_reader_make(row.bytes);
     sk_presence presence = {.state = (enum sk_presence_state)(sk_read_varint(&reader) % SK_PRESENCE_STATES)};
     presence.since_ms = sk_read_varint(&reader);

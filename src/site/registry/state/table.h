@@ -4,7 +4,7 @@
 //   record.h        a device's description and login, and the options that set them
 //   table.h         the rows, and which topics concern them
 //   store.h         adding, changing and removing devices; the index; presence; invitations
-//   presence_series.h  the history of losses, as a series
+//   presence_series.h  the history of losses, as a series; absence.h tells the readers of series
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
 //   switches.h      orders that go to a command topic
@@ -93,6 +93,7 @@ static inline const sk_tree *sk_device_table(const sk_keyspace *keyspace)
 
 // Results are borrowed until the table changes. A key may be borrowed from the table; `bytes` may not.
 bool sk_device_row_get(const sk_keyspace *keyspace, const sk_device_key *key, sk_value *out);
+bool sk_device_row_get_in(const sk_tree *table, const sk_device_key *key, sk_value *out); // in a snapshot of the table
 // The first row of the key's group whose name is not less than the key's, or is greater. `value` may be NULL.
 bool sk_device_row_from(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value);
 bool sk_device_row_after(const sk_keyspace *keyspace, const sk_device_key *key, sk_slice *name, sk_value *value);
@@ -130,6 +131,7 @@ enum { SK_PRESENCE_GRACE_MS = 3000 }; // to come back after a connection has end
 const char *sk_presence_name(enum sk_presence_state state);
 sk_slice sk_presence_term(enum sk_presence_state state);
 sk_presence sk_presence_of(const sk_keyspace *keyspace, sk_slice id);
+sk_presence sk_presence_in(const sk_tree *table, sk_slice id);
 
 // ---- Topics ----
 

@@ -231,12 +231,13 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
            sk_rule_row_at(keyspace, SK_RULE_ROW(RECEIVER, .name = prefix), 0, &(sk_slice){0}, &(sk_value){0});
 }
 
-const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear, .needs = needs_series},
-                               .hooks[SK_PART_registry] =
-                                   &(const sk_registry_hooks){.loss_changes = device_changes,
-                                                              .labels_change = device_labels_change,
-                                                              .retires = device_retires,
-                                                              .returns = device_returns},
-                               .has_prefix = has_prefix,
-                               .flush = flush,
-                               .stream_changes = stream_changes};
+const sk_part sk_part_rules = {
+    .hooks[SK_PART_series] =
+        &(const sk_series_hooks){.hear = hear, .needs = needs_series, .retired_since = sk_series_retired_in},
+    .hooks[SK_PART_registry] = &(const sk_registry_hooks){.loss_changes = device_changes,
+                                                          .labels_change = device_labels_change,
+                                                          .retires = device_retires,
+                                                          .returns = device_returns},
+    .has_prefix = has_prefix,
+    .flush = flush,
+    .stream_changes = stream_changes};

@@ -15,11 +15,11 @@ static uint64_t newest_of(const sk_series *series)
     return series->filled ? series->newest.time + 1 : 0;
 }
 
-static uint64_t marked_since(const sk_keyspace *keyspace, const sk_rule_row *row, const sk_series *series)
+static uint64_t marked_since(const sk_tree *table, const sk_rule_row *row, const sk_series *series)
 {
     sk_value value;
     // Retention may have taken all its samples since.
-    if (!sk_rule_row_get(keyspace, row, &value) || (series->filled && value.meta != newest_of(series))) return 0;
+    if (!sk_rule_row_get_in(table, row, &value) || (series->filled && value.meta != newest_of(series))) return 0;
     sk_reader reader = sk_reader_make(value.bytes);
     return sk_read_u64(&reader);
 }
@@ -28,7 +28,7 @@ static uint64_t marked_since(const sk_keyspace *keyspace, const sk_rule_row *row
 static bool mark(sk_rule_editor *editor, const sk_rule_row *row, const sk_series *series, uint64_t now_ms)
 {
     uint8_t bytes[sizeof now_ms];
-    if (marked_since(editor->keyspace, row, series)) return false;
+    if (marked_since(sk_rule_table(editor->keyspace), row, series)) return false;
     sk_put_u64(bytes, now_ms ? now_ms : 1);
     sk_rule_row_put(editor, row, sk_slice_make(bytes, sizeof bytes), newest_of(series));
     return true;
@@ -36,12 +36,17 @@ static bool mark(sk_rule_editor *editor, const sk_rule_row *row, const sk_series
 
 uint64_t sk_series_retired_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
-    return marked_since(keyspace, SK_RULE_ROW(RETIRED, .name = key), series);
+    return sk_series_retired_in(sk_rule_table(keyspace), key, series);
+}
+
+uint64_t sk_series_retired_in(const sk_tree *table, sk_slice key, const sk_series *series)
+{
+    return marked_since(table, SK_RULE_ROW(RETIRED, .name = key), series);
 }
 
 uint64_t sk_series_unread_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
-    return marked_since(keyspace, SK_RULE_ROW(UNREAD, .name = key), series);
+    return marked_since(sk_rule_table(keyspace), SK_RULE_ROW(UNREAD, .name = key), series);
 }
 
 bool sk_series_retire(sk_rule_editor *editor, sk_slice key, const sk_series *series, uint64_t now_ms)
@@ -91,7 +96,7 @@ void sk_series_note_late(sk_rule_editor *editor, sk_slice key, const sk_series *
 {
     for (size_t i = 0; i < sizeof mark_kinds / sizeof *mark_kinds; i++) {
         const sk_rule_row row = {.kind = mark_kinds[i], .name = key};
-        uint64_t since_ms = marked_since(editor->keyspace, &row, series);
+        uint64_t since_ms = marked_since(sk_rule_table(editor->keyspace), &row, series);
         if (since_ms && time + CLOCKS_APART_MS >= since_ms) sk_rule_row_remove(editor, &row);
     }
 }

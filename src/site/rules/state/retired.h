@@ -8,8 +8,9 @@
 #include "site/rules/state/table.h"
 #include "site/series/state/series.h"
 
-// These two give a wall time. 0: the series is not so.
+// These give a wall time. 0: the series is not so.
 uint64_t sk_series_retired_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
+uint64_t sk_series_retired_in(const sk_tree *table, sk_slice key, const sk_series *series);
 uint64_t sk_series_unread_since(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 
 // False: it was retired already. `key` is not borrowed from the table.

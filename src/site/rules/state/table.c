@@ -34,8 +34,12 @@ static void key_end(row_key *key)
 
 bool sk_rule_row_get(const sk_keyspace *keyspace, const sk_rule_row *row, sk_value *out)
 {
+    return sk_rule_row_get_in(sk_rule_table(keyspace), row, out);
+}
+
+bool sk_rule_row_get_in(const sk_tree *table, const sk_rule_row *row, sk_value *out)
+{
     row_key key;
-    const sk_tree *table = sk_rule_table(keyspace);
     key_begin(&key, row);
     bool found = row->kind == SK_RULE_ROW_TRACK ? sk_tree_recall(table, key.slice, &(sk_tree_guess){0}, out)
                                                 : sk_tree_get(table, key.slice, out);

@@ -111,6 +111,7 @@ static inline const sk_tree *sk_rule_table(const sk_keyspace *keyspace)
 
 // Results are borrowed until the table changes. A name may be borrowed from the table; `bytes` may not.
 bool sk_rule_row_get(const sk_keyspace *keyspace, const sk_rule_row *row, sk_value *out); // zeroed if there is none
+bool sk_rule_row_get_in(const sk_tree *table, const sk_rule_row *row, sk_value *out);     // in a snapshot of the table
 bool sk_rule_row_exists(const sk_keyspace *keyspace, const sk_rule_row *row);
 uint64_t sk_rule_row_number(const sk_keyspace *keyspace, const sk_rule_row *row);
 // Among the rows whose keys begin as that of `group`. `rest` is what follows in the key.

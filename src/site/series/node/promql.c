@@ -50,12 +50,21 @@ static void add_registry(sk_series_source *source, const sk_spaces *spaces)
     if (sk_machine_series(space->machine, &context, &store)) sk_series_source_add_registry(source, &store);
 }
 
+static sk_absence_records absences_of(const sk_spaces *spaces, const sk_space *space)
+{
+    const sk_space *site = spaces->list[SK_SPACE_DEFAULT];
+    bool is_here = !site->status.remote && !sk_space_is_loading(site);
+    return sk_absence_records_of(is_here ? sk_keyspace_of(site->machine) : NULL, sk_keyspace_of(space->machine),
+                                 (int64_t)sk_wall_look(site->members).now_ms);
+}
+
 void sk_promql_add_space(sk_series_source *source, const sk_spaces *spaces, const sk_space *space,
                          const sk_series_store *store, bool selected)
 {
     const sk_space_record *record = sk_catalogue_by_id(&spaces->cache.known, space->id);
     sk_source_space shown = {.lookback_ms = record ? sk_space_options_lookback(record->options) : 0,
-                             .for_sensors = is_for_sensors(spaces, record)};
+                             .for_sensors = is_for_sensors(spaces, record),
+                             .absences = absences_of(spaces, space)};
     if (!selected && space->id != SK_SPACE_DEFAULT) {
         shown.name = sk_slice_text(space->name);
         shown.prefix = sk_buffer_slice(&space->prefix);

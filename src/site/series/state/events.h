@@ -47,6 +47,8 @@ typedef bool sk_device_labels_finder(const sk_tree *table, sk_slice id, sk_slice
 typedef bool sk_device_lister(const sk_tree *table, enum sk_device_label label, sk_slice value, sk_slice *id,
                               uint64_t *count);
 
+typedef struct sk_absence sk_absence;
+
 // Any may be NULL.
 typedef struct sk_series_hooks {
     void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
@@ -55,6 +57,9 @@ typedef struct sk_series_hooks {
     // True: the series must not end yet (ending.h).
     bool (*needs)(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     bool (*keeps_device)(const sk_keyspace *keyspace, sk_slice id); // it is registered, and not merely announced
+    // These two read their part's table, for absences.h. The first returns the device's gateway, or nothing.
+    sk_slice (*find_absence)(const sk_tree *table, sk_slice id, sk_absence *present);
+    uint64_t (*retired_since)(const sk_tree *table, sk_slice key, const sk_series *series); // 0: it is not
 } sk_series_hooks;
 
 #endif

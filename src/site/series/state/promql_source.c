@@ -5,8 +5,10 @@
 #include "base/words.h"
 #include "promql/number.h"
 #include "promql/promql.h"
+#include "redis/keyspace/site_time.h"
 #include "site/series/format/description.h"
 #include "site/series/format/shown.h"
+#include "site/series/state/calibrated.h"
 #include "site/series/state/candidates.h"
 #include "site/series/state/presence.h"
 #include "site/series/state/promql_labels.h"
@@ -19,6 +21,7 @@ typedef struct held_space {
     sk_buffer name, prefix;
     uint64_t lookback_ms;
     bool for_sensors;
+    sk_absence_records absences;
 } held_space;
 
 struct sk_series_source {
@@ -37,6 +40,10 @@ struct sk_series_source {
     bool has_registry, shows_empty;
     sk_series_store registry;
     sk_promql_stored open;
+    sk_series_absences absences; // without records until they are needed
+    bool is_calibrated;
+    sk_calibration calibration;
+    sk_buffer calibrated;
     sk_timeline timelines[SK_TRACKS];
 };
 
@@ -57,11 +64,13 @@ static void search(sk_promql_source *base, const sk_promql_guide *guides, size_t
     sk_promql_labels_search(&self->named, guides, count);
 }
 
-static int64_t hold_of(const sk_series *series)
+static void describe(const sk_series *series, sk_promql_stored *out)
 {
-    if (!series->description.size) return SK_HOLD_OBSERVED;
+    if (!series->description.size) return;
     sk_description description = sk_description_of(series->description);
-    return sk_description_hold_ms(&description);
+    out->hold_ms = sk_description_hold_ms(&description);
+    out->has_range = sk_description_get(&description, SK_FIELD_VALID).size > 0;
+    out->is_counter = sk_description_type(&description) == SK_QUANTITY_COUNTER;
 }
 
 // Replaces `labels` by those that a query sees. Returns the newest time; INT64_MIN: the series is not to be seen.
@@ -99,8 +108,9 @@ static void present(sk_series_source *self, sk_slice key, const sk_series *serie
     out->labels = sk_buffer_slice(&self->labels);
     out->original = find_original(self, key, series);
     out->newest = newest;
-    out->stored = (sk_promql_stored){key, self->space, (int64_t)space->lookback_ms, hold_of(series),
+    out->stored = (sk_promql_stored){key, self->space, (int64_t)space->lookback_ms, SK_HOLD_OBSERVED,
                                      .for_sensors = space->for_sensors};
+    describe(series, &out->stored);
     sk_promql_labels_expand(&self->named, series, out);
 }
 
@@ -137,7 +147,10 @@ static bool open_track(sk_series_source *self, enum sk_promql_track track)
     SK_ASSERT(is_there);
     if (track == SK_TRACK_VALUES) {
         sk_timeline_open(&self->timelines[track], store, self->open.key, &series);
-        if (!self->open.word) self->timelines[track].unused = self->open.unused; // a word is found by the extremes
+        self->absences.records = NULL;
+        self->is_calibrated = sk_calibration_read(series.description, &self->calibration);
+        // Words and invalid readings are found by the extremes.
+        if (!self->open.word && !self->is_calibrated) self->timelines[track].unused = self->open.unused;
         return true;
     }
     if (!self->has_registry || !sk_presence_find(&self->registry, series.labels, &presence)) return false;
@@ -153,20 +166,18 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
     return series->hold_ms == SK_HOLD_CHANGE && open_track(self, SK_TRACK_PRESENCE);
 }
 
-static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_track track, int64_t time, bool back,
-                                      sk_promql_block *out, uint64_t *work, sk_buffer *why)
+static enum sk_promql_read read_stored(sk_series_source *self, enum sk_promql_track track, int64_t time, bool back,
+                                       bool may_pause, sk_promql_block *out, uint64_t *work, sk_buffer *why)
 {
-    sk_series_source *self = (sk_series_source *)base;
     sk_timeline *timeline = &self->timelines[track];
     sk_pieces pieces;
-    enum sk_promql_read result = sk_timeline_read(timeline, time, back, true, &pieces);
+    enum sk_promql_read result = sk_timeline_read(timeline, time, back, may_pause, &pieces);
     *work += SEEK_WORK + timeline->work;
     timeline->work = 0;
     if (result == SK_PROMQL_READ) {
         uint64_t bucket_ms = pieces.bucket_ms < SK_PROMQL_DURATION_MAX ? pieces.bucket_ms : SK_PROMQL_DURATION_MAX;
         *out =
             (sk_promql_block){pieces.samples, pieces.count, pieces.samples ? NULL : pieces.buckets, (int64_t)bucket_ms};
-        if (track == SK_TRACK_VALUES) sk_promql_labels_compare(&self->named, self->open.word, out);
     } else if (result == SK_PROMQL_READ_FAILED) {
         char room[SK_FLASH_ERROR_SIZE];
         sk_buffer_append_text(why, strchr(sk_timeline_error(timeline, room), ' ') + 1); // without its code
@@ -175,13 +186,68 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
     return result;
 }
 
+static bool reaches(const sk_promql_block *block, int64_t time, bool back)
+{
+    return block->count &&
+           (block->buckets || (back ? block->samples[0].time <= time : block->samples[block->count - 1].time >= time));
+}
+
+static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_track track, int64_t time, bool back,
+                                      sk_promql_block *out, uint64_t *work, sk_buffer *why)
+{
+    sk_series_source *self = (sk_series_source *)base;
+    enum sk_promql_read result = read_stored(self, track, time, back, true, out, work, why);
+    if (track != SK_TRACK_VALUES) return result;
+    while (result == SK_PROMQL_READ && self->is_calibrated && out->count) {
+        int64_t edge = out->buckets ? 0 : out->samples[back ? 0 : out->count - 1].time;
+        sk_calibrate_block(&self->calibration, &self->open, out, &self->calibrated);
+        if (reaches(out, time, back)) break;
+        // All its readings on that side were invalid. A pause would begin again at the first of them.
+        out->count = 0;
+        if (edge < INT64_MAX)
+            result = read_stored(self, track, back ? edge - 1 : edge + 1, back, false, out, work, why);
+    }
+    if (result == SK_PROMQL_READ) sk_promql_labels_compare(&self->named, self->open.word, out);
+    return result;
+}
+
+static sk_reception find_reception(sk_promql_source *base, int64_t time, double *scale)
+{
+    sk_series_source *self = (sk_series_source *)base;
+    if (!self->absences.records)
+        sk_series_absences_init(&self->absences, &self->spaces[self->open.store]->absences, self->open.key,
+                                &self->timelines[SK_TRACK_VALUES].series, self->open.hold_ms);
+    sk_reception reception = sk_series_reception(&self->absences, time);
+    if (!self->open.counts_steps) return reception;
+    // A step that ends on a date of the calibration was used before it.
+    sk_correction correction = sk_calibration_at(&self->calibration, time);
+    *scale = correction.scale;
+    sk_reception_limit(&reception, correction.end);
+    return reception;
+}
+
+static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
+{
+    const sk_series_source *self = (sk_series_source *)base;
+    sk_time_period period;
+    return self->space_count &&
+           sk_time_period_after(&self->spaces[0]->absences.time, SK_PERIOD_GUESSED, from < 0 ? 0 : (uint64_t)from,
+                                &period) &&
+           (int64_t)period.from_ms <= end;
+}
+
 // ---- The source ----
 
 sk_series_source *sk_series_source_open(void)
 {
     sk_series_source *source = sk_alloc_zeroed(sizeof *source);
-    source->base =
-        (sk_promql_source){.name = name_label, .search = search, .next = next, .open = open_series, .read = read_block};
+    source->base = (sk_promql_source){.name = name_label,
+                                      .search = search,
+                                      .next = next,
+                                      .open = open_series,
+                                      .read = read_block,
+                                      .reception = find_reception,
+                                      .is_time_guessed = is_time_guessed};
     return source;
 }
 
@@ -190,6 +256,8 @@ void sk_series_source_add(sk_series_source *source, const sk_series_store *store
     held_space *added = sk_alloc_zeroed(sizeof *added);
     added->store = *store;
     sk_series_store_hold(&added->store);
+    added->absences = space->absences;
+    sk_absence_records_hold(&added->absences);
     sk_buffer_append_slice(&added->name, space->name);
     sk_buffer_append_slice(&added->prefix, space->prefix);
     added->lookback_ms = space->lookback_ms ? space->lookback_ms : SK_PROMQL_LOOKBACK_MS;
@@ -232,6 +300,7 @@ void sk_series_source_close(sk_series_source *source)
 {
     for (size_t i = 0; i < source->space_count; i++) {
         sk_series_store_release(&source->spaces[i]->store);
+        sk_absence_records_release(&source->spaces[i]->absences);
         sk_buffer_deinit(&source->spaces[i]->name);
         sk_buffer_deinit(&source->spaces[i]->prefix);
         sk_free(source->spaces[i]);
@@ -239,6 +308,7 @@ void sk_series_source_close(sk_series_source *source)
     if (source->has_registry) sk_series_store_release(&source->registry);
     sk_buffer_deinit(&source->labels);
     sk_buffer_deinit(&source->original);
+    sk_buffer_deinit(&source->calibrated);
     sk_promql_labels_deinit(&source->named);
     sk_free(source->spaces);
     sk_free(source);

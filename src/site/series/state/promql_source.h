@@ -11,6 +11,7 @@
 #define SK_SITE_SERIES_STATE_PROMQL_SOURCE_H
 
 #include "promql/source.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/answer.h"
 
 typedef struct sk_series_source sk_series_source;
@@ -21,12 +22,13 @@ typedef struct sk_source_space {
     sk_slice prefix;      // of the keys that serve as names
     uint64_t lookback_ms; // 0: five minutes
     bool for_sensors;     // its arithmetic
+    sk_absence_records absences;
 } sk_source_space;
 
 sk_series_source *sk_series_source_open(void);
-// Holds the store, and copies the rest.
+// Holds the store and the absences, and copies the rest.
 void sk_series_source_add(sk_series_source *source, const sk_series_store *store, const sk_source_space *space);
-// Holds the default space's store, which knows when devices were lost. Without it, none ever was. Only the first call counts.
+// Holds the default space's store, where level 5 has recorded when devices were lost. Only the first call counts.
 void sk_series_source_add_registry(sk_series_source *source, const sk_series_store *store);
 // Takes over `devices`, which must be held. Without it, no series has their labels (promql_labels.h).
 void sk_series_source_take_devices(sk_series_source *source, sk_device_labels devices);

@@ -6,6 +6,7 @@
 //     REVIEW    a series' key                    -> whether to prune; wall time       its policy is to be applied
 //     SCAN      a policy's name                  -> whether to prune, last key; wall time. Without a name: of the migration
 //     RELEASE   the space's clock, a series' key -> nothing; wall time then           the end of a HOLD
+//     ABSENCES  a device's id                    -> see absences.h; from level 6 on
 //     BUCKETS   nothing                          -> nothing                           policies make buckets (level 5)
 //     ENDING    nothing                          -> see ending.c; from level 5 on
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
@@ -29,6 +30,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_REVIEW = 2,
     SK_SERIES_ROW_SCAN = 3,
     SK_SERIES_ROW_RELEASE = 4,
+    SK_SERIES_ROW_ABSENCES = 'A',
     SK_SERIES_ROW_DESCRIPTION = 'd',
     SK_SERIES_ROW_BUCKETS = 'b',
     SK_SERIES_ROW_ENDING = 'e',

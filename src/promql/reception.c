@@ -1,0 +1,57 @@
+#include "promql/reception.h"
+
+static void raise_to(int64_t *time, int64_t least)
+{
+    if (*time < least) *time = least;
+}
+
+static void lower_to(int64_t *time, int64_t most)
+{
+    if (*time > most) *time = most;
+}
+
+static int64_t after(int64_t time, int64_t ms)
+{
+    return time > INT64_MAX - ms ? INT64_MAX : time + ms;
+}
+
+sk_reception sk_reception_clear(void)
+{
+    sk_reception reception = {.end = INT64_MAX, .doubted = INT64_MIN, .affected = INT64_MIN};
+    for (size_t kind = 0; kind < SK_ABSENCE_KINDS; kind++) reception.since[kind] = INT64_MIN;
+    return reception;
+}
+
+void sk_reception_add(sk_reception *reception, enum sk_absence_kind kind, int64_t from, bool lasts)
+{
+    raise_to(lasts ? &reception->since[kind] : &reception->doubted, from);
+    raise_to(&reception->affected, lasts && kind == SK_ABSENCE_LEFT ? INT64_MAX : from);
+}
+
+void sk_reception_limit(sk_reception *reception, int64_t end)
+{
+    lower_to(&reception->end, end);
+}
+
+int64_t sk_goodbye_patience_ms(int64_t declared_ms)
+{
+    return declared_ms != SK_HOLD_CHANGE && declared_ms > SK_GOODBYE_PATIENCE_MS ? declared_ms : SK_GOODBYE_PATIENCE_MS;
+}
+
+sk_value_span sk_reception_cut(const sk_reception *reception, int64_t declared_ms, int64_t time, sk_held held)
+{
+    sk_value_span span = {after(time, held.sure_ms), after(time, held.held_ms), SK_ABSENCE_NONE, false};
+    if (time > reception->affected) return span;
+    for (enum sk_absence_kind kind = SK_ABSENCE_LEFT; kind < SK_ABSENCE_KINDS; kind++) {
+        int64_t end = reception->since[kind];
+        if (end == INT64_MIN || (end < time && kind != SK_ABSENCE_LEFT)) continue;
+        // A connection may have been too short for the registry to note it.
+        if (end < time) end = after(time, sk_goodbye_patience_ms(declared_ms));
+        if (declared_ms == SK_HOLD_OBSERVED && kind != SK_ABSENCE_REMOVED) raise_to(&end, span.sure_end);
+        lower_to(&span.held_end, end);
+        span.absence = kind;
+    }
+    span.is_resumed = time <= reception->doubted && declared_ms != SK_HOLD_OBSERVED;
+    lower_to(&span.sure_end, span.is_resumed ? time : span.held_end);
+    return span;
+}

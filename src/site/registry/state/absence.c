@@ -1,0 +1,48 @@
+#include "site/registry/state/absence.h"
+
+#include "base/level.h"
+#include "site/registry/state/gateway.h"
+
+static sk_absence absence_of(sk_presence presence, int64_t end)
+{
+    enum sk_absence_kind kind = presence.state == SK_PRESENCE_LOST      ? SK_ABSENCE_LOST
+                                : presence.state == SK_PRESENCE_OFFLINE ? SK_ABSENCE_LEFT
+                                                                        : SK_ABSENCE_NONE;
+    return (sk_absence){kind, presence.since_ms > INT64_MAX ? 0 : (int64_t)presence.since_ms, end};
+}
+
+sk_slice sk_device_find_absence(const sk_tree *table, sk_slice id, sk_absence *present)
+{
+    sk_device device;
+    if (!sk_device_get_in(table, id, &device)) return (sk_slice){0};
+    *present = absence_of(sk_presence_in(table, id), INT64_MAX);
+    sk_slice via = sk_gateway_in(table, id, &device);
+    bool counts = via.size && sk_device_get_in(table, via, &device) && !device.fields[SK_DEVICE_DISABLED].size;
+    return counts ? via : (sk_slice){0};
+}
+
+static int64_t now_of(const sk_mqtt_change *change)
+{
+    return (int64_t)change->keyspace->clock_ms + change->totals.wall_offset_ms;
+}
+
+void sk_absence_presence_ends(sk_mqtt_change *change, sk_slice id, sk_presence presence)
+{
+    if (change->totals.level >= SK_LEVEL_6)
+        sk_absence_record(change->keyspace, id, absence_of(presence, now_of(change)));
+}
+
+void sk_absence_device_comes(sk_mqtt_change *change, sk_slice id)
+{
+    if (change->totals.level >= SK_LEVEL_6) sk_absence_end_removal(change->keyspace, id, now_of(change));
+}
+
+void sk_absence_device_goes(sk_mqtt_change *change, sk_slice id)
+{
+    if (change->totals.level < SK_LEVEL_6) return;
+    sk_absence last = absence_of(sk_presence_of(change->keyspace, id), now_of(change));
+    // A goodbye that is followed by the removal was for good, however short the time between them.
+    if (last.kind == SK_ABSENCE_LEFT && last.end - last.from < SK_GOODBYE_PATIENCE_MS) last.kind = SK_ABSENCE_LOST;
+    sk_absence_record(change->keyspace, id, last);
+    sk_absence_record_removal(change->keyspace, id, last.end);
+}

@@ -1,0 +1,255 @@
+#include "site/series/state/absences.h"
+
+#include "base/hash.h"
+#include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
+#include "redis/part.h"
+#include "site/series/state/index.h"
+#include "site/series/state/table.h"
+#include "wire/codec.h"
+
+enum { ITEM_SIZE = 1 + 2 * 8, ID_SIZE_MAX = 128 };
+// These decide outcomes. Rows stop growing beyond CROWDED_MAX absences when the table has an eighth of the space's room.
+enum { CROWDED_MAX = 16, TABLE_PART = 8, ROWS_SPARED = 1024, ROWS_SWEPT = 4 };
+
+static size_t count_of(sk_slice row)
+{
+    return row.size / ITEM_SIZE;
+}
+
+static sk_absence item_at(sk_slice row, size_t index)
+{
+    const uint8_t *at = row.data + index * ITEM_SIZE;
+    return (sk_absence){at[0] % SK_ABSENCE_KINDS, (int64_t)sk_get_u64(at + 1), (int64_t)sk_get_u64(at + 9)};
+}
+
+static sk_absence last_of(sk_slice row)
+{
+    return count_of(row) ? item_at(row, count_of(row) - 1) : (sk_absence){0};
+}
+
+static sk_slice row_of(const sk_tree *rows, sk_slice device)
+{
+    uint8_t name[1 + ID_SIZE_MAX] = {SK_SERIES_ROW_ABSENCES};
+    sk_value row;
+    if (!rows->count || device.size > ID_SIZE_MAX) return (sk_slice){0};
+    memcpy(name + 1, device.data, device.size);
+    return sk_tree_get(rows, sk_slice_make(name, 1 + device.size), &row) ? row.bytes : (sk_slice){0};
+}
+
+// ---- Writing ----
+
+static void write_item(sk_buffer *row, sk_absence absence)
+{
+    if (absence.from >= absence.end) return;
+    sk_write_u8(row, (uint8_t)absence.kind);
+    sk_write_u64(row, (uint64_t)absence.from);
+    sk_write_u64(row, (uint64_t)absence.end);
+}
+
+// The first of the two neighbours that span the least time.
+static size_t closest_pair(sk_slice row)
+{
+    size_t best = 0;
+    for (size_t i = 1; i + 1 < count_of(row); i++) {
+        if (item_at(row, i + 1).end - item_at(row, i).from < item_at(row, best + 1).end - item_at(row, best).from)
+            best = i;
+    }
+    return best;
+}
+
+// It takes the place of what the row had for its time. There are later ones only if the clock has been set back.
+static void append(sk_keyspace *keyspace, sk_slice device, sk_absence absence)
+{
+    sk_slice old = row_of(sk_series_table(keyspace), device);
+    uint64_t room = keyspace->limits.memory_max / TABLE_PART;
+    bool is_crowded = room && sk_series_table(keyspace)->bytes > room;
+    size_t count = count_of(old),
+           merged = count >= (is_crowded ? CROWDED_MAX : SK_ABSENCES_MAX) ? closest_pair(old) : count;
+    sk_buffer row = {0};
+    bool is_written = false;
+    for (size_t i = 0; i < count; i++) {
+        sk_absence item = item_at(old, i);
+        if (i == merged) item = (sk_absence){SK_ABSENCE_PATCHY, item.from, item_at(old, ++i).end};
+        if (item.from >= absence.end && item.end != INT64_MAX) {
+            if (!is_written) write_item(&row, absence);
+            is_written = true;
+        } else if (item.end > absence.from) {
+            item.end = absence.from;
+        }
+        write_item(&row, item);
+    }
+    if (!is_written) write_item(&row, absence);
+    keyspace->machine.work += 1 + count / SK_SERIES_WORK_SAMPLES;
+    if (row.size) sk_series_row_put(keyspace, SK_SERIES_ROW_ABSENCES, device, sk_buffer_slice(&row), 0);
+    else if (old.size) sk_series_row_remove(keyspace, SK_SERIES_ROW_ABSENCES, device);
+    sk_buffer_deinit(&row);
+}
+
+// An absence that began while the clock was behind must not take the place of others.
+static int64_t not_before_others(const sk_keyspace *keyspace, sk_slice device, sk_absence absence)
+{
+    sk_absence last = last_of(row_of(sk_series_table(keyspace), device));
+    return absence.from < last.end && last.end <= absence.end ? last.end : absence.from;
+}
+
+void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence)
+{
+    absence.from = not_before_others(keyspace, device, absence);
+    if (absence.kind == SK_ABSENCE_NONE || absence.from < 0 || absence.from >= absence.end) return;
+    if (absence.kind != SK_ABSENCE_LEFT || absence.end - absence.from >= SK_GOODBYE_PATIENCE_MS)
+        append(keyspace, device, absence);
+}
+
+static bool has_series(sk_keyspace *keyspace, sk_slice device)
+{
+    sk_filter filter = {.count = 1, .matchers = {{.name = sk_slice_text("device"), .values = device}}};
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series_search search;
+    sk_series_search_begin(&search, &store, &filter, NULL);
+    keyspace->machine.work++;
+    return sk_series_search_next(&search);
+}
+
+// Forgets some removed devices that have no series here. Other spaces may have some, so a small site forgets nothing.
+static void sweep(sk_keyspace *keyspace, uint64_t dice)
+{
+    sk_slice device;
+    sk_value row;
+    for (size_t i = 0; i < ROWS_SWEPT && sk_series_row_at(keyspace, SK_SERIES_ROW_ABSENCES, ROWS_SPARED, &device, &row);
+         i++) {
+        uint64_t count = sk_series_table(keyspace)->count, index = sk_hash_mix(dice + i, count) % count;
+        if (sk_series_row_at(keyspace, SK_SERIES_ROW_ABSENCES, index, &device, &row) &&
+            last_of(row.bytes).end == INT64_MAX && !has_series(keyspace, device))
+            sk_series_row_remove(keyspace, SK_SERIES_ROW_ABSENCES, device);
+    }
+}
+
+void sk_absence_record_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms)
+{
+    sweep(keyspace, (uint64_t)now_ms);
+    sk_absence_record(keyspace, device, (sk_absence){SK_ABSENCE_REMOVED, now_ms, INT64_MAX});
+}
+
+void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms)
+{
+    sk_absence last = last_of(row_of(sk_series_table(keyspace), device));
+    // A series that goes on has been missed meanwhile.
+    if (last.end == INT64_MAX) append(keyspace, device, (sk_absence){SK_ABSENCE_LOST, last.from, now_ms});
+}
+
+// ---- The records ----
+
+sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms)
+{
+    sk_absence_records records = {.now_ms = now_ms};
+    if (site) {
+        records.rows = *sk_series_table(site);
+        records.devices = site->metadata.tables[SK_TABLE_DEVICES];
+        records.time = *sk_time_record(site);
+    }
+    if (own) records.rules = own->metadata.tables[SK_TABLE_RULES];
+    SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->find_absence && records.devices.count) records.find_absence = hooks->find_absence;
+        if (hooks->retired_since && records.rules.count) records.retired_since = hooks->retired_since;
+    }
+    return records;
+}
+
+void sk_absence_records_hold(sk_absence_records *records)
+{
+    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules};
+    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++)
+        *trees[i] = trees[i]->count ? sk_tree_snapshot(trees[i]) : (sk_tree){0};
+}
+
+void sk_absence_records_release(sk_absence_records *records)
+{
+    sk_tree *trees[] = {&records->rows, &records->devices, &records->time, &records->rules};
+    for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
+        if (trees[i]->count) sk_tree_drop(trees[i]);
+    }
+}
+
+// ---- One series ----
+
+void sk_series_absences_init(sk_series_absences *absences, const sk_absence_records *records, sk_slice key,
+                             const sk_series *series, int64_t declared_ms)
+{
+    sk_slice id;
+    absences->records = records;
+    absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
+    absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
+    absences->count = 0;
+    if (!sk_labels_get(series->labels, sk_slice_text("device"), &id)) return;
+    for (; id.size && absences->count < SK_ABSENCE_DEVICES_MAX; absences->count++) {
+        sk_absence *present = &absences->devices[absences->count].present;
+        *present = (sk_absence){0};
+        absences->devices[absences->count].past = row_of(&records->rows, id);
+        id = records->find_absence ? records->find_absence(&records->devices, id, present) : (sk_slice){0};
+    }
+}
+
+// False: it is none for this series.
+static bool take(const sk_series_absences *absences, sk_absence absence, int64_t time, sk_reception *out)
+{
+    if (absence.kind == SK_ABSENCE_NONE) return false;
+    if (absence.kind == SK_ABSENCE_LEFT && absence.end - absence.from < absences->patience_ms) return false;
+    // The device may yet return in time.
+    if (absence.kind == SK_ABSENCE_LEFT && absence.end == INT64_MAX &&
+        absences->records->now_ms - absence.from < absences->patience_ms)
+        absence.from += absences->patience_ms;
+    if (time < absence.end) sk_reception_limit(out, time < absence.from ? absence.from : absence.end);
+    if (time < absence.from) return true;
+    if (absence.kind == SK_ABSENCE_PATCHY) sk_reception_add(out, absence.kind, absence.end - 1, false);
+    else sk_reception_add(out, absence.kind, absence.from, time < absence.end);
+    return true;
+}
+
+static void take_past(const sk_series_absences *absences, sk_slice row, int64_t time, sk_reception *out)
+{
+    size_t low = 0, high = count_of(row);
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (item_at(row, middle).from <= time) low = middle + 1;
+        else high = middle;
+    }
+    while (low && !take(absences, item_at(row, low - 1), time, out)) low--;
+    while (high < count_of(row) && !take(absences, item_at(row, high), time, out)) high++;
+}
+
+static sk_absence absence_of(sk_time_period period)
+{
+    return (sk_absence){SK_ABSENCE_DARK, (int64_t)sk_min(period.from_ms, INT64_MAX),
+                        (int64_t)sk_min(period.to_ms, INT64_MAX)};
+}
+
+static void take_site_time(const sk_series_absences *absences, int64_t time, sk_reception *out)
+{
+    const sk_tree *record = &absences->records->time;
+    uint64_t at = time < 0 ? 0 : (uint64_t)time;
+    sk_time_period period;
+    if (sk_time_period_after(record, SK_PERIOD_DARK, at, &period)) take(absences, absence_of(period), time, out);
+    // What belongs to no device, such as a tariff, cannot have changed unheard.
+    if (absences->count && sk_time_period_before(record, SK_PERIOD_DARK, at, &period))
+        take(absences, absence_of(period), time, out);
+    if (!sk_time_period_after(record, SK_PERIOD_GUESSED, at, &period)) return;
+    sk_absence guessed = absence_of(period);
+    out->is_time_guessed = guessed.from <= time;
+    if (out->is_time_guessed) out->affected = INT64_MAX;
+    sk_reception_limit(out, out->is_time_guessed ? guessed.end : guessed.from);
+}
+
+sk_reception sk_series_reception(const sk_series_absences *absences, int64_t time)
+{
+    sk_reception reception = sk_reception_clear();
+    for (size_t i = 0; i < absences->count; i++) {
+        take_past(absences, absences->devices[i].past, time, &reception);
+        take(absences, absences->devices[i].present, time, &reception);
+    }
+    if (absences->retired_ms)
+        take(absences, (sk_absence){SK_ABSENCE_REMOVED, absences->retired_ms, INT64_MAX}, time, &reception);
+    if (absences->records->time.count) take_site_time(absences, time, &reception);
+    return reception;
+}

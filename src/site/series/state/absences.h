@@ -1,0 +1,66 @@
+// When a series could not be heard (promql/reception.h). That is gathered from four records:
+//
+//     the registry's presence   the absence that lasts now, of the device in the label `device` and of its gateways
+//     an ABSENCES row           a device's earlier ones, and its removal; from level 6 on
+//     the site's time           darkness (redis/keyspace/site_time.h)
+//     the rules' table          that the owner has retired the series
+//
+// None lies in the series, so a loss costs the same for any number of series in any space, and no retention takes it.
+//
+// A row is a list of a kind in a byte and two times of eight bytes. Invariants: the absences ascend and do not overlap,
+// and only a removal at the end may be open. A full row makes one PATCHY absence of the two that span the least time.
+#ifndef SK_SITE_SERIES_STATE_ABSENCES_H
+#define SK_SITE_SERIES_STATE_ABSENCES_H
+
+#include "promql/reception.h"
+#include "site/series/state/events.h"
+
+enum {
+    SK_ABSENCES_MAX = 1024,
+    SK_ABSENCE_DEVICES_MAX = 5
+}; // of a device; a device and its gateways. They decide outcomes
+
+struct sk_absence {
+    enum sk_absence_kind kind;
+    int64_t from, end; // INT64_MAX: it lasts
+};
+
+// ---- Writing, in the default space ----
+
+void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence); // which has ended
+void sk_absence_record_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms);
+void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms); // the id is in use again
+
+// ---- Reading ----
+
+// Borrowed until a space is written. Zeroed, they have no absences.
+typedef struct sk_absence_records {
+    sk_tree rows, devices, time, rules;
+    sk_slice (*find_absence)(const sk_tree *table, sk_slice id, sk_absence *present);
+    uint64_t (*retired_since)(const sk_tree *table, sk_slice key, const sk_series *series);
+    int64_t now_ms; // by which it is judged whether a device has stayed away
+} sk_absence_records;
+
+// For the series of the space `own`. `site` is the default space. Either may be NULL.
+sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms);
+// Makes them a snapshot, in O(1). Release it before the spaces close.
+void sk_absence_records_hold(sk_absence_records *records);
+void sk_absence_records_release(sk_absence_records *records);
+
+// Those of one series. It borrows the records.
+typedef struct sk_series_absences {
+    const sk_absence_records *records;
+    int64_t patience_ms, retired_ms;
+    size_t count;
+    struct {
+        sk_slice past;
+        sk_absence present;
+    } devices[SK_ABSENCE_DEVICES_MAX];
+} sk_series_absences;
+
+// `declared_ms` is the series' hold.
+void sk_series_absences_init(sk_series_absences *absences, const sk_absence_records *records, sk_slice key,
+                             const sk_series *series, int64_t declared_ms);
+sk_reception sk_series_reception(const sk_series_absences *absences, int64_t time);
+
+#endif

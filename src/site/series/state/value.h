@@ -1,0 +1,60 @@
+// What a series' value is at one moment, or why it is unknown.
+//
+// The answer has three parts: the calibration (format/calibration.h), the hold (promql/pace.h) and the reception
+// (promql/reception.h). A query with sensors' arithmetic asks the same three for each of its steps, and so agrees.
+//
+// It may read a series' files, so it decides nothing at apply. The present value of a series that is not overdue takes
+// no more than the series' head.
+#ifndef SK_SITE_SERIES_STATE_VALUE_H
+#define SK_SITE_SERIES_STATE_VALUE_H
+
+#include "site/series/state/series.h"
+
+enum sk_value_state {
+    SK_VALUE_KNOWN,
+    SK_VALUE_GUESSED, // it holds for longer than is usual, or has been through an absence
+    // With the others it is unknown.
+    SK_VALUE_NONE,    // there has been no reading
+    SK_VALUE_SILENT,  // its hold has ended
+    SK_VALUE_INVALID, // its last reading is NaN, or outside the valid range
+    SK_VALUE_LEFT,    // its device or a gateway has said goodbye, and has stayed away
+    SK_VALUE_LOST,
+    SK_VALUE_DARK,    // the site was
+    SK_VALUE_REMOVED, // its device was, or it is retired
+};
+
+typedef struct sk_value_setup {
+    const sk_keyspace *site; // the default space; NULL: devices and darkness are not known here
+    const sk_keyspace *own;  // the series' space, and its key there; NULL: it is taken not to be retired
+    sk_slice key;
+    uint64_t now_ms;      // needed only for a moment in the past
+    uint64_t lookback_ms; // the least hold that is observed; 0: five minutes
+    uint64_t hold_ms;     // in place of the series' own; 0: none
+    uint64_t
+        heard_ms; // when its newest sample arrived. That one then counts from there, whatever its time; 0: from its time
+    bool has_range; // calibrated values must also lie from `low` to `high`
+    double low, high;
+} sk_value_setup;
+
+typedef struct sk_series_value {
+    enum sk_value_state state;
+    double value;      // of its last reading, calibrated, even if it has ended. NaN for NONE and INVALID
+    uint64_t time;     // of that reading
+    uint64_t since_ms; // when it became unknown, if it is
+    uint64_t until_ms; // time alone does not make it known or unknown before then; UINT64_MAX: never
+    uint64_t work;     // samples that were read
+} sk_series_value;
+
+sk_series_value sk_series_value_at(const sk_value_setup *setup, const sk_series *series, uint64_t at_ms);
+
+static inline bool sk_series_value_holds(const sk_series_value *value)
+{
+    return value->state <= SK_VALUE_GUESSED;
+}
+
+// For how long to wait for the reading behind the one at `time`, by the series' declared hold or else its pace, and at
+// least `lookback_ms`. UINT64_MAX: it reports only changes, or has shown no pace. This looks past a device that has
+// emptied its buffer, which leaves a value only the lookback.
+uint64_t sk_series_pace_ms(const sk_series *series, uint64_t time, uint64_t lookback_ms);
+
+#endif
