@@ -83,6 +83,8 @@ def names(paths):
         stored_site.connect(site, 1, "any", login=("logvalve", stored_site.SECRET)).goodbye()
         stored_site.Client(site.mqtt_port(1), "stranger", login=("logvalve", "wrong"))
         with stored_alarms.Runner(site, 1):
-            wait_for("the web hook hears of an end", lambda: ("resolved", "bottom") in stored_alarms.told(hook, "log"), 90, 0.1)
+            # A step judges samples before it tells of operators' acts, so these two come in either order.
+            last = {("resolved", "bottom"), ("acknowledged", "middle")}
+            wait_for("the web hook hears of all events", lambda: last <= stored_alarms.told(hook, "log"), 90, 0.1)
             found = {*from_hook(hook, paths), *from_subcommands(site, paths), *from_site_file(site, paths)}
             return found | {name for line in REPLIES for name in paths(site.call(1, *line.split()), f"reply {' '.join(line.split()[:2])} ")}
