@@ -11,7 +11,7 @@
 #include "connectors/notify/send.h"
 #include "kit/errors.h"
 
-enum { NOTE_SIZE = 96, CATCH_UP_DOUBLINGS_MAX = 8 };
+enum { NOTE_SIZE = 96, CATCH_UP_DOUBLINGS_MAX = 8, OFFERED_MAX = 16384 };
 enum { REFUSALS_BEFORE_PASSING = 4 }; // of the first event; then the next one is tried
 
 static const sk_ns minute = 60 * SK_S, look_pause = 500 * SK_MS;
@@ -39,6 +39,9 @@ typedef struct queue_sender {
     bool is_stuck;              // the queue's first message has failed
     sk_ns look_at, catch_up_at; // for `lost`, and for the next attempt to catch up
     unsigned catch_up_failures;
+
+    bool is_new;       // it has read events from before the connector, and has not yet looked for what they lack
+    sk_buffer offered; // meanwhile: a hash of each alarm that has had an event
 } queue_sender;
 
 // ---- Notes in the cluster. A space that is full takes none, and then only this worker knows ----
@@ -126,6 +129,25 @@ static bool is_current(const sk_notify_queue *queue, const sk_notify_event *even
     return fires && now->reminders == event->reminders;
 }
 
+static uint64_t hash_of_alarm(const sk_notify_event *event)
+{
+    return sk_hash64(sk_hash64(event->id, event->rule, strlen(event->rule)), event->series, strlen(event->series));
+}
+
+static bool was_offered(const queue_sender *sender, const sk_notify_event *event)
+{
+    uint64_t hash = hash_of_alarm(event);
+    return sender->offered.size && memmem(sender->offered.data, sender->offered.size, &hash, sizeof hash);
+}
+
+// Beyond its bound an alarm may be sent twice.
+static void note_offered(queue_sender *sender, const sk_notify_event *event)
+{
+    uint64_t hash = hash_of_alarm(event);
+    if (sender->is_new && sender->offered.size < OFFERED_MAX * sizeof hash && !was_offered(sender, event))
+        sk_buffer_append(&sender->offered, &hash, sizeof hash);
+}
+
 typedef struct chosen_events {
     sk_notify_events list;
     size_t through[2]; // how many entries of the batch there are up to the first of them, and up to the second
@@ -137,6 +159,7 @@ static bool choose(queue_sender *sender, chosen_events *out)
     *out = (chosen_events){.list = sk_notify_events_make(&sender->worker->arena, queue->batch.count)};
     for (size_t i = 0; i < queue->batch.count; i++) {
         const sk_notify_event *event = &queue->batch.events[i];
+        sender->is_new |= sk_notify_queue_is_older(queue, event);
         if (!sk_notify_event_is(event, "firing absent resolved present dropped reminder acknowledged unshelved") ||
             !strcmp(event->state, "shelved") || !sk_notify_hears(sender->receiver, event))
             continue;
@@ -146,6 +169,7 @@ static bool choose(queue_sender *sender, chosen_events *out)
         }
         if (out->list.count < 2) out->through[out->list.count] = i + 1;
         out->list.events[out->list.count++] = *event;
+        note_offered(sender, event);
     }
     return true;
 }
@@ -311,7 +335,7 @@ static void name_catch_up(const queue_sender *sender, sk_notify_events list, cha
 }
 
 // In as many messages as its size needs. Returns who has still missed something.
-static uint32_t send_open_alarms(queue_sender *sender, sk_notify_events rest)
+static uint32_t send_open_alarms(queue_sender *sender, sk_notify_events rest, uint32_t recipients)
 {
     uint32_t missed = 0;
     while (rest.count) {
@@ -319,12 +343,12 @@ static uint32_t send_open_alarms(queue_sender *sender, sk_notify_events rest)
         sk_notify_events part = rest;
         part.count = (size_t)sk_min(rest.count, sk_notify_limit_of(&sender->limit, SK_NOTIFY_BATCH_MAX));
         name_catch_up(sender, part, name);
-        enum sk_notify_result result = offer(sender, part, name, sender->missed.recipients);
+        enum sk_notify_result result = offer(sender, part, name, recipients);
         if (result == SK_NOTIFY_CONTENT_REFUSED && part.count > 1) {
             sk_notify_limit_halve(&sender->limit, part.count);
             continue;
         }
-        if (result > SK_NOTIFY_PARTLY) return sender->missed.recipients;
+        if (result > SK_NOTIFY_PARTLY) return recipients;
         missed |= sender->receiver->missed;
         rest.events += part.count;
         rest.count -= part.count;
@@ -339,13 +363,29 @@ static void catch_up(queue_sender *sender)
     sk_notify_events list = list_unacknowledged(sender);
     sender->queue.open = (sk_notify_events){0}; // N3
     receiver->failures = sender->catch_up_failures;
-    uint32_t missed = send_open_alarms(sender, list);
+    uint32_t missed = send_open_alarms(sender, list, sender->missed.recipients);
     receiver->failures = 0;
     sk_ns pause = SK_S << sk_min(sender->catch_up_failures, CATCH_UP_DOUBLINGS_MAX);
     sender->catch_up_failures = missed ? sender->catch_up_failures + 1 : 0;
     sender->catch_up_at =
         missed ? sk_client_now() + (pause > receiver->retry_after ? pause : receiver->retry_after) : 0;
     note_missed(sender, (missed_events){missed, sender->missed.lost});
+}
+
+// An alarm that fires may have no event to say so: the stream was trimmed, or the alarm began in a silence. The open
+// alarms were read before the queue was found empty, so no event of theirs is still to come.
+static void send_unoffered(queue_sender *sender)
+{
+    sk_notify_events list = list_unacknowledged(sender);
+    size_t count = 0;
+    for (const sk_notify_event *one = list.events; one < list.events + list.count; one++) {
+        if (!strcmp(one->state, "firing") && !was_offered(sender, one)) list.events[count++] = *one;
+    }
+    list.count = count;
+    uint32_t missed = send_open_alarms(sender, list, UINT32_MAX);
+    note_missed(sender, (missed_events){sender->missed.recipients | missed, sender->missed.lost});
+    sk_buffer_deinit(&sender->offered);
+    sender->is_new = false;
 }
 
 // Returns in how many milliseconds there is more to do.
@@ -366,13 +406,16 @@ static bool step(queue_sender *sender, bool is_idle)
     if (!sender->has_read_notes && !read_notes(sender)) return false;
     sender->has_read_notes = true;
     if (!sender->is_stuck) block_ms = sk_min(block_ms, tend_missed(sender));
+    if (sender->is_new && !sk_notify_queue_read_open(&sender->queue)) return false;
     if (!sk_notify_queue_read(&sender->queue, SK_NOTIFY_BATCH_MAX, block_ms)) return false;
     if (sender->queue.batch.count) {
+        sender->queue.open = (sk_notify_events){0}; // N3
         send_events(sender);
         return false;
     }
     sender->summary_at = 0;
     finish(sender, NULL, NULL);
+    if (sender->is_new) send_unoffered(sender);
     if (!sk_notify_worker_probe(sender->worker)) return false;
     sk_notify_worker_report(sender->worker);
     return true;

@@ -60,6 +60,7 @@ typedef struct sk_connector_status {
     int64_t success_at; // before the machine started, it is negative
     sk_ns failing_since, unreachable_at, due_at;
     bool work_fails, watch_fails;             // whose failure it is; it ends when both have ended
+    bool serves_some;                         // the failure of its work concerns only a part of it
     char work_state[SK_CONNECTOR_STATE_SIZE]; // the worker's last word, to which the state returns then
 } sk_connector_status;
 
@@ -142,6 +143,7 @@ void sk_connector_fails(sk_connector *connector, const char *format, ...) SK_CON
 // The same, where another machine may do better: no route, no answer, no library. Call it at each attempt: if it
 // is still called after some seconds, the keeper yields.
 void sk_connector_cannot_reach(sk_connector *connector, const char *format, ...) SK_CONNECTOR_FORMAT(2);
+void sk_connector_serves_some(sk_connector *connector);      // it counts as well, until it next reports a failure
 bool sk_connector_is_failing(const sk_connector *connector); // also from its last turn on this machine
 bool sk_connector_is_well(const sk_connector *connector);    // it runs on this machine, neither failing nor overdue
 // Unless it calls this again in that time, it is "overdue", which raises an alert. So a hang does not look like health.

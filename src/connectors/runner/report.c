@@ -118,6 +118,11 @@ void sk_connector_waiting(sk_connector *connector, uint64_t count)
     if (status_of(connector)) connector->status->waiting = count;
 }
 
+void sk_connector_serves_some(sk_connector *connector)
+{
+    if (status_of(connector)) connector->status->serves_some = true;
+}
+
 bool sk_connector_is_failing(const sk_connector *connector)
 {
     return status_of(connector) && connector->status->failing_since && connector->status->work_fails;
@@ -126,8 +131,8 @@ bool sk_connector_is_failing(const sk_connector *connector)
 bool sk_connector_is_well(const sk_connector *connector)
 {
     const sk_connector_status *status = status_of(connector);
-    return status && status->holds && !sk_connector_is_failing(connector) && strcmp(status->state, "starting") != 0 &&
-           (!status->due_at || sk_client_now() <= status->due_at);
+    return status && status->holds && (status->serves_some || !sk_connector_is_failing(connector)) &&
+           strcmp(status->state, "starting") != 0 && (!status->due_at || sk_client_now() <= status->due_at);
 }
 
 void sk_connector_expect(sk_connector *connector, sk_ns within)
@@ -161,6 +166,7 @@ void sk_connector_fails(sk_connector *connector, const char *format, ...)
     if (!status_of(connector)) return;
     PRINT(connector, words, format);
     connector->status->work_fails = true;
+    connector->status->serves_some = false;
     fail(connector, words, false);
 }
 
@@ -170,6 +176,7 @@ void sk_connector_cannot_reach(sk_connector *connector, const char *format, ...)
     if (!status_of(connector)) return;
     PRINT(connector, words, format);
     connector->status->work_fails = true;
+    connector->status->serves_some = false;
     fail(connector, words, true);
 }
 
