@@ -21,6 +21,7 @@ typedef struct followed_alarm {
     uint32_t id, reminders, changes;
     bool reminded; // since it last fired
     bool active, acknowledged, shelved;
+    bool may_lapse;    // it has fired on a shelf, or was shelved after its acknowledgement
     uint32_t id_asked; // the newest for which ALARM ACK was sent
 } followed_alarm;
 
@@ -155,6 +156,7 @@ static const char *follow_change(operator_state *state, followed_alarm *alarm, c
         return "it is not of the next sample";
     if (is_new) state->last_id = alarm->id = id;
     if (begins) alarm->acknowledged = false;
+    alarm->may_lapse = begins && field_is(fields, "state", "shelved");
     uint32_t reminders = number_in(fields, "reminders");
     if ((reminders || !begins) && reminders != (is_new ? 0 : alarm->reminders))
         return "its count of reminders is wrong";
@@ -170,8 +172,15 @@ static const char *follow(operator_state *state, followed_alarm *alarm, const sk
     if (field_is(fields, "event", "firing")) return follow_change(state, alarm, fields, true);
     if (field_is(fields, "event", "resolved")) return follow_change(state, alarm, fields, false);
     if (number_in(fields, "id") != alarm->id) return "it has another alarm's id";
-    if (field_is(fields, "event", "shelved")) return field_is(fields, "state", "shelved") ? NULL : "it is not shelved";
-    if (field_is(fields, "event", "unshelved")) return is_firing && alarm->shelved ? NULL : "nothing was held back";
+    if (field_is(fields, "event", "shelved")) {
+        alarm->may_lapse |= alarm->acknowledged;
+        return field_is(fields, "state", "shelved") ? NULL : "it is not shelved";
+    }
+    if (field_is(fields, "event", "unshelved")) {
+        bool was_held_back = alarm->shelved && (is_firing || (alarm->active && alarm->may_lapse));
+        alarm->acknowledged = alarm->may_lapse = false;
+        return was_held_back ? NULL : "nothing was held back";
+    }
     if (field_is(fields, "event", "reminder")) {
         if (!is_firing || alarm->shelved || !field_is(fields, "state", "firing")) return "nobody is to be reminded";
         alarm->reminded = true;

@@ -64,7 +64,7 @@ def unheard_rule(site, hook):
     site.skein("promise", "waive", "delivery")
     wait_well(site)
     site.ask("RULE", "PAUSE", "door")
-    check(not wait_promise(site, "rule/default/door", "broken", "is paused")["alarm"], "a pause wakes nobody")
+    told(hook, "duty", "The rule door of the space default is paused")
     site.skein("status", "--well", code=1)
     site.skein("status", "--check")
     site.ask("RULE", "RESUME", "door")

@@ -10,6 +10,7 @@
 //     power-cut 10m
 //     clock +30m                     sets the node's clock, or with - sets it back
 //     level 4                        what the node takes for the cluster's level
+//     told PATTERN                   half a minute later, the message of the receiver `phone` (phone.h), or "nothing"
 //     ! RULE EVENT STATE: TEXT       the next event in the stream `alarms`, as a pattern
 //
 // Each event must have its line before anything else is done, so two waits in a row say when it is due. In patterns,
@@ -22,7 +23,7 @@
 #include "server/command/command.h"
 #include "site/broker/node/mqtt.h"
 #include "site/series/format/duration.h"
-#include "test/support/timed_node.h"
+#include "test/support/phone.h"
 
 enum { REPEATS_MAX = 16, DEVICES_MAX = 8, LINE_SIZE = 1000, NAME_SIZE = 64 };
 
@@ -145,6 +146,14 @@ static void be_quiet(sk_ns duration)
     if (more) FAIL("%" PRId64 " more entries were written", more);
 }
 
+static void expect_message(const char *pattern)
+{
+    sk_buffer text = {0};
+    pass(30 * SK_S);
+    if (!phone_take_message("phone", &text)) sk_buffer_append_text(&text, "nothing");
+    must_match(pattern, &text);
+}
+
 static repeat *repeat_named(const char *name)
 {
     for (repeat *one = run.repeats; one < run.repeats + REPEATS_MAX; one++) {
@@ -205,23 +214,8 @@ static void connect_device(device *one)
 static void cut_power(sk_ns duration)
 {
     world *w = &site.w;
-    sk_node_config config;
-    sk_identity identity = {.cluster = {"cluster-of-tests"}, .node = 1, .founder_count = 1};
-    char problem[256];
-    identity.founders[0] = (sk_founder){.id = 1, .address = "10.0.0.1:7380"};
     for (device *one = run.devices; one < run.devices + DEVICES_MAX; one++) hang_up(one);
-    disconnect(w, &site.client);
-    while (sim_disk_step(w->disk)) continue;
-    sk_node_close(w->node);
-    sim_disk_crash(w->disk);
-    w->now += duration;
-    sim_disk_time(w->disk, w->now);
-    world_prepare(&config);
-    assert_int_equal(sk_node_open(&w->node, &config, &identity, &w->host, sim_disk_face(w->disk), &w->sink, w->now,
-                                  problem, sizeof problem),
-                     0);
-    connect_client(w, &site.client, "10.0.0.2:1");
-    wait_ms(3000);
+    site_cut_power(duration);
     for (repeat *one = run.repeats; one < run.repeats + REPEATS_MAX; one++) one->due = w->now + one->period;
 }
 
@@ -234,6 +228,7 @@ static void follow(const char *word, char *rest)
     if (!strcmp(word, ">")) command(rest, arrow ? arrow + strlen(" -> ") : NULL);
     else if (!strcmp(word, "every")) begin_repeat(rest);
     else if (!strcmp(word, "stop") && repeat_named(rest)) *repeat_named(rest) = (repeat){0};
+    else if (!strcmp(word, "told")) expect_message(rest);
     else if (!strcmp(word, "wait")) pass(duration_of(rest));
     else if (!strcmp(word, "quiet")) be_quiet(duration_of(rest));
     else if (!strcmp(word, "connect")) connect_device(device_named(rest));

@@ -75,6 +75,27 @@ static inline int site_close(void **state)
     return 0;
 }
 
+static inline void site_cut_power(sk_ns duration)
+{
+    world *w = &site.w;
+    sk_node_config config;
+    sk_identity identity = {.cluster = {"cluster-of-tests"}, .node = 1, .founder_count = 1};
+    char problem[256];
+    identity.founders[0] = (sk_founder){.id = 1, .address = "10.0.0.1:7380"};
+    disconnect(w, &site.client);
+    while (sim_disk_step(w->disk)) continue;
+    sk_node_close(w->node);
+    sim_disk_crash(w->disk);
+    w->now += duration;
+    sim_disk_time(w->disk, w->now);
+    world_prepare(&config);
+    assert_int_equal(sk_node_open(&w->node, &config, &identity, &w->host, sim_disk_face(w->disk), &w->sink, w->now,
+                                  problem, sizeof problem),
+                     0);
+    connect_client(w, &site.client, "10.0.0.2:1");
+    wait_ms(3000);
+}
+
 // A number in a reply that is a list of names and values.
 static inline int64_t field_of(const char *request, const char *name)
 {

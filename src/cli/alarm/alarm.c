@@ -2,15 +2,17 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/level.h"
 #include "cli/alarm/history.h"
 #include "cli/alarm/listing.h"
 #include "cli/alarm/quiet.h"
+#include "cli/alarm/shelve_level5.h"
+#include "cli/alarm/silences.h"
 #include "kit/action.h"
 #include "kit/duration.h"
-#include "kit/errors.h"
+#include "kit/optional.h"
 #include "kit/output.h"
 #include "kit/spelling.h"
-#include "site/series/format/selector.h"
 
 enum { NAME_SIZE = 512 };
 
@@ -94,6 +96,25 @@ static int find_rule(sk_server *server, unsigned long id, char rule[NAME_SIZE])
     return code ? code : found == 1 ? 0 : SK_EXIT_FAILED;
 }
 
+static void explain_refusal(sk_server *server, const char *rule, unsigned long id)
+{
+    bool has_returned = false;
+    bool is_listed = !sk_server_ask(server, (const char *const[]){"ALARM", "LIST", rule, NULL});
+    for (size_t i = 0; is_listed && !has_returned && i < server->reply->count; i++) {
+        json_t *alarm = sk_ask_json(sk_resp_item(server->reply, i));
+        const char *state = sk_ask_text(alarm, "state"), *name = sk_ask_text(alarm, "rule");
+        has_returned = (unsigned long)sk_ask_number(alarm, "id") == id && strstr(rule, name) &&
+                       (!strcmp(state, "firing") || !strcmp(state, "resolved"));
+        if (has_returned)
+            printf("not acknowledged: it has fired again, and nobody has been told yet: %s\nRepeat the command to "
+                   "acknowledge that too.\n",
+                   sk_ask_text(alarm, "text"));
+        json_decref(alarm);
+    }
+    if (!has_returned) puts("nothing to do: the rule has no such alarm that is unacknowledged");
+    server->code = 0; // acknowledging needs no right to list
+}
+
 static int acknowledge(sk_server *server, const sk_arguments *arguments)
 {
     char found[NAME_SIZE];
@@ -108,35 +129,38 @@ static int acknowledge(sk_server *server, const sk_arguments *arguments)
         return 0;
     if (sk_output_wants_json(arguments))
         printf("{\"id\": %lu, \"acknowledged\": %s}\n", id, server->reply->integer ? "true" : "false");
-    else
-        puts(server->reply->integer ? "acknowledged"
-                                    : "nothing to do: the rule has no such alarm that is unacknowledged");
+    else if (server->reply->integer) puts("acknowledged");
+    else explain_refusal(server, rule ? rule : found, id);
     return 0;
 }
 
-// A query's alarms are named by selectors, and those of other rules by keys. A key may really have quotes, so the words
-// are first tried as they are. Returns as sk_server_call.
-static int ask_shelve(sk_server *server, const sk_arguments *arguments, const char *comment)
+// A query's alarms are named by selectors, with quotes. Returns as sk_server_call.
+static int ask_shelve(sk_server *server, const sk_arguments *arguments, const char *comment, bool counts)
 {
-    enum { AS_TYPED, AS_KEY, SORTED, BY_LABELS };
     char *const *list = arguments->list;
-    sk_slice typed = sk_slice_text(list[2]);
-    bool is_query = !sk_server_ask(server, (const char *const[]){"RULE", "INFO", list[1], NULL}) &&
+    bool is_query = strchr(list[2], '{') &&
+                    !sk_server_ask(server, (const char *const[]){"RULE", "INFO", list[1], NULL}) &&
                     sk_slice_equal(sk_resp_field(server->reply, "type")->text, sk_slice_text("query"));
-    sk_buffer name = {0};
-    for (int spelling = AS_TYPED; spelling <= (is_query ? AS_TYPED : BY_LABELS); spelling++) {
-        sk_buffer_clear(&name);
-        if (is_query) sk_selector_quote(&name, typed);
-        else if (spelling == AS_TYPED) sk_buffer_append_slice(&name, typed);
-        else if (spelling == BY_LABELS ? !sk_spelling_find(&name, arguments, typed)
-                                       : !sk_spelling_key(&name, typed, spelling == SORTED))
-            break;
-        sk_buffer_append_byte(&name, 0);
-        const char *const words[] = {"ALARM", "SHELVE", list[1], (const char *)name.data, list[3], comment, NULL};
-        if (!sk_server_ask(server, words) || !sk_server_failed_with(server, SK_ERROR_GENERAL)) break;
-    }
-    sk_buffer_deinit(&name);
+    if (!sk_server_has_level(server, SK_LEVEL_6))
+        return server->code ? server->code : sk_level5_ask_shelve(server, arguments, comment, is_query);
+    sk_arena arena = {0};
+    const char *pattern = is_query ? sk_spelling_as_result(list[2], &arena) : list[2];
+    (void)sk_server_ask(server, (const char *const[]){"ALARM", "SHELVE", list[1], pattern, list[3],
+                                                      comment ? comment : "", counts ? "COUNT" : NULL, NULL});
+    sk_arena_deinit(&arena);
     return server->code;
+}
+
+static int list_shelves(sk_server *server, const sk_arguments *arguments)
+{
+    json_t *shelves = json_array();
+    bool is_read = sk_silences_read(server, "shelf", sk_cli_value(arguments, "--rule"), shelves);
+    if (is_read) sk_silences_print(shelves, arguments, "no shelves");
+    else if (!server->code)
+        fputs("skein alarm: listing shelves needs cluster level 6, all spaces, and the right to ALARM SILENCES\n",
+              stderr);
+    json_decref(shelves);
+    return is_read || server->code ? 0 : SK_EXIT_FAILED;
 }
 
 static int shelve(sk_server *server, const sk_arguments *arguments)
@@ -146,10 +170,10 @@ static int shelve(sk_server *server, const sk_arguments *arguments)
     bool shelves = strcmp(list[3], "0") != 0;
     if (shelves && !list[3][strspn(list[3], "0123456789")]) // the node would take it for milliseconds
         return sk_cli_usage(arguments->verb, "shelve takes a time with its unit, such as 30m or 8h");
-    if (ask_shelve(server, arguments, comment)) return 0;
-    if (sk_output_wants_json(arguments)) printf("{\"shelved\": %s}\n", shelves ? "true" : "false");
-    else if (shelves) printf("shelved for %s\n", list[3]);
-    else puts("not shelved");
+    if (ask_shelve(server, arguments, comment, shelves)) return 0;
+    if (!sk_output_wants_json(arguments))
+        printf("%s%s\n", shelves ? "shelved for " : "not shelved", shelves ? list[3] : "");
+    sk_silence_report(server, arguments, json_pack("{s:b}", "shelved", shelves));
     return 0;
 }
 
@@ -157,6 +181,7 @@ static int run(const sk_arguments *arguments)
 {
     static const sk_action actions[] = {{"list", 1, 1, list},
                                         {"ack", 2, 3, acknowledge},
+                                        {"shelve", 1, 1, list_shelves},
                                         {"shelve", 4, 5, shelve},
                                         {"quiet", 1, 1, sk_alarm_quiet_list},
                                         {"quiet", 4, 5, sk_alarm_quiet_set},
@@ -169,17 +194,17 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_alarm = {
     .name = "alarm",
-    .usage = "list [--json] | ack ID [COMMENT] | shelve RULE SERIES TIME [COMMENT] | quiet [RULE PATTERN TIMES "
+    .usage = "list [--json] | ack ID [COMMENT] | shelve [RULE SERIES TIME [COMMENT]] | quiet [RULE PATTERN TIMES "
              "[COMMENT]] | history [PATTERN]",
     .summary = "lists, acknowledges and shelves alarms, and shows past ones",
-    .help =
-        "list shows the open alarms of the default space and of those with a prefix.\n"
-        "ack records who has seen an alarm, and ends its reminders.\n"
-        "shelve keeps the alarms of one series or device from being sent for a time such as 8h; 0 ends that.\n"
-        "quiet does so for all that match a pattern, for such a time or each week; off ends that. Alone, it lists:\n"
-        "  skein alarm quiet warm '*freezer*' '02:00-02:30,14:00-14:30' defrosting\n"
-        "history shows past events, of all series or of those that match a pattern.\n"
-        "`skein rule add` makes alarms, and `skein connector add NAME notify` sends them.\n",
+    .help = "list shows the open alarms of the default space and of those with a prefix.\n"
+            "ack records who has seen an alarm, and ends its reminders.\n"
+            "shelve keeps alarms from being sent for a time such as 8h; 0 ends that. RULE may be '*' for all rules.\n"
+            "SERIES is a series, a device's id, a selector such as '{place=\"cellar\"}', or '*'. Alone, it lists.\n"
+            "quiet does so for what is routine, for such a time or each week; off ends that. Alone, it lists:\n"
+            "  skein alarm quiet warm '*freezer*' '02:00-02:30,14:00-14:30' defrosting\n"
+            "history shows past events, of all series or of those that match a pattern.\n"
+            "`skein rule add` makes alarms, and `skein connector add NAME notify` sends them.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

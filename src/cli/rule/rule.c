@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/alarm/listing.h"
+#include "cli/alarm/silences.h"
 #include "cli/rule/options.h"
 #include "cli/rule/replace.h"
 #include "cli/rule/show.h"
@@ -200,6 +201,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
         sk_output_wants_json(arguments) ? 0 : sk_listing_read(server, &alarm_listing, arguments->list[1], alarms);
     if (sk_output_wants_json(arguments)) sk_output_json(rule);
     else sk_rule_print(rule, alarms);
+    if (!sk_output_wants_json(arguments)) sk_silences_print_of_rule(server, rule, arguments->list[1]);
     json_decref(rule);
     json_decref(alarms);
     return code;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/level.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "cli/board/board.h"
 #include "cli/series/set.h"
@@ -14,6 +15,7 @@
 #include "cli/site/spaces.h"
 #include "cli/user/user.h"
 #include "kit/errors.h"
+#include "kit/optional.h"
 #include "site/series/format/text.h"
 #include "wire/connectors.h"
 
@@ -144,6 +146,40 @@ static void export_rules(const exporter *job)
         const char *switches = sk_rule_switch_flag(job->server, job->arena, &rules.items[i]);
         sk_rule_spell(begin(job, ""), &rules.items[i], job->prefix, switches);
     }
+}
+
+// One that holds only once is no setting. Its words may begin with a dash.
+static void export_quiet_time(const exporter *job, sk_slice rule, const sk_resp_value *quiet)
+{
+    sk_slice during = sk_resp_field(quiet, "during")->text, zone = sk_resp_field(quiet, "zone")->text, name;
+    if (!during.size || !sk_text_next(&zone, '=', &name)) return;
+    sk_word_list *line = begin(job, "alarm quiet");
+    sk_words_add_joined(line, "--tz=", name);
+    sk_words_add(line, "--");
+    sk_words_add_joined(line, job->prefix, rule);
+    sk_words_add_slice(line, sk_resp_field(quiet, "pattern")->text);
+    sk_words_add_slice(line, during);
+    sk_slice comment = sk_resp_field(quiet, "comment")->text;
+    if (comment.size && !memchr(comment.data, 0, comment.size)) sk_words_add_slice(line, comment);
+    // Whoever may silence an alarm must not be able to stop the export.
+    if (!line->is_cut) return;
+    fputs("skein site: a quiet time is left out, since its pattern has a zero byte\n", stderr);
+    sk_ring_pop_back(job->out, 1);
+}
+
+static void export_quiet_times(const exporter *job)
+{
+    sk_resp_value rules = ask(job, "RULE LIST", job->prefix);
+    for (size_t i = 0; i < rules.count; i++) {
+        const sk_resp_value *own = sk_resp_field(&rules.items[i], "quiet");
+        for (size_t k = 0; k < own->count; k++)
+            export_quiet_time(job, sk_resp_field(&rules.items[i], "name")->text, &own->items[k]);
+    }
+    if (job->server->code || !sk_server_has_level(job->server, SK_LEVEL_6)) return;
+    sk_word_list all = {.arena = job->arena};
+    sk_words_add_joined(&all, job->prefix, sk_slice_text("*"));
+    sk_resp_value shared = ask_if_allowed(job, "ALARM SILENCES", all.list[0], "quiet times for all rules are left out");
+    for (size_t i = 0; i < shared.count; i++) export_quiet_time(job, sk_slice_text("*"), &shared.items[i]);
 }
 
 // Numbered databases, which have no prefix, come into being when a program selects them.
@@ -287,6 +323,7 @@ void sk_site_export(sk_server *server, enum sk_site_kind kind, sk_arena *arena, 
     case SK_SETTING_DISCOVERY: export_discovery(&job); break;
     case SK_SETTING_DOWNSAMPLING: in_spaces(&job, "raft primary", export_downsampling); break;
     case SK_SETTING_RULE: in_spaces(&job, "raft primary", export_rules); break;
+    case SK_SETTING_QUIET: in_spaces(&job, "raft primary", export_quiet_times); break;
     case SK_SETTING_CONNECTOR: export_connectors(&job); break;
     case SK_SETTING_BOARD: export_boards(&job); break;
     case SK_SETTING_USER: export_users(&job); break;

@@ -28,18 +28,20 @@ static const struct line_form {
     {&sk_verb_connector, "add", SK_SETTING_CONNECTOR}, {&sk_verb_user, "add", SK_SETTING_USER},
     {&sk_verb_series, "set", SK_SETTING_DESCRIPTION},  {&sk_verb_device, "adopt", SK_SETTING_DISCOVERY},
     {&sk_verb_board, "add", SK_SETTING_BOARD},         {&sk_verb_service, "add", SK_SETTING_SERVICE},
+    {&sk_verb_alarm, "quiet", SK_SETTING_QUIET},
 };
 enum { FORM_COUNT = sizeof forms / sizeof *forms };
 
 static const char no_setting[] =
     "a site's file has only these lines: skein space add, space alter, link add, series set, series downsample, "
-    "device adopt, rule add, connector add, board add, user add, service add, call RULE CREATE and call FUNCTION LOAD";
+    "device adopt, rule add, alarm quiet, connector add, board add, user add, service add, call RULE CREATE and call "
+    "FUNCTION LOAD";
 
 const char *sk_setting_kind_name(enum sk_site_kind kind)
 {
     static const char *const names[SK_SETTING_KINDS] = {"space",     "function",     "description", "link",
-                                                        "discovery", "downsampling", "rule",        "connector",
-                                                        "board",     "user",         "service"};
+                                                        "discovery", "downsampling", "rule",        "quiet",
+                                                        "connector", "board",        "user",        "service"};
     return names[kind];
 }
 
@@ -90,6 +92,11 @@ static void take_name(sk_site_setting *out, const sk_arguments *arguments, char 
         return;
     }
     if (out->kind == SK_SETTING_LINK || out->kind == SK_SETTING_DISCOVERY) size = count < 3 ? count : 3;
+    if (out->kind == SK_SETTING_QUIET) {
+        sk_words_add(&out->name, words[0]);
+        sk_words_add(&out->name, sk_spelling_as_result(words[1], out->name.arena)); // the same for all its spellings
+        return;
+    }
     if (out->kind == SK_SETTING_DOWNSAMPLING && count > 1 && !strcasecmp(words[1], "filter"))
         for (size = 2; size < count && strchr(words[size], '=');) size++;
     sk_words_add_list(&out->name, words, size);
@@ -128,6 +135,8 @@ const char *sk_setting_read(sk_site_setting *out, const sk_word_list *line)
     if (!form) return no_setting;
     size_t at = out->line.count - 1, count = (size_t)arguments.count - at;
     out->kind = form->kind;
+    if (out->kind == SK_SETTING_QUIET && (count < 3 || !strchr(arguments.list[at + 2], ':')))
+        return "a quiet time in a site's file has a rule, a pattern, and weekly times such as 02:00-02:30";
     take_name(out, &arguments, arguments.list + at, count);
     if (out->kind == SK_SETTING_FUNCTION && count == 1) sk_words_add(&out->line, "REPLACE");
     if (out->kind == SK_SETTING_SERVICE) sk_service_normalize(&arguments, arguments.list[at], line->arena);
@@ -138,7 +147,8 @@ const char *sk_setting_read(sk_site_setting *out, const sk_word_list *line)
         count--;
     }
     for (size_t i = at; !has_dashes && i < (size_t)arguments.count; i++) {
-        if (form->verb == &sk_verb_series || form->verb == &sk_verb_board) has_dashes |= arguments.list[i][0] == '-';
+        if (form->verb == &sk_verb_series || form->verb == &sk_verb_board || form->verb == &sk_verb_alarm)
+            has_dashes |= arguments.list[i][0] == '-';
         else if (!strncmp(arguments.list[i], "--", 2)) return "a word that is no flag begins with two dashes";
     }
     if (!has_dashes) sk_words_add_list(&out->line, arguments.list + at, count);
@@ -316,6 +326,13 @@ int sk_setting_remove(const sk_arguments *site, const sk_site_setting *present)
     }
     if (present->kind == SK_SETTING_DISCOVERY) {
         sk_words_add_list(&line, present->line.list, present->line.count);
+        sk_words_add(&line, "off");
+        return run(site, &line, NULL);
+    }
+    if (present->kind == SK_SETTING_QUIET) {
+        size_t at = strcmp(present->line.list[2], "--tz") ? 2 : 5; // behind --tz ZONE --, if a word has a dash
+        sk_words_add_each(&line, "alarm quiet --");
+        sk_words_add_list(&line, present->line.list + at, 2);
         sk_words_add(&line, "off");
         return run(site, &line, NULL);
     }

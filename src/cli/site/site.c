@@ -225,10 +225,12 @@ static int make(application *job, const sk_site_setting *wanted)
     return code;
 }
 
-// The files of earlier releases have no lines for discovery or services, and must not turn those off.
+// The files of earlier releases have no lines for discovery, services or quiet times, and must not turn those off.
 static bool is_outside_file(const application *job, const sk_site_setting *present)
 {
-    if (present->kind != SK_SETTING_DISCOVERY && present->kind != SK_SETTING_SERVICE) return false;
+    if (present->kind != SK_SETTING_DISCOVERY && present->kind != SK_SETTING_SERVICE &&
+        present->kind != SK_SETTING_QUIET)
+        return false;
     for (size_t i = 0; i < job->wanted.count; i++) {
         if (setting_at(&job->wanted, i)->kind == present->kind) return false;
     }
@@ -348,7 +350,7 @@ const sk_verb sk_verb_site = {
             "  skein site apply site.txt --dry-run\n"
             "  skein site apply site.txt\n\n"
             "The file has the skein lines that make the spaces, functions, descriptions, links, downsampling, rules,\n"
-            "connectors, boards, users and services.\n"
+            "quiet times, connectors, boards, users and services.\n"
             "It has no passwords, and only names the files of connectors. apply shows and makes the differences,\n"
             "and can be repeated. It prints the password of each new user. See docs/manual/site-file.md.\n"
             "init gives a bare cluster the link, discovery and rules that skein-setup gives a new site.\n",

@@ -76,6 +76,7 @@ static json_t *describe(const json_t *deletion)
     if (series) sk_buffer_printf(&text, "%s%lld series", is_of_cause(deletion, "removal") ? "" : part, series);
     if (series + devices)
         sk_buffer_printf(&text, "%s %s", series + devices > 1 ? ", such as" : ":", sk_ask_text(deletion, "first"));
+    else if (sk_ask_number(deletion, "rules")) sk_buffer_printf(&text, "the rule %s", sk_ask_text(deletion, "first"));
     else if (!has_boards) sk_buffer_append_text(&text, "nothing");
     if (sk_ask_number(deletion, "lost"))
         sk_buffer_printf(&text, "; %lld had to make room, and are gone", sk_ask_number(deletion, "lost"));
@@ -183,6 +184,13 @@ static void bring_back(sk_server *server, const json_t *deletion, const char *co
     sk_arena_deinit(&arena);
 }
 
+static void bring_back_rule(sk_server *server, const json_t *deletion)
+{
+    char id[24];
+    (void)snprintf(id, sizeof id, "%lld", sk_ask_number(deletion, "id"));
+    (void)sk_server_ask(server, (const char *const[]){"RULE", "UNDO", sk_ask_text(deletion, "first"), id, NULL});
+}
+
 static void report(const json_t *deletion, const char *what, const json_t *skipped)
 {
     printf("brought back %s\n", what);
@@ -203,7 +211,8 @@ static int undo(sk_server *server, const sk_arguments *arguments, json_t *deleti
         fprintf(stderr, "skein undo: this gives the login back to %s\n", json_string_value(what));
     bool is_refused = has_devices && !is_dry && !sk_consent_ask(arguments);
     if (!is_dry && !is_refused && !select_number(server, sk_ask_number(deletion, "database"))) {
-        bring_back(server, deletion, "TS.UNDO", sk_cli_value(arguments, "--force"), skipped);
+        if (sk_ask_number(deletion, "rules")) bring_back_rule(server, deletion);
+        else bring_back(server, deletion, "TS.UNDO", sk_cli_value(arguments, "--force"), skipped);
         if (has_devices) bring_back(server, deletion, "DEVICE UNDO", false, skipped);
     }
     json_object_set_new(deletion, "skipped", skipped);
@@ -259,7 +268,7 @@ static const sk_flag flags[] = {
 const sk_verb sk_verb_undo = {
     .name = "undo",
     .usage = "[DELETION]",
-    .summary = "brings back removed devices and series, and samples that a wrong setting has deleted",
+    .summary = "brings back removed devices, series and rules, and samples that a setting has deleted",
     .help = "Without a name it takes back the newest deletion. Readings that have come since stay.\n"
             "A deletion is kept for a day, or until its room is needed. See docs/manual/undo.md.\n",
     .flags = flags,

@@ -430,6 +430,7 @@ void sk_trash_advance(sk_keyspace *keyspace, size_t budget)
     for (; budget && sk_trash_deadline(keyspace) <= keyspace->clock_ms && choose_victim(keyspace, &victim); budget--) {
         if (sk_trash_at(keyspace, victim.id, SK_ITEM_SERIES, choose_series(keyspace, &victim), &item) ||
             sk_trash_at(keyspace, victim.id, SK_ITEM_DEVICE, 0, &item) ||
+            sk_trash_at(keyspace, victim.id, SK_ITEM_RULE, 0, &item) ||
             sk_trash_at(keyspace, victim.id, SK_ITEM_BOARDS, 0, &item)) {
             sk_buffer_set(&name, item.name);
             sk_trash_remove(keyspace, victim.id, item.type, sk_buffer_slice(&name), true);

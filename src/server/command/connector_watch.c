@@ -11,7 +11,7 @@
 #include "server/report/promise_connectors.h"
 #include "server/report/promises.h"
 #include "server/report/verdict.h"
-#include "site/rules/state/alarm.h"
+#include "site/rules/state/coverage.h"
 
 enum { SENDS_MS_MAX = 86400 * 1000 };
 
@@ -29,19 +29,23 @@ static bool is_speaker(const sk_node *node, uint64_t bit, bool can_send)
 static uint64_t shelved_ms(const sk_node *node)
 {
     const sk_keyspace *keyspace = node->broker.keyspace;
+    if (!keyspace) return 0;
+    sk_silence_moment now = {.clock_ms = sk_space_clock_now(&node->spaces.list[SK_SPACE_DEFAULT]->clock)};
     uint64_t until_ms = UINT64_MAX;
     char subject[24];
     sk_rule rule;
     (void)snprintf(subject, sizeof subject, "node/%u", node->env.identity.node);
-    for (size_t i = 0; keyspace && sk_rule_at(keyspace, i, &rule); i++) {
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         sk_alarm alarm;
         if (rule.watches != SK_RULE_HEALTH) continue;
         (void)sk_alarm_get(keyspace, rule.id, SK_ALARM_VALUE, sk_slice_text(subject), &alarm);
-        until_ms = sk_min(until_ms, alarm.shelved_until);
+        if (sk_alarm_state_of(&alarm) == SK_ALARM_CLOSED && (alarm.flags & SK_ALARM_COVERED)) alarm.shelved_until = 0;
+        uint64_t covered_ms = sk_coverage_of(keyspace, &rule, &alarm, now, node->env.level).until_ms;
+        until_ms = sk_min(until_ms, sk_rule_later(alarm.shelved_until, covered_ms));
         sk_alarm_deinit(&alarm);
     }
     if (until_ms == UINT64_MAX) return 0;
-    return sk_minus(until_ms, sk_space_clock_now(&node->spaces.list[SK_SPACE_DEFAULT]->clock));
+    return sk_minus(until_ms, now.clock_ms);
 }
 
 static bool has_company(const sk_node *node)

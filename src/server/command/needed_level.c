@@ -6,6 +6,7 @@
 #include "site/broker/state/link_options.h"
 #include "site/registry/state/record.h"
 #include "site/rules/state/definition.h"
+#include "site/rules/state/silence.h"
 #include "site/series/state/describe.h"
 #include "site/rules/state/when.h"
 #include "site/series/state/payload.h"
@@ -97,6 +98,12 @@ static bool has_word_for_orders(const sk_command *row, const sk_request *request
     return false;
 }
 
+static bool has_word_for_silences(const sk_command *row, const sk_request *request)
+{
+    sk_request own = {row, request->argc, request->argv};
+    return row->name[0] == 'a' && (sk_silence_request_is_for_all(&own) || sk_silence_request_counts(&own));
+}
+
 static bool needs_level_3(const sk_command *row, const sk_request *request)
 {
     bool writes_series = !(row->flags & (SK_COMMAND_READ | SK_COMMAND_NODE)) && sk_request_uses_series(request);
@@ -146,6 +153,7 @@ static bool needs_level_6(const sk_command *row, const sk_request *request)
     if (!strcmp(row->name, "rule|create"))
         return sk_rule_needs_level_6(&(sk_request){row, request->argc, request->argv});
     if (sk_request_description_level(&(sk_request){row, request->argc, request->argv}) == SK_LEVEL_6) return true;
+    if (has_word_for_silences(row, request)) return true;
     return sk_command_level(row) == SK_LEVEL_6;
 }
 

@@ -190,7 +190,7 @@ static void judge_member(const judgement *self, const sk_member_health *member, 
 
 // ---- What the members share ----
 
-// A rule that is paused watches nothing. Its owner has chosen that, so it wakes nobody. True: a rule fails.
+// A rule that is paused watches nothing. A pause has no end, and is easily forgotten. True: a rule fails.
 static bool judge_rules(const judgement *self)
 {
     const sk_spaces *spaces = &self->node->spaces;
@@ -209,7 +209,8 @@ static bool judge_rules(const judgement *self)
                 add(self, SK_PROMISE_BROKEN, promise, PRINT("The rule %s fails", name),
                     PRINT("The rule %s of the space %s fails: skein rule show has its error", name, space->name));
             else
-                add(self, SK_PROMISE_NOTED, promise, PRINT("The rule %s is paused", name),
+                add(self, self->node->env.level >= SK_LEVEL_6 ? SK_PROMISE_BROKEN : SK_PROMISE_NOTED, promise,
+                    PRINT("The rule %s is paused", name),
                     PRINT("The rule %s of the space %s is paused, and raises no alarms: see skein call RULE RESUME",
                           name, space->name));
         }

@@ -62,6 +62,8 @@ bool sk_alarm_get(const sk_keyspace *keyspace, uint64_t rule, enum sk_alarm_caus
     TEXTS(X)
 #undef X
     if (sk_reader_left(&reader)) out->lag = sk_read_varint(&reader);
+    if (sk_reader_left(&reader)) out->changed_at = sk_read_varint(&reader);
+    if (sk_reader_left(&reader)) out->check_at = sk_read_varint(&reader);
     return true;
 }
 
@@ -125,10 +127,23 @@ void sk_alarm_deinit(sk_alarm *alarm)
 
 // ---- Writing ----
 
+void sk_alarm_note_act(sk_alarm *alarm, uint64_t now_ms, sk_slice user, sk_slice comment)
+{
+    alarm->acted = now_ms;
+    sk_buffer_set(&alarm->user, user);
+    sk_buffer_set(&alarm->comment, comment);
+    if (!(alarm->flags & SK_ALARM_WAITING)) alarm->due = 0;
+}
+
+static uint64_t or_never(uint64_t clock_ms)
+{
+    return clock_ms ? clock_ms : SK_RULE_NEVER;
+}
+
 static uint64_t timer_of(const sk_alarm *alarm)
 {
     if (alarm->flags & (SK_ALARM_UNTOLD_ACK | SK_ALARM_UNTOLD_SHELF)) return 0;
-    return sk_min(alarm->due ? alarm->due : SK_RULE_NEVER, alarm->shelved_until ? alarm->shelved_until : SK_RULE_NEVER);
+    return sk_min(or_never(alarm->due), sk_min(or_never(alarm->shelved_until), or_never(alarm->check_at)));
 }
 
 static void move_timer(sk_rule_editor *editor, uint64_t rule, const sk_alarm *old, const sk_alarm *alarm)
@@ -171,7 +186,9 @@ void sk_alarm_put(sk_rule_editor *editor, uint64_t rule, const sk_alarm *alarm)
 #define X(field) sk_write_sized(&bytes, sk_buffer_slice(&alarm->field));
     TEXTS(X)
 #undef X
-    if (alarm->lag) sk_write_varint(&bytes, alarm->lag);
+    if (alarm->lag || alarm->changed_at || alarm->check_at) sk_write_varint(&bytes, alarm->lag);
+    if (alarm->changed_at || alarm->check_at) sk_write_varint(&bytes, alarm->changed_at);
+    if (alarm->check_at) sk_write_varint(&bytes, alarm->check_at);
     sk_rule_row_put(editor, &row, sk_buffer_slice(&bytes), alarm->id);
     sk_buffer_deinit(&bytes);
 }

@@ -27,8 +27,12 @@ enum {
     // An operator has acted, and the rule has not made the event yet. It does so with its own rights.
     SK_ALARM_UNTOLD_ACK = 8,
     SK_ALARM_UNTOLD_SHELF = 16,
-    SK_ALARM_QUIET = 32,   // a quiet time has shelved it (quiet.h), and no operator
-    SK_ALARM_UNHEARD = 64, // it has been so since it opened, and so closes when it ends
+    SK_ALARM_COVERED = 32, // `shelved_until` is the last answer of coverage.h, and no shelf from below level 6
+    SK_ALARM_ROUTINE = 64, // it has been in a quiet time since it opened, and so closes when it ends
+    // From level 6 on, of its last episode (site/rules/step/silencing.h):
+    SK_ALARM_UNANNOUNCED = 128,
+    SK_ALARM_POSTPONED = 256, // it was shelved after its acknowledgement
+    SK_ALARM_RETURNED = 512,  // an earlier one has had the same id, and nobody has tried to acknowledge it since
 };
 
 // In the order of their urgency.
@@ -43,6 +47,8 @@ typedef struct sk_alarm {
     uint64_t due, shelved_until;  // by the space's clock; `due` ends FOR, or is the next reminder's. 0: none
     uint64_t remind_at;           // the next reminder's time, which it keeps while it is resolved or waiting
     uint64_t lag;                 // while it waits: 1 + how old its first sample was when the rule saw it. 0: not known
+    // From level 6 on, by the space's clock: when it last fired or ended, and when it is looked at again. 0: never
+    uint64_t changed_at, check_at;
     double value;
     sk_buffer subject, text, user, comment;
 } sk_alarm;
@@ -73,6 +79,7 @@ bool sk_alarm_at(const sk_keyspace *keyspace, uint64_t rule, enum sk_alarm_state
 bool sk_alarm_first_due(const sk_keyspace *keyspace, uint64_t rule, uint64_t clock_ms, sk_alarm *out);
 void sk_alarm_deinit(sk_alarm *alarm);
 
+void sk_alarm_note_act(sk_alarm *alarm, uint64_t now_ms, sk_slice user, sk_slice comment); // it ends the reminders
 void sk_alarm_put(sk_rule_editor *editor, uint64_t rule, const sk_alarm *alarm);
 uint64_t sk_alarm_timer_first(const sk_keyspace *keyspace, uint64_t rule); // SK_RULE_NEVER: none
 // For a rule without SEVERITY, its firing and absent series count as firing.

@@ -1,4 +1,4 @@
-// ALARM LIST and HELP (docs/manual/alarms.md). The other subcommands run at the leader: see site/rules/step.
+// ALARM LIST, SILENCES and HELP (docs/manual/alarms.md). The other subcommands run at the leader: see site/rules/step.
 #include <math.h>
 #include "base/numbers.h"
 #include "base/words.h"
@@ -6,6 +6,7 @@
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/silence.h"
 #include "site/series/format/text.h"
 
 enum { LISTED_MAX = 1000, ALARM_PAIRS = 15 };
@@ -114,6 +115,37 @@ void sk_run_alarm_list(sk_command_call *call)
     sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
 }
 
+static size_t reply_silences(sk_command_call *call, uint64_t id, sk_slice rule)
+{
+    size_t count = 0;
+    sk_silence silence;
+    for (enum sk_silence_kind kind = 0; kind < SK_SILENCE_KINDS; kind++) {
+        for (uint64_t i = 0; sk_silence_at(call->keyspace, id, kind, i, &silence); i++, call->steps++) {
+            if (sk_silence_is_over(&silence, call->context->clock_ms)) continue;
+            sk_reply_map(&call->reply, 2 + SK_SILENCE_PAIRS);
+            sk_pair_bytes(&call->reply, "rule", rule);
+            sk_pair_text(&call->reply, "kind", kind == SK_SILENCE_QUIET ? "quiet" : "shelf");
+            sk_silence_reply_pairs(&call->reply, &silence, call->context->wall_offset_ms);
+            count++;
+        }
+    }
+    return count;
+}
+
+// ALARM SILENCES [prefix]. Those for all rules may name any sensor, so the right to some rules does not show them.
+void sk_run_alarm_silences(sk_command_call *call)
+{
+    if (call->argc > 3 && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    sk_slice prefix = call->argc > 2 ? call->argv[2] : sk_slice_text(""), all = sk_slice_text("*");
+    size_t begin = call->reply.out->size,
+           count = sk_text_begins(all, prefix) ? reply_silences(call, SK_ALL_RULES, all) : 0;
+    sk_rule rule;
+    for (size_t i = 0; sk_rule_at(call->keyspace, i, &rule); i++) {
+        if (sk_text_begins(rule.name, prefix)) count += reply_silences(call, rule.id, rule.name);
+    }
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
+}
+
 void sk_run_alarm_help(sk_command_call *call)
 {
     static const char *const lines[] = {
@@ -126,6 +158,9 @@ void sk_run_alarm_help(sk_command_call *call)
         "    Nobody is notified of that series or device for so long. 0 ends that.",
         "QUIET <rule> <pattern> FOR <duration> | DURING <times> ZONE <zone> | OFF [COMMENT <text>]",
         "    Shelves all that match, once or at weekly times such as 'mon-fri 02:00-02:30'.",
+        "    Both take * for all rules, and a device or a selector. With a last word COUNT they reply how many match.",
+        "SILENCES [<prefix>]",
+        "    Returns the shelves and quiet times of one space.",
         "SET <rule> [<name> <text> ...]",
         "    Tells an EXTERNAL rule all the conditions that hold.",
     };

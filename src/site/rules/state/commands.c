@@ -3,7 +3,7 @@
 #include "redis/arguments.h"
 #include "resp/pairs.h"
 #include "site/rules/state/alarm.h"
-#include "site/rules/state/quiet.h"
+#include "site/rules/state/silence.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/format/text.h"
 #include "redis/table.h"
@@ -93,17 +93,11 @@ static void reply_quiet_times(sk_command_call *call, const sk_rule *rule)
 {
     sk_reply *reply = &call->reply;
     size_t begin = reply->out->size, count = 0;
-    sk_quiet quiet;
-    for (uint64_t i = 0; sk_quiet_at(call->keyspace, rule->id, i, &quiet); i++) {
-        int64_t until = (int64_t)quiet.until_ms + call->context->wall_offset_ms;
-        if (sk_quiet_is_over(&quiet, call->context->clock_ms)) continue;
-        sk_reply_map(reply, 6);
-        sk_pair_bytes(reply, "pattern", quiet.pattern);
-        sk_pair_bytes(reply, "during", quiet.weekly);
-        sk_pair_bytes(reply, "zone", quiet.zone);
-        sk_pair_integer(reply, "until", quiet.until_ms && until > 0 ? (uint64_t)until : 0);
-        sk_pair_bytes(reply, "user", quiet.user);
-        sk_pair_bytes(reply, "comment", quiet.comment);
+    sk_silence quiet;
+    for (uint64_t i = 0; sk_silence_at(call->keyspace, rule->id, SK_SILENCE_QUIET, i, &quiet); i++) {
+        if (sk_silence_is_over(&quiet, call->context->clock_ms)) continue;
+        sk_reply_map(reply, SK_SILENCE_PAIRS);
+        sk_silence_reply_pairs(reply, &quiet, call->context->wall_offset_ms);
         count++;
     }
     sk_reply_insert_head(reply, begin, sk_reply_array, count);
@@ -222,6 +216,10 @@ void sk_run_rule_help(sk_command_call *call)
         "TEST <name> <from> <to>",
         "    Returns what it would make of stored data, and changes nothing.",
         "DROP <name>",
+        "UNDO <name> <deletion>",
+        "    Brings a dropped rule back: see TRASH LIST.",
+        "TRASH <name> [FORGET <deletion>]",
+        "    Puts a copy into the trash, as DROP does, or forgets one.",
     };
     sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }

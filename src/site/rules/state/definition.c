@@ -600,6 +600,11 @@ bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other)
     return same;
 }
 
+bool sk_rule_decode(sk_slice name, sk_slice bytes, sk_rule *out)
+{
+    return decode(name, &(sk_value){.bytes = bytes, .meta = 1}, out);
+}
+
 bool sk_rule_get(const sk_keyspace *keyspace, sk_slice name, sk_rule *out)
 {
     sk_value row;

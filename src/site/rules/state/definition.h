@@ -124,6 +124,7 @@ bool sk_rule_same_definition(const sk_rule *one, const sk_rule *other);
 void sk_rule_filter(const sk_rule *rule, sk_slice conditions[SK_MATCHERS_MAX], sk_filter *out);
 bool sk_rule_matches(const sk_rule *rule, sk_slice labels);
 
+bool sk_rule_decode(sk_slice name, sk_slice bytes, sk_rule *out); // of its row, which leaves out its true id
 bool sk_rule_get(const sk_keyspace *keyspace, sk_slice name, sk_rule *out);
 bool sk_rule_at(const sk_keyspace *keyspace, size_t index, sk_rule *out); // by name; false: there are no more
 void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule);

@@ -166,7 +166,8 @@ static void reply_alarm(message_call *message, const sk_recipient *recipient, ui
     sk_pair_integer(reply, "reminders", news.reminders);
     sk_pair_bytes(reply, "user", news.user);
     sk_pair_bytes(reply, "comment", news.comment);
-    sk_pair_integer(reply, "flapping", is_firing && (news.flags & SK_NEWS_IS_FLAPPING));
+    sk_pair_integer(reply, "flapping",
+                    is_firing && (news.flags & (SK_NEWS_IS_FLAPPING | SK_NEWS_IS_LASTING)) == SK_NEWS_IS_FLAPPING);
 }
 
 // Each change of an alarm makes an entry, so a connector can wait for one with XREAD from here.

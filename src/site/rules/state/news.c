@@ -53,7 +53,8 @@ sk_news_present sk_news_present_of(sk_news_look *look, const sk_news *news)
                         (standing == STANDING_CLOSED && look->clock_ms >= news->changed_at + UNTOLD_KEPT_MS);
     enum sk_news_state state = !fires ? SK_NEWS_RESOLVED : is_acknowledged ? SK_NEWS_ACKNOWLEDGED : SK_NEWS_FIRING;
     return (sk_news_present){.view = {news->episode, state, state == SK_NEWS_FIRING ? news->reminder : 0},
-                             .is_heard = !(news->flags & SK_NEWS_IS_SHELVED) &&
+                             .is_silent = news->flags & SK_NEWS_IS_SHELVED,
+                             .is_heard = (!(news->flags & SK_NEWS_IS_SHELVED) || (news->flags & SK_NEWS_IS_OWED)) &&
                                          (fires || !(is_acknowledged || is_forgotten)) &&
                                          news->reminders >= receiver->least_reminders &&
                                          sk_receiver_hears(receiver, news->rule, news->severity),
@@ -67,17 +68,38 @@ enum sk_news_class sk_news_class_of(const sk_news *news, const sk_news_present *
     const sk_news_view *view = &present->view;
     bool is_firing = view->state == SK_NEWS_FIRING, is_over = view->state == SK_NEWS_RESOLVED;
     bool is_unknown = told.view.episode != view->episode || (is_firing && told.view.state != SK_NEWS_FIRING);
-    // A new recipient hears nothing of what was over before its time.
-    if (is_unknown && present->is_heard && (!is_over || news->changed_at >= recipient->added_at)) {
+    // A new recipient hears nothing of what was over or silent before its time.
+    if (is_unknown && present->is_heard &&
+        (!(is_over || present->is_silent) || news->changed_at >= recipient->added_at)) {
         if (view->state == SK_NEWS_ACKNOWLEDGED) return SK_NEWS_CHANGE;
         return news->severity == SK_SEVERITY_CRITICAL ? SK_NEWS_CRITICAL_BEGINNING : SK_NEWS_BEGINNING;
     }
     if (is_firing)
-        return present->is_heard && (told.is_in_doubt || told.view.reminder != view->reminder) ? SK_NEWS_CHANGE
-                                                                                               : SK_NEWS_NONE;
+        return present->is_heard && !present->is_silent && (told.is_in_doubt || told.view.reminder != view->reminder)
+                   ? SK_NEWS_CHANGE
+                   : SK_NEWS_NONE;
     // Neither a shelf nor a filter hides what becomes of an alarm that the recipient may believe to be firing.
     bool is_believed = told.view.state != SK_NEWS_RESOLVED;
     return told.is_in_doubt || (is_believed && told.view.state != view->state) ? SK_NEWS_CHANGE : SK_NEWS_NONE;
+}
+
+bool sk_news_is_on_its_way(const sk_keyspace *keyspace, uint64_t alarm, uint64_t clock_ms)
+{
+    bool is_awaited = false;
+    sk_alarm_receiver receiver;
+    sk_news_look look;
+    sk_news news;
+    for (size_t i = 0; sk_receiver_at(keyspace, i, &receiver); i++) {
+        if (!sk_news_get(keyspace, &receiver, alarm, &news)) continue;
+        sk_news_look_init(&look, keyspace, &receiver, clock_ms);
+        sk_news_present present = sk_news_present_of(&look, &news);
+        for (size_t k = 0; k < look.recipients.count; k++) {
+            const sk_recipient *recipient = &look.recipients.list[k];
+            if (sk_news_told_to(&news, recipient).view.episode == news.episode) return false;
+            is_awaited |= sk_news_class_of(&news, &present, recipient) <= SK_NEWS_BEGINNING;
+        }
+    }
+    return is_awaited;
 }
 
 // Until the hold-down has passed, the row must show that the alarm was there, in case it returns.

@@ -8,7 +8,8 @@
 //
 // An alarm *counts as firing* while its condition holds. An unacknowledged one that has returned within the receiver's
 // `hold_ms` is *flapping*, and counts as firing until it has stayed away for that long. An *episode* begins whenever an
-// alarm starts to count as firing. The beginning of a critical alarm is *urgent* if the recipient has been told of none
+// alarm starts to count as firing, and when a flapping one has held for SK_NEWS_LASTING_MS.
+// The beginning of a critical alarm is *urgent* if the recipient has been told of none
 // of its rule for as long as the budget takes to gain a message.
 //
 // Invariants
@@ -20,6 +21,8 @@
 
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/news_rows.h"
+
+enum { SK_NEWS_LASTING_MS = 10 * 60 * 1000 }; // longer than a door is open, and shorter than food takes to thaw
 
 // In the order in which they are told.
 enum sk_news_class { SK_NEWS_CRITICAL_BEGINNING, SK_NEWS_BEGINNING, SK_NEWS_CHANGE, SK_NEWS_NONE };
@@ -38,6 +41,7 @@ typedef struct sk_news_look {
 typedef struct sk_news_present {
     sk_news_view view;
     bool is_heard;      // those who know nothing of it are to be told
+    bool is_silent;     // only a beginning that is owed is told, and an end
     bool is_dropped;    // it has not ended by itself
     uint64_t held_till; // it counts as firing until then, though its condition is over; 0: it is not so
 } sk_news_present;
@@ -47,6 +51,8 @@ void sk_news_look_init(sk_news_look *look, const sk_keyspace *keyspace, const sk
 bool sk_news_is_held(const sk_alarm_receiver *receiver, const sk_news *news, uint64_t clock_ms); // as `held_till`
 sk_news_present sk_news_present_of(sk_news_look *look, const sk_news *news);
 enum sk_news_class sk_news_class_of(const sk_news *news, const sk_news_present *present, const sk_recipient *recipient);
+// Is somebody to be told of the alarm's present episode, and has nobody been told yet?
+bool sk_news_is_on_its_way(const sk_keyspace *keyspace, uint64_t alarm, uint64_t clock_ms);
 // Removes what is no longer needed among so many rows, from a place that `choice` picks. Nothing else removes rows, so
 // that an idle site writes nothing.
 void sk_news_sweep(sk_rule_editor *editor, sk_news_look *look, uint64_t choice, uint64_t count);

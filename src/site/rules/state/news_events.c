@@ -37,7 +37,7 @@ static uint64_t flags_of(const sk_news_event *event)
     if (alarm ? alarm->flags & SK_ALARM_ACTIVE : is_among(event, "firing absent")) flags |= SK_NEWS_IS_ACTIVE;
     if (alarm ? alarm->cause == SK_ALARM_ABSENCE : is_among(event, "absent present")) flags |= SK_NEWS_IS_ABSENCE;
     if (alarm && (alarm->flags & SK_ALARM_ACKNOWLEDGED)) flags |= SK_NEWS_IS_ACKNOWLEDGED;
-    if (alarm && alarm->shelved_until) flags |= SK_NEWS_IS_SHELVED;
+    if (alarm && alarm->shelved_until) flags |= SK_NEWS_IS_SHELVED | (alarm->changed_at ? SK_NEWS_IS_OWED : 0);
     return flags;
 }
 
@@ -51,6 +51,10 @@ static void change(const sk_alarm_receiver *receiver, sk_news *news, const sk_ne
     if ((begins && !sk_news_is_held(receiver, news, clock_ms)) || is_among(event, "unshelved")) {
         news->episode = clock_ms > news->episode ? clock_ms : news->episode + 1;
         news->began = event->alarm ? event->alarm->since : event->time;
+    } else if (begins && event->alarm && event->alarm->check_at) {
+        flags |= SK_NEWS_IS_EXCUSED;
+    } else if (is_active) {
+        flags |= news->flags & (SK_NEWS_IS_EXCUSED | SK_NEWS_IS_LASTING);
     }
     if (begins) is_flapping = news->changed_at && !was_active && clock_ms < news->changed_at + receiver->hold_ms;
     if (is_active != was_active) news->changed_at = clock_ms ? clock_ms : 1;
@@ -83,7 +87,7 @@ static void follow(sk_rule_editor *editor, const sk_alarm_receiver *receiver, co
 {
     sk_news news;
     if (!sk_news_get(editor->keyspace, receiver, key_of(receiver, event, flags), &news)) {
-        if (!(flags & SK_NEWS_IS_ACTIVE) || !reaches(receiver, event)) return;
+        if (!(flags & SK_NEWS_IS_ACTIVE) || (flags & SK_NEWS_IS_OWED) || !reaches(receiver, event)) return;
         sk_news_look look;
         sk_news_look_init(&look, editor->keyspace, receiver, clock_ms);
         sk_news_sweep(editor, &look, sk_hash_mix(clock_ms, news.key), SWEPT_FOR_NEW_ROW);
@@ -96,6 +100,8 @@ void sk_news_follow(sk_rule_editor *editor, const sk_news_event *event, uint64_t
 {
     sk_alarm_receiver receiver;
     if (event->alarm ? !event->alarm->id : !is_among(event, "firing resolved absent present dropped")) return;
+    if (event->alarm && (event->alarm->flags & SK_ALARM_UNANNOUNCED))
+        return; // so it overwrites no episode that is owed
     for (size_t i = 0; sk_receiver_at(editor->keyspace, i, &receiver); i++) {
         uint64_t flags = flags_of(event);
         editor->keyspace->machine.work++;
@@ -103,6 +109,21 @@ void sk_news_follow(sk_rule_editor *editor, const sk_news_event *event, uint64_t
         // Without SEVERITY, one event ends both alarms of a series that is gone.
         if (!event->alarm && (flags & SK_NEWS_IS_DROPPED))
             follow(editor, &receiver, event, flags | SK_NEWS_IS_ABSENCE, clock_ms);
+    }
+}
+
+void sk_news_follow_lasting(sk_rule_editor *editor, const sk_alarm *alarm, uint64_t clock_ms)
+{
+    sk_alarm_receiver receiver;
+    sk_news news;
+    for (size_t i = 0; sk_receiver_at(editor->keyspace, i, &receiver); i++) {
+        if (!sk_news_get(editor->keyspace, &receiver, alarm->id, &news) || !(news.flags & SK_NEWS_IS_EXCUSED)) continue;
+        news.flags ^= SK_NEWS_IS_EXCUSED | SK_NEWS_IS_LASTING;
+        news.episode = sk_rule_later(clock_ms, news.episode + 1);
+        news.began = alarm->since;
+        news.alarming_value = news.value = alarm->value;
+        news.text = sk_buffer_slice(&alarm->text);
+        sk_news_put(editor, &receiver, &news);
     }
 }
 

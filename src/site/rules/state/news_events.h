@@ -15,6 +15,8 @@ typedef struct sk_news_event {
 } sk_news_event;
 
 void sk_news_follow(sk_rule_editor *editor, const sk_news_event *event, uint64_t clock_ms); // for all receivers
+// An alarm that has returned has held for SK_NEWS_LASTING_MS. Those who were spared its return are told now.
+void sk_news_follow_lasting(sk_rule_editor *editor, const sk_alarm *alarm, uint64_t clock_ms);
 // A firing alarm's rule has been replaced, so that other receivers may hear of it now.
 void sk_news_follow_rule(sk_rule_editor *editor, const sk_rule *rule, const sk_alarm *alarm, uint64_t clock_ms);
 // Makes the rows that are missing for alarms that are firing. Returns how many alarms it has looked at.

@@ -9,7 +9,7 @@
 #include "site/rules/state/index.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/labels.h"
-#include "site/rules/state/quiet.h"
+#include "site/rules/state/silence.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/review_row.h"
 #include "site/series/state/index.h"
@@ -197,8 +197,10 @@ static void begin_anew(sk_keyspace *keyspace, sk_rule *rule, const sk_branch *st
     rule->id = sk_rule_next_serial(&editor, 0);
     sk_rule_put(&editor, rule);
     sk_rule_index_renumber(&editor, rule);
-    sk_quiet quiet;
-    for (uint64_t i = 0; sk_quiet_at(keyspace, old_id, i, &quiet); i++) sk_quiet_put(&editor, rule->id, &quiet);
+    sk_buffer silences = {0};
+    sk_silences_write(&silences, keyspace, old_id);
+    sk_silences_restore(&editor, rule->id, sk_buffer_slice(&silences));
+    sk_buffer_deinit(&silences);
 }
 
 static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
@@ -240,4 +242,5 @@ const sk_part sk_part_rules = {
                                                           .returns = device_returns},
     .has_prefix = has_prefix,
     .flush = flush,
+    .outage = sk_silences_follow_outage,
     .stream_changes = stream_changes};

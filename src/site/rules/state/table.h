@@ -14,7 +14,7 @@
 //   arrivals.h     silence, late samples, and clocks that are wrong
 //   unknown.h      series whose value is not known, and whose fault that is
 //   retired.h      series that rules pass by
-//   quiet.h        alarms that are shelved by a pattern, or at weekly times (weekly.h)
+//   silence.h      shelves and quiet times; coverage.h says which alarms they cover
 //   index.h        the rules of one series, among a thousand
 //
 // Replicas note that there is work, and pass what makes no event. The leader does the rest (site/rules/step), and orders
@@ -79,7 +79,8 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_UNSEEN = 'Z',         //             subject  since
     SK_RULE_ROW_STALE = 'G',          //             subject            from level 6 on; see stale.h
     SK_RULE_ROW_JUDGED = 'E',         //                                likewise: the leader has judged this definition
-    SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_quiet
+    SK_RULE_ROW_QUIET = 'Q',          //             pattern  its end   sk_silence
+    SK_RULE_ROW_SILENCE = 'q',        // kind        likewise; from level 6 on, and without an id if it is for all rules
     // With the id of a receiver:
     SK_RULE_ROW_RECIPIENT = 'x',      //             its name its number sk_recipient
     SK_RULE_ROW_NEWS = 'y',           // alarm                flags     sk_news

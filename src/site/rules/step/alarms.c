@@ -4,8 +4,9 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "base/words.h"
+#include "site/rules/state/news.h"
 #include "site/rules/state/news_events.h"
-#include "site/rules/state/quiet.h"
+#include "site/rules/step/silencing.h"
 #include "site/rules/step/subjects.h"
 
 enum { ALARM_WORK = 8 };
@@ -27,32 +28,18 @@ static void plan_reminder(const sk_rule_step *step, sk_alarm *alarm)
     if (!has(alarm, SK_ALARM_WAITING)) alarm->due = reminds ? alarm->remind_at : 0;
 }
 
-// If each firing began the count anew, an alarm that keeps coming and going would never be escalated.
-static bool keeps_reminders(const sk_rule_step *step, const sk_alarm *alarm)
+static bool is_level_6(const sk_rule_step *step)
 {
-    return sk_alarm_state_of(alarm) == SK_ALARM_RESOLVED && clock_of(step) < alarm->remind_at + step->rule->remind_ms &&
-           alarm->remind_at;
+    return step->run->setup->context.level >= SK_LEVEL_6;
 }
 
-// Shelves the alarm if a quiet time holds for it, unless an operator has shelved it. False: it is not shelved by one.
-static bool take_quiet(const sk_rule_step *step, sk_alarm *alarm)
+// If each firing began the count anew, an alarm that keeps coming and going would never be escalated. The time for which
+// it was away does not count, or one that comes for minutes each day would be. Returns 0 if the count begins anew.
+static uint64_t resumed_reminder(const sk_rule_step *step, const sk_alarm *alarm)
 {
-    const sk_eval_setup *setup = step->run->setup;
-    sk_quiet quiet;
-    if (alarm->shelved_until && !has(alarm, SK_ALARM_QUIET)) return false;
-    alarm->shelved_until =
-        sk_quiet_until(step->run->keyspace, step->rule->id, sk_buffer_slice(&alarm->subject), clock_of(step),
-                       !setup->knows_time || setup->knows_time(setup->owner) ? step->now_ms : 0, &quiet);
-    if (!alarm->shelved_until) {
-        alarm->flags &= ~(uint64_t)(SK_ALARM_QUIET | SK_ALARM_UNHEARD);
-        return false;
-    }
-    alarm->flags |= SK_ALARM_QUIET;
-    if (has(alarm, SK_ALARM_ACKNOWLEDGED)) return true;
-    alarm->acted = step->now_ms;
-    sk_buffer_set(&alarm->user, quiet.user);
-    sk_buffer_set(&alarm->comment, quiet.comment);
-    return true;
+    if (sk_alarm_state_of(alarm) != SK_ALARM_RESOLVED || !alarm->remind_at) return 0;
+    uint64_t away_ms = sk_minus(clock_of(step), alarm->changed_at ? alarm->changed_at : alarm->remind_at);
+    return away_ms >= step->rule->remind_ms ? 0 : alarm->remind_at + (alarm->changed_at ? away_ms : 0);
 }
 
 // Makes the event, and stores the alarm. False: the step is held, and neither has happened.
@@ -87,16 +74,47 @@ static bool tell_acts(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     return tell(step, alarm, event, "shelved");
 }
 
+static bool tell_again(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event, const char *kind)
+{
+    alarm->value = event.value;
+    sk_alarm_describe(step, alarm, event.labels);
+    return tell(step, alarm, event, kind);
+}
+
+// S2 of silencing.h.
+static bool leave_silence(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    const uint64_t lapsing = SK_ALARM_UNANNOUNCED | SK_ALARM_POSTPONED;
+    if (has(alarm, SK_ALARM_ACTIVE) && has(alarm, lapsing)) alarm->flags &= ~(lapsing | SK_ALARM_ACKNOWLEDGED);
+    alarm->flags &= ~(uint64_t)(SK_ALARM_COVERED | SK_ALARM_ROUTINE);
+    alarm->shelved_until = alarm->check_at = 0;
+    plan_reminder(step, alarm);
+    if (sk_alarm_state_of(alarm) == SK_ALARM_FIRING) return tell_again(step, alarm, event, "unshelved");
+    sk_alarm_put(&step->editor, step->rule->id, alarm);
+    return true;
+}
+
+static void begin_episode(const sk_rule_step *step, sk_alarm *alarm, bool is_new)
+{
+    alarm->changed_at = sk_rule_later(clock_of(step), 1);
+    if (!is_new) alarm->flags |= SK_ALARM_RETURNED;
+    if (alarm->shelved_until) alarm->flags |= SK_ALARM_UNANNOUNCED;
+    else if (!is_new) alarm->check_at = clock_of(step) + SK_NEWS_LASTING_MS;
+}
+
 static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
     const sk_rule_row *serial = SK_RULE_ROW(ALARM_SERIAL, .id = 0);
     bool is_new = sk_alarm_state_of(alarm) == SK_ALARM_CLOSED;
     if (is_new) alarm->id = sk_rule_row_number(step->run->keyspace, serial) + 1;
-    bool goes_on = keeps_reminders(step, alarm);
-    alarm->flags = SK_ALARM_ACTIVE | (alarm->flags & SK_ALARM_QUIET);
+    alarm->remind_at = resumed_reminder(step, alarm);
+    bool goes_on = alarm->remind_at;
+    if (has(alarm, SK_ALARM_COVERED)) alarm->shelved_until = 0;
+    alarm->flags = SK_ALARM_ACTIVE;
     alarm->lag = 0;
-    if (take_quiet(step, alarm) && is_new) alarm->flags |= SK_ALARM_UNHEARD;
-    if (!goes_on) alarm->reminders = alarm->remind_at = 0;
+    if (sk_alarm_ask_silences(step, alarm) && is_new) alarm->flags |= SK_ALARM_ROUTINE;
+    if (is_level_6(step)) begin_episode(step, alarm, is_new);
+    if (!goes_on) alarm->reminders = 0;
     alarm->since = event.time;
     alarm->value = event.value;
     if (!alarm->shelved_until) {
@@ -157,13 +175,21 @@ static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         if (!fire(step, alarm, earlier)) return false;
     }
     bool was_active = has(alarm, SK_ALARM_ACTIVE);
+    if (was_active && !is_dropped && has(alarm, SK_ALARM_UNANNOUNCED) &&
+        sk_alarm_has_escaped(step, alarm, event.time)) {
+        sk_rule_event earlier = event;
+        earlier.value = alarm->value;
+        earlier.patch = 0;
+        if (!leave_silence(step, alarm, earlier)) return false;
+    }
+    if (was_active && alarm->changed_at) alarm->changed_at = sk_rule_later(clock_of(step), 1);
     alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING);
-    alarm->due = alarm->lag = 0;
+    alarm->due = alarm->lag = alarm->check_at = 0;
     if (!was_active) {
         sk_alarm_put(&step->editor, step->rule->id, alarm);
         return true;
     }
-    if (has(alarm, SK_ALARM_UNHEARD)) alarm->flags |= SK_ALARM_ACKNOWLEDGED;
+    if (has(alarm, SK_ALARM_ROUTINE)) alarm->flags |= SK_ALARM_ACKNOWLEDGED;
     if (!is_dropped && step->run->setup->context.level >= SK_LEVEL_5) sk_alarm_describe_end(step, alarm, event.value);
     event.patch = is_dropped ? 0 : patch_of(step->rule, alarm, SK_RULE_PATCH_RESOLVED);
     if (!tell(step, alarm, event, is_dropped ? "dropped" : alarm->cause == SK_ALARM_VALUE ? "resolved" : "present"))
@@ -217,49 +243,60 @@ void sk_alarm_plan_again(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice
     sk_alarm_deinit(&alarm);
 }
 
-// The alarm's timer makes the event, as after ALARM SHELVE.
-void sk_alarm_follow_quiet(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subject)
+// ---- What is due ----
+
+static bool is_due(const sk_rule_step *step, uint64_t clock_ms)
 {
-    sk_alarm alarm;
-    (void)sk_alarm_get(step->run->keyspace, step->rule->id, cause, subject, &alarm);
-    bool was_quiet = has(&alarm, SK_ALARM_QUIET);
-    if (was_quiet || sk_alarm_state_of(&alarm) == SK_ALARM_FIRING) {
-        bool is_quiet = take_quiet(step, &alarm);
-        if (is_quiet && !was_quiet) alarm.flags |= SK_ALARM_UNTOLD_SHELF;
-        if (is_quiet && !has(&alarm, SK_ALARM_WAITING)) alarm.due = 0;
-        if (was_quiet && !is_quiet) alarm.shelved_until = sk_rule_later(clock_of(step), 1);
-        if (was_quiet || is_quiet) sk_alarm_put(&step->editor, step->rule->id, &alarm);
-    }
-    sk_alarm_deinit(&alarm);
+    return clock_ms && clock_ms <= clock_of(step);
 }
 
-// ---- What is due ----
+static void check_silence(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    if (!has(alarm, SK_ALARM_WAITING)) alarm->due = 0;
+    (void)sk_alarm_ask_silences(step, alarm);
+    if (alarm->shelved_until) sk_alarm_put(&step->editor, step->rule->id, alarm);
+    else (void)leave_silence(step, alarm, event);
+}
+
+// A reminder that falls into a quiet time still counts, or one that always does would never be escalated.
+static void remind(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    bool was_firing = sk_alarm_state_of(alarm) == SK_ALARM_FIRING;
+    if (was_firing) (void)sk_alarm_ask_silences(step, alarm);
+    bool is_told = was_firing && !alarm->shelved_until;
+    alarm->reminders += is_level_6(step) ? was_firing : is_told;
+    plan_reminder(step, alarm);
+    if (is_told) (void)tell_again(step, alarm, event, "reminder");
+    else sk_alarm_put(&step->editor, step->rule->id, alarm);
+}
+
+static void note_lasting(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    alarm->check_at = 0;
+    if (sk_alarm_state_of(alarm) == SK_ALARM_FIRING) (void)sk_alarm_ask_silences(step, alarm);
+    if (sk_alarm_state_of(alarm) == SK_ALARM_FIRING) {
+        alarm->value = event.value;
+        sk_alarm_describe(step, alarm, event.labels);
+        sk_news_follow_lasting(&step->editor, alarm, clock_of(step));
+    }
+    sk_alarm_put(&step->editor, step->rule->id, alarm);
+}
 
 // One thing of those that may be due together; the alarm's timer brings the next.
 static void take_timer(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
     if (has(alarm, SK_ALARM_UNTOLD_ACK | SK_ALARM_UNTOLD_SHELF)) {
         (void)tell_acts(step, alarm, event);
-        return;
-    }
-    bool unshelves = alarm->shelved_until && alarm->shelved_until <= clock_of(step);
-    if (!unshelves && has(alarm, SK_ALARM_WAITING)) {
+    } else if (is_due(step, alarm->shelved_until) || (alarm->shelved_until && is_due(step, alarm->check_at))) {
+        check_silence(step, alarm, event);
+    } else if (is_due(step, alarm->check_at)) {
+        note_lasting(step, alarm, event);
+    } else if (has(alarm, SK_ALARM_WAITING)) {
         event.time = alarm->began + sk_alarm_wait_ms(step, alarm);
         (void)fire(step, alarm, event);
-        return;
+    } else {
+        remind(step, alarm, event);
     }
-    if (unshelves) alarm->shelved_until = 0;
-    if (sk_alarm_state_of(alarm) == SK_ALARM_FIRING) (void)take_quiet(step, alarm);
-    else if (unshelves) alarm->flags &= ~(uint64_t)(SK_ALARM_QUIET | SK_ALARM_UNHEARD);
-    plan_reminder(step, alarm);
-    if (sk_alarm_state_of(alarm) != SK_ALARM_FIRING) {
-        sk_alarm_put(&step->editor, step->rule->id, alarm);
-        return;
-    }
-    alarm->reminders += !unshelves;
-    alarm->value = event.value;
-    sk_alarm_describe(step, alarm, event.labels);
-    (void)tell(step, alarm, event, unshelves ? "unshelved" : "reminder");
 }
 
 static sk_rule_event event_of(sk_rule_step *step, sk_slice name, sk_alarm_subject *subject)

@@ -2,7 +2,8 @@
 //
 //   alarms.c           an alarm's life
 //   subjects.h         what it is about: a series, a device, a finding or a name; its text
-//   alarm_commands.c   ALARM ACK, SHELVE, QUIET and SET
+//   alarm_commands.c   ALARM ACK and SET
+//   silencing.h        what silences do to it; ALARM SHELVE and QUIET
 #ifndef SK_SITE_RULES_STEP_ALARMS_H
 #define SK_SITE_RULES_STEP_ALARMS_H
 
@@ -13,8 +14,7 @@
 bool sk_alarm_follow(sk_rule_step *step, const sk_rule_event *event, enum sk_alarm_cause cause, bool holds);
 // For a review (review.h). The first returns as sk_alarm_follow.
 bool sk_alarm_drop(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subject);
-void sk_alarm_plan_again(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subject);   // by FOR and REMIND
-void sk_alarm_follow_quiet(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subject); // as they are now
+void sk_alarm_plan_again(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subject); // by FOR and REMIND
 // The rest of a step, after the series: devices and names that have changed, and what is due.
 void sk_alarms_step(sk_rule_step *step);
 

@@ -10,6 +10,7 @@
 #include "site/rules/step/orders.h"
 #include "site/rules/step/review.h"
 #include "site/rules/step/subjects.h"
+#include "site/rules/step/undo.h"
 #include "redis/family/stream_call.h"
 #include "resp/number.h"
 #include "base/words.h"
@@ -43,6 +44,7 @@ static void run_drop(sk_eval_run *run, const sk_request *request, sk_reply *repl
     sk_rule_step step;
     if (!sk_rule_find(run, request, &rule, reply)) return;
     sk_rule_step_init(&step, run);
+    sk_rule_keep(run, rule.name);
     sk_rule_forget(&step.editor, &rule);
     sk_rule_row_remove(&step.editor, SK_RULE_ROW(RULE, .name = rule.name));
     sk_rule_index_drop(&step.editor, &rule);
@@ -248,6 +250,7 @@ static void run_command(sk_eval_run *run, const sk_request *request, sk_reply *r
     else if (sk_slice_equal_nocase(request->argv[1], "retire")) run_retire(run, request, reply);
     else if (sk_slice_equal_nocase(request->argv[1], "drop")) run_drop(run, request, reply);
     else if (sk_slice_equal_nocase(request->argv[1], "test")) run_try(run, request, reply);
+    else if (sk_slice_equal_nocase(request->argv[1], "undo")) sk_rule_run_undo(run, request, reply);
     else run_pause(run, request, reply);
     stamp_if_changed(run, entry_count);
 }

@@ -163,6 +163,14 @@ static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old)
     sk_rule_review_begin(editor, rule->id, SK_REVIEW_DEFINITION | of_subjects);
 }
 
+const char *sk_rule_define_again(sk_rule_step *step, sk_rule *rule)
+{
+    const char *error = check_new(step, rule, NULL);
+    if (!error) error = check_rights(step, rule);
+    if (!error) define(step, rule, NULL);
+    return error;
+}
+
 // Said again with the same words, it only gives the rule to the caller.
 void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *reply)
 {

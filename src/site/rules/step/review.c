@@ -5,6 +5,7 @@
 #include "site/rules/state/labels.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/step/alarms.h"
+#include "site/rules/step/silencing.h"
 
 enum { ROW_WORK = 4 };
 
@@ -21,7 +22,7 @@ static bool review_alarm(sk_rule_step *step, uint64_t reasons, enum sk_alarm_cau
     const sk_rule *rule = step->rule;
     if ((reasons & SK_REVIEW_SUBJECTS) || !sk_alarm_has_cause(rule, cause)) return sk_alarm_drop(step, cause, subject);
     if (reasons & SK_REVIEW_DEFINITION) sk_alarm_plan_again(step, cause, subject);
-    if (reasons & SK_REVIEW_QUIET) sk_alarm_follow_quiet(step, cause, subject);
+    if (reasons & SK_REVIEW_SILENCES) sk_alarm_follow_silences(step, cause, subject);
     if ((reasons & SK_REVIEW_DEFINITION) && rule->watches == SK_RULE_DEVICES)
         sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = rule->id, .name = subject), (sk_slice){0}, 0);
     return true;
@@ -134,6 +135,9 @@ bool sk_rule_review(sk_rule_step *step)
     bool more = true;
     while (sk_rule_step_goes_on(step) &&
            (more = sk_rule_row_after(keyspace, all, sk_buffer_slice(&last), &next, &(sk_value){0}))) {
+        // Silences concern only alarms, whose rows come first.
+        more = position.meta != SK_REVIEW_SILENCES || next.data[0] <= SK_RULE_ROW_ALARM;
+        if (!more) break;
         keyspace->machine.work += ROW_WORK;
         sk_buffer_set(&row, next);
         if (review_row(step, position.meta, sk_buffer_slice(&row))) sk_buffer_set(&last, sk_buffer_slice(&row));

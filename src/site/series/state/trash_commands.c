@@ -37,7 +37,9 @@ static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64
     sk_trash_item first = {.name = sk_slice_text("")};
     (void)sk_trash_at(call->keyspace, one->id, devices ? SK_ITEM_DEVICE : SK_ITEM_SERIES, 0, &first);
     bool has_boards = sk_deletion_count(call->keyspace, one->id, SK_ITEM_BOARDS);
-    sk_reply_map(reply, (one->cause == SK_BY_BOUND ? 11U : 9U) + has_boards);
+    bool has_rule = sk_deletion_count(call->keyspace, one->id, SK_ITEM_RULE);
+    if (has_rule) (void)sk_trash_at(call->keyspace, one->id, SK_ITEM_RULE, 0, &first);
+    sk_reply_map(reply, (one->cause == SK_BY_BOUND ? 11U : 9U) + has_boards + has_rule);
     sk_pair_integer(reply, "id", one->id);
     sk_pair_text(reply, "cause", causes[one->cause]);
     sk_pair_integer(reply, "time", (uint64_t)sk_call_wall_of(call, one->began_ms));
@@ -48,6 +50,7 @@ static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64
     sk_pair_integer(reply, "bytes", one->cost.history);
     sk_pair_bytes(reply, "first", first.name);
     if (has_boards) sk_pair_integer(reply, "boards", 1);
+    if (has_rule) sk_pair_integer(reply, "rules", 1);
     if (one->cause != SK_BY_BOUND) return;
     sk_pair_integer(reply, "history-max", sk_deletion_former_bounds(one).history);
     sk_pair_integer(reply, "memory-max", sk_deletion_former_bounds(one).memory);
@@ -62,7 +65,8 @@ void sk_run_trash_list(sk_command_call *call)
          i++) {
         uint64_t devices = sk_deletion_count(call->keyspace, one.id, SK_ITEM_DEVICE);
         call->steps += SK_WORK_STEPS;
-        if (!one.copies && !devices && !one.lost && !sk_deletion_count(call->keyspace, one.id, SK_ITEM_BOARDS))
+        if (!one.copies && !devices && !one.lost && !sk_deletion_count(call->keyspace, one.id, SK_ITEM_BOARDS) &&
+            !sk_deletion_count(call->keyspace, one.id, SK_ITEM_RULE))
             continue;
         reply_deletion(call, &one, devices);
         listed++;

@@ -1,0 +1,169 @@
+// People are told enough and no more, on a node in simulated time: random mixtures of troubles, silences, acknowledgements
+// and outages against a model, and a cold store's healthy week.
+#include "base/prng.h"
+#include "base/words.h"
+#include "test/support/phone.h"
+
+#define TICK (5 * MINUTE)
+
+static void pass_until(int64_t ms)
+{
+    world *w = &site.w;
+    for (sk_ns end = (sk_ns)(ms - EPOCH) * SK_MS; w->now < end;) {
+        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
+        next = sk_earlier(next, sim_disk_next(w->disk));
+        turn(w, next > w->now ? next - w->now : SK_MS / 10);
+    }
+}
+
+// ---- Mixtures. Something is done at the start of each tick. A silence ends a minute into one ----
+
+enum { RULES = 2, SENSORS = 3, TICKS = 200, SEEDS = 6, PATTERNS = 6 };
+enum { SHELF, QUIET, KINDS };
+
+static const char *const rule_names[RULES + 1] = {"plain", "query", "*"};
+static const struct {
+    const char *text;
+    unsigned sensors;
+} patterns[PATTERNS] = {{"d0", 1},    {"t1", 2}, {"t{device=~\"d1|d2\"}", 6}, {"{place=\"cellar\"}", 3},
+                        {"t[02]", 5}, {"*", 7}};
+
+typedef struct model_alarm {
+    bool is_exposed;  // its present episode has held outside all silences
+    bool is_owed;     // such an episode has not been told
+    bool may_be_told; // it has held outside all silences since the last message
+    unsigned id;      // of the last message, until that is acknowledged
+} model_alarm;
+
+typedef struct model {
+    sk_prng prng;
+    unsigned seed, tick, told;
+    bool holds[SENSORS], is_away, has_restarted;
+    int64_t until[KINDS][RULES + 1][PATTERNS];
+    model_alarm alarms[RULES][SENSORS];
+} model;
+
+static unsigned draw(model *self, unsigned bound)
+{
+    return (unsigned)sk_prng_below(&self->prng, bound);
+}
+
+static bool is_silent(const model *self, unsigned rule, unsigned sensor)
+{
+    bool is = sensor == 2 && (true_ms() - MINUTE) % (DAY / 4) < 60 * MINUTE;
+    for (unsigned i = 0; i < KINDS * PATTERNS; i++) {
+        const int64_t(*until)[PATTERNS] = self->until[i / PATTERNS];
+        unsigned at = i % PATTERNS;
+        is |= (patterns[at].sensors >> sensor & 1) && (until[rule][at] > true_ms() || until[RULES][at] > true_ms());
+    }
+    return is;
+}
+
+static void silence(model *self)
+{
+    unsigned kind = draw(self, KINDS), rule = draw(self, RULES + 1), at = draw(self, PATTERNS);
+    int64_t *until = &self->until[kind][rule][at], ms = draw(self, 12) * TICK + MINUTE;
+    if (kind == QUIET && *until > true_ms()) ms = 0;
+    MUST("ALARM %s %s '%s' %s%" PRId64, kind == QUIET ? "QUIET" : "SHELVE", rule_names[rule], patterns[at].text,
+         kind == QUIET ? "FOR " : "", ms);
+    *until = true_ms() + ms;
+}
+
+static void act(model *self)
+{
+    unsigned choice = draw(self, 40), rule = draw(self, RULES), sensor = draw(self, SENSORS);
+    model_alarm *alarm = &self->alarms[rule][sensor];
+    if (choice < 17) {
+        self->holds[sensor] = !self->holds[sensor];
+    } else if (choice < 23) {
+        silence(self);
+    } else if (choice < 35) {
+        if (alarm->id) MUST("ALARM ACK %s %u", rule_names[rule], alarm->id);
+        alarm->id = 0;
+    } else if (choice < 39) {
+        self->is_away = !self->is_away;
+    } else if (self->seed % 2) {
+        site_cut_power(5 * SK_S);
+        self->has_restarted = true;
+    }
+    MUST("TS.MADD t0 * %d t1 * %d t2 * %d", self->holds[0], self->holds[1], self->holds[2]);
+}
+
+static void observe(model *self, bool has_settled)
+{
+    for (unsigned i = 0; i < RULES * SENSORS; i++) {
+        model_alarm *alarm = &self->alarms[i / SENSORS][i % SENSORS];
+        bool holds = self->holds[i % SENSORS], is_exposed = holds && !is_silent(self, i / SENSORS, i % SENSORS);
+        alarm->may_be_told |= is_exposed;
+        if (!has_settled) continue;
+        alarm->is_owed |= is_exposed && !alarm->is_exposed;
+        alarm->is_exposed = holds && (is_exposed || alarm->is_exposed);
+    }
+}
+
+// After a restart the time may be in doubt, and then weekly times silence nothing.
+static void hear(model *self)
+{
+    sk_buffer message = {0};
+    (void)phone_take_message("phone", &message);
+    for (sk_slice rest = sk_buffer_slice(&message), line, id, rule, event; sk_text_next(&rest, ';', &line);) {
+        if (!sk_text_next_word(&line, &id) || !sk_text_next_word(&line, &rule) || !sk_text_next_word(&line, &event))
+            break;
+        model_alarm *alarm = &self->alarms[rule.data[0] == 'q'][line.data[line.size - 1] - '0'];
+        alarm->id = (unsigned)strtoul((const char *)id.data, NULL, 10);
+        if (!sk_text_is_among(event, "firing reminder")) continue;
+        if (!alarm->may_be_told && !self->has_restarted)
+            fail_msg("seed %u, tick %u: alarm %u is told in a silence", self->seed, self->tick, alarm->id);
+        self->told += alarm->is_owed;
+        alarm->is_owed = false;
+    }
+    for (unsigned i = 0; i < RULES * SENSORS; i++) {
+        model_alarm *alarm = &self->alarms[i / SENSORS][i % SENSORS];
+        if (alarm->is_owed)
+            fail_msg("seed %u, tick %u: %s is not told for d%u", self->seed, self->tick, rule_names[i / SENSORS],
+                     i % SENSORS);
+        alarm->may_be_told = false;
+    }
+    sk_buffer_deinit(&message);
+}
+
+static void live_through(model *self)
+{
+    for (unsigned i = 0; i < SENSORS; i++) {
+        MUST("DEVICE ADD d%u PLACE %s", i, i < 2 ? "cellar" : "hall");
+        MUST("TS.ADD t%u * 0 LABELS __name__ t device d%u", i, i);
+    }
+    MUST("RULE CREATE plain WHEN 't > 0' REMIND 32m UNKNOWN off SAY {device}");
+    MUST("RULE CREATE query WHEN 't * 2 > 0' EVERY 45s UNKNOWN off SAY {device}");
+    MUST("ALARM QUIET * d2 DURING 00:01-01:01,06:01-07:01,12:01-13:01,18:01-19:01 ZONE UTC");
+    MUST("RECEIVER SET phone STREAM alarms TO a HOLD 0 DAILY 100000");
+    for (self->tick = 1; self->tick <= TICKS; self->tick++) {
+        pass_until(EPOCH + self->tick * TICK);
+        observe(self, false);
+        act(self);
+        observe(self, false);
+        pass_until(EPOCH + (self->tick + 1) * TICK - MINUTE);
+        observe(self, true);
+        if (!self->is_away || self->tick == TICKS) hear(self);
+    }
+    assert_true(self->told > TICKS / 10);
+}
+
+static void each_episode_outside_a_silence_is_told(void **state)
+{
+    for (unsigned seed = 0; seed < SEEDS; seed++) {
+        model self = {.seed = seed};
+        sk_prng_init(&self.prng, seed);
+        site_open(state);
+        live_through(&self);
+        site_close(state);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_episode_outside_a_silence_is_told),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
