@@ -16,29 +16,6 @@ const limitOf = (rule) => rule.above ?? rule.below;
 
 // ---- A series' alarms ----
 
-const QUOTED = String.raw`"(?:[^"\\]|\\["\\])*"|'[^'\\]*'`, MATCHER = new RegExp(String.raw`\s*(\w+|${QUOTED})\s*(!?=)\s*(${QUOTED})\s*,?`, "gy");
-/** @param {string} word */
-const unquoted = (word) => (/^["']/.test(word) ? word.slice(1, -1).replace(/\\(.)/g, "$1") : word);
-
-// The selector of a plain comparison in PromQL, as FILTER has it. Null if it has a pattern, or a rare escape.
-/** @param {string} when */
-function filterOf(when) {
-  const [, name, rest] = when.match(/^\s*([\w:]*)\s*(.*)$/s), matchers = rest.startsWith("{") ? [...rest.slice(1).matchAll(MATCHER)] : [];
-  const behind = rest.slice(matchers.reduce((size, [whole]) => size + whole.length, Number(rest.startsWith("{"))));
-  if (!/^\s*\}?\s*[<>]/.test(behind)) return null;
-  return [...(name ? [`__name__=${name}`] : []), ...matchers.map(([, label, operator, value]) => `${unquoted(label)}${operator}"${unquoted(value)}"`)];
-}
-
-// A missing label counts as empty.
-/** @param {Rule} rule @param {Map<string, string>} labels */
-function matches(rule, labels) {
-  return rule.type === "series" && (rule.when ? filterOf(rule.when) : /** @type {string[]} */ (rule.source))?.every((condition) => {
-    const [, name, not, wanted = ""] = condition.match(/^(.*?)(!?)=(.*)$/s) ?? [];
-    const values = /^\(.*\)$/s.test(wanted) ? wanted.slice(1, -1).split(",") : [wanted];
-    return values.map((value) => value.replace(/^(["'])(.*)\1$/s, "$2")).includes(labels.get(name) ?? "") !== Boolean(not);
-  });
-}
-
 // Pairs each beginning with its end. `from` is null if the beginning is older than the events; `to` while it lasts.
 /** @param {RuleEvent[]} events @param {Rule[]} rules @param {string} key */
 function periodsOf(events, rules, key) {
@@ -63,20 +40,18 @@ function periodsOf(events, rules, key) {
   return periods;
 }
 
-// `listed` is the reply to RULE LIST. The plot is drawn even if this fails, as it does in a space without rules.
-/** @param {Flat<Rule>[] | Error} listed @param {string} key @param {Labels} labels @param {string} space */
-export async function alarmsOf(listed, key, labels, space) {
+// `listed` is the reply to RULE LIST for this series. The plot is drawn even if this fails, as it does in a space without rules.
+/** @param {Flat<Rule>[] | Error} listed @param {string} key @param {string} space */
+export async function alarmsOf(listed, key, space) {
   if (listed instanceof Error) return { limits: [], periods: [], failure: listed.message.startsWith("NOPERM") && listed };
-  const own = new Map([["__name__", key], ...labels]);
-  const rules = listed.map(fieldsOf).filter((rule) => rule.type === "series" && (rule.when || matches(rule, own))
-    && (limitOf(rule) !== null || rule.idle || rule.still || rule.outside?.length));
+  const rules = listed.map(fieldsOf).filter((rule) => limitOf(rule) !== null || rule.idle || rule.still || rule.outside?.length);
   const streams = [...new Set(rules.map((rule) => rule.to).filter(Boolean))].slice(0, STREAMS_MAX);
   /** @type {(Replies["XREVRANGE"] | Error)[]} */
   const replies = await askAll(streams.map((stream) => ["XREVRANGE", stream, "+", "-", "COUNT", EVENTS_MAX]), space).catch((error) => [error]);
   const events = replies.filter(isSure).flatMap((entries) => entries.reverse().map(([, fields]) => fieldsOf(fields)))
     .filter((event) => event.series === key && rules.some((rule) => rule.name === event.rule) && Number.isFinite(Number(event.time)));
   // A limit on a count or a sum is not in the unit of the samples.
-  const comparable = rules.filter((rule) => matches(rule, own) && !rule.change && [null, "avg", "twa", "min", "max", "first", "last"].includes(rule.aggregation));
+  const comparable = rules.filter((rule) => !rule.change && [null, "avg", "twa", "min", "max", "first", "last"].includes(rule.aggregation));
   return {
     limits: comparable.flatMap((rule) => (rule.outside?.length ? rule.outside.slice(0, 2) : [limitOf(rule) ?? NaN])).map(Number).filter(Number.isFinite),
     periods: periodsOf(events, rules, key),

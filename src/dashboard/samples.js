@@ -37,10 +37,10 @@ async function oldestOf({ key, space, first }) {
 }
 
 /** @param {Series} series @param {PlotRange} plotRange @returns {Promise<Curve>} */
-async function readLine({ key, space, labels, first }, { start, to, step }) {
+async function readLine({ key, space, first }, { start, to, step }) {
   /** @type {<More extends "NOTES"[]>(how: string, ...more: More) => ["TS.RANGE", string, number, number, string, string, number, ...More]} */
   const ask = (how, ...more) => ["TS.RANGE", key, start, to, "AGGREGATION", how, step, ...more];
-  const [held, least, greatest, rules] = await askAll([ask("mean", "NOTES"), ask("min"), ask("max"), ["RULE", "LIST"]], space);
+  const [held, least, greatest, rules] = await askAll([ask("mean", "NOTES"), ask("min"), ask("max"), ["RULE", "LIST", "", "OF", key]], space);
   const [rows, noted] = sure(held), [means, lows, highs] = [rows, sure(least), sure(greatest)].map((some) => new Map(some));
   // A step may have a held value and no sample, or a sample too late to have held.
   const points = [...new Set([...means.keys(), ...lows.keys()])].sort((a, b) => a - b).map((time) => {
@@ -48,7 +48,7 @@ async function readLine({ key, space, labels, first }, { start, to, step }) {
     return [time, Math.min(...values), values[0], Math.max(...values)];
   });
   const notes = noted.map(([kind, from, end, words]) => ({ kind, from, to: end, words })).filter((note) => note.kind !== "gap" || note.to !== first);
-  return { points: withGaps(points, step), notes: notesWithin(notes, points), ...await alarmsOf(rules, key, labels, space) };
+  return { points: withGaps(points, step), notes: notesWithin(notes, points), ...await alarmsOf(rules, key, space) };
 }
 
 // A meter's use in each period. Periods of the same length share a request, so the node needs no rule for our zone.

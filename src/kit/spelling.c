@@ -6,99 +6,87 @@
 
 #include "base/text.h"
 #include "kit/action.h"
+#include "kit/selection.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/labels.h"
 #include "site/series/format/selector.h"
 
-static bool begins_with_one_of(sk_slice text, const char *bytes)
-{
-    return sk_text_take_one_of(&text, bytes);
-}
-
-static sk_slice take_bytes(sk_slice *text, size_t size)
-{
-    sk_slice taken = sk_slice_make(text->data, size);
-    *text = sk_text_after(*text, size);
-    return taken;
-}
-
-// Takes the text up to the first of `stops` that no backslash escapes, or all of it.
-static sk_slice take_until(sk_slice *text, const char *stops, bool has_escapes)
-{
-    size_t size = 0;
-    while (size < text->size && !begins_with_one_of(sk_text_after(*text, size), stops))
-        size += has_escapes && text->data[size] == '\\' && size + 1 < text->size ? 2 : 1;
-    return take_bytes(text, size);
-}
-
-// `text` begins with a quote. Takes the string with both quotes, or all that is left if it is not closed.
-static sk_slice take_string(sk_slice *text)
-{
-    const uint8_t *start = text->data;
-    const char quote[] = {(char)*take_bytes(text, 1).data, 0};
-    take_until(text, quote, *quote != '`');
-    sk_text_take(text, quote);
-    return sk_slice_make(start, (size_t)(text->data - start));
-}
-
 // ---- From a selector to a key ----
 
-typedef struct selector_label {
-    sk_slice name, string; // the value with its quotes
-} selector_label;
+// A selector that has a name or none, and in braces only pairs with an equals sign.
+typedef struct plain_selector {
+    sk_syntax syntax;
+    sk_slice name, suffix; // as they are typed before and behind the braces
+    sk_label_matcher labels[SK_LABELS_MAX];
+    size_t count;
+} plain_selector;
+
+// False: the text has another form. Free the arena in any case.
+static bool read_plain(plain_selector *out, sk_slice text)
+{
+    size_t open = 0, end = text.size;
+    while (open < end && text.data[open] != '{') open += text.data[open] == '\\' ? 2 : 1;
+    while (end > open && text.data[end - 1] != '}') end--;
+    *out = (plain_selector){0};
+    if (open >= end) return false;
+    out->name = sk_slice_make(text.data, open);
+    out->suffix = sk_text_after(text, end);
+    sk_buffer quoted = {0};
+    sk_selector_quote_all(&quoted, sk_slice_make(text.data + open, end - open));
+    const sk_expr *selector = sk_selector_parse(&out->syntax, sk_buffer_slice(&quoted), NULL);
+    sk_buffer_deinit(&quoted);
+    for (; selector && out->count < selector->matcher_count && out->count < SK_LABELS_MAX; out->count++) {
+        out->labels[out->count] = selector->matchers[out->count];
+        if (out->labels[out->count].regex || out->labels[out->count].negated) return false;
+    }
+    return selector != NULL;
+}
+
+static bool has_its_quotes(sk_slice text)
+{
+    sk_buffer quoted = {0};
+    sk_selector_quote(&quoted, text);
+    bool is_same = sk_slice_equal(sk_buffer_slice(&quoted), text);
+    sk_buffer_deinit(&quoted);
+    return is_same;
+}
 
 static int by_name(const void *left, const void *right)
 {
-    return sk_slice_compare(((const selector_label *)left)->name, ((const selector_label *)right)->name);
-}
-
-// `text` follows the opening brace, and then the closing one. Returns how many labels there are; 0: it has another form.
-static size_t take_labels(sk_slice *text, selector_label labels[SK_LABELS_MAX])
-{
-    for (size_t count = 0; count < SK_LABELS_MAX;) {
-        sk_slice name = sk_text_trim(take_until(text, "=", false));
-        if (!sk_text_is_name(name, "_.-:") || !sk_text_take(text, "=")) return 0;
-        *text = sk_text_trim(*text);
-        if (!begins_with_one_of(*text, "\"'`")) return 0;
-        labels[count++] = (selector_label){name, take_string(text)};
-        *text = sk_text_trim(*text);
-        bool goes_on = sk_text_take(text, ",");
-        *text = sk_text_trim(*text);
-        if (sk_text_take(text, "}")) return count;
-        if (!goes_on) return 0;
-    }
-    return 0;
-}
-
-static void append_key_value(sk_buffer *out, sk_slice string)
-{
-    for (size_t i = 1; i + 1 < string.size; i++) {
-        i += string.data[i] == '\\' && *string.data != '`';
-        sk_key_append_word(out, sk_slice_make(string.data + i, 1));
-    }
+    return sk_slice_compare(((const sk_label_matcher *)left)->name, ((const sk_label_matcher *)right)->name);
 }
 
 bool sk_spelling_key(sk_buffer *out, sk_slice selector, bool sorts)
 {
-    selector_label labels[SK_LABELS_MAX];
-    sk_slice name = take_until(&selector, "{", true);
-    size_t count = sk_text_take(&selector, "{") ? take_labels(&selector, labels) : 0;
-    if (!count) return false;
-    if (sorts) qsort(labels, count, sizeof *labels, by_name);
-    sk_buffer_append_slice(out, name);
-    for (size_t i = 0; i < count; i++) {
-        sk_buffer_printf(out, "%c%.*s=", i ? ',' : '{', (int)labels[i].name.size, (const char *)labels[i].name.data);
-        append_key_value(out, labels[i].string);
+    plain_selector plain;
+    bool is_plain = read_plain(&plain, selector) && has_its_quotes(selector);
+    if (is_plain) {
+        if (sorts) qsort(plain.labels, plain.count, sizeof *plain.labels, by_name);
+        sk_buffer_append_slice(out, plain.name);
+        for (size_t i = 0; i < plain.count; i++) {
+            sk_buffer_append_byte(out, i ? ',' : '{');
+            sk_key_append_word(out, plain.labels[i].name);
+            sk_buffer_append_byte(out, '=');
+            sk_key_append_word(out, plain.labels[i].value);
+        }
+        sk_buffer_append_byte(out, '}');
+        sk_buffer_append_slice(out, plain.suffix);
     }
-    sk_buffer_append_byte(out, '}');
-    sk_buffer_append_slice(out, selector);
-    return true;
+    sk_arena_deinit(&plain.syntax.arena);
+    return is_plain;
 }
 
 // ---- Command lines ----
 
-// What creates series or deletes samples takes only a key with all its labels.
-enum word_kind { WHOLE_KEY, KEY_OR_MATCH, PROMQL };
+// What becomes of a selector that is no key.
+enum word_kind {
+    WHOLE_KEY,   // the key that it spells, for a series that may be new
+    ONE_MATCH,   // the key of its one series
+    PATTERN,     // likewise, but it stays if it has several
+    ALL_MATCHES, // the keys of all its series
+    POLICY,      // it stays, except in a site's file
+    PROMQL,
+};
 
 static const struct series_words {
     const char *verb, *actions;
@@ -106,11 +94,9 @@ static const struct series_words {
     int first, last; // of the words that name them
     enum word_kind kind;
 } places[] = {
-    {"series", "list plot set", 2, 1, 1, KEY_OR_MATCH},
-    {"series", "downsample delete", 2, 1, 1, WHOLE_KEY},
-    {"series", "export retire", 2, 1, INT_MAX, KEY_OR_MATCH},
-    {"series", "query", 2, 1, 1, PROMQL},
-    {"rule", "add", 3, 2, 2, PROMQL},
+    {"series", "list set", 2, 1, 1, PATTERN},  {"series", "plot delete", 2, 1, 1, ONE_MATCH},
+    {"series", "downsample", 2, 1, 1, POLICY}, {"series", "export retire", 2, 1, INT_MAX, ALL_MATCHES},
+    {"series", "query", 2, 1, 1, PROMQL},      {"rule", "add", 3, 2, 2, PROMQL},
 };
 
 static char *keep(sk_arena *arena, sk_buffer *text)
@@ -135,62 +121,74 @@ static enum key_state look_up(const sk_arguments *arguments, const char *key)
     return found ? KEY_EXISTS : is_forbidden ? KEY_FORBIDDEN : KEY_ABSENT;
 }
 
-// The words of TS.QUERYINDEX for the labels that a key spells. False: it has another form.
-static bool make_search(const char *words[SK_LABELS_MAX + 2], sk_slice key, sk_arena *arena)
+static sk_word_list matches_of(const sk_arguments *arguments, const char *word, sk_arena *arena)
 {
-    sk_buffer labels = {0};
-    bool has_labels = sk_labels_of_key(key, &labels) && !sk_labels_check(sk_buffer_slice(&labels));
-    *words++ = "TS.QUERYINDEX";
-    for (sk_slice rest = sk_buffer_slice(&labels), name, value; has_labels && sk_labels_next(&rest, &name, &value);) {
-        sk_buffer text = {0};
-        sk_buffer_printf(&text, "%.*s=\"%.*s\"", (int)name.size, (const char *)name.data, (int)value.size,
-                         (const char *)value.data);
-        *words++ = keep(arena, &text);
-    }
-    *words = NULL;
-    sk_buffer_deinit(&labels);
-    return has_labels;
+    sk_word_list keys = {.arena = arena};
+    if (!arguments->node_count || !sk_is_open_selector(word)) return keys;
+    sk_server server;
+    sk_server_init_cluster(&server, arguments, SK_SERVER_GREETING);
+    sk_select_series(&server, word, &keys);
+    sk_server_deinit(&server);
+    return keys;
+}
+
+static bool is_one(const sk_arguments *arguments, const sk_word_list *keys)
+{
+    if (keys->count > 1)
+        fprintf(stderr, "skein %s: %zu series have these labels and more; name one as skein series list does\n",
+                arguments->verb->name, keys->count);
+    return keys->count == 1;
 }
 
 bool sk_spelling_find(sk_buffer *out, const sk_arguments *arguments, sk_slice selector)
 {
-    const char *words[SK_LABELS_MAX + 2];
-    sk_buffer key = {0};
     sk_arena arena = {0};
-    size_t count = 0;
-    if (arguments->node_count && sk_spelling_key(&key, selector, false) &&
-        make_search(words, sk_buffer_slice(&key), &arena)) {
-        sk_server server;
-        sk_server_init_cluster(&server, arguments, SK_SERVER_GREETING);
-        if (!sk_server_ask(&server, words)) count = server.reply->count;
-        if (count == 1) sk_buffer_append_slice(out, server.reply->items[0].text);
-        sk_server_deinit(&server);
-    }
-    if (count > 1)
-        fprintf(stderr, "skein %s: %zu series have these labels and more; name one as skein series list does\n",
-                arguments->verb->name, count);
+    sk_buffer word = {0};
+    sk_buffer_set(&word, selector);
+    sk_word_list keys = matches_of(arguments, keep(&arena, &word), &arena);
+    bool is_found = is_one(arguments, &keys);
+    if (is_found) sk_buffer_append_text(out, keys.list[0]);
     sk_arena_deinit(&arena);
-    sk_buffer_deinit(&key);
-    return count == 1;
+    return is_found;
 }
 
+// Replaces the word by the key that it spells. True: that is its meaning, whatever else it may match.
 // Links and the writers over HTTP sort the labels in a key, so a selector is sorted unless another key exists.
-static char *key_for(const sk_arguments *arguments, char *word, enum word_kind kind, sk_arena *arena)
+static bool spell_key(const sk_arguments *arguments, char **word, sk_arena *arena)
 {
     sk_buffer text = {0};
-    if (!sk_spelling_key(&text, sk_slice_text(word), false)) return word;
+    if (!sk_spelling_key(&text, sk_slice_text(*word), false))
+        return !sk_is_open_selector(*word) || look_up(arguments, *word) == KEY_EXISTS;
     char *as_typed = keep(arena, &text);
-    if (look_up(arguments, word) == KEY_EXISTS) return word;
-    if (look_up(arguments, as_typed) == KEY_EXISTS) return as_typed;
+    if (look_up(arguments, *word) == KEY_EXISTS) return true;
+    if (look_up(arguments, as_typed) == KEY_EXISTS) {
+        *word = as_typed;
+        return true;
+    }
     text = (sk_buffer){0};
-    sk_spelling_key(&text, sk_slice_text(word), true);
+    sk_spelling_key(&text, sk_slice_text(*word), true);
     char *sorted = keep(arena, &text);
     enum key_state state = look_up(arguments, sorted);
-    if (state == KEY_FORBIDDEN)
-        return word; // a script that has always used the key with quotes must not move to another
-    if (kind == WHOLE_KEY || state == KEY_EXISTS) return sorted;
-    text = (sk_buffer){0};
-    return sk_spelling_find(&text, arguments, sk_slice_text(word)) ? keep(arena, &text) : sorted;
+    if (state != KEY_FORBIDDEN) *word = sorted; // a script that has always used the key with quotes must not move
+    return state == KEY_EXISTS;
+}
+
+static void add_keys(sk_word_list *out, const sk_arguments *arguments, char *word, enum word_kind kind)
+{
+    char *key = word;
+    sk_word_list found = {0};
+    if (!spell_key(arguments, &key, out->arena) && kind != WHOLE_KEY) found = matches_of(arguments, word, out->arena);
+    if (kind == PATTERN && found.count > 1) sk_words_add(out, word);
+    else if (kind == ALL_MATCHES ? found.count > 0 : is_one(arguments, &found))
+        sk_words_add_list(out, found.list, found.count);
+    else sk_words_add(out, key);
+}
+
+static char *key_for(const sk_arguments *arguments, char *word, enum word_kind kind, sk_arena *arena)
+{
+    sk_word_list keys = {.arena = arena};
+    add_keys(&keys, arguments, word, kind);
+    return keys.list[0];
 }
 
 static char *promql_for(const char *word, sk_arena *arena)
@@ -202,7 +200,7 @@ static char *promql_for(const char *word, sk_arena *arena)
 
 const char *sk_spelling_as_key(const sk_arguments *arguments, char *word, sk_arena *arena)
 {
-    return key_for(arguments, word, KEY_OR_MATCH, arena);
+    return key_for(arguments, word, ONE_MATCH, arena);
 }
 
 const char *sk_spelling_as_whole_key(const sk_arguments *arguments, char *word, sk_arena *arena)
@@ -212,30 +210,34 @@ const char *sk_spelling_as_whole_key(const sk_arguments *arguments, char *word, 
 
 const char *sk_spelling_as_result(const char *word, sk_arena *arena)
 {
-    selector_label labels[SK_LABELS_MAX];
-    sk_slice rest = sk_slice_text(promql_for(word, arena)), name = take_until(&rest, "{", true);
-    size_t count = sk_text_take(&rest, "{") ? take_labels(&rest, labels) : 0;
-    if (!count || rest.size) return word;
-    qsort(labels, count, sizeof *labels, by_name);
-    sk_buffer text = {0};
-    sk_buffer_append_slice(&text, name);
-    for (size_t i = 0; i < count; i++) {
-        sk_buffer_printf(&text, "%s%.*s=", i ? ", " : "{", (int)labels[i].name.size, (const char *)labels[i].name.data);
-        sk_buffer_append_slice(&text, labels[i].string);
+    plain_selector plain;
+    if (read_plain(&plain, sk_slice_text(word)) && !plain.suffix.size) {
+        sk_buffer set = {0}, text = {0};
+        for (size_t i = 0; i < plain.count; i++) sk_label_set_put(&set, plain.labels[i].name, plain.labels[i].value);
+        if (plain.name.size) sk_label_set_put(&set, SK_METRIC_NAME, plain.name);
+        sk_label_set_spell(&text, sk_buffer_slice(&set));
+        sk_buffer_deinit(&set);
+        word = keep(arena, &text);
     }
-    sk_buffer_append_byte(&text, '}');
-    return keep(arena, &text);
+    sk_arena_deinit(&plain.syntax.arena);
+    return word;
 }
 
 void sk_spelling_apply(sk_arguments *arguments, sk_arena *arena)
 {
-    char **list = arguments->list;
     for (const struct series_words *place = places; place < places + sizeof places / sizeof *places; place++) {
         if (strcmp(arguments->verb->name, place->verb) != 0 ||
-            !sk_action_fits(arguments, place->actions, place->least, INT_MAX))
+            !sk_action_fits(arguments, place->actions, place->least, INT_MAX) ||
+            (place->kind == POLICY && arguments->node_count))
             continue;
-        for (int i = place->first; i <= place->last && i < arguments->count; i++)
-            list[i] =
-                place->kind == PROMQL ? promql_for(list[i], arena) : key_for(arguments, list[i], place->kind, arena);
+        sk_word_list words = {.arena = arena};
+        for (int i = 0; i < arguments->count; i++) {
+            char *word = arguments->list[i];
+            if (i < place->first || i > place->last) sk_words_add(&words, word);
+            else if (place->kind == PROMQL) sk_words_add(&words, promql_for(word, arena));
+            else add_keys(&words, arguments, word, place->kind);
+        }
+        arguments->list = words.list;
+        arguments->count = (int)words.count;
     }
 }

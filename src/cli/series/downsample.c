@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cli/series/downsample.h"
+#include "cli/series/policy_name.h"
 #include "kit/consent.h"
 #include "kit/terminal.h"
 #include "site/series/format/duration.h"
@@ -32,6 +33,8 @@ static void append_policy(sk_buffer *out, const sk_resp_value *policy)
         sk_buffer_append_text(out, i ? " " : " filter ");
         sk_terminal_append(out, filter->items[i].text);
     }
+    if (sk_resp_field(policy, "match")->text.size) sk_buffer_append_text(out, " match ");
+    sk_terminal_append(out, sk_resp_field(policy, "match")->text);
     if (raw->type == SK_RESP_INTEGER) {
         sk_buffer_append_text(out, " raw ");
         append_retention(out, raw->integer);
@@ -93,16 +96,16 @@ static int list(sk_series_session *session, size_t argc, sk_slice *argv, bool wa
     return waits && sum_of(reply, "skipped") ? SK_EXIT_FAILED : SK_EXIT_OK;
 }
 
-int sk_series_downsample(sk_series_session *session)
+static int run(sk_series_session *session, const sk_word_list *words)
 {
     const sk_arguments *arguments = session->arguments;
     bool drops = sk_cli_value(arguments, "--drop");
     sk_slice argv[WORDS_MAX] = {sk_slice_text("TS.DOWNSAMPLE")};
-    size_t argc = (size_t)arguments->count + 1;
+    size_t argc = words->count + 2;
     if (argc > WORDS_MAX || (drops && argc < 3))
         return sk_cli_usage(arguments->verb, "downsample takes one pattern, in quotes, and the words of its policy");
-    for (size_t i = 2; i < argc; i++) argv[i] = sk_slice_text(arguments->list[i - 1]);
-    if (!drops && argc <= 3) return list(session, argc, argv, false);
+    for (size_t i = 2; i < argc; i++) argv[i] = sk_slice_text(words->list[i - 2]);
+    if (!drops && arguments->count <= 2) return list(session, (size_t)arguments->count + 1, argv, false);
     const sk_resp_value *reply;
     int code;
     argv[1] = sk_slice_text("TEST");
@@ -114,4 +117,18 @@ int sk_series_downsample(sk_series_session *session)
     if (code || !drops) return code ? code : list(session, 3, argv, true);
     if (!reply->integer) fputs("skein series: there is no such policy\n", stderr);
     return reply->integer ? SK_EXIT_OK : SK_EXIT_FAILED;
+}
+
+int sk_series_downsample(sk_series_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    sk_arena arena = {0};
+    sk_word_list words = {.arena = &arena};
+    if (arguments->count > 1) {
+        sk_policy_name_spell(session, &words);
+        sk_words_add_list(&words, arguments->list + 2, (size_t)arguments->count - 2);
+    }
+    int code = run(session, &words);
+    sk_arena_deinit(&arena);
+    return code;
 }

@@ -9,6 +9,7 @@
 #include "kit/ask.h"
 #include "kit/output.h"
 #include "kit/request.h"
+#include "kit/selection.h"
 
 static int by_key(const void *one, const void *other)
 {
@@ -84,9 +85,11 @@ void sk_series_find(sk_server *server, const sk_series_spaces *spaces, const cha
         if (!i || strcmp(found.list[i], found.list[i - 1]) != 0)
             sk_words_add(keys, found.list[i]); // SCAN may repeat a key
     }
-    if (!server->database || server->code) return;
-    server->database = 0;
-    sk_server_open(server);
+    if (server->database && !server->code) {
+        server->database = 0;
+        sk_server_open(server);
+    }
+    if (!found.count && !server->code && sk_is_open_selector(pattern)) sk_select_series(server, pattern, keys);
 }
 
 static void print_keys(const sk_server *server, const sk_word_list *keys, bool wants_json)

@@ -5,6 +5,7 @@
 #include "cli/series/descriptions.h"
 #include "cli/series/list.h"
 #include "kit/output.h"
+#include "kit/selection.h"
 #include "site/series/format/calibration.h"
 #include "site/series/format/description_pattern.h"
 
@@ -214,6 +215,10 @@ static void set(setting *job, const sk_arguments *arguments, int64_t from)
     job->prefix = sk_series_prefix_of(&job->spaces, job->pattern);
     for (size_t i = 0; i < job->spaces.ordered.count; i++)
         job->has_patterns |= !strcmp(job->spaces.ordered.list[i], job->prefix);
+    // A selector describes the series that it means now, unless it is the key of one.
+    if (sk_is_open_selector(job->pattern) &&
+        !sk_server_ask(job->server, (const char *const[]){"EXISTS", job->pattern, NULL}))
+        job->has_patterns &= job->server->reply->integer || sk_cli_value(arguments, "--drop");
     if (sk_cli_value(arguments, "--drop") || sk_cli_value(arguments, "--replace")) take_back_former(job);
     if (!job->server->code && sk_description_change_is_empty(&job->change))
         sk_server_fail(job->server, SK_EXIT_FAILED,

@@ -117,6 +117,9 @@ static void export_downsampling(const exporter *job)
         const sk_resp_value *policy = &policies.items[i], *filter = sk_resp_field(policy, "filter");
         sk_word_list *line = begin(job, "series downsample --");
         sk_words_add_joined(line, job->prefix, sk_resp_field(policy, "pattern")->text);
+        sk_slice match = sk_resp_field(policy, "match")->text;
+        if (match.size) sk_words_add(line, "match");
+        if (match.size) sk_words_add_slice(line, match);
         if (filter->count) sk_words_add(line, "filter");
         for (size_t k = 0; k < filter->count; k++) sk_words_add_slice(line, filter->items[k].text);
         if (sk_resp_field(policy, "raw")->type == SK_RESP_INTEGER) {

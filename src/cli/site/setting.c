@@ -99,6 +99,7 @@ static void take_name(sk_site_setting *out, const sk_arguments *arguments, char 
     }
     if (out->kind == SK_SETTING_DOWNSAMPLING && count > 1 && !strcasecmp(words[1], "filter"))
         for (size = 2; size < count && strchr(words[size], '=');) size++;
+    if (out->kind == SK_SETTING_DOWNSAMPLING && count > 2 && !strcasecmp(words[1], "match")) size = 3;
     sk_words_add_list(&out->name, words, size);
     for (char *at = size > 1 ? out->name.list[1] : NULL; at && *at; at++) *at |= 'a' ^ 'A'; // a keyword
 }

@@ -7,6 +7,7 @@
 #include "connectors/uplink/options.h"
 #include "connectors/uplink/sender.h"
 #include "kit/errors.h"
+#include "site/series/format/selector.h"
 
 #define NAME_SETTING  "uplink-name"  // with its space's prefix
 #define MADE_SETTING  "uplink-made"  // by the connector, and so it goes with it
@@ -186,6 +187,20 @@ static bool is_free(sk_connector *connector, sk_server *admin, const char *name)
                                        connector->name);
 }
 
+// In a filter an equals sign comes before any brace.
+static bool is_selector(const char *series)
+{
+    return strcmp(series, "all") != 0 && series[strcspn(series, "{=")] != '=';
+}
+
+static void warn_if_empty(sk_server *admin, const char *name)
+{
+    sk_server_send(admin, "UPLINK INFO %s", sk_slice_text(name));
+    const sk_resp_value *info = sk_server_reply(admin);
+    if (info->count && !sk_resp_field(info, "depth")->integer && !sk_resp_field(info, "sent")->integer)
+        (void)fputs("skein connector: so far --series selects no readings\n", stderr);
+}
+
 static void make_uplink(sk_connector *connector, sk_server *admin, const char *name)
 {
     const char *stream = setting(connector, "--stream"), *keys = setting(connector, "--keys");
@@ -194,8 +209,13 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const char *n
                                      sk_slice_text(stream ? "STREAM" : "SERIES")};
     size_t count = 4;
     char age_ms[32];
+    sk_buffer selector = {0};
     if (stream) {
         words[count++] = sk_slice_text(stream);
+    } else if (is_selector(setting(connector, "--series"))) {
+        sk_selector_quote_all(&selector, sk_slice_text(setting(connector, "--series")));
+        words[count++] = sk_slice_text("MATCH");
+        words[count++] = sk_buffer_slice(&selector);
     } else if (strcmp(setting(connector, "--series"), "all") != 0) {
         words[count++] = sk_slice_text("FILTER");
         for (sk_slice rest = sk_slice_text(setting(connector, "--series"));
@@ -213,6 +233,8 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const char *n
         sk_server_request(admin, count, words);
         sk_server_needed_reply(admin);
     } while (sk_server_retry(admin, &attempts));
+    sk_buffer_deinit(&selector);
+    if (!admin->code && !stream && strcmp(setting(connector, "--series"), "all") != 0) warn_if_empty(admin, name);
     sk_connector_remember(connector, MADE_SETTING, "yes");
 }
 
@@ -312,7 +334,7 @@ static void close_uplink(sk_connector *connector)
 }
 
 static const sk_flag flags[] = {
-    {"--series", NULL, "FILTER", "send the series with these labels, such as 'site=north kind=temp'; or all"},
+    {"--series", NULL, "FILTER", "send the series of a selector, or with labels such as 'kind=meter'; or all"},
     {"--keys", NULL, "PATTERN", "of those, only the series whose keys match"},
     {"--space", NULL, "NAME", "the space of the series (default: the default space)"},
     {"--gateway", NULL, "NODE", "or that node's own space, gwNODE, which is made if it is not there"},

@@ -25,6 +25,8 @@ typedef struct uplink_sender {
     sk_connector *connector;
     bool drains, polls;
     bool asks_meaning;
+    bool node_is_old; // it has refused to tell the meaning of the next batch
+    bool has_met_old, has_sent_meaning;
     bool has_answer; // from the receiver. Until then, a connector does not say that it works
     size_t count;    // to ask for: after a batch that went only in part, that part, so that it can be acknowledged
     sk_server *node;
@@ -89,6 +91,21 @@ static void log_refusals(const uplink_sender *sender)
 
 // ---- The node ----
 
+// A node of release 0.5.0 has no WITH DESCRIPTIONS. A receiver that has got words would take bare numbers for its own
+// words, so then the records wait for another node, or for the upgrade of this one.
+static void meet_old_node(uplink_sender *sender)
+{
+    sender->node_is_old = !sender->has_sent_meaning;
+    if (sender->has_sent_meaning) {
+        back_off(sender, &sender->here, SK_S, false, "its release cannot tell what the numbers mean: upgrade it");
+        sk_server_open(sender->node);
+    } else if (!sender->has_met_old) {
+        fprintf(stderr, "skein uplink: %s: until the node is upgraded, no units are sent, and words go as numbers\n",
+                sender->name);
+    }
+    sender->has_met_old = true;
+}
+
 // NULL after a pause: try again, unless `code` is set.
 static const sk_resp_value *ask(uplink_sender *sender, size_t argc, const sk_slice *argv)
 {
@@ -97,14 +114,13 @@ static const sk_resp_value *ask(uplink_sender *sender, size_t argc, const sk_sli
         note_success(sender, &sender->here);
         return sender->node->reply;
     }
-    if (code == SK_EXIT_UNAVAILABLE) sender->polls = false;
+    if (code == SK_EXIT_UNAVAILABLE) sender->polls = sender->node_is_old = false;
     // A node without a copy of the space refuses to block. Any other refusal comes again.
     bool blocked =
         !sender->polls && sk_slice_equal_nocase(argv[1], "next") && sk_slice_equal_nocase(argv[argc - 2], "block");
     bool refused = code == SK_EXIT_FAILED && sk_server_failed_with(sender->node, SK_ERROR_GENERAL);
-    // A node of release 0.5.0 has no WITH DESCRIPTIONS.
-    if (refused && sender->asks_meaning && sk_server_failed_with(sender->node, SK_ERROR_SYNTAX))
-        sender->asks_meaning = false;
+    if (refused && sender->asks_meaning && !sender->node_is_old && sk_server_failed_with(sender->node, SK_ERROR_SYNTAX))
+        meet_old_node(sender);
     else if (refused && blocked) sender->polls = true;
     else if (refused || code == SK_EXIT_NO_PERMISSION) give_up(sender, code, sender->node->problem);
     else back_off(sender, &sender->here, SK_S, false, sender->node->problem);
@@ -120,6 +136,7 @@ static const sk_resp_value *ask_with_retries(uplink_sender *sender, size_t argc,
 
 static void fit_kind(uplink_sender *sender, bool series)
 {
+    sender->asks_meaning &= series;
     if (series || !sender->receiver->kind->series_only) return;
     char why[256];
     snprintf(why, sizeof why, "%s:// takes series, and %s is an uplink of a stream", sender->receiver->kind->scheme,
@@ -251,7 +268,7 @@ static const sk_resp_value *ask_next(uplink_sender *sender)
     sk_slice argv[9] = {sk_slice_text("UPLINK"), sk_slice_text("NEXT"), sk_slice_text(sender->name),
                         sk_slice_text("COUNT"), sk_slice_text(count)};
     size_t argc = 5;
-    if (sender->asks_meaning) {
+    if (sender->asks_meaning && !sender->node_is_old) {
         argv[argc++] = sk_slice_text("WITH");
         argv[argc++] = sk_slice_text("DESCRIPTIONS");
     }
@@ -259,7 +276,11 @@ static const sk_resp_value *ask_next(uplink_sender *sender)
         argv[argc++] = sk_slice_text("BLOCK");
         argv[argc++] = sk_slice_text(BLOCK_MS);
     }
-    return ask(sender, argc, argv);
+    const sk_resp_value *reply = ask(sender, argc, argv);
+    if (!reply) return NULL;
+    sender->has_sent_meaning |= sender->asks_meaning && !sender->node_is_old && reply->type != SK_RESP_NULL;
+    sender->node_is_old = false;
+    return reply;
 }
 
 // False: it is drained, or `code` is set.

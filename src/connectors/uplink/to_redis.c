@@ -23,11 +23,12 @@ typedef struct to_redis {
     sk_progress progress;
     sk_tls *tls;
     sk_slice database, prefix;
-    size_t bytes;             // of the part that is under way
-    enum sk_delivery failure; // of the last function that returned false or NULL
-    bool merges;              // a crdt or causal space has said that the greater value wins there
-    enum sk_ingest_form form; // the fullest that it has not refused on this connection
-    bool knows_words;         // it has taken a description, so it would read this site's numbers as words of its own
+    size_t bytes;                  // of the part that is under way
+    enum sk_delivery failure;      // of the last function that returned false or NULL
+    bool merges;                   // a crdt or causal space has said that the greater value wins there
+    enum sk_ingest_form form;      // the fullest that it has not refused on this connection
+    bool is_forbidden, has_warned; // it knows TS.INGEST, which this login may not run
+    bool knows_words; // it has taken a description, so it would read this site's numbers as words of its own
 } to_redis;
 
 static bool check_redis(sk_receiver *receiver)
@@ -236,18 +237,49 @@ static bool describe_once(sk_receiver *receiver, const sk_uplink_record *records
         to->knows_words |= !is_refused;
         if (!is_refused || sk_reply_failed_with(reply, SK_ERROR_FULL)) continue; // a full space may still take samples
         if (to->failure == SK_DELIVERY_NOT_NOW) return false;
-        if (refuses_form(reply)) to->form = form == SK_INGEST_COPY ? SK_INGEST_DESCRIBED : SK_INGEST_NONE;
+        if (!refuses_form(reply)) continue;
+        to->is_forbidden = sk_reply_failed_with(reply, SK_ERROR_NO_PERMISSION);
+        to->form = form == SK_INGEST_COPY ? SK_INGEST_DESCRIBED : SK_INGEST_NONE;
     }
     return true;
 }
 
-static bool describe(sk_receiver *receiver, const sk_uplink_record *records, size_t count, uint8_t *stages)
+static bool has_word(const sk_uplink_record *records, size_t count)
 {
-    const to_redis *to = receiver->state;
+    for (size_t i = 0; i < count; i++) {
+        if (!sk_uplink_record_settled(&records[i]) && sk_ingest_is_word(&records[i])) return true;
+    }
+    return false;
+}
+
+// A word's number means nothing at another site, so the word is set aside until the login may send it. An uplink of an
+// earlier release has always sent the number, and goes on.
+static void withhold_words(sk_receiver *receiver, sk_uplink_record *records, size_t count)
+{
+    to_redis *to = receiver->state;
+    if (!to->is_forbidden || to->form != SK_INGEST_NONE || to->merges) return;
+    bool withholds = receiver->sends_place || to->knows_words;
+    if (!to->has_warned)
+        fprintf(stderr, "skein uplink: %s: the receiver's login lacks +ts.ingest, so no units are sent, and words %s\n",
+                receiver->name, withholds ? "are set aside" : "go as numbers");
+    to->has_warned = true;
+    for (size_t i = 0; withholds && i < count; i++) {
+        if (has_word(&records[i], 1)) records[i].refusal = "to send a word, the receiver's login needs +ts.ingest";
+    }
+}
+
+static bool describe(sk_receiver *receiver, sk_uplink_record *records, size_t count, uint8_t *stages)
+{
+    to_redis *to = receiver->state;
+    if (to->is_forbidden && has_word(records, count)) { // the login may have got the right meanwhile
+        to->is_forbidden = false;
+        to->form = SK_INGEST_COPY;
+    }
     for (enum sk_ingest_form tried = SK_INGEST_NONE; to->form != tried && to->form != SK_INGEST_NONE;) {
         tried = to->form;
         if (!describe_once(receiver, records, count, stages)) return false;
     }
+    withhold_words(receiver, records, count);
     return true;
 }
 

@@ -104,6 +104,13 @@ static bool has_word_for_silences(const sk_command *row, const sk_request *reque
     return row->name[0] == 'a' && (sk_silence_request_is_for_all(&own) || sk_silence_request_counts(&own));
 }
 
+static bool stores_selector(const sk_command *row, const sk_request *request)
+{
+    size_t at = sk_uplink_creates_series(&(sk_request){row, request->argc, request->argv}) ? 4 : 3;
+    if (at == 3 && strncmp(row->name, "ts.downsample|", strlen("ts.downsample|")) != 0) return false;
+    return at + 1 < request->argc && sk_slice_equal_nocase(request->argv[at], "match");
+}
+
 static bool needs_level_3(const sk_command *row, const sk_request *request)
 {
     bool writes_series = !(row->flags & (SK_COMMAND_READ | SK_COMMAND_NODE)) && sk_request_uses_series(request);
@@ -154,6 +161,7 @@ static bool needs_level_6(const sk_command *row, const sk_request *request)
         return sk_rule_needs_level_6(&(sk_request){row, request->argc, request->argv});
     if (sk_request_description_level(&(sk_request){row, request->argc, request->argv}) == SK_LEVEL_6) return true;
     if (has_word_for_silences(row, request)) return true;
+    if (stores_selector(row, request)) return true;
     return sk_command_level(row) == SK_LEVEL_6;
 }
 

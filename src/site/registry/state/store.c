@@ -14,6 +14,7 @@
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/presence_series.h"
 #include "site/registry/state/withdrawn.h"
+#include "site/series/state/stored_selector.h"
 
 // ---- The index ----
 
@@ -117,13 +118,18 @@ static void tell_parts(sk_keyspace *keyspace, sk_slice id)
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->loss_changes(keyspace, id);
 }
 
-static void tell_labels(sk_keyspace *keyspace, sk_slice id, const sk_device *old, const sk_device *now)
+static void tell_labels(sk_mqtt_change *change, sk_slice id, const sk_device *old, const sk_device *now)
 {
     static const enum sk_device_field fields[] = {SK_DEVICE_KIND, SK_DEVICE_NAME, SK_DEVICE_PLACE};
     bool are_same = true;
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         are_same &= sk_slice_equal(old->fields[fields[i]], now->fields[fields[i]]);
     if (are_same) return;
+    sk_keyspace *keyspace = change->keyspace;
+    const sk_slice former[] = {old->fields[fields[0]], old->fields[fields[1]], old->fields[fields[2]]};
+    if (change->totals.level >= SK_LEVEL_6)
+        sk_stored_selectors_follow_device(keyspace, id, former,
+                                          keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
     SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->labels_change(keyspace, id);
 }
@@ -198,7 +204,7 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_slice old_bytes, sk_
     sk_device_row_put(keyspace, SK_DEVICE_KEY(RECORD, id), bytes, 0);
     if (!old_bytes.size) put_presence(change, id, (sk_presence){0});
     if (!old_bytes.size) sk_absence_device_comes(change, id);
-    tell_labels(keyspace, id, &old, &device);
+    tell_labels(change, id, &old, &device);
     if (!sk_orders_apply_to(&device)) sk_orders_suspend(change, id);
     else if (sk_orders_are_of_switches(keyspace, id)) sk_orders_forget(change, id);
     if (sk_presence_of(keyspace, id).state == SK_PRESENCE_LOST) tell_parts(keyspace, id);
@@ -268,7 +274,7 @@ static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(RESTORED, id));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(DEFERRED, id));
     }
-    tell_labels(keyspace, id, &old, &(sk_device){0});
+    tell_labels(change, id, &old, &(sk_device){0});
     tell_nodes(change, id);
     // A later device with this id must not inherit the queue, and the will would outlast the device.
     if (sk_device_has_login(&old)) sk_mqtt_session_discard(change, id);

@@ -3,6 +3,7 @@
 #include "redis/arguments.h"
 #include "resp/pairs.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/labels.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/format/text.h"
@@ -172,11 +173,15 @@ void sk_run_rule_info(sk_command_call *call)
 // RULE LIST [prefix]
 void sk_run_rule_list(sk_command_call *call)
 {
-    if (call->argc > 3 && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
+    // With OF key, only the rules that judge each sample of that series. An entry must reply as an older replica does.
+    bool is_of_series = call->argc == 5 && sk_call_is(call, 3, "of") &&
+                        (call->keyspace->querying || call->context->level >= SK_LEVEL_6);
+    if (call->argc > 3 && !is_of_series && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
     size_t begin = call->reply.out->size, count = 0;
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(call->keyspace, i, &rule); i++) {
         if (call->argc > 2 && !sk_text_begins(rule.name, call->argv[2])) continue;
+        if (is_of_series && !sk_rule_judges(call->keyspace, &rule, call->argv[4])) continue;
         reply_info(call, &rule);
         count++;
     }

@@ -5,6 +5,7 @@
 #include "base/words.h"
 #include "site/rules/state/when.h"
 #include "site/series/state/device_labels.h"
+#include "site/series/state/series.h"
 
 enum { BEFORE_THE_RULE = 1 }; // the number of such a claim; the others come from the serial, which has passed it
 
@@ -95,4 +96,12 @@ bool sk_rule_earlier_claim(const sk_keyspace *keyspace, uint64_t id, sk_rule_cla
     const sk_rule_row *group = SK_RULE_ROW(CLAIM, .id = id, .count = 1, .numbers = {claim.hash});
     return claim.hash && sk_rule_row_at(keyspace, group, index, key, &(sk_value){0}) &&
            sk_rule_take_number(key) < claim.number;
+}
+
+bool sk_rule_judges(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    return !rule->watches && !rule->of_stream && sk_series_get(&store, key, &series) &&
+           sk_rule_selects(keyspace, rule, key, series.labels);
 }

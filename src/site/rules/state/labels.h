@@ -19,5 +19,7 @@ void sk_rule_claim(sk_rule_editor *editor, const sk_rule *rule, sk_slice labels,
 // The series with this place among those that made the same claim earlier. `key` is borrowed from the table.
 bool sk_rule_earlier_claim(const sk_keyspace *keyspace, uint64_t id, sk_rule_claimed claim, uint64_t index,
                            sk_slice *key);
+// Whether it is a rule on series, and selects the one at this key.
+bool sk_rule_judges(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key);
 
 #endif

@@ -69,6 +69,43 @@ void sk_selector_quote(sk_buffer *out, sk_slice promql)
     }
 }
 
+static bool is_identifier(sk_slice name, const char *signs)
+{
+    return sk_text_is_name(name, signs) && !begins_with_one_of(name, "0123456789");
+}
+
+// `text` follows the opening brace, and its values have their quotes.
+static void quote_label_names(sk_buffer *out, sk_slice text)
+{
+    while (text.size) {
+        sk_slice before = take_until(&text, "=!~,}\"'`", false), name = sk_text_trim(before);
+        if (name.size && !is_identifier(name, "_")) append_quoted_value(out, name, false);
+        else sk_buffer_append_slice(out, before);
+        if (text.size)
+            sk_buffer_append_slice(out, begins_with_one_of(text, "\"'`") ? take_string(&text) : take_bytes(&text, 1));
+    }
+}
+
+void sk_selector_quote_all(sk_buffer *out, sk_slice text)
+{
+    sk_buffer braces = {0};
+    sk_slice name = sk_text_trim(take_until(&text, "{", true));
+    sk_selector_quote(&braces, text);
+    sk_slice rest = sk_buffer_slice(&braces);
+    bool is_word = sk_promql_function_find(name) ||
+                   sk_text_is_among(name, "inf nan on ignoring bool atan2 group_left group_right");
+    if (name.size && (is_word || !is_identifier(name, "_:"))) {
+        sk_buffer_append_byte(out, '{');
+        append_quoted_value(out, name, false);
+        sk_buffer_append_byte(out, sk_text_take(&rest, "{") ? ',' : '}');
+    } else {
+        sk_buffer_append_slice(out, name);
+        if (sk_text_take(&rest, "{")) sk_buffer_append_byte(out, '{');
+    }
+    quote_label_names(out, rest);
+    sk_buffer_deinit(&braces);
+}
+
 // ---- Reading and matching ----
 
 const sk_expr *sk_selector_parse(sk_syntax *syntax, sk_slice text, sk_buffer *why)
@@ -81,6 +118,17 @@ const sk_expr *sk_selector_parse(sk_syntax *syntax, sk_slice text, sk_buffer *wh
     if (!expr || (expr->kind == SK_EXPR_SELECTOR && !expr->range_ms && !expr->has_offset && !expr->at)) return expr;
     if (why) sk_buffer_append_text(why, "it must only select series, as temp{place=\"hall\"} does");
     return NULL;
+}
+
+const char *sk_selector_error(sk_buffer *why)
+{
+    sk_buffer error = {0};
+    sk_buffer_append_text(&error, "ERR this is no selector: ");
+    for (size_t i = 0; i < why->size; i++) sk_buffer_append_byte(&error, why->data[i] < ' ' ? ' ' : why->data[i]);
+    sk_buffer_append_byte(&error, 0);
+    sk_buffer_deinit(why);
+    *why = error;
+    return (const char *)why->data;
 }
 
 bool sk_selector_accepts(const sk_expr *selector, sk_slice set)

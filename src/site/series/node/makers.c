@@ -40,6 +40,8 @@ static size_t spell(const sk_series_policy *policy, sk_slice words[WORDS_MAX])
     words[0] = sk_slice_text("ts.downsample");
     words[1] = sk_slice_text("set");
     words[PATTERN_AT] = count ? words[PATTERN_AT + 1] : (sk_slice){0};
+    if (sk_series_policy_match(sk_series_policy_name(policy)).size)
+        return PATTERN_AT + sk_command_peek(sk_series_policy_name(policy), words + PATTERN_AT, count);
     words[PATTERN_AT + 1] = sk_slice_text("filter");
     return PATTERN_AT + 1 + (count > 1 ? count : 0);
 }

@@ -119,6 +119,7 @@ static bool hold_spaces(series_search *self, sk_reply *reply)
             sk_promql_add_space(sk_promql_answer_source(self->promql), self->spaces, space, &store, client->bound);
         else
             sk_series_answer_add_store(self->answer, &store,
+                                       sk_slice_text(client->bound || space->id == SK_SPACE_DEFAULT ? "" : space->name),
                                        client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
         self->held[self->held_count++] = space->id;
     }

@@ -9,11 +9,12 @@
 #include "site/series/format/remote_query.h"
 #include "site/series/format/text.h"
 #include "site/series/state/rows.h"
+#include "site/series/state/selection.h"
 #include "site/series/state/views.h"
 
 typedef struct space_store {
     sk_series_store store;
-    sk_buffer prefix;
+    sk_buffer name, prefix;
 } space_store;
 
 enum { FIRST_SAMPLE_WORK = 200 }; // EMPTY begins by reading it, perhaps from a file
@@ -31,10 +32,14 @@ struct sk_series_answer {
     bool searching, forbidden, paused;
     sk_flash_failures failures;
     sk_series_search search;
+    sk_syntax syntax;
+    const sk_expr *selector; // of MATCH, which is searched for in `scope` by `selection`
+    sk_selector_scope scope;
+    sk_selection selection;
     sk_device_labels devices;
     unsigned named;   // of their labels, by the query
     sk_filter guide;  // if any are: the conditions on other labels
-    sk_buffer labels; // of the series at hand, with those
+    sk_buffer labels; // those of the current series, and those that its device adds
     sk_tree_garbage garbage;
     sk_tree found; // [the group,] the name -> the name; meta: its source
     uint64_t taken;
@@ -82,6 +87,10 @@ sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, unsig
         answer->remote = sk_remote_query_open(*answer->query.prometheus);
         sk_remote_query_filter(answer->remote, &answer->query.filter);
     }
+    if (!error && answer->query.selector) {
+        answer->selector = sk_selector_parse(&answer->syntax, *answer->query.selector, &answer->scratch);
+        if (!answer->selector) error = sk_selector_error(&answer->scratch);
+    }
     if (error) sk_reply_error(reply, error);
     else if (answer->remote && answer->remote->error) sk_reply_errorf(reply, "ERR %s", answer->remote->error);
     else return answer;
@@ -94,11 +103,12 @@ void sk_series_answer_set_time(sk_series_answer *answer, uint64_t wall_ms)
     answer->rows.wall_ms = wall_ms;
 }
 
-void sk_series_answer_add_store(sk_series_answer *answer, const sk_series_store *store, sk_slice prefix)
+void sk_series_answer_add_store(sk_series_answer *answer, const sk_series_store *store, sk_slice space, sk_slice prefix)
 {
     space_store *added = sk_alloc_zeroed(sizeof *added);
     added->store = *store;
     sk_series_store_hold(&added->store);
+    sk_buffer_append_slice(&added->name, space);
     sk_buffer_append_slice(&added->prefix, prefix);
     answer->sources = sk_realloc(answer->sources, (answer->source_count + 1) * sizeof(space_store *));
     answer->sources[answer->source_count++] = added;
@@ -121,9 +131,11 @@ void sk_series_answer_close(sk_series_answer *answer)
     sk_buffer_deinit(&answer->group);
     for (size_t i = 0; i < answer->source_count; i++) {
         sk_series_store_release(&answer->sources[i]->store);
+        sk_buffer_deinit(&answer->sources[i]->name);
         sk_buffer_deinit(&answer->sources[i]->prefix);
         sk_free(answer->sources[i]);
     }
+    sk_arena_deinit(&answer->syntax.arena);
     sk_remote_query_close(answer->remote);
     sk_tree_drop(&answer->found);
     sk_tree_drop(&answer->reduced);
@@ -140,7 +152,8 @@ void sk_series_answer_close(sk_series_answer *answer)
 
 size_t sk_series_answer_memory(const sk_series_answer *answer)
 {
-    return answer->body.size + answer->rows_body.size + (size_t)(answer->found.bytes + answer->reduced.bytes);
+    return answer->syntax.size + answer->body.size + answer->rows_body.size +
+           (size_t)(answer->found.bytes + answer->reduced.bytes);
 }
 
 // ---- Parts of replies ----
@@ -272,6 +285,23 @@ static bool is_selected(sk_series_answer *answer)
     return selected;
 }
 
+static uint64_t search_by_selector(sk_series_answer *answer, const sk_series_answer_rights *rights)
+{
+    const space_store *space = answer->sources[answer->searched];
+    sk_candidates *found = &answer->selection.found;
+    found->work = 0;
+    if (!answer->searching) {
+        answer->scope =
+            (sk_selector_scope){sk_buffer_slice(&space->name), sk_buffer_slice(&space->prefix), answer->devices};
+        sk_selection_begin(&answer->selection, answer->selector, &answer->scope, &space->store);
+    }
+    answer->searching = sk_selection_step(&answer->selection);
+    if (answer->selection.matches && (!rights || rights->may_read(rights, answer->searched, found->key)))
+        note_found(answer, found->key, found->series.labels);
+    answer->searched += !answer->searching;
+    return 1 + found->work;
+}
+
 static uint64_t search(sk_series_answer *answer, const sk_series_answer_rights *rights)
 {
     sk_series_search *found = &answer->search;
@@ -279,6 +309,7 @@ static uint64_t search(sk_series_answer *answer, const sk_series_answer_rights *
         answer->stage = STAGE_NEXT_SERIES;
         return 0;
     }
+    if (answer->selector) return search_by_selector(answer, rights);
     uint64_t before = answer->searching ? found->work : 0;
     if (!answer->searching)
         sk_series_search_begin(found, &answer->sources[answer->searched]->store,

@@ -13,7 +13,8 @@ sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, unsig
                                         sk_reply *reply);
 void sk_series_answer_set_time(sk_series_answer *answer, uint64_t wall_ms); // no value is held beyond it
 // Before the first step. Holds the store; replies show its keys behind `prefix`.
-void sk_series_answer_add_store(sk_series_answer *answer, const sk_series_store *store, sk_slice prefix);
+void sk_series_answer_add_store(sk_series_answer *answer, const sk_series_store *store, sk_slice space,
+                                sk_slice prefix);
 
 // Likewise. Takes over `devices`, which must be held.
 void sk_series_answer_take_devices(sk_series_answer *answer, sk_device_labels devices);

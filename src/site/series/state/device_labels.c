@@ -55,10 +55,17 @@ void sk_device_labels_release(sk_device_labels *devices)
 
 sk_slice sk_device_labels_add(const sk_device_labels *devices, unsigned wanted, sk_slice labels, sk_buffer *room)
 {
-    sk_slice id, stored, values[SK_DEVICE_LABEL_COUNT];
+    sk_slice id, values[SK_DEVICE_LABEL_COUNT];
     if (!wanted || !devices || !devices->find || !sk_labels_get(labels, sk_slice_text("device"), &id)) return labels;
     if (!devices->find(&devices->table, id, values)) return labels;
     if (devices->may_know && !devices->may_know(devices->owner, id)) return labels;
+    return sk_device_labels_join(labels, wanted, values, room);
+}
+
+sk_slice sk_device_labels_join(sk_slice labels, unsigned wanted, const sk_slice values[SK_DEVICE_LABEL_COUNT],
+                               sk_buffer *room)
+{
+    sk_slice stored;
     sk_buffer_set(room, labels);
     for (unsigned i = 0; i < SK_DEVICE_LABEL_COUNT; i++) {
         sk_slice name = sk_slice_text(names[i]);

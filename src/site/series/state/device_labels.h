@@ -33,5 +33,8 @@ void sk_device_labels_release(sk_device_labels *devices);
 // Returns `labels` (labels.h) with those of `wanted` that they lack and their device has. If there are any, the result
 // lies in `room`. `devices` may be NULL.
 sk_slice sk_device_labels_add(const sk_device_labels *devices, unsigned wanted, sk_slice labels, sk_buffer *room);
+// The same with a device's values at hand.
+sk_slice sk_device_labels_join(sk_slice labels, unsigned wanted, const sk_slice values[SK_DEVICE_LABEL_COUNT],
+                               sk_buffer *room);
 
 #endif

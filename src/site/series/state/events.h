@@ -54,6 +54,11 @@ typedef struct sk_series_hooks {
     void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
     sk_device_labels_finder *find_device;
     sk_device_lister *list_devices;
+    // Its device has got another kind, name or place. From level 6 on.
+    void (*reselect)(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
+    // TS.UNDO: brings back what the part has put into this deletion. Replies [key, why] for each that stays, and returns
+    // their number. It is called even if the part has no state.
+    size_t (*undo)(sk_command_call *call, uint64_t deletion);
     // True: the series must not end yet (ending.h).
     bool (*needs)(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     bool (*keeps_device)(const sk_keyspace *keyspace, sk_slice id); // it is registered, and not merely announced

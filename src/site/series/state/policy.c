@@ -2,6 +2,7 @@
 
 #include "base/glob.h"
 #include "base/words.h"
+#include "site/series/state/stored_selector.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
 
@@ -14,7 +15,14 @@ const char *sk_series_policy_selector(sk_slice name, sk_slice *pattern, sk_filte
     *pattern = count > 0 ? words[0] : (sk_slice){0};
     filter->count = 0;
     if (count <= 0) return "ERR TSDB: a filter has at most 64 conditions";
+    if (sk_stored_selector_in((size_t)count - 1, words + 1).size) return NULL;
     return count > 1 ? sk_filter_parse(filter, (size_t)count - 1, words + 1) : NULL;
+}
+
+sk_slice sk_series_policy_match(sk_slice name)
+{
+    sk_slice words[3];
+    return sk_command_decode(name, words, 3) == 3 ? sk_stored_selector_in(2, words + 1) : (sk_slice){0};
 }
 
 // ---- Its row: flags, the maker if it has one, the retention, and three numbers for each tier ----
@@ -88,6 +96,31 @@ static size_t plain_characters(sk_slice pattern)
     return count;
 }
 
+static size_t rank_of(size_t characters, size_t conditions)
+{
+    return 1 + characters * (SK_MATCHERS_MAX + 1) + conditions;
+}
+
+// A selector ranks as the pattern NAME{* with its matchers as conditions. 0: it does not select the series.
+static size_t rank_of_selector(sk_keyspace *keyspace, sk_slice text, size_t characters, sk_slice key, sk_slice labels)
+{
+    sk_syntax syntax = {0};
+    sk_selector_scope scope = {.devices = sk_device_labels_of(keyspace)};
+    const sk_expr *selector = sk_selector_parse(&syntax, text, NULL);
+    size_t rank = 0;
+    if (selector &&
+        sk_selector_matches(selector, &scope, key, &(sk_series){.labels = labels}, &keyspace->machine.work)) {
+        for (size_t i = 0; i < selector->guide_count; i++) {
+            const sk_promql_guide *guide = &selector->guides[i];
+            if (guide->count == 1 && sk_slice_equal(guide->name, SK_METRIC_NAME) && guide->values[0].size >= characters)
+                characters = guide->values[0].size + 1;
+        }
+        rank = rank_of(characters, selector->matcher_count);
+    }
+    sk_arena_deinit(&syntax.arena);
+    return rank;
+}
+
 bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_series_policy *out)
 {
     size_t best = 0;
@@ -97,7 +130,10 @@ bool sk_series_policy_of(sk_keyspace *keyspace, sk_slice key, sk_slice labels, s
     sk_value row;
     for (size_t i = 0; sk_series_row_at(keyspace, SK_SERIES_ROW_POLICY, i, &name, &row); i++, steps += SK_WORK_STEPS) {
         if (is_stopped(&row) || sk_series_policy_selector(name, &pattern, &filter)) continue;
-        size_t rank = 1 + plain_characters(pattern) * (SK_MATCHERS_MAX + 1) + filter.count;
+        sk_slice match = sk_series_policy_match(name);
+        size_t characters = plain_characters(pattern);
+        size_t rank =
+            match.size ? rank_of_selector(keyspace, match, characters, key, labels) : rank_of(characters, filter.count);
         if (rank > best && sk_filter_matches(&filter, labels) &&
             sk_glob_match_within(pattern, key, GLOB_STEPS_MAX, &steps) == SK_GLOB_MATCHES)
             best = read_row(name, &row, out) ? rank : 0;

@@ -44,6 +44,8 @@ static inline sk_slice sk_series_policy_name(const sk_series_policy *policy)
 
 // Both borrow from the name. NULL, or what is wrong with the conditions.
 const char *sk_series_policy_selector(sk_slice name, sk_slice *pattern, sk_filter *filter);
+// The selector that it has in place of conditions (stored_selector.h), so that its filter is empty. Empty: none.
+sk_slice sk_series_policy_match(sk_slice name);
 
 bool sk_series_policy_get(const sk_keyspace *keyspace, sk_slice name, sk_series_policy *out);
 bool sk_series_policy_at(const sk_keyspace *keyspace, size_t index, sk_series_policy *out); // false: there are no more

@@ -5,6 +5,7 @@
 #include "resp/pairs.h"
 #include "site/series/state/index.h"
 #include "site/series/state/policy_loss.h"
+#include "site/series/state/stored_selector.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
 
@@ -38,6 +39,24 @@ bool sk_policy_change_undo(sk_keyspace *keyspace, uint64_t id)
     sk_downsample_drop(keyspace, deletion.subject);
     if (former.size) sk_series_row_put(keyspace, SK_SERIES_ROW_POLICY, deletion.subject, former, deletion.copies);
     return true;
+}
+
+void sk_policy_follow_labels(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_slice former, uint64_t wall_ms)
+{
+    sk_series_policy policy;
+    sk_deletion open;
+    if (!sk_series_policy_of(keyspace, key, labels, &policy)) return;
+    sk_slice name = sk_series_policy_name(&policy), match = sk_series_policy_match(name);
+    if (!match.size || sk_stored_selector_matches(match, (sk_device_labels){0}, key, former, &keyspace->machine.work))
+        return;
+    if (!sk_deletion_find_open(keyspace, SK_BY_POLICY, name, &open) || open.began_ms != keyspace->clock_ms) {
+        sk_buffer unchanged = {0};
+        sk_write_sized(&unchanged, row_of(keyspace, name));
+        sk_write_sized(&unchanged, row_of(keyspace, name));
+        (void)sk_deletion_begin(keyspace, SK_BY_POLICY, name, sk_buffer_slice(&unchanged));
+        sk_buffer_deinit(&unchanged);
+    }
+    sk_downsample_review(keyspace, key, wall_ms);
 }
 
 // ---- Previews ----

@@ -12,4 +12,8 @@ bool sk_policy_change_undo(sk_keyspace *keyspace, uint64_t id);
 // Replies what it would take.
 void sk_policy_change_preview(sk_command_call *call, const sk_series_policy *policy, bool prunes, uint64_t wall_ms);
 
+// The registry has changed what selectors see of a series, which was `former`. A policy that selects it only now takes
+// it up, and what it loses by that goes to the trash.
+void sk_policy_follow_labels(sk_keyspace *keyspace, sk_slice key, sk_slice labels, sk_slice former, uint64_t wall_ms);
+
 #endif

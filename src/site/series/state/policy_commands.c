@@ -4,9 +4,11 @@
 #include "redis/arguments.h"
 #include "redis/table.h"
 #include "resp/number.h"
+#include "resp/pairs.h"
 #include "site/series/format/duration.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/policy_changes.h"
+#include "site/series/state/stored_selector.h"
 #include "site/series/state/table.h"
 #include "base/level.h"
 
@@ -26,7 +28,7 @@ static sk_slice split_pattern(sk_slice word, sk_slice *pattern, uint32_t *maker)
     return word;
 }
 
-// pattern [FILTER condition...], from argv[2] on. Each condition has an equals sign, and no option has.
+// pattern [FILTER condition... | MATCH selector], from argv[2] on. Each condition has an equals sign, and no option has.
 static const char *parse_name(const sk_command_call *call, sk_series_policy *policy, size_t *at)
 {
     sk_slice words[1 + SK_MATCHERS_MAX];
@@ -38,6 +40,15 @@ static const char *parse_name(const sk_command_call *call, sk_series_policy *pol
         words[count++] = call->argv[*at];
     }
     if (filters && count == 1) return "ERR TSDB: FILTER needs conditions such as kind=temp";
+    if (call->context->level >= SK_LEVEL_6 && sk_call_option(call, 3, "match", 1)) {
+        words[count++] = SK_MATCH_WORD;
+        words[count++] = call->argv[4];
+        *at = 5;
+        // Whoever may give the pattern * may read all keys, and so may know the devices.
+        const char *error =
+            sk_stored_selector_check(call->keyspace, words[2], sk_slice_equal(words[0], sk_slice_text("*")));
+        if (error) return error;
+    }
     sk_buffer *name = &call->keyspace->scratch;
     sk_buffer_clear(name);
     sk_command_encode(name, count, words);
@@ -187,7 +198,9 @@ static void reply_policy(sk_command_call *call, const sk_series_policy *policy, 
     sk_slice name = sk_series_policy_name(policy);
     sk_value skipped = {0};
     (void)sk_series_row_get(call->keyspace, SK_SERIES_ROW_SKIPPED, name, &skipped);
-    sk_reply_map(reply, 9);
+    sk_slice match = sk_series_policy_match(name);
+    if (match.size) count = 1;
+    sk_reply_map(reply, match.size ? 10 : 9);
     sk_reply_text(reply, "pattern");
     sk_reply_bulk(reply, words[0]);
     sk_reply_text(reply, "filter");
@@ -211,6 +224,7 @@ static void reply_policy(sk_command_call *call, const sk_series_policy *policy, 
     if (skipped.meta) sk_reply_bulk(reply, skipped.bytes);
     else sk_reply_null(reply);
     reply_number(reply, "stopped", policy->is_stopped);
+    if (match.size) sk_pair_bytes(reply, "match", match);
 }
 
 // TS.DOWNSAMPLE LIST [prefix]

@@ -233,7 +233,8 @@ const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_
                           .back = gets || is(argv[0], "ts.revrange") || is(argv[0], "ts.mrevrange")};
     if (is(argv[0], "ts.queryindex")) {
         query->kind = SK_QUERY_KEYS;
-        return sk_filter_parse(&query->filter, argc - 1, argv + 1);
+        if (argc == 3 && level >= SK_LEVEL_6 && is(argv[1], "match")) query->selector = &argv[2];
+        return query->selector ? NULL : sk_filter_parse(&query->filter, argc - 1, argv + 1);
     }
     parser in = {.query = query, .at = argv + (query->many ? 1 : 2), .end = argv + argc, .level = level};
     const char *error = gets ? NULL : parse_bounds(&in);

@@ -32,6 +32,7 @@ typedef struct sk_series_query {
 
     sk_filter filter;
     const sk_slice *prometheus; // a query of remote read (remote_query.h), which selects in place of the filter
+    const sk_slice *selector;   // of TS.QUERYINDEX MATCH, likewise
     bool all_labels, only_filled;
     const sk_slice *selected; // labels to reply
     size_t selected_count;

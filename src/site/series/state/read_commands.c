@@ -61,7 +61,7 @@ void sk_call_reply_series(sk_command_call *call, sk_machine *machine, const sk_s
     if (!answer) return;
     int64_t wall_ms = (int64_t)call->context->clock_ms + call->context->wall_offset_ms;
     sk_series_answer_set_time(answer, wall_ms > 0 ? (uint64_t)wall_ms : 0);
-    sk_series_answer_add_store(answer, store, (sk_slice){0});
+    sk_series_answer_add_store(answer, store, (sk_slice){0}, (sk_slice){0});
     if ((call->command->flags & SK_COMMAND_FINDS) && call->context->level >= SK_LEVEL_5) {
         sk_device_labels devices = sk_device_labels_of(call->keyspace); // here its user may read all keys
         sk_device_labels_hold(&devices);

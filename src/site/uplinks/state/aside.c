@@ -5,6 +5,7 @@
 #include "redis/family/stream_call.h"
 #include "resp/number.h"
 #include "resp/pairs.h"
+#include "site/uplinks/state/members.h"
 #include "site/uplinks/state/series.h"
 
 enum { HEAD = 'x', HEAD_SIZE = 1 + sizeof(uint64_t), LISTED_MAX = 1000, PREFIX_SIZE_MAX = 255 };
@@ -103,7 +104,7 @@ static bool find_series(const aside_walk *walk, sk_slice key, sk_series *series)
 {
     sk_series_store store = sk_series_store_of(walk->keyspace);
     store.clock_ms = 0;
-    return sk_series_get(&store, key, series) && sk_uplink_selects(walk->uplink, key, series);
+    return sk_series_get(&store, key, series) && sk_uplink_selects(walk->keyspace, walk->uplink, key, series);
 }
 
 static bool has_sample(const aside_walk *walk, sk_slice key, size_t prefix_size, uint64_t time)

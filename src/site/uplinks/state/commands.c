@@ -9,8 +9,10 @@
 #include "resp/pairs.h"
 #include "site/series/format/labels.h"
 #include "redis/table.h"
+#include "site/series/state/stored_selector.h"
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/maker.h"
+#include "site/uplinks/state/members.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/source.h"
 
@@ -53,8 +55,34 @@ static bool parse_filter(sk_command_call *call, sk_uplink *uplink, size_t *at)
     sk_command_encode(encoded, *at - first, call->argv + first);
     uplink->kind = SK_UPLINK_SERIES;
     if (!set_source(call, uplink, sk_buffer_slice(encoded))) return false;
-    const char *error = sk_uplink_filter_error(uplink);
+    const char *error = sk_uplink_filter(uplink, &(sk_filter){0});
     return !error || sk_call_fail(call, error);
+}
+
+// SERIES MATCH selector
+static bool parse_selector(sk_command_call *call, sk_uplink *uplink, size_t *at)
+{
+    sk_buffer *encoded = &call->keyspace->scratch;
+    sk_buffer_clear(encoded);
+    sk_command_encode(encoded, 2, (sk_slice[]){SK_MATCH_WORD, call->argv[5]});
+    uplink->kind = SK_UPLINK_SERIES;
+    uplink->has_members = true;
+    *at = 6;
+    return set_source(call, uplink, sk_buffer_slice(encoded));
+}
+
+// It needs the options, which say whether the uplink may know the devices.
+static bool check_selection(sk_command_call *call, sk_uplink *uplink)
+{
+    sk_filter filter;
+    if (uplink->kind != SK_UPLINK_SERIES || call->context->level < SK_LEVEL_6) return true;
+    if (uplink->has_members) {
+        const char *error = sk_stored_selector_check(call->keyspace, call->argv[5], sk_uplink_may_know_devices(uplink));
+        return !error || sk_call_fail(call, error);
+    }
+    uplink->has_members =
+        sk_uplink_may_know_devices(uplink) && !sk_uplink_filter(uplink, &filter) && sk_device_labels_in(&filter);
+    return true;
 }
 
 // Leaves *at behind it.
@@ -62,7 +90,10 @@ static bool parse_source(sk_command_call *call, sk_uplink *uplink, size_t *at)
 {
     sk_branch *stream;
     if (call->context->level >= SK_LEVEL_4) uplink->maker = sk_uplink_maker_named(call->argv[3]);
-    if (uplink->maker || sk_call_is(call, 3, "series")) return parse_filter(call, uplink, at);
+    if (uplink->maker || sk_call_is(call, 3, "series")) {
+        bool matches = call->context->level >= SK_LEVEL_6 && sk_call_option(call, 4, "match", 1);
+        return matches ? parse_selector(call, uplink, at) : parse_filter(call, uplink, at);
+    }
     if (!sk_call_option(call, 3, "stream", 1)) return sk_call_fail(call, SK_ERR_SYNTAX);
     if (sk_feed_is_name(call->argv[4])) return sk_call_fail(call, "ERR the change feed cannot have an uplink");
     *at = 5;
@@ -100,7 +131,7 @@ static bool parse_uplink(sk_command_call *call, sk_uplink *uplink)
         if (!sk_call_at_least(call, ++at, 1, "ERR MAXAGE is a positive number of milliseconds", &age_ms)) return false;
         uplink->age_max_ms = (uint64_t)age_ms;
     }
-    return true;
+    return check_selection(call, uplink);
 }
 
 // Said again for the same source, it changes the options and keeps the progress.

@@ -20,10 +20,11 @@ uint32_t sk_uplink_maker_named(sk_slice word)
     return is_named && id > 0 && id <= UINT32_MAX ? (uint32_t)id : 0;
 }
 
-// No condition and no number reads "keys", and a second KEYS is refused.
+// No condition and no number reads "keys", and a second KEYS is refused. A selector may read so.
 sk_slice sk_uplink_keys_given(const sk_request *request)
 {
-    for (size_t at = 4; at + 1 < request->argc; at++) {
+    bool has_selector = request->argc > 4 && sk_slice_equal_nocase(request->argv[4], "match");
+    for (size_t at = has_selector ? 6 : 4; at + 1 < request->argc; at++) {
         if (sk_slice_equal_nocase(request->argv[at], "keys")) return request->argv[at + 1];
     }
     return (sk_slice){0};

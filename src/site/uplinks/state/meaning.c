@@ -4,6 +4,7 @@
 #include "resp/pairs.h"
 #include "site/series/format/description.h"
 #include "site/series/state/device_labels.h"
+#include "site/uplinks/state/members.h"
 
 bool sk_uplink_wants_meaning(const sk_command_call *call)
 {
@@ -52,7 +53,6 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, con
 {
     sk_reply *reply = &call->reply;
     size_t begin = reply->out->size, pairs = reply_description(reply, series->description);
-    // As in a query, whoever may read all keys may know the devices. A maker with KEYS may read only some.
-    if (!uplink->maker || !uplink->keys_size) pairs += reply_device(reply, call->keyspace, series->labels);
+    if (sk_uplink_may_know_devices(uplink)) pairs += reply_device(reply, call->keyspace, series->labels);
     sk_reply_insert_head(reply, begin, sk_reply_map, pairs);
 }

@@ -80,7 +80,8 @@ static void gap(sk_keyspace *keyspace)
 
 static const char *const deleting[] = {"uplink|drop", NULL};
 
-const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = series_event},
+const sk_part sk_part_uplinks = {.hooks[SK_PART_series] =
+                                     &(const sk_series_hooks){.hear = series_event, .reselect = sk_uplinks_reselect},
                                  .deleting = deleting,
                                  .needs = "one order of all keys",
                                  .blocks_with = "block",

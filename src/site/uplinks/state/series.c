@@ -14,16 +14,17 @@
 #include "site/uplinks/state/series.h"
 
 #include "base/alloc.h"
-#include "base/glob.h"
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "data/tree_memo.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/stub.h"
+#include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
 #include "site/uplinks/state/meaning.h"
+#include "site/uplinks/state/members.h"
 #include "site/uplinks/state/source.h"
 #include "wire/codec.h"
 
@@ -296,25 +297,6 @@ static void touch(series_row *row, time_span span)
 
 // ---- Changes of series ----
 
-static const char *filter_of(const sk_uplink *uplink, sk_filter *out)
-{
-    sk_slice conditions[SK_MATCHERS_MAX];
-    int count = sk_command_decode(sk_uplink_source(uplink), conditions, SK_MATCHERS_MAX);
-    out->count = 0;
-    return count < 0 ? "ERR too many conditions" : count ? sk_filter_parse(out, (size_t)count, conditions) : NULL;
-}
-
-static bool takes_key(const sk_uplink *uplink, sk_slice key)
-{
-    return !uplink->keys_size || sk_glob_match(sk_uplink_keys(uplink), key, false);
-}
-
-bool sk_uplink_selects(const sk_uplink *uplink, sk_slice key, const sk_series *series)
-{
-    sk_filter filter;
-    return !filter_of(uplink, &filter) && sk_filter_matches(&filter, series->labels) && takes_key(uplink, key);
-}
-
 static void wait_for_all(series_row *row, const sk_series *series)
 {
     sk_spans_clear(row->spans);
@@ -369,13 +351,15 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
         if (waits && row->queued < *event->unsent) *event->unsent = row->queued;
         return;
     }
+    if (event->kind == SK_SERIES_APPEARED) sk_uplink_judge_member(keyspace, uplink, event->key, event->series);
+    if (event->kind == SK_SERIES_DROPPING) sk_uplink_judge_member(keyspace, uplink, event->key, NULL);
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
     time_span span =
         event->kind == SK_SERIES_REMOVING ? (time_span){event->from, event->to} : (time_span){0, SK_TIME_MAX};
     if (removes && (!waits || span.to < row->queued)) return;
-    bool selected =
-        removes || (waits && event->kind != SK_SERIES_APPEARED) || sk_uplink_selects(uplink, event->key, event->series);
-    if (!selected && !waits) return;
+    bool is_known = waits && event->kind != SK_SERIES_APPEARED && !uplink->has_members;
+    bool selected = removes || is_known || sk_uplink_selects(keyspace, uplink, event->key, event->series);
+    if (!selected && (!waits || event->kind != SK_SERIES_APPEARED)) return;
     if (removes || !selected) {
         on_removing(uplink, row, event->series, span);
     } else if (event->kind == SK_SERIES_APPEARED) { // with other labels it is another series to the receiver
@@ -401,6 +385,29 @@ void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event
     end_visit(&visit);
 }
 
+// A series that joins is sent from its beginning. One that leaves still sends what it has so far, since a device may be
+// moved or removed while the line is down.
+void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    sk_uplink uplink;
+    row_visit visit = {.keyspace = keyspace, .uplink = &uplink};
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (!uplink.has_members) continue;
+        bool was_member = sk_uplink_selects(keyspace, &uplink, key, series);
+        sk_uplink_judge_member(keyspace, &uplink, key, series);
+        if (was_member == sk_uplink_selects(keyspace, &uplink, key, series)) continue;
+        if (!was_member) {
+            hear(keyspace, &uplink, &visit,
+                 &(sk_series_event){.kind = SK_SERIES_APPEARED, .key = key, .series = series});
+        } else if (visit_key(&visit, key) && !sk_span_is_empty(visit.row.spans[FRESH])) {
+            visit.row.spans[FRESH].to = series->newest.time;
+            store_row(keyspace, &uplink, &visit);
+            sk_uplink_put(keyspace, &uplink);
+        }
+    }
+    end_visit(&visit);
+}
+
 void sk_uplink_series_again(sk_keyspace *keyspace, sk_uplink *uplink, sk_slice key, const sk_series *series,
                             const sk_time_span *spans)
 {
@@ -414,22 +421,19 @@ void sk_uplink_series_again(sk_keyspace *keyspace, sk_uplink *uplink, sk_slice k
 
 // ---- Beginning and ending ----
 
-const char *sk_uplink_filter_error(const sk_uplink *uplink)
-{
-    sk_filter filter;
-    return filter_of(uplink, &filter);
-}
-
 static void begin(sk_command_call *call, sk_uplink *uplink)
 {
     sk_series_store store = sk_series_store_of(call->keyspace);
     sk_filter filter;
     sk_series_search search;
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
-    filter_of(uplink, &filter);
+    sk_uplink_filter(uplink, &filter);
+    if (uplink->has_members) sk_filter_without_device_labels(&filter, &filter);
     for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
         sk_keyspace_pace(call->keyspace, 8);
-        if (!search.matches || !takes_key(uplink, search.key)) continue;
+        if (!search.matches) continue;
+        sk_uplink_judge_member(call->keyspace, uplink, search.key, &search.series);
+        if (!sk_uplink_selects(call->keyspace, uplink, search.key, &search.series)) continue;
         visit_key(&visit, search.key);
         wait_for_all(&visit.row, &search.series);
         store_row(call->keyspace, uplink, &visit);
@@ -442,6 +446,7 @@ static void begin(sk_command_call *call, sk_uplink *uplink)
 static void end(sk_command_call *call, sk_uplink *uplink)
 {
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
+    sk_uplink_forget_members(call->keyspace, uplink);
     while (visit_oldest(&visit)) {
         wait_for_none(&visit.row);
         store_row(call->keyspace, uplink, &visit);

@@ -6,8 +6,7 @@
 #include "site/uplinks/state/spans.h"
 #include "site/uplinks/state/table.h"
 
-const char *sk_uplink_filter_error(const sk_uplink *uplink); // NULL: its source is a good filter
-bool sk_uplink_selects(const sk_uplink *uplink, sk_slice key, const sk_series *series);
+void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series); // its device has changed
 // Lets the samples in these SK_SPANS_MAX spans wait again. The caller puts the uplink.
 void sk_uplink_series_again(sk_keyspace *keyspace, sk_uplink *uplink, sk_slice key, const sk_series *series,
                             const sk_time_span *spans);

@@ -7,7 +7,7 @@
 #include "wire/codec.h"
 
 // With FLAG_LIMITED, from level 4 on, the maker and the pattern of keys follow the source.
-enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2, FLAG_LIMITED = 4 };
+enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2, FLAG_LIMITED = 4, FLAG_MEMBERS = 8 };
 
 #define NUMBERS(X)     \
     X(age_max_ms)      \
@@ -57,6 +57,7 @@ static bool decode(sk_slice name, sk_slice bytes, sk_uplink *out)
     if (keys.size) memcpy(out->keys, keys.data, keys.size);
     out->kind = kind;
     out->trim = flags & FLAG_TRIM;
+    out->has_members = flags & FLAG_MEMBERS;
     out->losing = flags & FLAG_LOSING;
     out->name_size = name.size;
     out->source_size = source.size;
@@ -89,7 +90,7 @@ void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink)
     bool is_limited = uplink->maker || uplink->keys_size;
     *at++ = (uint8_t)uplink->kind;
     *at++ = (uint8_t)((uplink->trim ? FLAG_TRIM : 0) | (uplink->losing ? FLAG_LOSING : 0) |
-                      (is_limited ? FLAG_LIMITED : 0));
+                      (is_limited ? FLAG_LIMITED : 0) | (uplink->has_members ? FLAG_MEMBERS : 0));
 #define X(field) at = sk_put_varint(at, uplink->field);
     NUMBERS(X)
 #undef X
