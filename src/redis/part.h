@@ -65,9 +65,12 @@ typedef struct sk_part {
     // ---- Likewise, for the site's own keys (site/protection); one part has these ----
     // Is the key the site's? Without a value: is its name reserved?
     bool (*owns)(const sk_keyspace *keyspace, sk_slice key, const sk_value *value);
-    // Before a command deletes the key, or stores `next` there. False: `next` does not belong there.
+    // Before the key expires, or a command deletes it or stores `next` there. False: `next` does not belong there.
     bool (*releases)(sk_keyspace *keyspace, sk_slice key, const sk_value *next);
-    void (*empty)(sk_keyspace *keyspace, bool with_site); // in place of sk_keyspace_remove_all
+    // May only an administrator do this to that key of the request? Its keys begin with `skipped` bytes of the space's prefix.
+    bool (*guards)(const sk_keyspace *keyspace, const sk_request *request, const sk_key *key, size_t skipped);
+    void (*adopt)(sk_keyspace *keyspace, sk_slice stream); // a link of the default space has written it here
+    void (*empty)(sk_keyspace *keyspace, bool with_site);  // in place of sk_keyspace_remove_all
     const char *(*rations)(const sk_keyspace *keyspace, const sk_request *request); // NULL, or why it gets no room
     uint64_t (*site_bytes)(const sk_keyspace *keyspace); // of keys that are no series, and yet no program's
 

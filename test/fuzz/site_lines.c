@@ -16,6 +16,11 @@ static void respell(sk_slice text)
     SK_ASSERT(sk_slice_equal(sk_buffer_slice(&once), sk_buffer_slice(&twice)));
     bool is_selector = sk_spelling_key(&key, sk_buffer_slice(&once), text.size % 2);
     SK_ASSERT(is_selector == (key.size > 0));
+    sk_syntax syntax = {0};
+    sk_buffer_clear(&twice);
+    sk_selector_quote_all(&twice, text);
+    (void)sk_selector_parse(&syntax, sk_buffer_slice(&twice), NULL);
+    sk_arena_deinit(&syntax.arena);
     sk_buffer_deinit(&once);
     sk_buffer_deinit(&twice);
     sk_buffer_deinit(&key);

@@ -159,10 +159,10 @@ def both_spellings(shell):
         expect(shell.output(line % short), shell.output(line % whole))
     check("changed 1 " in shell.output(f"series set {short} --unit C"), "the series is described")
     shell.output(f"series retire {short}")
-    expect([shell.run(f"series delete {series} --from 0 --to 1").returncode for series in (short, whole)], [1, 0])
+    expect([shell.run(f"series delete {series} --from 0 --to 1").returncode for series in (short, whole)], [0, 0])
     shell.output("series import 'w{{device=f,topic=top}}' in.csv")
-    done = shell.run(f"series plot {short}")
-    check(done.returncode == 1 and "2 series have these labels" in done.stderr, done)
+    for done in shell.run(f"series plot {short}"), shell.run(f"series delete {short} --from 0 --to 1"):
+        check(done.returncode == 1 and "2 series have these labels" in done.stderr, done)
 
 
 def spellings_of_alarms(shell):

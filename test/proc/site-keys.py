@@ -2,6 +2,7 @@
 import json
 import os
 import time
+from pathlib import Path
 
 from harness import RespError, check, expect, run, wait_for
 from nodes import Nodes, skein
@@ -37,14 +38,16 @@ def is_whole(site):
 def names_are_reserved(site):
     with program(site) as shop:
         shop.call("SET", "text", "x")
-        for key in "alarms", "events", "raw", "skein:boards", SERIES:
+        for key in "alarms", "events", "raw", "skein:boards", SERIES, "humidity{device=new}", "temperature{room=new}":
             for words in [("RPUSH", key, "x"), ("SET", key, "x"), ("MSET", "a", 1, key, 2), ("RENAME", "text", key),
                           ("COPY", "text", key, "REPLACE"), ("ZUNIONSTORE", key, 1, "none"), ("LOCK", key, 1000),
                           ("RESTORE", key, 0, shop.call("DUMP", "text"), "REPLACE"), ("EVAL", "return redis.call('set', ARGV[1], 1)", 0, key)]:
                 refused(shop, "WRONGTYPE", *words)
-            if key != SERIES:
+            if "{" not in key:
                 refused(shop, "WRONGTYPE", "EXPIRE", key, 1)
         refused(shop, "WRONGTYPE", "TS.ADD", "alarms", "*", 1)
+        own = [("SET", "cart{user=7}", 1), ("COPY", SERIES, "spare{device=new}"), ("DEL", "spare{device=new}")]
+        expect(shop.pipeline(own), ["OK", 1, 1])
         site.call(1, "RULE", "DROP", "other")
         expect(shop.call("SET", "events", "x"), "OK")
 
@@ -88,6 +91,51 @@ def an_administrator_deletes(site):
             shop.call("FLUSHDB")  # which leaves the trash alone
         check("the boards and 1 series" in say(site, "undo"), words)
         is_whole(site)
+
+
+def an_administrator_replaces(site):
+    for words in ("SET", SERIES, 1), ("ZUNIONSTORE", SERIES, 1, "none"), ("EVAL", "redis.call('mset', KEYS[1], 1)", 1, SERIES):
+        site.call(1, *words)
+        check(site.call(1, "TYPE", SERIES) != "TSDB-TYPE", words)
+        site.call(1, "DEL", SERIES)
+        say(site, "undo")
+        is_whole(site)
+    site.pipeline(1, [("MULTI",), ("UNLINK", SERIES), ("EXEC",)])
+    say(site, "undo")
+    for command in "del", "set", "mset", "unlink":
+        wait_for(f"{command} is audited", lambda: any(f'"{command} {SERIES}' in log.read_text() for log in Path(site.path(1, "audit")).glob("*.log")))
+    events = site.call(1, "XRANGE", "alarms", "-", "+")
+    expect(site.pipeline(1, [("PEXPIRE", "alarms", 1), ("PEXPIRE", "skein:boards", 1)]), [1, 1])
+    wait_for("both are in the trash", lambda: "1 stream, the boards" in say(site, "undo", "--list"))
+    say(site, "undo")
+    expect(site.call(1, "XRANGE", "alarms", "-", "+"), events)
+
+
+def streams_come_back(site):
+    """Its uplink, its rule and its group go on where they were."""
+    def fields(*words):
+        reply = site.call(1, *words)
+        return dict(zip(reply[::2], reply[1::2]))
+    site.call(1, "FUNCTION", "LOAD", "#!lua name=seen\nredis.register_function('see', function() redis.call('incr', 'seen') end)")
+    site.call(1, "RULE", "CREATE", "each", "STREAM", "raw", "CALL", "see")
+    site.call(1, "UPLINK", "CREATE", "out", "STREAM", "raw")
+    site.pipeline(1, [("XADD", "raw", "*", "a", "x" * 5000)] * 30)
+    site.call(1, "UPLINK", "ACK", "out", fields("UPLINK", "NEXT", "out", "COUNT", 10)[b"cursor"])
+    site.pipeline(1, [("XGROUP", "CREATE", "raw", "g", 0), ("XREADGROUP", "GROUP", "g", "c", "COUNT", 2, "STREAMS", "raw", ">")])
+    wait_for("the rule has read them", lambda: site.call(1, "GET", "seen") == b"30")
+    entries, pending = site.pipeline(1, [("XRANGE", "raw", "-", "+"), ("XPENDING", "raw", "g")])
+    site.call(1, "FLUSHDB")
+    site.call(1, "XGROUP", "CREATE", "alarms", "late", 0, "MKSTREAM")
+    say(site, "undo")
+    expect(site.pipeline(1, [("XRANGE", "raw", "-", "+"), ("XPENDING", "raw", "g")]), [entries, pending])
+    expect(site.call(1, "XREADGROUP", "GROUP", "late", "c", "STREAMS", "alarms", ">"), None)
+    uplink = fields("UPLINK", "INFO", "out")
+    expect((uplink[b"depth"], uplink[b"lost"]), (len(entries) - 10, 0))
+    site.call(1, "XADD", "raw", "*", "a", 1)
+    expect(wait_for("the rule reads on", lambda: site.call(1, "GET", "seen")), b"1")
+    site.pipeline(1, [("RULE", "DROP", "each"), ("UPLINK", "DROP", "out"), ("DEL", "raw"), ("XADD", "raw", f"{2 * NOW}-0", "a", 2)])
+    say(site, "undo")
+    expect(site.call(1, "XTRIM", "raw", "MAXLEN", 0), len(entries) + 2)
 
 
 def a_series_expires(site):
@@ -148,6 +196,12 @@ def other_spaces(site):
         with program(site) as shop:
             expect(str(shop.pipeline([("SELECT", number), ("FLUSHDB",)])[1]).split()[0], answer)
         expect(site.call(1, "EXISTS", f"{name}:level"), 1)
+    site.call(1, "MQTT", "LINK", "far/#", "STREAM", "gw:raw", "MAXLEN", 100)
+    site.call(1, "MQTT", "PUBLISH", "far/1", "x", "QOS", 1)
+    wait_for("the link has written", lambda: site.call(1, "XLEN", "gw:raw"))
+    with program(site) as shop:
+        expect(shop.pipeline([("SELECT", 11), ("FLUSHDB",)]), ["OK", "OK"])
+    expect(site.call(1, "XLEN", "gw:raw"), 1)
 
 
 def a_restart(site):
@@ -168,8 +222,8 @@ def main():
         site.call(1, "MQTT", "LINK", "raw/#", "STREAM", "raw", "MAXLEN", 100)
         site.call(1, "RULE", "CREATE", "warm", "WHEN", "temperature > -15")
         site.call(1, "RULE", "CREATE", "other", "WHEN", "temperature > 50", "TO", "events")
-        for part in (names_are_reserved, a_program_flushes, django_clears_its_cache, an_administrator_deletes, a_series_expires,
-                     its_own_streams_grow, a_queue_grows, a_cache_evicts, other_spaces, a_restart):
+        for part in (names_are_reserved, a_program_flushes, django_clears_its_cache, an_administrator_deletes, an_administrator_replaces,
+                     streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, a_cache_evicts, other_spaces, a_restart):
             part(site)
             is_whole(site)
         protect(site, "no")

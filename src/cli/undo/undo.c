@@ -70,6 +70,10 @@ static json_t *describe(const json_t *deletion)
     long long series = sk_ask_number(deletion, "series"), devices = sk_ask_number(deletion, "devices");
     bool has_boards = sk_ask_number(deletion, "boards");
     sk_buffer text = {0};
+    long long streams = sk_ask_number(deletion, "streams");
+    if (streams)
+        sk_buffer_printf(&text, "%lld stream%s%s", streams, streams > 1 ? "s" : "",
+                         has_boards || series + devices ? ", " : "");
     if (has_boards) sk_buffer_append_text(&text, series + devices ? "the boards and " : "the boards");
     if (devices) sk_buffer_printf(&text, "%lld device%s%s", devices, devices > 1 ? "s" : "", series ? " and " : "");
     const char *part = is_of_cause(deletion, "period") ? "a period of " : "the old samples of ";
@@ -77,7 +81,7 @@ static json_t *describe(const json_t *deletion)
     if (series + devices)
         sk_buffer_printf(&text, "%s %s", series + devices > 1 ? ", such as" : ":", sk_ask_text(deletion, "first"));
     else if (sk_ask_number(deletion, "rules")) sk_buffer_printf(&text, "the rule %s", sk_ask_text(deletion, "first"));
-    else if (!has_boards) sk_buffer_append_text(&text, "nothing");
+    else if (!has_boards && !streams) sk_buffer_append_text(&text, "nothing");
     if (sk_ask_number(deletion, "lost"))
         sk_buffer_printf(&text, "; %lld had to make room, and are gone", sk_ask_number(deletion, "lost"));
     json_t *string = json_stringn((const char *)text.data, text.size);

@@ -217,7 +217,8 @@ static bool rules_give_login(const sk_arguments *arguments)
     return false;
 }
 
-// Functions and SCRIPT FLUSH are left out, because they change what other users run.
+// Functions and SCRIPT FLUSH are left out, because they change what other users run. SCAN and RANDOMKEY
+// are, because they tell the names of all keys.
 static void add_program_rights(sk_word_list *request, const char *prefix)
 {
     sk_buffer pattern = {0};
@@ -228,7 +229,8 @@ static void add_program_rights(sk_word_list *request, const char *prefix)
     sk_buffer_deinit(&pattern);
     sk_words_add_each(
         request,
-        "+@read +@write +@connection +@transaction +@scripting +@lock -@dangerous -function -script|flush "
+        "+@read +@write +@connection +@transaction +@scripting +@lock -@dangerous -function -script|flush -scan "
+        "-randomkey "
         "+publish +subscribe +unsubscribe +psubscribe +punsubscribe +time +node|list +space|route +space|info");
 }
 

@@ -1,7 +1,9 @@
 #include "node/space/rights.h"
 
 #include <stdio.h>
+#include "node/space/site_keys.h"
 #include "node/users/audited.h"
+#include "redis/keyspace/data.h"
 #include "redis/transaction.h"
 
 static bool allows(const sk_space *space, uint32_t user, sk_node_id origin, const sk_request *request,
@@ -68,8 +70,15 @@ bool sk_space_allows_call(const sk_space *space, const sk_envelope *script, cons
     if (!allows(space, script->caller.user, script->origin, call,
                 (sk_refusal_source){.context = "lua", .command = "eval"}, "ERR ACL failure in script:", refusal))
         return false;
+    if (refusal && !sk_site_keys_allow(space->all, space->id,
+                                       sk_user_by_id(&space->all->users->table, script->caller.user), *call)) {
+        sk_reply_error(refusal, SK_ERR_SITE_KEY);
+        return false;
+    }
     // Without a reply it is only a question, from redis.acl_check_cmd.
-    if (refusal) sk_audited_script_call(space->all->users, script->caller.user, script->origin, call);
+    if (!refusal) return true;
+    sk_site_keys_audit(space->all, space->id, script->caller.user, *call, "script", "script");
+    sk_audited_script_call(space->all->users, script->caller.user, script->origin, call);
     return true;
 }
 

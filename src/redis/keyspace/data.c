@@ -298,6 +298,7 @@ void sk_keyspace_remove_expired(sk_keyspace *keyspace, size_t budget)
     const sk_tree *index = &keyspace->expiries;
     for (; budget && index->count && sk_expiry_due(index, keyspace->clock_ms, &keyspace->expired_key); budget--) {
         if (sk_keyspace_is_locked(keyspace, sk_buffer_slice(&keyspace->expired_key))) break;
+        SK_EACH_PART (part, keyspace, releases) part->releases(keyspace, sk_buffer_slice(&keyspace->expired_key), NULL);
         bool live = sk_keyspace_remove(keyspace, sk_buffer_slice(&keyspace->expired_key));
         SK_ASSERT(!live);
         keyspace->machine.expired++;

@@ -376,10 +376,20 @@ uint64_t sk_trash_deadline(const sk_keyspace *keyspace)
     return end_ms <= keyspace->clock_ms || sk_trash_is_in_the_way(keyspace) ? keyspace->clock_ms : end_ms;
 }
 
-// Copies take nearly all the room, so they go before an older deletion's devices do.
+static bool lacks_only_memory(const sk_keyspace *keyspace)
+{
+    return sk_trash_is_in_the_way(keyspace) &&
+           fits_in_trash(keyspace, (sk_trash_cost){.history = total_of(keyspace).history});
+}
+
+// Copies take nearly all the room, so they go before an older deletion's devices do. Where memory is short, the pieces of
+// streams go first of all, since one of them takes as much as years of a series.
 static bool choose_victim(const sk_keyspace *keyspace, sk_deletion *out)
 {
     enum { PASSED_MAX = 64 };
+    for (uint64_t i = 0; i < PASSED_MAX && lacks_only_memory(keyspace) && deletion_at(keyspace, i, out); i++) {
+        if (sk_deletion_count(keyspace, out->id, SK_ITEM_PIECE)) return true;
+    }
     for (uint64_t i = 0; i < PASSED_MAX && deletion_at(keyspace, i, out); i++) {
         if (out->copies || sk_deletion_end_ms(keyspace, out) <= keyspace->clock_ms) return true;
     }
@@ -428,10 +438,12 @@ void sk_trash_advance(sk_keyspace *keyspace, size_t budget)
         keyspace->clock_ms > sk_deletion_end_ms(keyspace, &victim) + OVERDUE_MS) // T3
         put_row(keyspace, POSTPONED_NAME, &(sk_buffer){0}, keyspace->clock_ms + SK_TRASH_KEPT_MS);
     for (; budget && sk_trash_deadline(keyspace) <= keyspace->clock_ms && choose_victim(keyspace, &victim); budget--) {
-        if (sk_trash_at(keyspace, victim.id, SK_ITEM_SERIES, choose_series(keyspace, &victim), &item) ||
+        if (sk_trash_at(keyspace, victim.id, SK_ITEM_PIECE, 0, &item) ||
+            sk_trash_at(keyspace, victim.id, SK_ITEM_SERIES, choose_series(keyspace, &victim), &item) ||
             sk_trash_at(keyspace, victim.id, SK_ITEM_DEVICE, 0, &item) ||
             sk_trash_at(keyspace, victim.id, SK_ITEM_RULE, 0, &item) ||
-            sk_trash_at(keyspace, victim.id, SK_ITEM_BOARDS, 0, &item)) {
+            sk_trash_at(keyspace, victim.id, SK_ITEM_BOARDS, 0, &item) ||
+            sk_trash_at(keyspace, victim.id, SK_ITEM_STREAM, 0, &item)) {
             sk_buffer_set(&name, item.name);
             sk_trash_remove(keyspace, victim.id, item.type, sk_buffer_slice(&name), true);
         } else {

@@ -33,7 +33,7 @@ enum sk_deletion_cause {
     SK_BY_PERIOD,
     SK_DELETION_CAUSES
 };
-enum sk_item_type { SK_ITEM_SERIES, SK_ITEM_DEVICE, SK_ITEM_BOARDS, SK_ITEM_RULE };
+enum sk_item_type { SK_ITEM_SERIES, SK_ITEM_DEVICE, SK_ITEM_BOARDS, SK_ITEM_RULE, SK_ITEM_STREAM, SK_ITEM_PIECE };
 
 typedef struct sk_trash_cost {
     uint64_t memory, history; // bytes, as memory-max and history-max count them

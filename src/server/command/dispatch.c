@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "node/client/dialect.h"
 #include "node/client/prefetch.h"
+#include "node/space/site_keys.h"
 #include "redis/table.h"
 #include "node/client/rights.h"
 #include "server/command/family.h"
@@ -117,6 +118,8 @@ static const char *why_no_data(const sk_node *node, const sk_client *client)
 static bool admit(sk_node *node, sk_client *client, const sk_request *asked, const sk_once *once)
 {
     sk_guard_audit(node, client, asked);
+    if (!client->audited.size)
+        sk_site_keys_describe(&client->audited, &node->spaces, client->bound, client->caller.user, *asked);
     bool admitted = once ? sk_router_admit_once(&node->router, client, asked, once)
                          : sk_notifier_admit(&node->notifier, client, asked);
     if (client->audited.size) sk_buffer_deinit(&client->audited); // it got no slot
@@ -145,7 +148,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     if (node->clients.pause_until && asked.command && sk_client_is_paused(client, asked.command)) return false;
     if (asked.command && sk_databases_concern(client, asked.command) && !has_database(node, client, &asked, &reply))
         return false;
-    if (asked.command && asked.command->run == sk_run_flush && !sk_flush_prepare(client, &asked, &reply))
+    if (asked.command && (asked.command->flags & SK_COMMAND_WRITE) &&
+        !sk_protection_prepare(&node->spaces, client, &asked, &reply))
         asked.command = NULL;
     if (client->redirects && asked.command && sk_redirect(node, client, &asked, &reply)) {
         sk_client_fail_transaction(node, client, asked.command);
@@ -154,6 +158,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     size_t wrong = refusal->size;
     if (is_kept(client, &asked, &reply)) {
         sk_buffer_consume(refusal, wrong);
+        if (asked.command && sk_text_begins(sk_buffer_slice(refusal), sk_slice_text("+QUEUED")))
+            sk_site_keys_audit(&node->spaces, client->bound, client->caller.user, asked, client->address, "queued");
         sk_client_refuse(client, NULL, refusal);
     } else if (!asked.command) {
         return sk_client_refuse(client, own ? &own->row : sk_row_of_request(node->commands, argc, argv), refusal);

@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "base/text.h"
 #include "redis/commit/prepared.h"
+#include "redis/part.h"
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/extension.h"
 #include "site/broker/state/readings.h"
@@ -158,6 +159,14 @@ enum sk_link_outcome sk_link_write_check(const sk_keyspace *keyspace, sk_slice c
     return has_wrong_type(keyspace, command) ? SK_LINK_WRONG_TYPE : SK_LINK_WRITTEN;
 }
 
+// Only the default space has the links, so another learns of their streams from their writes.
+static void note_stream(sk_keyspace *keyspace, sk_slice command)
+{
+    sk_slice words[2];
+    if (sk_command_peek(command, words, 2) < 2 || !sk_slice_equal_nocase(words[0], "xadd")) return;
+    SK_EACH_PART (part, keyspace, adopt) part->adopt(keyspace, words[1]);
+}
+
 enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command,
                                          sk_buffer *reply)
 {
@@ -183,6 +192,7 @@ enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command
         keyspace->machine.ops->apply(&keyspace->machine, &part, command, reply);
     }
     outcome = sk_link_outcome_of(sk_buffer_slice(reply));
+    if (outcome == SK_LINK_WRITTEN && !keyspace->is_default) note_stream(keyspace, command);
     // The check above found no obstacle. So any failure but a full space counts as a refusal: were it an obstacle, the
     // write would pass that check and fail again for ever.
     return outcome == SK_LINK_WRITTEN || (outcome == SK_LINK_FULL && !has_room) ? outcome : SK_LINK_REFUSED;

@@ -3,6 +3,7 @@
 #include "acl/indirect.h"
 #include "node/catalogue/protection.h"
 #include "node/client/rights.h"
+#include "node/space/site_keys.h"
 #include "redis/keyspace/data.h"
 #include "redis/table.h"
 
@@ -27,7 +28,7 @@ static bool is_plain(const sk_request *request)
     return sk_slice_equal_nocase(request->argv[1], "sync") || sk_slice_equal_nocase(request->argv[1], "async");
 }
 
-bool sk_flush_prepare(const sk_client *client, sk_request *request, sk_reply *refusal)
+static bool prepare_flush(const sk_client *client, sk_request *request, sk_reply *refusal)
 {
     static const sk_slice of_one[] = {WORD("flushdb"), WORD(SK_FLUSH_SITE)},
                           of_all[] = {WORD("flushall"), WORD(SK_FLUSH_SITE)};
@@ -47,5 +48,14 @@ bool sk_flush_prepare(const sk_client *client, sk_request *request, sk_reply *re
         sk_acl_writes_key(user, &scope, sk_slice_text("")))
         return true;
     sk_reply_error(refusal, "NOPERM on a site, flushing a crdt or causal space needs the right to all its keys");
+    return false;
+}
+
+bool sk_protection_prepare(const sk_spaces *spaces, const sk_client *client, sk_request *request, sk_reply *refusal)
+{
+    if (request->command->run == sk_run_flush) return prepare_flush(client, request, refusal);
+    if (sk_site_keys_allow(spaces, client->bound ? client->bound : SK_SPACE_DEFAULT, sk_client_user(client), *request))
+        return true;
+    sk_reply_error(refusal, SK_ERR_SITE_KEY);
     return false;
 }

@@ -4,9 +4,10 @@
 #define SK_SITE_PROTECTION_NODE_FLUSH_H
 
 #include "node/client/client.h"
+#include "node/space/space.h"
 #include "redis/request.h"
 
-// For a client's FLUSHDB or FLUSHALL. It may give the request other words. False: it is refused, with an error.
-bool sk_flush_prepare(const sk_client *client, sk_request *request, sk_reply *refusal);
+// For a client's write. It may give a flush other words. False: it is refused, with an error.
+bool sk_protection_prepare(const sk_spaces *spaces, const sk_client *client, sk_request *request, sk_reply *refusal);
 
 #endif

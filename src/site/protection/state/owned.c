@@ -6,9 +6,12 @@
 #include "site/broker/state/route.h"
 #include "site/rules/state/definition.h"
 #include "site/series/format/labels.h"
+#include "site/series/state/index.h"
 #include "site/series/state/record.h"
 
 #define STAMP_ROW sk_slice_text("r")
+
+enum { LISTED = 1, ADOPTED = 2 }; // a rule or link of this space writes it; a link of the default space has done so
 
 static const sk_tree *rows_of(const sk_keyspace *keyspace)
 {
@@ -22,40 +25,66 @@ static sk_slice stream_row(sk_buffer *out, sk_slice key)
     return sk_buffer_slice(out);
 }
 
+static uint64_t writers_of(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_buffer name = {0};
+    sk_value row;
+    bool is_listed = sk_tree_get(rows_of(keyspace), stream_row(&name, key), &row);
+    sk_buffer_deinit(&name);
+    return is_listed ? row.meta : 0;
+}
+
+static void set_writer(sk_keyspace *keyspace, sk_slice key, uint64_t writer, bool writes)
+{
+    uint64_t former = writers_of(keyspace, key), writers = writes ? former | writer : former & ~writer;
+    if (writers == former) return;
+    sk_buffer name = {0};
+    if (writers)
+        sk_metadata_put(&keyspace->metadata, SK_TABLE_PROTECTION, stream_row(&name, key), (sk_slice){0}, writers);
+    else sk_metadata_remove(&keyspace->metadata, SK_TABLE_PROTECTION, stream_row(&name, key));
+    sk_buffer_deinit(&name);
+    keyspace->machine.work++;
+}
+
 void sk_site_streams_refresh(sk_keyspace *keyspace)
 {
     uint64_t stamp = sk_rule_row_number(keyspace, SK_RULE_ROW(SERIAL, .id = 0)) << 16 |
                      sk_rule_row_count(keyspace, SK_RULE_ROW(RULE, .id = 0));
     sk_value row;
+    sk_slice name;
     if (sk_tree_get(rows_of(keyspace), STAMP_ROW, &row) && row.meta == stamp) return;
-    sk_metadata_clear(&keyspace->metadata, SK_TABLE_PROTECTION);
     sk_metadata_put(&keyspace->metadata, SK_TABLE_PROTECTION, STAMP_ROW, (sk_slice){0}, stamp);
-    sk_buffer name = {0};
+    for (uint64_t i = rows_of(keyspace)->count;
+         sk_tree_at(rows_of(keyspace), --i, &name, &row) && sk_text_take(&name, "s");)
+        set_writer(keyspace, name, LISTED, false);
     sk_rule rule;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++, keyspace->machine.work++) {
-        sk_slice stream = rule.texts[SK_RULE_TO];
-        if (stream.size)
-            sk_metadata_put(&keyspace->metadata, SK_TABLE_PROTECTION, stream_row(&name, stream), (sk_slice){0}, 0);
+        if (rule.texts[SK_RULE_TO].size) set_writer(keyspace, rule.texts[SK_RULE_TO], LISTED, true);
     }
-    sk_buffer_deinit(&name);
-}
-
-static bool is_stream_of_rule(const sk_keyspace *keyspace, sk_slice key)
-{
-    sk_buffer name = {0};
-    bool is_listed = sk_tree_get(rows_of(keyspace), stream_row(&name, key), &(sk_value){0});
-    sk_buffer_deinit(&name);
-    return is_listed;
-}
-
-// It looks at the first `count` links only.
-static bool is_stream_of_link(const sk_keyspace *keyspace, sk_slice key, size_t count)
-{
-    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); count && sk_mqtt_scan_next(&scan); count--) {
+    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan);) {
         sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
-        if (link.kind == SK_MQTT_ROUTE_STREAM && sk_slice_equal(sk_link_target(link), key)) return true;
+        if (link.kind == SK_MQTT_ROUTE_STREAM) set_writer(keyspace, sk_link_target(link), LISTED, true);
     }
-    return false;
+}
+
+void sk_site_streams_outdate(sk_keyspace *keyspace)
+{
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_PROTECTION, STAMP_ROW, (sk_slice){0}, UINT64_MAX);
+}
+
+void sk_site_stream_adopt(sk_keyspace *keyspace, sk_slice key)
+{
+    set_writer(keyspace, key, ADOPTED, true);
+}
+
+void sk_site_stream_disown(sk_keyspace *keyspace, sk_slice key)
+{
+    set_writer(keyspace, key, ADOPTED, false);
+}
+
+bool sk_site_stream_is_adopted(const sk_keyspace *keyspace, sk_slice key)
+{
+    return writers_of(keyspace, key) & ADOPTED;
 }
 
 static uint64_t bytes_of_stream(const sk_keyspace *keyspace, sk_slice key)
@@ -72,14 +101,6 @@ uint64_t sk_site_streams_bytes(const sk_keyspace *keyspace)
     sk_tree_seek(&cursor, rows_of(keyspace), sk_slice_text("s"));
     for (sk_slice row; sk_tree_next(&cursor, &row, NULL) && sk_text_take(&row, "s");)
         bytes += bytes_of_stream(keyspace, row);
-    size_t earlier = 0;
-    for (sk_mqtt_scan scan = sk_mqtt_rows(keyspace, SK_MQTT_KEY(LINK), 0); sk_mqtt_scan_next(&scan); earlier++) {
-        sk_mqtt_route_name link = sk_mqtt_route_parse(scan.value.bytes);
-        if (link.kind != SK_MQTT_ROUTE_STREAM) continue;
-        sk_slice key = sk_link_target(link);
-        if (!is_stream_of_rule(keyspace, key) && !is_stream_of_link(keyspace, key, earlier))
-            bytes += bytes_of_stream(keyspace, key);
-    }
     return bytes;
 }
 
@@ -103,8 +124,22 @@ bool sk_is_site_data(const sk_keyspace *keyspace, sk_slice key, const sk_value *
     *type = is_boards ? SK_TYPE_ZSET : SK_TYPE_STREAM;
     if (value) *type = value->tag & SK_TYPE_MASK;
     if (*type == SK_TYPE_SERIES) return is_site_series(keyspace, value);
-    if (*type == SK_TYPE_STREAM) return is_stream_of_rule(keyspace, key) || is_stream_of_link(keyspace, key, SIZE_MAX);
+    if (*type == SK_TYPE_STREAM) return writers_of(keyspace, key) != 0;
     return *type == SK_TYPE_ZSET && is_boards;
+}
+
+// Programs use braces too, as in cart{user=7}. So it takes the label `device`, or the name of a series that exists.
+bool sk_is_name_of_series(const sk_keyspace *keyspace, sk_slice key)
+{
+    if (!key.size || key.size > SK_LABELS_SIZE_MAX || key.data[key.size - 1] != '}') return false;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_buffer room = {0};
+    sk_slice labels = sk_labels_of_key(key, &room) ? sk_buffer_slice(&room) : (sk_slice){0}, label, name;
+    bool is_name = sk_labels_next(&labels, &label, &name) && labels.size &&
+                   (sk_labels_get(labels, sk_slice_text("device"), &(sk_slice){0}) ||
+                    sk_series_with_label(&store, label, name, NULL, 0));
+    sk_buffer_deinit(&room);
+    return is_name;
 }
 
 bool sk_is_site_note(sk_slice key, enum sk_key_type type)

@@ -6,7 +6,9 @@
 #include "redis/part.h"
 #include "redis/table.h"
 #include "site/protection/state/owned.h"
+#include "site/protection/state/removed_streams.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/events.h"
 #include "site/series/state/removed_boards.h"
 #include "site/series/state/tiers.h"
 
@@ -26,42 +28,13 @@ static bool names_site_data(const sk_keyspace *keyspace, sk_slice key, enum sk_k
     return sk_is_site_data(keyspace, key, sk_keyspace_look(keyspace, key, &value) ? &value : NULL, type);
 }
 
-// ---- Types ----
-
-static bool keeps_type(const sk_command *command, const sk_key *key, enum sk_key_type type)
-{
-    // Those of these that store a value ask `releases`.
-    if (sk_text_is_among(sk_slice_text(command->name), "del unlink rename renamenx copy restore persist")) return true;
-    // A program may mean a key of its own by `alarms`, but not by a series' name.
-    if (type == SK_TYPE_SERIES)
-        return sk_text_is_among(sk_slice_text(command->name), "expire pexpire expireat pexpireat");
-    if ((key->use & SK_KEY_HOW) == SK_KEY_REPLACE) return false;
-    return !strcmp(command->family, type == SK_TYPE_STREAM ? "stream" : "sorted-set");
-}
-
-// IFTOKEN and scripts ask for each of their commands. The parts replace no key, and a series asks before it is made.
-static bool allows(sk_command_call *call)
-{
-    const sk_command *command = call->command;
-    unsigned part = sk_command_part(command);
-    if (!(command->flags & SK_COMMAND_WRITE) || (part != SK_PART_NONE && part != SK_PART_ledger)) return true;
-    if (command->run == sk_run_iftoken || command->run == sk_run_eval) return true;
-    for (sk_key key = {0}; sk_command_next_key(command, call->argc, call->argv, &key);) {
-        enum sk_key_type type;
-        if ((key.use & SK_KEY_HOW) == SK_KEY_LOOK || !names_site_data(call->keyspace, call->argv[key.at], &type))
-            continue;
-        if (!keeps_type(command, &key, type)) return sk_call_fail(call, SK_ERR_SITE_KEY);
-    }
-    return true;
-}
-
 // ---- Deleting ----
 
-// A stream is not kept: if it came back, its rules and uplinks would act on all its entries again.
 static void keep(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_ZSET)
         sk_boards_keep(keyspace, sk_deletion_join(keyspace, SK_BY_REMOVAL, SK_ITEM_BOARDS, key), value);
+    if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STREAM) sk_stream_keep(keyspace, key, sk_value_branch(value));
     if (!sk_is_series(value)) return;
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
@@ -79,9 +52,14 @@ static bool releases(sk_keyspace *keyspace, sk_slice key, const sk_value *next)
     enum sk_key_type type;
     sk_value value;
     if (!names_site_data(keyspace, key, &type)) return true;
-    if (next && ((next->tag & SK_TYPE_MASK) != type || (next->meta && type != SK_TYPE_SERIES))) return false;
-    if (sk_keyspace_look(keyspace, key, &value)) keep(keyspace, key, &value);
+    if (next && (next->tag & SK_TYPE_MASK) != type && type != SK_TYPE_SERIES) return false;
+    if (sk_tree_get(&keyspace->keys, key, &value) && (value.tag & SK_TYPE_MASK) == type) keep(keyspace, key, &value);
     return true;
+}
+
+static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
+{
+    if (!stays) sk_site_stream_disown(keyspace, key);
 }
 
 // Rules and uplinks must hear of each series and stream that goes. All other keys are dropped in one step.
@@ -109,6 +87,79 @@ static void empty(sk_keyspace *keyspace, bool with_site)
     }
     sk_tree_drop(&told);
     sk_keyspace_keep_only(keyspace, kept);
+}
+
+// ---- Types ----
+
+static bool is_among(const sk_command *command, const char *names)
+{
+    return sk_text_is_among(sk_slice_text(command->name), names);
+}
+
+static bool sets_deadline(const sk_command *command)
+{
+    return is_among(command, "expire pexpire expireat pexpireat");
+}
+
+static bool replaces(const sk_command *command, const sk_key *key)
+{
+    return (key->use & SK_KEY_HOW) == SK_KEY_REPLACE || command->run == sk_run_set;
+}
+
+static bool spares_other_types(const sk_command_call *call)
+{
+    for (size_t at = 3; call->command->run == sk_run_set && at < call->argc; at++) {
+        if (sk_call_is(call, at, "nx") || sk_call_is(call, at, "get")) return true;
+    }
+    return is_among(call->command, "setnx msetnx");
+}
+
+// IFTOKEN and scripts ask for each of their commands. The parts replace no key, and a series asks before it is made.
+static bool allows(sk_command_call *call)
+{
+    const sk_command *command = call->command;
+    unsigned part = sk_command_part(command);
+    if (command->run == sk_run_mqtt_link || command->run == sk_run_mqtt_unlink) sk_site_streams_outdate(call->keyspace);
+    if (!(command->flags & SK_COMMAND_WRITE) || (part != SK_PART_NONE && part != SK_PART_ledger)) return true;
+    if (command->run == sk_run_iftoken || command->run == sk_run_eval) return true;
+    for (sk_key key = {0}; sk_command_next_key(command, call->argc, call->argv, &key);) {
+        enum sk_key_type type;
+        if ((key.use & SK_KEY_HOW) == SK_KEY_LOOK || !names_site_data(call->keyspace, call->argv[key.at], &type))
+            continue;
+        // These ask `releases` themselves, where they need to.
+        if (sets_deadline(command) || is_among(command, "del unlink rename renamenx copy restore persist")) continue;
+        if (is_among(command, "delex") || (type == SK_TYPE_SERIES && replaces(command, &key))) {
+            if (!spares_other_types(call)) (void)releases(call->keyspace, call->argv[key.at], NULL);
+        } else if (type == SK_TYPE_SERIES || replaces(command, &key) ||
+                   strcmp(command->family, type == SK_TYPE_STREAM ? "stream" : "sorted-set") != 0) {
+            return sk_call_fail(call, SK_ERR_SITE_KEY);
+        }
+    }
+    return true;
+}
+
+static bool may_store_series(const sk_keyspace *keyspace, const sk_request *request, size_t skipped)
+{
+    sk_value source;
+    if (!is_among(request->command, "rename renamenx copy")) return sk_request_uses_history(request);
+    return request->argv[1].size < skipped ||
+           !sk_keyspace_look(keyspace, sk_text_after(request->argv[1], skipped), &source) || sk_is_series(&source);
+}
+
+static bool guards(const sk_keyspace *keyspace, const sk_request *request, const sk_key *key, size_t skipped)
+{
+    const sk_command *command = request->command;
+    if ((key->use & SK_KEY_HOW) == SK_KEY_LOOK || command->run == sk_run_eval) return false;
+    sk_slice name = sk_text_after(request->argv[key->at], skipped);
+    sk_value value;
+    enum sk_key_type type;
+    bool exists = sk_keyspace_look(keyspace, name, &value);
+    bool is_data = sk_is_site_data(keyspace, name, exists ? &value : NULL, &type);
+    // A program may mean a key of its own by `alarms`, but not by a series' name.
+    if (is_data && type != SK_TYPE_SERIES) return sets_deadline(command);
+    if (!is_data && (exists || !sk_is_name_of_series(keyspace, name))) return false;
+    return (replaces(command, key) || (command->flags & SK_COMMAND_DENY_OOM)) &&
+           !may_store_series(keyspace, request, skipped);
 }
 
 // ---- Room ----
@@ -139,7 +190,11 @@ static void advance(sk_keyspace *keyspace, size_t budget)
     sk_site_streams_refresh(keyspace);
 }
 
-const sk_part sk_part_protection = {.site_bytes = sk_site_streams_bytes,
+const sk_part sk_part_protection = {.hooks[SK_PART_series] = &(const sk_series_hooks){.undo = sk_streams_bring_back},
+                                    .stream_changes = stream_changes,
+                                    .guards = guards,
+                                    .adopt = sk_site_stream_adopt,
+                                    .site_bytes = sk_site_streams_bytes,
                                     .advance = advance,
                                     .allows = allows,
                                     .owns = owns,

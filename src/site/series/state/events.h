@@ -48,6 +48,7 @@ typedef bool sk_device_lister(const sk_tree *table, enum sk_device_label label, 
                               uint64_t *count);
 
 typedef struct sk_absence sk_absence;
+struct sk_command_call;
 
 // Any may be NULL.
 typedef struct sk_series_hooks {
@@ -58,7 +59,7 @@ typedef struct sk_series_hooks {
     void (*reselect)(sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     // TS.UNDO: brings back what the part has put into this deletion. Replies [key, why] for each that stays, and returns
     // their number. It is called even if the part has no state.
-    size_t (*undo)(sk_command_call *call, uint64_t deletion);
+    size_t (*undo)(struct sk_command_call *call, uint64_t deletion);
     // True: the series must not end yet (ending.h).
     bool (*needs)(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     bool (*keeps_device)(const sk_keyspace *keyspace, sk_slice id); // it is registered, and not merely announced

@@ -39,7 +39,8 @@ static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64
     bool has_boards = sk_deletion_count(call->keyspace, one->id, SK_ITEM_BOARDS);
     bool has_rule = sk_deletion_count(call->keyspace, one->id, SK_ITEM_RULE);
     if (has_rule) (void)sk_trash_at(call->keyspace, one->id, SK_ITEM_RULE, 0, &first);
-    sk_reply_map(reply, (one->cause == SK_BY_BOUND ? 11U : 9U) + has_boards + has_rule);
+    uint64_t streams = sk_deletion_count(call->keyspace, one->id, SK_ITEM_STREAM);
+    sk_reply_map(reply, (one->cause == SK_BY_BOUND ? 11U : 9U) + has_boards + has_rule + (streams > 0));
     sk_pair_integer(reply, "id", one->id);
     sk_pair_text(reply, "cause", causes[one->cause]);
     sk_pair_integer(reply, "time", (uint64_t)sk_call_wall_of(call, one->began_ms));
@@ -51,6 +52,7 @@ static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64
     sk_pair_bytes(reply, "first", first.name);
     if (has_boards) sk_pair_integer(reply, "boards", 1);
     if (has_rule) sk_pair_integer(reply, "rules", 1);
+    if (streams) sk_pair_integer(reply, "streams", streams);
     if (one->cause != SK_BY_BOUND) return;
     sk_pair_integer(reply, "history-max", sk_deletion_former_bounds(one).history);
     sk_pair_integer(reply, "memory-max", sk_deletion_former_bounds(one).memory);
@@ -66,7 +68,8 @@ void sk_run_trash_list(sk_command_call *call)
         uint64_t devices = sk_deletion_count(call->keyspace, one.id, SK_ITEM_DEVICE);
         call->steps += SK_WORK_STEPS;
         if (!one.copies && !devices && !one.lost && !sk_deletion_count(call->keyspace, one.id, SK_ITEM_BOARDS) &&
-            !sk_deletion_count(call->keyspace, one.id, SK_ITEM_RULE))
+            !sk_deletion_count(call->keyspace, one.id, SK_ITEM_RULE) &&
+            !sk_deletion_count(call->keyspace, one.id, SK_ITEM_STREAM))
             continue;
         reply_deletion(call, &one, devices);
         listed++;

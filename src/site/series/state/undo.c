@@ -3,10 +3,12 @@
 #include "base/numbers.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/collection.h"
+#include "redis/part.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/series/format/description.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/events.h"
 #include "site/series/state/policy_changes.h"
 #include "site/series/state/removed_boards.h"
 #include "site/series/state/table.h"
@@ -283,7 +285,11 @@ void sk_run_ts_undo(sk_command_call *call)
         listed++;
     }
     sk_buffer_deinit(&key);
+    uint64_t left = sk_minus(sk_deletion_count(call->keyspace, self.id, SK_ITEM_SERIES), (uint64_t)skipped + listed);
+    SK_EACH_PART (part, NULL, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (!left && hooks->undo) listed += hooks->undo(call, self.id);
+    }
     sk_reply_insert_head(&call->reply, begin, sk_reply_array, listed);
-    sk_pair_integer(&call->reply, "left",
-                    sk_minus(sk_deletion_count(call->keyspace, self.id, SK_ITEM_SERIES), (uint64_t)skipped + listed));
+    sk_pair_integer(&call->reply, "left", left);
 }
