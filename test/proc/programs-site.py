@@ -74,7 +74,8 @@ def redis_py(site):
             check(lock.extend(60) and lock.reacquire() and not client.lock(prefix + "lock").acquire(blocking=False), "the lock is not held")
         expect(client.exists(prefix + "lock"), 0)
         expect(client.publish(prefix + "news", 1), 0)
-        for line in "SET webs 1", "GET alarms", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FUNCTION FLUSH", "SCRIPT FLUSH", "PUBLISH news 1", "MQTT PUBLISH a 1", "SPACE KEY":
+        for line in ("SET webs 1", "GET alarms", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FUNCTION FLUSH", "SCRIPT FLUSH", "PUBLISH news 1",
+                     "MQTT PUBLISH a 1", "SPACE KEY"):
             refused("permissions", client.execute_command, *line.split())
     narrow = connect(add_program(site, "cart", "shop:cart:"))
     refused("ACL failure", narrow.eval, "return redis.call('GET', 'shop:n')", 1, "shop:cart:1")

@@ -107,7 +107,8 @@ static void date_calibration(setting *job, int64_t from)
         sk_server_fail(
             job->server, SK_EXIT_FAILED,
             sk_slice_text(
-                "this space keeps no patterns: in place of --from, give all dates as NUMBER@MILLISECONDS,..."));
+                "--from needs one series or a pattern, in a space that keeps patterns. Else give all dates as "
+                "NUMBER@MILLISECONDS,..."));
     sk_pattern_choice former = choose(job, job->pattern);
     for (size_t i = 0; i < job->patterns.count; i++) {
         const sk_resp_value *row = &job->patterns.items[i];

@@ -14,7 +14,7 @@
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/presence_series.h"
 #include "site/registry/state/withdrawn.h"
-#include "site/series/state/stored_selector.h"
+#include "site/series/state/reselect.h"
 
 // ---- The index ----
 
@@ -128,8 +128,7 @@ static void tell_labels(sk_mqtt_change *change, sk_slice id, const sk_device *ol
     sk_keyspace *keyspace = change->keyspace;
     const sk_slice former[] = {old->fields[fields[0]], old->fields[fields[1]], old->fields[fields[2]]};
     if (change->totals.level >= SK_LEVEL_6)
-        sk_stored_selectors_follow_device(keyspace, id, former,
-                                          keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
+        sk_reselect_device(keyspace, id, former, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
     SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->labels_change(keyspace, id);
 }

@@ -1,8 +1,7 @@
 #include "site/series/state/stored_selector.h"
 
-#include "redis/part.h"
+#include "redis/keyspace/data.h"
 #include "site/series/format/shown.h"
-#include "site/series/state/policy_changes.h"
 #include "site/series/state/promql_labels.h"
 
 sk_slice sk_stored_selector_in(size_t count, const sk_slice *conditions)
@@ -41,25 +40,4 @@ bool sk_stored_selector_matches(sk_slice text, sk_device_labels devices, sk_slic
                                                    &(sk_series){.labels = labels}, work);
     sk_arena_deinit(&syntax.arena);
     return matches;
-}
-
-void sk_stored_selectors_follow_device(sk_keyspace *keyspace, sk_slice id, const sk_slice former[SK_DEVICE_LABEL_COUNT],
-                                       uint64_t wall_ms)
-{
-    sk_filter filter = {1, {{.name = sk_slice_text("device"), .values = id}}};
-    sk_series_store store = sk_series_store_of(keyspace);
-    sk_series_search search;
-    sk_buffer room = {0};
-    for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
-        if (!search.matches) continue;
-        sk_slice labels = search.series.labels;
-        sk_policy_follow_labels(keyspace, search.key, labels,
-                                sk_device_labels_join(labels, SK_DEVICE_LABELS_ALL, former, &room), wall_ms);
-        SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
-            const sk_series_hooks *hooks = part->hooks[SK_PART_series];
-            if (hooks->reselect) hooks->reselect(keyspace, search.key, &search.series);
-        }
-    }
-    keyspace->machine.work += search.work;
-    sk_buffer_deinit(&room);
 }

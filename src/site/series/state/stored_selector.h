@@ -12,10 +12,6 @@ sk_slice sk_stored_selector_in(size_t count, const sk_slice *conditions); // its
 // NULL, or why this space cannot follow it. The error may lie in the key space's scratch buffer.
 const char *sk_stored_selector_check(sk_keyspace *keyspace, sk_slice text, bool may_know_devices);
 
-// The registry has changed a device's labels, which were `former`. Policies and uplinks look at its series again.
-void sk_stored_selectors_follow_device(sk_keyspace *keyspace, sk_slice id, const sk_slice former[SK_DEVICE_LABEL_COUNT],
-                                       uint64_t wall_ms);
-
 bool sk_stored_selector_matches(sk_slice text, sk_device_labels devices, sk_slice key, sk_slice labels, uint64_t *work);
 
 #endif
