@@ -128,7 +128,7 @@ def selectors(site):
         site.call(1, "TS.ADD", f"far:{room}", 1, 1, "ON_DUPLICATE", "last", "LABELS", "__name__", "air", "room", room)
     for word, found in ("far:hall", 1), ("far:a*", 2), ("air", 3), ('air{room!="hall"}', 2), ("{room=attic}", 1), ('{ room = "a,b", }', 1):
         expect(json.loads(say(site, "series", "remove", word, "--dry-run", "--json"))["series"], found)
-    for word, code in ("", 64), ("{}", 64), ('air{room=~"h.*"}', 64), ("air{room", 64), ("air{} + 1", 64), ('{room!="x"}', 1), ("Air", 1):
+    for word, code in ("", 64), ("{}", 64), ('air{room=~"h("}', 64), ("air{room", 64), ("air{} + 1", 64), ('{room!="x"}', 1), ("Air", 1):
         say(site, "series", "remove", word, code=code)
     expect(at_terminal(site, b"y\n", "series", "remove", "far:hall"), 0)
     say(site, "series", "remove", "air")

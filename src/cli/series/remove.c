@@ -9,6 +9,14 @@
 #include "kit/series_removal.h"
 #include "kit/terminal.h"
 
+// A selector such as {room!="hall"} is well formed, and the node says why it refuses that.
+static bool lacks_only_name(const char *word, sk_arena *arena)
+{
+    sk_word_list named = {.arena = arena};
+    sk_words_add_joined(&named, "any", sk_slice_text(word));
+    return strchr(word, '=') && sk_is_selector(named.list[0]);
+}
+
 // False: the word is none of the three. A key means only itself, although as a selector it might find more.
 static bool find(sk_server *server, const sk_series_spaces *spaces, const char *word, sk_word_list *keys)
 {
@@ -16,7 +24,7 @@ static bool find(sk_server *server, const sk_series_spaces *spaces, const char *
     if (sk_slice_equal_nocase(server->reply->text, "tsdb-type")) sk_words_add(keys, word);
     else if (strpbrk(word, "*?") && !strpbrk(word, "\"'") && !sk_is_surely_selector(word))
         sk_series_find(server, spaces, word, keys);
-    else if (sk_is_selector(word)) sk_select_series(server, word, keys);
+    else if (sk_is_selector(word) || lacks_only_name(word, keys->arena)) sk_select_series(server, word, keys);
     else return false;
     return true;
 }
