@@ -2,7 +2,7 @@
 import { openForm } from "./dialog.js";
 import { code, decode, encode, text } from "./elements.js";
 import { selectorOf } from "./promql.js";
-import { comparesItself, wordsOf } from "./rule_words.js";
+import { changesOf, comparesItself, isBelowLevel6, wordsOf } from "./rule_words.js";
 
 const REMIND = "4h"; // as skein rule add
 
@@ -107,7 +107,9 @@ export function editRule(rule) {
       /** @type {Partial<Rule>} */
       const limits = old.subject ? { when: condition } : above && below ? { above: null, below: null, outside: [below, above] } : { above, below, outside: [] };
       const changed = { ...rule, when, ...(isMoved && limits), ...(severity && { severity, say, for: Math.round(+values.for * 6e4), remind: Math.round(+values.remind * 6e4) }) };
-      await act(["RULE", "CREATE", prefix + rule.name, ...wordsOf(changed, isMoved ? clearsOf(values) : old.clears, prefix), "REPLACE"]);
+      const clears = isMoved ? clearsOf(values) : old.clears, name = prefix + rule.name, changes = changesOf(rule, changed, isMoved && clears);
+      if (isBelowLevel6(rule)) await act(["RULE", "CREATE", name, ...wordsOf(changed, clears, prefix), "REPLACE"]);
+      else if (changes.length) await act(["RULE", "ALTER", name, ...changes]);
       return "Saved.";
     },
   });

@@ -64,7 +64,8 @@ static bool parse_texts(sk_promql_query *query, const sk_promql_request *request
     query->exprs = sk_evaluation_take(&query->evaluation, query->expr_count * sizeof(sk_expr *));
     query->exprs[0] = &all_series;
     for (size_t i = 0; i < request->text_count; i++) {
-        const sk_expr *expr = query->exprs[i] = sk_promql_parse(&query->syntax, request->texts[i], why);
+        const sk_expr *expr = query->exprs[i] =
+            request->parsed ? request->parsed : sk_promql_parse(&query->syntax, request->texts[i], why);
         if (!expr) return false;
         bool is_plain = expr->kind == SK_EXPR_SELECTOR && !expr->range_ms && !expr->has_offset && !expr->at;
         if (request->kind != SK_PROMQL_EVALUATE && !is_plain)

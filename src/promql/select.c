@@ -165,6 +165,7 @@ static bool prepare(sk_promql_operator *base)
     if (base->expr->kind == SK_EXPR_SUBQUERY) return !base->inputs[0] || sk_operator_copy_rows(base);
     SK_RESUME(base->line)
     {
+        if (evaluation->source->choose) evaluation->source->choose(evaluation->source, base->expr);
         evaluation->source->search(evaluation->source, base->expr->guides, base->expr->guide_count);
         SK_AWAIT(base->line, search(self));
         SK_AWAIT(base->line, sk_sorter_sort(evaluation, &self->found));

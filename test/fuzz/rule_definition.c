@@ -1,11 +1,34 @@
-// The words of RULE CREATE, between blanks. A rule that is taken comes back the same from its row.
+// The words of RULE CREATE, between blanks. A rule that is taken comes back the same from its row, and from a
+// RULE ALTER that names nothing.
 #include "base/assert.h"
 #include "base/list.h"
 #include "base/words.h"
+#include "site/rules/state/alteration.h"
+#include "site/rules/state/condition.h"
 #include "site/rules/state/labels.h"
 #include "test/support/fuzz.h"
 
 enum { WORDS_MAX = 100 };
+
+static void alter(const sk_rule *rule, sk_request words)
+{
+    sk_arena arena = {0};
+    sk_request create;
+    sk_rule again;
+    if (!sk_rule_spell_altered(rule, &words, &arena, &create)) (void)sk_rule_parse(&again, &create);
+    words.argc = 3;
+    SK_ASSERT(!sk_rule_spell_altered(rule, &words, &arena, &create));
+    const char *error = sk_rule_parse(&again, &create);
+    SK_ASSERT(error ? strstr(error, "an argument 'to'") != NULL : sk_rule_same_definition(rule, &again));
+    sk_arena_deinit(&arena);
+}
+
+static void analyse(const sk_rule *rule)
+{
+    sk_condition condition;
+    SK_ASSERT(sk_condition_init(&condition, rule->when, &(sk_buffer){0}));
+    sk_condition_deinit(&condition);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -28,6 +51,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)sk_rule_selects(NULL, &stored, argv[2], (sk_slice){0});
     sk_window last = sk_rule_window(&stored, sk_rule_first_end(&stored, SK_TIME_MAX));
     SK_ASSERT(last.from <= SK_TIME_MAX && last.end > SK_TIME_MAX);
+    alter(&stored, request);
+    if (stored.when.size) analyse(&stored);
     machine->ops->close(machine);
     return 0;
 }

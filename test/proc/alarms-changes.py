@@ -102,10 +102,26 @@ def a_rule_that_switches(nodes):
         check("fan is not switched back" in said and "skein device switch fan switch off" in said, said)
 
 
+def changing_one_thing(nodes):
+    def exported():
+        return next(line for line in ask(nodes, "site", "export").splitlines() if " mean " in line)
+    band = "avg(t) < -9 or avg(t) > 90"
+    ask(nodes, "rule", "add", "mean", "t > 90", "--severity", "critical", "--say", "hot", "--switch", "fan=on,off,off")
+    ask(nodes, "rule", "set", "mean", band, "--clear", "0,80", "--without", "say")
+    ask(nodes, "rule", "set", "mean", "--switch", "fan=off,on", "--remind", "0")
+    flags = "--severity critical --remind 0 --clear 0,80 --switch fan/switch=off,on"
+    expect(exported().replace("0ms", "0").replace("0s", "0"), f"skein rule add mean '{band}' {flags}")
+    ask(nodes, "rule", "set", "mean", code=2)
+    check("matches" in ask(nodes, "rule", "set", "mean", "typo > 90", "--clear", "80"), "a typing error passes without a word")
+    said = ask(nodes, "rule", "add", "mean", "t > 95", "--replace")
+    check(f"dropped: {flags.replace('0,80', '80')}\n" in said, said)
+
+
 def main():
     with Site() as nodes:
         living_with_a_rule(nodes)
         a_rule_that_switches(nodes)
+        changing_one_thing(nodes)
     under_an_old_leader()
 
 

@@ -3,13 +3,15 @@
 #ifndef SK_CLI_RULE_OPTIONS_H
 #define SK_CLI_RULE_OPTIONS_H
 
-#include <stddef.h>
+#include "kit/request.h"
 
 enum sk_rule_option_kind {
     SK_OPTION_TEXT,
     SK_OPTION_TIME,
     SK_OPTION_TIME_OR_OFF,
     SK_OPTION_NUMBERS, // one, or two with a comma between them, which are two words in the request
+    SK_OPTION_TIMES,   // likewise; one stands for both
+    SK_OPTION_FLAG,
 };
 
 // Flag, the name of its value, word of RULE CREATE, field of RULE INFO, kind, help. RULE CREATE has the source's first.
@@ -39,5 +41,8 @@ typedef struct sk_rule_option {
 } sk_rule_option;
 
 extern const sk_rule_option sk_rule_options[]; // ends with one without a flag
+
+int sk_rule_option_check(const sk_arguments *arguments, const sk_rule_option *option);           // returns an exit code
+void sk_rule_option_spell(sk_word_list *words, const sk_rule_option *option, const char *value); // nothing for NULL
 
 #endif

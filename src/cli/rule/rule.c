@@ -3,12 +3,13 @@
 
 #include "cli/alarm/listing.h"
 #include "cli/alarm/silences.h"
+#include "cli/rule/dropped.h"
 #include "cli/rule/options.h"
 #include "cli/rule/replace.h"
+#include "cli/rule/set.h"
 #include "cli/rule/show.h"
 #include "cli/rule/switch.h"
 #include "kit/action.h"
-#include "kit/duration.h"
 #include "kit/errors.h"
 #include "kit/output.h"
 #include "kit/terminal.h"
@@ -25,7 +26,8 @@ static const sk_flag flags[] = {
     {"--lost", NULL, NULL, "in place of a condition: a device is lost, or stays away"},
     SK_RULE_SOURCE_OPTIONS(FLAG_OF) //
     {"--health", NULL, NULL, "in place of a condition: a node is down or has a trouble"},
-    {"--replace", NULL, NULL, "changes the rule of this name, which keeps its alarms and shelves"},
+    {"--replace", NULL, NULL, "add: defines the rule anew, and drops the flags that are not repeated"},
+    {"--without", NULL, "FLAGS", "set: takes these away, such as clear,say"},
     {"--all", NULL, NULL, "set: all rules that do not yet say what to do about the unknown"},
     SK_FLAG_JSON,
 };
@@ -44,18 +46,6 @@ static json_t *read_rule(sk_server *server, const char *name)
 
 // ---- add ----
 
-// Returns an exit code.
-static int check_option(const sk_arguments *arguments, const sk_rule_option *option)
-{
-    const char *value = sk_cli_value(arguments, option->flag);
-    bool is_time =
-        option->kind == SK_OPTION_TIME || (option->kind == SK_OPTION_TIME_OR_OFF && value && strcmp(value, "off") != 0);
-    if (!value || !is_time || sk_duration_read(value, 0, UINT64_MAX, &(uint64_t){0})) return 0;
-    int code = sk_cli_usage(arguments->verb, "%s takes a time with its unit, such as 90s, 5m or 8h%s", option->flag,
-                            option->kind == SK_OPTION_TIME ? "" : ", or off");
-    return value[strspn(value, "0123456789")] ? SK_EXIT_FAILED : code; // both codes are released
-}
-
 // With the defaults that RULE CREATE does not have. NULL: the option is left out.
 static const char *value_of(const sk_arguments *arguments, const sk_rule_option *option)
 {
@@ -71,18 +61,15 @@ static int spell(const sk_arguments *arguments, sk_word_list *words)
     if ((arguments->count == 3) + lost + health != 1)
         return sk_cli_usage(arguments->verb, "add takes a name and one of: a condition in quotes, --lost, --health");
     if (!lost && sk_cli_value(arguments, "--kind")) return sk_cli_usage(arguments->verb, "--kind goes with --lost");
+    if (sk_cli_value(arguments, "--without")) return sk_cli_usage(arguments->verb, "--without goes with set");
     sk_words_add_each(words, "RULE CREATE");
     sk_words_add(words, arguments->list[1]);
     if (lost || health) sk_words_add(words, lost ? "DEVICES" : "HEALTH");
     else sk_words_add_option(words, "WHEN", arguments->list[2]);
     for (const sk_rule_option *option = sk_rule_options; option->flag; option++) {
-        const char *value = value_of(arguments, option);
-        const char *comma = value && option->kind == SK_OPTION_NUMBERS ? strchr(value, ',') : NULL;
-        int refusal = check_option(arguments, option);
+        int refusal = sk_rule_option_check(arguments, option);
         if (refusal) return refusal;
-        if (value) sk_words_add(words, option->word);
-        if (comma) sk_words_add_slice(words, sk_slice_make(value, (size_t)(comma - value)));
-        if (value) sk_words_add(words, comma ? comma + 1 : value);
+        sk_rule_option_spell(words, option, value_of(arguments, option));
     }
     return 0;
 }
@@ -116,11 +103,8 @@ static json_t *read_added(sk_server *server, const sk_word_list *words, const ch
     }
 }
 
-static void print_added(const json_t *rule, const char *name)
+static void warn_if_unmatched(const json_t *rule)
 {
-    printf("added the rule %s", name);
-    if (sk_ask_number(rule, "series")) printf(", which watches %lld series", sk_ask_number(rule, "series"));
-    putchar('\n');
     if (strcmp(sk_ask_text(rule, "state"), "unmatched") != 0) return;
     if (!strcmp(sk_ask_text(rule, "type"), "query"))
         fputs(
@@ -131,6 +115,16 @@ static void print_added(const json_t *rule, const char *name)
         fputs("skein rule: no series of its space matches it yet; try the selector with `skein series query`. For "
               "those of another space, begin the rule's name with that space's prefix, or add --every 10s\n",
               stderr);
+}
+
+static void print_added(const json_t *rule, const char *name, bool was_there)
+{
+    printf("%s the rule %s", was_there ? "replaced" : "added", name);
+    if (sk_ask_number(rule, "series")) printf(", which watches %lld series", sk_ask_number(rule, "series"));
+    putchar('\n');
+    if (*sk_ask_text(rule, "dropped"))
+        printf("dropped: %s\nTo change only what you name, use skein rule set.\n", sk_ask_text(rule, "dropped"));
+    warn_if_unmatched(rule);
 }
 
 static bool lacks_receiver(sk_server *server, const char *prefix)
@@ -164,12 +158,16 @@ static int add(sk_server *server, const sk_arguments *arguments)
     sk_word_list words = {.arena = &arena};
     int code = spell(arguments, &words);
     if (!code) code = sk_rule_switch_spell(server, arguments, &words);
-    if (!code) code = create(server, arguments, &words);
+    sk_resp_value before = {0};
+    if (!code && sk_cli_value(arguments, "--replace")) before = sk_rule_copy_info(server, &arena, arguments->list[1]);
+    if (!code) code = server->code ? server->code : create(server, arguments, &words);
     json_t *rule = code ? NULL : read_added(server, &words, arguments->list[1]);
+    const char *dropped = rule && before.count ? sk_rule_dropped(server, arguments, &arena, &before) : NULL;
+    if (dropped) json_object_set_new(rule, "dropped", json_string(dropped));
     sk_arena_deinit(&arena);
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
     if (!code && !sk_output_wants_json(arguments)) {
-        print_added(rule, arguments->list[1]);
+        print_added(rule, arguments->list[1], before.count > 0);
         warn_of_space(server, arguments->list[1]);
         server->code = 0; // the user may lack the rights for these remarks
     }
@@ -207,47 +205,20 @@ static int show(sk_server *server, const sk_arguments *arguments)
     return code;
 }
 
-// Appends the names of the rules that could say so. Returns an exit code.
-static int find_rules_without_unknown(sk_server *server, json_t *names)
-{
-    json_t *rules = json_array(), *rule;
-    size_t index;
-    int code = sk_listing_read(server, &rule_listing, NULL, rules);
-    json_array_foreach(rules, index, rule)
-    {
-        if (sk_rule_lacks_unknown(rule)) json_array_append(names, json_object_get(rule, "name"));
-    }
-    json_decref(rules);
-    return code;
-}
-
 static int set(sk_server *server, const sk_arguments *arguments)
 {
-    const char *wait = sk_cli_value(arguments, "--unknown");
-    bool takes_all = sk_cli_value(arguments, "--all");
-    if (!wait || takes_all == (arguments->count == 2))
-        return sk_cli_usage(arguments->verb, "set takes a rule's name or --all, and --unknown 1m or --unknown off");
-    for (const sk_rule_option *option = sk_rule_options; option->flag; option++) {
-        if (option->kind != SK_OPTION_TIME_OR_OFF && sk_cli_value(arguments, option->flag))
-            return sk_cli_usage(arguments->verb, "to change %s, add the rule again with --replace", option->flag);
-        if (check_option(arguments, option)) return SK_EXIT_USAGE;
-    }
-    if (sk_cli_value(arguments, "--switch"))
-        return sk_cli_usage(arguments->verb, "to change --switch, add the rule again with --replace");
-    json_t *names = takes_all ? json_array() : json_pack("[s]", arguments->list[1]), *name;
-    size_t index;
-    int code = takes_all ? find_rules_without_unknown(server, names) : 0;
-    json_array_foreach(names, index, name)
-    {
-        if (sk_server_ask(server,
-                          (const char *const[]){"RULE", "ALTER", json_string_value(name), "UNKNOWN", wait, NULL}))
-            break;
-        if (!sk_output_wants_json(arguments)) printf("changed the rule %s\n", json_string_value(name));
-    }
-    if (!server->code && sk_output_wants_json(arguments)) sk_output_json_line("{s:O}", "changed", names);
-    else if (!code && !json_array_size(names)) puts("nothing to do: all rules have this setting");
-    json_decref(names);
-    return code;
+    int code = sk_rule_set(server, arguments);
+    if (code || server->code || arguments->count < 3 || sk_output_wants_json(arguments)) return code;
+    sk_arena arena = {0};
+    sk_word_list again = {.arena = &arena};
+    sk_words_add_each(&again, "RULE ALTER");
+    sk_words_add(&again, arguments->list[1]);
+    sk_words_add_option(&again, "WHEN", arguments->list[2]);
+    json_t *rule = read_added(server, &again, arguments->list[1]);
+    warn_if_unmatched(rule);
+    json_decref(rule);
+    sk_arena_deinit(&arena);
+    return server->code = 0; // the user may lack the right for this remark
 }
 
 static int remove_rule(sk_server *server, const sk_arguments *arguments)
@@ -268,14 +239,14 @@ static int remove_rule(sk_server *server, const sk_arguments *arguments)
 static int run(const sk_arguments *arguments)
 {
     static const sk_action actions[] = {{"add", 2, 3, add}, {"list", 1, 1, list},          {"show", 2, 2, show},
-                                        {"set", 1, 2, set}, {"remove", 2, 2, remove_rule}, {0}};
+                                        {"set", 1, 3, set}, {"remove", 2, 2, remove_rule}, {0}};
     return sk_action_run(arguments, actions,
                          "say add NAME 'CONDITION' (in quotes), list, show NAME, set NAME or remove NAME");
 }
 
 const sk_verb sk_verb_rule = {
     .name = "rule",
-    .usage = "add NAME 'CONDITION' [--for TIME] ... | list | show NAME | set NAME --unknown WAIT | remove NAME",
+    .usage = "add NAME 'CONDITION' [--for TIME] ... | list | show NAME | set NAME ['CONDITION'] ... | remove NAME",
     .summary = "adds, lists and removes the rules that make alarms",
     .help = "A condition is PromQL, and each series that it gives is an alarm:\n\n"
             "  skein rule add warm 'temperature{device=\"freezer\"} > -15' --for 5m\n"
@@ -284,8 +255,9 @@ const sk_verb sk_verb_rule = {
             "  skein rule add cool 'temperature > 28' --clear 26 --switch fan=on,off\n"
             "  skein rule add quiet temperature --silent 10m\n"
             "  skein rule add lost-devices --lost\n"
-            "  skein rule add health --health\n\n"
-            "A comparison of series with numbers is judged at each sample, and any other query every ten seconds.\n"
+            "  skein rule add health --health\n"
+            "  skein rule set warm --severity critical\n\n"
+            "A condition on present values is judged at each reading, and one with a window every ten seconds.\n"
             "A rule also makes an alarm when it cannot know: its sensor is silent or sends null, or nothing matches.\n"
             "`skein alarm list` shows the alarms, and `skein connector add NAME notify` sends them.\n",
     .flags = flags,

@@ -55,7 +55,8 @@ int sk_rule_switch_spell(sk_server *server, const sk_arguments *arguments, sk_wo
     const char *given = sk_cli_value(arguments, "--switch");
     sk_slice values = sk_slice_text(given ? given : ""), name, id, first;
     if (!given) return 0;
-    if (arguments->count != 3 || !sk_text_next(&values, '=', &name) || !sk_text_next(&name, '/', &id) || !id.size ||
+    bool has_condition = arguments->count == 3 || !strcmp(arguments->list[0], "set");
+    if (!has_condition || !sk_text_next(&values, '=', &name) || !sk_text_next(&name, '/', &id) || !id.size ||
         !sk_text_next(&values, ',', &first) || !first.size)
         return sk_cli_usage(arguments->verb, "--switch goes with a condition, and is such as heater=off or fan=on,off");
     if (!name.size || !is_yet_to_come(server, id)) {

@@ -190,7 +190,9 @@ static void spell_command(const speller *rule)
         put_text(rule, "BELOW", "below");
         put_list(rule, "OUTSIDE", "outside", 0, 2);
     }
-    if (clears_limit(rule)) put_text(rule, "CLEAR", "clear");
+    if (clears_limit(rule)) sk_words_add(rule->out, "CLEAR");
+    for (sk_slice rest = text(rule, "clear"), value; clears_limit(rule) && sk_text_next(&rest, ',', &value);)
+        sk_words_add_slice(rule->out, value);
     if (clears_band(rule)) put_list(rule, "CLEAR", "outside", 2, 4);
     put_time(rule, "STILL", "still", 0);
     put_time(rule, "CHANGE", "change", 0);

@@ -5,8 +5,8 @@
 #include "server/command/spread.h"
 #include "site/broker/state/link_options.h"
 #include "site/registry/state/record.h"
-#include "site/rules/state/definition.h"
 #include "site/rules/state/silence.h"
+#include "site/rules/state/alteration.h"
 #include "site/series/state/describe.h"
 #include "site/rules/state/when.h"
 #include "site/series/state/payload.h"
@@ -157,6 +157,7 @@ static bool needs_level_5(const sk_command *row, const sk_request *request)
 
 static bool needs_level_6(const sk_command *row, const sk_request *request)
 {
+    if (!strcmp(row->name, "rule|alter")) return !sk_rule_alters_only_unknown(request);
     if (!strcmp(row->name, "rule|create"))
         return sk_rule_needs_level_6(&(sk_request){row, request->argc, request->argv});
     if (sk_request_description_level(&(sk_request){row, request->argc, request->argv}) == SK_LEVEL_6) return true;

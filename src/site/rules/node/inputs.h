@@ -1,34 +1,59 @@
-// The series that a rule's query reads. Each is judged as a plain rule's series is (look.h). Those that are not known
-// keep the query's alarms with the same labels open, since a result that vanishes with its input says nothing.
+// The series that a rule reads, as the leader remembers them. A *survey* searches for all of them. Between surveys each
+// is judged alone, when it has a reading or when its value runs out.
 //
-// A selector is no input if it reads another time than the present, or if the query asks whether its series are absent.
+// Invariant: an input is in `readers` and in `by_group`, and in `by_due` unless it is never due.
 #ifndef SK_SITE_RULES_NODE_INPUTS_H
 #define SK_SITE_RULES_NODE_INPUTS_H
 
-#include "promql/syntax.h"
-#include "site/rules/node/look.h"
+#include "base/time.h"
+#include "site/rules/node/sorted.h"
+#include "site/rules/state/unknown.h"
 
-typedef struct sk_query_inputs sk_query_inputs;
+typedef struct sk_watched_input {
+    uint64_t identity; // tells it from the rule's others
+    sk_slice key;
+    uint32_t space;
+    uint32_t survey; // the last that has found it
+    sk_ns due;
+    uint64_t clock_ms, wall_ms; // when it was last judged; 0: never
+    sk_series_memory memory;
+    sk_input_verdict verdict;
+    bool is_idle;    // the rule passes it by until its next reading
+    bool is_unknown; // the rule's grace is over, or its alarm for the series is still open
 
-// A space of the source, as the query holds it.
-typedef struct sk_input_space {
-    uint32_t id;
-    sk_series_store store;
-} sk_input_space;
+    // Of a query (state/condition.h).
+    bool for_sensors;      // the arithmetic of its space
+    bool was_just_retired; // results that go with it are dropped, and not resolved
+    bool is_missing;       // the query does not get its value
+    bool is_stale;         // see state/stale.h
+    unsigned word;         // as in sk_promql_stored
+    size_t selector;
+    sk_slice labels; // a set
+    uint64_t group;
+    uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
+} sk_watched_input;
 
-// It borrows `look`, `source` and `spaces`. `is_lasting`: the query takes each series' last value, however old.
-sk_query_inputs *sk_query_inputs_open(sk_look *look, const sk_rule *rule, sk_promql_source *source,
-                                      const sk_input_space *spaces, bool is_lasting);
-void sk_query_inputs_close(sk_query_inputs *inputs);
-bool sk_query_inputs_slice(sk_query_inputs *inputs,
-                           const sk_rule *rule); // true: all are judged, and the source is free
+// Set the first two, and zero the rest.
+typedef struct sk_rule_inputs {
+    uint64_t rule;
+    sk_sorted *readers; // of all rules: hash of the key, rule, identity
+    sk_sorted by_group; // group, selector, identity
+    sk_sorted by_due;   // due, identity
+    uint32_t survey;    // counts them
+    uint64_t found;     // by the one under way
+} sk_rule_inputs;
 
-// These follow. `labels` are a result's, as series store them.
-void sk_query_inputs_note_result(sk_query_inputs *inputs, sk_slice name, sk_slice labels);
-enum sk_vanished sk_query_inputs_judge_vanished(sk_query_inputs *inputs, sk_slice name, sk_slice labels);
+// The input with the identity and key of `wanted`, which is copied if there is none. It counts as found by this survey.
+sk_watched_input *sk_inputs_take(sk_rule_inputs *inputs, const sk_watched_input *wanted);
+// Removes those that this survey has not found. `note`, unless it is NULL, gets the group of each.
+void sk_inputs_remove_unfound(sk_rule_inputs *inputs, void (*note)(sk_sorted *groups, uint64_t group),
+                              sk_sorted *groups);
+void sk_inputs_clear(sk_rule_inputs *inputs);
 
-// Whether a result may have come from a series with this label set: no label but the name has different values in them.
-bool sk_labels_agree(sk_slice labels, sk_slice set);
-void sk_finding_name_of(sk_slice set, sk_buffer *out); // replaces `out` by the subject for this label set
+// The first entry from `at` on, in any of the three maps. `at` moves behind it. NULL: there is none.
+sk_watched_input *sk_inputs_next(const sk_sorted *map, sk_sorted_key *at);
+
+void sk_inputs_plan(sk_rule_inputs *inputs, sk_watched_input *input, sk_ns due);
+sk_watched_input *sk_inputs_earliest(const sk_rule_inputs *inputs); // NULL: none will ever be due
 
 #endif

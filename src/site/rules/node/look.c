@@ -1,6 +1,5 @@
 #include "site/rules/node/look.h"
 
-#include <stdlib.h>
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "node/members/wall.h"
@@ -10,12 +9,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/step/reach.h"
 
-enum { SLICE_WORK = 8192, SUBJECT_WORK = 32, LINKS_MAX = 256, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
-
-typedef struct remembered_series {
-    uint64_t identity;
-    sk_series_memory memory;
-} remembered_series;
+enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, LINKS_MAX = 256, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
 
 typedef struct broken_link {
     uint8_t name[SK_DEVICE_WORD_MAX];
@@ -59,15 +53,28 @@ static bool may_see(const sk_hearing *hearing, sk_slice device)
 
 // ---- Beginning ----
 
-void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, const sk_look_memory *before,
-                   sk_findings *findings)
+void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, sk_rule_inputs *inputs,
+                   sk_findings *findings, bool is_survey)
 {
-    *look = (sk_look){
-        .space = space, .user = rule->user, .findings = findings, .before = *before, .next_ms = SK_RULE_NEVER};
-    look->now.clock_ms = sk_space_clock_now(&space->clock);
-    look->now.wall_ms = sk_wall_look(space->members).now_ms;
-    sk_hearing_init(&look->hearing, keyspace_of(look), look->now.clock_ms, look->now.wall_ms);
-    look->hearing.may_see = may_see;
+    *look = (sk_look){.hearing.may_see = may_see,
+                      .space = space,
+                      .user = rule->user,
+                      .findings = findings,
+                      .inputs = inputs,
+                      .is_survey = is_survey,
+                      .next_ms = SK_RULE_NEVER};
+    inputs->survey += is_survey;
+    inputs->found = 0;
+}
+
+void sk_look_resume(sk_look *look, const sk_rule *rule)
+{
+    const sk_space *space = look->space;
+    look->work = 0;
+    look->clock_ms = sk_space_clock_now(&space->clock);
+    look->wall_ms = sk_wall_look(space->members).now_ms;
+    look->store = sk_series_store_of(keyspace_of(look));
+    sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
     // A step finds the silence of IDLE, and sees only its own space.
     if (space->id == SK_SPACE_DEFAULT || !rule->idle_ms)
         look->hearing.registry = sk_keyspace_of(space->all->list[SK_SPACE_DEFAULT]->machine);
@@ -75,7 +82,6 @@ void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, co
 
 void sk_look_deinit(sk_look *look)
 {
-    sk_buffer_deinit(&look->now.series);
     sk_buffer_deinit(&look->links);
     sk_buffer_deinit(&look->cursor);
     sk_buffer_deinit(&look->text);
@@ -84,49 +90,40 @@ void sk_look_deinit(sk_look *look)
 
 // ---- Memory ----
 
-static int compare_identities(const void *one, const void *other)
+// A time of the input's last judgement, by the wall clock as it is now. That may have been set since.
+static uint64_t carried_over(const sk_look *look, const sk_watched_input *input, uint64_t wall_ms)
 {
-    uint64_t a = ((const remembered_series *)one)->identity, b = ((const remembered_series *)other)->identity;
-    return (a > b) - (a < b);
+    uint64_t age_ms = sk_minus(input->wall_ms, wall_ms) + sk_minus(look->clock_ms, input->clock_ms);
+    return wall_ms ? sk_rule_later(sk_minus(look->wall_ms, age_ms), 1) : 0;
 }
 
-// A time of the last look, by the wall clock as it is now. That may have been set since.
-static uint64_t carried_over(const sk_look *look, uint64_t wall_ms)
+static sk_series_memory recall(const sk_look *look, const sk_watched_input *input, const sk_series *series)
 {
-    uint64_t passed_ms = sk_minus(look->now.clock_ms, look->before.clock_ms);
-    uint64_t age_ms = sk_minus(look->before.wall_ms, wall_ms) + passed_ms;
-    return wall_ms ? sk_rule_later(sk_minus(look->now.wall_ms, age_ms), 1) : 0;
-}
-
-static sk_series_memory recall(const sk_look *look, uint64_t identity, const sk_series *series)
-{
-    const sk_buffer *all = &look->before.series;
-    const remembered_series key = {.identity = identity}, *old = NULL;
-    uint64_t time = series->newest.time, now_ms = look->now.wall_ms;
+    uint64_t time = series->newest.time, now_ms = look->wall_ms;
     sk_series_memory memory = {.newest = series->filled ? time + 1 : 0};
-    if (all->size) old = bsearch(&key, all->data, all->size / sizeof key, sizeof key, compare_identities);
-    if (!old) {
+    if (!input->wall_ms || (input->is_idle && !series->filled)) {
         memory.heard_ms = series->filled ? sk_min(time, now_ms) : now_ms;
         return memory;
     }
-    if (old->memory.newest == memory.newest || !series->filled) {
-        memory = old->memory;
-        memory.heard_ms = carried_over(look, old->memory.heard_ms);
+    if (input->memory.newest == memory.newest || !series->filled) {
+        memory = input->memory;
+        memory.heard_ms = carried_over(look, input, memory.heard_ms);
     } else {
-        uint64_t earliest_ms = carried_over(look, look->before.wall_ms);
+        uint64_t earliest_ms = input->unjudged_to ? now_ms : carried_over(look, input, input->wall_ms);
         memory.heard_ms = time >= earliest_ms && time <= now_ms ? time : now_ms;
         memory.lag_ms = sk_minus(earliest_ms, time);
     }
-    memory.astray_ms = carried_over(look, old->memory.astray_ms);
+    memory.astray_ms = carried_over(look, input, input->memory.astray_ms);
     return memory;
 }
 
-// A change of presence is a write, so a look follows each break and each return within seconds.
-static void count_wait(const sk_look *look, const sk_reading_route *route, sk_series_memory *memory)
+// A survey follows each change of presence within seconds.
+static void count_wait(const sk_look *look, const sk_reading_route *route, sk_watched_input *input)
 {
-    if (memory->is_awaited && route->since_ms <= carried_over(look, look->before.wall_ms))
-        memory->waited_ms += sk_minus(look->now.clock_ms, look->before.clock_ms);
-    memory->waited_ms = sk_min(memory->waited_ms, sk_minus(look->now.wall_ms, memory->heard_ms));
+    sk_series_memory *memory = &input->memory;
+    if (memory->is_awaited && route->since_ms <= carried_over(look, input, input->wall_ms))
+        memory->waited_ms += sk_minus(look->clock_ms, input->clock_ms);
+    memory->waited_ms = sk_min(memory->waited_ms, sk_minus(look->wall_ms, memory->heard_ms));
     memory->is_awaited = !route->broken.size && route->since_ms > memory->heard_ms;
 }
 
@@ -143,15 +140,22 @@ static void add_known(sk_look *look, sk_slice name)
     (void)sk_findings_add(look->findings, keyspace_of(look), &(sk_finding){.name = name, .kind = SK_FOUND_UNKNOWN});
 }
 
-void sk_look_complain(sk_findings *findings, const sk_space *space, const sk_rule *rule, sk_slice name, const char *why,
-                      sk_slice detail)
+void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const char *why, sk_slice detail)
 {
+    if (!sk_rule_tells_unknown(rule)) return;
     sk_buffer text = {0};
     sk_buffer_printf(&text, "%.*s %s", (int)rule->name.size, (const char *)rule->name.data, why);
     sk_buffer_append(&text, detail.data, (size_t)sk_min(detail.size, SK_ALARM_TEXT_MAX));
     sk_finding finding = {true, name, sk_buffer_slice(&text), .kind = SK_FOUND_UNKNOWN};
-    (void)sk_findings_add(findings, sk_keyspace_of(space->machine), &finding);
+    (void)sk_findings_add(look->findings, keyspace_of(look), &finding);
     sk_buffer_deinit(&text);
+}
+
+void sk_look_note_all_retired(sk_look *look)
+{
+    if (look->space->env->level >= SK_LEVEL_6)
+        (void)sk_findings_add(look->findings, keyspace_of(look),
+                              &(sk_finding){true, SK_SUBJECT_RULE, .kind = SK_FOUND_UNSEEN});
 }
 
 // False: there are too many broken links for this one to stand for the subject.
@@ -199,72 +203,132 @@ static void add_link(sk_look *look, const sk_rule *rule, const broken_link *link
 
 // ---- Series ----
 
-sk_input_verdict sk_look_at_series(sk_look *look, const sk_rule *rule, sk_slice name, uint64_t identity,
-                                   uint64_t heard_ms, sk_rule_input *input)
+// Only a valid reading ends the alarm. A series also seems young when an invalid one arrives late, or when it is empty and
+// a new leader sees it for the first time.
+static bool is_known(const sk_input_verdict *verdict, const sk_series *series)
 {
-    remembered_series kept = {identity, recall(look, identity, input->series)};
-    sk_reading_route route = sk_reading_route_of_series(&look->hearing, input->series);
-    bool had_pace = kept.memory.pace_ms;
-    if (heard_ms) kept.memory.heard_ms = heard_ms;
-    count_wait(look, &route, &kept.memory);
-    input->memory = &kept.memory;
-    sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, input, &route);
-    input->memory = NULL;
-    sk_buffer_append(&look->now.series, &kept, sizeof kept);
-    look->work += !had_pace && kept.memory.pace_ms ? 8 * SUBJECT_WORK : SUBJECT_WORK;
-    if (route.is_disabled) return (sk_input_verdict){.holds_on = true};
-    look->next_ms = sk_min(look->next_ms, verdict.next_ms);
-
-    // With IDLE a step makes the series' own alarm, but it knows only of the route's last return.
-    bool is_own = !rule->idle_ms || verdict.spans_breaks;
-    // Only a valid reading ends the alarm. A series also seems young when an invalid one arrives late, or when it is
-    // empty and a new leader sees it for the first time.
-    bool has_value = input->series->filled && verdict.reason != SK_IS_INVALID;
-    if (verdict.knowledge == SK_KNOWN && has_value) add_known(look, name);
-    else if (sk_findings_keep(look->findings, keyspace_of(look), SK_FOUND_UNKNOWN, name))
-        verdict.knowledge = SK_UNKNOWN;
-    if (route.broken.size && verdict.knowledge != SK_UNKNOWN) {
-        bool is_behind = verdict.knowledge == SK_BEHIND;
-        if (!count_behind(look, &route, is_behind ? verdict.since_ms : 0) && is_behind) verdict.knowledge = SK_UNKNOWN;
-    }
-    if (!is_own || verdict.knowledge != SK_UNKNOWN) return verdict;
-    sk_buffer_set(&look->text, sk_slice_make(name.data, (size_t)sk_min(name.size, NAME_SHOWN_MAX)));
-    sk_input_verdict_explain(&verdict, &route, &look->text);
-    add_unknown(look, name, verdict.since_ms);
-    return verdict;
+    return verdict->knowledge == SK_KNOWN && series->filled && verdict->reason != SK_IS_INVALID;
 }
 
-static uint64_t lookback_of(const sk_space *space)
+static void report_input(sk_look *look, const sk_rule *rule, sk_slice name, sk_input_verdict verdict,
+                         const sk_series *series, const sk_reading_route *route)
 {
-    const sk_space_record *record = sk_catalogue_by_id(&space->all->cache.known, space->id);
+    // With IDLE a step makes the series' own alarm, but it knows only of the route's last return.
+    bool is_own = !rule->idle_ms || verdict.spans_breaks;
+    if (is_known(&verdict, series)) add_known(look, name);
+    else if (sk_findings_keep(look->findings, keyspace_of(look), SK_FOUND_UNKNOWN, name))
+        verdict.knowledge = SK_UNKNOWN;
+    if (route->broken.size && verdict.knowledge != SK_UNKNOWN) {
+        bool is_behind = verdict.knowledge == SK_BEHIND;
+        if (!count_behind(look, route, is_behind ? verdict.since_ms : 0) && is_behind) verdict.knowledge = SK_UNKNOWN;
+    }
+    if (!is_own || verdict.knowledge != SK_UNKNOWN) return;
+    sk_buffer_set(&look->text, sk_slice_make(name.data, (size_t)sk_min(name.size, NAME_SHOWN_MAX)));
+    sk_input_verdict_explain(&verdict, route, &look->text);
+    add_unknown(look, name, verdict.since_ms);
+}
+
+uint64_t sk_look_lookback(const sk_look *look, uint32_t space)
+{
+    const sk_space_record *record = sk_catalogue_by_id(&look->space->all->cache.known, space);
     uint64_t lookback_ms = record ? sk_space_options_lookback(record->options) : 0;
     return lookback_ms ? lookback_ms : SK_PROMQL_LOOKBACK_MS;
 }
 
-static void look_at_track(sk_look *look, const sk_rule *rule, sk_slice key, uint64_t lookback_ms)
+static void note_judged(sk_look *look, sk_watched_input *input, uint64_t next_ms)
+{
+    uint64_t left_ms = sk_min(sk_rule_later(sk_minus(next_ms, look->wall_ms), 1), SLEEP_MAX_MS);
+    input->clock_ms = look->clock_ms;
+    input->wall_ms = sk_rule_later(look->wall_ms, 1);
+    sk_inputs_plan(look->inputs, input, next_ms == SK_RULE_NEVER ? SK_NEVER : look->space->env->now + left_ms * SK_MS);
+    look->work += SUBJECT_WORK;
+}
+
+void sk_look_past_input(sk_look *look, sk_watched_input *input)
+{
+    if (!input->is_idle && !look->is_survey) sk_look_needs(look, SK_SURVEY_SOON);
+    input->is_idle = true;
+    input->is_unknown = input->is_stale = false;
+    note_judged(look, input, SK_RULE_NEVER);
+}
+
+void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
+                      sk_rule_input how)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine);
+    sk_reading_route route = sk_reading_route_of_series(&look->hearing, how.series);
+    input->memory = recall(look, input, how.series);
+    if (heard_ms) input->memory.heard_ms = heard_ms;
+    count_wait(look, &route, input);
+    bool had_pace = input->memory.pace_ms;
+    how.memory = &input->memory;
+    how.lookback_ms = sk_look_lookback(look, input->space);
+    how.unread_ms = keyspace ? sk_series_unread_since(keyspace, input->key, how.series) : 0;
+    sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
+    if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
+
+    bool has_alarm = name.size && sk_rule_tells_unknown(rule) && !route.is_disabled;
+    bool is_unknown = has_alarm && !is_known(&verdict, how.series) &&
+                      (verdict.knowledge > SK_WAITS ||
+                       sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name)));
+    bool is_other = verdict.knowledge != input->verdict.knowledge || verdict.reason != input->verdict.reason;
+    bool has_returned = verdict.knowledge == SK_KNOWN && input->verdict.knowledge != SK_KNOWN;
+    if (has_alarm && look->is_survey) report_input(look, rule, name, verdict, how.series, &route);
+    else if (!look->is_survey && is_unknown != input->is_unknown) sk_look_needs(look, SK_SURVEY_NOW);
+    else if (!look->is_survey && (input->is_idle || has_returned || (is_unknown && is_other)))
+        sk_look_needs(look, SK_SURVEY_SOON);
+    input->verdict = verdict;
+    input->is_unknown = is_unknown;
+    input->is_idle = false;
+    note_judged(look, input,
+                sk_min(verdict.next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
+}
+
+bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out)
+{
+    sk_series series;
+    look->work += SUBJECT_WORK;
+    if (!sk_series_get(&look->store, input->key, &series)) return false;
+    sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space)};
+    sk_series_value value = sk_rule_value_at(&look->hearing, rule, &how, time, 0);
+    *out = (sk_sample){value.time, value.value};
+    return sk_series_value_holds(&value) || (value.time == time && !isnan(value.value));
+}
+
+// ---- The series of a plain rule ----
+
+static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
     const sk_keyspace *keyspace = keyspace_of(look);
-    sk_series_store store = sk_series_store_of(keyspace);
+    sk_slice key = input->key;
     sk_series series;
     sk_rule_track track;
-    (void)sk_rule_track_get(keyspace, rule->id, key, &track);
-    if ((track.flags & SK_TRACK_GONE) || !sk_series_get(&store, key, &series) ||
-        !sk_rule_user_may_read(look->space, look->user, look->space->id, key))
+    bool is_watched = sk_rule_track_get(keyspace, rule->id, key, &track) && !(track.flags & SK_TRACK_GONE) &&
+                      sk_series_get(&look->store, key, &series) &&
+                      sk_rule_user_may_read(look->space, look->user, look->space->id, key);
+    look->has_matched |= is_watched;
+    if (!is_watched || sk_series_retired_since(keyspace, key, &series)) {
+        sk_look_past_input(look, input);
         return;
-    look->has_matched = true;
-    if (sk_series_retired_since(keyspace, key, &series)) return;
-    sk_rule_input input = {&series, sk_series_unread_since(keyspace, key, &series), .lookback_ms = lookback_ms};
+    }
+    look->has_live_series = true;
     // Only valid readings move the time at which the series falls silent.
     uint64_t arrived = track.written_at;
     if (rule->idle_ms && track.silent_at && track.silent_at != SK_RULE_NEVER)
         arrived = sk_min(arrived, sk_minus(track.silent_at, rule->idle_ms));
-    uint64_t heard_ms = arrived ? sk_minus(look->now.wall_ms, sk_minus(look->now.clock_ms, arrived)) : 0;
-    sk_input_verdict verdict = sk_look_at_series(look, rule, key, sk_hash64(0, key.data, key.size), heard_ms, &input);
-    if (!(track.flags & SK_TRACK_FIRING) || verdict.knowledge == SK_KNOWN) return;
-    if (verdict.knowledge == SK_WAITS) (void)sk_findings_keep(look->findings, keyspace, SK_FOUND_UNSEEN, key);
-    else
-        (void)sk_findings_add(look->findings, keyspace,
-                              &(sk_finding){true, key, .value = (double)verdict.since_ms, .kind = SK_FOUND_UNSEEN});
+    uint64_t heard_ms = arrived ? sk_minus(look->wall_ms, sk_minus(look->clock_ms, arrived)) : 0;
+    sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
+    if (!look->is_survey || !(track.flags & SK_TRACK_FIRING)) return;
+    sk_finding unseen = {true, key, .value = (double)input->verdict.since_ms, .kind = SK_FOUND_UNSEEN};
+    if (input->is_unknown) (void)sk_findings_add(look->findings, keyspace, &unseen);
+    else if (input->verdict.knowledge == SK_WAITS) (void)sk_findings_keep(look->findings, keyspace, unseen.kind, key);
+}
+
+static void look_at_due_tracks(sk_look *look, const sk_rule *rule)
+{
+    for (sk_watched_input *input; look->work < SK_LOOK_SLICE_WORK && (input = sk_inputs_earliest(look->inputs)) &&
+                                  input->due <= look->space->env->now;)
+        look_at_track(look, rule, input);
 }
 
 static const char *why_unmatched(const sk_rule *rule)
@@ -276,17 +340,18 @@ static const char *why_unmatched(const sk_rule *rule)
 static bool look_at_tracks(sk_look *look, const sk_rule *rule)
 {
     const sk_rule_row *tracks = SK_RULE_ROW(TRACK, .id = rule->id);
-    uint64_t lookback_ms = lookback_of(look->space);
     sk_slice key = sk_buffer_slice(&look->cursor);
     bool more = true;
-    while (look->work < SLICE_WORK &&
+    while (look->work < SK_LOOK_SLICE_WORK &&
            (more = sk_rule_row_after(keyspace_of(look), tracks, key, &key, &(sk_value){0}))) {
-        look_at_track(look, rule, key, lookback_ms);
-        look->work++;
+        sk_watched_input wanted = {sk_hash64(0, key.data, key.size), key, .space = look->space->id};
+        look_at_track(look, rule, sk_inputs_take(look->inputs, &wanted));
     }
     if (more) sk_buffer_set(&look->cursor, key);
-    else if (!look->has_matched && !sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id)))
-        sk_look_complain(look->findings, look->space, rule, SK_SUBJECT_RULE, why_unmatched(rule), (sk_slice){0});
+    else sk_inputs_remove_unfound(look->inputs, NULL, NULL);
+    if (!more && look->has_matched && !look->has_live_series) sk_look_note_all_retired(look);
+    if (!more && !look->has_matched && !sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(SCAN, .id = rule->id)))
+        sk_look_complain(look, rule, SK_SUBJECT_RULE, why_unmatched(rule), (sk_slice){0});
     return !more;
 }
 
@@ -316,7 +381,7 @@ static void look_at_device(sk_look *look, const sk_rule *rule, sk_slice id)
     // It has its period to show itself after its gateway's return.
     if (is_lost && route.presence.since_ms < route.since_ms)
         due_ms = route.since_ms + (uint64_t)sk_device_every_s(&device) * 2500;
-    if (due_ms > look->now.wall_ms) {
+    if (due_ms > look->wall_ms) {
         look->next_ms = sk_min(look->next_ms, due_ms);
         return;
     }
@@ -331,7 +396,7 @@ static bool look_at_devices(sk_look *look, const sk_rule *rule)
     sk_slice term = sk_presence_term(look->is_at_offline ? SK_PRESENCE_OFFLINE : SK_PRESENCE_LOST);
     sk_slice id = sk_buffer_slice(&look->cursor);
     bool more = true;
-    while (look->work < SLICE_WORK &&
+    while (look->work < SK_LOOK_SLICE_WORK &&
            (more = sk_device_row_after(keyspace_of(look), SK_DEVICE_IN(INDEX, term, id), &id, NULL))) {
         look_at_device(look, rule, id);
         look->work += SUBJECT_WORK;
@@ -346,8 +411,10 @@ static bool look_at_devices(sk_look *look, const sk_rule *rule)
 
 bool sk_look_slice(sk_look *look, const sk_rule *rule)
 {
-    look->work = 0;
-    return rule->watches == SK_RULE_DEVICES ? look_at_devices(look, rule) : look_at_tracks(look, rule);
+    if (look->is_survey)
+        return rule->watches == SK_RULE_DEVICES ? look_at_devices(look, rule) : look_at_tracks(look, rule);
+    look_at_due_tracks(look, rule);
+    return true;
 }
 
 // A link, or the rule itself, is known again as soon as nothing is wrong with it.
@@ -363,16 +430,10 @@ static void add_whole_links(sk_look *look, const sk_rule *rule)
     }
 }
 
-void sk_look_end(sk_look *look, const sk_rule *rule, sk_look_memory *memory)
+void sk_look_end(sk_look *look, const sk_rule *rule)
 {
     const broken_link *links = (const broken_link *)(const void *)look->links.data;
-    sk_buffer *series = &look->now.series;
     for (size_t i = 0; i < look->links.size / sizeof *links; i++) add_link(look, rule, &links[i]);
     add_whole_links(look, rule);
     sk_findings_end_unknown(look->findings, keyspace_of(look));
-    if (series->size)
-        qsort(series->data, series->size / sizeof(remembered_series), sizeof(remembered_series), compare_identities);
-    sk_buffer_deinit(&memory->series);
-    *memory = look->now;
-    look->now.series = look->before.series = (sk_buffer){0};
 }

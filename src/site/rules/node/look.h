@@ -1,5 +1,5 @@
 // One look of the leader at what a rule does not know (site/rules/state/unknown.h). It gives findings, so nothing is
-// written while nothing changes, and a reading costs no more for it.
+// written while nothing changes. It is a survey of all the rule's subjects, or takes only the inputs that are due.
 //
 // An alarm for the unknown begins only when its subject is overdue and the site could have heard it. It ends only when
 // the subject is known again, or is no longer watched: an outage or a new leader never ends one.
@@ -7,47 +7,60 @@
 #define SK_SITE_RULES_NODE_LOOK_H
 
 #include "node/engine/engine.h"
+#include "site/rules/node/inputs.h"
 #include "site/rules/state/findings.h"
-#include "site/rules/state/unknown.h"
 
-// What a look leaves to the rule's next one. Zeroed: there has been none.
-typedef struct sk_look_memory {
-    sk_buffer series;
-    uint64_t clock_ms, wall_ms; // at its beginning
-} sk_look_memory;
+enum { SK_LOOK_SLICE_WORK = 8192 };
+enum sk_survey_need { SK_SURVEY_UNNEEDED, SK_SURVEY_SOON, SK_SURVEY_NOW };
 
 typedef struct sk_look {
     sk_hearing hearing; // first
     const sk_space *space;
     uint32_t user;
     sk_findings *findings;
-    sk_look_memory before, now;
-    uint64_t next_ms; // the wall time before which only a write can change what it has found
-    uint64_t work;
+    sk_rule_inputs *inputs;
+    bool is_survey;            // else it judges single inputs, and leaves alarms for the unknown to the next survey
+    enum sk_survey_need needs; // because of what it has seen
+    uint64_t next_ms;          // of devices: the wall time before which only a write can change what it has found
+
+    // Of the slice under way.
+    uint64_t clock_ms, wall_ms, work;
+    sk_series_store store;
 
     sk_buffer links; // that are broken
     sk_buffer cursor, text;
-    bool has_matched, is_at_offline;
+    bool has_matched, has_live_series, is_at_offline;
 } sk_look;
 
-// It borrows `before`, and must not be moved.
-void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, const sk_look_memory *before,
-                   sk_findings *findings);
-void sk_look_deinit(sk_look *look); // also of a zeroed one
-// A slice of the rule's series or devices. True: none are left.
+// It borrows its arguments, and must not be moved.
+void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, sk_rule_inputs *inputs,
+                   sk_findings *findings, bool is_survey);
+void sk_look_resume(sk_look *look, const sk_rule *rule); // before each slice
+void sk_look_deinit(sk_look *look);                      // also of a zeroed one
+// A slice of a plain rule's series or devices. True: none are left.
 bool sk_look_slice(sk_look *look, const sk_rule *rule);
-// Ends what was not found, and replaces `memory`.
-void sk_look_end(sk_look *look, const sk_rule *rule, sk_look_memory *memory);
+void sk_look_end(sk_look *look, const sk_rule *rule); // of a survey: ends what it has not found
 
-// ---- For queries (inputs.h) ----
+static inline void sk_look_needs(sk_look *look, enum sk_survey_need need)
+{
+    if (need > look->needs) look->needs = need;
+}
 
-// `name` is the alarm's subject, and `identity` tells the series from the rule's others. `input->memory` is set here.
-// `heard_ms` is the arrival of its newest sample, or 0 if only the looks can tell that.
-sk_input_verdict sk_look_at_series(sk_look *look, const sk_rule *rule, sk_slice name, uint64_t identity,
-                                   uint64_t heard_ms, sk_rule_input *input);
+// ---- For queries (query.h) ----
+
+// Judges an input, and plans when to do so again. Of `how` the caller sets the series and what a query reaches. `name` is
+// the subject of its alarm, or empty if it has none. `heard_ms` is the arrival of its newest sample, or 0 if only the
+// looks can tell that.
+void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
+                      sk_rule_input how);
+void sk_look_past_input(sk_look *look, sk_watched_input *input); // makes it idle
+// The reading of an input of the rule's own space that counted at `time`. False: its value was not known then.
+bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out);
+uint64_t sk_look_lookback(const sk_look *look, uint32_t space);
 // Something is unknown for a reason other than a series' silence. Its alarm waits for the rule's delay.
-void sk_look_complain(sk_findings *findings, const sk_space *space, const sk_rule *rule, sk_slice name, const char *why,
-                      sk_slice detail);
+void sk_look_complain(sk_look *look, const sk_rule *rule, sk_slice name, const char *why, sk_slice detail);
+// All series that the rule needs are retired. That makes no alarm, but the rule is neither running nor false.
+void sk_look_note_all_retired(sk_look *look);
 bool sk_rule_user_may_read(const sk_space *space, uint32_t user, uint32_t of_space, sk_slice series);
 
 #endif

@@ -105,8 +105,8 @@ const sk_part_routing sk_rules_routing = {.rewrite = rewrite, .suits = suits};
 // A device's desired state may hold a key.
 static bool is_public(const sk_request *request, size_t at)
 {
-    return strcmp(request->command->name, "rule|create") != 0 || !request->argv[at].size ||
-           request->argv[at].data[0] != '{';
+    bool defines = !strcmp(request->command->name, "rule|create") || !strcmp(request->command->name, "rule|alter");
+    return !defines || !request->argv[at].size || request->argv[at].data[0] != '{';
 }
 
 const sk_part_rights sk_rules_rights = {.unaudited = "rule|test", .is_public = is_public};

@@ -1,231 +1,456 @@
 #include "site/rules/node/query.h"
 
 #include "base/alloc.h"
-#include "node/members/wall.h"
+#include "base/hash.h"
+#include "base/numbers.h"
 #include "promql/clashes.h"
-#include "promql/labels.h"
+#include "promql/number.h"
 #include "promql/promql.h"
-#include "site/rules/node/inputs.h"
+#include "site/rules/node/results.h"
+#include "site/rules/node/survey.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
-#include "site/series/node/device_rights.h"
-#include "site/series/node/promql.h"
-#include "site/series/state/slices.h"
 
-enum { SLICE_SAMPLES = 4096, FINDING_SAMPLES = 64 };
+enum {
+    LARGE_GROUP = 64,
+    MOMENTS_OF_LOOK = 256,    // for one group, so that a fast sensor keeps no other waiting
+    BACKLOG_MAX = 100 * 1000, // of late readings, and of moments that one group takes without catching up
+    EVALUATION_WORK = 64,
+    RETIRED_LATELY_MS = 60 * 1000,
+    LATE_MAX_MS = 24 * 60 * 60 * 1000, // as in state/arrivals.c
+};
 static const sk_ns time_max = 60 * SK_S;
-// A set-point is written once, and a sensor on a battery reports each hour. Neither must vanish from a comparison.
-static const int64_t lasting_ms = INT64_C(10) * 365 * 24 * 60 * 60 * 1000;
 
 struct sk_rule_query {
-    sk_space *space;
-    uint32_t user;
+    sk_condition condition;
+    sk_when limits; // with CLEAR the condition has those of that, and a result begins only beyond these
+    bool is_woken, compares_newest;
+    sk_rule_inputs *inputs;
+    sk_rule_values values;
+    sk_rule_results results;
+    bool knows_results; // they are those of the rule's rows
+    sk_sorted moments;
+    sk_sorted troubled; // groups that each survey evaluates again
+    uint64_t backlog;   // moments since a look last left none behind
+    bool has_skipped;   // readings, and has yet to say so
+
+    // Of the look under way.
+    enum { RESTS, SEARCHES, EVALUATES } phase;
     sk_ns began;
-    sk_series_answer_rights rights;
-    sk_series_source *source;
+    sk_survey *survey;
+    uint64_t group, taken; // the one that it has come to, and how many of its moments
+    bool is_cut, is_behind;
+    sk_buffer name;
+
+    // Of the evaluation under way.
     sk_promql_query *promql;
-    sk_findings *findings;
-    sk_query_inputs *inputs; // NULL: they are not judged
-    bool is_at_inputs, is_cut;
-    sk_vanished_judge vanished;
-    sk_buffer name, labels, clashes;
-    sk_input_space *held; // the source's spaces
-    size_t held_count;
+    sk_comparison comparison;
+    bool looks_before; // at the time before a late reading. What held then has had its alarm
+    sk_sorted held_before;
 };
 
-static const sk_user *user_of(const sk_space *space, uint32_t id)
+sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, unsigned level)
 {
-    return sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
-}
-
-static bool is_retired(const sk_rule_query *self, const sk_input_space *space, sk_slice key)
-{
-    const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(self->space->all, space->id)->machine);
-    sk_series series;
-    return keyspace && sk_rule_row_exists(keyspace, SK_RULE_ROW(RETIRED, .name = key)) &&
-           sk_series_get(&space->store, key, &series) && sk_series_retired_since(keyspace, key, &series);
-}
-
-static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
-{
-    const sk_rule_query *self = SK_CONTAINER(rights, sk_rule_query, rights);
-    return sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) &&
-           (self->is_at_inputs || !is_retired(self, &self->held[store], key));
-}
-
-static bool may_know(const void *owner, sk_slice device)
-{
-    const sk_rule_query *self = owner;
-    return self->user == SK_USER_NODE ||
-           sk_user_may_know_device(self->space->all->users, user_of(self->space, self->user), device);
-}
-
-static bool covers(const sk_space *own, const sk_space *space)
-{
-    if (space == own) return true;
-    if (own->id != SK_SPACE_DEFAULT || !space->prefix.size || space->closing || space->diverged || space->status.remote)
-        return false;
-    for (size_t i = 0; i < space->members->peer_count; i++) {
-        if (space->protocol->peer_status(space->replica, space->members->peers[i].id).remote) return false;
-    }
-    return sk_keyspace_of(space->machine) || space->machine->mergeable;
-}
-
-bool sk_rule_query_can_open(const sk_space *space)
-{
-    if (sk_space_is_loading(space->all->list[SK_SPACE_DEFAULT])) return false; // its devices would seem to be gone
-    for (size_t i = 0; i < space->all->count; i++) {
-        if (covers(space, space->all->list[i]) && sk_space_is_loading(space->all->list[i])) return false;
-    }
-    return true;
-}
-
-static void hold(sk_rule_query *self, const sk_space *space)
-{
-    sk_command_context context;
-    sk_series_store store;
-    sk_space_context(space, 2, &context);
-    if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) return;
-    sk_promql_add_space(self->source, space->all, space, &store, space == self->space);
-    self->held[self->held_count] = (sk_input_space){space->id, store};
-    sk_series_store_hold(&self->held[self->held_count++].store);
-}
-
-sk_rule_query *sk_rule_query_open(sk_space *space, const sk_rule *rule, sk_look *look, sk_findings *findings,
-                                  sk_buffer *why)
-{
-    // Else it would see no series, and all its alarms would seem to be over.
-    if (rule->user != SK_USER_NODE && !user_of(space, rule->user)) {
-        sk_buffer_append_text(why, "its user is gone: RULE CREATE it again");
-        return NULL;
-    }
     sk_rule_query *self = sk_alloc_zeroed(sizeof *self);
-    *self = (sk_rule_query){
-        space, rule->user, space->env->now, {may_read}, .source = sk_series_source_open(), .findings = findings};
-    self->held = sk_alloc(space->all->count * sizeof *self->held);
-    for (size_t i = 0; i < space->all->count; i++) {
-        if (covers(space, space->all->list[i])) hold(self, space->all->list[i]);
-    }
-    sk_series_source_take_devices(self->source, sk_device_labels_for(space->all, may_know, self));
-    int64_t now_ms = (int64_t)sk_wall_look(sk_engine_of(space)->members).now_ms;
-    sk_promql_request request = {.texts = &rule->when,
-                                 .text_count = 1,
-                                 .start = now_ms,
-                                 .end = now_ms,
-                                 .lookback_ms = sk_when_compares_newest(rule->when) ? lasting_ms : 0,
-                                 .clashes = &self->clashes,
-                                 .memory_max = space->env->config.reply_size_max};
-    sk_promql_source *source = sk_series_source_for(self->source, &self->rights);
-    self->promql = sk_promql_open(&request, source, why);
-    self->is_at_inputs = self->promql && look;
-    if (self->is_at_inputs)
-        self->inputs = sk_query_inputs_open(look, rule, source, self->held, request.lookback_ms != 0);
-    if (self->promql) return self;
-    sk_rule_query_close(self);
-    return NULL;
+    sk_condition *condition = &self->condition;
+    self->inputs = inputs;
+    self->values = (sk_rule_values){.condition = condition, .inputs = inputs};
+    if (!sk_condition_init(condition, rule->when, &self->name)) return self;
+    if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
+    self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
+    self->compares_newest = sk_when_compares_newest(condition->expr);
+    if (rule->clears_query)
+        condition->expr =
+            sk_when_widen(&condition->syntax, condition->expr, rule->low_clear, rule->clear, &self->limits);
+    return self;
 }
 
-static sk_finding finding_of(sk_rule_query *self, const sk_promql_piece *piece)
+static void close_evaluation(sk_rule_query *self)
 {
-    sk_finding_name_of(piece->text, &self->name);
-    sk_buffer_clear(&self->labels);
-    for (sk_slice rest = piece->text, name, value; sk_label_set_next(&rest, &name, &value);) {
-        if (self->labels.size + name.size + value.size <= SK_FINDING_LABELS_MAX)
-            sk_labels_add(&self->labels, name, value);
-    }
-    return (sk_finding){true, sk_buffer_slice(&self->name), sk_buffer_slice(&self->labels),
-                        .value = piece->samples[0].value};
+    if (self->promql) sk_promql_close(self->promql);
+    self->promql = NULL;
+    sk_comparison_deinit(&self->comparison);
 }
 
-// ---- Groups whose labels clash. Their alarms stay as they are ----
-
-static bool has_clash(const sk_rule_query *self, sk_slice labels)
+static void rest(sk_rule_query *self)
 {
-    for (sk_slice rest = sk_buffer_slice(&self->clashes), group; sk_clashes_next(&rest, &group);) {
-        if (sk_labels_agree(labels, group)) return true;
-    }
-    return false;
+    close_evaluation(self);
+    if (self->survey) sk_survey_close(self->survey);
+    sk_rule_values_clear(&self->values);
+    sk_sorted_clear(&self->held_before);
+    self->survey = NULL;
+    self->phase = RESTS;
 }
 
-static void report_clashes(sk_rule_query *self, const sk_rule *rule, sk_buffer *why)
+void sk_rule_query_give_up(sk_rule_query *self)
 {
-    for (sk_slice rest = sk_buffer_slice(&self->clashes), group; sk_clashes_next(&rest, &group) && !why->size;) {
-        sk_finding_name_of(group, &self->name);
-        sk_slice name = sk_buffer_slice(&self->name);
-        if (self->inputs)
-            sk_look_complain(self->findings, self->space, rule, name,
-                             "finds duplicate series, of which all but one must be retired, for ", name);
-        else sk_buffer_printf(why, "it finds duplicate series for %.*s", (int)name.size, (const char *)name.data);
-    }
-}
-
-static enum sk_vanished judge_vanished(sk_vanished_judge *judge, sk_slice name, sk_slice labels)
-{
-    sk_rule_query *self = SK_CONTAINER(judge, sk_rule_query, vanished);
-    if (has_clash(self, labels)) return SK_VANISHED_STAYS;
-    return self->inputs ? sk_query_inputs_judge_vanished(self->inputs, name, labels) : SK_VANISHED_ENDS;
-}
-
-// ---- Evaluating ----
-
-enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, const sk_rule *rule, sk_buffer *why)
-{
-    const sk_keyspace *keyspace = sk_keyspace_of(self->space->machine);
-    if (self->space->env->now > self->began + time_max) {
-        sk_buffer_append_text(why, "it takes more than a minute");
-        return SK_QUERY_FAILED;
-    }
-    sk_series_source_show_empty(self->source, true);
-    if (self->is_at_inputs) self->is_at_inputs = !sk_query_inputs_slice(self->inputs, rule);
-    sk_series_source_show_empty(self->source, false);
-    for (uint64_t work = 0; !self->is_at_inputs && work < SLICE_SAMPLES; work += FINDING_SAMPLES) {
-        sk_promql_piece piece;
-        enum sk_promql_state state = sk_promql_next(self->promql, &work, SLICE_SAMPLES, &piece);
-        if (state == SK_PROMQL_PAUSED) break;
-        if (state == SK_PROMQL_WAITING) return SK_QUERY_WAITS;
-        if (state == SK_PROMQL_ENDED) {
-            self->vanished.judge = judge_vanished;
-            sk_findings_end_conditions(self->findings, keyspace, &self->vanished);
-            report_clashes(self, rule, why);
-            if (!self->is_cut) return SK_QUERY_ENDED;
-            if (!why->size)
-                sk_buffer_append_text(why,
-                                      "it holds for more than 10,000 series: count() them, or see skein device costs");
-            return SK_QUERY_CUT;
-        }
-        if (state == SK_PROMQL_FAILED) {
-            sk_buffer_append_slice(why, sk_promql_failure(self->promql));
-            return SK_QUERY_FAILED;
-        }
-        sk_finding finding = finding_of(self, &piece);
-        work += self->clashes.size / FINDING_SAMPLES;
-        if (has_clash(self, finding.bytes)) continue;
-        if (self->inputs) sk_query_inputs_note_result(self->inputs, finding.name, finding.bytes);
-        self->is_cut |= !sk_findings_add(self->findings, keyspace, &finding); // another device's may still fit
-    }
-    return SK_QUERY_GOES_ON;
-}
-
-bool sk_rule_query_loses_space(const sk_rule_query *self)
-{
-    for (size_t i = 0; i < self->held_count; i++) {
-        if (sk_spaces_find(self->space->all, self->held[i].id)->closing) return true;
-    }
-    return false;
+    rest(self);
+    self->knows_results = false;
 }
 
 void sk_rule_query_close(sk_rule_query *self)
 {
-    if (self->promql) sk_promql_close(self->promql);
-    sk_series_source_close(self->source);
-    if (self->inputs) sk_query_inputs_close(self->inputs);
-    for (size_t i = 0; i < self->held_count; i++) {
-        sk_series_store_release(&self->held[i].store);
-        sk_space_touch(sk_spaces_find(self->space->all, self->held[i].id)); // it may have memory to give back
-    }
-    sk_free(self->held);
-    sk_buffer_deinit(&self->clashes);
+    rest(self);
+    sk_rule_results_clear(&self->results);
+    sk_sorted_clear(&self->moments);
+    sk_sorted_clear(&self->troubled);
+    sk_condition_deinit(&self->condition);
     sk_buffer_deinit(&self->name);
-    sk_buffer_deinit(&self->labels);
     sk_free(self);
+}
+
+bool sk_rule_query_loses_space(const sk_rule_query *self)
+{
+    return self->survey && sk_survey_loses_space(self->survey);
+}
+
+// ---- Readings ----
+
+bool sk_rule_query_is_woken(const sk_rule_query *self)
+{
+    return self->is_woken;
+}
+
+bool sk_rule_query_has_work(const sk_rule_query *self)
+{
+    return self->moments.tree.count > 0;
+}
+
+static bool is_in_large_group(const sk_rule_query *self, const sk_watched_input *input)
+{
+    return self->inputs->by_group.tree.count > LARGE_GROUP &&
+           sk_sorted_count(&self->inputs->by_group, input->group) > LARGE_GROUP;
+}
+
+bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news)
+{
+    bool is_late = news->kind == SK_SAMPLES_LATE;
+    bool toggles = (news->value == 0 || news->value == 1) && input->verdict.reading.value == 1 - news->value;
+    if (!self->is_woken || news->kind == SK_SAMPLES_CHANGED) return false;
+    if (is_in_large_group(self, input) && (is_late || !(toggles || input->unjudged_to))) return false;
+    if (is_late && news->to + LATE_MAX_MS < input->verdict.reading.time) return false;
+    if (is_late && self->moments.tree.count > self->inputs->by_group.tree.count + BACKLOG_MAX) self->has_skipped = true;
+    else sk_moments_add(&self->moments, input, news->from, news->to, is_late);
+    return true;
+}
+
+// ---- Inputs ----
+
+static void follow_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input,
+                             const sk_watched_input *before)
+{
+    sk_sample reading = input->verdict.reading;
+    uint64_t heard_ms = input->memory.heard_ms;
+    if (!sk_rule_keeps_truth(rule, look->space->env->level)) return;
+    if (before->wall_ms && input->memory.newest != before->memory.newest)
+        input->is_stale =
+            sk_reading_is_stale(sk_minus(heard_ms, reading.time), sk_minus(input->memory.newest, before->memory.newest),
+                                before->memory.newest ? sk_minus(heard_ms, before->memory.heard_ms) : 0);
+    if (heard_ms + SK_STALE_SETTLES_MS <= look->wall_ms && sk_stale_reading_settles(reading, look->wall_ms))
+        input->is_stale = false;
+    if (before->is_stale && !input->is_stale && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
+}
+
+static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
+                             const sk_series *series)
+{
+    const sk_condition_selector *selector = &self->condition.selectors[input->selector];
+    const sk_input_verdict *verdict = &input->verdict;
+    uint64_t range_ms = (uint64_t)selector->expr->range_ms;
+    sk_rule_input how = {series, .holds_values = input->for_sensors && !range_ms, .reach_ms = SK_TIME_MAX};
+    if (!selector->reads_present)
+        how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
+    sk_look_at_input(look, rule, input, selector->is_input ? sk_buffer_slice(&self->name) : (sk_slice){0}, 0, how);
+    bool is_out_of_reach = series->newest.time + how.reach_ms <= look->wall_ms && !selector->counts;
+    bool lacks_samples = verdict->knowledge != SK_KNOWN ||
+                         (is_out_of_reach && (input->for_sensors ? !verdict->holds : !verdict->holds_on));
+    input->is_missing = input->is_unknown || (selector->reads_present ? !verdict->holds : lacks_samples);
+}
+
+// `series` is NULL if it has gone. True: the query may give something else now.
+static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input,
+                        const sk_series *series)
+{
+    const sk_keyspace *keyspace =
+        series ? sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine) : NULL;
+    const sk_watched_input before = *input;
+    uint64_t retired_ms = keyspace ? sk_series_retired_since(keyspace, input->key, series) : 0;
+    // An empty series counts only if its sensor sends errors.
+    bool is_empty = !series || (!series->filled && !(keyspace && sk_series_unread_since(keyspace, input->key, series)));
+    input->was_just_retired = retired_ms && retired_ms + 2 * rule->every_ms + RETIRED_LATELY_MS > look->wall_ms;
+    sk_finding_name_of(input->labels, &self->name);
+    if (retired_ms || is_empty) {
+        sk_look_past_input(look, input);
+    } else {
+        judge_live_input(self, look, rule, input, series);
+        follow_staleness(look, rule, input, &before);
+    }
+    if (!self->is_woken || input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
+    // What a missing or old value keeps from holding is not known to be false.
+    bool is_pending = !input->is_idle &&
+                      (input->is_stale || (input->is_missing && self->condition.selectors[input->selector].is_input));
+    sk_finding stale = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_STALE};
+    is_pending |= input->was_just_retired && !look->is_survey;
+    if (is_pending && sk_rule_keeps_truth(rule, look->space->env->level))
+        (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine), &stale);
+    return !before.wall_ms || input->is_idle != before.is_idle || input->is_missing != before.is_missing ||
+           sk_bits_of(input->verdict.reading.value) != sk_bits_of(before.verdict.reading.value);
+}
+
+// Outside of the search, whose findings about the input must not be doubled.
+static bool judge_alone(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_watched_input *input)
+{
+    sk_series series;
+    bool is_survey = look->is_survey, exists = sk_series_get(&look->store, input->key, &series);
+    look->is_survey = false;
+    bool has_changed = judge_input(self, look, rule, input, exists ? &series : NULL);
+    look->is_survey = is_survey;
+    return has_changed;
+}
+
+// The journal tells nothing of a series that is new to the rule, and may have gaps.
+static void recover_readings(sk_rule_query *self, const sk_look *look, sk_watched_input *input, const sk_series *series)
+{
+    uint64_t from = sk_rule_later(input->memory.newest, sk_minus(look->wall_ms, 2 * SK_RULE_QUERY_EVERY_MS));
+    if (!self->is_woken || !self->knows_results || input->space != look->space->id || input->unjudged_to ||
+        input->due <= look->space->env->now || !series->filled || series->newest.time < from ||
+        is_in_large_group(self, input))
+        return;
+    sk_series_reader reader;
+    sk_sample first;
+    sk_series_reader_init(&reader, series);
+    if (sk_series_first_from(&reader, from, &first))
+        sk_moments_add(&self->moments, input, first.time, series->newest.time, false);
+}
+
+static void end_search(sk_rule_query *self, const sk_look *look, const sk_rule *rule)
+{
+    sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
+    if (!self->knows_results)
+        sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group);
+    if (!self->knows_results || !self->condition.is_momentary) sk_moments_add_present(&self->moments, 0);
+    self->knows_results = true;
+    sk_rule_results_wake(&self->results, &self->moments);
+    for (sk_sorted_key at = {0}; sk_sorted_from(&self->troubled, &at, NULL, 0); at = sk_sorted_after(at))
+        sk_moments_add_present(&self->moments, at.first);
+    sk_sorted_clear(&self->troubled);
+}
+
+// One step. False: the inputs are up to date.
+static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rule)
+{
+    sk_watched_input *input;
+    sk_surveyed found;
+    if (!self->survey) {
+        input = sk_inputs_earliest(self->inputs);
+        if (!input || input->due > self->began) return false;
+        if (judge_alone(self, look, rule, input)) sk_moments_add_present(&self->moments, input->group);
+        return true;
+    }
+    enum sk_survey_step step = sk_survey_step(self->survey, rule, &found);
+    if (step == SK_SURVEY_ENDS) end_search(self, look, rule);
+    if (step != SK_SURVEY_FINDS) return step != SK_SURVEY_ENDS;
+    input = sk_inputs_take(self->inputs, &found.input);
+    recover_readings(self, look, input, &found.series);
+    if (judge_input(self, look, rule, input, &found.series) || !self->knows_results)
+        sk_moments_add_present(&self->moments, input->group);
+    return true;
+}
+
+// ---- One evaluation ----
+
+// Of the group's values at `time`. False: `why` has gained a sentence.
+static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, uint64_t time, sk_buffer *why)
+{
+    sk_moment moment = {self->comparison.moment.group, .time = time};
+    sk_rule_values_gather(&self->values, look, rule, moment, self->survey ? sk_survey_history(self->survey) : NULL);
+    sk_promql_request request = {.texts = &rule->when,
+                                 .text_count = 1,
+                                 .parsed = self->condition.expr,
+                                 .start = (int64_t)look->wall_ms,
+                                 .end = (int64_t)look->wall_ms,
+                                 .lookback_ms = self->compares_newest ? SK_PROMQL_DURATION_MAX : 0,
+                                 .clashes = &self->comparison.clashes,
+                                 .memory_max = look->space->env->config.reply_size_max};
+    look->work += EVALUATION_WORK;
+    self->promql = sk_promql_open(&request, &self->values.base, why);
+    return self->promql != NULL;
+}
+
+static void take_result(sk_rule_query *self, const sk_rule *rule, sk_slice set, double value)
+{
+    sk_sorted_key key = SK_SORTED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
+    bool is_beyond = !rule->clears_query || sk_when_holds(&self->limits, value);
+    if (!self->looks_before)
+        sk_comparison_add(&self->comparison, rule, set, value,
+                          is_beyond && !sk_sorted_get(&self->held_before, key, NULL, 0));
+    else if (is_beyond) sk_sorted_put(&self->held_before, key, NULL, 0);
+}
+
+// The alarms of results whose labels clash stay as they are.
+static void report_clashes(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    for (sk_slice rest = sk_buffer_slice(&self->comparison.clashes), group; sk_clashes_next(&rest, &group);) {
+        sk_finding_name_of(group, &self->name);
+        sk_slice name = sk_buffer_slice(&self->name);
+        sk_look_complain(look, rule, name, "finds duplicate series, of which all but one must be retired, for ", name);
+        if (!sk_rule_tells_unknown(rule) && !why->size)
+            sk_buffer_printf(why, "it finds duplicate series for %.*s", (int)name.size, (const char *)name.data);
+    }
+}
+
+// False: `why` has gained a sentence.
+static bool end_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    sk_comparison *comparison = &self->comparison;
+    if (self->looks_before) {
+        self->looks_before = false;
+        close_evaluation(self);
+        return open_evaluation(self, look, rule, comparison->moment.time, why);
+    }
+    sk_comparison_end(comparison, rule);
+    if (look->is_survey) report_clashes(self, look, rule, why);
+    if (comparison->is_cut || comparison->clashes.size) {
+        sk_sorted_put(&self->troubled, SK_SORTED_KEY(comparison->moment.group, 0, 0), NULL, 0);
+        sk_look_needs(look, SK_SURVEY_SOON);
+    }
+    self->is_cut |= comparison->is_cut;
+    sk_sorted_clear(&self->held_before);
+    close_evaluation(self);
+    return true;
+}
+
+static enum sk_rule_query_state evaluate(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    sk_promql_piece piece;
+    enum sk_promql_state state = sk_promql_next(self->promql, &look->work, SK_LOOK_SLICE_WORK, &piece);
+    if (state == SK_PROMQL_PIECE) take_result(self, rule, piece.text, piece.samples[0].value);
+    if (state == SK_PROMQL_PAUSED) look->work = SK_LOOK_SLICE_WORK;
+    if (state == SK_PROMQL_FAILED) sk_buffer_set(why, sk_promql_failure(self->promql));
+    if (state == SK_PROMQL_FAILED || (state == SK_PROMQL_ENDED && !end_evaluation(self, look, rule, why)))
+        return SK_QUERY_FAILED;
+    return state == SK_PROMQL_WAITING ? SK_QUERY_WAITS : SK_QUERY_GOES_ON;
+}
+
+// ---- Moments ----
+
+static bool has_moment(const sk_rule_query *self, sk_moment *out)
+{
+    return sk_moments_peek(&self->moments, self->group, out) && out->group == self->group;
+}
+
+// Moves on to the group that is to be evaluated next. False: the look has been through all.
+static bool find_group(sk_rule_query *self)
+{
+    sk_moment next;
+    if (self->taken >= MOMENTS_OF_LOOK) {
+        self->is_behind = true;
+        self->backlog += self->taken;
+        self->taken = 0;
+        if (!++self->group) return false;
+    }
+    if (!sk_moments_peek(&self->moments, self->group, &next)) return false;
+    if (next.group != self->group) self->taken = 0;
+    self->group = next.group;
+    return true;
+}
+
+// Takes all readings of the group's earliest time, since those of one message belong together.
+static sk_moment take_moment(sk_rule_query *self, sk_look *look, const sk_rule *rule)
+{
+    sk_moment moment, next;
+    do {
+        moment = sk_moments_take(&self->moments, self->group, self->inputs, &look->store);
+        if (moment.input && judge_alone(self, look, rule, moment.input) && moment.is_late)
+            sk_moments_add_present(&self->moments, self->group);
+    } while (has_moment(self, &next) && next.time == moment.time);
+    self->taken++;
+    // A reading from the future has its turn when its input is due.
+    if (moment.time > look->wall_ms + SK_PRESENT_SLACK_MS) return (sk_moment){moment.group, .time = SK_MOMENT_PRESENT};
+    // Behind a stray from the future, each reading only seems late.
+    if (moment.input && moment.time >= moment.input->verdict.reading.time) moment.is_late = false;
+    return moment;
+}
+
+static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    sk_moment moment = take_moment(self, look, rule), next;
+    bool is_last = !moment.is_late && (!has_moment(self, &next) || next.time == SK_MOMENT_PRESENT);
+    bool is_past = !is_last && (moment.is_late || moment.time < sk_minus(look->wall_ms, SK_STALE_AGE_MS));
+    if (!is_last && !moment.is_late) sk_moments_add_present(&self->moments, self->group);
+    self->comparison = (sk_comparison){&self->results, &self->values, look, moment, .is_past = is_past};
+    self->looks_before = moment.is_late && moment.time;
+    return open_evaluation(self, look, rule, is_last ? SK_MOMENT_PRESENT : moment.time - self->looks_before, why);
+}
+
+// ---- A look ----
+
+static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    SK_ASSERT(look->is_survey || (self->knows_results && self->is_woken));
+    self->phase = SEARCHES;
+    self->began = look->space->env->now;
+    self->group = self->taken = 0;
+    self->is_cut = self->is_behind = false;
+    // A rule that makes no alarm of a value that has run out must not lose that value either.
+    self->values.is_lasting =
+        self->compares_newest && (!sk_rule_tells_unknown(rule) || look->space->env->level < SK_LEVEL_6);
+    if (!self->condition.expr) sk_buffer_set(why, sk_buffer_slice(&self->name));
+    else if (look->is_survey) self->survey = sk_survey_open(look, &self->condition, why);
+    return !look->is_survey || self->survey;
+}
+
+static void skip_backlog(sk_rule_query *self)
+{
+    sk_sorted_key at = {0};
+    sk_sorted_clear(&self->moments);
+    for (sk_watched_input *input; (input = sk_inputs_next(&self->inputs->by_group, &at));) {
+        input->unjudged_to = 0;
+        sk_inputs_plan(self->inputs, input, 0);
+        sk_moments_add_present(&self->moments, input->group);
+    }
+    self->has_skipped = true;
+    self->backlog = 0;
+}
+
+static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
+{
+    const char *fault = self->is_cut || self->results.held.tree.count > SK_FINDINGS_MAX
+                            ? "it holds for more than 10,000 series: count() them, or see skein device costs"
+                        : self->has_skipped ? "its readings come faster than they can be judged: give it a longer EVERY"
+                                            : NULL;
+    if (fault) sk_buffer_set(why, sk_slice_text(fault));
+    self->has_skipped = false;
+    sk_findings_end(look->findings, sk_keyspace_of(look->space->machine), SK_FOUND_STALE);
+}
+
+static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_buffer *why)
+{
+    if (!self->is_behind) self->backlog = 0;
+    if (self->backlog > BACKLOG_MAX) skip_backlog(self);
+    // Surveys also bring the values up to date that reminders will quote.
+    if (self->has_skipped || self->results.held.tree.count || !self->is_woken ||
+        sk_survey_has_other_spaces(look->space))
+        sk_look_needs(look, SK_SURVEY_SOON);
+    if (look->is_survey) end_survey(self, look, why);
+    rest(self);
+    return SK_QUERY_ENDED;
+}
+
+enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
+{
+    enum sk_rule_query_state state = SK_QUERY_GOES_ON;
+    if (self->phase == RESTS && !begin_look(self, look, rule, why)) return SK_QUERY_FAILED;
+    if (look->space->env->now > self->began + time_max) {
+        sk_buffer_set(why, sk_slice_text("it takes more than a minute"));
+        return SK_QUERY_FAILED;
+    }
+    while (state == SK_QUERY_GOES_ON && look->work < SK_LOOK_SLICE_WORK) {
+        if (self->phase == SEARCHES) self->phase = update_inputs(self, look, rule) ? SEARCHES : EVALUATES;
+        else if (self->promql) state = evaluate(self, look, rule, why);
+        else if (!find_group(self)) state = end_look(self, look, why);
+        else if (!begin_evaluation(self, look, rule, why)) state = SK_QUERY_FAILED;
+    }
+    return state;
 }

@@ -1,23 +1,34 @@
-// One evaluation of a rule's PromQL query, in slices, on snapshots and with its user's rights. A rule of the default
-// space also sees this node's copies of the spaces with a prefix, if every member has one: else its alarms would come
-// and go with the leader.
+// A rule's query at the leader, for as long as its definition stays. Each look (look.h) brings the inputs up to date, and
+// evaluates the groups for which something has changed.
+//
+//     survey.h, inputs.h     which series it reads     moments.h   for which times it must be evaluated
+//     values.h               what an evaluation sees   results.h   what becomes of its results
+//
+// From level 6 on a momentary condition is evaluated for each reading, unless the rule's EVERY is longer than usual. Since that costs as
+// much as the reading's group, a large group is evaluated only each EVERY, and when a contact changes.
 #ifndef SK_SITE_RULES_NODE_QUERY_H
 #define SK_SITE_RULES_NODE_QUERY_H
 
 #include "site/rules/node/look.h"
+#include "site/rules/state/journal.h"
 
 typedef struct sk_rule_query sk_rule_query;
 
-// WAITS: for the disk. CUT: it has more series than a rule can follow.
-enum sk_rule_query_state { SK_QUERY_GOES_ON, SK_QUERY_WAITS, SK_QUERY_ENDED, SK_QUERY_CUT, SK_QUERY_FAILED };
+sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, unsigned level); // borrows `inputs`
+void sk_rule_query_close(sk_rule_query *query);
 
-bool sk_rule_query_can_open(const sk_space *space); // none of its spaces is half loaded
-// It adds to `findings`, and ends the conditions that it does not find. With a `look` it judges its inputs first (inputs.h).
-// NULL, CUT and FAILED: `why` has gained a sentence. So it has after ENDED, if labels clash and there is no look to say so.
-sk_rule_query *sk_rule_query_open(sk_space *space, const sk_rule *rule, sk_look *look, sk_findings *findings,
-                                  sk_buffer *why);
-enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *query, const sk_rule *rule, sk_buffer *why);
-bool sk_rule_query_loses_space(const sk_rule_query *query); // it must be closed in this turn
-void sk_rule_query_close(sk_rule_query *query);             // at any time
+// False: only surveys evaluate it, and its inputs are never due.
+bool sk_rule_query_is_woken(const sk_rule_query *query);
+// True: the readings wait to be evaluated. Else the caller makes the input due.
+bool sk_rule_query_hear(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news);
+bool sk_rule_query_has_work(const sk_rule_query *query);
+
+// WAITS: for the disk. After FAILED `why` has gained a sentence, and the look's findings are void. After ENDED it may have
+// too, if they are not complete.
+enum sk_rule_query_state { SK_QUERY_GOES_ON, SK_QUERY_WAITS, SK_QUERY_ENDED, SK_QUERY_FAILED };
+enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *query, sk_look *look, const sk_rule *rule, sk_buffer *why);
+bool sk_rule_query_loses_space(const sk_rule_query *query); // the look must be given up in this turn
+// The look, or its findings, have come to nothing. The next must be a survey.
+void sk_rule_query_give_up(sk_rule_query *query);
 
 #endif

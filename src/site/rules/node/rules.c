@@ -89,16 +89,22 @@ static bool take_reply(sk_future *future, bool *asking)
     return true;
 }
 
+static bool has_succeeded(const sk_future *order)
+{
+    return sk_slice_equal(sk_buffer_slice(&order->reply), sk_slice_text(":1\r\n"));
+}
+
 static void take_replies(sk_rules *rules, rule_runner *runner, sk_ns now)
 {
     if (take_reply(&runner->work, &runner->working)) {
-        bool good = sk_slice_equal(sk_buffer_slice(&runner->work.reply), sk_slice_text(":1\r\n"));
+        bool good = has_succeeded(&runner->work);
         note_outcome_of_job(runner, good, now);
         if (good && runner->job == JOB_OUTAGE) sk_outage_told(&rules->outages, runner->space, runner->outage_ms);
         if (good && runner->job == JOB_SENT) sk_buffer_clear(&runner->receipt);
         runner->due = runner->work_due = 0;
     }
-    (void)take_reply(&runner->report, &runner->reporting); // the watcher's next look shows what came of it
+    if (take_reply(&runner->report, &runner->reporting) && !has_succeeded(&runner->report))
+        sk_rule_watcher_retry(&runner->watcher, now);
     if (take_reply(&runner->delivery, &runner->delivering)) {
         sk_resp_value value;
         bool good = sk_resp_value_parse(sk_buffer_slice(&runner->delivery.reply), &value, &(size_t){0}) == 1 &&
@@ -228,6 +234,7 @@ static void watch(sk_rules *rules, rule_runner *runner, sk_space *space)
 {
     sk_buffer findings = {0};
     uint32_t user;
+    sk_rule_watcher_listen(&runner->watcher, space);
     if (runner->reporting || sk_outage_untold(&rules->outages, space->id)) return;
     runner->reporting = sk_rule_watcher_work(&runner->watcher, space, &rules->health, &findings, &user);
     if (runner->reporting) give(space, &runner->report, user, SK_RULE_ORDER_FOUND, sk_buffer_slice(&findings));

@@ -1,71 +1,155 @@
 #include "site/rules/node/watcher.h"
 
-#include <stdlib.h>
+#include "base/alloc.h"
 #include "base/hash.h"
 #include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
+#include "site/rules/node/survey.h"
+#include "site/rules/state/index.h"
 
 enum { TURNS_OF_CALL = 16, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
-static const sk_ns health_pause = 1 * SK_S, look_pause = 5 * SK_S, retry_pause = 1 * SK_S;
+static const sk_ns health_pause = 1 * SK_S, look_pause = 5 * SK_S, retry_pause = 1 * SK_S, urgent_pause = 1 * SK_S;
 static const sk_ns disk_pause = 2 * SK_MS, loading_pause = 100 * SK_MS;
 
-// ---- The list of turns ----
+struct sk_watched_rule {
+    uint64_t id, digest; // the second is a hash of its definition
+    uint8_t name[SK_RULE_NAME_MAX];
+    size_t name_size;
+    enum sk_rule_subjects watches;
+    sk_rule_inputs inputs;
+    sk_rule_query *query; // NULL: it is none
+    sk_buffer error;      // of its last survey
 
-static size_t turn_count(const sk_buffer *turns)
+    sk_ns pause;                  // from one survey to the next
+    sk_ns surveyed_at, survey_at; // the last and the next
+    sk_ns rests_until;
+    sk_ns due;       // as it is on the agenda
+    bool has_inputs; // a survey has found them, so they can be judged singly
+};
+
+// ---- The agenda ----
+
+// Moves `at` behind it. NULL: there is none.
+static sk_watched_rule *next_rule(const sk_sorted *map, sk_sorted_key *at)
 {
-    return turns->size / sizeof(sk_rule_turn);
+    sk_watched_rule *rule;
+    if (!sk_sorted_from(map, at, &rule, sizeof(sk_watched_rule *))) return NULL;
+    *at = sk_sorted_after(*at);
+    return rule;
 }
 
-static sk_rule_turn *turn_at(const sk_buffer *turns, size_t index)
+static sk_watched_rule *find_rule(const sk_rule_watcher *self, uint64_t id)
 {
-    return (sk_rule_turn *)(void *)turns->data + index;
-}
-
-static int compare_turns(const void *one, const void *other)
-{
-    uint64_t a = ((const sk_rule_turn *)one)->rule, b = ((const sk_rule_turn *)other)->rule;
-    return (a > b) - (a < b);
-}
-
-static sk_rule_turn *turn_of(const sk_rule_watcher *self, uint64_t rule)
-{
-    sk_rule_turn key = {.rule = rule};
-    return self->turns.size ? bsearch(&key, self->turns.data, turn_count(&self->turns), sizeof key, compare_turns)
-                            : NULL;
-}
-
-static bool is_plain(const sk_rule_turn *turn)
-{
-    return turn->watches == SK_RULE_SERIES || turn->watches == SK_RULE_DEVICES;
+    sk_watched_rule *rule = next_rule(&self->rules, &SK_SORTED_KEY(id, 0, 0));
+    return rule && rule->id == id ? rule : NULL;
 }
 
 // Returns the rule that has waited longest.
-static uint64_t find_earliest(sk_rule_watcher *self)
+static sk_watched_rule *find_earliest(sk_rule_watcher *self)
 {
-    uint64_t first = 0;
-    self->due = self->wakes = SK_NEVER;
-    for (size_t i = 0; i < turn_count(&self->turns); i++) {
-        const sk_rule_turn *turn = turn_at(&self->turns, i);
-        if (turn->due < self->due) first = turn->rule;
-        self->due = sk_earlier(self->due, turn->due);
-        if (turn->watches != SK_RULE_HEALTH) self->wakes = sk_earlier(self->wakes, turn->due);
-    }
+    sk_watched_rule *first = next_rule(&self->agenda, &SK_SORTED_KEY(0, 0, 0));
+    sk_watched_rule *health = next_rule(&self->agenda, &SK_SORTED_KEY(1, 0, 0));
+    self->wakes = first && first != health ? first->due : SK_NEVER;
+    if (health && health->due < self->wakes) first = health;
+    self->due = first ? first->due : SK_NEVER;
     return first;
 }
 
-static void forget_turn(sk_rule_watcher *self)
+static void set_due(sk_rule_watcher *self, sk_watched_rule *rule, sk_ns due)
 {
-    if (self->query) sk_rule_query_close(self->query);
-    sk_look_deinit(&self->look);
-    sk_findings_clear(&self->findings);
-    sk_buffer_deinit(&self->error);
-    self->query = NULL;
-    self->rule = self->resumes = 0;
+    bool is_health = rule->watches == SK_RULE_HEALTH;
+    if (due == rule->due) return;
+    if (due != SK_NEVER)
+        sk_sorted_put(&self->agenda, SK_SORTED_KEY(is_health, due, rule->id), &rule, sizeof(sk_watched_rule *));
+    sk_sorted_remove(&self->agenda, SK_SORTED_KEY(is_health, rule->due, rule->id));
+    rule->due = due;
+    (void)find_earliest(self);
 }
 
-static void free_turns(sk_buffer *turns)
+static void plan(sk_rule_watcher *self, sk_watched_rule *rule)
 {
-    for (size_t i = 0; i < turn_count(turns); i++) sk_buffer_deinit(&turn_at(turns, i)->memory.series);
-    sk_buffer_deinit(turns);
+    const sk_watched_input *input = rule->has_inputs ? sk_inputs_earliest(&rule->inputs) : NULL;
+    sk_ns due = sk_earlier(rule->survey_at, input ? input->due : SK_NEVER);
+    if (rule->has_inputs && rule->query && sk_rule_query_has_work(rule->query)) due = 0;
+    set_due(self, rule, sk_rule_later(due, rule->rests_until));
+}
+
+static void want_survey(sk_watched_rule *rule, enum sk_survey_need need)
+{
+    sk_ns pause = need == SK_SURVEY_NOW ? sk_earlier(rule->pause, urgent_pause) : rule->pause;
+    if (need) rule->survey_at = sk_earlier(rule->survey_at, rule->surveyed_at + pause);
+}
+
+static void end_turn(sk_rule_watcher *self)
+{
+    sk_look_deinit(&self->look);
+    sk_findings_clear(&self->findings);
+    plan(self, self->turn);
+    self->turn = NULL;
+    self->is_telling = false;
+    self->resumes = 0;
+}
+
+// The rule begins again with a survey.
+static void give_up_turn(sk_rule_watcher *self, sk_ns until)
+{
+    if (!self->turn) return;
+    if (self->turn->query) sk_rule_query_give_up(self->turn->query);
+    self->turn->has_inputs = false;
+    self->turn->survey_at = self->turn->rests_until = until;
+    end_turn(self);
+}
+
+void sk_rule_watcher_retry(sk_rule_watcher *self, sk_ns now)
+{
+    give_up_turn(self, now + retry_pause);
+}
+
+// ---- The list of rules ----
+
+static sk_slice name_of(const sk_watched_rule *rule)
+{
+    return sk_slice_make(rule->name, rule->name_size);
+}
+
+// It also changes with the rule's id, its user, and a pause.
+static uint64_t digest_of(const sk_keyspace *keyspace, sk_slice name)
+{
+    sk_value row;
+    return sk_rule_row_get(keyspace, SK_RULE_ROW(RULE, .name = name), &row)
+               ? sk_hash64(row.meta, row.bytes.data, row.bytes.size)
+               : 0;
+}
+
+static void add_rule(sk_rule_watcher *self, const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    sk_watched_rule *added = sk_alloc(sizeof *added);
+    *added = (sk_watched_rule){rule->id,
+                               digest_of(keyspace, rule->name),
+                               .name_size = rule->name.size,
+                               .watches = rule->watches,
+                               .inputs = {rule->id, .readers = &self->readers},
+                               .pause = look_pause,
+                               .due = SK_NEVER};
+    memcpy(added->name, rule->name.data, rule->name.size);
+    if (rule->watches == SK_RULE_HEALTH) added->pause = health_pause;
+    if (rule->watches == SK_RULE_QUERY) {
+        added->pause = rule->every_ms * SK_MS;
+        added->query = sk_rule_query_open(rule, &added->inputs, self->level);
+    }
+    sk_sorted_put(&self->rules, SK_SORTED_KEY(rule->id, 0, 0), &added, sizeof(sk_watched_rule *));
+    plan(self, added);
+}
+
+static void remove_rule(sk_rule_watcher *self, sk_watched_rule *rule)
+{
+    if (self->turn == rule) give_up_turn(self, SK_NEVER);
+    set_due(self, rule, SK_NEVER);
+    sk_sorted_remove(&self->rules, SK_SORTED_KEY(rule->id, 0, 0));
+    if (rule->query) sk_rule_query_close(rule->query);
+    sk_inputs_clear(&rule->inputs);
+    sk_buffer_deinit(&rule->error);
+    sk_free(rule);
 }
 
 // Each rule that is created or changed takes a serial number.
@@ -74,56 +158,107 @@ static uint64_t serial_of(const sk_keyspace *keyspace)
     return sk_rule_row_number(keyspace, SK_RULE_ROW(SERIAL, .id = 0));
 }
 
-static sk_rule_turn new_turn(const sk_keyspace *keyspace, const sk_rule *rule)
+static void list_rules(sk_rule_watcher *self, const sk_keyspace *keyspace)
 {
-    sk_rule_turn turn = {.rule = rule->id, .name_size = rule->name.size, .watches = rule->watches};
-    sk_value row;
-    (void)sk_rule_row_get(keyspace, SK_RULE_ROW(RULE, .name = rule->name), &row);
-    turn.digest = sk_hash64(0, row.bytes.data, row.bytes.size);
-    memcpy(turn.name, rule->name.data, rule->name.size);
-    return turn;
-}
-
-static void list_turns(sk_rule_watcher *self, const sk_keyspace *keyspace)
-{
-    sk_buffer turns = {0};
+    sk_sorted_key at = {0};
     sk_rule rule;
-    bool keeps_present = false;
-    self->has_plain_looks = false;
-    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
-        if (!sk_rule_is_found_by_leader(&rule)) continue;
-        sk_rule_turn turn = new_turn(keyspace, &rule), *old = turn_of(self, rule.id);
-        if (old && old->digest == turn.digest) {
-            turn = *old;
-            old->memory.series = (sk_buffer){0};
-            keeps_present |= turn.rule == self->rule;
-        }
-        self->has_plain_looks |= is_plain(&turn);
-        sk_buffer_append(&turns, &turn, sizeof turn);
+    for (sk_watched_rule *old; (old = next_rule(&self->rules, &at));) {
+        if (old->digest != digest_of(keyspace, name_of(old))) remove_rule(self, old);
     }
-    if (!keeps_present) forget_turn(self);
-    if (turns.size) qsort(turns.data, turn_count(&turns), sizeof(sk_rule_turn), compare_turns);
-    free_turns(&self->turns);
-    self->turns = turns;
+    for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
+        if (sk_rule_is_found_by_leader(&rule) && !find_rule(self, rule.id)) add_rule(self, keyspace, &rule);
+    }
     self->serial = serial_of(keyspace);
     (void)find_earliest(self);
 }
 
-static sk_ns poll_due(const sk_rule_watcher *self, const sk_space *space)
+void sk_rule_watcher_stop(sk_rule_watcher *self)
 {
-    return self->has_plain_looks && self->applied != space->applied ? self->polled_at + look_pause : SK_NEVER;
+    sk_sorted_key at = {0};
+    for (sk_watched_rule *rule; (rule = next_rule(&self->rules, &at));) remove_rule(self, rule);
+    SK_ASSERT(!self->turn && !self->agenda.tree.count && !self->readers.tree.count);
+    sk_sorted_clear(&self->rules);
+    sk_sorted_clear(&self->agenda);
+    sk_sorted_clear(&self->readers);
+    *self = (sk_rule_watcher){0};
 }
 
-static void poll_plain_looks(sk_rule_watcher *self, const sk_space *space)
+// ---- Waking ----
+
+static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_series_news *news)
 {
-    self->applied = space->applied;
-    self->polled_at = space->env->now;
-    for (size_t i = 0; i < turn_count(&self->turns); i++) {
-        sk_rule_turn *turn = turn_at(&self->turns, i);
-        if (is_plain(turn)) turn->due = sk_earlier(turn->due, space->env->now);
+    sk_sorted_key at = SK_SORTED_KEY(news->series, 0, 0);
+    sk_ns now = space->env->now;
+    for (sk_watched_input *input; (input = sk_inputs_next(&self->readers, &at)) && at.first == news->series;) {
+        sk_watched_rule *rule = find_rule(self, at.second);
+        if (!rule || input->space != space->id || (rule->query && !sk_rule_query_is_woken(rule->query))) continue;
+        // What can wait does so until a common time, so that the node wakes seldom.
+        sk_ns due = rule->query ? now - now % rule->pause + rule->pause : self->plain_due;
+        if (rule->query && sk_rule_query_hear(rule->query, input, news)) due = now;
+        else sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, due));
+        if (due < rule->due) plan(self, rule);
     }
-    (void)find_earliest(self);
 }
+
+static void wake_rules(sk_rule_watcher *self, bool only_of_devices)
+{
+    sk_sorted_key at = {0};
+    for (sk_watched_rule *rule; (rule = next_rule(&self->rules, &at));) {
+        if (only_of_devices && rule->watches != SK_RULE_DEVICES) continue;
+        if (rule->query || rule->watches == SK_RULE_HEALTH) want_survey(rule, SK_SURVEY_SOON);
+        else rule->survey_at = sk_earlier(rule->survey_at, self->plain_due);
+        plan(self, rule);
+    }
+    self->are_all_woken = !only_of_devices;
+    self->has_away_devices = false;
+}
+
+static void plan_plain_rules(sk_rule_watcher *self, sk_ns now)
+{
+    if (self->plain_due < now) self->plain_due = sk_rule_later(self->plain_due + look_pause, now);
+}
+
+static void follow_state(sk_rule_watcher *self, const sk_space *space, const sk_keyspace *keyspace)
+{
+    uint64_t outage_ms = sk_outage_latest(keyspace).now_ms, stamp = sk_rule_stamp(keyspace);
+    sk_hearing hearing;
+    // After an outage, what it remembers may be by a guessed time.
+    if (self->outage_ms != outage_ms || self->level != space->env->level) sk_rule_watcher_stop(self);
+    self->level = space->env->level;
+    if (self->serial != serial_of(keyspace)) list_rules(self, keyspace);
+    sk_hearing_init(&hearing, keyspace, 0, 0);
+    self->outage_ms = outage_ms;
+    self->applied = space->applied;
+    plan_plain_rules(self, space->env->now);
+    self->of_state = 2 * (stamp ? stamp : space->applied) + hearing.is_full;
+}
+
+static uint64_t circumstances_of(const sk_rule_watcher *self, const sk_space *space)
+{
+    const sk_spaces *all = space->all;
+    const sk_keyspace *registry = sk_keyspace_of(all->list[SK_SPACE_DEFAULT]->machine);
+    const uint64_t parts[] = {self->of_state, registry ? registry->metadata.content[SK_TABLE_DEVICES] : 0,
+                              all->users->table.version, all->cache.known.version,
+                              (uint64_t)(space->clock.offset.ms / 1000)};
+    return sk_hash64(0, parts, sizeof parts);
+}
+
+void sk_rule_watcher_listen(sk_rule_watcher *self, const sk_space *space)
+{
+    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
+    if (self->applied != space->applied || self->level != space->env->level) follow_state(self, space, keyspace);
+    if (!self->rules.tree.count) return;
+    sk_rule_journal journal = sk_rule_journal_take(keyspace);
+    for (size_t i = 0; i < journal.count; i++) wake_readers(self, space, &journal.news[i]);
+    uint64_t circumstances = circumstances_of(self, space);
+    bool have_changed = !journal.is_whole || circumstances != self->circumstances;
+    self->circumstances = circumstances;
+    if (have_changed) plan_plain_rules(self, space->env->now);
+    if (!self->are_all_woken && (have_changed || (journal.count && self->has_away_devices)))
+        wake_rules(self, !have_changed);
+}
+
+// ---- One rule's turn ----
 
 // A new leader's state may lack what the last one has written.
 static bool can_look(const sk_space *space)
@@ -131,89 +266,114 @@ static bool can_look(const sk_space *space)
     return space->applied_epoch == space->status.epoch && space->all->users->known && !sk_space_is_loading(space);
 }
 
-// ---- One rule's turn ----
-
-static sk_ns pause_of(const sk_rule *rule)
+static bool has_rows(const sk_space *space, const sk_rule *rule, enum sk_rule_row_kind kind)
 {
-    return rule->watches == SK_RULE_QUERY    ? (sk_ns)rule->every_ms * SK_MS
-           : rule->watches == SK_RULE_HEALTH ? health_pause
-                                             : look_pause;
+    return sk_rule_row_at(sk_keyspace_of(space->machine), &(sk_rule_row){.kind = kind, .id = rule->id}, 0,
+                          &(sk_slice){0}, &(sk_value){0});
 }
 
-static void end_turn_until(sk_rule_watcher *self, sk_ns due)
+static bool must_wait(const sk_space *space, const sk_rule *rule)
 {
-    turn_of(self, self->rule)->due = due;
-    forget_turn(self);
-    (void)find_earliest(self);
+    return has_rows(space, rule, SK_RULE_ROW_REVIEW) ||
+           (rule->watches == SK_RULE_QUERY && !sk_survey_can_open(space)) ||
+           (sk_rule_keeps_truth(rule, space->env->level) && has_rows(space, rule, SK_RULE_ROW_SCAN));
 }
 
-// A slow query rests for as long as it took. Series and devices need no look before something is written or overdue.
-static void end_turn(sk_rule_watcher *self, const sk_rule *rule, sk_ns now, bool tells)
+// False: the turn is over.
+static bool begin_look(sk_rule_watcher *self, const sk_space *space, const sk_rule *rule)
 {
-    sk_ns rested = now + (now - self->began), planned = self->began + pause_of(rule);
-    if (is_plain(turn_of(self, self->rule))) {
-        uint64_t left_ms = sk_minus(self->look.next_ms, self->look.now.wall_ms);
-        planned = rule->paused || self->look.next_ms == SK_RULE_NEVER
-                      ? SK_NEVER
-                      : self->began + sk_min(left_ms, SLEEP_MAX_MS) * SK_MS;
-        if (tells) planned = sk_earlier(planned, now + retry_pause);
+    sk_watched_rule *turn = self->turn;
+    sk_ns now = self->began = space->env->now;
+    if (!rule->paused && must_wait(space, rule)) {
+        turn->rests_until = now + loading_pause;
+        return false;
     }
-    end_turn_until(self, self->findings.has_more || rested > planned ? rested : planned);
+    bool is_survey = turn->survey_at <= now;
+    if (is_survey) {
+        turn->surveyed_at = now;
+        turn->survey_at = SK_NEVER;
+        self->are_all_woken = false;
+        sk_buffer_clear(&turn->error);
+    }
+    self->findings.rule = rule->id;
+    self->findings.next_ms = sk_space_clock_now(&space->clock) + turn->pause / SK_MS;
+    sk_look_begin(&self->look, space, rule, &turn->inputs, &self->findings, is_survey);
+    return !rule->paused;
 }
 
-// True: it has ended.
-static bool evaluate(sk_rule_watcher *self, sk_space *space, const sk_rule *rule)
+static void complain_of_error(sk_rule_watcher *self, const sk_rule *rule)
 {
-    sk_look *look = sk_rule_tells_unknown(rule) ? &self->look : NULL;
-    if (!self->query) self->query = sk_rule_query_open(space, rule, look, &self->findings, &self->error);
-    enum sk_rule_query_state state =
-        self->query ? sk_rule_query_slice(self->query, rule, &self->error) : SK_QUERY_FAILED;
+    sk_look_complain(&self->look, rule, SK_SUBJECT_RULE,
+                     "cannot be judged, since its query fails: ", sk_buffer_slice(&self->turn->error));
+    sk_look_needs(&self->look, SK_SURVEY_SOON);
+}
+
+static void end_survey(sk_rule_watcher *self, const sk_space *space, const sk_rule *rule)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    sk_watched_rule *turn = self->turn;
+    sk_look *look = &self->look;
+    turn->has_inputs = true;
+    if (turn->error.size) complain_of_error(self, rule);
+    sk_look_end(look, rule);
+    if (sk_rule_keeps_truth(rule, space->env->level))
+        (void)sk_findings_add(&self->findings, keyspace, &(sk_finding){true, .kind = SK_FOUND_JUDGED});
+    if (look->next_ms != SK_RULE_NEVER)
+        turn->survey_at = sk_earlier(
+            turn->survey_at, space->env->now + sk_min(sk_minus(look->next_ms, look->wall_ms), SLEEP_MAX_MS) * SK_MS);
+    self->has_away_devices |= rule->watches == SK_RULE_DEVICES && has_rows(space, rule, SK_RULE_ROW_UNKNOWN);
+}
+
+// True: the look has ended.
+static bool look_further(sk_rule_watcher *self, const sk_space *space, const sk_rule *rule, sk_health_finder *health)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    sk_watched_rule *turn = self->turn;
+    if (rule->watches == SK_RULE_HEALTH) {
+        if (health->find(health, keyspace, &self->findings))
+            sk_findings_end(&self->findings, keyspace, SK_FOUND_CONDITION);
+        else sk_findings_clear(&self->findings);
+        sk_look_needs(&self->look, SK_SURVEY_SOON);
+        return true;
+    }
+    sk_look_resume(&self->look, rule);
+    enum sk_rule_query_state state = turn->query ? sk_rule_query_slice(turn->query, &self->look, rule, &turn->error)
+                                     : sk_look_slice(&self->look, rule) ? SK_QUERY_ENDED
+                                                                        : SK_QUERY_GOES_ON;
     self->resumes = state == SK_QUERY_WAITS ? space->env->now + disk_pause : 0;
-    if (state == SK_QUERY_GOES_ON || state == SK_QUERY_WAITS) return false;
-    if (state == SK_QUERY_FAILED) sk_findings_clear(&self->findings); // its alarms stay as they are
-    if (look && state == SK_QUERY_ENDED) sk_look_end(look, rule, &turn_of(self, rule->id)->memory);
-    else if (look)
-        sk_look_complain(&self->findings, space, rule, SK_SUBJECT_RULE,
-                         "cannot be judged, since its query fails: ", sk_buffer_slice(&self->error));
+    if (state == SK_QUERY_ENDED && self->look.is_survey) end_survey(self, space, rule);
+    if (state != SK_QUERY_FAILED) return state == SK_QUERY_ENDED;
+    sk_rule_query_give_up(turn->query);
+    sk_findings_clear(&self->findings); // its alarms stay as they are
+    turn->has_inputs = false;
+    complain_of_error(self, rule);
     return true;
 }
 
-// True: it has ended.
-static bool look_at_subjects(sk_rule_watcher *self, const sk_rule *rule)
-{
-    if (!sk_look_slice(&self->look, rule)) return false;
-    sk_look_end(&self->look, rule, &turn_of(self, rule->id)->memory);
-    return true;
-}
-
-// True: it has ended, and there is something to tell.
+// True: there is something to tell.
 static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rule, sk_health_finder *health,
                       sk_buffer *argument)
 {
-    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
-    bool is_query = rule->watches == SK_RULE_QUERY, is_health = rule->watches == SK_RULE_HEALTH;
-    self->findings.rule = rule->id;
-    self->findings.next_ms = sk_space_clock_now(&space->clock) + pause_of(rule) / SK_MS;
-    if (rule->paused || (is_health && !health->find(health, keyspace, &self->findings))) {
-        end_turn(self, rule, space->env->now, false);
+    sk_watched_rule *turn = self->turn;
+    if (!self->look.space && !begin_look(self, space, rule)) {
+        end_turn(self);
         return false;
     }
-    bool is_reviewed = sk_rule_row_exists(keyspace, SK_RULE_ROW(REVIEW, .id = rule->id));
-    is_reviewed |=
-        sk_rule_keeps_truth(rule, space->env->level) && sk_rule_row_exists(keyspace, SK_RULE_ROW(SCAN, .id = rule->id));
-    if (is_reviewed || (is_query && !self->query && !sk_rule_query_can_open(space))) {
-        end_turn_until(self, space->env->now + loading_pause);
-        return false;
+    if (!self->is_telling) {
+        if (!look_further(self, space, rule, health)) return false;
+        self->is_telling = true;
+        turn->rests_until = space->env->now + (space->env->now - self->began); // for as long as it took
     }
-    if (sk_rule_tells_unknown(rule) && !self->look.space)
-        sk_look_begin(&self->look, space, rule, &turn_of(self, rule->id)->memory, &self->findings);
-    if (is_health) sk_findings_end_conditions(&self->findings, keyspace, NULL);
-    else if (is_query ? !evaluate(self, space, rule) : !look_at_subjects(self, rule)) return false;
-    if (sk_rule_keeps_truth(rule, space->env->level) && !self->error.size)
-        (void)sk_findings_add(&self->findings, keyspace, &(sk_finding){.holds = true, .kind = SK_FOUND_JUDGED});
-    bool tells = sk_findings_write(&self->findings, keyspace, rule->name, sk_buffer_slice(&self->error), argument);
-    end_turn(self, rule, space->env->now, tells);
-    return tells;
+    if (sk_findings_write(&self->findings, sk_keyspace_of(space->machine), rule->name, sk_buffer_slice(&turn->error),
+                          argument))
+        return true;
+    // Only a survey takes these back, and an output may be waiting for that.
+    if (turn->query && sk_rule_keeps_truth(rule, space->env->level) &&
+        (has_rows(space, rule, SK_RULE_ROW_STALE) || has_rows(space, rule, SK_RULE_ROW_UNSEEN)))
+        sk_look_needs(&self->look, self->look.is_survey ? SK_SURVEY_SOON : SK_SURVEY_NOW);
+    want_survey(turn, self->look.needs);
+    end_turn(self);
+    return false;
 }
 
 bool sk_rule_watcher_work(sk_rule_watcher *self, sk_space *space, sk_health_finder *health, sk_buffer *argument,
@@ -222,35 +382,25 @@ bool sk_rule_watcher_work(sk_rule_watcher *self, sk_space *space, sk_health_find
     const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
     sk_ns now = space->env->now;
     sk_rule rule;
-    if (self->serial != serial_of(keyspace)) list_turns(self, keyspace);
-    if (!can_look(space) || (self->query && sk_rule_query_loses_space(self->query))) forget_turn(self);
-    if (!can_look(space) || self->resumes > now) return false;
-    if (!self->rule && poll_due(self, space) <= now) poll_plain_looks(self, space);
-    for (size_t i = 0; i < TURNS_OF_CALL && (self->rule || self->due <= now); i++) {
-        if (!self->rule) self->began = now;
-        if (!self->rule) self->rule = find_earliest(self);
-        const sk_rule_turn *turn = turn_of(self, self->rule);
-        if (!turn || !sk_rule_get(keyspace, sk_slice_make(turn->name, turn->name_size), &rule) ||
-            rule.id != turn->rule) {
-            list_turns(self, keyspace);
+    if (!can_look(space) || (self->turn && self->turn->query && sk_rule_query_loses_space(self->turn->query)))
+        give_up_turn(self, now);
+    if (!can_look(space) || self->resumes > now || !self->rules.tree.count) return false;
+    for (size_t i = 0; i < TURNS_OF_CALL && (self->turn || self->due <= now); i++) {
+        if (!self->turn) self->turn = find_earliest(self);
+        sk_slice name = name_of(self->turn);
+        if (self->turn->digest != digest_of(keyspace, name) || !sk_rule_get(keyspace, name, &rule)) {
+            list_rules(self, keyspace);
             return false;
         }
         *user = rule.user;
         if (take_turn(self, space, &rule, health, argument)) return true;
-        if (self->rule || rule.watches != SK_RULE_SERIES) break; // most looks at series take only a moment
+        if (self->turn || rule.watches == SK_RULE_HEALTH) break; // most other looks take only a moment
     }
     return false;
 }
 
 sk_ns sk_rule_watcher_deadline(const sk_rule_watcher *self, const sk_space *space)
 {
-    if (self->rule) return self->resumes;
-    return can_look(space) && self->turns.size ? sk_earlier(self->wakes, poll_due(self, space)) : SK_NEVER;
-}
-
-void sk_rule_watcher_stop(sk_rule_watcher *self)
-{
-    forget_turn(self);
-    free_turns(&self->turns);
-    *self = (sk_rule_watcher){0};
+    if (self->turn) return self->resumes;
+    return can_look(space) && self->rules.tree.count ? self->wakes : SK_NEVER;
 }

@@ -1,8 +1,11 @@
-// Looks, for the space that this node leads, at what no entry announces: PromQL queries, the nodes' health, and series
-// or devices that have become unknown (look.h). Each such rule has its turn, one at a time, and what has changed becomes
-// an order (site/rules/state/findings.h).
+// Looks, for the space that this node leads, at what no entry announces: PromQL queries (query.h), the nodes' health, and
+// series or devices that have become unknown (look.h). Each such rule has its turn, one at a time, and what has changed
+// becomes orders (site/rules/state/findings.h).
 //
-// It keeps nothing that matters. A new leader looks at once, and an order that is lost is found again.
+// A reading or a deadline wakes only its own inputs. All rules survey their inputs anew when the *circumstances* change:
+// which series there are, the devices, the rules' rows, the users, the spaces' options, or the time of day.
+//
+// A new leader surveys at once, and after an order that is lost the present is found again.
 #ifndef SK_SITE_RULES_NODE_WATCHER_H
 #define SK_SITE_RULES_NODE_WATCHER_H
 
@@ -14,35 +17,36 @@ struct sk_health_finder {
     bool (*find)(sk_health_finder *finder, const sk_keyspace *keyspace, sk_findings *findings);
 };
 
-typedef struct sk_rule_turn {
-    uint64_t rule, digest; // its id, and a hash of its definition
-    uint8_t name[SK_RULE_NAME_MAX];
-    size_t name_size;
-    enum sk_rule_subjects watches;
-    sk_ns due;
-    sk_look_memory memory;
-} sk_rule_turn;
+typedef struct sk_watched_rule sk_watched_rule;
 
-// Zeroed, it is ready.
+// Zeroed, it is ready. It must not be moved.
 typedef struct sk_rule_watcher {
-    uint64_t serial;      // the table's, when `turns` were listed
-    sk_buffer turns;      // of sk_rule_turn, by their ids
-    sk_ns due, wakes;     // the earliest of them, and of those for which the node wakes: health waits for a busy moment
-    bool has_plain_looks; // some are of series or devices, which are looked at again after any write
-    uint64_t applied;     // the space's position when those were last made due
-    sk_ns polled_at;
+    uint64_t serial;   // the table's, when the rules were listed
+    sk_sorted rules;   // by id
+    sk_sorted agenda;  // 1 for health, which waits for a busy moment, and else 0; when it is due; id
+    sk_ns due, wakes;  // the earliest of them, and of those for which the node wakes
+    sk_sorted readers; // see inputs.h
 
-    uint64_t rule; // whose turn it is; 0: nobody's
+    uint64_t applied, of_state; // the space's position, and the hash of the circumstances that follow from it
+    uint64_t circumstances, outage_ms;
+    unsigned level;
+    sk_ns plain_due;       // when rules on series and devices take up what has been written; at most each five seconds
+    bool are_all_woken;    // no survey has begun since the circumstances changed
+    bool has_away_devices; // of which any reading may be a sign of life
+
+    sk_watched_rule *turn; // whose it is, or NULL
+    bool is_telling;       // its look has ended, and its findings are being ordered
     sk_ns began, resumes;
-    sk_rule_query *query;
     sk_look look;
     sk_findings findings;
-    sk_buffer error;
 } sk_rule_watcher;
 
+void sk_rule_watcher_listen(sk_rule_watcher *watcher,
+                            const sk_space *space); // in each turn of the node, before its work
 // Does a slice of what is due. True: `argument` is to be ordered for `user`, and answered before the next call.
 bool sk_rule_watcher_work(sk_rule_watcher *watcher, sk_space *space, sk_health_finder *health, sk_buffer *argument,
                           uint32_t *user);
+void sk_rule_watcher_retry(sk_rule_watcher *watcher, sk_ns now); // that order has failed
 sk_ns sk_rule_watcher_deadline(const sk_rule_watcher *watcher, const sk_space *space);
 void sk_rule_watcher_stop(sk_rule_watcher *watcher); // frees all; it is ready again
 

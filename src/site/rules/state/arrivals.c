@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "wire/codec.h"
 
@@ -123,7 +124,8 @@ static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, c
     uint64_t taken = 0;
     bool listed_all = event->kind == SK_SERIES_LATE && event->listed < SK_SERIES_LISTED_MAX;
     if (listed_all || sk_series_count(event->series, event->from, event->to) != event->count) {
-        for (size_t i = 0; i < event->listed; i++) taken += take_sample(editor, view, event, event->list[i], after);
+        for (size_t i = 0; i < event->listed; i++)
+            taken += take_sample(editor, view, event, sk_rule_reading(view->reader->series, event->list[i]), after);
         return taken;
     }
     uint64_t to = event->to < reached(view) ? event->to : reached(view) - 1;
@@ -211,7 +213,8 @@ static void note_presence(const sk_rule_view *view, const sk_series_event *event
     const sk_sample *sample = event->kind == SK_SERIES_ADDED ? &event->series->newest
                               : event->listed                ? event->list
                                                              : NULL;
-    bool is_invalid = sample && event->count == 1 && !sk_rule_is_valid(view->rule, sample->value);
+    bool is_invalid = sample && event->count == 1 &&
+                      !sk_rule_is_valid(view->rule, sk_rule_reading(view->reader->series, *sample).value);
     if (!patience || (is_invalid && sk_rule_tells_unknown(view->rule))) return;
     SK_ASSERT(event->series);
     bool begins_old = event->series->stored == event->count && event->to + patience <= view->wall_ms;

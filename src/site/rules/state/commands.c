@@ -39,6 +39,15 @@ static void reply_source(sk_reply *reply, const sk_rule *rule)
     for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, conditions[i]);
 }
 
+// A query has no field `outside`, so the two values of a band are both here, with a comma between them.
+static void reply_clear_of_query(sk_reply *reply, const sk_rule *rule)
+{
+    char text[2 * SK_SAMPLE_TEXT_MAX];
+    size_t size = rule->clears_query == 2 ? sk_sample_format(text, rule->low_clear) : 0;
+    if (size) text[size++] = ',';
+    reply_text(reply, "clear", sk_slice_make(text, size + sk_sample_format(text + size, rule->clear)));
+}
+
 static void reply_definition(sk_reply *reply, const sk_rule *rule)
 {
     bool aggregates = rule->window_ms && !rule->of_change && rule->threshold != SK_RULE_STILL;
@@ -50,7 +59,8 @@ static void reply_definition(sk_reply *reply, const sk_rule *rule)
     reply_text(reply, "aggregation", sk_slice_text(aggregates ? sk_aggregator_name(rule->aggregator) : ""));
     reply_limit(reply, "above", rule->threshold == SK_RULE_ABOVE, rule->limit);
     reply_limit(reply, "below", rule->threshold == SK_RULE_BELOW, rule->limit);
-    reply_limit(reply, "clear", rule->threshold == SK_RULE_ABOVE || rule->threshold == SK_RULE_BELOW, rule->clear);
+    if (rule->clears_query) reply_clear_of_query(reply, rule);
+    else reply_limit(reply, "clear", rule->threshold == SK_RULE_ABOVE || rule->threshold == SK_RULE_BELOW, rule->clear);
     reply_text(reply, "to", rule->texts[SK_RULE_TO]);
     sk_pair_integer(reply, "maxlen", rule->length_max);
     reply_text(reply, "call", rule->texts[SK_RULE_CALL]);
@@ -131,6 +141,7 @@ static const char *state_of(const sk_keyspace *keyspace, const sk_rule *rule)
     if (rule->watches == SK_RULE_QUERY &&
         sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = SK_SUBJECT_RULE)))
         return "unmatched";
+    if (sk_rule_row_exists(keyspace, SK_RULE_ROW(UNSEEN, .id = rule->id, .name = SK_SUBJECT_RULE))) return "unmatched";
     bool searches = sk_rule_row_get(keyspace, SK_RULE_ROW(SCAN, .id = rule->id), &(sk_value){0});
     bool has_input =
         !sk_rule_is_of_series(rule) || searches || sk_rule_row_count(keyspace, SK_RULE_ROW(TRACK, .id = rule->id));
@@ -211,8 +222,8 @@ void sk_run_rule_help(sk_command_call *call)
         "    Returns its definition, its alarms, its counts and its last error.",
         "LIST [<prefix>]",
         "    The same for all rules of one space.",
-        "ALTER <name> UNKNOWN <time>|OFF",
-        "    Says whether it makes alarms of what it does not know.",
+        "ALTER <name> [WHEN <query>] [<option of CREATE> ...] [UNSET <option> ...]",
+        "    Changes what is named, and keeps the rest.",
         "RETIRE <series>",
         "    All rules pass that series by, until its next sample.",
         "PAUSE <name>",

@@ -13,7 +13,9 @@
 #include "wire/codec.h"
 
 enum { SOURCE_AT = 3, OVERLAP_MAX = 1000, ALARMS_KEPT = 10000, NUMBERS = 12, ALARM_NUMBERS = 7, LEVEL_5_NUMBERS = 5 };
-enum { REMIND_MIN_MS = 1000, SPAN_STEPS = 10, QUERY_EVERY_MS = 10000, QUERY_EVERY_MIN_MS = 100, HEALTH_FOR_MS = 60000 };
+enum { REMIND_MIN_MS = 1000, QUERY_EVERY_MIN_MS = 100, HEALTH_FOR_MS = 60000 };
+
+static const char clear_is_beyond[] = "ERR CLEAR must not be beyond the threshold, or the alarm would end as it begins";
 
 // ---- Parsing ----
 
@@ -26,6 +28,7 @@ typedef struct rule_parser {
     bool is_query;      // whatever its WHEN is
     bool when_compares; // the threshold is that of WHEN
     uint64_t span_ms;   // of CHANGE or STILL
+    sk_when outer;      // the outermost comparison of WHEN
 } rule_parser;
 
 // Names stand in metrics and in INFO without escapes.
@@ -201,7 +204,8 @@ static const char *parse_option(rule_parser *parser)
         rule->threshold = SK_RULE_OUTSIDE;
         return parse_band(value, &rule->low, &rule->limit);
     }
-    if (rule->threshold == SK_RULE_OUTSIDE && is_option(parser, "clear", 2, &value)) {
+    bool is_band = rule->threshold == SK_RULE_OUTSIDE || parser->outer.form == SK_WHEN_OUTSIDE;
+    if (is_band && is_option(parser, "clear", 2, &value)) {
         parser->has_clear = true;
         return parse_band(value, &rule->low_clear, &rule->clear);
     }
@@ -219,7 +223,7 @@ static const char *parse_option(rule_parser *parser)
         parser->key_at = parser->at - 1;
         return parse_text(*value, &rule->texts[SK_RULE_TO]);
     }
-    if (rule->threshold != SK_RULE_OUTSIDE && is_option(parser, "clear", 1, &value)) {
+    if (!is_band && is_option(parser, "clear", 1, &value)) {
         parser->has_clear = true;
         return parse_limit(*value, &rule->clear);
     }
@@ -243,6 +247,7 @@ static const char *parse_when(rule_parser *parser, sk_slice text)
     sk_buffer_deinit(&why);
     if (!good) return (const char *)rule->bytes;
     if (parser->is_query) when = (sk_when){.form = SK_WHEN_QUERY};
+    parser->outer = sk_when_outer(text);
     rule->when = text;
     rule->watches = when.form == SK_WHEN_QUERY ? SK_RULE_QUERY : SK_RULE_SERIES;
     rule->threshold = thresholds[when.form];
@@ -297,8 +302,20 @@ static const char *complete_span(rule_parser *parser)
     parser->has_aggregator = true;
     rule->aggregator = rule->of_change ? SK_AGGREGATE_LAST : SK_AGGREGATE_RANGE;
     rule->window_ms = parser->span_ms;
-    if (!rule->every_ms) rule->every_ms = (rule->window_ms + SPAN_STEPS - 1) / SPAN_STEPS;
+    if (!rule->every_ms) rule->every_ms = sk_rule_span_step(rule->window_ms);
     return NULL;
+}
+
+static const char *complete_clear_of_query(const rule_parser *parser)
+{
+    sk_rule *rule = parser->rule;
+    const sk_when *outer = &parser->outer;
+    if (outer->form == SK_WHEN_QUERY)
+        return "ERR CLEAR needs a condition that ends in < or > and a number, such as a - b > 3";
+    rule->clears_query = outer->form == SK_WHEN_OUTSIDE ? 2 : 1;
+    bool is_beyond =
+        sk_when_holds(outer, rule->clear) || (rule->clears_query == 2 && sk_when_holds(outer, rule->low_clear));
+    return is_beyond ? clear_is_beyond : NULL;
 }
 
 // EVERY makes a query even of a plain comparison.
@@ -313,15 +330,15 @@ static const char *complete_query(const rule_parser *parser)
     }
     if (rule->threshold == SK_RULE_EQUAL && parser->has_clear) return "ERR a comparison with == takes no CLEAR";
     if (rule->watches != SK_RULE_QUERY) return NULL;
-    if (rule->threshold || parser->has_clear || rule->window_ms || parser->has_aggregator || rule->late_ms ||
-        rule->idle_ms || rule->keys.size)
-        return "ERR thresholds, CLEAR, windows, IDLE and KEYS need a plain condition such as temp > 30, "
-               "without EVERY";
+    if (rule->threshold || rule->window_ms || parser->has_aggregator || rule->late_ms || rule->idle_ms ||
+        rule->keys.size)
+        return "ERR thresholds, windows, IDLE and KEYS need a plain condition such as temp > 30, "
+               "without EVERY; so do --silent, --still and --change";
     // Nothing says whose series a label of the result has come from (labels.h).
     if (topic.size && memchr(topic.data, '{', topic.size)) return "ERR the topic of a query takes no {label}";
     if (device.size && memchr(device.data, '{', device.size)) return "ERR the device of a query takes no {label}";
-    if (!rule->every_ms) rule->every_ms = QUERY_EVERY_MS;
-    return NULL;
+    if (!rule->every_ms) rule->every_ms = SK_RULE_QUERY_EVERY_MS;
+    return parser->has_clear ? complete_clear_of_query(parser) : NULL;
 }
 
 const char *sk_rule_check_unknown(const sk_rule *rule)
@@ -345,9 +362,8 @@ static const char *complete_alarms(const rule_parser *parser)
         return "ERR DEVICES, HEALTH and EXTERNAL take only SEVERITY, FOR, REMIND, SAY, TO, MAXLEN, CALL and PUBLISH";
     if (rule->severity && !rule->watches && !rule->threshold && !rule->idle_ms)
         return "ERR an alarm needs a condition: a comparison, ABOVE, BELOW, OUTSIDE, STILL or IDLE";
-    if (rule->has_range && (!rule->severity || rule->watches || rule->window_ms))
-        return "ERR VALID is for a rule that makes alarms of single samples: not with a query, a window, CHANGE or "
-               "STILL";
+    if (rule->has_range && (!rule->severity || (rule->watches && rule->watches != SK_RULE_QUERY)))
+        return "ERR VALID is for a rule that makes alarms of series or of a query";
     return sk_rule_check_unknown(rule);
 }
 
@@ -365,7 +381,7 @@ static const char *complete_windows(const rule_parser *parser)
     if (!parser->has_clear) rule->low_clear = rule->low;
     bool beyond = rule->threshold == SK_RULE_BELOW ? rule->clear < rule->limit
                                                    : rule->clear > rule->limit || rule->low_clear < rule->low;
-    return beyond ? "ERR CLEAR must not be beyond the threshold, or the alarm would end as it begins" : NULL;
+    return beyond ? clear_is_beyond : NULL;
 }
 
 static const char *complete_effects(sk_rule *rule)
@@ -450,7 +466,8 @@ bool sk_rule_needs_level_5(const sk_request *create)
 
 bool sk_rule_has_level_6_options(const sk_rule *rule)
 {
-    return sk_rule_extras_size(&rule->extras) > 0;
+    return sk_rule_extras_size(&rule->extras) > 0 || rule->clears_query ||
+           (rule->has_range && (rule->watches == SK_RULE_QUERY || rule->window_ms));
 }
 
 bool sk_rule_needs_level_6(const sk_request *create)
@@ -475,7 +492,7 @@ bool sk_rule_matches(const sk_rule *rule, sk_slice labels)
 
 // ---- As a row ----
 
-enum { KEEPS_CLAIMS = 1, HAS_DEVICE_LABELS = 2, HAS_EXTRAS = 4 };
+enum { KEEPS_CLAIMS = 1, HAS_DEVICE_LABELS = 2, HAS_EXTRAS = 4, CLEARS_QUERY = 8, CLEARS_QUERY_BAND = 16 };
 
 static void encode(const sk_rule *rule, uint32_t user, bool paused, uint8_t traits, sk_buffer *out)
 {
@@ -486,6 +503,7 @@ static void encode(const sk_rule *rule, uint32_t user, bool paused, uint8_t trai
     for (size_t i = 0; i < NUMBERS; i++) sk_write_varint(out, numbers[i]);
     for (size_t i = 0; i < SK_RULE_TEXTS; i++) sk_write_sized(out, rule->texts[i]);
     if (sk_rule_extras_size(&rule->extras)) traits |= HAS_EXTRAS;
+    if (rule->clears_query) traits |= rule->clears_query == 2 ? CLEARS_QUERY_BAND : CLEARS_QUERY;
     if (!rule->keys.size && !traits && !sk_rule_has_alarm_options(rule)) return; // as at level 3
     sk_write_sized(out, rule->keys);
     sk_write_u8(out, traits);
@@ -583,6 +601,7 @@ static bool decode(sk_slice name, const sk_value *row, sk_rule *out)
     uint8_t traits = has_more ? sk_read_u8(&reader) : 0;
     out->keeps_claims = traits & KEEPS_CLAIMS;
     out->has_device_labels = traits & HAS_DEVICE_LABELS;
+    out->clears_query = traits & CLEARS_QUERY_BAND ? 2 : (traits & CLEARS_QUERY) != 0;
     sk_slice extras = {0};
     if (traits & HAS_EXTRAS) good = good && keep(out, &used, sk_read_sized(&reader), &extras);
     good = good && sk_rule_extras_decode(&out->extras, extras);

@@ -12,6 +12,7 @@
 
 enum { SK_RULES_MAX = 1024, SK_RULES_LEVEL_4_MAX = 64, SK_STREAM_RULES_MAX = 64 }; // of a space
 enum { SK_RULE_NAME_MAX = 64, SK_RULE_TEXTS_MAX = 4096, SK_RULE_UNKNOWN_MS = 60 * 1000 };
+enum { SK_RULE_QUERY_EVERY_MS = 10000, SK_RULE_SPAN_STEPS = 10 }; // without EVERY
 
 // The numbers of these are stored.
 enum sk_rule_threshold {
@@ -69,7 +70,9 @@ typedef struct sk_rule {
     double valid_low, valid_high;
     sk_slice word; // a part of `when`. A sample counts as 1 if it is this word of its state, and else as 0
 
-    sk_rule_extras extras; // from level 6 on
+    // From level 6 on.
+    sk_rule_extras extras;
+    uint8_t clears_query; // how many values the CLEAR of a query has: `clear`, and for a band `low_clear`
 
     bool replaces; // RULE CREATE has said REPLACE; not stored
     uint8_t bytes[SK_RULE_NAME_MAX + SK_RULE_TEXTS_MAX];
@@ -104,6 +107,12 @@ static inline bool sk_rule_keeps_truth(const sk_rule *rule, unsigned level)
 static inline bool sk_rule_is_valid(const sk_rule *rule, double value)
 {
     return rule->has_range ? value >= rule->valid_low && value <= rule->valid_high : !isnan(value);
+}
+
+// How far the window of CHANGE or STILL slides at a time.
+static inline uint64_t sk_rule_span_step(uint64_t span_ms)
+{
+    return (span_ms + SK_RULE_SPAN_STEPS - 1) / SK_RULE_SPAN_STEPS;
 }
 
 const char *sk_rule_severity_name(enum sk_severity severity);

@@ -1,13 +1,16 @@
 #include "site/rules/state/findings.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include "base/hash.h"
 #include "base/words.h"
+#include "promql/labels.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/share.h"
 #include "wire/codec.h"
 
-enum { HAS_ENDED, HOLDS, IS_DROPPED };
+enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4 };
+enum { HASH_TEXT_SIZE = 20 };
 
 static uint64_t hash_of(sk_slice name)
 {
@@ -18,6 +21,17 @@ static int compare_hashes(const void *one, const void *other)
 {
     uint64_t a = *(const uint64_t *)one, b = *(const uint64_t *)other;
     return (a > b) - (a < b);
+}
+
+// Devices choose labels, so what is stored of them is bounded. A hash tells long names apart.
+void sk_finding_name_of(sk_slice set, sk_buffer *out)
+{
+    sk_buffer_clear(out);
+    sk_label_set_spell(out, set);
+    if (out->size <= SK_FINDING_NAME_MAX) return;
+    out->size = SK_FINDING_NAME_MAX - HASH_TEXT_SIZE;
+    while (out->size && (out->data[out->size] & 0xc0) == 0x80) out->size--;
+    sk_buffer_printf(out, "...%016" PRIx64, hash_of(set));
 }
 
 enum sk_rule_row_kind sk_finding_row(enum sk_finding_kind kind)
@@ -58,16 +72,15 @@ static bool has_name(const sk_buffer *sorted, sk_slice name)
 
 // ---- Collecting ----
 
-static void add_change(sk_findings *findings, const sk_finding *finding)
+void sk_findings_change(sk_findings *findings, const sk_finding *finding)
 {
-    findings->has_more |= findings->change_count == SK_FINDINGS_OF_ORDER;
-    if (findings->has_more) return;
-    findings->change_count++;
     sk_write_u8(&findings->changes, (uint8_t)finding->kind);
-    sk_write_u8(&findings->changes, finding->holds ? HOLDS : finding->is_dropped ? IS_DROPPED : HAS_ENDED);
+    uint8_t change = finding->holds ? HOLDS : finding->is_dropped ? IS_DROPPED : HAS_ENDED;
+    sk_write_u8(&findings->changes, change | (finding->time ? HAS_TIME : 0));
     sk_write_sized(&findings->changes, finding->name);
     sk_write_sized(&findings->changes, finding->bytes);
     sk_write_u64(&findings->changes, sk_bits_of(finding->value));
+    if (finding->time) sk_write_varint(&findings->changes, finding->time);
 }
 
 static bool has_event_soon(const sk_findings *findings, const sk_keyspace *keyspace, const sk_finding *finding)
@@ -87,8 +100,17 @@ static bool differs(const sk_value *row, const sk_finding *finding)
            !sk_slice_equal(row->bytes, finding->bytes);
 }
 
+void sk_findings_refresh(sk_findings *findings, const sk_keyspace *keyspace, const sk_finding *finding)
+{
+    sk_rule_row row = row_of(findings, finding->kind, finding->name);
+    sk_value stored;
+    if (sk_rule_row_get(keyspace, &row, &stored) && differs(&stored, finding) &&
+        has_event_soon(findings, keyspace, finding))
+        sk_findings_change(findings, finding);
+}
+
 // Beyond the bound there is a reserve, for the accounts that have too few series to be the cause.
-static bool has_room(const sk_keyspace *keyspace, sk_slice name, uint64_t taken)
+bool sk_findings_have_room(const sk_keyspace *keyspace, sk_slice name, uint64_t taken)
 {
     sk_series_payers room;
     if (taken < SK_FINDINGS_MAX) return true;
@@ -100,22 +122,21 @@ static bool has_room(const sk_keyspace *keyspace, sk_slice name, uint64_t taken)
 bool sk_findings_add(sk_findings *findings, const sk_keyspace *keyspace, const sk_finding *finding)
 {
     sk_rule_row row = row_of(findings, finding->kind, finding->name), group = {.kind = row.kind, .id = row.id};
-    sk_value stored;
-    bool had = sk_rule_row_get(keyspace, &row, &stored);
+    bool had = sk_rule_row_exists(keyspace, &row);
     if (!finding->holds) {
         if (had && finding->kind == SK_FOUND_UNKNOWN) note_name(&findings->known, finding->name);
         return true;
     }
     // One that has its row is noted even beyond the bound, or it would seem to have ended.
     bool fits = count_of(&findings->holding[finding->kind]) < SK_FINDINGS_MAX;
-    bool begins =
-        !had && has_room(keyspace, finding->name, sk_rule_row_count(keyspace, &group) + findings->begun[finding->kind]);
+    bool begins = !had && sk_findings_have_room(keyspace, finding->name,
+                                                sk_rule_row_count(keyspace, &group) + findings->begun[finding->kind]);
     if (fits || had || begins) note_name(&findings->holding[finding->kind], finding->name);
     if (had) {
-        if (differs(&stored, finding) && has_event_soon(findings, keyspace, finding)) add_change(findings, finding);
+        sk_findings_refresh(findings, keyspace, finding);
     } else if (begins) {
         findings->begun[finding->kind]++;
-        add_change(findings, finding);
+        sk_findings_change(findings, finding);
     }
     return fits;
 }
@@ -128,32 +149,23 @@ bool sk_findings_keep(sk_findings *findings, const sk_keyspace *keyspace, enum s
     return had;
 }
 
-static void end_others(sk_findings *findings, const sk_keyspace *keyspace, enum sk_finding_kind kind,
-                       sk_vanished_judge *judge)
+void sk_findings_end(sk_findings *findings, const sk_keyspace *keyspace, enum sk_finding_kind kind)
 {
     sk_rule_row group = row_of(findings, kind, (sk_slice){0});
     sk_slice name;
-    sk_value row;
     sort(&findings->holding[kind]);
-    for (uint64_t i = 0; !findings->has_more && sk_rule_row_at(keyspace, &group, i, &name, &row); i++) {
+    for (uint64_t i = 0; sk_rule_row_at(keyspace, &group, i, &name, &(sk_value){0}); i++) {
         if (has_name(&findings->holding[kind], name)) continue;
-        enum sk_vanished fate = judge ? judge->judge(judge, name, row.bytes) : SK_VANISHED_ENDS;
-        if (kind == SK_FOUND_UNKNOWN && !has_name(&findings->known, name)) fate = SK_VANISHED_IS_DROPPED;
-        if (fate != SK_VANISHED_STAYS)
-            add_change(findings, &(sk_finding){.name = name, .kind = kind, .is_dropped = fate != SK_VANISHED_ENDS});
+        bool is_dropped = kind == SK_FOUND_UNKNOWN && !has_name(&findings->known, name);
+        sk_findings_change(findings, &(sk_finding){.name = name, .kind = kind, .is_dropped = is_dropped});
     }
-}
-
-void sk_findings_end_conditions(sk_findings *findings, const sk_keyspace *keyspace, sk_vanished_judge *judge)
-{
-    end_others(findings, keyspace, SK_FOUND_CONDITION, judge);
 }
 
 void sk_findings_end_unknown(sk_findings *findings, const sk_keyspace *keyspace)
 {
     sort(&findings->known);
-    end_others(findings, keyspace, SK_FOUND_UNKNOWN, NULL);
-    end_others(findings, keyspace, SK_FOUND_UNSEEN, NULL);
+    sk_findings_end(findings, keyspace, SK_FOUND_UNKNOWN);
+    sk_findings_end(findings, keyspace, SK_FOUND_UNSEEN);
 }
 
 bool sk_findings_have_failed(const sk_keyspace *keyspace, sk_slice rule)
@@ -163,14 +175,42 @@ bool sk_findings_have_failed(const sk_keyspace *keyspace, sk_slice rule)
            sk_text_begins(row.bytes, sk_slice_text(SK_FINDINGS_ERROR));
 }
 
-bool sk_findings_write(const sk_findings *findings, const sk_keyspace *keyspace, sk_slice rule, sk_slice error,
+// A step sees only the last state of a condition. So an order ends before a condition whose earlier change has had no
+// step yet. It may then be empty, and only brings that step.
+static size_t size_of_order(const sk_findings *findings, const sk_keyspace *keyspace, sk_slice changes)
+{
+    uint64_t names[SK_FINDINGS_OF_ORDER];
+    size_t size = 0, count = 0;
+    sk_slice rest = changes;
+    sk_finding finding;
+    for (size_t i = 0; i < SK_FINDINGS_OF_ORDER && sk_findings_read_next(&rest, &finding); i++) {
+        if (finding.kind == SK_FOUND_CONDITION) {
+            size_t at = 0;
+            for (names[count] = hash_of(finding.name); names[at] != names[count];) at++;
+            if (at < count++ ||
+                sk_rule_row_exists(keyspace, SK_RULE_ROW(CHANGED, .id = findings->rule, .name = finding.name)))
+                break;
+        }
+        size = changes.size - rest.size;
+    }
+    return size;
+}
+
+bool sk_findings_write(sk_findings *findings, const sk_keyspace *keyspace, sk_slice rule, sk_slice error,
                        sk_buffer *out)
 {
-    if (!findings->change_count && (error.size != 0) == sk_findings_have_failed(keyspace, rule)) return false;
+    bool has_changes = findings->written < findings->changes.size;
+    if (!has_changes && (findings->has_told || (error.size != 0) == sk_findings_have_failed(keyspace, rule)))
+        return false;
     sk_write_sized(out, rule);
     sk_write_varint(out, findings->rule);
     sk_write_sized(out, error);
-    sk_buffer_append_slice(out, sk_buffer_slice(&findings->changes));
+    findings->has_told = true;
+    if (!has_changes) return true;
+    sk_slice changes = sk_text_after(sk_buffer_slice(&findings->changes), findings->written);
+    changes.size = size_of_order(findings, keyspace, changes);
+    sk_buffer_append_slice(out, changes);
+    findings->written += changes.size;
     return true;
 }
 
@@ -205,10 +245,11 @@ bool sk_findings_read_next(sk_slice *argument, sk_finding *out)
     uint8_t kind = sk_read_u8(&reader), change = sk_read_u8(&reader);
     if (kind >= SK_FINDING_KINDS) return false;
     out->kind = kind;
-    out->holds = change == HOLDS;
-    out->is_dropped = change == IS_DROPPED;
+    out->holds = change & HOLDS;
+    out->is_dropped = change & IS_DROPPED;
     out->name = sk_read_sized(&reader);
     out->bytes = sk_read_sized(&reader);
     out->value = sk_double_of(sk_read_u64(&reader));
+    out->time = change & HAS_TIME ? sk_read_varint(&reader) : 0;
     return pass(argument, &reader);
 }

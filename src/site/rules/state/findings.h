@@ -1,7 +1,8 @@
 // What the leader has found for a rule, as the argument of an order (site/rules/step/orders.h). It has only what differs
 // from the rule's rows, so a quiet rule gives no order. Giving one twice does no harm.
 //
-//     sized name, varint id, sized error; then for each finding: u8 kind, u8 change, sized name, sized bytes, u64 value
+//     sized name, varint id, sized error; then for each finding: u8 kind, u8 change, sized name, sized bytes, u64 value,
+//     and from level 6 on a varint time if the change says so
 #ifndef SK_SITE_RULES_STATE_FINDINGS_H
 #define SK_SITE_RULES_STATE_FINDINGS_H
 
@@ -27,8 +28,10 @@ typedef struct sk_finding {
     double value;
     enum sk_finding_kind kind;
     bool is_dropped; // it does not hold because the rule no longer watches it
+    uint64_t time;   // of the reading that has begun or ended a condition; 0: the present
 } sk_finding;
 
+void sk_finding_name_of(sk_slice set, sk_buffer *out); // replaces `out` by the subject for this label set
 enum sk_rule_row_kind sk_finding_row(enum sk_finding_kind kind);
 
 // Collects what holds at one moment. Zeroed, it is ready.
@@ -39,8 +42,8 @@ typedef struct sk_findings {
     sk_buffer known;                     // likewise, of those with an UNKNOWN row whose value is known again
     size_t begun[SK_FINDING_KINDS];
     sk_buffer changes;
-    size_t change_count;
-    bool has_more; // changes that did not fit
+    size_t written; // bytes of them that orders have taken
+    bool has_told;
 } sk_findings;
 
 // False: there are too many of its kind. Of findings with the same name, one that holds wins.
@@ -48,18 +51,17 @@ bool sk_findings_add(sk_findings *findings, const sk_keyspace *keyspace, const s
 // Leaves the row of that name as it is. False: there is none.
 bool sk_findings_keep(sk_findings *findings, const sk_keyspace *keyspace, enum sk_finding_kind kind, sk_slice name);
 
-// Decides about a condition that has a row, and was not found. It may add findings of the other kinds.
-typedef struct sk_vanished_judge sk_vanished_judge;
-enum sk_vanished { SK_VANISHED_ENDS, SK_VANISHED_STAYS, SK_VANISHED_IS_DROPPED };
-struct sk_vanished_judge {
-    enum sk_vanished (*judge)(sk_vanished_judge *judge, sk_slice name, sk_slice labels);
-};
+// For a caller that knows by itself what has changed. The same name may begin and end several times.
+void sk_findings_change(sk_findings *findings, const sk_finding *finding);
+// Brings the value of one that holds up to date, if an event will soon show it.
+void sk_findings_refresh(sk_findings *findings, const sk_keyspace *keyspace, const sk_finding *finding);
+bool sk_findings_have_room(const sk_keyspace *keyspace, sk_slice name, uint64_t taken);
 
-// These follow the last finding of their kinds, and end what was not found. `judge` may be NULL.
-void sk_findings_end_conditions(sk_findings *findings, const sk_keyspace *keyspace, sk_vanished_judge *judge);
+// These follow the last finding of their kinds, and end what was not found.
+void sk_findings_end(sk_findings *findings, const sk_keyspace *keyspace, enum sk_finding_kind kind);
 void sk_findings_end_unknown(sk_findings *findings, const sk_keyspace *keyspace);
-// False: there is nothing to tell. `error` may be empty.
-bool sk_findings_write(const sk_findings *findings, const sk_keyspace *keyspace, sk_slice rule, sk_slice error,
+// Writes the next order. False: there is nothing more to tell. `error` may be empty.
+bool sk_findings_write(sk_findings *findings, const sk_keyspace *keyspace, sk_slice rule, sk_slice error,
                        sk_buffer *out);
 void sk_findings_clear(sk_findings *findings); // keeps `rule` and `next_ms`
 

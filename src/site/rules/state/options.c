@@ -17,29 +17,23 @@ static const extra_option options[] = {
 };
 enum { OPTIONS = sizeof options / sizeof *options };
 
-// Any option's value. A flag is a number.
-typedef struct extra_value {
-    uint64_t numbers[2];
-    sk_slice text;
-} extra_value;
-
 static size_t arity_of(const extra_option *option)
 {
     return option->kind == FLAG ? 0 : option->kind == TIMES ? 2 : 1;
 }
 
 // False: it is not given.
-static bool get(const sk_rule_extras *extras, const extra_option *option, extra_value *out)
+static bool get(const sk_rule_extras *extras, const extra_option *option, sk_rule_extra *out)
 {
     const void *member = (const char *)extras + option->offset;
-    *out = (extra_value){0};
+    *out = (sk_rule_extra){0};
     if (option->kind == FLAG) out->numbers[0] = *(const bool *)member;
     else if (option->kind == TEXT) out->text = *(const sk_slice *)member;
     else memcpy(out->numbers, member, arity_of(option) * sizeof *out->numbers);
     return out->numbers[0] || out->numbers[1] || out->text.size;
 }
 
-static void set(sk_rule_extras *extras, const extra_option *option, const extra_value *value)
+static void set(sk_rule_extras *extras, const extra_option *option, const sk_rule_extra *value)
 {
     void *member = (char *)extras + option->offset;
     if (option->kind == FLAG) *(bool *)member = true;
@@ -55,16 +49,25 @@ static const extra_option *find(sk_slice word)
     return NULL;
 }
 
-int sk_rule_extra_arity(sk_slice word)
+bool sk_rule_extra_find(sk_slice word, size_t *index, size_t *arity)
 {
     const extra_option *option = find(word);
-    return option ? (int)arity_of(option) : -1;
+    if (!option) return false;
+    *index = (size_t)(option - options);
+    *arity = arity_of(option);
+    return true;
+}
+
+const char *sk_rule_extra_at(const sk_rule_extras *extras, size_t index, sk_rule_extra *out, size_t *arity)
+{
+    *arity = arity_of(&options[index]);
+    return get(extras, &options[index], out) ? options[index].word : NULL;
 }
 
 size_t sk_rule_extras_parse(sk_rule_extras *extras, const sk_slice *words, size_t count, const char **error)
 {
     const extra_option *option = find(words[0]);
-    extra_value value = {0};
+    sk_rule_extra value = {0};
     if (!option || count <= arity_of(option)) return 0;
     *error = NULL;
     for (size_t i = 0; i < arity_of(option); i++) {
@@ -79,7 +82,7 @@ size_t sk_rule_extras_parse(sk_rule_extras *extras, const sk_slice *words, size_
 void sk_rule_extras_encode(const sk_rule_extras *extras, sk_buffer *out)
 {
     for (const extra_option *option = options; option < options + OPTIONS; option++) {
-        extra_value value;
+        sk_rule_extra value;
         if (!get(extras, option, &value)) continue;
         sk_write_u8(out, option->number);
         for (size_t i = 0; i < arity_of(option); i++) {
@@ -105,7 +108,7 @@ bool sk_rule_extras_decode(sk_rule_extras *out, sk_slice bytes)
     while (!reader.bad && sk_reader_left(&reader)) {
         uint8_t number = sk_read_u8(&reader);
         const extra_option *option = options;
-        extra_value value = {0};
+        sk_rule_extra value = {0};
         while (option < options + OPTIONS && option->number != number) option++;
         if (option == options + OPTIONS) return false;
         for (size_t i = 0; i < arity_of(option); i++) {
@@ -125,7 +128,7 @@ size_t sk_rule_extras_count(void)
 void sk_rule_extras_reply(const sk_rule_extras *extras, sk_reply *reply)
 {
     for (const extra_option *option = options; option < options + OPTIONS; option++) {
-        extra_value value;
+        sk_rule_extra value;
         bool is_given = get(extras, option, &value);
         sk_reply_text(reply, option->word);
         if (option->kind == TIMES) {

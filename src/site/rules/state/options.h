@@ -20,7 +20,16 @@ typedef struct sk_rule_extras {
 
 // Returns how many of the words it has taken, or 0 if they begin with no such option. Texts are borrowed.
 size_t sk_rule_extras_parse(sk_rule_extras *extras, const sk_slice *words, size_t count, const char **error);
-int sk_rule_extra_arity(sk_slice word); // how many arguments it takes; -1: it is no such option
+
+// Any option's value. A flag is a number.
+typedef struct sk_rule_extra {
+    uint64_t numbers[2];
+    sk_slice text;
+} sk_rule_extra;
+
+// `arity` is how many arguments it takes. The second returns its word, or NULL if it is not given.
+bool sk_rule_extra_find(sk_slice word, size_t *index, size_t *arity);
+const char *sk_rule_extra_at(const sk_rule_extras *extras, size_t index, sk_rule_extra *out, size_t *arity);
 
 // Appends the stored form, which is empty if none is given.
 void sk_rule_extras_encode(const sk_rule_extras *extras, sk_buffer *out);

@@ -3,15 +3,19 @@
 #include "redis/part.h"
 #include "base/level.h"
 #include "redis/keyspace/feed.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/state/hooks.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/arrivals.h"
 #include "site/rules/state/index.h"
+#include "site/rules/state/journal.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/silence.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/review_row.h"
+#include "site/rules/state/unknown.h"
 #include "site/series/state/index.h"
 
 // ---- Series ----
@@ -45,7 +49,8 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
                            sk_rule_track *track)
 {
     sk_series_reader reader;
-    sk_series_reader_init(&reader, event->series);
+    sk_rule_readings room;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, event->series));
     sk_rule_view view = {rule, track, &reader, event->wall_ms, editor->keyspace->clock_ms, event->level};
     uint64_t work = 0;
     sk_rule_arrive(editor, &view, event);
@@ -102,6 +107,7 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
 {
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_rule_search search;
+    sk_rule_journal_note(keyspace, event);
     if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_ASKING)
         return;
     if (event->kind == SK_SERIES_UNREADABLE) {
@@ -216,6 +222,7 @@ static void flush(sk_keyspace *keyspace)
 {
     sk_rule rule;
     sk_value value;
+    keyspace->keeps_journal = false;
     sk_series_forget_all_marks(&(sk_rule_editor){.keyspace = keyspace});
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         sk_slice source = rule.texts[SK_RULE_SOURCE];
@@ -225,6 +232,14 @@ static void flush(sk_keyspace *keyspace)
                  (value.tag & SK_TYPE_MASK) == SK_TYPE_STREAM)
             begin_anew(keyspace, &rule, sk_value_branch(&value));
     }
+}
+
+static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    sk_silences_follow_outage(keyspace, outage);
+    // Readings from before the step seem older by it, though their sensors have had no time to send more.
+    if (outage->kind == SK_OUTAGE_CONFIRMED && outage->step_ms >= SK_STEP_MIN_MS)
+        sk_hearing_resumes(&(sk_rule_editor){.keyspace = keyspace}, keyspace->clock_ms);
 }
 
 static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
@@ -242,5 +257,5 @@ const sk_part sk_part_rules = {
                                                           .returns = device_returns},
     .has_prefix = has_prefix,
     .flush = flush,
-    .outage = sk_silences_follow_outage,
+    .outage = follow_outage,
     .stream_changes = stream_changes};

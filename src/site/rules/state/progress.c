@@ -26,7 +26,7 @@ static double compared_with_word(const sk_series *series, sk_slice word, double 
 bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value)
 {
     const sk_rule *rule = view->rule;
-    if (!sk_rule_is_valid(rule, value)) return false;
+    if (rule->window_ms ? isnan(value) : !sk_rule_is_valid(rule, value)) return false; // see readings.h
     if (rule->word.size) value = compared_with_word(view->reader->series, rule->word, value);
     if (rule->threshold == SK_RULE_STILL) return firing ? value > 0 : value == 0;
     if (rule->threshold == SK_RULE_EQUAL) return (value == rule->limit) != firing;

@@ -72,7 +72,7 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_ALARM_SEEN = 'J',
     SK_RULE_ROW_ALARM_RESOLVED = 'M',
     SK_RULE_ROW_ALARM_SHELVED = 'N',
-    SK_RULE_ROW_CHANGED = 'P',        //             subject  it is dropped; the next step looks at it
+    SK_RULE_ROW_CHANGED = 'P',        //             subject  it is dropped; its time. The next step looks at it
     SK_RULE_ROW_ALARM_TIMER = 'V',    // due, cause  subject
     SK_RULE_ROW_CONDITION = 'X',      //             name     value     the text of ALARM SET, or of a finding
     SK_RULE_ROW_UNKNOWN = 'Y',        //             subject  since     why; see findings.h for this and the next

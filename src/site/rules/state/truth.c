@@ -56,8 +56,8 @@ static bool has_live_series(const sk_keyspace *keyspace, const sk_rule *rule)
 
 enum sk_truth sk_rule_truth(const sk_keyspace *keyspace, const sk_rule *rule)
 {
-    static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING, SK_RULE_ROW_CONDITION, SK_RULE_ROW_ABSENT,
-                                                  SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_STALE};
+    static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING,  SK_RULE_ROW_CONDITION, SK_RULE_ROW_ABSENT,
+                                                  SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN,    SK_RULE_ROW_STALE};
     if (rule->paused || has_any(keyspace, rule, SK_RULE_ROW_REVIEW)) return SK_TRUTH_PENDING;
     if (is_active(keyspace, rule, SK_ALARM_ABSENCE, SK_SUBJECT_RULE)) return SK_TRUTH_UNKNOWN;
     if (sk_rule_is_found_by_leader(rule) && !has_any(keyspace, rule, SK_RULE_ROW_JUDGED)) return SK_TRUTH_PENDING;

@@ -2,14 +2,15 @@
 
 #include "base/numbers.h"
 #include "promql/pace.h"
+#include "promql/request.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/readings.h"
 #include "site/series/format/description.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
 
 enum { GATEWAYS_MAX = 4, DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
-enum { BURST_INTERVAL_MS = 250, BURST_SAMPLES_MAX = 4096 };
 enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 #define FOR_EVER ((uint64_t)1 << 60)         // sums of it do not overflow
@@ -91,27 +92,9 @@ static bool find_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t u
     return false;
 }
 
-// A series with fewer than three samples has shown no pace. It may be a set-point, or report once a week.
-// Nor has a contact, which is 0 or 1, until it has twice repeated a value: its changes only show when the door was used.
-// The readings of a burst count as one, or a device that empties its buffer would make the site forget its pace.
-static uint64_t observe_pace(sk_series_reader *reader, uint64_t until)
+static uint64_t pace_of(const sk_series *series, uint64_t time, uint64_t least_ms)
 {
-    sk_pace pace;
-    sk_pace_init(&pace, SK_HOLD_OBSERVED, 1);
-    size_t count = 0, repeats = 0, in_bursts = 0;
-    bool is_contact = true;
-    for (sk_sample sample, next = {0}; pace.count < SK_PACE_INTERVALS && sk_series_last_until(reader, until, &sample);
-         next = sample) {
-        is_contact &= sample.value == 0 || sample.value == 1;
-        repeats += count && sample.value == next.value;
-        if (count > 2 && next.time - sample.time < BURST_INTERVAL_MS && in_bursts < BURST_SAMPLES_MAX) in_bursts++;
-        else if (count) sk_pace_add(&pace, (int64_t)(next.time - sample.time));
-        count++;
-        if (!sample.time) break;
-        until = sample.time - 1;
-    }
-    if (count < 3 || (is_contact && repeats < 2)) return FOR_EVER;
-    return sk_min((uint64_t)sk_pace_held(&pace, INT64_MAX).held_ms, FOR_EVER);
+    return sk_min(sk_series_pace_ms(series, time, sk_rule_later(least_ms, 1)), FOR_EVER);
 }
 
 static uint64_t declared_hold(const sk_series *series)
@@ -122,10 +105,12 @@ static uint64_t declared_hold(const sk_series *series)
 
 // A series as its samples and the leader's memory show it.
 typedef struct input_facts {
+    sk_rule_readings readings;
     sk_series_reader reader;
-    uint64_t heard_ms;   // the arrival of its last valid reading
-    uint64_t invalid_ms; // that of the first invalid one behind it; 0: none
-    uint64_t valid_time; // that reading's own time
+    uint64_t newest_time; // of the last sample that counts
+    uint64_t heard_ms;    // the arrival of its last valid reading
+    uint64_t invalid_ms;  // that of the first invalid one behind it; 0: none
+    uint64_t valid_time;  // that reading's own time
     bool is_ahead;
 } input_facts;
 
@@ -153,7 +138,8 @@ static void gather_facts(const sk_hearing *hearing, const sk_rule *rule, const s
     uint64_t newest = newest_that_counts(hearing, input, facts), first_invalid = 0;
     bool knows_arrival = input->memory->heard_ms && newest == input->series->newest.time;
     uint64_t arrived_ms = sk_min(knows_arrival ? input->memory->heard_ms : newest, hearing->now_ms);
-    sk_sample valid = input->series->newest;
+    sk_sample valid = facts->reader.series->newest;
+    facts->newest_time = newest;
     facts->heard_ms = arrived_ms;
     facts->invalid_ms = input->unread_ms;
     facts->valid_time = newest;
@@ -176,29 +162,46 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     if (!input->series->filled) return input->lookback_ms;
     if (!input->memory->pace_ms && facts->heard_ms + least_ms > hearing->now_ms + input->memory->lag_ms)
         return least_ms;
-    if (!input->memory->pace_ms) input->memory->pace_ms = observe_pace(&facts->reader, facts->valid_time);
+    if (!input->memory->pace_ms || facts->invalid_ms)
+        input->memory->pace_ms = pace_of(input->series, facts->valid_time, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;
     uint64_t ignored_ms = settings->duplicates == SK_DUPLICATES_LAST ? settings->ignore_ms : 0;
     return sk_min(sk_rule_later(input->memory->pace_ms, least_ms) + sk_min(ignored_ms, FOR_EVER), FOR_EVER);
 }
 
-// When this presence ends a value that would hold for ever.
-static uint64_t away_at(sk_presence presence, uint64_t heard_ms)
+sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
+                                 uint64_t at_ms, uint64_t heard_ms)
 {
-    if (presence.state == SK_PRESENCE_OFFLINE) return sk_rule_later(presence.since_ms, heard_ms) + SK_AWAY_MS;
-    // Its readings may come another way.
-    return presence.state == SK_PRESENCE_LOST && heard_ms <= presence.since_ms + NEAR_MS ? presence.since_ms : FOR_EVER;
+    sk_value_setup setup = {.site = hearing->registry,
+                            .now_ms = hearing->now_ms,
+                            .lookback_ms = input->lookback_ms,
+                            .hold_ms = rule->idle_ms,
+                            .heard_ms = heard_ms,
+                            .has_range = rule->has_range,
+                            .low = rule->valid_low,
+                            .high = rule->valid_high};
+    return sk_series_value_at(&setup, input->series, at_ms);
+}
+
+// A reading counts from its arrival, so that a clock which is behind does no harm.
+static sk_series_value present_value(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
+                                     const input_facts *facts, const sk_reading_route *route)
+{
+    sk_hearing own = {.registry = route->device.size ? hearing->registry : NULL, .now_ms = hearing->now_ms};
+    uint64_t newest = input->series->newest.time;
+    bool is_present = input->reach_ms ? newest <= hearing->now_ms + SK_PRESENT_SLACK_MS : facts->newest_time == newest;
+    return sk_rule_value_at(&own, rule, input, hearing->now_ms, is_present ? input->memory->heard_ms : 0);
 }
 
 // When the value stops being known, and why.
 static uint64_t find_end(const sk_hearing *hearing, const sk_rule_input *input, const input_facts *facts,
-                         const sk_reading_route *route, uint64_t hold_ms, sk_input_verdict *verdict)
+                         const sk_series_value *value, uint64_t hold_ms, sk_input_verdict *verdict)
 {
     sk_series_memory *memory = input->memory;
     uint64_t end_ms = facts->heard_ms + hold_ms;
     if (hold_ms == FOR_EVER) {
-        end_ms = sk_min(away_at(route->presence, facts->heard_ms), away_at(route->of_broken, facts->heard_ms));
+        end_ms = value->state > SK_VALUE_NONE ? value->since_ms : FOR_EVER;
         if (facts->invalid_ms) end_ms = sk_min(end_ms, facts->invalid_ms);
     }
     verdict->reason = facts->invalid_ms ? SK_IS_INVALID : SK_IS_SILENT;
@@ -224,12 +227,13 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
 {
     input_facts facts;
     facts.is_ahead = false;
-    sk_series_reader_init(&facts.reader, input->series);
+    sk_series_reader_init(&facts.reader, sk_rule_readings_of(&facts.readings, rule, input->series));
     gather_facts(hearing, rule, input, &facts);
     uint64_t hold_ms = hold_of(hearing, rule, input, &facts), now_ms = hearing->now_ms;
     uint64_t delay_ms = rule->idle_ms ? 0 : rule->unknown_ms;
     sk_input_verdict verdict = {.holds_on = hold_ms == FOR_EVER, .since_ms = sk_rule_later(facts.heard_ms, 1)};
-    uint64_t end_ms = find_end(hearing, input, &facts, route, hold_ms, &verdict);
+    sk_series_value value = present_value(hearing, rule, input, &facts, route);
+    uint64_t end_ms = find_end(hearing, input, &facts, &value, hold_ms, &verdict);
     // What has arrived and is no use is no fault of the route.
     bool blames_route = verdict.reason == SK_IS_SILENT;
     uint64_t due_ms = end_ms + delay_ms;
@@ -245,6 +249,11 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                         : blames_route && route->broken.size ? SK_BEHIND
                                                              : SK_UNKNOWN;
     verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? due_ms : SK_RULE_NEVER;
+    if (verdict.holds_on) verdict.next_ms = sk_min(verdict.next_ms, value.until_ms);
+    verdict.reading = (sk_sample){value.time, value.value};
+    // For as long as the rule excuses a silence, as after a burst or with IGNORE, its query must not lose the value.
+    verdict.holds = verdict.knowledge == SK_KNOWN && (sk_series_value_holds(&value) || value.state == SK_VALUE_SILENT);
+    verdict.until_ms = sk_min(value.until_ms, now_ms < end_ms && end_ms < FOR_EVER ? end_ms : SK_RULE_NEVER);
     return verdict;
 }
 
@@ -272,7 +281,6 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
     sk_filter filter = {.count = 1, .matchers = {{.name = sk_slice_text("device"), .values = route->device}}};
     sk_series_store store = sk_series_store_of(hearing->registry);
     sk_series_search search;
-    sk_series_reader reader;
     sk_series_search_begin(&search, &store, &filter, NULL);
     for (size_t i = 0; i < DEVICE_SERIES_MAX && sk_series_search_next(&search); i++) {
         const sk_series *series = &search.series;
@@ -280,9 +288,7 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
         // A connection may have been too short for the registry to note it.
         if (series->newest.time <= hearing->now_ms) heard_ms = sk_rule_later(heard_ms, series->newest.time);
         if (rule->idle_ms || pace_ms <= patience_ms) continue;
-        uint64_t declared_ms = declared_hold(series);
-        sk_series_reader_init(&reader, series);
-        pace_ms = sk_min(pace_ms, declared_ms ? declared_ms : observe_pace(&reader, series->newest.time));
+        pace_ms = sk_min(pace_ms, pace_of(series, series->newest.time, SK_PROMQL_LOOKBACK_MS));
         *work += PACE_WORK;
     }
     return heard_ms + (pace_ms == FOR_EVER ? patience_ms : sk_rule_later(pace_ms, patience_ms));

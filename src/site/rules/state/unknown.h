@@ -11,12 +11,14 @@
 
 #include "site/registry/state/table.h"
 #include "site/rules/state/track.h"
+#include "site/series/state/value.h"
 
 // The subjects of alarms that are about no series and no device.
 #define SK_SUBJECT_RULE  sk_slice_text("(rule)")
 #define SK_SUBJECT_SPACE sk_slice_text("(space)")
 
 enum { SK_AWAY_MS = 60 * 60 * 1000 }; // a device that has said goodbye may stay offline for so long
+enum { SK_PRESENT_SLACK_MS = 1000 };  // a query takes a reading from so far ahead for the present
 
 // What the site could hear. Times are wall times.
 typedef struct sk_hearing sk_hearing;
@@ -76,8 +78,15 @@ typedef struct sk_input_verdict {
     bool spans_breaks; // its wait has ended, though its route has not been whole for a hold
     uint64_t since_ms; // of its last valid reading; never 0
     uint64_t next_ms;  // time alone does not change the verdict before then
+
+    sk_sample reading; // the last, calibrated; NaN if it is not valid
+    bool holds;        // a query is to calculate with it
+    uint64_t until_ms; // time alone does not change these two before then
 } sk_input_verdict;
 
+// With the rule's VALID and IDLE. `heard_ms` is as in sk_value_setup.
+sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
+                                 uint64_t at_ms, uint64_t heard_ms);
 sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                      const sk_reading_route *route);
 // A sentence without its subject, such as " sends no valid readings".

@@ -8,6 +8,7 @@
 #include "site/rules/state/news_events.h"
 #include "site/rules/step/silencing.h"
 #include "site/rules/step/subjects.h"
+#include "wire/codec.h"
 
 enum { ALARM_WORK = 8 };
 
@@ -163,12 +164,18 @@ static uint64_t lasted_ms(const sk_rule_step *step, const sk_alarm *alarm, uint6
     return sk_min(sk_minus(until, alarm->began), alarm->lag ? waited_ms + alarm->lag : UINT64_MAX);
 }
 
+static bool goes_by_readings(const sk_rule_step *step)
+{
+    return step->rule->watches == SK_RULE_SERIES ||
+           (step->rule->watches == SK_RULE_QUERY && step->run->setup->context.level >= SK_LEVEL_6);
+}
+
 static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
     bool is_dropped = !strcmp(event.kind, "dropped");
     // Samples that a gateway has stored come at once, so their own times show that the condition has lasted.
-    if (has(alarm, SK_ALARM_WAITING) && alarm->cause == SK_ALARM_VALUE && step->rule->watches == SK_RULE_SERIES &&
-        !is_dropped && lasted_ms(step, alarm, event.time) > step->rule->for_ms) {
+    if (has(alarm, SK_ALARM_WAITING) && alarm->cause == SK_ALARM_VALUE && goes_by_readings(step) && !is_dropped &&
+        lasted_ms(step, alarm, event.time) > step->rule->for_ms) {
         sk_rule_event earlier = event;
         earlier.time = alarm->began + step->rule->for_ms;
         earlier.value = alarm->value;
@@ -226,6 +233,19 @@ bool sk_alarm_drop(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subje
     return sk_alarm_follow(step, &event, cause, false);
 }
 
+// False: it keeps its text.
+static bool describe_again(const sk_rule_step *step, sk_alarm *alarm)
+{
+    sk_alarm_subject subject;
+    if (!has(alarm, SK_ALARM_ACTIVE) || alarm->cause != sk_alarm_cause_of_subjects(step->rule) ||
+        step->run->setup->context.level < SK_LEVEL_6)
+        return false;
+    sk_alarm_subject_read(step, sk_buffer_slice(&alarm->subject), &subject);
+    sk_alarm_describe(step, alarm, sk_buffer_slice(&subject.labels));
+    sk_buffer_deinit(&subject.labels);
+    return true;
+}
+
 void sk_alarm_plan_again(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice subject)
 {
     sk_alarm alarm;
@@ -239,7 +259,7 @@ void sk_alarm_plan_again(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice
         if (due && due < alarm.due) alarm.due = alarm.remind_at = due;
         sk_news_follow_rule(&step->editor, step->rule, &alarm, clock_of(step));
     }
-    if (alarm.due != due) sk_alarm_put(&step->editor, step->rule->id, &alarm);
+    if (describe_again(step, &alarm) || alarm.due != due) sk_alarm_put(&step->editor, step->rule->id, &alarm);
     sk_alarm_deinit(&alarm);
 }
 
@@ -348,6 +368,8 @@ static bool take_first_change(sk_rule_step *step)
     sk_buffer_set(&name, first);
     sk_rule_event event = event_of(step, sk_buffer_slice(&name), &subject);
     if (row.meta) event.kind = "dropped";
+    sk_reader time = sk_reader_make(row.bytes);
+    if (row.bytes.size) event.time = sk_read_varint(&time);
     if (subject.holds && subject.since) event.time = subject.since;
     if (follow_subject(step, event, &subject))
         sk_rule_row_remove(&step->editor, SK_RULE_ROW(CHANGED, .id = step->rule->id, .name = event.key));

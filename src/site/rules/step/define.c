@@ -4,6 +4,7 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/feed.h"
 #include "resp/error_codes.h"
+#include "site/rules/state/alteration.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/when.h"
 #include "site/rules/step/reach.h"
@@ -201,18 +202,45 @@ void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *r
     sk_reply_simple(reply, "OK");
 }
 
-// ALTER name UNKNOWN time|OFF. The rule stays its user's.
-void sk_rule_run_alter(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+static void alter_unknown(sk_rule_step *step, const sk_rule *old, sk_slice wait, sk_reply *reply)
 {
-    sk_rule rule, old;
-    sk_rule_step step;
-    if (!sk_rule_find(run, request, &rule, reply) || !sk_rule_find(run, request, &old, reply)) return;
-    sk_rule_step_init(&step, run);
-    const char *error = !sk_slice_equal_nocase(request->argv[3], "unknown")
-                            ? SK_ERR_SYNTAX
-                            : sk_rule_parse_unknown(&rule, request->argv[4]);
+    sk_rule rule;
+    (void)sk_rule_get(step->run->keyspace, old->name, &rule);
+    const char *error = sk_rule_parse_unknown(&rule, wait);
     if (!error) error = sk_rule_check_unknown(&rule);
-    if (!error && !sk_rule_same_definition(&rule, &old)) define(&step, &rule, &old);
+    if (!error && !sk_rule_same_definition(&rule, old)) define(step, &rule, old);
     if (error) sk_reply_error(reply, error);
     else sk_reply_simple(reply, "OK");
+}
+
+// Whoever chooses what a rule does must have the rights for that, so the rule becomes the caller's.
+static const char *check_alteration(const sk_rule_step *step, const sk_request *create)
+{
+    sk_rule rule;
+    const char *error = sk_rule_parse(&rule, create);
+    if (error && !strcmp(error, SK_ERR_SYNTAX))
+        return "ERR an option does not suit the condition: CLEAR has two values for a band and else one, and KIND is "
+               "for DEVICES";
+    if (error || sk_rule_step_may(step, create->argc, create->argv)) return NULL;
+    return "NOPERM this user may not RULE CREATE such a rule, and so may not change it";
+}
+
+void sk_rule_run_alter(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+{
+    sk_rule old;
+    sk_rule_step step;
+    if (!sk_rule_find(run, request, &old, reply)) return;
+    sk_rule_step_init(&step, run);
+    if (sk_rule_alters_only_unknown(request)) {
+        alter_unknown(&step, &old, request->argv[4], reply);
+        return;
+    }
+    sk_arena arena = {0};
+    sk_request create;
+    const char *error = run->setup->context.level < SK_LEVEL_6 ? SK_ERR_NEEDS_LEVEL_6
+                                                               : sk_rule_spell_altered(&old, request, &arena, &create);
+    if (!error) error = check_alteration(&step, &create);
+    if (error) sk_reply_error(reply, error);
+    else sk_rule_run_create(run, &create, reply);
+    sk_arena_deinit(&arena);
 }

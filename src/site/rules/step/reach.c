@@ -55,9 +55,11 @@ const char *sk_rule_settle_reach(const sk_rule_step *step, const sk_request *cre
     if (named.has_state && !rule->word.size) return sk_rule_parse_as_query(rule, create);
     rule->has_device_labels = (named.of_device || named_by_text(rule->say)) && may_know_all_devices(step);
     if (rule->has_device_labels || !named.of_device || !rule->when.size) return NULL;
-    // With DESIRE, or options that a query does not have, it goes by stored labels alone.
+    // With DESIRE, CLEAR, VALID, or options that a query does not have, it goes by stored labels alone.
     sk_slice word = rule->word;
-    if (!rule->texts[SK_RULE_DEVICE].size && !sk_rule_parse_as_query(rule, create)) return NULL;
+    if (!rule->texts[SK_RULE_DEVICE].size && !sk_rule_parse_as_query(rule, create) &&
+        !sk_rule_has_level_6_options(rule))
+        return NULL;
     const char *error = sk_rule_parse(rule, create);
     rule->word = word;
     return error;

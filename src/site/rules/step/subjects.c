@@ -5,6 +5,7 @@
 #include "base/words.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/findings.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/unknown.h"
 #include "site/rules/step/reach.h"
@@ -43,7 +44,8 @@ static void read_series(const sk_rule_step *step, sk_slice key, sk_alarm_subject
     out->is_unknown |= (track.flags & SK_TRACK_ABSENT) != 0;
     memcpy(out->claims, track.claims, sizeof out->claims);
     sk_buffer_set(&out->labels, series.labels);
-    sk_series_reader_init(&reader, &series);
+    sk_rule_readings room;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, step->rule, &series));
     // After a late sample has begun the alarm, the newest one is not what it is about.
     if (!step->rule->window_ms && !(track.flags & SK_TRACK_RAISED_LATE) &&
         sk_series_last_until(&reader, track.seen, &last) && sk_rule_is_valid(step->rule, last.value))
@@ -149,7 +151,9 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
         if (finding.holds) sk_rule_row_put(&step->editor, &row, finding.bytes, sk_bits_of(finding.value));
         else if (held) sk_rule_row_remove(&step->editor, &row);
         if (held == finding.holds || finding.kind >= SK_FOUND_UNSEEN) continue;
-        sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = row.id, .name = row.name), (sk_slice){0},
+        uint8_t time[SK_VARINT_SIZE_MAX];
+        sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = row.id, .name = row.name),
+                        sk_slice_make(time, finding.time ? (size_t)(sk_put_varint(time, finding.time) - time) : 0),
                         finding.is_dropped && step->rule->watches != SK_RULE_DEVICES);
         if (held && finding.kind == SK_FOUND_UNKNOWN) note_end_of_unknown(step, finding.name);
     }

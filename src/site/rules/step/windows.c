@@ -3,8 +3,11 @@
 #include "site/rules/state/arrivals.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/when.h"
 #include "site/rules/step/subjects.h"
+#include "site/series/format/shown.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 
@@ -18,6 +21,7 @@ typedef struct series_visit {
     sk_rule_track track;
     sk_series_store store;
     sk_series series;
+    sk_rule_readings readings;
     sk_series_reader reader;
     sk_rule_view view;
     uint64_t silent_at; // not 0: its silence does not count before then
@@ -31,14 +35,14 @@ static bool visit_begin(series_visit *visit, sk_rule_step *step, sk_slice key)
     visit->key = key;
     visit->store = sk_series_store_of(step->run->keyspace);
     sk_series_store_hold(&visit->store);
-    sk_series_reader_init(&visit->reader, &visit->series);
     const sk_command_context *context = &step->run->setup->context;
     visit->view =
         (sk_rule_view){step->rule, &visit->track, &visit->reader, step->now_ms, context->clock_ms, context->level};
     step->run->keyspace->machine.work += VISIT_WORK;
-    if (sk_series_get(&visit->store, key, &visit->series)) return true;
-    visit->series = (sk_series){0};
-    return false;
+    bool exists = sk_series_get(&visit->store, key, &visit->series);
+    if (!exists) visit->series = (sk_series){0};
+    sk_series_reader_init(&visit->reader, sk_rule_readings_of(&visit->readings, step->rule, &visit->series));
+    return exists;
 }
 
 static sk_rule_event about(const series_visit *visit, sk_rule_event event)
@@ -208,13 +212,42 @@ typedef struct series_walk {
     sk_filter filter;
     sk_series_store store;
     sk_series_search search;
+    sk_syntax syntax;
 } series_walk;
+
+// Whether a series that has no __name__, and so is not in the index by it, goes by this name.
+static bool is_key(const series_walk *walk, sk_slice name)
+{
+    return sk_series_get(&walk->store, name, &(sk_series){0});
+}
+
+// Adds the equalities of a WHEN that the index can answer. The order of a search does not depend on its filter.
+static void narrow_by_selector(series_walk *walk, const sk_rule *rule)
+{
+    const sk_expr *selector = sk_when_selector(&walk->syntax, rule->when);
+    for (size_t i = 0; selector && i < selector->guide_count && walk->filter.count < SK_MATCHERS_MAX; i++) {
+        const sk_promql_guide *guide = &selector->guides[i];
+        if (guide->count != 1 || !sk_shown_is_verbatim(guide->name) || !sk_shown_is_verbatim(guide->values[0]) ||
+            sk_slice_equal(guide->name, SK_STATE_LABEL) ||
+            (sk_slice_equal(guide->name, SK_METRIC_NAME) && is_key(walk, guide->values[0])))
+            continue;
+        walk->filter.matchers[walk->filter.count++] = (sk_matcher){.name = guide->name, .values = guide->values[0]};
+    }
+}
+
+static void walk_end(series_walk *walk)
+{
+    sk_series_store_release(&walk->store);
+    sk_arena_deinit(&walk->syntax.arena);
+}
 
 static void walk_begin(series_walk *walk, const sk_rule_step *step, const sk_slice *after)
 {
     sk_rule_filter(step->rule, walk->conditions, &walk->filter);
-    if (step->rule->has_device_labels) sk_filter_without_device_labels(&walk->filter, &walk->filter);
     walk->store = sk_series_store_of(step->run->keyspace);
+    walk->syntax = (sk_syntax){0};
+    if (step->rule->when.size && step->run->setup->context.level >= SK_LEVEL_6) narrow_by_selector(walk, step->rule);
+    if (step->rule->has_device_labels) sk_filter_without_device_labels(&walk->filter, &walk->filter);
     sk_series_store_hold(&walk->store);
     sk_series_search_begin(&walk->search, &walk->store, &walk->filter, after);
 }
@@ -251,7 +284,7 @@ static void scan(sk_rule_step *step, const sk_value *position)
     if (more) sk_rule_row_put(&step->editor, SK_RULE_ROW(SCAN, .id = id), search->key, 1);
     else sk_rule_row_remove(&step->editor, SK_RULE_ROW(SCAN, .id = id));
     if (!more) sk_rule_index_scanned(&step->editor, step->rule);
-    sk_series_store_release(&walk.store);
+    walk_end(&walk);
 }
 
 void sk_rule_windows_step(sk_rule_step *step)
@@ -293,5 +326,5 @@ void sk_rule_windows_try(sk_rule_step *step, uint64_t from, uint64_t to)
         }
         sk_series_store_release(&visit.store);
     }
-    sk_series_store_release(&walk.store);
+    walk_end(&walk);
 }

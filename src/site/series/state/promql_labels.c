@@ -98,6 +98,11 @@ static double compared(double value, unsigned word)
     return isnan(value) ? value : word != UNSEEN_WORD && value == word - 1;
 }
 
+double sk_promql_word_value(double value, unsigned word)
+{
+    return compared(value, word);
+}
+
 // Of a whole bucket whose samples are two neighbouring numbers, such as off and on. Its sum and area then tell the
 // share of each.
 static sk_rollup compared_pair(sk_rollup bucket, unsigned word)

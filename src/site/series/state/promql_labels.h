@@ -34,6 +34,7 @@ bool sk_promql_labels_next_word(sk_promql_labels *self, sk_promql_found *out); /
 
 // Turns the block of a series that has `word` (sk_promql_stored) into ones and zeros. Valid until the next call.
 void sk_promql_labels_compare(sk_promql_labels *self, unsigned word, sk_promql_block *block);
+double sk_promql_word_value(double value, unsigned word); // the same for one value
 void sk_promql_labels_deinit(sk_promql_labels *self);
 
 #endif

@@ -1,5 +1,7 @@
 #include "site/series/state/promql_source.h"
 
+#include <math.h>
+
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/words.h"
@@ -41,7 +43,8 @@ struct sk_series_source {
     sk_series_store registry;
     sk_promql_stored open;
     sk_series_absences absences; // without records until they are needed
-    bool is_calibrated;
+    bool is_calibrated, is_limited;
+    double low, high; // of that limit
     sk_calibration calibration;
     sk_buffer calibrated;
     sk_timeline timelines[SK_TRACKS];
@@ -111,6 +114,7 @@ static void present(sk_series_source *self, sk_slice key, const sk_series *serie
     out->stored = (sk_promql_stored){key, self->space, (int64_t)space->lookback_ms, SK_HOLD_OBSERVED,
                                      .for_sensors = space->for_sensors};
     describe(series, &out->stored);
+    out->stored.has_range |= self->is_limited;
     sk_promql_labels_expand(&self->named, series, out);
 }
 
@@ -138,6 +142,16 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
 
 // ---- Reading ----
 
+// The range is one of stored readings, so the latest calibration is taken back.
+static void narrow_range(sk_calibration *calibration, double low, double high)
+{
+    sk_correction latest = sk_calibration_at(calibration, INT64_MAX - 1);
+    double one = (low - latest.offset) / latest.scale, other = (high - latest.offset) / latest.scale;
+    calibration->has_range = true;
+    calibration->low = fmax(calibration->low, fmin(one, other));
+    calibration->high = fmin(calibration->high, fmax(one, other));
+}
+
 // False: the open series has no such track.
 static bool open_track(sk_series_source *self, enum sk_promql_track track)
 {
@@ -148,7 +162,8 @@ static bool open_track(sk_series_source *self, enum sk_promql_track track)
     if (track == SK_TRACK_VALUES) {
         sk_timeline_open(&self->timelines[track], store, self->open.key, &series);
         self->absences.records = NULL;
-        self->is_calibrated = sk_calibration_read(series.description, &self->calibration);
+        self->is_calibrated = sk_calibration_read(series.description, &self->calibration) || self->is_limited;
+        if (self->is_limited) narrow_range(&self->calibration, self->low, self->high);
         // Words and invalid readings are found by the extremes.
         if (!self->open.word && !self->is_calibrated) self->timelines[track].unused = self->open.unused;
         return true;
@@ -283,6 +298,13 @@ void sk_series_source_take_devices(sk_series_source *source, sk_device_labels de
 void sk_series_source_show_empty(sk_series_source *source, bool is_on)
 {
     source->shows_empty = is_on;
+}
+
+void sk_series_source_limit(sk_series_source *source, double low, double high)
+{
+    source->is_limited = true;
+    source->low = low;
+    source->high = high;
 }
 
 sk_promql_source *sk_series_source_for(sk_series_source *source, const sk_series_answer_rights *rights)

@@ -34,6 +34,8 @@ void sk_series_source_add_registry(sk_series_source *source, const sk_series_sto
 void sk_series_source_take_devices(sk_series_source *source, sk_device_labels devices);
 // While this is on, a search also finds series without samples, with the newest time 0.
 void sk_series_source_show_empty(sk_series_source *source, bool is_on);
+// From now on, calibrated values outside this range are not valid in any series.
+void sk_series_source_limit(sk_series_source *source, double low, double high);
 // `rights` are borrowed. NULL: all series may be read.
 sk_promql_source *sk_series_source_for(sk_series_source *source, const sk_series_answer_rights *rights);
 size_t sk_series_source_memory(const sk_series_source *source);

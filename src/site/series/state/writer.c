@@ -508,6 +508,7 @@ void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels)
 
 void sk_series_writer_set_description(sk_series_writer *writer, sk_slice description)
 {
+    writer->keyspace->keeps_journal = false;
     sk_series_put_part(writer->branch, SK_PART_DESCRIPTION, description);
     flush(writer);
 }

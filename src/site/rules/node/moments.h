@@ -1,0 +1,27 @@
+// The moments for which a query has yet to be evaluated, group by group (state/condition.h). Each reading is one, so a
+// query misses no peak that a plain rule sees, however late the leader comes to it.
+#ifndef SK_SITE_RULES_NODE_MOMENTS_H
+#define SK_SITE_RULES_NODE_MOMENTS_H
+
+#include "site/rules/node/inputs.h"
+
+#define SK_MOMENT_PRESENT UINT64_MAX
+
+typedef struct sk_moment {
+    uint64_t group;
+    uint64_t time;           // of the reading, or SK_MOMENT_PRESENT
+    sk_watched_input *input; // whose reading it is; NULL: it is none, or the input has gone
+    bool is_late;            // it has come behind a newer one
+} sk_moment;
+
+// The input's samples from `from` to `to`.
+void sk_moments_add(sk_sorted *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late);
+void sk_moments_add_present(sk_sorted *moments, uint64_t group);
+
+// The earliest moment of the first group from `group` on, without its input. False: there is none.
+bool sk_moments_peek(const sk_sorted *moments, uint64_t group, sk_moment *out);
+// Removes that moment, which must exist. `store` has the rule's own series.
+sk_moment sk_moments_take(sk_sorted *moments, uint64_t group, const sk_rule_inputs *inputs,
+                          const sk_series_store *store);
+
+#endif

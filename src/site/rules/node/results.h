@@ -1,0 +1,40 @@
+// The results for which a query holds, as the rule's rows will have them once the findings so far are ordered. Each
+// evaluation of a group is compared with them, and the difference becomes findings.
+//
+// A result that the query gives is true. One that it no longer gives is false, unless an input behind it is missing. Then
+// it is unknown, and its alarm stays as it is.
+#ifndef SK_SITE_RULES_NODE_RESULTS_H
+#define SK_SITE_RULES_NODE_RESULTS_H
+
+#include "site/rules/node/values.h"
+
+// Zeroed, there are none.
+typedef struct sk_rule_results {
+    sk_sorted held; // group, hash of the name
+    uint64_t evaluations;
+} sk_rule_results;
+
+void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
+                          const sk_label_choice *group);
+void sk_rule_results_wake(const sk_rule_results *results, sk_sorted *moments); // adds the present of their groups
+void sk_rule_results_clear(sk_rule_results *results);
+
+// One evaluation. Set the first five, and zero the rest.
+typedef struct sk_comparison {
+    sk_rule_results *results;
+    const sk_rule_values *values;
+    sk_look *look;
+    sk_moment moment;
+    bool is_past; // the moment says nothing of the present
+
+    sk_buffer clashes; // see promql/clashes.h
+    bool is_cut;       // a result has found no room
+    sk_buffer name, labels;
+} sk_comparison;
+
+// The query gives this label set. Without `may_begin` that only keeps a result which holds already.
+void sk_comparison_add(sk_comparison *comparison, const sk_rule *rule, sk_slice set, double value, bool may_begin);
+void sk_comparison_end(sk_comparison *comparison, const sk_rule *rule);
+void sk_comparison_deinit(sk_comparison *comparison);
+
+#endif

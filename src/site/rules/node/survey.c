@@ -1,0 +1,272 @@
+#include "site/rules/node/survey.h"
+
+#include "base/alloc.h"
+#include "base/hash.h"
+#include "promql/named.h"
+#include "site/rules/state/retired.h"
+#include "site/series/format/selector.h"
+#include "site/series/node/device_rights.h"
+#include "site/series/node/promql.h"
+#include "site/series/state/slices.h"
+
+typedef struct surveyed_space {
+    uint32_t id;
+    sk_series_store store;
+} surveyed_space;
+
+typedef struct selector_tally {
+    bool has_series, has_live_series;
+    bool has_partner; // one of them pairs with a series of the selector before
+} selector_tally;
+
+struct sk_survey {
+    sk_look *look;
+    const sk_space *space;
+    const sk_condition *condition;
+    uint32_t user;
+    sk_series_answer_rights rights;
+    sk_series_source *source;
+    surveyed_space *held; // the source's spaces
+    size_t held_count;
+
+    size_t at; // the selector
+    bool is_searching;
+    selector_tally *tallies;
+    sk_sorted join_keys; // selector, hash of the labels by which its join pairs a series
+};
+
+// ---- Spaces and rights ----
+
+static const sk_user *user_of(const sk_space *space, uint32_t id)
+{
+    return sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
+}
+
+static bool is_retired(const sk_survey *self, const surveyed_space *space, sk_slice key)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(self->space->all, space->id)->machine);
+    sk_series series;
+    return keyspace && sk_rule_row_exists(keyspace, SK_RULE_ROW(RETIRED, .name = key)) &&
+           sk_series_get(&space->store, key, &series) && sk_series_retired_since(keyspace, key, &series);
+}
+
+static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
+{
+    const sk_survey *self = SK_CONTAINER(rights, sk_survey, rights);
+    return sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) &&
+           (self->at < self->condition->count || !is_retired(self, &self->held[store], key));
+}
+
+static bool may_know(const void *owner, sk_slice device)
+{
+    const sk_survey *self = owner;
+    return self->user == SK_USER_NODE ||
+           sk_user_may_know_device(self->space->all->users, user_of(self->space, self->user), device);
+}
+
+static bool covers(const sk_space *own, const sk_space *space)
+{
+    if (space == own) return true;
+    if (own->id != SK_SPACE_DEFAULT || !space->prefix.size || space->closing || space->diverged || space->status.remote)
+        return false;
+    for (size_t i = 0; i < space->members->peer_count; i++) {
+        if (space->protocol->peer_status(space->replica, space->members->peers[i].id).remote) return false;
+    }
+    return sk_keyspace_of(space->machine) || space->machine->mergeable;
+}
+
+bool sk_survey_can_open(const sk_space *space)
+{
+    if (sk_space_is_loading(space->all->list[SK_SPACE_DEFAULT])) return false; // its devices would seem to be gone
+    for (size_t i = 0; i < space->all->count; i++) {
+        if (covers(space, space->all->list[i]) && sk_space_is_loading(space->all->list[i])) return false;
+    }
+    return true;
+}
+
+static void hold(sk_survey *self, const sk_space *space)
+{
+    sk_command_context context;
+    sk_series_store store;
+    sk_space_context(space, 2, &context);
+    if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) return;
+    sk_promql_add_space(self->source, space->all, space, &store, space == self->space);
+    self->held[self->held_count] = (surveyed_space){space->id, store};
+    sk_series_store_hold(&self->held[self->held_count++].store);
+}
+
+bool sk_survey_has_other_spaces(const sk_space *space)
+{
+    for (size_t i = 0; i < space->all->count; i++) {
+        if (space->id == SK_SPACE_DEFAULT && space->all->list[i]->prefix.size) return true;
+    }
+    return false;
+}
+
+sk_promql_source *sk_survey_history(sk_survey *self)
+{
+    return sk_series_source_for(self->source, &self->rights);
+}
+
+static void name_label(void *context, sk_slice label)
+{
+    sk_promql_source *source = context;
+    if (label.size) source->name(source, label);
+}
+
+sk_survey *sk_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why)
+{
+    const sk_space *space = look->space;
+    // Else it would see no series, and all its alarms would seem to be over.
+    if (look->user != SK_USER_NODE && !user_of(space, look->user)) {
+        sk_buffer_append_text(why, "its user is gone: RULE CREATE it again");
+        return NULL;
+    }
+    sk_survey *self = sk_alloc(sizeof *self);
+    *self = (sk_survey){look, space, condition, look->user, {may_read}, .source = sk_series_source_open()};
+    self->tallies = sk_alloc_zeroed((condition->count + 1) * sizeof *self->tallies);
+    self->held = sk_alloc(space->all->count * sizeof *self->held);
+    for (size_t i = 0; i < space->all->count; i++) {
+        if (covers(space, space->all->list[i])) hold(self, space->all->list[i]);
+    }
+    sk_series_source_take_devices(self->source, sk_device_labels_for(space->all, may_know, self));
+    sk_series_source_show_empty(self->source, true);
+    sk_expr_visit_labels(condition->expr, name_label, sk_survey_history(self));
+    return self;
+}
+
+bool sk_survey_loses_space(const sk_survey *self)
+{
+    for (size_t i = 0; i < self->held_count; i++) {
+        if (sk_spaces_find(self->space->all, self->held[i].id)->closing) return true;
+    }
+    return false;
+}
+
+void sk_survey_close(sk_survey *self)
+{
+    sk_series_source_close(self->source);
+    for (size_t i = 0; i < self->held_count; i++) {
+        sk_series_store_release(&self->held[i].store);
+        sk_space_touch(sk_spaces_find(self->space->all, self->held[i].id)); // it may have memory to give back
+    }
+    sk_sorted_clear(&self->join_keys);
+    sk_free(self->tallies);
+    sk_free(self->held);
+    sk_free(self);
+}
+
+// ---- A query that can never hold ----
+
+static void count_series(sk_survey *self, sk_slice set)
+{
+    const sk_expr *join = self->condition->selectors[self->at].join;
+    selector_tally *tally = &self->tallies[self->at];
+    tally->has_series = true;
+    if (!join || tally->has_partner) return;
+    uint64_t hash = sk_label_choice_hash(&(sk_label_choice){join->grouping, join->keeps}, set);
+    if (self->at && self->condition->selectors[self->at - 1].join == join)
+        tally->has_partner = sk_sorted_get(&self->join_keys, SK_SORTED_KEY(self->at - 1, hash, 0), NULL, 0);
+    else sk_sorted_put(&self->join_keys, SK_SORTED_KEY(self->at, hash, 0), NULL, 0);
+}
+
+static sk_slice name_of_selector(const sk_expr *selector)
+{
+    for (size_t i = 0; i < selector->matcher_count; i++) {
+        if (sk_slice_equal(selector->matchers[i].name, SK_METRIC_NAME)) return selector->matchers[i].value;
+    }
+    return sk_slice_text("{...}");
+}
+
+static void complain_if_unmatched(const sk_survey *self, const sk_rule *rule)
+{
+    const sk_condition_selector *selectors = self->condition->selectors;
+    size_t count = self->condition->count;
+    bool has_any = false;
+    for (size_t i = 0; i < count; i++) has_any |= selectors[i].is_input && self->tallies[i].has_series;
+    for (size_t i = 0; i < count; i++) {
+        if (!selectors[i].is_input || self->tallies[i].has_series || (has_any && !selectors[i].is_required)) continue;
+        sk_look_complain(self->look, rule, SK_SUBJECT_RULE, "matches no series with its selector ",
+                         name_of_selector(selectors[i].expr));
+        return;
+    }
+    for (size_t i = 1; i < count; i++) {
+        const sk_condition_selector *left = &selectors[i - 1], *right = &selectors[i];
+        if (!left->join || left->join != right->join || !left->is_required || !left->is_input || !right->is_input ||
+            self->tallies[i].has_partner)
+            continue;
+        sk_look_complain(self->look, rule, SK_SUBJECT_RULE,
+                         "compares two sides whose labels never match: say on() for two devices, and else on(device) "
+                         "or ignoring(topic)",
+                         (sk_slice){0});
+        return;
+    }
+}
+
+static bool needs_retired_series(const sk_survey *self)
+{
+    bool has_any = false, has_live = false;
+    for (size_t i = 0; i < self->condition->count; i++) {
+        const selector_tally *tally = &self->tallies[i];
+        if (!self->condition->selectors[i].is_input || !tally->has_series) continue;
+        if (self->condition->selectors[i].is_required && !tally->has_live_series) return true;
+        has_any = true;
+        has_live |= tally->has_live_series;
+    }
+    return has_any && !has_live;
+}
+
+// ---- Searching ----
+
+// A copy counts only where its original is not selected too.
+static bool selects(const sk_expr *selector, const sk_promql_found *found)
+{
+    return found->labels.size && sk_selector_accepts(selector, found->labels) &&
+           !(found->original.size && sk_selector_accepts(selector, found->original));
+}
+
+// False: it has gone. An empty or retired series is an input too, so that its next reading wakes the rule.
+static bool take_series(sk_survey *self, const sk_promql_found *found, sk_surveyed *out)
+{
+    const surveyed_space *space = &self->held[found->stored.store];
+    const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(self->space->all, space->id)->machine);
+    sk_slice key = found->stored.key, set = found->labels;
+    // The journal may have told of readings that the snapshot lacks.
+    if (!sk_series_get(space->id == self->space->id ? &self->look->store : &space->store, key, &out->series))
+        return false;
+    bool is_empty = !found->newest && !out->series.filled;
+    if (!is_empty || (keyspace && sk_series_unread_since(keyspace, key, &out->series))) count_series(self, set);
+    self->tallies[self->at].has_live_series |= !keyspace || !sk_series_retired_since(keyspace, key, &out->series);
+    const uint64_t place[] = {space->id, self->at, found->stored.word, found->stored.for_sensors,
+                              sk_hash64(0, key.data, key.size)};
+    out->input = (sk_watched_input){.identity = sk_hash64(sk_hash64(0, place, sizeof place), set.data, set.size),
+                                    .key = key,
+                                    .space = space->id,
+                                    .word = found->stored.word,
+                                    .selector = self->at,
+                                    .for_sensors = found->stored.for_sensors,
+                                    .labels = set,
+                                    .group = sk_label_choice_hash(&self->condition->group, set)};
+    return true;
+}
+
+enum sk_survey_step sk_survey_step(sk_survey *self, const sk_rule *rule, sk_surveyed *out)
+{
+    sk_promql_source *source = sk_survey_history(self);
+    sk_promql_found found;
+    if (self->at == self->condition->count) {
+        sk_series_source_show_empty(self->source, false);
+        if (rule->has_range) sk_series_source_limit(self->source, rule->valid_low, rule->valid_high);
+        complain_if_unmatched(self, rule);
+        if (needs_retired_series(self)) sk_look_note_all_retired(self->look);
+        return SK_SURVEY_ENDS;
+    }
+    const sk_condition_selector *selector = &self->condition->selectors[self->at];
+    if (selector->is_input || selector->reads_present) {
+        if (!self->is_searching) source->search(source, selector->expr->guides, selector->expr->guide_count);
+        self->is_searching = source->next(source, &found, &self->look->work);
+    }
+    if (!self->is_searching) self->at++;
+    else if (selects(selector->expr, &found) && take_series(self, &found, out)) return SK_SURVEY_FINDS;
+    return SK_SURVEY_PASSES;
+}

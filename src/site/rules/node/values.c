@@ -1,0 +1,158 @@
+#include "site/rules/node/values.h"
+
+#include "base/numbers.h"
+#include "promql/number.h"
+#include "site/series/state/promql_labels.h"
+
+enum { VALUE_WORK = 8 };
+
+typedef struct known_value {
+    const sk_watched_input *input;
+    sk_promql_sample sample;
+} known_value;
+
+static const known_value *known_at(const sk_rule_values *self, size_t index)
+{
+    return index < self->known.size / sizeof(known_value) ? (const known_value *)(void *)self->known.data + index
+                                                          : NULL;
+}
+
+// ---- The source ----
+
+static void choose(sk_promql_source *base, const sk_expr *expr)
+{
+    sk_rule_values *self = (sk_rule_values *)base;
+    self->selector = self->at = 0;
+    while (self->selector < self->condition->count && self->condition->selectors[self->selector].expr != expr)
+        self->selector++;
+    SK_ASSERT(self->selector < self->condition->count);
+    while (known_at(self, self->at) && known_at(self, self->at)->input->selector < self->selector) self->at++;
+}
+
+static void search(sk_promql_source *base, const sk_promql_guide *guides, size_t count)
+{
+    sk_rule_values *self = (sk_rule_values *)base;
+    if (!self->condition->selectors[self->selector].reads_present) self->history->search(self->history, guides, count);
+}
+
+// A present value has no key, and its `store` is its index.
+static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
+{
+    sk_rule_values *self = (sk_rule_values *)base;
+    if (!self->condition->selectors[self->selector].reads_present) return self->history->next(self->history, out, work);
+    const known_value *value = known_at(self, self->at);
+    if (!value || value->input->selector != self->selector) return false;
+    *out = (sk_promql_found){value->input->labels, value->sample.time,
+                             .stored = {.store = self->at++, .lookback_ms = SK_PROMQL_DURATION_MAX}};
+    *work += VALUE_WORK;
+    return true;
+}
+
+static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
+{
+    sk_rule_values *self = (sk_rule_values *)base;
+    self->opened = series->key.data ? NULL : &known_at(self, series->store)->sample;
+    return !self->opened && self->history->open(self->history, series);
+}
+
+static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_track track, int64_t time, bool back,
+                                      sk_promql_block *out, uint64_t *work, sk_buffer *why)
+{
+    sk_rule_values *self = (sk_rule_values *)base;
+    if (self->opened) {
+        *out = (sk_promql_block){self->opened, .count = back ? self->opened->time <= time : self->opened->time >= time};
+        return SK_PROMQL_READ;
+    }
+    return self->history->read(self->history, track, time, back, out, work, why);
+}
+
+static sk_reception find_reception(sk_promql_source *base, int64_t time, double *scale)
+{
+    sk_rule_values *self = (sk_rule_values *)base;
+    return self->opened ? sk_reception_clear() : self->history->reception(self->history, time, scale);
+}
+
+// ---- Doubts ----
+
+static sk_sorted_key doubts_key(const sk_rule_values *self, size_t selector, sk_slice set)
+{
+    return SK_SORTED_KEY(selector, sk_label_choice_hash(&self->condition->selectors[selector].shared, set), 0);
+}
+
+static void merge_doubts(const sk_rule_values *self, sk_sorted_key key, sk_result_doubts *all)
+{
+    sk_result_doubts more;
+    if (!sk_sorted_get(&self->doubts, key, &more, sizeof more)) return;
+    all->flags |= more.flags;
+    all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
+}
+
+static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing)
+{
+    sk_result_doubts doubts = {.flags = input->is_stale ? SK_DOUBT_STALE : 0};
+    if (self->condition->selectors[input->selector].is_input && sk_rule_tells_unknown(rule)) {
+        doubts.flags |= input->was_just_retired         ? SK_DOUBT_RETIRED
+                        : is_missing && !input->is_idle ? SK_DOUBT_MISSING
+                                                        : 0;
+        if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
+    }
+    if (!doubts.flags) return;
+    sk_sorted_key key = doubts_key(self, input->selector, input->labels);
+    merge_doubts(self, key, &doubts);
+    sk_sorted_put(&self->doubts, key, &doubts, sizeof doubts);
+}
+
+sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
+{
+    sk_result_doubts all = {0};
+    for (size_t i = 0; self->doubts.tree.count && i < self->condition->count; i++) {
+        if (sk_condition_may_give(&self->condition->selectors[i], set))
+            merge_doubts(self, doubts_key(self, i, set), &all);
+    }
+    return all;
+}
+
+// ---- Gathering ----
+
+static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule, const sk_watched_input *input,
+                       uint64_t time)
+{
+    sk_sample reading = input->verdict.reading;
+    bool is_missing = input->is_missing;
+    if (time != SK_MOMENT_PRESENT && input->space == look->space->id && (reading.time > time || is_missing))
+        is_missing = !sk_look_back(look, rule, input, time, &reading);
+    note_doubts(self, rule, input, is_missing);
+    look->work++;
+    if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
+        (is_missing && !self->is_lasting))
+        return;
+    known_value value = {input, {(int64_t)sk_min(reading.time, look->wall_ms), reading.value}};
+    if (input->word) value.sample.value = sk_promql_word_value(reading.value, input->word);
+    sk_buffer_append(&self->known, &value, sizeof value);
+}
+
+void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *rule, sk_moment moment,
+                           sk_promql_source *history)
+{
+    SK_ASSERT(history || self->condition->is_momentary);
+    self->base = (sk_promql_source){.choose = choose,
+                                    .search = search,
+                                    .next = next,
+                                    .open = open_series,
+                                    .read = read_block,
+                                    .reception = find_reception,
+                                    .for_sensors = history && history->for_sensors};
+    self->history = history;
+    sk_buffer_clear(&self->known);
+    sk_sorted_clear(&self->doubts);
+    sk_sorted_key at = SK_SORTED_KEY(moment.group, 0, 0);
+    for (const sk_watched_input *input;
+         (input = sk_inputs_next(&self->inputs->by_group, &at)) && input->group == moment.group;)
+        take_value(self, look, rule, input, moment.time);
+}
+
+void sk_rule_values_clear(sk_rule_values *self)
+{
+    sk_buffer_deinit(&self->known);
+    sk_sorted_clear(&self->doubts);
+}

@@ -1,0 +1,38 @@
+// What one evaluation of a query reads. A selector that stands for present values gets them from the rule's inputs, so a
+// value is in the query exactly if the rule counts it as known. Other selectors read their series' history.
+#ifndef SK_SITE_RULES_NODE_VALUES_H
+#define SK_SITE_RULES_NODE_VALUES_H
+
+#include "site/rules/node/moments.h"
+#include "site/rules/node/look.h"
+#include "site/rules/state/condition.h"
+
+// Set `condition` and `inputs`, and zero the rest.
+typedef struct sk_rule_values {
+    sk_promql_source base; // first
+    const sk_condition *condition;
+    const sk_rule_inputs *inputs;
+    bool is_lasting; // a value that has run out still counts
+
+    sk_buffer known;  // the group's values, by selector
+    sk_sorted doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
+    sk_promql_source *history;
+
+    size_t selector, at;            // of the search under way
+    const sk_promql_sample *opened; // NULL: the open series is one of `history`
+} sk_rule_values;
+
+// Takes the group's values at the moment. `history` may be NULL for a momentary condition.
+void sk_rule_values_gather(sk_rule_values *values, sk_look *look, const sk_rule *rule, sk_moment moment,
+                           sk_promql_source *history);
+void sk_rule_values_clear(sk_rule_values *values);
+
+// What is wrong with the inputs behind a result.
+typedef struct sk_result_doubts {
+    uint64_t overdue_since_ms; // 0: none is overdue
+    enum { SK_DOUBT_MISSING = 1, SK_DOUBT_RETIRED = 2, SK_DOUBT_STALE = 4 } flags;
+} sk_result_doubts;
+
+sk_result_doubts sk_rule_values_doubts(const sk_rule_values *values, sk_slice set);
+
+#endif

@@ -1,0 +1,33 @@
+#include "site/rules/state/readings.h"
+
+static sk_sample convert(const sk_rule_readings *self, sk_sample sample)
+{
+    double value = sk_calibrated(&self->calibration, sample.time, sample.value);
+    return (sk_sample){sample.time, sk_rule_is_valid(self->rule, value) ? value : NAN};
+}
+
+static size_t load(const sk_series *series, uint64_t time, bool back, sk_sample *block, uint64_t *work)
+{
+    const sk_rule_readings *self = (const sk_rule_readings *)series;
+    size_t count = self->stored->load(self->stored, time, back, block, work);
+    for (size_t i = 0; i < count; i++) block[i] = convert(self, block[i]);
+    return count;
+}
+
+const sk_series *sk_rule_readings_of(sk_rule_readings *room, const sk_rule *rule, const sk_series *stored)
+{
+    // A rule without windows meets each reading, and applies its own range then.
+    if (!sk_calibration_read(stored->description, &room->calibration) && !(rule->has_range && rule->window_ms))
+        return stored;
+    room->stored = stored;
+    room->rule = rule;
+    room->series = *stored;
+    room->series.load = load;
+    room->series.newest = convert(room, stored->newest);
+    return &room->series;
+}
+
+sk_sample sk_rule_reading(const sk_series *readings, sk_sample stored)
+{
+    return readings->load == load ? convert((const sk_rule_readings *)readings, stored) : stored;
+}
