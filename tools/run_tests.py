@@ -104,6 +104,7 @@ def simulations(protocol):
         yield run("-site-more", "release", "--workload", "site", "--seeds", f"4..{3000 if LONG else 30}", quick=False)
         yield run("-site-verify", "verify", "--workload", "site", "--seeds", f"101..{100 + 20 * times}")
         yield run("-readings", "verify", "--preset", "brief", "--workload", "readings", "--seeds", f"1..{40 * times}")
+        yield run("-site-room", "release", "--workload", "site-room", "--seeds", f"1..{2 * times}")
         yield run("-site-readings", "release", "--workload", "site-readings", "--seeds", f"1..{10 * times}")
         yield run("-queries", "verify", "--preset", "brief", "--workload", "queries", "--seeds", f"1..{15 * times}")
         for workload in "once", "bounded":

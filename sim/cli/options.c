@@ -248,7 +248,8 @@ static void check_together(const sim_options *all)
     enum sim_preset_failure failure = all->batch.given.preset.failure;
     bool plain = failure == SIM_FAILURE_DRAWN || failure == SIM_FAILURE_CRASH_RECOVERY ||
                  failure == SIM_FAILURE_REPLACED_DISKS || failure == SIM_FAILURE_NONE;
-    bool site = workload == SIM_WORKLOADS_SITE + 1 || workload == SIM_WORKLOADS_SITE_READINGS + 1;
+    bool site = workload == SIM_WORKLOADS_SITE + 1 || workload == SIM_WORKLOADS_SITE_READINGS + 1 ||
+                workload == SIM_WORKLOADS_SITE_ROOM + 1;
     if ((site || workload == SIM_WORKLOADS_READINGS + 1) && strcmp(all->protocol, SK_PROTOCOL_DEFAULT) != 0)
         sim_options_fail("this workload is not for spaces of protocol ", all->protocol);
     if (site && !plain) sim_options_fail("this workload is not for preset ", all->preset);

@@ -79,6 +79,7 @@ static void wake_within(sim_agents *agents, uint32_t index, sk_ns time)
 static const sim_role *role_of(const sim_swarm *swarm)
 {
     if (swarm->site.on) return &sim_role_site;
+    if (swarm->weights[SIM_WORKLOADS_SITE_ROOM]) return &sim_role_room;
     if (swarm->weights[SIM_WORKLOADS_READINGS]) return &sim_role_readings;
     if (swarm->weights[sim_workload_find("queue")]) return &sim_role_queue;
     if (swarm->weights[sim_workload_find("users")]) return &sim_role_users;

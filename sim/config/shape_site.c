@@ -191,3 +191,18 @@ void sim_shape_site(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *giv
     swarm->site.has_probes = !swarm->site.scene && percent(&prng, 30);
     draw_rogue(swarm, &prng);
 }
+
+// The site's machines and their faults, but for minutes, since a room is slow. Its probes have no clocks to judge ours by.
+void sim_shape_site_room(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given)
+{
+    if (!given->nodes) swarm->node_count = percent(&prng, 30) ? 1 : 3;
+    draw_faults(swarm, &prng);
+    draw_nodes(swarm, &prng);
+    swarm->fault[SIM_FAULT_CLOCK_WALL_1970] = swarm->fault[SIM_FAULT_CLOCK_WALL_JUMP] = false;
+    swarm->fault[SIM_FAULT_CLOCK_WALL_FAR] = false;
+    swarm->mqtt = (sim_swarm_mqtt){0};
+    swarm->space_memory_max = 0;
+    swarm->phases[1].length = 240 * SK_S;
+    swarm->fault_mean = 30 * SK_S;
+    swarm->think_mean = 5 * SK_S;
+}

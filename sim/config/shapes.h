@@ -16,6 +16,7 @@ void sim_shape_cache(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *gi
 
 // The workload `site` changes as much as a protocol does.
 void sim_shape_site(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
+void sim_shape_site_room(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given);
 void sim_shape_readings(sim_swarm *swarm, sk_prng prng, const sim_swarm_options *given); // after all others
 
 #endif

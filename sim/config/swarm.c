@@ -517,6 +517,7 @@ void sim_swarm_draw(sim_swarm *swarm, uint64_t seed, const sim_swarm_options *gi
         shape_mqtt(swarm, sk_prng_split(&prng));
     if (swarm->weights[SIM_WORKLOADS_SITE] || swarm->weights[SIM_WORKLOADS_SITE_READINGS])
         sim_shape_site(swarm, sk_prng_split(&prng), given);
+    if (swarm->weights[SIM_WORKLOADS_SITE_ROOM]) sim_shape_site_room(swarm, sk_prng_split(&prng), given);
     sim_shape_for_protocol(swarm, sk_prng_split(&prng), given);
     uint32_t block = given->block ? given->block : (uint32_t)PICK(1, 256); // as small as the segments are
     swarm->block_size = block > 1 ? block : 0;

@@ -40,6 +40,7 @@ enum {
     SIM_WORKLOADS_SITE = 40,
     SIM_WORKLOADS_READINGS = 41,
     SIM_WORKLOADS_SITE_READINGS = 42,
+    SIM_WORKLOADS_SITE_ROOM = 43,
 };
 
 typedef struct sim_swarm_phase {

@@ -33,7 +33,7 @@ extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed, sim_role_u
 extern const sim_role sim_role_once, sim_role_bounded, sim_role_readings;
 extern const sim_role sim_role_series, sim_role_archive, sim_role_chatter;
 extern const sim_role sim_role_rules;
-extern const sim_role sim_role_site, sim_role_alarms, sim_role_receiver, sim_role_probes;
+extern const sim_role sim_role_site, sim_role_alarms, sim_role_receiver, sim_role_probes, sim_role_room;
 
 static inline bool sim_is_error(const sk_resp_value *value, const char *code)
 {

@@ -59,6 +59,7 @@ export async function readValues(readings) {
     askEvery(TREND_MS, readings.map(({ key }) => ["TS.RANGE", key, from, to, "AGGREGATION", "mean", TREND_STEP_MS, "NOTES"])),
     askAll(switched.map((id) => ["DEVICE", "ORDERS", id]))]);
   const given = orders.filter(isSure).flatMap((reply) => fieldsOf(reply).orders.map(fieldsOf));
+  const outputs = orders.filter(isSure).flatMap((reply) => (fieldsOf(reply).outputs ?? []).map(fieldsOf));
   return Promise.all(readings.map(async (one, at) => {
     const sample = newest[at], day = trends[at], [time, value] = Array.isArray(sample) ? await presentOf(one.key, sample) : [];
     /** @type {NotedSamples} */
@@ -70,6 +71,7 @@ export async function readValues(readings) {
       isOld: (!rows.length && time < from) || notes.some(([kind, start, end]) => kind === "gap" && start >= time && end >= to),
       trend: rows.map(([start, mean]) => [(start - from) / TREND_STEP_MS, Number(mean)]).filter(([, mean]) => Number.isFinite(mean)),
       order: given.find(({ id, point }) => id === one.id && point === one.entity?.key),
+      output: outputs.find(({ id, point }) => id === one.id && point === one.entity?.key),
     };
   }));
 }

@@ -30,8 +30,25 @@ export function drawSwitch({ id, entity, value }, title) {
   }), "small");
 }
 
+// Who wants what, as the daemon has worked it out.
+/** @param {Output} output */
+function drawWanted({ id, point, wanted, reason, rule, trouble, why, wishes }) {
+  const others = wishes.map(fieldsOf).filter((wish) => wish.wants && wish.wants !== wanted).map((wish) => `; ${wish.rule} wants ${wish.wants}`).join("");
+  const who = reason === "person" ? `Set to ${wanted} by hand` : `The rule ${rule} ${reason === "latched" ? "has latched" : "wants"} it ${wanted}`;
+  const resume = /** @type {Command} */ (["DEVICE", "DESIRE", id, JSON.stringify({ [point]: null }), "FOR", 0]);
+  const canResume = ["person", "latched"].includes(reason) || ["against", "differs"].includes(trouble);
+  return (wanted || why) && make("p", `order ${trouble ? "toned bad" : "quiet"}`,
+    text(trouble ? why[0].toUpperCase() + why.slice(1) : who + others + (why && `; ${why}`)), " ",
+    canResume && action(resume, "Resume", () => openForm({
+      title: ["Hand ", text(id), " back to its rules"], verb: "Resume", fields: [], run: (_, act) => act(resume).then(() => ""),
+    }), "small"));
+}
+
 /** @param {Present} present */
-export function drawOrder({ order }) {
+export const drawOrder = ({ order, output }) => [drawProgress(order), output && drawWanted(output)];
+
+/** @param {Order} order */
+function drawProgress(order) {
   if (!order) return false;
   const { state, why, given } = order, wanted = text(order.value.replace(/^"(.*)"$/, "$1")), age = now() - given;
   /** @param {string} tone @param {...Child} words */

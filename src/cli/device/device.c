@@ -15,6 +15,8 @@ static const sk_flag flags[] = {
     {"--csv", NULL, NULL, "list, export, import: print a spreadsheet"},
     {"--update", NULL, NULL, "import: also make the file's edits to devices that are registered"},
     {"--unchecked", NULL, NULL, "desire: store the patch even if the device's set-points cannot take it"},
+    {"--for", NULL, "TIME", "switch: overrides its rules for so long (default: until their result changes)"},
+    {"--resume", NULL, NULL, "switch: in place of a word; clears a latch, and hands it back to its rules"},
     {"--dir", NULL, "DIR", "certificate: the authority's directory (default: the node's)"},
     {"--out", NULL, "DIR", "certificate: where it goes, with its key and ca.crt (default: the device's id)"},
     {"--days", NULL, "DAYS", "certificate: how long it is valid (default 1825)"},

@@ -1,5 +1,6 @@
 // orders, release and discard; and the check before desire (docs/manual/orders.md).
 #include <stdio.h>
+#include "base/calendar.h"
 #include "base/phrases.h"
 #include "base/text.h"
 #include "cli/device/print.h"
@@ -23,6 +24,59 @@ static void print_orders(const sk_resp_value *orders)
                                               json_sprintf("%lld", (long long)sk_resp_field(one, "writes")->integer),
                                               text_of(one, "why")));
     }
+    sk_output_table(rows);
+}
+
+static bool has_reason(const sk_resp_value *one, const char *reason)
+{
+    return sk_slice_equal(sk_resp_field(one, "reason")->text, sk_slice_text(reason));
+}
+
+// Frees the text.
+static json_t *take_text(sk_buffer *text)
+{
+    json_t *cell = sk_device_text(sk_buffer_slice(text));
+    sk_buffer_deinit(text);
+    return cell;
+}
+
+static json_t *who_wants(const sk_resp_value *output)
+{
+    sk_buffer text = {0};
+    char date[SK_MINUTE_TEXT_SIZE];
+    uint64_t until_ms = (uint64_t)sk_resp_field(output, "until")->integer;
+    sk_buffer_append_slice(&text, sk_resp_field(output, "rule")->text);
+    if (has_reason(output, "person")) sk_buffer_append_text(&text, "a person");
+    if (until_ms) sk_buffer_printf(&text, " until %s UTC", sk_date_minute_text(until_ms, date));
+    if (has_reason(output, "latched")) sk_buffer_append_text(&text, " (latched)");
+    if (has_reason(output, "safe")) sk_buffer_append_text(&text, " (safe state)");
+    return take_text(&text);
+}
+
+static json_t *list_wishes(const sk_resp_value *wishes)
+{
+    sk_buffer text = {0};
+    for (size_t i = 0; i < wishes->count; i++) {
+        const sk_resp_value *wish = &wishes->items[i];
+        if (i) sk_buffer_append_text(&text, ", ");
+        sk_buffer_append_slice(&text, sk_resp_field(wish, "rule")->text);
+        sk_buffer_append_text(&text, has_reason(wish, "none") ? ": nothing" : ": ");
+        sk_buffer_append_slice(&text, sk_resp_field(wish, "wants")->text);
+        if (sk_resp_field(wish, "blind")->integer) sk_buffer_append_text(&text, " (blind)");
+    }
+    return take_text(&text);
+}
+
+static void print_outputs(const sk_resp_value *outputs)
+{
+    json_t *rows = json_pack("[[ssssss]]", "id", "switch", "wanted", "by", "rules", "why");
+    for (size_t i = 0; i < outputs->count; i++) {
+        const sk_resp_value *one = &outputs->items[i];
+        json_array_append_new(rows, json_pack("[oooooo]", text_of(one, "id"), text_of(one, "point"),
+                                              text_of(one, "wanted"), who_wants(one),
+                                              list_wishes(sk_resp_field(one, "wishes")), text_of(one, "why")));
+    }
+    putchar('\n');
     sk_output_table(rows);
 }
 
@@ -58,6 +112,7 @@ int sk_device_run_orders(sk_device_session *session)
     if (orders->count || !is_held) print_orders(orders);
     if (orders->count && is_held) putchar('\n');
     if (is_held) print_waiting(sk_resp_field(reply, "waiting"), sk_resp_field(reply, "rollouts"));
+    if (sk_resp_field(reply, "outputs")->count) print_outputs(sk_resp_field(reply, "outputs"));
     if (sk_resp_field(reply, "more")->integer) puts("There are more: name a device to see its own.");
     return sk_output_flush(arguments->verb);
 }

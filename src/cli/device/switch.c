@@ -3,6 +3,7 @@
 #include "base/words.h"
 #include "cli/device/print.h"
 #include "cli/device/words.h"
+#include "kit/duration.h"
 #include "kit/output.h"
 #include "kit/switches.h"
 
@@ -46,10 +47,39 @@ static void follow(sk_device_session *session, const char *id, const char *key, 
     else if (is_in(order, "failed expired")) sk_server_fail(server, SK_EXIT_FAILED, sk_resp_field(order, "why")->text);
 }
 
+// switch ID [SWITCH] --resume
+static int resume(sk_device_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    sk_server *server = &session->server;
+    if ((arguments->count != 2 && arguments->count != 3) || sk_device_has_flag(session, "--for"))
+        return sk_cli_usage(arguments->verb,
+                            "switch --resume takes an id and perhaps one of its switches, but no word or time");
+    sk_arena arena = {0};
+    sk_buffer patch = {0};
+    const char *id = arguments->list[1];
+    const char *key = sk_switch_choose(server, &arena, sk_slice_text(id),
+                                       sk_slice_text(arguments->count == 3 ? arguments->list[2] : ""));
+    if (key) sk_buffer_printf(&patch, "{\"%s\":null}%c", key, 0);
+    if (key && !sk_server_ask(
+                   server, (const char *const[]){"DEVICE", "DESIRE", id, (const char *)patch.data, "FOR", "0", NULL})) {
+        if (sk_device_has_flag(session, "--json"))
+            sk_output_json_line("{sssssb}", "id", id, "point", key, "resumed", true);
+        else printf("%s: %s follows its rules again\n", id, key);
+    }
+    sk_buffer_deinit(&patch);
+    sk_arena_deinit(&arena);
+    return server->code ? sk_server_complain(server) : sk_output_flush(arguments->verb);
+}
+
 int sk_device_run_switch(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
     sk_server *server = &session->server;
+    const char *time = sk_cli_value(arguments, "--for");
+    if (sk_device_has_flag(session, "--resume")) return resume(session);
+    if (time && !sk_duration_read(time, 1, UINT64_MAX, &(uint64_t){0}))
+        return sk_cli_usage(arguments->verb, "--for takes a time with its unit, such as 30m or 2h");
     if (arguments->count != 3 && arguments->count != 4)
         return sk_cli_usage(arguments->verb, "switch takes an id, perhaps one of its switches, and a word such as on");
     sk_arena arena = {0};
@@ -57,7 +87,8 @@ int sk_device_run_switch(sk_device_session *session)
     sk_slice name = sk_slice_text(arguments->count == 4 ? arguments->list[2] : "");
     const char *key = sk_switch_choose(server, &arena, sk_slice_text(id), name);
     const char *patch = key ? sk_switch_patch(server, &arena, sk_slice_text(id), key, sk_slice_text(word)) : NULL;
-    if (patch && !sk_server_ask(server, (const char *const[]){"DEVICE", "DESIRE", id, patch, NULL}))
+    if (patch &&
+        !sk_server_ask(server, (const char *const[]){"DEVICE", "DESIRE", id, patch, time ? "FOR" : NULL, time, NULL}))
         follow(session, id, key, word);
     sk_arena_deinit(&arena);
     return server->code ? sk_server_complain(server) : sk_output_flush(arguments->verb);

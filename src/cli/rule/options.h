@@ -32,7 +32,11 @@ enum sk_rule_option_kind {
     X("--publish", "TOPIC", "PUBLISH", "publish", TEXT, "also publish each event by MQTT")                              \
     X("--unknown", "WAIT", "UNKNOWN", "unknown_after", TIME_OR_OFF,                                                     \
       "an alarm for what the rule has not known for so long (default 1m), or off")                                      \
-    X("--valid", "RANGE", "VALID", "valid", NUMBERS, "LOW,HIGH: other values are a sensor's error codes")
+    X("--valid", "RANGE", "VALID", "valid", NUMBERS, "LOW,HIGH: other values are a sensor's error codes")                   \
+    X("--keep", NULL, "KEEP", "keep", FLAG, "with --switch: switches it back after a restart or a change at the device") \
+    X("--refresh", "TIME", "REFRESH", "refresh", TIME, "as --keep, and repeats the command so often, for its timer")    \
+    X("--least", "TIME", "LEAST", "least", TIMES, "with --switch: it stays on, and off, at least so long; or ON,OFF")   \
+    X("--switch-only", NULL, "SWITCHONLY", "switchonly", FLAG, "with --switch: the condition makes no alarm")
 // clang-format on
 
 typedef struct sk_rule_option {

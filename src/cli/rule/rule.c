@@ -22,7 +22,8 @@ enum { WORD_SIZE = 256, LOOKS_MAX = 5 };
 static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
     SK_RULE_OPTIONS(FLAG_OF) //
-    {"--switch", NULL, "ORDER", "DEVICE[/SWITCH]=WORD[,WORD]: switches it when the alarm begins, and when it ends"},
+    {"--switch", NULL, "ORDER",
+     "DEVICE[/SWITCH]=WORD[,WORD[,WORD]]: its state while the rule holds, does not, and is blind"},
     {"--lost", NULL, NULL, "in place of a condition: a device is lost, or stays away"},
     SK_RULE_SOURCE_OPTIONS(FLAG_OF) //
     {"--health", NULL, NULL, "in place of a condition: a node is down or has a trouble"},
@@ -168,6 +169,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
     if (!code && !sk_output_wants_json(arguments)) {
         print_added(rule, arguments->list[1], before.count > 0);
+        sk_rule_switch_remark(rule);
         warn_of_space(server, arguments->list[1]);
         server->code = 0; // the user may lack the rights for these remarks
     }

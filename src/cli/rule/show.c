@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/words.h"
+#include "cli/rule/switch.h"
 #include "site/series/format/duration.h"
 
 // Empty if it is not given.
@@ -142,10 +143,7 @@ void sk_rule_print(const json_t *rule, const json_t *alarms)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         if (*text_of(rule, texts[i])) printf("%-10s %s\n", texts[i], text_of(rule, texts[i]));
     }
-    const json_t *desire = json_object_get(rule, "desire");
-    if (json_array_size(desire) == 3)
-        printf("%-10s %s: %s, and at the end %s\n", "switches", json_string_value(json_array_get(desire, 0)),
-               json_string_value(json_array_get(desire, 1)), json_string_value(json_array_get(desire, 2)));
+    sk_rule_switch_print(rule);
     if (of_series) printf("%-10s %lld\n", "series", sk_ask_number(rule, "series"));
     printf("%-10s %zu\n%-10s %lld\n", "alarms", count_alarms(rule, alarms), "events", sk_ask_number(rule, "events"));
     if (*text_of(rule, "error")) printf("%-10s %s\n", "last error", text_of(rule, "error"));

@@ -5,8 +5,10 @@
 #include "base/json_read.h"
 #include "base/json_write.h"
 #include "base/words.h"
+#include "kit/ask.h"
 #include "kit/switches.h"
 #include "kit/terminal.h"
+#include "site/series/format/duration.h"
 
 enum { DEVICE, FIRING, RESOLVED };
 enum { SHOWN_SIZE = 256 };
@@ -53,24 +55,78 @@ static bool is_yet_to_come(sk_server *server, sk_slice id)
 int sk_rule_switch_spell(sk_server *server, const sk_arguments *arguments, sk_word_list *words)
 {
     const char *given = sk_cli_value(arguments, "--switch");
-    sk_slice values = sk_slice_text(given ? given : ""), name, id, first;
+    sk_slice values = sk_slice_text(given ? given : ""), name, id, first, second = {0};
     if (!given) return 0;
     bool has_condition = arguments->count == 3 || !strcmp(arguments->list[0], "set");
     if (!has_condition || !sk_text_next(&values, '=', &name) || !sk_text_next(&name, '/', &id) || !id.size ||
         !sk_text_next(&values, ',', &first) || !first.size)
         return sk_cli_usage(arguments->verb, "--switch goes with a condition, and is such as heater=off or fan=on,off");
+    (void)sk_text_next(&values, ',', &second);
+    sk_slice safe = values;
     if (!name.size || !is_yet_to_come(server, id)) {
         const char *key = sk_switch_choose(server, words->arena, id, name);
         if (!key || !sk_switch_patch(server, words->arena, id, key, first) ||
-            (values.size && !sk_switch_patch(server, words->arena, id, key, values)))
+            (second.size && !sk_switch_patch(server, words->arena, id, key, second)) ||
+            (safe.size && !sk_switch_patch(server, words->arena, id, key, safe)))
             return server->code;
         name = sk_slice_text(key);
     }
     sk_words_add(words, "DESIRE");
     sk_words_add_slice(words, id);
     sk_words_add(words, patch_of(words->arena, name, first));
-    sk_words_add(words, patch_of(words->arena, name, values));
+    sk_words_add(words, patch_of(words->arena, name, second));
+    if (safe.size) sk_words_add(words, "SAFE");
+    if (safe.size) sk_words_add_slice(words, safe);
     return 0;
+}
+
+// ---- For people ----
+
+static const char *desired_text(const json_t *rule, size_t index)
+{
+    const char *text = json_string_value(json_array_get(json_object_get(rule, "desire"), index));
+    return text ? text : "";
+}
+
+// A site below level 6 has no safe words, and no field for them.
+void sk_rule_switch_remark(const json_t *rule)
+{
+    char device[SHOWN_SIZE];
+    if (!json_object_get(rule, "safe") || *sk_ask_text(rule, "safe") ||
+        strlen(desired_text(rule, RESOLVED)) <= strlen("{}"))
+        return;
+    fflush(stdout);
+    fprintf(stderr, "skein rule: if its sensor fails, %s stays as it is; a third word of --switch names a safe state\n",
+            sk_terminal_copy(device, sizeof device, sk_slice_text(desired_text(rule, DEVICE))));
+}
+
+static bool has_flag(const json_t *rule, const char *field)
+{
+    return json_is_true(json_object_get(rule, field)) || sk_ask_number(rule, field);
+}
+
+static void print_time(const char *title, json_int_t ms)
+{
+    sk_buffer text = {0};
+    sk_duration_append(&text, (uint64_t)ms);
+    if (ms) printf("%-10s %.*s\n", title, (int)text.size, (const char *)text.data);
+    sk_buffer_deinit(&text);
+}
+
+void sk_rule_switch_print(const json_t *rule)
+{
+    char word[SHOWN_SIZE];
+    if (!*desired_text(rule, DEVICE)) return;
+    printf("%-10s %s: %s, and at the end %s\n", "switches", desired_text(rule, DEVICE), desired_text(rule, FIRING),
+           desired_text(rule, RESOLVED));
+    if (*sk_ask_text(rule, "safe"))
+        printf("%-10s %s\n", "if blind", sk_terminal_copy(word, sizeof word, sk_slice_text(sk_ask_text(rule, "safe"))));
+    if (has_flag(rule, "keep") || sk_ask_number(rule, "refresh"))
+        printf("%-10s after a change at the device\n", "again");
+    print_time("refreshes", sk_ask_number(rule, "refresh"));
+    print_time("least on", json_integer_value(json_array_get(json_object_get(rule, "least"), 0)));
+    print_time("least off", json_integer_value(json_array_get(json_object_get(rule, "least"), 1)));
+    if (has_flag(rule, "switchonly")) printf("%-10s only when it is blind\n", "tells");
 }
 
 // ---- Back to the flag ----
@@ -118,9 +174,11 @@ const char *sk_rule_switch_flag(sk_server *server, sk_arena *arena, const sk_res
         return NULL;
     sk_word_list kept = {.arena = arena};
     sk_buffer text = {0};
-    const sk_slice parts[] = {found.device, found.key, found.firing, found.resolved};
-    for (size_t i = 0; i < sizeof parts / sizeof *parts && parts[i].size; i++) {
-        if (i) sk_buffer_append_byte(&text, (uint8_t)"/=,"[i - 1]);
+    const sk_slice parts[] = {found.device, found.key, found.firing, found.resolved, sk_resp_field(info, "safe")->text};
+    size_t count = sizeof parts / sizeof *parts;
+    while (count && !parts[count - 1].size) count--;
+    for (size_t i = 0; i < count; i++) {
+        if (i) sk_buffer_append_byte(&text, (uint8_t)"/=,,"[i - 1]);
         sk_buffer_append_slice(&text, parts[i]);
     }
     sk_words_add_slice(&kept, sk_buffer_slice(&text));
@@ -172,7 +230,8 @@ void sk_rule_switch_after(sk_server *server, sk_arena *arena, const char *name, 
     if (desired(before, DEVICE).size &&
         (is_other || differs(before, &after, "when") || differs(before, &after, "source")))
         say_device_stays(server, arena, before, is_other ? "" : " if the rule no longer watches that alarm's series");
-    if (is_other && desired(&after, DEVICE).size)
+    bool has_wishes = sk_resp_field(&after, "keep")->type == SK_RESP_INTEGER; // from level 6 on
+    if (is_other && desired(&after, DEVICE).size && !has_wishes)
         fputs("skein rule: an alarm that holds already switches nothing until it ends\n", stderr);
     server->code = 0; // the change was made
 }

@@ -138,10 +138,26 @@ static void put_unknown(const speller *rule, const char *option)
     else sk_words_add_option(rule->out, option, "off");
 }
 
+// As one word with a comma for a flag, and as two for RULE CREATE.
+static void put_times(const speller *rule, const char *option, const char *field)
+{
+    const sk_resp_value *list = sk_resp_field(rule->info, field);
+    sk_word_list times = {.arena = rule->out->arena};
+    sk_buffer both = {0};
+    if (!sk_resp_item(list, 0)->integer && !sk_resp_item(list, 1)->integer) return;
+    for (size_t i = 0; i < 2; i++) sk_words_add_time(&times, sk_resp_item(list, i)->integer);
+    sk_buffer_printf(&both, "%s %s%c%s", option, times.list[0], *option == '-' ? ',' : ' ', times.list[1]);
+    sk_words_add_slice(&times, sk_buffer_slice(&both));
+    sk_words_add_each(rule->out, sk_words_last(&times));
+    sk_buffer_deinit(&both);
+}
+
 static void put_flag(const speller *rule, const sk_rule_option *option)
 {
     const char *field = option->field;
     if (option->kind == SK_OPTION_TIME) put_time(rule, option->flag, field, usual_time(rule, option));
+    if (option->kind == SK_OPTION_TIMES) put_times(rule, option->flag, field);
+    if (option->kind == SK_OPTION_FLAG && number(rule, field)) sk_words_add(rule->out, option->flag);
     if (option->kind == SK_OPTION_TIME_OR_OFF) put_unknown(rule, option->flag);
     if (option->kind == SK_OPTION_NUMBERS && strcmp(field, "clear") != 0) put_pair(rule, option->flag, field, 0);
     if (!strcmp(field, "clear") && clears_limit(rule)) put_text(rule, option->flag, field);
@@ -203,6 +219,11 @@ static void spell_command(const speller *rule)
     put_text(rule, "CALL", "call");
     put_text(rule, "PUBLISH", "publish");
     put_list(rule, "DESIRE", "desire", 0, SIZE_MAX);
+    put_text(rule, "SAFE", "safe");
+    if (number(rule, "keep")) sk_words_add(rule->out, "KEEP");
+    put_time(rule, "REFRESH", "refresh", 0);
+    put_times(rule, "LEAST", "least");
+    if (number(rule, "switchonly")) sk_words_add(rule->out, "SWITCHONLY");
     put_text(rule, "KEYS", "keys");
     put_unknown(rule, "UNKNOWN");
     put_list(rule, "VALID", "valid", 0, 2);

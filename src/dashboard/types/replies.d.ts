@@ -33,7 +33,7 @@ interface Replies {
   "DEVICE ENTITIES": Flat<Entity>[];
   "DEVICE FIND": Flat<Device>[]; // with FULL
   "DEVICE GET": Flat<Device> | null;
-  "DEVICE ORDERS": Flat<{ orders: Flat<Order>[] }>;
+  "DEVICE ORDERS": Flat<{ orders: Flat<Order>[]; outputs?: Flat<Output>[] }>;
   "DEVICE ROLLOUTS": Flat<Rollout>[];
   "DEVICE STATS": Flat<DeviceStats>;
   GETRANGE: string;
@@ -83,6 +83,7 @@ interface Entity {
 }
 
 interface Connection { node: number; address: string; began: number; ended: number; open: Flag; why: string }
+interface Output { id: string; point: string; wanted: string; reason: string; rule: string; until: number; trouble: string; why: string; wishes: Flat<{ rule: string; wants: string }>[] }
 interface Order { id: string; point: string; value: string; state: string; why: string; given: number }
 
 interface Rollout {

@@ -50,7 +50,7 @@ interface PastEvent extends RuleEvent { entry: string; at: number }
 interface AlarmPeriod { rule: string; kind: string; from: number | null; to: number | null }
 
 interface Reading { id: string; key: string; entity?: Entity; housekeeping: boolean }
-interface Present extends Reading { time?: number; value?: string; description: Description; isOld: boolean; trend: number[][]; order?: Order; failure?: Error }
+interface Present extends Reading { time?: number; value?: string; description: Description; isOld: boolean; trend: number[][]; order?: Order; output?: Output; failure?: Error }
 interface Pin { member: string; kind: string; what: string }
 
 // ---- Plots ----

@@ -4,6 +4,7 @@
 #include "server/command/family.h"
 #include "server/command/spread.h"
 #include "site/broker/state/link_options.h"
+#include "site/registry/state/output_commands.h"
 #include "site/registry/state/record.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/alteration.h"
@@ -163,6 +164,7 @@ static bool needs_level_6(const sk_command *row, const sk_request *request)
     if (sk_request_description_level(&(sk_request){row, request->argc, request->argv}) == SK_LEVEL_6) return true;
     if (has_word_for_silences(row, request)) return true;
     if (stores_selector(row, request)) return true;
+    if (!strcmp(row->name, "device|desire")) return sk_desire_needs_level_6(request->argc, request->argv);
     return sk_command_level(row) == SK_LEVEL_6;
 }
 

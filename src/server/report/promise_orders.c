@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 #include "base/words.h"
-#include "site/registry/state/order_rows.h"
+#include "site/registry/state/output_replies.h"
 #include "site/registry/state/restored.h"
 
 enum { ALARMS_MAX = 100 }; // of each kind; with more orders, the row that counts them is an alarm too
@@ -13,9 +13,26 @@ static const char *counted(sk_promises *list, uint64_t count, const char *noun, 
                              count == 1 ? " has" : "s have", what);
 }
 
+static void judge_outputs(const sk_keyspace *keyspace, sk_promises *out)
+{
+    static const char *const texts[SK_OUTPUT_TROUBLES][2] = {
+        [SK_OUTPUT_AGAINST] = {"A critical rule is overridden", "been switched against a critical rule"},
+        [SK_OUTPUT_DIFFERS] = {"A switch is not as it is wanted", "another state than is wanted"},
+        [SK_OUTPUT_MISSING] = {"A rule's switch is missing", "a rule, but no device that can be switched"},
+        [SK_OUTPUT_BLIND] = {"A rule that switches is blind", "a rule that is blind"}};
+    for (enum sk_output_trouble i = 0; i < SK_OUTPUT_TROUBLES; i++) {
+        uint64_t count = sk_outputs_troubled(keyspace, i);
+        if (!count) continue;
+        sk_promises_add(out, (sk_promise){count > ALARMS_MAX ? SK_PROMISE_BROKEN : SK_PROMISE_NOTED,
+                                          sk_promises_print(out, "outputs/%s", sk_output_trouble_name(i)), texts[i][0],
+                                          counted(out, count, "output", texts[i][1])});
+    }
+}
+
 void sk_promises_judge_orders(const sk_keyspace *keyspace, enum sk_promise_state broken, sk_promises *out)
 {
     if (!keyspace || !sk_device_table(keyspace)->count) return;
+    judge_outputs(keyspace, out);
     uint64_t failures = sk_orders_alarming(keyspace, SK_ORDER_ALARM_FAILED);
     uint64_t conflicts = sk_orders_alarming(keyspace, SK_ORDER_ALARM_CONFLICT);
     if (sk_restored_is_held(keyspace))
@@ -47,9 +64,29 @@ static void add_alarms(const sk_keyspace *keyspace, enum sk_order_alarm alarm, c
     }
 }
 
+static void add_output_alarms(const sk_keyspace *keyspace, enum sk_output_trouble trouble, sk_promises *out)
+{
+    sk_slice name = {0};
+    sk_buffer text = {0};
+    for (int i = 0; i < ALARMS_MAX && sk_outputs_next_troubled(keyspace, trouble, &name); i++) {
+        sk_slice id = {0}, key = name;
+        sk_text_next(&key, '/', &id);
+        sk_buffer_clear(&text);
+        sk_output_explain(keyspace, id, key, trouble, &text);
+        const char *which = sk_promises_print(out, "%.*s", (int)name.size, (const char *)name.data);
+        sk_promises_add(
+            out, (sk_promise){
+                     SK_PROMISE_BROKEN, sk_promises_print(out, "outputs/%s/%s", sk_output_trouble_name(trouble), which),
+                     "An output",
+                     sk_promises_print(out, "The switch %s: %.*s", which, (int)text.size, (const char *)text.data)});
+    }
+    sk_buffer_deinit(&text);
+}
+
 void sk_promises_add_order_alarms(const sk_keyspace *keyspace, sk_promises *out)
 {
     if (!keyspace) return;
     add_alarms(keyspace, SK_ORDER_ALARM_FAILED, "failed", out);
     add_alarms(keyspace, SK_ORDER_ALARM_CONFLICT, "conflict", out);
+    for (enum sk_output_trouble i = 0; i < SK_OUTPUT_TROUBLES; i++) add_output_alarms(keyspace, i, out);
 }

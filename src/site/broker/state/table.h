@@ -71,6 +71,7 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_ROLLOUT, // extension.h; level 4
     SK_MQTT_TASK_ORDER,   // extension.h; level 5
     SK_MQTT_TASK_RETIRE,  // likewise
+    SK_MQTT_TASK_OUTPUT,  // extension.h; level 6
 };
 
 typedef struct sk_mqtt_totals {

@@ -84,6 +84,8 @@ typedef struct sk_device_order {
     uint64_t seen_ms;          // the time of the last sample that was looked at
     uint64_t former;           // a mark of the value before the command; 0: there was none
     uint64_t is_spent;         // the command is not sent again, as when there has been another value since
+    uint64_t is_wished;        // by a rule; from level 6 on, as is the next
+    uint64_t is_overdue;       // it counts as failed while it is under way
 } sk_device_order;
 
 typedef struct sk_order_event {

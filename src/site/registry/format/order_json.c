@@ -43,6 +43,8 @@ static const struct order_field {
     {"seen", offsetof(sk_device_order, seen_ms), 0},
     {"former", offsetof(sk_device_order, former), 0},
     {"spent", offsetof(sk_device_order, is_spent), 0},
+    {"wished", offsetof(sk_device_order, is_wished), 0},
+    {"overdue", offsetof(sk_device_order, is_overdue), 0},
 };
 
 #define FIELDS_END (fields + sizeof fields / sizeof *fields)

@@ -14,7 +14,7 @@ static bool reads_all(const sk_user *user)
 static sk_denial check_device(const sk_user *user, const sk_request *request)
 {
     sk_slice name = sk_slice_text(request->command->name);
-    bool writes_all = sk_text_is_among(name, "device|release device|rollout device|entity");
+    bool writes_all = sk_text_is_among(name, "device|release device|rollout device|entity device|wish");
     if (writes_all || sk_text_is_among(name, "device|find device|rollouts") ||
         (request->argc != 3 && sk_text_is_among(name, "device|entities")) ||
         (request->argc == 2 && sk_text_is_among(name, "device|orders"))) {
@@ -53,8 +53,9 @@ static bool is_device_option(sk_slice word)
 static bool is_public(const sk_request *request, size_t at)
 {
     const char *name = request->command->name;
-    if (!strcmp(name, "device|rollout")) return at != 4; // a patch may hold a password, or a signed address
-    if (!strcmp(name, "device|entity")) return at <= 4;  // a command may hold a lock's code
+    if (!strcmp(name, "device|rollout") || !strcmp(name, "device|wish"))
+        return at != 4;                                 // a patch may hold a password, or a signed address
+    if (!strcmp(name, "device|entity")) return at <= 4; // a command may hold a lock's code
     bool invites = !strcmp(name, "device|invite");
     if (!invites && strcmp(name, "device|add") != 0 && strcmp(name, "device|set") != 0) return true;
     size_t first = invites ? 5 : 3;

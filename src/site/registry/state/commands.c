@@ -5,6 +5,7 @@
 #include "redis/arguments.h"
 #include "resp/pairs.h"
 #include "site/registry/state/adopt.h"
+#include "site/registry/state/output_commands.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/removed.h"
 #include "site/registry/state/restored.h"
@@ -124,10 +125,13 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
     sk_mqtt_finish(&change);
 }
 
-// DEVICE DESIRE id patch [IFVERSION n | AUTOMATIC]
+// DEVICE DESIRE id patch [IFVERSION n | AUTOMATIC | FOR time | TWIN]
 void sk_run_device_desire(sk_command_call *call)
 {
-    patch(call, SK_TWIN_DESIRED);
+    // Below level 6 the new words are a syntax error, as they are to an older replica.
+    if (call->context->level >= SK_LEVEL_6 && sk_desire_needs_level_6(call->argc, call->argv))
+        sk_desire_run_level_6(call);
+    else patch(call, SK_TWIN_DESIRED);
 }
 
 // DEVICE REPORT id patch [IFVERSION n]

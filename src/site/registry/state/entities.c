@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "site/broker/state/entity_link.h"
+#include "site/registry/state/output_rows.h"
 
 bool sk_entity_get(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_entity *out)
 {
@@ -88,6 +89,7 @@ void sk_entity_save(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice 
     sk_entity old;
     sk_entity_get(change->keyspace, id, key, &old);
     if (sk_slice_equal(old.items, items)) return;
+    sk_outputs_wake(change, id);
     set_feeds(change, id, key, false);
     if (items.size) sk_device_row_put(change->keyspace, SK_DEVICE_IN(ENTITY, id, key), items, 0);
     else sk_device_row_remove(change->keyspace, SK_DEVICE_IN(ENTITY, id, key));
@@ -97,6 +99,7 @@ void sk_entity_save(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice 
 void sk_entity_choose(sk_mqtt_change *change, sk_slice id, sk_slice key, bool enabled)
 {
     sk_device_row_put(change->keyspace, SK_DEVICE_IN(CHOICE, id, key), (sk_slice){0}, enabled);
+    sk_outputs_wake(change, id);
     set_feeds(change, id, key, true);
 }
 

@@ -4,7 +4,7 @@
 #include "redis/arguments.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
-#include "site/registry/state/order_rows.h"
+#include "site/registry/state/output_replies.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/restored.h"
 #include "site/registry/state/switches.h"
@@ -51,8 +51,20 @@ static size_t reply_waiting(sk_command_call *call, sk_slice id, enum sk_device_r
     return 1;
 }
 
-// For the device that the command names, or for all. Returns how many items that gave.
-static size_t reply_rows(sk_command_call *call, enum sk_device_row row, bool *is_cut)
+static size_t reply_owed(sk_command_call *call, sk_slice id)
+{
+    sk_buffer patch = {0};
+    size_t count = sk_outputs_append_owed(call->keyspace, id, &patch)
+                       ? reply_waiting(call, id, SK_DEVICE_ROW_DEFERRED, sk_buffer_slice(&patch))
+                       : 0;
+    sk_buffer_deinit(&patch);
+    return count;
+}
+
+// For the device that the command names, or for all. Without `reply_device` the row is a patch that waits.
+// Returns how many items that gave.
+static size_t reply_rows(sk_command_call *call, enum sk_device_row row,
+                         size_t (*reply_device)(sk_command_call *call, sk_slice id), bool *is_cut)
 {
     sk_device_key key = {.row = row, .name = call->argc == 3 ? call->argv[2] : (sk_slice){0}};
     sk_value value;
@@ -60,8 +72,7 @@ static size_t reply_rows(sk_command_call *call, enum sk_device_row row, bool *is
     bool has = call->argc == 3 ? sk_device_row_get(call->keyspace, &key, &value)
                                : sk_device_row_after(call->keyspace, &key, &key.name, &value);
     while (has && count < LISTED_MAX && !call->reply.over) {
-        count += row == SK_DEVICE_ROW_DECLARED ? reply_orders(call, key.name)
-                                               : reply_waiting(call, key.name, row, value.bytes);
+        count += reply_device ? reply_device(call, key.name) : reply_waiting(call, key.name, row, value.bytes);
         has = call->argc == 2 && sk_device_row_after(call->keyspace, &key, &key.name, &value);
     }
     *is_cut |= has;
@@ -78,22 +89,30 @@ void sk_run_device_orders(sk_command_call *call)
         sk_reply_error(reply, "ERR no such device");
         return;
     }
-    sk_reply_map(reply, 5);
+    bool has_outputs = sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(WISHED)) > 0; // never below level 6
+    sk_reply_map(reply, 5U + has_outputs);
     sk_pair_integer(reply, "held", sk_restored_is_held(call->keyspace));
     sk_reply_text(reply, "orders");
-    size_t begin = reply->out->size, count = reply_rows(call, SK_DEVICE_ROW_DECLARED, &is_cut);
+    size_t begin = reply->out->size, count = reply_rows(call, SK_DEVICE_ROW_DECLARED, reply_orders, &is_cut);
     sk_reply_insert_head(reply, begin, sk_reply_array, count);
     sk_reply_text(reply, "waiting");
     begin = reply->out->size;
-    count = reply_rows(call, SK_DEVICE_ROW_RESTORED, &is_cut);
-    count += reply_rows(call, SK_DEVICE_ROW_DEFERRED, &is_cut);
+    count = reply_rows(call, SK_DEVICE_ROW_RESTORED, NULL, &is_cut);
+    count += reply_rows(call, SK_DEVICE_ROW_DEFERRED, NULL, &is_cut);
+    if (sk_restored_is_held(call->keyspace)) count += reply_rows(call, SK_DEVICE_ROW_WISHED, reply_owed, &is_cut);
     sk_reply_insert_head(reply, begin, sk_reply_array, count);
     sk_reply_text(reply, "rollouts");
     sk_reply_array(reply, call->argc == 2 ? (size_t)sk_restored_rollouts(call->keyspace) : 0);
     for (sk_slice name = {0};
          call->argc == 2 && sk_device_row_after(call->keyspace, SK_DEVICE_KEY(HELD, name), &name, NULL);)
         sk_reply_bulk(reply, name);
+    is_cut |= call->argc == 2 && sk_device_row_count(call->keyspace, SK_DEVICE_ROWS(WISHED)) > LISTED_MAX;
     sk_pair_integer(reply, "more", is_cut);
+    if (!has_outputs) return;
+    sk_reply_text(reply, "outputs");
+    begin = reply->out->size;
+    count = reply_rows(call, SK_DEVICE_ROW_WISHED, sk_outputs_reply, &is_cut);
+    sk_reply_insert_head(reply, begin, sk_reply_array, count);
 }
 
 // ---- Checking ----

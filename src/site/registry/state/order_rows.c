@@ -1,14 +1,16 @@
 #include "site/registry/state/order_rows.h"
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/words.h"
+#include "site/series/format/samples.h"
 
 #define ALARMING(alarm, name) SK_DEVICE_IN(ALARMING, sk_slice_make(&(uint8_t){(uint8_t)(alarm)}, 1), name)
 
 enum sk_order_alarm sk_order_alarm_of(const sk_device_order *order)
 {
     if (order->is_waiting) return SK_ORDER_CALM;
-    if (order->state >= SK_ORDER_FAILED) return SK_ORDER_ALARM_FAILED;
+    if (order->state >= SK_ORDER_FAILED || (order->is_overdue && order->look_ms)) return SK_ORDER_ALARM_FAILED;
     bool has_yielded = order->state == SK_ORDER_OVERRIDDEN && order->terms.mode != SK_ORDER_ONCE;
     return has_yielded || order->conflict_ends_ms ? SK_ORDER_ALARM_CONFLICT : SK_ORDER_CALM;
 }
@@ -32,6 +34,21 @@ bool sk_orders_are_of_switches(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_value row;
     return sk_device_row_get(keyspace, SK_DEVICE_KEY(DECLARED, id), &row) && row.meta == SK_ORDERS_OF_SWITCHES;
+}
+
+bool sk_restored_is_held(const sk_keyspace *keyspace)
+{
+    return sk_device_row_get(keyspace, SK_DEVICE_ROWS(HELD), &(sk_value){0});
+}
+
+uint64_t sk_switch_mark(double value)
+{
+    return 1 + sk_bits_of(value) / 4;
+}
+
+uint64_t sk_switch_series_hash(sk_slice series)
+{
+    return sk_hash64(0, series.data, series.size) | 1;
 }
 
 bool sk_order_get(const sk_keyspace *keyspace, sk_slice id, sk_slice point, sk_device_order *out)

@@ -23,6 +23,9 @@ enum {
     SK_ORDERS_OF_SWITCHES = 1
 }; // the number of a DECLARED row, if the registry itself sends the orders (switches.h)
 bool sk_orders_are_of_switches(const sk_keyspace *keyspace, sk_slice id);
+uint64_t sk_switch_mark(double value);           // a positive integer, as an order stores them, that tells values apart
+uint64_t sk_switch_series_hash(sk_slice series); // never 0
+bool sk_restored_is_held(const sk_keyspace *keyspace); // the site gives no orders yet (restored.h)
 
 bool sk_order_get(const sk_keyspace *keyspace, sk_slice id, sk_slice point,
                   sk_device_order *out); // zeroed if there is none

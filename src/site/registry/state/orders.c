@@ -126,3 +126,32 @@ void sk_orders_run_task(sk_mqtt_change *change, sk_slice task)
     if (order.look_ms) sk_switch_look(change, id, task, &order);
     else save(change, id, task, &order, sk_order_advance(&order, change->keyspace->clock_ms));
 }
+
+// False: it stays as it is.
+static bool shorten(sk_device_order *order, const sk_outage *outage, uint64_t now_ms)
+{
+    if (!order->expires_ms || order->state > SK_ORDER_WRITING || order->is_wished ||
+        order->given_ms >= outage->back_clock_ms)
+        return false;
+    order->expires_ms = outage->kind == SK_OUTAGE_GUESSED
+                            ? order->given_ms + 1
+                            : sk_outage_deadline(outage, order->given_ms, order->expires_ms);
+    order->is_spent |= order->look_ms && order->expires_ms <= now_ms; // a switch's command that is out is not repeated
+    return true;
+}
+
+void sk_orders_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_buffer id = {0};
+    sk_device_order order;
+    for (sk_slice next; sk_device_row_after(keyspace, SK_DEVICE_KEY(DECLARED, sk_buffer_slice(&id)), &next, NULL);) {
+        sk_buffer_set(&id, next);
+        for (sk_buffer point = {0}; sk_order_next(keyspace, sk_buffer_slice(&id), &point, &order);
+             keyspace->machine.work++) {
+            if (shorten(&order, outage, keyspace->clock_ms))
+                sk_order_put(change, sk_buffer_slice(&id), sk_buffer_slice(&point), &order);
+        }
+    }
+    sk_buffer_deinit(&id);
+}

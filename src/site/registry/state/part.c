@@ -7,6 +7,7 @@
 #include "site/registry/state/announcers.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/orders.h"
+#include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
 #include "redis/keyspace/collection.h"
@@ -124,9 +125,10 @@ static bool mark_absent(sk_mqtt_change *change, sk_slice attachment, int64_t *bu
 
 static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64_t *budget)
 {
-    if (task == SK_MQTT_TASK_ORDER) {
+    if (task == SK_MQTT_TASK_ORDER || task == SK_MQTT_TASK_OUTPUT) {
         *budget -= ORDER_COST;
-        sk_orders_run_task(change, name);
+        if (task == SK_MQTT_TASK_ORDER) sk_orders_run_task(change, name);
+        sk_outputs_run_task(change, name);
         return true;
     }
     if (task == SK_MQTT_TASK_RETIRE) {
@@ -136,6 +138,15 @@ static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64
     }
     if (task == SK_MQTT_TASK_ROLLOUT) return sk_rollout_run_task(change, name, budget);
     return (task == SK_MQTT_TASK_ADOPT ? sk_adoption_walk : mark_absent)(change, name, budget);
+}
+
+static void follow_outage(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    sk_mqtt_change change;
+    sk_mqtt_change_begin(&change, keyspace);
+    sk_orders_follow_outage(&change, outage);
+    sk_outputs_follow_outage(&change, outage);
+    sk_mqtt_change_end(&change);
 }
 
 static bool is_reserved(sk_slice topic)
@@ -211,7 +222,8 @@ static bool keeps_device(const sk_keyspace *keyspace, sk_slice id)
            (device.fields[SK_DEVICE_KEPT].size || !device.fields[SK_DEVICE_ADOPTED].size);
 }
 
-static const sk_series_hooks series_hooks = {.find_device = find_device,
+static const sk_series_hooks series_hooks = {.hear = sk_outputs_hear,
+                                             .find_device = find_device,
                                              .list_devices = list_devices,
                                              .keeps_device = keeps_device,
                                              .find_absence = sk_device_find_absence};
@@ -236,6 +248,7 @@ static const char *const deleting[] = {"device|del", NULL};
 const sk_part sk_part_registry = {.hooks[SK_PART_series] = &series_hooks,
                                   .deleting = deleting,
                                   .hooks[SK_PART_broker] = &extension,
+                                  .outage = follow_outage,
                                   .unfenced = true,
                                   .needs = "the broker's state",
                                   .is_long = is_long};

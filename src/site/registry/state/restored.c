@@ -6,17 +6,13 @@
 #include "site/broker/state/queue.h"
 #include "mqtt/topic.h"
 #include "site/registry/state/orders.h"
+#include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
 
 enum { PART_BYTES = 512 * 1024, DEVICE_BYTES = 512 }; // of one sk_restored_end; they decide outcomes
 
 #define WHOLE_SITE SK_DEVICE_ROWS(HELD)
-
-bool sk_restored_is_held(const sk_keyspace *keyspace)
-{
-    return sk_device_row_get(keyspace, WHOLE_SITE, &(sk_value){0});
-}
 
 uint64_t sk_restored_devices(const sk_keyspace *keyspace)
 {
@@ -116,6 +112,7 @@ void sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
     }
     for (sk_buffer id = {0}; next_name(keyspace, SK_DEVICE_ROW_DESIRED, &id);) hold_twin(&change, sk_buffer_slice(&id));
     drop_queued_orders(&change);
+    sk_outputs_follow_restore(&change, false);
     sk_mqtt_change_end(&change);
 }
 
@@ -213,6 +210,7 @@ const char *sk_restored_end(sk_keyspace *keyspace, const sk_command_context *con
         if (!sk_device_row_from(keyspace, SK_DEVICE_ROWS(DEFERRED), &first, NULL) &&
             !sk_device_row_from(keyspace, SK_DEVICE_ROWS(RESTORED), &first, NULL)) {
             sk_device_row_remove(keyspace, WHOLE_SITE);
+            sk_outputs_follow_restore(&change, gives);
             break;
         }
         sk_buffer_set(id, first);

@@ -6,9 +6,9 @@
 #ifndef SK_SITE_REGISTRY_STATE_RESTORED_H
 #define SK_SITE_REGISTRY_STATE_RESTORED_H
 
+#include "site/registry/state/order_rows.h"
 #include "site/registry/state/store.h"
 
-bool sk_restored_is_held(const sk_keyspace *keyspace);
 uint64_t sk_restored_devices(const sk_keyspace *keyspace);  // whose desired state from the backup waits
 uint64_t sk_restored_rollouts(const sk_keyspace *keyspace); // that the restore has paused
 // On a key space that no node runs. Without `has_rules`, a site that has no orders is left as it is.

@@ -11,7 +11,7 @@
 #include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
 #include "site/registry/state/hooks.h"
-#include "site/registry/state/order_rows.h"
+#include "site/registry/state/output_rows.h"
 #include "site/registry/state/presence_series.h"
 #include "site/registry/state/withdrawn.h"
 #include "site/series/state/reselect.h"
@@ -109,6 +109,7 @@ void sk_device_tell_rollout(sk_mqtt_change *change, sk_slice id)
 static void tell_nodes(sk_mqtt_change *change, sk_slice id)
 {
     sk_device_tell_rollout(change, id);
+    sk_outputs_wake(change, id);
     sk_mqtt_tell(change, SK_MQTT_RECORD(EVENT_DEVICE, .name = id));
 }
 

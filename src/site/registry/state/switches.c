@@ -15,8 +15,9 @@ enum {
     LOOK_LATER_MS = 5000,
     SETTLED_MS = 3000, // a device that has had the value already may not answer
     REPEAT_MS = 10000,
-    PATIENCE_MS = 120000, // for a shutter to arrive, or a broken connection to be noticed
-    SENDS_MAX = 20,       // however often the device comes and goes
+    PATIENCE_MS = 120000,   // for a shutter to arrive, or a broken connection to be noticed
+    SENDS_MAX = 20,         // however often the device comes and goes
+    LOOK_SELDOM_MS = 60000, // for a rule's order, once a person's would have expired
     SAMPLES_AT_ONCE = 64,
     AHEAD_MS = 60000, // a later sample is no report, but left by a wrong clock or an import
 };
@@ -46,8 +47,7 @@ bool sk_switch_exists(const sk_keyspace *keyspace, sk_slice id, sk_slice key)
             sk_device_row_get(keyspace, SK_DEVICE_IN(ORDER, id, key), &(sk_value){0}));
 }
 
-// A key has nothing that needs an escape.
-static sk_slice key_of(sk_slice name)
+sk_slice sk_switch_key(sk_slice name)
 {
     return sk_slice_make(name.data + 1, name.size - 2);
 }
@@ -63,7 +63,7 @@ bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice pa
     bool names = false;
     sk_buffer_append_byte(&rest, '{');
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        bool is_switch = sk_switch_exists(keyspace, id, key_of(name));
+        bool is_switch = sk_switch_exists(keyspace, id, sk_switch_key(name));
         names |= is_switch;
         if (is_switch) continue;
         if (rest.size > 1) sk_buffer_append_byte(&rest, ',');
@@ -77,7 +77,7 @@ bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice pa
     return names;
 }
 
-static void read_value(sk_slice json, char out[SK_ORDER_VALUE_SIZE])
+void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE])
 {
     enum sk_json_type type = sk_json_type_of(json);
     sk_buffer text = {0};
@@ -129,17 +129,26 @@ bool sk_switch_takes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_
 {
     char value[SK_ORDER_VALUE_SIZE];
     sk_buffer message = {0};
-    read_value(json, value);
+    sk_switch_word(json, value);
     bool takes = write_command(keyspace, id, key, value, &message, why);
     sk_buffer_deinit(&message);
     return takes;
 }
 
+bool sk_switch_can_send(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
+{
+    sk_buffer message = {0};
+    bool can = sk_switch_exists(keyspace, id, key) &&
+               write_command(keyspace, id, key, word, &message, (char[SK_ORDER_TEXT_SIZE]){0});
+    sk_buffer_deinit(&message);
+    return can;
+}
+
 // ---- What the device has reported ----
 
-// False: nothing is stored of the entity in this space. A series that does not exist yet is empty.
-static bool find_series(const sk_keyspace *keyspace, const sk_series_store *store, sk_slice id, sk_slice key,
-                        sk_series *out)
+// Returns the hash of its key. 0: nothing is stored of the entity in this space. A series that does not exist yet is empty.
+static uint64_t find_series(const sk_keyspace *keyspace, const sk_series_store *store, sk_slice id, sk_slice key,
+                            sk_series *out)
 {
     sk_buffer name = {0};
     sk_entity entity;
@@ -150,8 +159,9 @@ static bool find_series(const sk_keyspace *keyspace, const sk_series_store *stor
     bool is_own = reports && sk_entity_stored_in(keyspace, id, key, &entity, &name);
     bool exists = reports && sk_series_get(store, sk_buffer_slice(&name), out);
     if (!exists) *out = (sk_series){0};
+    uint64_t hash = exists || is_own ? sk_switch_series_hash(sk_buffer_slice(&name)) : 0;
     sk_buffer_deinit(&name);
-    return exists || is_own;
+    return hash;
 }
 
 static bool shows(const sk_series *series, double sample, const char *value)
@@ -162,12 +172,6 @@ static bool shows(const sk_series *series, double sample, const char *value)
     bool is_word = sk_state_word(description.words, sample, &word);
     if (is_word && sk_slice_equal_nocase(word, value)) return true;
     return sk_sample_parse(sk_slice_text(value), &number) && fabs(sample - number) <= rounding * fabs(number);
-}
-
-// A positive integer, as an order stores them, that tells values apart.
-static uint64_t mark_of(double value)
-{
-    return 1 + sk_bits_of(value) / 4;
 }
 
 static bool find_last_report(const sk_series *series, uint64_t wall_ms, sk_sample *out)
@@ -189,13 +193,13 @@ static bool has_followed(const sk_series *series, sk_sample last, sk_device_orde
                     sk_series_first_from(&reader, order->seen_ms + 1, &sample);
          i++) {
         if (shows(series, sample.value, order->value)) return true;
-        order->is_spent |= order->former && order->former != mark_of(sample.value);
+        order->is_spent |= order->former && order->former != sk_switch_mark(sample.value);
         order->seen_ms = sample.time;
     }
     return now_ms >= order->sent_ms + SETTLED_MS && shows(series, last.value, order->value);
 }
 
-static bool is_away(const sk_keyspace *keyspace, sk_slice id)
+bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_device device;
     enum sk_presence_state state = sk_presence_of(keyspace, id).state;
@@ -221,6 +225,39 @@ static bool is_toggle(const sk_keyspace *keyspace, sk_slice id, sk_slice key, co
     return count > 1;
 }
 
+sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
+{
+    const sk_keyspace *keyspace = change->keyspace;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_sample last;
+    sk_switch_report report = {.series = find_series(keyspace, &store, id, key, &series),
+                               .is_toggle = *word && is_toggle(keyspace, id, key, word)};
+    if (!find_last_report(&series, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms, &last) ||
+        isnan(last.value))
+        return report;
+    report.mark = sk_switch_mark(last.value);
+    report.time = last.time;
+    report.shows = *word && shows(&series, last.value, word);
+    return report;
+}
+
+// Presence can be wrong, and a valve must close all the same. Only a new report shows that such a command has arrived.
+static bool try_while_away(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_order *order)
+{
+    uint64_t now_ms = change->keyspace->clock_ms;
+    sk_switch_report report = sk_switch_report_of(change, id, key, order->value);
+    if (order->writes && report.shows && report.time > order->seen_ms) {
+        order->state = SK_ORDER_CONFIRMED;
+        *order->why = 0;
+        return false;
+    }
+    if (report.is_toggle || (order->writes && now_ms < order->sent_ms + (uint64_t)2 * REPEAT_MS)) return false;
+    order->sent_ms = now_ms;
+    order->seen_ms = report.time;
+    return true;
+}
+
 // Moves the order on. True: the command is to be sent.
 static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_order *order)
 {
@@ -233,17 +270,18 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     bool has_reported = find_last_report(&series, now_ms + (uint64_t)change->totals.wall_offset_ms, &last);
     if (is_out && has_reported && has_followed(&series, last, order, now_ms)) {
         order->state = SK_ORDER_CONFIRMED;
-    } else if (!is_out && now_ms >= order->expires_ms) {
+    } else if (!is_out && !order->is_wished && now_ms >= order->expires_ms) {
         order->state = SK_ORDER_EXPIRED;
         SAY(order->why, "it was not switched to %s, since the device has stayed away", order->value);
-    } else if (is_away(keyspace, id) && !order->is_spent) {
+    } else if (sk_switch_is_away(keyspace, id) && !order->is_spent) {
         order->state = SK_ORDER_GIVEN;
         SAY(order->why, "the device is away");
+        return order->is_wished && try_while_away(change, id, key, order);
     } else if (!is_out) {
         order->state = stores ? SK_ORDER_WRITING : SK_ORDER_DELIVERED;
         order->sent_ms = now_ms;
         order->seen_ms = has_reported ? last.time : 0;
-        order->former = has_reported ? mark_of(last.value) : 0;
+        order->former = has_reported ? sk_switch_mark(last.value) : 0;
         order->tries = 0;
         order->is_spent = is_toggle(keyspace, id, key, order->value);
         return true;
@@ -264,34 +302,60 @@ void sk_switch_look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device
     sk_buffer message = {0};
     if (!write_command(keyspace, id, key, order->value, &message, order->why)) {
         order->state = SK_ORDER_FAILED;
-    } else if (advance(change, id, key, order) && order->writes < SENDS_MAX) {
+    } else if (advance(change, id, key, order) && (order->is_wished || order->writes < SENDS_MAX)) {
         order->writes++;
         order->tries++;
         sk_mqtt_publish_logged(change, sk_buffer_slice(&message), false);
     }
     bool is_fresh = order->state == SK_ORDER_WRITING && keyspace->clock_ms < order->sent_ms + LOOK_LATER_MS;
-    order->look_ms =
-        order->state > SK_ORDER_WRITING ? 0 : keyspace->clock_ms + (is_fresh ? LOOK_SOON_MS : LOOK_LATER_MS);
+    bool is_old = order->is_wished && order->state == SK_ORDER_GIVEN && keyspace->clock_ms >= order->expires_ms;
+    uint64_t pause_ms = is_fresh ? LOOK_SOON_MS : is_old ? LOOK_SELDOM_MS : LOOK_LATER_MS;
+    order->look_ms = order->state > SK_ORDER_WRITING ? 0 : keyspace->clock_ms + pause_ms;
+    order->is_overdue |= order->is_wished && keyspace->clock_ms >= order->given_ms + PATIENCE_MS;
+    if (order->is_overdue && order->look_ms && !*order->why)
+        SAY(order->why, "the device has yet to report %s", order->value);
     sk_order_put(change, id, key, order);
     sk_buffer_deinit(&message);
 }
 
-static void give(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice json)
+void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, bool is_wished)
 {
     uint64_t now_ms = change->keyspace->clock_ms;
     sk_device_order old, order = {.terms.mode = SK_ORDER_ONCE,
                                   .state = SK_ORDER_GIVEN,
+                                  .is_wished = is_wished,
                                   .given_ms = now_ms,
                                   .expires_ms = now_ms + (uint64_t)SK_ORDER_ONCE_WITHIN_S * 1000};
-    read_value(json, order.value);
+    snprintf(order.value, sizeof order.value, "%s", word);
+    if (is_wished)
+        sk_device_row_put(change->keyspace, SK_DEVICE_KEY(DECLARED, id), (sk_slice){0}, SK_ORDERS_OF_SWITCHES);
     // A wish that is repeated must not put off the alarm of a device that never follows.
     if (sk_order_get(change->keyspace, id, key, &old) && old.look_ms && !old.is_spent &&
         !strcmp(old.value, order.value)) {
         old.tries = 0; // so it is sent at once
+        old.is_wished |= is_wished;
         sk_switch_look(change, id, key, &old);
         if (old.state != SK_ORDER_CONFIRMED) return;
     }
+    // Nor must a rule's next order end that alarm.
+    order.is_overdue = is_wished && sk_order_alarm_of(&old) == SK_ORDER_ALARM_FAILED;
     sk_switch_look(change, id, key, &order);
+}
+
+void sk_switch_repeat(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
+{
+    sk_buffer message = {0};
+    if (write_command(change->keyspace, id, key, word, &message, (char[SK_ORDER_TEXT_SIZE]){0}))
+        sk_mqtt_publish_logged(change, sk_buffer_slice(&message), false);
+    sk_buffer_deinit(&message);
+}
+
+void sk_switch_disown(sk_mqtt_change *change, sk_slice id, sk_slice key)
+{
+    sk_device_order order;
+    if (!sk_order_get(change->keyspace, id, key, &order) || !order.is_wished) return;
+    order.is_wished = false;
+    sk_order_put(change, id, key, &order);
 }
 
 void sk_switches_give(sk_mqtt_change *change, sk_slice id, sk_slice patch)
@@ -300,9 +364,11 @@ void sk_switches_give(sk_mqtt_change *change, sk_slice id, sk_slice patch)
     if (!sk_json_read(patch, &patch)) return;
     sk_device_row_put(change->keyspace, SK_DEVICE_KEY(DECLARED, id), (sk_slice){0}, SK_ORDERS_OF_SWITCHES);
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        if (!sk_switch_exists(change->keyspace, id, key_of(name))) continue;
+        if (!sk_switch_exists(change->keyspace, id, sk_switch_key(name))) continue;
         change->keyspace->machine.work += SWITCH_WORK;
-        if (sk_json_type_of(value) == SK_JSON_NULL) sk_order_put(change, id, key_of(name), NULL);
-        else give(change, id, key_of(name), value);
+        char word[SK_ORDER_VALUE_SIZE];
+        sk_switch_word(value, word);
+        if (sk_json_type_of(value) == SK_JSON_NULL) sk_order_put(change, id, sk_switch_key(name), NULL);
+        else sk_switch_give(change, id, sk_switch_key(name), word, false);
     }
 }

@@ -7,11 +7,15 @@
 //     expired
 //
 // A command is repeated only while the series has not moved, so whoever acts at the device has the last word.
+// An order for a rule's wish (outputs.h) does not expire, and is also sent while its device seems away.
 // No argument may be borrowed from the table. From level 5 on.
 #ifndef SK_SITE_REGISTRY_STATE_SWITCHES_H
 #define SK_SITE_REGISTRY_STATE_SWITCHES_H
 
 #include "site/registry/state/order_rows.h"
+
+sk_slice sk_switch_key(sk_slice name); // of a member of a patch; a key has nothing that needs an escape
+void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE]); // of such a member's value
 
 bool sk_switch_exists(const sk_keyspace *keyspace, sk_slice id, sk_slice key);
 // Whether the patch names a switch. If so, appends the patch without those members to `others`, unless that is NULL.
@@ -19,7 +23,23 @@ bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice pa
 // False: the switch has no command for this JSON value, and `why` says so.
 bool sk_switch_takes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice json,
                      char why[SK_ORDER_TEXT_SIZE]);
+bool sk_switch_can_send(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
+bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id);
 
+// A switch's last report, held against a word.
+typedef struct sk_switch_report {
+    uint64_t series;     // sk_switch_series_hash; 0: the switch has no reading
+    uint64_t mark, time; // 0: it has reported nothing
+    bool shows;
+    bool is_toggle; // another word has the same command
+} sk_switch_report;
+
+sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
+
+void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, bool is_wished);
+void sk_switch_repeat(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word); // once, and as no order
+void sk_switch_disown(sk_mqtt_change *change, sk_slice id,
+                      sk_slice key); // no rule wishes its order now, so that can expire
 void sk_switches_give(sk_mqtt_change *change, sk_slice id, sk_slice patch); // null withdraws an order
 void sk_switch_look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_order *order); // at its `look_ms`
 

@@ -8,6 +8,7 @@
 //   twin.h          desired and reported state
 //   orders.h        what becomes of desired set-points; order_rows.h stores that
 //   switches.h      orders that go to a command topic
+//   outputs.h       the wanted state of a switch that rules work
 //   restored.h      what waits after a restore
 //   find.h          searching the index; filter.h has the other conditions, and query.h reads them
 //   rollout.h       desired state for many devices, so many at a time
@@ -59,6 +60,12 @@ enum sk_device_row {
     SK_DEVICE_ROW_CHOICE = 'c',       // id         key       its owner wants it
     SK_DEVICE_ROW_NAMED = 'n',        //            id                          the name that it announced last
     SK_DEVICE_ROW_HELD = 'h',         //            a rollout, or none for the site
+    // From level 6 on: output_rows.h.
+    SK_DEVICE_ROW_WISH = 'w',         // id         rule      when it began     sk_wish
+    SK_DEVICE_ROW_WISHED = 'x',       // rule       id                          (also without a group: any rule)
+    SK_DEVICE_ROW_OUTPUT = 'u',       // id         key                         sk_device_output
+    SK_DEVICE_ROW_TROUBLED = 'z',     // trouble    id/key
+    SK_DEVICE_ROW_REPORTER = 'q',     // series     id/key    a mark of its value, or 0 if any sample is news
 };
 // clang-format on
 

@@ -4,6 +4,7 @@
 #include "base/json_patch.h"
 #include "base/level.h"
 #include "site/registry/state/orders.h"
+#include "site/registry/state/outputs.h"
 #include "site/registry/state/switches.h"
 
 static sk_device_key key_of(sk_slice id, enum sk_twin_side side)
@@ -187,7 +188,7 @@ static const char *apply(sk_mqtt_change *change, sk_slice id, enum sk_twin_side 
         if (is_new) supersede(keyspace, SK_DEVICE_KEY(RESTORED, id), patch);
         if (is_new) supersede(keyspace, SK_DEVICE_KEY(DEFERRED, id), patch);
         sk_orders_follow(change, id, patch, sk_buffer_slice(&merged), is_new);
-        if (switches) sk_switches_give(change, id, patch);
+        if (switches) sk_outputs_take_orders(change, id, patch, SK_OUTPUT_UNTIL_CHANGE);
         twin = sk_twin_of(keyspace, id); // the table has changed
     }
     if (!error && !sk_slice_equal(twin.state[side], sk_buffer_slice(&merged)))

@@ -7,6 +7,7 @@
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/index.h"
 #include "site/rules/step/rights.h"
+#include "site/rules/step/wishes.h"
 
 enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 5000, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
 // A space's jobs take turns: these, and then a step of each rule, by its index. Telling of an outage comes before all.
@@ -22,6 +23,7 @@ typedef struct rule_runner {
     uint32_t space;
     uint64_t applied; // when `due` was calculated
     sk_ns due;
+    unsigned level; // likewise
     sk_future work, delivery, report;
     bool working, delivering, reporting;
     sk_rule_watcher watcher;
@@ -142,6 +144,7 @@ static sk_ns order_outage(rule_runner *runner, sk_space *space, uint64_t end_ms)
 static sk_ns step_due(const sk_space *space, const sk_keyspace *keyspace, const sk_rule *rule)
 {
     if (rule->paused) return SK_NEVER;
+    if (sk_wishes_are_due(keyspace, rule, space->env->level)) return 0;
     uint64_t timer_ms = sk_rule_timer_first(keyspace, rule->id, &(sk_slice){0});
     if (rule->severity) timer_ms = sk_min(timer_ms, sk_alarm_timer_first(keyspace, rule->id));
     return sk_earlier(time_of(space, sk_rule_due(keyspace, rule), space->clock.offset.ms), time_of(space, timer_ms, 0));
@@ -217,6 +220,8 @@ static sk_ns order_delivery(rule_runner *runner, sk_space *space, const sk_keysp
 static void run(const sk_rules *rules, rule_runner *runner, sk_space *space, const sk_keyspace *keyspace)
 {
     uint64_t outage_ms = sk_outage_untold(&rules->outages, space->id);
+    if (runner->level != space->env->level) runner->due = runner->work_due = 0;
+    runner->level = space->env->level;
     if (runner->applied == space->applied && runner->due > space->env->now && !outage_ms) return;
     runner->applied = space->applied;
     runner->due = SK_NEVER;

@@ -12,6 +12,8 @@ static const enum sk_rule_row_kind lists[SK_ALARM_CLOSED] = {SK_RULE_ROW_ALARM_F
 
 enum sk_severity sk_alarm_severity(const sk_rule *rule, sk_slice subject)
 {
+    if (rule->watches == SK_RULE_HEALTH && sk_text_begins(subject, sk_slice_text(SK_ALARM_AGAINST)))
+        return SK_SEVERITY_CRITICAL;
     bool is_store = sk_text_take(&subject, SK_ALARM_STORE) && (!subject.size || subject.data[0] == '/');
     return rule->watches == SK_RULE_HEALTH && is_store ? SK_SEVERITY_CRITICAL : rule->severity;
 }
@@ -174,7 +176,8 @@ void sk_alarm_put(sk_rule_editor *editor, uint64_t rule, const sk_alarm *alarm)
     move_timer(editor, rule, &old, alarm);
     move_listing(editor, rule, &old, alarm);
     sk_alarm_deinit(&old);
-    if (sk_alarm_state_of(alarm) == SK_ALARM_CLOSED && timer_of(alarm) == SK_RULE_NEVER) {
+    if (sk_alarm_state_of(alarm) == SK_ALARM_CLOSED && timer_of(alarm) == SK_RULE_NEVER &&
+        !(alarm->flags & SK_ALARM_ACTIVE)) {
         if (had) sk_rule_row_remove(editor, &row);
         return;
     }

@@ -9,7 +9,7 @@
 // Invariants
 //   A1  An open alarm is listed under its state, by its id, and nowhere else. An id is never used again.
 //   A2  A row has an ALARM_TIMER row exactly if it has something to do, at the earliest such time.
-//   A3  A row exists only while it is open, waiting, shelved or has something untold.
+//   A3  A row exists only while it is open, active, waiting, shelved or has something untold.
 #ifndef SK_SITE_RULES_STATE_ALARM_H
 #define SK_SITE_RULES_STATE_ALARM_H
 
@@ -63,6 +63,8 @@ static inline enum sk_alarm_cause sk_alarm_cause_of_subjects(const sk_rule *rule
 // something that is over, so its alarm fires without waiting, and ends in the same step.
 #define SK_ALARM_STORE "store"
 #define SK_ALARM_DARK  "dark/"
+// A switching against a critical rule is critical itself, and fires without waiting.
+#define SK_ALARM_AGAINST "outputs/against"
 
 enum sk_severity sk_alarm_severity(const sk_rule *rule, sk_slice subject);
 bool sk_alarm_has_cause(const sk_rule *rule, enum sk_alarm_cause cause);

@@ -6,6 +6,8 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/keyspace/feed.h"
+#include "site/registry/format/order.h"
+#include "site/registry/format/wish.h"
 #include "site/rules/state/when.h"
 #include "site/series/format/duration.h"
 #include "site/series/format/text.h"
@@ -343,6 +345,8 @@ static const char *complete_query(const rule_parser *parser)
 
 const char *sk_rule_check_unknown(const sk_rule *rule)
 {
+    if (rule->unknown == SK_UNKNOWN_OFF && (rule->extras.safe.size || rule->extras.refresh_ms))
+        return "ERR with UNKNOWN OFF a rule never notices that it is blind, so it takes no safe word and no REFRESH";
     if (rule->unknown && !sk_rule_can_be_unknown(rule))
         return "ERR UNKNOWN is for a rule that makes alarms of series, of a query or of devices";
     if (rule->watches == SK_RULE_DEVICES && rule->idle_ms && rule->unknown == SK_UNKNOWN_OFF)
@@ -401,6 +405,20 @@ static const char *complete_effects(sk_rule *rule)
     return NULL;
 }
 
+static const char *check_switching(const sk_rule *rule)
+{
+    const sk_rule_extras *extras = &rule->extras;
+    if (!sk_rule_has_switch_options(rule)) return NULL;
+    if (!rule->texts[SK_RULE_DEVICE].size || !rule->severity)
+        return "ERR SAFE, KEEP, REFRESH, LEAST and SWITCHONLY are for a rule that has a SEVERITY and switches, by "
+               "DESIRE or --switch";
+    if (extras->safe.size >= SK_ORDER_VALUE_SIZE) return "ERR SAFE takes a word such as off";
+    if (extras->refresh_ms && extras->refresh_ms < SK_WISH_REFRESH_MIN_MS) return "ERR REFRESH is at least 1s";
+    if (extras->only_switches && !rule->threshold && rule->watches != SK_RULE_QUERY)
+        return "ERR SWITCHONLY needs a condition on a value";
+    return NULL;
+}
+
 // The router and the check of rights must have taken the same argument for a key.
 static bool keys_agree(const rule_parser *parser)
 {
@@ -423,6 +441,7 @@ static const char *parse(sk_rule *rule, const sk_request *create, bool is_query)
     if (!error && !rule->of_stream && rule->watches != SK_RULE_QUERY) error = complete_windows(&parser);
     if (!error) error = complete_alarms(&parser);
     if (!error) error = complete_effects(rule);
+    if (!error) error = check_switching(rule);
     if (error) return error;
     if (!keys_agree(&parser)) return "ERR an argument 'to' must come after the option TO";
     size_t size = rule->keys.size + rule->say.size + rule->when.size + sk_rule_extras_size(&rule->extras);

@@ -93,6 +93,13 @@ static inline bool sk_rule_can_be_unknown(const sk_rule *rule)
     return rule->severity && rule->watches != SK_RULE_EXTERNAL && rule->watches != SK_RULE_HEALTH;
 }
 
+static inline bool sk_rule_has_switch_options(const sk_rule *rule)
+{
+    const sk_rule_extras *extras = &rule->extras;
+    return extras->safe.size || extras->keeps || extras->refresh_ms || extras->least_ms[0] || extras->least_ms[1] ||
+           extras->only_switches;
+}
+
 static inline bool sk_rule_tells_unknown(const sk_rule *rule)
 {
     return rule->unknown == SK_UNKNOWN_ON;

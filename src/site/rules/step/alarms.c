@@ -9,6 +9,7 @@
 #include "site/rules/step/silencing.h"
 #include "site/rules/step/subjects.h"
 #include "wire/codec.h"
+#include "site/rules/step/wishes.h"
 
 enum { ALARM_WORK = 8 };
 
@@ -103,8 +104,21 @@ static void begin_episode(const sk_rule_step *step, sk_alarm *alarm, bool is_new
     else if (!is_new) alarm->check_at = clock_of(step) + SK_NEWS_LASTING_MS;
 }
 
+// With SWITCHONLY the row is active but has no id, so it is in no list and makes no event.
+static bool only_switch(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
+{
+    alarm->flags = SK_ALARM_ACTIVE;
+    alarm->id = alarm->due = alarm->lag = alarm->check_at = alarm->shelved_until = 0;
+    alarm->value = event.value;
+    event.patch = SK_RULE_PATCH_FIRING;
+    sk_alarm_put(&step->editor, step->rule->id, alarm);
+    sk_wishes_follow_event(step, &event);
+    return true;
+}
+
 static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
+    if (step->rule->extras.only_switches && alarm->cause == SK_ALARM_VALUE) return only_switch(step, alarm, event);
     const sk_rule_row *serial = SK_RULE_ROW(ALARM_SERIAL, .id = 0);
     bool is_new = sk_alarm_state_of(alarm) == SK_ALARM_CLOSED;
     if (is_new) alarm->id = sk_rule_row_number(step->run->keyspace, serial) + 1;
@@ -192,7 +206,8 @@ static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     if (was_active && alarm->changed_at) alarm->changed_at = sk_rule_later(clock_of(step), 1);
     alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING);
     alarm->due = alarm->lag = alarm->check_at = 0;
-    if (!was_active) {
+    if (was_active && !alarm->id) sk_wishes_follow_event(step, &event);
+    if (!was_active || !alarm->id) {
         sk_alarm_put(&step->editor, step->rule->id, alarm);
         return true;
     }
@@ -254,6 +269,10 @@ void sk_alarm_plan_again(sk_rule_step *step, enum sk_alarm_cause cause, sk_slice
     if (has(&alarm, SK_ALARM_WAITING)) {
         uint64_t waited_ms = sk_minus(step->now_ms, alarm.began + sk_minus(alarm.lag, 1));
         alarm.due = sk_rule_later(clock_of(step) + sk_minus(sk_alarm_wait_ms(step, &alarm), waited_ms), 1);
+    } else if (has(&alarm, SK_ALARM_ACTIVE) && !alarm.id && !step->rule->extras.only_switches) {
+        alarm.flags |= SK_ALARM_WAITING; // it has only switched so far, and now fires
+        alarm.began = sk_minus(step->now_ms, step->rule->for_ms);
+        alarm.due = sk_rule_later(clock_of(step), 1);
     } else if (sk_alarm_state_of(&alarm) == SK_ALARM_FIRING) {
         plan_reminder(step, &alarm);
         if (due && due < alarm.due) alarm.due = alarm.remind_at = due;

@@ -11,6 +11,7 @@
 #include "site/rules/step/review.h"
 #include "site/rules/step/subjects.h"
 #include "site/rules/step/undo.h"
+#include "site/rules/step/wishes.h"
 #include "redis/family/stream_call.h"
 #include "resp/number.h"
 #include "base/words.h"
@@ -32,6 +33,7 @@ static void run_pause(sk_eval_run *run, const sk_request *request, sk_reply *rep
     bool admitted = run->admitted;
     sk_rule_step_begin(&step, run, &rule);
     sk_rule_put(&step.editor, &rule);
+    if (rule.paused) sk_wishes_update(&step);
     step.tally.recovered = true;
     (void)sk_rule_step_end(&step);
     run->admitted = admitted;
@@ -45,6 +47,7 @@ static void run_drop(sk_eval_run *run, const sk_request *request, sk_reply *repl
     if (!sk_rule_find(run, request, &rule, reply)) return;
     sk_rule_step_init(&step, run);
     sk_rule_keep(run, rule.name);
+    sk_wishes_follow_definition(&step, NULL, &rule);
     sk_rule_forget(&step.editor, &rule);
     sk_rule_row_remove(&step.editor, SK_RULE_ROW(RULE, .name = rule.name));
     sk_rule_index_drop(&step.editor, &rule);
@@ -134,12 +137,14 @@ static bool take_step(sk_eval_run *run, sk_slice name)
     sk_rule_step step;
     if (!sk_rule_get(run->keyspace, name, &rule) || rule.paused || rule.user != run->setup->user) return false;
     sk_rule_step_begin(&step, run, &rule);
+    sk_wishes_inherit(&step);
     const sk_slice create[] = {sk_slice_text("rule"), sk_slice_text("create"), name, sk_slice_text("series"), {0}};
     if (!sk_rule_step_may(&step, sizeof create / sizeof *create, create) || !sk_rule_may_call(&step, &rule))
         sk_rule_step_hold(&step, sk_slice_text("NOPERM its user is gone or has lost rights: RULE CREATE it again"));
     else if (rule.of_stream) sk_rule_entries_step(&step);
     else if (sk_rule_review(&step) && !rule.watches) sk_rule_windows_step(&step);
     if (rule.severity) sk_alarms_step(&step);
+    sk_wishes_update(&step);
     return sk_rule_step_end(&step);
 }
 
@@ -156,6 +161,7 @@ static bool take_findings(sk_eval_run *run, sk_slice findings)
     if (sk_rule_row_exists(run->keyspace, SK_RULE_ROW(REVIEW, .id = id))) return false; // they may be the old query's
     sk_rule_step_begin(&step, run, &rule);
     run->admitted = true; // a full space does not silence alarms
+    sk_wishes_inherit(&step);
     sk_alarm_take_findings(&step, findings);
     step.tally.recovered = sk_findings_have_failed(run->keyspace, name);
     (void)sk_rule_step_end(&step);

@@ -10,6 +10,7 @@
 #include "site/rules/step/reach.h"
 #include "site/rules/step/review.h"
 #include "site/rules/step/rights.h"
+#include "site/rules/step/wishes.h"
 
 bool sk_rule_find(const sk_eval_run *run, const sk_request *request, sk_rule *out, sk_reply *reply)
 {
@@ -121,7 +122,8 @@ static const char *check_replacement(const sk_rule_step *step, const sk_rule *ru
 static void complete_unknown(sk_rule *rule, const sk_rule *old, unsigned level)
 {
     if (rule->unknown || level < SK_LEVEL_5 || !sk_rule_can_be_unknown(rule)) return;
-    bool is_old = old && !old->unknown && sk_rule_can_be_unknown(old) && !sk_rule_has_level_5_options(rule);
+    bool is_old = old && !old->unknown && sk_rule_can_be_unknown(old) && !sk_rule_has_level_5_options(rule) &&
+                  !sk_rule_has_switch_options(rule);
     if (old && (is_old || !rule->replaces)) {
         rule->unknown = old->unknown;
         rule->unknown_ms = old->unknown_ms;
@@ -148,6 +150,7 @@ static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old)
     rule->id = is_new ? serial : old->id;
     sk_rule_put(editor, rule);
     sk_rule_index_define(editor, rule, is_new);
+    sk_wishes_follow_definition(step, rule, old);
     sk_rule_row_discard(editor, SK_RULE_ROW(ERROR, .name = rule->name));
     sk_rule_row_discard(editor, SK_RULE_ROW(JUDGED, .id = rule->id));
     if (old && is_new) sk_rule_forget(editor, old);
@@ -199,6 +202,7 @@ void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *r
     rule.id = is_same ? old->id : 0;
     if (is_same) sk_rule_put(&step.editor, &rule);
     else define(&step, &rule, old);
+    if (is_same && rule.user != old->user) sk_wishes_follow_definition(&step, &rule, old);
     sk_reply_simple(reply, "OK");
 }
 

@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "site/registry/state/switches.h"
 #include "site/rules/step/rights.h"
+#include "site/rules/step/wishes.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/news_events.h"
 #include "site/series/format/text.h"
@@ -90,7 +91,8 @@ static bool holds_for_another(sk_rule_step *step, const sk_alarm *ended)
     return holds;
 }
 
-// One dry cellar must not open the valve while another is flooded. The twin of a plain rule follows each event.
+// The twin of a plain rule follows each event. That of a query, and a patch that also names a switch, wait for the last
+// alarm's end.
 static bool waits_for_others(sk_rule_step *step, const sk_rule_event *event)
 {
     const sk_slice *texts = step->rule->texts;
@@ -105,8 +107,9 @@ static bool desire(sk_rule_step *step, const sk_rule_event *event)
     if (waits_for_others(step, event)) return true;
     if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
     const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),
-                             step->rule->texts[event->patch]};
-    return tell_broker(step, event, SK_CLAIM_DEVICE, sizeof argv / sizeof *argv, argv);
+                             step->rule->texts[event->patch], sk_slice_text("twin")};
+    bool switches_too = step->run->setup->context.level < SK_LEVEL_6; // later its wish does that
+    return tell_broker(step, event, SK_CLAIM_DEVICE, sizeof argv / sizeof *argv - switches_too, argv);
 }
 
 // One effect that fails does not keep back the others.
@@ -161,6 +164,7 @@ bool sk_rule_event_emit(sk_rule_step *step, const sk_rule_event *event)
     else if (step->trial) sk_rule_input_show(step, FIELDS, fields, true);
     else sk_rule_input_failed(step, FIELDS, fields);
     if (!sk_rule_input_end(step)) return false;
+    if (shallow) sk_wishes_follow_event(step, event);
     // People hear of an alarm even if its stream or its function has failed.
     sk_news_event news = {step->rule, event->kind, event->key, event->time, event->value, event->alarm};
     if (!step->trial) sk_news_follow(&step->editor, &news, step->run->setup->context.clock_ms);

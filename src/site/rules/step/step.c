@@ -271,8 +271,25 @@ bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk
     return false;
 }
 
+// Whoever may switch a device must not forge another rule's wish. So this command needs no right of the rule's user, whose
+// right to the device was checked when the wish was made (wishes.c).
+static bool run_wish(sk_rule_step *step, size_t argc, const sk_slice *argv)
+{
+    sk_reply reply = {.out = &step->reply, .resp = 2};
+    sk_buffer command = {0};
+    sk_buffer_clear(&step->reply);
+    sk_command_encode(&command, argc, argv);
+    const sk_command *row = sk_command_select(argc, argv, &reply);
+    renew_limits(step->run);
+    if (row && !step->run->cancelled) sk_eval_command(step->run, row, sk_buffer_slice(&command), &reply);
+    sk_buffer_deinit(&command);
+    return !is_error(&step->reply);
+}
+
 bool sk_rule_input_command(sk_rule_step *step, size_t argc, const sk_slice *argv)
 {
+    if (argc > 2 && sk_slice_equal_nocase(argv[0], "device") && sk_slice_equal_nocase(argv[1], "wish"))
+        return run_wish(step, argc, argv);
     sk_script_world world = sk_eval_world(step->run);
     sk_slice marked[5] = {[4] = sk_slice_text("automatic")};
     if (argc == 4 && sk_slice_equal_nocase(argv[0], "device") && sk_restored_is_held(step->run->keyspace)) {

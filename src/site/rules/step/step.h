@@ -7,6 +7,7 @@
 //   step.c       what all inputs share: calling the function, undoing, failures, depth
 //   windows.c    series: windows, thresholds, absence
 //   events.c     what an event does: stream, function, topic, desired state
+//   wishes.h     what it wants of switches
 //   alarms.h     alarms of a rule with SEVERITY
 //   wording.h    how they speak of a series and its value
 //   rights.c     what other users must not choose for a rule
@@ -43,7 +44,8 @@ typedef struct sk_rule_step {
 
     uint64_t work_begin;
     bool stopped; // it has taken long enough
-    bool held;    // the input waits, for the reason in `error`
+    bool takes_late_sample;
+    bool held; // the input waits, for the reason in `error`
     sk_rule_tally tally, tally_before;
     sk_buffer reply, error, arguments, scratch;
 

@@ -164,6 +164,9 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
 uint64_t sk_alarm_wait_ms(const sk_rule_step *step, const sk_alarm *alarm)
 {
     sk_value row;
+    if (step->rule->watches == SK_RULE_HEALTH &&
+        sk_text_begins(sk_buffer_slice(&alarm->subject), sk_slice_text(SK_ALARM_AGAINST)))
+        return 0;
     if (alarm->cause == SK_ALARM_VALUE || step->rule->watches == SK_RULE_DEVICES ||
         !find_unknown(step, sk_buffer_slice(&alarm->subject), &row))
         return step->rule->for_ms;

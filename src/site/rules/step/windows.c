@@ -190,8 +190,10 @@ static void visit_series(sk_rule_step *step, sk_slice key, const sk_rule_arrival
     if (arrival && !track->queued) {
         // Its series has been deleted, or hidden from the user.
     } else if (exists && !(track->flags & SK_TRACK_GONE) && !is_retired && sk_rule_step_may_read(step, key)) {
+        step->takes_late_sample = arrival && arrival->is_late;
         if (arrival) dequeued = take_arrival(&visit, arrival);
         else advance(&visit);
+        step->takes_late_sample = false;
         plan(&visit, dequeued);
     } else if (!(track->flags & (SK_TRACK_FIRING | SK_TRACK_ABSENT)) || emit_dropped(&visit)) {
         // One that is retired, or that the user may not read, is looked at again with its next sample.

@@ -1,0 +1,25 @@
+// A *wish* is what one rule wants of one device at present. The rule's step writes it, DEVICE WISH carries it, and the
+// registry stores it, all as the same JSON object. Members that are 0 or empty are left out.
+#ifndef SK_SITE_REGISTRY_FORMAT_WISH_H
+#define SK_SITE_REGISTRY_FORMAT_WISH_H
+
+#include "base/bytes.h"
+
+// These decide outcomes. A rule's name also says which space it is in.
+enum { SK_WISH_CRITICAL = 3, SK_WISH_RULE_SIZE = 96, SK_WISH_SIZE_MAX = 8192, SK_WISH_REFRESH_MIN_MS = 1000 };
+
+typedef struct sk_wish {
+    sk_slice first, second; // JSON objects: a word for each switch while the rule holds, and while it does not
+    sk_slice safe;          // a JSON value, for the switches of `first` while the rule is blind; may be empty
+    uint64_t severity;      // from 0 to SK_WISH_CRITICAL
+    uint64_t holds, rests;  // by the last values that it knew; neither: it has known none
+    uint64_t has_held, is_blind;
+    uint64_t needs_device;   // the rule names this very device, so its absence is a fault
+    uint64_t needs_switches; // and no member of the patches is meant for a twin
+    uint64_t keeps, refresh_ms, least_on_ms, least_off_ms;
+} sk_wish;
+
+void sk_wish_write(sk_buffer *out, const sk_wish *wish);
+sk_wish sk_wish_read(sk_slice json); // takes any value of base/json_read.h, and borrows from it
+
+#endif

@@ -1,0 +1,123 @@
+#include "site/registry/state/output_commands.h"
+
+#include "base/json_read.h"
+#include "base/level.h"
+#include "base/words.h"
+#include "redis/table.h"
+#include "site/broker/state/apply.h"
+#include "site/registry/state/outputs.h"
+#include "site/registry/state/query.h"
+#include "site/registry/state/restored.h"
+#include "site/registry/state/switches.h"
+#include "site/registry/state/twin.h"
+#include "site/series/format/duration.h"
+
+// ---- Wishes ----
+
+enum { RULE_AT = 2, ID_AT, WISH_AT, MANNER_AT };
+
+static void withdraw_all(sk_mqtt_change *change, sk_slice rule)
+{
+    sk_buffer id = {0};
+    for (sk_slice next;
+         sk_device_row_after(change->keyspace, SK_DEVICE_IN(WISHED, rule, sk_buffer_slice(&id)), &next, NULL);) {
+        sk_buffer_set(&id, next);
+        sk_outputs_take_wish(change, sk_buffer_slice(&id), rule, (sk_slice){0}, SK_WISH_QUIETLY);
+    }
+    sk_buffer_deinit(&id);
+}
+
+static const char *parse(const sk_command_call *call, sk_slice *wish, enum sk_wish_manner *manner)
+{
+    const sk_slice *argv = call->argv;
+    if (!sk_text_is_name(argv[RULE_AT], "-./:_@") || argv[RULE_AT].size >= SK_WISH_RULE_SIZE)
+        return "ERR that is no rule's name";
+    if (call->argc > ID_AT && !sk_device_is_word(argv[ID_AT])) return "ERR that is no device's id";
+    if (call->argc > WISH_AT && (argv[WISH_AT].size > SK_WISH_SIZE_MAX || !sk_json_read(argv[WISH_AT], wish) ||
+                                 sk_json_type_of(*wish) != SK_JSON_OBJECT))
+        return "ERR a wish is a JSON object of 8 KiB at most";
+    if (call->argc <= MANNER_AT) return NULL;
+    if (sk_slice_equal_nocase(argv[MANNER_AT], "begins")) *manner = SK_WISH_BEGINS;
+    if (sk_slice_equal_nocase(argv[MANNER_AT], "quietly")) *manner = SK_WISH_QUIETLY;
+    return *manner && call->argc == MANNER_AT + 1 ? NULL : SK_ERR_SYNTAX;
+}
+
+// DEVICE WISH rule [id [wish [BEGINS | QUIETLY]]]
+void sk_run_device_wish(sk_command_call *call)
+{
+    sk_slice wish = {0};
+    enum sk_wish_manner manner = SK_WISH_CHANGES;
+    if (!sk_device_call_is_home(call)) return;
+    const char *error = call->context->level < SK_LEVEL_6 ? SK_ERR_NEEDS_LEVEL_6 : parse(call, &wish, &manner);
+    if (error) {
+        sk_reply_error(&call->reply, error);
+        return;
+    }
+    sk_mqtt_change change;
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
+    if (call->argc > ID_AT) sk_outputs_take_wish(&change, call->argv[ID_AT], call->argv[RULE_AT], wish, manner);
+    else withdraw_all(&change, call->argv[RULE_AT]);
+    sk_reply_simple(&call->reply, "OK");
+    sk_mqtt_finish(&change);
+}
+
+// ---- DEVICE DESIRE id patch (FOR time | TWIN) ----
+
+bool sk_desire_needs_level_6(size_t argc, const sk_slice *argv)
+{
+    return (argc == 5 && sk_slice_equal_nocase(argv[4], "twin")) ||
+           (argc == 6 && sk_slice_equal_nocase(argv[4], "for"));
+}
+
+static bool has_word(sk_slice patch)
+{
+    sk_slice value;
+    (void)sk_json_read(patch, &patch);
+    while (sk_json_next(&patch, NULL, &value)) {
+        if (sk_json_type_of(value) != SK_JSON_NULL) return true;
+    }
+    return false;
+}
+
+static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_slice time)
+{
+    static const uint64_t year_ms = (uint64_t)366 * 24 * 60 * 60 * 1000;
+    uint64_t for_ms;
+    if (!sk_duration_parse(time, &for_ms) || for_ms > year_ms)
+        return "ERR FOR takes a time such as 30m, of a year at most";
+    if (!sk_outputs_are_all_named(change->keyspace, id, patch))
+        return "ERR no rule works this switch, so there is nothing to override; for a time limit, use the device's own "
+               "timer";
+    if (!for_ms == has_word(patch))
+        return "ERR FOR takes a word and a time, or null and 0 to hand a switch back to its rules";
+    sk_outputs_take_orders(change, id, patch, for_ms);
+    return NULL;
+}
+
+// A rule's event changes only the twin, since its wish works the switches.
+static const char *desire_of_twin(sk_mqtt_change *change, sk_slice id, sk_slice patch)
+{
+    sk_buffer others = {0};
+    const char *error = NULL;
+    if (sk_switches_are_named(change->keyspace, id, patch, &others)) patch = sk_buffer_slice(&others);
+    if (!sk_restored_is_held(change->keyspace)) error = sk_twin_patch(change, id, SK_TWIN_DESIRED, patch);
+    else if (!sk_slice_equal(patch, sk_slice_text("{}"))) error = sk_restored_defer(change->keyspace, id, patch);
+    sk_buffer_deinit(&others);
+    return error;
+}
+
+void sk_desire_run_level_6(sk_command_call *call)
+{
+    const sk_slice *argv = call->argv;
+    sk_mqtt_change change;
+    if (!sk_device_call_is_home(call)) return;
+    sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
+    const char *error =
+        call->argc == 5 ? desire_of_twin(&change, argv[2], argv[3]) : desire_for(&change, argv[2], argv[3], argv[5]);
+    if (error) { // it holds nothing, and ending it would write
+        sk_reply_error(&call->reply, error);
+        return;
+    }
+    sk_reply_integer(&call->reply, (int64_t)sk_twin_of(call->keyspace, argv[2]).version[SK_TWIN_DESIRED]);
+    sk_mqtt_finish(&change);
+}

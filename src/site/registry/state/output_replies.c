@@ -1,0 +1,107 @@
+#include "site/registry/state/output_replies.h"
+
+#include "base/json_write.h"
+#include "resp/pairs.h"
+#include "site/registry/state/wanted.h"
+
+static const char *const reasons[] = {[SK_WISH_NONE] = "none",
+                                      [SK_WISH_RESTS] = "rests",
+                                      [SK_WISH_HOLDS] = "holds",
+                                      [SK_WISH_SAFE] = "safe",
+                                      [SK_WISH_LATCHED] = "latched"};
+
+void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, enum sk_output_trouble trouble,
+                       sk_buffer *out)
+{
+    sk_device_output output;
+    char why[SK_ORDER_TEXT_SIZE];
+    sk_output_get(keyspace, id, key, &output);
+    sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
+    if (trouble == SK_OUTPUT_AGAINST) {
+        sk_buffer_printf(out, "it was switched against the critical rule %s, which wants it %s", wanted.rule,
+                         wanted.ruled.word);
+    } else if (trouble == SK_OUTPUT_MISSING) {
+        sk_buffer_printf(out, "the rule %s cannot switch it, since %s", wanted.rule,
+                         sk_output_is_usable(keyspace, id, key, why) ? "the device is away" : why);
+    } else if (trouble == SK_OUTPUT_BLIND) {
+        sk_buffer_printf(out, "its rule %s is blind", wanted.blind_rule);
+        if (*output.person) return;
+        if (wanted.ruled.reason == SK_WISH_SAFE) sk_buffer_printf(out, ", and wants the safe state %s", wanted.word);
+        else if (wanted.ruled.is_stale) sk_buffer_printf(out, ", and has left it %s", wanted.word);
+    } else {
+        sk_buffer_printf(out, "%s%s wants it %s, but the device reports otherwise",
+                         *output.person ? "a person" : "the rule ", *output.person ? "" : wanted.rule, wanted.word);
+        if (wanted.keeps && output.write_backs >= SK_ORDER_BUDGET)
+            sk_buffer_printf(out, ", and was switched back %d times in a day", SK_ORDER_BUDGET);
+    }
+}
+
+static void reply_wishes(sk_command_call *call, sk_slice id, sk_slice key, size_t count)
+{
+    sk_wish wish;
+    sk_wished_word said;
+    sk_reply_text(&call->reply, "wishes");
+    sk_reply_array(&call->reply, count);
+    for (sk_slice rule = {0}; sk_wish_after(call->keyspace, id, &rule, &wish, NULL); call->steps += SK_WORK_STEPS) {
+        if (!sk_wish_word(&wish, key, &said)) continue;
+        sk_reply_map(&call->reply, 4);
+        sk_pair_bytes(&call->reply, "rule", rule);
+        sk_pair_text(&call->reply, "wants", said.word);
+        sk_pair_text(&call->reply, "reason", reasons[said.reason]);
+        sk_pair_integer(&call->reply, "blind", wish.is_blind != 0);
+    }
+}
+
+// Of several troubles, the gravest.
+static void reply_trouble(sk_command_call *call, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    sk_buffer why = {0};
+    enum sk_output_trouble trouble = 0;
+    while (trouble < SK_OUTPUT_TROUBLES && !(output->troubles >> trouble & 1)) trouble++;
+    if (trouble < SK_OUTPUT_TROUBLES) sk_output_explain(call->keyspace, id, key, trouble, &why);
+    else if (output->is_owed)
+        sk_buffer_append_text(&why, sk_restored_is_held(call->keyspace) ? "it waits since a restore"
+                                                                        : "it waits for its least time");
+    sk_pair_text(&call->reply, "trouble", trouble < SK_OUTPUT_TROUBLES ? sk_output_trouble_name(trouble) : "");
+    sk_pair_bytes(&call->reply, "why", sk_buffer_slice(&why));
+    sk_buffer_deinit(&why);
+}
+
+size_t sk_outputs_reply(sk_command_call *call, sk_slice id)
+{
+    sk_reply *reply = &call->reply;
+    sk_device_output output;
+    size_t count = 0;
+    for (sk_buffer room = {0}; sk_output_next(call->keyspace, id, &room, &output); count++) {
+        sk_slice key = sk_buffer_slice(&room);
+        sk_wanted wanted = sk_output_wanted(call->keyspace, id, key, &output);
+        sk_reply_map(reply, 10);
+        sk_pair_bytes(reply, "id", id);
+        sk_pair_bytes(reply, "point", key);
+        sk_pair_text(reply, "wanted", wanted.word);
+        sk_pair_text(reply, "reason", *output.person ? "person" : reasons[wanted.ruled.reason]);
+        sk_pair_text(reply, "rule", *output.person || !wanted.ruled.reason ? "" : wanted.rule);
+        sk_pair_integer(reply, "until",
+                        output.person_ends_ms ? (uint64_t)sk_call_wall_of(call, output.person_ends_ms) : 0);
+        sk_pair_text(reply, "latch", *output.latch ? output.latch_rule : "");
+        reply_trouble(call, id, key, &output);
+        reply_wishes(call, id, key, wanted.rule_count);
+    }
+    sk_keyspace_pace(call->keyspace, 1 + 8 * count);
+    return count;
+}
+
+bool sk_outputs_append_owed(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
+{
+    sk_device_output output;
+    size_t begin = out->size;
+    for (sk_buffer key = {0}; sk_output_next(keyspace, id, &key, &output);) {
+        if (!output.is_owed) continue;
+        sk_buffer_append_byte(out, out->size > begin ? ',' : '{');
+        sk_json_append_string(out, sk_buffer_slice(&key), SK_JSON_SHORTEST);
+        sk_buffer_append_byte(out, ':');
+        sk_json_append_string(out, sk_slice_text(output.ruled), SK_JSON_SHORTEST);
+    }
+    if (out->size > begin) sk_buffer_append_byte(out, '}');
+    return out->size > begin;
+}

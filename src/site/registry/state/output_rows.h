@@ -1,0 +1,72 @@
+// The rows of outputs (outputs.h) and of rules' wishes. They outlast their device, so that its absence can be told.
+//
+// Invariant: an output has a TROUBLED row for each of its troubles, a REPORTER row if it has a series, and a task at its
+// `due_ms`. sk_output_put alone writes these.
+#ifndef SK_SITE_REGISTRY_STATE_OUTPUT_ROWS_H
+#define SK_SITE_REGISTRY_STATE_OUTPUT_ROWS_H
+
+#include "site/registry/format/wish.h"
+#include "site/registry/state/order_rows.h"
+#include "site/series/state/events.h"
+
+// The numbers are stored.
+enum sk_output_trouble {
+    SK_OUTPUT_AGAINST, // it was switched against a critical rule
+    SK_OUTPUT_DIFFERS,
+    SK_OUTPUT_MISSING,
+    SK_OUTPUT_BLIND,
+    SK_OUTPUT_TROUBLES
+};
+
+// Times are by the space's clock, so setting the time of day moves none. Words may be empty.
+typedef struct sk_device_output {
+    char ruled[SK_ORDER_VALUE_SIZE];  // the rules' result at the last look
+    char person[SK_ORDER_VALUE_SIZE]; // a person's order that overrides it
+    uint64_t person_began_ms;
+    uint64_t person_ends_ms; // 0: when the rules' result changes
+
+    char latch[SK_ORDER_VALUE_SIZE], latch_rule[SK_WISH_RULE_SIZE];
+    uint64_t latch_severity;
+    uint64_t latch_has_yielded; // to a rule of at least its severity; it still blocks lower ones
+
+    uint64_t is_owed;    // the rules' result has yet to become an order
+    uint64_t is_passive; // that result has come without a cause for switching, so it is not enforced
+    uint64_t was_switch;
+
+    uint64_t series;           // a hash of its key; 0: it has none
+    uint64_t mark;             // of its last report
+    uint64_t awaits_report;    // even one that repeats the last
+    uint64_t online_since_ms;  // of its device's presence, to notice a return
+    uint64_t changed_ms;       // when it last switched, or was told to
+    uint64_t differs_since_ms; // 0: it does not
+    uint64_t sent_ms;
+    uint64_t write_backs, budget_ends_ms;
+    uint64_t conflict_ends_ms; // a cut-out was switched back, which is told until then
+
+    uint64_t troubles; // a bit for each
+    uint64_t due_ms;   // of its next look; 0: none
+} sk_device_output;
+
+// Names that change a table are not borrowed from it.
+
+bool sk_output_get(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
+                   sk_device_output *out); // zeroed if there is none
+// Moves `key`, which begins empty, on to the device's next output. False: there is none, and `key` is freed.
+bool sk_output_next(const sk_keyspace *keyspace, sk_slice id, sk_buffer *key, sk_device_output *out);
+void sk_output_put(sk_mqtt_change *change, sk_slice id, sk_slice key,
+                   const sk_device_output *output); // NULL removes it
+
+const char *sk_output_trouble_name(enum sk_output_trouble trouble);
+uint64_t sk_outputs_troubled(const sk_keyspace *keyspace, enum sk_output_trouble trouble);
+// Moves `name`, which begins empty, on to the next such output's ID/KEY. It is borrowed from the table.
+bool sk_outputs_next_troubled(const sk_keyspace *keyspace, enum sk_output_trouble trouble, sk_slice *name);
+
+// Moves `rule`, which begins empty, on to the next that has a wish for the device. Both are borrowed from the table.
+bool sk_wish_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *rule, sk_wish *out, uint64_t *began_ms);
+void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice json, uint64_t began_ms); // empty: removes
+
+// Something about the device has changed, so its outputs are looked at, if it has any.
+void sk_outputs_wake(sk_mqtt_change *change, sk_slice id);
+void sk_outputs_hear(sk_keyspace *keyspace, const sk_series_event *event); // the same for a series
+
+#endif

@@ -1,0 +1,251 @@
+#include "site/registry/state/output_steering.h"
+
+#include "base/assert.h"
+#include "site/registry/state/switches.h"
+
+// These decide outcomes.
+enum {
+    SETTLE_MS = 3000,     // a report may have crossed a command, and a device that has restarted has yet to subscribe
+    CONFLICT_MS = 300000, // longer than the rule `health` waits
+    RETRY_MS = 600000,    // of a failed order that protects or is kept, even without a sign of life
+};
+
+typedef struct output_look {
+    sk_mqtt_change *change;
+    sk_slice id, key;
+    sk_device_output *output;
+    uint64_t now_ms;
+    sk_wanted wanted;
+    sk_switch_report report; // held against the wanted word
+    sk_device_order order;
+    bool has_returned;
+} output_look;
+
+static void read_state(output_look *look)
+{
+    look->wanted = sk_output_wanted(look->change->keyspace, look->id, look->key, look->output);
+    look->report = sk_switch_report_of(look->change, look->id, look->key, look->wanted.word);
+    sk_order_get(look->change->keyspace, look->id, look->key, &look->order);
+}
+
+// If that time is yet to come, the output is looked at then.
+static bool has_come(output_look *look, uint64_t at_ms)
+{
+    uint64_t *due_ms = &look->output->due_ms;
+    if (at_ms > look->now_ms && (!*due_ms || at_ms < *due_ms)) *due_ms = at_ms;
+    return at_ms <= look->now_ms;
+}
+
+static bool is_unfulfilled(const sk_device_order *order)
+{
+    return order->look_ms || order->state >= SK_ORDER_FAILED;
+}
+
+static bool is_cut_out(const output_look *look)
+{
+    return !*look->output->person && look->wanted.ruled.is_cut_out;
+}
+
+// ---- What has happened ----
+
+static void note_device(output_look *look)
+{
+    sk_device_output *output = look->output;
+    sk_presence presence = sk_presence_of(look->change->keyspace, look->id);
+    uint64_t online_since_ms = presence.state == SK_PRESENCE_ONLINE ? presence.since_ms : 0;
+    look->has_returned = online_since_ms && online_since_ms != output->online_since_ms;
+    output->online_since_ms = online_since_ms;
+    if (output->mark && output->mark != look->report.mark) output->changed_ms = look->now_ms;
+    // A report from before a restore must not begin the refreshing.
+    if (output->mark != look->report.mark && look->report.shows) output->is_passive = false;
+    output->mark = look->report.mark;
+    output->series = look->report.series;
+}
+
+// A rule's order that has failed is fulfilled by a later report too. One that waits goes out when its device is back.
+static void follow_order(output_look *look)
+{
+    sk_device_order *order = &look->order;
+    if (!order->is_wished || !sk_words_agree(order->value, look->wanted.word)) return;
+    if (order->state >= SK_ORDER_FAILED && look->report.shows && look->report.time > order->seen_ms) {
+        order->state = SK_ORDER_CONFIRMED;
+        *order->why = 0;
+    } else if (order->state == SK_ORDER_GIVEN && look->has_returned) {
+        order->look_ms = look->now_ms + SETTLE_MS;
+    } else {
+        return;
+    }
+    sk_order_put(look->change, look->id, look->key, order);
+}
+
+// U1: an order that is no longer wanted must not reach a device that comes back.
+static void withdraw_order(output_look *look)
+{
+    sk_device_order *order = &look->order;
+    if (!order->is_wished || !order->look_ms || sk_words_agree(order->value, look->wanted.word)) return;
+    if (*look->wanted.word) sk_order_put(look->change, look->id, look->key, NULL);
+    else sk_switch_disown(look->change, look->id, look->key);
+    sk_order_get(look->change->keyspace, look->id, look->key, order);
+}
+
+// Whether the device reports another state, has done so for a moment, and is not being told otherwise.
+static bool differs(output_look *look)
+{
+    sk_device_output *output = look->output;
+    bool is_ordered = output->is_owed || look->order.look_ms;
+    if (!*look->wanted.word || !look->report.mark || look->report.shows || is_ordered) output->differs_since_ms = 0;
+    else if (!output->differs_since_ms) output->differs_since_ms = look->now_ms;
+    return output->differs_since_ms && has_come(look, output->differs_since_ms + SETTLE_MS);
+}
+
+// The device's own timer may end what a person has started, or what a lone rule has started and left. That is no fault.
+static void yield_to_device(output_look *look)
+{
+    sk_device_output *output = look->output;
+    const sk_wanted *wanted = &look->wanted;
+    if (!differs(look) || output->person_ends_ms) return;
+    if (*output->person) *output->person = 0;
+    else if (wanted->ruled.reason == SK_WISH_LATCHED && wanted->rule_count == 1 && !wanted->keeps && !is_cut_out(look))
+        *output->latch = *output->ruled = 0;
+    read_state(look);
+}
+
+// ---- Commands ----
+
+static bool pays(output_look *look)
+{
+    sk_device_output *output = look->output;
+    if (look->now_ms >= output->budget_ends_ms) {
+        output->write_backs = 0;
+        output->budget_ends_ms = look->now_ms + SK_ORDER_BUDGET_MS;
+    }
+    if (output->write_backs >= SK_ORDER_BUDGET && !is_cut_out(look)) return false;
+    output->write_backs++;
+    return true;
+}
+
+// A blind rule must not keep a heater running, and a command that toggles would undo itself.
+static bool is_kept(const output_look *look)
+{
+    const sk_wanted *wanted = &look->wanted;
+    if (!wanted->keeps || !*wanted->word || look->output->is_passive || look->report.is_toggle) return false;
+    return *look->output->person ? look->output->person_ends_ms != 0
+                                 : !wanted->ruled.is_stale || sk_word_stops(wanted->word);
+}
+
+static bool has_failed(const output_look *look)
+{
+    return look->order.state >= SK_ORDER_FAILED && sk_words_agree(look->order.value, look->wanted.word);
+}
+
+static bool is_active(const sk_wished_word *said)
+{
+    return said->reason == SK_WISH_HOLDS || said->reason == SK_WISH_SAFE;
+}
+
+static bool is_critical(const output_look *look)
+{
+    return is_active(&look->wanted.ruled) && look->wanted.ruled.severity == SK_WISH_CRITICAL;
+}
+
+// A cut-out never gives up, so without an alarm it could fight another program for ever.
+static bool writes_back(output_look *look)
+{
+    sk_device_output *output = look->output;
+    if (!differs(look) || !is_kept(look) || !pays(look)) return false;
+    if (is_critical(look) || output->write_backs > SK_ORDER_BUDGET)
+        output->conflict_ends_ms = look->now_ms + CONFLICT_MS;
+    return true;
+}
+
+static bool is_due_again(output_look *look)
+{
+    sk_device_output *output = look->output;
+    if (!has_failed(look)) return writes_back(look);
+    if (!is_kept(look) && (!look->order.is_wished || look->order.is_spent)) return false; // U3
+    if (look->has_returned) return true;
+    if ((is_cut_out(look) || is_kept(look)) && has_come(look, output->sent_ms + RETRY_MS)) return true;
+    output->awaits_report = look->report.time <= look->order.seen_ms;
+    return !output->awaits_report && pays(look);
+}
+
+static void give(output_look *look)
+{
+    sk_device_output *output = look->output;
+    const sk_wanted *wanted = &look->wanted;
+    bool is_repeat = sk_words_agree(look->order.value, wanted->word);
+    bool moves = look->report.mark ? !look->report.shows : !is_repeat;
+    uint64_t least_ms = sk_word_stops(wanted->word) ? wanted->least_on_ms : wanted->least_off_ms;
+    // A report lags behind a command, so the last order counts too.
+    bool waits =
+        (moves || (!is_repeat && look->order.look_ms)) && output->changed_ms && !is_cut_out(look) && !*output->person;
+    SK_ASSERT(*wanted->word);
+    if (waits && !has_come(look, output->changed_ms + least_ms)) return;
+    output->is_owed = false;
+    if (look->report.is_toggle && (look->order.look_ms ? is_repeat && look->order.is_spent : look->report.shows))
+        return;
+    if (moves && !is_repeat) output->changed_ms = look->now_ms;
+    output->sent_ms = look->now_ms;
+    sk_switch_give(look->change, look->id, look->key, wanted->word, true);
+    sk_order_get(look->change->keyspace, look->id, look->key, &look->order);
+}
+
+// It only keeps a device's timer from running out. Switching on again is a write-back, and has its budget.
+static void refresh(output_look *look)
+{
+    sk_device_output *output = look->output;
+    uint64_t period_ms = look->wanted.refresh_ms;
+    if (!period_ms || !is_kept(look) || sk_word_stops(look->wanted.word) || output->is_owed || look->order.look_ms ||
+        (look->report.mark && !look->report.shows) || !has_come(look, output->sent_ms + period_ms))
+        return;
+    sk_switch_repeat(look->change, look->id, look->key, look->wanted.word);
+    output->sent_ms = look->now_ms;
+    (void)has_come(look, look->now_ms + period_ms);
+}
+
+static void command(output_look *look)
+{
+    sk_device_output *output = look->output;
+    if (!sk_switch_can_send(look->change->keyspace, look->id, look->key, look->wanted.word)) {
+        // It is sent when the switch is back.
+        output->is_owed |= !output->is_passive && (is_cut_out(look) || (look->order.is_wished && has_failed(look)));
+        return;
+    }
+    if (!output->is_owed) output->is_owed = is_due_again(look);
+    if (output->is_owed) give(look);
+    refresh(look);
+}
+
+// ---- Troubles ----
+
+// An order that has failed is an alarm of its own, and is not told twice.
+static uint64_t troubles_of(output_look *look)
+{
+    const sk_wished_word *ruled = &look->wanted.ruled;
+    const sk_keyspace *keyspace = look->change->keyspace;
+    bool is_contested = is_critical(look) || (is_cut_out(look) && look->output->write_backs > SK_ORDER_BUDGET);
+    bool is_wrong =
+        (differs(look) && !has_failed(look)) || (is_contested && !has_come(look, look->output->conflict_ends_ms));
+    bool is_overruled = !sk_words_agree(look->wanted.word, ruled->word);
+    bool is_gone = is_active(ruled) && !is_unfulfilled(&look->order) && sk_switch_is_away(keyspace, look->id);
+    uint64_t troubles = *look->wanted.blind_rule ? 1U << SK_OUTPUT_BLIND : 0;
+    if (is_gone || !sk_output_is_usable(keyspace, look->id, look->key, (char[SK_ORDER_TEXT_SIZE]){0}))
+        troubles |= 1U << SK_OUTPUT_MISSING;
+    if (is_critical(look) && (is_wrong || is_overruled)) return troubles | 1U << SK_OUTPUT_AGAINST;
+    return troubles | (is_wrong ? 1U << SK_OUTPUT_DIFFERS : 0);
+}
+
+void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
+{
+    output_look look = {.change = change, .id = id, .key = key, .output = output, .now_ms = change->keyspace->clock_ms};
+    output->due_ms = output->person_ends_ms;
+    output->awaits_report = false;
+    read_state(&look);
+    note_device(&look);
+    follow_order(&look);
+    yield_to_device(&look);
+    if (*look.wanted.word && !sk_restored_is_held(change->keyspace)) command(&look);
+    withdraw_order(&look);
+    output->troubles = troubles_of(&look);
+    SK_ASSERT(!output->due_ms || output->due_ms > look.now_ms);
+}

@@ -1,0 +1,280 @@
+#include "site/registry/state/outputs.h"
+
+#include "base/assert.h"
+#include "base/json_read.h"
+#include "base/words.h"
+#include "site/registry/format/entity.h"
+#include "site/registry/state/output_steering.h"
+#include "site/registry/state/switches.h"
+
+enum { WISH_WORK = 8 }; // it decides outcomes
+
+// Why a device's outputs are looked at. Zeroed: no wish has changed.
+typedef struct wish_news {
+    sk_slice rule;
+    const sk_wish *wish; // NULL: it is withdrawn
+    bool begins, is_quiet;
+    bool is_first; // the rule has had no wish that said anything
+} wish_news;
+
+static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
+{
+    return sk_switch_report_of(change, id, key, word).shows;
+}
+
+static void end_person(sk_device_output *output)
+{
+    *output->person = 0;
+    output->person_ends_ms = 0;
+}
+
+// ---- The rules' result ----
+
+// Two rules of one word each, for on and for off, make a thermostat. So a latch yields to its equals.
+static void follow_latch(sk_device_output *output, sk_slice rule, const sk_wished_word *said)
+{
+    if (*output->latch && said->severity < output->latch_severity) return;
+    if (!said->latches) {
+        output->latch_has_yielded |= !sk_words_agree(said->word, output->latch);
+        return;
+    }
+    SK_ASSERT(rule.size < sizeof output->latch_rule);
+    memcpy(output->latch, said->word, sizeof output->latch);
+    *sk_slice_put((uint8_t *)output->latch_rule, rule) = 0;
+    output->latch_severity = said->severity;
+    output->latch_has_yielded = false;
+}
+
+// Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started.
+static void take_cause(sk_device_output *output, const sk_wanted *wanted)
+{
+    if (!output->person_ends_ms || (wanted->ruled.is_cut_out && !sk_word_stops(output->person))) end_person(output);
+    output->is_owed = !*output->person;
+    output->is_passive = false;
+}
+
+// An older release knew no difference between orders. The last one is a rule's if it agrees with the rules.
+static void inherit_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
+{
+    sk_device_order order;
+    if (*output->ruled && sk_order_get(change->keyspace, id, key, &order) && !order.is_wished &&
+        sk_order_is_live(&order) && !sk_words_agree(order.value, output->ruled))
+        memcpy(output->person, order.value, sizeof output->person);
+}
+
+static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
+                         const wish_news *news)
+{
+    sk_wished_word said = {0};
+    bool begins = news->begins && sk_wish_word(news->wish, key, &said) && said.reason == SK_WISH_HOLDS;
+    if (begins) follow_latch(output, news->rule, &said);
+    sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
+    bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
+    memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
+    if (news->is_quiet || !*output->ruled) { // U2
+        if (is_other) output->is_owed = false;
+        if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
+        if (news->is_first) inherit_order(change, id, key, output);
+    } else if (is_other || (begins && sk_words_agree(said.word, output->ruled))) {
+        take_cause(output, &wanted);
+        // A rule that has never held switches only a device that is known to be wrong.
+        if (had_none && wanted.ruled.reason == SK_WISH_RESTS && (!news->wish || !news->wish->has_held)) {
+            sk_switch_report report = sk_switch_report_of(change, id, key, output->ruled);
+            output->is_owed &= report.mark && !report.shows;
+        }
+    }
+}
+
+// ---- Which outputs there are ----
+
+// A member that is no switch is for the device's twin. Nobody can tell that while the device is missing.
+static bool is_output(const sk_keyspace *keyspace, sk_slice id, sk_slice key, bool needs_device, bool needs_switch)
+{
+    return needs_switch || sk_switch_exists(keyspace, id, key) ||
+           (needs_device && !sk_device_get(keyspace, id, &(sk_device){0}));
+}
+
+// Appends the keys, each with a blank behind it.
+static void find_new_keys(const sk_keyspace *keyspace, sk_slice id, const sk_wish *wish, sk_buffer *out)
+{
+    sk_slice patches[] = {wish->first, wish->second};
+    for (size_t i = 0; i < sizeof patches / sizeof *patches; i++) {
+        for (sk_slice name, value; sk_json_next(&patches[i], &name, &value);) {
+            sk_slice key = sk_switch_key(name);
+            if (!sk_entity_key_is_valid(key) ||
+                sk_device_row_get(keyspace, SK_DEVICE_IN(OUTPUT, id, key), &(sk_value){0}) ||
+                !is_output(keyspace, id, key, wish->needs_device, wish->needs_switches))
+                continue;
+            sk_buffer_append_slice(out, key);
+            sk_buffer_append_byte(out, ' ');
+        }
+    }
+}
+
+// Switches always have room. Names that may never become one are bounded.
+static void add_outputs(sk_mqtt_change *change, sk_slice id)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_buffer keys = {0};
+    sk_wish wish;
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL); keyspace->machine.work += WISH_WORK)
+        find_new_keys(keyspace, id, &wish, &keys);
+    for (sk_slice rest = sk_buffer_slice(&keys), key; rest.size && sk_text_next(&rest, ' ', &key);) {
+        if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id)) < SK_ENTITIES_MAX ||
+            sk_switch_exists(keyspace, id, key))
+            sk_output_put(change, id, key, &(sk_device_output){0});
+    }
+    sk_buffer_deinit(&keys);
+}
+
+static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, const wish_news *news)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
+    keyspace->machine.work += WISH_WORK * (1 + sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id)));
+    output->was_switch |= sk_switch_exists(keyspace, id, key);
+    if (!wanted.rule_count ||
+        !is_output(keyspace, id, key, wanted.needs_device, wanted.needs_switch || output->was_switch)) {
+        sk_switch_disown(change, id, key);
+        sk_output_put(change, id, key, NULL);
+        return;
+    }
+    follow_rules(change, id, key, output, news);
+    if (output->person_ends_ms && output->person_ends_ms <= keyspace->clock_ms) {
+        output->is_owed =
+            *output->ruled && !(sk_words_agree(output->person, output->ruled) && shows(change, id, key, output->ruled));
+        output->is_passive = false;
+        end_person(output);
+    }
+    sk_output_steer(change, id, key, output);
+    sk_output_put(change, id, key, output);
+}
+
+static void look_at_device(sk_mqtt_change *change, sk_slice id, const wish_news *news)
+{
+    sk_device_output output;
+    add_outputs(change, id);
+    for (sk_buffer key = {0}; sk_output_next(change->keyspace, id, &key, &output);)
+        look(change, id, sk_buffer_slice(&key), &output, news);
+}
+
+void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task)
+{
+    sk_slice id = {0};
+    sk_device_output output;
+    sk_text_next(&task, '/', &id);
+    if (!task.size) look_at_device(change, id, &(wish_news){0});
+    else if (sk_output_get(change->keyspace, id, task, &output)) look(change, id, task, &output, &(wish_news){0});
+}
+
+// ---- Wishes ----
+
+void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk_slice json, enum sk_wish_manner manner)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_value row;
+    if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WISH, id, rule), &row)) row = (sk_value){0};
+    sk_wish old = sk_wish_read(row.bytes), wish = sk_wish_read(json);
+    // A label may name any device, so such a wish takes room only where there is something to switch.
+    if (!row.bytes.size && !wish.needs_device && !sk_switches_are_named(keyspace, id, wish.first, NULL) &&
+        !sk_switches_are_named(keyspace, id, wish.second, NULL))
+        return;
+    bool is_redefined = old.severity != wish.severity || !sk_slice_equal(old.first, wish.first) ||
+                        !sk_slice_equal(old.second, wish.second);
+    wish_news news = {.rule = rule,
+                      .wish = json.size ? &wish : NULL,
+                      .begins = wish.holds && (!old.holds || is_redefined || manner == SK_WISH_BEGINS),
+                      .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
+                      .is_first = json.size && !old.holds && !old.rests};
+    sk_wish_put(keyspace, id, rule, json, news.begins ? keyspace->clock_ms : row.meta);
+    look_at_device(change, id, &news);
+}
+
+// ---- People ----
+
+// An order that clears the latch uncovers the other rules' result, which must not count as a change of it.
+static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, uint64_t for_ms)
+{
+    uint64_t now_ms = change->keyspace->clock_ms;
+    if (!for_ms || (*output->person && !sk_words_agree(output->person, output->latch))) *output->latch = 0;
+    sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
+    memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
+    if (*output->person && !shows(change, id, key, output->person)) output->changed_ms = now_ms;
+    output->person_ends_ms = for_ms == SK_OUTPUT_UNTIL_CHANGE ? 0 : now_ms + for_ms;
+    output->is_passive = !*output->person;
+    output->is_owed = output->write_backs = output->differs_since_ms = output->conflict_ends_ms = 0;
+    output->sent_ms = output->person_began_ms = now_ms;
+    if (!output->person_ends_ms && sk_words_agree(output->person, output->ruled)) end_person(output);
+}
+
+void sk_outputs_take_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms)
+{
+    sk_device_output output;
+    sk_switches_give(change, id, patch);
+    if (!sk_json_read(patch, &patch)) return;
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        sk_slice key = sk_switch_key(name);
+        if (!sk_output_get(change->keyspace, id, key, &output)) continue;
+        if (sk_json_type_of(value) == SK_JSON_NULL) end_person(&output);
+        else sk_switch_word(value, output.person);
+        // A slip must not clear a latch.
+        if (*output.person && !sk_switch_takes(change->keyspace, id, key, value, (char[SK_ORDER_TEXT_SIZE]){0}))
+            continue;
+        take_order(change, id, key, &output, for_ms);
+        look(change, id, key, &output, &(wish_news){0});
+    }
+}
+
+bool sk_outputs_are_all_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
+{
+    if (!sk_switches_are_named(keyspace, id, patch, NULL) || !sk_json_read(patch, &patch)) return false;
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        if (!sk_device_row_get(keyspace, SK_DEVICE_IN(OUTPUT, id, sk_switch_key(name)), &(sk_value){0})) return false;
+    }
+    return true;
+}
+
+// ---- Restores and outages ----
+
+static void amend_all(sk_mqtt_change *change, void (*amend)(sk_device_output *output, const void *cause),
+                      const void *cause)
+{
+    sk_buffer id = {0};
+    sk_device_output output;
+    for (sk_slice next;
+         sk_device_row_after(change->keyspace, SK_DEVICE_KEY(WISHED, sk_buffer_slice(&id)), &next, NULL);) {
+        sk_buffer_set(&id, next);
+        for (sk_buffer key = {0}; sk_output_next(change->keyspace, sk_buffer_slice(&id), &key, &output);) {
+            amend(&output, cause);
+            sk_output_put(change, sk_buffer_slice(&id), sk_buffer_slice(&key), &output);
+        }
+        sk_outputs_wake(change, sk_buffer_slice(&id));
+    }
+    sk_buffer_deinit(&id);
+}
+
+static void amend_for_restore(sk_device_output *output, const void *gives)
+{
+    output->is_passive = !*(const bool *)gives;
+    if (output->is_passive) output->is_owed = false;
+}
+
+void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives)
+{
+    amend_all(change, amend_for_restore, &gives);
+}
+
+// In doubt, what a person has started for a time ends, and what a person has stopped stays so.
+static void amend_for_outage(sk_device_output *output, const void *cause)
+{
+    const sk_outage *outage = cause;
+    if (!output->person_ends_ms || output->person_began_ms >= outage->back_clock_ms) return;
+    bool ends = outage->kind == SK_OUTAGE_GUESSED && !sk_word_stops(output->person);
+    output->person_ends_ms = ends ? output->person_began_ms + 1
+                                  : sk_outage_deadline(outage, output->person_began_ms, output->person_ends_ms);
+}
+
+void sk_outputs_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
+{
+    amend_all(change, amend_for_outage, outage);
+}

@@ -1,0 +1,47 @@
+// An *output* is a switch that rules have wishes for (docs/manual/switching.md). From level 6 on.
+//
+//     rules' wishes, a person's order --> the wanted state --> an order --> the device
+//                                              ^-------- compared with --------' its reports
+//
+//   output_rows.h       what is stored, and what wakes an output
+//   wanted.h            the wanted state
+//   outputs.c           what changes that state
+//   output_steering.h   what is done about a difference
+//   output_replies.h    who wants what, and what is wrong, for people
+//
+// Invariants
+//   U1  Rules give no order but for their present result, and none while a person's order stands.
+//   U2  A wish that is withdrawn or comes QUIETLY causes no command. Neither does a site that waits since a restore.
+//   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP.
+//   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
+//       look, unless the site waits since a restore.
+//
+// No argument may be borrowed from the table.
+#ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
+#define SK_SITE_REGISTRY_STATE_OUTPUTS_H
+
+#include "redis/keyspace/outage.h"
+#include "site/registry/state/output_rows.h"
+
+enum sk_wish_manner {
+    SK_WISH_CHANGES,
+    SK_WISH_BEGINS,  // one more subject of the rule holds, which is a cause even if the wish is the same
+    SK_WISH_QUIETLY, // nothing has happened in the world: the site was upgraded, or a series was removed
+};
+
+// An empty `json` withdraws it.
+void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk_slice json,
+                          enum sk_wish_manner manner);
+
+// Gives a person's orders for the switches that the patch names. With a time of 0, outputs go back to their rules instead.
+#define SK_OUTPUT_UNTIL_CHANGE UINT64_MAX
+void sk_outputs_take_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms);
+bool sk_outputs_are_all_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch); // and it names nothing else
+
+void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task); // ID, or ID/KEY
+
+// A restore begins to hold orders, or its owner ends that (restored.h). Unless it `gives`, what is owed is dropped.
+void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives);
+void sk_outputs_follow_outage(sk_mqtt_change *change, const sk_outage *outage);
+
+#endif

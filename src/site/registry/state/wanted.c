@@ -1,0 +1,135 @@
+#include "site/registry/state/wanted.h"
+
+#include <stdio.h>
+#include "base/json_read.h"
+#include "base/words.h"
+#include "site/registry/state/switches.h"
+
+bool sk_words_agree(const char *one, const char *other)
+{
+    return sk_slice_equal_nocase(sk_slice_text(one), other);
+}
+
+bool sk_word_stops(const char *word)
+{
+    static const char *const words[] = {"off", "close", "closed", "stop", "stopped", "0"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (sk_words_agree(word, words[i])) return true;
+    }
+    return false;
+}
+
+// ---- One rule ----
+
+static bool is_word(sk_slice json)
+{
+    return sk_json_type_of(json) > SK_JSON_NULL;
+}
+
+// A rule that stops its output protects something, unless it is a thermostat with a least time of its own.
+// Starting a compressor is no cut-out, however severe the rule is.
+static bool is_cut_out(const sk_wish *wish, const sk_wished_word *said)
+{
+    if (wish->severity == SK_WISH_CRITICAL) return !sk_words_agree(said->word, "on");
+    return sk_word_stops(said->word) && (said->latches || said->reason == SK_WISH_SAFE || !wish->least_on_ms);
+}
+
+bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
+{
+    sk_slice first = sk_json_member(wish->first, key), second = sk_json_member(wish->second, key);
+    bool is_safe = wish->is_blind && is_word(wish->safe) && is_word(first);
+    sk_slice chosen = is_safe ? wish->safe : wish->holds ? first : wish->rests ? second : (sk_slice){0};
+    *out = (sk_wished_word){.severity = wish->severity, .is_stale = wish->is_blind && !is_safe};
+    if (!is_word(chosen)) return is_word(first) || is_word(second);
+    sk_switch_word(chosen, out->word);
+    out->reason = is_safe ? SK_WISH_SAFE : wish->holds ? SK_WISH_HOLDS : SK_WISH_RESTS;
+    out->latches = out->reason == SK_WISH_HOLDS && !is_word(second);
+    out->is_cut_out = out->reason != SK_WISH_RESTS && is_cut_out(wish, out);
+    // Adding a rule against leaks must not open a valve.
+    if (out->reason == SK_WISH_RESTS && !wish->has_held && !wish->keeps && !sk_word_stops(out->word))
+        *out = (sk_wished_word){.severity = wish->severity};
+    return true;
+}
+
+// ---- All rules ----
+
+static bool beats(const sk_wished_word *one, const sk_wished_word *other)
+{
+    if (!one->reason || !other->reason) return one->reason != SK_WISH_NONE;
+    bool rests = one->reason == SK_WISH_RESTS;
+    if (rests != (other->reason == SK_WISH_RESTS)) return !rests;
+    if (!rests && one->severity != other->severity) return one->severity > other->severity;
+    if (sk_word_stops(one->word) != sk_word_stops(other->word)) return sk_word_stops(one->word);
+    if (other->reason == SK_WISH_LATCHED) return sk_words_agree(one->word, other->word);
+    if (one->is_stale != other->is_stale) return other->is_stale;
+    return one->began_ms > other->began_ms;
+}
+
+static void copy_name(char out[SK_WISH_RULE_SIZE], sk_slice rule)
+{
+    snprintf(out, SK_WISH_RULE_SIZE, "%.*s", (int)rule.size, (const char *)rule.data);
+}
+
+static void take_latch(sk_wanted *wanted, const sk_device_output *output)
+{
+    sk_wished_word *said = &wanted->ruled;
+    *said = (sk_wished_word){.reason = SK_WISH_LATCHED, .severity = output->latch_severity, .latches = true};
+    memcpy(said->word, output->latch, sizeof said->word);
+    memcpy(wanted->rule, output->latch_rule, sizeof wanted->rule);
+    said->is_cut_out = is_cut_out(&(sk_wish){.severity = said->severity}, said);
+}
+
+static void take_terms(sk_wanted *wanted, const sk_wish *wish)
+{
+    wanted->keeps |= wish->keeps != 0;
+    wanted->needs_device |= wish->needs_device != 0;
+    wanted->needs_switch |= wish->needs_switches != 0;
+    if (wish->refresh_ms && (!wanted->refresh_ms || wish->refresh_ms < wanted->refresh_ms))
+        wanted->refresh_ms = wish->refresh_ms;
+    if (wish->least_on_ms > wanted->least_on_ms) wanted->least_on_ms = wish->least_on_ms;
+    if (wish->least_off_ms > wanted->least_off_ms) wanted->least_off_ms = wish->least_off_ms;
+}
+
+sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    sk_wanted wanted = {0};
+    sk_wish wish;
+    sk_wished_word said;
+    uint64_t began_ms;
+    if (*output->latch && !output->latch_has_yielded) take_latch(&wanted, output);
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &began_ms);) {
+        if (!sk_wish_word(&wish, key, &said)) continue;
+        said.began_ms = began_ms;
+        wanted.rule_count++;
+        take_terms(&wanted, &wish);
+        if (wish.is_blind) copy_name(wanted.blind_rule, rule);
+        bool is_blocked =
+            *output->latch && said.severity < output->latch_severity && !sk_words_agree(said.word, output->latch);
+        bool wins = !is_blocked && beats(&said, &wanted.ruled);
+        // Whichever rule is named, the word is a cut-out if it is one for any of them.
+        if (sk_words_agree(said.word, wanted.ruled.word)) said.is_cut_out = wanted.ruled.is_cut_out |= said.is_cut_out;
+        if (wins) wanted.ruled = said;
+        if (wins || !*wanted.rule) copy_name(wanted.rule, rule);
+    }
+    memcpy(wanted.word, *output->person ? output->person : wanted.ruled.word, sizeof wanted.word);
+    return wanted;
+}
+
+bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE])
+{
+    sk_wish wish;
+    if (!sk_switch_exists(keyspace, id, key)) {
+        bool has_device = sk_device_get(keyspace, id, &(sk_device){0});
+        snprintf(why, SK_ORDER_TEXT_SIZE, "%s",
+                 has_device ? "the device has no such switch" : "there is no such device");
+        return false;
+    }
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
+        sk_slice first = sk_json_member(wish.first, key);
+        const sk_slice words[] = {first, sk_json_member(wish.second, key), is_word(first) ? wish.safe : first};
+        for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+            if (is_word(words[i]) && !sk_switch_takes(keyspace, id, key, words[i], why)) return false;
+        }
+    }
+    return true;
+}

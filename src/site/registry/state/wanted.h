@@ -1,0 +1,50 @@
+// How should this output be now? The first line that applies wins:
+//
+//   1. A person's order.
+//   2. The first word of a rule that holds, the safe word of one that is blind, or the latch. The highest severity wins.
+//      In a tie `off` does, then the latch, and then the rule that began last.
+//   3. The second word of a rule that is known not to hold. `off` wins whatever the severities are.
+//   4. Nothing: the device stays as it is.
+//
+// The *latch* is the word of a rule that has no second one. It outlasts the rule's condition, and blocks rules of lower
+// severity until a person clears it. Nothing here writes, and all of it decides outcomes.
+#ifndef SK_SITE_REGISTRY_STATE_WANTED_H
+#define SK_SITE_REGISTRY_STATE_WANTED_H
+
+#include "site/registry/state/output_rows.h"
+
+enum sk_wish_reason { SK_WISH_NONE, SK_WISH_RESTS, SK_WISH_HOLDS, SK_WISH_SAFE, SK_WISH_LATCHED };
+
+// What one rule says of one output.
+typedef struct sk_wished_word {
+    enum sk_wish_reason reason;
+    char word[SK_ORDER_VALUE_SIZE]; // empty without a reason
+    uint64_t severity, began_ms;
+    bool latches;
+    bool is_cut_out; // no least time and no budget delays it
+    bool is_stale;   // the rule is blind, and this is only what it wanted last
+} sk_wished_word;
+
+// False: the wish does not name this output.
+bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out);
+
+// It borrows nothing.
+typedef struct sk_wanted {
+    char word[SK_ORDER_VALUE_SIZE];
+    sk_wished_word ruled;               // by lines 2 to 4
+    char rule[SK_WISH_RULE_SIZE];       // whose word that is; without one, any rule of the output
+    char blind_rule[SK_WISH_RULE_SIZE]; // empty: none is
+    size_t rule_count;
+    // What any of its rules asks for holds for the output.
+    bool keeps, needs_device, needs_switch;
+    uint64_t refresh_ms, least_on_ms, least_off_ms;
+} sk_wanted;
+
+sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const sk_device_output *output);
+// False: it cannot take some word of its rules, and `why` says so.
+bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE]);
+
+bool sk_words_agree(const char *one, const char *other);
+bool sk_word_stops(const char *word); // off, or what a valve, a motor or a dimmer has for that
+
+#endif
