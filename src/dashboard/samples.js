@@ -28,6 +28,9 @@ export function withGaps(points, step) {
 /** @param {Note[]} notes @param {Point[]} points */
 export const notesWithin = (notes, points) => notes.filter(({ kind, to }) => points.length > 0 && (kind !== "gap" || to > points[0][0]));
 
+/** @param {NotedSamples[1][number]} note @returns {Note} */
+const noteOf = ([kind, from, to, words]) => ({ kind, from, to, words });
+
 // `first` is only the first raw sample.
 /** @param {Series} series */
 async function oldestOf({ key, space, first }) {
@@ -37,41 +40,36 @@ async function oldestOf({ key, space, first }) {
 }
 
 /** @param {Series} series @param {PlotRange} plotRange @returns {Promise<Curve>} */
-async function readLine({ key, space, first }, { start, to, step }) {
-  /** @type {<More extends "NOTES"[]>(how: string, ...more: More) => ["TS.RANGE", string, number, number, string, string, number, ...More]} */
-  const ask = (how, ...more) => ["TS.RANGE", key, start, to, "AGGREGATION", how, step, ...more];
-  const [held, least, greatest, rules] = await askAll([ask("mean", "NOTES"), ask("min"), ask("max"), ["RULE", "LIST", "", "OF", key]], space);
+async function readLine({ key, space }, { start, to, step }) {
+  /** @type {<More extends "NOTES"[]>(how: string, ...more: More) => ["TS.RANGE", string, number, number, string, number, string, string, number, ...More]} */
+  const ask = (how, ...more) => ["TS.RANGE", key, start, to, "ALIGN", start, "AGGREGATION", how, step, ...more];
+  const [held, least, greatest, rules] = await askAll([ask("mean", "NOTES"), ask("lowest"), ask("highest"), ["RULE", "LIST", "", "OF", key]], space);
   const [rows, noted] = sure(held), [means, lows, highs] = [rows, sure(least), sure(greatest)].map((some) => new Map(some));
-  // A step may have a held value and no sample, or a sample too late to have held.
+  // A step may have only a sample that came too late to have held.
   const points = [...new Set([...means.keys(), ...lows.keys()])].sort((a, b) => a - b).map((time) => {
     const values = [means, lows, highs].map((some) => +Number(some.get(time)).toPrecision(14)).filter((value) => !Number.isNaN(value));
     return [time, Math.min(...values), values[0], Math.max(...values)];
   });
-  const notes = noted.map(([kind, from, end, words]) => ({ kind, from, to: end, words })).filter((note) => note.kind !== "gap" || note.to !== first);
-  return { points: withGaps(points, step), notes: notesWithin(notes, points), ...await alarmsOf(rules, key, space) };
+  return { points: withGaps(points, step), notes: notesWithin(noted.map(noteOf), points), ...await alarmsOf(rules, key, space) };
 }
 
-// A meter's use in each period. Periods of the same length share a request, so the node needs no rule for our zone.
+// A meter's use in each period. The node gets their edges, and so needs no rule for our zone.
 /** @param {Series} series @param {PlotRange} plotRange @returns {Promise<Curve>} */
-async function readBars({ key, space }, { periods }) {
-  /** @type {{ start: number, end: number, width: number }[]} */
-  const runs = [];
-  for (const [start, end] of periods) {
-    if (runs.at(-1)?.width === end - start) runs.at(-1).end = end;
-    else runs.push({ start, end, width: end - start });
-  }
-  const replies = (await askAll(runs.map(({ start, end, width }) =>
-    ["TS.RANGE", key, start, end - 1, "ALIGN", start, "AGGREGATION", "increase", width, "NOTES"]), space)).map(sure);
-  const points = replies.flatMap(([rows]) => rows.map(([time, use]) => [time, +use, +use, +use])).filter((point) => point.every(Number.isFinite));
-  return { points, notes: notesWithin(replies.flatMap(([, notes]) => notes.map(([kind, from, to, words]) => ({ kind, from, to, words }))), points) };
+async function readBars({ key, space }, { from, to, periods }) {
+  const [reply] = await askAll([["TS.RANGE", key, from, to - 1, "AGGREGATION", "increase", "EDGES", ...periods.slice(1).map(([start]) => start), "NOTES"]], space);
+  const [rows, notes] = sure(reply), points = rows.map(([time, use]) => [time, +use, +use, +use]).filter((point) => point.every(Number.isFinite));
+  return { points, notes: notesWithin(notes.map(noteOf), points) };
 }
 
-// Meters alone get bars. Their range has whole `periods` of a `unit`.
+// Meters alone get bars, one for each of the `periods` of a `unit`. The user's own dates cut the first and the last.
 /** @param {Series[]} all @param {PlotRange} range @returns {PlotRange} */
 function rangeFor(all, range) {
-  const unit = all.length > 0 && all.every(({ description }) => description.type === "counter") && unitOf(range), periods = unit && periodsIn(range, unit);
-  if (unit && typeof range.name === "string" && range.name !== "All") periods.shift(); // so that 7 days are 7 bars, with today
-  return unit ? { unit, periods, from: periods[0][0], to: periods.at(-1)[1], step: periods[0][1] - periods[0][0], name: [unit, periods[0], periods.length] } : range;
+  const unit = all.length > 0 && all.every(({ description }) => description.type === "counter") && unitOf(range);
+  if (!unit) return range;
+  const periods = periodsIn(range, unit), step = periods[0][1] - periods[0][0];
+  if (typeof range.name !== "string") [periods[0][0], periods.at(-1)[1]] = [range.from, range.to + 1];
+  else if (range.name !== "All") periods.shift(); // so that 7 days are 7 bars, with today
+  return { unit, periods, from: periods[0][0], to: periods.at(-1)[1], step, name: [unit, periods[0], periods.at(-1)[1]] };
 }
 
 // The span that the address asks for or that fits, its range, and a line for each series that has samples.

@@ -24,12 +24,12 @@ function zoomOf(state) {
   return from >= 0 && to > from && to < 8e15 && { from, to };
 }
 
-// Buckets of `step` lie at its multiples, so they stay the same from one refresh to the next.
+// Buckets of `step` lie at its multiples, so they stay the same from one refresh to the next. Chosen days begin at their midnight.
 /** @param {State} state @param {string} span @param {number} oldest @returns {PlotRange} */
 export function rangeOf(state, span, oldest) {
   const end = now(), { from, to } = zoomOf(state) || { from: span === "All" ? Math.min(oldest, end - 6e4) : end - SPANS.get(span), to: end };
   const step = STEPS.find((ms) => ms * POINTS_MAX >= to - from) ?? Math.ceil((to - from) / POINTS_MAX / DAY_MS) * DAY_MS;
-  return { from, to, step, start: Math.max(0, from - (from % step)), name: zoomOf(state) || span };
+  return { from, to, step, start: zoomOf(state) && from === startOf("day", from) ? from : Math.max(0, from - (from % step)), name: zoomOf(state) || span };
 }
 
 /** @param {Interval} interval */

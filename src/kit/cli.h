@@ -18,7 +18,7 @@ enum sk_exit { // sysexits.h, where it has one
 };
 
 enum {
-    SK_FLAGS_MAX = 48,
+    SK_FLAGS_MAX = 64,
     SK_DEFAULT_PORT = 7379,
     SK_LOGIN_VARIABLES = 6,
     SK_ADDRESSES_MAX = 16,

@@ -99,27 +99,29 @@ static void add_note(sk_evaluation *evaluation, sk_note note)
 
 void sk_evaluation_note(sk_evaluation *evaluation, enum sk_note_kind kind, int64_t from, int64_t end)
 {
-    add_note(evaluation, (sk_note){kind, kind == SK_NOTE_GUESS ? SK_ROLLUP_LAST : 0, from, end});
+    add_note(evaluation, (sk_note){.kind = kind, kind == SK_NOTE_GUESS ? SK_ROLLUP_LAST : 0, from, end});
 }
 
-void sk_evaluation_note_step(sk_evaluation *evaluation, int64_t from, int64_t end)
+void sk_evaluation_note_step(sk_evaluation *evaluation, const sk_doubt *doubt, int64_t from, int64_t end)
 {
-    add_note(evaluation, (sk_note){SK_NOTE_GUESS, SK_ROLLUP_RISE, from, end});
+    bool is_missing = !doubt->reason || doubt->reason == SK_DOUBT_UNSETTLED;
+    add_note(evaluation,
+             (sk_note){is_missing ? SK_NOTE_MISSING : SK_NOTE_GUESS, SK_ROLLUP_RISE, from, end, .doubt = *doubt});
 }
 
 void sk_evaluation_note_uneven(sk_evaluation *evaluation, int64_t from, int64_t end)
 {
-    add_note(evaluation, (sk_note){SK_NOTE_GUESS, SK_ROLLUP_SAMPLES, from, end});
+    add_note(evaluation, (sk_note){.kind = SK_NOTE_GUESS, SK_ROLLUP_SAMPLES, from, end});
 }
 
 void sk_evaluation_note_guess(sk_evaluation *evaluation, unsigned why, int64_t from, int64_t end)
 {
-    add_note(evaluation, (sk_note){SK_NOTE_GUESS, why, from, end});
+    add_note(evaluation, (sk_note){.kind = SK_NOTE_GUESS, why, from, end});
 }
 
 static void note_missing(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields)
 {
-    add_note(evaluation, (sk_note){SK_NOTE_MISSING, fields, bucket->first.time, bucket->last.time + 1});
+    add_note(evaluation, (sk_note){.kind = SK_NOTE_MISSING, fields, bucket->first.time, bucket->last.time + 1});
 }
 
 bool sk_evaluation_uses(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields)
@@ -146,7 +148,7 @@ static bool is_filed(sk_evaluation *evaluation, const sk_note *note, sk_slice la
     return false;
 }
 
-void sk_evaluation_file_notes(sk_evaluation *evaluation, sk_slice labels)
+void sk_evaluation_file_notes(sk_evaluation *evaluation, sk_slice labels, const sk_promql_stored *series)
 {
     sk_notes *open = &evaluation->open_notes;
     for (const sk_note *note = open->items; note < open->items + open->count; note++) {
@@ -156,7 +158,8 @@ void sk_evaluation_file_notes(sk_evaluation *evaluation, sk_slice labels)
         } else if (!is_filed(evaluation, note, labels)) {
             evaluation->notes =
                 sk_evaluation_extend(evaluation, evaluation->notes, evaluation->note_count, sizeof(sk_promql_note));
-            evaluation->notes[evaluation->note_count++] = (sk_promql_note){*note, labels};
+            evaluation->notes[evaluation->note_count++] =
+                (sk_promql_note){*note, labels, series ? series->key : (sk_slice){0}, series ? series->store : 0};
         }
     }
     open->count = 0;

@@ -71,16 +71,16 @@ bool sk_evaluation_matches(sk_evaluation *evaluation, const sk_regex *regex, sk_
 // ---- Notes ----
 
 void sk_evaluation_note(sk_evaluation *evaluation, enum sk_note_kind kind, int64_t from, int64_t end);
-// The rule for counters had to guess.
-void sk_evaluation_note_step(sk_evaluation *evaluation, int64_t from, int64_t end);
+// Of a meter. Without a reason for doubt, a bucket has kept too little.
+void sk_evaluation_note_step(sk_evaluation *evaluation, const sk_doubt *doubt, int64_t from, int64_t end);
 // A guess, since samples that come unevenly were counted alike.
 void sk_evaluation_note_uneven(sk_evaluation *evaluation, int64_t from, int64_t end);
 // Notes those of these fields that the bucket did not keep. False: it has not even an estimate of them.
 bool sk_evaluation_uses(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields);
 void sk_evaluation_note_samples(sk_evaluation *evaluation, const sk_rollup *bucket); // each of them would be needed
 void sk_evaluation_note_guess(sk_evaluation *evaluation, unsigned why, int64_t from, int64_t end); // see notes.h
-void sk_evaluation_file_notes(sk_evaluation *evaluation,
-                              sk_slice labels); // the open series is done; borrows the labels
+// The open series is done. Borrows the labels, and the key of `series`, which may be NULL.
+void sk_evaluation_file_notes(sk_evaluation *evaluation, sk_slice labels, const sk_promql_stored *series);
 
 // ---- Memory. These succeed even if they fail the query, so ask first for what no limit bounds ----
 

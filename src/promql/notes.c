@@ -11,6 +11,7 @@ static void join(sk_notes *notes, size_t at)
     SK_ASSERT(at + 1 < notes->count && note->kind == next->kind);
     if (next->end > note->end) note->end = next->end;
     note->fields |= next->fields;
+    if (!note->doubt.reason) note->doubt = next->doubt;
     memmove(next, next + 1, (--notes->count - at - 1) * sizeof *next);
 }
 
@@ -94,6 +95,7 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_ROLLUP_RISE, "a meter may have restarted, rolled over, run backwards, or been replaced or misread"},
         {SK_ROLLUP_SAMPLES, "samples come unevenly but count alike; a subquery such as [1d:1m] weighs them by time"},
         {SK_ROLLUP_TIMES, "hours and dates are in UTC; hour(vector(time() + 3600)) is one hour east of it"},
+        {SK_GUESS_FAR_EDGE, "the meter was not read near the edge of a period, so some use counts for a later one"},
         {SK_GUESS_RESUMED, "a value has not been reported again since its device or the site was away"},
         {SK_GUESS_CLOCK, "the site was not sure of the time after a power cut"},
     };
@@ -106,14 +108,22 @@ static void explain_guess(unsigned fields, sk_buffer *out)
     }
 }
 
-void sk_note_explain(const sk_note *note, sk_buffer *out)
+void sk_note_explain(const sk_note *note, sk_slice key, sk_buffer *out)
 {
     static const char *const texts[] = {
         [SK_NOTE_GAP] = "no value is known for some of this time",
         [SK_NOTE_COARSE] = "a window cuts a downsampled bucket, so its result is approximate",
         [SK_NOTE_DOUBLE] = "several keys have these labels, and each counts; a topic link may lack SORTED",
     };
-    if (note->kind == SK_NOTE_MISSING) explain_missing(note->fields, out);
-    else if (note->kind == SK_NOTE_GUESS) explain_guess(note->fields, out);
+    unsigned fields = note->doubt.reason ? note->fields & ~(unsigned)SK_ROLLUP_RISE : note->fields;
+    if (note->doubt.reason && !fields) {
+        sk_doubt_explain(&note->doubt, key, out);
+        return;
+    }
+    if (note->kind == SK_NOTE_MISSING) explain_missing(fields, out);
+    else if (note->kind == SK_NOTE_GUESS) explain_guess(fields, out);
     else sk_buffer_append_text(out, texts[note->kind]);
+    if (!note->doubt.reason) return;
+    sk_buffer_append_text(out, ", and ");
+    sk_doubt_explain(&note->doubt, key, out);
 }

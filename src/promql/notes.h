@@ -6,7 +6,7 @@
 #ifndef SK_PROMQL_NOTES_H
 #define SK_PROMQL_NOTES_H
 
-#include "base/bytes.h"
+#include "promql/doubt.h"
 
 enum sk_note_kind {
     SK_NOTE_GAP,     // no value held
@@ -20,11 +20,13 @@ enum sk_note_kind {
 enum { SK_NOTES_MAX = 64 };
 // Among the `fields` of a GUESS: a value has been through an absence; the site was not sure of its clock.
 enum { SK_GUESS_RESUMED = 1 << 14, SK_GUESS_CLOCK = 1 << 15 };
+enum { SK_GUESS_FAR_EDGE = 1 << 13 }; // likewise: a meter was not read near a window's edge
 
 typedef struct sk_note {
     enum sk_note_kind kind;
     unsigned fields;   // for MISSING: what was needed (enum sk_rollup_field); for GUESS: LAST if held, RISE if counted
     int64_t from, end; // in milliseconds since 1970; without `end`
+    sk_doubt doubt;    // the first about a meter's step
 } sk_note;
 
 // All zero: none. They are sorted by kind, and then by time.
@@ -38,6 +40,7 @@ void sk_notes_merge(sk_notes *notes, const sk_notes *more);
 
 const char *sk_note_kind_name(enum sk_note_kind kind); // such as "gap"
 // Appends what it means, without its times: "downsampling did not keep the greatest value".
-void sk_note_explain(const sk_note *note, sk_buffer *out);
+// `key` is that of its series, for a command that it suggests, and may be empty.
+void sk_note_explain(const sk_note *note, sk_slice key, sk_buffer *out);
 
 #endif

@@ -45,12 +45,19 @@ static inline bool sk_is_value(double value)
 
 typedef struct sk_steps {
     int64_t start, step_ms;
-    size_t count; // never 0
+    size_t count;         // never 0
+    const int64_t *edges; // NULL, or one more than there are steps (request.h)
 } sk_steps;
 
 static inline int64_t sk_step_time(const sk_steps *steps, size_t step)
 {
-    return steps->start + (int64_t)step * steps->step_ms;
+    return steps->edges ? steps->edges[step + 1] : steps->start + (int64_t)step * steps->step_ms;
+}
+
+// Of that step's window, for an expression with this range.
+static inline int64_t sk_step_range_ms(const sk_steps *steps, size_t step, int64_t range_ms)
+{
+    return steps->edges && range_ms ? steps->edges[step + 1] - steps->edges[step] : range_ms;
 }
 
 // ---- Operators ----

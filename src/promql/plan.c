@@ -17,13 +17,14 @@ static sk_promql_operator *plan_subquery(sk_evaluation *evaluation, const sk_exp
                                          enum sk_function_code code)
 {
     int64_t earlier_steps = !sk_select_walks_subquery(evaluation, code) ? 0 : code == SK_FN_RATE ? 2 : 1;
-    int64_t first = floor_to(sk_select_end(evaluation, expr, outer.start) - expr->range_ms, expr->step_ms) +
+    int64_t first = floor_to(sk_select_end(evaluation, expr, outer.start) - sk_step_range_ms(&outer, 0, expr->range_ms),
+                             expr->step_ms) +
                     (1 - earlier_steps) * expr->step_ms;
     int64_t last = sk_select_end(evaluation, expr, sk_step_time(&outer, outer.count - 1));
     if (last < first) return NULL;
     int64_t count = (last - first) / expr->step_ms + 1;
     if (count <= SK_PROMQL_SUBQUERY_STEPS_MAX)
-        return sk_promql_plan(evaluation, expr->arguments[0], (sk_steps){first, expr->step_ms, (size_t)count});
+        return sk_promql_plan(evaluation, expr->arguments[0], (sk_steps){first, expr->step_ms, (size_t)count, NULL});
     sk_evaluation_fail(
         evaluation,
         "a subquery would have %lld steps, and at most %d are allowed: give it a longer step, as in [30d:1h]",
@@ -34,6 +35,8 @@ static sk_promql_operator *plan_subquery(sk_evaluation *evaluation, const sk_exp
 static sk_promql_operator *plan_window(sk_evaluation *evaluation, const sk_expr *expr, sk_steps steps,
                                        enum sk_function_code code)
 {
+    if (steps.edges && expr->range_ms && expr->at != SK_AT_STEP)
+        sk_evaluation_fail(evaluation, "with EDGES a range is the period, so it cannot have an @");
     sk_promql_operator *inner = expr->kind == SK_EXPR_SUBQUERY ? plan_subquery(evaluation, expr, steps, code) : NULL;
     return sk_operator_select(evaluation, expr, steps, code, inner);
 }
@@ -82,8 +85,9 @@ static sk_promql_operator *plan_call_of_vector(sk_promql_operator *input, const 
 static sk_promql_operator *plan_date(sk_evaluation *evaluation, const sk_expr *call, sk_steps steps)
 {
     if (evaluation->source->for_sensors && !evaluation->is_strict && strcmp(call->function->name, "minute") != 0)
-        sk_notes_add(&evaluation->other_notes,
-                     (sk_note){SK_NOTE_GUESS, SK_ROLLUP_TIMES, steps.start, sk_step_time(&steps, steps.count - 1) + 1});
+        sk_notes_add(
+            &evaluation->other_notes,
+            (sk_note){.kind = SK_NOTE_GUESS, SK_ROLLUP_TIMES, steps.start, sk_step_time(&steps, steps.count - 1) + 1});
     return sk_operator_pointwise(sk_operator_step_times(evaluation, steps), call);
 }
 

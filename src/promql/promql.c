@@ -79,15 +79,22 @@ static bool parse_texts(sk_promql_query *query, const sk_promql_request *request
 static bool choose_steps(sk_promql_query *query, const sk_promql_request *request, sk_buffer *why)
 {
     const sk_expr *expr = query->exprs[0];
-    sk_steps steps = {request->end, 0, 1};
+    sk_steps steps = {request->end, 0, 1, NULL};
     query->type = expr->type;
-    if (request->step_ms) {
-        int64_t count = (request->end - request->start) / request->step_ms;
+    if (request->step_ms || request->edge_count) {
+        int64_t count =
+            request->edge_count ? (int64_t)request->edge_count - 2 : (request->end - request->start) / request->step_ms;
         if (expr->type != SK_PROMQL_SCALAR && expr->type != SK_PROMQL_VECTOR)
             return refuse(why, "a range query must give a scalar or an instant vector");
         if (count > SK_PROMQL_STEPS_MAX)
             return refuse(why, "exceeded maximum resolution of 11,000 points per timeseries: choose a longer step");
-        steps = (sk_steps){request->start, request->step_ms, (size_t)count + 1};
+        steps = (sk_steps){request->start, request->step_ms, (size_t)count + 1, NULL};
+        if (request->edge_count) {
+            size_t size = request->edge_count * sizeof *request->edges;
+            steps.edges = memcpy(sk_evaluation_take(&query->evaluation, size), request->edges, size);
+            steps.start = steps.edges[1];
+            query->evaluation.end = steps.edges[steps.count];
+        }
         query->type = SK_PROMQL_MATRIX;
     }
     query->evaluation.start = steps.start;

@@ -34,7 +34,11 @@ typedef struct sk_promql_request {
     size_t text_count;
     sk_slice label; // whose values are listed
     int64_t start, end;
-    int64_t step_ms;     // 0: an instant query, at `end`
+    int64_t step_ms; // 0: an instant query, at `end`
+    // In place of those three: a step at each of these times but the first. They ascend. Every range that is not within a
+    // subquery then reaches back to the edge before.
+    const int64_t *edges;
+    size_t edge_count;
     int64_t lookback_ms; // 0: as the source says for each series
     size_t memory_max;   // of the query, without its result
     bool is_strict;      // Prometheus's arithmetic, whatever the source says
@@ -47,6 +51,8 @@ typedef struct sk_promql_request {
 typedef struct sk_promql_note {
     sk_note note;
     sk_slice labels; // of the stored series that it is about; empty: of any
+    sk_slice key;    // likewise, within its store
+    size_t store;
 } sk_promql_note;
 
 #endif

@@ -32,21 +32,6 @@ sk_counter_use sk_counter_step(double before, double after, bool over_zero)
                             may_roll_over || after < 0 || (!over_zero && SK_COUNTER_GROWTH_MAX * after >= before)};
 }
 
-sk_counter_use sk_counter_enter(sk_counter_state *counter, const sk_rollup *next)
-{
-    sk_counter_use use = {0};
-    if (!next->count) return use;
-    bool from_zero = counter->has_begun || (next->first.time < next->head.time && !(next->missing & SK_ROLLUP_TIMES));
-    bool over_zero = counter->is_zero || next->first.value == 0;
-    counter->has_begun = true;
-    counter->is_zero = next->last.value == 0;
-    if (next->head.value == 0) return use;
-    if (counter->reading != 0) use = sk_counter_step(counter->reading, next->head.value, over_zero);
-    else if (from_zero) use.amount = next->head.value;
-    counter->reading = next->tail.value;
-    return use;
-}
-
 static inline void add_step(sk_rollup *rollup, double reading, bool over_zero)
 {
     double before = rollup->tail.value;

@@ -60,7 +60,7 @@ typedef struct sk_counter_use {
 // A positive reading that grows by no more than this factor has simply counted on.
 enum { SK_COUNTER_GROWTH_MAX = 64 };
 
-// The one rule for counters. Neither reading is zero; `over_zero` says that a zero was shown between them.
+// What a step counts if nothing is declared (meter.h). Neither reading is zero; `over_zero` says that a zero was shown between them.
 //
 // - Between the very top of a register and its very bottom, in either direction, it has rolled over. That is a guess.
 // - Any other fall by more than a tenth is a restart from zero. That is a guess unless the counter was seen near zero,
@@ -79,10 +79,6 @@ typedef struct sk_counter_state {
     bool has_begun; // it has seen a sample, if only a zero
     bool is_zero;   // its last sample was
 } sk_counter_state;
-
-// Takes the next rollup. Returns what was used up to its head; its `rise` comes on top of that. A counter's very first
-// reading is no use, but one that follows only zeros is.
-sk_counter_use sk_counter_enter(sk_counter_state *counter, const sk_rollup *next);
 
 static inline bool sk_rollup_is_empty(const sk_rollup *rollup)
 {

@@ -70,6 +70,12 @@ static inline int64_t end_of(const selector_state *self, size_t step)
     return sk_select_end(self->base.evaluation, self->base.expr, sk_step_time(&self->base.steps, step));
 }
 
+// Of a window with a range.
+static inline int64_t start_of(const selector_state *self, size_t step)
+{
+    return end_of(self, step) - sk_step_range_ms(&self->base.steps, step, self->base.expr->range_ms);
+}
+
 static int64_t range_of(const sk_evaluation *evaluation, const sk_expr *expr, const sk_promql_stored *series)
 {
     return expr->range_ms ? expr->range_ms : evaluation->lookback_ms ? evaluation->lookback_ms : series->lookback_ms;
@@ -127,8 +133,8 @@ static bool selects(selector_state *self, const sk_promql_found *found)
     sk_evaluation *evaluation = self->base.evaluation;
     const sk_expr *expr = self->base.expr;
     if (!found->labels.size) return false;
-    bool may_have_value = found->newest > end_of(self, 0) - range_of(evaluation, expr, &found->stored) ||
-                          needs_hold(evaluation, expr, self->function, &found->stored);
+    int64_t start = expr->range_ms ? start_of(self, 0) : end_of(self, 0) - range_of(evaluation, expr, &found->stored);
+    bool may_have_value = found->newest > start || needs_hold(evaluation, expr, self->function, &found->stored);
     if (!may_have_value || !has_labels(evaluation, expr, found->labels)) return false;
     return !found->original.size || !has_labels(evaluation, expr, found->original); // so that a reading counts once
 }
@@ -153,9 +159,8 @@ static void note_double(selector_state *self, size_t at)
     sk_evaluation *evaluation = self->base.evaluation;
     sk_slice labels = self->found.entries[at].key;
     if (!at || !sk_slice_equal(labels, self->found.entries[at - 1].key)) return;
-    sk_evaluation_note(evaluation, SK_NOTE_DOUBLE, end_of(self, 0) - self->base.expr->range_ms,
-                       end_of(self, self->base.steps.count - 1) + 1);
-    sk_evaluation_file_notes(evaluation, labels);
+    sk_evaluation_note(evaluation, SK_NOTE_DOUBLE, start_of(self, 0), end_of(self, self->base.steps.count - 1) + 1);
+    sk_evaluation_file_notes(evaluation, labels, NULL);
 }
 
 static bool prepare(sk_promql_operator *base)
@@ -195,6 +200,7 @@ static void open_hold(selector_state *self, int64_t declared_ms, int64_t least_m
                                               .is_quiet = self->base.inputs[0] != NULL,
                                               .is_strict = !self->holds,
                                               .seeks_gaps = self->seeks_gaps};
+    sk_sample_walk_open(&self->walk);
 }
 
 // The subquery computes its column into the second half of the array, and the samples grow from the first.
@@ -254,7 +260,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     self->checks_spacing = is_for_sensors(evaluation, series) && sk_uneven_matters(self->function);
     if (self->checks_spacing) sk_uneven_begin(&self->uneven);
     self->second_step = 0;
-    if (self->seeks_gaps) sk_sample_walk_begin(&self->walk, end_of(self, 0) - self->range_ms);
+    if (self->seeks_gaps) sk_sample_walk_begin(&self->walk, start_of(self, 0));
 }
 
 static bool open_row(selector_state *self, size_t row)
@@ -272,7 +278,8 @@ static bool open_row(selector_state *self, size_t row)
 static void close_row(selector_state *self, size_t row)
 {
     if (self->base.evaluation->open_notes.count)
-        sk_evaluation_file_notes(self->base.evaluation, self->base.rows[row].labels);
+        sk_evaluation_file_notes(self->base.evaluation, self->base.rows[row].labels,
+                                 self->base.inputs[0] ? NULL : &self->stored[self->base.rows[row].source]);
     self->inner = sk_evaluation_give(self->base.evaluation, self->inner);
     self->search = sk_evaluation_give(self->base.evaluation, self->search);
     self->open = false;
@@ -406,8 +413,9 @@ static bool apply_hold(selector_state *self, int64_t end, bool *is_lost)
 {
     sk_sample_hold *hold = self->hold;
     if (self->last.time == INT64_MIN) {
-        // A line that begins late shows that itself. The window of a subquery would hide it.
-        if (self->base.steps.start < self->base.evaluation->start && self->held_until < self->walk.setup.end)
+        // A line whose beginning has expired shows that itself. The window of a subquery would hide it.
+        if (self->base.steps.start < self->base.evaluation->start && sk_sample_walk_has_expired(&self->walk, end) &&
+            self->held_until < self->walk.setup.end)
             sk_evaluation_note(self->base.evaluation, SK_NOTE_GAP, end, self->held_until + 1);
         return true;
     }
@@ -446,6 +454,10 @@ static bool take_last_samples(selector_state *self)
 {
     for (sk_promql_operator *base = &self->base; base->at < base->steps.count; base->at++) {
         int64_t end = end_of(self, base->at);
+        if (base->steps.edges && base->expr->range_ms && self->range_ms != end - start_of(self, base->at)) {
+            self->range_ms = end - start_of(self, base->at);
+            self->held_until = INT64_MIN;
+        }
         if (!sk_evaluation_may_go_on(base->evaluation) || (end > self->held_until && !find_last(self, end)))
             return false;
         bool is_lost = false;
@@ -508,7 +520,7 @@ static bool fill_pane(selector_state *self, int64_t end)
     } else if (!points.closes) {
         if (points.count) sk_summary_add(&self->open_pane, self->function, points.samples, points.count);
     } else if (!add_points_of_buckets(self, &points)) {
-        begin_panes(self, end_of(self, self->base.at) - self->range_ms);
+        begin_panes(self, start_of(self, self->base.at));
         sk_sample_walk_begin(&self->walk, self->reached);
         self->walks = true;
     }
@@ -521,7 +533,7 @@ static bool fill_panes(selector_state *self, int64_t end)
     const sk_promql_operator *base = &self->base;
     while (self->reached < end) {
         bool cuts = self->cut_step < base->steps.count && base->expr->at == SK_AT_STEP;
-        int64_t cut = cuts ? end_of(self, self->cut_step) - self->range_ms : end;
+        int64_t cut = cuts ? start_of(self, self->cut_step) : end;
         if (self->reached == cut) {
             close_pane(self);
             self->cut_step++;
@@ -591,8 +603,9 @@ static bool take_summaries(selector_state *self)
 {
     for (sk_promql_operator *base = &self->base; base->at < base->steps.count; base->at++) {
         int64_t end = end_of(self, base->at);
-        sk_step_window window = {end - self->range_ms, end, sk_step_time(&base->steps, base->at),
+        sk_step_window window = {start_of(self, base->at), end, sk_step_time(&base->steps, base->at),
                                  base->parameters[0] ? base->parameters[0][base->at] : 0};
+        self->walk.setup.range_ms = end - window.start;
         if (!self->is_filling) begin_window(self, window.start);
         self->is_filling = !sk_evaluation_may_go_on(base->evaluation) || !fill_panes(self, end);
         if (self->is_filling) return false;
@@ -608,8 +621,8 @@ static bool take_summaries(selector_state *self)
 static bool note_gaps(selector_state *self)
 {
     for (; self->seeks_gaps && self->base.filled && self->second_step < self->base.steps.count; self->second_step++) {
-        int64_t end = end_of(self, self->second_step);
-        if (self->walk.reached < end - self->range_ms) sk_sample_walk_begin(&self->walk, end - self->range_ms);
+        int64_t start = start_of(self, self->second_step), end = end_of(self, self->second_step);
+        if (self->walk.reached < start) sk_sample_walk_begin(&self->walk, start);
         if (!sk_sample_walk_to(&self->walk, end, &(sk_window_summary){0})) return false;
     }
     return true;
@@ -655,7 +668,7 @@ static bool take_quantiles(selector_state *self)
         for (; base->at < base->steps.count; base->at++) {
             sk_quantile_begin(self->search);
             do {
-                self->reached = end_of(self, base->at) - self->range_ms;
+                self->reached = start_of(self, base->at);
                 SK_AWAIT(base->line, pass_over_window(self));
             } while (!sk_quantile_end_pass(self->search, base->parameters[0][base->at], &value));
             put(self, self->search->count > 0, value);
@@ -678,7 +691,7 @@ static bool check_spacing(selector_state *self)
     if (!self->checks_spacing) return true;
     for (; self->second_step < base->steps.count; self->second_step++, base->evaluation->work++) {
         int64_t end = end_of(self, self->second_step);
-        sk_step_window window = {.start = end - self->range_ms, .end = end};
+        sk_step_window window = {.start = start_of(self, self->second_step), .end = end};
         double *value = &base->out[self->second_step];
         if (!sk_evaluation_may_go_on(base->evaluation)) return false;
         if (sk_is_value(*value) && !sk_uneven_check(&self->uneven, &self->cursor, self->function, &window, value))

@@ -3,6 +3,7 @@
 #define SK_PROMQL_SOURCE_H
 
 #include "base/bytes.h"
+#include "promql/meter_terms.h"
 #include "promql/reception.h"
 
 // Every series that a search is after has this label, with one of these values. They differ, and none is empty.
@@ -70,7 +71,12 @@ struct sk_promql_source {
     // Of the open series, from that time on. `scale` is that of its steps meanwhile.
     sk_reception (*reception)(sk_promql_source *source, int64_t time, double *scale);
     bool (*is_time_guessed)(sk_promql_source *source, int64_t from, int64_t end); // by the site, for any of that time
-    bool for_sensors; // some of its series are. This decides for subqueries, which belong to no space
+    // Opening a series may set these.
+    const sk_meter_terms *meter; // if it `counts_steps`
+    int64_t kept_from;           // what it had before this time has expired; 0: nothing has
+    int64_t began;               // its samples from then until its first have been lost; 0: none have
+    int64_t now_ms;              // no total covers a later time; 0: not known
+    bool for_sensors;            // some of its series are. This decides for subqueries, which belong to no space
 };
 
 #endif

@@ -1,9 +1,11 @@
 #include "promql/walk.h"
 
 #include "base/assert.h"
-#include "promql/leap.h"
 
-enum { STEP_WORK = 4 };
+enum { STEP_WORK = 4, HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
+// An edge is far from its reading if that is older than a day, and than this part of the window.
+enum { FAR_EDGE_PART = 16 };
+enum { ZEROS_SEARCHED_DAYS = 32 }; // for a reading that shows them to be false
 
 static int64_t earlier(int64_t a, int64_t b)
 {
@@ -21,10 +23,10 @@ static void note(const sk_sample_walk *walk, enum sk_note_kind kind, int64_t fro
     sk_evaluation_note(walk->setup.hold->evaluation, kind, from, end);
 }
 
-static void note_step(const sk_sample_walk *walk, int64_t from, int64_t end)
+static void note_step(const sk_sample_walk *walk, const sk_doubt *doubt, int64_t from, int64_t end)
 {
     if (!walk->setup.is_quiet && !walk->setup.seeks_gaps)
-        sk_evaluation_note_step(walk->setup.hold->evaluation, from, end);
+        sk_evaluation_note_step(walk->setup.hold->evaluation, doubt, from, end);
 }
 
 // ---- Summaries ----
@@ -63,18 +65,30 @@ void sk_sample_walk_merge(sk_window_summary *summary, enum sk_function_code func
     else merge_fields(summary, function, later);
 }
 
-bool sk_sample_walk_value(const sk_sample_walk *walk, const sk_window_summary *summary, double *out)
+// The difference of two readings has their rounding errors, so it is cut to the 14 digits of a reading.
+static double round_use(sk_sample_walk *walk, double used)
+{
+    double size = fabs(walk->counter.reading * walk->setup.hold->scale) + fabs(used);
+    if (!(size > 1e-8 && size < 1e14)) return used;
+    while (size * walk->grain >= 1e14) walk->grain /= 10;
+    while (size * walk->grain < 1e13) walk->grain *= 10;
+    return (double)(int64_t)(used * walk->grain + (used < 0 ? -0.5 : 0.5)) / walk->grain;
+}
+
+bool sk_sample_walk_value(sk_sample_walk *walk, const sk_window_summary *summary, double *out)
 {
     if (summary->count == 0) return false;
     switch (walk->setup.function) {
     case SK_FN_MIN_OVER_TIME:
     case SK_FN_MAX_OVER_TIME: *out = summary->extreme; return true;
     case SK_FN_INCREASE:
+        *out = walk->setup.is_strict ? summary->meter.used : round_use(walk, summary->meter.used);
+        return true;
     case SK_FN_DELTA: *out = summary->meter.used; return true;
     case SK_FN_RATE:
         if (summary->meter.since >= summary->meter.until) {
             if (walk->rate_is_coarse) note(walk, SK_NOTE_COARSE, walk->last.time, walk->reached + 1);
-            if (walk->rate_is_guess) note_step(walk, walk->last.time, walk->reached + 1);
+            if (walk->rate_doubt.reason) note_step(walk, &walk->rate_doubt, walk->last.time, walk->reached + 1);
             return !isnan(*out = walk->rate * walk->setup.hold->scale);
         }
         *out = summary->meter.used / ((double)(summary->meter.until - summary->meter.since) / 1000);
@@ -146,25 +160,57 @@ static bool find_reading(const sk_sample_walk *walk, const sk_rollup *piece, sk_
     return piece->count && sk_rollup_has(piece, fields_of_reading(walk)) && (of_gauge || out->value != 0);
 }
 
-// What was used from the last reading to the end of the piece. A bucket's first sample may have been entered already.
-static sk_counter_use use_of(const sk_sample_walk *walk, const sk_rollup *piece, sk_counter_state *counter)
+static bool is_judged(const sk_sample_walk *walk)
 {
-    if (walk->setup.function != SK_FN_DELTA) {
-        sk_counter_use entry = sk_counter_enter(counter, piece);
-        return (sk_counter_use){entry.amount + piece->rise, entry.is_guess || piece->rise_is_guess};
+    return walk->setup.function == SK_FN_INCREASE || walk->setup.function == SK_FN_RATE;
+}
+
+// From the last reading to the head of the piece. False: that is the very first, or has been entered already.
+static bool find_entry(sk_sample_walk *walk)
+{
+    const sk_rollup *piece = &walk->piece;
+    const sk_counter_state *counter = &walk->counter;
+    bool begins_in_zero = piece->first.time < piece->head.time && !(piece->missing & SK_ROLLUP_TIMES);
+    sk_counter_move *move = &walk->move;
+    *move = (sk_counter_move){{counter->has_begun ? walk->reading_time : piece->first.time, counter->reading},
+                              piece->head,
+                              .over_zero = counter->is_zero || piece->first.value == 0,
+                              .among_buckets = walk->setup.cursor->block.closes};
+    if (move->over_zero && counter->has_begun) {
+        int64_t interval_ms = begins_in_zero ? piece->pause_ms : piece->head.time - walk->last.time;
+        move->zeros_last = sk_meter_zeros_last(piece->head.time - walk->reading_time, interval_ms);
+    }
+    return counter->has_begun ? walk->reading_time < piece->head.time : begins_in_zero;
+}
+
+// Finds the `use` of the walk's `piece`, which has a reading. May pause.
+static bool judge_piece(sk_sample_walk *walk)
+{
+    const sk_rollup *piece = &walk->piece;
+    SK_RESUME(walk->judging_line)
+    {
+        walk->use = (sk_meter_use){0};
+        if (find_entry(walk))
+            SK_AWAIT(walk->judging_line,
+                     sk_meter_judge_step(&walk->judge, walk->setup.cursor, &walk->move, &walk->use));
+        if (piece->head.time == piece->tail.time && piece->rise == 0) break;
+        walk->move = (sk_counter_move){piece->head, piece->tail, .among_buckets = true, .bucket = piece};
+        SK_AWAIT(walk->judging_line, sk_meter_judge_step(&walk->judge, walk->setup.cursor, &walk->move, &walk->use));
+    }
+    return sk_finished(&walk->judging_line);
+}
+
+// What was used from the last reading to the end of the piece.
+static sk_meter_use use_of(const sk_sample_walk *walk, const sk_rollup *piece, sk_counter_state *counter)
+{
+    if (is_judged(walk)) {
+        *counter = (sk_counter_state){piece->tail.value != 0 ? piece->tail.value : counter->reading, true,
+                                      piece->last.value == 0};
+        return walk->piece.last.time == piece->last.time ? walk->use : (sk_meter_use){0};
     }
     double before = counter->has_begun ? counter->reading : piece->first.value;
     *counter = (sk_counter_state){.reading = piece->last.value, .has_begun = true};
-    return (sk_counter_use){piece->last.value - before, false};
-}
-
-// The piece is at the cursor, or just behind it.
-static bool is_leap(const sk_sample_walk *walk, const sk_rollup *piece, double amount)
-{
-    const sk_sample_cursor *cursor = walk->setup.cursor;
-    sk_meter_step step = {{walk->reading_time, walk->counter.reading}, piece->tail, amount};
-    return walk->setup.function != SK_FN_DELTA &&
-           sk_step_is_leap(step, cursor->block.samples, cursor->block.count, cursor->at, &cursor->evaluation->work);
+    return (sk_meter_use){.amount = piece->last.value - before};
 }
 
 // Adds the share of a piece's use that lies up to `end`. At the piece's end the meter moves on.
@@ -177,9 +223,10 @@ static void read_meter(sk_sample_walk *walk, const sk_rollup *piece, int64_t end
     SK_ASSERT(!has_reading || !walk->must_recall);
     int64_t start = later_of(walk->reached, piece->first.time), length = piece->last.time - piece->first.time;
     int64_t since = walk->counter.has_begun ? walk->reading_time : piece->first.time;
-    sk_counter_use use = use_of(walk, piece, &counter);
-    use.is_guess = use.is_guess || is_leap(walk, piece, use.amount);
-    if (use.is_guess && end > walk->began) note_step(walk, since, piece->last.time + 1);
+    sk_meter_use use = use_of(walk, piece, &counter);
+    if ((use.doubt.reason || use.is_unsettled) && end > walk->began)
+        note_step(walk, &use.doubt, since, piece->last.time);
+    walk->read_until = end;
     double used = use.amount, share = length ? (double)(end - start) / (double)length : 1;
     int64_t until = end == piece->last.time && has_reading && reading.time > start ? reading.time : end;
     bool is_entered = sk_bucket_opens(piece) && reading.time == piece->first.time;
@@ -190,7 +237,7 @@ static void read_meter(sk_sample_walk *walk, const sk_rollup *piece, int64_t end
     bool ends_in_zero = !has_reading || reading.time < piece->last.time;
     walk->rate = ends_in_zero ? 0 : end > since ? used / ((double)(end - since) / 1000) : NAN;
     walk->rate_is_coarse = !ends_in_zero && length;
-    walk->rate_is_guess = !ends_in_zero && use.is_guess;
+    walk->rate_doubt = ends_in_zero ? (sk_doubt){0} : use.doubt;
     if (end < piece->last.time) return;
     if (has_reading || counter.reading == 0) walk->reading_time = has_reading ? reading.time : end;
     walk->counter = counter;
@@ -202,10 +249,10 @@ static sk_rollup piece_at(const sk_points *block, size_t at)
 }
 
 // Looks for the last reading behind zeros and NaNs. That can be far, so it waits until a later reading needs it.
-static bool recall(sk_sample_walk *walk)
+static bool recall(sk_sample_walk *walk, int64_t earliest)
 {
     sk_sample_cursor *cursor = walk->setup.cursor;
-    while (walk->must_recall) {
+    while (walk->must_recall && walk->recall_at >= earliest) {
         if (!sk_sample_cursor_seek_back(cursor, walk->recall_at)) return false;
         walk->must_recall = cursor->at != 0;
         for (size_t at = cursor->at; walk->must_recall && at--; cursor->evaluation->work++) {
@@ -235,14 +282,25 @@ static void expect_any_interval(sk_sample_walk *walk)
     walk->usual_ms_max = pace->declared_ms == SK_HOLD_OBSERVED ? pace->least_ms : pace->declared_ms;
 }
 
+void sk_sample_walk_open(sk_sample_walk *walk)
+{
+    const sk_sample_walk_setup *setup = &walk->setup;
+    sk_meter_judge_open(&walk->judge, setup->is_quiet ? NULL : setup->cursor->evaluation->source->meter,
+                        setup->is_quiet);
+    walk->grain = 1;
+}
+
 void sk_sample_walk_begin(sk_sample_walk *walk, int64_t time)
 {
     SK_ASSERT(sk_sample_walk_has(walk->setup.function) && !walk->line);
-    walk->began = walk->reached = walk->recall_at = time;
-    walk->bucket_end = INT64_MIN;
+    walk->began = walk->reached = walk->stretch_end = walk->recall_at = time;
+    walk->bucket_end = walk->first_time = walk->held_until = walk->gap_end = INT64_MIN;
+    walk->read_until = walk->piece.last.time = INT64_MIN;
+    walk->held_from = INT64_MAX;
     walk->task = SK_WALK_BEGINS;
     walk->counter = (sk_counter_state){0};
-    walk->has_rest = walk->must_recall = walk->rate_is_coarse = walk->rate_is_guess = false;
+    walk->has_rest = walk->must_recall = walk->rate_is_coarse = false;
+    walk->rate_doubt.reason = SK_DOUBT_NONE;
     walk->rate = NAN;
     expect_any_interval(walk);
 }
@@ -279,9 +337,14 @@ static bool find_start(sk_sample_walk *walk)
         if (cut) walk->recall_at = cut->first.time;
         SK_AWAIT(walk->line, sk_sample_cursor_seek_back(cursor, walk->recall_at));
         walk->last = sk_sample_cursor_behind(cursor);
+        walk->edge = walk->began;
+        walk->edge_read = walk->last.time;
         if (!cursor->at || !sk_sample_walk_is_for_meters(walk->setup.function)) return sk_finished(&walk->line);
         if (needs_piece_before(walk)) {
-            SK_AWAIT(walk->line, recall(walk));
+            SK_AWAIT(walk->line, recall(walk, INT64_MIN));
+            SK_AWAIT(walk->line, sk_sample_cursor_seek_back(cursor, walk->last.time));
+            walk->piece = piece_at(&cursor->block, cursor->at - 1);
+            SK_AWAIT(walk->line, judge_piece(walk));
             SK_AWAIT(walk->line, sk_sample_cursor_seek_back(cursor, walk->last.time));
         }
         enter_last_piece(walk);
@@ -292,7 +355,8 @@ static bool find_start(sk_sample_walk *walk)
 static bool finish_task(sk_sample_walk *walk)
 {
     if (walk->task == SK_WALK_BEGINS && !find_start(walk)) return false;
-    if (walk->task == SK_WALK_RECALLS && !recall(walk)) return false;
+    if (walk->task == SK_WALK_RECALLS && !recall(walk, INT64_MIN)) return false;
+    if (walk->task == SK_WALK_JUDGES && !judge_piece(walk)) return false;
     if (walk->task == SK_WALK_LEARNS && !sk_sample_hold_learn(walk->setup.hold, walk->setup.cursor, walk->last.time))
         return false;
     walk->task = SK_WALK_GOES_ON;
@@ -316,7 +380,7 @@ static inline __attribute__((always_inline)) run_result run_over(const sk_sample
     const sk_promql_sample *first = cursor->block.samples + cursor->at, *next = first;
     const sk_rollup *const *closes = of_buckets ? cursor->block.closes + cursor->at : NULL;
     const uint64_t usual_ms = (uint64_t)walk->usual_ms_min, leeway_ms = (uint64_t)walk->usual_ms_max - usual_ms;
-    const double base = walk->last.value, growth = base > 0 ? SK_COUNTER_GROWTH_MAX : 1;
+    const double base = walk->last.value, usual = base > 0 ? walk->judge.usual[of_buckets] : 0;
     int64_t time = walk->last.time;
     double value = base, result = function == SK_FN_MIN_OVER_TIME || function == SK_FN_MAX_OVER_TIME ? base : 0;
     for (const sk_promql_sample *end = cursor->block.samples + stop; next < end;
@@ -327,9 +391,8 @@ static inline __attribute__((always_inline)) run_result run_over(const sk_sample
                    : (uint64_t)ms - usual_ms > leeway_ms)
             break;
         if (function == SK_FN_INCREASE) {
-            if (!(next->value >= value && next->value <= growth * value)) break;
-            if (sk_leap_is_possible(next->value - value, value)) break;
-            if (bucket && (bucket->min < value || bucket->max > growth * value || bucket->rise_is_guess)) break;
+            if (!(next->value >= value && next->value - value <= usual)) break;
+            if (bucket && (bucket->min < value || bucket->max > next->value || sk_bucket_surplus(bucket) != 0)) break;
             if (of_buckets) result += bucket ? bucket->rise : next->value - value;
         } else if (function == SK_FN_MIN_OVER_TIME) {
             double least = bucket ? bucket->min : next->value;
@@ -377,7 +440,8 @@ static void add_run_of_meter(sk_sample_walk *walk, run_result result, sk_window_
     }
     walk->rate = (bucket ? bucket->rise : last.value - before.value) / ((double)(last.time - before.time) / 1000);
     walk->rate_is_coarse = bucket && last.value != 0;
-    walk->rate_is_guess = false;
+    walk->rate_doubt.reason = SK_DOUBT_NONE;
+    walk->read_until = last.time;
     if (last.value == 0 && walk->setup.function != SK_FN_DELTA) {
         add_level(walk, pane, 0, 0);
         if (walk->counter.reading == 0) walk->reading_time = last.time;
@@ -402,6 +466,7 @@ static bool can_run(const sk_sample_walk *walk)
 static void run(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 {
     sk_sample_cursor *cursor = walk->setup.cursor;
+    end = earlier(end, sk_meter_next_exchange(walk->judge.terms, walk->last.time) - 1);
     size_t stop = sk_sample_cursor_find_after(cursor, end);
     if (stop == cursor->at || !can_run(walk)) return;
     run_result result = cursor->block.closes ? run_of(walk, true, stop) : run_of(walk, false, stop);
@@ -425,6 +490,19 @@ static void run(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 
 // ---- Steps: each goes to the next point, or part of the way ----
 
+// A series' first silences come before its pace is known, but the next two intervals can show them to be usual.
+static bool is_borne_out(const sk_sample_walk *walk, int64_t silence_ms)
+{
+    const sk_sample_cursor *cursor = walk->setup.cursor;
+    const sk_promql_sample *points = cursor->block.samples;
+    const sk_pace *pace = &walk->setup.hold->pace;
+    if (!pace->for_sensors || pace->declared_ms != SK_HOLD_OBSERVED) return false;
+    if (pace->count >= 2 || cursor->at + 2 >= cursor->block.count) return false;
+    size_t at = cursor->at;
+    return silence_ms / 5 * 2 <=
+           earlier(points[at + 1].time - points[at].time, points[at + 2].time - points[at + 1].time);
+}
+
 // False: the walk must first learn the pace.
 static bool find_held(sk_sample_walk *walk, int64_t silence_ms, sk_held *out)
 {
@@ -432,7 +510,22 @@ static bool find_held(sk_sample_walk *walk, int64_t silence_ms, sk_held *out)
     if (silence_ms <= walk->usual_ms_max) return true;
     if (sk_sample_hold_must_learn(walk->setup.hold, walk->last.time, silence_ms)) walk->task = SK_WALK_LEARNS;
     else *out = sk_sample_hold_of(walk->setup.hold, walk->last.time, silence_ms);
+    if (out->sure_ms < silence_ms && is_borne_out(walk, silence_ms)) *out = (sk_held){silence_ms, silence_ms};
     return walk->task != SK_WALK_LEARNS;
+}
+
+// No value holds in the future, unless the series' own samples lie there.
+static inline int64_t present_of(const sk_sample_walk *walk)
+{
+    int64_t now_ms = walk->setup.cursor->evaluation->source->now_ms;
+    return now_ms && walk->last.time <= now_ms ? now_ms : INT64_MAX;
+}
+
+static inline void hold_last(sk_sample_walk *walk, sk_window_summary *pane, int64_t from, int64_t end)
+{
+    add_level(walk, pane, walk->last.value, end - from);
+    walk->held_from = earlier(walk->held_from, from);
+    walk->held_until = end;
 }
 
 // Up to `end`, of the silence between the last point and the piece that begins at `next`. False: there is a task.
@@ -441,17 +534,21 @@ static bool pass_silence(sk_sample_walk *walk, int64_t next, int64_t end, sk_win
     const sk_promql_sample *last = &walk->last;
     int64_t from = walk->reached;
     if (last->time == INT64_MIN) {
-        // Only the windows that have a value lack a part.
-        if (end == next) note(walk, SK_NOTE_GAP, later_of(walk->began, next - walk->setup.range_ms), next);
+        int64_t began = walk->setup.cursor->evaluation->source->began;
+        if (began) note(walk, SK_NOTE_GAP, later_of(from, began), end);
+        if (sk_sample_walk_has_expired(walk, from))
+            note(walk, SK_NOTE_GAP, from, earlier(end, walk->setup.cursor->evaluation->source->kept_from));
         return true;
     }
+    if (next == INT64_MAX) end = earlier(end, present_of(walk));
     sk_held held;
     if (!find_held(walk, earlier(next, walk->setup.end) - last->time, &held)) return false;
     if (walk->has_rest && !isnan(walk->rest)) add_level(walk, pane, walk->rest, 1);
     from += walk->has_rest;
     walk->has_rest = false;
     sk_value_span span = sk_sample_hold_span(walk->setup.hold, last->time, isnan(last->value) ? (sk_held){0} : held);
-    if (from < earlier(end, span.held_end)) add_level(walk, pane, last->value, earlier(end, span.held_end) - from);
+    if (from < earlier(end, span.held_end)) hold_last(walk, pane, from, earlier(end, span.held_end));
+    if (span.held_end < end) walk->gap_end = end;
     if (!walk->setup.is_quiet) sk_sample_hold_note(walk->setup.hold, &span, from, end, walk->setup.seeks_gaps);
     return true;
 }
@@ -491,7 +588,9 @@ static bool pass_bucket(sk_sample_walk *walk, const sk_rollup *bucket, int64_t e
     bool is_lost = sk_sample_hold_ends_in(walk->setup.hold, bucket);
     // A rate counts from the last zero before a meter's very first reading, whose time a bucket does not keep.
     bool lacks_start = walk->setup.function == SK_FN_RATE && walk->counter.reading == 0 && bucket->head.time > first;
-    bool is_cut = walk->reached > first || end < last || lacks_start;
+    if (walk->reached <= first) walk->bucket_scale = walk->setup.hold->scale;
+    bool is_cut = walk->stretch_from > first || walk->stretch_end < last || lacks_start ||
+                  walk->bucket_scale != walk->setup.hold->scale;
     if (is_lost || bucket->nans || bucket->unknown_ms || held.held_ms < bucket->pause_ms)
         note(walk, SK_NOTE_GAP, first, last + 1);
     else if (held.sure_ms < bucket->pause_ms) note(walk, SK_NOTE_GUESS, first, last + 1);
@@ -524,6 +623,7 @@ static void arrive(sk_sample_walk *walk, sk_promql_sample point, const sk_rollup
     }
     if (is_paced) hold->paced_until = point.time;
     walk->has_rest = bucket && (bucket->missing & SK_ROLLUP_TIMES);
+    if (walk->last.time == INT64_MIN && !bucket) walk->first_time = point.time;
     walk->last = point;
 }
 
@@ -534,10 +634,10 @@ static inline bool pass_usual_silence(sk_sample_walk *walk, int64_t end, sk_wind
     const sk_promql_sample *last = &walk->last;
     if (last->time == INT64_MIN || isnan(last->value) || walk->has_rest || end - last->time > walk->usual_ms_max)
         return false;
-    if (sk_sample_cursor_ahead(cursor).time <= end || sk_sample_cursor_closes(cursor, cursor->at) ||
-        sk_sample_hold_is_lost(walk->setup.hold, last->time))
+    if (end > present_of(walk) || sk_sample_cursor_ahead(cursor).time <= end ||
+        sk_sample_cursor_closes(cursor, cursor->at) || sk_sample_hold_is_lost(walk->setup.hold, last->time))
         return false;
-    add_level(walk, pane, last->value, end - walk->reached);
+    hold_last(walk, pane, walk->reached, end);
     walk->reached = end;
     return true;
 }
@@ -553,10 +653,13 @@ static void step(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
     bool arrives = end == point.time;
     cursor->evaluation->work += STEP_WORK;
 
-    if (walk->must_recall && (is_inside || arrives)) {
+    if (of_meter && (is_inside || arrives) && walk->piece.last.time != point.time) {
         sk_rollup piece = piece_at(&cursor->block, cursor->at);
-        if (find_reading(walk, &piece, &(sk_promql_sample){0})) walk->task = SK_WALK_RECALLS;
-        if (walk->task == SK_WALK_RECALLS) return;
+        if (find_reading(walk, &piece, &(sk_promql_sample){0}) && (walk->must_recall || is_judged(walk))) {
+            walk->task = walk->must_recall ? SK_WALK_RECALLS : SK_WALK_JUDGES;
+            if (!walk->must_recall) walk->piece = piece;
+            return;
+        }
     }
     if (!is_inside && !pass_silence(walk, start, end, pane)) return;
     if (bucket && (is_inside || arrives) && !pass_bucket(walk, bucket, end, pane)) return;
@@ -572,11 +675,37 @@ static void step(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
     walk->reached = end;
 }
 
+// ---- Edges: what makes a meter's use count for a later window ----
+
+static void note_if_far(const sk_sample_walk *walk, int64_t read, int64_t edge)
+{
+    if (read == INT64_MIN || edge - read <= DAY_MS || edge - read <= walk->setup.range_ms / FAR_EDGE_PART) return;
+    if (walk->gap_end <= read && walk->setup.hold->pace.declared_ms != SK_HOLD_CHANGE && edge < present_of(walk))
+        sk_evaluation_note_guess(walk->setup.hold->evaluation, SK_GUESS_FAR_EDGE, read, edge + 1);
+}
+
+// May pause.
+static bool note_edges(sk_sample_walk *walk)
+{
+    const sk_meter_terms *terms = walk->judge.terms;
+    if (walk->counter.is_zero && !terms->zeros_restart && walk->setup.range_ms >= HOUR_MS) {
+        if (terms->is_counter && !recall(walk, walk->began - (int64_t)ZEROS_SEARCHED_DAYS * DAY_MS)) return false;
+        if (walk->counter.reading != 0 && sk_meter_zeros_last(walk->last.time - walk->reading_time, HOUR_MS / 2))
+            note_step(walk, &(sk_doubt){SK_DOUBT_ZEROS, .before = walk->counter.reading}, walk->reading_time,
+                      walk->reached);
+    }
+    if (walk->edge == walk->began) note_if_far(walk, walk->edge_read, walk->edge);
+    walk->edge = walk->reached;
+    note_if_far(walk, walk->last.time, walk->edge);
+    return true;
+}
+
 bool sk_sample_walk_to(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 {
     sk_sample_cursor *cursor = walk->setup.cursor;
     sk_sample_hold *hold = walk->setup.hold;
     SK_ASSERT(end <= walk->setup.end);
+    if (walk->stretch_end != end) walk->stretch_from = walk->reached, walk->stretch_end = end;
     while (walk->reached < end) {
         if (!sk_evaluation_may_go_on(cursor->evaluation) || (walk->task && !finish_task(walk)) ||
             !sk_sample_hold_follow_presence(hold, walk->reached) || !sk_sample_cursor_seek(cursor, walk->reached + 1))
@@ -589,5 +718,5 @@ bool sk_sample_walk_to(sk_sample_walk *walk, int64_t end, sk_window_summary *pan
         bool ends_block = cursor->at != first && cursor->at == cursor->block.count;
         if (walk->reached < stop && !ends_block && !pass_usual_silence(walk, stop, pane)) step(walk, stop, pane);
     }
-    return true;
+    return walk->setup.function != SK_FN_INCREASE || walk->setup.is_quiet || walk->setup.is_strict || note_edges(walk);
 }

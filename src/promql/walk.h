@@ -9,11 +9,15 @@
 // stretch adds does not depend on where the stretches are cut, so the results of adjacent windows add up. A downsampled
 // bucket gives the same as its samples would, unless it is cut: then its area and its use are shared out by time.
 //
-// NaN is no reading. A walk notes the gaps, guesses, cut buckets and missing fields that it passes.
+// NaN is no reading. A walk notes the gaps, guesses, cut buckets and missing fields that it passes. The time before a
+// series' first sample is no gap, unless it has expired or was given up.
+//
+// TS.RANGE walks too (site/series/state/walker.h), also within an entry. So a change of results needs a new level.
 #ifndef SK_PROMQL_WALK_H
 #define SK_PROMQL_WALK_H
 
 #include "promql/hold.h"
+#include "promql/meter.h"
 #include "promql/summary.h"
 
 // What stays the same for a row.
@@ -30,11 +34,16 @@ typedef struct sk_sample_walk_setup {
 typedef struct sk_sample_walk {
     sk_sample_walk_setup setup;
     int64_t began, reached;
-    sk_promql_sample last; // the last point at or before `reached`; its time is INT64_MIN if there is none
-    int64_t bucket_end;    // of the last bucket for which sk_sample_walk_is_needed
+    int64_t stretch_from, stretch_end; // that it is adding
+    double bucket_scale;               // with which it has entered its bucket
+    sk_promql_sample last;             // the last point at or before `reached`; its time is INT64_MIN if there is none
+    int64_t bucket_end;                // of the last bucket for which sk_sample_walk_is_needed
+    int64_t first_time;                // of the series' very first sample, if the walk has come to that; else INT64_MIN
+    // Since it began: the first and the last time at which a value held between two pieces, and the end of the last gap.
+    int64_t held_from, held_until, gap_end;
 
     // What has to be read before it can go on.
-    enum { SK_WALK_GOES_ON, SK_WALK_BEGINS, SK_WALK_LEARNS, SK_WALK_RECALLS } task;
+    enum { SK_WALK_GOES_ON, SK_WALK_BEGINS, SK_WALK_LEARNS, SK_WALK_RECALLS, SK_WALK_JUDGES } task;
     int line;
     // An interval between these is known to be sure, and leaves the next one so.
     int64_t usual_ms_min, usual_ms_max;
@@ -48,7 +57,16 @@ typedef struct sk_sample_walk {
     bool must_recall;
     double rate;         // between the last two readings; NaN: unknown
     bool rate_is_coarse; // it is that of a whole bucket
-    bool rate_is_guess;  // the rule for counters had to guess at it
+    sk_doubt rate_doubt;
+    int64_t read_until;      // the last time with a number, or within a bucket of numbers
+    int64_t edge, edge_read; // where the walk last stood, and the time of the point before its beginning
+    double grain;            // a power of ten, to whose reciprocal its use is rounded
+    // The piece that was judged last, and what it counts.
+    sk_rollup piece;
+    sk_counter_move move;
+    sk_meter_use use;
+    int judging_line;
+    sk_meter_judge judge;
 } sk_sample_walk;
 
 static inline bool sk_sample_walk_is_for_meters(enum sk_function_code function)
@@ -69,13 +87,20 @@ static inline bool sk_sample_walk_is_needed(enum sk_function_code function, cons
            (function == SK_FN_AVG_OVER_TIME && (bucket->missing & SK_ROLLUP_COUNT));
 }
 
-// At any time of the row, also an earlier one. `walk->setup` has been set.
+static inline bool sk_sample_walk_has_expired(const sk_sample_walk *walk, int64_t time)
+{
+    int64_t kept_from = walk->setup.cursor->evaluation->source->kept_from;
+    return kept_from && time < kept_from;
+}
+
+void sk_sample_walk_open(sk_sample_walk *walk); // for each row, once its series is open and `walk->setup` is set
+// At any time of the row, also an earlier one.
 void sk_sample_walk_begin(sk_sample_walk *walk, int64_t time);
 // Adds what lies after `reached` and up to `end`. May pause.
 bool sk_sample_walk_to(sk_sample_walk *walk, int64_t end, sk_window_summary *pane);
 
 void sk_sample_walk_merge(sk_window_summary *summary, enum sk_function_code function, const sk_window_summary *later);
 // Of a window that ends where the walk is. False: it has no value.
-bool sk_sample_walk_value(const sk_sample_walk *walk, const sk_window_summary *summary, double *out);
+bool sk_sample_walk_value(sk_sample_walk *walk, const sk_window_summary *summary, double *out);
 
 #endif

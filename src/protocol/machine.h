@@ -37,6 +37,9 @@ typedef struct sk_command_context {
     // May that user run this encoded command in the space? NULL where all replicas must reply the same.
     bool (*user_may)(const void *owner, uint32_t user, sk_slice command);
     const void *owner; // of the machine, for that
+    // Only where `user_may` is set: the space's prefix, and the default space's machine if this is another and the node has it.
+    sk_slice prefix;
+    sk_machine *site;
 } sk_command_context;
 
 enum { SK_MACHINE_TOGETHER = 8 };

@@ -75,6 +75,8 @@ static void as_text(sk_slice input)
     if (sk_labels_of_key(input, &labels)) sk_labels_check(sk_buffer_slice(&labels));
     if (!sk_filter_parse(&filter, 1, &input)) sk_filter_matches(&filter, sk_buffer_slice(&labels));
     sk_buffer_deinit(&labels);
+    for (enum sk_description_field field = SK_FIELD_FALLS; field <= SK_FIELD_EXCHANGES; field++)
+        (void)sk_description_check(field, input);
 }
 
 static void as_description(sk_slice input)

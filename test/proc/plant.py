@@ -147,15 +147,21 @@ class Plant:
         """Less what the meter forgot."""
         return self.used_kwh(start, end) - FORGOTTEN_WH / 1000 * during((start, end), DIP)
 
+    def since_first_reading(self, question):
+        """Nobody misses the time before a series began."""
+        began = self.readings[question.name][0][0]
+        return question._replace(truth=lambda start, end: question.truth(max(start, began), end))
+
     def questions(self, has_logged):
         """A pace takes a few readings to be seen, and a kettle's nights take days."""
         first, unplugged = [(START, at(0, 3))], [] if has_logged else [UNPLUGGED]
         room = [*first, (ROOM_SILENT[0], ROOM_SILENT[1] + 4 * MINUTE), (ROOM_DIES, END)]
         kettle, door = [(START, at(4))], [*first, DOOR_LOST]
-        return [Question("increase", "meter", self.metered_kwh, first + unplugged), Question("increase", "hourly", self.used_kwh, first),
-                Question("increase", "solar", lambda *window: self.solar.sum(*window) / 1000, first + self.solar_doubts),
-                Question("sum", "rain", self.rain.sum, first + unplugged), Question("mean", "flow", self.flow.mean, first),
-                Question("mean", "kettle", self.kettle.mean, kettle), Question("integral", "kettle", self.kettle.integral, kettle),
-                Question("value", "kettle", self.kettle.value, kettle), Question("max", "kettle", self.kettle.max, kettle),
-                Question("mean", "room", self.room.mean, room), Question("value", "room", self.room.value, room),
-                Question("integral", "door", self.door.integral, door), Question("value", "door", self.door.value, door)]
+        asked = [Question("increase", "meter", self.metered_kwh, first + unplugged), Question("increase", "hourly", self.used_kwh, first),
+                 Question("increase", "solar", lambda *window: self.solar.sum(*window) / 1000, first + self.solar_doubts),
+                 Question("sum", "rain", self.rain.sum, first + unplugged), Question("mean", "flow", self.flow.mean, first),
+                 Question("mean", "kettle", self.kettle.mean, kettle), Question("integral", "kettle", self.kettle.integral, kettle),
+                 Question("value", "kettle", self.kettle.value, kettle), Question("max", "kettle", self.kettle.max, kettle),
+                 Question("mean", "room", self.room.mean, room), Question("value", "room", self.room.value, room),
+                 Question("integral", "door", self.door.integral, door), Question("value", "door", self.door.value, door)]
+        return list(map(self.since_first_reading, asked))

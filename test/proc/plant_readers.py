@@ -26,18 +26,13 @@ def expression(question, windows):
     return question.name if question.ask == "value" else f"{FUNCTIONS[question.ask]}({question.name}[{(end - start) // HOUR}h])"
 
 
-def has_aggregator(question):
-    """A bucket of TS.RANGE has the reading at its start, and not that at its end. So it cannot ask for the use between two full hours."""
-    return question.ask != "value" and question.name != "hourly"
-
-
 def run_skein(site, number, *words):
     return subprocess.run([SKEIN, "series", *map(str, words), "--addr", site.address(number)], capture_output=True, text=True, timeout=120)
 
 
 def rows_of(done):
-    """The last two columns of a CSV file, by the time."""
-    rows = list(csv.reader(done.stdout.splitlines()))[1:]
+    """The last two columns of a CSV file, but for that of notes, by the time."""
+    rows = [[cell for title, cell in row.items() if title != "note"] for row in csv.DictReader(done.stdout.splitlines())]
     return {round(datetime.datetime.fromisoformat(row[-2]).timestamp() * 1000): float(row[-1]) for row in rows if row[-1]}
 
 
@@ -61,7 +56,7 @@ def promql_by_shell(site, number, question, windows):
 
 
 def ts_range(site, number, question, windows):
-    if not has_aggregator(question):
+    if question.ask == "value":
         return None
     bucket = [HOUR] if windows[0][1] - windows[0][0] == HOUR else ["day", "ZONE", ZONE_RULE]
     with site.client(number, 60) as client:
@@ -73,7 +68,7 @@ def ts_range(site, number, question, windows):
 
 def export(site, number, question, windows):
     unit = "hour" if windows[0][1] - windows[0][0] == HOUR else "day"
-    if not has_aggregator(question) or (unit == "hour" and not LONG):
+    if question.ask == "value" or (unit == "hour" and not LONG):
         return None
     done = run_skein(site, number, "export", key(question.name), "--by", unit, "--aggregate", question.ask, "--tz", ZONE,
                      "--from", windows[0][0], "--to", windows[-1][1] - 1)

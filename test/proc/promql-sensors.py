@@ -7,7 +7,10 @@ The files have the format of Prometheus's tests (promqltest.py), and these addit
     call COMMAND...            a series' key is NAME{LABEL=VALUE,...}
     downsample PATTERN WORD... sets that policy, and waits until the first hour has only buckets
 """
+import calendar
+import json
 import pathlib
+import shlex
 import subprocess
 import time
 
@@ -92,7 +95,8 @@ def choice(site, port):
     site.call(1, "SPACE", "ALTER", "hall", "OPTION", "promql", "strict")
     wait_for("a space has its own choice", lambda: found() == 1)
 
-    for name, condition in ("warm", "avg(slow) > 25"), ("much", "integrate(slow[10m]) > 15000"):
+    site.pipeline(1, [("TS.ADD", "fed", last + minute * MINUTE, value, "FALLS", "net") for minute, value in ((5, 12), (6, 2))])
+    for name, condition in ("warm", "avg(slow) > 25"), ("much", "integrate(slow[10m]) > 15000 and on () increase(fed[10m]) == -10"):
         expect(skein(site, "rule", "add", name, condition, "--every", "1s").returncode, 0)
     wait_for("the rules fire", lambda: {fields(event)["rule"] for _, event in site.call(1, "XRANGE", "alarms", "-", "+")} == {b"warm", b"much"}, 30)
 
@@ -119,26 +123,54 @@ def notes(site, port):
     expect(skein(site, "series", "query", "count(many)", "--to", 60 * MINUTE).stderr.splitlines()[-1], "skein series: and 503 more notes")
 
 
-def replaced_meters(site):
-    """They count 6 an hour. Another takes over in the fourth hour: at its first reading, or within it."""
-    def export(key):
-        done = skein(site, "series", "export", key, "--by", "hour", "--aggregate", "increase", "--from", 60 * MINUTE, "--to", 360 * MINUTE - 1)
-        return [float(row.split(",")[1]) for row in done.stdout.split()[1:]], done.stderr
+def bills(site):
+    """A heat meter is read on the first of each month, in a space of its own, under a key that a shell must not run."""
+    def say(*words, code=0):
+        done = skein(site, "series", *words)
+        check(done.returncode == code, done.stderr)
+        return done.stdout.splitlines()
 
-    def judge():
-        for key, (_, leap) in meters.items():
-            used, said = export(key)
-            expect((used, said.count("\n"), "T03:" in said and "replaced" in said), ([6, 6, 6 + leap, 6, 6], int(leap != 0), leap != 0))
-            noted = [hour for hour in range(1, 6) if site.call(1, "TS.QUERY", f"increase({key}[1h])", "AT", (hour + 1) * 60 * MINUTE, "NOTES")[1]]
-            expect((key, noted), (key, [3] if leap else []))
-    meters = {"kwh_same": (0, 0), "kwh_higher": (18, 43000), "kwh_near": (21, 300), "kwh_lower": (21, -300)}
-    for key, (step, leap) in meters.items():
-        site.pipeline(1, [("TS.ADD", key, (10 * n + 5) * MINUTE, 5140 + n + leap * (n >= step), "HOLD", "1h") for n in range(60)])
-    judge()
-    site.call(1, "TS.DOWNSAMPLE", "SET", "kwh*", "RAW", "2h", "KEEP", "last", "1h", "forever")
-    wait_for("the samples have gone", lambda: not any(site.call(1, "TS.RANGE", key, 0, 360 * MINUTE) for key in meters))
-    judge()
-    site.call(1, "TS.DOWNSAMPLE", "DROP", "kwh*")
+    def export(*words):
+        return say("export", key, "--by", "month", "--aggregate", "increase", "--tz", "UTC", *words)
+
+    def read(date, value):
+        site.call(1, "TS.ADD", key, calendar.timegm(time.strptime(date, "%Y-%m-%d")) * 1000, value, "HOLD", "70d", "LABELS", "__name__", "heat")
+    site.create_space("flat", "raft")
+    key = "flat:it's $(heat)"
+    for month, value in enumerate((48211, 48211.24, 48213, 48216, 90000, 90002), 1):
+        read(f"2025-{month:02}-01", value)
+    expect(export("--during", "2025-01"), [f'time,"{key}"', "2025-01-01T00:00:00Z,0.24"])
+    for end in "2025-03-31T23:59:59", "2025-04-01":
+        expect(export("--from", "2025-02-01", "--to", end)[1:], ["2025-02-01T00:00:00Z,1.76", "2025-03-01T00:00:00Z,3"])
+    expect(say("query", "sum(increase(heat[1d])) * 0.1", "--during", "2025-03", "--tz", "UTC")[1:], ['"{}",2025-03-01T00:00:00Z,0.3'])
+    rows = list(map(json.loads, export("--during", "2025", "--json")))
+    expect(["notes" in row for row in rows], [False, False, False, True, False])
+    command = shlex.split(rows[3]["notes"][0]["text"].partition(": skein series ")[2])
+    expect(command, ["exchange", key, "--at", "2025-05-01T00:00:00Z"])
+    say(*command, "--old", 48217, "--new", 89998)
+    expect(export("--during", "2025-04")[1:], ["2025-04-01T00:00:00Z,3"])
+    expect(say(*command, "--drop"), ["no exchange is recorded"])
+    say(*command, "--drop", code=1)
+    read("2025-06-27", 90003)
+    read("2025-08-03", 90005)
+    check("not read near the edge" in export("--during", "2025-06")[1], "June lacks four days, and has no note")
+    for wrong in ("export", key, "--during", "2025-13"), ("set", key, "--most", "25"), ("set", key, "--falls", "wrap:0"), ("exchange", key, "--old", 1):
+        say(*wrong, code=64)
+    with site.client(1, 60) as client:
+        refusals = client.pipeline([("TS.QUERY", "heat", "EDGES", 2, 1), ("TS.QUERY", "heat", "EDGES", 2), ("TS.ALTER", key, "EXCHANGES", "2,1"),
+                                    ("TS.RANGE", key, 0, 9, "AGGREGATION", "increase", "EDGES", 10)])
+    check(all(isinstance(refusal, RespError) for refusal in refusals), refusals)
+
+
+def held_values(site):
+    """A held value counts for a day's highest, but not for the future. Only expired time before the first sample is a gap."""
+    site.pipeline(1, [("TS.ADD", "cellar", hour * 60 * MINUTE, value, "HOLD", "change") for hour, value in ((20, 11), (33, 4))])
+    done = skein(site, "series", "export", "cellar", "--by", "day", "--aggregate", "max", "--during", "1970-01-02", "--tz", "UTC")
+    expect(done.stdout.split()[1:], ["1970-01-02T00:00:00Z,11"])
+    expect(site.call(1, "TS.QUERY", "integrate(cellar[1h])", "AT", int(time.time()) * 1000 + 600 * MINUTE, "NOTES"), [[], []])
+    for retention, kinds in (0, []), (60 * MINUTE, ["gap"]):
+        site.call(1, "TS.ALTER", "cellar", "RETENTION", retention)
+        expect([note[0] for note in site.call(1, "TS.QUERY", "avg_over_time(cellar[2d])", "AT", 48 * 60 * MINUTE, "NOTES")[1]], kinds)
 
 
 def local_times(site):
@@ -146,7 +178,7 @@ def local_times(site):
     site.pipeline(1, [("TS.ADD", "pulses", midnight + 10 * n * MINUTE, 1) for n in range(12)])
     for zone, rows in (("Europe/Berlin", ["02:00:00+02:00,6", "02:00:00+01:00,6"]), ("+05:30", ["05:00:00+05:30,3", "06:00:00+05:30,6", "07:00:00+05:30,3"])):
         done = skein(site, "series", "export", "pulses", "--by", "hour", "--aggregate", "sum", "--tz", zone)
-        expect(done.stdout.split()[1:], ["2024-10-27T" + row for row in rows])
+        expect([",".join(row.split(",")[:2]) for row in done.stdout.splitlines()[1:]], ["2024-10-27T" + row for row in rows])
     cut = skein(site, "series", "export", "pulses", "--to", "2024-10-27")
     whole = skein(site, "series", "export", "pulses", "--to", cut.stderr.split("--to ")[2].split()[0])
     expect((len(cut.stdout.split()), len(whole.stdout.split()), whole.stderr), (2, 13, ""))
@@ -160,11 +192,13 @@ def main():
         port = http_port(site, 1)
         choice(site, port)
         notes(site, port)
-        replaced_meters(site)
+        bills(site)
+        held_values(site)
         local_times(site)
         for rule in "warm", "much":
             site.call(1, "RULE", "DROP", rule)
-        site.call(1, "SPACE", "DROP", "hall", "FORCE")
+        for space in "hall", "flat":
+            site.call(1, "SPACE", "DROP", space, "FORCE")
         cases(site, port)
 
 

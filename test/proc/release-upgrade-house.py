@@ -49,7 +49,7 @@ def main():
         cluster.stop()
         cluster.check_all()
         for question, reply, wanted in zip(questions, answers(site, 2, questions), before):
-            check(reply == wanted or question[0] == "DEVICE", f"{question}: {reply!r:.300}, not {wanted!r:.300}")
+            check(reply == stored_house.corrected(question, wanted) or question[0] == "DEVICE", f"{question}: {reply!r:.300}, not {wanted!r:.300}")
         nothing_is_lost(site, sensor)
         stored_site.resume(site, 2, "old")
         stored_alarms.resume(site, hook, 2, PARTS)

@@ -41,8 +41,8 @@ def is_the_original(copy, site):
     expect(rows(copy, "new", "-", "+"), [[2, 3]])
     expect(rows(copy, "lock", "-", "+"), [[START + i * HOUR, 3 + i % 3] for i in range(DAYS * 24)])
     expect(rows(copy, "meter@avg:1h", "-", "+"), HOURLY_MEANS)
-    for aggregator in "increase", "count":  # the policy names neither
-        expect(rows(copy, "meter", START + DAY, "+", "AGGREGATION", aggregator, DAY), [[START + day * DAY, READINGS_A_DAY] for day in range(1, DAYS)])
+    for aggregator, days in ("increase", DAYS - 1), ("count", DAYS):  # the policy names neither, and no reading closes the last day
+        expect(rows(copy, "meter", START, START + days * DAY - 1, "AGGREGATION", aggregator, DAY), [[START + day * DAY, READINGS_A_DAY] for day in range(days)])
 
 
 def copies_have_the_years_and_the_words(site):

@@ -137,9 +137,9 @@ def local_days(site):
         site.pipeline(1, [("TS.ADD", name, at * 1000, 7 + index) for index, at in enumerate(times)])
         for unit, size in ("day", 10), ("month", 7):
             wanted = {}
-            for at in times:
-                day = datetime.datetime.fromtimestamp(at, zone).isoformat()[:size]
-                wanted[day] = wanted.get(day, 0) + (at > start)
+            for at in times[1:]:  # a reading at midnight closes the day before
+                day = datetime.datetime.fromtimestamp(at - 1, zone).isoformat()[:size]
+                wanted[day] = wanted.get(day, 0) + 1
             rows = series(site, "export", name, "--by", unit, "--aggregate", "increase", "--tz", name).splitlines()[1:]
             rows = [row for row in rows if not row.startswith("skein series: gap")]  # before its pace is known, and after its end
             expect([(row[:size], int(row.split(",")[1])) for row in rows], list(wanted.items()))

@@ -2,7 +2,7 @@
 """Every answer about a plant whose true values are known (plant.py) is true, or says why it may not be.
 
 Where the readings can tell, the answer must be the truth, and must not claim a gap. Elsewhere it may be absent, or wrong with a note.
-With the argument `fresh`, `alone` or `migrated`, only that site is tried.
+With the argument `pairs`, `fresh`, `alone` or `migrated`, only that site is tried.
 """
 import collections
 import http.client
@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 import snappy
 
 import history_files
+import mishaps
 import prometheus
 import remote
 from harness import SEED, SKEIND, check, expect, run, wait_for
@@ -82,11 +83,14 @@ class Site(Brokers):
 
     # ---- What the owner does ----
 
-    def describe(self):
-        """The plant's days are past, so its door's presence is written as the registry would have written it."""
+    def choose_sensors(self):
         self.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
         for number in self.processes:  # each node learns of options by itself
             wait_for(f"node {number} has the option", lambda: b"sensors" in fields(self.call(number, "SPACE", "INFO", "default"))["options"])
+
+    def describe(self):
+        """The plant's days are past, so its door's presence is written as level 5 has recorded it."""
+        self.choose_sensors()
         self.call(1, "TS.ALTER", key("door"), "TYPE", "state")
         for time, value in (START, 1), (DOOR_LOST[0], 0), (DOOR_LOST[1], 1):
             self.call(1, "TS.ADD", PRESENCE, time, value)
@@ -282,7 +286,16 @@ def migrated(plant):
         return oracle
 
 
+def pairs():
+    with Site(1) as site:
+        site.choose_sensors()
+        mishaps.heaters_in_pairs(site)
+        mishaps.meters_in_pairs(site)
+
+
 def main():
+    if sys.argv[1:] in ([], ["pairs"]):
+        pairs()
     plant = Plant(SEED)
     oracles = [story(plant) for story in (fresh, alone, migrated) if sys.argv[1:] in ([], [story.__name__])]
     print(f"figure: true answers {sum(oracle.true_counts.total() for oracle in oracles)}")

@@ -57,6 +57,13 @@ def write(site, part):
                  "TS.RANGE battery{device=@probe} - +; TS.RANGE @holed - +; EXISTS @removed", part)
 
 
+def corrected(question, reply):
+    """Release 0.5.0 counted the meter's step to midnight, which is 1, for the day after. That shows on the first day and the last."""
+    if "increase" not in question or not question[1].endswith("plant_kwh"):
+        return reply
+    return [[day, str(int(used) + (index == 0) - (index == len(reply) - 1))] for index, (day, used) in enumerate(reply)]
+
+
 def resume(site, number, parts):
     """Entities, switching rules, receivers, quiet times and boards go on, and all of the trash comes back. Orders must not be held."""
     for part in parts:

@@ -189,14 +189,17 @@ static void check_totals(model *self, bool back)
          3 * COARSE_MS);
     sk_resp_value rows = parsed(&self->both);
     size_t given = 0;
-    truth all = {.reading = NAN};
+    truth meter = truth_of(self, 0, 1, NAN);
     for (size_t from = 0; from < SLOTS; from += 3 * COARSE_SLOTS) {
-        all = truth_of(self, from, from + 3 * COARSE_SLOTS, all.reading);
-        if (!all.count) continue;
+        truth all = truth_of(self, from, from + 3 * COARSE_SLOTS, NAN);
+        bool has_begun = !isnan(meter.reading);
+        meter = truth_of(self, from + 1, from + 3 * COARSE_SLOTS + 1, meter.reading); // the edge closes the window
+        if (!all.count && !(meter.count && has_begun)) continue;
         const sk_resp_value *row = sk_resp_item(&rows, back ? rows.count - 1 - given : given);
         given++;
         assert_int_equal(sk_resp_item(row, 0)->integer, from * STEP_MS);
-        assert_true(number_at(row, 1) == all.sum && number_at(row, 2) == all.max && number_at(row, 3) == all.used);
+        assert_true(number_at(row, 1) == all.sum && (!all.count || number_at(row, 2) == all.max) &&
+                    number_at(row, 3) == meter.used);
     }
     assert_int_equal(rows.count, given);
     sk_resp_value_deinit(&rows);

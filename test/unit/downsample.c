@@ -336,7 +336,7 @@ static void a_meter_is_summed_by_local_days(void **state)
     for (int hour = -24; hour < 47; hour++)
         MUST("TS.ADD meter %" PRId64 " %d", MARCH_29 + hour * HOUR, hour < 35 ? 1000 + hour : hour - 34);
     assert_string_equal(say("TS.RANGE meter %" PRId64 " + AGGREGATION increase,count day ZONE " BERLIN, MARCH_29),
-                        "*2\r\n*3\r\n:1774738800000\r\n+23\r\n+23\r\n*3\r\n:1774821600000\r\n+24\r\n+24\r\n");
+                        "*2\r\n*3\r\n:1774738800000\r\n+23\r\n+23\r\n*3\r\n:1774821600000\r\n+23\r\n+24\r\n");
     assert_string_equal(say("TS.REVRANGE meter - + AGGREGATION increase month ZONE Europe/Berlin=" BERLIN),
                         "*1\r\n*2\r\n:1772319600000\r\n+70\r\n");
     MUST("TS.ADD meter %" PRId64 " 0", MARCH_29 - 1); // a sensor that failed once

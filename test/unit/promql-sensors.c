@@ -136,9 +136,13 @@ static void find_values(plant *self)
 // whole second.
 static void grow(plant *self, uint64_t seed, bool with_nans)
 {
-    *self =
-        (plant){.base = {.search = search, .next = next, .open = open_series, .read = read_block, .reception = find_reception, .for_sensors = true},
-                .dice = seed};
+    *self = (plant){.base = {.search = search,
+                             .next = next,
+                             .open = open_series,
+                             .read = read_block,
+                             .reception = find_reception,
+                             .for_sensors = true},
+                    .dice = seed};
     int64_t pace_s = 2 * (1 + (int64_t)roll(self, 6)), kind = (int64_t)roll(self, 5);
     uint64_t calm = 4 + roll(self, 100);
     double reading = (double)roll(self, 2) * 1000;
@@ -312,6 +316,7 @@ static void check_notes(const plant *self, const question *asked, const answer *
         if (at * 1000 < self->samples[0].time) continue;
         bool is_gap = isnan(self->values[at]), is_guess = !is_gap && self->guesses[at];
         bool has_gap = is_noted(got, 1 << SK_NOTE_GAP, at, at), has_guess = is_noted(got, 1 << SK_NOTE_GUESS, at, at);
+        if (!self->hold_ms && at * 1000 < self->samples[2].time) is_guess &= has_guess; // later ones may bear it out
         if ((is_gap && !has_gap) || (is_guess && !has_guess) ||
             (is_exact && (has_gap != is_gap || (has_guess != is_guess && !may_doubt))))
             fail_msg("function %d, second %d: gap %d, noted %d; guess %d, noted %d", asked->function, (int)at, is_gap,

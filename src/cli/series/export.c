@@ -1,20 +1,18 @@
 // skein series export KEY...: pages through all keys side by side, so its memory does not grow with their length.
-#include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/words.h"
 #include "cli/series/json.h"
 #include "import/sheets/csv.h"
+#include "cli/series/periods.h"
+#include "cli/series/range.h"
 #include "cli/series/series.h"
+#include "cli/series/sheet.h"
 #include "cli/series/totals.h"
-#include "import/sheets/zones.h"
 #include "kit/output.h"
 #include "kit/terminal.h"
 #include "site/series/format/duration.h"
-#include "site/series/format/text.h"
 #include "wire/codec.h"
 
 enum { PAGE_SAMPLES = 5000, KEYS_MAX = SK_CSV_CELLS_MAX - 1 };
@@ -31,13 +29,6 @@ typedef struct pager {
 static int fill(sk_series_session *session, pager *one)
 {
     if (one->at < one->count || one->is_last) return 0;
-    if (sk_cli_value(session->arguments, "--by")) {
-        int code = sk_series_next_total(session, one->key, &one->from, &one->notes, one->page);
-        one->is_last = one->page[0].time == UINT64_MAX;
-        one->count = !one->is_last;
-        one->at = 0;
-        return code;
-    }
     char texts[3][SK_TIME_TEXT_MAX];
     const sk_resp_value *reply;
     sk_slice argv[] = {sk_slice_text("TS.RANGE"),
@@ -56,29 +47,12 @@ static int fill(sk_series_session *session, pager *one)
     return 0;
 }
 
-// With its offset, so that the hour that a change of the clocks repeats stays apart.
-static void append_time(sk_buffer *out, uint64_t time, bool has_zone)
+static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t time)
 {
-    const uint64_t year_9999_ms = 253370764800000;
-    char text[SK_TIME_TEXT_MAX];
-    int64_t minutes = has_zone && time < year_9999_ms ? sk_zone_offset_ms((int64_t)time) / 60000 : 0;
-    if ((int64_t)time + minutes * 60000 < 0) minutes = 0;
-    sk_slice local = sk_series_time(text, time + (uint64_t)(minutes * 60000));
-    sk_buffer_append(out, local.data, local.size - (minutes != 0));
-    if (minutes)
-        sk_buffer_printf(out, "%c%02d:%02d", minutes < 0 ? '-' : '+', abs((int)minutes) / 60, abs((int)minutes) % 60);
-}
-
-static void append_row(sk_buffer *out, pager *pagers, size_t count, uint64_t time, bool has_zone)
-{
-    char value[SK_SAMPLE_TEXT_MAX];
-    append_time(out, time, has_zone);
+    sk_period_append_time(out, time);
     for (pager *one = pagers; one < pagers + count; one++) {
-        sk_buffer_append_byte(out, ',');
-        if (one->at == one->count || one->page[one->at].time != time) continue;
-        double number = one->page[one->at++].value;
-        if (isinf(number) && number < 0) sk_buffer_append_byte(out, '\''); // -inf would be a formula
-        sk_buffer_append(out, value, sk_sample_format(value, number));
+        if (one->at == one->count || one->page[one->at].time != time) sk_buffer_append_byte(out, ',');
+        else sk_series_sheet_append_number(out, one->page[one->at++].value);
     }
     sk_buffer_append_byte(out, '\n');
 }
@@ -141,16 +115,6 @@ static int find_keys(sk_series_session *session, const char *word, sk_buffer *ke
     return SK_EXIT_FAILED;
 }
 
-// Devices choose keys, and a terminal would obey their control characters.
-static void append_title(sk_buffer *out, sk_slice key)
-{
-    sk_buffer shown = {0};
-    if (isatty(STDOUT_FILENO)) sk_terminal_append(&shown, key);
-    sk_buffer_append_byte(out, ',');
-    sk_csv_append_text(out, shown.size ? sk_buffer_slice(&shown) : key);
-    sk_buffer_deinit(&shown);
-}
-
 // A state's samples are the numbers of its words, which differ from series to series. Older nodes know no states.
 static void print_words(sk_series_session *session, sk_slice key)
 {
@@ -174,10 +138,10 @@ static void print_words(sk_series_session *session, sk_slice key)
     sk_buffer_deinit(&line);
 }
 
-static int export_keys(sk_series_session *session, sk_reader keys, size_t count)
+static int export_samples(sk_series_session *session, sk_reader keys, size_t count)
 {
     pager *pagers = sk_alloc_zeroed(count * sizeof *pagers);
-    bool has_zone = sk_cli_value(session->arguments, "--tz"), as_json = sk_output_wants_json(session->arguments);
+    bool as_json = sk_output_wants_json(session->arguments);
     bool lacks_samples = false;
     sk_buffer out = {0};
     int code = 0;
@@ -185,7 +149,7 @@ static int export_keys(sk_series_session *session, sk_reader keys, size_t count)
     for (size_t i = 0; i < count; i++) {
         pagers[i].key = sk_read_sized(&keys);
         pagers[i].from = session->from;
-        append_title(&out, pagers[i].key);
+        sk_series_sheet_append_text(&out, pagers[i].key);
     }
     sk_buffer_append_byte(&out, '\n');
     for (uint64_t time = 0; !code && time != UINT64_MAX && !ferror(stdout); sk_buffer_clear(&out)) {
@@ -196,13 +160,12 @@ static int export_keys(sk_series_session *session, sk_reader keys, size_t count)
         }
         if (!code && as_json) print_json_row(pagers, count, time);
         if (code || as_json) continue;
-        if (time != UINT64_MAX) append_row(&out, pagers, count, time, has_zone);
+        if (time != UINT64_MAX) append_row(&out, pagers, count, time);
         fwrite(out.data, 1, out.size, stdout);
     }
     for (pager *one = pagers; !code && one < pagers + count; one++) {
-        print_words(session, one->key);
         sk_range_notes_print(&one->notes, one->key);
-        lacks_samples |= !sk_cli_value(session->arguments, "--by") && one->notes.count;
+        lacks_samples |= one->notes.count > 0;
     }
     if (lacks_samples) fputs("skein series: --by and --aggregate also read the downsampled periods\n", stderr);
     sk_buffer_deinit(&out);
@@ -217,7 +180,11 @@ int sk_series_export_csv(sk_series_session *session)
     int code = 0;
     for (int i = 1; !code && i < session->arguments->count; i++)
         code = find_keys(session, session->arguments->list[i], &keys, &count);
-    if (!code) code = export_keys(session, sk_reader_make(sk_buffer_slice(&keys)), count);
+    sk_reader all = sk_reader_make(sk_buffer_slice(&keys));
+    if (!code)
+        code =
+            (sk_cli_value(session->arguments, "--by") ? sk_series_export_totals : export_samples)(session, all, count);
+    while (!code && sk_reader_left(&all)) print_words(session, sk_read_sized(&all));
     sk_buffer_deinit(&keys);
     return code;
 }

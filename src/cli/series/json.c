@@ -26,7 +26,33 @@ static json_t *series_json(const sk_resp_value *entry)
     return json_pack("{s:o, s:o}", "labels", labels, "samples", samples);
 }
 
-void sk_series_json_print_result(const sk_resp_value *result)
+void sk_series_json_add_note(json_t *object, const sk_resp_value *note)
+{
+    if (!json_object_get(object, "notes")) json_object_set_new(object, "notes", json_array());
+    json_array_append_new(json_object_get(object, "notes"),
+                          json_pack("{s:o, s:I, s:I, s:o}", "kind", sk_output_bytes(sk_resp_item(note, 0)->text),
+                                    "from", (json_int_t)sk_resp_item(note, 1)->integer, "to",
+                                    (json_int_t)sk_resp_item(note, 2)->integer, "text",
+                                    sk_output_bytes(sk_resp_item(note, 3)->text)));
+}
+
+static bool labels_agree(const sk_resp_value *some, const sk_resp_value *others)
+{
+    for (size_t i = 0; i < some->count * others->count; i++) {
+        const sk_resp_value *one = &some->items[i / others->count], *other = &others->items[i % others->count];
+        if (sk_slice_equal(sk_resp_item(one, 0)->text, sk_resp_item(other, 0)->text) &&
+            !sk_slice_equal(sk_resp_item(one, 1)->text, sk_resp_item(other, 1)->text))
+            return false;
+    }
+    return true;
+}
+
+bool sk_series_note_is_about(const sk_resp_value *note, const sk_resp_value *entry)
+{
+    return labels_agree(sk_resp_item(note, 4), sk_resp_item(entry, 0));
+}
+
+void sk_series_json_print_result(const sk_resp_value *result, const sk_resp_value *notes)
 {
     if (result->type == SK_RESP_BULK) {
         sk_output_json_line("o", sk_output_bytes(result->text));
@@ -35,6 +61,10 @@ void sk_series_json_print_result(const sk_resp_value *result)
     putchar('[');
     for (size_t i = 0; i < result->count; i++) {
         json_t *series = series_json(&result->items[i]);
+        for (size_t k = 0; k < notes->count; k++) {
+            if (sk_series_note_is_about(&notes->items[k], &result->items[i]))
+                sk_series_json_add_note(series, &notes->items[k]);
+        }
         fputs(i ? ",\n  " : "\n  ", stdout);
         sk_output_json_value(series);
         json_decref(series);

@@ -96,6 +96,25 @@ static int read_extremes(sk_series_session *session, sk_chart *chart, const char
     return code;
 }
 
+// Redis's aggregators read raw values, which would not fit the means of a corrected series.
+static int read_band(sk_series_session *session, sk_chart *chart)
+{
+    // The last two lie between the first two, but may be all that release 0.4.0 has kept of a period.
+    static const char *const raw[] = {"min", "max", "avg", "last", NULL}, *const corrected[] = {"lowest", "highest",
+                                                                                                NULL};
+    const sk_resp_value *info;
+    sk_slice argv[] = {sk_slice_text("TS.INFO"), sk_slice_text(session->arguments->list[1]),
+                       sk_slice_text("DESCRIPTION")};
+    session->is_optional = true;
+    int code = sk_series_call(session, sizeof argv / sizeof *argv, argv, &info);
+    session->is_optional = false;
+    bool is_corrected = !code && (sk_resp_field(info, "valid")->text.size || sk_resp_field(info, "offset")->text.size ||
+                                  sk_resp_field(info, "scale")->text.size);
+    for (const char *const *name = is_corrected ? corrected : raw; !code && *name; name++)
+        code = read_extremes(session, chart, *name);
+    return code;
+}
+
 // The notes are valid until the next call. A node of release 0.4.0 refuses, and then the samples are joined by lines.
 static int read_held(sk_series_session *session, sk_chart *chart, const sk_resp_value **notes)
 {
@@ -126,11 +145,7 @@ int sk_series_plot(sk_series_session *session)
         chart.from = first;
         chart.to = last;
         sk_chart_clear(&chart);
-        code = read_extremes(session, &chart, "min");
-        if (!code) code = read_extremes(session, &chart, "max");
-        // These lie between the two, but may be all that release 0.4.0 has kept of a period.
-        if (!code) code = read_extremes(session, &chart, "avg");
-        if (!code) code = read_extremes(session, &chart, "last");
+        code = read_band(session, &chart);
         if (!code) code = sk_alarms_read(&alarms, session, sk_slice_text(session->arguments->list[1]));
         if (!code) code = read_held(session, &chart, &notes);
     }

@@ -3,8 +3,12 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/alloc.h"
+#include "base/numbers.h"
 #include "cli/series/chart.h"
 #include "cli/series/json.h"
+#include "cli/series/periods.h"
+#include "cli/series/sheet.h"
 #include "import/sheets/csv.h"
 #include "kit/output.h"
 #include "kit/terminal.h"
@@ -12,6 +16,7 @@
 #include "site/series/format/duration.h"
 
 enum { PLOTS_MAX = 8, STEPS_OF_CSV = 1000, NOTES_SHOWN_MAX = 10, WORDS_MAX = 10 };
+enum { PERIODS_MAX = 11000 }; // as the node allows
 
 static uint64_t now_ms(void)
 {
@@ -147,9 +152,91 @@ static int ask(sk_series_session *session, size_t argc, sk_slice *argv, const sk
     return 0;
 }
 
+// ---- Periods ----
+
+// The node names a period by its end, and a row does by its start.
+static void add_periods(sk_series_sheet *sheet, const sk_resp_value *entry, const sk_resp_value *notes,
+                        const uint64_t *edges, size_t count)
+{
+    const sk_resp_value *rows = sk_resp_item(entry, 1);
+    sk_buffer labels = {0}, about = {0};
+    append_labels(&labels, sk_resp_item(entry, 0));
+    for (size_t i = 0, at = 0; i < count && at < rows->count; i++) {
+        sk_sample total = sk_series_row(&rows->items[at], 1);
+        if (total.time != edges[i + 1]) continue;
+        at++;
+        sk_csv_append_text(&sheet->cells, sk_buffer_slice(&labels));
+        sk_buffer_append_byte(&sheet->cells, ',');
+        sk_period_append_time(&sheet->cells, edges[i]);
+        sk_series_sheet_append_number(&sheet->cells, sk_period_round(total.value));
+        for (size_t k = 0; k < notes->count; k++) {
+            const sk_resp_value *note = &notes->items[k];
+            if (!sk_series_note_concerns(note, (sk_window){edges[i], edges[i + 1]}) ||
+                !sk_series_note_is_about(note, entry))
+                continue;
+            sk_buffer_clear(&about);
+            if (sk_resp_item(note, 4)->count) append_labels(&about, sk_resp_item(note, 4));
+            sk_series_sheet_add_note(sheet, note, sk_buffer_slice(&about));
+        }
+        sk_series_sheet_end_row(sheet);
+    }
+    sk_buffer_deinit(&labels);
+    sk_buffer_deinit(&about);
+}
+
+static int ask_for_periods(sk_series_session *session, const uint64_t *edges, size_t count)
+{
+    sk_arena arena = {0};
+    char text[SK_TIME_TEXT_MAX];
+    sk_slice *argv = sk_alloc((count + WORDS_MAX) * sizeof *argv);
+    size_t argc = 0;
+    argv[argc++] = sk_slice_text("TS.QUERY");
+    argv[argc++] = sk_slice_text(session->arguments->list[1]);
+    argv[argc++] = sk_slice_text("EDGES");
+    for (size_t i = 0; i <= count; i++) argv[argc++] = sk_arena_copy(&arena, sk_series_number(text, edges[i]));
+    const sk_resp_value *reply = NULL, *notes;
+    int code = ask(session, argc, argv, &reply, &notes);
+    sk_free(argv);
+    sk_arena_deinit(&arena);
+    if (code || !reply) return code;
+    if (sk_output_wants_json(session->arguments)) {
+        sk_series_json_print_result(reply, notes);
+    } else {
+        sk_series_sheet sheet = {0};
+        sk_buffer_append_text(&sheet.cells, "series,time,value");
+        sk_series_sheet_end_row(&sheet);
+        for (size_t i = 0; i < reply->count; i++) add_periods(&sheet, &reply->items[i], notes, edges, count);
+        sk_series_sheet_print(&sheet);
+        sk_series_sheet_deinit(&sheet);
+    }
+    sk_series_print_notes(notes);
+    return 0;
+}
+
+static int evaluate_periods(sk_series_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    uint64_t end = session->to == SK_TIME_MAX ? now_ms() : sk_period_last_edge(session->to);
+    bool has_start = sk_cli_value(arguments, "--from") || sk_cli_value(arguments, "--during");
+    if (!has_start || session->from >= end || sk_cli_value(arguments, "--step") ||
+        sk_cli_value(arguments, "--lookback"))
+        return sk_cli_usage(
+            arguments->verb,
+            "a query by periods needs --during, or --from before its end, and takes neither --step nor --lookback");
+    uint64_t *edges = sk_alloc((PERIODS_MAX + 1) * sizeof *edges);
+    size_t count = 0;
+    for (edges[0] = session->from; edges[count] < end && count < PERIODS_MAX; count++)
+        edges[count + 1] = sk_cli_value(arguments, "--by") ? sk_min(sk_period_at(session, edges[count]).end, end) : end;
+    int code = edges[count] < end ? sk_cli_usage(arguments->verb, "a query has at most %d periods", PERIODS_MAX)
+                                  : ask_for_periods(session, edges, count);
+    sk_free(edges);
+    return code;
+}
+
 int sk_series_evaluate(sk_series_session *session)
 {
     const sk_arguments *arguments = session->arguments;
+    if (sk_cli_value(arguments, "--by") || sk_cli_value(arguments, "--during")) return evaluate_periods(session);
     const char *step = sk_cli_value(arguments, "--step"), *lookback = sk_cli_value(arguments, "--lookback");
     bool of_range = sk_cli_value(arguments, "--from"), as_csv = sk_cli_value(arguments, "--csv");
     sk_chart chart = {.from = session->from, .to = sk_cli_value(arguments, "--to") ? session->to : now_ms()};
@@ -174,7 +261,7 @@ int sk_series_evaluate(sk_series_session *session)
     const sk_resp_value *reply = NULL, *notes;
     if ((code = ask(session, argc, argv, &reply, &notes)) || !reply) return code;
     if (sk_output_wants_json(arguments) && !as_csv) {
-        sk_series_json_print_result(reply);
+        sk_series_json_print_result(reply, notes);
         if (reply->type != SK_RESP_BULK && !reply->count) code = SK_EXIT_FAILED;
     } else if (reply->type == SK_RESP_BULK) {
         sk_buffer line = {0};

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/words.h"
 #include "kit/terminal.h"
 
 enum { KINDS_ROOM = 8 }; // stays free for notes unlike any other, so that many guesses cannot hide a gap
@@ -17,9 +18,8 @@ static void add_note(sk_range_notes *notes, const sk_resp_value *given)
     bool is_crowded = notes->count >= SK_RANGE_NOTES_MAX - KINDS_ROOM;
     for (size_t i = notes->count; i--;) {
         sk_range_note *other = &notes->list[i];
-        if (strcmp(other->text, note.text) != 0 ||
-            !(is_crowded || (note.from <= other->end && other->from <= note.end)))
-            continue;
+        bool continues = !strcmp(other->text, note.text) && note.from <= other->end && other->from <= note.end;
+        if (!continues && !(is_crowded && !strcmp(other->kind, note.kind))) continue;
         if (note.from < other->from) other->from = note.from;
         if (note.end > other->end) other->end = note.end;
         return;
@@ -45,7 +45,7 @@ int sk_range_ask(sk_series_session *session, size_t argc, const sk_slice *argv, 
     }
     const sk_resp_value *given = sk_resp_item(*rows, 1);
     for (const sk_resp_value *note = given->items; note < given->items + given->count; note++) {
-        if (!ignored || !sk_slice_equal(sk_resp_item(note, 0)->text, sk_slice_text(ignored))) add_note(notes, note);
+        if (!ignored || !sk_text_is_among(sk_resp_item(note, 0)->text, ignored)) add_note(notes, note);
     }
     *rows = sk_resp_item(*rows, 0);
     return 0;

@@ -5,6 +5,8 @@
 #include <time.h>
 
 #include "base/words.h"
+#include "cli/series/exchange.h"
+#include "cli/series/periods.h"
 #include "cli/series/remove.h"
 #include "cli/series/set.h"
 #include "import/sheets/dates.h"
@@ -26,6 +28,8 @@ static const sk_flag flags[] = {
     {"--from", NULL, "TIME",
      "export, plot, query, delete, set: a date, milliseconds since 1970, or an age such as 90m, 12h, 7d"},
     {"--to", NULL, "TIME", "likewise; a date without a time is the start of that day"},
+    {"--during", NULL, "PERIOD",
+     "export, query: all of 2026, 2026-03 or 2026-03-14, in --tz or else this machine's zone"},
     {"--tz", NULL, "ZONE", "of dates that name none, and of an export: Europe/Berlin, +01:00 (default UTC)"},
     {"--time-column", NULL, "C", "import: its name or number (default: the first with dates)"},
     {"--label-column", NULL, "C", "import: the columns that say which sensor a row is from, with commas, or none"},
@@ -41,7 +45,7 @@ static const sk_flag flags[] = {
     {"--dry-run", NULL, NULL,
      "import: only shows what it understands, and needs no node. remove, delete, downsample: says how much would go"},
     SK_FLAG_YES,
-    {"--by", NULL, "UNIT", "export: one row for each hour, day, week, month or year of --tz"},
+    {"--by", NULL, "UNIT", "export, query: one row for each hour, day, week, month or year of --tz"},
     {"--aggregate", NULL, "NAME", "what that row has: increase of a meter, mean, integral, sum, min, max, ..."},
     {"--drop", NULL, NULL, "downsample: ends the policy for future series. set: takes back what the pattern gave"},
     {"--give-up", NULL, NULL, "damage: deletes what is lost, so that the rest can be read; coarser buckets stay"},
@@ -53,6 +57,13 @@ static const sk_flag flags[] = {
     {"--valid", NULL, "LOW,HIGH", "set: other readings are the sensor's error codes"},
     {"--offset", NULL, "NUMBER", "set: is added to each reading, or to those since --from"},
     {"--scale", NULL, "NUMBER", "set: multiplies them first"},
+    {"--falls", NULL, "HOW", "set: a meter that falls does a restart, is net, or has a register with wrap:SIZE"},
+    {"--most", NULL, "AMOUNT/h", "set: a meter's faster steps do not count"},
+    {"--exchanges", NULL, "LIST", "set: all of a meter's exchanges at once, as MILLISECONDS[:OLD[:NEW]],..."},
+    {"--began", NULL, "MS", "set: the time from then to the first sample is a gap; damage --give-up sets it"},
+    {"--at", NULL, "TIME", "exchange: readings from then on are the new meter's. With --drop, takes that back"},
+    {"--old", NULL, "READING", "exchange: the old meter's last"},
+    {"--new", NULL, "READING", "exchange: the new meter's first"},
     {"--replace", NULL, NULL, "set: takes back the pattern's other fields"},
     {"--alarms", NULL, "STREAM", "plot: where rules append their events (default: alarms, if it exists)"},
     {"--step", NULL, "TIME", "query with --from: such as 1h (default: what the plot can show)"},
@@ -95,29 +106,50 @@ static void tell_of_last_day(const char *to)
             day.year, day.month, day.day);
 }
 
-static int run(const sk_arguments *arguments)
+// Sets the zone, the bounds and the unit. Returns an exit code.
+static int read_times(sk_series_session *session, const char *part)
 {
-    const char *part = arguments->count ? arguments->list[0] : "", *zone = sk_cli_value(arguments, "--tz");
-    const char *from = sk_cli_value(arguments, "--from"), *to = sk_cli_value(arguments, "--to");
-    sk_series_session session = {.arguments = arguments, .to = SK_TIME_MAX};
-    if (!sk_zone_set(zone ? zone : "UTC"))
+    const sk_arguments *arguments = session->arguments;
+    const char *zone = sk_cli_value(arguments, "--tz"), *during = sk_cli_value(arguments, "--during");
+    const char *from = sk_cli_value(arguments, !strcmp(part, "exchange") ? "--at" : "--from"),
+               *to = sk_cli_value(arguments, "--to");
+    bool exports = !strcmp(part, "export"), queries = !strcmp(part, "query");
+    if (during && !zone) tzset();
+    else if (!sk_zone_set(zone ? zone : "UTC"))
         return sk_cli_usage(arguments->verb, "'%s' is neither an offset nor in /usr/share/zoneinfo (package tzdata)",
                             zone);
-    if ((from && !read_bound(from, &session.from)) || (to && !read_bound(to, &session.to)))
-        return sk_cli_usage(arguments->verb, "--from and --to take a date with the year first, milliseconds, or an age "
-                                             "such as 90m, 7d or 1y");
+    if ((from && !read_bound(from, &session->from)) || (to && !read_bound(to, &session->to)))
+        return sk_cli_usage(arguments->verb,
+                            "%s a date with the year first, milliseconds, or an age such as 90m, 7d or 1y",
+                            !strcmp(part, "exchange") ? "--at takes" : "--from and --to take");
+    sk_window period = {0};
+    if (during && (from || to || !(exports || queries) || !sk_period_read(during, &period)))
+        return sk_cli_usage(arguments->verb,
+                            "export and query take --during 2026, 2026-03 or 2026-03-14 in place of --from and --to");
+    if (during) session->from = period.from, session->to = period.end - 1;
     const char *by = sk_cli_value(arguments, "--by"), *aggregate = sk_cli_value(arguments, "--aggregate");
-    session.by = by ? sk_calendar_unit_of(sk_slice_text(by)) : SK_CALENDAR_NONE;
-    bool has_unit = session.by || (by && sk_slice_equal_nocase(sk_slice_text(by), "hour"));
-    if ((by || aggregate) && (!has_unit || !aggregate || strchr(aggregate, ',') || strcmp(part, "export") != 0))
-        return sk_cli_usage(arguments->verb, "export takes --by hour, day, week, month or year together with one "
-                                             "--aggregate, such as increase for a meter, sum or mean");
+    session->by = by ? sk_calendar_unit_of(sk_slice_text(by)) : SK_CALENDAR_NONE;
+    bool has_unit = session->by || (by && sk_slice_equal_nocase(sk_slice_text(by), "hour"));
+    if ((by || aggregate) && !(has_unit && (aggregate ? exports && !strchr(aggregate, ',') : queries)))
+        return sk_cli_usage(arguments->verb,
+                            "export takes --by hour, day, week, month or year together with one "
+                            "--aggregate, such as increase for a meter, sum or mean; query takes --by alone");
+    return 0;
+}
+
+static int run(const sk_arguments *arguments)
+{
+    const char *part = arguments->count ? arguments->list[0] : "", *to = sk_cli_value(arguments, "--to");
+    sk_series_session session = {.arguments = arguments, .to = SK_TIME_MAX};
+    int code = read_times(&session, part);
+    if (code) return code;
     int (*act)(sk_series_session *) = NULL;
     if (!strcmp(part, "import") && arguments->count == 3) act = sk_series_import_csv;
     if (!strcmp(part, "import") && arguments->count == 2) act = sk_series_import_lines;
     if (!strcmp(part, "list") && arguments->count <= 2) act = sk_series_list;
     if (!strcmp(part, "set") && arguments->count <= 2) act = sk_series_set;
     if (!strcmp(part, "retire") && arguments->count >= 2) act = sk_series_run_retire;
+    if (!strcmp(part, "exchange") && arguments->count == 2) act = sk_series_exchange;
     if (!strcmp(part, "downsample")) act = sk_series_downsample;
     if (!strcmp(part, "export") && arguments->count >= 2) act = sk_series_export_csv;
     if (!strcmp(part, "delete") && arguments->count == 2) act = sk_series_delete_period;
@@ -129,11 +161,11 @@ static int run(const sk_arguments *arguments)
     if (!act)
         return sk_cli_usage(arguments->verb, "import takes a file, for CSV behind a key; export takes keys, plot one "
                                              "key, query one expression in quotes");
-    if (sk_is_dry_run(arguments) && sk_text_is_among(sk_slice_text(part), "damage retire set"))
+    if (sk_is_dry_run(arguments) && sk_text_is_among(sk_slice_text(part), "damage exchange retire set"))
         return sk_cli_usage(arguments->verb, "%s has no --dry-run", part);
     sk_server_init_cluster(&session.server, arguments, CALL_TIMEOUT_S * SK_S);
     if (to) tell_of_last_day(to);
-    int code = act(&session);
+    code = act(&session);
     sk_server_deinit(&session.server);
     if (!fflush(stdout) && !ferror(stdout)) return code;
     perror("skein series: the output is incomplete");
@@ -143,7 +175,7 @@ static int run(const sk_arguments *arguments)
 const sk_verb sk_verb_series = {
     .name = "series",
     .usage = "list [PATTERN] | set [PATTERN] | import [KEY] FILE | export KEY... | plot KEY | query PROMQL | "
-             "retire KEY... | remove SELECTOR | downsample [PATTERN [WORD...]] | delete KEY | damage",
+             "exchange KEY | retire KEY... | remove SELECTOR | downsample [PATTERN [WORD...]] | delete KEY | damage",
     .summary = "lists, describes, draws, queries, imports, exports and downsamples series",
     .help =
         "list prints the keys of the series in all spaces, or those that match a pattern such as 'air*'.\n"
@@ -159,6 +191,9 @@ const sk_verb sk_verb_series = {
         "export prints a column of times, and one for each key. A key with * or ? stands for all series that match.\n"
         "query prints the values of a PromQL expression now or at --to. With --from it draws each of its series:\n"
         "  skein series query 'avg by (room) (air_temp)' --from 7d --step 1h\n"
+        "With --by or --during it prints a row for each period, and each range in the expression stands for that.\n"
+        "exchange records that another meter took over --at a time, so that the jump is no use. Alone, it lists "
+        "those.\n"
         "retire lets rules pass a series by and ends its alarms, until its next reading. Its samples stay.\n"
         "remove takes a key, a pattern or a selector such as '{device=\"gw\"}'. `skein undo` brings the series back.\n"
         "downsample takes the words of TS.DOWNSAMPLE SET, and waits until the present series are done:\n"

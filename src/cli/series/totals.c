@@ -1,77 +1,199 @@
-// skein series export --by: a query for each bucket. A ZONE of TS.RANGE has only the zone's present rule, while this
-// machine's database also knows the years before it.
+// It makes edges and prints rows. The node does the arithmetic.
 #include "cli/series/totals.h"
-#include "import/sheets/zones.h"
 
-enum { HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
+#include <stdio.h>
 
-// When the clocks first show this time, or skip it.
-static uint64_t utc_of(uint64_t local)
+#include "base/alloc.h"
+#include "base/numbers.h"
+#include "cli/series/json.h"
+#include "cli/series/periods.h"
+#include "cli/series/range.h"
+#include "cli/series/sheet.h"
+#include "kit/output.h"
+
+// The node joins notes when it has more than 64, and they would then cover sound periods.
+enum { PAGE_PERIODS = 48 };
+
+typedef struct total_column {
+    sk_slice key;
+    sk_resp_value rows, page_notes;
+    size_t at;
+    sk_range_notes notes;
+} total_column;
+
+typedef struct total_export {
+    sk_series_session *session;
+    const char *aggregator;
+    bool takes_edges; // release 0.5.0 does not, and is asked for one period at a time
+    uint64_t end;
+    total_column *columns;
+    size_t count, period_count;
+    uint64_t edges[PAGE_PERIODS + 1];
+    sk_arena page;
+    sk_series_sheet sheet;
+} total_export;
+
+static int choose_question(total_export *job)
 {
-    int64_t ms = (int64_t)local;
-    int64_t early = ms - sk_zone_offset_ms(ms - DAY_MS), late = ms - sk_zone_offset_ms(ms + DAY_MS);
-    bool is_late = early + sk_zone_offset_ms(early) != ms && late + sk_zone_offset_ms(late) == ms;
-    int64_t utc = is_late ? late : early;
-    return utc > 0 ? (uint64_t)utc : 0;
-}
-
-// An hour that a change of the clocks repeats is two.
-static sk_window hour_of(uint64_t time)
-{
-    const uint64_t year_9999_ms = 253370764800000;
-    int64_t offset_ms = time < year_9999_ms ? sk_zone_offset_ms((int64_t)time) : 0;
-    uint64_t past_ms = (time + (uint64_t)(DAY_MS + offset_ms)) % HOUR_MS;
-    return (sk_window){time > past_ms ? time - past_ms : 0, time + HOUR_MS - past_ms};
-}
-
-static sk_window bucket_of(enum sk_calendar_unit unit, uint64_t time)
-{
-    sk_window local = sk_calendar_bucket(unit, &(sk_tz){0}, time);
-    if (local.end > SK_TIME_MAX) return (sk_window){time, local.end};
-    // No zone is a day from UTC, so it is this bucket or one beside it.
-    if (time < utc_of(local.from) && local.from) local = sk_calendar_bucket(unit, &(sk_tz){0}, local.from - 1);
-    else if (time >= utc_of(local.end)) local = sk_calendar_bucket(unit, &(sk_tz){0}, local.end);
-    sk_window bucket = {utc_of(local.from), local.end > SK_TIME_MAX ? local.end : utc_of(local.end)};
-    return (sk_window){bucket.from < time ? bucket.from : time, bucket.end > time ? bucket.end : time + 1};
-}
-
-// The first row of the span, in windows of this length. Those of a millisecond only find a time, so it does not matter that
-// they cut buckets.
-static int ask(sk_series_session *session, sk_slice key, sk_window span, uint64_t window_ms, sk_range_notes *notes,
-               sk_sample *out)
-{
-    char texts[3][SK_TIME_TEXT_MAX];
+    sk_series_session *session = job->session;
     const sk_resp_value *reply;
-    uint64_t to = span.end - 1 < session->to ? span.end - 1 : session->to;
-    sk_slice argv[] = {sk_slice_text("TS.RANGE"),
-                       key,
-                       sk_series_number(texts[0], span.from),
-                       sk_series_number(texts[1], to),
-                       sk_slice_text("COUNT"),
-                       sk_slice_text("1"),
-                       sk_slice_text("AGGREGATION"),
-                       sk_slice_text(sk_cli_value(session->arguments, "--aggregate")),
-                       sk_series_number(texts[2], window_ms)};
-    int code = sk_range_ask(session, sizeof argv / sizeof *argv, argv, window_ms == 1 ? "coarse" : NULL, notes, &reply);
-    *out = !code && reply->count ? sk_series_row(&reply->items[0], 1) : (sk_sample){.time = UINT64_MAX};
+    sk_slice argv[] = {sk_slice_text("TS.RANGE"),    job->columns[0].key,    sk_slice_text("0"),    sk_slice_text("0"),
+                       sk_slice_text("AGGREGATION"), sk_slice_text("count"), sk_slice_text("EDGES")};
+    session->is_optional = true;
+    int code = sk_series_call(session, sizeof argv / sizeof *argv, argv, &reply);
+    session->is_optional = false;
+    job->takes_edges = !code && !sk_slice_equal(reply->text, sk_slice_text("ERR TSDB: Couldn't parse AGGREGATION"));
+    job->aggregator = sk_cli_value(session->arguments, "--aggregate");
+    if (job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "min")) job->aggregator = "lowest";
+    if (job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "max")) job->aggregator = "highest";
+
+    // Only for these does a period have the sample on its last edge.
+    static const char *const walked[] = {"increase", "mean", "integral", "lowest", "highest"};
+    bool has_edge = false;
+    for (size_t i = 0; job->takes_edges && i < sizeof walked / sizeof *walked; i++)
+        has_edge |= sk_slice_equal_nocase(sk_slice_text(job->aggregator), walked[i]);
+    job->end = sk_period_last_edge(session->to);
+    job->end += job->end == session->to && !has_edge;
     return code;
 }
 
-int sk_series_next_total(sk_series_session *session, sk_slice key, uint64_t *from, sk_range_notes *notes,
-                         sk_sample *out)
+// Returns the number of words.
+static size_t begin_request(total_export *job, const total_column *column, sk_window span, sk_slice *argv)
 {
-    out->time = UINT64_MAX;
-    while (*from <= session->to) {
-        int code = ask(session, key, (sk_window){*from, SK_TIME_MAX + 1}, 1, notes, out);
-        if (code || out->time == UINT64_MAX) return code;
-        sk_window bucket = session->by ? bucket_of(session->by, out->time) : hour_of(out->time);
-        sk_window asked = {bucket.from > *from ? bucket.from : *from, bucket.end};
-        code = ask(session, key, asked, SK_TIME_MAX, notes, out);
-        *from = bucket.end;
+    char text[SK_TIME_TEXT_MAX];
+    argv[0] = sk_slice_text("TS.RANGE");
+    argv[1] = column->key;
+    argv[2] = sk_arena_copy(&job->page, sk_series_number(text, span.from));
+    argv[3] = sk_arena_copy(&job->page, sk_series_number(text, span.end - 1));
+    argv[4] = sk_slice_text("AGGREGATION");
+    argv[5] = sk_slice_text(job->aggregator);
+    return 6;
+}
+
+// Moves *from to the first period with a value, or to the end. Windows of a millisecond only find a time, so it does not
+// matter how they cut the readings.
+static int skip_empty_periods(total_export *job, uint64_t *from)
+{
+    uint64_t first = job->end;
+    for (total_column *column = job->columns; column < job->columns + job->count && *from < first; column++) {
+        sk_slice argv[SK_RANGE_ARGUMENTS_MAX];
+        const sk_resp_value *rows;
+        size_t argc = begin_request(job, column, (sk_window){*from, first}, argv);
+        argv[argc++] = sk_slice_text("1");
+        argv[argc++] = sk_slice_text("COUNT");
+        argv[argc++] = sk_slice_text("1");
+        int code = sk_range_ask(job->session, argc, argv, "coarse guess", &column->notes, &rows);
         if (code) return code;
-        if (out->time == UINT64_MAX) continue; // it has only NaN
-        out->time = bucket.from;
-        break;
+        if (rows->count) first = sk_series_row(rows->items, 1).time;
     }
+    if (first < job->end) first = sk_period_at(job->session, first).from;
+    if (first > *from) *from = first;
     return 0;
+}
+
+static int read_page(total_export *job, total_column *column)
+{
+    sk_slice argv[SK_RANGE_ARGUMENTS_MAX];
+    char text[SK_TIME_TEXT_MAX];
+    const sk_resp_value *rows;
+    size_t argc = begin_request(job, column, (sk_window){job->edges[0], job->edges[job->period_count]}, argv);
+    argv[argc++] = job->takes_edges ? sk_slice_text("EDGES") : sk_series_number(text, SK_TIME_MAX);
+    for (size_t i = 1; i < job->period_count; i++)
+        argv[argc++] = sk_arena_copy(&job->page, sk_series_number(text, job->edges[i]));
+    int code = sk_range_ask(job->session, argc, argv, NULL, &column->notes, &rows);
+    if (code) return code;
+    column->rows = sk_resp_copy(&job->page, rows);
+    if (!column->notes.is_old_node)
+        column->page_notes = sk_resp_copy(&job->page, sk_resp_item(job->session->server.reply, 1));
+    column->at = 0;
+    return 0;
+}
+
+static bool has_total(const total_column *column, sk_window period)
+{
+    return column->at < column->rows.count && sk_series_row(&column->rows.items[column->at], 1).time < period.end;
+}
+
+static double take_total(total_column *column)
+{
+    return sk_period_round(sk_series_row(&column->rows.items[column->at++], 1).value);
+}
+
+static void print_json(total_column *column, sk_window period, uint64_t time)
+{
+    if (!has_total(column, period)) return;
+    json_t *row = json_pack("{s:o, s:I, s:o}", "key", sk_output_bytes(column->key), "time", (json_int_t)time, "value",
+                            sk_series_json_value(take_total(column)));
+    for (size_t i = 0; i < column->page_notes.count; i++) {
+        if (sk_series_note_concerns(&column->page_notes.items[i], period))
+            sk_series_json_add_note(row, &column->page_notes.items[i]);
+    }
+    sk_output_json_line("o", row);
+}
+
+static void add_cell(total_export *job, total_column *column, sk_window period)
+{
+    if (has_total(column, period)) sk_series_sheet_append_number(&job->sheet.cells, take_total(column));
+    else sk_buffer_append_byte(&job->sheet.cells, ',');
+    for (size_t i = 0; i < column->page_notes.count; i++) {
+        if (sk_series_note_concerns(&column->page_notes.items[i], period))
+            sk_series_sheet_add_note(&job->sheet, &column->page_notes.items[i],
+                                     job->count > 1 ? column->key : (sk_slice){0});
+    }
+}
+
+// False: no series has a total for it.
+static bool add_row(total_export *job, sk_window period)
+{
+    bool is_filled = false;
+    for (size_t i = 0; i < job->count; i++) is_filled |= has_total(&job->columns[i], period);
+    if (!is_filled) return false;
+    uint64_t time = sk_period_at(job->session, period.from).from;
+    if (sk_output_wants_json(job->session->arguments)) {
+        for (size_t i = 0; i < job->count; i++) print_json(&job->columns[i], period, time);
+        return true;
+    }
+    sk_period_append_time(&job->sheet.cells, time);
+    for (size_t i = 0; i < job->count; i++) add_cell(job, &job->columns[i], period);
+    sk_series_sheet_end_row(&job->sheet);
+    return true;
+}
+
+static int add_pages(total_export *job)
+{
+    uint64_t from = job->session->from;
+    int code = skip_empty_periods(job, &from);
+    while (!code && from < job->end && !ferror(stdout)) {
+        size_t count_max = job->takes_edges ? PAGE_PERIODS : 1;
+        job->edges[0] = from;
+        for (job->period_count = 0; job->period_count < count_max && from < job->end;)
+            job->edges[++job->period_count] = from = sk_min(sk_period_at(job->session, from).end, job->end);
+        for (size_t i = 0; !code && i < job->count; i++) code = read_page(job, &job->columns[i]);
+        bool is_filled = true;
+        for (size_t i = 0; !code && i < job->period_count; i++)
+            is_filled = add_row(job, (sk_window){job->edges[i], job->edges[i + 1]});
+        sk_arena_deinit(&job->page);
+        job->page = (sk_arena){0};
+        if (!is_filled) code = skip_empty_periods(job, &from);
+    }
+    return code;
+}
+
+int sk_series_export_totals(sk_series_session *session, sk_reader keys, size_t count)
+{
+    total_export job = {.session = session, .columns = sk_alloc_zeroed(count * sizeof(total_column)), .count = count};
+    sk_buffer_append_text(&job.sheet.cells, "time");
+    for (size_t i = 0; i < count; i++) {
+        job.columns[i].key = sk_read_sized(&keys);
+        sk_series_sheet_append_text(&job.sheet.cells, job.columns[i].key);
+    }
+    sk_series_sheet_end_row(&job.sheet);
+    int code = choose_question(&job);
+    if (!code) code = add_pages(&job);
+    if (!code && !sk_output_wants_json(session->arguments)) sk_series_sheet_print(&job.sheet);
+    for (size_t i = 0; !code && i < count; i++) sk_range_notes_print(&job.columns[i].notes, job.columns[i].key);
+    sk_series_sheet_deinit(&job.sheet);
+    sk_arena_deinit(&job.page);
+    sk_free(job.columns);
+    return code;
 }

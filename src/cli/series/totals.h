@@ -2,11 +2,10 @@
 #ifndef SK_CLI_SERIES_TOTALS_H
 #define SK_CLI_SERIES_TOTALS_H
 
-#include "cli/series/range.h"
+#include "kit/series_session.h"
+#include "wire/codec.h"
 
-// The aggregate of the first bucket of --by that has samples from *from on, which it moves behind that bucket. Its time
-// is UINT64_MAX if there is none.
-int sk_series_next_total(sk_series_session *session, sk_slice key, uint64_t *from, sk_range_notes *notes,
-                         sk_sample *out);
+// Each of the keys has its size before it. Returns an exit code.
+int sk_series_export_totals(sk_series_session *session, sk_reader keys, size_t count);
 
 #endif

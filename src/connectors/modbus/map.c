@@ -35,6 +35,7 @@ enum map_column {
     EVERY,
     WRITE_FUNCTION,
     REGISTERS,
+    FALLS,
     COLUMNS
 };
 
@@ -58,7 +59,8 @@ static const char *const columns[COLUMNS] = {"name point tag parameter",
                                              "valueoffset",
                                              "every",
                                              "writefunction",
-                                             "registers"};
+                                             "registers",
+                                             "falls"};
 
 enum { INVALID_MAX = 8, EXPONENT_MAX = 30 };
 
@@ -465,26 +467,49 @@ static bool read_range(const map_reader *job, sk_modbus_point *point)
 }
 
 // Makers' maps have columns of these names for other purposes too, so a cell that does not fit is only remarked on.
+static bool describe(sk_modbus_map *map, const sk_modbus_point *point, enum sk_description_field field, sk_slice text,
+                     sk_description *description)
+{
+    const char *error = sk_description_check(field, text);
+    if (error)
+        sk_buffer_printf(&map->remarks, "line %u: '%.*s' is not used, since%s\n", point->line, SK_MODBUS_SHOWN(text),
+                         strchr(error, ':') + 1);
+    else if (text.size) description->given[field][SK_AUTHOR_WRITER] = text;
+    return !error;
+}
+
+// Unless the map says otherwise, a counter in an unsigned register wraps at that register's size.
+static void read_falls(const map_reader *job, sk_modbus_map *map, sk_modbus_point *point, sk_description *description)
+{
+    sk_buffer falls = {0}, stored = {0};
+    sk_buffer_set(&falls, cell(job, FALLS));
+    if (!falls.size && sk_description_type(description) == SK_QUANTITY_COUNTER && point->form == SK_MODBUS_UNSIGNED &&
+        point->width <= 2 && !point->scaled_by && point->factor / point->divisor > 0)
+        sk_buffer_printf(&falls, "wrap:%.15g", (point->width == 1 ? 0x1p16 : 0x1p32) * point->factor / point->divisor);
+    sk_slice text = sk_buffer_slice(&falls);
+    if (text.size && describe(map, point, SK_FIELD_FALLS, text, description)) {
+        sk_description_write(&stored, description);
+        point->with_falls = sk_arena_copy(&map->names, sk_buffer_slice(&stored));
+    }
+    sk_buffer_deinit(&falls);
+    sk_buffer_deinit(&stored);
+}
+
 // A bit is a state. A polled value is stored in every round, so none holds longer than its pace unless the map says so.
 static void read_description(const map_reader *job, sk_modbus_map *map, sk_modbus_point *point)
 {
     _Static_assert(HOLD - SERIES_TYPE == SK_FIELD_HOLD - SK_FIELD_TYPE, "the columns are in the order of the fields");
     sk_description description = {0};
     if (point->form == SK_MODBUS_BIT) description.given[SK_FIELD_TYPE][SK_AUTHOR_WRITER] = sk_slice_text("state");
-    for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++) {
-        sk_slice text = cell(job, (enum map_column)(SERIES_TYPE + (int)field));
-        const char *error = sk_description_check(field, text);
-        if (error)
-            sk_buffer_printf(&map->remarks, "line %u: '%.*s' is not used, since%s\n", point->line,
-                             SK_MODBUS_SHOWN(text), strchr(error, ':') + 1);
-        else if (text.size) description.given[field][SK_AUTHOR_WRITER] = text;
-    }
+    for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++)
+        (void)describe(map, point, field, cell(job, (enum map_column)(SERIES_TYPE + (int)field)), &description);
     if (sk_description_type(&description) == SK_QUANTITY_STATE && !sk_description_get(&description, SK_FIELD_HOLD).size)
         description.given[SK_FIELD_HOLD][SK_AUTHOR_WRITER] = sk_slice_text("auto");
     sk_buffer stored = {0};
     sk_description_write(&stored, &description);
     if (stored.size) point->description = sk_arena_copy(&map->names, sk_buffer_slice(&stored));
     sk_buffer_deinit(&stored);
+    read_falls(job, map, point, &description);
 }
 
 static bool read_point(const map_reader *job, sk_modbus_point *point)

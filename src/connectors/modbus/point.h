@@ -19,6 +19,7 @@ enum { SK_MODBUS_WIDTH_MAX = 4, SK_MODBUS_REGISTERS_MAX = 125, SK_MODBUS_BITS_MA
 typedef struct sk_modbus_point {
     const char *name;
     sk_slice description;      // of its series (site/series/format/description.h); may be empty
+    sk_slice with_falls;       // the same and how its meter falls, which needs level 6; empty if that is not known
     double factor, divisor;    // the scale. 0.01 is 1 / 100, so that 12345 gives the number nearest to 123.45
     double low, high;          // of a set-point
     double offset;             // is added after scaling

@@ -10,6 +10,8 @@ enum { COMMAND_SAMPLES = 500, SENT_MAX = 32, BYTES_MAX = 3 * 1024 * 1024 };
 
 static const sk_ns retry_pause = 250 * SK_MS, patience = 15 * SK_S, describe_again = 3600 * SK_S;
 
+enum { DAY_S = 24 * 3600 }; // after which the level may have been raised
+
 typedef struct command {
     sk_buffer words;
     size_t count;   // of batches
@@ -69,6 +71,13 @@ static void close_command(sk_modbus_samples *samples, bool describes)
     }
 }
 
+static sk_slice description_of(const sk_modbus_samples *samples, const sk_modbus_point *point)
+{
+    return point->with_falls.size && (!samples->basic_until || sk_client_now() >= samples->basic_until + DAY_S * SK_S)
+               ? point->with_falls
+               : point->description;
+}
+
 // With a sample, or else with the point's description.
 static void add_batch(sk_modbus_samples *samples, const sk_modbus_unit *unit, size_t index, const sk_sample *sample,
                       sk_buffer *word)
@@ -81,7 +90,7 @@ static void add_batch(sk_modbus_samples *samples, const sk_modbus_unit *unit, si
     word->size = 0;
     sk_batch_begin(word, &(sk_batch_head){.retention_ms = samples->retention_ms,
                                           .labels_in_key = true,
-                                          .description = sample ? (sk_slice){0} : point->description});
+                                          .description = sample ? (sk_slice){0} : description_of(samples, point)});
     if (sample) sk_batch_add(word, 0, *sample);
     sk_write_sized(&samples->open, sk_buffer_slice(word));
     if (++samples->open_count == COMMAND_SAMPLES) close_command(samples, !sample);
@@ -93,8 +102,9 @@ static void add_descriptions(sk_modbus_samples *samples, sk_modbus_unit *unit, s
     bool any = false;
     for (size_t i = 0; i < unit->map->count; i++) {
         sk_modbus_reading *reading = &unit->readings[i];
-        if (!unit->map->points[i].description.size || !reading->time_ms || isnan(reading->value) ||
-            now < reading->describe_at)
+        bool is_due = now >= reading->describe_at || reading->describe_at < samples->basic_until; // or it was refused
+        if (!is_due || !description_of(samples, &unit->map->points[i]).size || !reading->time_ms ||
+            isnan(reading->value))
             continue;
         if (!any) close_command(samples, false);
         any = true;
@@ -172,6 +182,7 @@ static void on_reply(sk_modbus_samples *samples, const sk_resp_value *reply)
     uint64_t round = answered->round;
     if (answered->describes) {
         // The samples that follow show whatever else is wrong.
+        if (failed && sk_client_now() >= samples->basic_until) samples->basic_until = sk_client_now() + describe_again;
     } else if (failed || reply->count >= 4) {
         samples->lost_round = round + 1; // so it is the round after the next whose first command may clear this
         say(samples, "samples are refused", failed ? reply->text : reply->items[3].text);

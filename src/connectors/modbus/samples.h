@@ -29,6 +29,7 @@ typedef struct sk_modbus_samples {
     bool asked; // the next reply is for the clock
     uint64_t round, lost_round;
     sk_ns retry_at, reply_by;
+    sk_ns basic_until; // the node has refused a description, so all are sent again by then, as level 5 has them
 } sk_modbus_samples;
 
 void sk_modbus_samples_init(sk_modbus_samples *samples, const sk_endpoint *node, const char *prefix,

@@ -339,8 +339,10 @@ static bool read_line(line_import *job)
     say_problem(job, job->intake.complaint_count, sk_buffer_slice(&job->intake.complaints));
     job->intake.complaint_count = 0;
     sk_buffer_clear(&job->intake.complaints);
+    const char *extension = strrchr(job->session->arguments->list[1], '.');
+    bool is_csv = extension && sk_slice_equal_nocase(sk_slice_text(extension), ".csv");
     if (job->influx.is_export || job->now.stored || sk_batcher_memory(&job->intake.batcher) ||
-        job->report.problems < FIRST_PROBLEMS_MAX)
+        (job->report.problems < FIRST_PROBLEMS_MAX && !is_csv))
         return true;
     sk_report_say(&job->report, "no line fits so far. --time-unit gives the unit of its times; CSV needs a key, as in "
                                 "skein series import KEY FILE");

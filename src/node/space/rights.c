@@ -103,4 +103,7 @@ void sk_space_lend_rights(const sk_space *space, sk_command_context *context)
 {
     context->user_may = user_may;
     context->owner = space;
+    context->prefix = sk_buffer_slice(&space->prefix);
+    const sk_space *site = space->index > SK_SPACE_DEFAULT ? space->all->list[SK_SPACE_DEFAULT] : NULL;
+    if (site && !site->status.remote && !sk_space_is_loading(site)) context->site = site->machine;
 }

@@ -88,7 +88,15 @@ async function energy() {
   assert.match(head, /^\ufeff"day \(Europe\/Berlin\)";"Energy .* \(kWh\)";"note"$/);
   assert.deepEqual(days, Array.from({ length: 31 }, (_, index) => `${year}-10-${String(index + 1).padStart(2, "0")};${index + 1 === longest ? "12,5" : "12"};`));
   await look("month");
+  await press("Dates");
+  await submit("Show", { "First day": `${year}-06-15`, "Last day": `${year}-10-14` });
+  await shows(".legend", "by the month");
+  const months = await saved(meter);
+  assert.ok(months[1].startsWith(`${year}-06-15;`), months[1]);
+  assert.equal(months.at(-1), `${year}-10-01;${14 * 24 * KWH_AN_HOUR};`);
+  const chosen = await page.locator(".legend", { hasText: "by the month" }).first().locator("b").innerText();
   await go("All", ".choices");
+  await page.locator(".legend", { hasText: chosen }).waitFor({ state: "detached" });
   await shows(".legend", "by the month");
   assert.ok((await saved(meter)).includes(`${year}-10-01;372,5;`));
   await press("Pin", meter);

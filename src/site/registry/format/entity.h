@@ -34,9 +34,10 @@ enum sk_entity_option {
     SK_ENTITY_PROBLEM, // why it has no series
     SK_ENTITY_FIELDS,
     // These may be repeated, and have two texts.
-    SK_ENTITY_FEED = 32, // TOPIC topic [TEMPLATE template]
-    SK_ENTITY_WORD,      // WORD value word: what is stored for a value, or with * for any other. Empty: nothing
-    SK_ENTITY_SEND,      // SEND word payload: the command for a word. The word * has a template, for any number
+    SK_ENTITY_FEED = 32,  // TOPIC topic [TEMPLATE template]
+    SK_ENTITY_WORD,       // WORD value word: what is stored for a value, or with * for any other. Empty: nothing
+    SK_ENTITY_SEND,       // SEND word payload: the command for a word. The word * has a template, for any number
+    SK_ENTITY_FALLS = 48, // as in a description. Only announcements set it, from level 6 on
 };
 
 // It borrows from the stored items.

@@ -267,7 +267,7 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
 void sk_discovery_take(sk_mqtt_change *change, const sk_discovery *heard, sk_slice id)
 {
     sk_slice payload = heard->message->payload;
-    sk_entity_drafts drafts = {.source = heard->message->topic};
+    sk_entity_drafts drafts = {.source = heard->message->topic, .declares_meters = change->totals.level >= SK_LEVEL_6};
     change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
     if (heard->convention == SK_CONVENTION_HOMIE) sk_homie_read(&drafts, change->keyspace, heard->rest, payload);
     else if (sk_json_read(payload, &payload)) sk_home_assistant_read(&drafts, heard->rest, payload);

@@ -11,8 +11,9 @@ typedef struct sk_entity_drafts {
     sk_slice source; // the topic whose withdrawal ends them
     sk_buffer list;  // a sized key and sized items for each that is finished
     size_t count;
-    sk_buffer items; // of the next
-    sk_arena arena;  // for the texts that the functions below return
+    bool declares_meters; // the level is 6 or more
+    sk_buffer items;      // of the next
+    sk_arena arena;       // for the texts that the functions below return
 } sk_entity_drafts;
 
 void sk_drafts_deinit(sk_entity_drafts *drafts);

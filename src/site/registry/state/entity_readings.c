@@ -196,6 +196,12 @@ static void write_sample(entity_walk *all, const sk_entity *entity, const sk_des
         wanted.given[i][SK_AUTHOR_WRITER] = text;
         is_known = is_known && sk_slice_equal(stored->given[i][SK_AUTHOR_WRITER], text);
     }
+    sk_slice items = entity->items, falls;
+    if (!is(entity->fields[SK_ENTITY_TYPE], "counter") ||
+        !sk_entity_next(&items, SK_ENTITY_FALLS, &falls, &(sk_slice){0}))
+        falls = (sk_slice){0};
+    wanted.given[SK_FIELD_FALLS][SK_AUTHOR_WRITER] = falls;
+    is_known = is_known && sk_slice_equal(stored->given[SK_FIELD_FALLS][SK_AUTHOR_WRITER], falls);
     sk_buffer_clear(&all->description);
     if (!is_known) sk_description_write(&all->description, &wanted); // else it would go through the log for nothing
     if (value.word.size) (void)sk_description_take_word(&all->description, value.word, &value.number);

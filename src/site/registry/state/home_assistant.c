@@ -197,6 +197,10 @@ static void type_sensor(const announced *in, sk_slice unit)
     else if (sk_text_is_among(kind, "total total_increasing")) sk_drafts_say(in->out, SK_ENTITY_TYPE, "counter");
     else if (sk_text_is_among(in->class, "enum")) sk_drafts_say(in->out, SK_ENTITY_TYPE, "state");
     else if (kind.size || unit.size) sk_drafts_say(in->out, SK_ENTITY_TYPE, "gauge");
+    if (!in->out->declares_meters || !sk_text_is_among(kind, "total total_increasing")) return;
+    // A total that tells of its resets does restart.
+    bool is_net = sk_text_is_among(kind, "total") && !option(in, "last_reset_value_template lrst_val_tpl").size;
+    sk_drafts_say(in->out, SK_ENTITY_FALLS, is_net ? "net" : "restart");
 }
 
 static void add_type(const announced *in, const struct aspect *aspect, bool takes_commands)

@@ -52,7 +52,16 @@ static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
 {
     sk_rule_values *self = (sk_rule_values *)base;
     self->opened = series->key.data ? NULL : &known_at(self, series->store)->sample;
-    return !self->opened && self->history->open(self->history, series);
+    if (self->opened) return false;
+    bool has_presence = self->history->open(self->history, series);
+    base->meter = self->history->meter;
+    return has_presence;
+}
+
+static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
+{
+    sk_promql_source *history = ((sk_rule_values *)base)->history;
+    return history && history->is_time_guessed(history, from, end);
 }
 
 static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_track track, int64_t time, bool back,
@@ -141,6 +150,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
                                     .open = open_series,
                                     .read = read_block,
                                     .reception = find_reception,
+                                    .is_time_guessed = is_time_guessed,
                                     .for_sensors = history && history->for_sensors};
     self->history = history;
     sk_buffer_clear(&self->known);

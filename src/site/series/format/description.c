@@ -3,8 +3,10 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/text.h"
+#include "resp/number.h"
 #include "site/series/format/calibration.h"
 #include "site/series/format/duration.h"
+#include "site/series/format/meter_fields.h"
 #include "wire/codec.h"
 
 enum { TAG_WORDS = 127 };
@@ -67,6 +69,12 @@ static bool is_hold(sk_slice text)
     return parse_hold(text, &(int64_t){0});
 }
 
+static bool is_time(sk_slice text)
+{
+    int64_t ms;
+    return sk_number_parse(text, &ms) && ms >= 0;
+}
+
 static const struct {
     const char *name;
     bool (*accepts)(sk_slice text);
@@ -83,6 +91,13 @@ static const struct {
     [SK_FIELD_SCALE] = {"scale", sk_calibration_is_scale,
                         "ERR TSDB: a scale is a number other than 0, or up to 16 of NUMBER@MILLISECONDS with commas, "
                         "the earliest first"},
+    [SK_FIELD_FALLS] = {"falls", sk_meter_is_falls,
+                        "ERR TSDB: a meter's falls are restart, net, or wrap:SIZE such as wrap:65536"},
+    [SK_FIELD_MOST] = {"most", sk_meter_is_most, "ERR TSDB: the most that a meter counts is AMOUNT/h, such as 25/h"},
+    [SK_FIELD_EXCHANGES] =
+        {"exchanges", sk_meter_is_exchanges,
+         "ERR TSDB: exchanges are up to 32 of MILLISECONDS[:OLD[:NEW]] with commas, the earliest first"},
+    [SK_FIELD_BEGAN] = {"began", is_time, "ERR TSDB: a series' beginning is milliseconds since 1970"},
 };
 
 const char *sk_description_field_name(enum sk_description_field field)
@@ -120,6 +135,13 @@ int64_t sk_description_hold_ms(const sk_description *description)
     int64_t ms;
     if (parse_hold(sk_description_get(description, SK_FIELD_HOLD), &ms)) return ms;
     return sk_description_type(description) == SK_QUANTITY_STATE ? SK_HOLD_CHANGE : SK_HOLD_OBSERVED;
+}
+
+int64_t sk_description_began(const sk_description *description)
+{
+    int64_t ms;
+    sk_slice text = sk_description_get(description, SK_FIELD_BEGAN);
+    return text.size && sk_number_parse(text, &ms) ? ms : INT64_MAX;
 }
 
 // ---- Words ----

@@ -22,6 +22,11 @@ enum sk_description_field {
     SK_FIELD_VALID,
     SK_FIELD_OFFSET,
     SK_FIELD_SCALE,
+    // Those of meter_fields.h.
+    SK_FIELD_FALLS,
+    SK_FIELD_MOST,
+    SK_FIELD_EXCHANGES,
+    SK_FIELD_BEGAN, // it has had samples since this time, so a later first one follows a gap
     SK_DESCRIPTION_FIELDS
 };
 // Those of level 5. Links, entities and Modbus maps give them, uplinks pass them on, and replies always have them.
@@ -66,6 +71,7 @@ const char *sk_quantity_name(enum sk_quantity type);
 enum sk_quantity sk_description_type(const sk_description *description);
 // For sk_pace_init: a duration, SK_HOLD_CHANGE or SK_HOLD_OBSERVED. Unless it is given, a state holds until it changes.
 int64_t sk_description_hold_ms(const sk_description *description);
+int64_t sk_description_began(const sk_description *description); // INT64_MAX: not given
 
 // ---- Words ----
 

@@ -115,9 +115,10 @@ static bool hold_spaces(series_search *self, sk_reply *reply)
         sk_space_context(space, client->resp, &context);
         if (!sk_machine_series(space->machine, &context, &store) || !store.postings.count) continue;
         if (space->protocol->token) sk_used_spaces_add(&client->used, space->id);
-        if (self->promql)
-            sk_promql_add_space(sk_promql_answer_source(self->promql), self->spaces, space, &store, client->bound);
-        else
+        sk_series_source *source =
+            self->promql ? sk_promql_answer_source(self->promql) : sk_series_answer_source(self->answer);
+        if (source) sk_promql_add_space(source, self->spaces, space, &store, client->bound);
+        if (!self->promql)
             sk_series_answer_add_store(self->answer, &store,
                                        sk_slice_text(client->bound || space->id == SK_SPACE_DEFAULT ? "" : space->name),
                                        client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));

@@ -18,7 +18,7 @@ bool sk_aggregator_parse(sk_slice name, enum sk_aggregator *out)
 
 const char *sk_aggregator_name(enum sk_aggregator aggregator)
 {
-    static const char of_queries[][9] = {"increase", "mean", "integral"};
+    static const char of_queries[][9] = {"increase", "mean", "integral", "lowest", "highest"};
     return aggregator < SK_AGGREGATORS ? names[aggregator] : of_queries[aggregator - SK_AGGREGATORS];
 }
 

@@ -28,6 +28,8 @@ enum sk_aggregator {
     SK_AGGREGATE_INCREASE = SK_AGGREGATORS,
     SK_AGGREGATE_MEAN,
     SK_AGGREGATE_INTEGRAL,
+    SK_AGGREGATE_LOWEST,
+    SK_AGGREGATE_HIGHEST,
 };
 
 bool sk_aggregator_parse(sk_slice name, enum sk_aggregator *out); // case does not matter

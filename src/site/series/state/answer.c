@@ -8,6 +8,7 @@
 #include "site/series/state/index.h"
 #include "site/series/format/remote_query.h"
 #include "site/series/format/text.h"
+#include "site/series/state/promql_source.h"
 #include "site/series/state/rows.h"
 #include "site/series/state/selection.h"
 #include "site/series/state/views.h"
@@ -54,6 +55,7 @@ struct sk_series_answer {
     uint64_t reduced_taken;
     uint64_t remote_ms; // the width of the buckets whose samples the body's last series has
     bool remote_takes;  // the query selects them
+    sk_series_source *walked;
     sk_notes notes;
     sk_rows rows;
 };
@@ -83,6 +85,13 @@ sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, unsig
     const char *error = sk_series_query_parse(&answer->query, argc, answer->argv, level);
     answer->rows.query = &answer->query;
     answer->rows.notes = answer->query.has_notes ? &answer->notes : NULL;
+    const sk_series_query *query = &answer->query;
+    if (!error && !query->is_level_5 && (query->has_walked || (query->has_notes && query->aggregator_count))) {
+        sk_rows *rows = &answer->rows;
+        answer->walked = sk_series_source_open();
+        rows->walker =
+            sk_walker_open(&(sk_walker_setup){query, answer->walked, rows->notes, &rows->work, &rows->failures});
+    }
     if (!error && answer->query.prometheus) {
         answer->remote = sk_remote_query_open(*answer->query.prometheus);
         sk_remote_query_filter(answer->remote, &answer->query.filter);
@@ -114,6 +123,11 @@ void sk_series_answer_add_store(sk_series_answer *answer, const sk_series_store 
     answer->sources[answer->source_count++] = added;
 }
 
+sk_series_source *sk_series_answer_source(sk_series_answer *answer)
+{
+    return answer->walked;
+}
+
 void sk_series_answer_take_devices(sk_series_answer *answer, sk_device_labels devices)
 {
     const sk_series_query *query = &answer->query;
@@ -126,6 +140,8 @@ void sk_series_answer_take_devices(sk_series_answer *answer, sk_device_labels de
 
 void sk_series_answer_close(sk_series_answer *answer)
 {
+    sk_walker_close(answer->rows.walker);
+    if (answer->walked) sk_series_source_close(answer->walked);
     sk_device_labels_release(&answer->devices);
     sk_buffer_deinit(&answer->labels);
     sk_buffer_deinit(&answer->group);
@@ -371,6 +387,7 @@ static void next_series(sk_series_answer *answer)
         return;
     }
     const space_store *from = answer->sources[entry.meta];
+    answer->rows.store_index = (size_t)entry.meta;
     begin_rows(answer, from, sk_slice_make(entry.bytes.data + from->prefix.size, entry.bytes.size - from->prefix.size));
     if (answer->query.group.size) join_group(answer);
 }
@@ -473,6 +490,9 @@ static void next_reduced(sk_series_answer *answer)
 static void add_notes(sk_series_answer *answer)
 {
     sk_reply *reply = answer->query.many ? &answer->reply : &answer->rows_reply;
+    sk_buffer key = {0};
+    if (answer->walked && !answer->query.many) sk_buffer_set(&key, sk_series_source_prefix(answer->walked, 0));
+    sk_buffer_append_slice(&key, answer->argv[1]);
     sk_reply_array(reply, answer->notes.count);
     for (const sk_note *note = answer->notes.items; note < answer->notes.items + answer->notes.count; note++) {
         sk_reply_array(reply, 4);
@@ -480,9 +500,10 @@ static void add_notes(sk_series_answer *answer)
         sk_reply_integer(reply, note->from);
         sk_reply_integer(reply, note->end);
         sk_buffer_clear(&answer->scratch);
-        sk_note_explain(note, &answer->scratch);
+        sk_note_explain(note, answer->query.many ? (sk_slice){0} : sk_buffer_slice(&key), &answer->scratch);
         sk_reply_bulk(reply, sk_buffer_slice(&answer->scratch));
     }
+    sk_buffer_deinit(&key);
 }
 
 // A file could not be read, or a remote read has an error: the reply is the error alone.

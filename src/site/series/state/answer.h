@@ -2,6 +2,7 @@
 #ifndef SK_SITE_SERIES_STATE_ANSWER_H
 #define SK_SITE_SERIES_STATE_ANSWER_H
 
+#include "site/series/state/answer_rights.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/query.h"
 #include "resp/resp.h"
@@ -15,15 +16,11 @@ void sk_series_answer_set_time(sk_series_answer *answer, uint64_t wall_ms); // n
 // Before the first step. Holds the store; replies show its keys behind `prefix`.
 void sk_series_answer_add_store(sk_series_answer *answer, const sk_series_store *store, sk_slice space,
                                 sk_slice prefix);
+// NULL, or the source that it walks (promql_source.h). The caller adds each store to that as well, in the same order.
+struct sk_series_source *sk_series_answer_source(sk_series_answer *answer);
 
 // Likewise. Takes over `devices`, which must be held.
 void sk_series_answer_take_devices(sk_series_answer *answer, sk_device_labels devices);
-
-// Whether the client may read a key; `store` counts the stores as they were added.
-typedef struct sk_series_answer_rights sk_series_answer_rights;
-struct sk_series_answer_rights {
-    bool (*may_read)(const sk_series_answer_rights *rights, size_t store, sk_slice key);
-};
 
 // Works for about `budget` units and adds them to *work. True: there is more. `rights` may be NULL.
 bool sk_series_answer_step(sk_series_answer *answer, const sk_series_answer_rights *rights, size_t budget,

@@ -403,6 +403,19 @@ static uint64_t count_pages(const sk_series *series, uint64_t from, uint64_t to)
     return count;
 }
 
+// If its oldest samples go, it would else seem to have begun later, and their time would be no gap.
+static void remember_beginning(sk_series_writes *writes, uint64_t time)
+{
+    sk_description description = sk_description_of(writes->writer.series.description);
+    if (sk_description_began(&description) <= (int64_t)time) return;
+    sk_buffer text = {0};
+    sk_description_change change = {0};
+    sk_buffer_printf(&text, "%llu", (unsigned long long)time);
+    (void)sk_description_change_put(&change, SK_FIELD_BEGAN, sk_buffer_slice(&text));
+    sk_series_describe_as(writes, SK_AUTHOR_OWNER, &change);
+    sk_buffer_deinit(&text);
+}
+
 // TS.DEL key from to RAW, and TS.DEL key from to BUCKETS width.
 static void give_up(sk_command_call *call, const sk_series *series, uint64_t from, uint64_t to)
 {
@@ -426,6 +439,7 @@ static void give_up(sk_command_call *call, const sk_series *series, uint64_t fro
         count = sk_downsampled_give_up_buckets(downsampled, sk_resolution_of(&downsampled->resolutions, bucket_ms),
                                                (sk_window){from, to + 1});
     else if (writes.altered) count = sk_series_writer_give_up(&writes.writer, from, to);
+    if (writes.altered && call->context->level >= SK_LEVEL_6) remember_beginning(&writes, from);
     sk_series_close(&writes);
     sk_copies_give_up(call->keyspace, call->argv[1]);
     sk_reply_integer(&call->reply, (int64_t)count);

@@ -25,7 +25,7 @@ struct sk_promql_answer {
     size_t size_max;
 
     size_t entries;
-    sk_buffer body, warnings;
+    sk_buffer body, warnings, edges;
     size_t told;
     // RESP: the samples of the series under way, whose number comes before them.
     sk_buffer points;
@@ -56,6 +56,20 @@ static bool read_duration(sk_slice text, int64_t *out)
     return true;
 }
 
+// Returns their number. 0: they are wrong.
+static size_t read_edges(sk_promql_answer *answer, sk_promql_request *request, const sk_slice *words, size_t left,
+                         uint64_t now_ms)
+{
+    int64_t *edges = (int64_t *)(void *)sk_buffer_reserve(&answer->edges, (left + 1) * sizeof *edges);
+    size_t count = 0;
+    for (; count < left && read_time(words[count], now_ms, &edges[count]); count++) {
+        if (count && (edges[count] <= edges[count - 1] || edges[count] - edges[count - 1] > SK_PROMQL_DURATION_MAX))
+            return 0;
+    }
+    request->edges = edges;
+    return request->edge_count = count > 1 ? count : 0;
+}
+
 // Returns the number of words that it has taken. 0: `error` is set.
 static size_t read_option(sk_promql_answer *answer, sk_promql_request *request, const sk_slice *words, size_t left,
                           uint64_t now_ms, const char **error)
@@ -73,6 +87,10 @@ static size_t read_option(sk_promql_answer *answer, sk_promql_request *request, 
     if (sk_slice_equal_nocase(words[0], "range") && left > (lists ? 2 : 3)) {
         if (!read_time(words[1], now_ms, &request->start) || !read_time(words[2], now_ms, &request->end)) return 0;
         return lists ? 3 : read_duration(words[3], &request->step_ms) ? 4 : 0;
+    }
+    if (sk_slice_equal_nocase(words[0], "edges") && !lists) {
+        *error = "ERR EDGES takes two or more ascending times, in milliseconds since 1970";
+        return read_edges(answer, request, words + 1, left - 1, now_ms) ? 1 + request->edge_count : 0;
     }
     if (sk_slice_equal_nocase(words[0], "lookback") && left > 1)
         return read_duration(words[1], &request->lookback_ms) ? 2 : 0;
@@ -163,6 +181,7 @@ void sk_promql_answer_close(sk_promql_answer *answer)
     sk_series_source_close(answer->source);
     sk_buffer_deinit(&answer->body);
     sk_buffer_deinit(&answer->warnings);
+    sk_buffer_deinit(&answer->edges);
     sk_buffer_deinit(&answer->points);
     sk_free(answer);
 }
@@ -182,6 +201,15 @@ size_t sk_promql_answer_memory(const sk_promql_answer *answer)
 {
     return sk_series_source_memory(answer->source) + answer->body.size + answer->points.size +
            (answer->query ? sk_promql_memory(answer->query) : 0);
+}
+
+static void explain(const sk_promql_answer *answer, const sk_promql_note *one, sk_buffer *out)
+{
+    sk_buffer key = {0};
+    if (one->key.size) sk_buffer_set(&key, sk_series_source_prefix(answer->source, one->store));
+    sk_buffer_append_slice(&key, one->key);
+    sk_note_explain(&one->note, sk_buffer_slice(&key), out);
+    sk_buffer_deinit(&key);
 }
 
 // ---- JSON ----
@@ -256,11 +284,12 @@ static void warn_of_notes(sk_promql_answer *answer, enum sk_note_kind kind)
         if (one.note.from < all.note.from) all.note.from = one.note.from;
         if (one.note.end > all.note.end) all.note.end = one.note.end;
         all.note.fields |= one.note.fields;
+        if (!all.note.doubt.reason) all.note.doubt = one.note.doubt, all.key = one.key, all.store = one.store;
     }
     if (all.note.from == INT64_MAX) return;
     sk_buffer text = {0};
     sk_buffer_printf(&text, "%s: ", sk_note_kind_name(kind));
-    sk_note_explain(&all.note, &text);
+    explain(answer, &all, &text);
     sk_buffer_append_text(&text, " (");
     if (all.labels.size) {
         sk_label_set_spell(&text, all.labels);
@@ -286,7 +315,7 @@ static void append_json_notes(sk_promql_answer *answer)
                          sk_note_kind_name(one.note.kind), (int)sk_promql_format_seconds(from, one.note.from), from,
                          (int)sk_promql_format_seconds(end, one.note.end), end);
         sk_buffer_clear(&text);
-        sk_note_explain(&one.note, &text);
+        explain(answer, &one, &text);
         sk_json_append_string(out, sk_buffer_slice(&text), SK_JSON_SHORTEST);
         sk_buffer_append_text(out, ",\"metric\":");
         append_json_labels(out, one.labels);
@@ -370,7 +399,7 @@ static void add_resp_notes(sk_promql_answer *answer)
     sk_reply_array(&reply, count);
     for (size_t i = 0; sk_promql_note_at(answer->query, i, &one); i++) {
         sk_buffer_clear(&text);
-        sk_note_explain(&one.note, &text);
+        explain(answer, &one, &text);
         sk_reply_array(&reply, 5);
         sk_reply_simple(&reply, sk_note_kind_name(one.note.kind));
         sk_reply_integer(&reply, one.note.from);

@@ -5,6 +5,7 @@
 #ifndef SK_SITE_SERIES_STATE_PROMQL_ANSWER_H
 #define SK_SITE_SERIES_STATE_PROMQL_ANSWER_H
 
+#include "site/series/state/answer.h"
 #include "site/series/state/promql_source.h"
 
 enum { SK_PROMQL_TIMEOUT_MS = 30 * 1000 }; // unless the command asks for less

@@ -9,6 +9,7 @@
 #include "promql/promql.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/format/description.h"
+#include "site/series/format/meter_fields.h"
 #include "site/series/format/shown.h"
 #include "site/series/state/calibrated.h"
 #include "site/series/state/candidates.h"
@@ -47,6 +48,11 @@ struct sk_series_source {
     double low, high; // of that limit
     sk_calibration calibration;
     sk_buffer calibrated;
+    sk_meter_terms meter;
+    const sk_series *pinned;
+    const sk_series_query *filter; // of the pinned series' samples, or NULL
+    sk_buffer filtered;
+    sk_flash_failures failures;
     sk_timeline timelines[SK_TRACKS];
 };
 
@@ -157,7 +163,8 @@ static bool open_track(sk_series_source *self, enum sk_promql_track track)
 {
     const sk_series_store *store = &self->spaces[self->open.store]->store;
     sk_series series, presence;
-    bool is_there = sk_series_get(store, self->open.key, &series);
+    if (self->pinned) series = *self->pinned;
+    bool is_there = self->pinned || sk_series_get(store, self->open.key, &series);
     SK_ASSERT(is_there);
     if (track == SK_TRACK_VALUES) {
         sk_timeline_open(&self->timelines[track], store, self->open.key, &series);
@@ -173,11 +180,39 @@ static bool open_track(sk_series_source *self, enum sk_promql_track track)
     return true;
 }
 
+static void read_meter_terms(sk_slice description, sk_meter_terms *out)
+{
+    memset(out, 0, offsetof(sk_meter_terms, exchanges));
+    if (!description.size) return;
+    sk_description all = sk_description_of(description);
+    out->is_counter = sk_description_type(&all) == SK_QUANTITY_COUNTER;
+    (void)sk_meter_falls_read(sk_description_get(&all, SK_FIELD_FALLS), out);
+    (void)sk_meter_most_read(sk_description_get(&all, SK_FIELD_MOST), &out->most);
+    (void)sk_meter_exchanges_read(sk_description_get(&all, SK_FIELD_EXCHANGES), out);
+    out->zeros_restart = out->falls == SK_FALLS_RESTART && all.given[SK_FIELD_FALLS][SK_AUTHOR_OWNER].size;
+}
+
+// Below level 6, only a hole tells that samples were given up.
+static int64_t began_of(const sk_timeline *timeline)
+{
+    sk_description description = sk_description_of(timeline->series.description);
+    int64_t began = sk_description_began(&description);
+    if (began == INT64_MAX && timeline->resolutions.hole_count)
+        began = (int64_t)timeline->resolutions.holes[0].window.from;
+    return began == INT64_MAX ? 0 : began ? began : 1;
+}
+
 static bool open_series(sk_promql_source *base, const sk_promql_stored *series)
 {
     sk_series_source *self = (sk_series_source *)base;
     self->open = *series;
     (void)open_track(self, SK_TRACK_VALUES);
+    const sk_timeline *timeline = &self->timelines[SK_TRACK_VALUES];
+    if (series->counts_steps) read_meter_terms(timeline->series.description, &self->meter);
+    base->meter = series->counts_steps ? &self->meter : NULL;
+    base->kept_from = (int64_t)sk_timeline_kept_from(timeline);
+    base->began = began_of(timeline);
+    base->now_ms = self->spaces[series->store]->absences.now_ms;
     return series->hold_ms == SK_HOLD_CHANGE && open_track(self, SK_TRACK_PRESENCE);
 }
 
@@ -194,6 +229,7 @@ static enum sk_promql_read read_stored(sk_series_source *self, enum sk_promql_tr
         *out =
             (sk_promql_block){pieces.samples, pieces.count, pieces.samples ? NULL : pieces.buckets, (int64_t)bucket_ms};
     } else if (result == SK_PROMQL_READ_FAILED) {
+        self->failures = timeline->failures;
         char room[SK_FLASH_ERROR_SIZE];
         sk_buffer_append_text(why, strchr(sk_timeline_error(timeline, room), ' ') + 1); // without its code
         (void)open_track(self, track); // a timeline that has failed stays so
@@ -207,11 +243,28 @@ static bool reaches(const sk_promql_block *block, int64_t time, bool back)
            (block->buckets || (back ? block->samples[0].time <= time : block->samples[block->count - 1].time >= time));
 }
 
+// What does not pass is no reading.
+static void filter_block(sk_series_source *self, sk_promql_block *block)
+{
+    size_t size = block->count * (block->buckets ? sizeof *block->buckets : sizeof *block->samples);
+    void *copy = sk_buffer_reserve(&self->filtered, size);
+    if (block->buckets) block->buckets = memcpy(copy, block->buckets, size);
+    else block->samples = memcpy(copy, block->samples, size);
+    for (sk_promql_sample *one = copy; !block->buckets && one < block->samples + block->count; one++) {
+        if (!sk_query_passes(self->filter, (sk_sample){(uint64_t)one->time, one->value})) one->value = NAN;
+    }
+    for (sk_rollup *one = copy; block->buckets && one < block->buckets + block->count; one++) {
+        if (sk_query_judge_bucket(self->filter, one) != SK_BUCKET_PASSES)
+            *one = (sk_rollup){
+                .nans = one->count + one->nans, .first = {one->first.time, NAN}, .last = {one->last.time, NAN}};
+    }
+}
+
 static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_track track, int64_t time, bool back,
                                       sk_promql_block *out, uint64_t *work, sk_buffer *why)
 {
     sk_series_source *self = (sk_series_source *)base;
-    enum sk_promql_read result = read_stored(self, track, time, back, true, out, work, why);
+    enum sk_promql_read result = read_stored(self, track, time, back, !self->pinned, out, work, why);
     if (track != SK_TRACK_VALUES) return result;
     while (result == SK_PROMQL_READ && self->is_calibrated && out->count) {
         int64_t edge = out->buckets ? 0 : out->samples[back ? 0 : out->count - 1].time;
@@ -222,6 +275,7 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
         if (edge < INT64_MAX)
             result = read_stored(self, track, back ? edge - 1 : edge + 1, back, false, out, work, why);
     }
+    if (result == SK_PROMQL_READ && self->filter && self->open.counts_steps && out->count) filter_block(self, out);
     if (result == SK_PROMQL_READ) sk_promql_labels_compare(&self->named, self->open.word, out);
     return result;
 }
@@ -313,6 +367,26 @@ sk_promql_source *sk_series_source_for(sk_series_source *source, const sk_series
     return &source->base;
 }
 
+sk_promql_stored sk_series_source_pin(sk_series_source *source, size_t store, sk_slice key, const sk_series *series,
+                                      const sk_series_query *query)
+{
+    sk_promql_stored stored = {key, store, (int64_t)source->spaces[store]->lookback_ms, .for_sensors = true};
+    describe(series, &stored);
+    source->pinned = series;
+    source->filter = query->by_value || query->time_count ? query : NULL;
+    return stored;
+}
+
+sk_flash_failures sk_series_source_failures(const sk_series_source *source)
+{
+    return source->failures;
+}
+
+sk_slice sk_series_source_prefix(const sk_series_source *source, size_t store)
+{
+    return sk_buffer_slice(&source->spaces[store]->prefix);
+}
+
 size_t sk_series_source_memory(const sk_series_source *source)
 {
     return sizeof *source;
@@ -330,6 +404,7 @@ void sk_series_source_close(sk_series_source *source)
     if (source->has_registry) sk_series_store_release(&source->registry);
     sk_buffer_deinit(&source->labels);
     sk_buffer_deinit(&source->original);
+    sk_buffer_deinit(&source->filtered);
     sk_buffer_deinit(&source->calibrated);
     sk_promql_labels_deinit(&source->named);
     sk_free(source->spaces);

@@ -12,7 +12,9 @@
 
 #include "promql/source.h"
 #include "site/series/state/absences.h"
-#include "site/series/state/answer.h"
+#include "site/series/state/answer_rights.h"
+#include "site/series/state/device_labels.h"
+#include "site/series/state/query.h"
 
 typedef struct sk_series_source sk_series_source;
 
@@ -38,6 +40,12 @@ void sk_series_source_show_empty(sk_series_source *source, bool is_on);
 void sk_series_source_limit(sk_series_source *source, double low, double high);
 // `rights` are borrowed. NULL: all series may be read.
 sk_promql_source *sk_series_source_for(sk_series_source *source, const sk_series_answer_rights *rights);
+// In place of a search: returns what opens this series, which may be a view. A meter's readings are those that pass the
+// query's filters, and no read says "later". `store` counts the spaces as they were added. It borrows all three.
+sk_promql_stored sk_series_source_pin(sk_series_source *source, size_t store, sk_slice key, const sk_series *series,
+                                      const sk_series_query *query);
+sk_flash_failures sk_series_source_failures(const sk_series_source *source); // of the last read that failed
+sk_slice sk_series_source_prefix(const sk_series_source *source, size_t store);
 size_t sk_series_source_memory(const sk_series_source *source);
 void sk_series_source_close(sk_series_source *source); // after its query, and before the stores' spaces close
 

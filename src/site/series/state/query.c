@@ -88,27 +88,45 @@ static const char *parse_zone(parser *in)
            "the last line of /usr/share/zoneinfo/Europe/Berlin; skein series export --tz takes names";
 }
 
+static bool parse_own_aggregator(sk_slice name, unsigned level, enum sk_aggregator *out)
+{
+    static const uint8_t since[] = {SK_LEVEL_4, SK_LEVEL_5, SK_LEVEL_5, SK_LEVEL_6, SK_LEVEL_6};
+    for (*out = SK_AGGREGATE_INCREASE; *out <= SK_AGGREGATE_HIGHEST; ++*out) {
+        if (is(name, sk_aggregator_name(*out))) return level >= since[*out - SK_AGGREGATE_INCREASE];
+    }
+    return false;
+}
+
+static const char *parse_edges(parser *in)
+{
+    sk_series_query *query = in->query;
+    query->edges = in->at;
+    for (uint64_t last = query->from, edge; in->at < in->end && sk_time_parse(*in->at, &edge); last = edge, in->at++) {
+        if (edge <= last || edge > query->to) return "ERR TSDB: EDGES must ascend, and lie within the range";
+    }
+    query->edge_count = (size_t)(in->at - query->edges);
+    return NULL;
+}
+
 static const char *parse_aggregation(parser *in)
 {
     sk_series_query *query = in->query;
     sk_matcher list = {.is_list = true};
     query->aggregator_count = 0;
-    query->has_increase = query->has_area = false;
+    query->has_plain = query->has_walked = query->has_held = query->has_level5_increase = false;
+    query->edges = NULL;
     for (sk_slice rest = take(in), name; sk_matcher_next(&list, &rest, &name);) {
         if (query->aggregator_count == SK_QUERY_AGGREGATORS_MAX) return "ERR TSDB: at most 16 aggregators";
         enum sk_aggregator *aggregator = &query->aggregators[query->aggregator_count++];
-        if (sk_aggregator_parse(name, aggregator)) continue;
-        if (in->level >= SK_LEVEL_5 && (is(name, "mean") || is(name, "integral"))) {
-            *aggregator = is(name, "mean") ? SK_AGGREGATE_MEAN : SK_AGGREGATE_INTEGRAL;
-            query->has_area = true;
-            continue;
-        }
-        if (in->level < SK_LEVEL_4 || !is(name, "increase")) return "ERR TSDB: Unknown aggregation type";
-        *aggregator = SK_AGGREGATE_INCREASE;
-        query->has_increase = true;
+        if (!sk_aggregator_parse(name, aggregator) && !parse_own_aggregator(name, in->level, aggregator))
+            return "ERR TSDB: Unknown aggregation type";
+        *(*aggregator < SK_AGGREGATORS || query->is_level_5 ? &query->has_plain : &query->has_walked) = true;
+        query->has_held |= *aggregator > SK_AGGREGATE_INCREASE;
+        query->has_level5_increase |= *aggregator == SK_AGGREGATE_INCREASE && query->is_level_5;
     }
     sk_slice bucket = take(in);
     query->calendar = in->level >= SK_LEVEL_4 ? sk_calendar_unit_of(bucket) : SK_CALENDAR_NONE;
+    if (query->aggregator_count && !query->is_level_5 && is(bucket, "edges")) return parse_edges(in);
     if (query->aggregator_count && query->calendar) return parse_zone(in);
     if (!query->aggregator_count || !sk_time_parse(bucket, &query->duration))
         return "ERR TSDB: Couldn't parse AGGREGATION";
@@ -184,7 +202,8 @@ static const char *parse_alignment(const parser *in)
 {
     sk_series_query *query = in->query;
     if (!query->aggregator_count) return "ERR TSDB: ALIGN parameter can only be used with AGGREGATION";
-    if (query->calendar) return "ERR TSDB: ALIGN needs a bucket in milliseconds; ZONE aligns days and months";
+    if (query->calendar || query->edges)
+        return "ERR TSDB: ALIGN needs a bucket in milliseconds; ZONE aligns days and months";
     if (is(*in->align, "start") || is(*in->align, "-")) {
         query->alignment = query->from;
         return is(in->bounds[0], "-") ? "ERR TSDB: start alignment can only be used with explicit start timestamp"
@@ -214,7 +233,7 @@ static const char *check(const sk_series_query *query)
         return "ERR TSDB: cannot accept WITHLABELS and SELECT_LABELS together";
     if (query->group.size && (query->aggregator_count > 1 || query->only_filled))
         return "ERR TSDB: GROUPBY takes neither several aggregators nor EXCLUDEEMPTY";
-    if (query->has_area && (query->by_value || query->time_count))
+    if (query->has_held && (query->by_value || query->time_count))
         return "ERR TSDB: mean and integral take neither FILTER_BY_TS nor FILTER_BY_VALUE";
     if (!query->aggregator_count && (query->empty_buckets || query->bucket_time))
         return "ERR TSDB: EMPTY and BUCKETTIMESTAMP can only be used with AGGREGATION";
@@ -228,6 +247,7 @@ const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_
         (sk_series_query){.kind = gets ? SK_QUERY_GET : SK_QUERY_RANGE,
                           .many = !is(argv[0], "ts.get") && !is(argv[0], "ts.range") && !is(argv[0], "ts.revrange"),
                           .is_level_4 = level < SK_LEVEL_5,
+                          .is_level_5 = level < SK_LEVEL_6,
                           .to = SK_TIME_MAX,
                           .rows_max = gets ? 1 : UINT64_MAX,
                           .back = gets || is(argv[0], "ts.revrange") || is(argv[0], "ts.mrevrange")};
@@ -247,6 +267,21 @@ const char *sk_series_query_parse(sk_series_query *query, size_t argc, const sk_
     return error ? error : check(query);
 }
 
+sk_window sk_query_window(const sk_series_query *query, uint64_t time)
+{
+    if (query->calendar) return sk_calendar_bucket(query->calendar, &query->zone, time);
+    if (!query->edges) return sk_bucket_of(time, query->duration, query->alignment);
+    sk_window window = {query->from, query->to + 1};
+    for (size_t low = 0, end = query->edge_count; low < end;) {
+        size_t middle = (low + end) / 2;
+        uint64_t edge = 0;
+        (void)sk_time_parse(query->edges[middle], &edge);
+        if (edge <= time) window.from = edge, low = middle + 1;
+        else window.end = edge, end = middle;
+    }
+    return window;
+}
+
 bool sk_query_passes(const sk_series_query *query, sk_sample sample)
 {
     if (query->by_value && !(sample.value >= query->value_min && sample.value <= query->value_max)) return false;
@@ -258,4 +293,14 @@ bool sk_query_passes(const sk_series_query *query, sk_sample sample)
         else end = middle;
     }
     return !query->time_count;
+}
+
+enum sk_bucket_verdict sk_query_judge_bucket(const sk_series_query *query, const sk_rollup *bucket)
+{
+    if (query->time_count || (query->by_value && (bucket->missing & (SK_ROLLUP_MIN | SK_ROLLUP_MAX))))
+        return SK_BUCKET_UNKNOWN;
+    if (!query->by_value || (bucket->min >= query->value_min && bucket->max <= query->value_max && !bucket->nans))
+        return SK_BUCKET_PASSES;
+    return !bucket->count || bucket->max < query->value_min || bucket->min > query->value_max ? SK_BUCKET_FAILS
+                                                                                              : SK_BUCKET_UNKNOWN;
 }

@@ -25,7 +25,11 @@ typedef struct sk_series_query {
     uint64_t duration, alignment;
     enum sk_calendar_unit calendar; // if there is one, it and `zone` give the buckets
     sk_tz zone;
-    bool has_increase, has_area; // the second: `mean` or `integral`
+    const sk_slice *edges; // or these times do, which ascend between `from` and `to`; NULL without EDGES
+    size_t edge_count;
+    // Which aggregators it has: Redis's own, those of the walk (walker.h), and among these any that follows held values.
+    bool has_plain, has_walked, has_held;
+    bool is_level_5, has_level5_increase; // or lower, and in an entry: nothing is walked
     enum sk_bucket_time bucket_time;
     bool empty_buckets, has_notes;
     bool is_level_4; // or lower, and in an entry: every replica must give the reply of release 0.4.0
@@ -47,5 +51,8 @@ bool sk_time_parse(sk_slice text, uint64_t *out);  // a whole number that is not
 bool sk_bound_parse(sk_slice text, uint64_t *out); // the same, "-" or "+"
 
 bool sk_query_passes(const sk_series_query *query, sk_sample sample); // FILTER_BY_TS and FILTER_BY_VALUE
+enum sk_bucket_verdict { SK_BUCKET_PASSES, SK_BUCKET_FAILS, SK_BUCKET_UNKNOWN };
+enum sk_bucket_verdict sk_query_judge_bucket(const sk_series_query *query, const sk_rollup *bucket); // likewise
+sk_window sk_query_window(const sk_series_query *query, uint64_t time); // of its aggregation, uncut
 
 #endif

@@ -47,6 +47,18 @@ static void close_job(sk_listing *listing)
     sk_series_answer_close(SK_CONTAINER(listing, answer_job, listing)->answer);
 }
 
+// An entry of another space must not depend on the default space, so only a plain read there knows of absences.
+static void add_to_source(const sk_command_call *call, sk_series_source *source, const sk_series_store *store,
+                          int64_t wall_ms)
+{
+    const sk_keyspace *site = call->context->site ? sk_keyspace_of(call->context->site) : call->keyspace;
+    sk_series_store registry = site ? sk_series_store_of(site) : *store;
+    sk_series_source_add(source, store,
+                         &(sk_source_space){.prefix = call->context->prefix,
+                                            .absences = sk_absence_records_of(site, call->keyspace, wall_ms)});
+    sk_series_source_add_registry(source, &registry);
+}
+
 void sk_call_reply_series(sk_command_call *call, sk_machine *machine, const sk_series_store *store)
 {
     static const sk_listing_ops ops = {.find = find_rows, .head = reply_head, .close = close_job};
@@ -62,6 +74,7 @@ void sk_call_reply_series(sk_command_call *call, sk_machine *machine, const sk_s
     int64_t wall_ms = (int64_t)call->context->clock_ms + call->context->wall_offset_ms;
     sk_series_answer_set_time(answer, wall_ms > 0 ? (uint64_t)wall_ms : 0);
     sk_series_answer_add_store(answer, store, (sk_slice){0}, (sk_slice){0});
+    if (sk_series_answer_source(answer)) add_to_source(call, sk_series_answer_source(answer), store, wall_ms);
     if ((call->command->flags & SK_COMMAND_FINDS) && call->context->level >= SK_LEVEL_5) {
         sk_device_labels devices = sk_device_labels_of(call->keyspace); // here its user may read all keys
         sk_device_labels_hold(&devices);

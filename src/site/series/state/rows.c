@@ -3,14 +3,20 @@
 #include <math.h>
 
 #include "base/numbers.h"
+#include "site/series/state/increase_level5.h"
 #include "site/series/state/views.h"
 
 enum { ROW_WORK = 8 }; // in samples
 
-static sk_window bucket_of(const sk_series_query *query, uint64_t time)
+// No value holds beyond it.
+static uint64_t present_of(const sk_rows *rows)
 {
-    if (query->calendar) return sk_calendar_bucket(query->calendar, &query->zone, time);
-    return sk_bucket_of(time, query->duration, query->alignment);
+    return sk_min(rows->series.newest.time > rows->wall_ms ? rows->series.newest.time : rows->wall_ms, SK_TIME_MAX);
+}
+
+static bool holds_as_level_5(const sk_series_query *query)
+{
+    return query->is_level_5 && query->has_held;
 }
 
 // Takes the work and the failures of both readers.
@@ -41,17 +47,17 @@ static void limit_to_pieces(sk_rows *rows)
         rows->left.end = 0;
         return;
     }
-    if (query->has_area) last = rows->held.present;
-    first = bucket_of(query, first).from;
+    if (query->has_held) last = present_of(rows);
+    first = sk_query_window(query, first).from;
     rows->left = (sk_window){first > rows->left.from ? first : rows->left.from,
-                             sk_min(rows->left.end, bucket_of(query, last).end)};
+                             sk_min(rows->left.end, sk_query_window(query, last).end)};
 }
 
 static void begin_range(sk_rows *rows)
 {
     const sk_series_query *query = rows->query;
     sk_timeline *timeline = &rows->timeline;
-    bool looks_back = query->has_increase || query->has_area || rows->notes;
+    bool looks_back = query->has_level5_increase || query->has_walked || query->has_held || rows->notes;
     collect(rows);
     sk_series_reader_init(&rows->reader, &rows->series);
     rows->left = (sk_window){query->from, query->to + 1};
@@ -59,14 +65,18 @@ static void begin_range(sk_rows *rows)
     if (query->aggregator_count || query->prometheus || rows->notes)
         sk_timeline_open(timeline, query->is_level_4 ? NULL : rows->store, rows->key, &rows->series);
     sk_totals_init(&rows->totals, query, timeline, rows->notes);
-    if (query->has_area || (rows->notes && query->aggregator_count))
+    if (rows->walker)
+        sk_walker_take_series(rows->walker, rows->store_index, rows->key, &rows->series, present_of(rows));
+    else if (query->has_held || (rows->notes && query->aggregator_count))
         sk_held_reader_open(&rows->held, timeline, rows->store, rows->wall_ms);
     if (query->empty_buckets) {
         limit_to_pieces(rows);
-    } else if (query->time_count) {
+    } else if (query->time_count && !query->has_walked) {
         rows->left.from = query->from > query->times[0] ? query->from : query->times[0];
         rows->left.end = sk_min(query->to, query->times[query->time_count - 1]) + 1;
     }
+    // A range from "-" begins with what is kept.
+    if (query->has_walked && !rows->left.from) rows->left.from = sk_timeline_kept_from(timeline);
     timeline->wanted = (sk_window){looks_back ? 0 : query->from, query->to + 1};
     if (query->prometheus) rows->series.horizon = sk_min(rows->series.horizon, timeline->resolutions.raw_from);
     if (query->prometheus) rows->series.filled = timeline->series.filled;
@@ -180,38 +190,51 @@ static bool next_bucket_sample(sk_rows *rows, sk_row *out)
 
 // ---- Windows ----
 
-// A window has a row if a piece counts for it, and for `mean` and `integral` also if a value holds in it.
+// A window has a row if a piece counts for it, and for some aggregators also if a value holds in it. A walk mostly goes on
+// with the very next window, so it tries that before it searches.
+static bool find_window(sk_rows *rows, uint64_t *time)
+{
+    const sk_series_query *query = rows->query;
+    uint64_t other;
+    *time = query->back ? rows->left.end - 1 : rows->left.from;
+    if (query->empty_buckets || (query->has_walked && !rows->was_empty)) return true;
+    bool found = query->has_plain && sk_totals_peek(&rows->totals, rows->left, query->back, time);
+    if (query->has_walked ? !sk_walker_find(rows->walker, rows->left, &other)
+                          : !holds_as_level_5(query) || !sk_held_first(&rows->held, rows->left, query->back, &other))
+        return found;
+    if (!found || (query->back ? other > *time : other < *time)) *time = other;
+    return true;
+}
+
 static bool begin_window(sk_rows *rows)
 {
     const sk_series_query *query = rows->query;
-    uint64_t time = query->back ? rows->left.end - 1 : rows->left.from, held;
-    bool found = query->empty_buckets || sk_totals_peek(&rows->totals, rows->left, query->back, &time);
-    if (!query->empty_buckets && query->has_area && sk_held_first(&rows->held, rows->left, query->back, &held)) {
-        if (!found || (query->back ? held > time : held < time)) time = held;
-        found = true;
-    }
-    if (!found) {
+    uint64_t time;
+    if (!find_window(rows, &time)) {
         pass_over(rows, rows->left);
         return false;
     }
-    rows->bucket = bucket_of(query, time);
+    rows->bucket = sk_query_window(query, time);
     sk_window window = {rows->bucket.from > query->from ? rows->bucket.from : query->from,
                         sk_min(rows->bucket.end, query->to + 1)};
     rows->held_sum = (sk_held_sum){.rest = window};
+    rows->done = 0;
+    rows->is_filled = query->empty_buckets;
     sk_totals_begin(&rows->totals, window);
+    if (query->has_level5_increase) sk_level5_meter_begin(&rows->totals);
     return true;
 }
 
 static uint64_t time_of_bucket(const sk_series_query *query, sk_window bucket)
 {
-    uint64_t duration = query->calendar ? bucket.end - bucket.from : query->duration;
+    uint64_t duration = query->calendar || query->edges ? bucket.end - bucket.from : query->duration;
     uint64_t before_end = duration - duration / 2, time = bucket.from;
     if (query->bucket_time == SK_BUCKET_END) time = bucket.end;
     if (query->bucket_time == SK_BUCKET_MIDDLE) time = bucket.end > before_end ? bucket.end - before_end : 0;
     return time < SK_TIME_MAX ? time : SK_TIME_MAX;
 }
 
-// True: something counts for it.
+// Of one of Redis's aggregators, or of any at level 5. True: something counts for it.
 static bool value_of(sk_rows *rows, size_t index, double *out)
 {
     const sk_series_query *query = rows->query;
@@ -236,15 +259,22 @@ static bool next_window(sk_rows *rows, uint64_t budget, sk_row *out)
 {
     const sk_series_query *query = rows->query;
     if (sk_window_is_empty(rows->bucket) && !begin_window(rows)) return false;
-    if (!sk_totals_fill(&rows->totals, rows->timeline.work + budget)) return false;
-    if (query->has_area && !sk_held_follow(&rows->held, &rows->held_sum, budget, rows->notes, true)) return false;
-    bool filled = query->empty_buckets;
-    for (out->count = 0; out->count < query->aggregator_count; out->count++)
-        filled |= value_of(rows, out->count, &out->values[out->count]);
+    if (query->has_plain && !sk_totals_fill(&rows->totals, rows->timeline.work + budget)) return false;
+    if (holds_as_level_5(query) && !sk_held_follow(&rows->held, &rows->held_sum, budget, rows->notes, true))
+        return false;
+    for (; rows->done < query->aggregator_count; rows->done++) {
+        enum sk_aggregator aggregator = query->aggregators[rows->done];
+        double *value = &rows->values[rows->done];
+        if (aggregator < SK_AGGREGATORS || query->is_level_5) rows->is_filled |= value_of(rows, rows->done, value);
+        else if (!sk_walker_cover(rows->walker, aggregator, rows->totals.window, budget)) return false;
+        else rows->is_filled |= sk_walker_value(rows->walker, value);
+    }
+    for (out->count = 0; out->count < rows->done; out->count++) out->values[out->count] = rows->values[out->count];
+    rows->was_empty = !rows->is_filled;
     out->time = time_of_bucket(query, rows->bucket);
     pass_over(rows, rows->bucket);
     rows->bucket = (sk_window){0};
-    return filled;
+    return rows->is_filled;
 }
 
 // ---- Notes of the whole range ----
@@ -278,7 +308,8 @@ static void note_expired(sk_rows *rows, sk_window range)
         int64_t from = sk_pieces_at(&pieces, 0).first.time;
         if (sk_timeline_read(timeline, INT64_MAX, true, false, &pieces) != SK_PROMQL_READ || !pieces.count) continue;
         int64_t last = sk_pieces_at(&pieces, pieces.count - 1).last.time;
-        sk_notes_add(rows->notes, (sk_note){SK_NOTE_MISSING, SK_ROLLUP_SAMPLES, from, last + (last < INT64_MAX)});
+        sk_notes_add(rows->notes,
+                     (sk_note){.kind = SK_NOTE_MISSING, SK_ROLLUP_SAMPLES, from, last + (last < INT64_MAX)});
     }
 }
 
@@ -295,17 +326,31 @@ static void end_stage(sk_rows *rows)
         return;
     }
     rows->stage = rows->notes && query->aggregator_count ? SK_ROWS_NOTES : SK_ROWS_DONE;
-    if (rows->notes) rows->held_sum = (sk_held_sum){.rest = range_covered(rows)};
-    if (rows->notes && !query->aggregator_count) note_expired(rows, rows->held_sum.rest);
+    if (rows->notes) rows->noted = range_covered(rows);
+    rows->held_sum = (sk_held_sum){.rest = rows->noted};
+    if (rows->notes && !query->aggregator_count) note_expired(rows, rows->noted);
+}
+
+// True: it has come to the end.
+static bool note_gaps(sk_rows *rows, uint64_t budget)
+{
+    if (rows->walker) return sk_walker_cover(rows->walker, SK_AGGREGATE_COUNT, rows->noted, budget);
+    return sk_held_follow(&rows->held, &rows->held_sum, budget, rows->notes, false);
+}
+
+// What the walk, or that of level 5, has yet to read of its window.
+static sk_window unwalked(const sk_rows *rows)
+{
+    sk_window rest = rows->held_sum.rest;
+    if (rows->walker && sk_walker_reached(rows->walker) > rest.from) rest.from = sk_walker_reached(rows->walker);
+    return rest;
 }
 
 static bool step(sk_rows *rows, uint64_t budget, sk_row *out)
 {
     out->bucket_ms = 0;
     if (rows->stage == SK_ROWS_LATEST) find_latest(rows, budget);
-    else if (rows->stage == SK_ROWS_NOTES)
-        rows->stage =
-            sk_held_follow(&rows->held, &rows->held_sum, budget, rows->notes, false) ? SK_ROWS_DONE : SK_ROWS_NOTES;
+    else if (rows->stage == SK_ROWS_NOTES) rows->stage = note_gaps(rows, budget) ? SK_ROWS_DONE : SK_ROWS_NOTES;
     else if (sk_window_is_empty(rows->left) || rows->given == rows->query->rows_max) end_stage(rows);
     else if (rows->stage == SK_ROWS_SAMPLES) return next_sample(rows, out);
     else return rows->stage == SK_ROWS_WINDOWS ? next_window(rows, budget, out) : next_bucket_sample(rows, out);
@@ -324,11 +369,11 @@ bool sk_rows_fetch(sk_rows *rows, uint64_t samples)
     case SK_ROWS_SAMPLES:
         return sk_window_is_empty(next) ||
                sk_series_fetch(&rows->reader, next.from, next.end - 1, back, sk_min(samples, query->rows_max));
-    case SK_ROWS_NOTES: return sk_timeline_fetch(&rows->timeline, rows->held_sum.rest, false, samples);
+    case SK_ROWS_NOTES: return sk_timeline_fetch(&rows->timeline, unwalked(rows), false, samples);
     case SK_ROWS_DONE: return true;
     default:
         if (in_window)
-            next = query->has_area && sk_window_is_empty(rows->totals.rest) ? rows->held_sum.rest : rows->totals.rest;
+            next = !query->has_plain || sk_window_is_empty(rows->totals.rest) ? unwalked(rows) : rows->totals.rest;
         if (in_window && !query->back) next.end = rows->left.end;
         return sk_timeline_fetch(&rows->timeline, next, back, samples);
     }

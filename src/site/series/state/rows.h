@@ -3,8 +3,9 @@
 #ifndef SK_SITE_SERIES_STATE_ROWS_H
 #define SK_SITE_SERIES_STATE_ROWS_H
 
-#include "site/series/state/held.h"
+#include "site/series/state/held_level5.h"
 #include "site/series/state/totals.h"
+#include "site/series/state/walker.h"
 
 typedef struct sk_row {
     uint64_t time;
@@ -15,10 +16,12 @@ typedef struct sk_row {
 
 // Must not be moved once begun.
 typedef struct sk_rows {
-    // The caller sets these three, for all series.
+    // The caller sets these four, for all series.
     const sk_series_query *query;
     sk_notes *notes; // NULL: nobody wants them
     uint64_t wall_ms;
+    sk_walker *walker;  // if the query walks, or has an aggregation and notes; NULL at level 5
+    size_t store_index; // and this for each series, as the walker's source counts
 
     uint64_t work; // in samples
     sk_flash_failures failures;
@@ -29,7 +32,13 @@ typedef struct sk_rows {
     sk_window left;   // of the query's range
     sk_window bucket; // under way; empty: none
     uint64_t given;
-    size_t level; // whose buckets a remote read is at
+    size_t level;   // whose buckets a remote read is at
+    bool was_empty; // the last window had no row
+    // Of the window under way: the aggregators that are done, their values, and whether any has one.
+    size_t done;
+    double values[SK_QUERY_AGGREGATORS_MAX];
+    bool is_filled;
+    sk_window noted;
     sk_held_sum held_sum;
     struct {
         sk_series source;

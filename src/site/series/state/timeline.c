@@ -209,6 +209,14 @@ const char *sk_timeline_error(const sk_timeline *timeline, char room[SK_FLASH_ER
     return timeline->failures.count ? sk_flash_error(&timeline->failures, room) : NULL;
 }
 
+uint64_t sk_timeline_kept_from(const sk_timeline *timeline)
+{
+    const sk_resolutions *all = &timeline->resolutions;
+    uint64_t from = sk_min(all->raw_from, SK_TIME_MAX);
+    for (size_t i = 0; i < all->count; i++) from = sk_min(from, all->list[i].complete_from);
+    return from;
+}
+
 int64_t sk_timeline_newest(const sk_series_store *store, sk_slice key, const sk_series *series)
 {
     sk_tier_reader tiers;

@@ -56,6 +56,8 @@ bool sk_timeline_fetch(sk_timeline *timeline, sk_window window, bool back, uint6
 // NULL if no read has failed, else the error reply without its "-".
 const char *sk_timeline_error(const sk_timeline *timeline, char room[SK_FLASH_ERROR_SIZE]);
 
+// What the series had before this time has expired. 0: nothing has.
+uint64_t sk_timeline_kept_from(const sk_timeline *timeline);
 // No piece of the series ends after this time. INT64_MIN: it has none. It reads no samples.
 int64_t sk_timeline_newest(const sk_series_store *store, sk_slice key, const sk_series *series);
 

@@ -1,4 +1,4 @@
-// The aggregates of one window of a query (query.h), over raw samples and buckets alike.
+// Redis's aggregates of one window of a query (query.h), over raw samples and buckets alike.
 //
 // A bucket counts wholly, for the window that has the middle between its first and last sample. So windows add up even
 // where they cut buckets. An aggregate leaves out the buckets that have not kept what it needs. Both get a note.
@@ -17,7 +17,9 @@ typedef struct sk_totals {
     sk_aggregate samples;
     bool has_buckets;
     sk_rollup buckets[SK_QUERY_AGGREGATORS_MAX]; // for each aggregator, those that it can use
-    // For `increase`.
+    // For increase_level5.h, which is told of each piece.
+    void (*meter_samples)(struct sk_totals *totals, const sk_promql_sample *samples, size_t count);
+    void (*meter_bucket)(struct sk_totals *totals, const sk_rollup *bucket);
     bool knows_meter; // it has all readings before `rest`
     sk_counter_state meter;
     int64_t reading_time;
@@ -26,6 +28,8 @@ typedef struct sk_totals {
 
 // All three are borrowed. A failure is left in the timeline.
 void sk_totals_init(sk_totals *totals, const sk_series_query *query, sk_timeline *timeline, sk_notes *notes);
+// The block and the index of the piece at or after a time (`back`: before). False: there is none on that side.
+bool sk_totals_read(sk_totals *totals, uint64_t time, bool back, sk_pieces *out, size_t *at);
 // The time at which the window's first piece counts (`back`: its last). False: it has none.
 bool sk_totals_peek(sk_totals *totals, sk_window window, bool back, uint64_t *out);
 

@@ -1,7 +1,9 @@
+// Frozen: it gives the replies of TS.RANGE within entries of level 5. All others come from walker.h.
+//
 // Follows the value that a series holds (promql/pace.h) through a window of its timeline. That gives the area under it,
 // the time for which it is known, and notes of gaps and guesses. No value holds beyond the present.
-#ifndef SK_SITE_SERIES_STATE_HELD_H
-#define SK_SITE_SERIES_STATE_HELD_H
+#ifndef SK_SITE_SERIES_STATE_HELD_LEVEL5_H
+#define SK_SITE_SERIES_STATE_HELD_LEVEL5_H
 
 #include "promql/notes.h"
 #include "promql/pace.h"

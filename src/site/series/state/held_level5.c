@@ -1,4 +1,4 @@
-#include "site/series/state/held.h"
+#include "site/series/state/held_level5.h"
 
 #include <math.h>
 
@@ -23,7 +23,7 @@ void sk_held_reader_open(sk_held_reader *reader, sk_timeline *timeline, const sk
 static void note(sk_notes *notes, enum sk_note_kind kind, unsigned fields, uint64_t from, uint64_t end)
 {
     if (notes && from < end)
-        sk_notes_add(notes, (sk_note){kind, fields, (int64_t)from, (int64_t)sk_min(end, SK_TIME_MAX)});
+        sk_notes_add(notes, (sk_note){.kind = kind, fields, (int64_t)from, (int64_t)sk_min(end, SK_TIME_MAX)});
 }
 
 // ---- Holds ----

@@ -1,0 +1,80 @@
+#include "cli/series/exchange.h"
+
+#include <math.h>
+#include <stdio.h>
+
+#include "cli/series/json.h"
+#include "cli/series/periods.h"
+#include "kit/output.h"
+#include "site/series/format/meter_fields.h"
+#include "site/series/format/text.h"
+
+static bool read_reading(const char *text, double *out)
+{
+    return !text || (sk_sample_parse(sk_slice_text(text), out) && isfinite(*out));
+}
+
+static void print_exchange(const sk_meter_exchange *one, bool as_json)
+{
+    if (as_json) {
+        sk_output_json_line("{s:I, s:o?, s:o?}", "time", (json_int_t)one->time, "old", json_real(one->old_reading),
+                            "new", json_real(one->new_reading));
+        return;
+    }
+    sk_buffer time = {0};
+    sk_period_append_time(&time, (uint64_t)one->time);
+    printf("exchanged at %.*s", (int)time.size, (const char *)time.data);
+    if (!isnan(one->old_reading)) printf(", the old meter at %.15g", one->old_reading);
+    if (!isnan(one->new_reading)) printf(", the new meter at %.15g", one->new_reading);
+    putchar('\n');
+    sk_buffer_deinit(&time);
+}
+
+// It takes the place of an exchange at the same time.
+static int record(sk_series_session *session, sk_slice key, const sk_meter_exchange *given, sk_meter_terms *terms)
+{
+    bool drops = sk_cli_value(session->arguments, "--drop");
+    size_t place = 0;
+    while (place < terms->exchange_count && terms->exchanges[place].time < given->time) place++;
+    bool is_there = place < terms->exchange_count && terms->exchanges[place].time == given->time;
+    if (drops && !is_there) {
+        fputs("skein series: no exchange has that time; without flags, the command lists them\n", stderr);
+        return SK_EXIT_FAILED;
+    }
+    sk_buffer text = {0};
+    for (size_t i = 0; i < place; i++) sk_meter_exchange_append(&text, &terms->exchanges[i]);
+    if (!drops) sk_meter_exchange_append(&text, given);
+    for (size_t i = place + is_there; i < terms->exchange_count; i++)
+        sk_meter_exchange_append(&text, &terms->exchanges[i]);
+    const sk_resp_value *reply;
+    sk_slice argv[] = {sk_slice_text("TS.ALTER"), key, sk_slice_text("EXCHANGES"),
+                       text.size ? sk_buffer_slice(&text) : sk_slice_text("")};
+    int code = sk_series_call(session, sizeof argv / sizeof *argv, argv, &reply);
+    (void)sk_meter_exchanges_read(argv[3], terms);
+    sk_buffer_deinit(&text);
+    return code;
+}
+
+int sk_series_exchange(sk_series_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    const char *old_text = sk_cli_value(arguments, "--old"), *new_text = sk_cli_value(arguments, "--new");
+    bool has_time = sk_cli_value(arguments, "--at");
+    sk_meter_exchange given = {(int64_t)session->from, NAN, NAN};
+    if (!read_reading(old_text, &given.old_reading) || !read_reading(new_text, &given.new_reading) ||
+        (!has_time && (old_text || new_text || sk_cli_value(arguments, "--drop"))))
+        return sk_cli_usage(arguments->verb,
+                            "exchange takes --at TIME, and perhaps the readings --old and --new, such as 812.4");
+    sk_slice key = sk_slice_text(arguments->list[1]);
+    const sk_resp_value *info;
+    sk_meter_terms terms;
+    int code =
+        sk_series_call(session, 3, (sk_slice[]){sk_slice_text("TS.INFO"), key, sk_slice_text("DESCRIPTION")}, &info);
+    if (code) return code;
+    (void)sk_meter_exchanges_read(sk_resp_field(info, "exchanges")->text, &terms);
+    if (has_time && (code = record(session, key, &given, &terms))) return code;
+    for (size_t i = 0; i < terms.exchange_count; i++)
+        print_exchange(&terms.exchanges[i], sk_output_wants_json(arguments));
+    if (!terms.exchange_count && !sk_output_wants_json(arguments)) puts("no exchange is recorded");
+    return 0;
+}

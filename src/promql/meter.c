@@ -1,0 +1,331 @@
+#include "promql/meter.h"
+
+enum {
+    HOUR_MS = 3600 * 1000,
+    TIMES_AS_FAST = 32,          // as its neighbours, and a step is in doubt
+    WITNESSES = 2,               // that make a step usual. One alone could be a second mishap
+    SEARCHES_MAX = 64,           // in vain, after which the series is hardly a meter, and a glance must do
+    STARTING_MS = 5 * 60 * 1000, // zeros of up to this time never last,
+    LONG_ZEROS_MS = 6 * HOUR_MS, // and those beyond this always do
+    LONE_STEP_MAX = 10,          // without neighbours, or the first use of every new plug would be in doubt
+};
+
+void sk_meter_judge_open(sk_meter_judge *judge, const sk_meter_terms *terms, bool is_quiet)
+{
+    static const sk_meter_terms none;
+    judge->terms = terms ? terms : &none;
+    judge->is_quiet = is_quiet;
+    judge->usual[0] = judge->usual[1] = 0;
+    judge->doubts = 0;
+    judge->line = 0;
+}
+
+bool sk_meter_zeros_last(int64_t ms, int64_t interval_ms)
+{
+    return ms > LONG_ZEROS_MS || (ms > STARTING_MS && ms * 2 / 5 > interval_ms);
+}
+
+static double difference_of(const sk_counter_move *step)
+{
+    return step->after.value - step->before.value;
+}
+
+static double surplus_of(const sk_counter_move *step)
+{
+    return step->bucket ? sk_bucket_surplus(step->bucket) : 0;
+}
+
+// At least one, since a meter that shows whole units counts each of them between two readings, however close those are.
+static double hours_of(double ms)
+{
+    return ms > HOUR_MS ? ms / HOUR_MS : 1;
+}
+
+static double ms_of(const sk_counter_move *step)
+{
+    return (double)(step->after.time - step->before.time);
+}
+
+// The greatest power of ten up to a positive number, within what a person would type.
+static double round_figure(double number)
+{
+    double power = 1;
+    while (power * 10 <= number && power < 1e18) power *= 10;
+    while (power > number && power > 1e-9) power /= 10;
+    return power;
+}
+
+static void doubt(sk_meter_use *use, const sk_counter_move *step, enum sk_doubt_reason reason, double figure)
+{
+    if (use->doubt.reason) return;
+    use->doubt = (sk_doubt){reason, step->after.time, step->before.value, step->after.value, figure};
+    const sk_rollup *bucket = step->bucket;
+    if (reason == SK_DOUBT_ZEROS) use->doubt.after = 0;
+    else if (surplus_of(step) != 0 && !bucket->missing) use->doubt.before = bucket->max, use->doubt.after = bucket->min;
+}
+
+static void doubt_speed(sk_meter_use *use, const sk_counter_move *step, enum sk_doubt_reason reason, double amount)
+{
+    doubt(use, step, reason, 10 * round_figure(fabs(amount) / hours_of(ms_of(step))));
+}
+
+// ---- Booking ----
+
+static bool is_exchanged(const sk_meter_terms *terms, const sk_counter_move *step)
+{
+    int64_t time = sk_meter_next_exchange(terms, step->before.time);
+    return time <= step->after.time && time != INT64_MAX;
+}
+
+// Where a lower meter took over within a bucket, its extremes are the readings around the exchange.
+static double book_exchanges(const sk_meter_terms *terms, const sk_counter_move *step, sk_meter_use *use)
+{
+    const sk_rollup *bucket = step->bucket;
+    bool shows =
+        bucket && !bucket->missing && difference_of(step) < 0 && bucket->min != 0 && terms->falls != SK_FALLS_NET;
+    double amount = 0, from = step->before.value, old_reading = shows ? bucket->max : NAN;
+    bool lacks = false;
+    int64_t time = 0;
+    for (const sk_meter_exchange *one = terms->exchanges; one < terms->exchanges + terms->exchange_count; one++) {
+        if (one->time <= step->before.time || one->time > step->after.time) continue;
+        double part = (isnan(one->old_reading) ? old_reading : one->old_reading) - from;
+        if (isnan(part)) lacks = true;
+        else amount += part;
+        from = one->new_reading;
+        old_reading = NAN;
+        time = one->time;
+    }
+    if (isnan(from) && shows) from = bucket->min;
+    if (bucket && (lacks || isnan(from))) {
+        use->is_unsettled = true;
+        use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, 0};
+    }
+    return isnan(from) ? amount : amount + (step->after.value - from);
+}
+
+// A reading far below the register's top that falls has restarted.
+static bool book_wrap(double size, const sk_counter_move *step, double *out)
+{
+    double difference = difference_of(step), surplus = surplus_of(step);
+    if (fabs(surplus) > size / 2) *out = difference + size * rint(surplus / size);
+    else if (surplus != 0) return false;
+    else if (difference < -size / 2 && difference >= -size) *out = difference + size;
+    else if (difference > 0.9 * size && difference <= size) *out = difference - size;
+    else return false;
+    return true;
+}
+
+// It is a guess if the meter has fallen in a way that nobody has declared.
+static sk_counter_use book(const sk_meter_terms *terms, const sk_counter_move *step)
+{
+    double before = step->before.value, after = step->after.value;
+    sk_counter_use use = {after - before, false};
+    if (before == 0 || terms->falls == SK_FALLS_NET) return use;
+    if (terms->falls == SK_FALLS_WRAP && book_wrap(terms->wrap, step, &use.amount)) return use;
+    bool restarts = terms->falls == SK_FALLS_RESTART;
+    if (step->bucket) {
+        use.amount = step->bucket->rise;
+        use.is_guess = step->bucket->rise_is_guess && surplus_of(step) != 0 && !restarts;
+        return use;
+    }
+    bool is_possible = terms->most == 0 || after <= terms->most * hours_of(ms_of(step));
+    if (terms->zeros_restart && step->zeros_last && is_possible) return (sk_counter_use){after, false};
+    if (terms->zeros_restart) return (sk_counter_use){before > 0 && after < 0.9 * before ? after : use.amount, false};
+    use = sk_counter_step(before, after, step->over_zero);
+    use.is_guess &= (before < 0 || use.amount != after - before) && !(restarts && use.amount == after);
+    return use;
+}
+
+static bool is_plain(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    return step->bucket ? surplus_of(step) == 0 : judge->booked.amount == difference_of(step);
+}
+
+static void doubt_zeros(const sk_meter_judge *judge, const sk_counter_move *step, sk_meter_use *use)
+{
+    const sk_meter_terms *terms = judge->terms;
+    const sk_rollup *bucket = step->bucket;
+    if (step->before.value == 0 || !is_plain(judge, step)) return;
+    bool hides_zeros =
+        bucket && !bucket->missing && bucket->min == 0 && bucket->first.value != 0 && bucket->last.value != 0;
+    if (terms->zeros_restart) use->is_unsettled |= hides_zeros;
+    else if (terms->falls <= SK_FALLS_RESTART && (step->zeros_last || (hides_zeros && ms_of(step) > LONG_ZEROS_MS)))
+        doubt(use, step, SK_DOUBT_ZEROS, 0);
+}
+
+// ---- A declared limit ----
+
+// Whether the step's reading on this side lies far from both of its neighbours, which agree.
+static bool is_misread(const sk_neighbours *all, size_t index, double far, double near)
+{
+    const sk_neighbour_side *side = &all->sides[index];
+    double own = side->readings[0], other = all->sides[!index].readings[0];
+    return side->count > 1 && side->readings[1] != 0 && other != 0 && fabs(side->readings[1] - other) <= near &&
+           fabs(own - other) > far && fabs(own - side->readings[1]) > far;
+}
+
+static double limit_of(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    return judge->terms->most * hours_of(ms_of(step));
+}
+
+static double apply_limit(const sk_meter_judge *judge, const sk_counter_move *step, sk_meter_use *use)
+{
+    const sk_neighbours *all = &judge->neighbours;
+    double limit = limit_of(judge, step), amount = judge->booked.amount;
+    if (!is_exchanged(judge->terms, step)) {
+        if (is_misread(all, SK_SIDE_AFTER, limit, 2 * limit)) return 0;
+        if (is_misread(all, SK_SIDE_BEFORE, limit, 2 * limit))
+            return step->after.value - all->sides[SK_SIDE_BEFORE].readings[1];
+        if (fabs(amount) > limit && step->bucket && fabs(difference_of(step)) <= limit) return difference_of(step);
+    }
+    if (fabs(amount) <= limit) {
+        if (judge->booked.is_guess) doubt(use, step, SK_DOUBT_RESTART, 0);
+        return amount;
+    }
+    doubt_speed(use, step, SK_DOUBT_DISCARDED, amount);
+    return 0;
+}
+
+// ---- Speed ----
+
+typedef struct testimony {
+    size_t heard, agreeing;
+    double usual; // a step that they would agree to at any interval
+} testimony;
+
+// Whether the change to this reading is more or less taken back by the one before or after it.
+static bool is_undone(const sk_neighbours *all, size_t index, size_t at)
+{
+    const sk_neighbour_side *side = &all->sides[index];
+    const double *readings = side->readings;
+    double near = fabs(readings[at] - readings[at - 1]) / 8;
+    return fabs(readings[at] - (at > 1 ? readings[at - 2] : all->sides[!index].readings[0])) < near ||
+           (at + 1 < side->count && fabs(readings[at + 1] - readings[at - 1]) < near);
+}
+
+// Asks the ordinary steps among the neighbours whether the meter could have counted this much.
+static testimony hear(const sk_meter_judge *judge, const sk_counter_move *step, double amount)
+{
+    testimony said = {.usual = INFINITY};
+    for (size_t index = 0; index < SK_SIDES; index++) {
+        const sk_neighbour_side *side = &judge->neighbours.sides[index];
+        for (size_t at = 1; at < side->count && said.agreeing < WITNESSES; at++) {
+            double from = side->readings[at - index], to = side->readings[at - !index];
+            bool is_restart = from == 0 && judge->terms->zeros_restart && step->over_zero;
+            bool is_odd =
+                from == 0 || to == 0 || (from > 0 && to < from / 2) || is_undone(&judge->neighbours, index, at);
+            if (is_odd && !is_restart) continue;
+            double ms = (double)side->intervals_ms[at], size = TIMES_AS_FAST * fabs(to - from);
+            if (ms > ms_of(step)) size *= hours_of(ms_of(step)) / hours_of(ms);
+            bool is_longer = ms_of(step) > ms && (to > from) == (amount > 0); // no outage explains a fall
+            said.heard++;
+            if (!(fabs(amount) <= (is_longer ? size * ms_of(step) / ms : size))) continue;
+            said.agreeing++;
+            if (size < said.usual) said.usual = size;
+        }
+    }
+    return said;
+}
+
+static bool is_usual(const sk_meter_judge *judge, const sk_counter_move *step, double amount)
+{
+    testimony said = hear(judge, step, amount);
+    if (said.heard) return said.agreeing >= WITNESSES || 2 * said.agreeing >= said.heard;
+    if (judge->terms->zeros_restart) return true;
+    return fabs(amount) <= LONE_STEP_MAX || fabs(amount) * SK_COUNTER_GROWTH_MAX <= fabs(step->after.value);
+}
+
+// Runs take a rise as it is, so it must not be large enough for a register that wraps backwards.
+static void remember_usual(sk_meter_judge *judge, const sk_counter_move *step, double usual)
+{
+    if (judge->terms->falls == SK_FALLS_WRAP && usual > judge->terms->wrap / 2) usual = judge->terms->wrap / 2;
+    judge->usual[step->among_buckets] = usual;
+}
+
+static bool is_vouched_for(sk_meter_judge *judge, const sk_counter_move *step)
+{
+    testimony said = hear(judge, step, judge->booked.amount);
+    if (said.agreeing >= WITNESSES) remember_usual(judge, step, said.usual);
+    return said.agreeing >= WITNESSES;
+}
+
+// The size of the register that the step seems to have wrapped around, or 0. Registers often count tenths or thousandths.
+static double likely_wrap(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    if (judge->terms->falls == SK_FALLS_WRAP || judge->terms->zeros_restart || is_plain(judge, step)) return 0;
+    double top = step->bucket ? step->bucket->max : fmax(step->before.value, step->after.value);
+    double around = fabs(judge->booked.amount - difference_of(step));
+    if (judge->booked.is_guess && around > top * (1 + 0x1p-30) && around < top * 1.01) return around;
+    static const double sizes[] = {655.36, 6553.6, 4294967.296, 42949672.96, 429496729.6};
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+        if (top < sizes[i] && top > 0.99 * sizes[i] && step->after.value < top / 2) return sizes[i];
+    }
+    return 0;
+}
+
+// Finds the likeliest reason for a step that nothing vouches for.
+static void diagnose(sk_meter_judge *judge, const sk_counter_move *step, sk_meter_use *use)
+{
+    double amount = judge->booked.amount, difference = difference_of(step), size = fabs(difference);
+    bool is_fast = !is_usual(judge, step, amount);
+    if (!is_fast && !judge->booked.is_guess) {
+        if (!is_vouched_for(judge, step) && ms_of(step) <= HOUR_MS) remember_usual(judge, step, fabs(amount));
+        return;
+    }
+    judge->doubts++;
+    const sk_neighbour_side *after = &judge->neighbours.sides[SK_SIDE_AFTER];
+    bool is_back_at_zero = step->before.value == 0 && after->count > 1 && after->readings[1] == 0;
+    bool is_spike = is_misread(&judge->neighbours, SK_SIDE_BEFORE, size / 2, size / 8) ||
+                    is_misread(&judge->neighbours, SK_SIDE_AFTER, size / 2, size / 8);
+    if (is_fast && (is_spike || (difference >= 0 && size < fabs(surplus_of(step)) / 8)))
+        doubt(use, step, SK_DOUBT_MISREAD, round_figure(fmax(size, fabs(amount)) / 2 / hours_of(ms_of(step))));
+    else if (judge->booked.is_guess && size < fabs(amount) && is_usual(judge, step, difference))
+        doubt(use, step, SK_DOUBT_BACKWARDS, 0);
+    else if (is_fast && !is_back_at_zero) doubt_speed(use, step, SK_DOUBT_JUMP, amount);
+    else doubt(use, step, SK_DOUBT_RESTART, 0);
+}
+
+// Books the step. True: its speed is still to be judged.
+static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk_counter_move *step, sk_meter_use *use)
+{
+    const sk_meter_terms *terms = judge->terms;
+    sk_counter_use *booked = &judge->booked;
+    if (is_exchanged(terms, step)) {
+        *booked = (sk_counter_use){book_exchanges(terms, step, use), false};
+    } else {
+        *booked = book(terms, step);
+        doubt_zeros(judge, step, use);
+        double wrap = terms->falls == SK_FALLS_NET ? 0 : likely_wrap(judge, step);
+        if (wrap != 0) doubt(use, step, SK_DOUBT_WRAP, wrap);
+    }
+    if (terms->most != 0 || judge->is_quiet)
+        remember_usual(judge, step, judge->is_quiet ? fabs(step->after.value) : terms->most);
+    double size = terms->most != 0 ? fmax(fabs(booked->amount), fabs(difference_of(step))) : fabs(booked->amount);
+    if (judge->is_quiet || (!booked->is_guess && size <= judge->usual[step->among_buckets])) return false;
+    if (!source->is_time_guessed || !source->is_time_guessed(source, step->before.time, step->after.time)) return true;
+    if (booked->is_guess) doubt(use, step, SK_DOUBT_RESTART, 0);
+    return false;
+}
+
+bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const sk_counter_move *step,
+                         sk_meter_use *use)
+{
+    SK_RESUME(judge->line)
+    {
+        if (!begin_step(judge, cursor->evaluation->source, step, use)) break;
+        sk_neighbours_glance(&judge->neighbours, cursor, step->before, step->after);
+        if (judge->terms->most != 0) {
+            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, 2));
+            judge->booked.amount = apply_limit(judge, step, use);
+            break;
+        }
+        bool is_vouched = is_vouched_for(judge, step);
+        if (is_vouched && !judge->booked.is_guess) break;
+        if (!is_vouched && judge->doubts < SEARCHES_MAX)
+            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
+        diagnose(judge, step, use);
+    }
+    use->amount += judge->booked.amount;
+    return sk_finished(&judge->line);
+}
