@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/hash.h"
 
 static sim_disk *disk_of(sk_disk *face)
 {
@@ -28,6 +29,16 @@ static int handle_for(sim_disk *disk, sim_file *file)
 void sim_disk_set_size(sim_disk *disk, uint64_t size)
 {
     disk->size = size;
+}
+
+uint64_t sim_disk_names_stamp(const sim_disk *disk)
+{
+    uint64_t stamp = 0;
+    for (size_t i = 0; i < sim_disk_file_count(disk); i++) {
+        const char *name = sim_disk_file_name(disk, i);
+        stamp = sk_hash64(stamp, name, strlen(name));
+    }
+    return stamp;
 }
 
 uint64_t sim_disk_size(const sim_disk *disk)

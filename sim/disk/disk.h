@@ -162,6 +162,7 @@ sk_slice sim_disk_file(const sim_disk *disk, const char *name);
 void sim_disk_put(sim_disk *disk, const char *name, sk_slice bytes); // a durable file, its folder too
 uint64_t sim_disk_used(const sim_disk *disk);                        // bytes of all files
 uint64_t sim_disk_fingerprint(const sim_disk *disk);                 // of names and bytes
+uint64_t sim_disk_names_stamp(const sim_disk *disk);                 // of names alone
 sim_disk_counts sim_disk_counts_of(const sim_disk *disk);
 
 #endif

@@ -232,6 +232,13 @@ static sk_capacity host_capacity(sk_node_host *host)
     return (sk_capacity){.disk_free = sim_disk_free(drive), .disk_total = sim_disk_size(drive)};
 }
 
+// In the other runs a lost file stays unnoticed until something needs it, as one with bad bytes does.
+static uint64_t host_folders_stamp(sk_node_host *host)
+{
+    const sim_computer *computer = SK_CONTAINER(host, sim_computer, host);
+    return computer->world->swarm.seed % 5 == 0 ? sim_disk_names_stamp(computer->drive) : 0;
+}
+
 static const sk_node_host_ops host_ops = {
     .peer_added = host_peer_added,
     .peer_removed = host_peer_removed,
@@ -249,6 +256,7 @@ static const sk_node_host_ops host_ops = {
     .memory_rss = host_memory_rss,
     .cpu_time = host_cpu_time,
     .capacity = host_capacity,
+    .folders_stamp = host_folders_stamp,
 };
 
 static void sink_write(sk_log_sink *sink, enum sk_log_level level, const char *line)

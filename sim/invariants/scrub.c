@@ -16,7 +16,7 @@ uint64_t sim_scrub_needed_file(const sim_computer *computer, size_t index, char 
     }
     sk_wal_extent extent = sk_wal_extent_from(node->engines.wal, 0);
     while (extent.segment && index--) extent = sk_wal_extent_from(node->engines.wal, extent.segment + 1);
-    sk_wal_segment_name(name, "wal", extent.segment);
+    if (extent.segment) sk_wal_file_name(name, "wal", extent.segment, extent.ending);
     return extent.durable;
 }
 
@@ -38,8 +38,8 @@ void sim_scrub_check(const sim_computer *computer)
     if (scrub->counts.different || (scrub->counts.repairing && !put_back))
         sim_world_violate(world, SIM_AGREEMENT, "the scrub of node %" PRIu32 " finds that replicas differ",
                           computer->id);
-    if (scrub->counts.damaged && computer->rotted_boot != computer->boots && !computer->amnesia &&
-        !computer->history_harms)
+    if ((scrub->counts.damaged || scrub->roll_call.gone) && computer->rotted_boot != computer->boots &&
+        !computer->amnesia && !computer->history_harms)
         sim_world_fail(world, SIM_VERDICT_WRONG, "the scrub of node %" PRIu32 " condemns an intact file", computer->id);
     if (scrub->counts.damaged && !sk_scrub_is_repairing(scrub)) sim_world_reach(world, SIM_SOMETIMES_SCRUB_REPAIRED);
     if (scrub->counts.equal) sim_world_reach(world, SIM_SOMETIMES_SCRUB_COMPARED);

@@ -48,9 +48,8 @@ static bool holds_segment(const sim_computer *computer, const char *file, const 
     sk_wal_segment_header header;
     if (bytes.size < SK_WAL_HEADER_SIZE || sk_wal_segment_header_get(bytes.data, &computer->identity, &header))
         return false;
-    char own[SK_DISK_NAME_MAX];
-    sk_wal_segment_name(own, "wal", header.segment);
-    return header.node == computer->id && !strcmp(own, name);
+    return header.node == computer->id && !strncmp(name, "wal/", 4) &&
+           sk_wal_segment_number(name + 4) == header.segment;
 }
 
 // Undoing an earlier swap would put back an older version of a segment. That leaves a log as it once was, which no node

@@ -91,6 +91,11 @@ static sk_capacity capacity(sk_node_host *host)
     return (sk_capacity){.disk_free = most > used ? most - used : 0, .disk_total = gateway->disk_size};
 }
 
+static uint64_t folders_stamp(sk_node_host *host)
+{
+    return gateway_of(host)->disk_size ? sim_disk_names_stamp(gateway_of(host)->disk) : 0;
+}
+
 static size_t memory_rss(sk_node_host *host)
 {
     return 0;
@@ -110,6 +115,7 @@ static const sk_node_host_ops host_ops = {
     .wall_us = wall_us,
     .profile = profile,
     .capacity = capacity,
+    .folders_stamp = folders_stamp,
     .memory_rss = memory_rss,
     .cpu_time = cpu_time,
 };

@@ -10,11 +10,13 @@ static bool same_node(const sk_identity *a, const sk_identity *b)
     return a->node == b->node && !memcmp(a->cluster.bytes, b->cluster.bytes, SK_CLUSTER_ID_SIZE);
 }
 
-static bool wrote_segment(sk_disk *disk, const sk_identity *identity, uint64_t number)
+static bool wrote_segment(sk_disk *disk, const sk_identity *identity, const char *name)
 {
+    uint64_t number = sk_wal_segment_number(name);
+    if (!number) return false;
     sk_disk_request open = {.op = SK_DISK_OPEN};
-    sk_wal_segment_name(open.name, "wal", number);
-    if (!number || sk_disk_run(disk, &open) < 0) return false;
+    sk_wal_file_name(open.name, "wal", number, strchr(name, '.'));
+    if (sk_disk_run(disk, &open) < 0) return false;
     uint8_t bytes[SK_WAL_HEADER_SIZE];
     sk_disk_request read = {.op = SK_DISK_READ, .file = open.file, .into = bytes, .into_size = sizeof bytes};
     sk_wal_segment_header header;
@@ -29,7 +31,7 @@ static bool wrote_log(sk_disk *disk, const sk_identity *identity)
     (void)sk_disk_run(disk, &(sk_disk_request){.op = SK_DISK_LIST, .name = "wal", .listing = &names});
     bool found = false;
     for (size_t at = 0; !found && at < names.size; at += strlen((char *)names.data + at) + 1)
-        found = wrote_segment(disk, identity, sk_wal_segment_number((char *)names.data + at));
+        found = wrote_segment(disk, identity, (char *)names.data + at);
     sk_buffer_deinit(&names);
     return found;
 }

@@ -168,6 +168,11 @@ static sk_capacity face_capacity(sk_node_host *interface)
     return sk_sensors_capacity(host_of(interface)->config.directory);
 }
 
+static uint64_t face_folders_stamp(sk_node_host *interface)
+{
+    return sk_sensors_folders_stamp(host_of(interface)->config.directory);
+}
+
 static size_t face_memory_rss(sk_node_host *interface)
 {
     return sk_memory_rss();
@@ -225,6 +230,7 @@ static const sk_node_host_ops host_ops = {
     .wall_us = face_wall_us,
     .profile = face_profile,
     .capacity = face_capacity,
+    .folders_stamp = face_folders_stamp,
     .memory_rss = face_memory_rss,
     .cpu_time = face_cpu_time,
     .metrics = face_metrics,

@@ -187,6 +187,11 @@ static void encode_boot(sk_buffer *out, const void *what, sk_disk_file which)
     seal(out);
 }
 
+void sk_identity_encode_boot(sk_buffer *out, const sk_identity *identity, sk_disk_file which)
+{
+    encode_boot(out, &identity->boot, which);
+}
+
 typedef struct boot_file {
     uint64_t boot;
     bool copied;

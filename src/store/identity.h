@@ -56,6 +56,7 @@ typedef struct sk_identity {
 int sk_identity_load(sk_disk *disk, sk_identity *out);
 // The contents of the identity file, which is the file `which`.
 void sk_identity_encode(sk_buffer *out, const sk_identity *identity, sk_disk_file which);
+void sk_identity_encode_boot(sk_buffer *out, const sk_identity *identity, sk_disk_file which); // likewise
 // Founds a directory. SK_EEXIST if it has an identity, whatever it is; then nothing is changed.
 int sk_identity_found(sk_disk *disk, const sk_identity *identity);
 // Read and replace an identity under any file name, without its mark. Errors as above.

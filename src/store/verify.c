@@ -40,7 +40,7 @@ sk_verify *sk_verify_segment(sk_disk *disk, const sk_identity *identity, sk_wal_
     SK_ASSERT(extent.segment && extent.durable > SK_WAL_HEADER_SIZE);
     sk_verify *verify = verify_open(disk, identity);
     verify->extent = extent;
-    sk_wal_segment_name(verify->result.name, "wal", extent.segment);
+    sk_wal_file_name(verify->result.name, "wal", extent.segment, extent.ending);
     return verify;
 }
 

@@ -1,6 +1,6 @@
 // The write-ahead log. All spaces of a node share it, so one fdatasync commits a batch for all of them.
 //
-//   wal/N.log     preallocated segments, N in 16 hexadecimal digits. Each has:
+//   wal/N.wal     preallocated segments, N in 16 hexadecimal digits; N.log below level 6. Each has:
 //     header      magic, format version, cluster, node, boot, segment number, CRC
 //     carry       a first batch that repeats every space's last STATE record, so older segments can be freed
 //     batch*      magic, size, number, the previous batch's CRC, the last batch known to be synced, the oldest live
@@ -50,7 +50,7 @@ struct sk_wal_owner {
 
 typedef struct sk_wal_config {
     uint64_t segment_size; // bytes, header included; a batch larger than this gets a segment of its own size
-    uint64_t size_max;     // of all segments and spares; above it, spaces are asked to snapshot (sk_wal_pressed)
+    uint64_t size_max;     // of all segments; above it, spaces are asked to snapshot (sk_wal_pressed)
     uint64_t block_size; // a power of two; at most a sixteenth of a segment counts. 0: a write harms only its own bytes
 } sk_wal_config;
 
@@ -156,6 +156,7 @@ void sk_wal_forget(sk_wal *wal, uint32_t space);
 // For the scrub (verify.h): a segment's file has `size` bytes, and whole batches up to `durable`.
 typedef struct sk_wal_extent {
     uint64_t segment, size, durable;
+    const char *ending; // of its name
 } sk_wal_extent;
 sk_wal_extent sk_wal_extent_from(const sk_wal *wal, uint64_t segment); // this one or the next; segment 0: none
 uint64_t sk_wal_current_segment(const sk_wal *wal);
@@ -163,6 +164,12 @@ uint64_t sk_wal_current_segment(const sk_wal *wal);
 // it. Then it is moved to lost/. False: that was known, or it is no longer part of the log.
 bool sk_wal_condemn(sk_wal *wal, uint64_t segment);
 bool sk_wal_has_condemned(const sk_wal *wal);
+// Asks about each file that the log relies on. A segment that is gone is condemned, and other files are made anew.
+void sk_wal_replace_gone(sk_wal *wal, bool (*is_gone)(void *context, const char *name), void *context);
+
+// From level 6, and while nobody else uses a segment's name: begins to rename the next N.log to N.wal, if there is one.
+void sk_wal_rename_next(sk_wal *wal);
+bool sk_wal_is_renaming(const sk_wal *wal);
 
 // Reads back entries. Owned by the caller, who sets the first fields and keeps it until `done`.
 typedef struct sk_wal_read sk_wal_read;

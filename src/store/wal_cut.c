@@ -64,7 +64,7 @@ static int copy_pieces(sk_wal_scan *scan, const sk_wal_file *file, int to)
 static void copy_aside(sk_wal_scan *scan, const sk_wal_file *file)
 {
     sk_disk_request request = {.op = SK_DISK_CREATE};
-    sk_wal_segment_name(request.name, "lost", file->number);
+    sk_wal_segment_name(scan->wal, request.name, "lost", file->number);
     int error = (int)sk_disk_run(scan->wal->disk, &request);
     if (!error) {
         sk_wal_window_open(&scan->window, file->file, file->size);
@@ -80,8 +80,8 @@ static void copy_aside(sk_wal_scan *scan, const sk_wal_file *file)
 static int move_aside(sk_wal_scan *scan, const sk_wal_file *file)
 {
     sk_disk_request request = {.op = SK_DISK_RENAME};
-    sk_wal_segment_name(request.name, "wal", file->number);
-    sk_wal_segment_name(request.name_new, "lost", file->number);
+    sk_wal_segment_name(scan->wal, request.name, "wal", file->number);
+    sk_wal_segment_name(scan->wal, request.name_new, "lost", file->number);
     return run(scan, request);
 }
 
@@ -178,7 +178,7 @@ static int cut_last(sk_wal_scan *scan)
 static int unlink_file(sk_wal_scan *scan, const sk_wal_file *file)
 {
     sk_disk_request request = {.op = SK_DISK_UNLINK};
-    sk_wal_segment_name(request.name, "wal", file->number);
+    sk_wal_segment_name(scan->wal, request.name, "wal", file->number);
     return run(scan, request);
 }
 

@@ -201,9 +201,9 @@ bool sk_wal_record_take(sk_slice *from, uint32_t *space, sk_record *out)
     return true;
 }
 
-void sk_wal_segment_name(char out[SK_DISK_NAME_MAX], const char *folder, uint64_t number)
+void sk_wal_file_name(char out[SK_DISK_NAME_MAX], const char *folder, uint64_t number, const char *ending)
 {
-    (void)snprintf(out, SK_DISK_NAME_MAX, "%s/%016" PRIx64 ".log", folder, number);
+    (void)snprintf(out, SK_DISK_NAME_MAX, "%s/%016" PRIx64 "%s", folder, number, ending);
 }
 
 void sk_wal_spare_name(char out[SK_DISK_NAME_MAX], uint64_t number)
@@ -229,7 +229,8 @@ static uint64_t number_before(const char *name, const char *ending)
 
 uint64_t sk_wal_segment_number(const char *name)
 {
-    return number_before(name, ".log");
+    uint64_t number = number_before(name, SK_WAL_ENDING);
+    return number ? number : number_before(name, SK_WAL_ENDING_LEVEL5);
 }
 
 uint64_t sk_wal_spare_number(const char *name)

@@ -118,8 +118,10 @@ typedef struct sk_wal_records {
 // The payload is borrowed until the next call. Must be called until it returns false, which frees the walk's memory.
 bool sk_wal_records_next(sk_wal_records *records, uint32_t *space, sk_record *out);
 
-void sk_wal_segment_name(char out[SK_DISK_NAME_MAX], const char *folder, uint64_t number);
-// The number in "0123456789abcdef.log"; 0 if it is no segment's name.
+#define SK_WAL_ENDING        ".wal"
+#define SK_WAL_ENDING_LEVEL5 ".log"
+void sk_wal_file_name(char out[SK_DISK_NAME_MAX], const char *folder, uint64_t number, const char *ending);
+// The number in "0123456789abcdef.wal", with either ending; 0 if it is no segment's name.
 uint64_t sk_wal_segment_number(const char *name);
 // The same for "wal/0123456789abcdef.spare", a former segment kept for reuse.
 void sk_wal_spare_name(char out[SK_DISK_NAME_MAX], uint64_t number);

@@ -240,12 +240,21 @@ static int by_number(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
+static int list_folder(sk_wal *wal, sk_buffer *listing)
+{
+    sk_disk_request request = {.op = SK_DISK_LIST, .name = "wal", .listing = listing};
+    int error = (int)sk_disk_run(wal->disk, &request);
+    int renamed = error ? error : sk_wal_names_at_start(wal, sk_buffer_slice(listing));
+    if (renamed <= 0) return renamed;
+    sk_buffer_clear(listing);
+    return (int)sk_disk_run(wal->disk, &request);
+}
+
 static int list_files(sk_wal_scan *scan)
 {
     sk_wal *wal = scan->wal;
     sk_buffer listing = {0};
-    sk_disk_request request = {.op = SK_DISK_LIST, .name = "wal", .listing = &listing};
-    int error = (int)sk_disk_run(wal->disk, &request);
+    int error = list_folder(wal, &listing);
     size_t capacity = 0;
     for (size_t at = 0; !error && at < listing.size;) {
         const char *name = (const char *)listing.data + at;
@@ -314,7 +323,7 @@ static int open_files(sk_wal_scan *scan)
     for (size_t i = 0; i < scan->count; i++) {
         sk_wal_file *file = &scan->files[i];
         sk_disk_request request = {.op = SK_DISK_OPEN};
-        sk_wal_segment_name(request.name, "wal", file->number);
+        sk_wal_segment_name(scan->wal, request.name, "wal", file->number);
         int error = (int)sk_disk_run(scan->wal->disk, &request);
         if (error) return error;
         file->file = request.file;

@@ -5,7 +5,7 @@
 // evidence of the segment before it (wal_format.h).
 //
 // A freed segment is renamed to a spare and reused: sync a new header, rename, sync the folder. Its old bytes have
-// another seed and do not parse (D07). Spares and segments together stay within size_max.
+// another seed and do not parse (D07). Spares and segments together exceed size_max by at most one.
 //
 // If the disk is full, the reserve (a file of one segment's size) is deleted so that snapshots can be written and free
 // old segments. Batches wait only when the current segment is full too.
@@ -166,7 +166,7 @@ static void rename_spare(sk_wal *wal)
 {
     wal->next_request = (sk_disk_request){.op = SK_DISK_RENAME};
     sk_wal_spare_name(wal->next_request.name, wal->next_was);
-    sk_wal_segment_name(wal->next_request.name_new, "wal", wal->next->number);
+    sk_wal_segment_name(wal, wal->next_request.name_new, "wal", wal->next->number);
     sk_wal_submit(wal, &wal->next_request, prepare_done, wal);
 }
 
@@ -214,7 +214,11 @@ static void prepare_start(sk_wal *wal, uint64_t size, bool must)
     SK_ASSERT(wal->preparing == SK_WAL_UNPREPARED && !wal->next);
     uint64_t number = wal->current->number + 1;
     wal->preparing = SK_WAL_PREPARING;
-    if (size == wal->config.segment_size && !sk_list_empty(&wal->spares)) {
+    bool has_spare = size == wal->config.segment_size && !sk_list_empty(&wal->spares);
+    // The last spares of a pass give way to the snapshot that ends it.
+    bool asks = !must && wal->owner->may_grow && (!has_spare || wal->stats.size + size >= wal->config.size_max);
+    bool may_grow = !asks || wal->owner->may_grow(wal->owner);
+    if (has_spare && may_grow) {
         wal->next = SK_CONTAINER(wal->spares.next, sk_wal_segment, link);
         sk_list_remove(&wal->next->link);
         wal->stats.spares--;
@@ -231,7 +235,7 @@ static void prepare_start(sk_wal *wal, uint64_t size, bool must)
         return;
     }
     wal->next = sk_wal_segment_new(wal, number, size);
-    if (!must && wal->owner->may_grow && !wal->owner->may_grow(wal->owner)) {
+    if (!may_grow) {
         on_full_disk(wal);
         return;
     }
@@ -239,15 +243,26 @@ static void prepare_start(sk_wal *wal, uint64_t size, bool must)
     // An announced segment must be replaced atomically.
     wal->next_was = wal->next_announced || wal->naming || wal->named == number ? number : 0;
     if (wal->next_was) sk_wal_spare_name(wal->next_request.name, number);
-    else sk_wal_segment_name(wal->next_request.name, "wal", number);
+    else sk_wal_segment_name(wal, wal->next_request.name, "wal", number);
     sk_wal_submit(wal, &wal->next_request, prepare_done, wal);
 }
 
 void sk_wal_prepare_early(sk_wal *wal)
 {
-    if (wal->preparing != SK_WAL_UNPREPARED || wal->resting || wal->writing) return;
+    if (wal->preparing != SK_WAL_UNPREPARED || wal->resting || wal->writing || wal->renaming) return;
     if (wal->full && !wal->failed) return; // a failing log gets no appends, so nothing else would end the failure
     if (wal->current->used >= wal->current->size / 2) prepare_start(wal, wal->config.segment_size, wal->failed != 0);
+}
+
+// The prepared segment will be made anew, under the same name.
+static void unprepare(sk_wal *wal)
+{
+    sk_wal_segment *next = wal->next;
+    wal->next = NULL;
+    wal->preparing = SK_WAL_UNPREPARED;
+    next->unlinked = true;
+    sk_list_push_back(&wal->going, &next->link);
+    sk_wal_segment_unpin(next);
 }
 
 bool sk_wal_prepare(sk_wal *wal, uint64_t need)
@@ -255,15 +270,9 @@ bool sk_wal_prepare(sk_wal *wal, uint64_t need)
     if (wal->preparing == SK_WAL_PREPARING) return false;
     if (wal->preparing == SK_WAL_PREPARED) {
         if (wal->next->size >= need) return true;
-        // Too small for this batch: made anew, under the same name, in its size.
-        sk_wal_segment *small = wal->next;
-        wal->next = NULL;
-        wal->preparing = SK_WAL_UNPREPARED;
-        small->unlinked = true;
-        sk_list_push_back(&wal->going, &small->link);
-        sk_wal_segment_unpin(small);
+        unprepare(wal); // it is too small for this batch
     }
-    if (wal->resting) return false;
+    if (wal->resting || wal->renaming) return false;
     uint64_t unit = wal->config.block_size > 4096 ? wal->config.block_size : 4096,
              size = (need + unit - 1) / unit * unit;
     // No snapshot can help a log of one segment, or one that has no room to note that older segments are free.
@@ -418,17 +427,17 @@ static void drop(sk_wal *wal, sk_wal_segment *segment, bool spare)
 {
     sk_list_push_back(&wal->going, &segment->link);
     segment->request = (sk_disk_request){.op = segment->condemned ? SK_DISK_RENAME : SK_DISK_UNLINK};
-    if (segment->condemned) sk_wal_segment_name(segment->request.name_new, "lost", segment->number);
+    if (segment->condemned) sk_wal_segment_name(wal, segment->request.name_new, "lost", segment->number);
     if (spare) sk_wal_spare_name(segment->request.name, segment->number);
-    else sk_wal_segment_name(segment->request.name, "wal", segment->number);
+    else sk_wal_segment_name(wal, segment->request.name, "wal", segment->number);
     sk_wal_submit(wal, &segment->request, unlinked, segment);
 }
 
-// Room for one more spare? Besides the segments there is one that is being prepared.
+// Room for one more spare? Snapshots come once the log is a segment over size_max, so each pass needs that many files.
 static bool spare_wanted(const sk_wal *wal, uint64_t size)
 {
-    uint64_t files = wal->stats.segments + 1 + wal->stats.spares + wal->spares_coming;
-    return !wal->scarce && size == wal->config.segment_size && (files + 1) * size <= wal->config.size_max;
+    uint64_t files = wal->stats.segments + (wal->next != NULL) + wal->stats.spares + wal->spares_coming;
+    return !wal->scarce && size == wal->config.segment_size && files * size <= wal->config.size_max;
 }
 
 static void spared(sk_disk_request *request)
@@ -457,7 +466,7 @@ static void keep_spare(sk_wal *wal, sk_wal_segment *segment)
     wal->spares_coming++;
     sk_list_push_back(&wal->going, &segment->link);
     segment->request = (sk_disk_request){.op = SK_DISK_RENAME};
-    sk_wal_segment_name(segment->request.name, "wal", segment->number);
+    sk_wal_segment_name(wal, segment->request.name, "wal", segment->number);
     sk_wal_spare_name(segment->request.name_new, segment->number);
     sk_wal_submit(wal, &segment->request, spared, segment);
 }
@@ -482,6 +491,7 @@ uint64_t sk_wal_bytes_left(const sk_wal *wal)
 
 void sk_wal_free_segments(sk_wal *wal)
 {
+    if (wal->renaming) return;
     while (!sk_list_empty(&wal->segments)) {
         sk_wal_segment *segment = SK_CONTAINER(wal->segments.next, sk_wal_segment, link);
         if (segment->number >= wal->oldest_durable) break;
@@ -504,7 +514,8 @@ sk_wal_extent sk_wal_extent_from(const sk_wal *wal, uint64_t number)
     for (const sk_list *node = wal->segments.next; node != &wal->segments; node = node->next) {
         const sk_wal_segment *segment = SK_CONTAINER(node, sk_wal_segment, link);
         if (segment->number >= number && segment->durable > SK_WAL_HEADER_SIZE)
-            return (sk_wal_extent){segment->number, segment->size, segment->durable};
+            return (sk_wal_extent){segment->number, segment->size, segment->durable,
+                                   sk_wal_ending(wal, segment->number)};
     }
     return (sk_wal_extent){0};
 }
@@ -528,6 +539,29 @@ bool sk_wal_condemn(sk_wal *wal, uint64_t number)
 bool sk_wal_has_condemned(const sk_wal *wal)
 {
     return wal->condemned != 0;
+}
+
+void sk_wal_replace_gone(sk_wal *wal, bool (*is_gone)(void *context, const char *name), void *context)
+{
+    SK_ASSERT(!wal->renaming);
+    char name[SK_DISK_NAME_MAX];
+    for (sk_list *node = wal->segments.next; node != &wal->segments; node = node->next) {
+        const sk_wal_segment *segment = SK_CONTAINER(node, sk_wal_segment, link);
+        sk_wal_segment_name(wal, name, "wal", segment->number);
+        if (segment->durable && !segment->condemned && is_gone(context, name)) sk_wal_condemn(wal, segment->number);
+    }
+    bool lacks_spare = false;
+    for (sk_list *node = wal->spares.next; node != &wal->spares; node = node->next) {
+        sk_wal_spare_name(name, SK_CONTAINER(node, sk_wal_segment, link)->number);
+        lacks_spare |= is_gone(context, name);
+    }
+    if (lacks_spare) spares_drop(wal);
+    if (wal->reserve_there && is_gone(context, reserve_name)) wal->reserve_there = false;
+    sk_wal_segment_name(wal, name, "wal", wal->current->number + 1);
+    if (wal->preparing == SK_WAL_PREPARED && is_gone(context, name)) {
+        unprepare(wal);
+        wal->batch_wanted = true; // which takes its announcement back
+    }
 }
 
 // ---- At start ----
@@ -611,7 +645,7 @@ int sk_wal_start_segment(sk_wal *wal, uint64_t number)
     if (wal->oldest_sealed == 0) wal->oldest_sealed = wal->oldest_durable = number;
 
     sk_disk_request request = {.op = SK_DISK_CREATE, .size = size};
-    sk_wal_segment_name(request.name, "wal", number);
+    sk_wal_segment_name(wal, request.name, "wal", number);
     int error = (int)sk_disk_run(wal->disk, &request);
     if (error) goto err_after_segment;
     segment->file = request.file;

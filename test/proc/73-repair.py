@@ -92,14 +92,16 @@ def while_running(damage):
         other.fill()
         for pattern in DATA:
             damage(site.file(1, pattern), other.file(1, pattern))
-            expect(site.scrub(1)["damaged"], 1)
+            if damage is delete:
+                wait_for("it is missed without a scrub", lambda: site.call(1, "PING") and "has been deleted" in site.log(1))
+            expect(site.scrub(1)["damaged"], int(damage is not delete))
             site.check_whole()
-            expect(site.log(1).count("found a bad file"), 1)
+            expect(len(re.findall("found a bad file|has been deleted", site.log(1))), 1)
             site.end(1)
             site.start(1)
             site.check_whole()
             check("damaged" not in site.log(1).replace("damaged=0", ""), "the start found damage")
-        check(damage is delete or site.file(1, "lost/*.log"), "the segment is not in lost/")
+        check(damage is delete or site.file(1, "lost/*.wal"), "the segment is not in lost/")
     return len(DATA)
 
 
@@ -127,7 +129,7 @@ def forge(site):
     site.call(1, "SET", "victim", value)
     expect(site.call(1, "GET", "victim"), value)
     site.end(1, signal.SIGTERM)
-    for path in glob.glob(site.path(1, "wal/*.log")):
+    for path in glob.glob(site.path(1, "wal/*.wal")):
         with open(path, "r+b") as file:
             data = file.read().replace(value, forged)
             file.seek(0)
@@ -162,7 +164,7 @@ def diverging():
     return 0
 
 
-DATA = ["wal/*.log", "snap/*1-*.snap", "snap/*2-*.snap"]
+DATA = ["wal/*.wal", "snap/*1-*.snap", "snap/*2-*.snap"]
 WITHOUT_DATA = ["began", "lock", "wal/reserve", "identity.copy", "stopped"]
 
 

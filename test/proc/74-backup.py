@@ -131,7 +131,7 @@ def recover(site, wanted):
 
 def recover_damaged(site):
     site.end(2, signal.SIGTERM)
-    with open(max(glob.glob(site.path(2, "wal/*.log"))), "r+b") as file:
+    with open(max(glob.glob(site.path(2, "wal/*.wal"))), "r+b") as file:
         file.seek(file.read().index(b"of the old cluster"))
         file.write(b"x")
     check("WARNING" in skein("recover", "--dir", site.path(2), "--force"), "damage was not reported")

@@ -137,7 +137,7 @@ def as_joiner(site):
 def damaged_after_a_crash(site):
     """The witness's last record is all that keeps an absent node from being elected."""
     def last_segment():
-        for path in sorted(glob.glob(f"{site.folder}/3/wal/*.log"), reverse=True):
+        for path in sorted(glob.glob(f"{site.folder}/3/wal/*.wal"), reverse=True):
             with open(path, "rb") as file:
                 data, at, batches = file.read(), SEGMENT_HEADER, []
             while size := int.from_bytes(data[at + 4:at + 8], "little"):

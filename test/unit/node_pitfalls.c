@@ -71,7 +71,7 @@ static void twenty_counted(group *g, connection *c)
 static void damage_node_2(group *g)
 {
     group_stop(g, 2);
-    assert_true(sim_disk_flip(g->nodes[2].w.disk, "wal/0000000000000001.log", 1000, 1));
+    assert_true(sim_disk_flip(g->nodes[2].w.disk, "wal/0000000000000001.wal", 1000, 1));
     group_start(g, 2);
     assert_true(group_facts(g, 2).status.recovering);
 }

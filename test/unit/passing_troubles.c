@@ -64,9 +64,9 @@ static void entries_copied_forward_free_a_damaged_segment(void **state)
     fill(&s, 3, 3);
     for (sk_node_id id = 2; id <= 3; id++) group_stop(&s.g, id);
     assert_int_equal(group_ask(&s.g, 1, &s.one, "SET a 2")[0], '-');
-    assert_true(sim_disk_flip(disk_of(&s, 1), "wal/0000000000000001.log", 1000, 1));
+    assert_true(sim_disk_flip(disk_of(&s, 1), "wal/0000000000000001.wal", 1000, 1));
     group_ask(&s.g, 1, &s.one, "SCRUB START");
-    GROUP_UNTIL(&s.g, sim_disk_file(disk_of(&s, 1), "lost/0000000000000001.log").size);
+    GROUP_UNTIL(&s.g, sim_disk_file(disk_of(&s, 1), "lost/0000000000000001.wal").size);
     assert_false(says(&s, 1, "file_damaged"));
     scene_close(&s);
 }
@@ -118,9 +118,9 @@ static void a_bad_segment_that_a_peer_needs_is_replaced(void **state)
     scene_open(&s);
     group_stop(&s.g, 3);
     fill(&s, 40, 20);
-    assert_true(sim_disk_flip(disk_of(&s, 1), "wal/0000000000000002.log", 5000, 1));
+    assert_true(sim_disk_flip(disk_of(&s, 1), "wal/0000000000000002.wal", 5000, 1));
     group_start(&s.g, 3);
-    GROUP_UNTIL(&s.g, has_caught_up(&s, 3) && sim_disk_file(disk_of(&s, 1), "lost/0000000000000002.log").size);
+    GROUP_UNTIL(&s.g, has_caught_up(&s, 3) && sim_disk_file(disk_of(&s, 1), "lost/0000000000000002.wal").size);
     scene_close(&s);
 }
 

@@ -122,6 +122,54 @@ static void R21_what_recovery_saw_is_synced_before_anybody_acts(void **state)
 
 // ---- Recycling ----
 
+// A node takes its snapshots only when the log is over its size.
+static void whole_passes_make_no_new_file(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 31, 8192);
+    uint64_t made[3];
+    for (int pass = 0; pass < 3; pass++) {
+        while (!sk_wal_over(rig.wal)) {
+            put(&model, &rig, 1, 500);
+            sk_wal_flush(rig.wal);
+            rig_drain(&rig);
+        }
+        made[pass] = sk_wal_current_segment(rig.wal) - sk_wal_stats_of(rig.wal).recycled;
+        sk_wal_release(rig.wal, 1, model.released[1] = model.positions[1]);
+        sk_wal_flush(rig.wal);
+        rig_drain(&rig);
+    }
+    assert_int_equal(made[2], made[0]);
+    end(&rig, &model);
+}
+
+static void a_cut_while_segments_are_renamed_loses_nothing(void **state)
+{
+    for (int steps = 0; steps < 24; steps++) {
+        rig rig, again;
+        model model;
+        open_new(&rig, &model, (uint64_t)steps, 8192);
+        for (int i = 0; i < 30 + steps; i++) put(&model, &rig, 1, 500);
+        sk_wal_flush(rig.wal);
+        rig_drain(&rig);
+        for (int i = 0; i < steps; i++) {
+            sk_wal_rename_next(rig.wal);
+            (void)sim_disk_step(rig.disk);
+        }
+        sk_prng prng;
+        sk_prng_init(&prng, (uint64_t)steps);
+        sim_disk *image = sim_disk_crash_image(rig.disk, prng);
+        expect_whole(reopen(image, &model, &again, 8192), model.count);
+        for (size_t i = 0; steps >= 2 && i < sim_disk_file_count(image); i++)
+            assert_null(strstr(sim_disk_file_name(image, i), ".log"));
+        rig_close(&again);
+        sim_disk_close(image);
+        rig_drain(&rig);
+        end(&rig, &model);
+    }
+}
+
 // Spares are used before anything is allocated, and in the steady state nothing is created or unlinked.
 static void freed_segments_become_the_next_ones(void **state)
 {
@@ -717,6 +765,8 @@ int main(void)
         cmocka_unit_test(freed_segments_become_the_next_ones),
         cmocka_unit_test(D07_recycled_bytes_are_neither_records_nor_a_tail),
         cmocka_unit_test(D25_spares_give_way),
+        cmocka_unit_test(whole_passes_make_no_new_file),
+        cmocka_unit_test(a_cut_while_segments_are_renamed_loses_nothing),
         cmocka_unit_test(released_segments_press_nobody),
         cmocka_unit_test(D21_segments_go_when_nobody_needs_them),
         cmocka_unit_test(D22_another_clusters_log_is_left_alone),

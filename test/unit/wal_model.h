@@ -345,7 +345,7 @@ static inline char *segment(uint64_t number)
     static char names[4][SK_DISK_NAME_MAX];
     static int turn;
     turn = (turn + 1) % 4;
-    sk_wal_segment_name(names[turn], "wal", number);
+    sk_wal_file_name(names[turn], "wal", number, SK_WAL_ENDING_LEVEL5);
     return names[turn];
 }
 

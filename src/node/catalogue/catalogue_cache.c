@@ -96,6 +96,7 @@ static void on_written(sk_replacement *file, int error)
 {
     sk_catalogue_cache *cache = SK_CONTAINER(file, sk_catalogue_cache, file);
     if (!error) {
+        cache->is_gone = false;
         cache->durable = cache->writing;
         cache->users_durable = cache->users_writing;
     }
@@ -106,7 +107,7 @@ static void on_written(sk_replacement *file, int error)
 // Users alone are not written before there is a catalogue: the next start would trust the file.
 static bool is_behind(const sk_catalogue_cache *cache)
 {
-    return !sk_catalogue_cache_current(cache) ||
+    return !sk_catalogue_cache_current(cache) || cache->is_gone ||
            (!sk_catalogue_cache_has_users(cache) && cache->known.version && !sk_catalogue_cache_lost(cache));
 }
 

@@ -48,6 +48,7 @@ typedef struct sk_catalogue_cache {
     sk_replacement file;
     uint64_t writing; // version under way; 0: none
     int error;        // of the last try
+    bool is_gone;     // somebody has deleted the file
     sk_ns retry_at;
 } sk_catalogue_cache;
 

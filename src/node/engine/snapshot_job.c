@@ -340,3 +340,15 @@ int sk_snapshot_job_restore(sk_engine *engine)
     sk_snapshot_head_deinit(&state.head);
     return error;
 }
+
+bool sk_snapshot_is_relied_on(const sk_engine *engine)
+{
+    return engine->snapshot.position && !engine->snapshot_damaged && !engine->job.writer &&
+           sk_list_empty(&engine->transfers.incoming) && sk_list_empty(&engine->transfers.abandoned);
+}
+
+void sk_snapshot_condemn(sk_engine *engine)
+{
+    engine->snapshot_damaged = engine->snapshot_wanted = true;
+    sk_space_touch(&engine->space);
+}

@@ -64,6 +64,8 @@ typedef struct sk_node_host_ops {
     sk_capacity (*capacity)(sk_node_host *host); // may be NULL
     size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown
+    // A number that changes when a file of the node's directory or its folders comes or goes. May be NULL.
+    uint64_t (*folders_stamp)(sk_node_host *host);
     // Appends the host's own metrics (observe/metric.h). May be NULL.
     void (*metrics)(sk_node_host *host, sk_buffer *out);
     // Appends the TZif file of a zone whose name sk_tz_is_name accepts; nothing if there is none. May be NULL.

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include "base/assert.h"
+#include "base/level.h"
 #include "node/engine/snapshot_job.h"
 #include "node/history/history.h"
 
@@ -22,13 +23,14 @@ static void rest(sk_scrub *scrub)
 
 void sk_scrub_init(sk_scrub *scrub, sk_engines *engines)
 {
-    *scrub = (sk_scrub){.env = engines->env, .engines = engines};
+    *scrub = (sk_scrub){.env = engines->env, .engines = engines, .roll_call.engines = engines};
     rest(scrub);
 }
 
 void sk_scrub_deinit(sk_scrub *scrub)
 {
     sk_verify_close(scrub->verify);
+    sk_roll_call_deinit(&scrub->roll_call);
 }
 
 static void enter(sk_scrub *scrub, enum sk_scrub_phase phase)
@@ -107,12 +109,8 @@ static bool condemn_snapshot(sk_scrub *scrub)
 {
     sk_space *space = current_space(scrub);
     sk_engine *engine = space ? sk_engine_of(space) : NULL;
-    if (!engine || engine->snapshot.position != scrub->position || engine->snapshot_damaged) return false;
-    if (engine->job.writer || !sk_list_empty(&engine->transfers.incoming) ||
-        !sk_list_empty(&engine->transfers.abandoned))
-        return false;
-    engine->snapshot_damaged = engine->snapshot_wanted = true;
-    sk_space_touch(space);
+    if (!engine || engine->snapshot.position != scrub->position || !sk_snapshot_is_relied_on(engine)) return false;
+    sk_snapshot_condemn(engine);
     return true;
 }
 
@@ -221,8 +219,18 @@ void sk_scrub_receive(sk_scrub *scrub, sk_space *space, sk_node_id from, sk_slic
 
 // ---- A turn ----
 
+// Both a pass and a roll call would miss a segment that is renamed under them.
+static void watch_names(sk_scrub *scrub)
+{
+    sk_wal *wal = scrub->engines->wal;
+    if (!sk_wal_is_renaming(wal)) sk_roll_call_turn(&scrub->roll_call);
+    bool uses_names = scrub->verify || scrub->roll_call.phase != SK_ROLL_IDLE;
+    if (scrub->env->identity.level >= SK_LEVEL_6 && !uses_names && !scrub->env->stopping) sk_wal_rename_next(wal);
+}
+
 void sk_scrub_turn(sk_scrub *scrub)
 {
+    watch_names(scrub);
     if (scrub->env->now < sk_scrub_deadline(scrub)) return;
     if (scrub->verify) {
         read_file(scrub);
@@ -240,12 +248,13 @@ void sk_scrub_turn(sk_scrub *scrub)
 
 bool sk_scrub_is_idle(const sk_scrub *scrub)
 {
+    if (scrub->roll_call.phase == SK_ROLL_LISTING || scrub->roll_call.phase == SK_ROLL_WRITING) return false;
     return !scrub->verify || !sk_verify_busy(scrub->verify);
 }
 
 sk_ns sk_scrub_deadline(const sk_scrub *scrub)
 {
-    if (!sk_scrub_is_idle(scrub) || scrub->env->stopping) return SK_NEVER;
+    if (!sk_scrub_is_idle(scrub) || scrub->env->stopping || sk_wal_is_renaming(scrub->engines->wal)) return SK_NEVER;
     bool suspects = scrub->phase == SK_SCRUB_IDLE && scrub->engines->damage_suspected;
     return suspects ? sk_earlier(scrub->at, scrub->suspicion_after) : scrub->at;
 }

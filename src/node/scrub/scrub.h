@@ -5,7 +5,7 @@
 // The state in memory does not depend on the files, so a damaged file is replaced from memory: a snapshot is written
 // again, and a segment is made unnecessary by snapshots. That needs no peer and costs no vote. Only damaged history
 // comes from a peer (history/exchange.h).
-// A pass also begins when the engines suspect damage.
+// A pass also begins when the engines suspect damage. Files that were deleted need no pass (roll_call.h).
 //
 // If a majority of the members agree on a digest that differs from ours, our memory is wrong. The node then asks its
 // host to stop it, and is refilled at its next start.
@@ -13,6 +13,7 @@
 #define SK_NODE_SCRUB_SCRUB_H
 
 #include "node/scrub/compare.h"
+#include "node/scrub/roll_call.h"
 #include "store/verify.h"
 
 typedef struct sk_scrub_counts {
@@ -43,6 +44,7 @@ typedef struct sk_scrub {
     uint64_t position;     // of the snapshot being read
     bool comparing;
     sk_comparison comparison;
+    sk_roll_call roll_call;
 
     bool on_suspicion;     // the pass began because of engines->damage_suspected
     sk_ns suspicion_after; // when the next such pass may begin
