@@ -40,6 +40,17 @@ bool sk_risk_is_stalled(const sk_space *space)
     return space->status.at_risk && !space->status.leader;
 }
 
+bool sk_risk_is_left_to_disks(const sk_engine *engine)
+{
+    const sk_members *members = engine->members;
+    if (!engine->sync_every_ms) return false;
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        if (peer->votes && (!peer->linked || engine->env->config.tie_break || sk_members_is_witness(members, peer->id)))
+            return true;
+    }
+    return false;
+}
+
 const char *sk_engine_loss(const sk_engine *engine, char *out, size_t size)
 {
     if (!engine->sync_every_ms)

@@ -12,6 +12,8 @@ bool sk_is_at_risk(const sk_space *space, uint64_t position);                 //
 bool sk_risk_hurry(sk_engine *engine, uint64_t position);
 // Entries are at risk, and there is no leader to end that. No snapshot can be taken, for as long as the node is cut off.
 bool sk_risk_is_stalled(const sk_space *space);
+// The space has sync-every, but as far as this node sees, memories will not commit its readings for a good while.
+bool sk_risk_is_left_to_disks(const sk_engine *engine);
 // What a power cut may take of what the space has answered, for people. Returns `out`.
 const char *sk_engine_loss(const sk_engine *engine, char *out, size_t size);
 

@@ -370,7 +370,7 @@ void sk_broker_turn(sk_broker *broker)
     sk_mqtt_peers_send(broker);
     sk_mqtt_links_turn(broker);
     // Without a leader an entry would time out, and cost this attachment.
-    if (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
+    if (now >= sk_mqtt_log_deadline(broker) && sk_mqtt_has_leader(broker)) sk_mqtt_log_submit(broker);
     sk_mqtt_expel_absent(broker);
     // Batches of other nodes wait here until this one has heard as much of the log as they have.
     broker->used |= !sk_list_empty(&broker->connections.all);
@@ -400,7 +400,8 @@ sk_ns sk_broker_deadline(const sk_broker *broker)
     if (!sk_list_empty(&broker->writes.resolved) || broker->deferred.messages.count) return 0;
     at = sk_earlier(at, sk_earlier(sk_mqtt_merged_deadline(broker), broker->recent.until));
     if (broker->changed && (!sk_list_empty(&broker->connections.waiting) || broker->attachment.leaving)) return 0;
-    if (sk_mqtt_senders_are_due(broker) || (sk_mqtt_log_has_unsent(broker) && sk_mqtt_has_leader(broker))) return 0;
+    if (sk_mqtt_senders_are_due(broker)) return 0;
+    if (sk_mqtt_has_leader(broker)) at = sk_earlier(at, sk_mqtt_log_deadline(broker));
     at = sk_earlier(at, sk_earlier(sk_mqtt_links_deadline(broker), sk_mqtt_link_reports_deadline(broker)));
     if (!sk_list_empty(&broker->progress.unlogged)) at = sk_earlier(at, broker->progress.due_at);
     if (broker->subscriptions.status_filters && broker->status.due_at == SK_NEVER) return 0;

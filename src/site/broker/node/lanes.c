@@ -5,6 +5,7 @@
 #include "site/broker/state/apply.h"
 
 enum { BATCH_BYTES = 256 * 1024, BATCH_WORK = 32 * 1024 }; // one beyond either takes no more records
+enum { GATHERED_BYTES_MAX = 64 * 1024 };                   // beyond this, a sync is well used
 
 void sk_mqtt_lane_init(sk_mqtt_lane *lane)
 {
@@ -87,6 +88,7 @@ static void add_step(sk_broker *broker, sk_mqtt_batch *batch, const sk_mqtt_conn
                      const sk_mqtt_record *step)
 {
     add(&broker->log, batch, step);
+    broker->log.send_at = 0;
     sk_mqtt_cost cost = sk_mqtt_cost_of(broker, connection, step);
     sk_mqtt_cost_add(&batch->cost, cost);
     sk_mqtt_cost_add(&broker->log.cost, cost);
@@ -115,10 +117,27 @@ sk_mqtt_batch *sk_mqtt_log_as(sk_broker *broker, const sk_mqtt_connection *conne
     return batch;
 }
 
-bool sk_mqtt_log_has_unsent(const sk_broker *broker)
+static bool has_unsent(const sk_broker *broker)
 {
     return !sk_list_empty(&broker->log.batches) && !sk_mqtt_batch_of(broker->log.batches.previous)->sealed &&
            !sk_proposals_full(&sk_engine_of(broker->home)->pending.proposals);
+}
+
+sk_mqtt_batch *sk_mqtt_log_by(sk_broker *broker, const sk_mqtt_connection *connection, const sk_mqtt_record *step,
+                              sk_ns send_at)
+{
+    sk_mqtt_lane *log = &broker->log;
+    if (!sk_list_empty(&log->batches) && !sk_mqtt_batch_of(log->batches.previous)->sealed)
+        send_at = sk_earlier(send_at, log->send_at);
+    sk_mqtt_batch *batch = sk_mqtt_log_as(broker, connection, step);
+    if (sk_mqtt_lane_open(log) && log->bytes < GATHERED_BYTES_MAX) log->send_at = send_at;
+    return batch;
+}
+
+sk_ns sk_mqtt_log_deadline(const sk_broker *broker)
+{
+    if (!has_unsent(broker)) return SK_NEVER;
+    return broker->stopping ? 0 : broker->log.send_at;
 }
 
 void sk_mqtt_log_submit(sk_broker *broker)
@@ -129,6 +148,8 @@ void sk_mqtt_log_submit(sk_broker *broker)
     for (; at != head && !sk_proposals_full(&engine->pending.proposals); at = at->next) {
         sk_mqtt_batch *batch = sk_mqtt_batch_of(at);
         batch->sealed = batch->awaited = true;
+        if (broker->log.send_at) broker->log.bytes += sk_mqtt_entry_mark_gathered(&batch->bytes);
+        broker->log.send_at = 0;
         sk_engine_submit_future(engine, &batch->future, 2, sk_buffer_slice(&batch->bytes));
     }
 }
@@ -136,6 +157,7 @@ void sk_mqtt_log_submit(sk_broker *broker)
 void sk_mqtt_wait(sk_mqtt_lane *lane, sk_mqtt_waiter waiter)
 {
     SK_ASSERT(lane->last > lane->completed);
+    if (waiter.then != SK_MQTT_THEN_ACKNOWLEDGE && waiter.then != SK_MQTT_THEN_LINKED) lane->send_at = 0;
     waiter.batch = lane->last;
     waiter.connection->references++;
     *(sk_mqtt_waiter *)sk_ring_push(&lane->waiters) = waiter;

@@ -40,8 +40,11 @@ sk_mqtt_batch *sk_mqtt_direct_add(sk_broker *broker, const sk_mqtt_record *recor
 sk_mqtt_batch *sk_mqtt_log_add(sk_broker *broker, const sk_mqtt_record *step);
 // A step that is void if the connection's session has been taken from it. NULL: the node's own.
 sk_mqtt_batch *sk_mqtt_log_as(sk_broker *broker, const sk_mqtt_connection *connection, const sk_mqtt_record *step);
-void sk_mqtt_log_submit(sk_broker *broker); // as much as the space has room for
-bool sk_mqtt_log_has_unsent(const sk_broker *broker);
+// The same for a step that may wait for others until `send_at`. Any step that may not takes it along.
+sk_mqtt_batch *sk_mqtt_log_by(sk_broker *broker, const sk_mqtt_connection *connection, const sk_mqtt_record *step,
+                              sk_ns send_at);
+void sk_mqtt_log_submit(sk_broker *broker);          // as much as the space has room for
+sk_ns sk_mqtt_log_deadline(const sk_broker *broker); // for that
 
 static inline bool sk_mqtt_lane_is_full(const sk_broker *broker, const sk_mqtt_lane *lane)
 {

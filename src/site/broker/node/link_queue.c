@@ -262,6 +262,7 @@ void sk_mqtt_link_queue_add(sk_broker *broker, const sk_mqtt_link_spec *spec)
 
 void sk_mqtt_link_queues_hurry(sk_broker *broker)
 {
+    broker->log.send_at = 0;
     for (sk_list *at = broker->link_queues.targets.next; at != &broker->link_queues.targets; at = at->next) {
         if (SK_CONTAINER(at, space_queue, link)->count) SK_CONTAINER(at, space_queue, link)->due_at = 0;
     }

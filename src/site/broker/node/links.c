@@ -2,6 +2,8 @@
 
 #include "base/alloc.h"
 #include "base/level.h"
+#include "base/numbers.h"
+#include "node/engine/risk.h"
 #include "node/members/wall.h"
 #include "site/broker/node/cost.h"
 #include "site/broker/node/lanes.h"
@@ -19,6 +21,7 @@
 enum { HELD_MAX = 8, HELD_MS_MAX = 500 }; // some clients send again after a second
 enum { PACES = 4096, AHEAD_MS_MAX = 1000 };
 enum { LARGE_BYTES = 16 * 1024 };
+enum { BULKY_BYTES = 4096 };  // a payload that costs the card more than the report of its news does
 enum { NEW_KEY_BYTES = 512 }; // about what a series or a stream takes beside its name
 
 static const sk_ns quiet_time = 5 * SK_S, room_pause = 2 * SK_MS, pace_pause = 50 * SK_MS;
@@ -120,13 +123,20 @@ void sk_mqtt_links_end(sk_mqtt_connection *connection)
     if (links->held && !links->was_held) sk_mqtt_link_queues_hurry(connection->broker);
 }
 
-// Whether the payload gives this link neither a sample nor news that its owner waits for.
-static bool gives_nothing(sk_broker *broker, sk_mqtt_message *message, const sk_mqtt_route *route, const sk_value *row)
+static bool is_bulky(const sk_broker *broker, const sk_mqtt_message *message)
+{
+    return message->payload.size >= BULKY_BYTES && broker->env->level >= SK_LEVEL_4;
+}
+
+// Whether the payload gives this link neither a sample nor news that its owner waits for. A bulky one may give a
+// little, which then goes to the log without it.
+static bool gives_little(sk_broker *broker, sk_mqtt_message *message, const sk_mqtt_route *route, const sk_value *row)
 {
     sk_mqtt_note_arrival(broker, message);
     linked one = linked_at(broker, message, route, row);
     sk_slice command;
     sk_link_news news = make_write(broker, &one, &command).news;
+    if (is_bulky(broker, message)) return command.size < message->payload.size / 16;
     return !command.size && (!news.kind || sk_mqtt_link_news_are_routine(broker, sk_link_id(one.write.link), news));
 }
 
@@ -134,15 +144,46 @@ bool sk_mqtt_links_gather(const sk_mqtt_connection *connection, sk_mqtt_message 
 {
     sk_broker *broker = connection->broker;
     // To change lanes, it would have to wait for the connection's earlier messages.
-    if (!connection->links.holds && connection->logged > broker->log.completed) return false;
+    if (!connection->links.holds && connection->logged > broker->log.completed && !is_bulky(broker, message))
+        return false;
     sk_value row;
     for (size_t i = 0; i < routes.count; i++) {
         const sk_mqtt_route *route = &routes.list[i];
         if (!sk_link_writes(route->kind) || sk_link_is_foreign(route->kind)) continue;
-        if (!row_of(broker, route, &row) || !gather_ms_of(broker, sk_mqtt_route_parse(row.bytes))) return false;
-        if (!connection->links.holds && !gives_nothing(broker, message, route, &row)) return false;
+        if (!row_of(broker, route, &row) || !sk_link_makes_series(route->kind)) return false;
+        bool gathers = gather_ms_of(broker, sk_mqtt_route_parse(row.bytes));
+        if (!gathers && !is_bulky(broker, message)) return false;
+        if (!(gathers && connection->links.holds) && !gives_little(broker, message, route, &row)) return false;
     }
     return true;
+}
+
+bool sk_mqtt_links_write_at_once(const sk_mqtt_connection *connection, const sk_mqtt_message *message,
+                                 sk_mqtt_routes routes)
+{
+    if (connection->links.holds) return false;
+    return message->gathered ? connection->broker->links.last.command.size > 0 : sk_mqtt_routes_write(routes);
+}
+
+// A message that gives no sample may be a command, for which somebody waits.
+sk_ns sk_mqtt_links_log_at(const sk_mqtt_connection *connection, const sk_mqtt_message *message)
+{
+    sk_broker *broker = connection->broker;
+    if (!connection->links.holds || !broker->link_count || !sk_risk_is_left_to_disks(sk_engine_of(broker->home)))
+        return 0;
+    sk_mqtt_routes routes = sk_mqtt_routes_recall(broker->keyspace, message->topic, &broker->last_routes);
+    uint64_t gather_ms = HELD_MS_MAX;
+    bool has_samples = false;
+    sk_value row;
+    for (size_t i = 0; gather_ms && i < routes.count; i++) {
+        if (!sk_link_makes_series(routes.list[i].kind) || !row_of(broker, &routes.list[i], &row)) continue;
+        linked one = linked_at(broker, message, &routes.list[i], &row);
+        sk_slice command;
+        (void)make_write(broker, &one, &command);
+        has_samples |= command.size > 0;
+        gather_ms = sk_min(gather_ms, gather_ms_of(broker, one.write.link));
+    }
+    return has_samples && gather_ms ? broker->env->now + (gather_ms - sk_broker_now_ms(broker) % gather_ms) * SK_MS : 0;
 }
 
 // ---- Pauses ----

@@ -26,8 +26,14 @@ sk_ns sk_mqtt_links_deadline(const sk_broker *broker);
 // For each message, before the others here: decides whether its acknowledgement may wait for gathering.
 void sk_mqtt_links_begin(sk_mqtt_connection *connection, const sk_mqtt_message *message);
 void sk_mqtt_links_end(sk_mqtt_connection *connection); // when one of QoS 1 or 2 is taken or refused
-// Whether all its links to the default space gather the message, or get nothing from it. Then they need no entry of it.
+// Whether all its links to the default space gather the message, or get little from it. Then they need no entry of it.
 bool sk_mqtt_links_gather(const sk_mqtt_connection *connection, sk_mqtt_message *message, sk_mqtt_routes routes);
+// After that, for a message without an entry: whether its links cost a sync of their own.
+bool sk_mqtt_links_write_at_once(const sk_mqtt_connection *connection, const sk_mqtt_message *message,
+                                 sk_mqtt_routes routes);
+// Until when a message that needs an entry may wait for others; 0: not at all. Readings are gathered in this way while
+// sync-every cannot spare the cards by committing from memory.
+sk_ns sk_mqtt_links_log_at(const sk_mqtt_connection *connection, const sk_mqtt_message *message);
 // The connection's input waits for so long. Returns false, for "not consumed".
 bool sk_mqtt_pause(sk_mqtt_connection *connection, sk_ns time);
 

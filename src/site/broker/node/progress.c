@@ -67,8 +67,9 @@ void sk_mqtt_log_progress(sk_mqtt_connection *connection, enum sk_mqtt_progress_
     bool crowded = broker->totals.queued_bytes > sk_mqtt_bytes_max(broker->keyspace) / 2;
     bool trim =
         kind != SK_MQTT_PROGRESS_STEP || sender->unlogged >= SK_MQTT_UNLOGGED_MAX || (crowded && sender->unlogged);
-    sk_mqtt_log_as(broker, connection,
-                   SK_MQTT_RECORD(STEP_PROGRESS, .trim = trim, .bytes = sk_buffer_slice(&broker->encoded)));
+    sk_mqtt_log_by(broker, connection,
+                   SK_MQTT_RECORD(STEP_PROGRESS, .trim = trim, .bytes = sk_buffer_slice(&broker->encoded)),
+                   kind == SK_MQTT_PROGRESS_TRIM ? broker->log.send_at : 0);
     sk_list_remove(&connection->progress);
     if (trim) sender->unlogged = 0;
     if (!connection->client) return;

@@ -336,7 +336,7 @@ static bool publish_ordered(sk_mqtt_connection *connection, const sk_mqtt_publis
     if (current && current != lane) return sk_mqtt_hold_input(connection, current);
     if (sk_mqtt_lane_is_full(broker, lane)) return sk_mqtt_hold_input(connection, lane);
     message.gathered &= !logged;
-    bool writes = logged || (!connection->links.holds && !message.gathered && sk_mqtt_routes_write(routes));
+    bool writes = logged || sk_mqtt_links_write_at_once(connection, &message, routes);
     sk_ns delay = writes ? sk_mqtt_account_delay(broker, message.account) : 0;
     if (delay) return sk_mqtt_pause(connection, delay);
     enum sk_mqtt_way way = remembered ? SK_MQTT_WAY_REMEMBERED : SK_MQTT_WAY_LANE;
@@ -354,10 +354,11 @@ static bool publish_ordered(sk_mqtt_connection *connection, const sk_mqtt_publis
         sk_mqtt_append_linked(broker, connection, &message,
                               sk_mqtt_routes_recall(broker->keyspace, message.topic, &broker->last_routes));
     if (logged) {
+        sk_ns send_at = sk_mqtt_links_log_at(connection, &message);
         broker->counts.logged++;
         sk_mqtt_record step = {SK_MQTT_STEP_PUBLISH, .packet_id = remembered && !reason ? publish->id : 0,
                                .bytes = sk_broker_encode(broker, &message)};
-        connection->logged = sk_mqtt_log_as(broker, connection, &step)->number;
+        connection->logged = sk_mqtt_log_by(broker, connection, &step, send_at)->number;
         sk_mqtt_links_await(connection, &message, way);
     } else {
         uint64_t batch = send_direct(broker, &message, routes);

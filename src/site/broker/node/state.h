@@ -210,6 +210,7 @@ typedef struct sk_mqtt_lane {
     uint64_t last, completed; // numbers of batches
     size_t bytes;
     sk_mqtt_cost cost; // the sum of its batches' costs
+    sk_ns send_at;     // of the log's open entry, while it has only readings that are gathered; 0: at once
 } sk_mqtt_lane;
 
 // Another attached node.

@@ -22,14 +22,45 @@ void sk_mqtt_entry_begin(sk_buffer *out, uint64_t attachment, uint64_t number)
     sk_write_varint(out, number);
 }
 
+// False: it is no entry of an attached node.
+static bool open_steps(sk_slice entry, sk_reader *out)
+{
+    *out = sk_reader_make(entry);
+    sk_slice head = sk_read_bytes(out, sizeof entry_head);
+    if (!sk_slice_equal(head, sk_slice_make(entry_head, sizeof entry_head)) || !sk_read_varint(out)) return false;
+    sk_read_varint(out);
+    return true;
+}
+
+// The mark is a first step that acts as nobody. That changes nothing, so every release can apply it.
+size_t sk_mqtt_entry_mark_gathered(sk_buffer *entry)
+{
+    sk_reader steps;
+    if (!open_steps(sk_buffer_slice(entry), &steps)) return 0;
+    sk_buffer marked = {0};
+    size_t size = entry->size;
+    sk_buffer_append(&marked, entry->data, size - sk_reader_left(&steps));
+    sk_mqtt_record_write(&marked, &(sk_mqtt_record){.kind = SK_MQTT_STEP_AS});
+    sk_buffer_append(&marked, steps.at, sk_reader_left(&steps));
+    sk_buffer_deinit(entry);
+    *entry = marked;
+    return marked.size - size;
+}
+
+bool sk_mqtt_entry_is_gathered(sk_slice entry)
+{
+    sk_reader steps;
+    sk_mqtt_record first;
+    if (!open_steps(entry, &steps)) return sk_link_entry_is_gathered(entry);
+    return sk_mqtt_record_next(&steps, &first) && first.kind == SK_MQTT_STEP_AS && !first.generation;
+}
+
 // Steps of progress are not counted. They come in some rounds and not in others, so the log would wait for them in
 // vain.
 uint32_t sk_mqtt_entry_writers(sk_slice entry)
 {
-    if (entry.size < sizeof entry_head || memcmp(entry.data, entry_head, sizeof entry_head) != 0) return 1;
-    sk_reader reader = sk_reader_make(sk_slice_make(entry.data + sizeof entry_head, entry.size - sizeof entry_head));
-    if (!sk_read_varint(&reader)) return 1;
-    sk_read_varint(&reader);
+    sk_reader reader;
+    if (!open_steps(entry, &reader)) return 1;
     uint32_t writers = 0;
     bool has_other = false;
     for (sk_mqtt_record step; sk_mqtt_record_next(&reader, &step);) {

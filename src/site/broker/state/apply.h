@@ -9,6 +9,9 @@
 #include "site/broker/state/session.h"
 
 void sk_mqtt_entry_begin(sk_buffer *out, uint64_t attachment, uint64_t number); // steps follow
+// A gathered entry may wait for those of other nodes (node/engine/hold.h). Marking returns the bytes that it has added.
+size_t sk_mqtt_entry_mark_gathered(sk_buffer *entry);
+bool sk_mqtt_entry_is_gathered(sk_slice entry);
 // Of a whole entry: its messages and releases. Without any, 0 if it has only progress, and else 1.
 uint32_t sk_mqtt_entry_writers(sk_slice entry);
 // `entry`: what follows SK_ANSWER_PART. Replies OK, or an error if it does not count.

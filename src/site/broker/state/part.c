@@ -2,7 +2,6 @@
 #include "redis/part.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/cause.h"
-#include "site/broker/state/link_entry.h"
 #include "site/broker/state/weight.h"
 
 // Of MQTT GET: only + makes it pass topics that it does not return.
@@ -40,7 +39,7 @@ const sk_part sk_part_broker = {.unfenced = true,
                                 .needs = "the broker's state",
                                 .is_long = is_long,
                                 .apply = sk_mqtt_apply,
-                                .may_wait = sk_link_entry_is_gathered,
+                                .may_wait = sk_mqtt_entry_is_gathered,
                                 .writers = sk_mqtt_entry_writers,
                                 .weigh_entry = sk_mqtt_weigh_entry,
                                 .weigh = sk_mqtt_weigh_command,
