@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/version.h"
 #include "eval/routed_script.h"
+#include "redis/keyspace/eviction.h"
 #include "redis/commit/prepared.h"
 #include "redis/family/generic.h"
 #include "redis/notice.h"
@@ -389,6 +390,13 @@ void sk_eval_count_steps(sk_eval_run *run, uint64_t steps)
     run->keyspace->machine.work += steps / STEPS_PER_UNIT;
 }
 
+// As in Redis, only a script's first write can be refused. On a site a large one is taken back whole instead.
+static bool has_crowded_out_readings(const sk_keyspace *keyspace, uint64_t bytes_before)
+{
+    uint64_t bytes = sk_keyspace_bytes(keyspace), max = keyspace->limits.memory_max;
+    return bytes > bytes_before + max / 64 && !sk_eviction_is_on(keyspace) && sk_keyspace_is_crowded(keyspace, 0);
+}
+
 bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *script, uint32_t flags, sk_reply *reply)
 {
     sk_script_engine *engine = obey_flags(run, request, flags, reply) ? sk_eval_engine(run, reply) : NULL;
@@ -396,7 +404,7 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     script->seed = run->setup->context.seed + run->keyspace->machine.work; // differs within a transaction
     script->resp = reply->resp;
     script->world = sk_eval_world(run);
-    uint64_t steps = 0;
+    uint64_t steps = 0, bytes_before = sk_keyspace_bytes(run->keyspace);
     size_t before = reply->out->size;
     // A text of the default space may be dropped while a long run pauses.
     sk_slice borrowed = script->text;
@@ -412,6 +420,9 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     sk_slice result = sk_buffer_part(reply->out, before, reply->out->size - before);
     if (sk_script_was_stopped(engine)) {
         sk_eval_cancel(run, result);
+    } else if (has_crowded_out_readings(run->keyspace, bytes_before)) {
+        sk_eval_cancel(run, sk_slice_text("-OOM the script would take room that is kept for sensors: nothing was done; "
+                                          "delete keys, or raise the space's memory-max\r\n"));
     } else if (sk_is_locked_reply(result)) { // its node would run it again
         reply->out->size = before;
         sk_reply_error(reply, "ERR the script ran, but returned an error that is reserved for locked keys");

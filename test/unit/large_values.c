@@ -202,6 +202,21 @@ static void it_is_applied_after_its_timeout(void **state)
     }
 }
 
+static void on_a_site_it_gives_way_instead(void **state)
+{
+    for (sk_node_id through = 1; through <= 2; through++) {
+        site s;
+        site_open(&s, 3, through, 400 * SK_MS);
+        ask_slowly(&s, "SPACE ALTER default OPTION protect-site yes", "+OK\r\n");
+        ask_slowly(&s, "SET small 1", "+OK\r\n");
+        send_large(&s.g, through, &s.large);
+        for (int i = 0; i < 20; i++) ask_slowly(&s, "SET small 1", "+OK\r\n");
+        assert_true(s.large.output.size && memmem(s.large.output.data, s.large.output.size, "too slow", 8));
+        ask_slowly(&s, "STRLEN large", ":0\r\n");
+        site_close(&s);
+    }
+}
+
 static enum post count_ahead(group *g, const letter *l)
 {
     g->seen[0] += l->frame.kind == SK_FRAME_AHEAD;
@@ -374,6 +389,7 @@ int main(void)
         cmocka_unit_test(it_outlives_its_leader),
         cmocka_unit_test(it_times_out_when_it_is_due),
         cmocka_unit_test(it_is_applied_after_its_timeout),
+        cmocka_unit_test(on_a_site_it_gives_way_instead),
         cmocka_unit_test(nothing_goes_ahead_below_level_3),
         cmocka_unit_test(malformed_frames_change_nothing),
         cmocka_unit_test(O28_info_shows_what_went_ahead_until_it_is_used),

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "eval/eval.h"
 #include "protocol/quorum.h"
+#include "redis/keyspace/data.h"
 #include "wire/codec.h"
 
 enum { PIECES_A_WINDOW = 5, PIECE_MAX = 32 * 1024, PARCELS_A_MEMBER = 2, REQUESTS_A_NODE = 2 };
@@ -159,9 +160,12 @@ static bool is_near(const sk_space *space, const ahead_parcel *one)
     return near == taking || near >= sk_quorum_majority(voters);
 }
 
-// What is left of the time is for the commit, or for a second try if a piece was lost.
+// What is left of the time is for the commit, or for a second try if a piece was lost. But all writes wait for the
+// rest of the command then, so on a site it times out instead.
 static sk_ns last_moment(const sk_ahead *ahead, sk_ns deadline)
 {
+    const sk_keyspace *keyspace = sk_keyspace_of(ahead->space->machine);
+    if (keyspace && sk_keyspace_is_protected(keyspace)) return SK_NEVER;
     return deadline - ahead->space->env->config.request_timeout / 4;
 }
 
@@ -402,7 +406,7 @@ sk_ns sk_ahead_deadline(const sk_ahead *ahead)
             if (share(one, &space->members->peers[i])) return now;
         }
         sk_ns last = last_moment(ahead, one->until);
-        soonest = sk_earlier(soonest, is_own(ahead, one) && last > now ? last : one->until);
+        soonest = sk_earlier(soonest, is_own(ahead, one) && last > now ? sk_earlier(last, one->until) : one->until);
     }
     return soonest;
 }

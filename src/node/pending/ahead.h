@@ -41,7 +41,8 @@ size_t sk_ahead_memory(const sk_ahead *ahead); // the bytes of all parcels
 // Whether a large command may go ahead at all.
 bool sk_ahead_suits(const sk_ahead *ahead, sk_slice command);
 // Whether a command that suits must wait: it is going ahead, or will when its turn comes. Ask in every turn in which
-// the leader can be reached, and propose it at the first false. That comes in time for an answer before `deadline`.
+// the leader can be reached, and propose it at the first false. That comes in time for an answer before `deadline`,
+// except in a protected space.
 bool sk_ahead_holds(sk_ahead *ahead, sk_slice command, sk_ns deadline);
 
 // As sk_peer_queue for a bulk frame of this space, without the bytes that have gone ahead.

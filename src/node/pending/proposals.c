@@ -24,6 +24,9 @@ static const char passed_by[] =
     "-CLUSTERDOWN this node took over the state of another before it came to this read: try again\r\n";
 static const char maybe_outlived[] =
     "-UNKNOWN may or may not have been applied: this node's disk had lost something that others have of it\r\n";
+static const char too_slow[] =
+    "-CLUSTERDOWN the links between the nodes are too slow for so large a request: certainly "
+    "not applied; send less at once, or raise request-timeout\r\n";
 static const char maybe_before_drop[] = "-UNKNOWN may or may not have been applied: its space has been dropped\r\n";
 
 void sk_proposals_init(sk_proposals *proposals, sk_space *space, sk_parking *parking)
@@ -444,7 +447,9 @@ static void expire(sk_proposals *proposals)
     if (now < proposals->patient_until) return;
     bool leaderless = proposals->space->protocol->leaderless; // then only delivered proposals can have run
     while (proposals->waiting.count && item_at(&proposals->waiting, 0)->task.deadline <= now) {
-        settle(proposals, item_at(&proposals->waiting, 0), undelivered(proposals));
+        sk_proposal *first = item_at(&proposals->waiting, 0);
+        bool is_slow = first->large && first->passed && proposals->space->status.leader;
+        settle(proposals, first, is_slow ? sk_slice_text(too_slow) : undelivered(proposals));
         sk_ring_pop_front(&proposals->waiting, 1);
     }
     // An expired proposal keeps its number, but gives up its client and its command.
