@@ -268,6 +268,18 @@ void sim_nemesis_tend(sim_nemesis *nemesis)
     }
 }
 
+// The history goes by the majority's room, so a smaller disk stays full until its owner makes as much room there.
+static void enlarge_small_disk(const sim_world *world, sim_disk *drive)
+{
+    for (sk_node_id id = 1; id <= world->computer_count; id++) {
+        uint64_t size = sim_disk_size(world->computers[id].drive);
+        int lead = 0;
+        for (sk_node_id other = 1; other <= world->computer_count; other++)
+            lead += world->computers[other].gone ? 0 : sim_disk_size(world->computers[other].drive) >= size ? 1 : -1;
+        if (lead > 0 && size > sim_disk_size(drive)) sim_disk_set_size(drive, size);
+    }
+}
+
 void sim_nemesis_heal(sim_nemesis *nemesis)
 {
     sim_world *world = nemesis->world;
@@ -279,6 +291,7 @@ void sim_nemesis_heal(sim_nemesis *nemesis)
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         sim_computer *computer = &world->computers[id];
         mend_disk(nemesis, computer);
+        if (world->swarm.history.disk_size) enlarge_small_disk(world, computer->drive);
         sim_computer_hurry_disk(computer);
         computer->slow = 0;
         computer->crash_loops = 0;

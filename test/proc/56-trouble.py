@@ -32,7 +32,7 @@ ELSEWHERE |= {"file_damaged"}  # test/unit/damaged_files.c
 ELSEWHERE |= {"snapshot_failing"}  # test/unit/passing_troubles.c
 ELSEWHERE |= {"connector_failing", "connectors_off"}  # connectors-runner
 ELSEWHERE |= {"history_filling", "history_full", "history_losing", "history_dropping"}  # test/unit/drop-oldest.c
-ELSEWHERE |= {"disk_small"}  # test/unit/disks.c
+ELSEWHERE |= {"disk_small", "disk_filling"}  # test/unit/disks.c
 ELSEWHERE |= {"history_damaged", "history_unwritten"}  # history-files
 ELSEWHERE |= {"rollout_stopped"}  # devices-rollout
 ELSEWHERE |= {"over_share"}  # devices-shares
@@ -88,7 +88,7 @@ class Scene:
         """What it had is gone, and nobody is there who could give it back."""
         for node in (self.victim, *self.others):
             node.kill()
-        segment = next(path for path in self.victim.files() if path.endswith(".log"))
+        segment = next(path for path in self.victim.files() if path.endswith(".wal"))
         with open(segment, "r+b") as file:
             data = file.read()
             file.seek(len(data.rstrip(b"\0")) // 2)

@@ -1,5 +1,6 @@
 # all: waits for scrubs and for a join
 """One period that no machine can read is named, and stops no backup, uplink or join."""
+import collections
 import contextlib
 import os
 import re
@@ -28,16 +29,19 @@ def damage(site, number):
     return re.findall(r"a in default: raw samples from \S+ to \S+", skein("series", "damage", "--addr", site.address(number), code=1))
 
 
-def other_series_are_sent(client, count):
-    sent = 0
-    try:
-        while reply := client.call("UPLINK", "NEXT", "up", "COUNT", 1000):
-            sent += sum(len(record[2]) for record in fields(reply)["records"] if record[0] == b"b")
-            client.call("UPLINK", "ACK", "up", fields(reply)["cursor"])
-    except RespError as error:
-        reply = error
-    check(str(reply).startswith("DAMAGED"), reply)
-    expect(sent, count)
+def the_rest_is_sent(client):
+    """Returns how many samples of the damaged series that were."""
+    sent = collections.Counter()
+
+    def drain():
+        with contextlib.suppress(RespError):  # until the node has given up looking for the period
+            while reply := client.call("UPLINK", "NEXT", "up", "COUNT", 1000):
+                sent.update({record[0]: len(record[2]) for record in fields(reply)["records"]})
+                client.call("UPLINK", "ACK", "up", fields(reply)["cursor"])
+            return True
+    wait_for("nothing waits", drain, 60, 0.2)
+    expect((sent[b"b"], sent[b"a"] + fields(client.call("UPLINK", "INFO", "up"))["lost"]), (32 * BATCH, 30 * BATCH))
+    return sent[b"a"]
 
 
 def the_rest_is_saved(site, lost, wanted):
@@ -66,7 +70,7 @@ def a_write_there_stops_nothing(site):
         with site.client(number, 60) as client, contextlib.suppress(RespError):
             client.call("TS.ADD", "a", period["from"] + 1, 5, "ON_DUPLICATE", "LAST")
         expect(site.call(number, "SET", "after", number), "OK")
-    check("the write stands" in site.log(1) and "the write stands" not in site.log(2), "not one result counts")
+    check("the write stands" in site.log(1) + site.log(2), "it has met no damage")
     expect(site.scrub(2)["different"], 0)
 
 
@@ -85,12 +89,13 @@ def main():
         check(lost, "no period is named")
         wanted = fill(site, "b", 32)
         with site.client(1, 60) as client:
-            other_series_are_sent(client, 32 * BATCH)
+            sent = the_rest_is_sent(client)
         rest = the_rest_is_saved(site, lost, wanted)
         a_machine_joins(site, lost, wanted)
         a_write_there_stops_nothing(site)
         skein("series", "damage", "--give-up", "--addr", site.address(1))
         expect([sums(site, number, "a") for number in (1, 2)], [rest, rest])
+        expect(len(site.call(1, "TS.RANGE", "a", "-", "+")), sent)
 
 
 run(main)

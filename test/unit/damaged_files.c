@@ -369,12 +369,12 @@ static void a_damaged_file_is_a_trouble_until_it_is_replaced(void **state)
     for (sk_node_id id = 2; id <= 3; id++) group_stop(&g, id);
     assert_int_equal(group_ask(&g, 1, &c, "SET a 2")[0], '-');
     assert_null(strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
-    assert_true(sim_disk_flip(g.nodes[1].w.disk, "wal/0000000000000001.log", 1000, 1));
+    assert_true(sim_disk_flip(g.nodes[1].w.disk, "wal/0000000000000001.wal", 1000, 1));
     sim_disk_rule(g.nodes[1].w.disk, SIM_DISK_FAIL, 1u << SK_DISK_CREATE, 1, 1000, SK_EIO); // holds up the repair
     sure(&g, 1, &c, "SCRUB START");
     group_run(&g, 3 * SK_S);
     assert_non_null(strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
-    assert_non_null(strstr(group_ask(&g, 1, &c, "NODE STATUS"), "the scrub found a damaged file"));
+    assert_non_null(strstr(group_ask(&g, 1, &c, "NODE STATUS"), "a file was damaged or deleted"));
     sim_disk_rules_clear(g.nodes[1].w.disk);
     GROUP_UNTIL(&g, !strstr(group_ask(&g, 1, &c, "INFO"), "file_damaged"));
     group_disconnect(&g, 1, &c);

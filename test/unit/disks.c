@@ -31,9 +31,9 @@ static void fill_up(sk_node_id id)
     leave_room(id, sim_disk_used(site.gateways[id].disk));
 }
 
-static void Y40_history_ends_at_the_smallest_disk(void **state)
+static void Y40_history_ends_at_the_majoritys_room(void **state)
 {
-    open_site((uint64_t[]){20000, 2200, 1800, 0});
+    open_site((uint64_t[]){20000, 1800, 1800, 0});
     add(0, 170);
     pass(2);
     for (sk_node_id id = 1; id <= 3; id++) {
@@ -52,12 +52,12 @@ static void Y40_history_ends_at_the_smallest_disk(void **state)
     leave_room(3, site.gateways[3].disk_size = 20000 * KIB);
     sim_gateway_start(&site.gateways[3]);
     pass(30);
-    assert_in_range(sk_history_limit(keyspace_of(3)), 850 * KIB, 1100 * KIB);
+    assert_true(sk_history_limit(keyspace_of(3)) > 2000 * KIB);
 }
 
 static void miss_a_turnover(void)
 {
-    open_site((uint64_t[]){20000, 20000, 3200, 0});
+    open_site((uint64_t[]){20000, 3200, 3200, 0});
     add(0, 115);
     sim_gateway_power_off(&site.gateways[3]);
     pass(5);
@@ -107,7 +107,7 @@ static void Y42_also_if_the_sender_dies_meanwhile(void **state)
 
 static void a_disk_without_its_margin_still_catches_up(void **state)
 {
-    open_site((uint64_t[]){20000, 20000, 5000, 0});
+    open_site((uint64_t[]){20000, 5000, 5000, 0});
     add(0, 170);
     sim_gateway_power_off(&site.gateways[3]);
     pass(5);
@@ -190,6 +190,60 @@ static void another_program_on_one_machine_erases_nothing(void **state)
     assert_true(keyspace_of(1)->history.bytes > bytes && !HAS_TROUBLE(1, history_dropping));
 }
 
+static void one_small_disk_fills_alone_and_catches_up(void **state)
+{
+    open_site((uint64_t[]){20000, 20000, 1200, 0});
+    add(0, 80);
+    pass(15);
+    assert_true(HAS_TROUBLE(3, disk_small) && !HAS_TROUBLE(1, history_dropping));
+    leave_room(3, site.gateways[3].disk_size = 20000 * KIB);
+    pass(250);
+    expect_caught_up();
+    assert_non_null(strstr(say("TS.RANGE s - + AGGREGATION count 999999999"), "160000"));
+}
+
+static void a_disk_is_told_of_at_nine_tenths(void **state)
+{
+    static const struct {
+        uint64_t free_kib;
+        bool is_told;
+    } steps[] = {{2100, false}, {1900, true}, {2100, true}, {2600, false}};
+    open_site((uint64_t[]){20000, 0});
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        leave_room(1, sim_disk_used(site.gateways[1].disk) + steps[i].free_kib * KIB);
+        pass(12);
+        assert_int_equal(is_told("node/1/disk_filling", "90 % full"), steps[i].is_told);
+    }
+}
+
+static void history_stops_growing_before_memory_is_full(void **state)
+{
+    open_site((uint64_t[]){20000, 0});
+    add(0, 1);
+    MUST(say("SET other %03000d", 0));
+    MUST(say("SPACE ALTER default OPTION memory-max %" PRIu64, sk_keyspace_bytes(keyspace_of(1)) + 2500));
+    add(1, 150);
+    assert_true(HAS_TROUBLE(1, history_dropping) && !HAS_TROUBLE(1, space_full));
+
+    // Other data that fills the rest erases nothing.
+    uint64_t bytes = keyspace_of(1)->history.bytes;
+    MUST(say("SET more %03000d", 0));
+    pass(20);
+    assert_true(keyspace_of(1)->history.bytes >= bytes - bytes / 8);
+}
+
+static void a_large_script_leaves_room_for_readings(void **state)
+{
+    static const char script[] = "for i = 1, ARGV[1] do redis.call('SET', i, ('x'):rep(4000)) end";
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SPACE ALTER default OPTION protect-site yes"));
+    add(0, 1);
+    assert_non_null(strstr(say("EVAL \"%s\" 0 50", script), "kept for sensors"));
+    assert_string_equal(say("EXISTS 1"), ":0\r\n");
+    MUST(say("EVAL \"%s\" 0 10", script));
+    add(1, 2);
+}
+
 static void a_passing_file_on_the_only_disk_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 0});
@@ -213,7 +267,7 @@ static uint64_t left_after_shrinking(size_t shrinking, uint64_t bytes, uint64_t 
     for (uint64_t most = 3 * bytes, room = most; room > 100; room -= room / 100) {
         for (size_t i = 0; i < 3; i++)
             holders[i] = (sk_disk_holder){.room = i < shrinking ? room : most, .votes = true};
-        sk_disk_bound next = sk_disk_bound_next(bound, (sk_disk_load){bytes, others, 0}, holders, 3);
+        sk_disk_bound next = sk_disk_bound_next(bound, (sk_disk_load){bytes, others, 0, UINT64_MAX}, holders, 3);
         if (sk_disk_bounds_differ(bound, next)) bound = next;
         if (bytes > bound.smallest / 32 * 31) bytes = bound.smallest / 16 * 15;
     }
@@ -222,7 +276,7 @@ static uint64_t left_after_shrinking(size_t shrinking, uint64_t bytes, uint64_t 
 
 static void a_disk_that_shrinks_slowly_is_followed_only_so_far(void **state)
 {
-    assert_in_range(left_after_shrinking(1, 1000000, 0), 960000, 1000000);
+    assert_int_equal(left_after_shrinking(1, 1000000, 0), 1000000);
     assert_in_range(left_after_shrinking(2, 1000000, 0), 960000, 1000000);
     assert_in_range(left_after_shrinking(3, 1000000, 1000), 930000, 1000000);
     assert_in_range(left_after_shrinking(3, 1000000, 1000000), 460000, 520000);
@@ -231,10 +285,10 @@ static void a_disk_that_shrinks_slowly_is_followed_only_so_far(void **state)
 static void growing_snapshots_are_not_taken_for_another_program(void **state)
 {
     const sk_disk_holder holders[] = {
-        {.room = 700, .votes = true}, {.room = 5000, .votes = true}, {.room = 5000, .votes = true}};
-    sk_disk_bound full = {.smallest = 900, .majority = 5000, .kept = 860};
-    assert_int_equal(sk_disk_bound_next(full, (sk_disk_load){860, 0, 100}, holders, 3).smallest, 700);
-    assert_int_equal(sk_disk_bound_next(full, (sk_disk_load){860, 0, 1}, holders, 3).smallest, 5000);
+        {.room = 700, .votes = true}, {.room = 700, .votes = true}, {.room = 5000, .votes = true}};
+    sk_disk_bound full = {.smallest = 900, .majority = 900, .kept = 860};
+    assert_int_equal(sk_disk_bound_next(full, (sk_disk_load){860, 0, 100, UINT64_MAX}, holders, 3).smallest, 700);
+    assert_int_equal(sk_disk_bound_next(full, (sk_disk_load){860, 0, 1, UINT64_MAX}, holders, 3).smallest, 900);
 }
 
 static void spaces_share_a_disk(void **state)
@@ -333,13 +387,17 @@ static void asking_for_costs_ends_a_clients_turn(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(Y40_history_ends_at_the_smallest_disk),
+        TEST(Y40_history_ends_at_the_majoritys_room),
         TEST(Y42_a_small_node_catches_up_with_a_whole_turnover),
         TEST(Y42_also_if_its_power_fails_meanwhile),
         TEST(Y42_also_if_the_sender_dies_meanwhile),
         TEST(a_disk_without_its_margin_still_catches_up),
         TEST(a_stuck_node_is_named_and_holds_no_reading_back),
         TEST(another_program_on_one_machine_erases_nothing),
+        TEST(one_small_disk_fills_alone_and_catches_up),
+        TEST(a_disk_is_told_of_at_nine_tenths),
+        TEST(history_stops_growing_before_memory_is_full),
+        TEST(a_large_script_leaves_room_for_readings),
         TEST(a_passing_file_on_the_only_disk_erases_nothing),
         cmocka_unit_test(a_disk_that_shrinks_slowly_is_followed_only_so_far),
         cmocka_unit_test(growing_snapshots_are_not_taken_for_another_program),

@@ -177,19 +177,20 @@ static void Y43_many_small_series_of_one_device_push_out_no_other(void **state)
 {
     char key[40];
     bound(BOUND, "drop");
-    add("cold{device=freezer}", 3); // more than any one of the gateway's gets
+    add("cold{device=freezer}", 10); // far more than any one of the gateway's gets
+    assert_true(info("cold{device=freezer}", "memoryUsage") > BOUND / 8);
     for (int i = 0; i < 120; i++) {
         snprintf(key, sizeof key, "rssi{device=gateway,n=%d}", i);
         assert_int_equal(add(key, 1), 1);
     }
-    assert_int_equal(samples("cold{device=freezer}"), 3 * BATCH);
+    assert_int_equal(samples("cold{device=freezer}"), 10 * BATCH);
     assert_true(has_trouble("over_share"));
     assert_non_null(strstr(say("NODE COSTS COUNT 1"), "gateway"));
     assert_non_null(strstr(say("NODE COSTS COUNT 1"), "over\r\n$7\r\nhistory"));
 
     wait_ms(2 * DAY);
-    add("shake{device=pump}", 30); // nor does the gateway pay for a chatty series
-    assert_in_range(info("shake{device=pump}", "memoryUsage"), 1, BOUND / 8);
+    add("shake{device=pump}", 30); // nor does the gateway give a chatty series any of its half
+    assert_in_range(info("shake{device=pump}", "memoryUsage"), 1, BOUND / 3);
     assert_false(has_trouble("over_share"));
 }
 

@@ -48,7 +48,7 @@ static void live_a_month(unsigned month)
 static void all_levels_off(void **state)
 {
     uint64_t peaks[3][FIGURES] = {{0}}; // of the years 1 to 4, 5 to 7, and 8 to 10
-    open_site((uint64_t[]){4000, 2200, 1900, 0});
+    open_site((uint64_t[]){4000, 1900, 1900, 0});
     MUST(say("TS.DOWNSAMPLE SET air* RAW 60d KEEP avg 1d 1y"));
     for (unsigned month = 0; month < MONTHS; month++) {
         live_a_month(month);

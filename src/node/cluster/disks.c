@@ -5,6 +5,8 @@
 #include "node/engine/snapshot_job.h"
 #include "node/history/disk_bound.h"
 #include "node/history/history.h"
+#include "redis/keyspace/eviction.h"
+#include "redis/keyspace/history.h"
 
 static const sk_ns busy_pause = SK_S, idle_pause = 10 * SK_S; // between measurements
 
@@ -83,6 +85,13 @@ static uint64_t needed_to_catch_up(const sk_engine *engine, uint64_t history)
     return history + history / 8 + snapshot + engine->env->config.wal.segment_size;
 }
 
+// On a large disk a tenth is still plenty. The alert ends later than it begins, so that it does not come and go.
+static bool is_filling(const sk_disks *disks, sk_capacity has)
+{
+    uint64_t wanted = sk_min(has.disk_total / 10, UINT64_C(8) << 30);
+    return has.disk_free < wanted + (disks->is_filling ? wanted / 4 : 0);
+}
+
 static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
 {
     enum { KEPT = sizeof disks->rooms / sizeof *disks->rooms };
@@ -92,6 +101,7 @@ static void measure(sk_disks *disks, sk_engines *engines, sk_health *health)
     disks->durable = sk_wal_durable(engines->wal);
     disks->free = has.disk_total ? has.disk_free : UINT64_MAX;
     disks->measurements++;
+    disks->is_filling = is_filling(disks, has);
     if (!has.disk_total || env->identity.witness) return;
     disk_use use = use_of(engines);
     uint64_t usable = has.disk_free + sk_wal_disk_bytes(engines->wal) + use.snapshots + use.files, room = 0;
@@ -123,19 +133,25 @@ static size_t list_holders(const sk_space *space, const sk_health *health, sk_di
     for (const sk_member_health *one = health->list; one < health->list + health->count; one++) {
         const sk_member_record *record = sk_member_table_find(&space->members->table, one->id);
         if (!record || (one != health->list && (one->leaving || !sk_history_is_holder(space, one->id)))) continue;
-        // One that is away counts as it last was. If this leader has never heard it, it may be the smallest.
-        uint64_t room = one->vitals.id ? one->vitals.disk.room : space->controls.disk.smallest;
+        // One that is away counts as it last was. If this leader has never heard it, it may have set the bound.
+        uint64_t room = one->vitals.id ? one->vitals.disk.room : space->controls.disk.majority;
         out[count++] = (sk_disk_holder){.room = room ? room : UINT64_MAX,
-                                        .votes = one->votes,
-                                        .is_joining = record->state == SK_STATE_JOINING,
-                                        .is_full = one->vitals.disk_fails};
+                                        .votes = one->votes || space->protocol->has_chosen_holders};
     }
     return count;
 }
 
+// A history that refuses writes when it is full gains nothing by being full sooner.
+static uint64_t memory_room_of(const sk_keyspace *keyspace)
+{
+    if (keyspace->limits.history_refuses || sk_eviction_makes_room(keyspace)) return UINT64_MAX;
+    return sk_memory_room(&keyspace->history, sk_keyspace_bytes(keyspace), keyspace->limits.memory_max);
+}
+
 static sk_disk_load load_of(const sk_space *space)
 {
-    sk_disk_load load = {.snapshots = use_of(sk_engine_of(space)->all).snapshots};
+    sk_disk_load load = {.snapshots = use_of(sk_engine_of(space)->all).snapshots,
+                         .memory_room = memory_room_of(history_of(space)->keyspace)};
     for (size_t i = 0; i < space->all->count; i++) {
         const sk_history *history = history_of(space->all->list[i]);
         if (history)
@@ -164,10 +180,14 @@ static void order_bound(sk_space *space, const sk_health *health)
         next.smallest = sk_min(next.smallest, keyspace->limits.history_max);
     if (!now.smallest && next.smallest == UINT64_MAX && keyspace->history.bytes <= sk_history_limit(keyspace) / 2)
         return;
-    if (!sk_disk_bounds_differ(now, next) || sk_proposals_full(&sk_engine_of(space)->pending.proposals)) return;
+    bool lacks_level = env->level >= SK_LEVEL_6 && sk_history_level(keyspace) < env->level;
+    if ((!sk_disk_bounds_differ(now, next) && !lacks_level) ||
+        sk_proposals_full(&sk_engine_of(space)->pending.proposals))
+        return;
     history->bound_from = env->now + busy_pause;
     sk_buffer order = {0};
     sk_controls_write_disk(&order, next);
+    if (lacks_level) sk_write_u8(&order, (uint8_t)env->level);
     sk_engine_submit_control(sk_engine_of(space), sk_buffer_slice(&order));
     sk_buffer_deinit(&order);
 }
@@ -178,6 +198,7 @@ static bool lacks_first_bound(const sk_space *space, const sk_health *health)
 {
     const sk_history *history = history_of(space);
     if (!history || space->controls.disk.smallest) return false;
+    if (memory_room_of(history->keyspace) < history->keyspace->limits.history_max) return true;
     for (size_t i = 0; i < health->count; i++) {
         uint64_t room = health->list[i].vitals.disk.room;
         if (room && room < history->keyspace->limits.history_max) return true;

@@ -20,6 +20,7 @@ typedef struct sk_disks {
     uint64_t durable; // of the log, at the last one
     sk_ns measured_at, looked_at;
     bool was_full;     // the log, at the last one
+    bool is_filling;   // nine tenths are taken, by whatever
     bool is_too_small; // for the history that this node holds, or is to fetch
     bool stops_writes; // this node's disk is short, and some space takes only what frees room
 } sk_disks;

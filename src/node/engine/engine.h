@@ -75,12 +75,17 @@ typedef struct sk_snapshot_job {
 } sk_snapshot_job;
 
 typedef struct sk_mend {
-    sk_ns at;          // when to ask a peer again
-    size_t asked;      // peers, so far
-    uint64_t logged;   // all->logged when the backlog was last empty
-    uint64_t position; // of the entry that has failed
-    uint64_t alike;    // a bit for the slot of each peer at which it has failed too
-    bool stands;       // our result is everybody's, as soon as a snapshot has it
+    sk_ns since, at;        // when it diverged, and when to ask a peer again
+    sk_ns order_from;       // a leader orders no other result before
+    size_t asked;           // peers, so far
+    uint64_t logged;        // all->logged when the backlog was last empty
+    sk_entry_result result; // ours; position 0: the state has been given up
+    uint64_t searched;      // the backlog does not choose it up to this position
+    bool stands;            // it is everybody's, as soon as a snapshot has it
+    struct sk_mend_report {
+        sk_entry_result result;
+        sk_ns until;
+    } reports[SK_NODES_MAX]; // of peers that have diverged, by slot
 } sk_mend;
 
 typedef struct sk_relog {
@@ -237,8 +242,9 @@ void sk_engine_deliver(sk_engine *engine);                        // gives queue
 
 // Puts a request in the log, as leader (order.c). A refusal goes to the request's origin.
 void sk_engine_order(sk_engine *engine, sk_envelope *envelope);
-void sk_engine_order_waiting(sk_engine *engine);    // scripts, and the requests behind them
-bool sk_engine_is_settled(const sk_engine *engine); // it leads, and has applied its whole log
+void sk_engine_order_control_first(sk_engine *engine, sk_slice order); // ahead of all that waits; it may be lost
+void sk_engine_order_waiting(sk_engine *engine);                       // scripts, and the requests behind them
+bool sk_engine_is_settled(const sk_engine *engine);                    // it leads, and has applied its whole log
 
 // ---- Peers (peers.c) ----
 

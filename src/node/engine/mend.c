@@ -5,7 +5,12 @@
 #include "node/engine/offer.h"
 #include "node/history/history.h"
 
-static const sk_ns ask_pause = 1 * SK_S;
+static const sk_ns ask_pause = 1 * SK_S, report_life = 3 * SK_S / 2;
+static const sk_ns away_patience = 5 * SK_S;     // for a holder that may have the run; the space stands still meanwhile
+static const sk_ns transfer_patience = 3 * SK_S; // for holders that fail at different entries, and may help each other
+
+// Among the state's counters: the last result that has stood.
+static const char note_name[] = "result";
 
 static bool has_other_holder(const sk_engine *engine)
 {
@@ -13,6 +18,17 @@ static bool has_other_holder(const sk_engine *engine)
         if (sk_history_is_holder(&engine->space, engine->members->peers[i].id)) return true;
     }
     return false;
+}
+
+static void diverge(sk_engine *engine)
+{
+    sk_mend *mend = &engine->mend;
+    mend->since = mend->at = mend->order_from = engine->env->now;
+    mend->logged = engine->all->logged;
+    mend->result = (sk_entry_result){engine->space.applied, sk_space_digest(&engine->space)};
+    mend->searched = mend->asked = 0;
+    mend->stands = false;
+    engine->space.diverged = engine->backlog.halted = engine->all->spaces->status_changed = true;
 }
 
 void sk_mend_entry_failed(sk_engine *engine)
@@ -28,11 +44,9 @@ void sk_mend_entry_failed(sk_engine *engine)
                (unsigned long long)failures->last);
         // A replay would meet other damage, or none, and must not come to another result.
         engine->snapshot_wanted |= !diverged;
-        engine->mend = (sk_mend){
-            .at = diverged ? now : now + 60 * SK_S, .logged = engine->all->logged, .position = engine->space.applied};
+        engine->mend.at = now + 60 * SK_S;
     }
-    engine->space.diverged = engine->backlog.halted = diverged;
-    engine->all->spaces->status_changed = true;
+    if (diverged) diverge(engine);
 }
 
 // The state is of no use anyway. Only a later snapshot will do then.
@@ -48,57 +62,133 @@ static void forget_backlog(sk_engine *engine)
         }
         sk_free((void *)(uintptr_t)effect.apply.payload.data);
         if (effect.apply.position <= engine->space.applied) continue;
+        engine->mend.result.position = 0;
         engine->space.applied = effect.apply.position;
         engine->space.applied_epoch = effect.apply.epoch;
     }
     engine->mend.logged = engine->all->logged;
 }
 
-// The others can install the snapshot only if the repair has found out which runs are lost (history/exchange.h).
-static bool may_stand(const sk_engine *engine)
+// ---- When no holder has a better result ----
+
+static void report_result(sk_engine *engine)
 {
+    const sk_peer *leader = sk_members_peer(engine->members, engine->space.status.leader);
+    if (engine->env->level < SK_LEVEL_6 || !leader || !leader->linked) return;
+    sk_buffer frame = {0};
+    sk_write_u8(&frame, SK_HISTORY_RESULT);
+    sk_controls_write_result(&frame, engine->mend.result);
+    sk_peer_queue(engine->members, leader->id, SK_FRAME_HISTORY, engine->space.id, sk_buffer_slice(&frame), true);
+    sk_buffer_deinit(&frame);
+}
+
+// Position 0: none yet. A leader that is cut off must not overrule the others by an entry that commits later.
+static sk_entry_result choose_result(const sk_engine *engine)
+{
+    const sk_mend *mend = &engine->mend;
     const sk_members *members = engine->members;
+    sk_entry_result best = mend->result, none = {0};
+    sk_ns now = engine->env->now;
+    int lead = 1; // of those in reach over those that are away
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
-        if (!sk_history_is_holder(&engine->space, peer->id)) continue;
-        if (peer->id < engine->env->identity.node || !peer->linked || !(engine->mend.alike >> peer->slot & 1))
-            return false;
+        const struct sk_mend_report *report = &mend->reports[peer->slot];
+        if (!sk_history_is_holder(&engine->space, peer->id)) {
+            lead += peer->linked && sk_members_is_witness(members, peer->id);
+        } else if (!peer->linked) {
+            if (now < sk_earlier(peer->heard_at, mend->since) + away_patience) return none;
+            lead -= peer->votes || engine->space.protocol->has_chosen_holders;
+        } else {
+            if (now >= report->until) return none;
+            if (report->result.position != mend->result.position && now < mend->since + transfer_patience) return none;
+            if (report->result.position > best.position) best = report->result;
+            lead++;
+        }
     }
-    return engine->env->level >= SK_LEVEL_6 && engine->mend.alike && engine->space.applied == engine->mend.position &&
-           (!sk_history_is_damaged(engine->history) || engine->history->exchange.walks >= 2);
+    return lead > 0 ? best : none;
+}
+
+static void order_result(sk_engine *engine)
+{
+    sk_env *env = engine->env;
+    if (env->level < SK_LEVEL_6 || env->now < engine->mend.order_from || !sk_space_leads(&engine->space)) return;
+    sk_entry_result result = choose_result(engine);
+    if (!result.position || !sk_list_empty(&engine->transfers.incoming)) return;
+    engine->mend.order_from = env->now + transfer_patience;
+    engine->mend.at = env->now; // for a turn that sends it
+    sk_buffer order = {0};
+    sk_controls_write_result(&order, result);
+    sk_engine_order_control_first(engine, sk_buffer_slice(&order));
+    sk_buffer_deinit(&order);
+}
+
+static bool is_chosen(sk_engine *engine)
+{
+    sk_mend *mend = &engine->mend;
+    for (size_t i = engine->backlog.waiting.count; i--;) {
+        const sk_effect *effect = sk_ring_at(&engine->backlog.waiting, i);
+        sk_envelope envelope;
+        sk_entry_result chosen;
+        if (effect->kind != SK_EFFECT_APPLY) continue;
+        if (effect->apply.position <= mend->searched) break;
+        if (sk_envelope_read(effect->apply.payload, &envelope) == 0 && (envelope.flags & SK_ENVELOPE_CONTROL) &&
+            sk_controls_read_result(envelope.command, &chosen) && chosen.position == mend->result.position &&
+            chosen.digest == mend->result.digest)
+            return true;
+    }
+    mend->searched = engine->backlog.handed;
+    return false;
+}
+
+// A later result has an order of its own, which every replica must pass too.
+static bool descends_from(const sk_engine *engine, sk_entry_result result)
+{
+    sk_value note = sk_metadata_counter(&engine->history->keyspace->metadata, note_name);
+    if (note.meta != result.position) return note.meta > result.position && note.meta < engine->space.applied;
+    return note.bytes.size == sizeof result.digest && sk_get_u64(note.bytes.data) == result.digest;
+}
+
+void sk_mend_control_applied(sk_engine *engine, const sk_envelope *envelope)
+{
+    sk_entry_result chosen;
+    if (!sk_controls_read_result(envelope->command, &chosen)) return;
+    if (descends_from(engine, chosen) || !has_other_holder(engine)) return;
+    sk_log(engine->env->sink, SK_LOG_WARN,
+           "msg=\"the others have applied a write without some damaged history: this node takes their snapshot\" "
+           "space=%s position=%llu",
+           engine->space.name, (unsigned long long)chosen.position);
+    diverge(engine);
 }
 
 static void let_stand(sk_engine *engine)
 {
     sk_space *space = &engine->space;
     if (!engine->mend.stands) {
-        engine->mend.stands = engine->snapshot_wanted = true;
+        uint8_t digest[sizeof engine->mend.result.digest];
+        (void)sk_put_u64(digest, engine->mend.result.digest);
+        sk_metadata_put(&engine->history->keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(note_name),
+                        sk_slice_make(digest, sizeof digest), space->applied);
+        engine->mend.stands = true;
         sk_space_touch(space);
     }
+    engine->snapshot_wanted |= !engine->job.writer && engine->snapshot.position != space->applied;
     engine->mend.at = engine->env->now + ask_pause;
     if (engine->snapshot.position != space->applied) return;
-    sk_log(engine->env->sink, SK_LOG_ERROR,
-           "msg=\"no node can read that history: the write stands without those samples\" space=%s position=%llu",
-           space->name, (unsigned long long)space->applied);
+    sk_log(
+        engine->env->sink, SK_LOG_ERROR,
+        "msg=\"no node in reach can read that history: the write stands without those samples\" space=%s position=%llu",
+        space->name, (unsigned long long)space->applied);
     sk_mend_installed(engine);
     if (*space->all->listeners) sk_notice_add(&space->notices, &(sk_notice){.kind = SK_NOTICE_ALL_KEYS});
     sk_proposals_installed(&engine->pending.proposals);
     sk_space_touch(space);
 }
 
-void sk_mend_work(sk_engine *engine)
+// ---- Turns and frames ----
+
+static void ask_for_snapshot(sk_engine *engine)
 {
-    enum { BACKLOG_BYTES_MIN = 16 * 1024 * 1024 };
-    if (!engine->space.diverged) return;
-    if (engine->mend.stands || may_stand(engine)) {
-        let_stand(engine);
-        return;
-    }
-    uint64_t logged = engine->all->logged - engine->mend.logged;
-    if (logged > BACKLOG_BYTES_MIN && logged > engine->env->config.limits.window_bytes_max) forget_backlog(engine);
-    if (engine->env->now < engine->mend.at) return;
-    engine->mend.at = engine->env->now + ask_pause;
     const sk_members *members = engine->members;
-    for (size_t i = 0; sk_list_empty(&engine->transfers.incoming) && i < members->peer_count; i++) {
+    for (size_t i = 0; i < members->peer_count; i++) {
         const sk_peer *peer = &members->peers[engine->mend.asked++ % members->peer_count];
         if (!peer->linked || !sk_history_is_holder(&engine->space, peer->id)) continue;
         uint8_t frame[1 + SK_VARINT_SIZE_MAX] = {SK_HISTORY_SNAPSHOT};
@@ -106,6 +196,25 @@ void sk_mend_work(sk_engine *engine)
         sk_peer_queue(engine->members, peer->id, SK_FRAME_HISTORY, engine->space.id, sk_slice_make(frame, size), true);
         break;
     }
+}
+
+void sk_mend_work(sk_engine *engine)
+{
+    enum { BACKLOG_BYTES_MIN = 16 * 1024 * 1024 };
+    if (!engine->space.diverged) return;
+    bool is_receiving = !sk_list_empty(&engine->transfers.incoming);
+    if (engine->mend.stands || (!is_receiving && is_chosen(engine))) {
+        let_stand(engine);
+        return;
+    }
+    uint64_t logged = engine->all->logged - engine->mend.logged;
+    if (logged > BACKLOG_BYTES_MIN && logged > engine->env->config.limits.window_bytes_max) forget_backlog(engine);
+    if (engine->env->now >= engine->mend.at) {
+        engine->mend.at = engine->env->now + ask_pause;
+        if (!is_receiving) ask_for_snapshot(engine);
+        if (!is_receiving) report_result(engine);
+    }
+    order_result(engine);
 }
 
 sk_ns sk_mend_deadline(const sk_engine *engine)
@@ -118,13 +227,19 @@ void sk_mend_receive(sk_engine *engine, sk_node_id from, sk_slice payload)
     const sk_space *space = &engine->space;
     sk_reader in = sk_reader_make(payload);
     if (!engine->history) return;
-    if (sk_read_u8(&in) != SK_HISTORY_SNAPSHOT) {
+    uint8_t kind = sk_read_u8(&in);
+    if (kind == SK_HISTORY_RESULT) {
+        const sk_peer *peer = sk_members_peer(engine->members, from);
+        struct sk_mend_report report = {.until = engine->env->now + report_life};
+        if (peer && sk_controls_read_result(sk_read_bytes(&in, sk_reader_left(&in)), &report.result))
+            engine->mend.reports[peer->slot] = report;
+        return;
+    }
+    if (kind != SK_HISTORY_SNAPSHOT) {
         sk_exchange_receive(&engine->history->exchange, from, payload);
         return;
     }
     uint64_t position = sk_read_varint(&in);
-    const sk_peer *peer = sk_members_peer(engine->members, from);
-    if (peer && space->diverged && position == engine->mend.position) engine->mend.alike |= UINT64_C(1) << peer->slot;
     bool has_it = position <= engine->snapshot.position || (position <= space->applied && !space->diverged);
     if (sk_reader_done(&in) && position && has_it && !space->status.remote) sk_transfer_offer(engine, from, position);
 }

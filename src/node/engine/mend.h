@@ -4,14 +4,21 @@
 // entry's reply, and applies, reads and saves nothing more, but goes on logging, voting and leading. It asks its peers
 // for a snapshot of that position or a later one, which replaces its state. Only the runs that it lacks travel.
 //
-// If every holder has diverged at the same entry, none has a better result, and none has given its own out. From level 6
-// that of the holder with the lowest number then *stands*. It saves a snapshot for the others, and only then goes on.
+// If every holder in reach has diverged, none has a better result. From level 6 the log then says which one *stands*:
+//
+//     1. Each reports its result to the leader, as a position and a digest.
+//     2. The leader orders the one that is furthest ahead. Holders that are away get some seconds to come back first.
+//     3. A replica that finds its own result in its backlog notes that in its state, saves a snapshot, and goes on.
+//     4. Any other that applies the order finds no such note. It has diverged, even if it could read the run.
+//
+// Invariant: all replicas that have passed such an order descend from one state.
 #ifndef SK_NODE_ENGINE_MEND_H
 #define SK_NODE_ENGINE_MEND_H
 
 #include "node/engine/engine.h"
 
 void sk_mend_entry_failed(sk_engine *engine); // the one that has just been applied
+void sk_mend_control_applied(sk_engine *engine, const sk_envelope *envelope);
 void sk_mend_work(sk_engine *engine);
 sk_ns sk_mend_deadline(const sk_engine *engine);
 void sk_mend_receive(sk_engine *engine, sk_node_id from, sk_slice payload); // any SK_FRAME_HISTORY

@@ -256,6 +256,11 @@ static bool announce_users(sk_engine *engine)
     return good;
 }
 
+void sk_engine_order_control_first(sk_engine *engine, sk_slice order)
+{
+    (void)submit(engine, &(sk_envelope){.flags = SK_ENVELOPE_CONTROL, .number = 1, .command = order}, NULL);
+}
+
 // A slice of the long script at the head of the queue. Nothing else is ordered meanwhile.
 static void order_long(sk_engine *engine)
 {

@@ -51,11 +51,14 @@ static uint64_t majority_room(const sk_disk_holder *holders, size_t count)
     return found ? found : UINT64_MAX;
 }
 
-static bool is_followed(const sk_disk_holder *holder, uint64_t held, uint64_t kept, uint64_t own)
+uint64_t sk_memory_room(const sk_history_sums *history, uint64_t used, uint64_t memory_max)
 {
-    if (holder->is_full && held < holder->room / 2) return false; // it is not the history that has filled it
-    if (holder->is_joining) return holder->room > held + held / 16;
-    return holder->room >= held - held / 8 - own && holder->room >= kept - kept / 4 - own;
+    if (!memory_max || !history->chunks) return UINT64_MAX;
+    uint64_t index = history->chunks * SK_CHUNK_MEMORY, eighth = memory_max / 8;
+    uint64_t allowed = eighth + sk_minus(6 * eighth, sk_minus(used, index));
+    // The replicas bound the index at three quarters by themselves. And a bound that is far away is worth no entries.
+    if (allowed >= 6 * eighth || index < allowed / 2) return UINT64_MAX;
+    return 1 + allowed / SK_CHUNK_MEMORY * (history->bytes / history->chunks);
 }
 
 // The bound below which no disk takes the history. It never raises a bound, nor lets what was deleted grow back.
@@ -69,22 +72,18 @@ static uint64_t least_bound(sk_disk_bound now, uint64_t held, uint64_t kept, uin
 sk_disk_bound sk_disk_bound_next(sk_disk_bound now, sk_disk_load load, const sk_disk_holder *holders, size_t count)
 {
     // What is above the bound is about to go anyway.
-    uint64_t held = now.smallest ? sk_min(load.history, now.smallest) : load.history, least = UINT64_MAX;
+    uint64_t held = now.smallest ? sk_min(load.history, now.smallest) : load.history;
     uint64_t own = sk_min(2 * load.snapshots, held / 4); // the room that their reserve has taken, and no other program
-    for (size_t i = 0; i < count; i++) least = sk_min(least, holders[i].room);
+    uint64_t room = majority_room(holders, count);
     // A history that is far below its bound has not shrunk for want of room.
-    bool has_shrunk_freely = least / 2 > held || now.kept / 4 > held;
-    sk_disk_bound next = {.majority = majority_room(holders, count),
-                          .kept = has_shrunk_freely || held > now.kept ? held : now.kept};
+    bool has_shrunk_freely = sk_min(room, load.memory_room) / 2 > held || now.kept / 4 > held;
+    sk_disk_bound next = {.majority = room, .kept = has_shrunk_freely || held > now.kept ? held : now.kept};
     if (next.majority < held - held / 8 - own)
         next.majority = sk_min(now.majority ? now.majority : UINT64_MAX, held + held / 16);
     uint64_t lowest = least_bound(now, held, next.kept, own + load.other_histories);
     if (next.majority < lowest) next.majority = lowest;
-    next.smallest = next.majority;
-    for (size_t i = 0; i < count; i++) {
-        if (is_followed(&holders[i], held, next.kept, own)) next.smallest = sk_min(next.smallest, holders[i].room);
-    }
-    if (next.smallest < lowest) next.smallest = lowest;
+    uint64_t present = least_bound(now, held, next.kept, 0);
+    next.smallest = sk_min(next.majority, load.memory_room > present ? load.memory_room : present);
     return next;
 }
 

@@ -1,18 +1,20 @@
-// How much history the disks allow. These functions only calculate; node/cluster/disks.h measures and orders.
+// How much history the disks and the memory allow. These functions only calculate; node/cluster/disks.h measures and orders.
 //
 // A node's *room* is the history that one space may have on its disk:
 //
 //     | other files | reserve: log, snapshots |  room (2/3)  | garbage, compaction, a transfer (1/3) |
 //
-// History is bounded by the smallest room. But a room also shrinks when another program fills the disk, and that must
-// not erase the years on all machines. So a shrinking disk only stops the history's growth: it keeps its size, and new
-// samples replace the oldest. It gives room back only to the site itself: to other spaces' histories, down to
-// 1/2 of what was kept, and up to 1/4 to the snapshots.
+// History is bounded by the room that a majority has. A disk with less fills alone, and its node falls behind.
 //
-// A disk that the majority can spare is left out once it lacks an eighth of the history, and then fills alone.
+// A room also shrinks when other programs fill the disks, and that must not erase the years. So a shrinking room only
+// stops the history's growth: it keeps its size, and new samples replace the oldest. It gives room back only to the
+// site itself: to other spaces' histories, down to 1/2 of what was kept, and up to 1/4 to the snapshots.
+//
+// Memory stops its growth in the same way, before the index of its chunks fills the space.
 #ifndef SK_NODE_HISTORY_DISK_BOUND_H
 #define SK_NODE_HISTORY_DISK_BOUND_H
 
+#include "redis/keyspace/history_sums.h"
 #include "redis/keyspace/keyspace.h"
 #include "store/wal.h"
 
@@ -22,15 +24,19 @@ uint64_t sk_disk_needed(uint64_t room, const sk_wal_config *log, uint64_t snapsh
 // The room for one of the spaces with these histories: the small ones keep theirs, and the large ones share the rest.
 uint64_t sk_disk_share(uint64_t room, const uint64_t *sizes, size_t count);
 
+// The history at which a space that has `used` so much would be 7/8 full; UINT64_MAX: that is no bound yet. Its index may
+// always take an eighth, so other data that fills the space costs a modest history nothing.
+uint64_t sk_memory_room(const sk_history_sums *history, uint64_t used, uint64_t memory_max);
+
 typedef struct sk_disk_holder {
     uint64_t room; // UINT64_MAX: its host does not measure it
     bool votes;
-    bool is_joining, is_full; // either way no sample goes for its sake alone
 } sk_disk_holder;
 
 typedef struct sk_disk_load {
     uint64_t history;
     uint64_t other_histories, snapshots;
+    uint64_t memory_room;
 } sk_disk_load;
 
 // The next bound of a history that has had the bound `now`.

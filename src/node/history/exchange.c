@@ -46,6 +46,7 @@ void sk_exchange_deinit(sk_exchange *exchange)
     sk_buffer_deinit(&exchange->needed);
     sk_buffer_deinit(&exchange->waived);
     sk_buffer_deinit(&exchange->lost);
+    sk_buffer_deinit(&exchange->unsupplied);
     sk_history_walk_reset(&exchange->walk);
 }
 
@@ -60,6 +61,11 @@ static bool has_id(const sk_buffer *ids, const sk_run_id *id)
 static void add_id(sk_buffer *ids, const sk_run_id *id)
 {
     if (ids->size < LOST_MAX * sizeof *id && !has_id(ids, id)) sk_buffer_append(ids, id, sizeof *id);
+}
+
+bool sk_exchange_is_lost(const sk_exchange *exchange, const sk_run_id *id)
+{
+    return exchange->files->env->level >= SK_LEVEL_6 && has_id(&exchange->lost, id);
 }
 
 bool sk_history_is_holder(const sk_space *space, sk_node_id member)
@@ -105,7 +111,7 @@ static void answer(sk_exchange *exchange, const question *one)
     sk_slice record = sk_history_cache_read(exchange->cache, &one->id);
     sk_buffer_append_slice(frame, record);
     if (!record.size && !build_run(exchange, one, frame)) {
-        bool is_lost = exchange->files->env->level >= SK_LEVEL_6 && has_id(&exchange->lost, &one->id);
+        bool is_lost = sk_exchange_is_lost(exchange, &one->id);
         frame = begin_frame(exchange, is_lost ? SK_HISTORY_LOST : SK_HISTORY_NONE, &one->id);
     }
     send_frame(exchange, one->peer, frame);
@@ -180,6 +186,8 @@ static void give_up(sk_exchange *exchange, question *one)
 {
     if (one->extent.count && exchange->walks && is_denied_by_all(exchange->files->space, one))
         add_id(&exchange->lost, &one->id);
+    if (one->extent.count && one->denials && exchange->files->env->level >= SK_LEVEL_6)
+        add_id(&exchange->unsupplied, &one->id);
     exchange->gave_up |= !one->extent.count;
     exchange->lacking += one->extent.count > 0;
     if (one->extent.count) exchange->found = sk_extent_in_ms(one->extent);
@@ -226,6 +234,7 @@ static void on_answer(sk_exchange *exchange, sk_node_id from, const sk_run_id *i
         exchange->answer_by = exchange->files->env->now + answer_within;
         if (!good) {
             if (!record.size) one.denials |= bit_of_peer(exchange->files->space->members, from);
+            is_lost |= !record.size && has_id(&exchange->unsupplied, id); // the snapshot leaves us no worse off
             if (is_lost && !one.extent.count && from == exchange->sender) add_id(&exchange->waived, id);
             else ask(exchange, one);
             return;
@@ -351,6 +360,7 @@ static void end_walk(sk_exchange *exchange)
     exchange->missing = exchange->lacking;
     exchange->missing_extent = exchange->found;
     exchange->mended = !exchange->missing;
+    if (exchange->mended) sk_buffer_deinit(&exchange->unsupplied);
     exchange->walks = exchange->missing ? exchange->walks + 1 : 0;
     exchange->walk_at = space->env->now + ((SK_S / 2) << (exchange->walks < 6 ? exchange->walks : 6));
     exchange->walking = false;

@@ -21,7 +21,8 @@ enum sk_history_frame {
     SK_HISTORY_RUN = 2,
     SK_HISTORY_NONE = 3,
     SK_HISTORY_SNAPSHOT = 4,
-    SK_HISTORY_LOST = 5
+    SK_HISTORY_LOST = 5,
+    SK_HISTORY_RESULT = 6 // this and SNAPSHOT are of node/engine/mend.h
 };
 
 typedef struct sk_exchange {
@@ -37,7 +38,7 @@ typedef struct sk_exchange {
     // For a snapshot.
     sk_buffer needed; // ids
     size_t needed_at;
-    sk_buffer waived;  // those that the sender has called lost
+    sk_buffer waived;  // those that the sender has called lost, or lacks as we do
     sk_node_id sender; // 0: it is not being fetched
     bool gave_up;
     uint64_t received; // runs, since the start
@@ -50,7 +51,8 @@ typedef struct sk_exchange {
     uint64_t missing;         // the same two, as of the last walk that ended
     sk_extent missing_extent; //
     uint32_t walks;           // in a row that left some
-    sk_buffer lost; // ids that no holder had in a repeated walk. They stay, since an older snapshot may name them
+    sk_buffer lost;       // ids that no holder had in a repeated walk. They stay, since an older snapshot may name them
+    sk_buffer unsupplied; // ids that our own state lacks, and that no holder in reach has supplied
     sk_ns walk_at;
     bool mended;     // a walk has ended with nothing missing; the caller clears it
     bool lacks_room; // that is why it gave up
@@ -69,6 +71,8 @@ int sk_exchange_result(const sk_exchange *exchange); // 0: all are durable; SK_E
 void sk_exchange_end(sk_exchange *exchange);         // at any time
 // After SK_ENOSPC: sets `is_named` for the runs that have come, and asks for the others again in a moment.
 void sk_exchange_resume(sk_exchange *exchange);
+
+bool sk_exchange_is_lost(const sk_exchange *exchange, const sk_run_id *id); // every holder has said that it lacks it
 
 // Whether this member has a copy of the space.
 bool sk_history_is_holder(const sk_space *space, sk_node_id member);

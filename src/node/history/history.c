@@ -42,8 +42,16 @@ static void flash_mark(sk_flash *flash, const sk_run_id *id)
     else history->files.suspect = true;
 }
 
-static const sk_flash_ops flash_ops = {
-    .read = flash_read, .is_coming = flash_is_coming, .pause = flash_pause, .mark = flash_mark};
+static bool flash_is_lost(sk_flash *flash, const sk_run_id *id)
+{
+    return sk_exchange_is_lost(&history_of(flash)->exchange, id);
+}
+
+static const sk_flash_ops flash_ops = {.read = flash_read,
+                                       .is_coming = flash_is_coming,
+                                       .pause = flash_pause,
+                                       .mark = flash_mark,
+                                       .is_lost = flash_is_lost};
 
 // ---- Its life ----
 

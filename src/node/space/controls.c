@@ -20,6 +20,7 @@ enum control_order {
     ORDER_CHECKPOINT = 16,
     ORDER_READS = 24,
     ORDER_DISK = 32,
+    ORDER_RESULT = 33,     // level 6
     ORDER_PROTECTION = 56, // level 6
 };
 enum { FLAG_HISTORY = 8, FLAG_HISTORY_REFUSES = 16, FLAG_DISK = 32 };
@@ -273,6 +274,22 @@ void sk_controls_write_users(sk_buffer *out, uint32_t version, uint64_t epoch)
     sk_write_varint(out, epoch);
 }
 
+void sk_controls_write_result(sk_buffer *out, sk_entry_result result)
+{
+    sk_write_u8(out, ORDER_RESULT);
+    sk_write_varint(out, result.position);
+    sk_write_u64(out, result.digest);
+}
+
+bool sk_controls_read_result(sk_slice order, sk_entry_result *out)
+{
+    sk_reader reader = sk_reader_make(order);
+    if (sk_read_u8(&reader) != ORDER_RESULT) return false;
+    out->position = sk_read_varint(&reader);
+    out->digest = sk_read_u64(&reader);
+    return sk_reader_done(&reader);
+}
+
 void sk_controls_write_disk(sk_buffer *out, sk_disk_bound bound)
 {
     sk_write_u8(out, ORDER_DISK);
@@ -297,7 +314,9 @@ static void on_protection(sk_machine *machine, sk_reader *order)
 static void on_disk(sk_controls *controls, sk_machine *machine, sk_reader *order)
 {
     sk_disk_bound bound = read_bound(order);
+    uint8_t level = sk_reader_left(order) ? sk_read_u8(order) : 0;
     if (!sk_reader_done(order)) return;
+    if (level) sk_history_set_level(machine, level);
     controls->disk = bound;
     sk_history_set_disk_bound(machine, bound);
 }

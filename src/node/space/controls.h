@@ -62,7 +62,13 @@ void sk_controls_write_limit(sk_buffer *out, uint64_t version, uint64_t memory_m
 void sk_controls_add_history(sk_buffer *limit, enum sk_eviction_policy policy, sk_history_options history); // to that
 void sk_controls_write_reads(sk_buffer *out, sk_machine *machine); // redis/keyspace/eviction.h
 sk_slice sk_controls_checkpoint(void); // changes nothing: every replica notes its digest there, for the scrub
-void sk_controls_write_disk(sk_buffer *out, sk_disk_bound bound);
+// A replica's state after an entry that has met damage. The engine acts on this order (node/engine/mend.h).
+typedef struct sk_entry_result {
+    uint64_t position, digest;
+} sk_entry_result;
+void sk_controls_write_result(sk_buffer *out, sk_entry_result result);
+bool sk_controls_read_result(sk_slice order, sk_entry_result *out); // false: it is another order
+void sk_controls_write_disk(sk_buffer *out, sk_disk_bound bound);   // from level 6, the level may follow in a byte
 void sk_controls_write_protection(sk_buffer *out, uint64_t version, bool is_on); // node/catalogue/protection.h
 void sk_controls_write_users(sk_buffer *out, uint32_t version, uint64_t epoch);
 // Applies an order. A malformed one is ignored.

@@ -26,6 +26,8 @@ typedef struct sk_flash_ops {
     bool (*pause)(sk_flash *flash, uint64_t *round);
     // A snapshot has a stub of this run.
     void (*mark)(sk_flash *flash, const sk_run_id *id);
+    // Whether no holder of the space can read the run. Asked only with `skips_lost`.
+    bool (*is_lost)(sk_flash *flash, const sk_run_id *id);
 } sk_flash_ops;
 
 typedef struct sk_flash_failures {
@@ -38,6 +40,7 @@ typedef struct sk_flash_failures {
 struct sk_flash {
     const sk_flash_ops *ops;
     sk_flash_failures failures;
+    bool skips_lost;                 // the present reader takes a lost run for empty, and for no failure
     uint32_t floor;                  // of the present state, and of the snapshot on disk
     sk_buffer holds;                 // floors, each with a count
     char error[SK_FLASH_ERROR_SIZE]; // room for those who return an error as text

@@ -21,6 +21,20 @@ void sk_history_set_disk_bound(sk_machine *machine, sk_disk_bound bound)
     if (sk_keyspace_of(machine)) SK_CONTAINER(machine, sk_keyspace, machine)->limits.disk = bound;
 }
 
+static const char level_counter[] = "history-level";
+
+void sk_history_set_level(sk_machine *machine, unsigned level)
+{
+    if (!sk_keyspace_of(machine)) return;
+    sk_metadata_put(&SK_CONTAINER(machine, sk_keyspace, machine)->metadata, SK_TABLE_COUNTERS,
+                    sk_slice_text(level_counter), (sk_slice){0}, level);
+}
+
+unsigned sk_history_level(const sk_keyspace *keyspace)
+{
+    return (unsigned)sk_metadata_counter(&keyspace->metadata, level_counter).meta;
+}
+
 static bool page_copy(sk_keyspace *keyspace, sk_slice name, const sk_stub *stub)
 {
     sk_tree *copies = &keyspace->metadata.tables[SK_TABLE_COPIES];

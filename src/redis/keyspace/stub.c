@@ -100,7 +100,7 @@ sk_slice sk_stub_run(const sk_branch *branch, const sk_stub *stub)
     sk_flash *flash = branch->flash;
     SK_ASSERT(flash);
     sk_slice run = flash->ops->read(flash, &stub->id);
-    if (!run.size) note_failure(flash, stub);
+    if (!run.size && !(flash->skips_lost && flash->ops->is_lost(flash, &stub->id))) note_failure(flash, stub);
     return run;
 }
 

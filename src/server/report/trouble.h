@@ -15,7 +15,7 @@
     X(snapshot_failing,                                                                                                \
       "it cannot store a snapshot, so its log grows or it stays behind the others: make room on its disk, or "         \
       "replace the disk if its log names another cause; it keeps trying")                                              \
-    X(file_damaged, "the scrub found a damaged file and is replacing it: keep this node and a majority running")       \
+    X(file_damaged, "a file was damaged or deleted, and is being replaced: keep this node and a majority running")     \
     X(history_damaged, "some of its history cannot be read: keep the other nodes running to repair it; if there are "  \
                        "none, its log names the period: see docs/manual/history.md")                                   \
     X(history_unwritten, "it cannot write history to its disk, so samples pile up in memory: its log says why")        \
@@ -69,7 +69,7 @@
     X(rollout_stopped, "a rollout has stopped, since too many devices failed: see skein device rollout list, and "     \
                        "resume or remove it")                                                                          \
     X(history_dropping, "its history is full, and the oldest samples have begun to go: if you need them, raise "       \
-                        "history-max or make room on the smallest disk")                                               \
+                        "history-max or memory-max, or make room on the disks")                                        \
     X(disk_small, "its disk is too small for the site's history: remove other files from it, replace it by a "         \
                   "larger one, or lower history-max")                                                                  \
     X(over_share, "a device or a login takes more than its share, and is refused or slowed: see skein device costs")   \
@@ -84,7 +84,9 @@
     X(disk_replaced, "it is retired, since another machine has taken its place. Switch it off, or add it again with "  \
                      "--anew. Its files are kept: see 'Retired machines' in docs/manual/recovery.md")                  \
     X(two_sites, "it runs twice since a recovery or a restore, and devices may reach either. Choose one, and switch "  \
-                 "the other's machines off: see 'Two sites' in docs/manual/recovery.md")
+                 "the other's machines off: see 'Two sites' in docs/manual/recovery.md")                               \
+    X(disk_filling, "its disk is about 90 % full: remove other programs' files, but none in Skein's directory; see "   \
+                    "docs/manual/full-disk.md")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,

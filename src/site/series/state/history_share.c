@@ -1,6 +1,8 @@
 #include "site/series/state/history_share.h"
 
 #include "base/hash.h"
+#include "base/level.h"
+#include "redis/keyspace/history.h"
 #include "site/series/state/share.h"
 
 static uint64_t account_of(const sk_series *series)
@@ -19,7 +21,8 @@ bool sk_history_share_is_exceeded_by(const sk_history_share *share, const sk_ser
 bool sk_history_share_spares(sk_history_share *share, const sk_keyspace *keyspace, const sk_series *series)
 {
     bool spares = share->phase == SK_SHARE_SPARING && account_of(series) != share->account &&
-                  sk_history_bytes_of(series->branch) <= sk_history_limit(keyspace) / 16;
+                  (sk_history_level(keyspace) >= SK_LEVEL_6 ||
+                   sk_history_bytes_of(series->branch) <= sk_history_limit(keyspace) / 16);
     share->has_spared |= spares;
     return spares;
 }

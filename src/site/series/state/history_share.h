@@ -1,6 +1,6 @@
 // A device's share of a full history, from level 5 on. The largest series lose first (drop_oldest.h), so a gateway with
 // thousands of small ones would push out every other device's years. So while one account has more than half of the
-// bound, the others' series are spared, but for those that take more than a sixteenth by themselves.
+// bound, the others' series are spared. Below level 6, those that take over a sixteenth by themselves are not.
 //
 // No table has a row for each account. A round's first pass finds the only one that can have a majority of the bytes,
 // by Boyer and Moore's vote, and the later passes weigh that one.

@@ -619,6 +619,8 @@ static uint64_t reply_span(sk_reply *reply, sk_series_reader *reader, time_span 
             cut->ties -= run[i].time == cut->time;
         }
     }
+    const sk_flash *flash = reader->series->branch->flash;
+    if (from == span.from && flash && flash->skips_lost) from++; // a span begins with a sample, so that one is lost
     return from <= span.to ? from : span.to + 1;
 }
 
@@ -683,6 +685,7 @@ static uint64_t reply_batch(sk_command_call *call, const sk_uplink *uplink, uint
 
 // A series that cannot be read waits, and holds up no other: the batch is made again without it. Its error is the reply
 // only when nothing else waits. In an entry all replicas must reply alike, so nothing is passed over there.
+// A period that no holder can read is not waited for. The ACK meets it too, and counts it as lost.
 static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
                      sk_buffer *cursor)
 {
@@ -698,7 +701,9 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
         uint64_t failures = flash->failures.count;
         call->reply.out->size = reply_size;
         sk_buffer_set(cursor, sk_buffer_slice(&first));
+        flash->skips_lost = true;
         result = reply_batch(call, uplink, count, since_ms, cursor, &damaged);
+        flash->skips_lost = false;
         if (failures != flash->failures.count) result = SK_UPLINK_FAILED;
     }
     sk_buffer_deinit(&first);
@@ -757,6 +762,20 @@ static uint64_t pass_row(sk_uplink *uplink, series_row *row, const sk_series *se
     return present;
 }
 
+// After a batch that has passed over unreadable samples. Returns how many the row had counted beyond what waits now.
+static uint64_t recount_row(series_row *row, const sk_series *series)
+{
+    uint64_t counted = row->count;
+    row->count = 0;
+    for (int i = 0; i < SPANS; i++) row->count += count_in(series, row->spans[i]);
+    return sk_minus(counted, row->count);
+}
+
+static bool has_met_damage(const sk_command_call *call, uint64_t failures)
+{
+    return call->context->level >= SK_LEVEL_6 && failures != sk_flash_failure_count(call->keyspace->flash);
+}
+
 static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
                                   bool thinned)
 {
@@ -771,6 +790,7 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
     sk_series series;
     bool same = true;
+    uint64_t failures = sk_flash_failure_count(call->keyspace->flash);
     uint64_t left = 2 * (uint64_t)SK_UPLINK_COUNT_MAX; // with room for late samples
     for (sk_slice rest = cursor; same && take_mark(&rest, &mark);) {
         bool found = visit_number(&visit, mark.number) && sk_series_get(&store, visit.key, &series);
@@ -779,8 +799,10 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     while (same && take_mark(&cursor, &mark)) {
         if (!visit_number(&visit, mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
         present += pass_row(uplink, &visit.row, &series, &mark, since_ms, call->context->level);
+        if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
         store_row(call->keyspace, uplink, &visit);
     }
+    if (has_met_damage(call, failures)) sk_uplink_lose(uplink, sk_minus(present, count));
     if (same) sk_uplink_recount(uplink, present, count);
     sk_collection_charge(call, 8 * rows, 0);
     end_visit(&visit);
