@@ -43,15 +43,15 @@ def cells(page: str, section: str, row: str) -> list[str]:
 def figures(page: str) -> str:
     stored, sent = (cells(page, "journey", row)[1].split()[0] for row in ("readings stored a second", "readings a second, until"))
     ordinary = "GB a day and node: an ordinary site | "
-    with_option, without, factor = (float(cells(page, "wear", row)[2].split()[0]) for row in (ordinary + "5s", ordinary + "off", "times those bytes"))
+    with_option, without = (float(cells(page, "wear", row)[2].split()[0]) for row in (ordinary + "5s", ordinary + "off"))
     at_rest, peak = re.findall(r"\d+ MiB", cells(page, "memory", "the largest of three nodes")[1])
     alarm_s, late_alarm_s = (int(cells(page, "alarm", row)[2].replace(",", "")) / 1000 for row in ("`GATHER 500`,", "`GATHER 500`;"))
     return str(table(["measure", "result"], [
         ["readings a second, from a device's MQTT into history on three disks, without TLS",
          f"{cells(page, 'journey', 'Skein, three nodes')[1]}, which is {stored} times one Mosquitto with one InfluxDB, "
          f"or {sent} times until an uplink has sent them on"],
-        ["flash that the log of a site of 200 devices writes, a day and machine",
-         f"{without * factor:.1f} GB, or {with_option * factor:.1f} GB with `sync-every`; snapshots and history come on top"],
+        ["flash that a site of 200 devices writes, a day and machine",
+         f"{without:.1f} GB, or {with_option:.1f} GB with `sync-every`"],
         ["memory of a site with 500 devices and 5,000 series",
          f"{at_rest} a node, or {peak} during an import; {cells(page, 'memory', 'the processes of')[1]} for its connectors"],
         ["from the leader's end to the next stored write",

@@ -13,6 +13,7 @@ from unittest import mock
 
 import journey
 import mqtt
+import wear_days
 import wear_sites
 from harness import Failure
 from measure import common_flags, Directory, finish, machine, machine_text, ratio_text, say, table
@@ -25,9 +26,8 @@ RACES = {"stored1": f"syncs of {SYNC_MS} ms, three nodes / FlashMQ: stored QoS 1
          "stored1-alone": "this disk, one node / FlashMQ: stored QoS 1",
          "stored2-alone": "this disk, one node / FlashMQ: stored QoS 2"}
 JOURNEY = "the journey of readings, until the uplink has sent them: three nodes / Mosquitto with InfluxDB"
-SEGMENTS = "times those bytes in the long run, with the new segments of the log"
-ROWS = [*TRAFFIC, "segments", *RACES, "journey"]
-MANUAL_ROWS = [*TRAFFIC, "segments", "stored1", "devices"]  # the tables of `mqtt` and `journey` have the others
+ROWS = [*TRAFFIC, *RACES, "journey"]
+MANUAL_ROWS = [*TRAFFIC, "stored1", "devices"]  # the tables of `mqtt` and `journey` have the others
 Rounds = dict[str, list[float]]
 
 
@@ -75,7 +75,7 @@ def measure_journey(directory: str, mosquitto: str, arguments: argparse.Namespac
 
 
 def row_of(key: str, rounds: Rounds) -> list[str]:
-    name = f"GB a day and node: {TRAFFIC[key].name}" if key in TRAFFIC else {**RACES, "journey": JOURNEY, "segments": SEGMENTS}[key]
+    name = f"GB a day and node: {TRAFFIC[key].name}" if key in TRAFFIC else {**RACES, "journey": JOURNEY}[key]
     from_memory = TRAFFIC[key].from_memory if key in TRAFFIC else key in RACES and mqtt.LOADS[key].nodes > 1
     lacks = "--flashmq" if key in RACES else "Mosquitto and InfluxDB"
     return [name, "5s" if from_memory else "off", ratio_text(rounds[key], 2) if key in rounds else f"not measured: it needs {lacks}"]
@@ -93,6 +93,7 @@ def parse(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--short", action="store_true", help="four minutes: 4 rounds, --watch 15, --seconds 2")
     parser.add_argument("--rounds", type=int, default=8)
     parser.add_argument("--watch", type=float, default=60, help="seconds of a round of bytes; best a multiple of 5")
+    parser.add_argument("--days", type=float, default=12, help="of samples, for the snapshots and history of an ordinary site")
     parser.add_argument("--seconds", type=int, default=5, help="of a round of rates")
     parser.add_argument("--only", type=lambda text: list(TRAFFIC) if text == "bytes" else text.split(","), default=MANUAL_ROWS,
                         help="bytes, which need no quiet machine, or some of " + ",".join(ROWS))
@@ -119,8 +120,11 @@ def main(words: list[str]) -> int:
         tempfile.tempdir = directory
         if sites:
             rounds |= measure_bytes(sites, arguments)
-        if "segments" in arguments.only:
-            rounds["segments"] = wear_sites.new_segments(shlex.split(arguments.settings), arguments.rounds)
+        if ordinary := [key for key in sites if key.startswith("ordinary")]:
+            files = wear_days.measure(shlex.split(arguments.settings), arguments.days)
+            say(f"a snapshot has {files.snapshot_bytes / 1e6:.1f} MB, and history takes {files.history_bytes / 1e6:.1f} MB a day")
+            raw |= {"files": files._asdict(), "logs": dict(rounds)}
+            rounds |= {key: [log + files.gigabytes_a_day(log, TRAFFIC[key]) for log in rounds[key]] for key in ordinary}
         if races and arguments.flashmq:
             rounds |= measure_races(races, directory, arguments)
         if "journey" in arguments.only and mosquitto and shutil.which("influxd"):

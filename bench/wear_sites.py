@@ -10,8 +10,6 @@ import readings
 from harness import bytes_written, expect, wait_for
 from readings import Brokers, Client, NODES, Sensor, tests_mqtt
 
-BLOCK_SIZE = 4096
-
 
 class Traffic(NamedTuple):
     name: str
@@ -23,6 +21,7 @@ class Traffic(NamedTuple):
     logger: bool = False  # a persistent subscriber
     sleeps: bool = False
     uplink: bool = False
+    nodes: tuple[int, ...] = NODES  # that run
 
 
 ORDINARY = Traffic("an ordinary site", devices=200, rate=6.5, logger=True, uplink=True)
@@ -32,27 +31,12 @@ TRAFFIC = {"qos0": Traffic("QoS 0", qos=0),
            "subscriber": Traffic("QoS 1, and a persistent subscriber", logger=True),
            "sleepers": Traffic("sleepers, which connect with a will for each reading", devices=200, sleeps=True),
            "ordinary": ORDINARY,
+           "ordinary-away": ORDINARY._replace(name="an ordinary site, with one machine away", nodes=NODES[:2]),
            "ordinary-disks": ORDINARY._replace(from_memory=False)}
 
 
 def commit_from_memory(site: Brokers) -> None:
     site.call(1, "SPACE", "ALTER", "default", "OPTION", "sync-every", "5s")
-
-
-def new_segments(settings: list[str], rounds: int) -> list[float]:
-    """In each pass through the log some segments are new files, whose blocks are written twice. Readings take an hour or more for a pass,
-    so this makes passes of lone writes. Returns their bytes, as multiples of one block a write."""
-    found = []
-    with tests_mqtt["Brokers"](1, tuple(settings)) as site:
-        site.wait_all_serve()
-        readings.age_log(site)
-        with site.client(1, 60) as client:
-            for _ in range(1 + rounds):
-                before = bytes_written(site.processes[1].pid)
-                for at in range(readings.LOG_SIZE_MAX // BLOCK_SIZE):
-                    client.call("SET", "counter", at)
-                found.append((bytes_written(site.processes[1].pid) - before) / readings.LOG_SIZE_MAX)
-    return found[1:]  # the first begins with what large values have left
 
 
 @contextlib.contextmanager
@@ -67,6 +51,8 @@ def site_for(traffic: Traffic, settings: list[str]) -> Iterator[Brokers]:
         site.pipeline(1, [("DEVICE", "ADD", Sensor(number).name) for number in range(traffic.devices)])
         if traffic.from_memory:
             commit_from_memory(site)
+        for node in set(NODES) - set(traffic.nodes):
+            site.end(node)
         if traffic.uplink:
             site.call(1, "UPLINK", "CREATE", "cloud", "SERIES", "FILTER", "__name__=(" + ",".join(f"air_{name}" for name in readings.FIELDS) + ")")
             stack.enter_context(journey.uplink(site.address(1), site.path("uplink.log")))
@@ -81,7 +67,7 @@ class Devices:
 
     def connect(self, number: int) -> Client:
         name = self.sensors[number].name
-        return self.site.connect(NODES[number % len(NODES)], name, will=(f"site/{name}/status", "offline", 1, False, {}))
+        return self.site.connect(self.traffic.nodes[number % len(self.traffic.nodes)], name, will=(f"site/{name}/status", "offline", 1, False, {}))
 
     def send(self, count: int, rate: float) -> None:
         began, traffic = time.monotonic(), self.traffic
@@ -102,7 +88,7 @@ class Devices:
 def gigabytes_a_day(site: Brokers, traffic: Traffic, rounds: int, seconds: float) -> list[float]:
     """For each round. A day is so many readings, also if a busy machine sends them late. All must arrive."""
     devices, count = Devices(site, traffic), round(traffic.rate * seconds)
-    total, pids = traffic.devices + count // 2 + rounds * count, [process.pid for process in site.processes.values()]
+    total, pids = traffic.devices + count // 2 + rounds * count, [site.processes[node].pid for node in traffic.nodes]
     received: list[str] = []
     if traffic.logger:
         logger = site.connect(2, "logger", clean=False, version=4)

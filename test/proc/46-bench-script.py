@@ -76,7 +76,7 @@ def main():
             text, raw = part(folder, "journey", "--rounds", "1", "--seconds", "1", "--devices", "20")
             check([runs[0]["all"] > 0 for runs in raw["runs"].values()] == [True, True] and "| memory of all processes |" in text, raw)
 
-        text, raw = part(folder, "wear", "--only", "ordinary-disks,stored1", "--rounds", "1", "--watch", "1")
+        text, raw = part(folder, "wear", "--only", "ordinary-disks,stored1", "--rounds", "1", "--watch", "1", "--days", "1")
         check(raw["rounds"]["ordinary-disks"][0] > 0 and "not measured: it needs --flashmq" in text, text)
 
         text, raw = part(folder, "storm", "--rounds", "1", "--devices", "100")
