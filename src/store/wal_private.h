@@ -3,7 +3,7 @@
 //   wal_segment.c  the next segment prepared ahead, the roll, freeing, the reserve
 //   wal_index.c    spaces: where entries are, what is released, last states
 //   wal_recover.c  the scan at start      wal_cut.c  what it does about damage
-//   wal_read.c     entries read back      wal_names.c  from N.log to N.wal
+//   wal_read.c     entries read back      wal_rename.c  from N.log to N.wal
 //
 // One batch write is under way at a time, so everything submitted before it is durable when it is sealed. A
 // roll writes two batches in one go, the carry and the batch itself, and counts as one write with one sync.
@@ -219,13 +219,8 @@ int sk_wal_start_segment(sk_wal *wal, uint64_t number);
 void sk_wal_reserve_at_start(sk_wal *wal);
 // At start: keeps as many existing spares as fit.
 void sk_wal_spares_at_start(sk_wal *wal);
-
-// ---- wal_names.c ----
-
-const char *sk_wal_ending(const sk_wal *wal, uint64_t number);
 void sk_wal_segment_name(const sk_wal *wal, char out[SK_DISK_NAME_MAX], const char *folder, uint64_t number);
-// Gives all segments in this listing of the folder one ending. The number of renamed files, or the disk's error.
-int sk_wal_names_at_start(sk_wal *wal, sk_slice listing);
+sk_disk_request sk_wal_rename_of(uint64_t number); // from N.log to N.wal
 
 // ---- wal_index.c ----
 

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/level.h"
 
 enum { READ_AHEAD = 1 << 20, READ_PIECE = 4096 };
 
@@ -240,11 +241,38 @@ static int by_number(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
+// The next segment in the listing that has this ending; 0: none.
+static uint64_t next_listed(sk_slice listing, size_t *at, const char *ending)
+{
+    while (*at < listing.size) {
+        const char *name = (const char *)listing.data + *at;
+        *at += strlen(name) + 1;
+        if (sk_wal_segment_number(name) && strstr(name, ending)) return sk_wal_segment_number(name);
+    }
+    return 0;
+}
+
+// Gives all segments in this listing of the folder one ending. The number of renamed files, or the disk's error.
+static int finish_renaming(sk_wal *wal, sk_slice listing)
+{
+    // An identity that was mended from its copy may have an earlier level than the log.
+    if (wal->identity.level < SK_LEVEL_6 && !next_listed(listing, &(size_t){0}, SK_WAL_ENDING)) return 0;
+    wal->old_names_from = UINT64_MAX;
+    int count = 0, error = 0;
+    size_t at = 0;
+    for (uint64_t number; !error && (number = next_listed(listing, &at, SK_WAL_ENDING_LEVEL5)); count++) {
+        sk_disk_request request = sk_wal_rename_of(number);
+        error = (int)sk_disk_run(wal->disk, &request);
+    }
+    if (count && !error) error = (int)sk_disk_run(wal->disk, &(sk_disk_request){SK_DISK_SYNC_FOLDER, .name = "wal"});
+    return error ? error : count;
+}
+
 static int list_folder(sk_wal *wal, sk_buffer *listing)
 {
     sk_disk_request request = {.op = SK_DISK_LIST, .name = "wal", .listing = listing};
     int error = (int)sk_disk_run(wal->disk, &request);
-    int renamed = error ? error : sk_wal_names_at_start(wal, sk_buffer_slice(listing));
+    int renamed = error ? error : finish_renaming(wal, sk_buffer_slice(listing));
     if (renamed <= 0) return renamed;
     sk_buffer_clear(listing);
     return (int)sk_disk_run(wal->disk, &request);

@@ -39,6 +39,26 @@ sk_wal_segment *sk_wal_segment_find(const sk_wal *wal, uint64_t number)
     return NULL;
 }
 
+// ---- Names ----
+
+static const char *ending_of(const sk_wal *wal, uint64_t number)
+{
+    return number < wal->old_names_from || wal->old_names_from == UINT64_MAX ? SK_WAL_ENDING : SK_WAL_ENDING_LEVEL5;
+}
+
+void sk_wal_segment_name(const sk_wal *wal, char out[SK_DISK_NAME_MAX], const char *folder, uint64_t number)
+{
+    sk_wal_file_name(out, folder, number, ending_of(wal, number));
+}
+
+sk_disk_request sk_wal_rename_of(uint64_t number)
+{
+    sk_disk_request request = {.op = SK_DISK_RENAME};
+    sk_wal_file_name(request.name, "wal", number, SK_WAL_ENDING_LEVEL5);
+    sk_wal_file_name(request.name_new, "wal", number, SK_WAL_ENDING);
+    return request;
+}
+
 // ---- Preparing ----
 
 static void header_put(sk_wal *wal, const sk_wal_segment *segment)
@@ -514,8 +534,7 @@ sk_wal_extent sk_wal_extent_from(const sk_wal *wal, uint64_t number)
     for (const sk_list *node = wal->segments.next; node != &wal->segments; node = node->next) {
         const sk_wal_segment *segment = SK_CONTAINER(node, sk_wal_segment, link);
         if (segment->number >= number && segment->durable > SK_WAL_HEADER_SIZE)
-            return (sk_wal_extent){segment->number, segment->size, segment->durable,
-                                   sk_wal_ending(wal, segment->number)};
+            return (sk_wal_extent){segment->number, segment->size, segment->durable, ending_of(wal, segment->number)};
     }
     return (sk_wal_extent){0};
 }

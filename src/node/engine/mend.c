@@ -107,18 +107,16 @@ static sk_entry_result choose_result(const sk_engine *engine)
     return lead > 0 ? best : none;
 }
 
-static void order_result(sk_engine *engine)
+bool sk_mend_take_order(sk_engine *engine, sk_buffer *order)
 {
     sk_env *env = engine->env;
-    if (env->level < SK_LEVEL_6 || env->now < engine->mend.order_from || !sk_space_leads(&engine->space)) return;
+    if (!engine->space.diverged || engine->mend.stands || !sk_space_leads(&engine->space)) return false;
+    if (env->level < SK_LEVEL_6 || env->now < engine->mend.order_from) return false;
     sk_entry_result result = choose_result(engine);
-    if (!result.position || !sk_list_empty(&engine->transfers.incoming)) return;
+    if (!result.position || !sk_list_empty(&engine->transfers.incoming)) return false;
     engine->mend.order_from = env->now + transfer_patience;
-    engine->mend.at = env->now; // for a turn that sends it
-    sk_buffer order = {0};
-    sk_controls_write_result(&order, result);
-    sk_engine_order_control_first(engine, sk_buffer_slice(&order));
-    sk_buffer_deinit(&order);
+    sk_controls_write_result(order, result);
+    return true;
 }
 
 static bool is_chosen(sk_engine *engine)
@@ -214,7 +212,6 @@ void sk_mend_work(sk_engine *engine)
         if (!is_receiving) ask_for_snapshot(engine);
         if (!is_receiving) report_result(engine);
     }
-    order_result(engine);
 }
 
 sk_ns sk_mend_deadline(const sk_engine *engine)

@@ -50,6 +50,14 @@ static void turn_byzantine(sk_engine *engine)
     sk_engine_order(engine, &(sk_envelope){.number = 1});
 }
 
+// Scripts wait for a state that has diverged, so the order that ends that must pass them.
+static void order_mending(sk_engine *engine)
+{
+    sk_buffer order = {0};
+    if (sk_mend_take_order(engine, &order)) sk_engine_order_control_first(engine, sk_buffer_slice(&order));
+    sk_buffer_deinit(&order);
+}
+
 static void turn(sk_engine *engine)
 {
     sk_space *space = &engine->space;
@@ -62,6 +70,7 @@ static void turn(sk_engine *engine)
     // Expiry comes before this turn's reads. The entry has no origin, so its number cannot clash with a client's.
     if (sk_space_clock_turn(&space->clock)) sk_engine_order(engine, &(sk_envelope){.number = 1});
     if (sk_proposals_turn(&engine->pending.proposals)) sk_engine_deliver(engine);
+    if (space->diverged) order_mending(engine);
     sk_engine_order_waiting(engine);
     for (uint64_t request; (request = sk_reads_next(&engine->pending.reads));)
         sk_engine_step(engine, (sk_event){.kind = SK_EVENT_READ, .read.request = request});
