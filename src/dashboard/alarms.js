@@ -65,7 +65,7 @@ addEventListener("changed", () => (known = null));
 const COMMENT = { name: "comment", label: "Comment", hint: "Optional. It is kept with your name." };
 
 // The node takes only the second one for an alarm that has returned untold. This page shows the present, so it asks twice.
-/** @type {(alarm: Alarm, comment: string) => (string | number)[]} */
+/** @type {(alarm: Alarm, comment: string) => [string, string, ...Word[]]} */
 const ackOf = ({ rule, id }, comment) => ["ALARM", "ACK", rule, id, ...(comment ? [comment] : [])];
 
 /** @param {Alarm} alarm */
