@@ -160,10 +160,98 @@ static void each_episode_outside_a_silence_is_told(void **state)
     }
 }
 
+// ---- A cold store with a greenhouse, set up as docs/manual/alarms.md and switching.md say ----
+
+typedef struct cold_store {
+    double air;
+    bool is_on[2];
+    unsigned switchings, messages, escalations;
+} cold_store;
+
+enum { HEATER, FAN };
+static const char *const plugs[] = {"heater", "fan"};
+
+static void set_up_cold_store(void)
+{
+    static const char *const probes[] = {"meat", "fish", "greenhouse"};
+    for (size_t i = 0; i < 3; i++) {
+        MUST("DEVICE ADD %s KIND %s", probes[i], i < 2 ? "freezer" : "room");
+        MUST("TS.ADD %s * %d LABELS __name__ temperature device %s", probes[i], i < 2 ? -20 : 10, probes[i]);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        MUST("DEVICE ADD %s", plugs[i]);
+        MUST("DEVICE ENTITY %s switch TYPE state TOPIC stat/%s COMMAND cmnd/%s SEND on ON SEND off OFF", plugs[i],
+             plugs[i], plugs[i]);
+        MUST("MQTT LINK cmnd/%s STREAM sent-%s MAXLEN 10", plugs[i], plugs[i]);
+        MUST("MQTT PUBLISH stat/%s OFF", plugs[i]);
+    }
+    MUST("TS.ADD door * 0");
+    MUST("RULE CREATE lost-devices DEVICES FOR 1m REMIND 4h");
+    MUST("RULE CREATE warm WHEN 'temperature{kind=\"freezer\"} > -15' CLEAR -17 FOR 5m SEVERITY critical REMIND 4h");
+    MUST("ALARM QUIET warm {kind=freezer} DURING 02:00-02:30,08:00-08:30,14:00-14:30,20:00-20:30 ZONE UTC");
+    MUST("RULE CREATE open WHEN 'door == 1' FOR 10m REMIND 4h");
+    MUST("ALARM QUIET open * DURING 'mon-fri 07:00-18:00' ZONE UTC");
+    const char *switches = "'{\"switch\":\"on\"}' '{\"switch\":\"off\"}' SAFE off SWITCHONLY REMIND 4h";
+    MUST("RULE CREATE frost WHEN 'temperature{device=\"greenhouse\"} < 4' CLEAR 6 DESIRE heater %s", switches);
+    MUST("RULE CREATE airing WHEN 'temperature{device=\"greenhouse\"} > 28' CLEAR 26 DESIRE fan %s", switches);
+    MUST("RECEIVER SET phone STREAM alarms TO a");
+    MUST("RECEIVER SET manager STREAM alarms TO a SEVERITY critical REMINDERS 2");
+}
+
+static void obey(cold_store *store, size_t plug)
+{
+    bool is_on = strstr(say("XREVRANGE sent-%s + - COUNT 1", plugs[plug]), "\nON\r");
+    if (is_on == store->is_on[plug]) return;
+    MUST("MQTT PUBLISH stat/%s %s", plugs[plug], is_on ? "ON" : "OFF");
+    store->is_on[plug] = is_on;
+    store->switchings++;
+}
+
+// Freezers defrost every six hours, and once that takes too long. A delivery keeps the door open each morning, also on
+// Saturday. Nobody acknowledges anything.
+static void live_tick(cold_store *store, int64_t tick, bool has_failed)
+{
+    int64_t now_ms = EPOCH + tick * TICK, minute = now_ms % DAY / MINUTE, defrosted = (minute + 240) % 360;
+    int64_t day = now_ms / DAY - EPOCH / DAY; // from Friday
+    double outside = minute < 6 * 60 ? -2 : minute > 11 * 60 && minute < 16 * 60 ? 38 : 14;
+    sk_buffer text = {0};
+    store->air += (outside - store->air) / 12 + 1.5 * store->is_on[HEATER] - 2.0 * store->is_on[FAN];
+    pass_until(now_ms);
+    MUST("TS.MADD meat * %d fish * %d greenhouse * %.1f door * %d", defrosted < 25 || has_failed ? -8 : -20,
+         defrosted < (day == 4 && minute < 6 * 60 ? 40 : 25) ? -9 : -21, store->air,
+         day != 2 && minute >= 9 * 60 && minute < 9 * 60 + 20);
+    pass_until(true_ms() + 500);
+    obey(store, HEATER);
+    obey(store, FAN);
+    store->messages += phone_take_message("phone", &text);
+    store->escalations += phone_take_message("manager", &text);
+    sk_buffer_deinit(&text);
+}
+
+static void a_healthy_week_sends_at_most_ten_messages(void **state)
+{
+    cold_store store = {.air = 10};
+    int64_t tick = 1;
+    set_up_cold_store();
+    while (tick <= 7 * DAY / TICK) live_tick(&store, tick++, false);
+    print_message("%u messages for %u switchings\n", store.messages, store.switchings);
+    assert_in_range(store.messages, 4, 10);
+    assert_int_equal(store.escalations, 0);
+    assert_true(store.switchings > 80);
+
+    // The week ends in a defrosting, after which one compressor does not start.
+    store.messages = 0;
+    for (int64_t i = 0; i < 35 * MINUTE / TICK; i++) live_tick(&store, tick++, true);
+    assert_int_equal(store.messages, 1);
+    for (int64_t i = 0; i < DAY / 3 / TICK; i++) live_tick(&store, tick++, true);
+    assert_int_equal(store.escalations, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_episode_outside_a_silence_is_told),
+        cmocka_unit_test_setup_teardown(a_healthy_week_sends_at_most_ten_messages, site_open, site_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
