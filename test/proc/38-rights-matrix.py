@@ -21,7 +21,7 @@ NOT_QUEUED = {"multi", "exec", "discard", "quit", "reset"}
 # Sent alone, these check key and space of each series that they find (series-commands.py). Else they need the right to all keys.
 FINDERS = {"ts.mget", "ts.mrange", "ts.mrevrange", "ts.queryindex", "ts.query", "ts.querylist"}
 # These need the right to all names that begin with their argument.
-LISTERS = {"rule|list", "uplink|list", "alarm|list", "ts.downsample|list", "ts.downsample|set", "ts.downsample|drop", "ts.describe|list",
+LISTERS = {"rule|list", "uplink|list", "alarm|list", "alarm|silences", "ts.downsample|list", "ts.downsample|set", "ts.downsample|drop", "ts.describe|list",
            "ts.describe|set", "ts.downsample|test"}
 # These need the rights to the topics that they name, or to all.
 TOPIC_COMMANDS = {"mqtt|get", "mqtt|publish", "mqtt|topics", "mqtt|link", "mqtt|unlink", "mqtt|linkinfo", "device|find",
