@@ -1,4 +1,5 @@
 // Switching a device. A press gives an order, and the switch moves only when the device reports that it has followed.
+import { fieldsOf } from "./client.js";
 import { now } from "./clock.js";
 import { actAtOnce, openForm } from "./dialog.js";
 import { decode, encode, make, text } from "./elements.js";
@@ -35,7 +36,7 @@ export function drawSwitch({ id, entity, value }, title) {
 function drawWanted({ id, point, wanted, reason, rule, trouble, why, wishes }) {
   const others = wishes.map(fieldsOf).filter((wish) => wish.wants && wish.wants !== wanted).map((wish) => `; ${wish.rule} wants ${wish.wants}`).join("");
   const who = reason === "person" ? `Set to ${wanted} by hand` : `The rule ${rule} ${reason === "latched" ? "has latched" : "wants"} it ${wanted}`;
-  const resume = /** @type {Command} */ (["DEVICE", "DESIRE", id, JSON.stringify({ [point]: null }), "FOR", 0]);
+  const resume = /** @type {[string, Word, ...Word[]]} */ (["DEVICE", "DESIRE", id, JSON.stringify({ [point]: null }), "FOR", 0]);
   const canResume = ["person", "latched"].includes(reason) || ["against", "differs"].includes(trouble);
   return (wanted || why) && make("p", `order ${trouble ? "toned bad" : "quiet"}`,
     text(trouble ? why[0].toUpperCase() + why.slice(1) : who + others + (why && `; ${why}`)), " ",
@@ -44,7 +45,7 @@ function drawWanted({ id, point, wanted, reason, rule, trouble, why, wishes }) {
     }), "small"));
 }
 
-/** @param {Present} present */
+/** @param {Present} present @returns {Child} */
 export const drawOrder = ({ order, output }) => [drawProgress(order), output && drawWanted(output)];
 
 /** @param {Order} order */

@@ -25,7 +25,7 @@ LISTERS = {"rule|list", "uplink|list", "alarm|list", "alarm|silences", "ts.downs
            "ts.describe|set", "ts.downsample|test"}
 # These need the rights to the topics that they name, or to all.
 TOPIC_COMMANDS = {"mqtt|get", "mqtt|publish", "mqtt|topics", "mqtt|link", "mqtt|unlink", "mqtt|linkinfo", "device|find",
-                  "device|rollout", "device|rollouts", "device|orders", "device|release", "device|entity", "device|entities"}
+                  "device|rollout", "device|rollouts", "device|orders", "device|release", "device|entity", "device|entities", "device|wish"}
 DEVICE_LISTERS = {"device|find", "device|rollouts", "device|orders", "device|entities"}  # of those, these need only to read the topics of all devices
 # Where the arguments decide, or where we ask for more than the flags say.
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}

@@ -39,6 +39,7 @@ def sharing(site):
     is_sent(site, "ON")
     check(RECIPE in shell(site, "site", "export"), "the site's file lacks a flag")
     check("least off  2s" in shell(site, "rule", "show", "frost"), "the least time is not shown")
+    check("units" in shell(site, "rule", "set", "frost", "--least", "5", code=64), "it takes milliseconds")
     sample(site, "far:casing", 95)
     shell(site, "rule", "add", "far:overheat", "casing > 80", "--severity", "critical", "--switch", "heater=off")
     is_sent(site, "ON", "OFF")

@@ -1,5 +1,6 @@
 // An order's life in the registry, with the test as the connector; and what a restore holds back.
 #include "base/prng.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/restored.h"
 #include "test/support/registry.h"
@@ -247,6 +248,28 @@ static void no_restore_or_connector_inherits_a_command(void **state)
     assert_false(sk_orders_are_of_switches(in->keyspace, id));
 }
 
+static void an_outage_of_unknown_length_ends_what_had_a_deadline(void **state)
+{
+    site *in = declared(state);
+    sk_device_order order;
+    in->context.level = SK_LEVEL_6;
+    run(in, ":", "DESIRE d1 {\"held\":1,\"once\":1}");
+    run(in, "+OK", "ADD plug");
+    run(in, "", "ENTITY plug switch COMMAND cmnd/plug SEND on ON SEND off OFF");
+    run(in, "+OK", "WISH frost plug {\"second\":{\"switch\":\"off\"},\"rests\":1}");
+    run(in, ":", "DESIRE plug {\"switch\":\"on\"} FOR 1h");
+    pass(in, 100);
+    sk_outage_apply(
+        SK_CONTAINER(in->machine, sk_keyspace, machine),
+        (sk_outage){.kind = SK_OUTAGE_GUESSED, .dark = {1, 2}, .back_clock_ms = in->keyspace->clock_ms, .now_ms = 2});
+    pass(in, 1);
+    assert_int_equal(order_of(in, "once").state, SK_ORDER_EXPIRED);
+    assert_int_equal(order_of(in, "held").state, SK_ORDER_GIVEN);
+    expect_alarms(in, 0, 1);
+    assert_true(sk_order_get(in->keyspace, sk_slice_text("plug"), sk_slice_text("switch"), &order));
+    assert_string_equal(order.value, "off");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(holding_has_a_budget),
@@ -258,6 +281,7 @@ int main(void)
                                        TEST(no_events_repeat_or_revive_an_order),
                                        TEST(a_release_gives_what_is_not_superseded),
                                        TEST(discarding_takes_several_parts),
+                                       TEST(an_outage_of_unknown_length_ends_what_had_a_deadline),
                                        TEST(level_4_applies_as_it_did)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

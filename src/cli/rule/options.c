@@ -1,13 +1,26 @@
 #include "cli/rule/options.h"
 
+#include "base/words.h"
 #include "kit/duration.h"
 
 #define X(flag, value, word, field, kind, help) {flag, word, field, SK_OPTION_##kind},
 const sk_rule_option sk_rule_options[] = {SK_RULE_SOURCE_OPTIONS(X) SK_RULE_OPTIONS(X){0}};
 
+// The daemon takes a bare number as milliseconds, which would protect no compressor.
+static bool lacks_unit(const char *times)
+{
+    for (sk_slice rest = sk_slice_text(times), time; sk_text_next(&rest, ',', &time);) {
+        if (!time.size || (time.data[time.size - 1] <= '9' && !sk_slice_equal(time, sk_slice_text("0")))) return true;
+    }
+    return false;
+}
+
 int sk_rule_option_check(const sk_arguments *arguments, const sk_rule_option *option)
 {
     const char *value = sk_cli_value(arguments, option->flag);
+    if (value && option->kind == SK_OPTION_TIMES && lacks_unit(value))
+        return sk_cli_usage(arguments->verb, "%s takes one or two times with their units, such as 5m or 3m,5m",
+                            option->flag);
     bool is_time =
         option->kind == SK_OPTION_TIME || (option->kind == SK_OPTION_TIME_OR_OFF && value && strcmp(value, "off") != 0);
     if (!value || !is_time || sk_duration_read(value, 0, UINT64_MAX, &(uint64_t){0})) return 0;

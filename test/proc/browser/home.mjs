@@ -69,6 +69,17 @@ async function switches() {
   await house.report("Heater", { relay: "OFF", power: 0 });
   await page.getByRole("switch", { name: "Heater: Switch", checked: false }).waitFor();
   await rows(".order:not(.good)", 0);
+  const [{ id, point }] = call("DEVICE", "ORDERS").orders;
+  call("DEVICE", "WISH", "frost", id, JSON.stringify({ first: { [point]: "on" }, second: { [point]: "off" }, holds: 1 }), "QUIETLY");
+  await shows(".order", "Set to off by hand; frost wants on");
+  await snap(`${devices}-wanted`);
+  await press("Resume");
+  await submit("Resume");
+  await until(() => house.commands.includes("Heater ON"));
+  await house.report("Heater", { relay: "ON", power: 0 });
+  await shows(".order", "The rule frost wants it on");
+  call("DEVICE", "WISH", "frost");
+  await house.report("Heater", { relay: "OFF", power: 0 });
   await go("Heater", ".places");
   await rows(".reading .word", 2);
   await press("Edit");

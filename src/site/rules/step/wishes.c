@@ -281,10 +281,16 @@ void sk_wishes_update(sk_rule_step *step)
     set_marks(step, rule, (marks & (HAS_BEGUN | IS_FRESH | (waits ? HAS_DROPPED : 0))) | (rule->paused ? IS_DUE : 0));
 }
 
+// A sensor that is back counts as unknown for a moment longer, and the safe word would undo the first at once.
 static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
 {
+    const sk_keyspace *keyspace = step->run->keyspace;
+    const sk_rule *rule = step->rule;
     sk_rule_track track;
-    (void)sk_rule_track_get(step->run->keyspace, step->rule->id, event->key, &track);
+    if (sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)) ||
+        (rule->extras.safe.size && sk_rule_truth_for(keyspace, rule, event->key) == SK_TRUTH_UNKNOWN))
+        return false;
+    (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
     return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
            event->time + SK_STALE_AGE_MS >= step->now_ms;
 }
