@@ -160,7 +160,7 @@ static void each_episode_outside_a_silence_is_told(void **state)
     }
 }
 
-// ---- A cold store with a greenhouse, set up as docs/manual/alarms.md and switching.md say ----
+// ---- A cold store with a greenhouse, set up as the manual says ----
 
 typedef struct cold_store {
     double air;
