@@ -123,7 +123,7 @@ static void print_added(const json_t *rule, const char *name, bool was_there)
     printf("%s the rule %s", was_there ? "replaced" : "added", name);
     if (sk_ask_number(rule, "series")) printf(", which watches %lld series", sk_ask_number(rule, "series"));
     putchar('\n');
-    if (*sk_ask_text(rule, "dropped"))
+    if (json_string_length(json_object_get(rule, "dropped")))
         printf("dropped: %s\nTo change only what you name, use skein rule set.\n", sk_ask_text(rule, "dropped"));
     warn_if_unmatched(rule);
 }
