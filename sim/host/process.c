@@ -207,6 +207,15 @@ static void host_client_resume(sk_node_host *host, void *handle)
     if (!sim_console_of(computer_of(host), handle)) sim_clients_node_resumes(computer_of(host)->world->clients, handle);
 }
 
+// Where one machine stays away, a faulty time server sets all clocks back (sim/nemesis/power.c).
+static enum sk_clock_source host_clock_source(sk_node_host *host)
+{
+    const sim_computer *computer = computer_of(host);
+    bool is_set_right = computer->wall_set && !computer->wall_error_ms && !computer->wall_strobe_ms;
+    if (is_set_right || computer->world->swarm.one_stays_away) return SK_CLOCK_FROM_SERVER;
+    return computer->lacks_clock_battery ? SK_CLOCK_FROM_CARD : SK_CLOCK_FROM_BATTERY;
+}
+
 static uint64_t host_wall_us(sk_node_host *host)
 {
     sim_computer *computer = computer_of(host);
@@ -253,6 +262,7 @@ static const sk_node_host_ops host_ops = {
     .client_close = host_client_close,
     .client_resume = host_client_resume,
     .wall_us = host_wall_us,
+    .clock_source = host_clock_source,
     .memory_rss = host_memory_rss,
     .cpu_time = host_cpu_time,
     .capacity = host_capacity,

@@ -9,6 +9,7 @@
 #include "sim/host/network.h"
 #include "sim/host/process.h"
 #include "sim/invariants/conservation.h"
+#include "sim/nemesis/blackouts.h"
 #include "sim/world/computer.h"
 #include "site/rules/state/alarm.h"
 
@@ -60,6 +61,7 @@ static const char *const teardown[] = {"RULE DROP door", "RULE DROP health", "CO
 
 struct sim_trials {
     sim_world *world;
+    sim_blackouts *blackouts; // in place of all the rest, unless it is NULL
     sk_prng prng;
     sk_runner_login login;
     size_t commands_done; // of `setup`, and later of `teardown`
@@ -76,17 +78,21 @@ struct sim_trials {
 sim_trials *sim_trials_open(sim_world *world)
 {
     const sim_swarm *swarm = &world->swarm;
-    if (!swarm->site.on || swarm->sync_every_ms || swarm->seed % ONE_RUN_IN != 2 || swarm->node_count != NODES ||
+    bool has_conditions = swarm->seed % ONE_RUN_IN == 2 && swarm->node_count == NODES;
+    bool has_blackouts = swarm->seed % ONE_RUN_IN == 5;
+    if (!swarm->site.on || swarm->sync_every_ms || !(has_conditions || has_blackouts) ||
         swarm->preset.failure != SIM_FAILURE_DRAWN)
         return NULL;
     sim_trials *self = sk_alloc_zeroed(sizeof *self);
     *self = (sim_trials){.world = world, .trials_left = TRIALS_A_RUN, .victim = 1};
+    if (has_blackouts) self->blackouts = sim_blackouts_open(world);
     sk_prng_init(&self->prng, swarm->seed ^ (swarm->vary + 7) << 32);
     return self;
 }
 
 void sim_trials_close(sim_trials *trials)
 {
+    if (trials) sk_free(trials->blackouts);
     sk_free(trials);
 }
 
@@ -308,6 +314,7 @@ bool sim_trials_step(sim_trials *self, char *why, size_t size)
     snprintf(why, size, "the trials of the site's promises do not end");
     if (now < self->step_at) return false;
     self->step_at = now + pause;
+    if (self->blackouts) return sim_blackouts_step(self->blackouts);
     if (self->now == CONDITIONS) return run_commands(self, teardown, sizeof teardown / sizeof *teardown);
     play_runners(self);
     if (!self->since) {

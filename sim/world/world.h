@@ -95,7 +95,8 @@ typedef struct sim_computer {
     int64_t wall_error_ms;  // how far its wall clock is ahead
     int64_t wall_strobe_ms; // added at every other look; 0: none
     bool wall_odd;
-    sk_ns wall_set; // when it was last set right; 0: never
+    bool lacks_clock_battery; // and its node has been told so
+    sk_ns wall_set;           // when it was last set right; 0: never
 
     // For the damage policy: what its log held when its process died, by space; and whether its disk has lost some of
     // it since.

@@ -444,6 +444,7 @@ static int listen_ports(daemon_state *daemon)
                              .witness = daemon->identity.witness,
                              .directory = settings->dir,
                              .power_supply = settings->power_supply,
+                             .lacks_clock_battery = !settings->clock_battery,
                              .security = sk_settings_security_config(settings),
                              .clients_max = (uint32_t)settings->clients_max,
                              .peer_output_max = sk_setting_size(settings->peer_output_max),

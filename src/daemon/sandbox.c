@@ -28,7 +28,7 @@ static const char allowed[] =
     "epoll_create1 epoll_ctl epoll_wait epoll_pwait poll ppoll ppoll_time64 eventfd2 pipe2 timerfd_settime "
     "timerfd_settime64 "
     "clock_gettime clock_gettime64 clock_getres clock_getres_time64 gettimeofday time clock_nanosleep "
-    "clock_nanosleep_time64 nanosleep "
+    "clock_nanosleep_time64 nanosleep adjtimex clock_adjtime clock_adjtime64 "
     // memory, threads and signals
     "brk mmap mmap2 munmap mremap mprotect madvise futex futex_time64 set_robust_list rseq sched_yield "
     "sched_getaffinity membarrier "

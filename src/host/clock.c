@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 #include <sys/resource.h>
+#include <sys/timex.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -27,6 +28,17 @@ uint64_t sk_clock_wall_us(void)
     int error = clock_gettime(CLOCK_REALTIME, &now);
     SK_ASSERT(error == 0);
     return now.tv_sec < 0 ? 0 : (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+// The kernel's estimate of the error is 16 s until a time daemon lowers it; timedatectl goes by that too. STA_UNSYNC would
+// not do, since a daemon may leave it set to keep the kernel from writing the hardware clock. Where a sandbox forbids the
+// call, systemd-timesyncd's file is left.
+bool sk_clock_is_synchronised(void)
+{
+    const long unknown_us = 16 * 1000 * 1000;
+    struct timex state = {0};
+    if (adjtimex(&state) >= 0) return state.maxerror < unknown_us;
+    return !access("/run/systemd/timesync/synchronized", F_OK);
 }
 
 void sk_random_bytes(void *out, size_t size)

@@ -2,11 +2,13 @@
 #ifndef SK_HOST_CLOCK_H
 #define SK_HOST_CLOCK_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include "base/time.h"
 
-sk_ns sk_clock_boot(void);       // since the machine's boot, suspends included; never back
-uint64_t sk_clock_wall_us(void); // UTC since 1970, whatever this machine believes
+sk_ns sk_clock_boot(void);           // since the machine's boot, suspends included; never back
+uint64_t sk_clock_wall_us(void);     // UTC since 1970, whatever this machine believes
+bool sk_clock_is_synchronised(void); // a time server has lately set that
 // Bytes from getrandom. Blocks only until the kernel's generator is initialised; exits with a message on failure.
 void sk_random_bytes(void *out, size_t size);
 uint64_t sk_random_u64(void);

@@ -157,6 +157,12 @@ static uint64_t face_wall_us(sk_node_host *interface)
     return sk_clock_wall_us();
 }
 
+static enum sk_clock_source face_clock_source(sk_node_host *interface)
+{
+    if (sk_clock_is_synchronised()) return SK_CLOCK_FROM_SERVER;
+    return host_of(interface)->config.lacks_clock_battery ? SK_CLOCK_FROM_CARD : SK_CLOCK_FROM_BATTERY;
+}
+
 static sk_profile face_profile(sk_node_host *interface)
 {
     sk_host *host = host_of(interface);
@@ -228,6 +234,7 @@ static const sk_node_host_ops host_ops = {
     .client_resume = face_client_resume,
     .stop = face_stop,
     .wall_us = face_wall_us,
+    .clock_source = face_clock_source,
     .profile = face_profile,
     .capacity = face_capacity,
     .folders_stamp = face_folders_stamp,

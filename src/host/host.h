@@ -35,6 +35,7 @@ typedef struct sk_host_config {
     const char *directory;    // the node's; NULL: its free space is not known
     const char *power_supply; // the folder with the batteries; NULL: none
     bool witness;
+    bool lacks_clock_battery;
     sk_security_config security;
     uint32_t clients_max;
     size_t peer_output_max;

@@ -210,8 +210,10 @@ void sk_security_notice(sk_security *security, int fd)
     const sk_certificate *own = &security->tls->own;
     int64_t wall_s = (int64_t)(sk_clock_wall_us() / 1000000);
     sk_ns now = sk_clock_boot();
-    bool aging =
-        sk_pki_is_aging(own, wall_s) && (now >= security->noticed_at + aging_pause || wall_s >= own->not_after);
+    // One that is not valid yet was made while the clock was ahead.
+    bool is_invalid =
+        wall_s >= own->not_after || (wall_s < own->not_before && wall_s >= security->tls->authority.not_before);
+    bool aging = is_invalid || (sk_pki_is_aging(own, wall_s) && now >= security->noticed_at + aging_pause);
     sk_socket_address local = {.size = sizeof local.bytes};
     char text[SK_ADDRESS_TEXT_MAX];
     sk_address address = {0};

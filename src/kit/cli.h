@@ -85,6 +85,7 @@ extern const sk_verb sk_verb_ledger;
 extern const sk_verb sk_verb_check;
 extern const sk_verb sk_verb_status;
 extern const sk_verb sk_verb_promise;
+extern const sk_verb sk_verb_time;
 extern const sk_verb sk_verb_undo;
 extern const sk_verb sk_verb_top;
 extern const sk_verb sk_verb_leader;

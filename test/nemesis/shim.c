@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
+#include <sys/timex.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -476,6 +477,13 @@ int clock_gettime(clockid_t clock, struct timespec *out)
         shift(out, boot_offset + load(&control->skipped_ns));
     }
     return 0;
+}
+
+// No time server has set a clock that a test controls, whatever is so on the machine that runs it.
+int adjtimex(struct timex *out)
+{
+    *out = (struct timex){.status = STA_UNSYNC, .maxerror = 16000000};
+    return TIME_ERROR;
 }
 
 int gettimeofday(struct timeval *restrict out, void *restrict zone)

@@ -19,7 +19,7 @@ def ending(nodes):
     return [("status",), ("alarm", "list"), ("rule", "list"), ("leader",), ("top", "--once"), ("space", "list"), ("member", "list"),
             ("link", "list"), ("user", "list"), ("call", "DBSIZE"), ("site", "export"), ("put", "k", "v"), ("get", "k"), ("keys",),
             ("query", "DBSIZE"), ("device", "stats"), ("lock", "job", "--wait", 0, "true"), ("service", "list"), ("connector", "list"), ("refusals",),
-            ("promise", "list"), ("undo", "--list"), ("board", "list"),
+            ("promise", "list"), ("time", "show"), ("undo", "--list"), ("board", "list"),
             ("backup", nodes.path("backup")), ("export", nodes.path("out.rdb"), "--match", "k"), ("del", "k"), ("import", nodes.path("out.rdb")),
             ("series", "import", "air", nodes.path("in.csv")), ("doctor", "-s", 1), ("ledger", "policy", "l:book"),
             ("audit", "verify", nodes.path(1), "--ledger", "l:anchors"),

@@ -16,7 +16,7 @@ from nodes import Nodes
 # In an order in which each finds what it needs. Each must succeed, unless `->` gives its exit code.
 EXAMPLES = """
 status; top; refusals; doctor --seconds 0 -> 64; leader; member list; member token
-promise list; promise waive backup; promise require backup
+promise list; promise waive backup; promise require backup; time show; time confirm now
 space add s prefix s: protocol raft; space list; space show s; space route s:a; space protocols; space alter s reads session
 put k v; get k; keys; del k; watch -> 64; call PING; query DBSIZE; lock job --wait 0 true
 link add air/+ series air labels room; link set air/+ sorted; link list; link show air/+; link remove air/+

@@ -62,6 +62,9 @@ def years_pass():
         clock.set_wall(2400 * DAY)  # the time server answers only after the start
         for number in 1, 2:
             await_certificate(site, number, 2400)
+        clock.set_wall(1500 * DAY)  # that server was wrong, and the certificates are not valid yet
+        for number in 1, 2:
+            await_certificate(site, number, 1500)
 
 
 def fresh_card():

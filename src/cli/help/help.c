@@ -17,6 +17,7 @@ static const struct help_row {
 } rows[] = {
     {&sk_verb_status, "See how the site is", "health info"},
     {&sk_verb_promise, NULL, "promises waive"},
+    {&sk_verb_time, NULL, "clock date"},
     {&sk_verb_top, NULL, "dashboard"},
     {&sk_verb_board, NULL, "boards pin"},
     {&sk_verb_refusals, NULL, ""},

@@ -28,7 +28,7 @@ void sk_modbus_clock_ask(sk_modbus_clock *clock, sk_remote *node)
 {
     (void)sk_modbus_clock_ms(clock);
     clock->was_set = false;
-    clock->ask_at = sk_client_now() + (clock->is_known ? ask_every : ask_soon);
+    clock->ask_at = sk_client_now() + (clock->is_known && !clock->is_guess ? ask_every : ask_soon);
     sk_remote_request(node, 2, (const sk_slice[]){sk_slice_text("NODE"), sk_slice_text("CLOCK")});
 }
 
@@ -38,6 +38,7 @@ void sk_modbus_clock_hear(sk_modbus_clock *clock, const sk_resp_value *reply)
     (void)sk_modbus_clock_ms(clock);
     if (clock->was_set) return;
     bool is_refused = reply->type == SK_RESP_FAILURE, is_agreed = sk_resp_field(reply, "agreed")->integer;
+    is_agreed |= sk_resp_field(reply, "counted")->integer != 0;
     clock->is_known = clock->is_known || is_refused || is_agreed || ++clock->doubts >= DOUBTS_MAX;
     // A node that has just started again believes its own clock.
     if (is_refused || (clock->was_agreed && !is_agreed)) return;
@@ -45,6 +46,7 @@ void sk_modbus_clock_hear(sk_modbus_clock *clock, const sk_resp_value *reply)
     if (site_ms < 0 || machine_ms < 0) return;
     if (llabs(site_ms - machine_ms) <= JUMP_MS) clock->correction_ms = 0;
     else if (llabs(site_ms - machine_ms - clock->correction_ms) > JUMP_MS) clock->correction_ms = site_ms - machine_ms;
+    clock->is_guess = sk_resp_field(reply, "guessed")->integer;
     clock->is_told = true;
     clock->was_agreed = is_agreed;
 }

@@ -7,6 +7,7 @@
 
 typedef struct sk_modbus_clock {
     bool is_known; // as well as it can be: polling may begin
+    bool is_guess; // the site's time is, so the node must know that the samples' times are its own
     sk_ns ask_at;
 
     // private

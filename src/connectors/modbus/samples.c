@@ -88,7 +88,8 @@ static void add_batch(sk_modbus_samples *samples, const sk_modbus_unit *unit, si
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) sk_buffer_append_text(word, parts[i]);
     sk_write_sized(&samples->open, sk_buffer_slice(word));
     word->size = 0;
-    sk_batch_begin(word, &(sk_batch_head){.retention_ms = samples->retention_ms,
+    sk_batch_begin(word, &(sk_batch_head){.timing.step_ms = samples->clock.is_guess,
+                                          .retention_ms = samples->retention_ms,
                                           .labels_in_key = true,
                                           .description = sample ? (sk_slice){0} : description_of(samples, point)});
     if (sample) sk_batch_add(word, 0, *sample);

@@ -1,5 +1,6 @@
 // Takes readings to their series, without blocking. They wait in memory through an election or a lost connection, and
-// are then sent again: a sample replaces one of the same time, so that does no harm.
+// are then sent again: a sample replaces one of the same time, so that does no harm. While the site's time is a guess
+// they go as times of arrival, which the site can correct; a repeat then lies a millisecond behind its original.
 //
 // What the map says of a point goes to its series with the first reading and then once an hour, in commands of their
 // own. So it costs the log little, and a cluster below level 5, which refuses it, loses no sample.

@@ -12,6 +12,7 @@
 #include "node/engine/step.h"
 #include "node/members/wall.h"
 #include "node/space/rights.h"
+#include "node/space/timekeeper.h"
 #include "protocol/byzantine.h"
 #include "redis/transaction.h"
 
@@ -261,6 +262,24 @@ void sk_engine_order_control_first(sk_engine *engine, sk_slice order)
     (void)submit(engine, &(sk_envelope){.flags = SK_ENVELOPE_CONTROL, .number = 1, .command = order}, NULL);
 }
 
+// True: the pause goes on (space/timekeeper.h).
+static bool keep_time(sk_engine *engine)
+{
+    sk_space *space = &engine->space;
+    sk_buffer order = {0};
+    sk_envelope envelope = {.number = 1};
+    // What has expired in an outage that the space's clock has counted must go before anybody reads it.
+    if (space->clock.keeper.returns && space->clock.entry_wanted && sk_wall_look(space->members).agreed)
+        space->clock.entry_wanted = !submit(engine, &envelope, NULL);
+    if (sk_engine_is_settled(engine) && sk_timekeeper_next(space, &order, &envelope) &&
+        !submit(engine, &envelope, NULL)) {
+        sk_space_clock_refused(&space->clock);
+        sk_engine_refuse_waiting(engine, SK_EBUSY);
+    }
+    sk_buffer_deinit(&order);
+    return space->clock.keeper.pauses;
+}
+
 // A slice of the long script at the head of the queue. Nothing else is ordered meanwhile.
 static void order_long(sk_engine *engine)
 {
@@ -296,6 +315,7 @@ void sk_engine_order_waiting(sk_engine *engine)
         order_long(engine);
         return;
     }
+    if (space->clock.keeper.pauses && keep_time(engine)) return;
     if (must_announce_users(engine) && !announce_users(engine)) {
         sk_engine_refuse_waiting(engine, SK_EBUSY);
         return;
@@ -351,7 +371,8 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
     } else if (engine->byzantine) {
         order_untried(engine, envelope);
     } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine) ||
-               must_catch_up(space, envelope) || sk_engine_begins_hold(engine, envelope)) {
+               space->clock.keeper.pauses || must_catch_up(space, envelope) ||
+               sk_engine_begins_hold(engine, envelope)) {
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);

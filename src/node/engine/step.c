@@ -12,6 +12,7 @@
 #include "node/engine/risk.h"
 #include "node/history/history.h"
 #include "node/members/wall.h"
+#include "node/space/timekeeper.h"
 #include "redis/notice.h"
 #include "protocol/mining.h"
 
@@ -216,8 +217,10 @@ static void on_status(sk_engine *engine)
     space->status = status;
     engine->all->spaces->status_changed = true;
     bool resigned = space->clock.leading && status.role != SK_ROLE_LEADER;
-    if ((elected || resigned) && sk_protocol_trusts_leader(space->protocol))
+    if ((elected || resigned) && sk_protocol_trusts_leader(space->protocol)) {
         sk_space_clock_office(&space->clock, elected, status.epoch);
+        sk_timekeeper_office(space);
+    }
     if (elected || status.role != SK_ROLE_LEADER) sk_engine_refuse_waiting(engine, SK_ENOTLEADER);
     if (elected) sk_forward_elected(&engine->pending.forwards);
 }

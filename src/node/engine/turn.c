@@ -13,6 +13,7 @@
 #include "node/engine/step.h"
 #include "node/engine/transfer.h"
 #include "node/history/history.h"
+#include "node/space/timekeeper.h"
 
 enum { TICKS_A_TURN_MAX = 4 };
 
@@ -67,6 +68,7 @@ static void turn(sk_engine *engine)
     bool confirmed;
     if (sk_confirm_take(engine, &confirmed))
         sk_engine_step(engine, (sk_event){.kind = SK_EVENT_CONFIRMED, .confirmed = confirmed});
+    sk_timekeeper_turn(space);
     // Expiry comes before this turn's reads. The entry has no origin, so its number cannot clash with a client's.
     if (sk_space_clock_turn(&space->clock)) sk_engine_order(engine, &(sk_envelope){.number = 1});
     if (sk_proposals_turn(&engine->pending.proposals)) sk_engine_deliver(engine);
@@ -102,6 +104,8 @@ static sk_ns deadline(sk_engine *engine)
     sk_ns at = sk_earlier(space->protocol->deadline(space->replica), held ? held : SK_NEVER);
     at = sk_earlier(at, sk_pending_deadline(&engine->pending));
     at = sk_earlier(at, sk_space_clock_deadline(&space->clock));
+    at = sk_earlier(at, sk_timekeeper_deadline(space));
+    if (space->clock.keeper.pauses && sk_engine_is_settled(engine)) at = sk_earlier(at, space->clock.advance_again);
     if (engine->byzantine) at = sk_earlier(at, sk_byzantine_expiry(engine));
     at = sk_earlier(at, sk_snapshot_job_deadline(engine));
     if (engine->history)

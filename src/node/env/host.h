@@ -18,6 +18,9 @@ typedef struct sk_tls_facts {
     sk_ns authority_age;                            // for how long this process has shown a certificate of that one
 } sk_tls_facts;
 
+// Where the machine's clock has its time from. CARD: it has no battery, and went on from the date that it last saved.
+enum sk_clock_source { SK_CLOCK_FROM_BATTERY, SK_CLOCK_FROM_CARD, SK_CLOCK_FROM_SERVER };
+
 typedef struct sk_node_host_ops {
     // Keep a link to this member from now on. Called again when its addresses change; they may be empty or invalid.
     // This and peer_removed are NULL in a host that does not dial.
@@ -70,6 +73,7 @@ typedef struct sk_node_host_ops {
     void (*metrics)(sk_node_host *host, sk_buffer *out);
     // Appends the TZif file of a zone whose name sk_tz_is_name accepts; nothing if there is none. May be NULL.
     void (*zone_file)(sk_node_host *host, sk_slice name, sk_buffer *out);
+    enum sk_clock_source (*clock_source)(sk_node_host *host); // NULL: a battery
 } sk_node_host_ops;
 
 struct sk_node_host {

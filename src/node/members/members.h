@@ -15,6 +15,7 @@
 #define SK_NODE_MEMBERS_MEMBERS_H
 
 #include "node/env/env.h"
+#include "node/members/clock_trust.h"
 #include "node/members/send_queue.h"
 #include "node/members/table.h"
 #include "store/replace.h"
@@ -29,12 +30,16 @@ typedef struct sk_own_wall {
     int64_t settled_ms; // the same for sk_wall.settled_ms, if `has_settled`
     bool has_settled;
     sk_ns leapt_at; // when the majority's time left that behind; 0: it has not
+    sk_clock_watch watch;
+    bool is_back;  // since its start, this node has had the default space's time from a leader
+    bool is_guess; // as that space says
 } sk_own_wall;
 
 typedef struct sk_peer_wall {
     bool known;
     int64_t ahead_ms; // its wall clock minus ours
     uint64_t sets;    // its sk_own_wall.sets plus 1; 0: no reading on this link yet
+    enum sk_clock_trust trust;
 } sk_peer_wall;
 
 // Versions of the table of users, as exchanged on the current link (access/spread.h).

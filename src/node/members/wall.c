@@ -1,6 +1,7 @@
 #include "node/members/wall.h"
 
 #include "base/assert.h"
+#include "base/numbers.h"
 
 // If our clock has jumped, the peers' offsets are corrected so that their times stay the same.
 uint64_t sk_wall_own_ms(sk_members *members)
@@ -13,12 +14,27 @@ uint64_t sk_wall_own_ms(sk_members *members)
         own->sets++;
         for (size_t i = 0; i < members->peer_count; i++) members->peers[i].wall.ahead_ms -= more;
     }
+    enum sk_clock_trust trust = own->watch.trust;
+    sk_clock_watch_read(&own->watch, members->env->host, members->env->now, wall_ms);
+    own->sets += trust != own->watch.trust; // so that the peers are told at once
     own->known = true;
     own->ahead_ms = ahead_ms;
     return wall_ms;
 }
 
-void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets)
+static uint64_t logged_now_ms(const sk_members *members)
+{
+    return (uint64_t)(members->wall.logged_ms + (int64_t)(members->env->now / SK_MS));
+}
+
+void sk_wall_start(sk_members *members)
+{
+    sk_node_host *host = members->env->host;
+    uint64_t floor_ms = members->wall.is_logged ? logged_now_ms(members) - SK_WALL_APART_MS : SK_WALL_BEGIN_MS;
+    sk_clock_watch_start(&members->wall.watch, host, members->env->now, host->ops->wall_us(host) / 1000, floor_ms);
+}
+
+void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets, enum sk_clock_trust trust)
 {
     const uint64_t absurd_ms = (uint64_t)1 << 52; // ignored
     sk_peer_wall *wall = &peer->wall;
@@ -26,7 +42,7 @@ void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_
     if (wall_ms >= absurd_ms || number < wall->sets) return;
     int64_t ahead_ms = (int64_t)wall_ms - (int64_t)sk_wall_own_ms(members);
     if (number == wall->sets && ahead_ms < wall->ahead_ms) ahead_ms = wall->ahead_ms - 1; // clocks do drift apart
-    *wall = (sk_peer_wall){.known = true, .ahead_ms = ahead_ms, .sets = number};
+    *wall = (sk_peer_wall){.known = true, .ahead_ms = ahead_ms, .sets = number, .trust = trust};
 }
 
 // Collects the voters' known clocks in descending order. Returns their number.
@@ -57,9 +73,8 @@ static void warn(sk_members *members, uint64_t own_ms, uint64_t now_ms)
            ((long long)own_ms - (long long)now_ms) / 1000);
 }
 
-static sk_wall by_clocks(sk_members *members)
+static sk_wall by_clocks(const sk_members *members, uint64_t own_ms)
 {
-    uint64_t own_ms = sk_wall_own_ms(members);
     uint64_t clocks[SK_NODES_MAX];
     size_t count = gather(members, own_ms, clocks), majority = sk_members_majority(members);
     uint64_t earliest_ms = own_ms;
@@ -73,7 +88,6 @@ static sk_wall by_clocks(sk_members *members)
     if (own_ms > wall.most_ms + SK_WALL_APART_MS) wall.now_ms = wall.most_ms;
     if (own_ms + SK_WALL_APART_MS < wall.sure_ms) wall.now_ms = wall.sure_ms;
     wall.own_wrong = wall.now_ms != own_ms;
-    if (wall.own_wrong) warn(members, own_ms, wall.now_ms);
     bool apart = wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
     wall.agreed = !apart && wall.sure_ms >= SK_WALL_BEGIN_MS && wall.most_ms < SK_WALL_END_MS;
     return wall;
@@ -105,14 +119,69 @@ static uint64_t settle(sk_members *members, uint64_t sure_ms)
     return (uint64_t)(own->settled_ms + running_ms);
 }
 
+// ---- Doubtful clocks ----
+
+typedef struct clock_tally {
+    size_t doubtful, sound;
+    uint64_t least_ms, most_ms;  // of the sound ones
+    uint64_t set_ms;             // of one that has been set; 0: none has
+    uint64_t guess_ms, limit_ms; // the latest of the log and all clocks, up to that limit
+} clock_tally;
+
+static void add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust, bool votes)
+{
+    if (ms > tally->guess_ms && ms <= tally->limit_ms) tally->guess_ms = ms;
+    if (trust == SK_TRUST_DOUBTFUL || ms < SK_WALL_BEGIN_MS) {
+        tally->doubtful++;
+    } else if (votes) {
+        tally->least_ms = tally->sound++ ? sk_min(tally->least_ms, ms) : ms;
+        if (ms > tally->most_ms) tally->most_ms = ms;
+        if (trust == SK_TRUST_SET && ms < SK_WALL_END_MS) tally->set_ms = ms;
+    }
+}
+
+static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms)
+{
+    clock_tally tally = {.guess_ms = logged_now_ms(members), .limit_ms = logged_now_ms(members) + SK_WALL_LEAP_MAX_MS};
+    add_clock(&tally, own_ms, members->wall.watch.trust, sk_member_is_voting(members->self));
+    for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
+        if (peer->wall.known && peer->votes) add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
+    }
+    return tally;
+}
+
+static void weigh_doubts(const sk_members *members, uint64_t own_ms, sk_wall *wall)
+{
+    const sk_own_wall *own = &members->wall;
+    clock_tally tally = tally_clocks(members, own_ms);
+    wall->in_doubt = tally.doubtful && tally.sound < sk_members_majority(members);
+    wall->is_set = tally.set_ms != 0;
+    if (!wall->in_doubt) wall->true_ms = wall->agreed ? wall->most_ms : 0;
+    else if (tally.most_ms - tally.least_ms <= SK_WALL_APART_MS) wall->true_ms = tally.set_ms;
+    wall->is_guess = own->is_back ? own->is_guess : wall->in_doubt && !wall->true_ms;
+    if (!wall->in_doubt && !wall->is_guess) return;
+
+    uint64_t now_ms = own->is_back ? logged_now_ms(members) : tally.guess_ms;
+    if (!wall->is_guess && wall->true_ms) now_ms = wall->true_ms;
+    bool fit = wall->agreed && wall->most_ms <= now_ms + SK_WALL_SET_MS && now_ms <= wall->most_ms + SK_WALL_SET_MS;
+    if (fit && !wall->is_guess) return;
+    wall->now_ms = wall->earliest_ms = now_ms;
+    wall->most_ms = wall->sure_ms = sk_min(wall->sure_ms, now_ms);
+    wall->agreed = wall->own_wrong = false;
+    wall->is_counted = own->is_back;
+}
+
 sk_wall sk_wall_look(sk_members *members)
 {
-    sk_wall wall = by_clocks(members);
+    uint64_t own_ms = sk_wall_own_ms(members);
+    sk_wall wall = by_clocks(members, own_ms);
+    if (members->wall.is_logged && members->env->level >= SK_LEVEL_6) weigh_doubts(members, own_ms, &wall);
+    if (wall.own_wrong) warn(members, own_ms, wall.now_ms);
     wall.settled_ms = settle(members, wall.sure_ms);
-    int64_t logged_ms = members->wall.logged_ms + (int64_t)(members->env->now / SK_MS);
     if (!members->wall.is_logged) return wall;
-    if (wall.now_ms < SK_WALL_BEGIN_MS) wall.now_ms = (uint64_t)logged_ms;
-    if (wall.earliest_ms < SK_WALL_BEGIN_MS) wall.earliest_ms = (uint64_t)logged_ms;
+    if (wall.now_ms < SK_WALL_BEGIN_MS) wall.now_ms = logged_now_ms(members);
+    if (wall.earliest_ms < SK_WALL_BEGIN_MS) wall.earliest_ms = logged_now_ms(members);
     return wall;
 }
 

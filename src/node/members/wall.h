@@ -7,8 +7,9 @@
 //   sure   a majority has reached this time
 //   most   a majority has not passed this time
 //
-// A gateway without a clock battery starts in 1970. While `now` would be so certainly wrong, it goes on from the last
-// time in the default space's log, as that space's own time does.
+// Doubtful clocks (clock_trust.h) have no say. If the others are no majority, one that has been set counts, unless another
+// contradicts it. Without that, and for as long as the site's time is a guess (redis/keyspace/site_time.h), `now` is
+// *counted* on from the default space's log. Below level 6 that is done only while `now` would be before 2020.
 //
 // Members that we have not heard from since our start do not count.
 //
@@ -29,6 +30,9 @@ enum {
 #define SK_WALL_BEGIN_MS ((uint64_t)1577836800000) // 2020
 #define SK_WALL_END_MS   ((uint64_t)4102444800000) // 2100
 
+// A doubtful clock that is further ahead of the log has more likely saved a wrong date than run so long without its node.
+#define SK_WALL_LEAP_MAX_MS ((uint64_t)30 * 24 * 60 * 60 * 1000)
+
 typedef struct sk_wall {
     uint64_t now_ms;
     uint64_t sure_ms; // 0: fewer than a majority are known
@@ -37,13 +41,21 @@ typedef struct sk_wall {
     uint64_t earliest_ms; // of the known clocks that are set at all: no deadline ends early by it
     bool agreed;          // a majority is known, and sure_ms and most_ms are close and in range
     bool own_wrong;       // a majority contradicts our clock
+    bool is_guess;        // now_ms is one
+    bool is_counted;      // now_ms is the running site's, and no majority of clocks confirms it
+
+    // What the clocks are worth.
+    uint64_t true_ms; // the time that they confirm; 0: none
+    bool in_doubt;    // some are doubtful, and the others are no majority
+    bool is_set;      // one of them has been
 } sk_wall;
 
+void sk_wall_start(sk_members *members);      // once the log has been read
 uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or wrong
 sk_wall sk_wall_look(sk_members *members);
 // The time by which a mergeable space removes keys: settled_ms, but in the hour after a start none that is a day overdue.
 uint64_t sk_wall_erases_until(const sk_members *members, sk_wall wall, uint64_t first_deadline_ms);
 void sk_wall_logged(sk_members *members, int64_t wall_ms); // the present, by the default space
-void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets);
+void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets, enum sk_clock_trust trust);
 
 #endif

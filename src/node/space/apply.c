@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "node/catalogue/internal_reply.h"
+#include "node/space/timekeeper.h"
 #include "redis/keyspace/gap.h"
 #include "redis/keyspace/trash.h"
 #include "redis/notice.h"
@@ -105,6 +106,7 @@ static void run_command(sk_space *space, const sk_effect *effect, const sk_envel
 
 static void obey(sk_space *space, const sk_envelope *envelope)
 {
+    if (envelope->level >= SK_LEVEL_6) sk_timekeeper_apply(space, envelope->command); // before anything falls due
     space->machine->ops->advance(space->machine, space->clock.applied_ms);
     sk_keyspace *keyspace = sk_keyspace_of(space->machine) ? SK_CONTAINER(space->machine, sk_keyspace, machine) : NULL;
     sk_keyspace_limits former = keyspace ? keyspace->limits : (sk_keyspace_limits){0};

@@ -5,6 +5,8 @@
 #include "base/numbers.h"
 #include "node/catalogue/catalogue.h"
 #include "node/members/wall.h"
+#include "redis/keyspace/site_time.h"
+#include "redis/part.h"
 
 static const sk_ns advance_pause = 5 * SK_MS;
 static const sk_ns tell_pause = 500 * SK_MS;
@@ -63,6 +65,13 @@ static bool hear(sk_space_clock *clock, uint64_t epoch, uint64_t clock_ms)
     return true;
 }
 
+// Whoever leads it next must know whether the site has been running (timekeeper.h).
+static bool is_sites(const sk_space_clock *clock)
+{
+    const sk_keyspace *keyspace = clock->id == SK_SPACE_DEFAULT ? sk_keyspace_of(clock->machine) : NULL;
+    return keyspace && clock->env->level >= SK_LEVEL_6 && sk_part_below(keyspace, NULL);
+}
+
 // ---- Times in the log ----
 
 static sk_wall_offset last_offset(const sk_space_clock *clock)
@@ -98,6 +107,14 @@ static void tell_members(const sk_space_clock *clock)
     sk_wall_offset offset = last_offset(clock);
     if (clock->id != SK_SPACE_DEFAULT || offset.source == SK_OFFSET_NONE) return;
     sk_wall_logged(clock->members, (int64_t)sk_space_clock_now(clock) + offset.ms);
+    clock->members->wall.is_back |= clock->whole;
+}
+
+void sk_space_clock_follow_guess(sk_space_clock *clock)
+{
+    const sk_keyspace *keyspace = sk_keyspace_of(clock->machine);
+    clock->is_guess = keyspace && !sk_site_time_is_sure(keyspace);
+    if (clock->id == SK_SPACE_DEFAULT) clock->members->wall.is_guess = clock->is_guess;
 }
 
 void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t epoch)
@@ -106,6 +123,8 @@ void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t 
     if (clock->offset.source == SK_OFFSET_ALONE && clock->agreed.source == SK_OFFSET_NONE)
         clock->agreed = (sk_wall_offset){clock->offset.ms, SK_OFFSET_AGREED};
     hear(clock, epoch, clock->applied_ms);
+    clock->keeper = (sk_timekeeper){0};
+    sk_space_clock_follow_guess(clock);
     forget_offsets_to(clock, position);
     tell_members(clock);
 }
@@ -133,13 +152,18 @@ void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_rec
 
 void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epoch, const sk_envelope *envelope)
 {
+    if (clock->keeper.returns && !clock->whole) // until our first entry, which may come before the outage's own
+        clock->keeper.found.dark.from_ms = clock->applied_ms + (uint64_t)clock->offset.ms + 1;
     if (envelope->clock_ms > clock->applied_ms) clock->applied_ms = envelope->clock_ms;
     if (clock->offset.source == SK_OFFSET_AGREED) clock->agreed = clock->offset;
     if (envelope->flags & SK_ENVELOPE_OFFSET) clock->offset = offset_of(envelope);
     forget_offsets_to(clock, position);
-    tell_members(clock);
     // An entry of our term is applied, and so is the offset that it used.
-    if (clock->leading && epoch == clock->heard_epoch) clock->whole = true;
+    if (clock->leading && epoch == clock->heard_epoch && !clock->whole) {
+        clock->whole = true;
+        if (is_sites(clock)) sk_ring_pop_front(&clock->told, clock->told.count); // any peer may lead next
+    }
+    tell_members(clock);
     if (!(envelope->flags & SK_ENVELOPE_ORIGIN)) clock->advancing = false;
 }
 
@@ -180,7 +204,8 @@ void sk_space_clock_office(sk_space_clock *clock, bool leads, uint64_t epoch)
 // the possible times it takes the latest, which makes outages look shorter.
 static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_wall_offset *out)
 {
-    sk_wall_offset last = last_offset(clock);
+    sk_wall_offset last = *out = last_offset(clock);
+    if (clock->is_guess && last.source != SK_OFFSET_NONE) return false;
     sk_wall wall = sk_wall_look(clock->members);
     *out = (sk_wall_offset){(int64_t)(wall.agreed ? wall.most_ms : wall.earliest_ms) - (int64_t)clock_ms,
                             wall.agreed ? SK_OFFSET_AGREED : SK_OFFSET_ALONE};
@@ -191,7 +216,8 @@ static bool is_offset_wrong(const sk_space_clock *clock, uint64_t clock_ms, sk_w
     if (is_behind && floor <= latest + SK_WALL_APART_MS) out->ms = floor < latest ? floor : latest;
     int64_t more = out->ms - last.ms;
     if (clock->astray) return true;
-    if (last.source == SK_OFFSET_AGREED && out->source == SK_OFFSET_ALONE) return false;
+    bool is_outdated = wall.is_counted && (more > SK_WALL_APART_MS || more < -SK_WALL_APART_MS);
+    if (last.source == SK_OFFSET_AGREED && out->source == SK_OFFSET_ALONE) return is_outdated;
     return last.source != out->source || more > SK_CLOCK_OFFSET_MS || more < -SK_CLOCK_OFFSET_MS;
 }
 
@@ -200,7 +226,7 @@ void sk_space_clock_stamp(sk_space_clock *clock, sk_envelope *envelope)
     sk_wall_offset offset;
     envelope->clock_ms = sk_space_clock_now(clock);
     if (envelope->clock_ms > clock->proposed_ms) clock->proposed_ms = envelope->clock_ms;
-    if (clock->offset_checked_at == clock->env->now) return;
+    if (clock->offset_checked_at == clock->env->now || (envelope->flags & SK_ENVELOPE_OFFSET)) return;
     if (!is_offset_wrong(clock, envelope->clock_ms, &offset)) {
         clock->offset_checked_at = clock->env->now;
         return;
@@ -236,7 +262,7 @@ static sk_ns advance_wanted(const sk_space_clock *clock)
 
 sk_ns sk_space_clock_deadline(const sk_space_clock *clock)
 {
-    if (!clock->leading || clock->advancing) return SK_NEVER;
+    if (!clock->leading || clock->advancing || clock->keeper.pauses) return SK_NEVER;
     sk_ns at = advance_wanted(clock);
     return at < clock->advance_again ? clock->advance_again : at;
 }
@@ -259,7 +285,7 @@ static void look_at_offset(sk_space_clock *clock)
 
 bool sk_space_clock_turn(sk_space_clock *clock)
 {
-    if (!clock->leading) return false;
+    if (!clock->leading || clock->keeper.pauses) return false;
     look_at_offset(clock);
     if (sk_space_clock_deadline(clock) > clock->env->now) return false;
     clock->advancing = true;
@@ -300,7 +326,7 @@ void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
     sk_ns *told = told_at(clock, peer->id);
     bool is_due = now || !*told || clock->env->now >= *told + tell_pause;
     if (clock->id != SK_SPACE_SYSTEM) // whose frames carry the wall time
-        is_due = (is_due && counts(clock)) || may_lag_far(clock, *told);
+        is_due = (is_due && (is_sites(clock) || counts(clock))) || may_lag_far(clock, *told);
     if (!is_due) return;
     *told = clock->env->now;
     uint8_t bytes[5 * SK_VARINT_SIZE_MAX];
@@ -309,6 +335,7 @@ void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
     *at++ = clock->whole;
     at = sk_put_varint(at, clock->heard_epoch);
     at = sk_put_varint(at, sk_space_clock_now(clock));
+    if (clock->env->level >= SK_LEVEL_6) *at++ = (uint8_t)clock->members->wall.watch.trust;
     peer->told_sets = clock->members->wall.sets;
     sk_peer_queue(clock->members, peer->id, SK_FRAME_CLOCK, clock->id, sk_slice_make(bytes, (size_t)(at - bytes)),
                   true);
@@ -320,8 +347,11 @@ void sk_space_clock_told(sk_space_clock *clock, sk_peer *peer, sk_slice payload)
     uint64_t wall_ms = sk_read_varint(&reader), sets = sk_read_varint(&reader);
     uint8_t whole = sk_read_u8(&reader);
     uint64_t epoch = sk_read_varint(&reader), clock_ms = sk_read_varint(&reader);
+    uint8_t trust = sk_reader_left(&reader) ? sk_read_u8(&reader) : SK_TRUST_ORDINARY;
     const uint64_t absurd_ms = (uint64_t)1 << 52;
-    if (!sk_reader_done(&reader) || sets > UINT32_MAX || whole > 1 || clock_ms >= absurd_ms) return;
-    sk_wall_heard(clock->members, peer, wall_ms, (uint32_t)sets);
+    if (!sk_reader_done(&reader) || sets > UINT32_MAX || whole > 1 || trust > SK_TRUST_SET || clock_ms >= absurd_ms)
+        return;
+    sk_wall_heard(clock->members, peer, wall_ms, (uint32_t)sets, (enum sk_clock_trust)trust);
     if (!clock->machine->mergeable && hear(clock, epoch, clock_ms)) clock->whole |= whole;
+    if (clock->whole) tell_members(clock);
 }

@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "node/members/members.h"
 #include "node/space/envelope.h"
+#include "redis/keyspace/outage.h"
 #include "wire/record.h"
 
 enum { SK_CLOCK_OFFSET_MS = 250 }; // an offset that is wrong by more is replaced
@@ -31,6 +32,17 @@ typedef struct sk_wall_offset {
     enum sk_offset_source source;
 } sk_wall_offset;
 
+// See timekeeper.h. None of it is replicated.
+typedef struct sk_timekeeper {
+    bool pauses;
+    bool returns; // this leader ends an outage of all nodes
+    bool has_owners_step;
+    int64_t owners_step_ms; // the owner's time minus the log's
+    sk_outage found;        // by the members' gaps, and not entered yet
+    sk_outage presumed;     // the last return, if it went by clocks that no time server had set
+    sk_ns look_at;
+} sk_timekeeper;
+
 typedef struct sk_space_clock {
     sk_env *env;
     sk_members *members;
@@ -39,6 +51,8 @@ typedef struct sk_space_clock {
 
     uint64_t applied_ms;
     sk_wall_offset offset;
+    bool is_guess; // as the machine says; only the confirming entry may then change the offset
+    sk_timekeeper keeper;
 
     uint64_t heard_epoch;  // the epoch of the leader whose count we follow,
     uint64_t heard_ms;     // its latest count,
@@ -64,6 +78,7 @@ void sk_space_clock_deinit(sk_space_clock *clock);
 uint64_t sk_space_clock_now(const sk_space_clock *clock); // as far as this node can tell
 
 void sk_space_clock_restored(sk_space_clock *clock, uint64_t position, uint64_t epoch); // from a snapshot
+void sk_space_clock_follow_guess(sk_space_clock *clock);                                // one may have begun or ended
 // a record of our log, new or found at the start
 void sk_space_clock_logged(sk_space_clock *clock, uint64_t applied, const sk_record *record);
 void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epoch, const sk_envelope *envelope);
@@ -78,7 +93,8 @@ bool sk_space_clock_turn(sk_space_clock *clock);
 sk_ns sk_space_clock_deadline(const sk_space_clock *clock);
 
 // Sends a CLOCK frame along with other traffic, unless the peer had one recently and `now` is false.
-//   varint wall time; varint how often that was set; u8 1 if the count is whole; varint epoch; varint count
+//   varint wall time; varint how often that was set; u8 1 if the count is whole; varint epoch; varint count;
+//   from level 6 on, u8 sk_clock_trust
 void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now);
 void sk_space_clock_link_up(sk_space_clock *clock, sk_node_id peer);
 void sk_space_clock_told(sk_space_clock *clock, sk_peer *peer, sk_slice payload);

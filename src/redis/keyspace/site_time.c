@@ -100,6 +100,11 @@ static void end_periods_at(sk_keyspace *keyspace, enum sk_time_period_kind kind,
     }
 }
 
+void sk_time_note_guessed(sk_keyspace *keyspace, sk_time_period period)
+{
+    add_period(keyspace, SK_PERIOD_GUESSED, period);
+}
+
 // ---- Outages ----
 
 void sk_outage_write(sk_buffer *out, const sk_outage *outage)
@@ -110,6 +115,8 @@ void sk_outage_write(sk_buffer *out, const sk_outage *outage)
     sk_write_varint(out, outage->dark.to_ms);
     sk_write_varint(out, outage->back_clock_ms);
     sk_write_varint(out, outage->lost_ms);
+    sk_write_varint(out, outage->leap_ms);
+    sk_write_varint(out, outage->number);
     sk_write_varint(out, outage->now_ms);
     sk_write_varint(out, outage->now_ms - (uint64_t)outage->step_ms);
 }
@@ -131,6 +138,8 @@ bool sk_outage_read(sk_slice bytes, sk_outage *out)
     out->dark.to_ms = read_time(&reader);
     out->back_clock_ms = read_time(&reader);
     out->lost_ms = read_time(&reader);
+    out->leap_ms = read_time(&reader);
+    out->number = sk_read_varint(&reader);
     out->now_ms = read_time(&reader);
     out->step_ms = (int64_t)out->now_ms - (int64_t)read_time(&reader);
     return sk_reader_done(&reader);

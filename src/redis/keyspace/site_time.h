@@ -47,7 +47,15 @@ bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, 
 // The last that has ended by then.
 bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
 
+void sk_time_note_guessed(sk_keyspace *keyspace, sk_time_period period); // readings that should move have stayed there
+
 // ---- Outages ----
+
+// While this holds of the latest outage, samples from its beginning on have no final times, and uplinks keep them back.
+static inline bool sk_outage_may_move_readings(const sk_outage *latest, uint64_t clock_ms)
+{
+    return latest->kind == SK_OUTAGE_GUESSED && clock_ms < latest->back_clock_ms + SK_GUESS_WAIT_MS;
+}
 
 sk_outage sk_outage_latest(const sk_keyspace *keyspace); // all zero if there was none
 // Records it, and tells the parts. It works out `moves_readings` itself.

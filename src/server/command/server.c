@@ -23,16 +23,6 @@ void sk_node_run_time(sk_node_call *call)
     sk_reply_text(&call->reply, text);
 }
 
-void sk_node_run_node_clock(sk_node_call *call)
-{
-    sk_members *members = &call->node->members;
-    sk_wall wall = sk_wall_look(members);
-    sk_reply_map(&call->reply, 3);
-    sk_pair_integer(&call->reply, "site", wall.now_ms);
-    sk_pair_integer(&call->reply, "machine", sk_wall_own_ms(members));
-    sk_pair_integer(&call->reply, "agreed", wall.agreed);
-}
-
 void sk_node_run_lastsave(sk_node_call *call)
 {
     sk_reply_integer(&call->reply, (int64_t)(sk_wall_own_ms(&call->node->members) / 1000));

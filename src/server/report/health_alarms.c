@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "base/words.h"
 #include "node/members/wall.h"
+#include "redis/keyspace/site_time.h"
 #include "server/report/outage.h"
 #include "server/report/promise_orders.h"
 #include "server/report/promises.h"
@@ -45,20 +46,40 @@ static const char *length_text(sk_promises *texts, sk_ns length)
     return sk_promises_print(texts, "%" PRIu64 " h", (seconds + 3599) / 3600);
 }
 
+// These two return an empty period if there is nothing new since `told_ms`.
+static sk_time_period untold_by_record(const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t told_ms)
+{
+    const uint64_t length_min_ms = 10000;
+    sk_outage outage = sk_outage_latest(keyspace);
+    sk_time_period dark = {outage.dark.from_ms, outage.dark.to_ms + (uint64_t)outage.step_ms};
+    uint64_t known_ms = outage.back_clock_ms + sk_minus(outage.now_ms, dark.to_ms);
+    bool is_new = (!told_ms || told_ms + SK_CLOCK_OFFSET_MS < known_ms) && clock_ms < known_ms + SK_GAP_MEMORY / SK_MS;
+    bool is_outage = outage.kind != SK_OUTAGE_GUESSED && outage.dark.from_ms != outage.dark.to_ms;
+    return is_new && is_outage && dark.to_ms >= dark.from_ms + length_min_ms ? dark : (sk_time_period){0};
+}
+
+static sk_time_period untold_by_gaps(sk_node *node, uint64_t clock_ms, uint64_t told_ms)
+{
+    sk_darkness dark;
+    if (!sk_outage_find_darkness(node, &dark) || (told_ms && told_ms + dark.age / SK_MS + ends_apart_ms >= clock_ms))
+        return (sk_time_period){0};
+    uint64_t until_ms = sk_minus(sk_wall_look(&node->members).now_ms, dark.age / SK_MS);
+    return (sk_time_period){sk_minus(until_ms, dark.length / SK_MS), until_ms};
+}
+
 static void find_darkness(sk_node *node, const sk_keyspace *keyspace, sk_findings *findings, sk_promises *texts)
 {
     uint64_t clock_ms = sk_space_clock_now(&node->spaces.list[SK_SPACE_DEFAULT]->clock);
     uint64_t told_ms = keep_dark_findings(keyspace, findings, clock_ms);
-    sk_darkness dark;
-    if (!sk_outage_find_darkness(node, &dark) || (told_ms && told_ms + dark.age / SK_MS + ends_apart_ms >= clock_ms))
-        return;
+    sk_time_period dark = node->env.level >= SK_LEVEL_6 ? untold_by_record(keyspace, clock_ms, told_ms)
+                                                        : untold_by_gaps(node, clock_ms, told_ms);
+    if (!dark.to_ms) return;
     char from[SK_MINUTE_TEXT_SIZE], until[SK_MINUTE_TEXT_SIZE];
-    uint64_t until_ms = sk_minus(sk_wall_look(&node->members).now_ms, dark.age / SK_MS);
-    const char *name = sk_promises_print(texts, SK_ALARM_DARK "%" PRIu64, until_ms / 1000);
+    const char *name = sk_promises_print(texts, SK_ALARM_DARK "%" PRIu64, dark.to_ms / 1000);
     const char *text = sk_promises_print(
         texts, "The site was dark for up to %s, between %s and %s UTC: it stored no readings and raised no alarms",
-        length_text(texts, dark.length), sk_date_minute_text(sk_minus(until_ms, dark.length / SK_MS), from),
-        sk_date_minute_text(until_ms, until));
+        length_text(texts, (dark.to_ms - dark.from_ms) * SK_MS), sk_date_minute_text(dark.from_ms, from),
+        sk_date_minute_text(dark.to_ms, until));
     (void)sk_findings_add(findings, keyspace,
                           &(sk_finding){true, sk_slice_text(name), sk_slice_text(text), .value = (double)clock_ms});
 }

@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "node/cluster/voters.h"
 #include "node/members/wall.h"
+#include "node/space/timekeeper.h"
 #include "server/report/trouble.h"
 #include "site/rules/state/definition.h"
 
@@ -105,6 +106,7 @@ static void write_vitals(sk_node *node)
 void sk_outage_start(sk_node *node)
 {
     const sk_own_wall *wall = &node->members.wall;
+    sk_wall_start(&node->members);
     node->gap = (sk_gap){.began = node->env.started, .is_first = true};
     if (wall->is_logged) node->gap.last_write_ms = (uint64_t)(wall->logged_ms + (int64_t)(node->env.now / SK_MS));
     write_vitals(node);
@@ -166,6 +168,10 @@ bool sk_outage_turn(sk_node *node)
     gap->looked_at = now;
     if (gap->stores && gap->is_first) shorten_first_gap(node);
     write_vitals(node);
+    sk_timekeeper_watch_clock(node->spaces.list[SK_SPACE_DEFAULT]);
+    sk_darkness dark;
+    if (sk_outage_find_darkness(node, &dark))
+        sk_timekeeper_found_dark(node->spaces.list[SK_SPACE_DEFAULT], dark.length / SK_MS, dark.age / SK_MS);
     return true;
 }
 

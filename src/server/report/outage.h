@@ -7,6 +7,8 @@
 //
 // A node that has started shortens its gap to what the others know, or an idle site would seem to have been dark once all
 // of its nodes had been restarted in turn.
+//
+// From level 6 on, the leader enters what it finds in the site's record (node/space/timekeeper.h), from which people are told.
 #ifndef SK_SERVER_REPORT_OUTAGE_H
 #define SK_SERVER_REPORT_OUTAGE_H
 

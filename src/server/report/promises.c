@@ -4,6 +4,7 @@
 #include "base/calendar.h"
 #include "node/cluster/voters.h"
 #include "node/members/wall.h"
+#include "redis/keyspace/site_time.h"
 #include "server/report/outage.h"
 #include "server/report/promise_connectors.h"
 #include "server/report/promise_orders.h"
@@ -107,6 +108,19 @@ static void judge_store(const judgement *self)
             PRINT("The site has no room for readings: %s", list->no_room));
     else add(self, SK_PROMISE_KEPT, SK_ALARM_STORE, "", "Readings can be stored, and every space has room");
     if (!list->no_writes) judge_other_spaces(self);
+}
+
+// ---- time ----
+
+static void judge_time(const judgement *self)
+{
+    const sk_keyspace *keyspace = self->node->broker.keyspace;
+    char date[SK_MINUTE_TEXT_SIZE];
+    if (!keyspace || sk_site_time_is_sure(keyspace)) return;
+    add(self, SK_PROMISE_BROKEN, "time", "The site was off, and its time is a guess",
+        PRINT("The site was off for an unknown time after %s UTC, and no time server has set its clocks since. "
+              "Readings get guessed times: see sudo skein time",
+              sk_date_minute_text(sk_outage_latest(keyspace).dark.from_ms, date)));
 }
 
 // ---- node/N ----
@@ -297,6 +311,7 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
         else if (!one->leaving) self.present |= troubles_of(&self, one);
     }
     judge_store(&self);
+    judge_time(&self);
     uint64_t working = sk_connectors_working(node);
     for (size_t i = 0; i < node->members.count; i++) {
         const sk_member_health *member = sk_health_member(health, node->members.list[i].id);

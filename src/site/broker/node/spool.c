@@ -183,7 +183,8 @@ static bool find_own(const sk_broker *broker, sk_mqtt_place after, sk_mqtt_place
 
 void sk_mqtt_spool_recall_time(sk_broker *broker)
 {
-    if (broker->spool.last || sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS) return;
+    if (broker->spool.last) return;
+    if (sk_wall_own_ms(broker->members) >= SK_WALL_BEGIN_MS && !sk_wall_look(broker->members).is_guess) return;
     char end[KEY_SIZE + 1];
     spell(end, broker->env->identity.node, UINT64_MAX, UINT64_MAX);
     uint64_t before = sk_tree_rank(&broker->spool.messages, sk_slice_make(end, KEY_SIZE));

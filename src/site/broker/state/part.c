@@ -2,6 +2,7 @@
 #include "redis/part.h"
 #include "site/broker/state/apply.h"
 #include "site/broker/state/cause.h"
+#include "site/broker/state/outage.h"
 #include "site/broker/state/weight.h"
 
 // Of MQTT GET: only + makes it pass topics that it does not return.
@@ -45,6 +46,7 @@ const sk_part sk_part_broker = {.unfenced = true,
                                 .weigh = sk_mqtt_weigh_command,
                                 .weigh_due = sk_mqtt_weigh_due,
                                 .gap = sk_mqtt_gap,
+                                .outage = sk_mqtt_follow_outage,
                                 .cause_of = sk_mqtt_cause_of,
                                 .advance = sk_mqtt_advance,
                                 .deadline = sk_mqtt_next_deadline,

@@ -127,6 +127,12 @@ static void retain(sk_mqtt_change *change, sk_mqtt_stamp stamp, const sk_mqtt_me
     change->totals.retained_bytes += sk_mqtt_retained_weight(message);
 }
 
+void sk_mqtt_retained_rewrite(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice bytes)
+{
+    sk_mqtt_message message;
+    if (sk_mqtt_message_read(bytes, &message)) retain(change, stamp, &message, bytes);
+}
+
 void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice bytes)
 {
     sk_mqtt_message message;

@@ -69,7 +69,8 @@ bool sk_mqtt_retained_is_full(const sk_keyspace *keyspace, const sk_mqtt_totals 
 
 // Replaces a retained message that is older. It neither creates nor removes one.
 void sk_mqtt_retained_save(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice message);
-void sk_mqtt_retained_add(sk_mqtt_change *change, sk_slice message); // without publishing it
+void sk_mqtt_retained_add(sk_mqtt_change *change, sk_slice message);                          // without publishing it
+void sk_mqtt_retained_rewrite(sk_mqtt_change *change, sk_mqtt_stamp stamp, sk_slice message); // with its old stamp
 void sk_mqtt_retained_remove(sk_mqtt_change *change, sk_slice topic);
 
 uint64_t sk_mqtt_retained_by(const sk_keyspace *keyspace, sk_slice account); // the sum of its messages' weights

@@ -1,6 +1,7 @@
 #include "site/broker/state/session.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "mqtt/packet.h"
 #include "mqtt/topic.h"
 #include "site/broker/state/readers.h"
@@ -23,6 +24,21 @@ static void store(sk_mqtt_change *change, sk_slice id, const sk_mqtt_session *se
     sk_buffer_clear(&change->value);
     sk_mqtt_session_write(&change->value, session);
     sk_mqtt_put(change, SK_MQTT_NAME(SESSION, id), sk_buffer_slice(&change->value), 0);
+}
+
+void sk_mqtt_session_follow_outage(sk_mqtt_change *change, sk_slice id, enum sk_mqtt_task task, const sk_outage *outage)
+{
+    sk_mqtt_loaded loaded = {0};
+    sk_mqtt_session *session = &loaded.session;
+    if (sk_mqtt_session_load(change->keyspace, id, &loaded)) {
+        uint64_t *deadline_ms = task == SK_MQTT_TASK_WILL ? &session->will_ms : &session->ends_ms,
+                 old_ms = *deadline_ms;
+        uint64_t length_s = task == SK_MQTT_TASK_WILL ? session->will_delay_s : session->expiry_s;
+        *deadline_ms = sk_outage_deadline(outage, sk_minus(old_ms, length_s * 1000), old_ms);
+        sk_mqtt_plan(change, task, id, old_ms, *deadline_ms);
+        store(change, id, session);
+    }
+    sk_buffer_deinit(&loaded.bytes);
 }
 
 // ---- Subscriptions ----

@@ -16,6 +16,7 @@
 #ifndef SK_SITE_BROKER_STATE_SESSION_H
 #define SK_SITE_BROKER_STATE_SESSION_H
 
+#include "redis/keyspace/outage.h"
 #include "site/broker/state/publish.h"
 
 // A session's row while it is being changed. Zeroed: none.
@@ -26,6 +27,9 @@ typedef struct sk_mqtt_loaded {
 } sk_mqtt_loaded;
 
 bool sk_mqtt_session_load(const sk_keyspace *keyspace, sk_slice id, sk_mqtt_loaded *out); // reuses out->bytes
+// For the deadline of its WILL, or of the SESSION itself.
+void sk_mqtt_session_follow_outage(sk_mqtt_change *change, sk_slice id, enum sk_mqtt_task task,
+                                   const sk_outage *outage);
 
 void sk_mqtt_session_connect(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt_record *step);
 // Makes a session that is away, from an id and an expiry. It has user 0, so it goes to whoever resumes it first.

@@ -4,6 +4,7 @@
 #include "base/json_write.h"
 #include "base/level.h"
 #include "base/words.h"
+#include "redis/keyspace/site_time.h"
 #include "site/registry/state/store.h"
 #include "site/registry/state/switches.h"
 
@@ -140,6 +141,15 @@ static bool shorten(sk_device_order *order, const sk_outage *outage, uint64_t no
     return true;
 }
 
+// A switch's report that gets its true time must not pass for a new one. False: it stays as it is.
+static bool follow_move(sk_device_order *order, const sk_outage *outage)
+{
+    uint64_t guess_end_ms = outage->now_ms - (uint64_t)outage->step_ms + SK_STEP_MIN_MS;
+    if (!outage->moves_readings || order->seen_ms < outage->dark.from_ms || order->seen_ms > guess_end_ms) return false;
+    order->seen_ms += (uint64_t)outage->step_ms;
+    return true;
+}
+
 void sk_orders_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -149,7 +159,8 @@ void sk_orders_follow_outage(sk_mqtt_change *change, const sk_outage *outage)
         sk_buffer_set(&id, next);
         for (sk_buffer point = {0}; sk_order_next(keyspace, sk_buffer_slice(&id), &point, &order);
              keyspace->machine.work++) {
-            if (shorten(&order, outage, keyspace->clock_ms))
+            bool has_moved = follow_move(&order, outage);
+            if (shorten(&order, outage, keyspace->clock_ms) || has_moved)
                 sk_order_put(change, sk_buffer_slice(&id), sk_buffer_slice(&point), &order);
         }
     }

@@ -1,19 +1,22 @@
 #include "site/registry/state/presence_series.h"
 
 #include "base/level.h"
+#include "redis/keyspace/site_time.h"
 #include "redis/request.h"
 #include "site/broker/state/link_write.h"
 #include "site/series/format/description.h"
 #include "site/series/state/presence.h"
 
-static void write_batch(sk_buffer *batch, sk_sample sample)
+static void write_batch(sk_buffer *batch, sk_sample sample, bool is_guess)
 {
     sk_buffer stored = {0};
     sk_description description = {0};
     description.given[SK_FIELD_TYPE][SK_AUTHOR_WRITER] = sk_slice_text("state");
     description.given[SK_FIELD_TITLE][SK_AUTHOR_WRITER] = sk_slice_text("0 while the device is lost, else 1");
     sk_description_write(&stored, &description);
-    sk_batch_begin(batch, &(sk_batch_head){.labels_in_key = true, .description = sk_buffer_slice(&stored)});
+    sk_batch_begin(
+        batch,
+        &(sk_batch_head){.timing.step_ms = is_guess, .labels_in_key = true, .description = sk_buffer_slice(&stored)});
     sk_batch_add(batch, 0, sample);
     sk_buffer_deinit(&stored);
 }
@@ -22,7 +25,7 @@ static void write_batch(sk_buffer *batch, sk_sample sample)
 static void add_sample(sk_mqtt_change *change, sk_slice key, sk_sample sample)
 {
     sk_buffer batch = {0}, command = {0}, reply = {0};
-    write_batch(&batch, sample);
+    write_batch(&batch, sample, !sk_site_time_is_sure(change->keyspace));
     sk_command_encode(&command, 3, (const sk_slice[]){sk_slice_text("ts.ingest"), key, sk_buffer_slice(&batch)});
     sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
                                   .level = (uint8_t)change->totals.level,

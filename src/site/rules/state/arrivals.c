@@ -3,7 +3,9 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/index.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
 #include "wire/codec.h"
 
@@ -267,4 +269,29 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     sk_rule_count_add(editor, view->rule->name, SK_RULE_LATE, late > taken ? late - taken : 0);
     bool is_stray = event->to > sk_rule_series_now(view) + NEAR_MS;
     if ((track->flags & SK_TRACK_SET_BACK) && event->to > track->seen && !is_stray) track->seen = event->to;
+}
+
+static uint64_t moved(const sk_series_event *event, uint64_t time)
+{
+    return time >= event->from ? time + (uint64_t)event->step_ms : sk_min(time, event->from + (uint64_t)event->step_ms);
+}
+
+void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
+{
+    sk_rule_search search;
+    for (sk_rule_search_begin(&search, editor->keyspace, event->key, false); sk_rule_search_next(&search);) {
+        sk_rule_track *track = &search.track;
+        if (!search.has_track || track->ahead) continue; // the latter goes by its device's clock
+        if (track->flags & SK_TRACK_FRESH) track->next = moved(event, track->next);
+        else
+            track->next =
+                sk_rule_first_end(&search.rule, moved(event, sk_minus(track->next, sk_rule_every(&search.rule))));
+        track->seen = moved(event, track->seen);
+        track->written = moved(event, track->written);
+        track->pending = track->next;
+        track->due = 0;
+        sk_rule_track_put(editor, search.rule.id, event->key, track);
+        sk_rule_stamp_change(editor);
+    }
+    editor->keyspace->machine.work += search.work;
 }

@@ -19,6 +19,9 @@
 // For SK_SERIES_ADDED and SK_SERIES_LATE. The caller plans and stores the track afterwards.
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event);
 
+// Samples are about to get their true times. Each rule's place moves with them, so that none counts twice.
+void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event);
+
 typedef struct sk_rule_arrival {
     sk_sample sample;
     uint64_t after; // the samples up to this time came before it

@@ -31,9 +31,9 @@ void sk_rule_journal_note(sk_keyspace *keyspace, const sk_series_event *event)
         return;
     }
     sk_series_news news = {sk_rule_index_hash(event->key), event->from, event->to, newest->value, SK_SAMPLES_CHANGED};
-    if (event->kind == SK_SERIES_ADDED && !event->is_history) news.kind = SK_SAMPLES_ADDED;
+    if (event->kind == SK_SERIES_ADDED && !event->is_history && !event->step_ms) news.kind = SK_SAMPLES_ADDED;
     append(keyspace, news);
-    if (event->kind == SK_SERIES_LATE && !event->is_history) note_late(keyspace, event, news);
+    if (event->kind == SK_SERIES_LATE && !event->is_history && !event->step_ms) note_late(keyspace, event, news);
     if (keyspace->journal.size <= JOURNAL_SIZE_MAX) return;
     sk_buffer_deinit(&keyspace->journal);
     keyspace->keeps_journal = false;

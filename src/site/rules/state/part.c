@@ -108,6 +108,8 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_rule_search search;
     sk_rule_journal_note(keyspace, event);
+    if (event->step_ms && event->kind == SK_SERIES_REMOVING) sk_rules_follow_move(&editor, event);
+    if (event->step_ms) return;
     if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_ASKING)
         return;
     if (event->kind == SK_SERIES_UNREADABLE) {

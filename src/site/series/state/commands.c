@@ -3,6 +3,7 @@
 
 #include "base/level.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/site_time.h"
 #include "redis/part.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
@@ -15,6 +16,7 @@
 #include "site/series/state/patterns.h"
 #include "site/series/state/query.h"
 #include "site/series/state/balance.h"
+#include "site/series/state/restamp.h"
 #include "site/series/state/share.h"
 #include "site/series/state/tiers.h"
 #include "site/series/state/view_writes.h"
@@ -94,6 +96,14 @@ static const char *put(sk_series_writer *writer, sk_sample *sample, enum sk_dupl
         return sk_series_writer_put(writer, *sample, duplicates);
     sample->time = writer->series.newest.time;
     return NULL;
+}
+
+// `asked` is the time as the command has it.
+static void note_time(const sk_series_writes *writes, sk_slice asked, uint64_t time)
+{
+    if (sk_site_time_is_sure(writes->keyspace)) return;
+    sk_outage outage = sk_outage_latest(writes->keyspace);
+    sk_restamp_note(&outage, &writes->writer, time, !asked.size || sk_slice_equal(asked, sk_slice_text("*")));
 }
 
 static const sk_description_change no_change;
@@ -193,6 +203,7 @@ void sk_run_ts_add(sk_command_call *call)
     if (!error) error = open_or_create(call, &writes, call->argv[1], &options);
     if (!error && !options.has_on_duplicate) options.on_duplicate = writes.writer.series.settings.duplicates;
     if (!error) error = put_word(&writes, word, &sample, options.on_duplicate);
+    if (!error) note_time(&writes, call->argv[2], sample.time);
     if (!error) sk_series_describe_as(&writes, SK_AUTHOR_WRITER, &options.description);
     sk_series_close(&writes);
     reply_time(call, error, sample.time);
@@ -211,6 +222,7 @@ void sk_run_ts_madd(sk_command_call *call)
         const char *error = read_sample(call, &writes, call->argv + i, &no_change, &sample, &word);
         if (!error) error = open_series(&writes, call->argv[i]);
         if (!error) error = put_word(&writes, word, &sample, writes.writer.series.settings.duplicates);
+        if (!error) note_time(&writes, call->argv[i + 1], sample.time);
         reply_time(call, error, sample.time);
         sk_keyspace_pace(call->keyspace, 1);
     }
@@ -238,6 +250,7 @@ void sk_run_ts_incrby(sk_command_call *call)
         sample.value = sk_settled(sk_call_is(call, 0, "ts.decrby") ? before - sample.value : before + sample.value);
         error = put(&writes.writer, &sample, SK_DUPLICATES_LAST);
     }
+    if (!error) note_time(&writes, options.time, sample.time);
     if (!error) sk_series_describe_as(&writes, SK_AUTHOR_WRITER, &options.description);
     sk_series_close(&writes);
     reply_time(call, error, sample.time);
@@ -351,6 +364,7 @@ void sk_run_ts_ingest(sk_command_call *call)
     bool is_rationed =
         sk_series_is_rationed(call->keyspace, call->context, &(sk_request){call->command, call->argc, call->argv});
     sk_slice writer = {0};
+    sk_outage outage = sk_outage_latest(call->keyspace);
     sk_series_begin(&writes, call->keyspace, call->context);
     for (size_t i = 1; i < call->argc; i += 2) {
         sk_batch batch;
@@ -375,9 +389,12 @@ void sk_run_ts_ingest(sk_command_call *call)
         if (!error) writes.writer.has_arrival_times |= batch.head.timing.step_ms != 0;
         sk_free_times_next_batch(&times, batch.head.timing);
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample); sk_keyspace_pace(call->keyspace, 1)) {
+            if (outage.kind && times.timing.step_ms)
+                sample.time = sk_restamp_arrival(&outage, &writes.writer, sample.time);
             sample.time = sk_free_time(&times, &writes.writer, sample.time);
             const char *refusal = words.size ? renumber(&writes, words, &sample) : NULL;
             if (!refusal) refusal = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);
+            if (outage.kind && !refusal) sk_restamp_note(&outage, &writes.writer, sample.time, times.timing.step_ms);
             if (refusal && !refused++) first = refusal;
         }
         if (!error && batch.head.is_history && writes.writer.downsampled.resolutions.count) {

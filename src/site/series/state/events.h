@@ -34,6 +34,9 @@ typedef struct sk_series_event {
     const sk_sample *list;  // of LATE: the first of them that replaced no other, as they came
     size_t listed;
 
+    // Not 0: the samples only move by so much (restamp.h). That is told as REMOVING, and then as ADDED or LATE.
+    int64_t step_ms;
+
     uint64_t *unsent; // of ASKING
 } sk_series_event;
 

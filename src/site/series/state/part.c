@@ -12,6 +12,7 @@
 #include "site/series/state/paging.h"
 #include "site/series/state/patterns.h"
 #include "site/series/state/payload.h"
+#include "site/series/state/restamp.h"
 #include "site/series/state/room.h"
 #include "site/series/state/drop_oldest.h"
 #include "site/series/state/slices.h"
@@ -142,6 +143,7 @@ const sk_part sk_part_series = {.type = &type,
                                 .make_room = sk_series_make_room,
                                 .advance = advance,
                                 .deadline = deadline,
+                                .outage = sk_restamp_outage,
                                 .has_prefix = has_prefix,
                                 .flush = sk_trash_empty,
                                 .merge_allows = sk_merge_guard_series,

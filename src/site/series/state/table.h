@@ -9,6 +9,7 @@
 //     ABSENCES  a device's id                    -> see absences.h; from level 6 on
 //     BUCKETS   nothing                          -> nothing                           policies make buckets (level 5)
 //     ENDING    nothing                          -> see ending.c; from level 5 on
+//     GUESSED   a series' key                    -> see restamp.c; from level 6 on
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
 //     DESCRIPTION  a pattern                     -> the owner's fields for new series (patterns.h); from level 5 on
 //     POLICY    a policy's name                  -> its settings; the series that its scan has found
@@ -17,7 +18,7 @@
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// five rows for each series.
+// six rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -34,6 +35,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_DESCRIPTION = 'd',
     SK_SERIES_ROW_BUCKETS = 'b',
     SK_SERIES_ROW_ENDING = 'e',
+    SK_SERIES_ROW_GUESSED = 'g',
     SK_SERIES_ROW_HOLD = 'h',
     SK_SERIES_ROW_POLICY = 'p',
     SK_SERIES_ROW_SKIPPED = 's',

@@ -273,6 +273,7 @@ uint64_t sk_series_delete(sk_series_writes *writes, uint64_t from, uint64_t to)
     uint64_t older = writer->downsampled.resolutions.count && !sk_window_is_empty(asked)
                          ? sk_series_writer_delete_older(writer, asked.from, asked.end - 1)
                          : 0;
+    int64_t step_ms = writer->step_ms;
     const sk_branch *branch = writer->branch;
     bool due = sk_series_writer_close(writer);
     writes->is_open = false;
@@ -280,6 +281,7 @@ uint64_t sk_series_delete(sk_series_writes *writes, uint64_t from, uint64_t to)
     for (sk_slice rules = sk_series_part(branch, SK_PART_RULES); count && sk_downsampling_next(&rules, &rule);) {
         if (!feeds(writes->keyspace, key, rule.destination)) continue;
         sk_series_writer_open(writer, writes->keyspace, rule.destination, 0);
+        writer->step_ms = step_ms;
         sk_series_writer_delete(writer, sk_bucket_of(from, rule.duration, rule.alignment).from, to);
         sk_series_writer_close(writer);
     }

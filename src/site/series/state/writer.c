@@ -389,6 +389,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.is_history = writer->is_history;
     event.has_arrival_times = writer->has_arrival_times;
     event.list = writer->listed;
+    if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;
     sk_series_tell(writer->keyspace, &event);
 }
 
@@ -461,7 +462,7 @@ uint64_t sk_series_writer_delete(sk_series_writer *writer, uint64_t from, uint64
     flush(writer);
     if (from < writer->series.horizon) from = writer->series.horizon;
     if (from > to) return 0;
-    tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = from, .to = to});
+    tell(writer, (sk_series_event){.kind = SK_SERIES_REMOVING, .from = from, .to = to, .step_ms = writer->step_ms});
     uint64_t count = remove_samples(writer, from, to);
     if (count) note_change(writer, from, to);
     return count;

@@ -2,8 +2,10 @@
 
 #include <inttypes.h>
 
+#include "base/numbers.h"
 #include "node/members/wall.h"
 #include "node/observe/metric.h"
+#include "redis/keyspace/site_time.h"
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/source.h"
 
@@ -68,6 +70,9 @@ void sk_uplinks_append_metrics(const sk_engines *engines, sk_buffer *out)
 
 static bool is_stalled(const uplink_walk *walk)
 {
+    sk_outage outage = sk_outage_latest(sk_keyspace_of(walk->space->machine));
+    uint64_t lately_ms = sk_minus(sk_space_clock_now(&walk->space->clock), STALLED_MS);
+    if (walk->uplink.kind == SK_UPLINK_SERIES && sk_outage_may_move_readings(&outage, lately_ms)) return false;
     return walk->age_ms >= STALLED_MS && walk->now_ms >= walk->uplink.acknowledged_ms + STALLED_MS;
 }
 

@@ -78,6 +78,13 @@ static void gap(sk_keyspace *keyspace)
     }
 }
 
+// Samples may have waited for the time to be confirmed.
+static void outage_ends(sk_keyspace *keyspace, const sk_outage *outage)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) sk_uplink_announce(keyspace, &uplink);
+}
+
 static const char *const deleting[] = {"uplink|drop", NULL};
 
 const sk_part sk_part_uplinks = {.hooks[SK_PART_series] =
@@ -92,6 +99,7 @@ const sk_part sk_part_uplinks = {.hooks[SK_PART_series] =
                                  .flush = flush,
                                  .weigh = weigh,
                                  .gap = gap,
+                                 .outage = outage_ends,
                                  .stream_changes = stream_changes,
                                  .entries_leave = sk_uplinks_entries_leave,
                                  .stream_rewinds = sk_uplinks_stream_rewinds};

@@ -19,6 +19,7 @@
 #include "base/numbers.h"
 #include "data/tree_memo.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/site_time.h"
 #include "redis/keyspace/stub.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
@@ -329,6 +330,7 @@ static void on_samples(series_row *row, const sk_series_event *event)
     touch(row, span);
 }
 
+// `uplink` loses them, unless it is NULL.
 static void on_removing(sk_uplink *uplink, series_row *row, const sk_series *series, time_span going)
 {
     // The next sample may then come before what a cursor has read, and still be the newest.
@@ -337,7 +339,7 @@ static void on_removing(sk_uplink *uplink, series_row *row, const sk_series *ser
         time_span part = sk_span_overlap(*span, going);
         if (sk_span_is_empty(part)) continue;
         uint64_t count = count_in(series, part);
-        sk_uplink_lose(uplink, count);
+        if (uplink) sk_uplink_lose(uplink, count);
         row->count = sk_minus(row->count, count);
         if (part.from == span->from) advance(span, series, going.to + 1);
     }
@@ -361,7 +363,7 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
     bool selected = removes || is_known || sk_uplink_selects(keyspace, uplink, event->key, event->series);
     if (!selected && (!waits || event->kind != SK_SERIES_APPEARED)) return;
     if (removes || !selected) {
-        on_removing(uplink, row, event->series, span);
+        on_removing(event->step_ms ? NULL : uplink, row, event->series, span);
     } else if (event->kind == SK_SERIES_APPEARED) { // with other labels it is another series to the receiver
         wait_for_all(row, event->series);
         touch(row, span);
@@ -591,6 +593,9 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
     }
     if (heap.count == count && heap.times[0] < cut.time) cut.time = heap.times[0];
     if (since_ms && cut.time < since_ms) cut.time = since_ms - 1; // all that is too old is passed at once
+    sk_outage outage = sk_outage_latest(call->keyspace);
+    if (sk_outage_may_move_readings(&outage, call->context->clock_ms))
+        cut.time = sk_min(cut.time, outage.dark.from_ms - 1);
     for (size_t i = 0; i < heap.count; i++) cut.ties -= heap.times[i] < cut.time;
     sk_collection_charge(call, cut.rows + decoded / SK_SERIES_WORK_SAMPLES, 0);
     sk_free(heap.times);

@@ -1,0 +1,267 @@
+#include "node/space/timekeeper.h"
+
+#include "base/numbers.h"
+#include "node/members/wall.h"
+#include "redis/keyspace/site_time.h"
+#include "redis/part.h"
+
+enum {
+    DARK_MIN_MS = 10 * 1000,              // an election or a restart is no outage
+    PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a later step may be the clocks' drift
+};
+
+static const sk_ns look_pause = 500 * SK_MS;
+
+static const sk_keyspace *keyspace_of(const sk_space *space)
+{
+    return sk_keyspace_of(space->machine);
+}
+
+static bool keeps_time(const sk_space *space)
+{
+    return space->clock.leading && space->env->level >= SK_LEVEL_6 && keyspace_of(space);
+}
+
+static bool has_site(const sk_space *space)
+{
+    return space->clock.is_guess || sk_part_below(keyspace_of(space), NULL);
+}
+
+static uint64_t plus(uint64_t ms, int64_t more)
+{
+    return more < 0 ? sk_minus(ms, (uint64_t)-more) : ms + (uint64_t)more;
+}
+
+static uint64_t logged_now_ms(const sk_space *space)
+{
+    return plus(sk_space_clock_now(&space->clock), space->clock.offset.ms);
+}
+
+// ---- What is due ----
+
+static sk_outage confirmation_of(sk_outage guess, uint64_t guessed_ms, uint64_t true_ms)
+{
+    guess.kind = SK_OUTAGE_CONFIRMED;
+    guess.now_ms = true_ms;
+    guess.step_ms = (int64_t)true_ms - (int64_t)guessed_ms;
+    guess.lost_ms = plus(guess.leap_ms, guess.step_ms);
+    return guess;
+}
+
+// The time was wrong, but none has been lost.
+static sk_outage correction_of(const sk_space *space, uint64_t wrong_ms, uint64_t true_ms)
+{
+    sk_outage none = {.dark = {wrong_ms, wrong_ms}, .back_clock_ms = sk_space_clock_now(&space->clock)};
+    none = confirmation_of(none, wrong_ms, true_ms);
+    none.lost_ms = 0;
+    return none;
+}
+
+static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    sk_space_clock *clock = &space->clock;
+    uint64_t cut_ms = clock->whole ? clock->keeper.found.dark.from_ms : plus(clock->applied_ms, clock->offset.ms) + 1;
+    uint64_t counted_ms = logged_now_ms(space);
+    uint64_t now_ms = wall->true_ms ? wall->true_ms : wall->earliest_ms;
+    sk_outage outage = {SK_OUTAGE_MEASURED, {cut_ms, now_ms}, sk_space_clock_now(clock), .now_ms = now_ms};
+    if (cut_ms < SK_WALL_BEGIN_MS || cut_ms >= SK_WALL_END_MS || now_ms >= SK_WALL_END_MS) return (sk_outage){0};
+    if (clock->is_guess || (wall->in_doubt && !wall->true_ms)) {
+        outage.kind = SK_OUTAGE_GUESSED;
+        outage.dark.to_ms = outage.now_ms = now_ms > cut_ms ? now_ms : cut_ms + 1;
+        outage.leap_ms = sk_minus(outage.now_ms, counted_ms) + (clock->is_guess ? latest->leap_ms : 0);
+        return outage;
+    }
+    if (wall->true_ms) outage.lost_ms = sk_minus(now_ms, counted_ms);
+    if (!wall->is_set) clock->keeper.presumed = outage;
+    return now_ms >= cut_ms + DARK_MIN_MS ? outage : (sk_outage){0};
+}
+
+// Nothing spoke against the clocks at the return, but now a time server has put them forward.
+static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
+{
+    const sk_outage *presumed = &space->clock.keeper.presumed;
+    uint64_t age_ms = sk_space_clock_now(&space->clock) - presumed->back_clock_ms;
+    if (!presumed->kind || !wall->is_set || age_ms > PRESUMPTION_MS) return (sk_outage){0};
+    if (wall->true_ms < presumed->now_ms + age_ms + DARK_MIN_MS) return (sk_outage){0};
+    return confirmation_of(*presumed, presumed->now_ms + age_ms, wall->true_ms);
+}
+
+// Clocks that were ahead at a return have made the outage reach into the future.
+static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    sk_time_period dark;
+    if (wall->true_ms <= latest->dark.from_ms ||
+        !sk_time_period_after(sk_time_record(keyspace_of(space)), SK_PERIOD_DARK, wall->true_ms + DARK_MIN_MS, &dark))
+        return (sk_outage){0};
+    return correction_of(space, dark.to_ms, wall->true_ms);
+}
+
+static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage *latest)
+{
+    const sk_timekeeper *keeper = &space->clock.keeper;
+    uint64_t now_ms = logged_now_ms(space), owners_ms = plus(now_ms, keeper->owners_step_ms);
+    if (keeper->returns) return find_return(space, wall, latest);
+    if (space->clock.is_guess && (wall->true_ms || keeper->has_owners_step))
+        return confirmation_of(*latest, now_ms, wall->true_ms ? wall->true_ms : owners_ms);
+    if (keeper->has_owners_step) return correction_of(space, now_ms, owners_ms);
+    sk_outage outage = find_refutation(space, wall);
+    if (!outage.kind) outage = keeper->found;
+    return outage.kind ? outage : find_dark_future(space, wall, latest);
+}
+
+static sk_outage find_copy(const sk_space *space, const sk_outage *latest)
+{
+    const sk_space *home = space->all->list[SK_SPACE_DEFAULT];
+    if (!home->clock.whole || home->applied_epoch != home->status.epoch || !keyspace_of(home)) return (sk_outage){0};
+    sk_outage outage = sk_outage_latest(keyspace_of(home));
+    if (outage.number <= latest->number) return (sk_outage){0};
+    uint64_t age_ms = sk_minus(sk_space_clock_now(&home->clock), outage.back_clock_ms);
+    outage.back_clock_ms = sk_minus(sk_space_clock_now(&space->clock), age_ms);
+    outage.now_ms = logged_now_ms(home);
+    if (outage.kind == SK_OUTAGE_GUESSED) return outage;
+    if (space->clock.is_guess) {
+        sk_outage confirmed = confirmation_of(*latest, logged_now_ms(space), outage.now_ms);
+        confirmed.number++;
+        return confirmed;
+    }
+    // This space has missed the guess, if there was one.
+    if (outage.dark.from_ms == outage.dark.to_ms) return outage;
+    outage.kind = SK_OUTAGE_MEASURED;
+    outage.dark.to_ms = plus(outage.dark.to_ms, outage.step_ms);
+    outage.step_ms = 0;
+    return outage;
+}
+
+static sk_outage find_due(sk_space *space)
+{
+    bool is_wanted = has_site(space) || space->clock.keeper.has_owners_step;
+    if (!is_wanted || space->clock.offset.source == SK_OFFSET_NONE) return (sk_outage){0};
+    sk_outage latest = sk_outage_latest(keyspace_of(space));
+    if (space->id != SK_SPACE_DEFAULT) return find_copy(space, &latest);
+    sk_wall wall = sk_wall_look(space->members);
+    sk_outage outage = find_own(space, &wall, &latest);
+    outage.number = latest.number + 1;
+    return outage;
+}
+
+// ---- The leader ----
+
+void sk_timekeeper_office(sk_space *space)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    bool may_have_site = keeps_time(space) && (has_site(space) || space->applied < space->recovered);
+    keeper->returns = may_have_site && space->id == SK_SPACE_DEFAULT && !space->clock.whole;
+    keeper->pauses = keeper->returns || (may_have_site && space->clock.offsets.count);
+    keeper->found.kind = SK_OUTAGE_NONE;
+    keeper->look_at = 0;
+}
+
+static bool has_just_stepped(const sk_space *space)
+{
+    sk_ns stepped_at = space->members->wall.watch.stepped_at;
+    return stepped_at && space->env->now < stepped_at + SK_CLOCK_STEP_SETTLES;
+}
+
+void sk_timekeeper_watch_clock(sk_space *space)
+{
+    (void)sk_wall_own_ms(space->members);
+    if (keeps_time(space) && has_just_stepped(space)) sk_space_touch(space);
+}
+
+void sk_timekeeper_turn(sk_space *space)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    if (space->env->now < keeper->look_at || keeper->pauses || !keeps_time(space)) return;
+    keeper->pauses = find_due(space).kind != SK_OUTAGE_NONE;
+    if (!keeper->pauses) keeper->look_at = space->env->now + look_pause;
+}
+
+// Nothing else wakes an idle node when its clock is set.
+sk_ns sk_timekeeper_deadline(const sk_space *space)
+{
+    bool waits = space->clock.is_guess && !space->clock.keeper.pauses && keeps_time(space);
+    return waits ? space->clock.keeper.look_at : SK_NEVER;
+}
+
+bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope)
+{
+    sk_space_clock *clock = &space->clock;
+    sk_outage outage = find_due(space);
+    if (!outage.kind) {
+        // Only an entry shows the followers that the site is back.
+        clock->entry_wanted |= clock->keeper.returns && has_site(space) && space->members->peer_count;
+        clock->keeper.pauses = clock->keeper.returns = clock->keeper.has_owners_step = false;
+        return false;
+    }
+    sk_write_u8(order, SK_CONTROL_OUTAGE);
+    sk_outage_write(order, &outage);
+    *envelope = (sk_envelope){.flags = SK_ENVELOPE_CONTROL, .number = 1, .command = sk_buffer_slice(order)};
+    if (outage.kind == SK_OUTAGE_MEASURED) return true;
+    envelope->flags |= SK_ENVELOPE_OFFSET | SK_ENVELOPE_ALONE;
+    envelope->wall_offset_ms = (int64_t)outage.now_ms - (int64_t)sk_space_clock_now(clock);
+    return true;
+}
+
+void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_ms)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    if (!keeps_time(space) || keeper->pauses || !has_site(space)) return;
+    uint64_t now_ms = sk_wall_look(space->members).now_ms, to_ms = sk_minus(now_ms, age_ms);
+    uint64_t back_ms = sk_minus(sk_space_clock_now(&space->clock), age_ms), middle_ms = sk_minus(to_ms, length_ms / 2);
+    sk_outage latest = sk_outage_latest(keyspace_of(space));
+    sk_time_period known;
+    if (has_just_stepped(space)) return; // it may be a refutation
+    if (latest.kind && back_ms < latest.back_clock_ms + DARK_MIN_MS) return;
+    if (sk_time_period_after(sk_time_record(keyspace_of(space)), SK_PERIOD_DARK, middle_ms, &known)) return;
+    keeper->found = (sk_outage){SK_OUTAGE_MEASURED, {sk_minus(to_ms, length_ms), to_ms}, back_ms, .now_ms = now_ms};
+    keeper->look_at = 0;
+    sk_space_touch(space);
+}
+
+// ---- Every replica ----
+
+void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)
+{
+    sk_write_u8(order, SK_CONTROL_OWNERS_TIME);
+    sk_write_varint(order, now_ms);
+}
+
+// It changes no state, since only a leader can give the log a new offset.
+static void on_owners_time(sk_space_clock *clock, sk_reader *reader)
+{
+    uint64_t now_ms = sk_read_varint(reader);
+    if (!sk_reader_done(reader) || now_ms >= SK_WALL_END_MS) return;
+    clock->keeper.owners_step_ms = (int64_t)now_ms - (int64_t)plus(clock->applied_ms, clock->offset.ms);
+    clock->keeper.has_owners_step = true;
+    clock->keeper.look_at = 0;
+}
+
+static void on_outage(sk_space *space, const sk_outage *outage)
+{
+    sk_timekeeper *keeper = &space->clock.keeper;
+    sk_keyspace *keyspace = SK_CONTAINER(space->machine, sk_keyspace, machine);
+    sk_keyspace_report_entry(keyspace);
+    if (space->clock.applied_ms > keyspace->clock_ms) keyspace->clock_ms = space->clock.applied_ms;
+    sk_outage_apply(keyspace, *outage);
+    sk_keyspace_report(keyspace, NULL);
+    sk_space_clock_follow_guess(&space->clock);
+    keeper->has_owners_step = false;
+    keeper->found.kind = SK_OUTAGE_NONE;
+    if (outage->kind != SK_OUTAGE_MEASURED) keeper->presumed.kind = SK_OUTAGE_NONE;
+    if (space->clock.whole) keeper->returns = false; // else the entry is an earlier leader's
+    for (size_t i = SK_SPACE_DEFAULT + 1; space->id == SK_SPACE_DEFAULT && i < space->all->count; i++) {
+        space->all->list[i]->clock.keeper.look_at = 0;
+        sk_space_touch(space->all->list[i]);
+    }
+}
+
+void sk_timekeeper_apply(sk_space *space, sk_slice order)
+{
+    sk_reader reader = sk_reader_make(order);
+    sk_outage outage;
+    uint8_t kind = sk_read_u8(&reader);
+    if (!keyspace_of(space)) return;
+    if (kind == SK_CONTROL_OWNERS_TIME) on_owners_time(&space->clock, &reader);
+    if (kind == SK_CONTROL_OUTAGE && sk_outage_read(sk_read_bytes(&reader, sk_reader_left(&reader)), &outage))
+        on_outage(space, &outage);
+}

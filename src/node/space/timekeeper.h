@@ -1,0 +1,26 @@
+// Decides which outages a leader enters in its space's log (redis/keyspace/site_time.h). It compares the space's state with
+// what the clocks say, so a new leader goes on where the old one was. The default space decides, and the others copy it.
+//
+// An outage's entry changes the time of all later ones. So the leader *pauses*: it orders nothing else until it has applied
+// its whole log, and that entry too. After an outage of all nodes that is its first act, so that no order is delivered and
+// no reading stamped before the site knows what has happened.
+#ifndef SK_NODE_SPACE_TIMEKEEPER_H
+#define SK_NODE_SPACE_TIMEKEEPER_H
+
+#include "node/space/space.h"
+
+void sk_timekeeper_office(sk_space *space);      // after sk_space_clock_office
+void sk_timekeeper_turn(sk_space *space);        // begins a pause if an entry is due
+void sk_timekeeper_watch_clock(sk_space *space); // about once a second, since an idle space has no turns
+sk_ns sk_timekeeper_deadline(const sk_space *space);
+// In a pause, with the whole log applied. True: order `envelope`, whose command is in `order`. False: the pause is over.
+bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope);
+// The default space took no writes for so long, until `age_ms` ago. It may be told of one outage many times.
+void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_ms);
+
+// The order by which the owner says what time it is.
+void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);
+// Applies the command of a control entry, if it is one of these two orders.
+void sk_timekeeper_apply(sk_space *space, sk_slice order);
+
+#endif

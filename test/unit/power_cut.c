@@ -1,0 +1,199 @@
+// A node without a clock battery, through power cuts and the steps that confirm its time.
+#include "redis/keyspace/site_time.h"
+#include "server/command/command.h"
+#include "test/support/timed_node.h"
+
+#define HOUR (60 * MINUTE)
+
+static enum sk_clock_source source;
+
+static enum sk_clock_source clock_source(sk_node_host *host)
+{
+    return source;
+}
+
+// The clock starts `saved_ms` before the cut.
+static void cut_power(int64_t length_ms, int64_t saved_ms, enum sk_clock_source after)
+{
+    MUST("SET last write");
+    site.error_ms -= length_ms + saved_ms;
+    site.ops.clock_source = clock_source;
+    source = after;
+    site_cut_power((sk_ns)length_ms * SK_MS);
+}
+
+static void set_clock(enum sk_clock_source by)
+{
+    site.error_ms = 0;
+    source = by;
+    wait_ms(2000);
+}
+
+static bool guesses(void)
+{
+    return field_of("NODE CLOCK", "guessed");
+}
+
+static int64_t site_ms(void)
+{
+    return field_of("NODE CLOCK", "site");
+}
+
+static int count_near(const char *key, int64_t time_ms)
+{
+    return (int)strtol(say("TS.RANGE %s %" PRId64 " %" PRId64, key, time_ms - 400, time_ms + 400) + 1, NULL, 10);
+}
+
+static bool is_recorded(enum sk_time_period_kind kind, int64_t time_ms)
+{
+    sk_time_period period;
+    return sk_time_period_after(sk_time_record(site.w.node->broker.keyspace), kind, (uint64_t)time_ms, &period) &&
+           period.from_ms <= (uint64_t)time_ms;
+}
+
+// Returns its true time.
+static int64_t report(int value)
+{
+    int64_t now_ms = true_ms();
+    MUST("TS.ADD s * %d LABELS kind temp", value);
+    wait_ms(2000);
+    return now_ms;
+}
+
+static void readings_move_and_count_once(void **state)
+{
+    const int64_t saved_ms[] = {40 * MINUTE, -DAY}; // the second date is ahead
+    MUST("RULE CREATE r SERIES FILTER kind=temp ABOVE 50 TO events");
+    MUST("UPLINK CREATE up SERIES");
+    for (int i = 0; i < 2; i++) {
+        int64_t before_ms = report(1);
+        cut_power(8 * HOUR, saved_ms[i], SK_CLOCK_FROM_CARD);
+        assert_true(guesses() && site_ms() > before_ms);
+        int64_t hot_ms = report(77 + i), cold_ms = report(2), own_ms = site_ms();
+        MUST("TS.ADD own %" PRId64 " 5", own_ms);
+        assert_string_equal(say("XLEN events"), i ? ":6\r\n" : ":2\r\n");
+        assert_null(strstr(say("UPLINK NEXT up"), i ? "\n78\r" : "\n77\r"));
+        int64_t stamp_ms = site_ms(), arrival_ms = true_ms();
+        set_clock(SK_CLOCK_FROM_SERVER);
+        ingest("overtaken", (sk_batch_head){.timing.step_ms = 1}, stamp_ms, 1, 1, 3, 3);
+        assert_false(guesses());
+        assert_true(count_near("s", before_ms) == 1 && count_near("s", hot_ms) == 1 && count_near("s", cold_ms) == 1);
+        assert_true(count_near("own", own_ms) == 1 && count_near("overtaken", arrival_ms) == 1);
+        assert_true(is_recorded(SK_PERIOD_DARK, before_ms + 7 * HOUR) && !is_recorded(SK_PERIOD_DARK, hot_ms));
+        assert_non_null(strstr(say("UPLINK NEXT up"), i ? "\n78\r" : "\n77\r"));
+        assert_int_equal(field_of("UPLINK INFO up", "lost"), 0);
+        report(60);
+        report(3);
+        assert_string_equal(say("XLEN events"), i ? ":8\r\n" : ":4\r\n");
+    }
+    assert_int_equal(field_of("TS.INFO s", "totalSamples"), 10);
+}
+
+static void buckets_follow_the_move(void **state)
+{
+    MUST("TS.DOWNSAMPLE SET s RAW 1h KEEP sum 1m 30d");
+    report(1);
+    cut_power(8 * HOUR, MINUTE, SK_CLOCK_FROM_BATTERY);
+    int64_t first_ms = true_ms() / MINUTE * MINUTE;
+    for (int i = 0; i < 100; i++) report(1);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    for (int i = 0; i < 3; i++) {
+        wait_ms(2 * HOUR);
+        report(0);
+    }
+    assert_non_null(strstr(say("TS.RANGE s %" PRId64 " + AGGREGATION sum 31536000000", first_ms), "100\r"));
+    assert_non_null(strstr(say("TS.RANGE s - + AGGREGATION sum 31536000000"), "101\r"));
+}
+
+static void a_late_confirmation_leaves_readings_marked(void **state)
+{
+    MUST("UPLINK CREATE up SERIES");
+    report(1);
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    int64_t stamp_ms = site_ms();
+    report(77);
+    wait_ms(11 * MINUTE);
+    assert_non_null(strstr(say("UPLINK NEXT up"), "\n77\r"));
+    assert_non_null(strstr(say("NODE SETTIME %" PRId64, EPOCH - DAY), "stored later times"));
+    assert_non_null(strstr(say("NODE SETTIME %" PRId64, EPOCH + YEAR), "30 days"));
+    assert_non_null(strstr(say("NODE SETTIME noon"), "milliseconds"));
+    MUST("NODE SETTIME %" PRId64, true_ms() + HOUR); // the wrong zone
+    wait_ms(1000);
+    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms());
+    wait_ms(1000);
+    assert_true(!guesses() && count_near("s", stamp_ms) == 1 && is_recorded(SK_PERIOD_GUESSED, stamp_ms));
+    assert_int_equal(count_near("s", report(2)), 1);
+    assert_false(is_recorded(SK_PERIOD_DARK, true_ms()));
+}
+
+static void deadlines_lose_two_outages_and_locks_none(void **state)
+{
+    MUST("MQTT PUBLISH short on RETAIN EX 25000");
+    MUST("MQTT PUBLISH long on RETAIN EX 36000");
+    MUST("MQTT RESTORE \"\" SESSION visitor 25000");
+    MUST("MQTT RESTORE \"\" SESSION resident 36000");
+    cut_power(4 * HOUR, -2 * HOUR, SK_CLOCK_FROM_CARD);
+    int64_t stamp_ms = site_ms();
+    cut_power(4 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    MUST("MQTT PUBLISH fresh on RETAIN EX 60");
+    MUST("LOCK job 60000");
+    set_clock(SK_CLOCK_FROM_CARD); // by hand
+    assert_true(!guesses() && is_recorded(SK_PERIOD_GUESSED, stamp_ms));
+    const char *reply = say("MQTT GET #");
+    assert_true(!strstr(reply, "short") && strstr(reply, "long") && strstr(reply, "fresh"));
+    reply = say("MQTT CLIENTS *");
+    assert_true(!strstr(reply, "visitor") && strstr(reply, "resident"));
+    assert_string_equal(say("EXISTS job"), ":1\r\n");
+}
+
+static void a_sound_clock_is_believed_until_a_server_refutes_it(void **state)
+{
+    int64_t before_ms = report(1);
+    cut_power(8 * HOUR, -8 * HOUR, SK_CLOCK_FROM_BATTERY);
+    assert_true(!guesses() && is_recorded(SK_PERIOD_DARK, before_ms + HOUR));
+    assert_non_null(strstr(say("NODE SETTIME %" PRId64, true_ms() + HOUR), "set those"));
+    MUST("MQTT RESTORE \"\" SESSION visitor 3600");
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_BATTERY);
+    int64_t stamp_ms = site_ms();
+    assert_false(guesses());
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && !strstr(say("MQTT CLIENTS *"), "visitor"));
+}
+
+static void a_date_far_ahead_leaves_nothing_behind(void **state)
+{
+    report(1);
+    cut_power(HOUR, -2 * YEAR, SK_CLOCK_FROM_CARD);
+    assert_true(guesses() && site_ms() < true_ms());
+    set_clock(SK_CLOCK_FROM_SERVER);
+    cut_power(HOUR, -2 * YEAR, SK_CLOCK_FROM_BATTERY);
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_false(is_recorded(SK_PERIOD_DARK, report(2) + DAY));
+}
+
+static void other_spaces_follow(void **state)
+{
+    MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
+    MUST("TS.ADD barn:s * 1");
+    report(1);
+    cut_power(8 * HOUR, HOUR, SK_CLOCK_FROM_CARD);
+    int64_t added_ms = true_ms();
+    MUST("TS.ADD barn:s * 2");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_int_equal(count_near("barn:s", added_ms), 1);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
+    const struct CMUnitTest tests[] = {
+        TEST(readings_move_and_count_once),
+        TEST(buckets_follow_the_move),
+        TEST(a_late_confirmation_leaves_readings_marked),
+        TEST(deadlines_lose_two_outages_and_locks_none),
+        TEST(a_sound_clock_is_believed_until_a_server_refutes_it),
+        TEST(a_date_far_ahead_leaves_nothing_behind),
+        TEST(other_spaces_follow),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
