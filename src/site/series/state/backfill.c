@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "site/series/state/known_time.h"
 #include "site/series/state/options.h"
 #include "site/series/state/record.h"
 #include "wire/codec.h"
@@ -66,6 +67,7 @@ typedef struct backfill {
     size_t refused;
     const char *error;
     sk_bucket_editor editor;
+    sk_known_time known;
 } backfill;
 
 static void refuse(backfill *job, const waiting_sample *samples, size_t count, const char *error)
@@ -109,7 +111,7 @@ static void merge_bucket(backfill *job, const waiting_sample *samples, size_t co
         if (side == LEFT || side == RIGHT) {
             refuse(job, samples + i, 1, SK_ERR_SEALED);
         } else if (i + 1 == count || samples[i + 1].sample.time != samples[i].sample.time) { // the last one wins
-            sk_rollup_add(&sides[side], &sample, 1);
+            sk_known_time_add(&job->known, &sides[side], &sample, 1);
             if (!job->descends || !is_changed) cut = side + !job->descends;
             is_changed = true;
         }
@@ -117,8 +119,8 @@ static void merge_bucket(backfill *job, const waiting_sample *samples, size_t co
     if (!is_changed) return;
     split made = {.bucket_ms = bucket_ms};
     for (size_t side = 0; side < SIDES; side++) {
-        sk_rollup_merge(&whole, &sides[side]);
-        sk_rollup_merge(side < cut ? &made.left : &made.right, &sides[side]);
+        sk_known_time_merge(&job->known, &whole, &sides[side]);
+        sk_known_time_merge(&job->known, side < cut ? &made.left : &made.right, &sides[side]);
     }
     sk_bucket_editor_put(&job->editor, samples->sample.time, &whole);
     if (made.left.count && made.right.count && !(job->descends && job->after.bucket_ms)) job->after = made;
@@ -133,6 +135,7 @@ static void merge_segment(backfill *job, int level, const waiting_sample *sample
         return;
     }
     const sk_resolution *resolution = &series->resolutions.list[level];
+    sk_known_time_init(&job->known, series->keyspace, series->series);
     sk_bucket_editor_init(&job->editor, series->keyspace, series->branch, resolution);
     for (size_t at = 0, end = 0; at < count; at = end) {
         uint64_t bucket_end = sk_round_up(samples[at].sample.time + 1, resolution->bucket_ms);

@@ -55,7 +55,8 @@ static void correct_bucket(const sk_calibration *calibration, sk_rollup *bucket)
         bucket->estimated = swap_extremes(bucket->estimated);
     }
     bucket->sum = bucket->sum * by.scale + by.offset * (double)bucket->count;
-    bucket->area = bucket->area * by.scale + by.offset * (double)(bucket->last.time - bucket->first.time - bucket->unknown_ms);
+    bucket->area =
+        bucket->area * by.scale + by.offset * (double)(bucket->last.time - bucket->first.time - bucket->unknown_ms);
     bucket->rise *= by.scale;
     correct_sample(calibration, &bucket->first);
     correct_sample(calibration, &bucket->last);
@@ -74,16 +75,22 @@ void sk_calibrate_block(const sk_calibration *calibration, const sk_promql_store
     sk_buffer_clear(room);
     void *copy =
         sk_buffer_reserve(room, block->count * (block->buckets ? sizeof(sk_rollup) : sizeof(sk_promql_sample)));
+    size_t count = 0;
     if (block->buckets) {
-        block->buckets = memcpy(copy, block->buckets, block->count * sizeof(sk_rollup));
-        for (sk_rollup *bucket = copy; bucket < block->buckets + block->count; bucket++) {
+        sk_rollup *buckets = copy;
+        for (size_t i = 0; i < block->count; i++) {
+            sk_rollup *bucket = &buckets[count];
+            *bucket = block->buckets[i];
+            if (calibration->has_range && !how->marks_invalid) bucket->nans = 0;
             if (bucket->count && calibration->has_range) leave_out_invalid(calibration, bucket);
             if (bucket->count && !how->counts_steps) correct_bucket(calibration, bucket);
+            count += !sk_rollup_is_empty(bucket);
         }
+        block->buckets = buckets;
+        block->count = count;
         return;
     }
     sk_promql_sample *samples = copy;
-    size_t count = 0;
     for (size_t i = 0; i < block->count; i++) {
         sk_promql_sample sample = block->samples[i];
         bool is_invalid = calibration->has_range && !sk_calibration_accepts(calibration, sample.value);

@@ -7,7 +7,12 @@
 void sk_series_describe(sk_series_writes *writes, sk_slice description)
 {
     if (sk_slice_equal(description, writes->writer.series.description)) return;
+    sk_description old = sk_description_of(writes->writer.series.description), now = sk_description_of(description);
+    bool keeps_range =
+        sk_slice_equal(sk_description_get(&old, SK_FIELD_VALID), sk_description_get(&now, SK_FIELD_VALID));
     sk_series_writer_set_description(&writes->writer, description);
+    // Buckets leave invalid readings out, so those that still have their samples are calculated again.
+    if (!keeps_range) sk_downsampled_note(&writes->writer.downsampled, 0, (sk_window){0, SK_TIME_END});
     writes->altered = true;
 }
 

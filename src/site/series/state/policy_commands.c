@@ -7,6 +7,7 @@
 #include "resp/pairs.h"
 #include "site/series/format/duration.h"
 #include "site/series/state/downsample.h"
+#include "site/series/state/known_time.h"
 #include "site/series/state/policy_changes.h"
 #include "site/series/state/stored_selector.h"
 #include "site/series/state/table.h"
@@ -153,6 +154,7 @@ void sk_run_ts_downsample_set(sk_command_call *call)
     uint64_t wall_ms = sk_call_wall_ms(call) > 0 ? (uint64_t)sk_call_wall_ms(call) : 0;
     sk_slice verdict = split_pattern(call->argv[2], &(sk_slice){0}, &policy.maker);
     if (call->context->level >= SK_LEVEL_5) sk_downsample_use_buckets(call->keyspace);
+    if (call->context->level >= SK_LEVEL_6) sk_known_time_turn_on(call->keyspace);
     if (verdict.size) take_verdict(call->keyspace, &policy, sk_slice_equal_nocase(verdict, "stop"), wall_ms);
     else if (call->context->level >= SK_LEVEL_5) sk_policy_change(call->keyspace, &policy, prunes, wall_ms);
     else sk_downsample_set(call->keyspace, &policy, prunes, wall_ms);

@@ -237,10 +237,11 @@ static enum sk_promql_read read_stored(sk_series_source *self, enum sk_promql_tr
     return result;
 }
 
-static bool reaches(const sk_promql_block *block, int64_t time, bool back)
+// The block's last time (`back`: its first).
+static int64_t edge_of(const sk_promql_block *block, bool back)
 {
-    return block->count &&
-           (block->buckets || (back ? block->samples[0].time <= time : block->samples[block->count - 1].time >= time));
+    if (block->buckets) return back ? block->buckets[0].first.time : block->buckets[block->count - 1].last.time;
+    return block->samples[back ? 0 : block->count - 1].time;
 }
 
 // What does not pass is no reading.
@@ -267,9 +268,9 @@ static enum sk_promql_read read_block(sk_promql_source *base, enum sk_promql_tra
     enum sk_promql_read result = read_stored(self, track, time, back, !self->pinned, out, work, why);
     if (track != SK_TRACK_VALUES) return result;
     while (result == SK_PROMQL_READ && self->is_calibrated && out->count) {
-        int64_t edge = out->buckets ? 0 : out->samples[back ? 0 : out->count - 1].time;
+        int64_t edge = edge_of(out, back);
         sk_calibrate_block(&self->calibration, &self->open, out, &self->calibrated);
-        if (reaches(out, time, back)) break;
+        if (out->count && (back ? edge_of(out, back) <= time : edge_of(out, back) >= time)) break;
         // All its readings on that side were invalid. A pause would begin again at the first of them.
         out->count = 0;
         if (edge < INT64_MAX)

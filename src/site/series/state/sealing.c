@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/numbers.h"
+#include "site/series/state/known_time.h"
 #include "site/series/state/retention.h"
 #include "site/series/state/timeline.h"
 
@@ -33,6 +34,7 @@ typedef struct calculation {
     uint64_t work; // which, unlike the timeline's, does not depend on where chunks lie
     sk_timeline timeline;
     sk_bucket_editor editor;
+    sk_known_time known;
 } calculation;
 
 // What is made of migrated buckets may lack a field that the bucket of 0.4.0 in its place has.
@@ -64,8 +66,8 @@ static void add_pieces(calculation *job, const sk_pieces *pieces)
         advance_to(job, time);
         if ((uint64_t)one->part.last.time >= time) one->part = (sk_rollup){0}; // only in a payload that was made up
         end = pieces->samples ? sk_pieces_find(pieces, one->stale.from + one->bucket_ms) : at + 1;
-        if (pieces->samples) sk_rollup_add(&one->part, pieces->samples + at, end - at);
-        else sk_rollup_merge(&one->part, &pieces->buckets[at]);
+        if (pieces->samples) sk_known_time_add(&job->known, &one->part, pieces->samples + at, end - at);
+        else sk_known_time_merge(&job->known, &one->part, &pieces->buckets[at]);
     }
     advance_to(job, (uint64_t)sk_pieces_at(pieces, pieces->count - 1).last.time + 1);
     job->work += pieces->count * (pieces->samples ? 1 : BUCKET_WORK);
@@ -116,6 +118,7 @@ uint64_t sk_downsampled_calculate(sk_downsampled *self, uint64_t budget)
     if (all->migration || sk_downsampled_is_calculated(all)) return 0;
     calculation *job = sk_alloc(sizeof *job);
     job->work = 0;
+    sk_known_time_init(&job->known, self->keyspace, self->series);
     sk_timeline_open(&job->timeline, NULL, (sk_slice){0}, self->series);
     job->timeline.resolutions = *all;
     for (size_t i = 0; i < all->count; i++) {

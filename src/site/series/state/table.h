@@ -8,6 +8,7 @@
 //     RELEASE   the space's clock, a series' key -> nothing; wall time then           the end of a HOLD
 //     ABSENCES  a device's id                    -> see absences.h; from level 6 on
 //     BUCKETS   nothing                          -> nothing                           policies make buckets (level 5)
+//     KNOWN_TIME  nothing                        -> nothing                           see known_time.h (level 6)
 //     ENDING    nothing                          -> see ending.c; from level 5 on
 //     GUESSED   a series' key                    -> see restamp.c; from level 6 on
 //     HOLD      a series' key                    -> nothing; that clock               an import suspends RAW
@@ -37,6 +38,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_ENDING = 'e',
     SK_SERIES_ROW_GUESSED = 'g',
     SK_SERIES_ROW_HOLD = 'h',
+    SK_SERIES_ROW_KNOWN_TIME = 'k',
     SK_SERIES_ROW_POLICY = 'p',
     SK_SERIES_ROW_SKIPPED = 's',
     SK_SERIES_ROW_EXCESS = 'x',

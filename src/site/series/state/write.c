@@ -4,6 +4,7 @@
 #include "redis/keyspace/collection.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/known_time.h"
 #include "site/series/state/options.h"
 #include "site/series/state/patterns.h"
 #include "site/series/state/retention.h"
@@ -155,6 +156,7 @@ static void catch_up(sk_series_writes *writes, sk_slice key)
     sk_downsampling rule;
     bool is_history = writes->level && writer->is_history; // of the write that has just been closed
     if (!sk_series_get(&store, key, &source)) return;
+    if (writes->level >= SK_LEVEL_6 && source.resolutions.size) sk_known_time_turn_on(keyspace);
     source.horizon = 0;
     sk_series_reader_init(&reader, &source);
     for (sk_slice rest = source.rules; sk_downsampling_next(&rest, &rule);) {
