@@ -30,7 +30,8 @@ static void check(const sk_announcement *said, sk_slice payload)
 static void adopt(sk_keyspace *keyspace, sk_slice id, sk_mqtt_message message)
 {
     sk_mqtt_change change;
-    sk_mqtt_change_begin_in(&change, keyspace, &(sk_command_context){.level = SK_LEVEL_5});
+    sk_mqtt_change_begin_in(&change, keyspace,
+                            &(sk_command_context){.level = message.payload.size % 2 ? SK_LEVEL_5 : SK_LEVEL_6});
     sk_adoption_hear(&change, &message);
     sk_entities_check(keyspace);
     sk_entity entity;

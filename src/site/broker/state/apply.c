@@ -95,6 +95,7 @@ static bool do_task(sk_mqtt_change *change, uint64_t task, sk_slice name, sk_mqt
         return sk_mqtt_pass_unreadable(change, number, budget) && sk_mqtt_trim(change, number, budget);
     case SK_MQTT_TASK_RIGHTS: return sk_mqtt_rights_sweep(change, budget);
     case SK_MQTT_TASK_ABSENCE:
+    case SK_MQTT_TASK_AVAILABILITY:
     case SK_MQTT_TASK_ROLLOUT:
     case SK_MQTT_TASK_ORDER:
     case SK_MQTT_TASK_OUTPUT:

@@ -65,13 +65,14 @@ enum sk_mqtt_task {
     SK_MQTT_TASK_WILL,
     SK_MQTT_TASK_SESSION,
     SK_MQTT_TASK_RETAINED,
-    SK_MQTT_TASK_ABSENCE, // extension.h
-    SK_MQTT_TASK_ADOPT,   // extension.h
-    SK_MQTT_TASK_RIGHTS,  // revoke.h
-    SK_MQTT_TASK_ROLLOUT, // extension.h; level 4
-    SK_MQTT_TASK_ORDER,   // extension.h; level 5
-    SK_MQTT_TASK_RETIRE,  // likewise
-    SK_MQTT_TASK_OUTPUT,  // extension.h; level 6
+    SK_MQTT_TASK_ABSENCE,      // extension.h
+    SK_MQTT_TASK_ADOPT,        // extension.h
+    SK_MQTT_TASK_RIGHTS,       // revoke.h
+    SK_MQTT_TASK_ROLLOUT,      // extension.h; level 4
+    SK_MQTT_TASK_ORDER,        // extension.h; level 5
+    SK_MQTT_TASK_RETIRE,       // likewise
+    SK_MQTT_TASK_OUTPUT,       // extension.h; level 6
+    SK_MQTT_TASK_AVAILABILITY, // likewise
 };
 
 typedef struct sk_mqtt_totals {

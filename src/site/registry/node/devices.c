@@ -13,7 +13,8 @@
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/owner.h"
 #include "node/observe/metric.h"
-#include "site/registry/state/adopt.h"
+#include "site/registry/state/apply.h"
+#include "site/registry/state/availability.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
 
@@ -96,9 +97,11 @@ static void on_record(void *owner, const sk_mqtt_record *record)
 static bool adopts(sk_devices *devices)
 {
     const sk_keyspace *keyspace = devices->broker->keyspace;
-    if (devices->content != keyspace->metadata.content[SK_TABLE_DEVICES])
-        devices->adopts = sk_device_row_from(keyspace, SK_DEVICE_ROWS(ADOPTION), &(sk_slice){0}, NULL) ||
-                          sk_device_row_from(keyspace, SK_DEVICE_ROWS(WATCHED), &(sk_slice){0}, NULL);
+    if (devices->content == keyspace->metadata.content[SK_TABLE_DEVICES]) return devices->adopts;
+    devices->has_lost =
+        sk_device_row_from(keyspace, SK_DEVICE_GROUP(INDEX, sk_presence_term(SK_PRESENCE_LOST)), &(sk_slice){0}, NULL);
+    devices->adopts = sk_device_row_from(keyspace, SK_DEVICE_ROWS(ADOPTION), &(sk_slice){0}, NULL) ||
+                      sk_device_row_from(keyspace, SK_DEVICE_ROWS(WATCHED), &(sk_slice){0}, NULL);
     devices->content = keyspace->metadata.content[SK_TABLE_DEVICES];
     return devices->adopts;
 }
@@ -113,15 +116,37 @@ static bool changes_nothing(const sk_keyspace *keyspace, const sk_mqtt_message *
            watched.meta == sk_watched_hash(message->payload) && !sk_convention_of(keyspace, message->topic, &id);
 }
 
+// The last entry with something for this topic, or for another with its hash.
+static uint64_t *under_way(sk_devices *devices, sk_slice topic)
+{
+    return &devices->under_way[sk_hash64(0, topic.data, topic.size) % SK_DEVICES_UNDER_WAY];
+}
+
+// This node has applied the word that made the device lost, so the reading is later than that.
+static void notice_reading(sk_devices *devices, const sk_mqtt_message *message)
+{
+    sk_broker *broker = devices->broker;
+    sk_slice id;
+    if (broker->env->level < SK_LEVEL_6 || !sk_availability_is_belied(broker->keyspace, message, &id) ||
+        !attached(devices) || *under_way(devices, message->topic) > broker->log.completed ||
+        sk_mqtt_lane_is_full(broker, &broker->log))
+        return;
+    devices->notices++;
+    sk_mqtt_log_add(broker,
+                    SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_REPORTS, .name = id, .bytes = message->account));
+    *under_way(devices, message->topic) = broker->log.last;
+}
+
 // A repeated report or "online" needs no entry, unless a different one may be under way before it.
 static bool wants(void *owner, const sk_mqtt_message *message)
 {
     sk_devices *devices = owner;
     const sk_broker *broker = devices->broker;
-    if ((message->topic.data[0] != '$' && !adopts(devices)) || !sk_devices_want(broker->keyspace, message->topic))
-        return false;
+    if (message->topic.data[0] != '$' && !adopts(devices)) return false;
+    if (devices->has_lost) notice_reading(devices, message);
+    if (!sk_devices_want(broker->keyspace, message->topic)) return false;
     sk_presence_follow_attachment(devices);
-    uint64_t *last = &devices->under_way[sk_hash64(0, message->topic.data, message->topic.size) % SK_DEVICES_UNDER_WAY];
+    uint64_t *last = under_way(devices, message->topic);
     if (changes_nothing(broker->keyspace, message)) return *last > broker->log.completed;
     *last = broker->log.last + !sk_mqtt_lane_open(&broker->log);
     return true;

@@ -1,76 +1,23 @@
 #include "site/registry/state/adopt.h"
 
-#include "base/hash.h"
 #include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "site/registry/state/announcement.h"
 #include "site/registry/state/announcers.h"
+#include "site/registry/state/availability_level5.h"
 #include "site/registry/state/discovery.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
 #include "site/broker/state/publish.h"
 
-// They decide outcomes. The first two bound what one message can cost.
-enum { ANNOUNCEMENTS_MAX = 512, WATCHERS_MAX = 1024, MESSAGE_COST = 64, BYTES_PER_UNIT = 16 };
+// They decide outcomes. The first bounds what one message can cost.
+enum { ANNOUNCEMENTS_MAX = 512, MESSAGE_COST = 64, BYTES_PER_UNIT = 16 };
 
 static sk_slice copy(sk_buffer *into, sk_slice bytes)
 {
     sk_buffer_set(into, bytes);
     return sk_buffer_slice(into);
-}
-
-// ---- Presence ----
-
-uint64_t sk_watched_hash(sk_slice payload)
-{
-    return sk_hash64(0, payload.data, payload.size) | 1;
-}
-
-static sk_slice retained_payload(const sk_keyspace *keyspace, sk_slice topic)
-{
-    sk_mqtt_retained retained;
-    return sk_mqtt_retained_get(keyspace, NULL, topic, &retained) ? retained.message.payload : (sk_slice){0};
-}
-
-// What the other of a device's two topics has retained.
-static enum sk_presence_state other_says(const sk_keyspace *keyspace, sk_slice id, sk_slice topic)
-{
-    sk_value row;
-    if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row)) return SK_PRESENCE_UNKNOWN;
-    sk_availability availability = sk_availability_read(row.bytes);
-    return sk_availability_says(&availability, retained_payload(keyspace, topic));
-}
-
-static void tell_watcher(sk_mqtt_change *change, sk_slice id, sk_slice how, sk_slice payload)
-{
-    sk_availability availability = sk_availability_read(how);
-    enum sk_presence_state state = SK_PRESENCE_LOST;
-    if (availability.up.size) state = sk_availability_says(&availability, payload);
-    else if (sk_homie_state(payload) != SK_PRESENCE_LOST)
-        state = sk_homie_state(retained_payload(change->keyspace, availability.member));
-    if (availability.other.size && state != SK_PRESENCE_LOST) {
-        // A gateway that is up says nothing about the device behind it.
-        enum sk_presence_state other = other_says(change->keyspace, id, availability.other);
-        if (other == SK_PRESENCE_LOST || (availability.is_gateways && state)) state = other;
-        // If the other is not retained, its next message is news even if it repeats the last.
-        if (!other) sk_device_row_put(change->keyspace, SK_DEVICE_KEY(WATCHED, availability.other), (sk_slice){0}, 0);
-    }
-    if (state) sk_presence_set(change, id, state, 0);
-}
-
-static void tell_watchers(sk_mqtt_change *change, sk_slice topic, sk_slice payload)
-{
-    sk_value row;
-    if (!sk_device_row_get(change->keyspace, SK_DEVICE_KEY(WATCHED, topic), &row)) return;
-    sk_device_row_put(change->keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, sk_watched_hash(payload));
-    sk_buffer kept = {0};
-    for (sk_slice id = {0}; sk_device_row_after(change->keyspace, SK_DEVICE_IN(WATCHER, topic, id), &id, &row);) {
-        id = copy(&kept, id);
-        tell_watcher(change, id, row.bytes, payload);
-        change->keyspace->machine.work++;
-    }
-    sk_buffer_deinit(&kept);
 }
 
 // ---- Descriptions ----
@@ -133,48 +80,6 @@ static void withdraw(sk_mqtt_change *change, sk_slice topic, bool whole)
     sk_device_draft_deinit(&draft);
     sk_buffer_deinit(&kept);
     sk_buffer_deinit(&other);
-}
-
-static bool has_room(const sk_keyspace *keyspace, sk_slice topic, sk_slice id)
-{
-    return sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &(sk_value){0}) ||
-           sk_device_row_count(keyspace, SK_DEVICE_GROUP(WATCHER, topic)) < WATCHERS_MAX;
-}
-
-static bool is_watching(const sk_keyspace *keyspace, sk_slice topic, sk_slice id, const sk_buffer *how)
-{
-    sk_value row;
-    return sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row) &&
-           sk_slice_equal(row.bytes, sk_buffer_slice(how));
-}
-
-static void put_watcher(sk_keyspace *keyspace, sk_slice topic, sk_slice id, const sk_buffer *how)
-{
-    sk_device_row_put(keyspace, SK_DEVICE_IN(WATCHER, topic, id), sk_buffer_slice(how), 0);
-    sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, 0);
-}
-
-// Returns whether it is a new one. The two ways of reading in `said` are completed with each other's topic.
-static bool start_watching(sk_mqtt_change *change, sk_announcement *said, sk_device_draft *draft)
-{
-    sk_keyspace *keyspace = change->keyspace;
-    sk_slice id = sk_buffer_slice(&said->id), topic = sk_buffer_slice(&said->says.fields[SK_DEVICE_WATCHED]);
-    sk_slice gateway = sk_buffer_slice(&said->gateway_topic);
-    if (!topic.size || !has_room(keyspace, topic, id)) return false;
-    bool both = change->totals.level >= SK_LEVEL_4 && gateway.size && !sk_slice_equal(gateway, topic) &&
-                has_room(keyspace, gateway, id);
-    if (both) {
-        sk_availability_pair(&said->availability, gateway, false);
-        sk_availability_pair(&said->gateway_availability, topic, true);
-    }
-    if (is_watching(keyspace, topic, id, &said->availability) &&
-        (!both || is_watching(keyspace, gateway, id, &said->gateway_availability)))
-        return false;
-    sk_device_unwatch(keyspace, id, sk_buffer_slice(&draft->fields[SK_DEVICE_WATCHED]));
-    put_watcher(keyspace, topic, id, &said->availability);
-    if (both) put_watcher(keyspace, gateway, id, &said->gateway_availability);
-    sk_device_draft_put(draft, SK_DEVICE_WATCHED, topic);
-    return true;
 }
 
 // Only a device with a login can have its id as a client id, so the publisher tells who it was.
@@ -245,13 +150,16 @@ static void take(sk_mqtt_change *change, const sk_discovery *heard, sk_announcem
             sk_device_draft_put(&draft, field, sk_buffer_slice(&said->says.fields[field]));
     }
     sk_device_draft_put(&draft, SK_DEVICE_ADOPTED, sk_slice_text(sk_convention_name(heard->convention)));
-    bool watches = start_watching(change, said, &draft);
+    bool is_level_6 = change->totals.level >= SK_LEVEL_6;
+    bool watches =
+        is_level_6 ? sk_availability_watch(keyspace, said, &draft) : sk_level5_start_watching(change, said, &draft);
     if (watches || said->presence) sk_device_draft_put(&draft, SK_DEVICE_TOLD, sk_slice_text("yes"));
     sk_device_save(change, id, &draft);
     if (said->presence) sk_presence_set(change, id, said->presence, 0);
-    if (watches)
-        tell_watcher(change, id, sk_buffer_slice(&said->availability),
-                     retained_payload(keyspace, sk_buffer_slice(&draft.fields[SK_DEVICE_WATCHED])));
+    if (watches && is_level_6) sk_availability_follow(change, id);
+    else if (watches)
+        sk_level5_tell_watcher(change, id, sk_buffer_slice(&said->availability),
+                               sk_retained_payload(keyspace, sk_buffer_slice(&draft.fields[SK_DEVICE_WATCHED])));
     sk_device_draft_deinit(&draft);
     if (!reads) return;
     sk_discovery_take(change, heard, id);
@@ -285,7 +193,8 @@ static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, bool is
                  sk_mqtt_matches(sk_slice_text("+/$state"), rest) ||
                      sk_mqtt_matches(sk_slice_text("5/+/$state"), rest));
     }
-    tell_watchers(change, topic, payload);
+    if (change->totals.level >= SK_LEVEL_6) sk_availability_hear(change, message);
+    else sk_level5_tell_watchers(change, topic, payload);
 }
 
 void sk_adoption_hear(sk_mqtt_change *change, const sk_mqtt_message *message)

@@ -13,6 +13,5 @@ void sk_adoption_hear(sk_mqtt_change *change, const sk_mqtt_message *message);  
 void sk_adoption_hear_retained(sk_mqtt_change *change, sk_slice encoded);        // at an administrator's wish
 // After a device has got a secret or a certificate: if others have announced it, all its announcements are forgotten.
 void sk_adoption_review(sk_mqtt_change *change, sk_slice id);
-uint64_t sk_watched_hash(sk_slice payload); // see SK_DEVICE_ROW_WATCHED
 
 #endif

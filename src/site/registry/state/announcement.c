@@ -3,6 +3,7 @@
 #include "base/json_read.h"
 #include "base/text.h"
 #include "mqtt/topic.h"
+#include "site/registry/format/template.h"
 
 enum { PAYLOAD_MAX = 256 * 1024 }; // it decides outcomes
 
@@ -40,6 +41,13 @@ static void watch(sk_buffer *watched, sk_buffer *how, sk_slice topic, const sk_a
     sk_write_sized(how, availability->up);
     sk_write_sized(how, availability->down);
     sk_write_sized(how, availability->member);
+}
+
+static void drop_topic(sk_announcement *out, size_t index)
+{
+    sk_buffer_deinit(&out->topics[index].topic);
+    sk_buffer_deinit(&out->topics[index].how);
+    sk_buffer_deinit(&out->topics[index].template);
 }
 
 // ---- JSON ----
@@ -101,7 +109,7 @@ static void add_entity(sk_announcement *out, sk_slice platform, sk_slice config,
         out->takes_commands |= has_command_topic(config);
 }
 
-// Of all templates, `{{ value_json.NAME }}` is understood.
+// The first `value_json.NAME`. It serves below level 6, and where a template is not understood.
 static sk_slice template_member(sk_slice template)
 {
     static const char head[] = "value_json.";
@@ -110,6 +118,12 @@ static sk_slice template_member(sk_slice template)
     sk_slice rest = sk_text_after(template, (size_t)(at - template.data) + sizeof head - 1), name = {rest.data, 0};
     while (name.size < rest.size && sk_device_is_word(sk_slice_make(rest.data + name.size, 1))) name.size++;
     return name;
+}
+
+static sk_slice template_of(sk_slice config, sk_slice listed)
+{
+    return listed.size ? member(listed, "value_template", "val_tpl")
+                       : member(config, "availability_template", "avty_tpl");
 }
 
 // `listed`: an element of the list of topics, or none.
@@ -124,15 +138,30 @@ static void read_topic(sk_buffer *watched, sk_buffer *how, sk_slice config, sk_s
         bool expands = named.data[i] == '~' && base.size && (i == 0 || i + 1 == named.size);
         sk_buffer_append_slice(&topic, expands ? sk_buffer_slice(&base) : sk_slice_make(named.data + i, 1));
     }
-    sk_slice template =
-        listed.size ? member(listed, "value_template", "val_tpl") : member(config, "availability_template", "avty_tpl");
     watch(watched, how, sk_buffer_slice(&topic),
           &(sk_availability){
               either(text_of(&up, member(source, "payload_available", "pl_avail")), sk_slice_text("online")),
               either(text_of(&down, member(source, "payload_not_available", "pl_not_avail")), sk_slice_text("offline")),
-              .member = template_member(text_of(&text, template))});
+              .member = template_member(text_of(&text, template_of(config, listed)))});
     sk_buffer *buffers[] = {&text, &base, &topic, &up, &down};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
+// A topic that is named twice counts in its later place.
+static void add_topic(sk_announcement *out, sk_slice config, sk_slice listed)
+{
+    sk_buffer topic = {0}, how = {0}, template = {0};
+    read_topic(&topic, &how, config, listed);
+    if (!topic.size) return;
+    if (!sk_template_is_understood(text_of(&template, template_of(config, listed)))) sk_buffer_clear(&template);
+    size_t at = 0;
+    while (at < out->topic_count && !sk_slice_equal(sk_buffer_slice(&out->topics[at].topic), sk_buffer_slice(&topic)))
+        at++;
+    if (at < out->topic_count) {
+        drop_topic(out, at);
+        out->topics[at] = out->topics[--out->topic_count];
+    }
+    out->topics[out->topic_count++] = (sk_announced_topic){topic, how, template};
 }
 
 // Zigbee2MQTT lists its own topic first and the device's last. A gateway that dies can only write the first, by its will.
@@ -141,9 +170,15 @@ static void read_availability(sk_announcement *out, sk_slice config)
     sk_slice list = member(config, "availability", "avty"), first = element(list, false), last = element(list, true);
     sk_buffer mode = {0};
     read_topic(&out->says.fields[SK_DEVICE_WATCHED], &out->availability, config, last);
-    if (out->availability.size && first.data != last.data &&
-        !is(text_of(&mode, member(config, "availability_mode", "avty_mode")), "any"))
+    if (!out->availability.size) return;
+    out->any_is_enough = is(text_of(&mode, member(config, "availability_mode", "avty_mode")), "any");
+    if (first.data != last.data && !out->any_is_enough)
         read_topic(&out->gateway_topic, &out->gateway_availability, config, first);
+    sk_slice listed;
+    for (size_t i = 1; first.data != last.data && i < SK_AVAILABILITY_TOPICS_MAX && sk_json_next(&list, NULL, &listed);
+         i++)
+        add_topic(out, config, listed);
+    add_topic(out, config, last);
     sk_buffer_deinit(&mode);
 }
 
@@ -211,6 +246,10 @@ static void read_description(sk_announcement *out, sk_slice base, sk_slice descr
                      (const char *)out->id.data);
     watch(&out->says.fields[SK_DEVICE_WATCHED], &out->availability, sk_buffer_slice(&root),
           &(sk_availability){.member = sk_buffer_slice(&own)});
+    if (out->availability.size) {
+        sk_buffer_set(&out->topics[0].topic, sk_buffer_slice(&root));
+        sk_buffer_set(&out->topics[out->topic_count++].how, sk_buffer_slice(&out->availability));
+    }
     sk_buffer_deinit(&root);
     sk_buffer_deinit(&own);
 }
@@ -269,6 +308,7 @@ bool sk_announcement_read(enum sk_convention convention, sk_slice topic, sk_slic
 
 void sk_announcement_deinit(sk_announcement *announcement)
 {
+    for (size_t i = 0; i < announcement->topic_count; i++) drop_topic(announcement, i);
     sk_buffer_deinit(&announcement->id);
     sk_buffer_deinit(&announcement->gateway_id);
     sk_device_draft_deinit(&announcement->says);
@@ -286,13 +326,16 @@ sk_availability sk_availability_read(sk_slice bytes)
     if (!sk_reader_left(&reader)) return availability;
     availability.other = sk_read_sized(&reader);
     availability.is_gateways = sk_read_u8(&reader) != 0;
+    if (!sk_reader_left(&reader)) return availability;
+    availability.template = sk_read_sized(&reader);
+    availability.is_enough = sk_read_u8(&reader) != 0;
     return availability;
 }
 
-void sk_availability_pair(sk_buffer *bytes, sk_slice other, bool is_gateways)
+static enum sk_presence_state compare(const sk_availability *availability, sk_slice word)
 {
-    sk_write_sized(bytes, other);
-    sk_write_u8(bytes, is_gateways);
+    if (sk_slice_equal(word, availability->up)) return SK_PRESENCE_ONLINE;
+    return sk_slice_equal(word, availability->down) ? SK_PRESENCE_LOST : SK_PRESENCE_UNKNOWN;
 }
 
 // A device's "offline" is mostly its will, and the convention has no other word for that.
@@ -301,10 +344,14 @@ enum sk_presence_state sk_availability_says(const sk_availability *availability,
     sk_buffer text = {0};
     sk_slice object;
     if (payload.size > SK_DEVICE_TOPIC_MAX) return SK_PRESENCE_UNKNOWN;
-    if (availability->member.size && sk_json_read(payload, &object))
+    enum sk_presence_state state = SK_PRESENCE_UNKNOWN;
+    sk_template_input input = sk_template_input_of(payload);
+    if (availability->template.size && payload.size &&
+        sk_template_render(availability->template, &input, &text) == SK_RENDERED_TEXT)
+        state = compare(availability, sk_text_trim(sk_buffer_slice(&text)));
+    if (!state && availability->member.size && sk_json_read(payload, &object))
         payload = text_of(&text, sk_json_member(object, availability->member));
-    enum sk_presence_state state = sk_slice_equal(payload, availability->down) ? SK_PRESENCE_LOST : SK_PRESENCE_UNKNOWN;
-    if (sk_slice_equal(payload, availability->up)) state = SK_PRESENCE_ONLINE;
+    if (!state) state = compare(availability, payload);
     sk_buffer_deinit(&text);
     return state;
 }

@@ -5,13 +5,22 @@
 
 #include "site/registry/state/table.h"
 
+enum { SK_AVAILABILITY_TOPICS_MAX = 8 }; // of a device: the first of its list, and the last. It decides outcomes
+
 // How to read a topic that tells a device's presence.
 typedef struct sk_availability {
     sk_slice up, down; // payloads. Without `up` it is the state of a Homie device's root, which only counts when lost
     sk_slice member;   // of a JSON payload, if that is what is compared; for a Homie device its own state's topic
-    sk_slice other;    // if there are two topics, of which each can say that it is lost: the other one
-    bool is_gateways;  // of those two, this one is not the device's own
+    sk_slice other;    // the device's next topic, in a ring; empty: it has no other
+    bool is_gateways;  // of several, this one is not the device's own
+    // From level 6 on.
+    sk_slice template;
+    bool is_enough; // any of the topics can say that the device is up
 } sk_availability;
+
+typedef struct sk_announced_topic {
+    sk_buffer topic, how, template; // `how` ends behind the member
+} sk_announced_topic;
 
 typedef struct sk_announcement {
     sk_buffer id, gateway_id;
@@ -19,7 +28,11 @@ typedef struct sk_announcement {
     bool takes_commands;
     enum sk_presence_state presence;               // unknown: it does not say
     sk_buffer availability;                        // for WATCHED
-    sk_buffer gateway_topic, gateway_availability; // a second topic that must say that it is up
+    sk_buffer gateway_topic, gateway_availability; // below level 6: a second topic that must say that it is up
+    // From level 6 on: all its topics, of which WATCHED is the last.
+    sk_announced_topic topics[SK_AVAILABILITY_TOPICS_MAX];
+    size_t topic_count;
+    bool any_is_enough;
 } sk_announcement;
 
 // `rest` is from sk_convention_of. False: it announces nothing. Either way `out` needs sk_announcement_deinit.
@@ -28,7 +41,6 @@ bool sk_announcement_read(enum sk_convention convention, sk_slice topic, sk_slic
 void sk_announcement_deinit(sk_announcement *announcement);
 
 sk_availability sk_availability_read(sk_slice bytes);
-void sk_availability_pair(sk_buffer *bytes, sk_slice other, bool is_gateways); // appends those two. Level 4
 enum sk_presence_state sk_availability_says(const sk_availability *availability, sk_slice payload);
 enum sk_presence_state sk_homie_state(sk_slice payload);
 

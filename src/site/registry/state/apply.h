@@ -13,6 +13,7 @@ enum sk_device_notice {
     SK_DEVICE_HEARD = 4,   // one that sleeps
     SK_DEVICE_OVERDUE = 5, // likewise
     SK_DEVICE_RENEWED = 6, // it has logged in with its next certificate, whose fingerprint the step has; level 5
+    SK_DEVICE_REPORTS = 7, // it is lost, yet a reading has come from the account that the step has; level 6
 };
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret

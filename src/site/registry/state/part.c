@@ -1,10 +1,12 @@
 // The registry's row; and what the broker's entries and agenda do to it.
 #include "site/registry/state/apply.h"
 
+#include "base/level.h"
 #include "base/words.h"
 #include "site/registry/state/absence.h"
 #include "site/registry/state/adopt.h"
 #include "site/registry/state/announcers.h"
+#include "site/registry/state/availability.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/orders.h"
 #include "site/registry/state/outputs.h"
@@ -71,6 +73,8 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
 {
     if (step->kind == SK_MQTT_STEP_ENROL) enrol(change, step->name, step->bytes);
     else if (step->notice == SK_DEVICE_RENEWED) renew(change, step->name, step->bytes);
+    else if (step->notice == SK_DEVICE_REPORTS && change->totals.level >= SK_LEVEL_6)
+        sk_availability_outweigh(change, step->name, step->bytes);
     else notice(change, attachment, step->name, step->notice);
 }
 
@@ -136,6 +140,7 @@ static bool run_task(sk_mqtt_change *change, uint64_t task, sk_slice name, int64
         sk_device_retire_if_gone(change, name);
         return true;
     }
+    if (task == SK_MQTT_TASK_AVAILABILITY) return sk_availability_run_task(change, name, budget);
     if (task == SK_MQTT_TASK_ROLLOUT) return sk_rollout_run_task(change, name, budget);
     return (task == SK_MQTT_TASK_ADOPT ? sk_adoption_walk : mark_absent)(change, name, budget);
 }

@@ -229,7 +229,6 @@ void sk_device_save(sk_mqtt_change *change, sk_slice id, const sk_device_draft *
 
 static void remove_watcher(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
 {
-    if (!topic.size) return;
     sk_device_row_remove(keyspace, SK_DEVICE_IN(WATCHER, topic, id));
     if (!sk_device_row_count(keyspace, SK_DEVICE_GROUP(WATCHER, topic)))
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(WATCHED, topic));
@@ -238,12 +237,14 @@ static void remove_watcher(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
 void sk_device_unwatch(sk_keyspace *keyspace, sk_slice id, sk_slice topic)
 {
     sk_value row;
-    sk_buffer other = {0};
-    if (topic.size && sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row))
-        sk_buffer_append_slice(&other, sk_availability_read(row.bytes).other);
-    remove_watcher(keyspace, id, topic);
-    remove_watcher(keyspace, id, sk_buffer_slice(&other));
-    sk_buffer_deinit(&other);
+    sk_buffer one = {0}, next = {0};
+    for (sk_buffer_set(&one, topic); one.size; sk_buffer_set(&one, sk_buffer_slice(&next))) {
+        if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, sk_buffer_slice(&one), id), &row)) break;
+        sk_buffer_set(&next, sk_availability_read(row.bytes).other);
+        remove_watcher(keyspace, id, sk_buffer_slice(&one));
+    }
+    sk_buffer_deinit(&one);
+    sk_buffer_deinit(&next);
 }
 
 static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)

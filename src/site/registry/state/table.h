@@ -15,6 +15,7 @@
 //   visit.h         a device's last connections
 //   announcement.h  what Home Assistant's and Homie's messages say
 //   adopt.h         making devices of those
+//   availability.h  their presence, by their availability topics
 //   discovery.h     and entities of those, which home_assistant.h and homie.h read
 //   entities.h      devices' readings and switches; entity_readings.h makes samples for them
 //   part.c          what the broker's entries do here; apply.h has their numbers
@@ -42,7 +43,7 @@ enum sk_device_row {
     SK_DEVICE_ROW_ADOPTION = 'A',     //            prefix    sk_convention     where the walk over retained topics is
     SK_DEVICE_ROW_ANNOUNCER = 'E',    //            topic                       id
     SK_DEVICE_ROW_ANNOUNCED = 'N',    // id         topic     it takes commands a list of capabilities
-    SK_DEVICE_ROW_WATCHED = 'H',      //            topic     last payload's hash
+    SK_DEVICE_ROW_WATCHED = 'H',      //            topic     last payload's hash; from level 6 on see availability.c
     SK_DEVICE_ROW_WATCHER = 'W',      // topic      id                          sk_availability
     // From level 4 on: rollout.h.
     SK_DEVICE_ROW_ROLLOUT = 'U',      //            name      its state         sk_rollout

@@ -1,0 +1,254 @@
+#include "site/registry/state/availability.h"
+
+#include "base/hash.h"
+#include "site/broker/state/publish.h"
+#include "site/series/format/account.h"
+
+enum { DEVICE_COST = 16, DEVICES_AT_ONCE = 1024 }; // they decide outcomes
+
+uint64_t sk_watched_hash(sk_slice payload)
+{
+    return sk_hash64(0, payload.data, payload.size) | 1;
+}
+
+sk_slice sk_retained_payload(const sk_keyspace *keyspace, sk_slice topic)
+{
+    sk_mqtt_retained retained;
+    return sk_mqtt_retained_get(keyspace, NULL, topic, &retained) ? retained.message.payload : (sk_slice){0};
+}
+
+// ---- A topic's last word: its WATCHED row. While that is empty, the retained message stands in ----
+
+typedef struct last_word {
+    sk_slice payload;
+    sk_slice account; // that has last written there; a will has none
+    sk_slice told;    // the last device that has followed, while others have not
+    bool is_outweighed;
+    uint64_t hash; // 0: the next message is news, whatever it is
+} last_word;
+
+static sk_slice if_short(sk_slice payload)
+{
+    return payload.size <= SK_DEVICE_TOPIC_MAX ? payload : (sk_slice){0};
+}
+
+static bool load_word(const sk_keyspace *keyspace, sk_slice topic, last_word *out)
+{
+    sk_value row = {0};
+    sk_mqtt_retained retained;
+    bool is_watched = sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, topic), &row);
+    *out = (last_word){0};
+    if (is_watched && row.bytes.size) {
+        sk_reader in = sk_reader_make(row.bytes);
+        out->payload = sk_read_sized(&in);
+        out->account = sk_read_sized(&in);
+        out->told = sk_read_sized(&in);
+        out->is_outweighed = sk_read_u8(&in) != 0;
+        out->hash = row.meta;
+    } else if (is_watched && sk_mqtt_retained_get(keyspace, NULL, topic, &retained)) {
+        *out = (last_word){.payload = if_short(retained.message.payload), .account = retained.message.account};
+    }
+    return is_watched;
+}
+
+static void store_word(sk_keyspace *keyspace, sk_slice topic, const last_word *word)
+{
+    sk_buffer bytes = {0};
+    sk_write_sized(&bytes, word->payload);
+    sk_write_sized(&bytes, word->account);
+    sk_write_sized(&bytes, word->told);
+    sk_write_u8(&bytes, word->is_outweighed);
+    sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), sk_buffer_slice(&bytes), word->hash);
+    sk_buffer_deinit(&bytes);
+}
+
+// ---- One device ----
+
+typedef struct witness {
+    sk_slice topic;
+    sk_availability how;
+    last_word word;
+    enum sk_presence_state says;
+} witness;
+
+// Zigbee2MQTT gives a device that is disabled the template {{ "offline" }}.
+static bool is_constant(const sk_availability *how)
+{
+    return how->template.size && !memmem(how->template.data, how->template.size, "value", strlen("value"));
+}
+
+static enum sk_presence_state state_by(const sk_keyspace *keyspace, const witness *one)
+{
+    if (!one->how.up.size) {
+        bool is_lost = !one->word.is_outweighed && sk_homie_state(one->word.payload) == SK_PRESENCE_LOST;
+        return is_lost ? SK_PRESENCE_LOST : sk_homie_state(sk_retained_payload(keyspace, one->how.member));
+    }
+    if (one->word.is_outweighed && !is_constant(&one->how)) return SK_PRESENCE_ONLINE;
+    return sk_availability_says(&one->how, one->word.payload);
+}
+
+// The device's topics, its own first. They are borrowed from the table. Returns their number.
+static size_t find_witnesses(const sk_keyspace *keyspace, sk_slice id, witness out[SK_AVAILABILITY_TOPICS_MAX])
+{
+    sk_device device;
+    sk_value row;
+    size_t count = 0;
+    sk_device_get(keyspace, id, &device);
+    sk_slice topic = device.fields[SK_DEVICE_WATCHED];
+    while (topic.size && count < SK_AVAILABILITY_TOPICS_MAX &&
+           sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row)) {
+        witness *one = &out[count++];
+        *one = (witness){.topic = topic, .how = sk_availability_read(row.bytes)};
+        (void)load_word(keyspace, topic, &one->word);
+        one->says = state_by(keyspace, one);
+        topic = one->how.other;
+        if (sk_slice_equal(topic, out[0].topic)) break;
+    }
+    return count;
+}
+
+// UNKNOWN: the topics do not say. A gateway that is up says nothing about the device behind it.
+static enum sk_presence_state presence_by_topics(const sk_keyspace *keyspace, sk_slice id)
+{
+    witness all[SK_AVAILABILITY_TOPICS_MAX];
+    size_t count = find_witnesses(keyspace, id, all);
+    bool is_lost = false;
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].how.is_enough && all[i].says == SK_PRESENCE_ONLINE) return SK_PRESENCE_ONLINE;
+        is_lost |= all[i].says == SK_PRESENCE_LOST;
+    }
+    return is_lost ? SK_PRESENCE_LOST : count ? all[0].says : SK_PRESENCE_UNKNOWN;
+}
+
+void sk_availability_follow(sk_mqtt_change *change, sk_slice id)
+{
+    enum sk_presence_state state = presence_by_topics(change->keyspace, id);
+    if (state) sk_presence_set(change, id, state, 0);
+}
+
+static sk_slice spell_watcher(sk_buffer *out, const sk_announcement *said, size_t index)
+{
+    size_t count = said->topic_count;
+    sk_buffer_set(out, sk_buffer_slice(&said->topics[index].how));
+    sk_write_sized(out, count > 1 ? sk_buffer_slice(&said->topics[(index + 1) % count].topic) : (sk_slice){0});
+    sk_write_u8(out, index + 1 < count);
+    sk_write_sized(out, sk_buffer_slice(&said->topics[index].template));
+    sk_write_u8(out, said->any_is_enough);
+    return sk_buffer_slice(out);
+}
+
+bool sk_availability_watch(sk_keyspace *keyspace, const sk_announcement *said, sk_device_draft *draft)
+{
+    sk_slice id = sk_buffer_slice(&said->id);
+    sk_buffer how = {0};
+    sk_value row;
+    bool is_new = false;
+    for (size_t i = 0; i < said->topic_count; i++) {
+        is_new |=
+            !sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, sk_buffer_slice(&said->topics[i].topic), id), &row) ||
+            !sk_slice_equal(row.bytes, spell_watcher(&how, said, i));
+    }
+    if (is_new) sk_device_unwatch(keyspace, id, sk_buffer_slice(&draft->fields[SK_DEVICE_WATCHED]));
+    for (size_t i = 0; is_new && i < said->topic_count; i++) {
+        sk_slice topic = sk_buffer_slice(&said->topics[i].topic);
+        sk_device_row_put(keyspace, SK_DEVICE_IN(WATCHER, topic, id), spell_watcher(&how, said, i), 0);
+        if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, topic), &row))
+            sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), (sk_slice){0}, 0);
+        sk_device_draft_put(draft, SK_DEVICE_WATCHED, topic);
+    }
+    sk_buffer_deinit(&how);
+    return is_new;
+}
+
+// ---- All devices of a topic ----
+
+bool sk_availability_run_task(sk_mqtt_change *change, sk_slice topic, int64_t *budget)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    last_word word;
+    if (!load_word(keyspace, topic, &word)) return true;
+    sk_buffer told = {0};
+    sk_slice id;
+    sk_buffer_set(&told, word.told);
+    for (;
+         *budget > 0 && sk_device_row_after(keyspace, SK_DEVICE_IN(WATCHER, topic, sk_buffer_slice(&told)), &id, NULL);
+         *budget -= DEVICE_COST) {
+        sk_buffer_set(&told, id);
+        sk_availability_follow(change, sk_buffer_slice(&told));
+        keyspace->machine.work++;
+    }
+    (void)load_word(keyspace, topic, &word);
+    word.told = *budget > 0 ? (sk_slice){0} : sk_buffer_slice(&told);
+    store_word(keyspace, topic, &word);
+    sk_buffer_deinit(&told);
+    return *budget > 0;
+}
+
+// `topic` is not borrowed from the table.
+static void change_word(sk_mqtt_change *change, sk_slice topic, last_word word)
+{
+    enum { AT_ONCE_MS = 1 };
+    word.told = (sk_slice){0};
+    store_word(change->keyspace, topic, &word);
+    if (!sk_availability_run_task(change, topic, &(int64_t){(int64_t)DEVICES_AT_ONCE * DEVICE_COST}))
+        sk_mqtt_plan(change, SK_MQTT_TASK_AVAILABILITY, topic, 0, AT_ONCE_MS);
+}
+
+void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message)
+{
+    last_word old;
+    if (!load_word(change->keyspace, message->topic, &old)) return;
+    change_word(change, message->topic,
+                (last_word){.payload = if_short(message->payload),
+                            .account = message->account.size ? message->account : old.account,
+                            .hash = sk_watched_hash(message->payload)});
+}
+
+// ---- Live readings ----
+
+// A client without a login has another account under each id.
+static bool is_same_speaker(sk_slice before, sk_slice now)
+{
+    return !before.size || sk_slice_equal(before, now) ||
+           (sk_account_is(before, SK_ACCOUNT_CLIENT) && sk_account_is(now, SK_ACCOUNT_CLIENT));
+}
+
+// A topic that keeps the device lost, and that its reading from this account outweighs.
+static bool find_belied(const sk_keyspace *keyspace, sk_slice id, sk_slice account, witness *out)
+{
+    witness all[SK_AVAILABILITY_TOPICS_MAX];
+    if (sk_presence_of(keyspace, id).state != SK_PRESENCE_LOST) return false;
+    size_t count = find_witnesses(keyspace, id, all);
+    for (size_t i = 0; i < count; i++) {
+        *out = all[i];
+        bool is_doubtful = out->says == SK_PRESENCE_LOST ? i || count == 1 : !i && !out->says;
+        if (is_doubtful && out->how.up.size && !is_constant(&out->how) && is_same_speaker(out->word.account, account))
+            return true;
+    }
+    return false;
+}
+
+bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice *id)
+{
+    sk_slice feed;
+    if (!message->payload.size || !sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, message->topic), &feed, NULL) ||
+        !sk_text_next(&feed, '/', id) || !find_belied(keyspace, *id, message->account, &(witness){0}))
+        return false;
+    // A bridge repeats what is retained whenever it connects.
+    if (message->retain && sk_slice_equal(message->payload, sk_retained_payload(keyspace, message->topic)))
+        return false;
+    return !sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, message->topic), &(sk_value){0});
+}
+
+void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account)
+{
+    witness one;
+    sk_buffer topic = {0};
+    for (size_t i = 0; i < SK_AVAILABILITY_TOPICS_MAX && find_belied(change->keyspace, id, account, &one); i++) {
+        one.word.is_outweighed = true;
+        one.word.hash = 0;
+        sk_buffer_set(&topic, one.topic);
+        change_word(change, sk_buffer_slice(&topic), one.word);
+    }
+    sk_buffer_deinit(&topic);
+}

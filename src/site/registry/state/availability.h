@@ -1,0 +1,30 @@
+// The presence of a device that has announced availability topics, from level 6 on.
+//
+// The registry keeps the last word of each topic, and one function derives a presence from those. A device is lost while
+// any of its topics says so, and otherwise as its own topic says, which is the last of its list.
+//
+// A gateway that returns under another client id says "online" before the will of its old connection says "offline". So
+// a later live reading *outweighs* that word, for all devices behind the gateway, until the topic's next message. It must
+// come from the login that wrote there. It does not outweigh what the gateway says of one device, since gateways repeat
+// the states of dead ones.
+#ifndef SK_SITE_REGISTRY_STATE_AVAILABILITY_H
+#define SK_SITE_REGISTRY_STATE_AVAILABILITY_H
+
+#include "site/registry/state/announcement.h"
+#include "site/registry/state/store.h"
+
+uint64_t sk_watched_hash(sk_slice payload); // the number of a WATCHED row; never 0
+sk_slice sk_retained_payload(const sk_keyspace *keyspace, sk_slice topic);
+
+// Takes the topics of an announcement. True: they are new, and the device is to follow them once it is saved.
+bool sk_availability_watch(sk_keyspace *keyspace, const sk_announcement *said, sk_device_draft *draft);
+void sk_availability_follow(sk_mqtt_change *change, sk_slice id);
+void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message);
+// The devices of a topic that one entry could not reach. False: it is unfinished.
+bool sk_availability_run_task(sk_mqtt_change *change, sk_slice topic, int64_t *budget);
+
+// For a node: the lost device whose reading this is, if that would outweigh a word. `id` is borrowed from the table.
+bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice *id);
+void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account);
+
+#endif

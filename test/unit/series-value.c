@@ -1,0 +1,285 @@
+// What ends a value. Each moment is asked of sk_series_value_at and of a query, which must agree.
+#include <math.h>
+
+#include "test/support/registry.h"
+
+#include "promql/promql.h"
+#include "redis/keyspace/site_time.h"
+#include "site/series/state/promql_source.h"
+#include "site/series/state/table.h"
+#include "site/series/state/value.h"
+
+#define MINUTE INT64_C(60000)
+#define HOUR   (60 * MINUTE)
+#define START  (20000 * 24 * HOUR) // the times of the tests count from here
+
+enum { GAP = 1 << SK_NOTE_GAP, GUESS = 1 << SK_NOTE_GUESS };
+
+static int64_t now_of(const site *in)
+{
+    return (int64_t)in->context.clock_ms + in->context.wall_offset_ms;
+}
+
+static void go_to(site *in, int64_t time)
+{
+    pass(in, (uint64_t)(START + time - now_of(in)));
+}
+
+// False: it was refused.
+static bool call(site *in, const char *line)
+{
+    sk_slice argv[WORDS_MAX];
+    size_t argc = 0;
+    sk_buffer command = {0};
+    for (sk_slice rest = sk_slice_text(line); sk_text_next_word(&rest, &argv[argc]);) argc++;
+    sk_command_encode(&command, argc, argv);
+    sk_buffer_clear(&in->reply);
+    in->machine->ops->apply(in->machine, &in->context, sk_buffer_slice(&command), &in->reply);
+    sk_buffer_deinit(&command);
+    return in->reply.data[0] != '-';
+}
+
+// The device d1 is online, and has said that it draws 2 kW.
+static site *heater(void **state)
+{
+    site *in = *state;
+    in->context.level = SK_LEVEL_6;
+    in->context.wall_offset_ms = START - (int64_t)in->context.clock_ms;
+    set_presence(in, "d1", SK_PRESENCE_ONLINE);
+    assert_true(call(in, "TS.ADD power * 2 HOLD change LABELS device d1"));
+    return in;
+}
+
+static void stay(site *in, const char *id, enum sk_presence_state state, int64_t from, int64_t end)
+{
+    go_to(in, from);
+    set_presence(in, id, state);
+    go_to(in, end);
+    set_presence(in, id, SK_PRESENCE_ONLINE);
+}
+
+static void go_dark(site *in, int64_t from, int64_t end)
+{
+    go_to(in, end);
+    sk_time_period dark = {(uint64_t)(START + from), (uint64_t)(START + end)};
+    sk_outage_apply(SK_CONTAINER(in->machine, sk_keyspace, machine),
+                    (sk_outage){SK_OUTAGE_MEASURED, dark, in->context.clock_ms, .now_ms = dark.to_ms});
+}
+
+// NaN: it has no result.
+static double ask(const site *in, const char *text, int64_t time, unsigned *notes)
+{
+    sk_series_store store = sk_series_store_of(in->keyspace);
+    sk_series_source *source = sk_series_source_open();
+    sk_source_space space = {.for_sensors = true,
+                             .absences = sk_absence_records_of(in->keyspace, in->keyspace, now_of(in))};
+    sk_series_source_add(source, &store, &space);
+    sk_series_source_add_registry(source, &store);
+    sk_slice expression = sk_slice_text(text);
+    sk_promql_request request = {.texts = &expression,
+                                 .text_count = 1,
+                                 .start = START + time,
+                                 .end = START + time,
+                                 .step_ms = 1,
+                                 .memory_max = 1 << 20};
+    sk_promql_query *query = sk_promql_open(&request, sk_series_source_for(source, NULL), &(sk_buffer){0});
+    double result = NAN;
+    sk_promql_piece piece;
+    enum sk_promql_state state;
+    for (uint64_t work = 0; (state = sk_promql_next(query, &work, work + 1, &piece)) != SK_PROMQL_ENDED;) {
+        assert_int_not_equal(state, SK_PROMQL_FAILED);
+        if (state == SK_PROMQL_PIECE && piece.count) result = piece.samples[0].value;
+    }
+    sk_promql_note one;
+    *notes = 0;
+    for (size_t i = 0; sk_promql_note_at(query, i, &one); i++) *notes |= 1U << one.note.kind;
+    sk_promql_close(query);
+    sk_series_source_close(source);
+    return result;
+}
+
+static sk_series_value value_at(const site *in, const char *key, int64_t time)
+{
+    sk_series_store store = sk_series_store_of(in->keyspace);
+    sk_series series;
+    assert_true(sk_series_get(&store, sk_slice_text(key), &series));
+    sk_value_setup setup = {in->keyspace, in->keyspace, sk_slice_text(key), .now_ms = (uint64_t)now_of(in)};
+    sk_series_value value = sk_series_value_at(&setup, &series, (uint64_t)(START + time));
+    unsigned notes;
+    double asked = ask(in, key, time, &notes);
+    bool is_plain = value.state == SK_VALUE_KNOWN || value.state == SK_VALUE_NONE || value.state == SK_VALUE_REMOVED;
+    assert_true(sk_series_value_holds(&value) ? asked == value.value : isnan(asked));
+    assert_int_equal(notes, is_plain ? 0 : value.state == SK_VALUE_GUESSED ? GUESS : GAP);
+    assert_true(value.until_ms > (uint64_t)(START + time));
+    return value;
+}
+
+#define EXPECT(key, time, wanted) assert_int_equal(value_at(in, key, time).state, SK_VALUE_##wanted)
+
+// In the first ten hours.
+static void expect_kwh(const site *in, double kwh, unsigned noted)
+{
+    unsigned notes;
+    assert_float_equal(ask(in, "integrate(power[10h]) / 3600", 10 * HOUR, &notes), kwh, 1e-5);
+    assert_int_equal(notes & GAP, noted);
+}
+
+static void a_loss_outlasts_the_presence_series(void **state)
+{
+    site *in = heater(state);
+    assert_true(call(in, "TS.ADD level * 5 HOLD 12h LABELS device d1"));
+    stay(in, "d1", SK_PRESENCE_LOST, HOUR, 9 * HOUR);
+    go_to(in, 20 * HOUR);
+    assert_true(call(in, "DEL skein_presence{id=d1}"));
+    EXPECT("power", -1, NONE);
+    EXPECT("power", HOUR - 1, KNOWN);
+    EXPECT("power", HOUR, LOST);
+    EXPECT("power", 9 * HOUR, GUESSED);
+    EXPECT("level", 2 * HOUR, LOST);
+    EXPECT("level", 12 * HOUR, SILENT);
+    assert_int_equal(value_at(in, "level", 10 * HOUR).until_ms, START + 12 * HOUR);
+    expect_kwh(in, 4, GAP);
+}
+
+static void a_goodbye_counts_once_the_device_stays_away(void **state)
+{
+    site *in = heater(state);
+    stay(in, "d1", SK_PRESENCE_OFFLINE, MINUTE, HOUR);
+    stay(in, "d1", SK_PRESENCE_SLEEPING, HOUR, 3 * HOUR);
+    set_presence(in, "d1", SK_PRESENCE_OFFLINE);
+    EXPECT("power", 3 * HOUR, KNOWN);
+    assert_int_equal(value_at(in, "power", 3 * HOUR).until_ms, START + 4 * HOUR);
+    go_to(in, 10 * HOUR);
+    EXPECT("power", 3 * HOUR, LEFT);
+    expect_kwh(in, 6, GAP);
+    set_presence(in, "d1", SK_PRESENCE_ONLINE);
+    expect_kwh(in, 6, GAP);
+}
+
+static void a_removed_device_is_not_missed(void **state)
+{
+    site *in = heater(state);
+    go_to(in, HOUR);
+    run(in, ":1", "DEL d1");
+    go_to(in, 10 * HOUR);
+    EXPECT("power", HOUR, REMOVED);
+    expect_kwh(in, 2, 0);
+    run(in, "+OK", "ADD d1");
+    assert_true(call(in, "TS.ADD power * 1"));
+    EXPECT("power", 10 * HOUR, KNOWN);
+    expect_kwh(in, 2, GAP);
+}
+
+static void darkness_and_a_lost_gateway_overlap(void **state)
+{
+    site *in = heater(state);
+    assert_true(call(in, "TS.ADD tariff * 30 HOLD change"));
+    run(in, "+OK", "SET d1 VIA d2");
+    go_to(in, HOUR);
+    set_presence(in, "d2", SK_PRESENCE_LOST);
+    go_dark(in, 2 * HOUR, 5 * HOUR);
+    stay(in, "d2", SK_PRESENCE_LOST, 5 * HOUR, 6 * HOUR);
+    go_dark(in, 8 * HOUR, 10 * HOUR);
+    EXPECT("power", 3 * HOUR, DARK);
+    EXPECT("power", 5 * HOUR, LOST);
+    EXPECT("power", 6 * HOUR, GUESSED);
+    EXPECT("tariff", 3 * HOUR, DARK);
+    EXPECT("tariff", 5 * HOUR, KNOWN);
+    expect_kwh(in, 6, GAP);
+}
+
+static void a_device_that_is_lost_between_its_reports_keeps_its_pace(void **state)
+{
+    site *in = heater(state);
+    for (int64_t hour = 0; hour < 4; hour++) {
+        assert_true(call(in, "TS.ADD temp * 21 LABELS device d1"));
+        stay(in, "d1", SK_PRESENCE_LOST, hour * HOUR + MINUTE, (hour + 1) * HOUR);
+    }
+    go_to(in, 10 * HOUR);
+    EXPECT("temp", HOUR / 2, LOST);
+    EXPECT("temp", 4 * HOUR - 1, KNOWN);
+    EXPECT("temp", 6 * HOUR, SILENT);
+}
+
+static void a_bucket_leaves_out_an_outage_within_it(void **state)
+{
+    site *in = heater(state);
+    assert_true(call(in, "TS.DOWNSAMPLE SET power RAW 2h KEEP avg 1h forever"));
+    stay(in, "d1", SK_PRESENCE_LOST, 5 * MINUTE, 20 * MINUTE);
+    go_dark(in, 25 * MINUTE, 40 * MINUTE);
+    for (int64_t time = 45 * MINUTE; time < 72 * HOUR; time += 10 * MINUTE) {
+        go_to(in, time);
+        assert_true(call(in, "TS.ADD power * 2"));
+    }
+    unsigned notes;
+    (void)ask(in, "power", 2 * MINUTE, &notes);
+    assert_true(notes & 1U << SK_NOTE_COARSE);
+    expect_kwh(in, 19, GAP);
+}
+
+static void a_flapping_device_keeps_its_long_outages(void **state)
+{
+    site *in = heater(state);
+    stay(in, "d1", SK_PRESENCE_LOST, HOUR, 9 * HOUR);
+    sk_keyspace *keyspace = SK_CONTAINER(in->machine, sk_keyspace, machine);
+    uint64_t bytes = 0;
+    for (int64_t i = 0; i < SK_ABSENCES_MAX + 50; i++) {
+        int64_t from = START + 10 * HOUR + i * MINUTE;
+        bytes = sk_series_table(keyspace)->bytes;
+        sk_absence_record(keyspace, sk_slice_text("d1"), (sk_absence){SK_ABSENCE_LOST, from, from + 1000});
+    }
+    assert_int_equal(sk_series_table(keyspace)->bytes, bytes);
+    sk_absence_record(keyspace, sk_slice_text("d1"), (sk_absence){SK_ABSENCE_LOST, 1, 2}); // by a clock of 1970
+    go_to(in, 10 * HOUR + 2000);
+    assert_true(call(in, "DEL skein_presence{id=d1}") && call(in, "TS.ADD power * 2"));
+    expect_kwh(in, 4, GAP);
+    EXPECT("power", 10 * HOUR + MINUTE, GUESSED);
+}
+
+static void an_error_code_ends_a_calibrated_value(void **state)
+{
+    site *in = heater(state);
+    assert_true(call(in, "TS.ALTER power VALID 0,10 SCALE 2 OFFSET 1"));
+    for (int64_t i = 0; i < 2 * SK_CHUNK_SAMPLES_MAX; i++) {
+        go_to(in, HOUR + i * 1000);
+        assert_true(call(in, "TS.ADD power * -127"));
+    }
+    go_to(in, 10 * HOUR);
+    assert_true(value_at(in, "power", MINUTE).value == 5);
+    EXPECT("power", HOUR, INVALID);
+    assert_true(ask(in, "last_over_time(power[1d])", 10 * HOUR, &(unsigned){0}) == 5);
+    expect_kwh(in, 5, GAP);
+    assert_false(call(in, "TS.ALTER power VALID 3,1") || call(in, "TS.ALTER power SCALE 0") ||
+                 call(in, "TS.ALTER power OFFSET 0,5"));
+}
+
+static void level_5_stores_nothing_new(void **state)
+{
+    site *in = *state;
+    in->context.level = SK_LEVEL_5;
+    in->context.wall_offset_ms = START - (int64_t)in->context.clock_ms;
+    assert_true(call(in, "TS.ADD power * 2 HOLD change LABELS device d1"));
+    stay(in, "d1", SK_PRESENCE_LOST, HOUR, 9 * HOUR);
+    go_to(in, 10 * HOUR);
+    assert_false(call(in, "TS.ALTER power SCALE 2") || call(in, "TS.DESCRIBE SET * VALID 0,1"));
+    assert_false(sk_series_row_get(in->keyspace, SK_SERIES_ROW_ABSENCES, sk_slice_text("d1"), &(sk_value){0}));
+    EXPECT("power", HOUR, LOST);
+    EXPECT("power", 9 * HOUR, KNOWN);
+    expect_kwh(in, 4, GAP);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_loss_outlasts_the_presence_series),
+        TEST(a_goodbye_counts_once_the_device_stays_away),
+        TEST(a_removed_device_is_not_missed),
+        TEST(darkness_and_a_lost_gateway_overlap),
+        TEST(a_device_that_is_lost_between_its_reports_keeps_its_pace),
+        TEST(a_bucket_leaves_out_an_outage_within_it),
+        TEST(a_flapping_device_keeps_its_long_outages),
+        TEST(an_error_code_ends_a_calibrated_value),
+        TEST(level_5_stores_nothing_new),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
