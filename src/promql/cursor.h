@@ -19,12 +19,6 @@ typedef struct sk_points {
     int64_t bucket_ms;
 } sk_points;
 
-// Whether the bucket's first sample is a point of its own.
-static inline bool sk_bucket_opens(const sk_rollup *bucket)
-{
-    return !(bucket->missing & SK_ROLLUP_TIMES) && bucket->first.time < bucket->last.time;
-}
-
 // Whether its points do not say all of it.
 static inline bool sk_bucket_closes(const sk_rollup *bucket)
 {

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "promql/cursor.h"
 
 // A burst has at most so many intervals. Each is shorter than this part of the lookback: two seconds of five minutes.
 enum { BURST_INTERVALS_MAX = 8, BURST_PART = 150 };

@@ -24,6 +24,11 @@ enum sk_absence_kind {
     SK_ABSENCE_KINDS,
 };
 
+typedef struct sk_absence {
+    enum sk_absence_kind kind;
+    int64_t from, end; // INT64_MAX: it lasts
+} sk_absence;
+
 enum { SK_GOODBYE_PATIENCE_MS = 60 * 60 * 1000 }; // it decides outcomes
 
 // How a series could be heard from some time until before `end`. A time of INT64_MIN means that there is none.

@@ -85,6 +85,12 @@ static inline bool sk_rollup_is_empty(const sk_rollup *rollup)
     return !rollup->count && !rollup->nans;
 }
 
+// Whether the bucket's first sample is a point of its own (cursor.h).
+static inline bool sk_bucket_opens(const sk_rollup *bucket)
+{
+    return !(bucket->missing & SK_ROLLUP_TIMES) && bucket->first.time < bucket->last.time;
+}
+
 // Whether these fields were all kept or estimated.
 static inline bool sk_rollup_has(const sk_rollup *rollup, unsigned fields)
 {

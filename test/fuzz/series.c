@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "redis/keyspace/data.h"
 #include "site/series/format/batch.h"
+#include "site/series/format/calibration_text.h"
 #include "site/series/format/description.h"
 #include "site/series/format/labels.h"
 #include "site/series/state/payload.h"
@@ -81,6 +82,8 @@ static void as_text(sk_slice input)
 
 static void as_description(sk_slice input)
 {
+    (void)sk_calibration_is_range(input);
+    SK_ASSERT(!sk_calibration_is_scale(input) || sk_calibration_is_offset(input));
     if (!sk_description_is_valid(input)) return;
     sk_description description = sk_description_of(input);
     sk_buffer stored = {0};

@@ -57,7 +57,7 @@ def many_devices(site, client):
 def main():
     with Brokers(1) as site:
         site.wait_all_serve()
-        site.call(1, "ACL", "SETUSER", "gateway", "on", ">its password", "~*", "&*", "+@all")
+        site.call(1, "ACL", "SETUSER", "gateway", "on", ">its password", "topic=#")
         site.call(1, "DEVICE", "ADOPT", "homeassistant", "READINGS")
         late_will(site)
         client = site.connect(1, "hub")

@@ -227,6 +227,21 @@ def survives(site):
         expect(description(fresh, "air_temp{room=c}", 1)["unit"], "°C")
 
 
+def calibrations_have_dates(site):
+    for second in 1, 2, 3:
+        site.call(1, "TS.ADD", "probe1", second * 1000, 20)
+    shell(site, "series", "set", "probe*", "--offset", "-0.5", "--valid", "-55,84")
+    shell(site, "series", "set", "probe1", "--offset", "1", "--from", "2000")
+    shell(site, "series", "set", "probe1", "--scale", "2", "--from", "3000")
+    shell(site, "series", "set", "probe1", "--valid", "0,1", "--from", "3000", code=64)
+    says(site, "probe1", offset="-0.5,1@2000", scale="2@3000", valid="-55,84")
+    expect([float(site.call(1, "TS.QUERY", "probe1", "AT", second * 1000)[0][1][0][1]) for second in (1, 2, 3)], [19.5, 21, 41])
+    expect(values(site, "probe1"), [20, 20, 20])
+    for pattern in "probe1", "probe*":
+        shell(site, "series", "set", pattern, "--drop")
+    site.call(1, "DEL", "probe1")
+
+
 def main():
     with Site(3) as site:
         site.wait_all_serve()
@@ -237,6 +252,7 @@ def main():
         states_number_their_words(site)
         links_describe(site)
         patterns_reach_present_and_future_series(site)
+        calibrations_have_dates(site)
         presence_is_a_series(site)
         queries_know_words(site)
         a_change_holds_while_the_device_is_there(site)

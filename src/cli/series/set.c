@@ -6,7 +6,7 @@
 #include "cli/series/list.h"
 #include "kit/output.h"
 #include "kit/selection.h"
-#include "site/series/format/calibration.h"
+#include "site/series/format/calibration_text.h"
 #include "site/series/format/description_pattern.h"
 
 static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {"--type",  "--unit",      "--title", "--hold",

@@ -8,17 +8,7 @@
 #ifndef SK_SITE_SERIES_FORMAT_CALIBRATION_H
 #define SK_SITE_SERIES_FORMAT_CALIBRATION_H
 
-#include "base/bytes.h"
-
-enum { SK_CALIBRATION_DATES_MAX = 16 };
-
-typedef struct sk_dated_numbers {
-    size_t count;
-    struct {
-        int64_t from;
-        double number;
-    } items[SK_CALIBRATION_DATES_MAX]; // the earliest first
-} sk_dated_numbers;
+#include "site/series/format/calibration_text.h"
 
 typedef struct sk_calibration {
     bool has_range;
@@ -43,12 +33,5 @@ static inline bool sk_calibration_accepts(const sk_calibration *calibration, dou
 }
 
 double sk_corrected(sk_correction correction, double reading);
-
-// Whether a text is right for that field.
-bool sk_calibration_is_range(sk_slice text);
-bool sk_calibration_is_offset(sk_slice text);
-bool sk_calibration_is_scale(sk_slice text);
-// Appends the offset or scale `former` with `number` from that time on, in place of all that it had from then on.
-void sk_calibration_amend(sk_buffer *out, sk_slice former, sk_slice number, int64_t from);
 
 #endif

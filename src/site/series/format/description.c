@@ -4,7 +4,7 @@
 #include "base/level.h"
 #include "base/text.h"
 #include "resp/number.h"
-#include "site/series/format/calibration.h"
+#include "site/series/format/calibration_text.h"
 #include "site/series/format/duration.h"
 #include "site/series/format/meter_fields.h"
 #include "wire/codec.h"

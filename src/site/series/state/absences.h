@@ -20,11 +20,6 @@ enum {
     SK_ABSENCE_DEVICES_MAX = 5
 }; // of a device; a device and its gateways. They decide outcomes
 
-struct sk_absence {
-    enum sk_absence_kind kind;
-    int64_t from, end; // INT64_MAX: it lasts
-};
-
 // ---- Writing, in the default space ----
 
 void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence); // which has ended

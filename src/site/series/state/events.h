@@ -3,6 +3,7 @@
 #ifndef SK_SITE_SERIES_STATE_EVENTS_H
 #define SK_SITE_SERIES_STATE_EVENTS_H
 
+#include "promql/reception.h"
 #include "site/series/state/series.h"
 
 enum sk_series_event_kind {
@@ -50,7 +51,6 @@ typedef bool sk_device_labels_finder(const sk_tree *table, sk_slice id, sk_slice
 typedef bool sk_device_lister(const sk_tree *table, enum sk_device_label label, sk_slice value, sk_slice *id,
                               uint64_t *count);
 
-typedef struct sk_absence sk_absence;
 struct sk_command_call;
 
 // Any may be NULL.
