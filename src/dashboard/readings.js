@@ -61,7 +61,7 @@ export async function readValues(readings) {
   const given = orders.filter(isSure).flatMap((reply) => fieldsOf(reply).orders.map(fieldsOf));
   const outputs = orders.filter(isSure).flatMap((reply) => (fieldsOf(reply).outputs ?? []).map(fieldsOf));
   return Promise.all(readings.map(async (one, at) => {
-    const sample = newest[at], day = trends[at], [time, value] = Array.isArray(sample) ? await presentOf(one.key, sample) : [];
+    const sample = newest[at], day = trends[at], [time, value] = Array.isArray(sample) ? await presentOf(one.key, sample, described[at]) : [];
     /** @type {NotedSamples} */
     const [rows, notes] = Array.isArray(day) ? day : [[], []];
     const hasNewWord = described[at].type === "state" && time !== undefined && !described[at].words?.[Number(value)];

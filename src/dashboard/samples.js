@@ -13,7 +13,7 @@ const DAY_MS = 864e5;
 /** @param {string} key @param {string} space @param {Entity} [entity] @returns {Promise<Series>} */
 export async function readSeries(key, space, entity) {
   const [described, info, newest] = await askAll([["TS.INFO", key, "DESCRIPTION"], ["TS.INFO", key], ["TS.GET", key]], space);
-  const facts = fieldsOf(sure(info)), [last, value] = await presentOf(key, sure(newest), space);
+  const facts = fieldsOf(sure(info)), [last, value] = await presentOf(key, sure(newest), descriptionOf(described), space);
   return { ...facts, key, space, description: descriptionOf(described, entity), first: facts.firstTimestamp, last, value };
 }
 

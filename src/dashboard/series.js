@@ -47,13 +47,15 @@ function drawAlarms({ periods = [], failure }) {
 
 /** @param {Series} one */
 function drawFacts(one) {
-  const { title, type, hold } = one.description;
+  const { title, type, hold, valid, offset, scale } = one.description;
   return facts([
     ["Newest", [reading(valueOf(one.value), one.description), `, ${timeOf(one.last)}`]],
     ["In the future", one.lastTimestamp > one.last && isAhead(one.lastTimestamp) && `samples up to ${timeOf(one.lastTimestamp)}`],
     ["Title", title && text(title)],
     ["Type", type !== "gauge" && type],
     ["A value holds", hold === "change" ? "until it changes" : hold && hold !== "auto" && `for ${hold}`],
+    ["Valid readings", valid && valid.replace(",", " to ")],
+    ["Calibration", [scale && `scale ${scale}`, offset && `offset ${offset}`].filter(Boolean).join("; ")],
     ["Samples", `${count(one.totalSamples)} in ${bytes(one.memoryUsage)}`],
     ["Kept for", one.retentionTime > 0 && duration(one.retentionTime)],
     ...one.labels.filter(([name]) => name !== "__name__").map(([name, value]) => [text(name), text(value)]),

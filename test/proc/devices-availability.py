@@ -41,7 +41,8 @@ def late_will(site):
 def several_topics(site, client):
     for mode in "all", "any":
         say(client, *announcement(mode, *({"topic": name} for name in "abc"), availability_mode=mode))
-    for topics, word, wanted in ("abc", "online", "online online"), ("b", "offline", "lost online"), ("c", "offline", "lost online"), ("a", "offline", "lost lost"):
+    steps = ("abc", "online", "online online"), ("b", "offline", "lost online"), ("c", "offline", "lost online"), ("a", "offline", "lost lost")
+    for topics, word, wanted in steps:
         for topic in topics:
             say(client, topic, word)
         expect(presence(site, "all", "any"), wanted.split())

@@ -188,6 +188,20 @@ static void darkness_and_a_lost_gateway_overlap(void **state)
     expect_kwh(in, 6, GAP);
 }
 
+static void a_loss_while_the_time_was_guessed_moves_with_the_readings(void **state)
+{
+    site *in = heater(state);
+    go_to(in, HOUR + 2 * MINUTE);
+    set_presence(in, "d1", SK_PRESENCE_LOST);
+    go_dark(in, HOUR, 9 * HOUR);
+    go_to(in, 9 * HOUR + MINUTE);
+    assert_true(call(in, "TS.ADD power * 2"));
+    go_to(in, 10 * HOUR);
+    EXPECT("power", 9 * HOUR + 2 * MINUTE, LOST);
+    set_presence(in, "d1", SK_PRESENCE_ONLINE);
+    EXPECT("power", 9 * HOUR + 2 * MINUTE, LOST);
+}
+
 static void a_device_that_is_lost_between_its_reports_keeps_its_pace(void **state)
 {
     site *in = heater(state);
@@ -275,6 +289,7 @@ int main(void)
         TEST(a_goodbye_counts_once_the_device_stays_away),
         TEST(a_removed_device_is_not_missed),
         TEST(darkness_and_a_lost_gateway_overlap),
+        TEST(a_loss_while_the_time_was_guessed_moves_with_the_readings),
         TEST(a_device_that_is_lost_between_its_reports_keeps_its_pace),
         TEST(a_bucket_leaves_out_an_outage_within_it),
         TEST(a_flapping_device_keeps_its_long_outages),

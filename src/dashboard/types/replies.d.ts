@@ -111,7 +111,7 @@ type Sample = [time: number, value: string];
 type NotedSamples = [rows: Sample[], notes: [kind: string, from: number, to: number, words: string][]];
 type Labels = [name: string, value: string][];
 
-interface Description { title?: string; unit?: string; type?: "gauge" | "counter" | "state"; hold?: string; words?: string[] }
+interface Description { title?: string; unit?: string; type?: "gauge" | "counter" | "state"; hold?: string; valid?: string; offset?: string; scale?: string; words?: string[] }
 interface SeriesInfo { labels: Labels; firstTimestamp: number; lastTimestamp: number; totalSamples: number; memoryUsage: number; retentionTime: number }
 
 interface Uplink {

@@ -37,6 +37,16 @@ static sk_slice row_of(const sk_tree *rows, sk_slice device)
     return sk_tree_get(rows, sk_slice_make(name, 1 + device.size), &row) ? row.bytes : (sk_slice){0};
 }
 
+// Nothing happens in the dark. So such a time was a guess of the site's, whose readings have since moved to their true times.
+static int64_t true_time(const sk_tree *record, int64_t time)
+{
+    sk_time_period dark;
+    bool is_dark = time > 0 && sk_time_period_after(record, SK_PERIOD_DARK, (uint64_t)time, &dark) &&
+                   dark.from_ms < (uint64_t)time;
+    if (!is_dark || (uint64_t)time - dark.from_ms > SK_GUESS_WAIT_MS) return time;
+    return time + (int64_t)(dark.to_ms - dark.from_ms);
+}
+
 // ---- Writing ----
 
 static void write_item(sk_buffer *row, sk_absence absence)
@@ -95,6 +105,7 @@ static int64_t not_before_others(const sk_keyspace *keyspace, sk_slice device, s
 
 void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence)
 {
+    absence.from = true_time(sk_time_record(keyspace), absence.from);
     absence.from = not_before_others(keyspace, device, absence);
     if (absence.kind == SK_ABSENCE_NONE || absence.from < 0 || absence.from >= absence.end) return;
     if (absence.kind != SK_ABSENCE_LEFT || absence.end - absence.from >= SK_GOODBYE_PATIENCE_MS)
@@ -188,6 +199,7 @@ void sk_series_absences_init(sk_series_absences *absences, const sk_absence_reco
         *present = (sk_absence){0};
         absences->devices[absences->count].past = row_of(&records->rows, id);
         id = records->find_absence ? records->find_absence(&records->devices, id, present) : (sk_slice){0};
+        if (present->kind) present->from = true_time(&records->time, present->from);
     }
 }
 
