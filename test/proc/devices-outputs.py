@@ -35,7 +35,9 @@ def sharing(site):
         site.call(1, *line.split())
     ann = "--user", "ann", "--pass", "secret"
     sample(site, "air", 3)
-    shell(site, "rule", "add", "frost", "air < 4", *RECIPE.split(), *ann)
+    check("heater stays as it is" in shell(site, "rule", "add", "frost", "air < 0", "--switch", "heater=on,off"), "a rule without a safe word is not remarked")
+    check("if blind" not in shell(site, "rule", "show", "frost"), "it shows a safe word")
+    shell(site, "rule", "add", "frost", "air < 4", "--replace", *RECIPE.split(), *ann)
     is_sent(site, "ON")
     check(RECIPE in shell(site, "site", "export"), "the site's file lacks a flag")
     check("least off  2s" in shell(site, "rule", "show", "frost"), "the least time is not shown")

@@ -92,7 +92,7 @@ static const char *desired_text(const json_t *rule, size_t index)
 void sk_rule_switch_remark(const json_t *rule)
 {
     char device[SHOWN_SIZE];
-    if (!json_object_get(rule, "safe") || *sk_ask_text(rule, "safe") ||
+    if (!json_object_get(rule, "safe") || json_string_length(json_object_get(rule, "safe")) ||
         strlen(desired_text(rule, RESOLVED)) <= strlen("{}"))
         return;
     fflush(stdout);
@@ -119,7 +119,7 @@ void sk_rule_switch_print(const json_t *rule)
     if (!*desired_text(rule, DEVICE)) return;
     printf("%-10s %s: %s, and at the end %s\n", "switches", desired_text(rule, DEVICE), desired_text(rule, FIRING),
            desired_text(rule, RESOLVED));
-    if (*sk_ask_text(rule, "safe"))
+    if (json_string_length(json_object_get(rule, "safe")))
         printf("%-10s %s\n", "if blind", sk_terminal_copy(word, sizeof word, sk_slice_text(sk_ask_text(rule, "safe"))));
     if (has_flag(rule, "keep") || sk_ask_number(rule, "refresh"))
         printf("%-10s after a change at the device\n", "again");
