@@ -4,6 +4,7 @@
 #include "resp/pairs.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/outbox_counts.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/format/text.h"
@@ -162,7 +163,7 @@ static void reply_info(sk_command_call *call, const sk_rule *rule)
     reply_alarms(call, "firing", "firing_series", SK_RULE_ROW(FIRING, .id = rule->id));
     reply_alarms(call, "absent", "absent_series", SK_RULE_ROW(ABSENT, .id = rule->id));
     sk_pair_integer(reply, "waiting", sk_rule_waiting(keyspace, rule));
-    sk_pair_integer(reply, "outbox", sk_rule_row_count(keyspace, SK_RULE_ROW(OUTBOX, .id = 0)));
+    sk_pair_integer(reply, "outbox", sk_outbox_effects(keyspace));
     for (enum sk_rule_count i = 0; i < SK_RULE_COUNTS; i++)
         sk_pair_integer(reply, counts[i], sk_rule_count(keyspace, rule->name, i));
     sk_value error;

@@ -2,6 +2,7 @@
 //
 //     batch     the space; then for each command its number, and the command with its size
 //     receipt   the last number; then for each command that failed its number, and the error with its size
+#include "site/rules/state/outbox_counts.h"
 #include "site/rules/step/orders.h"
 #include "site/rules/step/step.h"
 #include "wire/codec.h"
@@ -27,6 +28,29 @@ static bool item_at(const sk_keyspace *keyspace, uint64_t index, outbox_item *ou
     return true;
 }
 
+static void count_wish(sk_rule_editor *editor, bool is_added)
+{
+    uint64_t count = is_added ? sk_outbox_wishes(editor->keyspace) + 1 : sk_outbox_wishes(editor->keyspace) - 1;
+    if (count) sk_rule_row_put(editor, SK_OUTBOX_WISHES_ROW, (sk_slice){0}, count);
+    else sk_rule_row_remove(editor, SK_OUTBOX_WISHES_ROW);
+}
+
+static void remove_oldest(sk_rule_editor *editor)
+{
+    outbox_item item;
+    sk_slice argv[2] = {0};
+    if (!item_at(editor->keyspace, 0, &item)) return;
+    (void)sk_command_peek(item.command, argv, 2);
+    bool is_wish = sk_slice_equal_nocase(argv[1], "wish");
+    sk_rule_row_remove(editor, SK_RULE_ROW(OUTBOX, .name = item.key));
+    if (is_wish) count_wish(editor, false);
+}
+
+static bool overflows(const sk_keyspace *keyspace)
+{
+    return sk_outbox_effects(keyspace) > OUTBOX_MAX || sk_outbox_wishes(keyspace) > (uint64_t)2 * OUTBOX_MAX;
+}
+
 bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -38,9 +62,9 @@ bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv)
     sk_rule_row_put(&step->editor, SK_RULE_ROW(OUTBOX, .count = 1, .numbers = {number}), sk_buffer_slice(&bytes),
                     step->rule->user);
     sk_buffer_deinit(&bytes);
-    outbox_item oldest;
-    if (!item_at(keyspace, OUTBOX_MAX, &oldest) || !item_at(keyspace, 0, &oldest)) return true;
-    sk_rule_row_remove(&step->editor, SK_RULE_ROW(OUTBOX, .name = oldest.key));
+    if (sk_slice_equal_nocase(argv[1], "wish")) count_wish(&step->editor, true);
+    if (!overflows(keyspace)) return true;
+    while (overflows(keyspace)) remove_oldest(&step->editor);
     sk_rule_input_refuse(step, "ERR 10,000 messages wait for the default space: the oldest was dropped");
     return false;
 }
@@ -117,6 +141,6 @@ void sk_rule_outbox_sent(sk_eval_run *run, sk_slice receipt)
             error = sk_read_sized(&reader);
         }
         if (failed == item.number) report(run, &item, error);
-        if (item_at(run->keyspace, 0, &item)) sk_rule_row_remove(&step.editor, SK_RULE_ROW(OUTBOX, .name = item.key));
+        remove_oldest(&step.editor);
     }
 }
