@@ -79,6 +79,9 @@ def another_space(site):
     site.create_space("gw", "primary", "OPTION", "nodes", 1, "failover", "manual")
     site.call(1, "TS.ADD", "gw:x", NOW, 1, "LABELS", "__name__", "a.b", "device", "f1", "c-d", "e")
     expect(say(site, "series", "list", 'a.b{c-d=e, place="shed", skein_space="gw"}').split(), ["gw:x"])
+    site.call(1, "UPLINK", "CREATE", "gw:up", "SERIES")
+    (*_, meaning), = fields(site.call(1, "UPLINK", "NEXT", "gw:up", "WITH", "DESCRIPTIONS"))["records"]
+    expect(fields(meaning), {"kind": b"freezer", "place": b"shed"})
 
 
 def refusals(site):

@@ -53,6 +53,9 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, con
 {
     sk_reply *reply = &call->reply;
     size_t begin = reply->out->size, pairs = reply_description(reply, series->description);
-    if (sk_uplink_may_know_devices(uplink)) pairs += reply_device(reply, call->keyspace, series->labels);
+    // The right to all keys of another space is no right to know the devices.
+    sk_machine *home = uplink->maker ? NULL : call->context->site;
+    if (sk_uplink_may_know_devices(uplink))
+        pairs += reply_device(reply, home ? sk_keyspace_of(home) : call->keyspace, series->labels);
     sk_reply_insert_head(reply, begin, sk_reply_map, pairs);
 }
