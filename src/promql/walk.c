@@ -200,6 +200,20 @@ static bool judge_piece(sk_sample_walk *walk)
     return sk_finished(&walk->judging_line);
 }
 
+// The same for the point at this index, if that is a sample and its step is a usual one, as nearly all are.
+static inline bool judge_at_once(sk_sample_walk *walk, size_t at)
+{
+    const sk_points *block = &walk->setup.cursor->block;
+    if (block->closes || walk->must_recall || walk->counter.is_zero || walk->judge.terms->exchange_count) return false;
+    double before = walk->counter.reading, difference = block->samples[at].value - before;
+    if (!(before > 0 && difference > -before / 16 && fabs(difference) <= walk->judge.usual[0])) return false;
+    walk->piece.last = block->samples[at];
+    walk->use.amount = difference;
+    walk->use.doubt.reason = SK_DOUBT_NONE;
+    walk->use.is_unsettled = false;
+    return true;
+}
+
 // What was used from the last reading to the end of the piece.
 static sk_meter_use use_of(const sk_sample_walk *walk, const sk_rollup *piece, sk_counter_state *counter)
 {
@@ -327,6 +341,21 @@ static bool needs_piece_before(sk_sample_walk *walk)
     return has_reading && walk->must_recall;
 }
 
+// A panel of rates begins at each of its steps, mostly behind two ordinary samples.
+static bool begin_at_once(sk_sample_walk *walk)
+{
+    const sk_sample_cursor *cursor = walk->setup.cursor;
+    if (cursor->at < 2 || !is_judged(walk)) return false;
+    sk_promql_sample before = cursor->block.samples[cursor->at - 2], last = walk->last;
+    walk->counter.reading = before.value;
+    bool is_usual = judge_at_once(walk, cursor->at - 1);
+    walk->counter = (sk_counter_state){is_usual ? last.value : 0, .has_begun = is_usual};
+    if (!is_usual) return false;
+    walk->reading_time = last.time;
+    walk->rate = walk->use.amount / ((double)(last.time - before.time) / 1000);
+    return true;
+}
+
 static bool find_start(sk_sample_walk *walk)
 {
     sk_sample_cursor *cursor = walk->setup.cursor;
@@ -340,6 +369,7 @@ static bool find_start(sk_sample_walk *walk)
         walk->edge = walk->began;
         walk->edge_read = walk->last.time;
         if (!cursor->at || !sk_sample_walk_is_for_meters(walk->setup.function)) return sk_finished(&walk->line);
+        if (begin_at_once(walk)) break;
         if (needs_piece_before(walk)) {
             SK_AWAIT(walk->line, recall(walk, INT64_MIN));
             SK_AWAIT(walk->line, sk_sample_cursor_seek_back(cursor, walk->last.time));
@@ -653,7 +683,7 @@ static void step(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
     bool arrives = end == point.time;
     cursor->evaluation->work += STEP_WORK;
 
-    if (of_meter && (is_inside || arrives) && walk->piece.last.time != point.time) {
+    if (of_meter && (is_inside || arrives) && walk->piece.last.time != point.time && !judge_at_once(walk, cursor->at)) {
         sk_rollup piece = piece_at(&cursor->block, cursor->at);
         if (find_reading(walk, &piece, &(sk_promql_sample){0}) && (walk->must_recall || is_judged(walk))) {
             walk->task = walk->must_recall ? SK_WALK_RECALLS : SK_WALK_JUDGES;

@@ -168,6 +168,7 @@ def describes_its_series(site):
         return [text.decode() for text in site.call(1, "TS.INFO", f"{point}{{device=told}}", "DESCRIPTION")[1:8:2]]
     expect([described(row.split(",")[0]) for row in rows],
            [["counter", "kWh", "Energy used", "auto"], ["state", "", "", "auto"], ["gauge", "°C", "", "change"], ["gauge", "V", "", "auto"]])
+    check(b"wrap:65536" in site.call(1, "TS.INFO", "used{device=told}", "DESCRIPTION"), "the register's size is not declared")
     site.skein("connector", "remove", "told")
 
 
