@@ -291,3 +291,23 @@ def heaters_again(site, heaters):
     for heater in heaters:
         site.pipeline(1, [("DEVICE", "DEL", heater.name), ("DEL", heater.key)])
     heaters_in_pairs(site)
+
+
+def heaters_in_the_dark(site, morning_s):
+    """The site has no power for hours, on top of each other mishap. The heater that said goodbye stays away."""
+    site.wait_all_serve()
+    heaters = [Heater(site, mishap, "dark") for mishap in ("lost", "removed", "code", "none", "nap")]
+    start = next_second(site)
+    for heater in heaters:
+        heater.suffer(heater.mishaps[0])
+    site.end(1)
+    site.controls[1].set_wall(morning_s + 8 * 3600)
+    site.start(1)
+    site.wait_all_serve()
+    wait_for("the site knows that it was dark", lambda: not site.call(1, "TS.QUERY", "watts", "AT", start + 4 * HOUR))
+    for heater in heaters[:-1]:
+        heater.recover(heater.mishaps[0])
+    answer = ask_every_way(site, "watts", ("integrate", "integral"), [start, next_second(site)])
+    for heater in heaters:
+        value, kinds = answer.get((heater.name, start), (0, {"gap"}))
+        check(value < 2 * HOUR and ("gap" in kinds or "removed" in heater.mishaps), f"{heater.name} draws {value}, with {kinds}")

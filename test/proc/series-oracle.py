@@ -2,7 +2,7 @@
 """Every answer about a plant whose true values are known (plant.py) is true, or says why it may not be.
 
 Where the readings can tell, the answer must be the truth, and must not claim a gap. Elsewhere it may be absent, or wrong with a note.
-With the argument `pairs`, `fresh`, `alone` or `migrated`, only that site is tried.
+With the argument `pairs`, `dark`, `fresh`, `alone` or `migrated`, only that site is tried.
 """
 import collections
 import http.client
@@ -12,6 +12,7 @@ import math
 import random
 import signal
 import sys
+import time as clock
 from concurrent.futures import ThreadPoolExecutor
 
 import snappy
@@ -20,6 +21,7 @@ import history_files
 import mishaps
 import prometheus
 import remote
+from faulty import FaultyBrokers
 from harness import SEED, SKEIND, check, expect, run, wait_for
 from mqtt import PUBACK, Brokers
 from nodes import fields
@@ -293,9 +295,20 @@ def pairs():
         mishaps.meters_in_pairs(site)
 
 
+def dark():
+    morning_s = 30 * 3600 - int(clock.time()) % 86400  # so that no midnight falls into the power cut
+    with FaultyBrokers(1) as site:
+        Site.choose_sensors(site)
+        site.end(1)
+        site.controls[1].set_wall(morning_s)
+        site.start(1)
+        mishaps.heaters_in_the_dark(site, morning_s)
+
+
 def main():
-    if sys.argv[1:] in ([], ["pairs"]):
-        pairs()
+    for story in pairs, dark:
+        if sys.argv[1:] in ([], [story.__name__]):
+            story()
     plant = Plant(SEED)
     oracles = [story(plant) for story in (fresh, alone, migrated) if sys.argv[1:] in ([], [story.__name__])]
     print(f"figure: true answers {sum(oracle.true_counts.total() for oracle in oracles)}")
