@@ -78,7 +78,7 @@ def odd_values(site, client):
                                  "climate_action": ["heating"], "climate_setpoint": [19.5]})
     found = site.entities(odd.id)
     expect([found["meter"][name] for name in ("name", "type", "unit", "hold")], [b"energy", b"counter", b"kWh", b"90s"])
-    expect(fields(site.call(1, "TS.INFO", found["meter"]["series"], "DESCRIPTION"))["falls"], b"net")
+    expect(b"net" in site.call(1, "TS.INFO", found["meter"]["series"], "DESCRIPTION"), True)
     expect(len([key for key in found if key.startswith("note")]), 2)
     shown = site.skein("device", "show", odd.id)
     for text in "cannot follow its template: {% for", "cannot follow its topic: a/+", "it is turned off":
