@@ -28,7 +28,7 @@ static bool read_plain(plain_selector *out, sk_slice text)
     while (open < end && text.data[open] != '{') open += text.data[open] == '\\' ? 2 : 1;
     while (end > open && text.data[end - 1] != '}') end--;
     *out = (plain_selector){0};
-    if (open >= end) return false;
+    if (open >= end || !memchr(text.data + open, '=', end - open)) return false; // energy{*} is a pattern
     out->name = sk_slice_make(text.data, open);
     out->suffix = sk_text_after(text, end);
     sk_buffer quoted = {0};
