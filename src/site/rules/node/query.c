@@ -159,7 +159,7 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     const sk_input_verdict *verdict = &input->verdict;
     uint64_t range_ms = (uint64_t)selector->expr->range_ms;
     sk_rule_input how = {series, .holds_values = input->for_sensors && !range_ms, .reach_ms = SK_TIME_MAX};
-    if (!selector->reads_present)
+    if (range_ms || !(selector->reads_present || self->compares_newest))
         how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
     sk_look_at_input(look, rule, input, selector->is_input ? sk_buffer_slice(&self->name) : (sk_slice){0}, 0, how);
     bool is_out_of_reach = series->newest.time + how.reach_ms <= look->wall_ms && !selector->counts;
@@ -188,10 +188,10 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     }
     if (!self->is_woken || input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
     // What a missing or old value keeps from holding is not known to be false.
-    bool is_pending = !input->is_idle &&
-                      (input->is_stale || (input->is_missing && self->condition.selectors[input->selector].is_input));
+    bool is_needed = self->condition.selectors[input->selector].is_input && sk_rule_tells_unknown(rule);
+    bool is_pending = input->is_idle ? input->was_just_retired && !look->is_survey
+                                     : input->is_stale || (input->is_missing && is_needed);
     sk_finding stale = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_STALE};
-    is_pending |= input->was_just_retired && !look->is_survey;
     if (is_pending && sk_rule_keeps_truth(rule, look->space->env->level))
         (void)sk_findings_add(look->findings, sk_keyspace_of(look->space->machine), &stale);
     return !before.wall_ms || input->is_idle != before.is_idle || input->is_missing != before.is_missing ||
@@ -406,8 +406,8 @@ static void skip_backlog(sk_rule_query *self)
     sk_sorted_key at = {0};
     sk_sorted_clear(&self->moments);
     for (sk_watched_input *input; (input = sk_inputs_next(&self->inputs->by_group, &at));) {
+        if (input->unjudged_to) sk_inputs_plan(self->inputs, input, 0);
         input->unjudged_to = 0;
-        sk_inputs_plan(self->inputs, input, 0);
         sk_moments_add_present(&self->moments, input->group);
     }
     self->has_skipped = true;

@@ -113,12 +113,14 @@ static void enter_join(sk_condition *self, const sk_expr *join, bool is_right, s
     }
 }
 
-// As in absent(x), count(x) and `y unless x`, whose purpose is to notice that samples have stopped.
+// As in absent(x), count(x), timestamp(x) and `y unless x`, whose purpose is to notice that samples have stopped.
 static bool asks_for_existence(const sk_expr *expr, size_t argument)
 {
     if (expr->arguments[argument]->kind != SK_EXPR_SELECTOR) return false;
     if (expr->kind == SK_EXPR_BINARY) return expr->binary == SK_BINARY_UNLESS && argument == 1;
-    return expr->kind == SK_EXPR_CALL && (expr->function->code == SK_FN_ABSENT || expr->function->code == SK_FN_COUNT);
+    if (expr->kind != SK_EXPR_CALL) return false;
+    enum sk_function_code code = expr->function->code;
+    return code == SK_FN_ABSENT || code == SK_FN_COUNT || code == SK_FN_TIMESTAMP;
 }
 
 static void add_selector(sk_condition *self, const sk_expr *expr, sk_condition_selector role)
