@@ -53,7 +53,7 @@ static void name_labels(const sk_promql_query *query)
     name_label(source, SK_TITLE_LABEL);
 }
 
-static bool parse_texts(sk_promql_query *query, const sk_promql_request *request, sk_buffer *why)
+static bool parse_texts(sk_promql_query *query, const sk_promql_request *request, const sk_expr *parsed, sk_buffer *why)
 {
     static const sk_expr all_series = {.kind = SK_EXPR_SELECTOR};
     size_t size = 0;
@@ -65,7 +65,7 @@ static bool parse_texts(sk_promql_query *query, const sk_promql_request *request
     query->exprs[0] = &all_series;
     for (size_t i = 0; i < request->text_count; i++) {
         const sk_expr *expr = query->exprs[i] =
-            request->parsed ? request->parsed : sk_promql_parse(&query->syntax, request->texts[i], why);
+            parsed ? parsed : sk_promql_parse(&query->syntax, request->texts[i], why);
         if (!expr) return false;
         bool is_plain = expr->kind == SK_EXPR_SELECTOR && !expr->range_ms && !expr->has_offset && !expr->at;
         if (request->kind != SK_PROMQL_EVALUATE && !is_plain)
@@ -104,6 +104,12 @@ static bool choose_steps(sk_promql_query *query, const sk_promql_request *reques
 
 sk_promql_query *sk_promql_open(const sk_promql_request *request, sk_promql_source *source, sk_buffer *why)
 {
+    return sk_promql_open_parsed(request, NULL, source, why);
+}
+
+sk_promql_query *sk_promql_open_parsed(const sk_promql_request *request, const sk_expr *parsed,
+                                       sk_promql_source *source, sk_buffer *why)
+{
     sk_promql_query *query = sk_alloc_zeroed(sizeof *query);
     bool evaluates = request->kind == SK_PROMQL_EVALUATE;
     sk_evaluation_init(&query->evaluation, source, request);
@@ -112,7 +118,8 @@ sk_promql_query *sk_promql_open(const sk_promql_request *request, sk_promql_sour
     if (evaluates && request->text_count != 1) refuse(why, "a query is one expression");
     else if (request->end < request->start && (request->step_ms || !evaluates))
         refuse(why, "the end must not be before the start");
-    else if (parse_texts(query, request, why) && (!evaluates || choose_steps(query, request, why))) return query;
+    else if (parse_texts(query, request, parsed, why) && (!evaluates || choose_steps(query, request, why)))
+        return query;
     sk_promql_close(query);
     return NULL;
 }

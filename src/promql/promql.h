@@ -18,7 +18,7 @@
 #ifndef SK_PROMQL_PROMQL_H
 #define SK_PROMQL_PROMQL_H
 
-#include "promql/request.h"
+#include "promql/syntax.h"
 
 // The next samples of a series of the result, or an item of a list. Valid until the next call.
 typedef struct sk_promql_piece {
@@ -34,6 +34,9 @@ typedef struct sk_promql_query sk_promql_query;
 
 // Copies what it needs of the request, and does not search the source yet. NULL: `why` has gained what is wrong with it.
 sk_promql_query *sk_promql_open(const sk_promql_request *request, sk_promql_source *source, sk_buffer *why);
+// The same for a caller that has parsed the request's one text. It borrows `parsed` until it is closed.
+sk_promql_query *sk_promql_open_parsed(const sk_promql_request *request, const sk_expr *parsed,
+                                       sk_promql_source *source, sk_buffer *why);
 void sk_promql_close(sk_promql_query *query); // at any time
 
 // Adds to `work`, in samples, and pauses soon after that has reached `work_max`. WAITING: the source said "later".

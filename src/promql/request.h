@@ -45,7 +45,6 @@ typedef struct sk_promql_request {
     // Not NULL: series whose labels clash do not fail the query. Their group's labels are appended here (clashes.h),
     // and the result for that group means nothing. It is borrowed until the query is closed.
     sk_buffer *clashes;
-    const struct sk_expr *parsed; // not NULL: the one text, as the caller has parsed it. It is borrowed likewise
 } sk_promql_request;
 
 typedef struct sk_promql_note {

@@ -50,15 +50,13 @@ typedef struct sk_promql_block {
 
 enum sk_promql_read { SK_PROMQL_READ, SK_PROMQL_READ_LATER, SK_PROMQL_READ_FAILED };
 
-struct sk_expr;
-
 // `work` is counted in samples: what else takes as long as decoding one counts as one.
 typedef struct sk_promql_source sk_promql_source;
 struct sk_promql_source {
     // May be NULL. It is told of each label that the query names (named.h), when the query is opened.
     void (*name)(sk_promql_source *source, sk_slice label);
-    // May be NULL. It is told for which selector of an evaluation the next search is.
-    void (*choose)(sk_promql_source *source, const struct sk_expr *selector);
+    // May be NULL. It is told for which selector the next search is, by that one's address in the parsed query.
+    void (*choose)(sk_promql_source *source, const void *selector);
     // The guides may be ignored. They stay valid until the search has ended.
     void (*search)(sk_promql_source *source, const sk_promql_guide *guides, size_t count);
     bool (*next)(sk_promql_source *source, sk_promql_found *out, uint64_t *work); // false: there are no more

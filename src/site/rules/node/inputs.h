@@ -6,7 +6,7 @@
 #define SK_SITE_RULES_NODE_INPUTS_H
 
 #include "base/time.h"
-#include "site/rules/node/sorted.h"
+#include "site/rules/node/ordered.h"
 #include "site/rules/state/unknown.h"
 
 typedef struct sk_watched_input {
@@ -36,22 +36,22 @@ typedef struct sk_watched_input {
 // Set the first two, and zero the rest.
 typedef struct sk_rule_inputs {
     uint64_t rule;
-    sk_sorted *readers; // of all rules: hash of the key, rule, identity
-    sk_sorted by_group; // group, selector, identity
-    sk_sorted by_due;   // due, identity
-    uint32_t survey;    // counts them
-    uint64_t found;     // by the one under way
+    sk_ordered *readers; // of all rules: hash of the key, rule, identity
+    sk_ordered by_group; // group, selector, identity
+    sk_ordered by_due;   // due, identity
+    uint32_t survey;     // counts them
+    uint64_t found;      // by the one under way
 } sk_rule_inputs;
 
 // The input with the identity and key of `wanted`, which is copied if there is none. It counts as found by this survey.
 sk_watched_input *sk_inputs_take(sk_rule_inputs *inputs, const sk_watched_input *wanted);
 // Removes those that this survey has not found. `note`, unless it is NULL, gets the group of each.
-void sk_inputs_remove_unfound(sk_rule_inputs *inputs, void (*note)(sk_sorted *groups, uint64_t group),
-                              sk_sorted *groups);
+void sk_inputs_remove_unfound(sk_rule_inputs *inputs, void (*note)(sk_ordered *groups, uint64_t group),
+                              sk_ordered *groups);
 void sk_inputs_clear(sk_rule_inputs *inputs);
 
 // The first entry from `at` on, in any of the three maps. `at` moves behind it. NULL: there is none.
-sk_watched_input *sk_inputs_next(const sk_sorted *map, sk_sorted_key *at);
+sk_watched_input *sk_inputs_next(const sk_ordered *map, sk_ordered_key *at);
 
 void sk_inputs_plan(sk_rule_inputs *inputs, sk_watched_input *input, sk_ns due);
 sk_watched_input *sk_inputs_earliest(const sk_rule_inputs *inputs); // NULL: none will ever be due

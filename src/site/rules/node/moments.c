@@ -8,25 +8,25 @@ typedef struct sample_run {
     uint64_t late_to; // 1 + the time of the last, if they are late. Else it is 0, and the input has that time
 } sample_run;
 
-void sk_moments_add(sk_sorted *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late)
+void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late)
 {
-    sk_sorted_key key = SK_SORTED_KEY(input->group, from, input->identity);
+    sk_ordered_key key = SK_ORDERED_KEY(input->group, from, input->identity);
     sample_run run = {input->selector, are_late ? to + 1 : 0};
-    bool is_listed = are_late ? sk_sorted_get(moments, key, &(sample_run){0}, sizeof run) : input->unjudged_to != 0;
-    if (!is_listed) sk_sorted_put(moments, key, &run, sizeof run);
+    bool is_listed = are_late ? sk_ordered_get(moments, key, &(sample_run){0}, sizeof run) : input->unjudged_to != 0;
+    if (!is_listed) sk_ordered_put(moments, key, &run, sizeof run);
     if (!are_late) input->unjudged_to = to + 1;
 }
 
-void sk_moments_add_present(sk_sorted *moments, uint64_t group)
+void sk_moments_add_present(sk_ordered *moments, uint64_t group)
 {
-    sk_sorted_put(moments, SK_SORTED_KEY(group, SK_MOMENT_PRESENT, 0), &(sample_run){0}, sizeof(sample_run));
+    sk_ordered_put(moments, SK_ORDERED_KEY(group, SK_MOMENT_PRESENT, 0), &(sample_run){0}, sizeof(sample_run));
 }
 
-bool sk_moments_peek(const sk_sorted *moments, uint64_t group, sk_moment *out)
+bool sk_moments_peek(const sk_ordered *moments, uint64_t group, sk_moment *out)
 {
-    sk_sorted_key key = SK_SORTED_KEY(group, 0, 0);
+    sk_ordered_key key = SK_ORDERED_KEY(group, 0, 0);
     sample_run run;
-    if (!sk_sorted_from(moments, &key, &run, sizeof run)) return false;
+    if (!sk_ordered_from(moments, &key, &run, sizeof run)) return false;
     *out = (sk_moment){key.first, key.second, .is_late = run.late_to != 0};
     return true;
 }
@@ -44,18 +44,18 @@ static bool find_next(const sk_series_store *store, const sk_watched_input *inpu
     return true;
 }
 
-sk_moment sk_moments_take(sk_sorted *moments, uint64_t group, const sk_rule_inputs *inputs,
+sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_rule_inputs *inputs,
                           const sk_series_store *store)
 {
-    sk_sorted_key key = SK_SORTED_KEY(group, 0, 0);
+    sk_ordered_key key = SK_ORDERED_KEY(group, 0, 0);
     sample_run run;
-    bool exists = sk_sorted_from(moments, &key, &run, sizeof run);
+    bool exists = sk_ordered_from(moments, &key, &run, sizeof run);
     SK_ASSERT(exists);
-    sk_sorted_remove(moments, key);
+    sk_ordered_remove(moments, key);
     sk_moment moment = {key.first, key.second, .is_late = run.late_to != 0};
     if (moment.time == SK_MOMENT_PRESENT ||
-        !sk_sorted_get(&inputs->by_group, SK_SORTED_KEY(moment.group, run.selector, key.third), &moment.input,
-                       sizeof(sk_watched_input *)))
+        !sk_ordered_get(&inputs->by_group, SK_ORDERED_KEY(moment.group, run.selector, key.third), &moment.input,
+                        sizeof(sk_watched_input *)))
         return moment;
     uint64_t end = moment.is_late ? run.late_to : moment.input->unjudged_to, next = moment.time;
     if (!moment.is_late) moment.input->unjudged_to = 0;

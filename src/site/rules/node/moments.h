@@ -15,13 +15,13 @@ typedef struct sk_moment {
 } sk_moment;
 
 // The input's samples from `from` to `to`.
-void sk_moments_add(sk_sorted *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late);
-void sk_moments_add_present(sk_sorted *moments, uint64_t group);
+void sk_moments_add(sk_ordered *moments, sk_watched_input *input, uint64_t from, uint64_t to, bool are_late);
+void sk_moments_add_present(sk_ordered *moments, uint64_t group);
 
 // The earliest moment of the first group from `group` on, without its input. False: there is none.
-bool sk_moments_peek(const sk_sorted *moments, uint64_t group, sk_moment *out);
+bool sk_moments_peek(const sk_ordered *moments, uint64_t group, sk_moment *out);
 // Removes that moment, which must exist. `store` has the rule's own series.
-sk_moment sk_moments_take(sk_sorted *moments, uint64_t group, const sk_rule_inputs *inputs,
+sk_moment sk_moments_take(sk_ordered *moments, uint64_t group, const sk_rule_inputs *inputs,
                           const sk_series_store *store);
 
 #endif

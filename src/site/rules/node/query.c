@@ -30,24 +30,24 @@ struct sk_rule_query {
     sk_rule_values values;
     sk_rule_results results;
     bool knows_results; // they are those of the rule's rows
-    sk_sorted moments;
-    sk_sorted troubled; // groups that each survey evaluates again
-    uint64_t backlog;   // moments since a look last left none behind
-    bool has_skipped;   // readings, and has yet to say so
+    sk_ordered moments;
+    sk_ordered troubled; // groups that each survey evaluates again
+    uint64_t backlog;    // moments since a look last left none behind
+    bool has_skipped;    // readings, and has yet to say so
 
     // Of the look under way.
     enum { RESTS, SEARCHES, EVALUATES } phase;
     sk_ns began;
-    sk_survey *survey;
+    sk_input_survey *survey;
     uint64_t group, taken; // the one that it has come to, and how many of its moments
     bool is_cut, is_behind;
     sk_buffer name;
 
     // Of the evaluation under way.
     sk_promql_query *promql;
-    sk_comparison comparison;
+    sk_result_diff comparison;
     bool looks_before; // at the time before a late reading. What held then has had its alarm
-    sk_sorted held_before;
+    sk_ordered held_before;
 };
 
 sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, unsigned level)
@@ -70,15 +70,15 @@ static void close_evaluation(sk_rule_query *self)
 {
     if (self->promql) sk_promql_close(self->promql);
     self->promql = NULL;
-    sk_comparison_deinit(&self->comparison);
+    sk_result_diff_deinit(&self->comparison);
 }
 
 static void rest(sk_rule_query *self)
 {
     close_evaluation(self);
-    if (self->survey) sk_survey_close(self->survey);
+    if (self->survey) sk_input_survey_close(self->survey);
     sk_rule_values_clear(&self->values);
-    sk_sorted_clear(&self->held_before);
+    sk_ordered_clear(&self->held_before);
     self->survey = NULL;
     self->phase = RESTS;
 }
@@ -93,8 +93,8 @@ void sk_rule_query_close(sk_rule_query *self)
 {
     rest(self);
     sk_rule_results_clear(&self->results);
-    sk_sorted_clear(&self->moments);
-    sk_sorted_clear(&self->troubled);
+    sk_ordered_clear(&self->moments);
+    sk_ordered_clear(&self->troubled);
     sk_condition_deinit(&self->condition);
     sk_buffer_deinit(&self->name);
     sk_free(self);
@@ -102,7 +102,7 @@ void sk_rule_query_close(sk_rule_query *self)
 
 bool sk_rule_query_loses_space(const sk_rule_query *self)
 {
-    return self->survey && sk_survey_loses_space(self->survey);
+    return self->survey && sk_input_survey_loses_space(self->survey);
 }
 
 // ---- Readings ----
@@ -120,7 +120,7 @@ bool sk_rule_query_has_work(const sk_rule_query *self)
 static bool is_in_large_group(const sk_rule_query *self, const sk_watched_input *input)
 {
     return self->inputs->by_group.tree.count > LARGE_GROUP &&
-           sk_sorted_count(&self->inputs->by_group, input->group) > LARGE_GROUP;
+           sk_ordered_count(&self->inputs->by_group, input->group) > LARGE_GROUP;
 }
 
 bool sk_rule_query_hear(sk_rule_query *self, sk_watched_input *input, const sk_series_news *news)
@@ -232,9 +232,9 @@ static void end_search(sk_rule_query *self, const sk_look *look, const sk_rule *
     if (!self->knows_results || !self->condition.is_momentary) sk_moments_add_present(&self->moments, 0);
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);
-    for (sk_sorted_key at = {0}; sk_sorted_from(&self->troubled, &at, NULL, 0); at = sk_sorted_after(at))
+    for (sk_ordered_key at = {0}; sk_ordered_from(&self->troubled, &at, NULL, 0); at = sk_ordered_after(at))
         sk_moments_add_present(&self->moments, at.first);
-    sk_sorted_clear(&self->troubled);
+    sk_ordered_clear(&self->troubled);
 }
 
 // One step. False: the inputs are up to date.
@@ -248,7 +248,7 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
         if (judge_alone(self, look, rule, input)) sk_moments_add_present(&self->moments, input->group);
         return true;
     }
-    enum sk_survey_step step = sk_survey_step(self->survey, rule, &found);
+    enum sk_input_survey_step step = sk_input_survey_step(self->survey, rule, &found);
     if (step == SK_SURVEY_ENDS) end_search(self, look, rule);
     if (step != SK_SURVEY_FINDS) return step != SK_SURVEY_ENDS;
     input = sk_inputs_take(self->inputs, &found.input);
@@ -264,28 +264,28 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
 static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, uint64_t time, sk_buffer *why)
 {
     sk_moment moment = {self->comparison.moment.group, .time = time};
-    sk_rule_values_gather(&self->values, look, rule, moment, self->survey ? sk_survey_history(self->survey) : NULL);
+    sk_rule_values_gather(&self->values, look, rule, moment,
+                          self->survey ? sk_input_survey_history(self->survey) : NULL);
     sk_promql_request request = {.texts = &rule->when,
                                  .text_count = 1,
-                                 .parsed = self->condition.expr,
                                  .start = (int64_t)look->wall_ms,
                                  .end = (int64_t)look->wall_ms,
                                  .lookback_ms = self->compares_newest ? SK_PROMQL_DURATION_MAX : 0,
                                  .clashes = &self->comparison.clashes,
                                  .memory_max = look->space->env->config.reply_size_max};
     look->work += EVALUATION_WORK;
-    self->promql = sk_promql_open(&request, &self->values.base, why);
+    self->promql = sk_promql_open_parsed(&request, self->condition.expr, &self->values.base, why);
     return self->promql != NULL;
 }
 
 static void take_result(sk_rule_query *self, const sk_rule *rule, sk_slice set, double value)
 {
-    sk_sorted_key key = SK_SORTED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
+    sk_ordered_key key = SK_ORDERED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
     bool is_beyond = !rule->clears_query || sk_when_holds(&self->limits, value);
     if (!self->looks_before)
-        sk_comparison_add(&self->comparison, rule, set, value,
-                          is_beyond && !sk_sorted_get(&self->held_before, key, NULL, 0));
-    else if (is_beyond) sk_sorted_put(&self->held_before, key, NULL, 0);
+        sk_result_diff_add(&self->comparison, rule, set, value,
+                           is_beyond && !sk_ordered_get(&self->held_before, key, NULL, 0));
+    else if (is_beyond) sk_ordered_put(&self->held_before, key, NULL, 0);
 }
 
 // The alarms of results whose labels clash stay as they are.
@@ -303,20 +303,20 @@ static void report_clashes(sk_rule_query *self, sk_look *look, const sk_rule *ru
 // False: `why` has gained a sentence.
 static bool end_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
-    sk_comparison *comparison = &self->comparison;
+    sk_result_diff *comparison = &self->comparison;
     if (self->looks_before) {
         self->looks_before = false;
         close_evaluation(self);
         return open_evaluation(self, look, rule, comparison->moment.time, why);
     }
-    sk_comparison_end(comparison, rule);
+    sk_result_diff_end(comparison, rule);
     if (look->is_survey) report_clashes(self, look, rule, why);
     if (comparison->is_cut || comparison->clashes.size) {
-        sk_sorted_put(&self->troubled, SK_SORTED_KEY(comparison->moment.group, 0, 0), NULL, 0);
+        sk_ordered_put(&self->troubled, SK_ORDERED_KEY(comparison->moment.group, 0, 0), NULL, 0);
         sk_look_needs(look, SK_SURVEY_SOON);
     }
     self->is_cut |= comparison->is_cut;
-    sk_sorted_clear(&self->held_before);
+    sk_ordered_clear(&self->held_before);
     close_evaluation(self);
     return true;
 }
@@ -379,7 +379,7 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     bool is_last = !moment.is_late && (!has_moment(self, &next) || next.time == SK_MOMENT_PRESENT);
     bool is_past = !is_last && (moment.is_late || moment.time < sk_minus(look->wall_ms, SK_STALE_AGE_MS));
     if (!is_last && !moment.is_late) sk_moments_add_present(&self->moments, self->group);
-    self->comparison = (sk_comparison){&self->results, &self->values, look, moment, .is_past = is_past};
+    self->comparison = (sk_result_diff){&self->results, &self->values, look, moment, .is_past = is_past};
     self->looks_before = moment.is_late && moment.time;
     return open_evaluation(self, look, rule, is_last ? SK_MOMENT_PRESENT : moment.time - self->looks_before, why);
 }
@@ -397,14 +397,14 @@ static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, 
     self->values.is_lasting =
         self->compares_newest && (!sk_rule_tells_unknown(rule) || look->space->env->level < SK_LEVEL_6);
     if (!self->condition.expr) sk_buffer_set(why, sk_buffer_slice(&self->name));
-    else if (look->is_survey) self->survey = sk_survey_open(look, &self->condition, why);
+    else if (look->is_survey) self->survey = sk_input_survey_open(look, &self->condition, why);
     return !look->is_survey || self->survey;
 }
 
 static void skip_backlog(sk_rule_query *self)
 {
-    sk_sorted_key at = {0};
-    sk_sorted_clear(&self->moments);
+    sk_ordered_key at = {0};
+    sk_ordered_clear(&self->moments);
     for (sk_watched_input *input; (input = sk_inputs_next(&self->inputs->by_group, &at));) {
         if (input->unjudged_to) sk_inputs_plan(self->inputs, input, 0);
         input->unjudged_to = 0;
@@ -431,7 +431,7 @@ static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_
     if (self->backlog > BACKLOG_MAX) skip_backlog(self);
     // Surveys also bring the values up to date that reminders will quote.
     if (self->has_skipped || self->results.held.tree.count || !self->is_woken ||
-        sk_survey_has_other_spaces(look->space))
+        sk_input_survey_has_other_spaces(look->space))
         sk_look_needs(look, SK_SURVEY_SOON);
     if (look->is_survey) end_survey(self, look, why);
     rest(self);

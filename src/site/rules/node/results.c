@@ -14,16 +14,16 @@ typedef struct held_result {
     bool is_late;        // a late reading has begun it, and no other has come since
 } held_result;
 
-static sk_sorted_key key_of(uint64_t group, sk_slice name)
+static sk_ordered_key key_of(uint64_t group, sk_slice name)
 {
-    return SK_SORTED_KEY(group, sk_hash64(0, name.data, name.size), 0);
+    return SK_ORDERED_KEY(group, sk_hash64(0, name.data, name.size), 0);
 }
 
 // NULL: there is none from `at` on.
-static held_result *first_from(const sk_rule_results *results, sk_sorted_key *at)
+static held_result *first_from(const sk_rule_results *results, sk_ordered_key *at)
 {
     held_result *result;
-    return sk_sorted_from(&results->held, at, &result, sizeof(held_result *)) ? result : NULL;
+    return sk_ordered_from(&results->held, at, &result, sizeof(held_result *)) ? result : NULL;
 }
 
 static held_result *hold(sk_rule_results *results, uint64_t group, sk_slice name, sk_slice set)
@@ -31,7 +31,7 @@ static held_result *hold(sk_rule_results *results, uint64_t group, sk_slice name
     held_result *result = sk_alloc_zeroed(sizeof *result);
     sk_buffer_set(&result->name, name);
     sk_buffer_set(&result->set, set);
-    sk_sorted_put(&results->held, key_of(group, name), &result, sizeof(held_result *));
+    sk_ordered_put(&results->held, key_of(group, name), &result, sizeof(held_result *));
     return result;
 }
 
@@ -42,19 +42,19 @@ static void free_result(held_result *result)
     sk_free(result);
 }
 
-static void release(sk_rule_results *results, sk_sorted_key key)
+static void release(sk_rule_results *results, sk_ordered_key key)
 {
     held_result *result;
-    if (!sk_sorted_get(&results->held, key, &result, sizeof(held_result *))) return;
-    sk_sorted_remove(&results->held, key);
+    if (!sk_ordered_get(&results->held, key, &result, sizeof(held_result *))) return;
+    sk_ordered_remove(&results->held, key);
     free_result(result);
 }
 
 void sk_rule_results_clear(sk_rule_results *results)
 {
     held_result *result;
-    for (sk_sorted_key at = {0}; (result = first_from(results, &at)); at = sk_sorted_after(at)) free_result(result);
-    sk_sorted_clear(&results->held);
+    for (sk_ordered_key at = {0}; (result = first_from(results, &at)); at = sk_ordered_after(at)) free_result(result);
+    sk_ordered_clear(&results->held);
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -77,15 +77,15 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
     sk_buffer_deinit(&spelled);
 }
 
-void sk_rule_results_wake(const sk_rule_results *results, sk_sorted *moments)
+void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments)
 {
-    for (sk_sorted_key at = {0}; first_from(results, &at); at = sk_sorted_after(at))
+    for (sk_ordered_key at = {0}; first_from(results, &at); at = sk_ordered_after(at))
         sk_moments_add_present(moments, at.first);
 }
 
 // ---- One evaluation ----
 
-static const sk_keyspace *keyspace_of(const sk_comparison *self)
+static const sk_keyspace *keyspace_of(const sk_result_diff *self)
 {
     return sk_keyspace_of(self->look->space->machine);
 }
@@ -100,7 +100,7 @@ static bool labels_agree(sk_slice one, sk_slice other)
     return true;
 }
 
-static bool has_clash(const sk_comparison *self, sk_slice set)
+static bool has_clash(const sk_result_diff *self, sk_slice set)
 {
     self->look->work += self->clashes.size / RESULT_WORK;
     for (sk_slice rest = sk_buffer_slice(&self->clashes), group; sk_clashes_next(&rest, &group);) {
@@ -110,7 +110,7 @@ static bool has_clash(const sk_comparison *self, sk_slice set)
 }
 
 // This comes before the result's own finding, so that no step sees that one without it.
-static sk_result_doubts mark_doubts(sk_comparison *self, const sk_rule *rule, const held_result *result)
+static sk_result_doubts mark_doubts(sk_result_diff *self, const sk_rule *rule, const held_result *result)
 {
     sk_findings *findings = self->look->findings;
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
@@ -127,12 +127,12 @@ static sk_result_doubts mark_doubts(sk_comparison *self, const sk_rule *rule, co
     return doubts;
 }
 
-static uint64_t time_of(const sk_comparison *self)
+static uint64_t time_of(const sk_result_diff *self)
 {
     return self->moment.time == SK_MOMENT_PRESENT ? 0 : self->moment.time;
 }
 
-static sk_finding finding_of(sk_comparison *self, sk_slice set, double value)
+static sk_finding finding_of(sk_result_diff *self, sk_slice set, double value)
 {
     sk_finding_name_of(set, &self->name);
     sk_buffer_clear(&self->labels);
@@ -144,7 +144,7 @@ static sk_finding finding_of(sk_comparison *self, sk_slice set, double value)
                         .time = time_of(self)};
 }
 
-void sk_comparison_add(sk_comparison *self, const sk_rule *rule, sk_slice set, double value, bool may_begin)
+void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set, double value, bool may_begin)
 {
     sk_rule_results *results = self->results;
     sk_finding finding = finding_of(self, set, value);
@@ -152,7 +152,7 @@ void sk_comparison_add(sk_comparison *self, const sk_rule *rule, sk_slice set, d
     self->look->work += RESULT_WORK;
     if (has_clash(self, set)) return;
     bool begins =
-        !sk_sorted_get(&results->held, key_of(self->moment.group, finding.name), &result, sizeof(held_result *));
+        !sk_ordered_get(&results->held, key_of(self->moment.group, finding.name), &result, sizeof(held_result *));
     if (begins && !may_begin) return;
     if (begins && !sk_findings_have_room(keyspace_of(self), finding.name, results->held.tree.count)) {
         self->is_cut = true;
@@ -168,18 +168,18 @@ void sk_comparison_add(sk_comparison *self, const sk_rule *rule, sk_slice set, d
 }
 
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
-static bool may_end(const sk_comparison *self, const held_result *result, sk_result_doubts doubts)
+static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
     if ((doubts.flags & SK_DOUBT_MISSING) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) || !self->values->known.size;
 }
 
-void sk_comparison_end(sk_comparison *self, const sk_rule *rule)
+void sk_result_diff_end(sk_result_diff *self, const sk_rule *rule)
 {
     sk_rule_results *results = self->results;
     held_result *result;
-    for (sk_sorted_key at = SK_SORTED_KEY(self->moment.group, 0, 0);
-         (result = first_from(results, &at)) && at.first == self->moment.group; at = sk_sorted_after(at)) {
+    for (sk_ordered_key at = SK_ORDERED_KEY(self->moment.group, 0, 0);
+         (result = first_from(results, &at)) && at.first == self->moment.group; at = sk_ordered_after(at)) {
         if (result->evaluation == results->evaluations || (self->moment.is_late && !result->is_late)) continue;
         sk_result_doubts doubts = mark_doubts(self, rule, result);
         if (!may_end(self, result, doubts)) continue;
@@ -192,7 +192,7 @@ void sk_comparison_end(sk_comparison *self, const sk_rule *rule)
     results->evaluations++;
 }
 
-void sk_comparison_deinit(sk_comparison *self)
+void sk_result_diff_deinit(sk_result_diff *self)
 {
     sk_buffer_deinit(&self->clashes);
     sk_buffer_deinit(&self->name);

@@ -10,17 +10,17 @@
 
 // Zeroed, there are none.
 typedef struct sk_rule_results {
-    sk_sorted held; // group, hash of the name
+    sk_ordered held; // group, hash of the name
     uint64_t evaluations;
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
                           const sk_label_choice *group);
-void sk_rule_results_wake(const sk_rule_results *results, sk_sorted *moments); // adds the present of their groups
+void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments); // adds the present of their groups
 void sk_rule_results_clear(sk_rule_results *results);
 
 // One evaluation. Set the first five, and zero the rest.
-typedef struct sk_comparison {
+typedef struct sk_result_diff {
     sk_rule_results *results;
     const sk_rule_values *values;
     sk_look *look;
@@ -30,11 +30,11 @@ typedef struct sk_comparison {
     sk_buffer clashes; // see promql/clashes.h
     bool is_cut;       // a result has found no room
     sk_buffer name, labels;
-} sk_comparison;
+} sk_result_diff;
 
 // The query gives this label set. Without `may_begin` that only keeps a result which holds already.
-void sk_comparison_add(sk_comparison *comparison, const sk_rule *rule, sk_slice set, double value, bool may_begin);
-void sk_comparison_end(sk_comparison *comparison, const sk_rule *rule);
-void sk_comparison_deinit(sk_comparison *comparison);
+void sk_result_diff_add(sk_result_diff *comparison, const sk_rule *rule, sk_slice set, double value, bool may_begin);
+void sk_result_diff_end(sk_result_diff *comparison, const sk_rule *rule);
+void sk_result_diff_deinit(sk_result_diff *comparison);
 
 #endif

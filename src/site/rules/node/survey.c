@@ -19,7 +19,7 @@ typedef struct selector_tally {
     bool has_partner; // one of them pairs with a series of the selector before
 } selector_tally;
 
-struct sk_survey {
+struct sk_input_survey {
     sk_look *look;
     const sk_space *space;
     const sk_condition *condition;
@@ -32,7 +32,7 @@ struct sk_survey {
     size_t at; // the selector
     bool is_searching;
     selector_tally *tallies;
-    sk_sorted join_keys; // selector, hash of the labels by which its join pairs a series
+    sk_ordered join_keys; // selector, hash of the labels by which its join pairs a series
 };
 
 // ---- Spaces and rights ----
@@ -42,7 +42,7 @@ static const sk_user *user_of(const sk_space *space, uint32_t id)
     return sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
 }
 
-static bool is_retired(const sk_survey *self, const surveyed_space *space, sk_slice key)
+static bool is_retired(const sk_input_survey *self, const surveyed_space *space, sk_slice key)
 {
     const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(self->space->all, space->id)->machine);
     sk_series series;
@@ -52,14 +52,14 @@ static bool is_retired(const sk_survey *self, const surveyed_space *space, sk_sl
 
 static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
 {
-    const sk_survey *self = SK_CONTAINER(rights, sk_survey, rights);
+    const sk_input_survey *self = SK_CONTAINER(rights, sk_input_survey, rights);
     return sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) &&
            (self->at < self->condition->count || !is_retired(self, &self->held[store], key));
 }
 
 static bool may_know(const void *owner, sk_slice device)
 {
-    const sk_survey *self = owner;
+    const sk_input_survey *self = owner;
     return self->user == SK_USER_NODE ||
            sk_user_may_know_device(self->space->all->users, user_of(self->space, self->user), device);
 }
@@ -75,7 +75,7 @@ static bool covers(const sk_space *own, const sk_space *space)
     return sk_keyspace_of(space->machine) || space->machine->mergeable;
 }
 
-bool sk_survey_can_open(const sk_space *space)
+bool sk_input_survey_can_open(const sk_space *space)
 {
     if (sk_space_is_loading(space->all->list[SK_SPACE_DEFAULT])) return false; // its devices would seem to be gone
     for (size_t i = 0; i < space->all->count; i++) {
@@ -84,7 +84,7 @@ bool sk_survey_can_open(const sk_space *space)
     return true;
 }
 
-static void hold(sk_survey *self, const sk_space *space)
+static void hold(sk_input_survey *self, const sk_space *space)
 {
     sk_command_context context;
     sk_series_store store;
@@ -95,7 +95,7 @@ static void hold(sk_survey *self, const sk_space *space)
     sk_series_store_hold(&self->held[self->held_count++].store);
 }
 
-bool sk_survey_has_other_spaces(const sk_space *space)
+bool sk_input_survey_has_other_spaces(const sk_space *space)
 {
     for (size_t i = 0; i < space->all->count; i++) {
         if (space->id == SK_SPACE_DEFAULT && space->all->list[i]->prefix.size) return true;
@@ -103,7 +103,7 @@ bool sk_survey_has_other_spaces(const sk_space *space)
     return false;
 }
 
-sk_promql_source *sk_survey_history(sk_survey *self)
+sk_promql_source *sk_input_survey_history(sk_input_survey *self)
 {
     return sk_series_source_for(self->source, &self->rights);
 }
@@ -114,7 +114,7 @@ static void name_label(void *context, sk_slice label)
     if (label.size) source->name(source, label);
 }
 
-sk_survey *sk_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why)
+sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why)
 {
     const sk_space *space = look->space;
     // Else it would see no series, and all its alarms would seem to be over.
@@ -122,8 +122,8 @@ sk_survey *sk_survey_open(sk_look *look, const sk_condition *condition, sk_buffe
         sk_buffer_append_text(why, "its user is gone: RULE CREATE it again");
         return NULL;
     }
-    sk_survey *self = sk_alloc(sizeof *self);
-    *self = (sk_survey){look, space, condition, look->user, {may_read}, .source = sk_series_source_open()};
+    sk_input_survey *self = sk_alloc(sizeof *self);
+    *self = (sk_input_survey){look, space, condition, look->user, {may_read}, .source = sk_series_source_open()};
     self->tallies = sk_alloc_zeroed((condition->count + 1) * sizeof *self->tallies);
     self->held = sk_alloc(space->all->count * sizeof *self->held);
     for (size_t i = 0; i < space->all->count; i++) {
@@ -131,11 +131,11 @@ sk_survey *sk_survey_open(sk_look *look, const sk_condition *condition, sk_buffe
     }
     sk_series_source_take_devices(self->source, sk_device_labels_for(space->all, may_know, self));
     sk_series_source_show_empty(self->source, true);
-    sk_expr_visit_labels(condition->expr, name_label, sk_survey_history(self));
+    sk_expr_visit_labels(condition->expr, name_label, sk_input_survey_history(self));
     return self;
 }
 
-bool sk_survey_loses_space(const sk_survey *self)
+bool sk_input_survey_loses_space(const sk_input_survey *self)
 {
     for (size_t i = 0; i < self->held_count; i++) {
         if (sk_spaces_find(self->space->all, self->held[i].id)->closing) return true;
@@ -143,14 +143,14 @@ bool sk_survey_loses_space(const sk_survey *self)
     return false;
 }
 
-void sk_survey_close(sk_survey *self)
+void sk_input_survey_close(sk_input_survey *self)
 {
     sk_series_source_close(self->source);
     for (size_t i = 0; i < self->held_count; i++) {
         sk_series_store_release(&self->held[i].store);
         sk_space_touch(sk_spaces_find(self->space->all, self->held[i].id)); // it may have memory to give back
     }
-    sk_sorted_clear(&self->join_keys);
+    sk_ordered_clear(&self->join_keys);
     sk_free(self->tallies);
     sk_free(self->held);
     sk_free(self);
@@ -158,7 +158,7 @@ void sk_survey_close(sk_survey *self)
 
 // ---- A query that can never hold ----
 
-static void count_series(sk_survey *self, sk_slice set)
+static void count_series(sk_input_survey *self, sk_slice set)
 {
     const sk_expr *join = self->condition->selectors[self->at].join;
     selector_tally *tally = &self->tallies[self->at];
@@ -166,8 +166,8 @@ static void count_series(sk_survey *self, sk_slice set)
     if (!join || tally->has_partner) return;
     uint64_t hash = sk_label_choice_hash(&(sk_label_choice){join->grouping, join->keeps}, set);
     if (self->at && self->condition->selectors[self->at - 1].join == join)
-        tally->has_partner = sk_sorted_get(&self->join_keys, SK_SORTED_KEY(self->at - 1, hash, 0), NULL, 0);
-    else sk_sorted_put(&self->join_keys, SK_SORTED_KEY(self->at, hash, 0), NULL, 0);
+        tally->has_partner = sk_ordered_get(&self->join_keys, SK_ORDERED_KEY(self->at - 1, hash, 0), NULL, 0);
+    else sk_ordered_put(&self->join_keys, SK_ORDERED_KEY(self->at, hash, 0), NULL, 0);
 }
 
 static sk_slice name_of_selector(const sk_expr *selector)
@@ -178,7 +178,7 @@ static sk_slice name_of_selector(const sk_expr *selector)
     return sk_slice_text("{...}");
 }
 
-static void complain_if_unmatched(const sk_survey *self, const sk_rule *rule)
+static void complain_if_unmatched(const sk_input_survey *self, const sk_rule *rule)
 {
     const sk_condition_selector *selectors = self->condition->selectors;
     size_t count = self->condition->count;
@@ -203,7 +203,7 @@ static void complain_if_unmatched(const sk_survey *self, const sk_rule *rule)
     }
 }
 
-static bool needs_retired_series(const sk_survey *self)
+static bool needs_retired_series(const sk_input_survey *self)
 {
     bool has_any = false, has_live = false;
     for (size_t i = 0; i < self->condition->count; i++) {
@@ -226,7 +226,7 @@ static bool selects(const sk_expr *selector, const sk_promql_found *found)
 }
 
 // False: it has gone. An empty or retired series is an input too, so that its next reading wakes the rule.
-static bool take_series(sk_survey *self, const sk_promql_found *found, sk_surveyed *out)
+static bool take_series(sk_input_survey *self, const sk_promql_found *found, sk_surveyed *out)
 {
     const surveyed_space *space = &self->held[found->stored.store];
     const sk_keyspace *keyspace = sk_keyspace_of(sk_spaces_find(self->space->all, space->id)->machine);
@@ -250,9 +250,9 @@ static bool take_series(sk_survey *self, const sk_promql_found *found, sk_survey
     return true;
 }
 
-enum sk_survey_step sk_survey_step(sk_survey *self, const sk_rule *rule, sk_surveyed *out)
+enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_rule *rule, sk_surveyed *out)
 {
-    sk_promql_source *source = sk_survey_history(self);
+    sk_promql_source *source = sk_input_survey_history(self);
     sk_promql_found found;
     if (self->at == self->condition->count) {
         sk_series_source_show_empty(self->source, false);

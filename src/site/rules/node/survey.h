@@ -7,23 +7,23 @@
 #include "site/rules/node/look.h"
 #include "site/rules/state/condition.h"
 
-typedef struct sk_survey sk_survey;
+typedef struct sk_input_survey sk_input_survey;
 
-bool sk_survey_can_open(const sk_space *space);         // none of its spaces is half loaded
-bool sk_survey_has_other_spaces(const sk_space *space); // whose readings wake no rule
+bool sk_input_survey_can_open(const sk_space *space);         // none of its spaces is half loaded
+bool sk_input_survey_has_other_spaces(const sk_space *space); // whose readings wake no rule
 // It borrows `look` and `condition`. NULL: `why` has gained a sentence.
-sk_survey *sk_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why);
-bool sk_survey_loses_space(const sk_survey *survey); // it must be closed in this turn
-void sk_survey_close(sk_survey *survey);
+sk_input_survey *sk_input_survey_open(sk_look *look, const sk_condition *condition, sk_buffer *why);
+bool sk_input_survey_loses_space(const sk_input_survey *survey); // it must be closed in this turn
+void sk_input_survey_close(sk_input_survey *survey);
 
 typedef struct sk_surveyed {
     sk_watched_input input; // for sk_inputs_take
     sk_series series;
 } sk_surveyed;
 
-enum sk_survey_step { SK_SURVEY_PASSES, SK_SURVEY_FINDS, SK_SURVEY_ENDS };
+enum sk_input_survey_step { SK_SURVEY_PASSES, SK_SURVEY_FINDS, SK_SURVEY_ENDS };
 // What it finds is valid until the next step. At its end it complains of a query that can never hold.
-enum sk_survey_step sk_survey_step(sk_survey *survey, const sk_rule *rule, sk_surveyed *out);
-sk_promql_source *sk_survey_history(sk_survey *survey); // after its end: the series that are not retired
+enum sk_input_survey_step sk_input_survey_step(sk_input_survey *survey, const sk_rule *rule, sk_surveyed *out);
+sk_promql_source *sk_input_survey_history(sk_input_survey *survey); // after its end: the series that are not retired
 
 #endif

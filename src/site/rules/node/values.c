@@ -19,7 +19,7 @@ static const known_value *known_at(const sk_rule_values *self, size_t index)
 
 // ---- The source ----
 
-static void choose(sk_promql_source *base, const sk_expr *expr)
+static void choose(sk_promql_source *base, const void *expr)
 {
     sk_rule_values *self = (sk_rule_values *)base;
     self->selector = self->at = 0;
@@ -83,15 +83,15 @@ static sk_reception find_reception(sk_promql_source *base, int64_t time, double 
 
 // ---- Doubts ----
 
-static sk_sorted_key doubts_key(const sk_rule_values *self, size_t selector, sk_slice set)
+static sk_ordered_key doubts_key(const sk_rule_values *self, size_t selector, sk_slice set)
 {
-    return SK_SORTED_KEY(selector, sk_label_choice_hash(&self->condition->selectors[selector].shared, set), 0);
+    return SK_ORDERED_KEY(selector, sk_label_choice_hash(&self->condition->selectors[selector].shared, set), 0);
 }
 
-static void merge_doubts(const sk_rule_values *self, sk_sorted_key key, sk_result_doubts *all)
+static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_result_doubts *all)
 {
     sk_result_doubts more;
-    if (!sk_sorted_get(&self->doubts, key, &more, sizeof more)) return;
+    if (!sk_ordered_get(&self->doubts, key, &more, sizeof more)) return;
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
 }
@@ -106,9 +106,9 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
     }
     if (!doubts.flags) return;
-    sk_sorted_key key = doubts_key(self, input->selector, input->labels);
+    sk_ordered_key key = doubts_key(self, input->selector, input->labels);
     merge_doubts(self, key, &doubts);
-    sk_sorted_put(&self->doubts, key, &doubts, sizeof doubts);
+    sk_ordered_put(&self->doubts, key, &doubts, sizeof doubts);
 }
 
 sk_result_doubts sk_rule_values_doubts(const sk_rule_values *self, sk_slice set)
@@ -154,8 +154,8 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
                                     .for_sensors = history && history->for_sensors};
     self->history = history;
     sk_buffer_clear(&self->known);
-    sk_sorted_clear(&self->doubts);
-    sk_sorted_key at = SK_SORTED_KEY(moment.group, 0, 0);
+    sk_ordered_clear(&self->doubts);
+    sk_ordered_key at = SK_ORDERED_KEY(moment.group, 0, 0);
     for (const sk_watched_input *input;
          (input = sk_inputs_next(&self->inputs->by_group, &at)) && input->group == moment.group;)
         take_value(self, look, rule, input, moment.time);
@@ -164,5 +164,5 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
 void sk_rule_values_clear(sk_rule_values *self)
 {
     sk_buffer_deinit(&self->known);
-    sk_sorted_clear(&self->doubts);
+    sk_ordered_clear(&self->doubts);
 }

@@ -14,8 +14,8 @@ typedef struct sk_rule_values {
     const sk_rule_inputs *inputs;
     bool is_lasting; // a value that has run out still counts
 
-    sk_buffer known;  // the group's values, by selector
-    sk_sorted doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
+    sk_buffer known;   // the group's values, by selector
+    sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
     sk_promql_source *history;
 
     size_t selector, at;            // of the search under way

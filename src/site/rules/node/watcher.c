@@ -30,25 +30,25 @@ struct sk_watched_rule {
 // ---- The agenda ----
 
 // Moves `at` behind it. NULL: there is none.
-static sk_watched_rule *next_rule(const sk_sorted *map, sk_sorted_key *at)
+static sk_watched_rule *next_rule(const sk_ordered *map, sk_ordered_key *at)
 {
     sk_watched_rule *rule;
-    if (!sk_sorted_from(map, at, &rule, sizeof(sk_watched_rule *))) return NULL;
-    *at = sk_sorted_after(*at);
+    if (!sk_ordered_from(map, at, &rule, sizeof(sk_watched_rule *))) return NULL;
+    *at = sk_ordered_after(*at);
     return rule;
 }
 
 static sk_watched_rule *find_rule(const sk_rule_watcher *self, uint64_t id)
 {
-    sk_watched_rule *rule = next_rule(&self->rules, &SK_SORTED_KEY(id, 0, 0));
+    sk_watched_rule *rule = next_rule(&self->rules, &SK_ORDERED_KEY(id, 0, 0));
     return rule && rule->id == id ? rule : NULL;
 }
 
 // Returns the rule that has waited longest.
 static sk_watched_rule *find_earliest(sk_rule_watcher *self)
 {
-    sk_watched_rule *first = next_rule(&self->agenda, &SK_SORTED_KEY(0, 0, 0));
-    sk_watched_rule *health = next_rule(&self->agenda, &SK_SORTED_KEY(1, 0, 0));
+    sk_watched_rule *first = next_rule(&self->agenda, &SK_ORDERED_KEY(0, 0, 0));
+    sk_watched_rule *health = next_rule(&self->agenda, &SK_ORDERED_KEY(1, 0, 0));
     self->wakes = first && first != health ? first->due : SK_NEVER;
     if (health && health->due < self->wakes) first = health;
     self->due = first ? first->due : SK_NEVER;
@@ -60,8 +60,8 @@ static void set_due(sk_rule_watcher *self, sk_watched_rule *rule, sk_ns due)
     bool is_health = rule->watches == SK_RULE_HEALTH;
     if (due == rule->due) return;
     if (due != SK_NEVER)
-        sk_sorted_put(&self->agenda, SK_SORTED_KEY(is_health, due, rule->id), &rule, sizeof(sk_watched_rule *));
-    sk_sorted_remove(&self->agenda, SK_SORTED_KEY(is_health, rule->due, rule->id));
+        sk_ordered_put(&self->agenda, SK_ORDERED_KEY(is_health, due, rule->id), &rule, sizeof(sk_watched_rule *));
+    sk_ordered_remove(&self->agenda, SK_ORDERED_KEY(is_health, rule->due, rule->id));
     rule->due = due;
     (void)find_earliest(self);
 }
@@ -137,7 +137,7 @@ static void add_rule(sk_rule_watcher *self, const sk_keyspace *keyspace, const s
         added->pause = rule->every_ms * SK_MS;
         added->query = sk_rule_query_open(rule, &added->inputs, self->level);
     }
-    sk_sorted_put(&self->rules, SK_SORTED_KEY(rule->id, 0, 0), &added, sizeof(sk_watched_rule *));
+    sk_ordered_put(&self->rules, SK_ORDERED_KEY(rule->id, 0, 0), &added, sizeof(sk_watched_rule *));
     plan(self, added);
 }
 
@@ -145,7 +145,7 @@ static void remove_rule(sk_rule_watcher *self, sk_watched_rule *rule)
 {
     if (self->turn == rule) give_up_turn(self, SK_NEVER);
     set_due(self, rule, SK_NEVER);
-    sk_sorted_remove(&self->rules, SK_SORTED_KEY(rule->id, 0, 0));
+    sk_ordered_remove(&self->rules, SK_ORDERED_KEY(rule->id, 0, 0));
     if (rule->query) sk_rule_query_close(rule->query);
     sk_inputs_clear(&rule->inputs);
     sk_buffer_deinit(&rule->error);
@@ -160,7 +160,7 @@ static uint64_t serial_of(const sk_keyspace *keyspace)
 
 static void list_rules(sk_rule_watcher *self, const sk_keyspace *keyspace)
 {
-    sk_sorted_key at = {0};
+    sk_ordered_key at = {0};
     sk_rule rule;
     for (sk_watched_rule *old; (old = next_rule(&self->rules, &at));) {
         if (old->digest != digest_of(keyspace, name_of(old))) remove_rule(self, old);
@@ -174,12 +174,12 @@ static void list_rules(sk_rule_watcher *self, const sk_keyspace *keyspace)
 
 void sk_rule_watcher_stop(sk_rule_watcher *self)
 {
-    sk_sorted_key at = {0};
+    sk_ordered_key at = {0};
     for (sk_watched_rule *rule; (rule = next_rule(&self->rules, &at));) remove_rule(self, rule);
     SK_ASSERT(!self->turn && !self->agenda.tree.count && !self->readers.tree.count);
-    sk_sorted_clear(&self->rules);
-    sk_sorted_clear(&self->agenda);
-    sk_sorted_clear(&self->readers);
+    sk_ordered_clear(&self->rules);
+    sk_ordered_clear(&self->agenda);
+    sk_ordered_clear(&self->readers);
     *self = (sk_rule_watcher){0};
 }
 
@@ -187,7 +187,7 @@ void sk_rule_watcher_stop(sk_rule_watcher *self)
 
 static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_series_news *news)
 {
-    sk_sorted_key at = SK_SORTED_KEY(news->series, 0, 0);
+    sk_ordered_key at = SK_ORDERED_KEY(news->series, 0, 0);
     sk_ns now = space->env->now;
     for (sk_watched_input *input; (input = sk_inputs_next(&self->readers, &at)) && at.first == news->series;) {
         sk_watched_rule *rule = find_rule(self, at.second);
@@ -202,7 +202,7 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
 
 static void wake_rules(sk_rule_watcher *self, bool only_of_devices)
 {
-    sk_sorted_key at = {0};
+    sk_ordered_key at = {0};
     for (sk_watched_rule *rule; (rule = next_rule(&self->rules, &at));) {
         if (only_of_devices && rule->watches != SK_RULE_DEVICES) continue;
         if (rule->query || rule->watches == SK_RULE_HEALTH) want_survey(rule, SK_SURVEY_SOON);
@@ -275,7 +275,7 @@ static bool has_rows(const sk_space *space, const sk_rule *rule, enum sk_rule_ro
 static bool must_wait(const sk_space *space, const sk_rule *rule)
 {
     return has_rows(space, rule, SK_RULE_ROW_REVIEW) ||
-           (rule->watches == SK_RULE_QUERY && !sk_survey_can_open(space)) ||
+           (rule->watches == SK_RULE_QUERY && !sk_input_survey_can_open(space)) ||
            (sk_rule_keeps_truth(rule, space->env->level) && has_rows(space, rule, SK_RULE_ROW_SCAN));
 }
 

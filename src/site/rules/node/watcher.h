@@ -21,11 +21,11 @@ typedef struct sk_watched_rule sk_watched_rule;
 
 // Zeroed, it is ready. It must not be moved.
 typedef struct sk_rule_watcher {
-    uint64_t serial;   // the table's, when the rules were listed
-    sk_sorted rules;   // by id
-    sk_sorted agenda;  // 1 for health, which waits for a busy moment, and else 0; when it is due; id
-    sk_ns due, wakes;  // the earliest of them, and of those for which the node wakes
-    sk_sorted readers; // see inputs.h
+    uint64_t serial;    // the table's, when the rules were listed
+    sk_ordered rules;   // by id
+    sk_ordered agenda;  // 1 for health, which waits for a busy moment, and else 0; when it is due; id
+    sk_ns due, wakes;   // the earliest of them, and of those for which the node wakes
+    sk_ordered readers; // see inputs.h
 
     uint64_t applied, of_state; // the space's position, and the hash of the circumstances that follow from it
     uint64_t circumstances, outage_ms;
