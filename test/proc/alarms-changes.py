@@ -111,7 +111,7 @@ def changing_one_thing(nodes):
     ask(nodes, "rule", "set", "mean", "--switch", "fan=off,on", "--remind", "0")
     flags = "--severity critical --remind 0 --clear 0,80 --switch fan/switch=off,on"
     expect(exported().replace("0ms", "0").replace("0s", "0"), f"skein rule add mean '{band}' {flags}")
-    ask(nodes, "rule", "set", "mean", code=2)
+    ask(nodes, "rule", "set", "mean", code=64)
     check("matches" in ask(nodes, "rule", "set", "mean", "typo > 90", "--clear", "80"), "a typing error passes without a word")
     said = ask(nodes, "rule", "add", "mean", "t > 95", "--replace")
     check(f"dropped: {flags.replace('0,80', '80')}\n" in said, said)

@@ -69,7 +69,7 @@ def plain_forms(nodes):
 def wrong_usage(nodes):
     with nodes.client(1, 30) as client:
         for part, *words in (("in the condition", "t >\n"), ("must give series", "1 + 1"), ("must give series", "t[5m]"), ("always hold", "t > bool 1"),
-                             ("needs a condition", "t"), ("plain condition", "a > b", "CLEAR", 1), ("plain condition", "t > 1", "EVERY", "1s", "CLEAR", 0),
+                             ("needs a condition", "t"), ("CLEAR needs", "a > b", "CLEAR", 1), ("plain condition", "t > 1", "EVERY", "1s", "IDLE", 5),
                              ("100ms", "a > b", "EVERY", 5), ("no {label}", "a > b", "PUBLISH", "to/{room}"), ("no CLEAR", "t == 1", "CLEAR", 0),
                              ("4096", "t > 1" + " " * 5000)):
             refused(client, part, "RULE", "CREATE", "wrong", "WHEN", *words)

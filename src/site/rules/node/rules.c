@@ -28,6 +28,7 @@ typedef struct rule_runner {
     bool working, delivering, reporting;
     sk_rule_watcher watcher;
     size_t job;        // the last that was ordered
+    uint64_t stepped;  // the id of its rule, if it is a step
     sk_buffer receipt; // of a delivery, until the outbox knows
     sk_buffer pauses;  // of order_pause, by job; only as far as the last one that has failed
     order_pause delivery_pause;
@@ -101,6 +102,7 @@ static void take_replies(sk_rules *rules, rule_runner *runner, sk_ns now)
     if (take_reply(&runner->work, &runner->working)) {
         bool good = has_succeeded(&runner->work);
         note_outcome_of_job(runner, good, now);
+        if (runner->job >= JOB_FIRST_RULE) sk_rule_watcher_follow_step(&runner->watcher, runner->stepped, now);
         if (good && runner->job == JOB_OUTAGE) sk_outage_told(&rules->outages, runner->space, runner->outage_ms);
         if (good && runner->job == JOB_SENT) sk_buffer_clear(&runner->receipt);
         runner->due = runner->work_due = 0;
@@ -182,6 +184,7 @@ static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace 
     sk_rule rule;
     rule.name = (sk_slice){0};
     rule.user = SK_USER_NODE;
+    rule.id = 0;
     runner->stamp = sk_rule_stamp(keyspace);
     runner->offset_ms = space->clock.offset.ms;
     runner->work_due = SK_NEVER;
@@ -194,6 +197,7 @@ static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace 
         runner->work_due = sk_earlier(runner->work_due, at);
         if (at > space->env->now) continue;
         runner->job = job;
+        runner->stepped = rule.id;
         runner->working = true;
         if (job == JOB_SWEEP) give(space, &runner->work, SK_USER_NODE, SK_RULE_ORDER_SWEEP, (sk_slice){0});
         else if (job == JOB_SENT)

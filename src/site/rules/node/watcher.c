@@ -7,7 +7,7 @@
 #include "site/rules/node/survey.h"
 #include "site/rules/state/index.h"
 
-enum { TURNS_OF_CALL = 16, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
+enum { TURNS_OF_CALL = 16, MARKS_HASHED_MAX = 256, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
 static const sk_ns health_pause = 1 * SK_S, look_pause = 5 * SK_S, retry_pause = 1 * SK_S, urgent_pause = 1 * SK_S;
 static const sk_ns disk_pause = 2 * SK_MS, loading_pause = 100 * SK_MS;
 
@@ -162,9 +162,11 @@ static void list_rules(sk_rule_watcher *self, const sk_keyspace *keyspace)
 {
     sk_ordered_key at = {0};
     sk_rule rule;
+    uint64_t count = self->rules.tree.count;
     for (sk_watched_rule *old; (old = next_rule(&self->rules, &at));) {
         if (old->digest != digest_of(keyspace, name_of(old))) remove_rule(self, old);
     }
+    if (self->serial == serial_of(keyspace) && self->rules.tree.count == count) return;
     for (size_t i = 0; sk_rule_at(keyspace, i, &rule); i++) {
         if (sk_rule_is_found_by_leader(&rule) && !find_rule(self, rule.id)) add_rule(self, keyspace, &rule);
     }
@@ -218,6 +220,28 @@ static void plan_plain_rules(sk_rule_watcher *self, sk_ns now)
     if (self->plain_due < now) self->plain_due = sk_rule_later(self->plain_due + look_pause, now);
 }
 
+void sk_rule_watcher_follow_step(sk_rule_watcher *self, uint64_t id, sk_ns now)
+{
+    sk_watched_rule *rule = find_rule(self, id);
+    if (!rule || rule->query || rule->watches == SK_RULE_HEALTH) return;
+    plan_plain_rules(self, now);
+    rule->survey_at = sk_earlier(rule->survey_at, self->plain_due);
+    plan(self, rule);
+}
+
+// Of the last outage and the retired series. If those are many, each change of the table is taken for one of them.
+static uint64_t hash_marks(const sk_keyspace *keyspace, uint64_t stamp)
+{
+    const sk_rule_row *retired = SK_RULE_ROW(RETIRED, .id = 0);
+    uint64_t hash = sk_rule_row_number(keyspace, SK_RULE_ROW(HEARD, .id = 0));
+    sk_slice key;
+    sk_value row;
+    if (sk_rule_row_count(keyspace, retired) > MARKS_HASHED_MAX) return stamp;
+    for (uint64_t i = 0; sk_rule_row_at(keyspace, retired, i, &key, &row); i++)
+        hash = sk_hash64(hash + row.meta, key.data, key.size);
+    return hash;
+}
+
 static void follow_state(sk_rule_watcher *self, const sk_space *space, const sk_keyspace *keyspace)
 {
     uint64_t outage_ms = sk_outage_latest(keyspace).now_ms, stamp = sk_rule_stamp(keyspace);
@@ -225,12 +249,14 @@ static void follow_state(sk_rule_watcher *self, const sk_space *space, const sk_
     // After an outage, what it remembers may be by a guessed time.
     if (self->outage_ms != outage_ms || self->level != space->env->level) sk_rule_watcher_stop(self);
     self->level = space->env->level;
-    if (self->serial != serial_of(keyspace)) list_rules(self, keyspace);
+    if (self->serial != serial_of(keyspace) || self->stamp != stamp) list_rules(self, keyspace);
+    if (self->stamp != stamp) self->of_marks = hash_marks(keyspace, stamp);
+    self->stamp = stamp;
     sk_hearing_init(&hearing, keyspace, 0, 0);
     self->outage_ms = outage_ms;
     self->applied = space->applied;
     plan_plain_rules(self, space->env->now);
-    self->of_state = 2 * (stamp ? stamp : space->applied) + hearing.is_full;
+    self->of_state = 2 * (stamp ? self->of_marks : space->applied) + hearing.is_full;
 }
 
 static uint64_t circumstances_of(const sk_rule_watcher *self, const sk_space *space)
@@ -372,6 +398,7 @@ static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rul
         (has_rows(space, rule, SK_RULE_ROW_STALE) || has_rows(space, rule, SK_RULE_ROW_UNSEEN)))
         sk_look_needs(&self->look, self->look.is_survey ? SK_SURVEY_SOON : SK_SURVEY_NOW);
     want_survey(turn, self->look.needs);
+    if (self->findings.has_told) sk_rule_watcher_follow_step(self, turn->id, space->env->now);
     end_turn(self);
     return false;
 }

@@ -3,7 +3,7 @@
 // becomes orders (site/rules/state/findings.h).
 //
 // A reading or a deadline wakes only its own inputs. All rules survey their inputs anew when the *circumstances* change:
-// which series there are, the devices, the rules' rows, the users, the spaces' options, or the time of day.
+// which series exist or are retired, the devices, the users, the spaces' options, or the time of day.
 //
 // A new leader surveys at once, and after an order that is lost the present is found again.
 #ifndef SK_SITE_RULES_NODE_WATCHER_H
@@ -29,6 +29,7 @@ typedef struct sk_rule_watcher {
 
     uint64_t applied, of_state; // the space's position, and the hash of the circumstances that follow from it
     uint64_t circumstances, outage_ms;
+    uint64_t stamp, of_marks; // the table's, and the hash of its rows that concern all rules
     unsigned level;
     sk_ns plain_due;       // when rules on series and devices take up what has been written; at most each five seconds
     bool are_all_woken;    // no survey has begun since the circumstances changed
@@ -46,6 +47,8 @@ void sk_rule_watcher_listen(sk_rule_watcher *watcher,
 // Does a slice of what is due. True: `argument` is to be ordered for `user`, and answered before the next call.
 bool sk_rule_watcher_work(sk_rule_watcher *watcher, sk_space *space, sk_health_finder *health, sk_buffer *argument,
                           uint32_t *user);
+void sk_rule_watcher_follow_step(sk_rule_watcher *watcher, uint64_t rule,
+                                 sk_ns now);                     // which may have changed its tracks
 void sk_rule_watcher_retry(sk_rule_watcher *watcher, sk_ns now); // that order has failed
 sk_ns sk_rule_watcher_deadline(const sk_rule_watcher *watcher, const sk_space *space);
 void sk_rule_watcher_stop(sk_rule_watcher *watcher); // frees all; it is ready again
