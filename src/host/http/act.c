@@ -6,11 +6,11 @@
 static const struct {
     char name[12], subcommand[12];
 } changes[] = {
-    {"alarm", "ack"},      {"alarm", "shelve"},     {"device", "add"},   {"device", "del"},    {"device", "desire"},
-    {"mqtt", "kick"},      {"mqtt", "link"},        {"mqtt", "publish"}, {"mqtt", "unlink"},   {"rule", "create"},
-    {"rule", "drop"},      {"device", "set"},       {"acl", "setuser"},  {"acl", "deluser"},   {"connector", "set"},
-    {"connector", "test"}, {"connector", "remove"}, {"receiver", "set"}, {"receiver", "drop"}, {"node", "transfer"},
-    {"device", "entity"},
+    {"alarm", "ack"},     {"alarm", "shelve"},   {"device", "add"},       {"device", "del"},   {"device", "desire"},
+    {"mqtt", "kick"},     {"mqtt", "link"},      {"mqtt", "publish"},     {"mqtt", "unlink"},  {"rule", "alter"},
+    {"rule", "create"},   {"rule", "drop"},      {"device", "set"},       {"acl", "setuser"},  {"acl", "deluser"},
+    {"connector", "set"}, {"connector", "test"}, {"connector", "remove"}, {"receiver", "set"}, {"receiver", "drop"},
+    {"node", "transfer"}, {"device", "entity"},
 };
 
 bool sk_http_is_change(size_t argc, const sk_slice *argv)
