@@ -35,7 +35,6 @@ static int spell(sk_server *server, const sk_arguments *arguments, sk_word_list 
     bool lost = sk_cli_value(arguments, "--lost"), health = sk_cli_value(arguments, "--health");
     if ((arguments->count == 3) + lost + health > 1)
         return sk_cli_usage(arguments->verb, "a rule has one of: a condition in quotes, --lost, --health");
-    sk_words_add_each(words, "RULE ALTER NAME");
     if (arguments->count == 3) sk_words_add_option(words, "WHEN", arguments->list[2]);
     if (lost || health) sk_words_add(words, lost ? "DEVICES" : "HEALTH");
     if (spell_removals(arguments, words)) return SK_EXIT_USAGE;
@@ -110,6 +109,7 @@ int sk_rule_set(sk_server *server, const sk_arguments *arguments)
 {
     sk_arena arena = {0};
     sk_word_list words = {.arena = &arena};
+    sk_words_add_each(&words, "RULE ALTER NAME");
     int code = spell(server, arguments, &words);
     if (!code) code = alter_all(server, arguments, &words);
     sk_arena_deinit(&arena);

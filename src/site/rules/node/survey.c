@@ -253,7 +253,7 @@ static bool take_series(sk_input_survey *self, const sk_promql_found *found, sk_
 enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_rule *rule, sk_surveyed *out)
 {
     sk_promql_source *source = sk_input_survey_history(self);
-    sk_promql_found found;
+    sk_promql_found found = {0};
     if (self->at == self->condition->count) {
         sk_series_source_show_empty(self->source, false);
         if (rule->has_range) sk_series_source_limit(self->source, rule->valid_low, rule->valid_high);
