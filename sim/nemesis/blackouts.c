@@ -31,9 +31,9 @@ struct sim_blackouts {
 };
 
 #define FAIL(format, ...) sim_world_fail(self->world, SIM_VERDICT_WRONG, "blackout: " format, __VA_ARGS__)
-#define EACH_COMPUTER(one)                                                                                            \
-    for (sim_computer *one = self->world->computers + 1; one <= self->world->computers + self->world->computer_count; \
-         one++)
+#define EACH_COMPUTER(one)                                  \
+    for (sim_computer * (one) = self->world->computers + 1; \
+         (one) <= self->world->computers + self->world->computer_count; (one)++)
 
 sim_blackouts *sim_blackouts_open(sim_world *world)
 {
