@@ -128,6 +128,38 @@ static void a_holder_in_reach_that_can_read_it_decides(void **state)
     assert_true(engine_of(1)->snapshots_installed);
 }
 
+// Only `holder` can read the period. It acknowledges a write there, and is gone before the others have its snapshot.
+static void acknowledge_and_leave(sk_node_id holder, sk_node_id origin)
+{
+    sim_gateway *gateway = &site.gateways[origin];
+    for (sk_node_id id = 1; id <= 3; id++) assert_true(id == holder || delete_files(id, ".runs"));
+    assert_true(sim_gateway_request(gateway, "TS.ADD s 1 5"));
+    for (int i = 0; i < 10000 && !gateway->replies.size; i++) sim_site_run(&site, 100 * SK_US);
+    assert_true(sk_slice_equal(sk_buffer_slice(&gateway->replies), sk_slice_text(":1\r\n")));
+    sim_gateway_power_off(&site.gateways[holder]);
+    sim_site_run(&site, 20 * SK_S);
+    sim_gateway_start(&site.gateways[holder]);
+    pass(60);
+    expect_equal(3);
+    assert_non_null(strstr(say("TS.RANGE s 1 1"), ":1\r\n"));
+}
+
+static void what_a_follower_has_acknowledged_is_not_overruled(void **state)
+{
+    open_with_history();
+    cut_power(3);
+    sk_node_id follower = sim_site_leader(&site)->id % 3 + 1;
+    acknowledge_and_leave(follower, follower);
+}
+
+static void nor_what_a_leader_has_answered_for_another_node(void **state)
+{
+    open_with_history();
+    cut_power(3);
+    sk_node_id leader = sim_site_leader(&site)->id;
+    acknowledge_and_leave(leader, leader % 3 + 1);
+}
+
 static uint64_t uplink_figure(const char *name)
 {
     return strtoull(strchr(strstr(say("UPLINK INFO up"), name), ':') + 1, NULL, 10);
@@ -160,6 +192,8 @@ int main(void)
         TEST(a_holder_that_was_away_takes_the_result_and_supplies_the_history),
         TEST(also_if_it_has_lost_the_same_and_the_power_fails),
         TEST(a_holder_in_reach_that_can_read_it_decides),
+        TEST(what_a_follower_has_acknowledged_is_not_overruled),
+        TEST(nor_what_a_leader_has_answered_for_another_node),
         TEST(an_uplink_goes_on_behind_a_lost_period),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -80,8 +80,10 @@ typedef struct sk_mend {
     size_t asked;           // peers, so far
     uint64_t logged;        // all->logged when the backlog was last empty
     sk_entry_result result; // ours; position 0: the state has been given up
-    uint64_t searched;      // the backlog does not choose it up to this position
-    bool stands;            // it is everybody's, as soon as a snapshot has it
+    sk_node_id origin;      // of the entry at which it diverged; 0: none
+    uint64_t origin_life;
+    uint64_t searched; // the backlog does not choose it up to this position
+    bool stands;       // it is everybody's, as soon as a snapshot has it
     struct sk_mend_report {
         sk_entry_result result;
         sk_ns until;

@@ -20,18 +20,20 @@ static bool has_other_holder(const sk_engine *engine)
     return false;
 }
 
-static void diverge(sk_engine *engine)
+static void diverge(sk_engine *engine, const sk_envelope *envelope)
 {
     sk_mend *mend = &engine->mend;
     mend->since = mend->at = mend->order_from = engine->env->now;
     mend->logged = engine->all->logged;
     mend->result = (sk_entry_result){engine->space.applied, sk_space_digest(&engine->space)};
+    mend->origin = envelope ? envelope->origin : 0;
+    mend->origin_life = envelope ? envelope->boot : 0;
     mend->searched = mend->asked = 0;
     mend->stands = false;
     engine->space.diverged = engine->backlog.halted = engine->all->spaces->status_changed = true;
 }
 
-void sk_mend_entry_failed(sk_engine *engine)
+void sk_mend_entry_failed(sk_engine *engine, const sk_envelope *envelope)
 {
     const sk_flash_failures *failures = &engine->history->files.flash.failures;
     bool diverged = has_other_holder(engine);
@@ -46,7 +48,7 @@ void sk_mend_entry_failed(sk_engine *engine)
         engine->snapshot_wanted |= !diverged;
         engine->mend.at = now + 60 * SK_S;
     }
-    if (diverged) diverge(engine);
+    if (diverged) diverge(engine, envelope);
 }
 
 // The state is of no use anyway. Only a later snapshot will do then.
@@ -82,6 +84,32 @@ static void report_result(sk_engine *engine)
     sk_buffer_deinit(&frame);
 }
 
+static bool is_origin_gone(const sk_engine *engine, sk_node_id origin, uint64_t life)
+{
+    const sk_peer *peer = sk_members_peer(engine->members, origin);
+    if (!peer || !sk_history_is_holder(&engine->space, origin)) return false;
+    return !peer->linked || life != sk_space_life(&engine->space, origin, peer->boot);
+}
+
+// Whether a client may have the reply to an entry that waits here. A reply comes from the leader that has ordered the
+// entry, or from its origin's own state. Those that have diverged give none.
+static bool may_be_answered(const sk_engine *engine)
+{
+    const sk_mend *mend = &engine->mend;
+    const sk_space *space = &engine->space;
+    bool is_replay = space->applied <= space->recovered && space->applied_epoch <= space->recovered_epoch;
+    if (!mend->result.position || is_replay || space->applied_epoch != space->status.epoch) return true;
+    if (is_origin_gone(engine, mend->origin, mend->origin_life)) return true;
+    for (size_t i = 0; i < engine->backlog.waiting.count; i++) {
+        const sk_effect *effect = sk_ring_at(&engine->backlog.waiting, i);
+        sk_envelope envelope;
+        if (effect->kind == SK_EFFECT_APPLY && sk_envelope_read(effect->apply.payload, &envelope) == 0 &&
+            is_origin_gone(engine, envelope.origin, envelope.boot))
+            return true;
+    }
+    return false;
+}
+
 // Position 0: none yet. A leader that is cut off must not overrule the others by an entry that commits later.
 static sk_entry_result choose_result(const sk_engine *engine)
 {
@@ -95,7 +123,7 @@ static sk_entry_result choose_result(const sk_engine *engine)
         if (!sk_history_is_holder(&engine->space, peer->id)) {
             lead += peer->linked && sk_members_is_witness(members, peer->id);
         } else if (!peer->linked) {
-            if (now < sk_earlier(peer->heard_at, mend->since) + away_patience) return none;
+            if (now < sk_earlier(peer->heard_at, mend->since) + away_patience || may_be_answered(engine)) return none;
             lead -= peer->votes || engine->space.protocol->has_chosen_holders;
         } else {
             if (now >= report->until) return none;
@@ -154,7 +182,7 @@ void sk_mend_control_applied(sk_engine *engine, const sk_envelope *envelope)
            "msg=\"the others have applied a write without some damaged history: this node takes their snapshot\" "
            "space=%s position=%llu",
            engine->space.name, (unsigned long long)chosen.position);
-    diverge(engine);
+    diverge(engine, envelope);
 }
 
 static void let_stand(sk_engine *engine)

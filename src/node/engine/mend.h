@@ -8,6 +8,7 @@
 //
 //     1. Each reports its result to the leader, as a position and a digest.
 //     2. The leader orders the one that is furthest ahead. Holders that are away get some seconds to come back first.
+//        If a client may have been answered already, they are waited for: only they can have the result that it got.
 //     3. A replica that finds its own result in its backlog notes that in its state, saves a snapshot, and goes on.
 //     4. Any other that applies the order finds no such note. It has diverged, even if it could read the run.
 //
@@ -17,7 +18,7 @@
 
 #include "node/engine/engine.h"
 
-void sk_mend_entry_failed(sk_engine *engine); // the one that has just been applied
+void sk_mend_entry_failed(sk_engine *engine, const sk_envelope *envelope); // just applied; NULL: it has none
 void sk_mend_control_applied(sk_engine *engine, const sk_envelope *envelope);
 bool sk_mend_take_order(sk_engine *engine, sk_buffer *order); // true: the leader is to submit this control order
 void sk_mend_work(sk_engine *engine);

@@ -276,7 +276,7 @@ static void apply_or_query(sk_engine *engine, const sk_effect *effect, const sk_
     uint64_t reads = history ? history->cache.waited_reads : 0;
     bool has_result = sk_space_apply(&engine->space, effect, envelope, &applied);
     if (history) engine->all->ordered_work += (history->cache.waited_reads - reads) * FLASH_READ_WORK;
-    if (history && history->files.flash.failures.count != failures) sk_mend_entry_failed(engine);
+    if (history && history->files.flash.failures.count != failures) sk_mend_entry_failed(engine, envelope);
     else if (history && envelope && (envelope->flags & SK_ENVELOPE_CONTROL)) sk_mend_control_applied(engine, envelope);
     if (engine->space.diverged) return;
     if (tracer) sk_tracer_applied(tracer, sk_write_id_of(engine, envelope));
