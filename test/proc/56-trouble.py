@@ -102,8 +102,8 @@ class Scene:
         """It has heard only one other clock since its start."""
         self.others[0].kill()
         self.victim.kill()
-        self.victim.start()
         self.victim.control.set_wall(-86400)
+        self.victim.start()
 
     def clients_memory(self):
         client = Resp(self.victim.port, 10)

@@ -88,8 +88,8 @@ static sk_wall by_clocks(const sk_members *members, uint64_t own_ms)
     if (own_ms > wall.most_ms + SK_WALL_APART_MS) wall.now_ms = wall.most_ms;
     if (own_ms + SK_WALL_APART_MS < wall.sure_ms) wall.now_ms = wall.sure_ms;
     wall.own_wrong = wall.now_ms != own_ms;
-    bool apart = wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
-    wall.agreed = !apart && wall.sure_ms >= SK_WALL_BEGIN_MS && wall.most_ms < SK_WALL_END_MS;
+    wall.are_apart = wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
+    wall.agreed = !wall.are_apart && wall.sure_ms >= SK_WALL_BEGIN_MS && wall.most_ms < SK_WALL_END_MS;
     return wall;
 }
 

@@ -46,6 +46,7 @@ typedef struct sk_wall {
 
     // What the clocks are worth.
     uint64_t true_ms; // the time that they confirm; 0: none
+    bool are_apart;   // a majority is known, doubtful or not, and allows times that are not close
     bool in_doubt;    // some are doubtful, and the others are no majority
     bool is_set;      // one of them has been
 } sk_wall;

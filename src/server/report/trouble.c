@@ -138,10 +138,10 @@ static bool majority_replaced(const sk_node *node)
            original < sk_members_majority(&node->members);
 }
 
+// A guess that the site has recorded has an alarm of its own.
 static bool clocks_differ(sk_node *node)
 {
-    sk_wall wall = sk_wall_look(&node->members);
-    return wall.sure_ms && wall.most_ms - wall.sure_ms > SK_WALL_APART_MS;
+    return sk_wall_look(&node->members).are_apart && !node->members.wall.is_guess;
 }
 
 static bool certificate_expiring(sk_node *node)
