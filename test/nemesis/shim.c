@@ -428,7 +428,8 @@ int renameat(int folder, const char *name, int folder_new, const char *name_new)
     REAL(renameat);
     if (fails(OP_RENAME)) return -1;
     pthread_mutex_lock(&lock);
-    if (undo_file >= 0) {
+    struct stat status;
+    if (undo_file >= 0 && fstatat(folder, name, &status, AT_SYMLINK_NOFOLLOW) == 0) {
         keep_file(folder_new, name_new);
         undo_name(UNDO_RENAME, folder, name, name_new);
     }

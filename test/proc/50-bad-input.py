@@ -2,6 +2,7 @@
 
 The cases carry ids of test/pitfalls.md (E01 ...)."""
 import os
+import pathlib
 import random
 import shutil
 import socket
@@ -165,8 +166,8 @@ def damaged_files():
         victim = next(number for number in ground.numbers if number != leader)
         ground.act("stop", victim)
         node = os.path.join(ground.directory, f"node-{victim}")
-        segments = sorted(os.listdir(os.path.join(node, "wal")))
-        damage(os.path.join(node, "wal", segments[-1]), 20000, 64)
+        segment = min(pathlib.Path(node, "wal").glob("*.wal"))
+        damage(segment, segment.read_bytes().index(b"d:500"), 64)
         ground.act("start", victim)
         ground.wait_all_serve()
         ground.wait_even()

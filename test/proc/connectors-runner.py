@@ -1,6 +1,7 @@
 # all: waits for takeovers and alerts
 """What all connectors share, shown with backups to a folder: one definition, one holder, takeovers, rights, secrets and alerts.
 SKEIN_LONG=1: backups are made every second meanwhile, and not only when the test asks for one."""
+import contextlib
 import glob
 import os
 import shutil
@@ -166,10 +167,16 @@ def alerts_and_yields(site, without_runner):
     site.wait_state("usb", "moves to the machine with the folder", lambda state: state["node"] == without_runner and not state["words"])
 
 
+def command_line(pid):
+    """It is empty if the process has ended."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/cmdline", "rb") as file:
+        return file.read()
+    return b""
+
+
 def survives_crashes(site, number):
     def usb():
-        pids = family(site.runners[number].pid)[1:]
-        return [pid for pid in pids if os.path.exists(f"/proc/{pid}/cmdline") and b"\0usb\0" in open(f"/proc/{pid}/cmdline", "rb").read()]
+        return [pid for pid in family(site.runners[number].pid)[1:] if b"\0usb\0" in command_line(pid)]
     keeper, worker = wait_for("a keeper and its worker", lambda: len(usb()) == 2 and usb())
     os.kill(worker, signal.SIGKILL)
     wait_for("a new worker", lambda: usb()[1:] not in ([], [worker]), 60, 0.1)
