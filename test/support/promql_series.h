@@ -90,9 +90,18 @@ static inline enum sk_promql_read made_read(sk_promql_source *source, enum sk_pr
     return SK_PROMQL_READ;
 }
 
+static inline sk_reception made_reception(sk_promql_source *source, int64_t time, double *scale)
+{
+    return sk_reception_clear();
+}
+
 static inline made_series made_series_of(size_t count, int64_t samples, int64_t interval_ms)
 {
-    return (made_series){.base = {.search = made_search, .next = made_next, .open = made_open, .read = made_read},
+    return (made_series){.base = {.search = made_search,
+                                  .next = made_next,
+                                  .open = made_open,
+                                  .read = made_read,
+                                  .reception = made_reception},
                          .count = count,
                          .samples = samples,
                          .interval_ms = interval_ms,
