@@ -47,6 +47,8 @@ def deleting_the_future_unseals_it(site):
         restart(site, days_ahead)
         site.call(1, "TS.ADD", "freezer", "*", -18)
     restart(site, 0)
+    site.call(1, "DBSIZE")
+    skein("time", "confirm", "now", "--force", "--addr", site.address(1))  # the site doubts a clock that is before its last write
     site.call(1, "TS.DEL", "freezer", int(time.time() * 1000), "+")
     restart(site, 1)
     at = int(time.time() * 1000) // HOUR * HOUR + 23 * HOUR
