@@ -7,6 +7,7 @@ When a level changes what a command does, or what it replies, add that command h
 import contextlib
 import glob
 import hashlib
+import itertools
 import shlex
 import signal
 import subprocess
@@ -138,6 +139,20 @@ def scripts_get_the_same_errors(site):
         expect(site.call(leader, "GET", "said"), b"ERR syntax error")
 
 
+def totals_are_exported(site):
+    """The older node takes no edges. The third hour has no readings."""
+    minutes = [minute for minute in range(1, 230, 2) if not 110 < minute < 190]
+    site.call(OLD, "TS.CREATE", "gas")
+    site.call(OLD, "TS.MADD", *(word for minute in minutes for word in ("gas", minute * 60_000, 100 + minute)))
+    for leader, number in itertools.product((OLD, NEW), repeat=2):
+        skein("leader", "move", leader, "-p", site.port(OLD))
+        for aggregate, totals in ("increase", ["58", "50", "120"]), ("max", ["159", "209", "329"]):
+            done = subprocess.run([SKEIN, "series", "export", "gas", "--by", "hour", "--aggregate", aggregate, "-p", str(site.port(number))],
+                                  capture_output=True, text=True, timeout=120)
+            check([row.split(",")[1] for row in done.stdout.splitlines()[1:]] == totals, (leader, number, done))
+            check("gap in gas from 1970-01-01T01:54:00Z to 1970-01-01T03:11:00Z" in done.stderr, (leader, number, done))
+
+
 def swap_programs(site, old):
     """No command shows the system space's digest. So each program saves what it has made of that, and a scrub compares within one release."""
     def snapshots(number):
@@ -163,6 +178,7 @@ def main():
         site.create_space("side", "raft")
         expect(level(site), 5)
         scripts_get_the_same_errors(site)
+        totals_are_exported(site)
         write_file(site, "passphrase", "the passphrase of a mixed site\n")
         one_round(site, "one", OLD, OLD, SKEIN)
         one_round(site, "two", NEW, NEW, old_skein)
