@@ -65,8 +65,9 @@ static void begin_range(sk_rows *rows)
     if (query->aggregator_count || query->prometheus || rows->notes)
         sk_timeline_open(timeline, query->is_level_4 ? NULL : rows->store, rows->key, &rows->series);
     sk_totals_init(&rows->totals, query, timeline, rows->notes);
-    if (rows->walker)
-        sk_walker_take_series(rows->walker, rows->store_index, rows->key, &rows->series, present_of(rows));
+    // A sample from a clock that is ahead has not held yet, but whoever asks for just its millisecond gets its value.
+    uint64_t present = present_of(rows) + (query->from == query->to && query->to == rows->series.newest.time);
+    if (rows->walker) sk_walker_take_series(rows->walker, rows->store_index, rows->key, &rows->series, present);
     else if (query->has_held || (rows->notes && query->aggregator_count))
         sk_held_reader_open(&rows->held, timeline, rows->store, rows->wall_ms);
     if (query->empty_buckets) {
