@@ -77,16 +77,17 @@ void sk_pace_lesson_add(sk_pace_lesson *lesson, sk_promql_sample point, const sk
 
 void sk_pace_learn(sk_pace *pace, const sk_pace_lesson *lesson, bool joins)
 {
-    bool for_sensors = pace->for_sensors;
+    bool for_sensors = pace->for_sensors, holds_on = pace->holds_on;
     if (!joins) sk_pace_init(pace, pace->declared_ms, pace->least_ms);
     pace->for_sensors = for_sensors;
+    pace->holds_on = holds_on;
     pace->has_measured |= lesson->has_measured;
     for (size_t i = lesson->count; i--;) add(pace, lesson->intervals_ms[i], lesson->steps[i]);
 }
 
 static bool holds_on(const sk_pace *pace)
 {
-    if (!pace->for_sensors || (pace->has_measured && pace->count < SK_PACE_INTERVALS)) return false;
+    if (!pace->holds_on || (pace->has_measured && pace->count < SK_PACE_INTERVALS)) return false;
     size_t reports = 0, repeats = 0, in_burst = 0, oldest = pace->count < SK_PACE_INTERVALS ? 0 : pace->next;
     bool is_contact = true;
     for (size_t i = 0; i < pace->count; i++) {

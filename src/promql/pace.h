@@ -8,9 +8,11 @@
 // bursts do not hide its silences. Beyond 2.5 times their median the value is a guess, since a failing sensor looks like
 // a kettle. Neither is less than `least_ms`, which also applies until there are two intervals.
 //
-// With `for_sensors`, the readings of a *burst* are one report, and a series that has shown no pace holds on as a guess.
-// That is one of fewer than three reports, which may be a set-point. It is also a contact, which is 0 or 1, until it has
-// twice repeated a value: its changes only show when the door was used.
+// With `for_sensors`, the readings of a *burst* are one report.
+//
+// With `holds_on`, a series that has shown no pace keeps its value as a guess. That is one of fewer than three reports,
+// which may be a set-point. It is also a contact, which is 0 or 1, until it has twice repeated a value: its changes only
+// show when the door was used. A rule needs that, or it would miss an alarm. In a total it would count a dead sensor.
 //
 //     sk_pace_init(&pace, declared_ms, lookback_ms);
 //     for each sample: { sk_held held = sk_pace_held(&pace, next.time - time); ...; sk_pace_add(&pace, next.time - time); }
@@ -34,6 +36,7 @@ enum sk_pace_step { SK_STEP_MEASURES, SK_STEP_TOGGLES, SK_STEP_REPEATS };
 typedef struct sk_pace {
     int64_t declared_ms, least_ms;
     bool for_sensors;   // may be set after sk_pace_init
+    bool holds_on;      // likewise
     bool has_measured;  // a bucket has had several reports that were no contact's
     size_t count, next; // of the ring
     int64_t bar_ms;     // somewhat below a recent median, so that a steady series needs no search for the present one

@@ -256,6 +256,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function)) {
         open_hold(self, series->hold_ms, series->lookback_ms);
         self->hold->pace.for_sensors = is_for_sensors(evaluation, series);
+        self->hold->pace.holds_on = series->holds_on && is_for_sensors(evaluation, series);
     }
     self->checks_spacing = is_for_sensors(evaluation, series) && sk_uneven_matters(self->function);
     if (self->checks_spacing) sk_uneven_begin(&self->uneven);

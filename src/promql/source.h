@@ -20,6 +20,7 @@ typedef struct sk_promql_stored {
     int64_t lookback_ms; // for how long its newest sample counts, unless the request says that
     int64_t hold_ms;     // as it is declared (pace.h)
     bool for_sensors;    // its space has chosen sensors' arithmetic (walk.h)
+    bool holds_on;       // with that, it keeps its value while it has shown no pace (pace.h)
     unsigned word;       // the source's own: 0, or which word of a state this series stands for
     unsigned unused;     // when it is opened: fields of its buckets (enum sk_rollup_field) that may be left as NaN
     bool has_range;      // it has a valid range. A reading outside it is left out,

@@ -529,6 +529,8 @@ static bool is_borne_out(const sk_sample_walk *walk, int64_t silence_ms)
     if (!pace->for_sensors || pace->declared_ms != SK_HOLD_OBSERVED) return false;
     if (pace->count >= 2 || cursor->at + 2 >= cursor->block.count) return false;
     size_t at = cursor->at;
+    // The whole silence counts, also where the question ends within it.
+    if (!sk_sample_cursor_closes(cursor, at)) silence_ms = points[at].time - walk->last.time;
     return silence_ms / 5 * 2 <=
            earlier(points[at + 1].time - points[at].time, points[at + 2].time - points[at + 1].time);
 }

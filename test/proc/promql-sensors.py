@@ -117,7 +117,7 @@ def notes(site, port):
 
     # More notes than can name their series: the last one's time is still noted.
     with site.client(1, 60) as client:
-        client.pipeline([("TS.ADD", f"many:{n}", n * 1000, 1, "HOLD", "5m", "LABELS", "__name__", "many", "n", f"{999 - n:03}") for n in range(600)])
+        client.pipeline([("TS.ADD", f"many:{n}", n * 1000, 1, "LABELS", "__name__", "many", "n", f"{999 - n:03}") for n in range(600)])
     found = site.call(1, "TS.QUERY", "count(many)", "AT", 60 * MINUTE, "NOTES")[1]
     expect((len(found), found[-1][1], found[-1][4]), (513, 5 * MINUTE, []))
     expect(skein(site, "series", "query", "count(many)", "--to", 60 * MINUTE).stderr.splitlines()[-1], "skein series: and 503 more notes")
@@ -173,6 +173,23 @@ def held_values(site):
         expect([note[0] for note in site.call(1, "TS.QUERY", "avg_over_time(cellar[2d])", "AT", 48 * 60 * MINUTE, "NOTES")[1]], kinds)
 
 
+def rules_on_a_single_sample(site):
+    """It may be a set-point, so a window keeps it. It may be a dead sensor's, so it is absent too."""
+    site.call(1, "TS.ADD", "once", int(time.time()) * 1000 - 600 * MINUTE, 21)
+    for name, query in ("kept", "avg_over_time(once[10m]) > 20"), ("gone", "absent(once)"):
+        site.call(1, "RULE", "CREATE", name, "WHEN", query, "EVERY", "100ms", "SEVERITY", "critical")
+        wait_for(f"{query} fires", lambda name=name: "firing" in str(site.call(1, "ALARM", "LIST", name)))
+        site.call(1, "RULE", "DROP", name)
+
+
+def a_reading_that_is_ahead(site):
+    """The dashboard asks so for the calibrated present value."""
+    at = int(time.time()) * 1000 + 60 * MINUTE
+    for time_ms, reading, rows in (at, 20, [[at, "19.5"]]), (at + 9, 21, [[at + 9, "20.5"]]), (at + 18, 85, []):
+        site.call(1, "TS.ADD", "early", time_ms, reading, "OFFSET", -0.5, "VALID", "-55,84")
+        expect(site.call(1, "TS.RANGE", "early", time_ms, time_ms, "AGGREGATION", "mean", 1), rows)
+
+
 def local_times(site):
     midnight = 1729987200_000  # of 27 October 2024 in UTC. An hour later, Berlin's clocks went back
     site.pipeline(1, [("TS.ADD", "pulses", midnight + 10 * n * MINUTE, 1) for n in range(12)])
@@ -194,6 +211,8 @@ def main():
         notes(site, port)
         bills(site)
         held_values(site)
+        rules_on_a_single_sample(site)
+        a_reading_that_is_ahead(site)
         local_times(site)
         for rule in "warm", "much":
             site.call(1, "RULE", "DROP", rule)

@@ -29,6 +29,8 @@ typedef struct plant {
     // For each second: the value that holds, or NaN; and whether that is a guess.
     double values[SECONDS];
     bool guesses[SECONDS];
+    bool holds_on;
+    double borne_out[SECONDS]; // the values of its first silences, which only windows know; else NaN
 } plant;
 
 static uint64_t roll(plant *self, uint64_t sides)
@@ -49,7 +51,8 @@ static bool next(sk_promql_source *source, sk_promql_found *out, uint64_t *work)
     plant *self = (plant *)source;
     *out = (sk_promql_found){.labels = sk_slice_make(labels, sizeof labels),
                              .newest = self->samples[self->count - 1].time};
-    out->stored = (sk_promql_stored){.lookback_ms = LOOKBACK_S * 1000, .hold_ms = self->hold_ms, .for_sensors = true};
+    out->stored = (sk_promql_stored){
+        .lookback_ms = LOOKBACK_S * 1000, .hold_ms = self->hold_ms, .for_sensors = true, .holds_on = self->holds_on};
     return (self->was_found = !self->was_found);
 }
 
@@ -111,9 +114,19 @@ static bool has_shown_pace(const sk_promql_sample *first, const sk_promql_sample
     return others ? last - first >= 2 : repeats >= 2;
 }
 
+// By the next two intervals, if one block has them.
+static bool is_borne_out(const plant *self, size_t index)
+{
+    const sk_promql_sample *at = &self->samples[index];
+    if (self->hold_ms || index >= 2 || (index + 1) % self->block_size + 2 >= self->block_size) return false;
+    int64_t silence_ms = at[1].time - at[0].time;
+    return silence_ms <= stretch(at[2].time - at[1].time) && silence_ms <= stretch(at[3].time - at[2].time);
+}
+
 static void find_values(plant *self)
 {
-    for (size_t second = 0; second < SECONDS; second++) self->values[second] = NAN, self->guesses[second] = false;
+    for (size_t second = 0; second < SECONDS; second++)
+        self->values[second] = self->borne_out[second] = NAN, self->guesses[second] = false;
     for (size_t i = 0; i < self->count; i++) {
         int64_t seen[SK_PACE_INTERVALS], time = self->samples[i].time;
         size_t count = i < SK_PACE_INTERVALS ? i : SK_PACE_INTERVALS;
@@ -121,8 +134,11 @@ static void find_values(plant *self)
         int64_t end = i + 1 < self->count ? self->samples[i + 1].time : SECONDS * 1000;
         if (end - time > LOOKBACK_S * 1000) qsort(seen, count, sizeof *seen, compare);
         int64_t held_ms = self->hold_ms ? self->hold_ms : stretch(count < 2 ? 0 : seen[count - 2]);
-        if (!self->hold_ms && !has_shown_pace(&self->samples[i - count], &self->samples[i])) held_ms = INT64_MAX;
+        if (self->holds_on && !self->hold_ms && !has_shown_pace(&self->samples[i - count], &self->samples[i]))
+            held_ms = INT64_MAX;
         int64_t sure_ms = self->hold_ms ? self->hold_ms : stretch(count < 2 ? 0 : seen[(count - 1) / 2]);
+        for (int64_t at = time; is_borne_out(self, i) && at < end; at += 1000)
+            self->borne_out[at / 1000] = self->samples[i].value;
         for (int64_t at = time; at < end && at - time < held_ms; at += 1000) {
             bool is_lost = self->presence_count && at >= self->presence[1].time && at < self->presence[2].time;
             if (is_lost && time <= self->presence[1].time) continue;
@@ -142,7 +158,8 @@ static void grow(plant *self, uint64_t seed, bool with_nans)
                              .read = read_block,
                              .reception = find_reception,
                              .for_sensors = true},
-                    .dice = seed};
+                    .dice = seed,
+                    .holds_on = seed % 3 == 0};
     int64_t pace_s = 2 * (1 + (int64_t)roll(self, 6)), kind = (int64_t)roll(self, 5);
     uint64_t calm = 4 + roll(self, 100);
     double reading = (double)roll(self, 2) * 1000;
@@ -209,9 +226,10 @@ static double truth(const plant *self, enum function function, int64_t start_s, 
     if (function == VALUE) return self->values[end_s];
     double area = 0, known = 0, least = NAN, most = NAN, sum = 0, count = 0, at_end = NAN;
     for (int64_t at = start_s < 0 ? 0 : start_s; at < end_s; at++) {
-        if (isnan(self->values[at])) continue;
-        area += self->values[at], known++;
-        least = fmin(least, self->values[at]), most = fmax(most, self->values[at]);
+        double value = isnan(self->values[at]) ? self->borne_out[at] : self->values[at];
+        if (isnan(value)) continue;
+        area += value, known++;
+        least = fmin(least, value), most = fmax(most, value);
     }
     for (const sk_promql_sample *one = self->samples; one < self->samples + self->count; one++) {
         if (one->time <= start_s * 1000 || one->time > end_s * 1000) continue;
@@ -316,7 +334,7 @@ static void check_notes(const plant *self, const question *asked, const answer *
         if (at * 1000 < self->samples[0].time) continue;
         bool is_gap = isnan(self->values[at]), is_guess = !is_gap && self->guesses[at];
         bool has_gap = is_noted(got, 1 << SK_NOTE_GAP, at, at), has_guess = is_noted(got, 1 << SK_NOTE_GUESS, at, at);
-        if (!self->hold_ms && at * 1000 < self->samples[2].time) is_guess &= has_guess; // later ones may bear it out
+        if (!is_value && !isnan(self->borne_out[at])) is_gap = is_guess = false;
         if ((is_gap && !has_gap) || (is_guess && !has_guess) ||
             (is_exact && (has_gap != is_gap || (has_guess != is_guess && !may_doubt))))
             fail_msg("function %d, second %d: gap %d, noted %d; guess %d, noted %d", asked->function, (int)at, is_gap,

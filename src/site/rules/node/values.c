@@ -39,7 +39,13 @@ static void search(sk_promql_source *base, const sk_promql_guide *guides, size_t
 static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
 {
     sk_rule_values *self = (sk_rule_values *)base;
-    if (!self->condition->selectors[self->selector].reads_present) return self->history->next(self->history, out, work);
+    const sk_condition_selector *selector = &self->condition->selectors[self->selector];
+    if (!selector->reads_present) {
+        bool is_found = self->history->next(self->history, out, work);
+        // A window has the value that the rule takes for known. absent(x) and count(x) must see that samples have stopped.
+        out->stored.holds_on = selector->is_input && (selector->expr->range_ms || selector->extra_reach_ms);
+        return is_found;
+    }
     const known_value *value = known_at(self, self->at);
     if (!value || value->input->selector != self->selector) return false;
     *out = (sk_promql_found){value->input->labels, value->sample.time,

@@ -98,14 +98,15 @@ static void learn_pace(history *in, int64_t time, size_t spare, sk_pace *pace)
         if (!at) break;
         sk_rollup piece = sk_pieces_at(&pieces, --at);
         bool is_short = lesson.later.time != INT64_MIN && lesson.later.time - piece.last.time < FLOOD_INTERVAL_MS;
-        if (is_short && ++flood > SK_PACE_INTERVALS / 2 && flood <= spare) lesson.later.time = INT64_MIN;
+        flood += is_short;
+        if (is_short && flood > SK_PACE_INTERVALS / 2 && flood <= spare) lesson.later.time = INT64_MIN;
         sk_pace_lesson_add(&lesson, calibrated(in, piece.last),
                            pieces.buckets && sk_bucket_closes(&piece) ? &piece : NULL);
         if (sk_bucket_opens(&piece) && lesson.count < SK_PACE_INTERVALS)
             sk_pace_lesson_add(&lesson, calibrated(in, piece.first), NULL);
         time = piece.first.time - 1;
     }
-    pace->for_sensors = true;
+    pace->for_sensors = pace->holds_on = true;
     sk_pace_learn(pace, &lesson, false);
 }
 

@@ -2,6 +2,7 @@
 //
 // The answer has three parts: the calibration (format/calibration.h), the hold (promql/pace.h) and the reception
 // (promql/reception.h). A query with sensors' arithmetic asks the same three for each of its steps, and so agrees.
+// But only here, and in a rule's windows, does a series that has shown no pace hold on.
 //
 // It may read a series' files, so it decides nothing at apply. The present value of a series that is not overdue takes
 // no more than the series' head.
