@@ -64,15 +64,11 @@ addEventListener("changed", () => (known = null));
 
 const COMMENT = { name: "comment", label: "Comment", hint: "Optional. It is kept with your name." };
 
-// The node takes only the second one for an alarm that has returned untold. This page shows the present, so it asks twice.
-/** @type {(alarm: Alarm, comment: string) => [string, string, ...Word[]]} */
-const ackOf = ({ rule, id }, comment) => ["ALARM", "ACK", rule, id, ...(comment ? [comment] : [])];
-
 /** @param {Alarm} alarm */
 const acknowledge = (alarm) => openForm({
   title: "Acknowledge this alarm", about: text(alarm.text, 512), fields: [COMMENT], verb: "Acknowledge",
   run: async ({ comment }, act) =>
-    (await act(ackOf(alarm, comment)) || await act(ackOf(alarm, comment)) ? "Acknowledged." : "Somebody has acknowledged it already."),
+    (await act(["ALARM", "ACK", alarm.rule, alarm.id, ...(comment ? [comment] : [])]) ? "Acknowledged." : "Somebody has acknowledged it already."),
 });
 
 // Only those that were listed when the button was pressed, so none is acknowledged unseen that began since.
@@ -80,7 +76,7 @@ const acknowledge = (alarm) => openForm({
 const acknowledgeAll = (alarms) => openForm({
   title: `Acknowledge ${count(alarms.length)} alarms`, about: "Their reminders end.", fields: [COMMENT], verb: "Acknowledge",
   async run({ comment }, act) {
-    for (const alarm of alarms) if (!await act(ackOf(alarm, comment))) await act(ackOf(alarm, comment));
+    for (const { rule, id } of alarms) await act(["ALARM", "ACK", rule, id, ...(comment ? [comment] : [])]);
     return "Acknowledged.";
   },
 });

@@ -96,25 +96,6 @@ static int find_rule(sk_server *server, unsigned long id, char rule[NAME_SIZE])
     return code ? code : found == 1 ? 0 : SK_EXIT_FAILED;
 }
 
-static void explain_refusal(sk_server *server, const char *rule, unsigned long id)
-{
-    bool has_returned = false;
-    bool is_listed = !sk_server_ask(server, (const char *const[]){"ALARM", "LIST", rule, NULL});
-    for (size_t i = 0; is_listed && !has_returned && i < server->reply->count; i++) {
-        json_t *alarm = sk_ask_json(sk_resp_item(server->reply, i));
-        const char *state = sk_ask_text(alarm, "state"), *name = sk_ask_text(alarm, "rule");
-        has_returned = (unsigned long)sk_ask_number(alarm, "id") == id && strstr(rule, name) &&
-                       (!strcmp(state, "firing") || !strcmp(state, "resolved"));
-        if (has_returned)
-            printf("not acknowledged: it has fired again, and nobody has been told yet: %s\nRepeat the command to "
-                   "acknowledge that too.\n",
-                   sk_ask_text(alarm, "text"));
-        json_decref(alarm);
-    }
-    if (!has_returned) puts("nothing to do: the rule has no such alarm that is unacknowledged");
-    server->code = 0; // acknowledging needs no right to list
-}
-
 static int acknowledge(sk_server *server, const sk_arguments *arguments)
 {
     char found[NAME_SIZE];
@@ -129,8 +110,9 @@ static int acknowledge(sk_server *server, const sk_arguments *arguments)
         return 0;
     if (sk_output_wants_json(arguments))
         printf("{\"id\": %lu, \"acknowledged\": %s}\n", id, server->reply->integer ? "true" : "false");
-    else if (server->reply->integer) puts("acknowledged");
-    else explain_refusal(server, rule ? rule : found, id);
+    else
+        puts(server->reply->integer ? "acknowledged"
+                                    : "nothing to do: the rule has no such alarm that is unacknowledged");
     return 0;
 }
 

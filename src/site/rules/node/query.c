@@ -393,9 +393,8 @@ static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, 
     self->began = look->space->env->now;
     self->group = self->taken = 0;
     self->is_cut = self->is_behind = false;
-    // A rule that makes no alarm of a value that has run out must not lose that value either.
-    self->values.is_lasting =
-        self->compares_newest && (!sk_rule_tells_unknown(rule) || look->space->env->level < SK_LEVEL_6);
+    // What is called silent may be a set-point. A rule with a safe word has said what to do without its value.
+    self->values.is_lasting = self->compares_newest && !rule->extras.safe.size;
     if (!self->condition.expr) sk_buffer_set(why, sk_buffer_slice(&self->name));
     else if (look->is_survey) self->survey = sk_input_survey_open(look, &self->condition, why);
     return !look->is_survey || self->survey;

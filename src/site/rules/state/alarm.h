@@ -32,7 +32,7 @@ enum {
     // From level 6 on, of its last episode (site/rules/step/silencing.h):
     SK_ALARM_UNANNOUNCED = 128,
     SK_ALARM_POSTPONED = 256, // it was shelved after its acknowledgement
-    SK_ALARM_RETURNED = 512,  // an earlier one has had the same id, and nobody has tried to acknowledge it since
+    SK_ALARM_RETURNED = 512,  // an earlier one has had the same id, and any acknowledgement may mean that one
 };
 
 // In the order of their urgency.

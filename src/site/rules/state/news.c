@@ -42,11 +42,31 @@ bool sk_news_is_held(const sk_alarm_receiver *receiver, const sk_news *news, uin
     return (news->flags & deciding) == SK_NEWS_IS_FLAPPING && clock_ms < news->changed_at + receiver->hold_ms;
 }
 
+static bool is_heard_by(const sk_alarm_receiver *receiver, const sk_news *news)
+{
+    return news->reminders >= receiver->least_reminders && sk_receiver_hears(receiver, news->rule, news->severity);
+}
+
+static bool is_told_to_any(const sk_news_look *look, const sk_news *news)
+{
+    for (size_t i = 0; i < look->recipients.count; i++) {
+        if (sk_news_told_to(news, &look->recipients.list[i]).view.episode == news->episode) return true;
+    }
+    return false;
+}
+
+// An acknowledgement that may mean an earlier episode waits behind the beginning of this one.
+static bool counts_as_acknowledged(const sk_news_look *look, const sk_news *news)
+{
+    if (!(news->flags & SK_NEWS_IS_OVERTAKEN)) return news->flags & SK_NEWS_IS_ACKNOWLEDGED;
+    return is_told_to_any(look, news) || !is_heard_by(look->receiver, news);
+}
+
 sk_news_present sk_news_present_of(sk_news_look *look, const sk_news *news)
 {
     const sk_alarm_receiver *receiver = look->receiver;
     enum alarm_standing standing = standing_of(look, news);
-    bool is_active = news->flags & SK_NEWS_IS_ACTIVE, is_acknowledged = news->flags & SK_NEWS_IS_ACKNOWLEDGED;
+    bool is_active = news->flags & SK_NEWS_IS_ACTIVE, is_acknowledged = counts_as_acknowledged(look, news);
     bool is_held = standing != STANDING_NO_RULE && sk_news_is_held(receiver, news, look->clock_ms);
     bool fires = is_held || (is_active && standing == STANDING_HOLDS);
     bool is_forgotten = standing == STANDING_NO_RULE ||
@@ -55,9 +75,7 @@ sk_news_present sk_news_present_of(sk_news_look *look, const sk_news *news)
     return (sk_news_present){.view = {news->episode, state, state == SK_NEWS_FIRING ? news->reminder : 0},
                              .is_silent = news->flags & SK_NEWS_IS_SHELVED,
                              .is_heard = (!(news->flags & SK_NEWS_IS_SHELVED) || (news->flags & SK_NEWS_IS_OWED)) &&
-                                         (fires || !(is_acknowledged || is_forgotten)) &&
-                                         news->reminders >= receiver->least_reminders &&
-                                         sk_receiver_hears(receiver, news->rule, news->severity),
+                                         (fires || !(is_acknowledged || is_forgotten)) && is_heard_by(receiver, news),
                              .is_dropped = !fires && (is_active || (news->flags & SK_NEWS_IS_DROPPED)),
                              .held_till = is_held ? news->changed_at + receiver->hold_ms : 0};
 }
@@ -93,11 +111,9 @@ bool sk_news_is_on_its_way(const sk_keyspace *keyspace, uint64_t alarm, uint64_t
         if (!sk_news_get(keyspace, &receiver, alarm, &news)) continue;
         sk_news_look_init(&look, keyspace, &receiver, clock_ms);
         sk_news_present present = sk_news_present_of(&look, &news);
-        for (size_t k = 0; k < look.recipients.count; k++) {
-            const sk_recipient *recipient = &look.recipients.list[k];
-            if (sk_news_told_to(&news, recipient).view.episode == news.episode) return false;
-            is_awaited |= sk_news_class_of(&news, &present, recipient) <= SK_NEWS_BEGINNING;
-        }
+        if (is_told_to_any(&look, &news)) return false;
+        for (size_t k = 0; k < look.recipients.count; k++)
+            is_awaited |= sk_news_class_of(&news, &present, &look.recipients.list[k]) <= SK_NEWS_BEGINNING;
     }
     return is_awaited;
 }

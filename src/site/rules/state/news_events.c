@@ -36,7 +36,8 @@ static uint64_t flags_of(const sk_news_event *event)
     uint64_t flags = is_among(event, "dropped") ? SK_NEWS_IS_DROPPED : 0;
     if (alarm ? alarm->flags & SK_ALARM_ACTIVE : is_among(event, "firing absent")) flags |= SK_NEWS_IS_ACTIVE;
     if (alarm ? alarm->cause == SK_ALARM_ABSENCE : is_among(event, "absent present")) flags |= SK_NEWS_IS_ABSENCE;
-    if (alarm && (alarm->flags & SK_ALARM_ACKNOWLEDGED)) flags |= SK_NEWS_IS_ACKNOWLEDGED;
+    if (alarm && (alarm->flags & SK_ALARM_ACKNOWLEDGED))
+        flags |= SK_NEWS_IS_ACKNOWLEDGED | (alarm->flags & SK_ALARM_RETURNED ? SK_NEWS_IS_OVERTAKEN : 0);
     if (alarm && alarm->shelved_until) flags |= SK_NEWS_IS_SHELVED | (alarm->changed_at ? SK_NEWS_IS_OWED : 0);
     return flags;
 }

@@ -14,9 +14,10 @@ enum {
     SK_NEWS_IS_DROPPED = 16,
     SK_NEWS_IS_ABSENCE = 32,
     // From level 6 on:
-    SK_NEWS_IS_OWED = 64,     // its episode was announced before the silence that it is in
-    SK_NEWS_IS_EXCUSED = 128, // its last return has begun no episode, since it is flapping
-    SK_NEWS_IS_LASTING = 256, // that return has lasted, and has begun one after all
+    SK_NEWS_IS_OWED = 64,       // its episode was announced before the silence that it is in
+    SK_NEWS_IS_EXCUSED = 128,   // its last return has begun no episode, since it is flapping
+    SK_NEWS_IS_LASTING = 256,   // that return has lasted, and has begun one after all
+    SK_NEWS_IS_OVERTAKEN = 512, // it has returned, and was acknowledged before anybody was told of that
 };
 
 // What a message says of an alarm.

@@ -17,14 +17,14 @@ static const char *check_comment(const sk_request *request, size_t at)
 }
 
 // An alarm that returns keeps its id. While nobody has been told of the return, whoever names that id may mean
-// the old message. A second attempt means the present, so that a receiver that is away cannot keep it from counting.
+// the old message. The acknowledgement counts, but people are told of the return before they are told of it.
 static bool may_mean_earlier(const sk_rule_step *step, const sk_alarm *alarm)
 {
     return (alarm->flags & (SK_ALARM_RETURNED | SK_ALARM_UNANNOUNCED)) == SK_ALARM_RETURNED &&
            sk_news_is_on_its_way(step->run->keyspace, alarm->id, step->run->setup->context.clock_ms);
 }
 
-// ACK rule id [comment]. Replies 0 if it has been acknowledged before, is over, or has returned untold.
+// ACK rule id [comment]. Replies 0 if it has been acknowledged before, or is over.
 static const char *acknowledge(sk_rule_step *step, const sk_request *request, sk_reply *reply)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -37,11 +37,8 @@ static const char *acknowledge(sk_rule_step *step, const sk_request *request, sk
         return "ERR no alarm has had this id: see ALARM LIST";
     bool changes =
         sk_alarm_find(keyspace, step->rule->id, (uint64_t)id, &alarm) && !(alarm.flags & SK_ALARM_ACKNOWLEDGED);
-    if (changes && may_mean_earlier(step, &alarm)) {
-        changes = false;
-        alarm.flags &= ~(uint64_t)SK_ALARM_RETURNED;
-        sk_alarm_put(&step->editor, step->rule->id, &alarm);
-    } else if (changes) {
+    if (changes) {
+        if (!may_mean_earlier(step, &alarm)) alarm.flags &= ~(uint64_t)SK_ALARM_RETURNED;
         alarm.flags |= SK_ALARM_ACKNOWLEDGED | SK_ALARM_UNTOLD_ACK;
         sk_alarm_note_act(&alarm, step->now_ms, sk_alarm_caller(step),
                           request->argc > 4 ? request->argv[4] : (sk_slice){0});
