@@ -17,6 +17,7 @@ typedef struct concern_walk {
     sk_slice gateway; // not empty: only it, and what is behind it
     sk_buffer labels; // a set, with which a query's inputs must agree
     bool is_result;   // it is that of a result, and not of an input
+    bool takes_retired;
 } concern_walk;
 
 static bool is_behind(const concern_walk *walk, sk_slice id)
@@ -35,7 +36,8 @@ static bool visit_series(const concern_walk *walk, sk_slice key, const sk_series
     sk_slice id;
     if (walk->gateway.size && !(sk_labels_get(series->labels, sk_slice_text("device"), &id) && is_behind(walk, id)))
         return true;
-    return sk_series_retired_since(walk->keyspace, key, series) || walk->visit(walk->context, key, series->labels);
+    if (!walk->takes_retired && sk_series_retired_since(walk->keyspace, key, series)) return true;
+    return walk->visit(walk->context, key, series->labels);
 }
 
 static bool visit_key(const concern_walk *walk, sk_slice key)
@@ -152,7 +154,7 @@ static bool visit_all(const concern_walk *walk)
 
 bool sk_rule_visit_watched(const sk_keyspace *keyspace, const sk_rule *rule, sk_concern_visitor *visit, void *context)
 {
-    return visit_all(&(concern_walk){keyspace, rule, visit, .context = context});
+    return visit_all(&(concern_walk){keyspace, rule, visit, .context = context, .takes_retired = true});
 }
 
 bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause,
@@ -162,7 +164,11 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
     if (rule->watches == SK_RULE_EXTERNAL || rule->watches == SK_RULE_HEALTH) return true;
     if (sk_rule_row_exists(keyspace, SK_RULE_ROW(TRACK, .id = rule->id, .name = subject)))
         return visit_key(&walk, subject);
-    if (rule->watches == SK_RULE_DEVICES && is_of_kind(&walk, subject)) return visit_device(&walk, subject);
+    if (rule->watches == SK_RULE_DEVICES && is_of_kind(&walk, subject)) {
+        // A gateway's alarm also stands for the devices behind it, which get none.
+        walk.gateway = subject;
+        return visit_device(&walk, subject) && (!sk_gateway_has_devices(keyspace, subject) || visit_devices(&walk));
+    }
     if (cause == SK_ALARM_ABSENCE && subject.size <= SK_DEVICE_WORD_MAX &&
         sk_device_get(keyspace, subject, &(sk_device){0}))
         walk.gateway = subject;

@@ -12,7 +12,7 @@ typedef bool sk_concern_visitor(void *context, sk_slice key, sk_slice labels);
 // alarm on health, or on the rule itself, has none. False: the visitor has stopped it, or some are in other spaces.
 bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause,
                               sk_slice subject, sk_concern_visitor *visit, void *context);
-// The same for all that the rule watches. Retired series are left out of both.
+// The same for all that the rule watches. Only this one visits retired series, which a reading may revive.
 bool sk_rule_visit_watched(const sk_keyspace *keyspace, const sk_rule *rule, sk_concern_visitor *visit, void *context);
 
 #endif
