@@ -179,9 +179,10 @@ async function rules() {
 async function rulesStay() {
   const definitions = [`WHEN "t < 2 or t > 8" CLEAR 3 7.5 PUBLISH t/t VALID -50 50 UNKNOWN OFF SAY "a\\nb" FOR 1001`, 'WHEN "a - b > 3" EVERY 1m', "WHEN a IDLE 10m STILL 1h",
     'WHEN "a == 1"', 'WHEN "a > 3" CHANGE 10m', "DEVICES KIND pump", "WHEN a BELOW 0 FOR 1m", "EXTERNAL SEVERITY info", "HEALTH FOR 1h",
-    "SERIES FILTER k=t WINDOW 60000 AGGREGATION avg EVERY 30000 LATE 5 ABOVE 30 CLEAR 28 TO events MAXLEN 50 KEYS a* DESIRE d0 {} {}"];
+    "SERIES FILTER k=t WINDOW 60000 AGGREGATION avg EVERY 30000 LATE 5 ABOVE 30 CLEAR 28 TO events MAXLEN 50 KEYS a* DESIRE d0 {} {}",
+    `WHEN "a < 4" DESIRE heater '{"switch":"on"}' '{"switch":"off"}' SAFE off KEEP REFRESH 2m LEAST 1m 3m SWITCHONLY`];
   const read = () => call("RULE", "LIST", "x").map((rule) => ({ ...rule, state: 0, unknown: 0, waiting: 0, alarms: 0, events: 0, inputs: 0, absent: 0, absent_series: 0 }));
-  callAll(definitions.map((words, index) => `RULE CREATE x${index} ${words}`));
+  callAll(definitions.map((words, index) => `RULE CREATE x${index.toString(16)} ${words}`));
   const before = read();
   assert.equal(before.length, definitions.length);
   for (const { name } of before) {
@@ -189,6 +190,10 @@ async function rulesStay() {
     await submit("Save");
   }
   assert.deepEqual(read(), before);
+  const heating = before.find(({ safe }) => safe);
+  await press("Edit", within("tr", heating.name));
+  await submit("Save", { Below: "5" });
+  assert.deepEqual(read().find(({ safe }) => safe), { ...heating, when: "a < 5", below: "5", clear: "5" });
   callAll(before.map(({ name }) => `RULE DROP ${name}`));
 }
 
