@@ -71,7 +71,14 @@ static bool would_gain(void *owner, sk_slice key, sk_slice other, const sk_reque
     return false;
 }
 
-const sk_rule_users sk_rule_node_users = {is_administrator, is_unrestricted, user_name, next_database, would_gain};
+static uint64_t users_version(void *owner)
+{
+    const sk_space *space = ((const sk_script_owner *)owner)->space;
+    return space->all->users->table.version;
+}
+
+const sk_rule_users sk_rule_node_users = {is_administrator, is_unrestricted, user_name,
+                                          next_database,    would_gain,      users_version};
 
 // Nodes may differ in their tzdata, so the zone of ALARM QUIET gets this node's rule for it: Europe/Berlin=CET-1CEST,...
 static const sk_slice *rewrite(sk_router *router, const sk_client *client, const sk_request *request)

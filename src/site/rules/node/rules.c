@@ -11,7 +11,7 @@
 
 enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 5000, SLEEP_MAX_MS = 24 * 60 * 60 * 1000 };
 // A space's jobs take turns: these, and then a step of each rule, by its index. Telling of an outage comes before all.
-enum { JOB_OUTAGE, JOB_SWEEP, JOB_SENT, JOB_FIRST_RULE };
+enum { JOB_OUTAGE, JOB_SWEEP, JOB_SENT, JOB_GONE, JOB_FIRST_RULE };
 
 typedef struct order_pause {
     sk_ns until;
@@ -23,7 +23,8 @@ typedef struct rule_runner {
     uint32_t space;
     uint64_t applied; // when `due` was calculated
     sk_ns due;
-    unsigned level; // likewise
+    unsigned level; // likewise, as are the next two
+    uint64_t users_version, catalogue_version;
     sk_future work, delivery, report;
     bool working, delivering, reporting;
     sk_rule_watcher watcher;
@@ -146,10 +147,29 @@ static sk_ns order_outage(rule_runner *runner, sk_space *space, uint64_t end_ms)
 static sk_ns step_due(const sk_space *space, const sk_keyspace *keyspace, const sk_rule *rule)
 {
     if (rule->paused) return SK_NEVER;
-    if (sk_wishes_are_due(keyspace, rule, space->env->level)) return 0;
+    if (sk_wishes_are_due(keyspace, rule, space->env->level, space->all->users->table.version)) return 0;
     uint64_t timer_ms = sk_rule_timer_first(keyspace, rule->id, &(sk_slice){0});
     if (rule->severity) timer_ms = sk_min(timer_ms, sk_alarm_timer_first(keyspace, rule->id));
     return sk_earlier(time_of(space, sk_rule_due(keyspace, rule), space->clock.offset.ms), time_of(space, timer_ms, 0));
+}
+
+// One that has been dropped, and whose rules have left wishes here. 0: there is none.
+static uint32_t find_gone_space(const sk_space *space)
+{
+    const sk_catalogue *known = &space->all->cache.known;
+    uint32_t id;
+    for (uint64_t i = 0; (id = sk_rule_outbox_wisher_at(sk_keyspace_of(space->machine), i)); i++) {
+        const sk_space_record *record = sk_catalogue_by_id(known, id);
+        if (record ? record->phase == SK_PHASE_UNHEARD : id < known->next_id) return id;
+    }
+    return 0;
+}
+
+static void order_forgetting(rule_runner *runner, sk_space *space)
+{
+    uint8_t digits[SK_NUMBER_SIZE_MAX];
+    give(space, &runner->work, SK_USER_NODE, SK_RULE_ORDER_GONE,
+         sk_slice_make(digits, sk_number_format(digits, find_gone_space(space))));
 }
 
 // Fills `rule` for a step.
@@ -160,6 +180,7 @@ static sk_ns job_due(const rule_runner *runner, const sk_space *space, size_t jo
     rule->of_stream = false;
     if (job == JOB_SWEEP && sk_rule_row_count(keyspace, SK_RULE_ROW(GARBAGE, .id = 0))) at = 0;
     if (job == JOB_SENT && runner->receipt.size) at = 0;
+    if (job == JOB_GONE && find_gone_space(space)) at = 0;
     if (job >= JOB_FIRST_RULE && sk_rule_at(keyspace, job - JOB_FIRST_RULE, rule)) at = step_due(space, keyspace, rule);
     return at < paused_until(runner, job) ? paused_until(runner, job) : at;
 }
@@ -200,6 +221,7 @@ static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace 
         runner->stepped = rule.id;
         runner->working = true;
         if (job == JOB_SWEEP) give(space, &runner->work, SK_USER_NODE, SK_RULE_ORDER_SWEEP, (sk_slice){0});
+        else if (job == JOB_GONE) order_forgetting(runner, space);
         else if (job == JOB_SENT)
             give(space, &runner->work, SK_USER_NODE, SK_RULE_ORDER_SENT, sk_buffer_slice(&runner->receipt));
         else give(space, &runner->work, rule.user, SK_RULE_ORDER_STEP, rule.name);
@@ -224,7 +246,12 @@ static sk_ns order_delivery(rule_runner *runner, sk_space *space, const sk_keysp
 static void run(const sk_rules *rules, rule_runner *runner, sk_space *space, const sk_keyspace *keyspace)
 {
     uint64_t outage_ms = sk_outage_untold(&rules->outages, space->id);
-    if (runner->level != space->env->level) runner->due = runner->work_due = 0;
+    uint64_t users_version = space->all->users->table.version, catalogue_version = space->all->cache.known.version;
+    if (runner->level != space->env->level || runner->users_version != users_version ||
+        runner->catalogue_version != catalogue_version)
+        runner->due = runner->work_due = 0;
+    runner->users_version = users_version;
+    runner->catalogue_version = catalogue_version;
     runner->level = space->env->level;
     if (runner->applied == space->applied && runner->due > space->env->now && !outage_ms) return;
     runner->applied = space->applied;

@@ -53,6 +53,9 @@ enum sk_rule_row_kind {
     SK_RULE_ROW_WATCHER = 'w',    // hash, id    series                 the rule's name
     SK_RULE_ROW_RETIRED = 't',    //             series   its newest    since when; see retired.h
     SK_RULE_ROW_UNREAD = 'u',     //             series   likewise
+    // From level 6 on:
+    SK_RULE_ROW_SPARED = 'p',     //                      a number in the outbox up to which it holds only wishes
+    SK_RULE_ROW_WISHER = 'f',     //             rule     its space     (it has delivered wishes under this name)
     // With an id:
     SK_RULE_ROW_NAME = 'R',       //                                    the rule's; see index.h
     SK_RULE_ROW_REVIEW = 'W',     //                      its reasons   the last row that it has seen (step/review.h)

@@ -140,7 +140,8 @@ static bool take_step(sk_eval_run *run, sk_slice name)
     sk_wishes_inherit(&step);
     const sk_slice create[] = {sk_slice_text("rule"), sk_slice_text("create"), name, sk_slice_text("series"), {0}};
     if (!sk_rule_step_may(&step, sizeof create / sizeof *create, create) || !sk_rule_may_call(&step, &rule))
-        sk_rule_step_hold(&step, sk_slice_text("NOPERM its user is gone or has lost rights: RULE CREATE it again"));
+        sk_rule_step_hold(&step,
+                          sk_slice_text(SK_RULE_LACKS_RIGHTS "is gone or has lost rights: RULE CREATE it again"));
     else if (rule.of_stream) sk_rule_entries_step(&step);
     else if (sk_rule_review(&step) && !rule.watches) sk_rule_windows_step(&step);
     if (rule.severity) sk_alarms_step(&step);
@@ -218,6 +219,16 @@ static void note_outage(sk_eval_run *run, sk_slice end)
         sk_hearing_resumes(&step.editor, sk_min((uint64_t)end_ms, run->setup->context.clock_ms));
 }
 
+// After an outbox was full, each rule that switches gets a step, in which it tells what was refused.
+static void take_receipt(sk_eval_run *run, sk_slice receipt)
+{
+    sk_rule rule;
+    sk_rule_step step;
+    if (!sk_rule_outbox_sent(run, receipt)) return;
+    sk_rule_step_init(&step, run);
+    for (size_t i = 0; sk_rule_at(run->keyspace, i, &rule); i++) sk_wishes_follow_definition(&step, &rule, &rule);
+}
+
 // I3 of site/rules/state/index.h. `entry_count` is the run's from before.
 static void stamp_if_changed(sk_eval_run *run, size_t entry_count)
 {
@@ -236,7 +247,8 @@ static bool run_order(sk_eval_run *run, const sk_request *request, sk_reply *rep
     size_t entry_count = run->entry_count;
     if (kind == SK_RULE_ORDER_SWEEP) sweep(run);
     if (kind == SK_RULE_ORDER_HEARD) note_outage(run, argv[3]);
-    if (kind == SK_RULE_ORDER_SENT) sk_rule_outbox_sent(run, argv[3]);
+    if (kind == SK_RULE_ORDER_GONE) sk_rule_outbox_forget(run, argv[3]);
+    if (kind == SK_RULE_ORDER_SENT) take_receipt(run, argv[3]);
     if (kind == SK_RULE_ORDER_DELIVER) sk_rule_outbox_deliver(run, argv[3], reply);
     else if (kind == SK_RULE_ORDER_FOUND) sk_reply_integer(reply, take_findings(run, argv[3]));
     else sk_reply_integer(reply, kind == SK_RULE_ORDER_STEP ? take_step(run, argv[3]) : kind != 0);

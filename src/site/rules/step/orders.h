@@ -16,10 +16,13 @@ enum sk_rule_order {
     SK_RULE_ORDER_SWEEP = 'g',   // removes some rows of rules that are gone
     SK_RULE_ORDER_DELIVER = 'd', // a batch, as its user. Replies a receipt
     SK_RULE_ORDER_SENT = 'a',    // that receipt
+    SK_RULE_ORDER_GONE = 'x',    // the id of a dropped space, in digits. Its rules' wishes are withdrawn
 };
 
 void sk_rule_order_write(sk_buffer *out, enum sk_rule_order kind, sk_slice argument);
 // The oldest commands of the outbox that have one user. False: it is empty.
 bool sk_rule_outbox_batch(const sk_keyspace *keyspace, uint32_t space, sk_buffer *batch, uint32_t *user);
+// The space of one of the rules that have delivered wishes here. 0: there are no more.
+uint32_t sk_rule_outbox_wisher_at(const sk_keyspace *keyspace, uint64_t index);
 
 #endif

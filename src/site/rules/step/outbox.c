@@ -2,12 +2,14 @@
 //
 //     batch     the space; then for each command its number, and the command with its size
 //     receipt   the last number; then for each command that failed its number, and the error with its size
+#include "resp/number.h"
 #include "site/rules/state/outbox_counts.h"
 #include "site/rules/step/orders.h"
 #include "site/rules/step/step.h"
 #include "wire/codec.h"
 
 enum { OUTBOX_MAX = 10000, BATCH_MAX = 256, BATCH_SIZE = 64 * 1024, BATCH_WORK = 20 * 1000 };
+enum { WISHES_MAX = 2 * OUTBOX_MAX, WISH_RULE_AT = 2, WISH_DEVICE_AT, WISH_TERMS_AT };
 
 typedef struct outbox_item {
     uint64_t number;
@@ -35,25 +37,61 @@ static void count_wish(sk_rule_editor *editor, bool is_added)
     else sk_rule_row_remove(editor, SK_OUTBOX_WISHES_ROW);
 }
 
+static bool is_wish(const sk_slice *argv)
+{
+    return sk_slice_equal_nocase(argv[1], "wish");
+}
+
+static bool holds_wish(const outbox_item *item)
+{
+    sk_slice argv[2] = {0};
+    (void)sk_command_peek(item->command, argv, 2);
+    return is_wish(argv);
+}
+
 static void remove_oldest(sk_rule_editor *editor)
 {
     outbox_item item;
-    sk_slice argv[2] = {0};
     if (!item_at(editor->keyspace, 0, &item)) return;
-    (void)sk_command_peek(item.command, argv, 2);
-    bool is_wish = sk_slice_equal_nocase(argv[1], "wish");
+    bool was_wish = holds_wish(&item);
     sk_rule_row_remove(editor, SK_RULE_ROW(OUTBOX, .name = item.key));
-    if (is_wish) count_wish(editor, false);
+    if (was_wish) count_wish(editor, false);
 }
 
-static bool overflows(const sk_keyspace *keyspace)
+static uint64_t count_up_to(const sk_keyspace *keyspace, uint64_t number)
 {
-    return sk_outbox_effects(keyspace) > OUTBOX_MAX || sk_outbox_wishes(keyspace) > (uint64_t)2 * OUTBOX_MAX;
+    uint64_t low = 0, high = sk_rule_row_count(keyspace, SK_RULE_ROW(OUTBOX, .id = 0));
+    for (outbox_item item; low < high;) {
+        uint64_t middle = low + (high - low) / 2;
+        if (item_at(keyspace, middle, &item) && item.number <= number) low = middle + 1;
+        else high = middle;
+    }
+    return low;
+}
+
+// No wish is ever dropped, since its rule believes that it has told it. Each is passed over only once.
+static void drop_oldest_effect(sk_rule_editor *editor)
+{
+    const sk_rule_row *spared = SK_RULE_ROW(SPARED, .id = 0);
+    uint64_t first = count_up_to(editor->keyspace, sk_rule_row_number(editor->keyspace, spared));
+    outbox_item item;
+    for (uint64_t i = first; item_at(editor->keyspace, i, &item); i++) {
+        if (holds_wish(&item)) continue;
+        sk_rule_row_remove(editor, SK_RULE_ROW(OUTBOX, .name = item.key));
+        if (i > first) sk_rule_row_put(editor, spared, (sk_slice){0}, item.number);
+        return;
+    }
 }
 
 bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
+    // A withdrawal always has room, since its rule may not be there to repeat it.
+    if (is_wish(argv) && argc > WISH_TERMS_AT && sk_outbox_wishes(keyspace) >= WISHES_MAX) {
+        sk_rule_input_refuse(step,
+                             "ERR 20,000 switchings wait for the default space: the present state will follow them");
+        return false;
+    }
     sk_buffer bytes = {0};
     sk_write_sized(&bytes, step->rule->name);
     sk_command_encode(&bytes, argc, argv);
@@ -62,9 +100,9 @@ bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv)
     sk_rule_row_put(&step->editor, SK_RULE_ROW(OUTBOX, .count = 1, .numbers = {number}), sk_buffer_slice(&bytes),
                     step->rule->user);
     sk_buffer_deinit(&bytes);
-    if (sk_slice_equal_nocase(argv[1], "wish")) count_wish(&step->editor, true);
-    if (!overflows(keyspace)) return true;
-    while (overflows(keyspace)) remove_oldest(&step->editor);
+    if (is_wish(argv)) count_wish(&step->editor, true);
+    if (sk_outbox_effects(keyspace) <= OUTBOX_MAX) return true;
+    drop_oldest_effect(&step->editor);
     sk_rule_input_refuse(step, "ERR 10,000 messages wait for the default space: the oldest was dropped");
     return false;
 }
@@ -83,6 +121,46 @@ bool sk_rule_outbox_batch(const sk_keyspace *keyspace, uint32_t space, sk_buffer
     return true;
 }
 
+// A space that is dropped cannot withdraw its rules' wishes, so the default space notes where they have come from.
+static bool deliver(sk_rule_step *step, uint64_t space, size_t argc, const sk_slice *argv)
+{
+    if (!sk_rule_input_command(step, argc, argv)) return false;
+    if (argc <= WISH_RULE_AT || !is_wish(argv)) return true;
+    const sk_rule_row *row = SK_RULE_ROW(WISHER, .name = argv[WISH_RULE_AT]);
+    if (argc <= WISH_DEVICE_AT) sk_rule_row_remove(&step->editor, row);
+    else if (sk_rule_row_number(step->run->keyspace, row) != space)
+        sk_rule_row_put(&step->editor, row, (sk_slice){0}, space);
+    return true;
+}
+
+uint32_t sk_rule_outbox_wisher_at(const sk_keyspace *keyspace, uint64_t index)
+{
+    sk_value row;
+    return sk_rule_row_at(keyspace, SK_RULE_ROW(WISHER, .id = 0), index, &(sk_slice){0}, &row) ? (uint32_t)row.meta : 0;
+}
+
+// It takes one rule, and the leader asks again. A rule of the default space may have taken over that one's name.
+void sk_rule_outbox_forget(sk_eval_run *run, sk_slice space)
+{
+    sk_rule_step step;
+    sk_slice name = {0};
+    sk_value row;
+    int64_t id;
+    if (!sk_number_parse(space, &id)) return;
+    do {
+        if (!sk_rule_row_after(run->keyspace, SK_RULE_ROW(WISHER, .id = 0), name, &name, &row)) return;
+    } while (row.meta != (uint64_t)id);
+    sk_rule_step_init(&step, run);
+    sk_buffer_set(&step.scratch, name);
+    name = sk_buffer_slice(&step.scratch);
+    const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("wish"), name};
+    if (!sk_rule_row_exists(run->keyspace, SK_RULE_ROW(RULE, .name = name)))
+        (void)sk_rule_input_command(&step, sizeof argv / sizeof *argv, argv);
+    sk_rule_row_remove(&step.editor, SK_RULE_ROW(WISHER, .name = name));
+    sk_buffer_deinit(&step.scratch);
+    sk_buffer_deinit(&step.reply);
+}
+
 void sk_rule_outbox_deliver(sk_eval_run *run, sk_slice batch, sk_reply *reply)
 {
     sk_rule_step step;
@@ -97,7 +175,7 @@ void sk_rule_outbox_deliver(sk_eval_run *run, sk_slice batch, sk_reply *reply)
         number = sk_read_varint(&reader);
         run->admitted = true;
         if (sk_request_read_begin(&read, sk_read_sized(&reader)) && number > delivered &&
-            !sk_rule_input_command(&step, read.request.argc, read.argv)) {
+            !deliver(&step, row->numbers[0], read.request.argc, read.argv)) {
             sk_write_varint(&errors, number);
             sk_write_sized(&errors, sk_buffer_slice(&step.reply));
         }
@@ -128,13 +206,14 @@ static void report(sk_eval_run *run, const outbox_item *item, sk_slice error)
     (void)sk_rule_step_end(&step);
 }
 
-void sk_rule_outbox_sent(sk_eval_run *run, sk_slice receipt)
+bool sk_rule_outbox_sent(sk_eval_run *run, sk_slice receipt)
 {
     sk_rule_step step;
     sk_rule_step_init(&step, run);
     sk_reader reader = sk_reader_make(receipt);
     uint64_t last = sk_read_varint(&reader), failed = 0;
     sk_slice error = {0};
+    bool was_full = sk_outbox_wishes(run->keyspace) >= WISHES_MAX;
     for (outbox_item item; item_at(run->keyspace, 0, &item) && item.number <= last;) {
         while (failed < item.number && sk_reader_left(&reader)) {
             failed = sk_read_varint(&reader);
@@ -143,4 +222,5 @@ void sk_rule_outbox_sent(sk_eval_run *run, sk_slice receipt)
         if (failed == item.number) report(run, &item, error);
         remove_oldest(&step.editor);
     }
+    return was_full;
 }

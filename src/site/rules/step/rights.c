@@ -10,6 +10,12 @@ static const sk_rule_users *users_of(const sk_eval_run *run)
     return run->setup->abandoned && *run->setup->abandoned ? NULL : run->setup->users;
 }
 
+uint64_t sk_rule_users_version(const sk_eval_run *run)
+{
+    const sk_rule_users *users = users_of(run);
+    return users ? users->version(run->setup->owner) : 0;
+}
+
 uint32_t sk_rule_maker(const sk_eval_run *run, const sk_rule *rule)
 {
     const sk_rule_users *users = users_of(run);

@@ -13,10 +13,16 @@ typedef struct sk_rule_users {
     bool (*next_database)(void *owner, size_t *at, const sk_keyspace **out);
     // May some user write the series `key`, but neither the series `other` nor run `command` in the default space?
     bool (*would_gain)(void *owner, sk_slice key, sk_slice other, const sk_request *command);
+    uint64_t (*version)(void *owner); // of the table of users
 } sk_rule_users;
 extern const sk_rule_users sk_rule_node_users;
 
 enum { SK_RULE_USER_SITE = 0 }; // no rights are checked
+
+// Errors that begin so are over when the rule's user has its rights back.
+#define SK_RULE_LACKS_RIGHTS "NOPERM its user "
+
+uint64_t sk_rule_users_version(const sk_eval_run *run); // 0: there are no users
 
 // The user with whose rights a rule acts that this run creates. An alarm must not fall silent because an administrator
 // leaves, so that of a user with all rights belongs to the site. A function could do more than its user may, if it ran

@@ -106,8 +106,10 @@ void sk_rule_windows_try(sk_rule_step *step, uint64_t from, uint64_t to);
 void sk_rule_entries_step(sk_rule_step *step);
 void sk_rule_entries_try(sk_rule_step *step, sk_stream_id first, sk_stream_id last);
 
-bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv); // false: that displaced the oldest
+// False: it is full. An effect has then displaced the oldest effect, and a wish has not been taken.
+bool sk_rule_outbox_add(sk_rule_step *step, size_t argc, const sk_slice *argv);
+void sk_rule_outbox_forget(sk_eval_run *run, sk_slice space);
 void sk_rule_outbox_deliver(sk_eval_run *run, sk_slice batch, sk_reply *reply);
-void sk_rule_outbox_sent(sk_eval_run *run, sk_slice receipt);
+bool sk_rule_outbox_sent(sk_eval_run *run, sk_slice receipt); // true: it may have refused wishes until now
 
 #endif

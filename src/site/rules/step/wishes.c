@@ -22,6 +22,7 @@ enum {
     IS_FRESH = 2,    // it was given its device at level 6, so even its first wish may switch
     IS_DUE = 4,      // its next step has to look
     HAS_DROPPED = 8, // a subject that held is gone, which is no cause to switch back
+    USERS_SHIFT = 8, // above them is the version of the users by which its rights were last checked
 };
 
 #define WISH_ROW(rule, device) SK_RULE_ROW(WISH, .id = (rule)->id, .name = (device))
@@ -48,9 +49,12 @@ static void set_marks(sk_rule_step *step, const sk_rule *rule, uint64_t marks)
         sk_rule_row_put(&step->editor, MARKS_ROW(rule), (sk_slice){0}, marks);
 }
 
-bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigned level)
+bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigned level, uint64_t users_version)
 {
-    return wishes(rule, level) && (marks_of(keyspace, rule) & (HAS_BEGUN | IS_DUE)) != HAS_BEGUN;
+    if (!wishes(rule, level)) return false;
+    uint64_t marks = marks_of(keyspace, rule);
+    return (marks & (HAS_BEGUN | IS_DUE)) != HAS_BEGUN ||
+           (rule->user != SK_RULE_USER_SITE && marks >> USERS_SHIFT != (uint32_t)users_version);
 }
 
 // ---- Sending ----
@@ -75,9 +79,9 @@ static bool send_words(sk_rule_step *step, sk_slice device, sk_slice wish, const
                              sk_slice_text(manner)};
     size_t argc = sizeof argv / sizeof *argv;
     while (!argv[argc - 1].size) argc--;
-    bool is_taken = true;
-    if (step->run->keyspace->is_default) is_taken = sk_rule_input_command(step, argc, argv);
-    else if (!sk_rule_outbox_add(step, argc, argv)) sk_rule_input_failed(step, 2, argv + 1);
+    bool is_home = step->run->keyspace->is_default;
+    bool is_taken = is_home ? sk_rule_input_command(step, argc, argv) : sk_rule_outbox_add(step, argc, argv);
+    if (!is_taken && !is_home) sk_rule_input_failed(step, 2, argv + 1);
     sk_buffer_deinit(&name);
     return is_taken;
 }
@@ -114,20 +118,33 @@ static uint64_t hash_of_terms(const sk_rule *rule)
     return hash;
 }
 
-// A rule whose user has lost the right to the device wants nothing of it. Pausing runs as whoever pauses.
+// Pausing runs as whoever pauses.
+static bool may_work(const sk_rule_step *step, sk_slice device)
+{
+    const sk_slice desire[] = {sk_slice_text("device"), sk_slice_text("desire"), device, sk_slice_text("{}")};
+    return step->rule->paused || sk_rule_step_may(step, sizeof desire / sizeof *desire, desire);
+}
+
+// A rule whose user has lost the right to the device wants nothing of it. It fails, so that somebody is told.
+static void give_up(sk_rule_step *step, sk_slice device)
+{
+    const sk_rule *rule = step->rule;
+    bool has_told = sk_rule_row_exists(step->run->keyspace, WISH_ROW(rule, device));
+    if (has_told && send_words(step, device, (sk_slice){0}, ""))
+        sk_rule_row_remove(&step->editor, WISH_ROW(rule, device));
+    step->tally.failing = true;
+    if (!step->error.size)
+        sk_buffer_printf(&step->error, SK_RULE_LACKS_RIGHTS "may not change the device %.*s", (int)device.size,
+                         (const char *)device.data);
+}
+
 static void send_wish(sk_rule_step *step, sk_slice device, uint64_t state, const char *manner)
 {
     const sk_rule *rule = step->rule;
-    const sk_slice desire[] = {sk_slice_text("device"), sk_slice_text("desire"), device, sk_slice_text("{}")};
     sk_buffer json = {0};
-    if (rule->paused || sk_rule_step_may(step, sizeof desire / sizeof *desire, desire)) {
-        write_wish(rule, state, &json);
-        if (send_words(step, device, sk_buffer_slice(&json), manner))
-            sk_rule_row_put(&step->editor, WISH_ROW(rule, device), (sk_slice){0}, hash_of_terms(rule) | state);
-    } else if (sk_rule_row_exists(step->run->keyspace, WISH_ROW(rule, device)) &&
-               send_words(step, device, (sk_slice){0}, "")) {
-        sk_rule_row_remove(&step->editor, WISH_ROW(rule, device));
-    }
+    write_wish(rule, state, &json);
+    if (send_words(step, device, sk_buffer_slice(&json), manner))
+        sk_rule_row_put(&step->editor, WISH_ROW(rule, device), (sk_slice){0}, hash_of_terms(rule) | state);
     sk_buffer_deinit(&json);
 }
 
@@ -250,7 +267,8 @@ static bool send_differences(sk_rule_step *step, uint64_t marks)
         bool is_orphan = truth == SK_TRUTH_PENDING && (state & HOLDS) && (marks & HAS_DROPPED) && !found.tag;
         if (is_orphan || (step->held && step->tally.failing)) state |= IS_BLIND;
         waits |= is_orphan;
-        if (told != (terms | state))
+        if (!may_work(step, device)) give_up(step, device);
+        else if (told != (terms | state))
             send_wish(step, device, state, is_quiet(step->rule, marks, last, state) ? "quietly" : "");
     }
     sk_tree_drop(&truths.all);
@@ -268,6 +286,13 @@ void sk_wishes_inherit(sk_rule_step *step)
     set_marks(step, rule, HAS_BEGUN);
 }
 
+static bool has_lacked_rights(const sk_rule_step *step)
+{
+    sk_value error;
+    return sk_rule_row_get(step->run->keyspace, SK_RULE_ROW(ERROR, .name = step->rule->name), &error) &&
+           sk_text_begins(error.bytes, sk_slice_text(SK_RULE_LACKS_RIGHTS));
+}
+
 void sk_wishes_update(sk_rule_step *step)
 {
     const sk_rule *rule = step->rule;
@@ -277,8 +302,11 @@ void sk_wishes_update(sk_rule_step *step)
         set_marks(step, rule, marks | IS_DUE);
         return;
     }
+    uint32_t users_version = (uint32_t)sk_rule_users_version(step->run);
     bool waits = send_differences(step, marks) || rule->paused;
-    set_marks(step, rule, (marks & (HAS_BEGUN | IS_FRESH | (waits ? HAS_DROPPED : 0))) | (rule->paused ? IS_DUE : 0));
+    step->tally.recovered |= has_lacked_rights(step); // unless it has just failed again
+    marks = (marks & (HAS_BEGUN | IS_FRESH | (waits ? HAS_DROPPED : 0))) | (rule->paused ? IS_DUE : 0);
+    set_marks(step, rule, marks | (uint64_t)users_version << USERS_SHIFT);
 }
 
 // A sensor that is back counts as unknown for a moment longer, and the safe word would undo the first at once.
@@ -301,7 +329,8 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     sk_buffer device = {0};
     if (step->trial || !wishes(rule, step->run->setup->context.level)) return;
     if (!strcmp(event->kind, "dropped")) set_marks(step, rule, marks_of(step->run->keyspace, rule) | HAS_DROPPED);
-    if (event->patch == SK_RULE_PATCH_FIRING && is_present(step, event) && find_device(step, event, &device))
+    if (event->patch == SK_RULE_PATCH_FIRING && is_present(step, event) && find_device(step, event, &device) &&
+        may_work(step, sk_buffer_slice(&device)))
         send_wish(step, sk_buffer_slice(&device), HOLDS | HAS_HELD, "begins");
     sk_buffer_deinit(&device);
 }

@@ -5,7 +5,8 @@
 
 #include "site/rules/step/step.h"
 
-bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigned level); // they need a step
+// They need a step. So they do after each change of the users, since a wish lasts and its user's right to it may not.
+bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigned level, uint64_t users_version);
 
 // Before a step's inputs. A rule that has never wished tells what it holds already, and that switches nothing.
 void sk_wishes_inherit(sk_rule_step *step);
