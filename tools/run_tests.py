@@ -228,7 +228,7 @@ def report(test, lines, seconds, cpu_seconds):
     if test.status:
         print(f"    {' '.join(test.command)}: {'timed out' if seconds >= test.limit_s else f'status {test.status}'}")
         if len(lines) > 80 and not test.name.startswith("ci/"):  # a failed assertion is often followed by pages of leak reports
-            lines = [line for line in lines[:-60] if re.search("ERROR|FAILED", line)][:20] + ["..."] + lines[-60:]
+            lines = [line for line in lines if re.search("ERROR|FAILED", line)][:20] + ["..."] + lines[-60:]
     for line in lines if test.status or test.name == BARE else [line for line in lines if line.startswith("figure: ")]:
         print("    " + line)
     sys.stdout.flush()

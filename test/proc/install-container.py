@@ -114,6 +114,8 @@ class Service:
             volume = f"{name}-{volume}"
             output("cp", "-a", f"{self.root}{path}", work / volume)  # a new volume gets the owner that the image has there
             self.options.append(f"--volume={work / volume}:{path}")
+            if path in image["Volumes"]:  # else buildah 1.28 takes ours or an anonymous one, by chance, at each start
+                output("buildah", "config", f"--volume={path}-", self.container)
         self.ports = {}
         for host, published, port in (one.split(":") for one in settings.get("ports", ())):
             expect(host, "127.0.0.1")
@@ -318,7 +320,7 @@ def main():
             use_as_machines(machines, hook, use(services, image, hook))
     except Exception:
         for service in filter(lambda service: service.process, services + machines):
-            print(f"---- {service.name}\n{service.log.read_text()[-2000:]}")
+            print(f"---- {service.name}\n{service.log.read_text()[-2000:]}", flush=True)  # before the error
             if service.process.poll() is None:
                 kill_all(service.programs())
         raise
