@@ -63,10 +63,16 @@ static bool failed(enum sk_answer answer)
     return answer == SK_ANSWER_NONE || answer == SK_ANSWER_REFUSED;
 }
 
+static sk_ns deadline_of(const sk_claim *claim)
+{
+    sk_ns now = sk_client_now();
+    return claim->named && claim->until > now ? claim->until : now + SK_CLAIM_HOLD;
+}
+
 static enum sk_answer ask(sk_claim *claim, const char *const *words)
 {
     sk_lock_lease *asker = &claim->asker;
-    sk_ns now = sk_client_now(), deadline = claim->named && claim->until > now ? claim->until : now + SK_CLAIM_HOLD;
+    sk_ns deadline = deadline_of(claim);
     if (asker->remote.state == SK_REMOTE_CLOSED) {
         enum sk_answer answer = sk_lease_ask(asker, (const char *[]){"READMODE", "linearizable", NULL}, deadline);
         if (failed(answer)) return answer;
@@ -74,9 +80,17 @@ static enum sk_answer ask(sk_claim *claim, const char *const *words)
     return sk_lease_ask(asker, words, deadline);
 }
 
+// It follows a request that was answered, so the connection is open.
 static enum sk_answer announce(sk_claim *claim, const char *name)
 {
-    return ask(claim, (const char *[]){"PUBLISH", claim->asker.name, name, NULL});
+    sk_buffer message = {0};
+    sk_buffer_append(&message, name, strlen(name) + (claim->to_tell.size > 0));
+    sk_buffer_append_slice(&message, sk_buffer_slice(&claim->to_tell));
+    sk_buffer_clear(&claim->to_tell);
+    const sk_slice argv[] = {sk_slice_text("PUBLISH"), sk_slice_text(claim->asker.name), sk_buffer_slice(&message)};
+    enum sk_answer answer = sk_lease_call(&claim->asker, 3, argv, deadline_of(claim));
+    sk_buffer_deinit(&message);
+    return answer;
 }
 
 static bool is_refusal(sk_claim *claim, const sk_resp_value *reply)
@@ -110,7 +124,10 @@ static bool hears_nothing(sk_claim *claim)
     if (sk_remote_ready(listener, item.revents)) return false;
     bool released = false;
     while (listener->state != SK_REMOTE_CLOSED && sk_remote_next(listener, &message) > 0) {
-        released = message->count == 3 && sk_slice_equal(message->items[2].text, sk_slice_text(RELEASED));
+        sk_slice text = message->count == 3 ? message->items[2].text : (sk_slice){0};
+        const uint8_t *zero = text.size ? memchr(text.data, 0, text.size) : NULL;
+        if (zero) sk_buffer_append(&claim->heard, zero + 1, text.size - (size_t)(zero + 1 - text.data));
+        released = sk_slice_equal(text, sk_slice_text(RELEASED));
         claim->quiet_since = sk_client_now();
         *claim->suspect = 0;
     }
@@ -167,6 +184,7 @@ static enum sk_answer look(sk_claim *claim)
 
 bool sk_claim_step(sk_claim *claim)
 {
+    sk_buffer_clear(&claim->heard);
     if (claim->named || *claim->asker.problem) {
         sk_ns now = sk_client_now(), at = claim->next_at;
         if (claim->from > now && claim->from < at) at = claim->from;
@@ -187,6 +205,7 @@ void sk_claim_release(sk_claim *claim)
     // Before `from` an earlier holder may still act, so the next one must wait too.
     bool hands_over = claim->named && sk_client_now() >= claim->from;
     claim->named = false;
+    sk_buffer_clear(&claim->to_tell);
     if (hands_over && !failed(ask(claim, words))) announce(claim, RELEASED);
     sk_remote_close(&claim->listener); // what it has heard would grow old
     claim->next_at = 0;
@@ -198,4 +217,6 @@ void sk_claim_deinit(sk_claim *claim)
     sk_claim_release(claim);
     sk_remote_deinit(&claim->listener);
     sk_remote_deinit(&claim->asker.remote);
+    sk_buffer_deinit(&claim->to_tell);
+    sk_buffer_deinit(&claim->heard);
 }

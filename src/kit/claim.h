@@ -3,6 +3,8 @@
 // A key names the holder. It reads that key twice a second, and may act for SK_CLAIM_HOLD from when it sent a read that
 // showed its own name. It also publishes on the channel of that name. A standby that hears nothing there replaces the
 // name, and then waits SK_CLAIM_HOLD. So two never act at once, whatever happens to the messages.
+//
+// A message is the holder's name. A zero byte and news for the standbys may follow, which may get lost too.
 #ifndef SK_KIT_CLAIM_H
 #define SK_KIT_CLAIM_H
 
@@ -21,6 +23,8 @@ typedef struct sk_claim {
     sk_ns handicap;        // it lets so much time pass before it takes over, so that others come first
     sk_ns quiet_since;     // of the holder
     char suspect[128 + 8]; // the holder that was found silent before; empty: none
+    sk_buffer to_tell;     // The holder's next message takes this news along.
+    sk_buffer heard;       // A standby has heard this news in its last step.
 } sk_claim;
 
 // Of several addresses it uses those of this machine: a holder is of no use without its own node. 0 or an exit code.

@@ -1,7 +1,7 @@
 # all: waits for takeovers
 """A site as skein-setup makes it, on machines that are network namespaces: TLS, an administrator, and one command each for a virtual IP
 address, a bridge and an uplink. A machine dies and is replaced by an empty one, and nothing is lost or typed. Then a cable is pulled,
-three addresses spread, and a gateway starts alone. SKEIN_LONG=1: before that, each machine dies in turn."""
+silent clients learn of a move, three addresses spread, and a gateway starts alone. SKEIN_LONG=1: before that, each machine dies in turn."""
 import contextlib
 import os
 import shutil
@@ -17,7 +17,7 @@ from harness import LONG, SKEIN, SKEIND, ConnectionLost, Resp, RespError, can_bi
 from mqtt import Client
 from nodes import skein
 
-FAR, VIRTUAL, FLOATING = "192.0.2.100", "198.51.100.5", "198.51.100.6"
+FAR, VIRTUAL, FLOATING, SIX = "192.0.2.100", "198.51.100.5", "198.51.100.6", "2001:db8::5"
 NET_ADMIN_AND_RAW = 3 << 12
 
 
@@ -61,6 +61,7 @@ class Site(Machines):
         for switch, subnet in ("back", "192.0.2"), ("lan", "198.51.100"):
             ip(f"link add name {switch}{number} type veth peer name {switch} netns {keeper.pid}; link set {switch}{number} master {switch} up")
             ip(f"link set lo up; address add {subnet}.{number}/24 dev {switch}; link set {switch} up", self.inside(number))
+        ip(f"address add 2001:db8::{number}/64 dev lan nodad", self.inside(number))
 
     def inside(self, number):
         return ["nsenter", "-n", "-t", str(self.namespaces[number].pid)]
@@ -173,6 +174,25 @@ def follows_the_cable(site, traffic, newest):
     expect(floater.wait(60), 0)
 
 
+def ends_former_connections(site, name, address):
+    """The client sends nothing, so only the address's new machine can tell it. The port is one for IPv4 and IPv6 together."""
+    holder, = wait_for("a machine has it", lambda: site.holders(address), 60, 0.2)
+    serve = "import socket; port = socket.create_server(('::', 9), family=socket.AF_INET6, dualstack_ipv6=True); print(flush=True); input()"
+    with subprocess.Popen([*site.inside(holder), sys.executable, "-c", serve], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as server:
+        server.stdout.readline()
+        with Remote(f"192.0.2.{holder % 3 + 1}", site.authorities) as standby, socket.create_connection((address, 9), 60) as client:
+            standby.call("SUBSCRIBE", f"float:{address}")
+            told = client.getsockname()[1].to_bytes(2, "big") + socket.inet_pton(client.family, client.getsockname()[0])
+            wait_for("the standbys know the connection", lambda: told in standby.read()[2], 60, 0)
+            ip(f"link set lan{holder} down")
+            try:
+                check(False, f"it has read {client.recv(1)}")
+            except ConnectionResetError:
+                ip(f"link set lan{holder} up")
+        server.communicate(b"\n")
+    site.wait_state(name, "is on all machines", lambda state: state["node"] and not any(one["words"] for one in state["machines"]))
+
+
 def spreads_addresses(site):
     """Two more begin on whichever machine is quickest, and the machine that returns gets one back."""
     addresses = [VIRTUAL, "198.51.100.7", "198.51.100.8"]
@@ -213,6 +233,7 @@ def main():
             cannot_run("it needs user namespaces, bridges and veth" if shutil.which("ip") else "iproute2 is not installed")
         os.execvp("unshare", namespace + [sys.executable, __file__, "inside"])
     ip(f"link add name back type bridge; address add {FAR}/24 dev back; address add 198.51.100.100/24 dev lan; link set lan up; link set back up")
+    ip("address add 2001:db8::100/64 dev lan nodad")
     with contextlib.ExitStack() as ends:
         site = ends.enter_context(Site(tempfile.mkdtemp(prefix="skein-test.")))
         far = subprocess.Popen([SKEIND, "--dir", site.path("far"), "--port", "6379", "--bind", "0.0.0.0", "--allow-open", "yes", "--mqtt-port", "1883"],
@@ -241,6 +262,10 @@ def main():
         dies(site, traffic, number)
         is_replaced(site, traffic, number)
         follows_the_cable(site, traffic, number)
+        ends_former_connections(site, "lan", VIRTUAL)
+        site.skein("connector", "add", "six", "address", SIX)
+        ends_former_connections(site, "six", SIX)
+        site.skein("connector", "remove", "six")
         spreads_addresses(site)
         works_alone(site, traffic.far)
 

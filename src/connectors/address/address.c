@@ -9,12 +9,16 @@
 #include "kit/claim.h"
 #include "connectors/runner/connector.h"
 #include "connectors/address/stranger.h"
+#include "connectors/address/tickle.h"
 
 typedef struct floating_job {
     sk_floating address;
     char text[INET6_ADDRSTRLEN];
     bool holding;
     sk_stranger_watch stranger;
+    sk_connections connections; // They are the former holder's until the tickling is done.
+    sk_tickling tickling;
+    bool has_complained;
 } floating_job;
 
 static bool is_for_a_host(const sk_floating *address)
@@ -122,7 +126,31 @@ static void look_for_stranger(sk_connector *connector)
     if (!found) sk_connector_succeeded(connector, 0);
 }
 
-static bool hold(sk_connector *connector)
+// Without this, clients find out by themselves that their machine has gone, so a failure is only logged.
+static void follow_connections(sk_connector *connector, sk_buffer *news)
+{
+    floating_job *job = connector->state;
+    int result = sk_tickle(&job->tickling, &job->address, &job->connections);
+    if (!result) result = sk_connections_list(&job->connections, &job->address);
+    if (!result) sk_connections_tell(&job->connections, news);
+    if (result < 0 && !job->has_complained)
+        sk_connector_log(connector, "cannot end former connections to %s after a move: %s", job->text, strerror(errno));
+    job->has_complained |= result < 0;
+}
+
+static void hear(sk_connector *connector, sk_slice news)
+{
+    floating_job *job = connector->state;
+    sk_connections_hear(&job->connections, news);
+}
+
+static void close_job(sk_connector *connector)
+{
+    floating_job *job = connector->state;
+    sk_connections_deinit(&job->connections);
+}
+
+static bool hold(sk_connector *connector, sk_buffer *news)
 {
     floating_job *job = connector->state;
     bool added = !sk_floating_add(&job->address, SK_CLAIM_HOLD / SK_S);
@@ -131,6 +159,7 @@ static bool hold(sk_connector *connector)
         return sk_connector_refuse(connector, "cannot %s %s on %s: %s%s", added ? "announce" : "add", job->text,
                                    job->address.device, strerror(errno),
                                    errno == EPERM ? "; it needs CAP_NET_ADMIN and CAP_NET_RAW" : "");
+    follow_connections(connector, news);
     look_for_stranger(connector);
     return true;
 }
@@ -144,6 +173,7 @@ static void let_go(sk_connector *connector)
         poll(NULL, 0, SK_CLAIM_HOLD / SK_MS);
     }
     job->holding = false;
+    job->tickling = (sk_tickling){0};
     sk_stranger_close(&job->stranger);
 }
 
@@ -185,6 +215,8 @@ const sk_connector_kind sk_connector_kind_address = {
     .prepare = prepare,
     .probe = probe,
     .can_serve = can_serve,
+    .close = close_job,
     .hold = hold,
+    .hear = hear,
     .let_go = let_go,
 };

@@ -46,7 +46,10 @@ typedef struct sk_connector_kind {
 
     // Optional, and called by the keeper about twice a second, so they must not block.
     bool (*can_serve)(sk_connector *connector); // false: this machine leaves it to the others
-    bool (*hold)(sk_connector *connector);      // in place of `run`: acts for SK_CLAIM_HOLD, and no longer
+    // In place of `run`: acts for SK_CLAIM_HOLD, and no longer. The standbys `hear` what it appends to `news`, if all
+    // goes well.
+    bool (*hold)(sk_connector *connector, sk_buffer *news);
+    void (*hear)(sk_connector *connector, sk_slice news);
     void (*let_go)(sk_connector *connector);
 } sk_connector_kind;
 

@@ -102,7 +102,7 @@ static void act(keeper *job)
         sk_connector_log(connector, "it runs on this machine");
     }
     if (!connector->kind->hold) watch_worker(job);
-    else if (job->renewed_for != job->claim.until && !connector->kind->hold(connector))
+    else if (job->renewed_for != job->claim.until && !connector->kind->hold(connector, &job->claim.to_tell))
         sk_connector_cannot_reach(connector, "%s", connector->said);
     job->renewed_for = job->claim.until;
 }
@@ -160,7 +160,9 @@ static const char *step(keeper *job)
         return NULL;
     }
     job->claim.handicap = handicap_of(job);
-    return sk_claim_step(&job->claim) ? NULL : job->claim.asker.problem;
+    if (!sk_claim_step(&job->claim)) return job->claim.asker.problem;
+    if (connector->kind->hear) connector->kind->hear(connector, sk_buffer_slice(&job->claim.heard));
+    return NULL;
 }
 
 static void keep(keeper *job)
