@@ -31,7 +31,8 @@ def sample(site, key, value):
 
 def sharing(site):
     for line in ("DEVICE ADD heater", "DEVICE ENTITY heater switch COMMAND cmnd/heater SEND on ON SEND off OFF", "MQTT LINK cmnd/heater STREAM sent MAXLEN 100",
-                 "SPACE CREATE far PREFIX far: PROTOCOL raft", "ACL SETUSER ann on >secret ~* topic-read=$skein/device/# topic-write=$skein/device/+/desire +@all -@admin +rule"):
+                 "SPACE CREATE far PREFIX far: PROTOCOL raft",
+                 "ACL SETUSER ann on >secret ~* topic-read=$skein/device/# topic-write=$skein/device/+/desire +@all -@admin +rule"):
         site.call(1, *line.split())
     ann = "--user", "ann", "--pass", "secret"
     sample(site, "air", 3)
