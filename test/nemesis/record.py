@@ -1,5 +1,6 @@
-"""Results: a table for people, and counters that add up over runs (test/nemesis/record.tsv)."""
+"""Results: a table for people, and counters that add up over this release's runs (test/nemesis/record-VERSION.tsv)."""
 import os
+import subprocess
 
 COLUMNS = ("workload", "nemesis", "runs", "holds", "violated", "unknown", "caught", "missed", "seconds", "acked", "open", "faults", "p99_ms_max")
 VERDICTS = ("holds", "violated", "unknown", "caught", "missed")
@@ -22,6 +23,11 @@ def table(results):
     return "\n".join(lines)
 
 
+def path_of(root):
+    version = subprocess.check_output([os.path.join(root, "script", "version")], text=True).strip()
+    return os.path.join(root, "test", "nemesis", f"record-{version}.tsv")
+
+
 def load(path):
     rows = {}
     if os.path.exists(path):
@@ -34,7 +40,7 @@ def load(path):
 
 
 def add(root, result):
-    path = os.path.join(root, "test", "nemesis", "record.tsv")
+    path = path_of(root)
     rows = load(path)
     row = rows.setdefault((result.workload, result.nemesis), dict.fromkeys(COLUMNS, 0) | {"workload": result.workload, "nemesis": result.nemesis})
     row["runs"] += 1
@@ -51,6 +57,8 @@ def add(root, result):
 
 
 def totals(rows):
+    if not rows:
+        return "No run of this release is recorded.\n"
     total = {name: sum(row[name] for row in rows.values()) for name in COLUMNS[2:]}
     workloads = sorted({row["workload"] for row in rows.values()})
     names = sorted({row["nemesis"] for row in rows.values()})

@@ -1,4 +1,4 @@
-"""Runs the long forms of all fault-finding tools in turn and adds up their counters in tools/proof/record.tsv.
+"""Runs the long forms of all fault-finding tools in turn and adds up their counters in tools/proof/record-VERSION.tsv.
 
     script/proof --hours H            all parts, each for its share of the time
     script/proof --hours H --only sim,fuzz

@@ -185,7 +185,7 @@ class Fuzz(Part):
 
 
 class Nemesis(Part):
-    """Real processes: the cells with the fewest runs. Their own counters are in test/nemesis/record.tsv."""
+    """Real processes: the cells with the fewest runs. Their own counters are in test/nemesis/record-VERSION.tsv."""
     name, share, portion, builds = "nemesis", 2, 120, ("release",)
 
     def run(self, seconds):

@@ -1,9 +1,11 @@
-"""tools/proof/record.tsv: the counters of all long runs, one line per subject."""
+"""tools/proof/record-VERSION.tsv: the counters of this release's long runs, one line per subject."""
 import os
+import subprocess
 
 from tools.common import ROOT, locked, markdown_table, read_rows, write_rows
 
-RECORD = os.path.join(ROOT, "tools", "proof", "record.tsv")
+VERSION = subprocess.check_output([os.path.join(ROOT, "script", "version")], text=True).strip()
+RECORD = os.path.join(ROOT, "tools", "proof", f"record-{VERSION}.tsv")
 COLUMNS = ("part", "subject", "runs", "failed", "seconds", "total", "last", "failure")
 
 
@@ -60,6 +62,8 @@ def shown(value):
 
 
 def table(rows):
+    if not rows:
+        return f"No long run of {VERSION} is recorded.\n"
     cells = []
     for key in sorted(rows):
         row = rows[key]
