@@ -105,9 +105,10 @@ static kept_stream read_kept(const sk_keyspace *keyspace, uint64_t deletion, sk_
     kept.uplinks = sk_read_bytes(&in, sk_reader_left(&in));
     sk_buffer name = {0};
     sk_trash_item piece;
-    for (uint64_t i = kept.pieces;
-         i-- && sk_trash_get(keyspace, deletion, SK_ITEM_PIECE, piece_name(&name, key, i), &piece);)
+    for (uint64_t i = kept.pieces; i > 0; i--) {
+        if (!sk_trash_get(keyspace, deletion, SK_ITEM_PIECE, piece_name(&name, key, i - 1), &piece)) break;
         kept.bytes += piece.bytes.size;
+    }
     sk_buffer_deinit(&name);
     return kept;
 }
