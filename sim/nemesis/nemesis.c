@@ -6,7 +6,6 @@
 #include "sim/clients/clients.h"
 #include "sim/host/network.h"
 #include "sim/host/process.h"
-#include "sim/host/tamper.h"
 #include "sim/invariants/checks.h"
 #include "sim/nemesis/damage.h"
 #include "sim/world/recorder.h"
@@ -302,7 +301,6 @@ void sim_nemesis_heal(sim_nemesis *nemesis)
         if (computer->node && (computer->stopping || is_halted(computer))) sim_nemesis_kill(nemesis, computer, false);
         if (!computer->node && !computer->gone) sim_computer_restart_at(computer, world->now + 10 * SK_MS);
     }
-    if (world->plant == SIM_PLANT_STRAY_WRITE) sim_plant_stray_write(&world->computers[world->computer_count]);
     if (world->plant == SIM_PLANT_DEAF) {
         for (sk_node_id id = 2; id <= world->computer_count; id++) sim_network_block(world->network, id, 1, true);
     }

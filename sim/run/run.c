@@ -10,6 +10,7 @@
 #include "sim/host/circuits.h"
 #include "sim/host/network.h"
 #include "sim/host/process.h"
+#include "sim/host/tamper.h"
 #include "sim/invariants/checks.h"
 #include "sim/invariants/conservation.h"
 #include "sim/invariants/copies.h"
@@ -83,6 +84,7 @@ typedef struct course {
     sk_node_id hung; // whose disk hangs
     sk_node_id away; // the follower that has to catch up
     uint64_t epoch;  // when the links became slow
+    bool has_strayed;
 } course;
 
 sim_world *sim_world_open(const sim_swarm *swarm, enum sim_plant plant, uint64_t events_max, FILE *lines)
@@ -437,6 +439,17 @@ static bool probe_trials(sim_world *world, char *why, size_t size)
     return true;
 }
 
+// The stray write waits until all replicas run and are equal, since a start or a snapshot would undo it. Then the clients
+// write again, so that digests are compared.
+static bool plants_stray_write(sim_world *world, course *at)
+{
+    if (world->plant != SIM_PLANT_STRAY_WRITE || at->stage != STAGE_PROVE || at->has_strayed) return false;
+    at->has_strayed = true;
+    sim_plant_stray_write(&world->computers[world->computer_count]);
+    sim_clients_stage_set(world->clients, SIM_CLIENTS_PROVE);
+    return true;
+}
+
 static bool stage_done(sim_world *world, const course *at, char *why, size_t size)
 {
     switch (at->stage) {
@@ -470,7 +483,7 @@ static void on_probe(sim_world *world, course *at)
     if (at->stage == STAGE_PROVE) check_lead(world);
     bool done = stage_done(world, at, why, sizeof why) && !sim_nemesis_is_joining(world->nemesis);
     if (world->over) return;
-    if (done) {
+    if (done && !plants_stray_write(world, at)) {
         if (at->stage == STAGE_DESPITE && at->hung) sim_computer_hurry_disk(&world->computers[at->hung]);
         enter(world, at, next_stage(world, at->stage));
         return;

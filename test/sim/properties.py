@@ -17,13 +17,15 @@ def expect(options, status, termination, agreement, validity):
 
 
 for protocol in "raft", "paxos", "pbft":
-    calm = f"--protocol {protocol} --preset synchronous,brief --workload register --seed 1"
+    brief = f"--protocol {protocol} --preset synchronous,brief --workload register"
+    calm = brief + " --seed 1"
     expect(calm, 0, HOLDS, HOLDS, HOLDS)
     expect(calm + " --plant deaf", 4, VIOLATED, UNJUDGED, UNJUDGED)
     # Paxos has no digests, and the order of a key's values is judged only if they are valid.
     expect(calm + " --plant forged-value", 5, HOLDS, UNJUDGED if protocol == "paxos" else HOLDS, VIOLATED)
-    if protocol != "paxos":
-        expect(calm + " --plant stray-write", 5, UNJUDGED, VIOLATED, UNJUDGED)
+    # In some of these runs a node is down when the faults end, and in others all are up.
+    for seed in range(1, 9) if protocol != "paxos" else ():
+        expect(f"{brief} --seed {seed} --plant stray-write", 5, UNJUDGED, VIOLATED, UNJUDGED)
 expect("--protocol paxos --preset brief --workload append --seeds 1..50 --plant stale-read", 5, HOLDS, VIOLATED, HOLDS)
 expect("--protocol crdt --preset brief --workload merge-register --seeds 1..2", 0, HOLDS, UNJUDGED, HOLDS)
 expect("--preset asynchronous,brief --seed 1", 0, UNJUDGED, HOLDS, HOLDS)
