@@ -14,6 +14,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "sim/invariants/conservation.h"
 #include "sim/roles/role.h"
 
@@ -21,6 +22,9 @@ enum { PLANT, WORKER };
 enum { FREEZER, DOOR, BATTERY, LOST, RULES }; // the first two are critical; only the last has several subjects
 enum { SUBJECTS = 8, SHELVED_SUBJECT = SUBJECTS - 1, SAMPLES_MAX = 40, RECIPIENTS = 2 };
 enum { FETCHED = 3, NAMED = 2, BURST = 2, CHANGES_MAX = 4, TOKEN_SIZE = 72 };
+// An acknowledgement makes way for a subject's next alarm, and people may still be owed the beginning and the end of the last.
+// So the alarms are bounded, or a fast node would gather more than the budget can tell before the run must be over.
+enum { ACKNOWLEDGED_MAX = 12 }; // of a subject
 enum plant_request { ASKS_SETUP, ASKS_SAMPLE, ASKS_LIST, ASKS_OTHER };
 enum worker_request { ASKS_NEXT, ASKS_NOTE, ASKS_CONFIRM };
 enum belief { BELIEVES_OVER, BELIEVES_FIRING, BELIEVES_ACKNOWLEDGED };
@@ -35,7 +39,7 @@ static const char *const recipient_names[RECIPIENTS] = {"duty", "boss"};
 typedef struct true_subject {
     uint32_t samples; // that are stored; the n-th has the time n, and is 1 if n is odd
     uint32_t id;      // of its newest alarm that was listed
-    uint32_t id_acknowledged;
+    uint32_t id_acknowledged, acknowledged_count;
 } true_subject;
 
 typedef struct believed_subject {
@@ -157,7 +161,9 @@ static void act(const sim_role_call *call, sk_buffer *out)
         ask_list(state, out);
     } else if (choice < 17) {
         ask_sample(state, out);
-    } else if (choice < 19 && subject->id && state->subject != DOOR) {
+    } else if (choice < 19 && subject->id && state->subject != DOOR && subject->acknowledged_count < ACKNOWLEDGED_MAX) {
+        SK_ASSERT(refill * SUBJECTS * ACKNOWLEDGED_MAX * 2 / NAMED < call->world->swarm.heal_max);
+        subject->acknowledged_count += subject->id_acknowledged != subject->id;
         subject->id_acknowledged = subject->id;
         sk_buffer_printf(out, "ALARM ACK far/%s %u\r\n", rule_names[rule_of(state->subject)], subject->id);
     } else {
