@@ -80,6 +80,12 @@ static void help_has_no_newer_lines(void **state)
     enum { RELEASED_SIZE = 1288 };
     assert_int_equal(strlen(run(SK_LEVEL_3, "MQTT HELP")), RELEASED_SIZE);
     assert_non_null(strstr(run(SK_LEVEL_4, "MQTT HELP"), "LINKINFO"));
+
+    enum { RULE_LEVEL_5_SIZE = 1679, ALARM_LEVEL_5_SIZE = 650 };
+    assert_int_equal(strlen(run(SK_LEVEL_5, "RULE HELP")), RULE_LEVEL_5_SIZE);
+    assert_int_equal(strlen(run(SK_LEVEL_5, "ALARM HELP")), ALARM_LEVEL_5_SIZE);
+    assert_non_null(strstr(run(SK_LEVEL_6, "RULE HELP"), "UNDO"));
+    assert_non_null(strstr(run(SK_LEVEL_6, "ALARM HELP"), "SILENCES"));
 }
 
 static void linkinfo_is_unknown(void **state)

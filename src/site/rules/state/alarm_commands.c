@@ -6,6 +6,7 @@
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/help_level5.h"
 #include "site/rules/state/silence.h"
 #include "site/series/format/text.h"
 
@@ -164,5 +165,6 @@ void sk_run_alarm_help(sk_command_call *call)
         "SET <rule> [<name> <text> ...]",
         "    Tells an EXTERNAL rule all the conditions that hold.",
     };
-    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+    if (sk_answers_as_level_5(call)) sk_level5_alarm_help(call);
+    else sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }

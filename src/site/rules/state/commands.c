@@ -3,6 +3,7 @@
 #include "redis/arguments.h"
 #include "resp/pairs.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/help_level5.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/outbox_counts.h"
 #include "site/rules/state/silence.h"
@@ -186,8 +187,7 @@ void sk_run_rule_info(sk_command_call *call)
 void sk_run_rule_list(sk_command_call *call)
 {
     // With OF key, only the rules that judge each sample of that series. An entry must reply as an older replica does.
-    bool is_of_series = call->argc == 5 && sk_call_is(call, 3, "of") &&
-                        (call->keyspace->querying || call->context->level >= SK_LEVEL_6);
+    bool is_of_series = call->argc == 5 && sk_call_is(call, 3, "of") && !sk_answers_as_level_5(call);
     if (call->argc > 3 && !is_of_series && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
     size_t begin = call->reply.out->size, count = 0;
     sk_rule rule;
@@ -238,5 +238,6 @@ void sk_run_rule_help(sk_command_call *call)
         "TRASH <name> [FORGET <deletion>]",
         "    Puts a copy into the trash, as DROP does, or forgets one.",
     };
-    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+    if (sk_answers_as_level_5(call)) sk_level5_rule_help(call);
+    else sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }
