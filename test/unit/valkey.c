@@ -46,6 +46,42 @@ static void a_script_is_routed_only_from_level_6(void **state)
     talk_begins(talk_ask(t, AT2, "EVAL \"return KEYS[1]\" 1 app:a"), "-ERR a script names keys by itself");
 }
 
+#define RELEASE   "EVALSHA c3f8721cbb97f72bc19e972846bd7aaf91901658 1 "
+#define REACQUIRE "EVALSHA 1cac51482acf5858da00f6d685d68f886cd6b6b2 1 "
+#define EXTEND    "EVALSHA a4e8783852e6b949f9ef3a97212805108459a890 1 "
+
+static void the_lock_of_redis_py_works_where_no_script_runs(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SPACE CREATE dev PREFIX dev: PROTOCOL paxos NUMBER 20", "OK");
+    talk_run(t, 3000);
+    ASK(AT2, "SET dev:l me NX PX 600000", "OK");
+    ASK(AT3, RELEASE "dev:l you\r\n" REACQUIRE "dev:l you 1\r\n" EXTEND "dev:l you 1 1\r\nTTL dev:l", "0 0 0 600");
+    ASK(AT3, EXTEND "dev:l me 100000 0\r\nTTL dev:l", "1 700");
+    ASK(AT3, EXTEND "dev:l me 200000 1\r\nTTL dev:l", "1 200");
+    ASK(AT3, "PERSIST dev:l\r\n" EXTEND "dev:l me 1 0\r\n" EXTEND "dev:l me 1 1\r\nTTL dev:l", "1 0 0 -1");
+    ASK(AT3, "MULTI\r\n" REACQUIRE "dev:l me 50000\r\nTTL dev:l\r\nEXEC", "OK QUEUED QUEUED 1 50");
+    ASK(AT1, "ACL SETUSER narrow on nopass ~* +@all -delifeq", "OK");
+    ASK(ALSO1, "AUTH narrow any", "OK");
+    talk_begins(talk_ask(t, ALSO1, RELEASE "dev:l me"), "-NOPERM");
+    ASK(ALSO2, "SELECT 20\r\n" RELEASE "l me\r\n" RELEASE "l me", "OK 1 0");
+    talk_begins(talk_ask(t, AT2, "EVAL \"return 1\" 1 dev:l me"),
+                "-ERR a script names keys by itself, and space 'dev' (paxos) runs no scripts");
+    talk_begins(talk_ask(t, AT2, RELEASE "elsewhere me"), "-NOSCRIPT");
+}
+
+static void a_deadline_is_renewed_only_from_level_6(void **state)
+{
+    talk *t = *state;
+    ASK(AT1, "SET l me EX 100\r\nEXPIRE l 50 IFEQ me ADD\r\nEXPIRE l -20 ADD\r\nTTL l", "OK 1 1 130");
+    ASK(AT1, "EXPIRE none 1 IFEQ \"\"\r\nEXPIRE l 1 IFEQ", "0 -ERR Unsupported option IFEQ");
+    ASK(AT1, "EXPIREAT l 1 ADD", "-ERR Unsupported option ADD");
+    ASK(AT1, "PEXPIRE l 9223372036854775807 ADD", "-ERR invalid expire time in 'pexpire' command");
+    talk_begins(talk_ask(t, AT1, "SADD s a\r\nEXPIRE s 1 IFEQ a"), "1 -WRONGTYPE");
+    t->g.nodes[talk_node(AT1)].w.node->env.level = SK_LEVEL_5;
+    ASK(AT1, "EXPIRE l 1 IFEQ me", "-ERR Unsupported option IFEQ");
+}
+
 static void the_leaders_monitors_see_what_a_script_calls(void **state)
 {
     talk *t = *state;
@@ -63,6 +99,8 @@ int main(void)
         TALK_TEST(xread_plus_gives_the_last_entry),
         TALK_TEST(scripts),
         TALK_TEST(a_script_is_routed_only_from_level_6),
+        TALK_TEST(the_lock_of_redis_py_works_where_no_script_runs),
+        TALK_TEST(a_deadline_is_renewed_only_from_level_6),
         TALK_TEST(the_leaders_monitors_see_what_a_script_calls),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/words.h"
 #include "eval/routed_script.h"
+#include "node/router/scripts.h"
 #include "redis/family/generic.h"
 #include "redis/table.h"
 
@@ -136,11 +137,23 @@ static void cross_space(const sk_space_record *one, const sk_space_record *other
                     one ? one->name : "default", other ? other->name : "default");
 }
 
-static bool routes_script(const sk_router *router, const sk_command *command, const sk_space_record *owner)
+// False: the error has been replied.
+static bool routes_script(const sk_router *router, const sk_command *command, const sk_space_record *owner,
+                          sk_reply *refusal)
 {
     const sk_protocol *protocol = sk_protocol_find(owner->protocol);
-    return router->env->level >= SK_LEVEL_6 && sk_script_is_routable(command) && protocol &&
-           protocol->kind == SK_KIND_KEYS && sk_protocol_trusts_leader(protocol);
+    if (!protocol || !sk_scripts_run_in(protocol))
+        sk_reply_errorf(refusal,
+                        "ERR a script names keys by itself, and space '%s' (%s) runs no scripts: "
+                        "use a " SK_PROTOCOL_DEFAULT " space, or commands such as DELIFEQ and SET with IFEQ",
+                        owner->name, owner->protocol);
+    else if (router->env->level < SK_LEVEL_6 || !sk_script_is_routable(command))
+        sk_reply_errorf(refusal,
+                        "ERR a script names keys by itself, which would be without the prefix of space '%s' there: "
+                        "SELECT that space (SPACE LIST has its number), then %s",
+                        owner->name, command->name);
+    else return true;
+    return false;
 }
 
 static enum sk_route_result routed_space(sk_router *router, const sk_command *command, size_t argc,
@@ -163,14 +176,7 @@ static enum sk_route_result routed_space(sk_router *router, const sk_command *co
         return SK_ROUTE_GO;
     if (sk_routing_of(command)->elsewhere) return sk_routing_of(command)->elsewhere(router, owner, argv, refusal);
     bool is_script = !strcmp(command->family, "scripting");
-    if (is_script && !routes_script(router, command, owner)) {
-        sk_reply_errorf(refusal,
-                        "ERR a script names keys by itself, which would be without the prefix of space '%s' there: "
-                        "SELECT that space (SPACE LIST has its "
-                        "number), then %s",
-                        owner->name, command->name);
-        return SK_ROUTE_REFUSED;
-    }
+    if (is_script && !routes_script(router, command, owner, refusal)) return SK_ROUTE_REFUSED;
     if (sk_command_has_key_patterns(command, argc, argv)) {
         sk_reply_errorf(refusal,
                         "ERR the patterns of BY and GET are not routed: SELECT space '%s' and leave out its prefix",

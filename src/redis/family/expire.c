@@ -1,13 +1,30 @@
 // Deadlines. Clients speak of wall time; the key space keeps times of the space's own clock.
+#include "base/level.h"
 #include "redis/arguments.h"
 #include "redis/family/generic.h"
 #include "redis/part.h"
 #include "redis/table.h"
 
-static bool parse_conditions(sk_command_call *call, uint32_t *out)
+// What the holder of a lock needs to renew it in one step. Only the relative forms take it, from level 6 on.
+typedef struct renewal {
+    const sk_slice *expected; // IFEQ: the key must hold this string
+    bool adds;                // ADD: the time counts from the present deadline
+} renewal;
+
+static bool parse_renewal(const sk_command_call *call, size_t *at, renewal *out)
+{
+    if (!out || call->context->level < SK_LEVEL_6) return false;
+    if (sk_call_is(call, *at, "add")) out->adds = true;
+    else if (sk_call_is(call, *at, "ifeq") && *at + 1 < call->argc) out->expected = &call->argv[++*at];
+    else return false;
+    return true;
+}
+
+static bool parse_conditions(sk_command_call *call, uint32_t *out, renewal *renew)
 {
     *out = 0;
     for (size_t i = 3; i < call->argc; i++) {
+        if (parse_renewal(call, &i, renew)) continue;
         uint32_t found = sk_expiry_condition_of(call->argv[i]);
         if (!found) {
             sk_slice option = call->argv[i];
@@ -17,6 +34,7 @@ static bool parse_conditions(sk_command_call *call, uint32_t *out)
         }
         *out |= found;
     }
+    if (renew && renew->adds) *out |= SK_IF_SET;
     const char *problem = NULL;
     if ((*out & SK_IF_NONE) && (*out & (SK_IF_SET | SK_IF_LATER | SK_IF_EARLIER))) {
         problem = "ERR NX and XX, GT or LT options at the same time are not compatible";
@@ -31,16 +49,21 @@ static void expire(sk_command_call *call, int64_t unit_ms, bool relative)
 {
     uint32_t conditions;
     int64_t time;
-    if (!parse_conditions(call, &conditions) || !sk_call_integer(call, 2, &time)) return;
+    renewal renew = {0};
+    sk_value value;
+    if (!parse_conditions(call, &conditions, relative ? &renew : NULL) || !sk_call_integer(call, 2, &time)) return;
+    if (renew.expected && sk_call_string(call, call->argv[1], &value) == SK_WRONG) return;
     bool overflow = __builtin_mul_overflow(time, unit_ms, &time);
+    if (!overflow && renew.adds && sk_keyspace_find(call->keyspace, call->argv[1], &value))
+        overflow = __builtin_add_overflow(time, sk_call_left_ms(call, value.meta), &time);
     if (!overflow && relative) overflow = __builtin_add_overflow(time, sk_call_wall_ms(call), &time);
     if (overflow) {
         sk_reply_errorf(&call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return;
     }
     uint64_t deadline = sk_call_deadline(call, time);
-    sk_value value;
     bool set = sk_keyspace_find(call->keyspace, call->argv[1], &value) &&
+               (!renew.expected || sk_slice_equal(value.bytes, *renew.expected)) &&
                sk_expiry_conditions_hold(conditions, value.meta, deadline);
     if (set && deadline <= call->keyspace->clock_ms) (void)sk_site_releases(call, call->argv[1], NULL); // as DEL does
     if (set) sk_keyspace_set_deadline(call->keyspace, call->argv[1], deadline);

@@ -11,6 +11,7 @@
 #include "node/client/rights.h"
 #include "server/command/family.h"
 #include "server/command/guard.h"
+#include "server/command/lock_scripts.h"
 #include "server/command/needed_level.h"
 #include "server/command/once.h"
 #include "node/members/level.h"
@@ -141,6 +142,8 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
     else if (sk_command_arity_ok(&own->row, argc)) asked.command = &own->row;
     else sk_command_reply_arity(&reply, &own->row);
     if (client->selected) sk_databases_follow(&node->router.databases, client);
+    sk_slice lock_command[SK_LOCK_COMMAND_WORDS_MAX];
+    if (asked.command && asked.command->run == sk_run_eval) sk_lock_script_replace(client, &asked, lock_command);
     enum sk_guard_verdict verdict = sk_guard_is_needed(client) ? sk_guard(node, client, &asked, &reply) : SK_GUARD_PASS;
     if (verdict != SK_GUARD_PASS) return verdict == SK_GUARD_REFUSED;
     if (once && asked.command && !sk_once_takes(&asked, &reply)) asked.command = NULL;
@@ -177,7 +180,7 @@ static bool request(sk_node *node, sk_client *client, size_t argc, const sk_slic
         return false;
     }
     if (asked.command && !sk_list_empty(&node->clients.monitors))
-        sk_guard_monitor(node, client, &(sk_request){asked.command, argc, argv});
+        sk_guard_monitor(node, client, asked.argv == lock_command ? &asked : &(sk_request){asked.command, argc, argv});
     return true;
 }
 
