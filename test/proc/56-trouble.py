@@ -37,6 +37,7 @@ ELSEWHERE |= {"history_damaged", "history_unwritten"}  # history-files
 ELSEWHERE |= {"rollout_stopped"}  # devices-rollout
 ELSEWHERE |= {"over_share"}  # devices-shares
 ELSEWHERE |= {"site_succeeded", "disk_replaced", "two_sites"}  # lineage-nodes
+ELSEWHERE |= {"signing_key_missing"}  # programs-site
 ELSEWHERE |= {"address_lost"}  # install-life
 ELSEWHERE |= {"clock_unset", "setup_unfinished"}  # tls-expiry
 ELSEWHERE |= {"audit_failing"}  # 56-audit-trouble

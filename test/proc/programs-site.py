@@ -61,18 +61,23 @@ def examples(site, installed):
         expect(site.type(3, f"{login} {installed.build(f'examples/{name}.c')} {words}"), wanted)
 
 
+def pipeline_and_lock(client, prefix):
+    expect(client.pipeline().incr(prefix + "n").get(prefix + "n").execute(), [1, b"1"])
+    with client.lock(prefix + "lock", 600) as lock:
+        check(lock.extend(60) and lock.reacquire() and not client.lock(prefix + "lock").acquire(blocking=False), "the lock is not held")
+    expect(client.exists(prefix + "lock"), 0)
+
+
 def redis_py(site):
     site.type(1, "sudo skein space add shop prefix shop: protocol raft")
     site.type(1, "sudo skein space add bulk prefix bulk: protocol primary option nodes 3,4")
-    for name, prefix in ("shop", "shop:"), ("bulk", "bulk:"), ("web", "we[b]?"):
+    site.type(1, "sudo skein space add state prefix state: protocol paxos")
+    for name, prefix in ("shop", "shop:"), ("bulk", "bulk:"), ("state", "state:"), ("web", "we[b]?"):
         site.type(1, "sudo skein call SCRIPT FLUSH")
         wait_for("the space serves", lambda: not site.attempt(2, f"sudo skein put '{prefix}n' 0").returncode)
         client = connect(add_program(site, name, prefix))
         check(client.ping(), "no pong")
-        expect(client.pipeline().incr(prefix + "n").get(prefix + "n").execute(), [1, b"1"])
-        with client.lock(prefix + "lock", 600) as lock:
-            check(lock.extend(60) and lock.reacquire() and not client.lock(prefix + "lock").acquire(blocking=False), "the lock is not held")
-        expect(client.exists(prefix + "lock"), 0)
+        pipeline_and_lock(client, prefix)
         expect(client.publish(prefix + "news", 1), 0)
         for line in ("SET webs 1", "GET alarms", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FUNCTION FLUSH", "SCRIPT FLUSH", "PUBLISH news 1",
                      "MQTT PUBLISH a 1", "SPACE KEY"):
@@ -90,17 +95,24 @@ def pbft(site):
 
     def reads(number):
         return site.attempt(number, "sudo skein get books:a").stdout.strip() == "1"
+
+    def misses_key():
+        return "node/4/signing_key_missing" in site.attempt(1, "sudo skein promise").stdout
     before = pids()
     wait_for("all vote", lambda: [node["role"] for node in json.loads(site.type(1, "sudo skein member list --json"))] == ["voter"] * 4)
     check("numbers of voters" in site.type(3, "sudo skein space add books prefix books: protocol pbft option members 1,2,3,9", 1), "node 9 is taken")
     site.type(3, "sudo skein space add books prefix books: protocol pbft")
     wait_for("it takes a write", lambda: not site.attempt(1, "sudo skein put books:a 1").returncode)
     wait_for("all read it", lambda: all(map(reads, MACHINES)))
+    pipeline_and_lock(connect(add_program(site, "books", "books:")), "books:")
     site.type(1, "sudo skein call LEDGER.APPEND books:log entry && sudo skein ledger policy books:log")
     expect(pids(), before)
     site.type(3, "sudo skein space add pair prefix pair: protocol chain option members 3,2 memory-max 8mb block-ms 5000")
-    site.type(4, "sudo systemctl restart skein.service")
-    wait_for("a restarted member has its key", lambda: reads(4))
+    site.type(4, "mv /var/lib/skein/signing.key /var/lib/kept.key && sudo systemctl restart skein.service")
+    wait_for("the others tell of the lost key", misses_key, 90, 0.3)
+    wait_for("its backup takes the space from them", lambda: not site.attempt(4, "sudo skein backup /var/lib/b.skb --without pair").returncode, 90, 0.3)
+    site.type(4, "mv /var/lib/kept.key /var/lib/skein/signing.key && sudo systemctl restart skein.service")
+    wait_for("a restarted member has its key", lambda: reads(4) and not misses_key())
     site.type(4, "cp -p /var/lib/skein/signing.key /etc/skein && echo signing-key = /etc/skein/signing.key >>/etc/skein/skein.conf")
     site.type(4, "sudo systemctl restart skein.service")
     wait_for("it serves with an owner's key", lambda: reads(4))

@@ -166,3 +166,10 @@ bool sk_byzantine_is_outsider(const sk_engine *engine)
     const sk_trust *trust = engine->byzantine ? &engine->byzantine->trust : NULL;
     return trust && trust->count && sk_trust_index(trust, engine->env->identity.node) == trust->count;
 }
+
+// Such a node cannot accept the genesis. Its other faults were refused when the space was made.
+bool sk_byzantine_lacks_key(const sk_engine *engine)
+{
+    const sk_trust *trust = engine->byzantine ? &engine->byzantine->trust : NULL;
+    return trust && trust->count && trust->problem && !sk_byzantine_is_outsider(engine);
+}

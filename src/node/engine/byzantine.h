@@ -14,6 +14,7 @@
 
 void sk_byzantine_open(sk_engine *engine);
 bool sk_byzantine_is_outsider(const sk_engine *engine); // its genesis does not list this node, so it never runs here
+bool sk_byzantine_lacks_key(const sk_engine *engine);   // its genesis lists this node, with a key that it has not got
 void sk_byzantine_close(sk_engine *engine);
 // NULL, or why `node` cannot take part in this space.
 const char *sk_byzantine_read_genesis(const sk_env *env, const sk_space_record *record, sk_trust *out);

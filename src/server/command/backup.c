@@ -7,6 +7,7 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "node/catalogue/connectors.h"
 #include "node/client/wait.h"
+#include "node/engine/byzantine.h"
 #include "node/history/history.h"
 #include "redis/commit/decisions.h"
 #include "resp/number.h"
@@ -72,7 +73,10 @@ void sk_node_run_backup_sync(sk_node_call *call)
     sk_space *space = named_space(call);
     const sk_slice read = sk_slice_text("DBSIZE");
     if (!space || lacks_copy(call, space)) return;
-    if (space->protocol->refuses.linearizable_reads)
+    if (sk_byzantine_lacks_key(sk_engine_of(space))) // waiting does not help, so the reader asks another member
+        sk_reply_errorf(&call->reply, "ERR this node lacks its signing key for space '%s': see --stale and --without",
+                        space->name);
+    else if (space->protocol->refuses.linearizable_reads)
         sk_reply_integer(&call->reply, (int64_t)space->kind->facts(space->machine).keys);
     else if (space->kind->transient) sk_reply_integer(&call->reply, 0); // its image is empty
     else sk_call_read(call, space, 1, &read);

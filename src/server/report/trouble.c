@@ -8,6 +8,7 @@
 #include "server/report/history.h"
 #include "server/report/memory_use.h"
 #include "site/uplinks/node/status.h"
+#include "node/engine/byzantine.h"
 #include "node/engine/risk.h"
 #include "node/engine/durability.h"
 #include "node/engine/snapshot_job.h"
@@ -54,6 +55,11 @@ static bool is_disputed(const sk_space *space)
     if (!space->protocol->mining) return false;
     space->protocol->mining->facts(space->replica, &facts);
     return facts.disputed_by != 0;
+}
+
+static bool lacks_signing_key(const sk_space *space)
+{
+    return sk_byzantine_lacks_key(sk_engine_of(space));
 }
 
 static bool lacks_snapshot(const sk_space *space)
@@ -213,6 +219,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_site_succeeded: return sk_successor_retires(&node->cluster.lineage.record.successor);
     case SK_TROUBLE_disk_replaced: return node->cluster.lineage.record.is_replaced;
     case SK_TROUBLE_two_sites: return node->members.standing == SK_STANDING_CONTESTED;
+    case SK_TROUBLE_signing_key_missing: return any_space(node, lacks_signing_key);
     case SK_TROUBLE_COUNT: break;
     }
     return false;
