@@ -181,6 +181,15 @@ def a_queue_grows(site):
         expect((shop.call(*push), promise(site, "programs/default")), (1, []))
 
 
+def its_series_multiply(site):
+    with program(site) as shop:
+        replies = shop.pipeline([("TS.ADD", f"hits:{n}", NOW, 1, "LABELS", "user", f"{n:0500}") for n in range(1500)])
+        check("more than its share" in str(replies[-1]), replies[-1])
+        shop.call("TS.ADD", "late{device=d0}", NOW, 1, "LABELS", "__name__", "late", "device", "d0")
+        shop.call("TS.ADD", "hits:0", NOW + 1, 1)
+        shop.call("FLUSHDB")
+
+
 def a_cache_evicts(site):
     protect(site, "yes", "memory-policy", "allkeys-lru")
     with program(site) as shop:
@@ -223,7 +232,8 @@ def main():
         site.call(1, "RULE", "CREATE", "warm", "WHEN", "temperature > -15")
         site.call(1, "RULE", "CREATE", "other", "WHEN", "temperature > 50", "TO", "events")
         for part in (names_are_reserved, a_program_flushes, django_clears_its_cache, an_administrator_deletes, an_administrator_replaces,
-                     streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, a_cache_evicts, other_spaces, a_restart):
+                     streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, its_series_multiply, a_cache_evicts,
+                     other_spaces, a_restart):
             part(site)
             is_whole(site)
         protect(site, "no")

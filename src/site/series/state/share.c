@@ -38,8 +38,18 @@ static bool is_registered(const sk_keyspace *keyspace, sk_slice device)
     return false;
 }
 
+// On a protected site a series without a name is a program's. All that commands make have one account together, a
+// login's, or they could take the room of sensors. This decides outcomes.
+static sk_slice programs_account(const sk_keyspace *keyspace, sk_slice labels)
+{
+    bool is_programs = keyspace && sk_keyspace_is_protected(keyspace) &&
+                       !sk_labels_get(labels, sk_slice_text("__name__"), &(sk_slice){0});
+    return is_programs ? sk_slice_text("l(programs)") : (sk_slice){0};
+}
+
 void sk_series_payers_of_new(const sk_keyspace *keyspace, sk_slice labels, sk_slice writer, sk_series_payers *out)
 {
+    if (!writer.size) writer = programs_account(keyspace, labels);
     out->device = device_in(labels, out);
     bool pays = writer.size && !sk_slice_equal(writer, out->device) && !is_registered(keyspace, out->device);
     out->maker = pays ? writer : (sk_slice){0};
