@@ -1,5 +1,5 @@
 // The readings of devices: which each has, and their present values. They are the series of its entities, and all
-// others that have the label device=ID.
+// others that have the label device=ID. Those with the label __copy__ are of another site's device.
 import { askAll, askEvery, fieldsOf, isSure, sure } from "./client.js";
 import { now, timeOf } from "./clock.js";
 import { descriptionOf, rounded } from "./description.js";
@@ -45,7 +45,7 @@ function listOf(id, found, listed) {
 // For each device its `readings`, the most telling first, and the entities that are `unread`.
 /** @param {string[]} ids @param {number} everyMs */
 export async function listReadings(ids, everyMs = LISTED_MS) {
-  const replies = await askEvery(everyMs, ids.flatMap((id) => [["TS.QUERYINDEX", `device="${id}"`], ["DEVICE", "ENTITIES", id]]));
+  const replies = await askEvery(everyMs, ids.flatMap((id) => [["TS.QUERYINDEX", `device="${id}"`, "__copy__="], ["DEVICE", "ENTITIES", id]]));
   return ids.map((id) => listOf(id, .../** @type {[string[] | Error, Flat<Entity>[] | Error]} */ (replies.splice(0, 2))));
 }
 

@@ -1,5 +1,7 @@
-"""Another Skein numbers a state's words for itself. What it refuses of one series does not falsify the words of others."""
-from harness import check, expect, run
+"""Another Skein numbers a state's words for itself. What it refuses of one series does not falsify the words of others.
+
+Nor does it take a site's devices for its own ones of the same names."""
+from harness import check, expect, run, wait_for
 from nodes import Nodes, skein
 
 
@@ -28,6 +30,37 @@ def words_wait_for_the_right(site, office):
     expect(send(), [1, 1])
 
 
+def namesakes_stay_apart(site, office):
+    own, copy = "t{device=cold}", "south/t{device=cold}"
+
+    def say(*words):
+        return skein(*words, "-p", office.port(1))
+
+    def send(value):
+        site.call(1, "TS.ADD", own, "*", value, "LABELS", "__name__", "t", "device", "cold")
+        skein("uplink", "run", "south", "--drain", "--site", "south", "--to", f"redis://{office.address(1)}", "-p", site.port(1))
+
+    def alarms(rule):
+        return [line for line in say("alarm", "list", "--rule", rule).splitlines() if copy in line]
+    site.call(1, "UPLINK", "CREATE", "south", "SERIES", "FILTER", "device=cold")
+    office.call(1, "DEVICE", "ADD", "cold", "PLACE", "hall")
+    office.call(1, "RULE", "CREATE", "warm", "WHEN", "t > 50")
+    office.call(1, "RULE", "CREATE", "cool", "WHEN", "t > 50", "DESIRE", "{device}", '{"fan":"high"}', "{}")
+    send(20)
+    office.call(1, "TS.ADD", own, "*", 1, "LABELS", "__name__", "t", "device", "cold")
+    expect(say("series", "query", 'sum(t{place="hall"})').split()[-1], "1")
+    shown = say("series", "query", "t") + str(office.call(1, "TS.INFO", copy))
+    check('site="south"' in shown and "__copy__" not in shown, shown)
+    say("alarm", "shelve", "warm", "cold", "1h")
+    send(99)
+    for rule in "warm", "cool":
+        wait_for(f"{rule} fires", lambda: "firing" in str(alarms(rule)))
+    check("high" not in str(office.call(1, "DEVICE", "GET", "cold")), "the branch's reading has switched the office's device")
+    say("device", "remove", "cold", "--series", "--yes")
+    expect(office.pipeline(1, [("EXISTS", own), ("EXISTS", copy)]), [0, 1])
+    check("99" in say("series", "query", "t") and "firing" in str(alarms("warm")), "it has ended with the office's device")
+
+
 def main():
     with Nodes(1) as site, Nodes(1) as office:
         site.call(1, "TS.ADD", "door", 2, "OPEN", "TYPE", "state")
@@ -35,6 +68,7 @@ def main():
         expect(arrives_as(site, office, "narrow", "(+ts.ingest ~narrow:door)"), 3)
         expect(arrives_as(site, office, "numbers"), 2)  # a login without TS.INGEST still gets the plain samples
         words_wait_for_the_right(site, office)
+        namesakes_stay_apart(site, office)
 
 
 run(main)

@@ -4,6 +4,7 @@
 #include "cli/device/words.h"
 #include "kit/ask.h"
 #include "kit/output.h"
+#include "site/series/format/origin.h"
 
 // The prefixes that an earlier release has adopted make no series until they are adopted again.
 int sk_device_run_discover(sk_device_session *session)
@@ -55,7 +56,7 @@ static void add_others(sk_device_session *session, json_t *list)
 {
     sk_buffer filter = {0};
     sk_buffer_printf(&filter, "device=%s", session->arguments->list[1]);
-    sk_server_send(&session->server, "TS.QUERYINDEX %s entity=others", sk_buffer_slice(&filter));
+    sk_server_send(&session->server, "TS.QUERYINDEX %s entity=others " SK_COPY_LABEL "=", sk_buffer_slice(&filter));
     const sk_resp_value *keys = sk_server_reply(&session->server);
     for (size_t i = 0; keys->type != SK_RESP_FAILURE && i < keys->count; i++)
         json_array_append_new(list, json_pack("{sbsbsssssssssoss}", "heard", 1, "housekeeping", 0, "key", "others",

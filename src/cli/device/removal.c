@@ -6,12 +6,14 @@
 #include "kit/consent.h"
 #include "kit/series_removal.h"
 #include "resp/error_codes.h"
+#include "site/series/format/origin.h"
 
 static int find_series(sk_device_session *session, const json_t *ids, sk_word_list *keys)
 {
     for (size_t i = 0; sk_device_has_flag(session, "--series") && i < json_array_size(ids); i++) {
         sk_word_list condition = {.arena = keys->arena};
         sk_words_add_joined(&condition, "device=", sk_device_slice(json_array_get(ids, i)));
+        sk_words_add(&condition, SK_COPY_LABEL "=");
         sk_series_find_by_labels(&session->server, &condition, keys);
         if (session->server.code) return sk_server_complain(&session->server);
     }

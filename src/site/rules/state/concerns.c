@@ -4,6 +4,7 @@
 #include "site/rules/state/condition.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
+#include "site/series/format/origin.h"
 #include "site/series/format/shown.h"
 #include "site/series/state/selection.h"
 
@@ -33,9 +34,7 @@ static bool is_behind(const concern_walk *walk, sk_slice id)
 
 static bool visit_series(const concern_walk *walk, sk_slice key, const sk_series *series)
 {
-    sk_slice id;
-    if (walk->gateway.size && !(sk_labels_get(series->labels, sk_slice_text("device"), &id) && is_behind(walk, id)))
-        return true;
+    if (walk->gateway.size && !is_behind(walk, sk_labels_own_device(series->labels))) return true;
     if (!walk->takes_retired && sk_series_retired_since(walk->keyspace, key, series)) return true;
     return walk->visit(walk->context, key, series->labels);
 }

@@ -5,9 +5,8 @@
 #include "base/glob.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/selection.h"
-
-#define DEVICE_LABEL sk_slice_text("device")
 
 // ---- Patterns ----
 
@@ -44,15 +43,9 @@ static bool matches_alarm(sk_slice pattern, const sk_alarm *alarm, unsigned leve
     return sk_slice_equal(pattern, name) || sk_slice_equal(pattern, sk_slice_text("*"));
 }
 
-static sk_slice device_of(sk_slice labels)
-{
-    sk_slice id;
-    return sk_labels_get(labels, DEVICE_LABEL, &id) ? id : (sk_slice){0};
-}
-
 static bool matches_sensor(const sk_keyspace *keyspace, const parsed_pattern *pattern, sk_slice key, sk_slice labels)
 {
-    sk_slice device = device_of(labels);
+    sk_slice device = sk_labels_own_device(labels);
     if (sk_slice_equal(pattern->text, device) || matches_name(pattern->text, key.size ? key : device)) return true;
     if (!pattern->selector) return false;
     sk_selector_scope scope = {.devices = sk_device_labels_of(keyspace)};
@@ -123,7 +116,7 @@ static bool cover_sensor(void *context, sk_slice key, sk_slice labels)
     coverage_search *search = context;
     sk_coverage best = {0};
     look_up_shelves(search, key, &best);
-    look_up_shelves(search, device_of(labels), &best);
+    look_up_shelves(search, sk_labels_own_device(labels), &best);
     for (size_t i = 0; i < search->count; i++) {
         const holding_silence *one = holding_at(search, i);
         if (!is_better(&one->coverage, &best) || !matches_sensor(search->keyspace, &one->pattern, key, labels))
@@ -131,7 +124,7 @@ static bool cover_sensor(void *context, sk_slice key, sk_slice labels)
         best = one->coverage;
         search->may_change |= one->pattern.selector != NULL;
     }
-    search->may_change |= !sk_slice_equal(key.size ? key : device_of(labels), search->subject);
+    search->may_change |= !sk_slice_equal(key.size ? key : sk_labels_own_device(labels), search->subject);
     search->work++;
     if (!search->of_sensors.until_ms || best.until_ms < search->of_sensors.until_ms) search->of_sensors = best;
     return best.until_ms != 0;

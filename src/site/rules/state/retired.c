@@ -2,6 +2,7 @@
 
 #include "site/rules/state/index.h"
 #include "site/rules/state/search.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/index.h"
 #include "wire/codec.h"
 
@@ -70,8 +71,9 @@ static void mark_device(sk_rule_editor *editor, sk_slice device, bool retires, u
     sk_series_search search;
     sk_series_search_begin(&search, &store, &filter, NULL);
     for (size_t i = 0; i < DEVICE_SERIES_MAX && sk_series_search_next(&search); i++) {
-        if (search.matches && retires) (void)sk_series_retire(editor, search.key, &search.series, now_ms);
-        else if (search.matches) sk_rule_row_discard(editor, SK_RULE_ROW(RETIRED, .name = search.key));
+        if (!search.matches || sk_labels_are_of_copy(search.series.labels)) continue;
+        if (retires) (void)sk_series_retire(editor, search.key, &search.series, now_ms);
+        else sk_rule_row_discard(editor, SK_RULE_ROW(RETIRED, .name = search.key));
     }
     editor->keyspace->machine.work += search.work;
 }

@@ -7,6 +7,7 @@
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/readings.h"
 #include "site/series/format/description.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
 
@@ -70,9 +71,7 @@ sk_reading_route sk_reading_route_of_device(const sk_hearing *hearing, sk_slice 
 
 sk_reading_route sk_reading_route_of_series(const sk_hearing *hearing, const sk_series *series)
 {
-    sk_slice id;
-    sk_reading_route route = sk_reading_route_of_device(
-        hearing, sk_labels_get(series->labels, sk_slice_text("device"), &id) ? id : (sk_slice){0});
+    sk_reading_route route = sk_reading_route_of_device(hearing, sk_labels_own_device(series->labels));
     if (hearing->is_full) route.broken = SK_SUBJECT_SPACE;
     return route;
 }
@@ -284,7 +283,7 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
     sk_series_search_begin(&search, &store, &filter, NULL);
     for (size_t i = 0; i < DEVICE_SERIES_MAX && sk_series_search_next(&search); i++) {
         const sk_series *series = &search.series;
-        if (!search.matches || !series->filled) continue;
+        if (!search.matches || !series->filled || sk_labels_are_of_copy(series->labels)) continue;
         // A connection may have been too short for the registry to note it.
         if (series->newest.time <= hearing->now_ms) heard_ms = sk_rule_later(heard_ms, series->newest.time);
         if (rule->idle_ms || pace_ms <= patience_ms) continue;

@@ -104,7 +104,7 @@ static bool waits_for_others(sk_rule_step *step, const sk_rule_event *event)
 
 static bool desire(sk_rule_step *step, const sk_rule_event *event)
 {
-    if (waits_for_others(step, event)) return true;
+    if (waits_for_others(step, event) || sk_rule_names_foreign_device(step->rule, event->labels)) return true;
     if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
     const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),
                              step->rule->texts[event->patch], sk_slice_text("twin")};

@@ -155,6 +155,7 @@ static bool find_device(sk_rule_step *step, const sk_rule_event *subject, sk_buf
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     const sk_slice *texts = step->rule->texts;
+    if (sk_rule_names_foreign_device(step->rule, subject->labels)) return false;
     if (!sk_rule_expand(texts[SK_RULE_DEVICE], subject->labels, out) || !sk_device_is_word(sk_buffer_slice(out)))
         return false;
     if (has_one_device(step->rule)) return true;

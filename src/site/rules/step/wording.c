@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "base/words.h"
 #include "site/registry/state/table.h"
+#include "site/series/format/origin.h"
 
 enum { DIGITS_USUAL = 3, DIGITS_MAX = 10, SUBJECT_SIZE_MAX = SK_ALARM_TEXT_MAX / 2 };
 
@@ -17,7 +18,7 @@ static sk_slice label_of(sk_slice labels, const char *name)
 
 sk_slice sk_alarm_device_name(const sk_rule_step *step, sk_slice labels)
 {
-    const sk_slice get[] = {sk_slice_text("device"), sk_slice_text("get"), label_of(labels, "device")};
+    const sk_slice get[] = {sk_slice_text("device"), sk_slice_text("get"), sk_labels_own_device(labels)};
     sk_device device;
     bool knows = step->run->setup->context.level >= SK_LEVEL_5 && sk_device_is_word(get[2]) &&
                  sk_device_get(step->run->keyspace, get[2], &device) && sk_rule_step_may(step, 3, get);
@@ -58,7 +59,7 @@ static void append_other_labels(sk_buffer *out, sk_slice labels, const char *tol
 {
     size_t begin = out->size;
     for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
-        if (sk_text_is_among(name, told)) continue;
+        if (sk_text_is_among(name, told) || sk_label_marks_copy(name)) continue;
         sk_buffer_append_text(out, out->size > begin ? ", " : " (");
         sk_buffer_append_slice(out, name);
         sk_buffer_append_byte(out, '=');

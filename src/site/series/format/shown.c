@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "site/series/format/labels.h"
+#include "site/series/format/origin.h"
 
 // Returns `text` if it needs no escape, else what it has written into `room`.
 static sk_slice as_text(sk_slice text, sk_buffer *room)
@@ -30,8 +31,9 @@ void sk_series_show(sk_buffer *out, sk_slice space, sk_slice prefix, sk_slice ke
         sk_label_set_put(out, SK_METRIC_NAME, as_text(sk_buffer_slice(&names), &values));
     }
     if (space.size) sk_label_set_put(out, SK_SPACE_LABEL, as_text(space, &values));
-    while (sk_labels_next(&labels, &name, &value))
-        sk_label_set_put(out, as_text(name, &names), as_text(value, &values));
+    while (sk_labels_next(&labels, &name, &value)) {
+        if (!sk_label_marks_copy(name)) sk_label_set_put(out, as_text(name, &names), as_text(value, &values));
+    }
     sk_buffer_deinit(&names);
     sk_buffer_deinit(&values);
 }

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/index.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
@@ -188,12 +189,11 @@ void sk_absence_records_release(sk_absence_records *records)
 void sk_series_absences_init(sk_series_absences *absences, const sk_absence_records *records, sk_slice key,
                              const sk_series *series, int64_t declared_ms)
 {
-    sk_slice id;
+    sk_slice id = sk_labels_own_device(series->labels);
     absences->records = records;
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
     absences->count = 0;
-    if (!sk_labels_get(series->labels, sk_slice_text("device"), &id)) return;
     for (; id.size && absences->count < SK_ABSENCE_DEVICES_MAX; absences->count++) {
         sk_absence *present = &absences->devices[absences->count].present;
         *present = (sk_absence){0};

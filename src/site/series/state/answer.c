@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/index.h"
 #include "site/series/format/remote_query.h"
 #include "site/series/format/text.h"
@@ -232,8 +233,10 @@ static void reply_label(sk_reply *reply, sk_slice name, const sk_slice *value)
 
 void sk_reply_labels(sk_reply *reply, sk_slice labels)
 {
-    reply_pairs(reply, sk_labels_count(labels));
-    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) reply_label(reply, name, &value);
+    reply_pairs(reply, sk_labels_count(labels) - sk_labels_are_of_copy(labels));
+    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
+        if (!sk_label_marks_copy(name)) reply_label(reply, name, &value);
+    }
 }
 
 // Up to the labels. In RESP3 `more` elements follow them; in RESP2 only the rows.

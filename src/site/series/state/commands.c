@@ -5,6 +5,7 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/describe.h"
@@ -289,8 +290,17 @@ static const char *open_for_batch(const sk_command_call *call, sk_series_writes 
 static void pick_labels(sk_buffer *out, sk_slice labels, bool of_origin)
 {
     for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
-        if (sk_text_is_among(name, "site kind place") == of_origin) sk_labels_add(out, name, value);
+        if (sk_text_is_among(name, "site kind place " SK_COPY_LABEL) == of_origin) sk_labels_add(out, name, value);
     }
+}
+
+// Gives a copy's batch the mark of origin.h, in `room`. Without a site's name, its devices count as this site's.
+static void mark_copy(sk_batch_head *head, sk_buffer *room)
+{
+    if (!sk_labels_get(head->labels, sk_slice_text("site"), &(sk_slice){0})) return;
+    sk_buffer_set(room, head->labels);
+    sk_labels_add(room, sk_slice_text(SK_COPY_LABEL), sk_slice_text("yes"));
+    if (!sk_labels_check(sk_buffer_slice(room))) head->labels = sk_buffer_slice(room);
 }
 
 static void follow_origin(sk_series_writes *writes, sk_slice given)
@@ -379,9 +389,12 @@ void sk_run_ts_ingest(sk_command_call *call)
             sk_ingested_note(&all, i / 2, batch.count, batch.count, SK_ERR_RATIONED);
             continue;
         }
+        sk_buffer marked = {0};
+        if (batch.head.is_copy) mark_copy(&batch.head, &marked);
         const char *error = open_for_batch(call, &writes, call->argv[i], &batch.head), *first = error;
         size_t refused = error ? batch.count : 0;
         if (!error && batch.head.is_copy) follow_origin(&writes, batch.head.labels);
+        sk_buffer_deinit(&marked);
         sk_slice words = error ? (sk_slice){0} : describe_by_batch(&writes, &batch.head);
         if (words.size && !batch.count) first = take_words(&writes, words);
         if (!error && batch.head.is_history) sk_downsample_hold(&writes);

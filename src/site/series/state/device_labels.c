@@ -1,6 +1,7 @@
 #include "site/series/state/device_labels.h"
 
 #include "redis/part.h"
+#include "site/series/format/origin.h"
 
 static const char names[SK_DEVICE_LABEL_COUNT][6] = {"kind", "name", "place"};
 
@@ -55,9 +56,9 @@ void sk_device_labels_release(sk_device_labels *devices)
 
 sk_slice sk_device_labels_add(const sk_device_labels *devices, unsigned wanted, sk_slice labels, sk_buffer *room)
 {
-    sk_slice id, values[SK_DEVICE_LABEL_COUNT];
-    if (!wanted || !devices || !devices->find || !sk_labels_get(labels, sk_slice_text("device"), &id)) return labels;
-    if (!devices->find(&devices->table, id, values)) return labels;
+    if (!wanted || !devices || !devices->find) return labels;
+    sk_slice id = sk_labels_own_device(labels), values[SK_DEVICE_LABEL_COUNT];
+    if (!id.size || !devices->find(&devices->table, id, values)) return labels;
     if (devices->may_know && !devices->may_know(devices->owner, id)) return labels;
     return sk_device_labels_join(labels, wanted, values, room);
 }

@@ -1,6 +1,7 @@
 #include "site/series/state/reselect.h"
 
 #include "redis/part.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/state/policy_changes.h"
@@ -13,7 +14,7 @@ void sk_reselect_device(sk_keyspace *keyspace, sk_slice id, const sk_slice forme
     sk_series_search search;
     sk_buffer room = {0};
     for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
-        if (!search.matches) continue;
+        if (!search.matches || sk_labels_are_of_copy(search.series.labels)) continue;
         sk_slice labels = search.series.labels;
         sk_policy_follow_labels(keyspace, search.key, labels,
                                 sk_device_labels_join(labels, SK_DEVICE_LABELS_ALL, former, &room), wall_ms);

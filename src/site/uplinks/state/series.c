@@ -21,6 +21,7 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/keyspace/stub.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
@@ -639,8 +640,9 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     bool has_meaning = sk_uplink_wants_meaning(call);
     sk_reply_array(reply, has_meaning ? 4 : 3);
     sk_reply_bulk(reply, visit->key);
-    sk_reply_array(reply, 2 * sk_labels_count(series->labels));
+    sk_reply_array(reply, 2 * (sk_labels_count(series->labels) - sk_labels_are_of_copy(series->labels)));
     for (sk_slice rest = series->labels, name, value; sk_labels_next(&rest, &name, &value);) {
+        if (sk_label_marks_copy(name)) continue;
         sk_reply_bulk(reply, name);
         sk_reply_bulk(reply, value);
     }

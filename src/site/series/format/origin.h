@@ -1,0 +1,31 @@
+// Whether a series is this site's own, or a *copy* that the uplink of another, named site has sent.
+//
+// Sites give their devices equal names. So a copy's label `device` names no device of this site: the copy has not that
+// one's place, is not lost, shelved or retired with it, and does not switch it.
+//
+// TS.INGEST marks a copy by a stored label, from level 6 on. Queries, alarms and uplinks leave that label out.
+#ifndef SK_SITE_SERIES_FORMAT_ORIGIN_H
+#define SK_SITE_SERIES_FORMAT_ORIGIN_H
+
+#include "site/series/format/labels.h"
+
+#define SK_COPY_LABEL "__copy__"
+
+static inline bool sk_label_marks_copy(sk_slice name)
+{
+    return sk_slice_equal(name, sk_slice_text(SK_COPY_LABEL));
+}
+
+static inline bool sk_labels_are_of_copy(sk_slice labels)
+{
+    return sk_labels_get(labels, sk_slice_text(SK_COPY_LABEL), &(sk_slice){0});
+}
+
+// Which device of this site the series belongs to. Empty: none.
+static inline sk_slice sk_labels_own_device(sk_slice labels)
+{
+    sk_slice id;
+    return sk_labels_get(labels, sk_slice_text("device"), &id) && !sk_labels_are_of_copy(labels) ? id : (sk_slice){0};
+}
+
+#endif
