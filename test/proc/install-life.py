@@ -139,11 +139,13 @@ def dead_card(owner):
 
 
 def two_dead_cards(owner):
+    owner.site.type(3, "for n in 2 3; do sudo skein user add agent:$n; done")
     owner.site.switch_off(1)
     owner.site.switch_off(2)
     owner.until(3, "sudo skein status", "sudo skein-setup --recover")
     check("nothing was changed" in owner.site.type(3, "sudo skein-setup --recover", code=1), "it does not ask")
     owner.fills_places(owner.type(3, "sudo skein-setup --recover --yes"))
+    expect(re.findall(r"agent:\d", owner.site.type(3, "sudo skein user list")), ["agent:3"])
     owner.ends("two dead cards")
 
 

@@ -3,6 +3,7 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/settings.h"
 #include "cli/setup/steps.h"
+#include "cli/user/user.h"
 
 static const char *of_place(sk_setup_job *job, const char *node, const char *name)
 {
@@ -64,6 +65,26 @@ static void show_vacancy(sk_setup_job *job, const char *node)
     sk_setup_say(job, "    sudo skein-setup ITS-ADDRESS --place %s%s --join %s --token %s", node,
                  sk_setup_has_role(job, node, "witness") ? " --witness" : "",
                  sk_setup_address(job->arena, job->address, job->port), token ? token : "TOKEN");
+}
+
+// Its password lies on that machine's card.
+static void end_agent(sk_setup_job *job, const char *node)
+{
+    const char *user = sk_setup_format(job->arena, SK_AGENT_USER "%s", node);
+    const sk_resp_value *reply = sk_setup_ask(job, SK_SETUP_PATIENCE_S, SK_WORDS("ACL", "DELUSER", user));
+    if (reply->type == SK_RESP_FAILURE)
+        sk_setup_warn(job, "if node %s had an agent, that can still log in: run sudo skein user remove %s", node, user);
+    else if (reply->integer)
+        sk_setup_say(job, "The login of node %s's agent has ended. skein-setup --agent gives a machine a new one.",
+                     node);
+}
+
+void sk_setup_end_lost_agents(sk_setup_job *job)
+{
+    const char *self = of_place(job, "self", "node");
+    for (sk_slice rest = sk_slice_text(of_place(job, self, "members")), node; sk_text_next_word(&rest, &node);) {
+        if (!sk_slice_equal(node, sk_slice_text(self))) end_agent(job, sk_setup_keep(job->arena, node));
+    }
 }
 
 // After a restore or a recovery, it prints a line for each of the other machines that the site had.

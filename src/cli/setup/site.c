@@ -256,6 +256,7 @@ void sk_setup_finish(sk_setup_job *job)
     if (take_login_and_port(job, !asked->plain_port && !has_inherited && (*task || asked->finish))) {
         sk_setup_configure_plain_port(job);
         sk_setup_save_settings(job);
+        if (!strcmp(task, "restore") || !strcmp(task, "recover")) sk_setup_end_lost_agents(job);
         sk_setup_note(job, "unfinished", NULL);
         if (asked->moved) await_move(job);
         change_site(job);

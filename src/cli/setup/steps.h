@@ -25,7 +25,8 @@ void sk_setup_resume_recovery(sk_setup_job *job); // asks nothing, since the own
 
 // place.c: what belongs to a machine's place in the site, and not to its card (daemon/place.h)
 bool sk_setup_has_role(sk_setup_job *job, const char *node, const char *role); // `node` is a number, or "self"
-bool sk_setup_inherit(sk_setup_job *job); // false: there was no machine before this one
+bool sk_setup_inherit(sk_setup_job *job);         // false: there was no machine before this one
+void sk_setup_end_lost_agents(sk_setup_job *job); // those of the machines that a restore or a recovery has left behind
 void sk_setup_show_vacancies(sk_setup_job *job);
 
 // site.c
