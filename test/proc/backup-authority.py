@@ -71,6 +71,21 @@ def does_not_wait_with_a_useless_backup(site, vault, passphrase):
         saved(site, "nightly", number + 1)
 
 
+def revives_no_old_authority(site, vault, passphrase):
+    site.skein("connector", "set", "nightly", "--keep", "all")
+    old, before = max(glob.glob(f"{vault}/*.backup")), authority(site, 1)
+    skein("pki", "rotate", "--dir", site.path(1, "tls"))
+    look_again(site)
+    saved(site, "nightly", 8)
+    for folder, flags, wanted in ("renewed", (), authority(site, 1)), ("revived", ("--revive-logins",), before):
+        skein("restore", old, "--dir", site.path(folder), *passphrase, *flags)
+        expect(authority(site, folder), wanted)
+    damaged = shutil.copytree(vault, site.path("damaged"))
+    newest = max(glob.glob(f"{damaged}/*.backup"))
+    os.truncate(newest, os.path.getsize(newest) - 20)
+    check("replace it again" in skein("restore", old.replace(vault, damaged), "--check", *passphrase), "it does not warn")
+
+
 def rehearses(site, vault, passphrase):
     check("give --passphrase-file" in skein("restore", vault, "--dir", site.path(2), code=1), "it does not ask")
     check("is wrong" in skein("restore", vault, "--dir", site.path(2), "--passphrase-file", site.write("wrong", "x"), code=1), "it does not say why")
@@ -107,6 +122,7 @@ def main():
         joins_the_promise(site, ("--to", vault, *passphrase))
         keeps_secrets_from_the_connector(site)
         does_not_wait_with_a_useless_backup(site, vault, passphrase)
+        revives_no_old_authority(site, vault, passphrase)
         rehearses(site, vault, passphrase)
         outlives_a_fire(site, vault, passphrase)
 

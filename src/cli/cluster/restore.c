@@ -104,6 +104,22 @@ static bool find_endings(store_restore *job, const sk_arguments *arguments)
     return good;
 }
 
+// The key of a CA that has been replaced may be a thief's, and the devices no longer trust it.
+static void renew_authority(store_restore *job, sk_slice passphrase)
+{
+    bool is_renewed;
+    if (!sk_stored_backup_renew_authority(&job->backup, passphrase, &is_renewed))
+        (void)fprintf(stderr,
+                      "WARNING: the newest backup cannot tell which CA the site had last: %s\n"
+                      "If you have replaced the CA since this backup, replace it again: skein ca replace --now\n",
+                      job->store.why);
+    else if (is_renewed)
+        (void)fputs("The CA has changed since this backup, so it comes from the newest one (--revive-logins keeps the "
+                    "old one).\n",
+                    stderr);
+    *job->store.why = 0;
+}
+
 static int open_backup(store_restore *job, const sk_arguments *arguments)
 {
     const char *path = sk_cli_value(arguments, "--passphrase-file"),
@@ -116,6 +132,7 @@ static int open_backup(store_restore *job, const sk_arguments *arguments)
     bool good = !why && (*job->name || choose_newest(job)) &&
                 sk_stored_backup_init(&job->backup, &job->store, job->name, sk_buffer_slice(&passphrase)) &&
                 find_endings(job, arguments);
+    if (good && !sk_cli_value(arguments, "--revive-logins")) renew_authority(job, sk_buffer_slice(&passphrase));
     sk_buffer_deinit(&passphrase);
     if (good && job->backup.head.is_partial)
         (void)fprintf(stderr, "WARNING: %s lacks a space or some history, which an older backup there may have\n",

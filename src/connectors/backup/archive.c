@@ -78,6 +78,20 @@ enum sk_archive_result sk_archive_read_head(sk_store *store, const char *name, s
     return result;
 }
 
+bool sk_archive_read_body(sk_store *store, const char *name, const sk_manifest_head *head, const sk_secret *key,
+                          sk_buffer *plain, sk_manifest_body *out)
+{
+    if (head->key_id != sk_backup_key_id(key))
+        return sk_store_fail(store, false, "the passphrase is wrong for %s", name);
+    sk_buffer bytes = {0};
+    bool has_come = sk_store_get(store, name, head->size, (size_t)sk_secret_encrypted_size(head->body_size), &bytes);
+    bool good = has_come && sk_manifest_decrypt(head, key, sk_buffer_slice(&bytes), plain) &&
+                sk_manifest_body_read(head, sk_buffer_slice(plain), out);
+    if (has_come && !good) (void)fail_as_damaged(store, name);
+    sk_buffer_deinit(&bytes);
+    return good;
+}
+
 enum sk_archive_result sk_archive_read_pack(const sk_archive *archive, const sk_backup_pack *pack, size_t from,
                                             size_t to, sk_buffer *out)
 {

@@ -39,6 +39,9 @@ bool sk_archive_has_packs(const sk_archive *archive, sk_backup_packs packs); // 
 
 // `out` is zeroed unless it was read. Free its packs.
 enum sk_archive_result sk_archive_read_head(sk_store *store, const char *name, sk_manifest_head *out);
+// The rest of that manifest. `out` points into `plain`.
+bool sk_archive_read_body(sk_store *store, const char *name, const sk_manifest_head *head, const sk_secret *key,
+                          sk_buffer *plain, sk_manifest_body *out);
 // Sets `out` to that part of the pack's plain text.
 enum sk_archive_result sk_archive_read_pack(const sk_archive *archive, const sk_backup_pack *pack, size_t from,
                                             size_t to, sk_buffer *out);

@@ -120,16 +120,8 @@ bool sk_archive_reader_init(sk_archive_reader *reader, const sk_archive *archive
 {
     *reader =
         (sk_archive_reader){.source.read = read_backup, .archive = archive, .head = head, .window_size = window_size};
-    if (head->key_id != sk_backup_key_id(&archive->key))
-        return sk_store_fail(archive->store, false, "the passphrase is wrong for %s", name);
-    sk_buffer body = {0};
-    bool good =
-        sk_archive_has_packs(archive, head->packs) &&
-        sk_store_get(archive->store, name, head->size, (size_t)sk_secret_encrypted_size(head->body_size), &body);
-    if (good && (!sk_manifest_decrypt(head, &archive->key, sk_buffer_slice(&body), &reader->plain) ||
-                 !sk_manifest_body_read(head, sk_buffer_slice(&reader->plain), &reader->body)))
-        good = sk_store_fail(archive->store, false, "%s is damaged or cut short", name);
-    sk_buffer_deinit(&body);
+    bool good = sk_archive_read_body(archive->store, name, head, &archive->key, &reader->plain, &reader->body) &&
+                sk_archive_has_packs(archive, head->packs);
     if (good) go_to_start(reader);
     return good;
 }

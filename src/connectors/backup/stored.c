@@ -51,7 +51,16 @@ static const backup_candidate *choose(const backup_candidate *all, size_t count,
     return is_one_site ? newest : NULL;
 }
 
-bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_buffer *candidates)
+// A clone may save in the same place, with the same salt. It is no heir, since it has not succeeded the cluster.
+static bool is_heir(const backup_candidate *one, const sk_backup_origin *of)
+{
+    return sk_slice_equal(one->origin.connector, of->connector) &&
+           (sk_slice_equal(one->origin.cluster, of->cluster) || sk_text_is_among(of->cluster, one->head.ancestors));
+}
+
+// With `of`, only its heirs count.
+static bool find_newest(sk_store *store, const sk_backup_origin *of, char name[SK_BACKUP_NAME_SIZE],
+                        sk_buffer *candidates)
 {
     sk_buffer lines = {0};
     sk_ring tips;
@@ -59,13 +68,15 @@ bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_b
     sk_backup_tips_read(sk_buffer_slice(&lines), &tips);
     if (good && !tips.count) good = sk_store_fail(store, false, "%s has no scheduled backup", store->path);
     backup_candidate *all = sk_alloc_zeroed((tips.count + 1) * sizeof *all);
+    size_t count = 0;
     for (size_t i = 0; good && i < tips.count; i++) {
-        all[i].tip = sk_ring_at(&tips, i);
-        all[i].origin = sk_backup_tip_origin(all[i].tip);
-        if (tips.count > 1) (void)sk_archive_read_head(store, all[i].tip->name, &all[i].head);
-        sk_free(all[i].head.packs.list);
+        backup_candidate one = {.tip = sk_ring_at(&tips, i)};
+        one.origin = sk_backup_tip_origin(one.tip);
+        if (tips.count > 1) (void)sk_archive_read_head(store, one.tip->name, &one.head);
+        sk_free(one.head.packs.list);
+        if (!of || is_heir(&one, of)) all[count++] = one;
     }
-    const backup_candidate *newest = good ? choose(all, tips.count, candidates) : NULL;
+    const backup_candidate *newest = good ? choose(all, count, candidates) : NULL;
     if (newest) memcpy(name, newest->tip->name, sizeof newest->tip->name);
     else if (good)
         good =
@@ -74,6 +85,11 @@ bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_b
     sk_ring_deinit(&tips);
     sk_buffer_deinit(&lines);
     return good;
+}
+
+bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_buffer *candidates)
+{
+    return find_newest(store, NULL, name, candidates);
 }
 
 // ---- Reading ----
@@ -125,6 +141,18 @@ static bool open_single_file(sk_stored_backup *backup, sk_slice passphrase)
     return !why || fail_for_file(backup, why);
 }
 
+static bool open_authority(sk_store *store, const sk_backup_keys *keys, sk_slice box, sk_buffer *out)
+{
+    return !box.size || sk_box_open(&keys->authority, box, out) ||
+           sk_store_fail(store, false, "its certificate authority cannot be opened: is libsodium installed?");
+}
+
+static void erase_authority(sk_buffer *authority)
+{
+    if (authority->size) explicit_bzero(authority->data, authority->size);
+    sk_buffer_deinit(authority);
+}
+
 static bool open_manifest(sk_stored_backup *backup, sk_slice passphrase)
 {
     sk_archive *archive = &backup->archive;
@@ -138,9 +166,7 @@ static bool open_manifest(sk_stored_backup *backup, sk_slice passphrase)
     if (!sk_archive_list(archive) ||
         !sk_archive_reader_init(&backup->reader, archive, backup->name, &backup->head, window_size))
         return false;
-    sk_slice box = backup->reader.body.authority;
-    return !box.size || sk_box_open(&keys.authority, box, &backup->authority) ||
-           sk_store_fail(archive->store, false, "its certificate authority cannot be opened: is libsodium installed?");
+    return open_authority(archive->store, &keys, backup->reader.body.authority, &backup->authority);
 }
 
 static bool read_served(sk_backup_source *source, uint64_t offset, size_t size, sk_buffer *out)
@@ -168,10 +194,44 @@ bool sk_stored_backup_init(sk_stored_backup *backup, sk_store *store, const char
     return good;
 }
 
+// It needs none of that backup's packs, whose damage may be why an older one is restored.
+static bool read_authority(sk_store *store, const char *name, const sk_manifest_head *head, sk_slice passphrase,
+                           sk_buffer *out)
+{
+    sk_backup_keys keys = sk_backup_keys_derive(passphrase, head->salt);
+    sk_buffer plain = {0};
+    sk_manifest_body body = {0};
+    bool good = sk_archive_read_body(store, name, head, &keys.data, &plain, &body) &&
+                open_authority(store, &keys, body.authority, out);
+    sk_buffer_deinit(&plain);
+    return good;
+}
+
+bool sk_stored_backup_renew_authority(sk_stored_backup *backup, sk_slice passphrase, bool *is_renewed)
+{
+    sk_store *store = backup->archive.store;
+    sk_backup_origin origin;
+    *is_renewed = false;
+    if (!sk_backup_origin_read(sk_slice_text(backup->head.prefix), &origin)) return true; // a single file
+    char name[SK_BACKUP_NAME_SIZE];
+    sk_manifest_head head = {0};
+    sk_buffer candidates = {0}, authority = {0};
+    bool good =
+        find_newest(store, &origin, name, &candidates) && sk_archive_read_head(store, name, &head) == SK_ARCHIVE_READ;
+    if (good && head.authority_version && head.authority_version != backup->head.authority_version)
+        good = read_authority(store, name, &head, passphrase, &authority);
+    *is_renewed =
+        good && authority.size && !sk_slice_equal(sk_buffer_slice(&authority), sk_buffer_slice(&backup->authority));
+    erase_authority(*is_renewed ? &backup->authority : &authority);
+    if (*is_renewed) backup->authority = authority;
+    sk_free(head.packs.list);
+    sk_buffer_deinit(&candidates);
+    return good;
+}
+
 void sk_stored_backup_deinit(sk_stored_backup *backup)
 {
-    if (backup->authority.size) explicit_bzero(backup->authority.data, backup->authority.size);
-    sk_buffer_deinit(&backup->authority);
+    erase_authority(&backup->authority);
     sk_buffer_deinit(&backup->fetched);
     sk_backup_file_deinit(&backup->file);
     sk_archive_reader_deinit(&backup->reader);

@@ -29,6 +29,9 @@ typedef struct sk_stored_backup {
 bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_buffer *candidates);
 // The store and the name are borrowed. The passphrase may be empty.
 bool sk_stored_backup_init(sk_stored_backup *backup, sk_store *store, const char *name, sk_slice passphrase);
+// Before it is served: gives it the certificate authority of the newest backup that its connector has made of its cluster,
+// or of a successor. False: that cannot be read, and it keeps its own.
+bool sk_stored_backup_renew_authority(sk_stored_backup *backup, sk_slice passphrase, bool *is_renewed);
 void sk_stored_backup_deinit(sk_stored_backup *backup);
 
 #endif
