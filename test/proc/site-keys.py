@@ -197,6 +197,15 @@ def a_cache_evicts(site):
         expect((len(shop.call("KEYS", "new*")), len(shop.call("KEYS", "page:*")) < 100), (100, True))
 
 
+def databases_share_their_memory(site):
+    """The flush has made database 3."""
+    with program(site) as shop:
+        expect(shop.pipeline([("SELECT", 4), ("SET", "a", 1), ("DEL", "a")]), ["OK", "OK", 1])
+    replies = [site.call(1, "SPACE", "INFO", name) for name in ("default", "db3", "db4")]
+    whole, first, second = (reply[reply.index(b"memory_max") + 1] for reply in replies)
+    check(whole and (first, second) == (whole // 2, (whole - first) // 2), (whole, first, second))
+
+
 def other_spaces(site):
     site.call(1, "ACL", "SETUSER", "shop", "resetkeys", "~shop:*")
     for name, protocol, number, answer in ("gw", "primary", 11, "OK"), ("copies", "crdt", 12, "NOPERM"):
@@ -231,8 +240,8 @@ def main():
         site.call(1, "MQTT", "LINK", "raw/#", "STREAM", "raw", "MAXLEN", 100)
         site.call(1, "RULE", "CREATE", "warm", "WHEN", "temperature > -15")
         site.call(1, "RULE", "CREATE", "other", "WHEN", "temperature > 50", "TO", "events")
-        for part in (names_are_reserved, a_program_flushes, django_clears_its_cache, an_administrator_deletes, an_administrator_replaces,
-                     streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, its_series_multiply, a_cache_evicts,
+        for part in (names_are_reserved, a_program_flushes, databases_share_their_memory, django_clears_its_cache, an_administrator_deletes,
+                     an_administrator_replaces, streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, its_series_multiply, a_cache_evicts,
                      other_spaces, a_restart):
             part(site)
             is_whole(site)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "base/assert.h"
 #include "node/catalogue/internal_reply.h"
+#include "node/catalogue/protection.h"
 #include "redis/command.h"
 #include "resp/number.h"
 
@@ -350,6 +351,7 @@ static void on_database(sk_catalogue *catalogue, sk_slice body, sk_buffer *reply
     if (sk_catalogue_by_number(catalogue, number) || sk_catalogue_under_way(catalogue)) return;
     if (catalogue->count >= SK_SPACES_CREATED_MAX + 1 || catalogue->next_id >= UINT32_MAX - 1) return;
     sk_space_record wanted = *like;
+    wanted.memory_max = sk_new_database_memory_max(catalogue);
     snprintf(wanted.name, sizeof wanted.name, "db%u", number);
     for (unsigned i = 2; sk_catalogue_by_name(catalogue, sk_slice_text(wanted.name)); i++)
         snprintf(wanted.name, sizeof wanted.name, "db%u-%u", number, i);

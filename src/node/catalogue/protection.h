@@ -10,5 +10,8 @@
 bool sk_site_is_protected(const sk_catalogue *catalogue);
 // It covers the default space, and the raft and primary spaces that have a prefix. Numbered databases are programs' own.
 bool sk_space_is_protected(const sk_catalogue *catalogue, const sk_space_record *record);
+// A program's first write makes a database, so on a protected site they share one `memory-max` of the default space.
+// Each gets half of what is left, and at least a sixty-fourth. Elsewhere each gets the whole.
+uint64_t sk_new_database_memory_max(const sk_catalogue *catalogue);
 
 #endif
