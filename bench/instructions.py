@@ -21,9 +21,9 @@ SETTINGS = ("--request-timeout", "60s", "--election-min", "3s", "--election-max"
 WAYS = {"logged": ("QoS 1, in the message's entry", 1, 0), "gathered": ("QoS 0, gathered", 0, 500)}
 
 
-def under_callgrind(directory: str) -> str:
+def under_callgrind(directory: str, *flags: str) -> str:
     path = pathlib.Path(directory, "skeind")
-    path.write_text(f'#!/bin/sh\nexec {shlex.join(["valgrind", "--tool=callgrind", f"--callgrind-out-file={directory}/%p", SKEIND])} "$@"\n')
+    path.write_text(f'#!/bin/sh\nexec {shlex.join(["valgrind", "--tool=callgrind", f"--callgrind-out-file={directory}/%p", *flags, SKEIND])} "$@"\n')
     path.chmod(0o755)
     return str(path)
 

@@ -29,8 +29,9 @@ SECTIONS = {
     "history": "history",
     "idle-spaces": "spaces --idle --seconds 8",
     "sizes": "sizes",
+    "rules": "rules",
 }
-UNTIMED = ("idle-spaces", "sizes")
+UNTIMED = ("idle-spaces", "sizes", "rules")
 BESIDE_FLASHMQ = ("mqtt", "wear")
 
 
