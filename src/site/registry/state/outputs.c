@@ -127,6 +127,18 @@ static void add_outputs(sk_mqtt_change *change, sk_slice id)
     sk_buffer_deinit(&keys);
 }
 
+// A repair outlasts the output's rules, so that one which is added meanwhile starts nothing.
+static void remove_output(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
+{
+    sk_device_output repair = {.person_began_ms = output->person_began_ms,
+                               .person_ends_ms = output->person_ends_ms,
+                               .due_ms = output->person_ends_ms};
+    bool is_repaired = output->person_ends_ms > change->keyspace->clock_ms && sk_word_stops(output->person);
+    memcpy(repair.person, output->person, sizeof repair.person);
+    sk_switch_disown(change, id, key);
+    sk_output_put(change, id, key, is_repaired ? &repair : NULL);
+}
+
 static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, const wish_news *news)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -135,8 +147,7 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
     output->was_switch |= sk_switch_exists(keyspace, id, key);
     if (!wanted.rule_count ||
         !is_output(keyspace, id, key, wanted.needs_device, wanted.needs_switch || output->was_switch)) {
-        sk_switch_disown(change, id, key);
-        sk_output_put(change, id, key, NULL);
+        remove_output(change, id, key, output);
         return;
     }
     follow_rules(change, id, key, output, news);

@@ -1,5 +1,6 @@
 #include "site/rules/state/concerns.h"
 
+#include "base/words.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/condition.h"
 #include "site/rules/state/retired.h"
@@ -84,6 +85,31 @@ static bool visit_devices(const concern_walk *walk)
     return true;
 }
 
+// ---- Health ----
+
+static bool takes_orders(const sk_keyspace *keyspace, sk_slice id)
+{
+    return sk_device_row_get(keyspace, SK_DEVICE_KEY(WISHED, id), &(sk_value){0}) ||
+           sk_device_row_get(keyspace, SK_DEVICE_KEY(DECLARED, id), &(sk_value){0});
+}
+
+static bool visit_ordered_devices(const concern_walk *walk)
+{
+    for (sk_slice id = {0}; sk_device_row_after(walk->keyspace, SK_DEVICE_KEY(RECORD, id), &id, NULL);) {
+        if (takes_orders(walk->keyspace, id) && !visit_device(walk, id)) return false;
+    }
+    return true;
+}
+
+// The alarms outputs/KIND/ID/SWITCH and orders/KIND/ID/POINT concern their device. The others concern the site.
+static bool visit_device_of_promise(const concern_walk *walk, sk_slice name)
+{
+    sk_slice family, kind, id;
+    bool has_device = sk_text_next(&name, '/', &family) && sk_text_is_among(family, "outputs orders") &&
+                      sk_text_next(&name, '/', &kind) && sk_text_next(&name, '/', &id) && name.size;
+    return !has_device || visit_device(walk, id);
+}
+
 // ---- Queries ----
 
 // The selector with a further equality for each label that its series must share with the alarm.
@@ -148,6 +174,7 @@ static bool read_labels(concern_walk *walk, sk_slice subject)
 static bool visit_all(const concern_walk *walk)
 {
     if (walk->rule->watches == SK_RULE_DEVICES) return visit_devices(walk);
+    if (walk->rule->watches == SK_RULE_HEALTH) return visit_ordered_devices(walk);
     return walk->rule->watches == SK_RULE_QUERY ? visit_inputs(walk) : visit_tracks(walk);
 }
 
@@ -160,7 +187,8 @@ bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, 
                               sk_slice subject, sk_concern_visitor *visit, void *context)
 {
     concern_walk walk = {keyspace, rule, visit, .context = context};
-    if (rule->watches == SK_RULE_EXTERNAL || rule->watches == SK_RULE_HEALTH) return true;
+    if (rule->watches == SK_RULE_EXTERNAL) return true;
+    if (rule->watches == SK_RULE_HEALTH) return visit_device_of_promise(&walk, subject);
     if (sk_rule_row_exists(keyspace, SK_RULE_ROW(TRACK, .id = rule->id, .name = subject)))
         return visit_key(&walk, subject);
     if (rule->watches == SK_RULE_DEVICES && is_of_kind(&walk, subject)) {

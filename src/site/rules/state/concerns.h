@@ -9,7 +9,8 @@
 typedef bool sk_concern_visitor(void *context, sk_slice key, sk_slice labels);
 
 // Visits a plain rule's series, the inputs behind a query's result, or what the rule cannot see behind a gateway. An
-// alarm on health, or on the rule itself, has none. False: the visitor has stopped it, or some are in other spaces.
+// alarm on health has a device only if it is about that one's orders, and one on the rule itself has none. False: the
+// visitor has stopped it, or some are in other spaces.
 bool sk_alarm_visit_concerned(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause,
                               sk_slice subject, sk_concern_visitor *visit, void *context);
 // The same for all that the rule watches. Only this one visits retired series, which a reading may revive.
