@@ -5,6 +5,7 @@
 // Once the site has answered for PATIENCE_S, and the room has needed the same for as long:
 //
 //   - the heater is as the room needs it, or an alarm of `health` names it;
+//   - a heater that is off in the frost has such an alarm even if it is latched;
 //   - with the recipe no alarm excuses it, until the budget may be used up or a person has ordered otherwise;
 //   - no command goes against that need, and no alarm names a heater that is right, unless its cut-out was fought.
 #include <inttypes.h>
@@ -60,7 +61,7 @@ typedef struct room_state {
     uint32_t upsets; // changes at the plug
 
     enum heater_state need;
-    sk_ns steady_since, cool_since, served_since;
+    sk_ns steady_since, cool_since, thawed_at, served_since;
     bool is_done;
 } room_state;
 
@@ -111,6 +112,7 @@ static void pass_second(const sim_role_call *call)
     room->has_late_reading = !room->is_probe_dead && room->site_ms && sk_prng_chance(call->prng, 1, 10);
     room->may_be_latched |= room->is_hot;
     if (room->is_hot) room->cool_since = now;
+    if (room->air >= FROST) room->thawed_at = now;
     if (room->need != need_of(room)) room->steady_since = now;
     room->need = need_of(room);
     SIM_TRACE(&call->world->trace, "room: air %" PRId32 ", on %d, hot %d, probe dead %d, order %d", room->air,
@@ -216,6 +218,9 @@ static void judge(const sim_role_call *call, bool is_told)
     room->is_done |= call->world->healed;
     if (room->ordered != state_of(room)) room->ordered = EITHER;
     if (room->is_probe_dead && !is_told) fail(call, "the heater's rule is blind, and nobody is told");
+    if (!room->is_on && room->air < FROST && !room->is_hot && !room->ordered && !is_told &&
+        has_lasted(call, room->thawed_at, PATIENCE_S))
+        fail(call, "the heater is off in the frost, and nobody is told");
     if (!room->need || (room->ordered && !room->is_hot)) return;
     bool may_differ =
         !has_recipe(call) || room->ordered || (room->upsets > BUDGET && !room->is_hot && !room->is_probe_dead);

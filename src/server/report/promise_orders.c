@@ -19,7 +19,8 @@ static void judge_outputs(const sk_keyspace *keyspace, sk_promises *out)
         [SK_OUTPUT_AGAINST] = {"A critical rule is overridden", "been switched against a critical rule"},
         [SK_OUTPUT_DIFFERS] = {"A switch is not as it is wanted", "another state than is wanted"},
         [SK_OUTPUT_MISSING] = {"A rule's switch is missing", "a rule, but no device that can be switched"},
-        [SK_OUTPUT_BLIND] = {"A rule that switches is blind", "a rule that is blind"}};
+        [SK_OUTPUT_BLIND] = {"A rule that switches is blind", "a rule that is blind"},
+        [SK_OUTPUT_LATCHED] = {"A latch holds a rule back", "a latch that keeps a rule from switching"}};
     for (enum sk_output_trouble i = 0; i < SK_OUTPUT_TROUBLES; i++) {
         uint64_t count = sk_outputs_troubled(keyspace, i);
         if (!count) continue;

@@ -24,10 +24,15 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out, "the rule %s cannot switch it, since %s", wanted.rule,
                          sk_output_is_usable(keyspace, id, key, why) ? "the device is away" : why);
     } else if (trouble == SK_OUTPUT_BLIND) {
-        sk_buffer_printf(out, "its rule %s is blind", wanted.blind_rule);
+        bool is_ruling = wanted.ruled.reason == SK_WISH_SAFE || wanted.ruled.is_stale;
+        sk_buffer_printf(out, "its rule %s is blind", is_ruling ? wanted.rule : wanted.blind_rule);
         if (*output.person) return;
         if (wanted.ruled.reason == SK_WISH_SAFE) sk_buffer_printf(out, ", and wants the safe state %s", wanted.word);
         else if (wanted.ruled.is_stale) sk_buffer_printf(out, ", and has left it %s", wanted.word);
+    } else if (trouble == SK_OUTPUT_LATCHED) {
+        sk_buffer_printf(out,
+                         "the rule %s cannot switch it, since %s has latched it %s: see skein device switch --resume",
+                         wanted.waiting_rule, output.latch_rule, output.latch);
     } else {
         sk_buffer_printf(out, "%s%s wants it %s, but the device reports otherwise",
                          *output.person ? "a person" : "the rule ", *output.person ? "" : wanted.rule, wanted.word);

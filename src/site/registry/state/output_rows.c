@@ -96,7 +96,7 @@ void sk_output_put(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_d
 
 const char *sk_output_trouble_name(enum sk_output_trouble trouble)
 {
-    static const char *const names[SK_OUTPUT_TROUBLES] = {"against", "differs", "missing", "blind"};
+    static const char *const names[SK_OUTPUT_TROUBLES] = {"against", "differs", "missing", "blind", "latched"};
     return names[trouble];
 }
 

@@ -15,6 +15,7 @@ enum sk_output_trouble {
     SK_OUTPUT_DIFFERS,
     SK_OUTPUT_MISSING,
     SK_OUTPUT_BLIND,
+    SK_OUTPUT_LATCHED, // and that keeps a rule that holds from switching
     SK_OUTPUT_TROUBLES
 };
 

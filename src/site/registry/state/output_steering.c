@@ -138,14 +138,9 @@ static bool has_failed(const output_look *look)
     return look->order.state >= SK_ORDER_FAILED && sk_words_agree(look->order.value, look->wanted.word);
 }
 
-static bool is_active(const sk_wished_word *said)
-{
-    return said->reason == SK_WISH_HOLDS || said->reason == SK_WISH_SAFE;
-}
-
 static bool is_critical(const output_look *look)
 {
-    return is_active(&look->wanted.ruled) && look->wanted.ruled.severity == SK_WISH_CRITICAL;
+    return sk_word_is_active(&look->wanted.ruled) && look->wanted.ruled.severity == SK_WISH_CRITICAL;
 }
 
 // A cut-out never gives up, so without an alarm it could fight another program for ever.
@@ -227,8 +222,9 @@ static uint64_t troubles_of(output_look *look)
     bool is_wrong =
         (differs(look) && !has_failed(look)) || (is_contested && !has_come(look, look->output->conflict_ends_ms));
     bool is_overruled = !sk_words_agree(look->wanted.word, ruled->word);
-    bool is_gone = is_active(ruled) && !is_unfulfilled(&look->order) && sk_switch_is_away(keyspace, look->id);
+    bool is_gone = sk_word_is_active(ruled) && !is_unfulfilled(&look->order) && sk_switch_is_away(keyspace, look->id);
     uint64_t troubles = *look->wanted.blind_rule ? 1U << SK_OUTPUT_BLIND : 0;
+    if (*look->wanted.waiting_rule) troubles |= 1U << SK_OUTPUT_LATCHED;
     if (is_gone || !sk_output_is_usable(keyspace, look->id, look->key, (char[SK_ORDER_TEXT_SIZE]){0}))
         troubles |= 1U << SK_OUTPUT_MISSING;
     if (is_critical(look) && (is_wrong || is_overruled)) return troubles | 1U << SK_OUTPUT_AGAINST;

@@ -19,6 +19,11 @@ bool sk_word_stops(const char *word)
     return false;
 }
 
+bool sk_word_is_active(const sk_wished_word *said)
+{
+    return said->reason == SK_WISH_HOLDS || said->reason == SK_WISH_SAFE;
+}
+
 // ---- One rule ----
 
 static bool is_word(sk_slice json)
@@ -103,14 +108,16 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
         wanted.rule_count++;
         take_terms(&wanted, &wish);
         if (wish.is_blind) copy_name(wanted.blind_rule, rule);
-        bool is_blocked =
-            *output->latch && said.severity < output->latch_severity && !sk_words_agree(said.word, output->latch);
+        bool opposes_latch = *output->latch && !sk_words_agree(said.word, output->latch);
+        bool is_blocked = opposes_latch && said.severity < output->latch_severity;
+        if (opposes_latch && said.reason == SK_WISH_HOLDS) copy_name(wanted.waiting_rule, rule);
         bool wins = !is_blocked && beats(&said, &wanted.ruled);
         // Whichever rule is named, the word is a cut-out if it is one for any of them.
         if (sk_words_agree(said.word, wanted.ruled.word)) said.is_cut_out = wanted.ruled.is_cut_out |= said.is_cut_out;
         if (wins) wanted.ruled = said;
         if (wins || !*wanted.rule) copy_name(wanted.rule, rule);
     }
+    if (*output->person || sk_word_is_active(&wanted.ruled)) *wanted.waiting_rule = 0;
     memcpy(wanted.word, *output->person ? output->person : wanted.ruled.word, sizeof wanted.word);
     return wanted;
 }

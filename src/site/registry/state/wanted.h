@@ -31,9 +31,10 @@ bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out);
 // It borrows nothing.
 typedef struct sk_wanted {
     char word[SK_ORDER_VALUE_SIZE];
-    sk_wished_word ruled;               // by lines 2 to 4
-    char rule[SK_WISH_RULE_SIZE];       // whose word that is; without one, any rule of the output
-    char blind_rule[SK_WISH_RULE_SIZE]; // empty: none is
+    sk_wished_word ruled;                 // by lines 2 to 4
+    char rule[SK_WISH_RULE_SIZE];         // whose word that is; without one, any rule of the output
+    char blind_rule[SK_WISH_RULE_SIZE];   // empty: none is
+    char waiting_rule[SK_WISH_RULE_SIZE]; // it holds, and only the latch keeps it from its way; empty: none does
     size_t rule_count;
     // What any of its rules asks for holds for the output.
     bool keeps, needs_device, needs_switch;
@@ -44,6 +45,7 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 // False: it cannot take some word of its rules, and `why` says so.
 bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE]);
 
+bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
 bool sk_words_agree(const char *one, const char *other);
 bool sk_word_stops(const char *word); // off, or what a valve, a motor or a dimmer has for that
 
