@@ -8,6 +8,7 @@
 #include "site/registry/state/announcement.h"
 #include "site/registry/state/adopt.h"
 #include "site/registry/state/entity_readings.h"
+#include "site/registry/state/zigbee2mqtt.h"
 #include "redis/keyspace/keyspace.h"
 #include "test/support/fuzz.h"
 
@@ -40,7 +41,8 @@ static void adopt(sk_keyspace *keyspace, sk_slice id, sk_mqtt_message message)
         sk_mqtt_message report = message;
         if (!sk_entity_next(&entity.items, SK_ENTITY_FEED, &report.topic, &(sk_slice){0})) continue;
         sk_readings readings;
-        sk_entities_read(keyspace, &readings, &(sk_readings_link){.level = SK_LEVEL_5}, &report, 1);
+        sk_entities_read(keyspace, &readings,
+                         &(sk_readings_link){.level = (unsigned)change.totals.level, .timing.step_ms = 1}, &report, 1);
         for (size_t i = 2; i < readings.argc; i += 2) SK_ASSERT(sk_batch_open(&(sk_batch){0}, readings.argv[i]));
         sk_readings_deinit(&readings);
     }
@@ -55,6 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     sk_slice payload = sk_slice_make(data, size), topic, rest;
     if (!sk_text_next(&payload, '\n', &topic) || !sk_mqtt_topic_valid(topic)) return 0;
+    (void)sk_zigbee_settings_read(payload, &(sk_zigbee_settings){0});
     sk_machine *machine = sk_keyspace_open(&(sk_keyspace_limits){0});
     sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(ADOPTION, sk_slice_text("a")), (sk_slice){0},

@@ -1,8 +1,9 @@
-"""Presence by availability topics: a gateway's late will, templates, and more devices than one entry reaches."""
+"""Presence by availability topics: a gateway's late will, templates, and more devices than one entry reaches. Which gateways are greeted."""
 import json
+import time
 
 from bought import say
-from harness import expect, run, wait_for
+from harness import check, expect, run, wait_for
 from mqtt import Brokers
 from nodes import fields
 
@@ -38,6 +39,43 @@ def late_will(site):
     wait_for("the same will counts again", lambda: presence(site, *names) == ["lost"] * 4)
 
 
+def lost_online(site):
+    """The gateway's "online" for a device was dropped. Only a fresh stamp shows that the device is back."""
+    client = site.connect(1, "radio")
+    say(client, *announcement("back", {"topic": "radio/state"}, {"topic": "radio/back"}, value_template="{{ value_json.value }}"))
+    say(client, "radio/state", "online")
+    say(client, "radio/back", "offline")
+    for ahead_s in -600, 3600:
+        say(client, "gateway/back", {"value": 1, "last_seen": int((time.time() + ahead_s) * 1000)})
+    expect(presence(site, "back"), ["lost"])
+    say(client, "gateway/back", {"value": 1, "last_seen": int((time.time() + 1) * 1000)})
+    wait_for("it is online", lambda: presence(site, "back") == ["online"])
+
+
+def greetings(site):
+    """Only a gateway that stamps its states is asked for them, and the other's owner is told what to add."""
+    def advice():
+        rows = json.loads(site.call(1, "NODE", "REPORT"))["nodes"][0]["report"]["health"]["promises"]
+        return {row["name"]: row["text"] for row in rows if row["name"].startswith("gateways/")}
+
+    good = {"mqtt": {"client_id": "attic"}, "device_options": {"qos": 1}, "availability": {"enabled": True},
+            "advanced": {"last_seen": "epoch", "cache_state_persistent": False}}
+    usual = {"mqtt": {}, "device_options": {}, "availability": {"enabled": False}, "advanced": {"last_seen": "disable", "cache_state_persistent": True}}
+    clients = {}
+    for base, config, lacking in ("house/attic", good, 0), ("zigbee2mqtt", usual, 5):
+        clients[base] = site.connect(1, base)
+        say(clients[base], *announcement(f"zigbee2mqtt_bridge_{len(clients)}", {"topic": f"{base}/bridge/state"}))
+        say(clients[base], f"{base}/bridge/info", {"config": config}, True)
+        expect(len(advice()), lacking)
+    check('(1 of 2)' in advice()["gateways/qos"] and '"qos: 1" under "device_options:"' in advice()["gateways/qos"], advice())
+    clients["other"] = site.connect(1, "other")
+    for name in "other", "zigbee2mqtt", "house/attic":
+        clients[name].subscribe("homeassistant/status")
+    site.call(1, "MQTT", "PUBLISH", "homeassistant/status", "end")
+    expect(clients.pop("house/attic").payloads(2), ["online", "end"])
+    expect([client.payloads(1) for client in clients.values()], [["end"]] * 2)
+
+
 def several_topics(site, client):
     for mode in "all", "any":
         say(client, *announcement(mode, *({"topic": name} for name in "abc"), availability_mode=mode))
@@ -64,6 +102,8 @@ def main():
         client = site.connect(1, "hub")
         several_topics(site, client)
         many_devices(site, client)
+        lost_online(site)
+        greetings(site)
 
 
 run(main)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include "node/observe/json.h"
 #include "server/command/runner.h"
+#include "server/report/promise_gateways.h"
 #include "server/report/promises.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/alarm.h"
@@ -137,6 +138,7 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     alarm_counts counts = {0};
     sk_verdict_tell_peers(node);
     sk_promises_judge(node, 0, &list);
+    sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, &list);
     for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) count_alarms(node->spaces.list[i], &counts);
     news all = gather_news(node, &list, &counts);
     sk_json_open(json, "health", '{');

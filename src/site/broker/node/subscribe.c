@@ -1,5 +1,6 @@
 #include "site/broker/node/subscribe.h"
 
+#include "base/level.h"
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "site/broker/node/added.h"
@@ -11,6 +12,7 @@
 #include "site/broker/node/sender.h"
 #include "site/broker/node/status.h"
 #include "site/broker/node/subscriptions.h"
+#include "site/broker/state/extension.h"
 
 // A byte for each filter lies behind the kept request: a refusal's reason, or these bits.
 enum { EXISTED = 1, LOGGED = 2 };
@@ -184,12 +186,33 @@ static void answer(sk_mqtt_connection *connection, sk_mqtt_packet packet, const 
     sk_client_touch(connection->client);
 }
 
+// A gateway that subscribes has just connected, and may have dropped reports meanwhile. The greeting asks for its states.
+// It goes to that client alone, since the repetitions of others would pass for measurements.
+static void greet(sk_mqtt_connection *connection, sk_slice filters, const uint8_t *verdict)
+{
+    const sk_broker *broker = connection->broker;
+    const sk_mqtt_extension *extension = broker->keyspace ? sk_mqtt_extension_in(broker->keyspace) : NULL;
+    if (!extension || broker->env->level < SK_LEVEL_6) return;
+    sk_buffer topic = {0};
+    extension->greeting_topic(broker->keyspace, connection->publisher, &topic);
+    sk_mqtt_outgoing greeting = {.message = {.topic = sk_buffer_slice(&topic), .payload = sk_slice_text("online")}};
+    bool listens = false;
+    for (sk_mqtt_subscription one; topic.size && sk_mqtt_subscription_next(&filters, SK_MQTT_SUBSCRIBE, &one);
+         verdict++)
+        listens |= !sk_mqtt_failed(*verdict) && sk_slice_equal(one.text, greeting.message.topic);
+    if (listens && sk_mqtt_topic_valid(greeting.message.topic))
+        sk_mqtt_offer(connection, &greeting, &(sk_mqtt_options){0}, 1);
+    sk_mqtt_outgoing_end(&greeting);
+    sk_buffer_deinit(&topic);
+}
+
 void sk_mqtt_subscribe_finish(sk_mqtt_connection *connection, uint64_t sequence)
 {
     if (!connection->client || !connection->changing) return;
     sk_mqtt_packet packet;
     const uint8_t *verdict = sk_mqtt_request(connection, &packet).data;
     answer(connection, packet, verdict);
+    if (packet.type == SK_MQTT_SUBSCRIBE) greet(connection, packet.filters.rest, verdict);
     for (sk_mqtt_subscription one; sk_mqtt_subscription_next(&packet.filters.rest, packet.type, &one); verdict++) {
         if (sk_mqtt_failed(*verdict) || one.group.size) continue;
         if (packet.type == SK_MQTT_UNSUBSCRIBE) {

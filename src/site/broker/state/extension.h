@@ -28,6 +28,9 @@ typedef struct sk_mqtt_extension {
                           const struct sk_readings_link *link, const sk_mqtt_message *message, uint64_t now_ms);
     bool (*has_entities)(const sk_keyspace *keyspace);                                  // that link has topics
     bool (*is_report)(const sk_keyspace *keyspace, sk_slice topic, uint64_t publisher); // a link with OWN stores it
+    // From level 6 on. Appends the topic on which "online" makes this client repeat its states, but only if the
+    // extension can tell those from measurements.
+    void (*greeting_topic)(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out);
 } sk_mqtt_extension;
 
 // NULL: it has no state in this key space. Without one, never.

@@ -185,9 +185,9 @@ enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command
                                .admitted = has_room,
                                .within_share = context->within_share};
     keyspace->machine.ops->apply(&keyspace->machine, &part, command, reply);
-    // A link can have a DESCRIBE only at level 5, but its origin may have heard of that before this space's leader.
-    if (part.level < SK_LEVEL_5 && says(sk_buffer_slice(reply), "-" SK_ERR_BAD_BATCH)) {
-        part.level = SK_LEVEL_5;
+    // A DESCRIBE needs level 5 and a stamp level 6, but the origin may have heard of that before this space's leader.
+    while (part.level < SK_LEVEL_6 && says(sk_buffer_slice(reply), "-" SK_ERR_BAD_BATCH)) {
+        part.level = part.level < SK_LEVEL_5 ? SK_LEVEL_5 : SK_LEVEL_6;
         sk_buffer_clear(reply);
         keyspace->machine.ops->apply(&keyspace->machine, &part, command, reply);
     }

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "node/client/admission.h"
+#include "node/members/wall.h"
 #include "site/registry/format/order.h"
 #include "site/registry/node/kept.h"
 #include "site/registry/node/login.h"
@@ -127,13 +128,17 @@ static void notice_reading(sk_devices *devices, const sk_mqtt_message *message)
 {
     sk_broker *broker = devices->broker;
     sk_slice id;
-    if (broker->env->level < SK_LEVEL_6 || !sk_availability_is_belied(broker->keyspace, message, &id) ||
+    bool is_measured;
+    if (broker->env->level < SK_LEVEL_6 ||
+        !sk_availability_is_belied(broker->keyspace, message, sk_wall_look(broker->members).now_ms, &id,
+                                   &is_measured) ||
         !attached(devices) || *under_way(devices, message->topic) > broker->log.completed ||
         sk_mqtt_lane_is_full(broker, &broker->log))
         return;
     devices->notices++;
     sk_mqtt_log_add(broker,
-                    SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_REPORTS, .name = id, .bytes = message->account));
+                    SK_MQTT_RECORD(STEP_PRESENCE, .notice = is_measured ? SK_DEVICE_MEASURES : SK_DEVICE_REPORTS,
+                                   .name = id, .bytes = message->account));
     *under_way(devices, message->topic) = broker->log.last;
 }
 

@@ -1,8 +1,11 @@
 #include "site/registry/state/availability.h"
 
 #include "base/hash.h"
+#include "base/json_read.h"
 #include "site/broker/state/publish.h"
+#include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/account.h"
+#include "site/series/state/stamps.h"
 
 enum { DEVICE_COST = 16, DEVICES_AT_ONCE = 1024 }; // they decide outcomes
 
@@ -214,37 +217,49 @@ static bool is_same_speaker(sk_slice before, sk_slice now)
 }
 
 // A topic that keeps the device lost, and that its reading from this account outweighs.
-static bool find_belied(const sk_keyspace *keyspace, sk_slice id, sk_slice account, witness *out)
+static bool find_belied(const sk_keyspace *keyspace, sk_slice id, sk_slice account, bool is_measured, witness *out)
 {
     witness all[SK_AVAILABILITY_TOPICS_MAX];
     if (sk_presence_of(keyspace, id).state != SK_PRESENCE_LOST) return false;
     size_t count = find_witnesses(keyspace, id, all);
     for (size_t i = 0; i < count; i++) {
         *out = all[i];
-        bool is_doubtful = out->says == SK_PRESENCE_LOST ? i || count == 1 : !i && !out->says;
+        bool is_doubtful = out->says == SK_PRESENCE_LOST ? i || count == 1 || is_measured : !i && !out->says;
         if (is_doubtful && out->how.up.size && !is_constant(&out->how) && is_same_speaker(out->word.account, account))
             return true;
     }
     return false;
 }
 
-bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice *id)
+// A dead device's stamp can be later than its loss if the gateway's clock is ahead, so it must also fit the site's time.
+static bool was_just_measured(sk_slice payload, uint64_t lost_ms, uint64_t now_ms)
+{
+    enum { FRESH_MS = 120000 };
+    uint64_t stamp_ms = sk_json_read(payload, &payload) ? sk_zigbee_stamp(payload) : 0;
+    return stamp_ms > lost_ms && stamp_ms + FRESH_MS > now_ms && stamp_ms <= now_ms + SK_STAMP_AHEAD_MS;
+}
+
+bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t now_ms,
+                               sk_slice *id, bool *is_measured)
 {
     sk_slice feed;
     if (!message->payload.size || !sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, message->topic), &feed, NULL) ||
-        !sk_text_next(&feed, '/', id) || !find_belied(keyspace, *id, message->account, &(witness){0}))
+        !sk_text_next(&feed, '/', id) || !find_belied(keyspace, *id, message->account, true, &(witness){0}))
         return false;
+    *is_measured = was_just_measured(message->payload, sk_presence_of(keyspace, *id).since_ms, now_ms);
+    if (!*is_measured && !find_belied(keyspace, *id, message->account, false, &(witness){0})) return false;
     // A bridge repeats what is retained whenever it connects.
     if (message->retain && sk_slice_equal(message->payload, sk_retained_payload(keyspace, message->topic)))
         return false;
     return !sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, message->topic), &(sk_value){0});
 }
 
-void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account)
+void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account, bool is_measured)
 {
     witness one;
     sk_buffer topic = {0};
-    for (size_t i = 0; i < SK_AVAILABILITY_TOPICS_MAX && find_belied(change->keyspace, id, account, &one); i++) {
+    for (size_t i = 0; i < SK_AVAILABILITY_TOPICS_MAX && find_belied(change->keyspace, id, account, is_measured, &one);
+         i++) {
         one.word.is_outweighed = true;
         one.word.hash = 0;
         sk_buffer_set(&topic, one.topic);

@@ -6,7 +6,7 @@
 // A gateway that returns under another client id says "online" before the will of its old connection says "offline". So
 // a later live reading *outweighs* that word, for all devices behind the gateway, until the topic's next message. It must
 // come from the login that wrote there. It does not outweigh what the gateway says of one device, since gateways repeat
-// the states of dead ones.
+// the states of dead ones, unless its stamp shows that it was just *measured*: the gateway's "online" may have been lost.
 #ifndef SK_SITE_REGISTRY_STATE_AVAILABILITY_H
 #define SK_SITE_REGISTRY_STATE_AVAILABILITY_H
 
@@ -24,7 +24,8 @@ void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message
 bool sk_availability_run_task(sk_mqtt_change *change, sk_slice topic, int64_t *budget);
 
 // For a node: the lost device whose reading this is, if that would outweigh a word. `id` is borrowed from the table.
-bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_message *message, sk_slice *id);
-void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account);
+bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t now_ms,
+                               sk_slice *id, bool *is_measured);
+void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account, bool is_measured);
 
 #endif

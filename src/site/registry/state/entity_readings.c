@@ -13,9 +13,11 @@
 #include "site/broker/state/payload.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/format/template.h"
+#include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/description.h"
 #include "site/series/state/namesake.h"
 #include "site/series/state/series.h"
+#include "site/series/state/stamps.h"
 
 enum { SCANNED_MAX = 4 * 1024 * 1024, SCANNED_PER_UNIT = 256, SCANNED_FOR_ROW = 512 }; // for one message
 
@@ -130,6 +132,8 @@ typedef struct entity_walk {
     sk_slice topic;
     sk_template_input input;
     uint64_t time_ms;
+    sk_batch_stamp stamp; // for the device that is being read
+    bool knows_gateway;   // `stamp.forgets` has been looked up
     const char *loss;
     size_t count;
     sk_buffer *words; // a sized key and batch for each
@@ -187,7 +191,26 @@ static entity_value interpret(entity_walk *all, const sk_entity *entity, const s
     return value;
 }
 
-static void write_sample(entity_walk *all, const sk_entity *entity, const sk_description *stored, entity_value value)
+// The gateway's settings are long to read, and matter only for a stamp that has gone back.
+static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id)
+{
+    sk_batch_stamp last =
+        all->stamp.run ? sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series)) : (sk_batch_stamp){0};
+    if (all->stamp.time_ms < last.time_ms && all->stamp.run > last.run && !all->knows_gateway) {
+        all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
+        all->knows_gateway = true;
+    }
+    return all->stamp;
+}
+
+// A gateway that has restarted sends null for each value that it has not heard again. That is no fault of the device.
+static bool is_forgotten(const entity_walk *all)
+{
+    return all->stamp.run && all->stamp.run > sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series)).run;
+}
+
+static void write_sample(entity_walk *all, sk_slice id, const sk_entity *entity, const sk_description *stored,
+                         entity_value value)
 {
     sk_description wanted = {0};
     bool is_known = stored && (!value.word.size || is(value.word, "on") || is(value.word, "off"));
@@ -206,6 +229,7 @@ static void write_sample(entity_walk *all, const sk_entity *entity, const sk_des
     if (!is_known) sk_description_write(&all->description, &wanted); // else it would go through the log for nothing
     if (value.word.size) (void)sk_description_take_word(&all->description, value.word, &value.number);
     sk_batch_begin(&all->batch, &(sk_batch_head){.timing = all->link->timing,
+                                                 .stamp = stamp_for(all, id),
                                                  .retention_ms = all->link->retention_ms,
                                                  .labels_in_key = true,
                                                  .changed_ms = all->link->changed_ms,
@@ -242,6 +266,7 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     sk_series series;
     sk_entity_series(&all->series, id, key, entity);
     bool exists = find_series(all->keyspace, &all->series, &series);
+    if (exists && series.filled && rendered == SK_RENDERED_NULL && is_forgotten(all)) return;
     sk_description description = exists ? sk_description_of(series.description) : (sk_description){0};
     const sk_description *stored = exists ? &description : NULL;
     // A profile's readings for other models fail to render too, which is no fault of the device.
@@ -253,7 +278,7 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
         (!exists && (!makes_series(all, entity, value) || is_left_to_link(all, entity, value))))
         return;
     sk_buffer_clear(&all->batch);
-    if (value.kind == VALUE_READ || !exists) write_sample(all, entity, stored, value);
+    if (value.kind == VALUE_READ || !exists) write_sample(all, id, entity, stored, value);
     else sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
     if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->series));
     if (all->words) sk_write_sized(all->words, sk_buffer_slice(&all->batch));
@@ -365,6 +390,18 @@ static void take_payload(entity_walk *all, sk_slice payload)
     all->input.scanned += 2 * payload.size;
 }
 
+// In the messages of a device that is not announced, `last_seen` may mean anything.
+static void begin_device(entity_walk *all, sk_slice id, sk_device *device)
+{
+    sk_device_get(all->keyspace, id, device);
+    all->stamp = (sk_batch_stamp){0};
+    all->knows_gateway = false;
+    if (all->link->level < SK_LEVEL_6 || !device->fields[SK_DEVICE_ADOPTED].size) return;
+    all->input.scanned += all->input.json.size;
+    all->stamp.time_ms = sk_zigbee_stamp(all->input.json);
+    if (all->stamp.time_ms) all->stamp.run = sk_zigbee_run(all->keyspace, id);
+}
+
 static void read_feeds(entity_walk *all)
 {
     sk_value feed;
@@ -375,7 +412,7 @@ static void read_feeds(entity_walk *all)
         if (is_spent(all, feed.meta != 0)) return;
         sk_slice key = name, id;
         sk_text_next(&key, '/', &id);
-        if (!sk_slice_equal(id, last)) sk_device_get(all->keyspace, last = id, &device);
+        if (!sk_slice_equal(id, last)) begin_device(all, last = id, &device);
         if (feed.meta && !device.fields[SK_DEVICE_DISABLED].size && sk_entity_get(all->keyspace, id, key, &entity))
             (is_of_others(&entity) ? read_others : read_entity)(all, id, key, &entity);
     }

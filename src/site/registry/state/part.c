@@ -12,6 +12,7 @@
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
+#include "site/registry/state/zigbee2mqtt.h"
 #include "redis/keyspace/collection.h"
 #include "site/broker/state/extension.h"
 #include "site/series/state/events.h"
@@ -73,8 +74,9 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
 {
     if (step->kind == SK_MQTT_STEP_ENROL) enrol(change, step->name, step->bytes);
     else if (step->notice == SK_DEVICE_RENEWED) renew(change, step->name, step->bytes);
-    else if (step->notice == SK_DEVICE_REPORTS && change->totals.level >= SK_LEVEL_6)
-        sk_availability_outweigh(change, step->name, step->bytes);
+    else if ((step->notice == SK_DEVICE_REPORTS || step->notice == SK_DEVICE_MEASURES) &&
+             change->totals.level >= SK_LEVEL_6)
+        sk_availability_outweigh(change, step->name, step->bytes, step->notice == SK_DEVICE_MEASURES);
     else notice(change, attachment, step->name, step->notice);
 }
 
@@ -247,7 +249,8 @@ static const sk_mqtt_extension extension = {is_reserved,
                                             sk_orders_need_disks,
                                             sk_entities_read,
                                             sk_entities_have_topics,
-                                            sk_devices_report};
+                                            sk_devices_report,
+                                            sk_zigbee_greeting_topic};
 
 static const char *const deleting[] = {"device|del", NULL};
 

@@ -13,7 +13,7 @@ enum {
     FLAG_HISTORY = 0x40,
     FLAG_COPY = 0x80
 };
-enum { TIMING_REPEATABLE = 0x80 };
+enum { TIMING_STAMPED = 0, TIMING_REPEATABLE = 0x80 };
 enum { PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
 
 // The quotient of two exact doubles is rounded alike on every processor.
@@ -54,10 +54,25 @@ static inline uint64_t read_short(sk_reader *reader)
     return value;
 }
 
-static void write_flags(sk_buffer *out, uint8_t flags, sk_batch_timing timing)
+static void write_flags(sk_buffer *out, uint8_t flags, sk_batch_timing timing, sk_batch_stamp stamp)
 {
     sk_write_u8(out, flags | (timing.step_ms ? FLAG_TIMING : 0));
-    if (timing.step_ms) sk_write_u8(out, timing.step_ms | (timing.repeatable ? TIMING_REPEATABLE : 0));
+    if (!timing.step_ms) return;
+    if (stamp.time_ms) {
+        sk_write_u8(out, TIMING_STAMPED);
+        sk_write_varint(out, stamp.time_ms);
+        sk_write_varint(out, stamp.run << 1 | stamp.forgets);
+    }
+    sk_write_u8(out, timing.step_ms | (timing.repeatable ? TIMING_REPEATABLE : 0));
+}
+
+static bool read_stamp(sk_reader *reader, sk_batch_stamp *out)
+{
+    out->time_ms = sk_read_varint(reader);
+    uint64_t code = sk_read_varint(reader);
+    out->run = code >> 1;
+    out->forgets = code & 1;
+    return out->time_ms != 0;
 }
 
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
@@ -67,7 +82,7 @@ void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
     if (head->is_unreadable) flags |= FLAG_UNREADABLE;
     if (head->description.size) flags |= FLAG_DESCRIBED;
     if (head->writer.size) flags |= FLAG_WRITER;
-    write_flags(out, flags | (head->changed_ms ? FLAG_CHANGED : 0), head->timing);
+    write_flags(out, flags | (head->changed_ms ? FLAG_CHANGED : 0), head->timing, head->stamp);
     sk_write_varint(out, head->retention_ms);
     sk_write_sized(out, head->labels);
     if (head->changed_ms) sk_write_varint(out, head->changed_ms);
@@ -95,6 +110,7 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
     flags &= (uint8_t)~(FLAG_HISTORY | FLAG_UNREADABLE);
     if (flags & FLAG_TIMING) {
         uint8_t timing = sk_read_u8(&batch->rest);
+        if (timing == TIMING_STAMPED && read_stamp(&batch->rest, &batch->head.stamp)) timing = sk_read_u8(&batch->rest);
         batch->head.timing = (sk_batch_timing){timing & (TIMING_REPEATABLE - 1), timing & TIMING_REPEATABLE};
         if (!batch->head.timing.step_ms) return false;
         flags &= (uint8_t)~FLAG_TIMING;

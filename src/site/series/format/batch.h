@@ -5,7 +5,8 @@
 //     flags; its timing in a byte, if it has one; retention in a varint; the labels with their size; a change of
 //     retention in two varints, a description and a writer with their sizes, if it has them; then for each sample:
 //     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
-//     A value that is no such decimal has 7 there, and then its eight bytes
+//     A value that is no such decimal has 7 there, and then its eight bytes. A stamp comes before the timing: a zero
+//     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets
 //
 // The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
 // index, how many of its samples were refused, and the first error as a string.
@@ -25,8 +26,16 @@ typedef struct sk_batch_timing {
     bool repeatable; // in a mergeable space: a sample that is there already, with its time and value, is a repeat
 } sk_batch_timing;
 
+// From level 6 on, and only with a timing: what a gateway says of its samples' age (site/series/state/stamps.h).
+typedef struct sk_batch_stamp {
+    uint64_t time_ms; // when it last heard their device, by its own clock; 0: there is no stamp
+    uint64_t run;     // rises when the gateway connects; 0: not known
+    bool forgets;     // the gateway is known to keep no states between its runs
+} sk_batch_stamp;
+
 typedef struct sk_batch_head {
     sk_batch_timing timing;
+    sk_batch_stamp stamp;
     // What a series gets if it is new.
     uint64_t retention_ms;
     sk_slice labels;    // see labels.h

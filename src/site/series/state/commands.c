@@ -19,6 +19,7 @@
 #include "site/series/state/balance.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/share.h"
+#include "site/series/state/stamps.h"
 #include "site/series/state/tiers.h"
 #include "site/series/state/view_writes.h"
 #include "site/series/state/write.h"
@@ -406,6 +407,8 @@ void sk_run_ts_ingest(sk_command_call *call)
                 sample.time = sk_restamp_arrival(&outage, &writes.writer, sample.time);
             sample.time = sk_free_time(&times, &writes.writer, sample.time);
             const char *refusal = words.size ? renumber(&writes, words, &sample) : NULL;
+            if (!refusal && batch.head.stamp.time_ms && !sk_stamp_admit(&writes.writer, batch.head.stamp, sample))
+                continue;
             if (!refusal) refusal = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);
             if (outage.kind && !refusal) sk_restamp_note(&outage, &writes.writer, sample.time, times.timing.step_ms);
             if (refusal && !refused++) first = refusal;

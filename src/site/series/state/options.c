@@ -116,7 +116,8 @@ bool sk_call_has_batches(sk_command_call *call)
         return false;
     }
     for (size_t i = 2; i < call->argc; i += 2) {
-        if (!sk_batch_open(&batch, call->argv[i]) || (batch.head.is_copy && call->context->level < SK_LEVEL_6) ||
+        if (!sk_batch_open(&batch, call->argv[i]) ||
+            ((batch.head.is_copy || batch.head.stamp.time_ms) && call->context->level < SK_LEVEL_6) ||
             sk_description_level(batch.head.description) > call->context->level ||
             ((batch.head.is_unreadable || batch.head.writer.size) && call->context->level < SK_LEVEL_5) ||
             ((batch.head.is_history || batch.head.timing.step_ms || batch.head.changed_ms) &&

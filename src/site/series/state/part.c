@@ -16,6 +16,7 @@
 #include "site/series/state/room.h"
 #include "site/series/state/drop_oldest.h"
 #include "site/series/state/slices.h"
+#include "site/series/state/stamps.h"
 #include "site/series/state/table.h"
 #include "site/series/state/write.h"
 #include "site/series/state/views.h"
@@ -40,6 +41,7 @@ static void enter(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 static void leave(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
     tell_whole(keyspace, SK_SERIES_DROPPING, key, value);
+    sk_stamp_forget(keyspace, key);
     sk_copies_note_leaving(keyspace, key, sk_value_branch(value));
     sk_series_index_remove(&keyspace->index, key, value);
 }

@@ -1,0 +1,147 @@
+#include "site/registry/state/zigbee2mqtt.h"
+
+#include "base/calendar.h"
+#include "base/json_read.h"
+#include "base/words.h"
+#include "resp/number.h"
+#include "site/registry/state/announcement.h"
+
+#define USUAL_BASE  "zigbee2mqtt"
+#define BRIDGE_ID   "zigbee2mqtt_bridge" // and its stick's address
+#define STATE_TOPIC "/bridge/state"
+
+enum { INFO_SIZE_MAX = 512 * 1024 }; // it decides outcomes
+
+// ---- Messages ----
+
+static sk_slice member(sk_slice object, const char *name)
+{
+    return sk_json_member(object, sk_slice_text(name));
+}
+
+static bool is(sk_slice value, const char *json)
+{
+    return sk_slice_equal(value, sk_slice_text(json));
+}
+
+// It publishes all settings, also those that have their defaults.
+bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out)
+{
+    *out = (sk_zigbee_settings){0};
+    if (info.size > INFO_SIZE_MAX || !sk_json_read(info, &info)) return false;
+    sk_slice config = member(info, "config"), advanced = member(config, "advanced");
+    sk_slice client_id = member(member(config, "mqtt"), "client_id"), last_seen = member(advanced, "last_seen");
+    sk_slice qos = member(member(config, "device_options"), "qos"), availability = member(config, "availability");
+    out->has[SK_ZIGBEE_CLIENT_ID] = sk_json_type_of(client_id) == SK_JSON_STRING && !is(client_id, "\"\"");
+    out->has[SK_ZIGBEE_QOS] = is(qos, "1") || is(qos, "2");
+    out->has[SK_ZIGBEE_LAST_SEEN] = sk_json_type_of(last_seen) == SK_JSON_STRING && !is(last_seen, "\"disable\"");
+    out->has[SK_ZIGBEE_NO_SAVED_STATES] = is(member(advanced, "cache_state_persistent"), "false");
+    // Version 1 has no `enabled`: any such section turns it on.
+    out->has[SK_ZIGBEE_AVAILABILITY] =
+        sk_json_type_of(availability) > SK_JSON_FALSE && !is(member(availability, "enabled"), "false");
+    out->status_topic = member(member(config, "homeassistant"), "status_topic");
+    return sk_json_type_of(config) == SK_JSON_OBJECT;
+}
+
+uint64_t sk_zigbee_stamp(sk_slice json)
+{
+    sk_slice value = member(json, "last_seen");
+    sk_date date;
+    int64_t time_ms = 0;
+    bool is_time =
+        sk_json_type_of(value) == SK_JSON_STRING
+            ? sk_date_read(sk_slice_make(value.data + 1, value.size - 2), &date) && sk_date_to_ms(&date, &time_ms)
+            : sk_number_parse(value, &time_ms);
+    return is_time && time_ms > 0 ? (uint64_t)time_ms : 0;
+}
+
+// ---- A device's gateway ----
+
+// Empty: none of the device's availability topics is a gateway's.
+static sk_slice find_base(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_device device;
+    sk_value row;
+    sk_device_get(keyspace, id, &device);
+    sk_slice topic = device.fields[SK_DEVICE_WATCHED];
+    for (size_t i = 0; topic.size && i < SK_AVAILABILITY_TOPICS_MAX; i++) {
+        size_t size = topic.size - strlen(STATE_TOPIC);
+        if (topic.size > strlen(STATE_TOPIC) && is(sk_text_after(topic, size), STATE_TOPIC))
+            return sk_slice_make(topic.data, size);
+        if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row)) break;
+        topic = sk_availability_read(row.bytes).other;
+    }
+    return (sk_slice){0};
+}
+
+static bool find_retained(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice base, const char *rest,
+                          sk_mqtt_retained *out)
+{
+    if (!base.size) return false;
+    sk_buffer topic = {0};
+    sk_buffer_set(&topic, base);
+    sk_buffer_append_text(&topic, rest);
+    bool found = sk_mqtt_retained_get(keyspace, local, sk_buffer_slice(&topic), out);
+    sk_buffer_deinit(&topic);
+    return found;
+}
+
+// Messages that it sends again come before its "online", so they still belong to the run before.
+uint64_t sk_zigbee_run(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_mqtt_retained state;
+    if (!find_retained(keyspace, NULL, find_base(keyspace, id), STATE_TOPIC, &state)) return 0;
+    sk_slice word = state.message.payload;
+    return is(word, "{\"state\":\"online\"}") || is(word, "online") ? state.stamp.sequence : 0;
+}
+
+bool sk_zigbee_forgets(const sk_keyspace *keyspace, sk_slice id, uint64_t *scanned)
+{
+    sk_mqtt_retained info;
+    sk_zigbee_settings settings;
+    if (!find_retained(keyspace, NULL, find_base(keyspace, id), "/bridge/info", &info)) return false;
+    if (info.message.payload.size <= INFO_SIZE_MAX) *scanned += info.message.payload.size;
+    return sk_zigbee_settings_read(info.message.payload, &settings) && settings.has[SK_ZIGBEE_NO_SAVED_STATES];
+}
+
+// ---- All gateways ----
+
+// Each announces itself as a device. The usual one is found even if its owner has removed that.
+static bool next_base(const sk_keyspace *keyspace, sk_slice *id, sk_slice *base)
+{
+    if (!id->size) {
+        *id = sk_slice_text(BRIDGE_ID);
+        *base = sk_slice_text(USUAL_BASE);
+        if (sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, sk_slice_text(USUAL_BASE STATE_TOPIC)), &(sk_value){0}))
+            return true;
+    }
+    while (sk_device_row_after(keyspace, SK_DEVICE_KEY(RECORD, *id), id, NULL) &&
+           sk_text_begins(*id, sk_slice_text(BRIDGE_ID))) {
+        *base = find_base(keyspace, *id);
+        if (!is(*base, USUAL_BASE)) return true;
+    }
+    return false;
+}
+
+bool sk_zigbee_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_zigbee_walk *walk)
+{
+    sk_mqtt_retained info;
+    for (sk_slice base; next_base(keyspace, &walk->id, &base);) {
+        if (!find_retained(keyspace, local, base, "/bridge/info", &info)) continue;
+        walk->info = info.message;
+        return true;
+    }
+    return false;
+}
+
+void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out)
+{
+    sk_zigbee_settings settings;
+    for (sk_zigbee_walk walk = {0}; sk_zigbee_next(keyspace, NULL, &walk);) {
+        if (walk.info.publisher != publisher) continue;
+        if (!sk_zigbee_settings_read(walk.info.payload, &settings) || !settings.has[SK_ZIGBEE_LAST_SEEN]) return;
+        if (settings.status_topic.size) sk_json_append_unquoted(out, settings.status_topic);
+        else sk_buffer_append_text(out, "homeassistant/status");
+        return;
+    }
+}

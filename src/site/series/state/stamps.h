@@ -1,0 +1,24 @@
+// Tells a measurement from a repetition, for readings that a gateway has stamped with the time at which it last heard
+// their device. From level 6 on. A series remembers the stamp of its last reading, and stamps are compared with each
+// other, so the gateway needs no clock in common with the site.
+//
+//     a newer stamp     a reading
+//     the same stamp    a reading if the value has changed, as when the gateway's own timer ends an occupancy
+//     an older stamp    no reading: it is a message that was sent again, or a state from before a crash
+//
+// A clock that has been set back must not hide a leak. So an older stamp counts if the remembered one was in the future
+// and this one is not. It also counts in a later run of a gateway that keeps no states between its runs.
+#ifndef SK_SITE_SERIES_STATE_STAMPS_H
+#define SK_SITE_SERIES_STATE_STAMPS_H
+
+#include "site/series/format/batch.h"
+#include "site/series/state/writer.h"
+
+enum { SK_STAMP_AHEAD_MS = 5000 }; // a stamp that is further ahead of its arrival is in the future; it decides outcomes
+
+sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
+// Whether the sample, which has the time of its arrival, is to be stored. Then the series takes its stamp.
+bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sample);
+void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key);
+
+#endif
