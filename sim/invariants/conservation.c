@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <time.h>
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/text.h"
@@ -225,18 +226,24 @@ sk_slice sim_reading_topic(const sim_reading *reading, char text[SIM_TOPIC_SIZE]
     return sk_slice_text(text);
 }
 
-// Its time is text, so that links without TIME make no series of it. The simulated day is the first of 2024.
+static void write_json(const sim_swarm_site *site, uint32_t value, uint64_t stamp_ms, sk_buffer *out)
+{
+    char date[sizeof "2024-01-01T00:00:00"];
+    time_t seconds = (time_t)(stamp_ms / 1000);
+    (void)strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &(struct tm){0}));
+    sk_buffer_printf(out, "{\"v\":%-*" PRIu32 ",\"at\":\"%s.%03" PRIu64 "Z\"}", (int)site->padding, value, date,
+                     stamp_ms % 1000);
+}
+
+// Its time is text, so that links without TIME make no series of it.
 void sim_conservation_payload(const sim_conservation *books, const sim_reading *reading, sk_buffer *out)
 {
     const sim_swarm_site *site = &books->world->swarm.site;
-    uint32_t value = reading->number + (reading->hot ? SIM_HOT : 0), ms = (uint32_t)(reading->stamp_ms % 3600000);
+    uint32_t value = reading->number + (reading->hot ? SIM_HOT : 0);
     if (reading->kind == SIM_READING_ONLINE) sk_buffer_append_text(out, "online");
     else if (reading->kind == SIM_READING_REPORT) sk_buffer_printf(out, "{\"n%" PRIu32 "\":true}", value);
     else if (!site->json) sk_buffer_printf(out, "%-*" PRIu32, (int)site->padding, value);
-    else
-        sk_buffer_printf(out,
-                         "{\"v\":%-*" PRIu32 ",\"at\":\"2024-01-01T00:%02" PRIu32 ":%02" PRIu32 ".%03" PRIu32 "Z\"}",
-                         (int)site->padding, value, ms / 60000, ms / 1000 % 60, ms % 1000);
+    else write_json(site, value, reading->stamp_ms, out);
 }
 
 // The leader gives MQTT PUBLISH its time.

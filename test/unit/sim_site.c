@@ -1,4 +1,4 @@
-// With sync-every, a site may wait 30 s for a leader after a power cut. The workload `site` must outlast that.
+// The workload `site` must outlast long waits: 30 s for a leader after a power cut with sync-every, and hours of blackouts.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -54,11 +54,26 @@ static void a_reading_is_missing_25_s_after_the_election(void **state)
     close_world(world);
 }
 
+static void a_payload_has_the_time_of_its_reading_after_a_blackout(void **state)
+{
+    sim_world *world = open_healed();
+    sk_buffer payload = {0};
+    world->swarm.site.json = true;
+    world->slept = SK_S * 3600 * 40 + 7 * SK_MS;
+    sim_conservation_payload(world->conservation, sim_conservation_add(world->conservation, SIM_READING_PLAIN, 0, 1),
+                             &payload);
+    sk_buffer_append_byte(&payload, 0);
+    assert_string_equal((const char *)payload.data, "{\"v\":1,\"at\":\"2024-01-02T16:00:01.007Z\"}");
+    sk_buffer_deinit(&payload);
+    close_world(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refused_sensors_have_readings_left_for_the_leader),
         cmocka_unit_test(a_reading_is_missing_25_s_after_the_election),
+        cmocka_unit_test(a_payload_has_the_time_of_its_reading_after_a_blackout),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
