@@ -1,4 +1,4 @@
-// The node's time. It gives samples and alarms theirs, so a browser whose own clock is wrong goes by the node's.
+// The site's time. It gives samples and alarms theirs, so a browser whose own clock differs goes by the site's.
 const TOLERANCE_MS = 3000; // the header has whole seconds
 
 let offset = 0;

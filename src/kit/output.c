@@ -107,10 +107,10 @@ json_t *sk_output_span(int64_t ms)
     return json_string(sk_duration_rounded((char[SK_SPAN_TEXT_SIZE]){0}, ms));
 }
 
-json_t *sk_output_ago(int64_t wall_ms)
+json_t *sk_output_ago(int64_t now_ms, int64_t wall_ms)
 {
     char span[SK_SPAN_TEXT_SIZE];
-    return wall_ms ? json_sprintf("%s ago", sk_duration_rounded(span, sk_wall_ms() - wall_ms)) : json_string("");
+    return wall_ms ? json_sprintf("%s ago", sk_duration_rounded(span, now_ms - wall_ms)) : json_string("");
 }
 
 int sk_output_flush(const sk_verb *verb)

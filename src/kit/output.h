@@ -20,8 +20,8 @@ void sk_output_text(sk_slice text);
 // Prints an array of rows, each an array of strings, in columns, and frees it. An empty cell is shown as "-".
 void sk_output_table(json_t *rows);
 // Cells for such a table.
-json_t *sk_output_span(int64_t ms);     // "3 min"
-json_t *sk_output_ago(int64_t wall_ms); // "3 min ago"; empty for 0
+json_t *sk_output_span(int64_t ms);                     // "3 min"
+json_t *sk_output_ago(int64_t now_ms, int64_t wall_ms); // "3 min ago"; empty for 0
 
 // Returns 0. Or, if some of the output could not be written, prints an error and returns SK_EXIT_FAILED.
 int sk_output_flush(const sk_verb *verb);

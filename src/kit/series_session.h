@@ -9,6 +9,7 @@ typedef struct sk_series_session {
     const sk_arguments *arguments;
     sk_server server;
     uint64_t from, to;        // of --from and --to
+    uint64_t now_ms;          // the site's, for a query, a plot, and a bound that is an age
     bool is_optional;         // a refusal of the next calls is no failure
     enum sk_calendar_unit by; // of --by; NONE also for hours, which are no unit of the calendar
 } sk_series_session;

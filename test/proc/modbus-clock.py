@@ -1,5 +1,7 @@
 # all: waits for three nodes, and for the poller to ask for the time again
-"""Polled samples have the site's time, although the clock of the poller's machine is wrong, or is set meanwhile."""
+"""Polled samples have the site's time, although the clock of the poller's machine is wrong, or is set meanwhile. The shell and
+the dashboard on that machine go by the site's time too."""
+import email.utils
 import os
 import signal
 import time
@@ -9,6 +11,7 @@ from faulty import control
 from harness import BUILD, check, run, wait_for
 from meters import Scripted, Site
 from nodes import fields
+from web import request
 
 YEAR = 365 * 86400
 
@@ -26,7 +29,7 @@ class SkewedSite(Site):
 
     def start(self, number, *more, **named):
         with self.on_its_clock(number):
-            super().start(number, *more, **named)
+            super().start(number, *more, "--http-port", self.base + 15 + number, **named)
 
     def start_runner(self, number):
         with self.on_its_clock(number):
@@ -47,6 +50,15 @@ def correction_s(site):
 
 def refusals(site):
     return sum(entry["count"] for entry in map(fields, site.call(3, "ACL", "LOG")) if entry["object"] == b"node|clock")
+
+
+def readers_follow(site):
+    with site.on_its_clock(3):
+        check("meter" in site.skein("series", "query", "a", at=3), "a query misses the present")
+        check(len(site.skein("series", "export", "a{device=meter}", "--from", "1h", at=3).splitlines()) > 1, "the last hour is empty")
+    with request(site.base + 15 + 3, "/live") as response:
+        date = response.headers["Date"]
+    check(abs(email.utils.parsedate_to_datetime(date).timestamp() - time.time()) < YEAR / 2, date)
 
 
 def node_starts_alone(site, meter):
@@ -71,6 +83,7 @@ def main():
         wait_for("node 3 knows that its clock is wrong", lambda: abs(correction_s(site) + YEAR) < 5, 60)
         site.add("meter", meter.url, ["a,input,5,u16"], "--every", "200ms", "--node", 3)
         goes_on(site, began)
+        readers_follow(site)
         for offset_s in -began, YEAR:
             site.clock.set_wall(offset_s)
             goes_on(site, began)

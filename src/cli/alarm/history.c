@@ -5,10 +5,12 @@
 #include <stdlib.h>
 
 #include "base/glob.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "cli/alarm/listing.h"
 #include "kit/duration.h"
 #include "kit/output.h"
+#include "kit/site_clock.h"
 #include "kit/spelling.h"
 
 enum { SHOWN_DEFAULT = 100, SHOWN_MAX = 100000, PAGE = 1000, PAGES_MAX = 1000, ID_SIZE = 48, NAME_SIZE = 512 };
@@ -156,19 +158,19 @@ int sk_alarm_history(sk_server *server, const sk_arguments *arguments)
     history_search search = {sk_cli_value(arguments, "--rule"), arguments->count > 1 ? arguments->list[1] : NULL,
                              .count_max = SHOWN_DEFAULT};
     const char *limit = sk_cli_value(arguments, "--limit");
-    uint64_t now_ms = (uint64_t)sk_wall_ms(), age_ms = now_ms;
+    uint64_t age_ms = 0;
     json_t *prefixes, *prefix;
     size_t index;
     if (limit && sk_cli_number(limit, 1, SHOWN_MAX, &search.count_max))
         return sk_cli_usage(arguments->verb, "--limit takes a number from 1 to %d", SHOWN_MAX);
-    if (sk_duration_flag(arguments, "--from", 1, now_ms, &age_ms)) return SK_EXIT_USAGE;
-    if (sk_listing_prefixes(server, &prefixes)) return 0;
+    if (sk_duration_flag(arguments, "--from", 1, (uint64_t)sk_wall_ms(), &age_ms)) return SK_EXIT_USAGE;
+    if (age_ms) search.from_ms = sk_minus((uint64_t)sk_site_now_ms(server), age_ms);
+    if (server->code || sk_listing_prefixes(server, &prefixes)) return 0;
     sk_arena arena = {0};
     if (search.pattern) {
         search.key = sk_spelling_as_key(arguments, arguments->list[1], &arena);
         search.result = sk_spelling_as_result(search.key, &arena);
     }
-    search.from_ms = now_ms - age_ms;
     search.streams = json_object();
     search.events = json_array();
     json_array_foreach(prefixes, index, prefix)

@@ -7,6 +7,7 @@
 #include "cli/device/words.h"
 #include "kit/duration.h"
 #include "kit/output.h"
+#include "kit/site_clock.h"
 
 static const char *text_at(const json_t *object, const char *name)
 {
@@ -34,10 +35,10 @@ static json_t *joined(const json_t *list)
     return result;
 }
 
-static json_t *last_seen(const json_t *device)
+static json_t *last_seen(const json_t *device, int64_t now_ms)
 {
     if (!strcmp(text_at(device, "presence"), "online")) return json_string("now");
-    return sk_output_ago(number_at(device, "seen"));
+    return sk_output_ago(now_ms, number_at(device, "seen"));
 }
 
 // ---- Lists ----
@@ -73,7 +74,7 @@ static void collect(void *devices, const sk_resp_value *device)
     json_array_append_new(devices, sk_device_json(device));
 }
 
-static void print_list(const json_t *devices)
+static void print_list(const json_t *devices, int64_t now_ms)
 {
     json_t *rows =
         json_pack("[[sssssssss]]", "id", "presence", "seen", "twin", "kind", "model", "firmware", "place", "name");
@@ -81,7 +82,7 @@ static void print_list(const json_t *devices)
         const json_t *one = json_array_get(devices, i);
         json_array_append_new(rows, json_pack("[ssossssss]", text_at(one, "id"),
                                               is_true(one, "disabled") ? "disabled" : text_at(one, "presence"),
-                                              last_seen(one), is_true(one, "synced") ? "synced" : "differs",
+                                              last_seen(one, now_ms), is_true(one, "synced") ? "synced" : "differs",
                                               text_at(one, "kind"), text_at(one, "model"), text_at(one, "firmware"),
                                               text_at(one, "place"), text_at(one, "name")));
     }
@@ -159,7 +160,7 @@ int sk_device_run_list(sk_device_session *session)
                                      context);
     if (!code && as_found && !titled) print_found(&titled, NULL);
     if (!code && as_sheet) print_sheet(devices, exports);
-    else if (!code && found == collect) print_list(devices);
+    else if (!code && found == collect) print_list(devices, sk_site_now_ms(&session->server));
     json_decref(devices);
     return code ? code : sk_output_flush(session->arguments->verb);
 }
@@ -181,7 +182,7 @@ static json_t *login_of(const json_t *device)
                         has_certificate ? "certificate " : "", fingerprint);
 }
 
-static void print_device(json_t *device)
+static void print_device(json_t *device, int64_t now_ms)
 {
     static const char *const described[] = {"id",    "name",      "kind",     "manufacturer", "model", "firmware",
                                             "place", "longitude", "latitude", "via",          "user",  "capabilities",
@@ -189,7 +190,7 @@ static void print_device(json_t *device)
     json_t *rows = json_array(), *labels = json_object_get(device, "labels");
     for (size_t i = 0; i < sizeof described / sizeof *described; i++)
         add_fact(rows, described[i], cell_of(device, described[i]));
-    add_fact(rows, "seen", last_seen(device));
+    add_fact(rows, "seen", last_seen(device, now_ms));
     for (void *at = json_object_iter(labels); at; at = json_object_iter_next(labels, at))
         add_fact(rows, "label",
                  json_sprintf("%s=%s", json_object_iter_key(at), json_string_value(json_object_iter_value(at))));
@@ -205,16 +206,17 @@ static void print_device(json_t *device)
     sk_output_table(rows);
 }
 
-static void print_connections(const json_t *list)
+static void print_connections(const json_t *list, int64_t now_ms)
 {
     json_t *rows = json_pack("[[sssss]]", "connected", "for", "node", "from", "why it ended");
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *one = json_array_get(list, i);
-        int64_t began = number_at(one, "began"), ended = is_true(one, "open") ? sk_wall_ms() : number_at(one, "ended");
-        json_array_append_new(
-            rows, json_pack("[oooss]", sk_output_ago(began), ended ? sk_output_span(ended - began) : json_string(""),
-                            json_sprintf("%lld", (long long)number_at(one, "node")), text_at(one, "address"),
-                            is_true(one, "open") ? "(still connected)" : text_at(one, "why")));
+        int64_t began = number_at(one, "began"), ended = is_true(one, "open") ? now_ms : number_at(one, "ended");
+        json_array_append_new(rows, json_pack("[oooss]", sk_output_ago(now_ms, began),
+                                              ended ? sk_output_span(ended - began) : json_string(""),
+                                              json_sprintf("%lld", (long long)number_at(one, "node")),
+                                              text_at(one, "address"),
+                                              is_true(one, "open") ? "(still connected)" : text_at(one, "why")));
     }
     putchar('\n');
     sk_output_table(rows);
@@ -238,10 +240,11 @@ int sk_device_run_show(sk_device_session *session)
     if (sk_device_has_flag(session, "--json")) {
         sk_device_print_json(json_incref(device), "");
     } else {
-        print_device(device);
+        int64_t now_ms = sk_site_now_ms(&session->server);
+        print_device(device, now_ms);
         sk_device_print_readings(device);
         if (json_array_size(json_object_get(device, "connections")))
-            print_connections(json_object_get(device, "connections"));
+            print_connections(json_object_get(device, "connections"), now_ms);
     }
     json_decref(device);
     return code ? code : sk_output_flush(session->arguments->verb);

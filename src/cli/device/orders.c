@@ -6,6 +6,7 @@
 #include "cli/device/print.h"
 #include "cli/device/words.h"
 #include "kit/output.h"
+#include "kit/site_clock.h"
 #include "kit/suggest.h"
 
 static json_t *text_of(const sk_resp_value *map, const char *name)
@@ -13,14 +14,14 @@ static json_t *text_of(const sk_resp_value *map, const char *name)
     return sk_device_text(sk_resp_field(map, name)->text);
 }
 
-static void print_orders(const sk_resp_value *orders)
+static void print_orders(const sk_resp_value *orders, int64_t now_ms)
 {
     json_t *rows = json_pack("[[ssssssss]]", "id", "point", "value", "mode", "state", "given", "writes", "why");
     for (size_t i = 0; i < orders->count; i++) {
         const sk_resp_value *one = &orders->items[i];
         json_array_append_new(rows, json_pack("[oooooooo]", text_of(one, "id"), text_of(one, "point"),
                                               text_of(one, "value"), text_of(one, "mode"), text_of(one, "state"),
-                                              sk_output_ago(sk_resp_field(one, "given")->integer),
+                                              sk_output_ago(now_ms, sk_resp_field(one, "given")->integer),
                                               json_sprintf("%lld", (long long)sk_resp_field(one, "writes")->integer),
                                               text_of(one, "why")));
     }
@@ -100,6 +101,8 @@ int sk_device_run_orders(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
     if (arguments->count > 2) return sk_cli_usage(arguments->verb, "orders takes one id at most");
+    int64_t now_ms = sk_device_has_flag(session, "--json") ? 0 : sk_site_now_ms(&session->server);
+    if (session->server.code) return sk_server_complain(&session->server);
     sk_device_add_arguments(session, 0, arguments->count);
     int code = sk_device_call(session);
     if (code) return code;
@@ -109,7 +112,7 @@ int sk_device_run_orders(sk_device_session *session)
         sk_device_print_json(sk_device_json(reply), "");
         return sk_output_flush(arguments->verb);
     }
-    if (orders->count || !is_held) print_orders(orders);
+    if (orders->count || !is_held) print_orders(orders, now_ms);
     if (orders->count && is_held) putchar('\n');
     if (is_held) print_waiting(sk_resp_field(reply, "waiting"), sk_resp_field(reply, "rollouts"));
     if (sk_resp_field(reply, "outputs")->count) print_outputs(sk_resp_field(reply, "outputs"));

@@ -3,6 +3,7 @@
 #include "cli/device/print.h"
 #include "cli/device/words.h"
 #include "kit/output.h"
+#include "kit/site_clock.h"
 
 static void print_rollouts(const sk_resp_value *rollouts, size_t count)
 {
@@ -23,10 +24,10 @@ static void print_rollouts(const sk_resp_value *rollouts, size_t count)
     sk_output_table(rows);
 }
 
-static void print_rollout(const sk_resp_value *rollout)
+static void print_rollout(const sk_resp_value *rollout, int64_t now_ms)
 {
     print_rollouts(rollout, 1);
-    json_t *started = sk_output_ago(sk_resp_field(rollout, "started")->integer), *rows = json_array();
+    json_t *started = sk_output_ago(now_ms, sk_resp_field(rollout, "started")->integer), *rows = json_array();
     printf("\nstarted %s: %lld at a time, %lld s for each, stops at %lld failures\n", json_string_value(started),
            (long long)sk_resp_field(rollout, "parallel")->integer,
            (long long)sk_resp_field(rollout, "timeout")->integer,
@@ -56,6 +57,8 @@ static int refuse_name(void)
 // All of them, or the one that the arguments name.
 static int show(sk_device_session *session, bool is_one, bool in_full)
 {
+    int64_t now_ms = in_full ? sk_site_now_ms(&session->server) : 0;
+    if (in_full && session->server.code) return sk_server_complain(&session->server);
     sk_device_add_word(session, "ROLLOUTS");
     if (is_one) sk_device_add_arguments(session, 2, 3);
     int code = sk_device_call(session);
@@ -65,7 +68,7 @@ static int show(sk_device_session *session, bool is_one, bool in_full)
     if (is_one && !reply->count) return refuse_name();
     if (sk_device_has_flag(session, "--json"))
         for (size_t i = 0; i < count; i++) sk_device_print_json(sk_device_json(&list[i]), "");
-    else if (in_full) print_rollout(reply);
+    else if (in_full) print_rollout(reply, now_ms);
     else print_rollouts(list, count);
     return sk_output_flush(session->arguments->verb);
 }

@@ -1,7 +1,6 @@
 // skein series plot KEY: a chart of its least and greatest samples and of the values that held between them, with its
 // alarms and notes.
 #include <stdio.h>
-#include <time.h>
 
 #include "base/numbers.h"
 #include "cli/series/chart.h"
@@ -31,7 +30,7 @@ static int find_end(sk_series_session *session, sk_chart *chart, const char *com
 static int leave_out_far_future(sk_series_session *session, sk_chart *chart, uint64_t first, uint64_t *last)
 {
     const uint64_t month_ms = 31ULL * 24 * 3600 * 1000;
-    uint64_t limit = (uint64_t)time(NULL) * 1000 + month_ms;
+    uint64_t limit = session->now_ms + month_ms;
     if (sk_cli_value(session->arguments, "--to") || first > limit || *last <= limit) return 0;
     char text[SK_TIME_TEXT_MAX];
     sk_series_time(text, *last);
@@ -63,7 +62,7 @@ static int extend_to_held(sk_series_session *session, uint64_t time, uint64_t *e
 // A span that the user has begun reaches beyond its samples, as far as values hold.
 static int find_held_ends(sk_series_session *session, uint64_t *first, uint64_t *last)
 {
-    uint64_t end = sk_min(session->to, ((uint64_t)time(NULL) - 1) * 1000);
+    uint64_t end = sk_min(session->to, (session->now_ms / 1000 - 1) * 1000);
     if (!sk_cli_value(session->arguments, "--from") || end < session->from) return 0;
     int code = extend_to_held(session, session->from, first);
     if (*first != UINT64_MAX && *last < *first) *last = end;

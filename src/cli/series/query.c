@@ -1,7 +1,6 @@
 #include "cli/series/query.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #include "base/alloc.h"
 #include "base/numbers.h"
@@ -17,13 +16,6 @@
 
 enum { PLOTS_MAX = 8, STEPS_OF_CSV = 1000, NOTES_SHOWN_MAX = 10, WORDS_MAX = 10 };
 enum { PERIODS_MAX = 11000 }; // as the node allows
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 // As a selector would spell them.
 static void append_labels(sk_buffer *out, const sk_resp_value *pairs)
@@ -216,7 +208,7 @@ static int ask_for_periods(sk_series_session *session, const uint64_t *edges, si
 static int evaluate_periods(sk_series_session *session)
 {
     const sk_arguments *arguments = session->arguments;
-    uint64_t end = session->to == SK_TIME_MAX ? now_ms() : sk_period_last_edge(session->to);
+    uint64_t end = session->to == SK_TIME_MAX ? session->now_ms : sk_period_last_edge(session->to);
     bool has_start = sk_cli_value(arguments, "--from") || sk_cli_value(arguments, "--during");
     if (!has_start || session->from >= end || sk_cli_value(arguments, "--step") ||
         sk_cli_value(arguments, "--lookback"))
@@ -239,7 +231,7 @@ int sk_series_evaluate(sk_series_session *session)
     if (sk_cli_value(arguments, "--by") || sk_cli_value(arguments, "--during")) return evaluate_periods(session);
     const char *step = sk_cli_value(arguments, "--step"), *lookback = sk_cli_value(arguments, "--lookback");
     bool of_range = sk_cli_value(arguments, "--from"), as_csv = sk_cli_value(arguments, "--csv");
-    sk_chart chart = {.from = session->from, .to = sk_cli_value(arguments, "--to") ? session->to : now_ms()};
+    sk_chart chart = {.from = session->from, .to = sk_cli_value(arguments, "--to") ? session->to : session->now_ms};
     uint64_t step_ms, ignored;
     int code = sk_chart_take_width(&chart, arguments);
     if (code) return code;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/numbers.h"
 #include "base/words.h"
 #include "cli/series/exchange.h"
 #include "cli/series/periods.h"
@@ -19,6 +20,7 @@
 #include "import/sheets/zones.h"
 #include "kit/consent.h"
 #include "kit/duration.h"
+#include "kit/site_clock.h"
 #include "site/series/format/duration.h"
 #include "cli/series/delete.h"
 
@@ -75,15 +77,17 @@ static const sk_flag flags[] = {
     SK_FLAGS_SERVER,
 };
 
+static bool read_age(const char *text, uint64_t *age_ms)
+{
+    return text && text[strspn(text, "0123456789")] && sk_duration_read(text, 0, UINT64_MAX, age_ms);
+}
+
+// An age is only checked. count_back makes a time of it.
 static bool read_bound(const char *text, uint64_t *out)
 {
-    uint64_t now_ms = (uint64_t)sk_wall_ms() / 1000 * 1000, age_ms;
     sk_written_date written;
     if (!text[strspn(text, "0123456789")]) return sk_duration_parse(sk_slice_text(text), out);
-    if (sk_duration_read(text, 0, UINT64_MAX, &age_ms)) {
-        *out = age_ms > now_ms ? 0 : now_ms - age_ms;
-        return true;
-    }
+    if (read_age(text, &(uint64_t){0})) return true;
     if (!sk_written_date_read(sk_slice_text(text), &written) || !sk_is_one_order(written.usual) ||
         !(written.valid & written.usual))
         return false;
@@ -106,13 +110,17 @@ static void tell_of_last_day(const char *to)
             day.year, day.month, day.day);
 }
 
+static const char *start_of(const sk_arguments *arguments, const char *part)
+{
+    return sk_cli_value(arguments, !strcmp(part, "exchange") ? "--at" : "--from");
+}
+
 // Sets the zone, the bounds and the unit. Returns an exit code.
 static int read_times(sk_series_session *session, const char *part)
 {
     const sk_arguments *arguments = session->arguments;
     const char *zone = sk_cli_value(arguments, "--tz"), *during = sk_cli_value(arguments, "--during");
-    const char *from = sk_cli_value(arguments, !strcmp(part, "exchange") ? "--at" : "--from"),
-               *to = sk_cli_value(arguments, "--to");
+    const char *from = start_of(arguments, part), *to = sk_cli_value(arguments, "--to");
     bool exports = !strcmp(part, "export"), queries = !strcmp(part, "query");
     if (during && !zone) tzset();
     else if (!sk_zone_set(zone ? zone : "UTC"))
@@ -135,6 +143,19 @@ static int read_times(sk_series_session *session, const char *part)
                             "export takes --by hour, day, week, month or year together with one "
                             "--aggregate, such as increase for a meter, sum or mean; query takes --by alone");
     return 0;
+}
+
+// Asks for the present if it matters, and sets the bounds that are ages. Returns an exit code.
+static int count_back(sk_series_session *session, const char *part)
+{
+    uint64_t from_ms, to_ms;
+    bool from_is_age = read_age(start_of(session->arguments, part), &from_ms);
+    bool to_is_age = read_age(sk_cli_value(session->arguments, "--to"), &to_ms);
+    if (!from_is_age && !to_is_age && !sk_text_is_among(sk_slice_text(part), "plot query")) return 0;
+    session->now_ms = (uint64_t)sk_site_now_ms(&session->server);
+    if (from_is_age) session->from = sk_minus(session->now_ms / 1000 * 1000, from_ms);
+    if (to_is_age) session->to = sk_minus(session->now_ms / 1000 * 1000, to_ms);
+    return sk_server_complain(&session->server);
 }
 
 static int run(const sk_arguments *arguments)
@@ -165,7 +186,8 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(arguments->verb, "%s has no --dry-run", part);
     sk_server_init_cluster(&session.server, arguments, CALL_TIMEOUT_S * SK_S);
     if (to) tell_of_last_day(to);
-    code = act(&session);
+    code = count_back(&session, part);
+    if (!code) code = act(&session);
     sk_server_deinit(&session.server);
     if (!fflush(stdout) && !ferror(stdout)) return code;
     perror("skein series: the output is incomplete");

@@ -6,6 +6,7 @@
 #include "kit/consent.h"
 #include "kit/output.h"
 #include "kit/request.h"
+#include "kit/site_clock.h"
 #include "resp/error_codes.h"
 
 enum { NAME_MAX_SIZE = 128, SKIPPED_SHOWN = 20, BOUND_ATTEMPTS = 100 };
@@ -89,26 +90,27 @@ static json_t *describe(const json_t *deletion)
     return string;
 }
 
-static void list(const sk_arguments *arguments, const json_t *all)
+static void list(sk_server *server, const sk_arguments *arguments, const json_t *all)
 {
     if (sk_output_wants_json(arguments) || !json_array_size(all)) {
         if (sk_output_wants_json(arguments)) sk_output_json(all);
         else puts("the trash is empty");
         return;
     }
+    int64_t now_ms = sk_site_now_ms(server);
     json_t *rows = json_pack("[[ssss]]", "deletion", "when", "by", "what can come back");
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *one = json_array_get(all, i);
-        json_array_append_new(rows,
-                              json_pack("[soso]", sk_ask_text(one, "name"), sk_output_ago(sk_ask_number(one, "time")),
-                                        sk_ask_text(one, "cause"), describe(one)));
+        json_array_append_new(rows, json_pack("[soso]", sk_ask_text(one, "name"),
+                                              sk_output_ago(now_ms, sk_ask_number(one, "time")),
+                                              sk_ask_text(one, "cause"), describe(one)));
     }
     sk_output_table(rows);
 }
 
 static int forget(sk_server *server, const sk_arguments *arguments, const json_t *all)
 {
-    if (!sk_output_wants_json(arguments) || sk_is_dry_run(arguments)) list(arguments, all);
+    if (!sk_output_wants_json(arguments) || sk_is_dry_run(arguments)) list(server, arguments, all);
     if (sk_is_dry_run(arguments)) return SK_EXIT_OK;
     if (json_array_size(all) && !sk_consent_ask(arguments)) return SK_EXIT_FAILED;
     json_t *emptied = json_object();
@@ -252,7 +254,7 @@ static int run(const sk_arguments *arguments)
     sk_server_init_cluster(&server, arguments, 0);
     json_t *all = read_deletions(&server, &is_whole);
     int code = SK_EXIT_OK;
-    if (!server.code && lists) list(arguments, all);
+    if (!server.code && lists) list(&server, arguments, all);
     else if (!server.code)
         code = forgets ? forget(&server, arguments, all) : choose_and_undo(&server, arguments, all, is_whole);
     json_decref(all);

@@ -328,8 +328,13 @@ static const char *reason_of(unsigned status)
 
 void sk_http_write_status(sk_buffer *out, unsigned status)
 {
+    sk_http_write_status_at(out, status, (uint64_t)time(NULL) * 1000);
+}
+
+void sk_http_write_status_at(sk_buffer *out, unsigned status, uint64_t now_ms)
+{
     sk_buffer_printf(out, "HTTP/1.1 %u %s\r\n", status, reason_of(status));
-    time_t now = time(NULL);
+    time_t now = (time_t)(now_ms / 1000);
     struct tm parts;
     char date[48];
     if (now < CLOCK_SET_SINCE_S || !gmtime_r(&now, &parts)) return; // RFC 9110, 6.6.1: no clock, no date

@@ -53,6 +53,7 @@ bool sk_http_has_long_target(const sk_http_message *request); // so far, it is l
 
 // Appends the status line, and a Date header if the clock has been set. The caller adds headers and the empty line.
 void sk_http_write_status(sk_buffer *out, unsigned status);
+void sk_http_write_status_at(sk_buffer *out, unsigned status, uint64_t now_ms); // by another clock than the machine's
 // Appends a whole response of one line of text, which says that the connection closes.
 void sk_http_write_refusal(sk_buffer *out, unsigned status, const char *why);
 

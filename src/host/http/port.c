@@ -173,9 +173,15 @@ static void await_request(http_connection *one)
     sk_stream_expire(&one->stream, idle_time_max, "it was idle");
 }
 
+static uint64_t site_now_ms(const http_connection *one)
+{
+    return one->port->host->node ? sk_node_wall_ms(one->port->host->node) : 0;
+}
+
 static void respond(http_connection *one, const sk_http_response *response)
 {
     sk_http_response whole = *response;
+    whole.now_ms = site_now_ms(one);
     whole.keeps_alive = may_keep_alive(one);
     one->closes = !whole.keeps_alive;
     if (one->client && whole.status < 400 && !one->reused) one->port->patient_until = sk_clock_boot() + patience;
@@ -242,6 +248,7 @@ static void send_event(http_connection *one, sk_slice data)
     }
     if (!one->streaming) {
         one->closes = true;
+        one->route.response.now_ms = site_now_ms(one);
         if (!sk_http_write_response(&one->out, &one->request, &one->route.response)) {
             conclude(one);
             return;

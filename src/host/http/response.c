@@ -10,7 +10,7 @@ static const char common_headers[] =
 
 bool sk_http_write_response(sk_buffer *out, const sk_http_message *request, const sk_http_response *response)
 {
-    sk_http_write_status(out, response->status);
+    sk_http_write_status_at(out, response->status, response->now_ms);
     sk_buffer_printf(out, "Content-Type: %s\r\n%s", response->type, common_headers);
     if (!response->keeps_alive) sk_buffer_append_text(out, "Connection: close\r\n");
     if (response->allow) sk_buffer_printf(out, "Allow: %s\r\n", response->allow);

@@ -11,6 +11,7 @@ typedef struct sk_http_response {
     const char *headers; // further lines, or NULL
     sk_slice body;
     size_t more;      // bytes of the body that the caller sends after these
+    uint64_t now_ms;  // the site's time, which the dashboard takes from the Date header
     bool endless;     // the body follows as events
     bool keeps_alive; // another request may follow on its connection
 } sk_http_response;
