@@ -123,6 +123,10 @@ static void a_late_confirmation_leaves_readings_marked(void **state)
     wait_ms(1000);
     assert_true(!guesses() && count_near("s", stamp_ms) == 1 && is_recorded(SK_PERIOD_GUESSED, stamp_ms));
     assert_int_equal(count_near("s", report(2)), 1);
+    assert_non_null(strstr(say("TS.RANGE s - + NOTES"), "not sure of the time"));
+    assert_non_null(strstr(say("TS.MRANGE - + NOTES FILTER kind=temp"), "not sure of the time"));
+    assert_non_null(strstr(say("TS.RANGE s - + AGGREGATION max 1000 NOTES"), "not sure of the time"));
+    assert_null(strstr(say("TS.RANGE s %" PRId64 " + NOTES", true_ms() - MINUTE), "not sure of the time"));
     assert_false(is_recorded(SK_PERIOD_DARK, true_ms()));
 }
 

@@ -165,7 +165,7 @@ static int export_samples(sk_series_session *session, sk_reader keys, size_t cou
     }
     for (pager *one = pagers; !code && one < pagers + count; one++) {
         sk_range_notes_print(&one->notes, one->key);
-        lacks_samples |= one->notes.count > 0;
+        for (size_t i = 0; i < one->notes.count; i++) lacks_samples |= !strcmp(one->notes.list[i].kind, "missing");
     }
     if (lacks_samples) fputs("skein series: --by and --aggregate also read the downsampled periods\n", stderr);
     sk_buffer_deinit(&out);

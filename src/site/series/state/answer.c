@@ -5,6 +5,8 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/numbers.h"
+#include "redis/keyspace/site_time.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/index.h"
 #include "site/series/format/remote_query.h"
@@ -87,9 +89,10 @@ sk_series_answer *sk_series_answer_open(size_t argc, const sk_slice *argv, unsig
     answer->rows.query = &answer->query;
     answer->rows.notes = answer->query.has_notes ? &answer->notes : NULL;
     const sk_series_query *query = &answer->query;
-    if (!error && !query->is_level_5 && (query->has_walked || (query->has_notes && query->aggregator_count))) {
-        sk_rows *rows = &answer->rows;
+    if (!error && !query->is_level_5 && (query->has_walked || query->has_notes))
         answer->walked = sk_series_source_open();
+    if (answer->walked && (query->has_walked || query->aggregator_count)) {
+        sk_rows *rows = &answer->rows;
         rows->walker =
             sk_walker_open(&(sk_walker_setup){query, answer->walked, rows->notes, &rows->work, &rows->failures});
     }
@@ -422,6 +425,21 @@ static void end_series(sk_series_answer *answer)
     reply_rows(answer);
 }
 
+// Raw samples have no walker, which would note this.
+static void note_guessed_times(sk_series_answer *answer)
+{
+    sk_rows *rows = &answer->rows;
+    if (!answer->walked || rows->walker || !rows->series.filled) return;
+    const sk_tree *record = sk_series_source_time_record(answer->walked, rows->store_index);
+    uint64_t from = rows->noted.from, end = sk_min(rows->noted.end, rows->series.newest.time + 1);
+    for (sk_time_period one; sk_time_period_after(record, SK_PERIOD_GUESSED, from, &one) && one.from_ms < end;
+         from = one.to_ms, rows->work += SK_SERIES_WORK_SAMPLES) {
+        if (one.from_ms > from) from = one.from_ms;
+        sk_notes_add(rows->notes,
+                     (sk_note){.kind = SK_NOTE_GUESS, SK_GUESS_CLOCK, (int64_t)from, (int64_t)sk_min(one.to_ms, end)});
+    }
+}
+
 static uint64_t take_rows(sk_series_answer *answer, uint64_t budget)
 {
     sk_rows *rows = &answer->rows;
@@ -435,7 +453,10 @@ static uint64_t take_rows(sk_series_answer *answer, uint64_t budget)
         else add_row(answer, &row);
         rows->work += answer->query.group.size ? SK_SERIES_WORK_SAMPLES : 0;
     }
-    if (result == SK_ROWS_END) end_series(answer);
+    if (result == SK_ROWS_END) {
+        note_guessed_times(answer);
+        end_series(answer);
+    }
     return 1 + (rows->work - before) / SK_SERIES_WORK_SAMPLES;
 }
 

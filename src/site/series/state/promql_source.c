@@ -388,6 +388,11 @@ sk_slice sk_series_source_prefix(const sk_series_source *source, size_t store)
     return sk_buffer_slice(&source->spaces[store]->prefix);
 }
 
+const sk_tree *sk_series_source_time_record(const sk_series_source *source, size_t store)
+{
+    return &source->spaces[store]->absences.time;
+}
+
 size_t sk_series_source_memory(const sk_series_source *source)
 {
     return sizeof *source;
