@@ -390,11 +390,13 @@ void sk_eval_count_steps(sk_eval_run *run, uint64_t steps)
     run->keyspace->machine.work += steps / STEPS_PER_UNIT;
 }
 
-// As in Redis, only a script's first write can be refused. On a site a large one is taken back whole instead.
+// As in Redis, only a script's first write can be refused. On a site it is taken back whole instead. A worker's
+// script may grow a little while it drains a queue, so small ones pass until only a sixteenth of the space is left.
 static bool has_crowded_out_readings(const sk_keyspace *keyspace, uint64_t bytes_before)
 {
     uint64_t bytes = sk_keyspace_bytes(keyspace), max = keyspace->limits.memory_max;
-    return bytes > bytes_before + max / 64 && !sk_eviction_is_on(keyspace) && sk_keyspace_is_crowded(keyspace, 0);
+    uint64_t allowed = bytes > max - max / 16 ? 0 : max / 64;
+    return bytes > bytes_before + allowed && !sk_eviction_is_on(keyspace) && sk_keyspace_is_crowded(keyspace, 0);
 }
 
 bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *script, uint32_t flags, sk_reply *reply)

@@ -244,6 +244,19 @@ static void a_large_script_leaves_room_for_readings(void **state)
     add(1, 2);
 }
 
+// Redis refuses nothing more of a script that has written.
+static void many_small_scripts_leave_room_for_readings(void **state)
+{
+    static const char script[] = "redis.call('DEL', ARGV[1]) return redis.call('SET', ARGV[1], ('x'):rep(1000))";
+    open_site((uint64_t[]){20000, 0});
+    MUST(say("SPACE ALTER default OPTION protect-site yes"));
+    add(0, 1);
+    for (int i = 0; i < 300; i++) say("EVAL \"%s\" 0 job-%d", script, i);
+    assert_non_null(strstr(say("EVAL \"%s\" 0 last", script), "kept for sensors"));
+    MUST(say("EVAL \"%s\" 0 job-0", script));
+    add(1, 2);
+}
+
 static void a_passing_file_on_the_only_disk_erases_nothing(void **state)
 {
     open_site((uint64_t[]){20000, 0});
@@ -398,6 +411,7 @@ int main(void)
         TEST(a_disk_is_told_of_at_nine_tenths),
         TEST(history_stops_growing_before_memory_is_full),
         TEST(a_large_script_leaves_room_for_readings),
+        TEST(many_small_scripts_leave_room_for_readings),
         TEST(a_passing_file_on_the_only_disk_erases_nothing),
         cmocka_unit_test(a_disk_that_shrinks_slowly_is_followed_only_so_far),
         cmocka_unit_test(growing_snapshots_are_not_taken_for_another_program),
