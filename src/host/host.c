@@ -107,6 +107,7 @@ static void on_look(sk_security *security)
 
 static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
 {
+    sk_security_look_at_files(&host_of(interface)->security);
     sk_security_describe(&host_of(interface)->security, out);
 }
 

@@ -180,6 +180,25 @@ uint64_t sk_security_seal_authority(const sk_security *security, const uint8_t *
     return version;
 }
 
+// The node runs on without them, so their loss would show only at the next power cut.
+void sk_security_look_at_files(sk_security *security)
+{
+    static const char *const needed[] = {SK_TLS_AUTHORITIES, SK_TLS_NODE_CERT, SK_TLS_NODE_KEY};
+    const sk_ns pause = 2 * SK_S;
+    if (!security->tls || sk_clock_boot() < security->files_seen_at + pause) return;
+    security->files_seen_at = sk_clock_boot();
+    const char *gone = NULL;
+    for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
+        if (!sk_pki_has(security->config.tls_dir, needed[i])) gone = needed[i];
+    }
+    if (gone && !security->lacks_file)
+        sk_log(security->sink, SK_LOG_ERROR,
+               "msg=\"this node cannot start again without a file that has been deleted. Put it back, or run 'skein "
+               "member replace %u' on another machine, and its line here with --anew\" file=%s/%s",
+               security->self, security->config.tls_dir, gone);
+    security->lacks_file = gone != NULL;
+}
+
 void sk_security_describe(const sk_security *security, sk_tls_facts *out)
 {
     const sk_tls *tls = security->tls;
@@ -187,7 +206,7 @@ void sk_security_describe(const sk_security *security, sk_tls_facts *out)
     if (!tls) return;
     *out = (sk_tls_facts){.on = true,
                           .issues = security->issues,
-                          .reload_failed = security->reload_failed,
+                          .reload_failed = security->reload_failed || security->lacks_file,
                           .certificate_expires = tls->own.not_after,
                           .authority_expires = tls->authority.not_after,
                           .authority_age = sk_clock_boot() - security->authority_since,

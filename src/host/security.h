@@ -34,7 +34,8 @@ typedef struct sk_security {
     sk_streams *streams;
     sk_log_sink *sink;
     sk_tls *tls; // NULL: off
-    bool reload_failed, issues, ports_have_tls;
+    bool reload_failed, lacks_file, issues, ports_have_tls;
+    sk_ns files_seen_at;
     int key_rank;                      // sk_pki_key_rank
     char reached_at[SK_HOST_NAME_MAX]; // the own address of the latest connection with another machine
     sk_buffer floating;                // addresses that it may come to have, each with a zero byte
@@ -76,6 +77,7 @@ bool sk_security_load_port(sk_security *security, const sk_port_config *config, 
 bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities);
 uint64_t sk_security_seal_authority(const sk_security *security, const uint8_t *public_key, sk_buffer *box);
+void sk_security_look_at_files(sk_security *security); // every few seconds at most, however often it is called
 void sk_security_describe(const sk_security *security, sk_tls_facts *out);
 void sk_security_metrics(const sk_security *security, sk_buffer *out);
 
