@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/calendar.h"
 #include "base/text.h"
 #include "server/command/command.h"
 #include "node/members/wall.h"
@@ -228,11 +228,11 @@ sk_slice sim_reading_topic(const sim_reading *reading, char text[SIM_TOPIC_SIZE]
 
 static void write_json(const sim_swarm_site *site, uint32_t value, uint64_t stamp_ms, sk_buffer *out)
 {
-    char date[sizeof "2024-01-01T00:00:00"];
-    time_t seconds = (time_t)(stamp_ms / 1000);
-    (void)strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &(struct tm){0}));
-    sk_buffer_printf(out, "{\"v\":%-*" PRIu32 ",\"at\":\"%s.%03" PRIu64 "Z\"}", (int)site->padding, value, date,
-                     stamp_ms % 1000);
+    char minute[SK_MINUTE_TEXT_SIZE];
+    (void)sk_date_minute_text(stamp_ms, minute);
+    minute[sizeof "2024-01-01" - 1] = 'T';
+    sk_buffer_printf(out, "{\"v\":%-*" PRIu32 ",\"at\":\"%s:%02" PRIu64 ".%03" PRIu64 "Z\"}", (int)site->padding, value,
+                     minute, stamp_ms / 1000 % 60, stamp_ms % 1000);
 }
 
 // Its time is text, so that links without TIME make no series of it.
