@@ -178,17 +178,11 @@ static uint64_t lasted_ms(const sk_rule_step *step, const sk_alarm *alarm, uint6
     return sk_min(sk_minus(until, alarm->began), alarm->lag ? waited_ms + alarm->lag : UINT64_MAX);
 }
 
-static bool goes_by_readings(const sk_rule_step *step)
-{
-    return step->rule->watches == SK_RULE_SERIES ||
-           (step->rule->watches == SK_RULE_QUERY && step->run->setup->context.level >= SK_LEVEL_6);
-}
-
 static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
     bool is_dropped = !strcmp(event.kind, "dropped");
     // Samples that a gateway has stored come at once, so their own times show that the condition has lasted.
-    if (has(alarm, SK_ALARM_WAITING) && alarm->cause == SK_ALARM_VALUE && goes_by_readings(step) && !is_dropped &&
+    if (has(alarm, SK_ALARM_WAITING) && sk_alarm_goes_by_readings(step, alarm) && !is_dropped &&
         lasted_ms(step, alarm, event.time) > step->rule->for_ms) {
         sk_rule_event earlier = event;
         earlier.time = alarm->began + step->rule->for_ms;

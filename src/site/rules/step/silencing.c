@@ -1,5 +1,6 @@
 #include "site/rules/step/silencing.h"
 
+#include "base/level.h"
 #include "base/numbers.h"
 
 enum {
@@ -68,13 +69,20 @@ bool sk_alarm_ask_silences(const sk_rule_step *step, sk_alarm *alarm)
     return false;
 }
 
+bool sk_alarm_goes_by_readings(const sk_rule_step *step, const sk_alarm *alarm)
+{
+    bool judges_readings = step->rule->watches == SK_RULE_SERIES ||
+                           (step->rule->watches == SK_RULE_QUERY && step->run->setup->context.level >= SK_LEVEL_6);
+    return judges_readings && alarm->cause == SK_ALARM_VALUE;
+}
+
 // A gateway may deliver last night's trouble in the middle of today's defrosting. A device whose clock is merely wrong
 // sends its samples no faster than time passes.
 bool sk_alarm_has_escaped(const sk_rule_step *step, const sk_alarm *alarm, uint64_t end_ms)
 {
     sk_silence_moment now = moment_of(step);
     if (alarm->shelved_until <= now.clock_ms && !coverage_at(step, alarm, now).until_ms) return true;
-    if (has_own_shelf(alarm) || alarm->cause != SK_ALARM_VALUE || step->rule->watches != SK_RULE_SERIES ||
+    if (has_own_shelf(alarm) || !sk_alarm_goes_by_readings(step, alarm) ||
         sk_minus(end_ms, alarm->since) <= sk_minus(now.clock_ms, alarm->changed_at) + BURST_MS)
         return false;
     uint64_t time_ms = alarm->since;

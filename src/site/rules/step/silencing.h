@@ -12,6 +12,8 @@
 sk_coverage sk_alarm_coverage(const sk_rule_step *step, const sk_alarm *alarm); // now
 // Brings `shelved_until` up to date, without storing the alarm. Returns whether a quiet time is what covers it.
 bool sk_alarm_ask_silences(const sk_rule_step *step, sk_alarm *alarm);
+// Whether it begins and ends at its readings' own times, which may be long past.
+bool sk_alarm_goes_by_readings(const sk_rule_step *step, const sk_alarm *alarm);
 // For an unannounced episode that ends at this time of day: has it held outside all silences, with no step to see that?
 bool sk_alarm_has_escaped(const sk_rule_step *step, const sk_alarm *alarm, uint64_t end_ms);
 // After a change of the silences. The alarm's timer makes the event.
