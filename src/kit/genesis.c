@@ -11,6 +11,7 @@ enum { FIRST_KEYWORD = 3, MINERS_MIN = 2 }; // the first is behind SPACE CREATE 
 
 typedef struct genesis_members {
     size_t count;
+    bool has_own;                  // the node that the server talks to
     int64_t ids[SK_ADDRESSES_MAX]; // ascending
     sk_endpoint endpoints[SK_ADDRESSES_MAX];
 } genesis_members;
@@ -73,9 +74,12 @@ static void add_member(sk_server *server, const sk_resp_value *node, sk_arena *a
     sk_endpoint endpoint = server->endpoint;
     sk_word_list address = {.arena = arena};
     sk_words_add_slice(&address, sk_resp_field(node, "client_address")->text);
-    if (!sk_resp_field(node, "self")->integer && sk_endpoint_parse(address.list[0], 0, &endpoint))
+    if (!sk_resp_field(node, "self")->integer && sk_endpoint_parse(address.list[0], 0, &endpoint)) {
         fail_at(server, SK_EXIT_UNAVAILABLE, id, "it is out of reach");
+        return;
+    }
     endpoint.credentials = server->endpoint.credentials;
+    members->has_own |= sk_resp_field(node, "self")->integer != 0;
     size_t at = members->count++;
     for (; at && members->ids[at - 1] > id; at--) {
         members->ids[at] = members->ids[at - 1];
@@ -102,6 +106,7 @@ static void choose_members(sk_server *server, const sk_word_list *request, genes
     size_t least = mines ? MINERS_MIN : SK_TRUST_MEMBERS_MIN,
            most = mines ? SK_GENESIS_MEMBERS_MAX : SK_TRUST_MEMBERS_MAX;
     char why[SK_SERVER_PROBLEM_MAX] = "";
+    if (server->code) return;
     if (named && named != out->count)
         (void)snprintf(why, sizeof why,
                        "members are the numbers of voters, each once, such as 1,2,3,4: see skein status");
@@ -143,5 +148,65 @@ int sk_genesis_gather(sk_server *server, sk_word_list *request)
     sk_words_add_each(&sign, "SPACE SIGN");
     sk_words_add_list(&sign, request->list + 2, request->count - (at ? 3 : 2)); // without an OPTION that has none yet
     sk_words_add_option(request, "signatures", ask_each(server, &members, &sign));
+    if (!server->code && !members.has_own) { // only a member can check a genesis
+        sk_remote_close(&server->remote);
+        server->node_count = server->node_index = 0;
+        server->endpoint = members.endpoints[0];
+    }
     return server->code;
+}
+
+// ---- Members by their numbers ----
+
+static void add_numbers(sk_buffer *out, sk_slice keys)
+{
+    for (sk_slice member, number; sk_text_next(&keys, ',', &member) && sk_text_next(&member, ':', &number);) {
+        if (out->size) sk_buffer_append_byte(out, ',');
+        sk_buffer_append_slice(out, number);
+    }
+}
+
+bool sk_genesis_has_members(sk_slice keys, sk_slice numbers)
+{
+    size_t named = 0, found = 0;
+    for (sk_slice rest = numbers, one; sk_text_next(&rest, ',', &one);) named++;
+    for (sk_slice member; sk_text_next(&keys, ',', &member); found++) {
+        if (!is_listed(numbers, (int64_t)sk_migrate_take_number(&member))) return false;
+    }
+    return found == named;
+}
+
+// Some member has answered, and none of those has an owner's key. SPACE KEY would tell too, but it makes a key.
+static bool sign_for_administrators(const sk_server *server, const genesis_members *members)
+{
+    size_t answers = 0, owners = 0;
+    for (size_t i = 0; i < members->count; i++) {
+        sk_server node;
+        sk_server_init_node(&node, server->verb, &members->endpoints[i], SK_SERVER_GREETING);
+        if (!sk_server_ask(&node, (const char *const[]){"CONFIG", "GET", "signing-key", NULL}) && node.reply->count) {
+            answers++;
+            owners += sk_resp_field(node.reply, "signing-key")->text.size > 0;
+        }
+        sk_server_deinit(&node);
+    }
+    return answers && !owners;
+}
+
+void sk_genesis_withdraw(sk_server *server, sk_word_list *request)
+{
+    size_t keys_at = value_at(request, "members"), signatures_at = value_at(request, "signatures");
+    if (server->code || !keys_at || !signatures_at) return;
+    sk_buffer numbers = {0};
+    add_numbers(&numbers, value_of(request, "members"));
+    sk_word_list plain = {.arena = request->arena};
+    sk_words_add_list(&plain, request->list, FIRST_KEYWORD);
+    for (size_t at = FIRST_KEYWORD; at < request->count; at++) {
+        if (at == keys_at) sk_words_add_slice(&plain, sk_buffer_slice(&numbers));
+        else if (at != signatures_at - 1 && at != signatures_at) sk_words_add(&plain, request->list[at]);
+    }
+    sk_buffer_deinit(&numbers);
+    genesis_members members = {0};
+    choose_members(server, &plain, &members);
+    server->code = 0; // a member may be away, and the others tell as much
+    if (sign_for_administrators(server, &members)) *request = plain;
 }

@@ -89,6 +89,21 @@ def redis_py(site):
         site.type(1, f"sudo skein user add slip --program {words}", 64)
 
 
+def its_file_makes_them_anew(site):
+    """Signatures cover the name. So under other names they are as useless as on another site."""
+    def lines():
+        return re.findall(r"skein space add (?:books|pair) .*\n", site.type(1, "sudo skein site export"))
+
+    def apply(text):
+        return site.type(1, f"echo '{text}' | sudo skein site apply -")
+    exported = "".join(wait_for("both are exported", lambda: found if len(found := lines()) == 2 else None))
+    check("Nothing to change" in apply(exported.replace("members 2,3", "members 3,2")), exported)
+    others = re.sub(r" number \d+", "", exported).replace("books", "notes").replace("pair", "duo")
+    check("2 changes made" in apply(others), others)
+    wait_for("it takes a write", lambda: not site.attempt(1, "sudo skein put notes:a 1").returncode)
+    site.type(2, "sudo skein space remove notes force && sudo skein space remove duo force")
+
+
 def pbft(site):
     def pids():
         return [site.type(number, "cat /var/lib/skein/pid") for number in MACHINES]
@@ -107,7 +122,8 @@ def pbft(site):
     pipeline_and_lock(connect(add_program(site, "books", "books:")), "books:")
     site.type(1, "sudo skein call LEDGER.APPEND books:log entry && sudo skein ledger policy books:log")
     expect(pids(), before)
-    site.type(3, "sudo skein space add pair prefix pair: protocol chain option members 3,2 memory-max 8mb block-ms 5000")
+    site.type(1, "sudo skein space add pair prefix pair: protocol chain option members 3,2 memory-max 8mb block-ms 5000")  # not a member
+    its_file_makes_them_anew(site)
     site.type(4, "mv /var/lib/skein/signing.key /var/lib/kept.key && sudo systemctl restart skein.service")
     wait_for("the others tell of the lost key", misses_key, 90, 0.3)
     wait_for("its backup takes the space from them", lambda: not site.attempt(4, "sudo skein backup /var/lib/b.skb --without pair").returncode, 90, 0.3)
@@ -117,6 +133,7 @@ def pbft(site):
     site.type(4, "sudo systemctl restart skein.service")
     wait_for("it serves with an owner's key", lambda: reads(4))
     check("only its owner signs" in site.type(4, "sudo skein space add more prefix more: protocol pbft", 1), "an owner's key signs for others")
+    check(re.search(r"space add books .* signatures ", site.type(1, "sudo skein site export")), "the file has lost an owner's key")
 
 
 def agents(site):

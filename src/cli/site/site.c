@@ -13,6 +13,7 @@
 #include "client/text_file.h"
 #include "kit/ask.h"
 #include "kit/consent.h"
+#include "kit/genesis.h"
 #include "kit/optional.h"
 #include "kit/output.h"
 
@@ -98,7 +99,11 @@ static int export(sk_server *server, const sk_arguments *arguments)
     if (!server->code && !wants_json)
         puts("# The settings of a Skein site, without secrets. To make a site like this: skein site apply FILE");
     for (size_t i = 0; i < settings.count; i++) {
-        const sk_site_setting *one = setting_at(&settings, i);
+        sk_site_setting *one = setting_at(&settings, i);
+        if (one->kind == SK_SETTING_SPACE) {
+            sk_genesis_withdraw(server, &one->line);
+            one->text = sk_words_quote(&one->line);
+        }
         if (!wants_json) printf("%sskein %s\n", !i || one[-1].kind != one->kind ? "\n" : "", one->text);
         json_array_append_new(all, json_pack("{s:s, s:s, s:o}", "kind", sk_setting_kind_name(one->kind), "name",
                                              one->key, "line", line_json(one)));

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/words.h"
+#include "kit/genesis.h"
 
 enum { SETTINGS_AT = 3, UNIT_BITS = 10 };
 static const char *const units[] = {"", "kb", "mb", "gb"};
@@ -90,6 +91,8 @@ static bool is_same(const char *name, const char *one, const char *other)
 {
     uint64_t sizes[2];
     if (!strcasecmp(name, "prefix") || !strcasecmp(name, "rule")) return !strcmp(one, other);
+    if (!strcasecmp(name, "members") && !strchr(other, ':'))
+        return sk_genesis_has_members(sk_slice_text(one), sk_slice_text(other));
     return read_size(one, &sizes[0]) && read_size(other, &sizes[1]) ? sizes[0] == sizes[1] : !strcasecmp(one, other);
 }
 
