@@ -97,6 +97,7 @@ def its_file_makes_them_anew(site):
     def apply(text):
         return site.type(1, f"echo '{text}' | sudo skein site apply -")
     exported = "".join(wait_for("both are exported", lambda: found if len(found := lines()) == 2 else None))
+    check("memory-max 8mb" in exported, exported)
     check("Nothing to change" in apply(exported.replace("members 2,3", "members 3,2")), exported)
     others = re.sub(r" number \d+", "", exported).replace("books", "notes").replace("pair", "duo")
     check("2 changes made" in apply(others), others)

@@ -714,9 +714,10 @@ void sk_node_run_space_info(sk_node_call *call)
     sk_pair_text(reply, "loss_window", facts.status.may_lose ? "up to max-lag writes in a failover" : loss);
     sk_pair_integer(reply, "not_synced", facts.not_synced);
     reply_options(reply, record);
-    sk_pair_integer(reply, "memory_max",
-                    space && !space->protocol->leaderless && !space->status.remote ? space->controls.memory_max
-                                                                                   : record->memory_max);
+    // A genesis fixes the limit, and a node that has not accepted it has applied none.
+    bool has_limit = space && !space->protocol->leaderless && !space->status.remote &&
+                     (!space->protocol->byzantine || space->controls.memory_max);
+    sk_pair_integer(reply, "memory_max", has_limit ? space->controls.memory_max : record->memory_max);
     sk_pair_integer(reply, "keys", facts.keys);
     sk_pair_integer(reply, "bytes", facts.bytes);
     sk_pair_integer(reply, "version", record->version);
