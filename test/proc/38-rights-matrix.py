@@ -25,8 +25,9 @@ LISTERS = {"rule|list", "uplink|list", "alarm|list", "alarm|silences", "ts.downs
            "ts.describe|set", "ts.downsample|test"}
 # These need the rights to the topics that they name, or to all.
 TOPIC_COMMANDS = {"mqtt|get", "mqtt|publish", "mqtt|topics", "mqtt|link", "mqtt|unlink", "mqtt|linkinfo", "device|find",
-                  "device|rollout", "device|rollouts", "device|orders", "device|release", "device|entity", "device|entities", "device|wish"}
-DEVICE_LISTERS = {"device|find", "device|rollouts", "device|orders", "device|entities"}  # of those, these need only to read the topics of all devices
+                  "device|rollout", "device|rollouts", "device|orders", "device|release", "device|entity", "device|entities", "device|wish",
+                  "device|replace", "device|withdrawn"}
+DEVICE_LISTERS = {"device|find", "device|rollouts", "device|orders", "device|entities", "device|withdrawn"}  # of those, these need only to read all devices
 # Where the arguments decide, or where we ask for more than the flags say.
 USES = {"set": [{"W"}], "bitfield": [{"R"}], "xclaim": [{"R", "W"}], "xautoclaim": [{"R", "W"}]}
 # Redis has more specs for options and shard channels, lets PFCOUNT write its cache, and takes XREADGROUP for a read.

@@ -49,6 +49,15 @@ void sk_promises_judge_orders(const sk_keyspace *keyspace, enum sk_promise_state
                                           counted(out, conflicts, "held set-point", "been changed at the device")});
 }
 
+// What people call it: NAME/KEY.
+static const char *called(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_promises *list)
+{
+    sk_device device;
+    if (sk_device_get(keyspace, id, &device) && device.fields[SK_DEVICE_NAME].size) id = device.fields[SK_DEVICE_NAME];
+    return sk_promises_print(list, "%.*s/%.*s", (int)id.size, (const char *)id.data, (int)key.size,
+                             (const char *)key.data);
+}
+
 static void add_alarms(const sk_keyspace *keyspace, enum sk_order_alarm alarm, const char *kind, sk_promises *out)
 {
     sk_slice name = {0};
@@ -60,8 +69,9 @@ static void add_alarms(const sk_keyspace *keyspace, enum sk_order_alarm alarm, c
         const char *which = sk_promises_print(out, "%.*s", (int)name.size, (const char *)name.data);
         const char *why = *order.why ? order.why : "it was changed at the device, and is written back";
         const char *noun = sk_orders_are_of_switches(keyspace, id) ? "switch" : "set-point";
-        sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, sk_promises_print(out, "orders/%s/%s", kind, which),
-                                          "An order", sk_promises_print(out, "The %s %s: %s", noun, which, why)});
+        sk_promises_add(
+            out, (sk_promise){SK_PROMISE_BROKEN, sk_promises_print(out, "orders/%s/%s", kind, which), "An order",
+                              sk_promises_print(out, "The %s %s: %s", noun, called(keyspace, id, point, out), why)});
     }
 }
 
@@ -75,11 +85,12 @@ static void add_output_alarms(const sk_keyspace *keyspace, enum sk_output_troubl
         sk_buffer_clear(&text);
         sk_output_explain(keyspace, id, key, trouble, &text);
         const char *which = sk_promises_print(out, "%.*s", (int)name.size, (const char *)name.data);
-        sk_promises_add(
-            out, (sk_promise){
-                     SK_PROMISE_BROKEN, sk_promises_print(out, "outputs/%s/%s", sk_output_trouble_name(trouble), which),
-                     "An output",
-                     sk_promises_print(out, "The switch %s: %.*s", which, (int)text.size, (const char *)text.data)});
+        sk_promises_add(out,
+                        (sk_promise){SK_PROMISE_BROKEN,
+                                     sk_promises_print(out, "outputs/%s/%s", sk_output_trouble_name(trouble), which),
+                                     "An output",
+                                     sk_promises_print(out, "The switch %s: %.*s", called(keyspace, id, key, out),
+                                                       (int)text.size, (const char *)text.data)});
     }
     sk_buffer_deinit(&text);
 }

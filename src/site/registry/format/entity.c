@@ -52,6 +52,12 @@ bool sk_entity_next(sk_slice *items, enum sk_entity_option option, sk_slice *fir
     return false;
 }
 
+sk_slice sk_entity_item(const sk_entity *entity, enum sk_entity_option option)
+{
+    sk_slice items = entity->items, text;
+    return sk_entity_next(&items, option, &text, &(sk_slice){0}) ? text : (sk_slice){0};
+}
+
 // ---- Writing ----
 
 static bool is_topic(sk_slice text)
@@ -74,6 +80,9 @@ static const char *check(enum sk_entity_option option, sk_slice first, sk_slice 
     case SK_ENTITY_NAME: return sk_entity_key_is_valid(first) ? NULL : "takes letters, digits and _";
     case SK_ENTITY_HOUSEKEEPING:
     case SK_ENTITY_DISABLED: return sk_slice_equal_nocase(first, "yes") ? NULL : "takes yes";
+    case SK_ENTITY_LOW:
+    case SK_ENTITY_HIGH:
+    case SK_ENTITY_STEP:
     case SK_ENTITY_SCALE: return sk_template_number(first, &(double){0}) ? NULL : "takes a number";
     case SK_ENTITY_COMMAND: return is_topic(first) ? NULL : no_topic;
     case SK_ENTITY_FEED: return !is_topic(first) ? no_topic : sk_template_is_understood(second) ? NULL : no_template;
@@ -152,8 +161,9 @@ void sk_entity_series(sk_buffer *out, sk_slice id, sk_slice key, const sk_entity
     sk_buffer_append_text(out, "{device=");
     sk_buffer_append_slice(out, id);
     if (!sk_slice_equal(name, key)) {
+        sk_slice joined = sk_entity_item(entity, SK_ENTITY_JOINED);
         sk_buffer_append_text(out, ",entity=");
-        sk_buffer_append_slice(out, key);
+        sk_buffer_append_slice(out, joined.size ? joined : key);
     }
     sk_buffer_append_byte(out, '}');
 }
@@ -163,12 +173,20 @@ static bool is_same_word(sk_slice a, sk_slice b)
     return a.size == b.size && !strncasecmp((const char *)a.data, (const char *)b.data, a.size);
 }
 
+static bool takes_number(const sk_entity *entity, sk_slice text)
+{
+    double number, limit;
+    return sk_template_number(text, &number) &&
+           !(sk_template_number(sk_entity_item(entity, SK_ENTITY_LOW), &limit) && number < limit) &&
+           !(sk_template_number(sk_entity_item(entity, SK_ENTITY_HIGH), &limit) && number > limit);
+}
+
 bool sk_entity_command(const sk_entity *entity, sk_slice wanted, sk_buffer *payload)
 {
     if (!entity->fields[SK_ENTITY_COMMAND].size) return false;
     for (sk_slice items = entity->items, word, text; sk_entity_next(&items, SK_ENTITY_SEND, &word, &text);) {
         bool is_template = sk_slice_equal_nocase(word, "*");
-        if (is_template ? !sk_template_number(wanted, &(double){0}) : !is_same_word(word, wanted)) continue;
+        if (is_template ? !takes_number(entity, wanted) : !is_same_word(word, wanted)) continue;
         sk_buffer_set(payload, text);
         sk_template_input input = sk_template_input_of(wanted);
         return !is_template || sk_template_render(text, &input, payload) == SK_RENDERED_TEXT;

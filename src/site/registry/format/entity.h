@@ -34,10 +34,15 @@ enum sk_entity_option {
     SK_ENTITY_PROBLEM, // why it has no series
     SK_ENTITY_FIELDS,
     // These may be repeated, and have two texts.
-    SK_ENTITY_FEED = 32,  // TOPIC topic [TEMPLATE template]
-    SK_ENTITY_WORD,       // WORD value word: what is stored for a value, or with * for any other. Empty: nothing
-    SK_ENTITY_SEND,       // SEND word payload: the command for a word. The word * has a template, for any number
-    SK_ENTITY_FALLS = 48, // as in a description. Only announcements set it, from level 6 on
+    SK_ENTITY_FEED = 32, // TOPIC topic [TEMPLATE template]
+    SK_ENTITY_WORD,      // WORD value word: what is stored for a value, or with * for any other. Empty: nothing
+    SK_ENTITY_SEND,      // SEND word payload: the command for a word. The word * has a template, for any number
+    // Only announcements set these, from level 6 on.
+    SK_ENTITY_FALLS = 48, // as in a description
+    SK_ENTITY_LOW,        // no command is sent for a number below this,
+    SK_ENTITY_HIGH,       // or above this
+    SK_ENTITY_STEP,       // only a hint for people
+    SK_ENTITY_JOINED,     // its series' label `entity`, in place of its key
 };
 
 // It borrows from the stored items.
@@ -49,6 +54,7 @@ typedef struct sk_entity {
 sk_entity sk_entity_read(sk_slice items);
 // Takes items off the front, up to and including the next one of this option. False: there is none.
 bool sk_entity_next(sk_slice *items, enum sk_entity_option option, sk_slice *first, sk_slice *second);
+sk_slice sk_entity_item(const sk_entity *entity, enum sk_entity_option option); // the first one's text, or empty
 // Appends an item. Returns NULL, or what is wrong with it, and then appends nothing.
 const char *sk_entity_put(sk_buffer *items, enum sk_entity_option option, sk_slice first, sk_slice second);
 // The same for the options of DEVICE ENTITY. `wrong` gets the index of the option that an error is about.
@@ -60,7 +66,8 @@ bool sk_entity_key_is_valid(sk_slice key); // it is also a name in PromQL
 void sk_entity_key_append(sk_buffer *key, sk_slice text);
 void sk_entity_series(sk_buffer *out, sk_slice id, sk_slice key, const sk_entity *entity); // replaces `out`
 
-// Replaces `payload` with the command for a word, in any case, or a number. False: the entity takes no such command.
+// Replaces `payload` with the command for a word, in any case, or a number. False: the entity takes no such command,
+// or the number is beyond its limits.
 bool sk_entity_command(const sk_entity *entity, sk_slice wanted, sk_buffer *payload);
 
 #endif

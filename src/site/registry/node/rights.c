@@ -14,8 +14,8 @@ static bool reads_all(const sk_user *user)
 static sk_denial check_device(const sk_user *user, const sk_request *request)
 {
     sk_slice name = sk_slice_text(request->command->name);
-    bool writes_all = sk_text_is_among(name, "device|release device|rollout device|entity device|wish");
-    if (writes_all || sk_text_is_among(name, "device|find device|rollouts") ||
+    bool writes_all = sk_text_is_among(name, "device|release device|rollout device|entity device|wish device|replace");
+    if (writes_all || sk_text_is_among(name, "device|find device|rollouts device|withdrawn") ||
         (request->argc != 3 && sk_text_is_among(name, "device|entities")) ||
         (request->argc == 2 && sk_text_is_among(name, "device|orders"))) {
         bool allows = sk_topics_whole(user) || (!writes_all && reads_all(user));

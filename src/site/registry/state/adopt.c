@@ -9,6 +9,7 @@
 #include "site/registry/state/discovery.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/gateway.h"
+#include "site/registry/state/thermostats.h"
 #include "site/broker/state/publish.h"
 
 // They decide outcomes. The first bounds what one message can cost.
@@ -212,13 +213,44 @@ void sk_adoption_hear_retained(sk_mqtt_change *change, sk_slice encoded)
     sk_buffer_deinit(&kept);
 }
 
-void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention)
+void sk_adoption_hear_as(sk_mqtt_change *change, sk_slice encoded, sk_slice id, sk_buffer *hardware)
 {
+    sk_mqtt_message message;
+    sk_announcement said;
+    sk_discovery heard = {.message = &message, .is_vouched = true};
+    sk_buffer_clear(hardware);
+    if (!sk_mqtt_message_read(encoded, &message)) return;
+    heard.convention = sk_convention_of(change->keyspace, message.topic, &heard.rest);
+    if (!heard.convention) return;
+    if (sk_announcement_read(heard.convention, message.topic, heard.rest, message.payload, &said)) {
+        sk_buffer_set(hardware, sk_buffer_slice(&said.id));
+        sk_buffer_set(&said.id, id);
+        take(change, &heard, &said, sk_adoption_reads(change->keyspace, message.topic, heard.rest));
+    }
+    sk_announcement_deinit(&said);
+    change->keyspace->machine.work += MESSAGE_COST + message.payload.size / BYTES_PER_UNIT;
+}
+
+void sk_adoption_withdraw(sk_mqtt_change *change, sk_slice id)
+{
+    sk_buffer kept = {0};
+    sk_slice topic;
+    if (sk_device_row_from(change->keyspace, SK_DEVICE_GROUP(ANNOUNCED, id), &topic, NULL))
+        withdraw(change, copy(&kept, topic), true);
+    sk_buffer_deinit(&kept);
+}
+
+void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention convention, bool joins)
+{
+    sk_value old;
     if (!convention) {
         sk_device_row_remove(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix));
         return;
     }
     uint64_t reads = change->totals.level >= SK_LEVEL_5 ? SK_ADOPTION_READS : 0;
+    joins |=
+        sk_device_row_get(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &old) && (old.meta & SK_ADOPTION_JOINS);
+    if (joins && convention == SK_CONVENTION_HOME_ASSISTANT) reads += SK_ADOPTION_JOINS;
     sk_device_row_put(change->keyspace, SK_DEVICE_KEY(ADOPTION, prefix), (sk_slice){0}, convention + reads);
     sk_mqtt_plan(change, SK_MQTT_TASK_ADOPT, prefix, 0, 1);
 }

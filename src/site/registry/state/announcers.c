@@ -123,6 +123,9 @@ void sk_announcer_forget(sk_mqtt_change *change, sk_slice id, sk_slice topic)
     sk_buffer bytes = {0};
     sk_write_sized(&bytes, id);
     sk_write_sized(&bytes, topic);
+    sk_device device;
+    if (change->totals.level >= SK_LEVEL_6 && sk_device_get(keyspace, id, &device))
+        sk_write_sized(&bytes, device.fields[SK_DEVICE_NAME]);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(FORMER, former_name(digits, id)), sk_buffer_slice(&bytes), 0);
     sk_buffer_deinit(&bytes);
     sweep(keyspace, id);
@@ -135,6 +138,17 @@ sk_slice sk_announcer_former_topic(const sk_keyspace *keyspace, sk_slice id)
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(FORMER, former_name(digits, id)), &row)) return (sk_slice){0};
     sk_reader reader = sk_reader_make(row.bytes);
     return sk_slice_equal(sk_read_sized(&reader), id) ? sk_read_sized(&reader) : (sk_slice){0};
+}
+
+bool sk_announcer_next_former(const sk_keyspace *keyspace, sk_slice *at, sk_former *out)
+{
+    sk_value row;
+    if (!sk_device_row_after(keyspace, SK_DEVICE_KEY(FORMER, *at), at, &row)) return false;
+    sk_reader reader = sk_reader_make(row.bytes);
+    *out = (sk_former){.id = sk_read_sized(&reader)};
+    (void)sk_read_sized(&reader);
+    if (sk_reader_left(&reader)) out->name = sk_read_sized(&reader);
+    return true;
 }
 
 // ---- Invariants ----

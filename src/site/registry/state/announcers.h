@@ -12,7 +12,8 @@
 #include "site/registry/state/table.h"
 
 // Two further rows of table.h, each named by a hash in digits. The first is an account's: its number is the bytes that it
-// pays for, and its bytes are the most that it has had within its share. The second has an id and its last topic.
+// pays for, and its bytes are the most that it has had within its share. The second has an id, its last topic,
+// and from level 6 on its name.
 #define SK_DEVICE_ROW_PAYER  ((enum sk_device_row)'p')
 #define SK_DEVICE_ROW_FORMER ((enum sk_device_row)'g')
 
@@ -25,6 +26,13 @@ void sk_announcer_charge(sk_keyspace *keyspace, const sk_mqtt_message *message, 
                          uint64_t used);
 void sk_announcer_forget(sk_mqtt_change *change, sk_slice id, sk_slice topic); // removes its two rows, at any level
 sk_slice sk_announcer_former_topic(const sk_keyspace *keyspace, sk_slice id);  // borrowed from the table, or empty
+
+typedef struct sk_former {
+    sk_slice id, name; // borrowed from the table
+} sk_former;
+
+// Moves `at`, which begins empty, on to the next id that has once lost its last announcement.
+bool sk_announcer_next_former(const sk_keyspace *keyspace, sk_slice *at, sk_former *out);
 // Whether series have this id as their label `device`. `maker` gets an account that has made them, if one is known.
 bool sk_announcer_finds_series(const sk_keyspace *keyspace, sk_slice id, sk_slice *maker);
 

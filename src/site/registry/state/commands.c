@@ -379,16 +379,18 @@ void sk_run_device_invitations(sk_command_call *call)
     call->steps += reply_invitations(call, &call->reply) * SK_WORK_STEPS;
 }
 
-// DEVICE ADOPT HOMEASSISTANT|HOMIE [PREFIX prefix] [READINGS | OFF]
+// DEVICE ADOPT HOMEASSISTANT|HOMIE [PREFIX prefix] [READINGS | APPLIANCES | OFF]
 void sk_run_device_adopt(sk_command_call *call)
 {
     enum sk_convention convention = sk_call_is(call, 2, "homie") ? SK_CONVENTION_HOMIE : SK_CONVENTION_HOME_ASSISTANT;
     bool prefixed = sk_call_option(call, 3, "prefix", 1), off = sk_call_is(call, prefixed ? 5 : 3, "off");
     bool reads =
         call->context->level >= SK_LEVEL_5 && sk_call_is(call, prefixed ? 5 : 3, "readings"); // only asks for the level
+    bool joins = call->context->level >= SK_LEVEL_6 && sk_call_is(call, prefixed ? 5 : 3, "appliances");
     sk_slice prefix = prefixed ? call->argv[4] : sk_slice_text(sk_convention_name(convention));
     if (!sk_device_call_is_home(call)) return;
-    if (!sk_call_is(call, 2, sk_convention_name(convention)) || call->argc != (prefixed ? 5U : 3U) + (off || reads)) {
+    if (!sk_call_is(call, 2, sk_convention_name(convention)) ||
+        call->argc != (prefixed ? 5U : 3U) + (off || reads || joins)) {
         sk_reply_error(&call->reply, SK_ERR_SYNTAX);
     } else if (prefix.size > SK_DEVICE_WORD_MAX || !sk_mqtt_topic_valid(prefix) || prefix.data[0] == '$' ||
                prefix.data[prefix.size - 1] == '/') {
@@ -400,7 +402,7 @@ void sk_run_device_adopt(sk_command_call *call)
     } else {
         sk_mqtt_change change;
         sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
-        sk_adoption_set(&change, prefix, off ? SK_CONVENTION_NONE : convention);
+        sk_adoption_set(&change, prefix, off ? SK_CONVENTION_NONE : convention, joins);
         sk_mqtt_finish(&change);
         sk_reply_simple(&call->reply, "OK");
     }
@@ -430,6 +432,10 @@ void sk_run_device_help(sk_command_call *call)
         "    Changes it. An empty value clears an option.",
         "DEL <id>",
         "    Removes it, and disconnects it.",
+        "REPLACE <old> <new>",
+        "    Gives the hardware that has announced itself as <new> the id <old>, with its history and rules.",
+        "WITHDRAWN",
+        "    Returns the ids and names of devices that have series, and are no longer announced.",
         "UNDO <deletion> [SKIP <count>]",
         "    Brings removed devices back; see TRASH LIST.",
         "GET <id>",
@@ -465,7 +471,7 @@ void sk_run_device_help(sk_command_call *call)
         "    Counts devices by presence.",
         "INVITE <sha256> <count> <seconds> [<option> <value> ...]",
         "    Lets so many devices that know a token register themselves. A count of 0 ends that.",
-        "ADOPT HOMEASSISTANT|HOMIE [PREFIX <topic>] [OFF]",
+        "ADOPT HOMEASSISTANT|HOMIE [PREFIX <topic>] [APPLIANCES | OFF]",
         "    Registers the devices that announce themselves.",
         "INVITATIONS, ADOPTIONS",
         "    List those two.",

@@ -11,7 +11,9 @@
 #include "site/registry/state/home_assistant.h"
 #include "site/registry/state/homie.h"
 #include "site/registry/state/order_rows.h"
+#include "site/registry/state/hardware.h"
 #include "site/registry/state/store.h"
+#include "site/registry/state/thermostats.h"
 #include "site/registry/state/withdrawn.h"
 #include "site/series/format/account.h"
 
@@ -45,6 +47,7 @@ static sk_slice find_sender(const sk_keyspace *keyspace, const sk_discovery *hea
 void sk_discovery_identify(const sk_keyspace *keyspace, const sk_discovery *heard, sk_buffer *id)
 {
     sk_slice config, value;
+    if (sk_hardware_identify(keyspace, id)) return;
     if (heard->convention != SK_CONVENTION_HOME_ASSISTANT || !sk_json_read(heard->message->payload, &config)) return;
     sk_entity_drafts texts = {0};
     sk_slice device = sk_drafts_member(config, "device dev"), found = find_sender(keyspace, heard, &texts, device);
@@ -55,6 +58,7 @@ void sk_discovery_identify(const sk_keyspace *keyspace, const sk_discovery *hear
         if (sk_device_get(keyspace, other, &(sk_device){0})) found = other;
     }
     if (found.size) sk_buffer_set(id, found);
+    if (found.size) (void)sk_hardware_identify(keyspace, id);
     sk_drafts_deinit(&texts);
 }
 
@@ -150,6 +154,7 @@ typedef struct discovering {
     sk_mqtt_change *change;
     const sk_discovery *heard;
     sk_slice id;
+    bool joins, is_apart; // see thermostats.h
     sk_buffer key, items;
     sk_buffer taken; // the keys of this announcement so far, with blanks between them, and terminated
 } discovering;
@@ -177,7 +182,7 @@ static bool is_free(const discovering *in, const sk_entity *entity)
 {
     sk_entity old;
     sk_slice key = sk_buffer_slice(&in->key);
-    return !is_taken(in, key) &&
+    return !is_taken(in, key) && !sk_thermostat_has_series_of(in->change->keyspace, in->id, key, entity) &&
            (!sk_entity_get(in->change->keyspace, in->id, key, &old) || shares(&old, entity, SK_ENTITY_SOURCE));
 }
 
@@ -257,6 +262,8 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
                                                 : "its announcer is not known: skein device discover accepts it");
     else if (others == SK_ENTITIES_MAX && (!exists || old.fields[SK_ENTITY_PROBLEM].size))
         refuse(in, &entity, "a device has at most 256 readings, and any further ones are not listed");
+    if (in->joins && !in->is_apart) sk_thermostat_join(keyspace, in->id, key, &in->items);
+    if (in->joins) sk_thermostat_drop_doubles(in->change, in->id, key, &in->items);
     sk_entity_save(in->change, in->id, key, sk_buffer_slice(&in->items));
     sk_entity_take_retained(in->change, in->id, key);
     in->taken.data[in->taken.size - 1] = ' ';
@@ -264,14 +271,26 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     sk_buffer_append_byte(&in->taken, 0);
 }
 
+static bool has_thermostat_apart(const discovering *in, const sk_entity_drafts *drafts)
+{
+    for (sk_reader list = sk_reader_make(sk_buffer_slice(&drafts->list)); sk_reader_left(&list);) {
+        sk_slice key = sk_read_sized(&list);
+        sk_entity entity = sk_entity_read(sk_read_sized(&list));
+        if (sk_thermostat_is_apart(in->change->keyspace, in->id, key, &entity)) return true;
+    }
+    return false;
+}
+
 void sk_discovery_take(sk_mqtt_change *change, const sk_discovery *heard, sk_slice id)
 {
     sk_slice payload = heard->message->payload;
-    sk_entity_drafts drafts = {.source = heard->message->topic, .declares_meters = change->totals.level >= SK_LEVEL_6};
+    sk_entity_drafts drafts = {.source = heard->message->topic, .is_level_6 = change->totals.level >= SK_LEVEL_6};
     change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
     if (heard->convention == SK_CONVENTION_HOMIE) sk_homie_read(&drafts, change->keyspace, heard->rest, payload);
     else if (sk_json_read(payload, &payload)) sk_home_assistant_read(&drafts, heard->rest, payload);
     discovering in = {change, heard, .id = id};
+    in.joins = sk_adoption_joins(change->keyspace, heard->message->topic, heard->rest);
+    in.is_apart = in.joins && has_thermostat_apart(&in, &drafts);
     sk_buffer_append_byte(&in.taken, 0);
     sk_reader list = sk_reader_make(sk_buffer_slice(&drafts.list));
     // Only the withdrawal of an announcement that was taken would remove them again.

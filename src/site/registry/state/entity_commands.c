@@ -1,8 +1,10 @@
 // DEVICE ENTITY and DEVICE ENTITIES (docs/programming/bought-devices.md).
+#include "base/level.h"
 #include "redis/arguments.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/broker/state/apply.h"
+#include "site/registry/format/appliance.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/store.h"
@@ -91,6 +93,16 @@ static void reply_pairs(sk_reply *reply, const char *name, sk_slice items, enum 
     sk_reply_insert_head(reply, begin, sk_reply_array, count);
 }
 
+static void reply_appliance(sk_reply *reply, sk_slice key, const sk_entity *entity)
+{
+    sk_appliance appliance = sk_appliance_of(key, entity);
+    sk_pair_text(reply, "role", sk_entity_role_name(appliance.role));
+    sk_pair_bytes(reply, "appliance", appliance.key);
+    sk_pair_bytes(reply, "low", sk_entity_item(entity, SK_ENTITY_LOW));
+    sk_pair_bytes(reply, "high", sk_entity_item(entity, SK_ENTITY_HIGH));
+    sk_pair_bytes(reply, "step", sk_entity_item(entity, SK_ENTITY_STEP));
+}
+
 static void reply_entity(sk_command_call *call, sk_slice id, sk_slice key, sk_entity *entity)
 {
     enum { UNITS = 4 };
@@ -109,7 +121,9 @@ static void reply_entity(sk_command_call *call, sk_slice id, sk_slice key, sk_en
     if (!fields[SK_ENTITY_TYPE].size)
         fields[SK_ENTITY_TYPE] = sk_slice_text(sk_quantity_name(sk_description_type(&stored)));
     if (!fields[SK_ENTITY_NAME].size) fields[SK_ENTITY_NAME] = key;
-    sk_reply_map(reply, 4 + (SK_ENTITY_FIELDS - 1) + 3);
+    // A read in a transaction is applied by every replica, and below level 6 some may run release 0.5.0.
+    bool has_appliance = call->keyspace->querying || call->context->level >= SK_LEVEL_6;
+    sk_reply_map(reply, 4 + (SK_ENTITY_FIELDS - 1) + 3 + (has_appliance ? 5U : 0U));
     sk_pair_bytes(reply, "device", id);
     sk_pair_bytes(reply, "key", key);
     sk_pair_bytes(reply, "series", sk_buffer_slice(&name));
@@ -123,6 +137,7 @@ static void reply_entity(sk_command_call *call, sk_slice id, sk_slice key, sk_en
     reply_pairs(reply, "topics", entity->items, SK_ENTITY_FEED);
     reply_pairs(reply, "words", entity->items, SK_ENTITY_WORD);
     reply_pairs(reply, "sends", entity->items, SK_ENTITY_SEND);
+    if (has_appliance) reply_appliance(reply, key, entity);
     sk_buffer_deinit(&name);
     call->steps += (size_t)UNITS * SK_WORK_STEPS;
     sk_keyspace_pace(call->keyspace, UNITS);

@@ -100,6 +100,14 @@ void sk_drafts_unit(sk_entity_drafts *drafts, sk_slice unit)
     sk_drafts_set(drafts, SK_ENTITY_UNIT, unit);
 }
 
+void sk_drafts_limit(sk_entity_drafts *drafts, sk_slice low, sk_slice high, sk_slice step)
+{
+    if (!drafts->is_level_6) return;
+    sk_drafts_set(drafts, SK_ENTITY_LOW, low);
+    sk_drafts_set(drafts, SK_ENTITY_HIGH, high);
+    sk_drafts_set(drafts, SK_ENTITY_STEP, step);
+}
+
 void sk_drafts_finish(sk_entity_drafts *drafts, sk_slice key)
 {
     sk_write_sized(&drafts->list, key);

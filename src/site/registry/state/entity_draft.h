@@ -11,9 +11,9 @@ typedef struct sk_entity_drafts {
     sk_slice source; // the topic whose withdrawal ends them
     sk_buffer list;  // a sized key and sized items for each that is finished
     size_t count;
-    bool declares_meters; // the level is 6 or more
-    sk_buffer items;      // of the next
-    sk_arena arena;       // for the texts that the functions below return
+    bool is_level_6; // or higher
+    sk_buffer items; // of the next
+    sk_arena arena;  // for the texts that the functions below return
 } sk_entity_drafts;
 
 void sk_drafts_deinit(sk_entity_drafts *drafts);
@@ -35,6 +35,7 @@ void sk_drafts_set(sk_entity_drafts *drafts, enum sk_entity_option field, sk_sli
 void sk_drafts_say(sk_entity_drafts *drafts, enum sk_entity_option field, const char *text);
 void sk_drafts_feed(sk_entity_drafts *drafts, sk_slice topic, sk_slice template);
 void sk_drafts_unit(sk_entity_drafts *drafts, sk_slice unit); // power becomes W and energy kWh, so that they add up
+void sk_drafts_limit(sk_entity_drafts *drafts, sk_slice low, sk_slice high, sk_slice step); // each may be empty
 void sk_drafts_finish(sk_entity_drafts *drafts, sk_slice key);
 
 #endif

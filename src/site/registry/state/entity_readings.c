@@ -438,6 +438,49 @@ bool sk_entities_read(const sk_keyspace *keyspace, sk_readings *readings, const 
     return all.count > 0;
 }
 
+static bool holds_until_changed(const sk_entity *entity)
+{
+    sk_slice hold = entity->fields[SK_ENTITY_HOLD];
+    return hold.size ? is(hold, "change") : is(entity->fields[SK_ENTITY_TYPE], "state");
+}
+
+static void ingest(sk_mqtt_change *change, const entity_walk *all)
+{
+    const sk_slice argv[] = {sk_slice_text("ts.ingest"), sk_buffer_slice(&all->series), sk_buffer_slice(&all->batch)};
+    sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
+                                  .level = (uint8_t)change->totals.level};
+    sk_buffer_clear(&change->command);
+    sk_command_encode(&change->command, sizeof argv / sizeof *argv, argv);
+    (void)sk_link_write_apply(change->keyspace, &context, sk_buffer_slice(&change->command), &change->reply);
+}
+
+void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice from)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series source, series;
+    sk_entity entity;
+    sk_value row;
+    int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
+    if (!sk_entity_get(keyspace, id, key, &entity) || !holds_until_changed(&entity) || now_ms < 0 ||
+        entity.fields[SK_ENTITY_PROBLEM].size || !sk_entity_is_enabled(keyspace, id, key, &entity) ||
+        !sk_entity_link_get(keyspace, &row) || !sk_series_get(&store, from, &source) || !source.filled)
+        return;
+    entity_walk all = {keyspace, &(sk_readings_link){.retention_ms = row.meta}, .time_ms = (uint64_t)now_ms};
+    entity_value value = {.kind = VALUE_READ, .number = source.newest.value};
+    sk_description described = sk_description_of(source.description);
+    bool is_read = is(entity.fields[SK_ENTITY_TYPE], "state")
+                       ? sk_state_word(described.words, value.number, &value.word)
+                       : isfinite(value.number);
+    if (is_read && sk_entity_stored_in(keyspace, id, key, &entity, &all.series)) {
+        bool exists = find_series(keyspace, &all.series, &series);
+        sk_description stored = exists ? sk_description_of(series.description) : (sk_description){0};
+        write_sample(&all, id, &entity, exists ? &stored : NULL, value);
+        ingest(change, &all);
+    }
+    end_walk(&all);
+}
+
 void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -445,10 +488,10 @@ void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key)
     sk_value row;
     sk_mqtt_retained retained;
     sk_entity_get(keyspace, id, key, &entity);
-    sk_slice items = entity.items, hold = entity.fields[SK_ENTITY_HOLD], topic;
+    sk_slice items = entity.items, topic;
     int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
-    if (!(hold.size ? is(hold, "change") : is(entity.fields[SK_ENTITY_TYPE], "state")) || now_ms < 0 ||
-        entity.fields[SK_ENTITY_PROBLEM].size || !sk_entity_is_enabled(keyspace, id, key, &entity) ||
+    if (!holds_until_changed(&entity) || now_ms < 0 || entity.fields[SK_ENTITY_PROBLEM].size ||
+        !sk_entity_is_enabled(keyspace, id, key, &entity) ||
         !sk_entity_next(&items, SK_ENTITY_FEED, &topic, &(sk_slice){0}) || !sk_entity_link_get(keyspace, &row) ||
         !sk_mqtt_retained_get(keyspace, NULL, topic, &retained) || retained.message.payload.size > SK_ENTITY_SIZE_MAX)
         return;
@@ -459,14 +502,7 @@ void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key)
     sk_entity_series(&all.series, id, key, &entity);
     if (!find_series(keyspace, &all.series, &(sk_series){0})) read_entity(&all, id, key, &entity);
     keyspace->machine.work += all.input.scanned / SCANNED_PER_UNIT;
-    if (all.count) {
-        const sk_slice argv[] = {sk_slice_text("ts.ingest"), sk_buffer_slice(&all.series), sk_buffer_slice(&all.batch)};
-        sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
-                                      .level = (uint8_t)change->totals.level};
-        sk_buffer_clear(&change->command);
-        sk_command_encode(&change->command, sizeof argv / sizeof *argv, argv);
-        (void)sk_link_write_apply(keyspace, &context, sk_buffer_slice(&change->command), &change->reply);
-    }
+    if (all.count) ingest(change, &all);
     end_walk(&all);
 }
 

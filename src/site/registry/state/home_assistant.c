@@ -44,6 +44,15 @@ static const struct aspect {
     {"climate", "action", FORM_CHOICE, "action_topic act_t", "action_template act_tpl", "", ""},
 };
 
+// From level 6 on.
+static const struct aspect brightness = {"light",
+                                         "brightness",
+                                         FORM_SETTING,
+                                         "brightness_state_topic bri_stat_t",
+                                         "brightness_value_template bri_val_tpl",
+                                         "brightness_command_topic bri_cmd_t",
+                                         "brightness_command_template bri_cmd_tpl"};
+
 // The two states that an entity can be told to take: the options that spell each, and their defaults.
 static const struct told_state {
     enum aspect_form form;
@@ -149,12 +158,24 @@ static sk_slice describe(const announced *in, const struct aspect *aspect)
 
 // ---- Types, words and commands ----
 
+// A siren's template has variables that a caller may leave undefined. Its duration is not left to the default, which is
+// ten seconds with Zigbee2MQTT and would wake nobody.
+static sk_slice template_for(const announced *in, sk_slice word)
+{
+    static const char variables[] = "{% set tone = {}.none %}{% set volume_level = tone %}{% set duration =";
+    if (!in->out->is_level_6 || !sk_text_is_among(in->component, "siren")) return in->command_template;
+    bool is_off = sk_text_is_among(word, "off");
+    bool is_timed = !is_off && !sk_text_is_among(option(in, "support_duration sup_dur"), "false False");
+    sk_slice template = option_or(in, is_off ? "command_off_template cmd_off_tpl" : "", in->command_template);
+    return sk_drafts_join(in->out, sk_slice_text(variables), is_timed ? " 300 %}" : " tone %}", template);
+}
+
 // A command that cannot be spelled is not offered.
 static void add_command(const announced *in, sk_slice word, sk_slice value)
 {
     if (value.size > SK_TEMPLATE_SIZE_MAX) return; // it has been cut
     sk_buffer payload = {0};
-    if (sk_template_render(in->command_template, &(sk_template_input){.value = value}, &payload) == SK_RENDERED_TEXT)
+    if (sk_template_render(template_for(in, word), &(sk_template_input){.value = value}, &payload) == SK_RENDERED_TEXT)
         (void)sk_entity_put(&in->out->items, SK_ENTITY_SEND, word, sk_text_trim(sk_buffer_slice(&payload)));
     sk_buffer_deinit(&payload);
 }
@@ -177,6 +198,28 @@ static void add_told_states(const announced *in, enum aspect_form form, bool tak
     if (maps) (void)sk_entity_put(&in->out->items, SK_ENTITY_WORD, sk_slice_text("*"), (sk_slice){0});
 }
 
+// A valve has no such command unless it says so.
+static void add_stop(const announced *in)
+{
+    static const char names[] = "payload_stop pl_stop";
+    sk_slice payload = option_or(in, names, sk_slice_text(sk_text_is_among(in->component, "cover") ? "STOP" : ""));
+    if (payload.size && sk_json_type_of(sk_drafts_member(in->config, names)) != SK_JSON_NULL)
+        add_command(in, sk_slice_text("stop"), payload);
+}
+
+static void add_limits(const announced *in, const struct aspect *aspect)
+{
+    sk_slice one = sk_slice_text("1");
+    if (aspect == &brightness)
+        sk_drafts_limit(in->out, one, option_or(in, "brightness_scale bri_scl", sk_slice_text("255")), one);
+    else if (sk_text_is_among(in->component, "number"))
+        sk_drafts_limit(in->out, option(in, "min"), option(in, "max"), option(in, "step"));
+    else if (sk_text_is_among(in->component, "climate water_heater"))
+        sk_drafts_limit(in->out, option(in, "min_temp"), option(in, "max_temp"), option(in, "temp_step"));
+    else if (!option(in, "position_open pos_open position_closed pos_clsd").size)
+        sk_drafts_limit(in->out, sk_slice_text("0"), sk_slice_text("100"), one);
+}
+
 static void add_choices(const announced *in, bool takes_commands)
 {
     sk_slice list = sk_drafts_member(in->config, "options ops modes"), value;
@@ -197,7 +240,7 @@ static void type_sensor(const announced *in, sk_slice unit)
     else if (sk_text_is_among(kind, "total total_increasing")) sk_drafts_say(in->out, SK_ENTITY_TYPE, "counter");
     else if (sk_text_is_among(in->class, "enum")) sk_drafts_say(in->out, SK_ENTITY_TYPE, "state");
     else if (kind.size || unit.size) sk_drafts_say(in->out, SK_ENTITY_TYPE, "gauge");
-    if (!in->out->declares_meters || !sk_text_is_among(kind, "total total_increasing")) return;
+    if (!in->out->is_level_6 || !sk_text_is_among(kind, "total total_increasing")) return;
     // A total that tells of its resets does restart.
     bool is_net = sk_text_is_among(kind, "total") && !option(in, "last_reset_value_template lrst_val_tpl").size;
     sk_drafts_say(in->out, SK_ENTITY_FALLS, is_net ? "net" : "restart");
@@ -213,20 +256,33 @@ static void add_type(const announced *in, const struct aspect *aspect, bool take
         sk_drafts_say(out, SK_ENTITY_TYPE, "state");
         if (aspect->form == FORM_CHOICE) add_choices(in, takes_commands);
         else add_told_states(in, aspect->form, takes_commands);
+        if (out->is_level_6 && takes_commands && aspect->form == FORM_COVER) add_stop(in);
     } else {
         if (sk_text_is_among(in->component, "climate water_heater"))
             unit = sk_slice_text(sk_text_is_among(option(in, "temperature_unit temp_unit"), "F") ? "°F" : "°C");
-        else if (*aspect->name && !option(in, "position_open pos_open").size) unit = sk_slice_text("%");
+        else if (*aspect->name && aspect != &brightness && !option(in, "position_open pos_open").size)
+            unit = sk_slice_text("%");
         sk_drafts_say(out, SK_ENTITY_TYPE, "gauge");
         sk_drafts_set(out, SK_ENTITY_UNIT, unit);
         if (aspect->form == FORM_SETTING) sk_drafts_say(out, SK_ENTITY_HOLD, "change");
         if (takes_commands) (void)sk_entity_put(&out->items, SK_ENTITY_SEND, sk_slice_text("*"), in->command_template);
+        if (takes_commands) add_limits(in, aspect);
     }
     sk_slice seconds = option(in, "expire_after exp_aft off_delay off_dly");
     if (seconds.size) sk_drafts_set(out, SK_ENTITY_HOLD, sk_drafts_join(out, seconds, "", sk_slice_text("s")));
 }
 
 // ---- Entities ----
+
+static void add_aspect(const announced *in, const struct aspect *aspect, sk_slice topic, sk_slice template,
+                       sk_slice command)
+{
+    sk_slice key = describe(in, aspect);
+    sk_drafts_set(in->out, SK_ENTITY_COMMAND, command);
+    sk_drafts_feed(in->out, topic, template);
+    add_type(in, aspect, command.size > 0);
+    sk_drafts_finish(in->out, key);
+}
 
 static void read_aspect(announced *in, const struct aspect *aspect)
 {
@@ -235,7 +291,7 @@ static void read_aspect(announced *in, const struct aspect *aspect)
     sk_slice command = topic_of(in, aspect->command_topic, is_main ? in->command_topic : (sk_slice){0});
     sk_slice template = option(in, aspect->template);
     if (!is_main && !topic.size && !command.size) return;
-    if (!is_main && !template.size && strcmp(aspect->name, "position") != 0)
+    if (!is_main && !template.size && aspect != &brightness && strcmp(aspect->name, "position") != 0)
         template = option(in, "value_template val_tpl");
     in->command_template = option(in, aspect->command_template);
     bool is_json = sk_text_is_among(in->schema, "json");
@@ -245,11 +301,27 @@ static void read_aspect(announced *in, const struct aspect *aspect)
     if (aspect->form == FORM_SENSOR || sk_text_is_among(in->component, "binary_sensor") ||
         sk_text_is_among(in->schema, "template"))
         command.size = 0;
-    sk_slice key = describe(in, aspect);
-    sk_drafts_set(in->out, SK_ENTITY_COMMAND, command);
-    sk_drafts_feed(in->out, topic, template);
-    add_type(in, aspect, command.size > 0);
-    sk_drafts_finish(in->out, key);
+    add_aspect(in, aspect, topic, template, command);
+}
+
+// Every colour mode but "onoff" has a brightness.
+static bool is_dimmed(const announced *in)
+{
+    sk_slice modes = sk_drafts_member(in->config, "supported_color_modes sup_clrm"), mode;
+    return sk_text_is_among(option(in, "brightness"), "true True") ||
+           (sk_json_next(&modes, NULL, &mode) && !sk_text_is_among(mode, "\"onoff\""));
+}
+
+// In the schema `json` it shares the lamp's topics.
+static void read_brightness(announced *in)
+{
+    if (!sk_text_is_among(in->schema, "json")) {
+        read_aspect(in, &brightness);
+    } else if (is_dimmed(in)) {
+        in->command_template = sk_slice_text("{\"state\":\"ON\",\"brightness\":{{ value | round }}}");
+        add_aspect(in, &brightness, topic_of(in, STATE_TOPIC, in->state_topic),
+                   sk_slice_text("{{ value_json.brightness }}"), topic_of(in, COMMAND_TOPIC, in->command_topic));
+    }
 }
 
 static void read_entity(announced in)
@@ -264,6 +336,7 @@ static void read_entity(announced in)
     for (size_t i = 0; i < sizeof aspects / sizeof *aspects; i++) {
         if (sk_text_is_among(in.component, aspects[i].components)) read_aspect(&in, &aspects[i]);
     }
+    if (in.out->is_level_6 && sk_text_is_among(in.component, brightness.components)) read_brightness(&in);
     if (in.out->count > before) return;
     sk_slice key = describe(&in, &aspects[0]);
     sk_drafts_say(in.out, SK_ENTITY_PROBLEM, "Skein stores nothing of this kind of entity");

@@ -30,6 +30,9 @@ static void add_commands(sk_entity_drafts *out, sk_slice type, sk_slice format)
         for (size_t i = 0; i < SK_STATE_WORDS_MAX && sk_text_next(&format, ',', &word); i++)
             (void)sk_entity_put(&out->items, SK_ENTITY_SEND, word, word);
     } else {
+        sk_slice low = {0}, high = {0};
+        if (sk_text_next(&format, ':', &low) && sk_text_next(&format, ':', &high))
+            sk_drafts_limit(out, low, high, format);
         sk_drafts_say(out, SK_ENTITY_HOLD, "change");
         (void)sk_entity_put(&out->items, SK_ENTITY_SEND, sk_slice_text("*"), (sk_slice){0});
     }

@@ -5,6 +5,7 @@
 #include "base/json_read.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/state/entity_readings.h"
+#include "site/registry/state/motors.h"
 #include "site/series/format/description.h"
 #include "site/series/format/text.h"
 #include "site/series/state/series.h"
@@ -89,6 +90,13 @@ void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE])
     sk_buffer_deinit(&text);
 }
 
+static void append_limit(sk_buffer *text, const char *words, sk_slice limit)
+{
+    if (!limit.size || text->size + strlen(words) + limit.size >= SK_ORDER_TEXT_SIZE) return;
+    sk_buffer_append_text(text, words);
+    sk_buffer_append_slice(text, limit);
+}
+
 static void say_words(const sk_entity *entity, const char *value, char why[SK_ORDER_TEXT_SIZE])
 {
     sk_buffer text = {0};
@@ -100,6 +108,8 @@ static void say_words(const sk_entity *entity, const char *value, char why[SK_OR
         sk_buffer_append_text(&text, text.size > begin ? ", " : "; try ");
         sk_buffer_append_slice(&text, word);
     }
+    append_limit(&text, " from ", sk_entity_item(entity, SK_ENTITY_LOW));
+    append_limit(&text, " up to ", sk_entity_item(entity, SK_ENTITY_HIGH));
     *sk_slice_put((uint8_t *)why, sk_buffer_slice(&text)) = 0;
     sk_buffer_deinit(&text);
 }
@@ -238,7 +248,7 @@ sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, 
         return report;
     report.mark = sk_switch_mark(last.value);
     report.time = last.time;
-    report.shows = *word && shows(&series, last.value, word);
+    report.shows = *word && (shows(&series, last.value, word) || sk_motor_is_stop(change, id, key, word));
     return report;
 }
 
@@ -268,6 +278,11 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     bool stores = find_series(keyspace, &store, id, key, &series), is_out = order->state == SK_ORDER_WRITING;
     sk_sample last;
     bool has_reported = find_last_report(&series, now_ms + (uint64_t)change->totals.wall_offset_ms, &last);
+    if (is_out && !order->is_spent) order->is_spent = sk_motor_has_moved(change, id, key, order->sent_ms);
+    if (!is_out && sk_motor_is_stop(change, id, key, order->value)) { // whatever presence says
+        order->state = SK_ORDER_DELIVERED;
+        return true;
+    }
     if (is_out && has_reported && has_followed(&series, last, order, now_ms)) {
         order->state = SK_ORDER_CONFIRMED;
     } else if (!is_out && !order->is_wished && now_ms >= order->expires_ms) {
@@ -327,6 +342,7 @@ void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const cha
                                   .given_ms = now_ms,
                                   .expires_ms = now_ms + (uint64_t)SK_ORDER_ONCE_WITHIN_S * 1000};
     snprintf(order.value, sizeof order.value, "%s", word);
+    if (sk_switch_can_send(change->keyspace, id, key, word)) sk_motor_end_other_orders(change, id, key, is_wished);
     if (is_wished)
         sk_device_row_put(change->keyspace, SK_DEVICE_KEY(DECLARED, id), (sk_slice){0}, SK_ORDERS_OF_SWITCHES);
     // A wish that is repeated must not put off the alarm of a device that never follows.

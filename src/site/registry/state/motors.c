@@ -1,0 +1,78 @@
+#include "site/registry/state/motors.h"
+
+#include <stdio.h>
+#include "base/level.h"
+#include "site/registry/format/appliance.h"
+#include "site/registry/state/entity_readings.h"
+#include "site/series/state/series.h"
+
+static sk_appliance appliance_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
+{
+    sk_entity entity;
+    if (change->totals.level < SK_LEVEL_6 || !sk_entity_get(change->keyspace, id, key, &entity))
+        return (sk_appliance){0};
+    return sk_appliance_of(key, &entity);
+}
+
+// Moves `other`, which begins empty, on to the appliance's next entity. A thermostat's values are independent.
+static bool next_sibling(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice *other, sk_entity *out)
+{
+    sk_appliance own = appliance_of(change, id, key);
+    if (own.kind != SK_APPLIANCE_MOTOR && own.kind != SK_APPLIANCE_LAMP) return false;
+    while (sk_entity_after(change->keyspace, id, other, out)) {
+        if (!sk_slice_equal(*other, key) && sk_slice_equal(sk_appliance_of(*other, out).key, own.key)) return true;
+    }
+    return false;
+}
+
+bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
+{
+    return sk_slice_equal_nocase(sk_slice_text(word), "stop") &&
+           appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
+}
+
+static bool has_changed(const sk_series *series, uint64_t since_wall_ms)
+{
+    sk_series_reader reader;
+    sk_sample before;
+    if (!series->filled || series->newest.time <= since_wall_ms) return false;
+    sk_series_reader_init(&reader, series);
+    if (!sk_series_last_until(&reader, since_wall_ms, &before)) return true; // its first report
+    return sk_switch_mark(before.value) != sk_switch_mark(series->newest.value);
+}
+
+bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms)
+{
+    sk_series_store store = sk_series_store_of(change->keyspace);
+    sk_buffer name = {0};
+    sk_entity entity;
+    sk_series series;
+    bool has_moved = false;
+    for (sk_slice other = {0}; !has_moved && next_sibling(change, id, key, &other, &entity);) {
+        sk_entity_stored_in(change->keyspace, id, other, &entity, &name);
+        has_moved = sk_series_get(&store, sk_buffer_slice(&name), &series) &&
+                    has_changed(&series, since_ms + (uint64_t)change->totals.wall_offset_ms);
+    }
+    sk_buffer_deinit(&name);
+    return has_moved;
+}
+
+void sk_motor_end_other_orders(sk_mqtt_change *change, sk_slice id, sk_slice key, bool is_wished)
+{
+    sk_buffer copy = {0};
+    sk_device_order order;
+    for (sk_slice other = {0}; next_sibling(change, id, key, &other, &(sk_entity){0});) {
+        sk_buffer_set(&copy, other);
+        other = sk_buffer_slice(&copy);
+        // One patch may name several of them.
+        if (!sk_order_get(change->keyspace, id, other, &order) || !order.look_ms ||
+            order.given_ms == change->keyspace->clock_ms || (order.is_wished && is_wished))
+            continue;
+        order.state = SK_ORDER_FAILED;
+        order.is_spent = true;
+        order.look_ms = 0;
+        snprintf(order.why, sizeof order.why, "a person's order has come before the device reported %s", order.value);
+        sk_order_put(change, id, other, order.is_wished ? &order : NULL);
+    }
+    sk_buffer_deinit(&copy);
+}

@@ -1,0 +1,16 @@
+// The entities of one blind, valve or lamp work the same thing. So an order for one of them must not go on against what
+// has happened to another: a blind that somebody has stopped halfway is still "open", and only its position tells.
+// From level 6 on; below that these functions do nothing. No argument may be borrowed from the table.
+#ifndef SK_SITE_REGISTRY_STATE_MOTORS_H
+#define SK_SITE_REGISTRY_STATE_MOTORS_H
+
+#include "site/registry/state/order_rows.h"
+
+// No state shows that a motor has stopped, and a repetition would stop its next run. So this word is sent once.
+bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
+// Whether another entity of the appliance has changed its value since that time of the space's clock.
+bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);
+// For a new order: ends those that are under way for the appliance's other entities. A rule's yields only to a person.
+void sk_motor_end_other_orders(sk_mqtt_change *change, sk_slice id, sk_slice key, bool is_wished);
+
+#endif

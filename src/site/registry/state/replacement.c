@@ -1,0 +1,166 @@
+// DEVICE REPLACE and DEVICE WITHDRAWN: new hardware in the place of old (hardware.h).
+#include "base/level.h"
+#include "redis/arguments.h"
+#include "redis/part.h"
+#include "redis/table.h"
+#include "resp/pairs.h"
+#include "site/broker/state/apply.h"
+#include "site/broker/state/publish.h"
+#include "site/registry/state/adopt.h"
+#include "site/registry/state/announcers.h"
+#include "site/registry/state/entity_readings.h"
+#include "site/registry/state/hardware.h"
+#include "site/registry/state/hooks.h"
+#include "site/registry/state/order_rows.h"
+#include "site/registry/state/query.h"
+#include "site/registry/state/store.h"
+
+enum { LISTED_MAX = 1000 };
+
+// ---- What speaks against it ----
+
+static bool is_announced(const sk_keyspace *keyspace, sk_slice id)
+{
+    return sk_device_row_count(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id)) > 0;
+}
+
+// Appends the device's announcements, each sized. False: one of them is not retained.
+static bool copy_announcements(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
+{
+    bool has_all = true;
+    sk_mqtt_retained said;
+    for (sk_slice topic = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &topic, NULL);) {
+        if (sk_mqtt_retained_get(keyspace, NULL, topic, &said)) sk_write_sized(out, said.bytes);
+        else has_all = false;
+    }
+    return has_all;
+}
+
+static const char *obstacle_of(const sk_keyspace *keyspace, sk_slice old, sk_slice fresh)
+{
+    sk_device devices[2];
+    if (!sk_device_is_word(old) || !sk_device_is_word(fresh) || !sk_device_get(keyspace, fresh, &devices[1]) ||
+        (!sk_device_get(keyspace, old, &devices[0]) && !sk_announcer_finds_series(keyspace, old, &(sk_slice){0}) &&
+         !sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, old))))
+        return "ERR no such device";
+    if (sk_slice_equal(old, fresh)) return "ERR a device cannot replace itself";
+    if (sk_device_has_credential(&devices[0]) || sk_device_has_credential(&devices[1]))
+        return "ERR a device with a login is replaced by giving the new one the old one's id: see skein device secret";
+    if (!is_announced(keyspace, fresh) || sk_orders_apply_to(&devices[0]) || sk_orders_apply_to(&devices[1]))
+        return "ERR only a device that has announced itself can replace another, and none of Modbus";
+    if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, fresh)))
+        return "ERR rules switch the new device already, and would lose it: remove or change them first";
+    return sk_devices_are_full(keyspace) ? SK_ERR_DEVICES_FULL : NULL;
+}
+
+// ---- The exchange ----
+
+static void put_hardware(sk_keyspace *keyspace, sk_slice hardware, sk_slice id)
+{
+    if (sk_slice_equal(hardware, id)) sk_device_row_remove(keyspace, SK_DEVICE_KEY(HARDWARE, hardware));
+    else sk_device_row_put(keyspace, SK_DEVICE_KEY(HARDWARE, hardware), id, 0);
+}
+
+static void exchange_ids(sk_keyspace *keyspace, sk_slice one, sk_slice other)
+{
+    bool has_one = sk_device_row_get(keyspace, SK_DEVICE_KEY(HARDWARE, one), &(sk_value){0});
+    bool has_other = sk_device_row_get(keyspace, SK_DEVICE_KEY(HARDWARE, other), &(sk_value){0});
+    sk_buffer copy = {0};
+    sk_value row;
+    for (sk_slice name = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(HARDWARE, name), &name, &row);) {
+        keyspace->machine.work++;
+        bool is_one = sk_slice_equal(row.bytes, one);
+        if (!is_one && !sk_slice_equal(row.bytes, other)) continue;
+        sk_buffer_set(&copy, name);
+        name = sk_buffer_slice(&copy);
+        put_hardware(keyspace, name, is_one ? other : one);
+    }
+    if (!has_one) put_hardware(keyspace, one, other);
+    if (!has_other) put_hardware(keyspace, other, one);
+    sk_buffer_deinit(&copy);
+}
+
+// A device that was found by a further identifier is found no more once its id is gone, so each is given its id.
+static void announce_as(sk_mqtt_change *change, sk_slice id, const sk_buffer *announcements)
+{
+    sk_buffer hardware = {0};
+    for (sk_reader in = sk_reader_make(sk_buffer_slice(announcements)); sk_reader_left(&in);) {
+        sk_adoption_hear_as(change, sk_read_sized(&in), id, &hardware);
+        if (hardware.size) put_hardware(change->keyspace, sk_buffer_slice(&hardware), id);
+    }
+    sk_buffer_deinit(&hardware);
+}
+
+// A sized key and series for each entity.
+static void list_series(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
+{
+    sk_buffer name = {0};
+    sk_entity entity;
+    for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
+        sk_entity_stored_in(keyspace, id, key, &entity, &name);
+        sk_write_sized(out, key);
+        sk_write_sized(out, sk_buffer_slice(&name));
+    }
+    sk_buffer_deinit(&name);
+}
+
+// Otherwise the old sensor's "dry" would stand for a new one that has reported a leak already.
+static void take_states(sk_mqtt_change *change, sk_slice id, const sk_buffer *series)
+{
+    for (sk_reader in = sk_reader_make(sk_buffer_slice(series)); sk_reader_left(&in);) {
+        sk_slice key = sk_read_sized(&in);
+        sk_entity_take_state(change, id, key, sk_read_sized(&in));
+    }
+}
+
+// DEVICE REPLACE old new
+void sk_run_device_replace(sk_command_call *call)
+{
+    sk_keyspace *keyspace = call->keyspace;
+    sk_slice old = call->argv[2], fresh = call->argv[3];
+    sk_buffer of_old = {0}, of_fresh = {0}, series = {0};
+    if (!sk_device_call_is_home(call)) return;
+    const char *error = call->context->level < SK_LEVEL_6 ? SK_ERR_NEEDS_LEVEL_6 : obstacle_of(keyspace, old, fresh);
+    if (!error && !copy_announcements(keyspace, fresh, &of_fresh))
+        error = "ERR the new device's announcements are not retained";
+    if (error) {
+        sk_reply_error(&call->reply, error);
+    } else {
+        sk_mqtt_change change;
+        sk_mqtt_change_begin_in(&change, keyspace, call->context);
+        (void)copy_announcements(keyspace, old, &of_old);
+        list_series(keyspace, fresh, &series);
+        exchange_ids(keyspace, old, fresh);
+        (void)sk_device_remove(&change, fresh);
+        sk_adoption_withdraw(&change, old);
+        announce_as(&change, old, &of_fresh);
+        announce_as(&change, fresh, &of_old);
+        SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
+            ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, old);
+        take_states(&change, old, &series);
+        sk_mqtt_finish(&change);
+        sk_reply_simple(&call->reply, "OK");
+    }
+    sk_buffer *buffers[] = {&of_old, &of_fresh, &series};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
+// DEVICE WITHDRAWN
+void sk_run_device_withdrawn(sk_command_call *call)
+{
+    if (!sk_device_call_is_home(call)) return;
+    size_t begin = call->reply.out->size, count = 0;
+    sk_former former;
+    for (sk_slice at = {0}; count < LISTED_MAX && sk_announcer_next_former(call->keyspace, &at, &former);) {
+        call->steps += SK_WORK_STEPS;
+        sk_keyspace_pace(call->keyspace, 1);
+        if (!former.name.size || is_announced(call->keyspace, former.id) ||
+            !sk_announcer_finds_series(call->keyspace, former.id, &(sk_slice){0}))
+            continue;
+        sk_reply_map(&call->reply, 2);
+        sk_pair_bytes(&call->reply, "id", former.id);
+        sk_pair_bytes(&call->reply, "name", former.name);
+        count++;
+    }
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, count);
+}
