@@ -2,7 +2,7 @@
 import hashlib
 import json
 
-from bought import AIR, BATTERY, DOOR, LEAK, LOCK, THERMOSTAT, Zigbee, say
+from bought import AIR, BATTERY, DOOR, LEAK, LIGHT, LOCK, THERMOSTAT, Zigbee, say
 from harness import RespError, check, expect, run, wait_for
 from mqtt import Brokers
 from nodes import fields, skein
@@ -101,6 +101,27 @@ def odd_values(site, client):
     expect(site.entities(odd.id), {})
     site.skein("undo", "--yes")
     expect(site.entities(odd.id), before)
+
+
+def by_name(site, client):
+    def refused(*words):
+        return skein(*words, "--addr", site.address(1), code=1)
+    lamp = Zigbee(client, 30, "hall/Lamp [1]", {"light/light": {**LIGHT["light/light"], "brightness": True}})
+    lamp.report(state="ON", brightness=9)
+    check(lamp.id in site.skein("device", "show", lamp.name), "a name finds nothing")
+    check("no such device" in refused("device", "remove", lamp.name.lower()), "a name in another case has counted")
+    check("from 1 up to 255" in refused("device", "switch", lamp.name, "300"), "a number is not for the brightness")
+    expect(site.skein("device", "switch", lamp.id, "on"), f"{lamp.name}: light is on\n")
+    check(site.skein("device", "orders").rstrip().endswith(lamp.name), "orders lack the name")
+    check(site.skein("series", "query", "brightness", "--names").startswith(f"{lamp.name}: brightness"), "a query lacks the name")
+    site.skein("rule", "add", "dark", "lux < 1", "--switch", f"{lamp.name}=on,off")
+    expect(fields(site.call(1, "RULE", "INFO", "dark"))["desire"][:2], [lamp.id.encode(), b'{"light":"on"}'])
+    other = Zigbee(client, 31, lamp.name, LIGHT)
+    check("several devices are named" in refused("device", "switch", lamp.name, "off"), "one of two was switched")
+    say(client, lamp.config_topic(*LIGHT), "", True)
+    check(f"now has the id {lamp.id}" in site.skein("device", "replace", lamp.name, lamp.name), "it was not replaced")
+    expect((list(site.entities(lamp.id)), site.entities(other.id)), (["light"], {}))
+    site.do("RULE", "DROP", "dark")
 
 
 def whole_devices(site, client):
@@ -245,8 +266,8 @@ def main():
     with Site(3, ["--request-timeout", "10s"]) as site:
         site.wait_all_serve()
         client = site.connect(2, "gateway")
-        for part in (turned_on_beside_a_link, odd_values, whole_devices, homie, commands_are_no_readings, narrow_announcers, neighbours,
-                     invented_devices, carried, full_registry):
+        for part in (turned_on_beside_a_link, odd_values, by_name, whole_devices, homie, commands_are_no_readings, narrow_announcers,
+                     neighbours, invented_devices, carried, full_registry):
             part(site, client)
 
 

@@ -126,9 +126,11 @@ static int ask_shelve(sk_server *server, const sk_arguments *arguments, const ch
     if (!sk_server_has_level(server, SK_LEVEL_6))
         return server->code ? server->code : sk_level5_ask_shelve(server, arguments, comment, is_query);
     sk_arena arena = {0};
-    const char *pattern = is_query ? sk_spelling_as_result(list[2], &arena) : list[2];
-    (void)sk_server_ask(server, (const char *const[]){"ALARM", "SHELVE", list[1], pattern, list[3],
-                                                      comment ? comment : "", counts ? "COUNT" : NULL, NULL});
+    const char *pattern =
+        is_query ? sk_spelling_as_result(list[2], &arena) : sk_silence_subject(server, &arena, list[2]);
+    if (pattern)
+        (void)sk_server_ask(server, (const char *const[]){"ALARM", "SHELVE", list[1], pattern, list[3],
+                                                          comment ? comment : "", counts ? "COUNT" : NULL, NULL});
     sk_arena_deinit(&arena);
     return server->code;
 }
@@ -179,14 +181,15 @@ const sk_verb sk_verb_alarm = {
     .usage = "list [--json] | ack ID [COMMENT] | shelve [RULE SERIES TIME [COMMENT]] | quiet [RULE PATTERN TIMES "
              "[COMMENT]] | history [PATTERN]",
     .summary = "lists, acknowledges and shelves alarms, and shows past ones",
-    .help = "list shows the open alarms of the default space and of those with a prefix.\n"
-            "ack records who has seen an alarm, and ends its reminders.\n"
-            "shelve keeps alarms from being sent for a time such as 8h; 0 ends that. RULE may be '*' for all rules.\n"
-            "SERIES is a series, a device's id, a selector such as '{place=\"cellar\"}', or '*'. Alone, it lists.\n"
-            "quiet does so for what is routine, for such a time or each week; off ends that. Alone, it lists:\n"
-            "  skein alarm quiet warm '*freezer*' '02:00-02:30,14:00-14:30' defrosting\n"
-            "history shows past events, of all series or of those that match a pattern.\n"
-            "`skein rule add` makes alarms, and `skein connector add NAME notify` sends them.\n",
+    .help =
+        "list shows the open alarms of the default space and of those with a prefix.\n"
+        "ack records who has seen an alarm, and ends its reminders.\n"
+        "shelve keeps alarms from being sent for a time such as 8h; 0 ends that. RULE may be '*' for all rules.\n"
+        "SERIES is a series, a device's id or name, a selector such as '{place=\"cellar\"}', or '*'. Alone, it lists.\n"
+        "quiet does so for what is routine, for such a time or each week; off ends that. Alone, it lists:\n"
+        "  skein alarm quiet warm '*freezer*' '02:00-02:30,14:00-14:30' defrosting\n"
+        "history shows past events, of all series or of those that match a pattern.\n"
+        "`skein rule add` makes alarms, and `skein connector add NAME notify` sends them.\n",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,

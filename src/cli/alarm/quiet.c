@@ -52,8 +52,8 @@ static const char *find_spelling(const json_t *rule, const char *typed, sk_arena
 static const char *pattern_for(sk_server *server, const sk_arguments *arguments, bool takes_selectors, sk_arena *arena)
 {
     char *typed = arguments->list[2];
-    if (!strchr(typed, '{') || sk_server_ask(server, (const char *const[]){"RULE", "INFO", arguments->list[1], NULL}))
-        return typed;
+    if (!strchr(typed, '{')) return takes_selectors ? sk_silence_subject(server, arena, typed) : typed;
+    if (sk_server_ask(server, (const char *const[]){"RULE", "INFO", arguments->list[1], NULL})) return typed;
     json_t *rule = sk_rule_json(server->reply);
     const char *type = sk_ask_text(rule, "type"),
                *pattern = has_pattern(rule, typed) ? typed : find_spelling(rule, typed, arena);
@@ -82,13 +82,14 @@ int sk_alarm_quiet_set(sk_server *server, const sk_arguments *arguments)
     sk_word_list words = {.arena = &arena};
     sk_words_add_each(&words, "ALARM QUIET");
     sk_words_add(&words, list[1]);
-    sk_words_add(&words, pattern_for(server, arguments, is_level_6, &arena));
+    const char *pattern = pattern_for(server, arguments, is_level_6, &arena);
+    if (pattern) sk_words_add(&words, pattern);
     if (ends) sk_words_add(&words, "OFF");
     else sk_words_add_option(&words, is_weekly ? "DURING" : "FOR", when);
     sk_words_add_option(&words, "ZONE", is_weekly ? zone : NULL);
     sk_words_add_option(&words, "COMMENT", arguments->count > 4 ? list[4] : NULL);
     if (is_level_6 && !ends) sk_words_add(&words, "COUNT");
-    int code = sk_words_call(server, &words);
+    int code = pattern ? sk_words_call(server, &words) : server->code;
     sk_arena_deinit(&arena);
     if (code) return 0;
     if (!sk_output_wants_json(arguments)) {

@@ -4,6 +4,7 @@
 
 #include "base/level.h"
 #include "cli/alarm/listing.h"
+#include "kit/device_names.h"
 #include "kit/optional.h"
 #include "kit/output.h"
 
@@ -83,6 +84,15 @@ void sk_silences_print_of_rule(sk_server *server, const json_t *rule, const char
     print_lines("shelved", shelves);
     json_decref(quiet);
     json_decref(shelves);
+}
+
+const char *sk_silence_subject(sk_server *server, sk_arena *arena, const char *typed)
+{
+    if (strpbrk(typed, "{*")) return typed;
+    const char *id = sk_device_id_of(server, arena, sk_slice_text(typed));
+    if (!id || !strcmp(id, typed)) return id;
+    bool is_key = !sk_server_ask(server, (const char *const[]){"EXISTS", typed, NULL}) && server->reply->integer;
+    return is_key ? typed : id;
 }
 
 void sk_silence_report(const sk_server *server, const sk_arguments *arguments, json_t *result)

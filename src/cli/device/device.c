@@ -5,6 +5,7 @@
 #include "cli/device/removal.h"
 #include "cli/device/words.h"
 #include "kit/consent.h"
+#include "kit/device_names.h"
 #include "kit/duration.h"
 #include "kit/request.h"
 
@@ -84,6 +85,7 @@ static const struct action {
     {"switch", sk_device_run_switch},
     {"get report stats invitations adopt adoptions", run_plain},
     {"desire", run_desire},
+    {"replace", sk_device_run_replace},
     {"orders", sk_device_run_orders},
     {"release discard", sk_device_run_release},
     {"import", sk_device_run_import},
@@ -114,15 +116,31 @@ static int convert_times(const sk_arguments *arguments, sk_word_list *numbers)
     return 0;
 }
 
+// Words that can register a device are left out, since there any word is an id.
+static int run_action(sk_device_session *session, const struct action *action, sk_arena *arena)
+{
+    char **list = session->arguments->list;
+    if (session->arguments->count > 1 &&
+        sk_device_is_one_of(list[0], "show get set remove del switch desire report orders reading secret revoke")) {
+        sk_word_list ids = {.arena = arena};
+        sk_device_ids_add(&session->server, sk_slice_text(list[1]), &ids);
+        if (!sk_device_ids_choose(&session->server, sk_slice_text(list[1]), &ids))
+            return sk_server_complain(&session->server);
+        list[1] = ids.list[0];
+    }
+    return action->run(session);
+}
+
 static int run(const sk_arguments *arguments)
 {
     if (arguments->count && !strcmp(arguments->list[0], "profile")) return sk_device_print_profile(arguments);
     const struct action *action = actions, *end = actions + sizeof actions / sizeof *actions;
     while (action < end && !sk_device_is_one_of(arguments->count ? arguments->list[0] : "", action->words)) action++;
     if (action == end)
-        return sk_cli_usage(arguments->verb,
-                            "expected add, list, show, remove, set, desire, all, rollout, import, export, "
-                            "switch, profile, orders, release, discard, secret, certificate, revoke, invite or adopt");
+        return sk_cli_usage(
+            arguments->verb,
+            "expected add, list, show, remove, set, desire, all, rollout, import, export, "
+            "switch, replace, profile, orders, release, discard, secret, certificate, revoke, invite or adopt");
     if (sk_is_dry_run(arguments) && !sk_device_is_one_of(arguments->list[0], "remove del all"))
         return sk_cli_usage(arguments->verb, "--dry-run is only for removals");
     if (sk_cli_value(arguments, "--profile") && !sk_device_is_one_of(arguments->list[0], "add set"))
@@ -131,7 +149,9 @@ static int run(const sk_arguments *arguments)
     sk_server_init_cluster(&session.server, arguments, CALL_TIMEOUT_S * SK_S);
     sk_arena arena = {0};
     int code = convert_times(arguments, &(sk_word_list){.arena = &arena});
-    if (!code) code = sk_server_open(&session.server) ? sk_server_complain(&session.server) : action->run(&session);
+    if (!code)
+        code = sk_server_open(&session.server) ? sk_server_complain(&session.server)
+                                               : run_action(&session, action, &arena);
     sk_arena_deinit(&arena);
     sk_server_deinit(&session.server);
     json_decref(session.words);
@@ -140,7 +160,7 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_device = {
     .name = "device",
-    .usage = "add ID ... | list ... | show ID | remove ID | set ID ... | secret ID | "
+    .usage = "add ID ... | list ... | show ID | remove ID | set ID ... | secret ID | replace OLD NEW | "
              "switch ID [SWITCH] WORD | profile [NAME] | desire ID PATCH | orders [ID] | release | discard | "
              "all ... | rollout ... | certificate ID | revoke ID | invite ... | discover | reading ... | adopt ... | "
              "export | import FILE",
@@ -153,6 +173,7 @@ const sk_verb sk_verb_device = {
         "  remove ID                   removes it; `skein undo` brings it back for a day\n"
         "  set ID OPTION VALUE ...     changes it; `disabled yes` disconnects it and keeps it out\n"
         "  switch ID [SWITCH] WORD     sends it a command such as on or off, and waits until it has followed\n"
+        "  replace OLD NEW             gives new hardware the old device's id, and so its history, rules and pins\n"
         "  profile [NAME]              lists the built-in profiles, or prints one to begin your own from\n"
         "  desire|report ID PATCH      applies a JSON merge patch to its twin, and prints the version\n"
         "  orders [ID]                 what has become of desired set-points, and what waits since a restore\n"
@@ -182,6 +203,7 @@ const sk_verb sk_verb_device = {
         "                              the same as discover, below another prefix; or ends it\n"
         "  invitations, adoptions      lists invitations, and the prefixes of discovery\n"
         "\n"
+        "A device's name does in place of its ID, if no other has that name.\n"
         "Options: kind, name, manufacturer, model, firmware, place, longitude, latitude, capabilities A,B,\n"
         "label NAME=VALUE, every SECONDS, via ID, user NAME, sha256 HASH, certificate yes, expires TIME, disabled "
         "yes.\n"

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/device/print.h"
 #include "cli/device/words.h"
+#include "kit/device_names.h"
 #include "kit/output.h"
 #include "kit/site_clock.h"
 #include "kit/suggest.h"
@@ -14,7 +15,28 @@ static json_t *text_of(const sk_resp_value *map, const char *name)
     return sk_device_text(sk_resp_field(map, name)->text);
 }
 
-static void print_orders(const sk_resp_value *orders, int64_t now_ms)
+// The names come last, since programs may count the columns.
+static void print_with_names(sk_server *server, json_t *rows)
+{
+    sk_arena arena = {0};
+    json_t *names = json_pack("[s]", "name");
+    const char *name = "";
+    bool has_any = false;
+    for (size_t i = 1; i < json_array_size(rows); i++) {
+        const json_t *id = json_array_get(json_array_get(rows, i), 0);
+        if (i == 1 || !json_equal(id, json_array_get(json_array_get(rows, i - 1), 0)))
+            name = sk_device_name_of(server, &arena, sk_device_slice(id));
+        json_array_append_new(names, json_string(name));
+        has_any |= *name != 0;
+    }
+    for (size_t i = 0; has_any && i < json_array_size(rows); i++)
+        json_array_append(json_array_get(rows, i), json_array_get(names, i));
+    json_decref(names);
+    sk_arena_deinit(&arena);
+    sk_output_table(rows);
+}
+
+static void print_orders(sk_server *server, const sk_resp_value *orders, int64_t now_ms)
 {
     json_t *rows = json_pack("[[ssssssss]]", "id", "point", "value", "mode", "state", "given", "writes", "why");
     for (size_t i = 0; i < orders->count; i++) {
@@ -25,7 +47,7 @@ static void print_orders(const sk_resp_value *orders, int64_t now_ms)
                                               json_sprintf("%lld", (long long)sk_resp_field(one, "writes")->integer),
                                               text_of(one, "why")));
     }
-    sk_output_table(rows);
+    print_with_names(server, rows);
 }
 
 static bool has_reason(const sk_resp_value *one, const char *reason)
@@ -68,7 +90,7 @@ static json_t *list_wishes(const sk_resp_value *wishes)
     return take_text(&text);
 }
 
-static void print_outputs(const sk_resp_value *outputs)
+static void print_outputs(sk_server *server, const sk_resp_value *outputs)
 {
     json_t *rows = json_pack("[[ssssss]]", "id", "switch", "wanted", "by", "rules", "why");
     for (size_t i = 0; i < outputs->count; i++) {
@@ -78,7 +100,7 @@ static void print_outputs(const sk_resp_value *outputs)
                                               list_wishes(sk_resp_field(one, "wishes")), text_of(one, "why")));
     }
     putchar('\n');
-    sk_output_table(rows);
+    print_with_names(server, rows);
 }
 
 static void print_waiting(const sk_resp_value *waiting, const sk_resp_value *rollouts)
@@ -106,17 +128,20 @@ int sk_device_run_orders(sk_device_session *session)
     sk_device_add_arguments(session, 0, arguments->count);
     int code = sk_device_call(session);
     if (code) return code;
-    const sk_resp_value *reply = session->server.reply, *orders = sk_resp_field(reply, "orders");
-    bool is_held = sk_resp_field(reply, "held")->integer;
     if (sk_device_has_flag(session, "--json")) {
-        sk_device_print_json(sk_device_json(reply), "");
+        sk_device_print_json(sk_device_json(session->server.reply), "");
         return sk_output_flush(arguments->verb);
     }
-    if (orders->count || !is_held) print_orders(orders, now_ms);
+    sk_arena arena = {0};
+    const sk_resp_value copy = sk_resp_copy(&arena, session->server.reply), *reply = &copy;
+    const sk_resp_value *orders = sk_resp_field(reply, "orders");
+    bool is_held = sk_resp_field(reply, "held")->integer;
+    if (orders->count || !is_held) print_orders(&session->server, orders, now_ms);
     if (orders->count && is_held) putchar('\n');
     if (is_held) print_waiting(sk_resp_field(reply, "waiting"), sk_resp_field(reply, "rollouts"));
-    if (sk_resp_field(reply, "outputs")->count) print_outputs(sk_resp_field(reply, "outputs"));
+    if (sk_resp_field(reply, "outputs")->count) print_outputs(&session->server, sk_resp_field(reply, "outputs"));
     if (sk_resp_field(reply, "more")->integer) puts("There are more: name a device to see its own.");
+    sk_arena_deinit(&arena);
     return sk_output_flush(arguments->verb);
 }
 

@@ -3,6 +3,7 @@
 #include "base/words.h"
 #include "cli/device/print.h"
 #include "cli/device/words.h"
+#include "kit/device_names.h"
 #include "kit/duration.h"
 #include "kit/output.h"
 #include "kit/switches.h"
@@ -29,7 +30,7 @@ static const sk_resp_value *read_order(sk_server *server, const char *id, const 
     return NULL;
 }
 
-static void follow(sk_device_session *session, const char *id, const char *key, const char *word)
+static void follow(sk_device_session *session, const char *id, const char *called, const char *key, const char *word)
 {
     sk_server *server = &session->server;
     const sk_resp_value *order;
@@ -38,8 +39,8 @@ static void follow(sk_device_session *session, const char *id, const char *key, 
         sk_client_sleep(look_pause);
     if (!order) return;
     if (sk_device_has_flag(session, "--json")) sk_device_print_json(sk_device_json(order), "");
-    else if (is_in(order, "confirmed")) printf("%s: %s is %s\n", id, key, word);
-    else if (is_in(order, "delivered")) printf("%s: %s was sent; no reading can confirm it\n", id, word);
+    else if (is_in(order, "confirmed")) printf("%s: %s is %s\n", called, key, word);
+    else if (is_in(order, "delivered")) printf("%s: %s was sent; no reading can confirm it\n", called, word);
     const char *wait = is_in(order, "given")
                            ? "the device is away, so the order waits for ten minutes: see skein device orders"
                            : "the device has not followed yet: see skein device orders";
@@ -59,13 +60,13 @@ static int resume(sk_device_session *session)
     sk_buffer patch = {0};
     const char *id = arguments->list[1];
     const char *key = sk_switch_choose(server, &arena, sk_slice_text(id),
-                                       sk_slice_text(arguments->count == 3 ? arguments->list[2] : ""));
+                                       sk_slice_text(arguments->count == 3 ? arguments->list[2] : ""), (sk_slice){0});
     if (key) sk_buffer_printf(&patch, "{\"%s\":null}%c", key, 0);
     if (key && !sk_server_ask(
                    server, (const char *const[]){"DEVICE", "DESIRE", id, (const char *)patch.data, "FOR", "0", NULL})) {
         if (sk_device_has_flag(session, "--json"))
             sk_output_json_line("{sssssb}", "id", id, "point", key, "resumed", true);
-        else printf("%s: %s follows its rules again\n", id, key);
+        else printf("%s: %s follows its rules again\n", sk_device_called(server, &arena, id), key);
     }
     sk_buffer_deinit(&patch);
     sk_arena_deinit(&arena);
@@ -85,11 +86,12 @@ int sk_device_run_switch(sk_device_session *session)
     sk_arena arena = {0};
     const char *id = arguments->list[1], *word = arguments->list[arguments->count - 1];
     sk_slice name = sk_slice_text(arguments->count == 4 ? arguments->list[2] : "");
-    const char *key = sk_switch_choose(server, &arena, sk_slice_text(id), name);
+    const char *called = sk_device_called(server, &arena, id);
+    const char *key = sk_switch_choose(server, &arena, sk_slice_text(id), name, sk_slice_text(word));
     const char *patch = key ? sk_switch_patch(server, &arena, sk_slice_text(id), key, sk_slice_text(word)) : NULL;
     if (patch &&
         !sk_server_ask(server, (const char *const[]){"DEVICE", "DESIRE", id, patch, time ? "FOR" : NULL, time, NULL}))
-        follow(session, id, key, word);
+        follow(session, id, called, key, word);
     sk_arena_deinit(&arena);
     return server->code ? sk_server_complain(server) : sk_output_flush(arguments->verb);
 }

@@ -169,7 +169,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
     if (!code && !sk_output_wants_json(arguments)) {
         print_added(rule, arguments->list[1], before.count > 0);
-        sk_rule_switch_remark(rule);
+        sk_rule_switch_remark(server, rule);
         warn_of_space(server, arguments->list[1]);
         server->code = 0; // the user may lack the rights for these remarks
     }
@@ -200,7 +200,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
     int code =
         sk_output_wants_json(arguments) ? 0 : sk_listing_read(server, &alarm_listing, arguments->list[1], alarms);
     if (sk_output_wants_json(arguments)) sk_output_json(rule);
-    else sk_rule_print(rule, alarms);
+    else sk_rule_print(server, rule, alarms);
     if (!sk_output_wants_json(arguments)) sk_silences_print_of_rule(server, rule, arguments->list[1]);
     json_decref(rule);
     json_decref(alarms);

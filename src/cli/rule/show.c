@@ -130,7 +130,7 @@ static void print_unknown(const json_t *rule)
     sk_buffer_deinit(&text);
 }
 
-void sk_rule_print(const json_t *rule, const json_t *alarms)
+void sk_rule_print(sk_server *server, const json_t *rule, const json_t *alarms)
 {
     bool of_series = !strcmp(text_of(rule, "type"), "series");
     printf("%-10s %s\n%-10s ", "name", text_of(rule, "name"), "condition");
@@ -143,7 +143,7 @@ void sk_rule_print(const json_t *rule, const json_t *alarms)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         if (*text_of(rule, texts[i])) printf("%-10s %s\n", texts[i], text_of(rule, texts[i]));
     }
-    sk_rule_switch_print(rule);
+    sk_rule_switch_print(server, rule);
     if (of_series) printf("%-10s %lld\n", "series", sk_ask_number(rule, "series"));
     printf("%-10s %zu\n%-10s %lld\n", "alarms", count_alarms(rule, alarms), "events", sk_ask_number(rule, "events"));
     if (*text_of(rule, "error")) printf("%-10s %s\n", "last error", text_of(rule, "error"));

@@ -6,6 +6,7 @@
 #include "base/json_write.h"
 #include "base/words.h"
 #include "kit/ask.h"
+#include "kit/device_names.h"
 #include "kit/switches.h"
 #include "kit/terminal.h"
 #include "site/series/format/duration.h"
@@ -52,6 +53,19 @@ static bool is_yet_to_come(sk_server *server, sk_slice id)
     return true;
 }
 
+// Zigbee2MQTT's names may have a slash, which else comes before the switch. False: the server has failed.
+static bool find_device(sk_server *server, sk_arena *arena, sk_slice whole, sk_slice *id, sk_slice *name)
+{
+    sk_word_list ids = {.arena = arena}, longer = {.arena = arena};
+    sk_device_ids_add(server, *id, &ids);
+    bool is_id = ids.count && sk_slice_equal(sk_slice_text(ids.list[0]), *id);
+    if (name->size && !is_id && !server->code) sk_device_ids_add(server, whole, &longer);
+    if (longer.count) ids = longer, *id = whole, *name = (sk_slice){0};
+    const char *found = sk_device_ids_choose(server, *id, &ids);
+    if (found) *id = sk_slice_text(found);
+    return found;
+}
+
 int sk_rule_switch_spell(sk_server *server, const sk_arguments *arguments, sk_word_list *words)
 {
     const char *given = sk_cli_value(arguments, "--switch");
@@ -63,8 +77,9 @@ int sk_rule_switch_spell(sk_server *server, const sk_arguments *arguments, sk_wo
         return sk_cli_usage(arguments->verb, "--switch goes with a condition, and is such as heater=off or fan=on,off");
     (void)sk_text_next(&values, ',', &second);
     sk_slice safe = values;
+    if (!find_device(server, words->arena, sk_slice_make(given, strcspn(given, "=")), &id, &name)) return server->code;
     if (!name.size || !is_yet_to_come(server, id)) {
-        const char *key = sk_switch_choose(server, words->arena, id, name);
+        const char *key = sk_switch_choose(server, words->arena, id, name, first);
         if (!key || !sk_switch_patch(server, words->arena, id, key, first) ||
             (second.size && !sk_switch_patch(server, words->arena, id, key, second)) ||
             (safe.size && !sk_switch_patch(server, words->arena, id, key, safe)))
@@ -88,8 +103,16 @@ static const char *desired_text(const json_t *rule, size_t index)
     return text ? text : "";
 }
 
+static const char *device_of(sk_server *server, const json_t *rule, char out[SHOWN_SIZE])
+{
+    sk_arena arena = {0};
+    sk_terminal_copy(out, SHOWN_SIZE, sk_slice_text(sk_device_called(server, &arena, desired_text(rule, DEVICE))));
+    sk_arena_deinit(&arena);
+    return out;
+}
+
 // A site below level 6 has no safe words, and no field for them.
-void sk_rule_switch_remark(const json_t *rule)
+void sk_rule_switch_remark(sk_server *server, const json_t *rule)
 {
     char device[SHOWN_SIZE];
     if (!json_object_get(rule, "safe") || json_string_length(json_object_get(rule, "safe")) ||
@@ -97,7 +120,7 @@ void sk_rule_switch_remark(const json_t *rule)
         return;
     fflush(stdout);
     fprintf(stderr, "skein rule: if its sensor fails, %s stays as it is; a third word of --switch names a safe state\n",
-            sk_terminal_copy(device, sizeof device, sk_slice_text(desired_text(rule, DEVICE))));
+            device_of(server, rule, device));
 }
 
 static bool has_flag(const json_t *rule, const char *field)
@@ -113,11 +136,11 @@ static void print_time(const char *title, json_int_t ms)
     sk_buffer_deinit(&text);
 }
 
-void sk_rule_switch_print(const json_t *rule)
+void sk_rule_switch_print(sk_server *server, const json_t *rule)
 {
     char word[SHOWN_SIZE];
     if (!*desired_text(rule, DEVICE)) return;
-    printf("%-10s %s: %s, and at the end %s\n", "switches", desired_text(rule, DEVICE), desired_text(rule, FIRING),
+    printf("%-10s %s: %s, and at the end %s\n", "switches", device_of(server, rule, word), desired_text(rule, FIRING),
            desired_text(rule, RESOLVED));
     if (json_string_length(json_object_get(rule, "safe")))
         printf("%-10s %s\n", "if blind", sk_terminal_copy(word, sizeof word, sk_slice_text(sk_ask_text(rule, "safe"))));

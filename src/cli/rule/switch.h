@@ -7,8 +7,9 @@
 
 // Appends the words for RULE CREATE, if the flag is given. Returns an exit code.
 int sk_rule_switch_spell(sk_server *server, const sk_arguments *arguments, sk_word_list *words);
-void sk_rule_switch_remark(const json_t *rule); // says if it would leave its device running while it is blind
-void sk_rule_switch_print(const json_t *rule);  // the lines of `rule show`
+void sk_rule_switch_remark(sk_server *server,
+                           const json_t *rule); // says if it would leave its device running while it is blind
+void sk_rule_switch_print(sk_server *server, const json_t *rule); // the lines of `rule show`
 // The flag's value for a copy of RULE INFO. NULL: the rule switches nothing, or no flag can say what it does.
 const char *sk_rule_switch_flag(sk_server *server, sk_arena *arena, const sk_resp_value *info);
 

@@ -1,6 +1,7 @@
 #include "cli/series/query.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/numbers.h"
@@ -9,6 +10,7 @@
 #include "cli/series/periods.h"
 #include "cli/series/sheet.h"
 #include "import/sheets/csv.h"
+#include "kit/device_names.h"
 #include "kit/output.h"
 #include "kit/terminal.h"
 #include "promql/labels.h"
@@ -39,9 +41,20 @@ static void print_line(sk_buffer *line)
     sk_buffer_clear(line);
 }
 
-// A line for each sample. Only a range has times worth showing, unless it is CSV.
-static void print_samples(const sk_resp_value *reply, uint64_t now, bool as_csv)
+static void append_name(sk_buffer *line, sk_server *server, sk_arena *arena, const sk_resp_value *pairs)
 {
+    for (size_t i = 0; i < pairs->count; i++) {
+        if (!sk_slice_equal(sk_resp_item(&pairs->items[i], 0)->text, sk_slice_text("device"))) continue;
+        const char *name = sk_device_name_of(server, arena, sk_resp_item(&pairs->items[i], 1)->text);
+        if (*name) sk_buffer_printf(line, "%s: ", name);
+    }
+}
+
+// A line for each sample. Only a range has times worth showing, unless it is CSV.
+static void print_samples(sk_series_session *session, sk_arena *arena, const sk_resp_value *reply, uint64_t now,
+                          bool as_csv)
+{
+    bool has_names = !as_csv && (sk_cli_value(session->arguments, "--names") || isatty(STDOUT_FILENO));
     sk_buffer line = {0}, labels = {0};
     char time[SK_TIME_TEXT_MAX];
     if (as_csv) puts("series,time,value");
@@ -51,6 +64,7 @@ static void print_samples(const sk_resp_value *reply, uint64_t now, bool as_csv)
         append_labels(&labels, sk_resp_item(entry, 0));
         for (const sk_resp_value *row = rows->items; row < rows->items + rows->count; row++) {
             uint64_t at = sk_series_row(row, 1).time;
+            if (has_names) append_name(&line, &session->server, arena, sk_resp_item(entry, 0));
             if (as_csv) sk_csv_append_text(&line, sk_buffer_slice(&labels));
             else sk_terminal_append(&line, sk_buffer_slice(&labels));
             if (as_csv || at != now || rows->count > 1)
@@ -266,7 +280,13 @@ int sk_series_evaluate(sk_series_session *session)
     } else if (of_range && !as_csv) {
         draw_all(reply, &chart);
     } else {
-        print_samples(reply, chart.to, as_csv);
+        // Asking for names ends the reply.
+        sk_arena arena = {0};
+        const sk_resp_value result = sk_resp_copy(&arena, reply), remarks = sk_resp_copy(&arena, notes);
+        print_samples(session, &arena, &result, chart.to, as_csv);
+        sk_series_print_notes(&remarks);
+        sk_arena_deinit(&arena);
+        return code;
     }
     sk_series_print_notes(notes);
     return code;

@@ -71,6 +71,7 @@ static const sk_flag flags[] = {
     {"--step", NULL, "TIME", "query with --from: such as 1h (default: what the plot can show)"},
     {"--lookback", NULL, "TIME", "query: for how long a series' newest sample counts (default: its hold, or 5m)"},
     {"--strict", NULL, NULL, "query: with Prometheus's arithmetic, whatever the space has chosen"},
+    {"--names", NULL, NULL, "query: begins each line with its device's name, as it does on a terminal"},
     {"--csv", NULL, NULL, "query: prints all samples instead of a plot"},
     {"--width", NULL, "COLUMNS", "plot, query: default: the terminal's"},
     {"--json", NULL, NULL, "print JSON; export and plot print a line for each sample"},

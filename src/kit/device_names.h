@@ -1,0 +1,18 @@
+// People know a device by its name, and requests need its id. Results live in the arena.
+// A user who may not search the registry gets no error here: the word is then taken for an id.
+#ifndef SK_KIT_DEVICE_NAMES_H
+#define SK_KIT_DEVICE_NAMES_H
+
+#include "kit/request.h"
+
+// The word itself if it is an id, or no device's name. NULL: the server has failed, as when several have that name.
+const char *sk_device_id_of(sk_server *server, sk_arena *arena, sk_slice word);
+// Its two steps, for a caller that knows of more devices, or rules some out.
+void sk_device_ids_add(sk_server *server, sk_slice word, sk_word_list *ids);
+const char *sk_device_ids_choose(sk_server *server, sk_slice word, sk_word_list *ids);
+
+// Fit for a terminal. Empty: it has none, or the user may not know. It ends the server's last reply, but never fails it.
+const char *sk_device_name_of(sk_server *server, sk_arena *arena, sk_slice id);
+const char *sk_device_called(sk_server *server, sk_arena *arena, const char *id); // that name, or else the id
+
+#endif
