@@ -10,6 +10,7 @@ import { drawPinButton } from "./pins.js";
 import { drawPlot } from "./plot.js";
 import { drawReadings, listReadings, placeOf, readValues } from "./readings.js";
 import { readRefusals } from "./refusals.js";
+import { drawReplaceButton, readWithdrawn } from "./replacement.js";
 import { action } from "./rights.js";
 import { addRule } from "./rule_forms.js";
 import { readLines, readSeries } from "./samples.js";
@@ -44,14 +45,16 @@ async function drawPlots(readings, all, state) {
 /** @param {Device} one @param {State} state */
 async function drawAllReadings(one, state) {
   const [[{ readings, unread }], all] = await Promise.all([listReadings([one.id], 0), spaces()]), values = await readValues(readings.slice(0, READINGS_MAX));
-  const telling = values.filter(({ housekeeping }) => !housekeeping), others = values.filter(({ housekeeping }) => housekeeping);
+  const settings = values.filter(({ entity }) => entity?.role === "setting"), rest = values.filter((value) => !settings.includes(value));
+  const telling = rest.filter(({ housekeeping }) => !housekeeping), others = rest.filter(({ housekeeping }) => housekeeping);
   /** @param {Present[]} some */
   const list = (some) => make("div", "presents", drawReadings(some, all, one));
   return [
     card("full", "Readings", values.length ? list(telling) : nothing(["None yet. Series with the label ", code(`device=${one.id}`), " appear here."]),
+      settings.length > 0 && [make("h3", "", "Settings"), list(settings)],
       others.length > 0 && [make("h3", "", "About itself"), list(others)],
       readings.length > values.length && make("p", "pager", goTo("series", { match: `*device=${one.id}[,}]*` }, `All ${count(readings.length)} series`))),
-    await drawPlots(telling.filter(({ time }) => time !== undefined).slice(0, PLOTS_MAX), all, state),
+    await drawPlots([...telling, ...settings].filter(({ time }) => time !== undefined).slice(0, PLOTS_MAX), all, state),
     unread.length > 0 && card("full unread", "Announced, and not stored",
       unread.map((entity) => make("div", "item", make("b", "", text(entity.title || entity.key)), make("div", "words quiet", text(entity.problem))))),
   ];
@@ -129,7 +132,7 @@ export async function device(state) {
   const presence = one.presence === "unknown" ? "Never seen" : `${capital(one.presence)}${one.since > 0 ? ` since ${timeOf(one.since, false)}` : ""}`;
   return {
     tone: TONES[one.presence], title: text(one.name || id), detail: [presence, [one.name && id, one.place].filter(Boolean).map((words) => [" · ", text(words, 80)])],
-    buttons: [action(["DEVICE", "SET", id, "NAME", ""], "Edit", () => editDevice(one)), drawPublish("Publish", branch)],
+    buttons: [action(["DEVICE", "SET", id, "NAME", ""], "Edit", () => editDevice(one)), drawReplaceButton(one, await readWithdrawn()), drawPublish("Publish", branch)],
     cards: [readings, make("div", "halves full",
       make("div", "column", card("topics", "Topics", messages), card("refusals", "Refusals", refusals),
         card("connections", null, heading("Connections", client && !(client instanceof Error) && drawKick(id)),

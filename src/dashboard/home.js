@@ -5,11 +5,12 @@ import { drawAddDevice } from "./device_forms.js";
 import { DIRECTORY_MAX, hasWords, readDirectory } from "./directory.js";
 import { address, card, count, decode, goTo, heading, make, nothing, pager, problem, quiet, tag, text } from "./elements.js";
 import { readBoards } from "./pins.js";
-import { drawReadings, listReadings, readValues } from "./readings.js";
+import { chiefOf, drawReadings, listReadings, readValues } from "./readings.js";
+import { drawReplaceOffer, readWithdrawn } from "./replacement.js";
 import { isDefaultReadable } from "./report.js";
 import { withVerdict } from "./site.js";
 
-const DEVICES_SHOWN = 24, READINGS_SHOWN = 5, PLACES_SHOWN = 24, SEARCHED_FROM = 9;
+const DEVICES_SHOWN = 24, ROWS_SHOWN = 4, PLACES_SHOWN = 24, SEARCHED_FROM = 9;
 
 const { compare } = new Intl.Collator(undefined, { numeric: true });
 
@@ -28,25 +29,25 @@ function drawFirstSteps() {
     step("Add a receiver", ["Under ", goTo("connectors", {}, "Connectors"), ", have the alarms sent to your phone or by mail."])));
 }
 
-/** @param {Device} device @param {Present[]} readings @param {number} more @param {Space[]} allSpaces */
-function drawDevice(device, readings, more, allSpaces) {
+/** @param {Device} device @param {Present[]} readings @param {boolean} hasAny @param {Space[]} allSpaces @param {Withdrawn[]} withdrawn */
+function drawDevice(device, readings, hasAny, allSpaces, withdrawn) {
   const { id, name, presence } = device;
   /** @type {Partial<Record<Presence, [tone: string, words: string]>>} */
   const tags = { lost: ["bad", "lost"], offline: ["none", "offline"], unknown: !readings.length && ["none", "never seen"] };
-  return make("div", "device", make("div", "row", make("h3", "", goTo("devices", { id }, text(name || id, 80))), tags[presence] && tag(...tags[presence])),
-    readings.length ? drawReadings(readings, allSpaces, device) : !more && nothing("No readings yet"),
-    more > 0 && make("small", "", goTo("devices", { id }, `${count(more)} more`)));
+  const title = make("h3", "", goTo("devices", { id }, text(name || id, 80)), tags[presence] && [" ", tag(...tags[presence])]);
+  return make("div", "device", readings.length ? drawReadings(readings, allSpaces, device, title) : [title, !hasAny && nothing("No readings yet")],
+    drawReplaceOffer(device, withdrawn));
 }
 
 // Only the devices on this page are read, so a large site costs no more than a small one.
 /** @param {Device[]} shown */
 async function drawPlaces(shown) {
-  const ids = shown.map(({ id }) => id), [lists, current, allSpaces] = await Promise.all([listReadings(ids), askAll(ids.map((id) => ["DEVICE", "GET", id])), spaces()]);
-  const telling = lists.map(({ readings }) => readings.filter(({ housekeeping }) => !housekeeping));
-  const values = await readValues(telling.flatMap((readings) => readings.slice(0, READINGS_SHOWN))), places = new Map();
+  const ids = shown.map(({ id }) => id);
+  const [lists, current, allSpaces, withdrawn] = await Promise.all([listReadings(ids), askAll(ids.map((id) => ["DEVICE", "GET", id])), spaces(), readWithdrawn()]);
+  const values = await readValues(lists.flatMap(({ readings }) => chiefOf(readings, ROWS_SHOWN))), places = new Map();
   shown.forEach(({ id, place }, at) => {
-    const own = values.filter((one) => one.id === id), more = (own.length ? telling[at] : lists[at].readings).length - own.length;
-    if (current[at]) places.set(place || "", [...(places.get(place || "") ?? []), drawDevice(fieldsOf(sure(current[at])), own, more, allSpaces)]);
+    const own = values.filter((one) => one.id === id), hasAny = lists[at].readings.length > 0;
+    if (current[at]) places.set(place || "", [...(places.get(place || "") ?? []), drawDevice(fieldsOf(sure(current[at])), own, hasAny, allSpaces, withdrawn)]);
   });
   return make("div", "full places", [...places].map(([place, devices]) => card(places.size === 1 || devices.length > DEVICES_SHOWN / 3 ? "place large" : "place", null,
     heading(place ? text(place, 80) : "No place yet"), make("div", "", devices))));

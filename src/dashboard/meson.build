@@ -5,7 +5,8 @@ foreach name : ['index.html', 'page.css', 'icon.svg', 'page.js', 'model.js', 'el
                 'devices.js', 'device.js', 'device_forms.js', 'clients.js', 'refusals.js', 'costs.js', 'topics.js', 'topic_forms.js',
                 'series.js', 'description.js', 'samples.js', 'present.js', 'promql.js', 'spans.js', 'plot.js', 'rules.js', 'rule_forms.js', 'uplinks.js', 'keys.js',
                 'home.js', 'directory.js', 'readings.js', 'switches.js', 'board.js', 'pins.js', 'calendar.js', 'shapes.js', 'csv.js',
-                'past_alarms.js', 'rule_words.js', 'receiver_forms.js', 'users.js', 'rights.js', 'profiles.js', 'profiles.json']
+                'past_alarms.js', 'rule_words.js', 'receiver_forms.js', 'users.js', 'rights.js', 'appliances.js', 'replacement.js',
+                'profiles.js', 'profiles.json']
     page_files += files(name)
 endforeach
 

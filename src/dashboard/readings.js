@@ -1,5 +1,6 @@
 // The readings of devices: which each has, and their present values. They are the series of its entities, and all
 // others that have the label device=ID. Those with the label __copy__ are of another site's device.
+import { applianceOf, partsOf } from "./appliances.js";
 import { askAll, askEvery, fieldsOf, isSure, sure } from "./client.js";
 import { now, timeOf } from "./clock.js";
 import { descriptionOf, rounded } from "./description.js";
@@ -27,19 +28,32 @@ export function placeOf(key, spaces) {
 /** @param {Reading} reading */
 function rankOf({ key, entity, housekeeping }) {
   const index = LEADING.findIndex((pattern) => pattern.test(nameOf(key)));
-  return housekeeping ? LEADING.length + 1 : wordsToSend(entity).length ? -1 : index < 0 ? LEADING.length : index;
+  return housekeeping ? LEADING.length + 1 : ["main", "part"].includes(entity?.role) ? -1 : index < 0 ? LEADING.length : index;
 }
 
 // A site below level 5 has no entities. An entity's series may be that of an older link, and then lacks the label.
 /** @param {string} id @param {string[] | Error} found @param {Flat<Entity>[] | Error} listed */
 function listOf(id, found, listed) {
   const keys = new Set(sure(found)), entities = Array.isArray(listed) ? listed.map(fieldsOf) : [];
-  const known = entities.filter((entity) => entity.series && (entity.heard || (wordsToSend(entity).length && !entity.source.startsWith("profile:"))));
+  const known = entities.filter((entity) => entity.heard || (wordsToSend(entity).length && !entity.source.startsWith("profile:")));
   for (const { series } of known) keys.delete(series);
   /** @type {Reading[]} */
-  const readings = [...known.map((entity) => ({ id, key: entity.series, entity, housekeeping: entity.housekeeping > 0 })),
+  const readings = [...known.map((entity) => ({ id, key: entity.series || `${entity.key}{device=${id}}`, entity, housekeeping: entity.housekeeping > 0 })),
     ...[...keys].map((key) => ({ id, key, housekeeping: HOUSEKEEPING.test(nameOf(key)) }))];
-  return { readings: readings.sort((a, b) => rankOf(a) - rankOf(b) || (a.key < b.key ? -1 : 1)), unread: entities.filter((entity) => entity.problem) };
+  return { readings: readings.sort((a, b) => rankOf(a) - rankOf(b) || (a.key < b.key ? -1 : 1)), unread: entities.filter((entity) => entity.problem && !known.includes(entity)) };
+}
+
+// For the first page: a device's appliances with their parts, and its most telling other readings. A device that has none,
+// such as a button, shows its battery.
+/** @param {Reading[]} readings @param {number} rows */
+export function chiefOf(readings, rows) {
+  const mains = readings.filter(({ entity, housekeeping }) => entity?.role === "main" && !housekeeping).slice(0, rows), parts = mains.flatMap((main) => partsOf(main, readings));
+  /** @param {Reading} one */
+  const isShown = (one) => mains.includes(one) || parts.some(({ entity }) => String(entity.topics) === String(one.entity?.topics));
+  const others = readings.filter((one) => !one.housekeeping && !isShown(one) && (!one.entity || one.entity.series));
+  const measured = others.filter((one) => one.entity?.role !== "setting" && (!mains.length || rankOf(one) < LEADING.length));
+  const chosen = mains.length || measured.length ? measured : others.length ? others : readings.filter(({ key }) => nameOf(key) === "battery");
+  return [...mains, ...parts, ...chosen.slice(0, rows - mains.length)];
 }
 
 // For each device its `readings`, the most telling first, and the entities that are `unread`.
@@ -61,7 +75,8 @@ export async function readValues(readings) {
   const given = orders.filter(isSure).flatMap((reply) => fieldsOf(reply).orders.map(fieldsOf));
   const outputs = orders.filter(isSure).flatMap((reply) => (fieldsOf(reply).outputs ?? []).map(fieldsOf));
   return Promise.all(readings.map(async (one, at) => {
-    const sample = newest[at], day = trends[at], [time, value] = Array.isArray(sample) ? await presentOf(one.key, sample, described[at]) : [];
+    const isStored = one.entity?.series !== "", sample = isStored && newest[at], day = isStored && trends[at];
+    const [time, value] = Array.isArray(sample) ? await presentOf(one.key, sample, described[at]) : [];
     /** @type {NotedSamples} */
     const [rows, notes] = Array.isArray(day) ? day : [[], []];
     const hasNewWord = described[at].type === "state" && time !== undefined && !described[at].words?.[Number(value)];
@@ -110,13 +125,24 @@ function drawValue({ value, description: { unit, words = [] } }) {
   return word ? make("b", "", text(word)) : [make("b", "", rounded(value)), unit && [" ", quiet(text(unit))]];
 }
 
-// The values of a lost device are all out of date.
-/** @param {Present[]} readings @param {Space[]} spaces @param {Device} device */
-export const drawReadings = (readings, spaces, device) => readings.map((one) => {
-  const { key, time, failure } = one, title = titleAmong(one, readings), isOld = time !== undefined && (one.isOld || device.presence === "lost");
-  const age = time === undefined ? !failure && "no value yet" : isAhead(time) ? `at ${timeOf(time)}` : since(time);
-  return make("div", isOld ? "present old" : "present",
-    make("div", "", goTo("series", placeOf(key, spaces), text(title, 80)), make("small", isOld ? "toned warn" : "quiet", isOld && "out of date, ", age)),
-    drawTrend(one), make("div", "value", make("span", "", drawValue(one)), drawSwitch(one, `${device.name || device.id}: ${title}`)),
-    drawOrder(one), failure && problem(failure));
-});
+// A row for each appliance and each other reading. The values of a lost device are all out of date.
+// With a `heading` the first row has that in its title's place, which saves a phone a line.
+/** @param {Present[]} readings @param {Space[]} spaces @param {Device} device @param {Child} [heading] */
+export function drawReadings(readings, spaces, device, heading) {
+  const rows = readings.map((one) => {
+    const own = titleAmong(one, readings), parts = /** @type {Present[]} */ (partsOf(one, readings)), name = device.name || device.id;
+    const appliance = applianceOf(one, parts, `${name}: ${own}`), isAlone = readings.filter(({ entity }) => entity?.role === "main").length === 1;
+    return { one, appliance, parts: appliance ? parts : [], title: (isAlone && appliance?.title) || own, label: `${name}: ${own}` };
+  });
+  return rows.filter(({ one }) => !rows.some(({ parts }) => parts.includes(one))).map(({ one, appliance, parts, title, label }, index) => {
+    const dated = appliance?.dated ?? one, { key, time, failure, entity } = dated, isOld = time !== undefined && (dated.isOld || device.presence === "lost");
+    const isStored = entity?.series !== "", caption = isStored ? goTo("series", placeOf(key, spaces), text(title, 80)) : text(title, 80);
+    const age = time === undefined ? !failure && (isStored ? "no value yet" : entity.disabled ? "not stored" : "reports no state") : isAhead(time) ? `at ${timeOf(time)}` : since(time);
+    const dating = make("span", isOld ? "toned warn" : "", isOld && "out of date, ", age);
+    return make("div", `present${isOld ? " old" : ""}${appliance ? " appliance" : ""}`,
+      make("div", "", heading && !index ? [heading, make("small", "quiet", caption, age && " · ", dating)] : [caption, make("small", "quiet", dating)]),
+      !appliance && drawTrend(one),
+      make("div", "value", make("span", "", appliance ? appliance.value : drawValue(one)), appliance ? appliance.controls : drawSwitch(one, label)),
+      appliance?.below && make("div", "buttons", appliance.below), [one, ...parts].map(drawOrder), failure && problem(failure));
+  });
+}

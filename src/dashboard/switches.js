@@ -8,26 +8,39 @@ import { action } from "./rights.js";
 const CONFIRMED_SHOWN_MS = 30000, FAILED_SHOWN_MS = 864e5;
 
 /** @param {Entity} entity */
-export const wordsToSend = (entity) => (entity?.command && !entity.disabled ? entity.sends.map(([word]) => word) : []);
+export const wordsToSend = (entity) => (entity?.command && (!entity.disabled || entity.role === "setting") ? entity.sends.map(([word]) => word) : []);
+
+/** @param {Present} present @returns {Command} */
+export const needsOf = ({ id }) => ["DEVICE", "DESIRE", id, "{}"];
+/** @param {Present} present @param {string | number} wanted a word as bytes, or a number @param {Act} act */
+export const giveOrder = ({ id, entity }, wanted, act) =>
+  act(["DEVICE", "DESIRE", id, encode(JSON.stringify({ [entity.key]: typeof wanted === "string" ? decode(wanted) : wanted }))]).then(() => "");
+
+// A browser refuses a number between steps, and a device may report one.
+/** @param {Present} present @returns {Partial<Field>} */
+export function fieldOf({ entity, value, description: { unit } }) {
+  const { low, high, step } = entity, words = wordsToSend(entity);
+  if (!words.includes("*")) return { options: words.map((word) => [decode(word), text(word)]) };
+  const isOnStep = Number(step) > 0 && Number.isInteger((Number(value ?? low) - Number(low)) / Number(step));
+  return {
+    value, hint: low && high && `From ${low} to ${high} ${decode(unit ?? "")}`,
+    attributes: { type: "number", step: isOnStep ? step : "any", required: "", ...(low && { min: low }), ...(high && { max: high }) },
+  };
+}
 
 // Only what is on or off moves at one touch. A lock or a set-point asks first.
 /** @param {Present} present @param {string} title */
-export function drawSwitch({ id, entity, value }, title) {
-  const words = wordsToSend(entity), needs = /** @type {Command} */ (["DEVICE", "DESIRE", id, "{}"]);
-  /** @param {string | number} wanted @param {Act} act */
-  const order = (wanted, act) => act(["DEVICE", "DESIRE", id, encode(JSON.stringify({ [entity.key]: wanted }))]).then(() => "");
+export function drawSwitch(present, title) {
+  const { entity, value } = present, words = wordsToSend(entity), needs = needsOf(present);
   if (words.length === 2 && words.includes("on") && words.includes("off") && value !== undefined) {
     const isOn = Number(value) === 1, wanted = isOn ? "off" : "on";
-    const one = action(needs, "", () => actAtOnce({ title: text(title), verb: `Switch ${wanted}`, run: (_, act) => order(wanted, act) }), "switch");
+    const one = action(needs, "", () => actAtOnce({ title: text(title), verb: `Switch ${wanted}`, run: (_, act) => giveOrder(present, wanted, act) }), "switch");
     for (const pair of Object.entries({ role: "switch", "aria-checked": String(isOn), "aria-label": decode(title) })) one.setAttribute(...pair);
     return one;
   }
-  const isNumber = words.includes("*");
-  /** @type {Partial<Field>} */
-  const field = isNumber ? { value, attributes: { type: "number", step: "any", required: "" } } : { options: words.map((word) => [decode(word), text(word)]) };
   return words.length > 0 && action(needs, "Set", () => openForm({
-    title: text(title), verb: "Set", fields: [{ name: "wanted", label: "Set it to", ...field }],
-    run: ({ wanted }, act) => order(isNumber ? Number(wanted) : decode(wanted), act),
+    title: text(title), verb: "Set", fields: [{ name: "wanted", label: "Set it to", ...fieldOf(present) }],
+    run: ({ wanted }, act) => giveOrder(present, words.includes("*") ? Number(wanted) : wanted, act),
   }), "small");
 }
 

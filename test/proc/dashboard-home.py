@@ -1,5 +1,5 @@
 # all: starts Chromium
-"""An owner's first week at the dashboard (browser/home.mjs), from an empty site to a house of 20 devices.
+"""An owner's first week at the dashboard (browser/home.mjs), from an empty site to a house of 24 devices.
 SKEIN_LONG=1: every page is checked by axe-core, and then all is done again on a phone, with 500 devices."""
 import re
 
@@ -60,7 +60,7 @@ def first_week(devices, on_phone):
 
 def main():
     prepare()
-    first_week(20, False)
+    first_week(24, False)
     if LONG:
         first_week(500, True)
 

@@ -36,6 +36,7 @@ interface Replies {
   "DEVICE ORDERS": Flat<{ orders: Flat<Order>[]; outputs?: Flat<Output>[] }>;
   "DEVICE ROLLOUTS": Flat<Rollout>[];
   "DEVICE STATS": Flat<DeviceStats>;
+  "DEVICE WITHDRAWN": Flat<Withdrawn>[];
   GETRANGE: string;
   INFO: string;
   "MQTT CLIENTS": Flat<MqttClient>[];
@@ -71,7 +72,7 @@ type DeviceStats = Record<Presence | "devices", number>;
 type DeviceText = "name" | "kind" | "manufacturer" | "model" | "firmware" | "place" | "longitude" | "latitude" | "via" | "user" | "adopted";
 
 interface Device extends Record<DeviceText, string | null> {
-  id: string; capabilities: string[]; labels: Pairs<string, string>; disabled: Flag;
+  id: string; capabilities: string[]; labels: Pairs<string, string>; disabled: Flag; secret: Flag; certificate: Flag;
   presence: Presence; since: number; seen: number;
   every: number; // in seconds
   desired: string; reported: string; delta: string; "desired-version": number; "reported-version": number; synced: Flag;
@@ -80,7 +81,10 @@ interface Device extends Record<DeviceText, string | null> {
 interface Entity {
   key: string; source: string; title: string; unit: string; component: string; class: string; series: string; problem: string;
   heard: number; housekeeping: Flag; disabled: Flag; command: string; sends: [word: string, payload: string][];
+  name: string; role: "reading" | "setting" | "part" | "main"; appliance: string; low: string; high: string; step: string; topics: string[][];
 }
+
+interface Withdrawn { id: string; name: string }
 
 interface Connection { node: number; address: string; began: number; ended: number; open: Flag; why: string }
 interface Output { id: string; point: string; wanted: string; reason: string; rule: string; until: number; trouble: string; why: string; wishes: Flat<{ rule: string; wants: string }>[] }

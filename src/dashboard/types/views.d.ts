@@ -51,6 +51,8 @@ interface AlarmPeriod { rule: string; kind: string; from: number | null; to: num
 
 interface Reading { id: string; key: string; entity?: Entity; housekeeping: boolean }
 interface Present extends Reading { time?: number; value?: string; description: Description; isOld: boolean; trend: number[][]; order?: Order; output?: Output; failure?: Error }
+// `dated` is the reading whose age the row shows, and `below` has a line of its own.
+interface Appliance { title?: string; dated?: Present; value: Child; controls?: Child; below?: Child }
 interface Pin { member: string; kind: string; what: string }
 
 // ---- Plots ----

@@ -10,7 +10,7 @@ static const struct {
     {"mqtt", "kick"},     {"mqtt", "link"},      {"mqtt", "publish"},     {"mqtt", "unlink"},  {"rule", "alter"},
     {"rule", "create"},   {"rule", "drop"},      {"device", "set"},       {"acl", "setuser"},  {"acl", "deluser"},
     {"connector", "set"}, {"connector", "test"}, {"connector", "remove"}, {"receiver", "set"}, {"receiver", "drop"},
-    {"node", "transfer"}, {"device", "entity"},
+    {"node", "transfer"}, {"device", "entity"},  {"device", "replace"},
 };
 
 bool sk_http_is_change(size_t argc, const sk_slice *argv)

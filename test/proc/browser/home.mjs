@@ -37,7 +37,7 @@ async function presentValues() {
   await rows(".device", Math.min(devices, 24));
   await shows(".place", /^Living roomHeaterSwitch.*onPower.* ago807.6 W/);
   await shows(".device", /^FreezerTemperature[^L]*-18.5 °C$/);
-  await shows(".present.old", /^Temperatureout of date, 6.h ago/);
+  await shows(".present.old", /^GreenhouseTemperature · out of date, 6.h ago/);
   await rows(".present.old", 1);
   await shows(".device", /^BoilerTemperature.* ago57.5 °C$/);
   await shows(".present", `7 ${MARKUP}`);
@@ -86,6 +86,36 @@ async function switches() {
   await submit("Save", { Place: "Attic" });
   await shows("#headline", "Attic");
   await look("device");
+}
+
+async function appliances() {
+  const row = (name) => within(".device", name), sends = (command) => until(() => house.commands.includes(command));
+  await page.goto(base);
+  await page.setViewportSize(PHONE);
+  await shows(".device", /^RadiatorThermostat.*21.5 °Cset to 22 °CSet$/);
+  const seen = await page.locator(".value b").evaluateAll((all) => all.filter((one) => one.getBoundingClientRect().bottom <= innerHeight).length);
+  assert.ok(seen >= 6, `a phone's first screen has ${seen} values`);
+  await page.setViewportSize(size);
+  await shows(".device", /^Front doorLock.*agolockedUnlock/);
+  await press("Set", row("Radiator"));
+  assert.equal(await page.getByLabel("Set-point").getAttribute("max"), "35");
+  await submit("Set", { "Set-point": "19.5" });
+  await sends("Radiator 19.5");
+  await house.report("Radiator", { setpoint: 19.5 });
+  await press("Dim", row("Ceiling lamp"));
+  await submit("Set", { Brightness: "254" });
+  await sends('Ceiling lamp {"state":"ON","brightness":254}');
+  await house.report("Ceiling lamp", { brightness: 254 });
+  await shows(".device", /^Ceiling lamp.*on100 %/);
+  await press("Sound", row("Siren"));
+  await submit("Sound");
+  await sends("Siren fire");
+  await house.renewBlind();
+  await press("Replace an old one");
+  await submit("Replace");
+  await shows("#headline", /cover · Kitchen/);
+  await press("Stop");
+  await sends("New blind STOP");
 }
 
 // The clocks go back in October, so one of its days has 25 hours.
@@ -283,4 +313,4 @@ async function sameAsByTheShell() {
   }
 }
 
-await finish(play([presentValues, search, switches, energy, board, receivers, rules, rulesStay, users, viewer, alarm, sameAsByTheShell]).finally(() => house?.close()));
+await finish(play([presentValues, search, switches, appliances, energy, board, receivers, rules, rulesStay, users, viewer, alarm, sameAsByTheShell]).finally(() => house?.close()));

@@ -35,6 +35,16 @@ const DEVICES = [
   ["Workshop", "Lathe", { relay: "OFF" }], ["Workshop", MARKUP, { odd: 7 }],
 ];
 
+const pick = (field) => `{{ value_json.${field} }}`;
+const APPLIANCES = [
+  ["Bathroom", "Radiator", "climate", { temperature: 21.5, setpoint: 22, mode: "heat" }, {
+    curr_temp_t: "~", curr_temp_tpl: pick("temperature"), temp_stat_t: "~", temp_stat_tpl: pick("setpoint"), temp_cmd_t: "~/set", min_temp: 4, max_temp: 35, temp_step: 0.5,
+    mode_stat_t: "~", mode_stat_tpl: pick("mode"), mode_cmd_t: "~/set", modes: ["off", "heat"] }],
+  ["Kitchen", "Blind", "cover", { state: "open", position: 70 }, { stat_t: "~", val_tpl: pick("state"), cmd_t: "~/set", pos_t: "~", pos_tpl: pick("position"), set_pos_t: "~/set" }],
+  ["Garage", "Ceiling lamp", "light", { state: "ON", brightness: 127 }, { schema: "json", stat_t: "~", cmd_t: "~/set", brightness: true, bri_scl: 254 }],
+  ["Hall", "Siren", "siren", {}, { cmd_t: "~/set", cmd_tpl: "{{ tone | default('fire') }}", cmd_off_tpl: "quiet" }],
+];
+
 function historyOf(field, value, number, now) {
   const ages = (count, step) => Array.from({ length: count }, (_, index) => (count - index) * step), hour = now - (now % HOUR) - 1;
   if (field === "energy") return ages(400 * 24, HOUR).map((age) => [hour + HOUR - age, value - (KWH_AN_HOUR * age) / HOUR]);
@@ -45,7 +55,7 @@ function historyOf(field, value, number, now) {
 export async function openHouse() {
   const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${setup.mqtt}`, { username: "admin", password: setup.password, keepalive: 0, reconnectPeriod: 0 });
   const publish = (topic, payload, retain) => client.publishAsync(topic, typeof payload === "string" ? payload : JSON.stringify(payload), { qos: 1, retain });
-  const more = Array.from({ length: setup.devices - DEVICES.length }, (_, index) => [`Yard ${1 + Math.floor(index / 40)}`, `Probe ${index + 1}`, { temperature: 12, humidity: 70 }]);
+  const more = Array.from({ length: setup.devices - DEVICES.length - APPLIANCES.length }, (_, index) => [`Yard ${1 + Math.floor(index / 40)}`, `Probe ${index + 1}`, { temperature: 12, humidity: 70 }]);
   const all = [...DEVICES, ...more].map(([place, name, values], index) => ({ place, name, values, id: `d${index}` })), named = (name) => all.find((one) => one.name === name);
   const report = (name, values) => publish(`house/${named(name).id}`, values), commands = [];
   client.on("message", (topic, payload) => commands.push(`${all.find(({ id }) => id === topic.split("/")[1]).name} ${payload}`));
@@ -70,5 +80,19 @@ export async function openHouse() {
     `TS.MADD ${historyOf(field, value, number + field.length, now).map((sample) => `${keyOf(name, field)} ${sample.join(" ")}`).join(" ")}`)));
   call("TS.DEL", keyOf("Greenhouse", "temperature"), now - 6 * HOUR, "+"); // its battery is flat
   call("TS.ADD", keyOf("Boiler", "temperature"), now + 9000 * HOUR, 85); // its clock was wrong once
-  return { report, commands, close: () => client.end(true) };
+  const announce = (id, [place, name, component, , config]) =>
+    publish(`homeassistant/${component}/${id}/${component}/config`, { ...config, "~": `house/${id}`, avty_t: "house/status", dev: { ids: id, name, sa: place } }, true);
+  for (const one of APPLIANCES) {
+    all.push({ name: one[1], id: one[2] });
+    await announce(one[2], one);
+    await report(one[1], one[3]);
+  }
+  await until(() => call("DEVICE", "ENTITIES", "light").every(({ heard }) => heard));
+
+  async function renewBlind() {
+    await publish("homeassistant/cover/cover/cover/config", "", true);
+    all.push({ name: "New blind", id: "cover2" });
+    await announce("cover2", APPLIANCES[1]);
+  }
+  return { report, commands, renewBlind, close: () => client.end(true) };
 }
