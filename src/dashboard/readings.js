@@ -70,7 +70,7 @@ export async function readValues(readings) {
   const switched = [...new Set(readings.filter(({ entity }) => wordsToSend(entity).length).map(({ id }) => id))];
   const described = (await askEvery(LISTED_MS, readings.map(({ key }) => ["TS.INFO", key, "DESCRIPTION"]))).map((reply, at) => descriptionOf(reply, readings[at].entity));
   const [newest, trends, orders] = await Promise.all([askAll(readings.map(({ key }) => ["TS.GET", key])),
-    askEvery(TREND_MS, readings.map(({ key }) => ["TS.RANGE", key, from, to, "AGGREGATION", "mean", TREND_STEP_MS, "NOTES"])),
+    askEvery(TREND_MS, readings.map(({ key }, at) => ["TS.RANGE", key, from, to, "AGGREGATION", described[at].type === "counter" ? "increase" : "mean", TREND_STEP_MS, "NOTES"])),
     askAll(switched.map((id) => ["DEVICE", "ORDERS", id]))]);
   const given = orders.filter(isSure).flatMap((reply) => fieldsOf(reply).orders.map(fieldsOf));
   const outputs = orders.filter(isSure).flatMap((reply) => (fieldsOf(reply).outputs ?? []).map(fieldsOf));
@@ -84,7 +84,7 @@ export async function readValues(readings) {
       ...one, time, value, failure: sample instanceof Error && !wordsToSend(one.entity).length && sample,
       description: hasNewWord ? descriptionOf((await askAll([["TS.INFO", one.key, "DESCRIPTION"]]))[0], one.entity) : described[at],
       isOld: (!rows.length && time < from) || notes.some(([kind, start, end]) => kind === "gap" && start >= time && end >= to),
-      trend: rows.map(([start, mean]) => [(start - from) / TREND_STEP_MS, Number(mean)]).filter(([, mean]) => Number.isFinite(mean)),
+      trend: rows.map(([start, total]) => [(start - from) / TREND_STEP_MS, Number(total)]).filter(([, total]) => Number.isFinite(total)),
       order: given.find(({ id, point }) => id === one.id && point === one.entity?.key),
       output: outputs.find(({ id, point }) => id === one.id && point === one.entity?.key),
     };
@@ -93,13 +93,12 @@ export async function readValues(readings) {
 
 // ---- Drawing ----
 
-// A line for a gauge, steps for a state, and for a meter bars of how fast it has risen.
+// A line for a gauge, steps for a state, and for a meter bars of its use.
 /** @param {Present} present */
 function drawTrend({ trend, description: { type, hold, unit } }) {
   const follows = (/** @type {number} */ index) => trend[index - 1]?.[0] === trend[index][0] - 1, isMeter = type === "counter";
-  const points = isMeter ? trend.map(([x, mean], index) => [x, follows(index) ? Math.max(0, mean - trend[index - 1][1]) : 0])
-    : trend.map(([x, mean]) => [x, type === "state" ? Math.ceil(mean) : mean]);
-  const values = [...points.map(([, value]) => value), ...(type === "state" ? [0, 1] : [])], low = Math.min(...values), high = Math.max(...values);
+  const points = trend.map(([x, value]) => [x, type === "state" ? Math.ceil(value) : value]);
+  const values = [...points.map(([, value]) => value), ...(type === "state" ? [0, 1] : isMeter ? [0] : [])], low = Math.min(...values), high = Math.max(...values);
   /** @param {number} value */
   const yOf = (value) => (high - low > Math.abs(high) * 1e-9 ? (high / 2 - value / 2) / (high / 2 - low / 2) : isMeter ? 1 : 0.5).toFixed(2);
   const d = points.map(([x, value], index) => (isMeter ? `M${x},1V${yOf(value)}` : !follows(index) ? `M${x},${yOf(value)}h.1`
