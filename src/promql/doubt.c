@@ -19,16 +19,20 @@ static void append_command(sk_buffer *out, const char *verb, sk_slice key)
     sk_buffer_append_text(out, "' ");
 }
 
+static void append_time(sk_buffer *out, const char *flag, int64_t time)
+{
+    const int64_t year_9999_ms = 253370764800000;
+    char minute[SK_MINUTE_TEXT_SIZE];
+    if (time % 1000 || time > year_9999_ms) sk_buffer_printf(out, "%s %lld", flag, (long long)time);
+    else
+        sk_buffer_printf(out, "%s %.10sT%.5s:%02dZ", flag, sk_date_minute_text((uint64_t)time, minute), minute + 11,
+                         (int)(time / 1000 % 60));
+}
+
 static void append_exchange(sk_buffer *out, sk_slice key, int64_t time)
 {
     append_command(out, "exchange", key);
-    sk_buffer_append_text(out, "--at ");
-    const int64_t year_9999_ms = 253370764800000;
-    char minute[SK_MINUTE_TEXT_SIZE];
-    if (time % 1000 || time > year_9999_ms) sk_buffer_printf(out, "%lld", (long long)time);
-    else
-        sk_buffer_printf(out, "%.10sT%.5s:%02dZ", sk_date_minute_text((uint64_t)time, minute), minute + 11,
-                         (int)(time / 1000 % 60));
+    append_time(out, "--at", time);
 }
 
 void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
@@ -37,11 +41,13 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
         [SK_DOUBT_JUMP] = ", far faster than usual, and that counts",
         [SK_DOUBT_DISCARDED] = ", faster than its limit, and that does not count",
         [SK_DOUBT_MISREAD] = ", far faster than usual, and that counts. If it was misread",
-        [SK_DOUBT_RESTART] = ", which counts as a restart (--falls net if it runs backwards). If it restarts",
+        [SK_DOUBT_RESTART] = ", which counts as a restart (or see --falls net and series exchange). If it restarts",
         [SK_DOUBT_BACKWARDS] = ", which counts as a restart (--falls restart confirms that). If it runs backwards",
         [SK_DOUBT_WRAP] = ". If its register wraps",
         [SK_DOUBT_ZEROS] = " for long, and those zeros are skipped. If it restarts, as a daily counter does",
-        [SK_DOUBT_UNSETTLED] = " in a downsampled bucket, whose use lacks the readings at the exchange. To give them",
+        [SK_DOUBT_UNSETTLED] = ", and that step's use lacks the readings at the exchange. To give them",
+        [SK_DOUBT_MISFIT] = ", which does not fit the time or the readings of its exchange. To take that back",
+        [SK_DOUBT_READING] = ", and one of these readings looks wrong. If it is",
     };
     sk_buffer_printf(out, "the meter went from %.12g to %.12g%s", doubt->before, doubt->after, texts[doubt->reason]);
     switch (doubt->reason) {
@@ -53,6 +59,15 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
     case SK_DOUBT_UNSETTLED:
         append_exchange(out, key, doubt->time);
         sk_buffer_append_text(out, " --old READING --new READING");
+        return;
+    case SK_DOUBT_MISFIT:
+        append_exchange(out, key, doubt->time);
+        sk_buffer_append_text(out, " --drop");
+        return;
+    case SK_DOUBT_READING:
+        append_command(out, "delete", key);
+        append_time(out, "--from", doubt->time);
+        append_time(out, " --to", doubt->time);
         return;
     default: append_command(out, "set", key);
     }

@@ -7,6 +7,8 @@ enum {
     SEARCHES_MAX = 64,           // in vain, after which the series is hardly a meter, and a glance must do
     STARTING_MS = 5 * 60 * 1000, // zeros of up to this time never last,
     LONG_ZEROS_MS = 6 * HOUR_MS, // and those beyond this always do
+    WATCHED_MS = 5 * 60 * 1000,  // a restart that takes longer may be an exchange, or hide the use before it
+    LONG_STEP_MS = 6 * HOUR_MS,  // the use of a longer step is never lost or put off without a note
     LONE_STEP_MAX = 10,          // without neighbours, or the first use of every new plug would be in doubt
 };
 
@@ -46,6 +48,12 @@ static double ms_of(const sk_counter_move *step)
     return (double)(step->after.time - step->before.time);
 }
 
+// As between the readings that somebody writes down.
+static bool is_long(const sk_counter_move *step)
+{
+    return !step->bucket && ms_of(step) > LONG_STEP_MS;
+}
+
 // The greatest power of ten up to a positive number, within what a person would type.
 static double round_figure(double number)
 {
@@ -61,12 +69,15 @@ static void doubt(sk_meter_use *use, const sk_counter_move *step, enum sk_doubt_
     use->doubt = (sk_doubt){reason, step->after.time, step->before.value, step->after.value, figure};
     const sk_rollup *bucket = step->bucket;
     if (reason == SK_DOUBT_ZEROS) use->doubt.after = 0;
-    else if (surplus_of(step) != 0 && !bucket->missing) use->doubt.before = bucket->max, use->doubt.after = bucket->min;
+    else if (bucket && sk_bucket_surplus(bucket) != 0 && !bucket->missing)
+        use->doubt.before = bucket->max, use->doubt.after = bucket->min;
 }
 
-static void doubt_speed(sk_meter_use *use, const sk_counter_move *step, enum sk_doubt_reason reason, double amount)
+static void doubt_reading(sk_meter_use *use, const sk_counter_move *step, bool is_later_one)
 {
-    doubt(use, step, reason, 10 * round_figure(fabs(amount) / hours_of(ms_of(step))));
+    if (use->doubt.reason) return;
+    doubt(use, step, SK_DOUBT_READING, 0);
+    if (!is_later_one) use->doubt.time = step->before.time;
 }
 
 // ---- Booking ----
@@ -75,6 +86,16 @@ static bool is_exchanged(const sk_meter_terms *terms, const sk_counter_move *ste
 {
     int64_t time = sk_meter_next_exchange(terms, step->before.time);
     return time <= step->after.time && time != INT64_MAX;
+}
+
+static void doubt_speed(const sk_meter_judge *judge, sk_meter_use *use, const sk_counter_move *step,
+                        enum sk_doubt_reason reason, double amount)
+{
+    if (use->doubt.reason) return;
+    doubt(use, step, reason, 10 * round_figure(fabs(amount) / hours_of(ms_of(step))));
+    if (!is_exchanged(judge->terms, step)) return;
+    use->doubt.reason = SK_DOUBT_MISFIT;
+    use->doubt.time = sk_meter_next_exchange(judge->terms, step->before.time);
 }
 
 // Where a lower meter took over within a bucket, its extremes are the readings around the exchange.
@@ -96,7 +117,7 @@ static double book_exchanges(const sk_meter_terms *terms, const sk_counter_move 
         time = one->time;
     }
     if (isnan(from) && shows) from = bucket->min;
-    if (bucket && (lacks || isnan(from))) {
+    if ((bucket || is_long(step)) && (lacks || isnan(from))) {
         use->is_unsettled = true;
         use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, 0};
     }
@@ -125,13 +146,15 @@ static sk_counter_use book(const sk_meter_terms *terms, const sk_counter_move *s
     bool restarts = terms->falls == SK_FALLS_RESTART;
     if (step->bucket) {
         use.amount = step->bucket->rise;
-        use.is_guess = step->bucket->rise_is_guess && surplus_of(step) != 0 && !restarts;
+        use.is_guess =
+            (step->bucket->rise_is_guess || step->bucket->pause_ms > WATCHED_MS) && surplus_of(step) != 0 && !restarts;
         return use;
     }
     bool is_possible = terms->most == 0 || after <= terms->most * hours_of(ms_of(step));
     if (terms->zeros_restart && step->zeros_last && is_possible) return (sk_counter_use){after, false};
     if (terms->zeros_restart) return (sk_counter_use){before > 0 && after < 0.9 * before ? after : use.amount, false};
     use = sk_counter_step(before, after, step->over_zero);
+    use.is_guess |= before > 0 && ms_of(step) > WATCHED_MS;
     use.is_guess &= (before < 0 || use.amount != after - before) && !(restarts && use.amount == after);
     return use;
 }
@@ -174,16 +197,18 @@ static double apply_limit(const sk_meter_judge *judge, const sk_counter_move *st
     const sk_neighbours *all = &judge->neighbours;
     double limit = limit_of(judge, step), amount = judge->booked.amount;
     if (!is_exchanged(judge->terms, step)) {
-        if (is_misread(all, SK_SIDE_AFTER, limit, 2 * limit)) return 0;
-        if (is_misread(all, SK_SIDE_BEFORE, limit, 2 * limit))
-            return step->after.value - all->sides[SK_SIDE_BEFORE].readings[1];
+        bool leaves = is_misread(all, SK_SIDE_AFTER, limit, 2 * limit);
+        if (leaves || is_misread(all, SK_SIDE_BEFORE, limit, 2 * limit)) {
+            if (is_long(step)) doubt_reading(use, step, leaves);
+            return leaves ? 0 : step->after.value - all->sides[SK_SIDE_BEFORE].readings[1];
+        }
         if (fabs(amount) > limit && step->bucket && fabs(difference_of(step)) <= limit) return difference_of(step);
     }
     if (fabs(amount) <= limit) {
         if (judge->booked.is_guess) doubt(use, step, SK_DOUBT_RESTART, 0);
         return amount;
     }
-    doubt_speed(use, step, SK_DOUBT_DISCARDED, amount);
+    doubt_speed(judge, use, step, SK_DOUBT_DISCARDED, amount);
     return 0;
 }
 
@@ -243,11 +268,34 @@ static void remember_usual(sk_meter_judge *judge, const sk_counter_move *step, d
     judge->usual[step->among_buckets] = usual;
 }
 
+// Nor may a run take a rise that could lead back from a misreading.
+static void learn_usual(sk_meter_judge *judge, const sk_counter_move *step, double usual)
+{
+    bool may_be_misread = judge->terms->falls == SK_FALLS_UNDECLARED && is_long(step);
+    remember_usual(judge, step, may_be_misread ? fmin(usual, fabs(step->after.value) / 10) : usual);
+}
+
 static bool is_vouched_for(sk_meter_judge *judge, const sk_counter_move *step)
 {
     testimony said = hear(judge, step, judge->booked.amount);
-    if (said.agreeing >= WITNESSES) remember_usual(judge, step, said.usual);
+    if (said.agreeing >= WITNESSES) learn_usual(judge, step, said.usual);
     return said.agreeing >= WITNESSES;
+}
+
+// A meter that is read rarely could count its whole reading in one step, so no speed betrays a digit that was left out.
+static bool may_lead_back(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    return judge->terms->falls == SK_FALLS_UNDECLARED && is_long(step) && step->before.value > 0 &&
+           step->before.value < 0.9 * step->after.value;
+}
+
+// Whether the step takes back a fall that has counted as a restart.
+static bool leads_back(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    const sk_neighbour_side *side = &judge->neighbours.sides[SK_SIDE_BEFORE];
+    return may_lead_back(judge, step) && side->count > 1 && step->before.value < 0.9 * side->readings[1] &&
+           step->after.value >= side->readings[1] && !is_exchanged(judge->terms, step) &&
+           sk_meter_next_exchange(judge->terms, step->before.time - side->intervals_ms[1]) > step->before.time;
 }
 
 // The size of the register that the step seems to have wrapped around, or 0. Registers often count tenths or thousandths.
@@ -276,13 +324,14 @@ static void diagnose(sk_meter_judge *judge, const sk_counter_move *step, sk_mete
     judge->doubts++;
     const sk_neighbour_side *after = &judge->neighbours.sides[SK_SIDE_AFTER];
     bool is_back_at_zero = step->before.value == 0 && after->count > 1 && after->readings[1] == 0;
-    bool is_spike = is_misread(&judge->neighbours, SK_SIDE_BEFORE, size / 2, size / 8) ||
-                    is_misread(&judge->neighbours, SK_SIDE_AFTER, size / 2, size / 8);
-    if (is_fast && (is_spike || (difference >= 0 && size < fabs(surplus_of(step)) / 8)))
+    bool leaves = is_misread(&judge->neighbours, SK_SIDE_AFTER, size / 2, size / 8);
+    bool is_spike = leaves || is_misread(&judge->neighbours, SK_SIDE_BEFORE, size / 2, size / 8);
+    if (is_spike && is_long(step)) doubt_reading(use, step, leaves);
+    else if (is_fast && (is_spike || (difference >= 0 && size < fabs(surplus_of(step)) / 8)))
         doubt(use, step, SK_DOUBT_MISREAD, round_figure(fmax(size, fabs(amount)) / 2 / hours_of(ms_of(step))));
     else if (judge->booked.is_guess && size < fabs(amount) && is_usual(judge, step, difference))
         doubt(use, step, SK_DOUBT_BACKWARDS, 0);
-    else if (is_fast && !is_back_at_zero) doubt_speed(use, step, SK_DOUBT_JUMP, amount);
+    else if (is_fast && !is_back_at_zero) doubt_speed(judge, use, step, SK_DOUBT_JUMP, amount);
     else doubt(use, step, SK_DOUBT_RESTART, 0);
 }
 
@@ -320,9 +369,14 @@ bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const 
             judge->booked.amount = apply_limit(judge, step, use);
             break;
         }
+        if (may_lead_back(judge, step)) SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, 2));
+        if (leads_back(judge, step)) {
+            doubt_reading(use, step, false);
+            break;
+        }
         bool is_vouched = is_vouched_for(judge, step);
         if (is_vouched && !judge->booked.is_guess) break;
-        if (!is_vouched && judge->doubts < SEARCHES_MAX)
+        if ((!is_vouched || is_long(step)) && judge->doubts < SEARCHES_MAX)
             SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
         diagnose(judge, step, use);
     }

@@ -6,8 +6,8 @@
 //   3. Any other counts as the meter's falls are declared, or else as sk_counter_step takes them.
 //
 // Without a limit, a step that is far faster than its neighbours is doubted. It still counts, since a wallbox that starts
-// to charge looks like an exchange. Speed is not judged across guessed time. Nothing of this is stored, so a declaration
-// also applies to the past.
+// to charge looks like an exchange. So is a fall that nobody has declared, unless the meter was watched as it restarted.
+// Speed is not judged across guessed time. Nothing of this is stored, so a declaration also applies to the past.
 #ifndef SK_PROMQL_METER_H
 #define SK_PROMQL_METER_H
 

@@ -56,6 +56,7 @@ bool sk_neighbours_read(sk_neighbours *all, sk_sample_cursor *cursor, size_t cou
             if (!take_block(side, cursor, back, count)) break;
         }
     }
+    all->side = SK_SIDE_BEFORE;
     cursor->is_optional = false;
     return true;
 }

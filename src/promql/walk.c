@@ -302,6 +302,7 @@ void sk_sample_walk_open(sk_sample_walk *walk)
     sk_meter_judge_open(&walk->judge, setup->is_quiet ? NULL : setup->cursor->evaluation->source->meter,
                         setup->is_quiet);
     walk->grain = 1;
+    walk->peeked_count = 0;
 }
 
 void sk_sample_walk_begin(sk_sample_walk *walk, int64_t time)
@@ -382,8 +383,23 @@ static bool find_start(sk_sample_walk *walk)
     return sk_finished(&walk->line);
 }
 
+// May pause.
+static bool peek(sk_sample_walk *walk)
+{
+    sk_sample_cursor *cursor = walk->setup.cursor;
+    cursor->is_optional = true; // damage elsewhere must not fail the question
+    for (; walk->peeked_count < SK_WALK_PEEKED; walk->peeked_count++) {
+        int64_t time = walk->peeked[walk->peeked_count - 1];
+        if (time != INT64_MAX && !sk_sample_cursor_seek(cursor, time + 1)) return false;
+        walk->peeked[walk->peeked_count] = time != INT64_MAX ? sk_sample_cursor_ahead(cursor).time : time;
+    }
+    cursor->is_optional = false;
+    return true;
+}
+
 static bool finish_task(sk_sample_walk *walk)
 {
+    if (walk->task == SK_WALK_PEEKS && !peek(walk)) return false;
     if (walk->task == SK_WALK_BEGINS && !find_start(walk)) return false;
     if (walk->task == SK_WALK_RECALLS && !recall(walk, INT64_MIN)) return false;
     if (walk->task == SK_WALK_JUDGES && !judge_piece(walk)) return false;
@@ -521,21 +537,26 @@ static void run(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 // ---- Steps: each goes to the next point, or part of the way ----
 
 // A series' first silences come before its pace is known, but the next two intervals can show them to be usual.
-static bool is_borne_out(const sk_sample_walk *walk, int64_t silence_ms)
+// Sets a task if it must read them first.
+static bool is_borne_out(sk_sample_walk *walk, int64_t silence_ms)
 {
     const sk_sample_cursor *cursor = walk->setup.cursor;
-    const sk_promql_sample *points = cursor->block.samples;
     const sk_pace *pace = &walk->setup.hold->pace;
-    if (!pace->for_sensors || pace->declared_ms != SK_HOLD_OBSERVED) return false;
-    if (pace->count >= 2 || cursor->at + 2 >= cursor->block.count) return false;
-    size_t at = cursor->at;
+    const int64_t *times = walk->peeked;
+    if (!pace->for_sensors || pace->declared_ms != SK_HOLD_OBSERVED || pace->count >= 2) return false;
+    if (walk->last.time == INT64_MIN) return false;
+    if (walk->peeked_count < SK_WALK_PEEKED || times[0] != walk->last.time) {
+        walk->peeked[0] = walk->last.time;
+        walk->peeked_count = 1;
+        walk->task = SK_WALK_PEEKS;
+        return false;
+    }
     // The whole silence counts, also where the question ends within it.
-    if (!sk_sample_cursor_closes(cursor, at)) silence_ms = points[at].time - walk->last.time;
-    return silence_ms / 5 * 2 <=
-           earlier(points[at + 1].time - points[at].time, points[at + 2].time - points[at + 1].time);
+    if (!sk_sample_cursor_closes(cursor, cursor->at)) silence_ms = times[1] - times[0];
+    return times[3] != INT64_MAX && silence_ms / 5 * 2 <= earlier(times[2] - times[1], times[3] - times[2]);
 }
 
-// False: the walk must first learn the pace.
+// False: there is a task.
 static bool find_held(sk_sample_walk *walk, int64_t silence_ms, sk_held *out)
 {
     *out = (sk_held){silence_ms, silence_ms};
@@ -543,7 +564,7 @@ static bool find_held(sk_sample_walk *walk, int64_t silence_ms, sk_held *out)
     if (sk_sample_hold_must_learn(walk->setup.hold, walk->last.time, silence_ms)) walk->task = SK_WALK_LEARNS;
     else *out = sk_sample_hold_of(walk->setup.hold, walk->last.time, silence_ms);
     if (out->sure_ms < silence_ms && is_borne_out(walk, silence_ms)) *out = (sk_held){silence_ms, silence_ms};
-    return walk->task != SK_WALK_LEARNS;
+    return !walk->task;
 }
 
 // No value holds in the future, unless the series' own samples lie there.

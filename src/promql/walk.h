@@ -20,6 +20,8 @@
 #include "promql/meter.h"
 #include "promql/summary.h"
 
+enum { SK_WALK_PEEKED = 4 };
+
 // What stays the same for a row.
 typedef struct sk_sample_walk_setup {
     enum sk_function_code function;
@@ -43,10 +45,13 @@ typedef struct sk_sample_walk {
     int64_t held_from, held_until, gap_end;
 
     // What has to be read before it can go on.
-    enum { SK_WALK_GOES_ON, SK_WALK_BEGINS, SK_WALK_LEARNS, SK_WALK_RECALLS, SK_WALK_JUDGES } task;
+    enum { SK_WALK_GOES_ON, SK_WALK_BEGINS, SK_WALK_LEARNS, SK_WALK_PEEKS, SK_WALK_RECALLS, SK_WALK_JUDGES } task;
     int line;
     // An interval between these is known to be sure, and leaves the next one so.
     int64_t usual_ms_min, usual_ms_max;
+    // At a series' start: the time of `last` and those of the next points, as far as they are read. INT64_MAX: none.
+    int64_t peeked[SK_WALK_PEEKED];
+    size_t peeked_count;
     // A bucket without times ends a millisecond after its point. This is what it had on average, or at its extreme.
     bool has_rest;
     double rest;

@@ -114,11 +114,11 @@ static bool has_shown_pace(const sk_promql_sample *first, const sk_promql_sample
     return others ? last - first >= 2 : repeats >= 2;
 }
 
-// By the next two intervals, if one block has them.
+// By the next two intervals.
 static bool is_borne_out(const plant *self, size_t index)
 {
     const sk_promql_sample *at = &self->samples[index];
-    if (self->hold_ms || index >= 2 || (index + 1) % self->block_size + 2 >= self->block_size) return false;
+    if (self->hold_ms || index >= 2 || index + 3 >= self->count) return false;
     int64_t silence_ms = at[1].time - at[0].time;
     return silence_ms <= stretch(at[2].time - at[1].time) && silence_ms <= stretch(at[3].time - at[2].time);
 }
