@@ -94,7 +94,7 @@ static const struct series_words {
     int first, last; // of the words that name them
     enum word_kind kind;
 } places[] = {
-    {"series", "list set", 2, 1, 1, PATTERN},  {"series", "plot delete", 2, 1, 1, ONE_MATCH},
+    {"series", "list set", 2, 1, 1, PATTERN},  {"series", "plot delete exchange", 2, 1, 1, ONE_MATCH},
     {"series", "downsample", 2, 1, 1, POLICY}, {"series", "export retire", 2, 1, INT_MAX, ALL_MATCHES},
     {"series", "query", 2, 1, 1, PROMQL},      {"rule", "add", 3, 2, 2, PROMQL},
 };

@@ -11,7 +11,7 @@ json_t *sk_series_json_value(double value)
     return json_string(isnan(value) ? "NaN" : value > 0 ? "+Inf" : "-Inf");
 }
 
-static json_t *series_json(const sk_resp_value *entry)
+static json_t *series_json(const sk_resp_value *entry, const uint64_t *edges, size_t count)
 {
     const sk_resp_value *pairs = sk_resp_item(entry, 0), *rows = sk_resp_item(entry, 1);
     json_t *labels = json_object(), *samples = json_array();
@@ -19,8 +19,10 @@ static json_t *series_json(const sk_resp_value *entry)
         sk_slice name = sk_resp_item(&pairs->items[i], 0)->text, value = sk_resp_item(&pairs->items[i], 1)->text;
         if (name.size) json_object_setn_new(labels, (const char *)name.data, name.size, sk_output_bytes(value));
     }
-    for (size_t i = 0; i < rows->count; i++) {
+    for (size_t i = 0, period = 0; i < rows->count; i++) {
         sk_sample sample = sk_series_row(&rows->items[i], 1);
+        while (period < count && edges[period + 1] < sample.time) period++;
+        if (period < count) sample.time = edges[period];
         json_array_append_new(samples, json_pack("[Io]", (json_int_t)sample.time, sk_series_json_value(sample.value)));
     }
     return json_pack("{s:o, s:o}", "labels", labels, "samples", samples);
@@ -52,7 +54,8 @@ bool sk_series_note_is_about(const sk_resp_value *note, const sk_resp_value *ent
     return labels_agree(sk_resp_item(note, 4), sk_resp_item(entry, 0));
 }
 
-void sk_series_json_print_result(const sk_resp_value *result, const sk_resp_value *notes)
+void sk_series_json_print_result(const sk_resp_value *result, const sk_resp_value *notes, const uint64_t *edges,
+                                 size_t count)
 {
     if (result->type == SK_RESP_BULK) {
         sk_output_json_line("o", sk_output_bytes(result->text));
@@ -60,7 +63,7 @@ void sk_series_json_print_result(const sk_resp_value *result, const sk_resp_valu
     }
     putchar('[');
     for (size_t i = 0; i < result->count; i++) {
-        json_t *series = series_json(&result->items[i]);
+        json_t *series = series_json(&result->items[i], edges, count);
         for (size_t k = 0; k < notes->count; k++) {
             if (sk_series_note_is_about(&notes->items[k], &result->items[i]))
                 sk_series_json_add_note(series, &notes->items[k]);

@@ -206,7 +206,7 @@ static int ask_for_periods(sk_series_session *session, const uint64_t *edges, si
     sk_arena_deinit(&arena);
     if (code || !reply) return code;
     if (sk_output_wants_json(session->arguments)) {
-        sk_series_json_print_result(reply, notes);
+        sk_series_json_print_result(reply, notes, edges, count);
     } else {
         sk_series_sheet sheet = {0};
         sk_buffer_append_text(&sheet.cells, "series,time,value");
@@ -267,7 +267,7 @@ int sk_series_evaluate(sk_series_session *session)
     const sk_resp_value *reply = NULL, *notes;
     if ((code = ask(session, argc, argv, &reply, &notes)) || !reply) return code;
     if (sk_output_wants_json(arguments) && !as_csv) {
-        sk_series_json_print_result(reply, notes);
+        sk_series_json_print_result(reply, notes, NULL, 0);
         if (reply->type != SK_RESP_BULK && !reply->count) code = SK_EXIT_FAILED;
     } else if (reply->type == SK_RESP_BULK) {
         sk_buffer line = {0};
