@@ -172,6 +172,25 @@ def bills(site):
     check(all(isinstance(refusal, RespError) for refusal in refusals), refusals)
 
 
+def pulses(site):
+    """A rain gauge sends its tips of 0.25 mm, and once an error code. The export's sum is that of a query."""
+    def daily_sum():
+        done = skein(site, "series", "export", "tips", "--by", "day", "--aggregate", "sum", "--during", "1970-01-01", "--tz", "UTC")
+        return float(done.stdout.splitlines()[1].split(",")[1])
+    site.pipeline(1, [("TS.ADD", "tips", minute * MINUTE, tips) for minute, tips in ((10, 3), (20, 65535), (30, 5), (3000, 0))])
+    site.call(1, "TS.ALTER", "tips", "SCALE", 0.25, "VALID", "0,1000")
+    expect(daily_sum(), 2)
+    expect(float(site.call(1, "TS.QUERY", "sum_over_time(tips[1d])", "AT", 24 * 60 * MINUTE)[0][1][0][1]), 2)
+    expect(float(site.call(1, "TS.RANGE", "tips", 0, 60 * MINUTE, "AGGREGATION", "sum", 60 * MINUTE)[0][1]), 65543)
+    site.call(1, "TS.DOWNSAMPLE", "SET", "tips", "RAW", "1h", "KEEP", "sum", "1h", "forever")
+    wait_for("the samples have gone", lambda: not site.call(1, "TS.RANGE", "tips", 0, 60 * MINUTE))
+    expect(daily_sum(), 2)
+    with site.client(1, 60) as client:
+        refusals = client.pipeline([("TS.RANGE", "tips", 0, 9, *words, "CALIBRATED")
+                                    for words in ((), ("AGGREGATION", "twa", 5), ("AGGREGATION", "sum", 5, "EMPTY"))])
+    check(all(isinstance(refusal, RespError) for refusal in refusals), refusals)
+
+
 def held_values(site):
     """A held value counts for a day's highest, but not for the future. Only expired time before the first sample is a gap."""
     site.pipeline(1, [("TS.ADD", "cellar", hour * 60 * MINUTE, value, "HOLD", "change") for hour, value in ((20, 11), (33, 4))])
@@ -220,6 +239,7 @@ def main():
         choice(site, port)
         notes(site, port)
         bills(site)
+        pulses(site)
         held_values(site)
         rules_on_a_single_sample(site)
         a_reading_that_is_ahead(site)

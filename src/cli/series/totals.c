@@ -100,6 +100,8 @@ static int read_page(total_export *job, total_column *column)
     argv[argc++] = job->takes_edges ? sk_slice_text("EDGES") : sk_series_number(text, SK_TIME_MAX);
     for (size_t i = 1; i < job->period_count; i++)
         argv[argc++] = sk_arena_copy(&job->page, sk_series_number(text, job->edges[i]));
+    if (job->takes_edges && !sk_slice_equal_nocase(sk_slice_text(job->aggregator), "twa"))
+        argv[argc++] = sk_slice_text("CALIBRATED");
     int code = sk_range_ask(job->session, argc, argv, NULL, &column->notes, &rows);
     if (code) return code;
     column->rows = sk_resp_copy(&job->page, rows);

@@ -68,6 +68,12 @@ static void correct_bucket(const sk_calibration *calibration, sk_rollup *bucket)
     bucket->estimated |= mixed;
 }
 
+void sk_calibrate_bucket(const sk_calibration *calibration, sk_rollup *bucket)
+{
+    if (bucket->count && calibration->has_range) leave_out_invalid(calibration, bucket);
+    if (bucket->count) correct_bucket(calibration, bucket);
+}
+
 void sk_calibrate_block(const sk_calibration *calibration, const sk_promql_stored *how, sk_promql_block *block,
                         sk_buffer *room)
 {

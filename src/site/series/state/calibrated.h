@@ -8,6 +8,7 @@
 #include "promql/source.h"
 #include "site/series/format/calibration.h"
 
+void sk_calibrate_bucket(const sk_calibration *calibration, sk_rollup *bucket);
 // The block then lies in `room`, and may be empty. `how` says what the reader wants (promql/source.h).
 void sk_calibrate_block(const sk_calibration *calibration, const sk_promql_stored *how, sk_promql_block *block,
                         sk_buffer *room);

@@ -169,6 +169,7 @@ static const char *parse_range_option(parser *in, sk_slice word)
     if (is(word, "align") && in->at < in->end) in->align = in->at++;
     else if (is(word, "empty")) query->empty_buckets = true;
     else if (is(word, "notes") && in->level >= SK_LEVEL_5) query->has_notes = true;
+    else if (is(word, "calibrated") && !query->is_level_5) query->is_calibrated = true;
     else if (is(word, "excludeempty") && query->many) query->only_filled = true;
     else return WRONG_ARGUMENTS;
     return NULL;
@@ -226,8 +227,19 @@ static const char *parse_bounds(parser *in)
     return NULL;
 }
 
+// twa and EMPTY look at stored readings beyond a window.
+static bool can_be_calibrated(const sk_series_query *query)
+{
+    for (size_t i = 0; i < query->aggregator_count; i++) {
+        if (query->aggregators[i] == SK_AGGREGATE_TWA) return false;
+    }
+    return query->aggregator_count && !query->empty_buckets;
+}
+
 static const char *check(const sk_series_query *query)
 {
+    if (query->is_calibrated && !can_be_calibrated(query))
+        return "ERR TSDB: CALIBRATED needs AGGREGATION, and takes neither twa nor EMPTY";
     if (query->many && !query->filter.count) return "ERR TSDB: missing FILTER argument";
     if (query->all_labels && query->selected_count)
         return "ERR TSDB: cannot accept WITHLABELS and SELECT_LABELS together";

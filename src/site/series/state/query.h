@@ -32,7 +32,8 @@ typedef struct sk_series_query {
     bool is_level_5, has_level5_increase; // or lower, and in an entry: nothing is walked
     enum sk_bucket_time bucket_time;
     bool empty_buckets, has_notes;
-    bool is_level_4; // or lower, and in an entry: every replica must give the reply of release 0.4.0
+    bool is_calibrated; // Redis's aggregators take values, as the walk always does, and not the stored readings
+    bool is_level_4;    // or lower, and in an entry: every replica must give the reply of release 0.4.0
 
     sk_filter filter;
     const sk_slice *prometheus; // a query of remote read (remote_query.h), which selects in place of the filter

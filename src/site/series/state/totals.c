@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/numbers.h"
+#include "site/series/state/calibrated.h"
 #include "site/series/state/views.h"
 
 enum { BUCKET_WORK = 4 }; // for each aggregator, in samples
@@ -11,6 +12,8 @@ void sk_totals_init(sk_totals *totals, const sk_series_query *query, sk_timeline
     totals->query = query;
     totals->timeline = timeline;
     totals->notes = notes;
+    totals->is_calibrated =
+        query->is_calibrated && sk_calibration_read(timeline->series.description, &totals->calibration);
     totals->knows_meter = false;
     totals->reading_time = 0;
 }
@@ -73,10 +76,12 @@ void sk_totals_begin(sk_totals *totals, sk_window window)
 static void add_samples(sk_totals *totals, const sk_promql_sample *samples, size_t count)
 {
     const sk_series_query *query = totals->query;
-    bool filters = query->by_value || query->time_count;
-    for (size_t at = 0, step = filters ? 1 : count; at < count; at += step) {
-        if (filters && !sk_query_passes(query, *(const sk_sample *)&samples[at])) continue;
-        sk_aggregate_add(&totals->samples, (const sk_sample *)&samples[at], step);
+    bool takes_each = query->by_value || query->time_count || totals->is_calibrated;
+    if (!takes_each && count) sk_aggregate_add(&totals->samples, (const sk_sample *)samples, count);
+    for (size_t at = 0; takes_each && at < count; at++) {
+        sk_sample sample = {(uint64_t)samples[at].time, samples[at].value};
+        if (totals->is_calibrated) sample.value = sk_calibrated(&totals->calibration, sample.time, sample.value);
+        if (sk_query_passes(query, sample)) sk_aggregate_add(&totals->samples, &sample, 1);
     }
     if (query->has_level5_increase) totals->meter_samples(totals, samples, count);
 }
@@ -125,6 +130,7 @@ static bool add_buckets(sk_totals *totals, const sk_pieces *pieces, size_t at)
     sk_window window = totals->window;
     for (bool knew_meter = totals->knows_meter; at < pieces->count && totals->knows_meter == knew_meter; at++) {
         sk_rollup bucket = pieces->buckets[at]; // the search for a reading ends the block
+        if (totals->is_calibrated) sk_calibrate_bucket(&totals->calibration, &bucket);
         note_if_cut(totals, &bucket, window);
         if (middle_of(&bucket) >= window.end) return false;
         totals->rest.from = (uint64_t)bucket.last.time + 1;

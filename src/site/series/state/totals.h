@@ -6,13 +6,16 @@
 #define SK_SITE_SERIES_STATE_TOTALS_H
 
 #include "promql/notes.h"
+#include "site/series/format/calibration.h"
 #include "site/series/state/query.h"
 #include "site/series/state/timeline.h"
 
 typedef struct sk_totals {
     const sk_series_query *query;
     sk_timeline *timeline;
-    sk_notes *notes; // may be NULL
+    sk_notes *notes;    // may be NULL
+    bool is_calibrated; // the query asks for that, and the series has a calibration
+    sk_calibration calibration;
     sk_window window, rest;
     sk_aggregate samples;
     bool has_buckets;
