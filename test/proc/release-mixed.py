@@ -8,6 +8,7 @@ import contextlib
 import glob
 import hashlib
 import itertools
+import json
 import shlex
 import signal
 import subprocess
@@ -139,6 +140,21 @@ def scripts_get_the_same_errors(site):
         expect(site.call(leader, "GET", "said"), b"ERR syntax error")
 
 
+def gateway_leaves_the_verdict(site):
+    """Its settings are those of 0.5.0's recipe. They get advice, but what was well stays so."""
+    site.call(OLD, "DEVICE", "ADOPT", "HOMEASSISTANT", "PREFIX", "bought", "READINGS")
+    sensor = {"unique_id": "cellar", "state_topic": "zigbee2mqtt/cellar", "availability_topic": "zigbee2mqtt/bridge/state"}
+    for topic, payload in ("bought/sensor/cellar/config", sensor), ("zigbee2mqtt/bridge/info", {"config": {"availability": {"enabled": True}}}):
+        site.call(NEW, "MQTT", "PUBLISH", topic, json.dumps(payload), "RETAIN")
+
+    def advised():
+        reports = [node.get("report", {}).get("health") for node in json.loads(site.call(NEW, "NODE", "REPORT"))["nodes"]]
+        return [health for health in reports if "gateways/qos" in str(health)]
+    health, = wait_for("the advice", advised)
+    check("Zigbee2MQTT" not in str(health["news"]), health)
+    expect_equal_digests(site, SPACES, "a gateway has come")
+
+
 def totals_are_exported(site):
     """The older node takes no edges. The third hour has no readings."""
     minutes = [minute for minute in range(1, 230, 2) if not 110 < minute < 190]
@@ -183,6 +199,7 @@ def main():
         one_round(site, "one", OLD, OLD, SKEIN)
         one_round(site, "two", NEW, NEW, old_skein)
         one_round(site, "three", OLD, NEW, SKEIN)
+        gateway_leaves_the_verdict(site)
         swap_programs(site, old)
         expect(level(site), 5)
         figure("commands in each of three rounds:", len(LINES.strip().replace("\n", ";").split(";")))

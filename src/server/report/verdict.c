@@ -1,6 +1,7 @@
 #include "server/report/verdict.h"
 
 #include <inttypes.h>
+#include "base/level.h"
 #include "node/observe/json.h"
 #include "server/command/runner.h"
 #include "server/report/promise_gateways.h"
@@ -138,9 +139,12 @@ void sk_verdict_write_report(sk_node *node, sk_buffer *json)
     alarm_counts counts = {0};
     sk_verdict_tell_peers(node);
     sk_promises_judge(node, 0, &list);
-    sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, &list);
+    // A site that was well with 0.5.0 stays so until its owner raises the level. The rows give their advice anyway.
+    bool gateways_count = node->env.level >= SK_LEVEL_6;
+    if (gateways_count) sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, &list);
     for (size_t i = SK_SPACE_DEFAULT; i < node->spaces.count; i++) count_alarms(node->spaces.list[i], &counts);
     news all = gather_news(node, &list, &counts);
+    if (!gateways_count) sk_promises_judge_gateways(node->broker.keyspace, &node->broker.local, &list);
     sk_json_open(json, "health", '{');
     sk_json_flag(json, "well", !all.count);
     sk_json_flag(json, "urgent", list.no_writes || list.no_room || counts.is_urgent);
