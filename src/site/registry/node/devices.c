@@ -18,6 +18,7 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
+#include "site/registry/state/zigbee2mqtt.h"
 
 // ---- The broker's hooks ----
 
@@ -123,22 +124,33 @@ static uint64_t *under_way(sk_devices *devices, sk_slice topic)
     return &devices->under_way[sk_hash64(0, topic.data, topic.size) % SK_DEVICES_UNDER_WAY];
 }
 
-// This node has applied the word that made the device lost, so the reading is later than that.
+// What a reading shows of its device's presence, if that is news. This node has applied the word that made a device
+// lost, so the reading is later than that.
+static bool shows_presence(const sk_devices *devices, const sk_mqtt_message *message, sk_slice *id,
+                           enum sk_device_notice *notice)
+{
+    const sk_broker *broker = devices->broker;
+    bool is_stamped = sk_zigbee_may_be_stamped(message->payload), is_measured;
+    if (!is_stamped && !devices->has_lost) return false;
+    uint64_t now_ms = sk_wall_look(broker->members).now_ms;
+    if (devices->has_lost && sk_availability_is_belied(broker->keyspace, message, now_ms, id, &is_measured)) {
+        *notice = is_measured ? SK_DEVICE_MEASURES : SK_DEVICE_REPORTS;
+        return true;
+    }
+    *notice = SK_DEVICE_GIVEN_UP;
+    return is_stamped && sk_zigbee_has_given_up(broker->keyspace, message, now_ms, id);
+}
+
 static void notice_reading(sk_devices *devices, const sk_mqtt_message *message)
 {
     sk_broker *broker = devices->broker;
     sk_slice id;
-    bool is_measured;
-    if (broker->env->level < SK_LEVEL_6 ||
-        !sk_availability_is_belied(broker->keyspace, message, sk_wall_look(broker->members).now_ms, &id,
-                                   &is_measured) ||
-        !attached(devices) || *under_way(devices, message->topic) > broker->log.completed ||
-        sk_mqtt_lane_is_full(broker, &broker->log))
+    enum sk_device_notice notice;
+    if (broker->env->level < SK_LEVEL_6 || !shows_presence(devices, message, &id, &notice) || !attached(devices) ||
+        *under_way(devices, message->topic) > broker->log.completed || sk_mqtt_lane_is_full(broker, &broker->log))
         return;
     devices->notices++;
-    sk_mqtt_log_add(broker,
-                    SK_MQTT_RECORD(STEP_PRESENCE, .notice = is_measured ? SK_DEVICE_MEASURES : SK_DEVICE_REPORTS,
-                                   .name = id, .bytes = message->account));
+    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = notice, .name = id, .bytes = message->account));
     *under_way(devices, message->topic) = broker->log.last;
 }
 
@@ -148,7 +160,7 @@ static bool wants(void *owner, const sk_mqtt_message *message)
     sk_devices *devices = owner;
     const sk_broker *broker = devices->broker;
     if (message->topic.data[0] != '$' && !adopts(devices)) return false;
-    if (devices->has_lost) notice_reading(devices, message);
+    notice_reading(devices, message);
     if (!sk_devices_want(broker->keyspace, message->topic)) return false;
     sk_presence_follow_attachment(devices);
     uint64_t *last = under_way(devices, message->topic);

@@ -22,11 +22,14 @@ sk_slice sk_retained_payload(const sk_keyspace *keyspace, sk_slice topic)
 
 // ---- A topic's last word: its WATCHED row. While that is empty, the retained message stands in ----
 
+// What has been learnt since the word. The numbers are stored.
+enum word_correction { UNCORRECTED = 0, OUTWEIGHED = 1, GIVEN_UP = 2 };
+
 typedef struct last_word {
     sk_slice payload;
     sk_slice account; // that has last written there; a will has none
     sk_slice told;    // the last device that has followed, while others have not
-    bool is_outweighed;
+    enum word_correction correction;
     uint64_t hash; // 0: the next message is news, whatever it is
 } last_word;
 
@@ -46,7 +49,7 @@ static bool load_word(const sk_keyspace *keyspace, sk_slice topic, last_word *ou
         out->payload = sk_read_sized(&in);
         out->account = sk_read_sized(&in);
         out->told = sk_read_sized(&in);
-        out->is_outweighed = sk_read_u8(&in) != 0;
+        out->correction = sk_read_u8(&in);
         out->hash = row.meta;
     } else if (is_watched && sk_mqtt_retained_get(keyspace, NULL, topic, &retained)) {
         *out = (last_word){.payload = if_short(retained.message.payload), .account = retained.message.account};
@@ -60,7 +63,7 @@ static void store_word(sk_keyspace *keyspace, sk_slice topic, const last_word *w
     sk_write_sized(&bytes, word->payload);
     sk_write_sized(&bytes, word->account);
     sk_write_sized(&bytes, word->told);
-    sk_write_u8(&bytes, word->is_outweighed);
+    sk_write_u8(&bytes, (uint8_t)word->correction);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), sk_buffer_slice(&bytes), word->hash);
     sk_buffer_deinit(&bytes);
 }
@@ -83,10 +86,11 @@ static bool is_constant(const sk_availability *how)
 static enum sk_presence_state state_by(const sk_keyspace *keyspace, const witness *one)
 {
     if (!one->how.up.size) {
-        bool is_lost = !one->word.is_outweighed && sk_homie_state(one->word.payload) == SK_PRESENCE_LOST;
+        bool is_lost = one->word.correction != OUTWEIGHED && sk_homie_state(one->word.payload) == SK_PRESENCE_LOST;
         return is_lost ? SK_PRESENCE_LOST : sk_homie_state(sk_retained_payload(keyspace, one->how.member));
     }
-    if (one->word.is_outweighed && !is_constant(&one->how)) return SK_PRESENCE_ONLINE;
+    if (one->word.correction == GIVEN_UP) return SK_PRESENCE_LOST;
+    if (one->word.correction == OUTWEIGHED && !is_constant(&one->how)) return SK_PRESENCE_ONLINE;
     return sk_availability_says(&one->how, one->word.payload);
 }
 
@@ -254,16 +258,29 @@ bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_messag
     return !sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, message->topic), &(sk_value){0});
 }
 
+static void correct(sk_mqtt_change *change, const witness *one, enum word_correction correction)
+{
+    last_word word = one->word;
+    word.correction = correction;
+    word.hash = 0;
+    sk_buffer topic = {0};
+    sk_buffer_set(&topic, one->topic);
+    change_word(change, sk_buffer_slice(&topic), word);
+    sk_buffer_deinit(&topic);
+}
+
 void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account, bool is_measured)
 {
     witness one;
-    sk_buffer topic = {0};
     for (size_t i = 0; i < SK_AVAILABILITY_TOPICS_MAX && find_belied(change->keyspace, id, account, is_measured, &one);
-         i++) {
-        one.word.is_outweighed = true;
-        one.word.hash = 0;
-        sk_buffer_set(&topic, one.topic);
-        change_word(change, sk_buffer_slice(&topic), one.word);
-    }
-    sk_buffer_deinit(&topic);
+         i++)
+        correct(change, &one, OUTWEIGHED);
+}
+
+// A device with one topic has only its gateway's.
+void sk_availability_give_up(sk_mqtt_change *change, sk_slice id, sk_slice account)
+{
+    witness all[SK_AVAILABILITY_TOPICS_MAX];
+    if (find_witnesses(change->keyspace, id, all) > 1 && is_same_speaker(all[0].word.account, account))
+        correct(change, &all[0], GIVEN_UP);
 }

@@ -77,6 +77,8 @@ static void take_step(sk_mqtt_change *change, uint64_t attachment, const sk_mqtt
     else if ((step->notice == SK_DEVICE_REPORTS || step->notice == SK_DEVICE_MEASURES) &&
              change->totals.level >= SK_LEVEL_6)
         sk_availability_outweigh(change, step->name, step->bytes, step->notice == SK_DEVICE_MEASURES);
+    else if (step->notice == SK_DEVICE_GIVEN_UP && change->totals.level >= SK_LEVEL_6)
+        sk_availability_give_up(change, step->name, step->bytes);
     else notice(change, attachment, step->name, step->notice);
 }
 

@@ -4,9 +4,15 @@
 #include "base/json_read.h"
 #include "base/words.h"
 #include "resp/number.h"
+#include "site/registry/format/template.h"
 #include "site/registry/state/announcement.h"
+#include "site/registry/state/entities.h"
+#include "site/registry/state/hardware.h"
+#include "site/series/state/series.h"
+#include "site/series/state/stamps.h"
 
 #define USUAL_BASE  "zigbee2mqtt"
+#define DEVICE_ID   "zigbee2mqtt_"       // and its address
 #define BRIDGE_ID   "zigbee2mqtt_bridge" // and its stick's address
 #define STATE_TOPIC "/bridge/state"
 
@@ -41,6 +47,12 @@ bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out)
         sk_json_type_of(availability) > SK_JSON_FALSE && !is(member(availability, "enabled"), "false");
     out->status_topic = member(member(config, "homeassistant"), "status_topic");
     return sk_json_type_of(config) == SK_JSON_OBJECT;
+}
+
+bool sk_zigbee_may_be_stamped(sk_slice payload)
+{
+    return payload.size > strlen("\"last_seen\"") &&
+           memmem(payload.data, payload.size, "last_seen", strlen("last_seen"));
 }
 
 uint64_t sk_zigbee_stamp(sk_slice json)
@@ -102,6 +114,97 @@ bool sk_zigbee_forgets(const sk_keyspace *keyspace, sk_slice id, uint64_t *scann
     if (!find_retained(keyspace, NULL, find_base(keyspace, id), "/bridge/info", &info)) return false;
     if (info.message.payload.size <= INFO_SIZE_MAX) *scanned += info.message.payload.size;
     return sk_zigbee_settings_read(info.message.payload, &settings) && settings.has[SK_ZIGBEE_NO_SAVED_STATES];
+}
+
+// ---- Dead devices ----
+
+static bool read_timeout(sk_slice section, double *minutes)
+{
+    return sk_template_number(member(section, "timeout"), minutes) && *minutes > 0;
+}
+
+// What follows the first `mark`. Empty: there is none.
+static sk_slice behind(sk_slice text, sk_slice mark)
+{
+    const uint8_t *at = text.size ? memmem(text.data, text.size, mark.data, mark.size) : NULL;
+    return at ? sk_text_after(text, (size_t)(at - text.data) + mark.size) : (sk_slice){0};
+}
+
+// Empty: it is not listed. The list can have a megabyte, which is too much to parse for each device. But its members
+// are sorted by name, and only a device's own address comes before its interview.
+static sk_slice find_power_source(const sk_keyspace *keyspace, sk_slice base, sk_slice address)
+{
+    sk_mqtt_retained list;
+    if (!find_retained(keyspace, NULL, base, "/bridge/devices", &list)) return (sk_slice){0};
+    sk_buffer mark = {0};
+    sk_buffer_printf(&mark, "\"%.*s\",\"interview", (int)address.size, (const char *)address.data);
+    sk_slice rest = behind(list.message.payload, sk_buffer_slice(&mark)), source = {0};
+    sk_buffer_deinit(&mark);
+    rest.size -= behind(rest, sk_slice_text("\"ieee_address\"")).size;
+    rest = behind(rest, sk_slice_text("\"power_source\":\""));
+    return rest.size && sk_text_next(&rest, '"', &source) ? source : (sk_slice){0};
+}
+
+// After a replacement, a device's id has the address of other hardware.
+static sk_slice address_of(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_slice hardware = id;
+    sk_value row;
+    for (sk_slice name = {0}; sk_device_row_after(keyspace, SK_DEVICE_KEY(HARDWARE, name), &name, &row);) {
+        if (sk_slice_equal(row.bytes, id)) hardware = name;
+    }
+    return sk_text_begins(hardware, sk_slice_text(DEVICE_ID)) ? sk_text_after(hardware, strlen(DEVICE_ID)) : hardware;
+}
+
+static bool is_past_timeout(const sk_keyspace *keyspace, sk_slice id, uint64_t silence_ms)
+{
+    enum { PING_MINUTES = 5 }; // After its timeout, a device on mains power still waits for its turn to be pinged.
+    sk_mqtt_retained info;
+    sk_slice json, base = find_base(keyspace, id), address = address_of(keyspace, id);
+    sk_slice source = find_power_source(keyspace, base, address);
+    if (!find_retained(keyspace, NULL, base, "/bridge/info", &info) || info.message.payload.size > INFO_SIZE_MAX ||
+        !sk_json_read(info.message.payload, &json))
+        return false;
+    bool is_pinged = source.size && !is(source, "Battery") && !is(source, "Unknown");
+    sk_slice config = member(json, "config"), own = sk_json_member(member(config, "devices"), address);
+    double timeout;
+    return (read_timeout(member(own, "availability"), &timeout) ||
+            read_timeout(member(member(config, "device_options"), "availability"), &timeout) ||
+            read_timeout(member(member(config, "availability"), is_pinged ? "active" : "passive"), &timeout)) &&
+           (double)silence_ms / 60000 > timeout + (is_pinged ? PING_MINUTES : 0);
+}
+
+// When the site got this stamp, by its own clock. UINT64_MAX: no series of the topic has it.
+static uint64_t arrival_of(const sk_keyspace *keyspace, sk_slice topic, uint64_t stamp_ms)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_buffer name = {0};
+    uint64_t arrival_ms = UINT64_MAX;
+    for (sk_slice feed = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(FEED, topic, feed), &feed, NULL);) {
+        sk_slice key = feed, id;
+        sk_entity entity;
+        sk_series series;
+        if (!sk_text_next(&key, '/', &id) || !sk_entity_get(keyspace, id, key, &entity)) continue;
+        sk_entity_series(&name, id, key, &entity);
+        if (sk_stamp_of_series(keyspace, sk_buffer_slice(&name)).time_ms == stamp_ms &&
+            sk_series_get(&store, sk_buffer_slice(&name), &series) && series.filled && series.newest.time < arrival_ms)
+            arrival_ms = series.newest.time;
+    }
+    sk_buffer_deinit(&name);
+    return arrival_ms;
+}
+
+bool sk_zigbee_has_given_up(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t now_ms, sk_slice *id)
+{
+    enum { RECENT_MS = 30000 }; // Nearly all stamps are recent, and cost no more than this.
+    sk_slice json, feed;
+    uint64_t stamp_ms = sk_json_read(message->payload, &json) ? sk_zigbee_stamp(json) : 0;
+    if (!stamp_ms || (stamp_ms + RECENT_MS > now_ms && stamp_ms < now_ms + RECENT_MS)) return false;
+    if (!sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, message->topic), &feed, NULL) ||
+        !sk_text_next(&feed, '/', id) || sk_presence_of(keyspace, *id).state != SK_PRESENCE_ONLINE)
+        return false;
+    uint64_t arrival_ms = arrival_of(keyspace, message->topic, stamp_ms);
+    return arrival_ms < now_ms && is_past_timeout(keyspace, *id, now_ms - arrival_ms);
 }
 
 // ---- All gateways ----

@@ -3,6 +3,7 @@
 //
 //     BASE/bridge/state   retained: "online" after each connection. Every device has it among its availability topics
 //     BASE/bridge/info    retained: its settings
+//     BASE/bridge/devices retained: a list of its devices
 //     BASE/NAME           a device's whole state. `last_seen` in it is its stamp (site/series/state/stamps.h)
 #ifndef SK_SITE_REGISTRY_STATE_ZIGBEE2MQTT_H
 #define SK_SITE_REGISTRY_STATE_ZIGBEE2MQTT_H
@@ -38,6 +39,12 @@ bool sk_zigbee_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_
 
 // If this client is a gateway that stamps its states, this appends the topic on which it awaits the greeting.
 void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out);
+
+// It says "offline" only once, even if it has no connection then. But it goes on repeating that device's state. This
+// finds the online device of such a message: one whose stamp the site has had for longer than the gateway's timeout.
+// It is for a node, and `id` is borrowed from the table.
+bool sk_zigbee_has_given_up(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t now_ms, sk_slice *id);
+bool sk_zigbee_may_be_stamped(sk_slice payload); // a quick look, which spares other messages that search
 
 // These decide outcomes, from level 6 on.
 uint64_t sk_zigbee_stamp(sk_slice json); // in milliseconds since 1970; 0: the message has none
