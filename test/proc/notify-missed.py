@@ -9,6 +9,7 @@ import sys
 import time
 
 from harness import cannot_run, check, expect, run, wait_for
+from nodes import fields
 from notified import Alertmanager, Hook, Site, make_certificate
 
 AWAY, TAKEN = (lambda request: (503, "away", {})), (lambda request: (200, "ok", {}))
@@ -105,6 +106,27 @@ def older_rule(site):
         expect(hook.messages("old", 1)[0]["title"], "[warning] freezer is at 2")
 
 
+def another_hook(site):
+    def heard(path, *words):
+        wait_for(f"{words} at {path}", lambda: all(any(word in one.body for one in hook.at(path)) for word in words), 90, 0.1)
+    flags = space(site, "moved")
+    with Hook() as hook:
+        site.notify("program", "--to", hook.url("program-1"), *flags)
+        site.notify("people", "--to", hook.url("people-1"), "--recipe", "ntfy", *flags)
+        add(site, "moved:freezer", 1)
+        heard("program-1", b"freezer")
+        heard("people-1", b"freezer")
+        wait_for("the confirmation", lambda: not fields(fields(site.ask("RECEIVER", "INFO", "moved:notify:people"))["recipients"][0])["waiting"], 90)
+        hook.answer = lambda request: (AWAY if request.path == "people-1" else TAKEN)(request)
+        add(site, "moved:door", 1, 0)
+        for name in "program", "people":
+            site.skein("connector", "set", name, "--to", hook.url(f"{name}-2"))
+            heard(f"{name}-2", b"freezer")
+        heard("people-2", b"door")
+        for name in "program", "people":
+            site.skein("connector", "remove", name)
+
+
 def maker_is_gone(site):
     def make(user, *words):
         site.skein("rule", "add", *words, login={"SKEIN_USER": user, "SKEIN_PASS": "a-long-password"})
@@ -129,7 +151,7 @@ def maker_is_gone(site):
 def main():
     if not shutil.which("prometheus-alertmanager"):
         cannot_run("prometheus-alertmanager is missing")
-    parts = [one for one in (maker_is_gone, trimmed, restless_sensor, alertmanager, older_rule)
+    parts = [one for one in (maker_is_gone, trimmed, restless_sensor, alertmanager, older_rule, another_hook)
              if one.__name__ in sys.argv[1:] or not sys.argv[1:]]
     with Site(1) as site, concurrent.futures.ThreadPoolExecutor(3) as pool:
         site.ask("RULE", "CREATE", "health", "HEALTH")

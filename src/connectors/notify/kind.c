@@ -87,12 +87,40 @@ static enum former_connector find_former(sk_connector *connector, sk_server *adm
     const sk_resp_value *former = sk_connector_find(sk_server_needed_reply(admin), connector->name);
     if (!former) return FORMER_NONE;
     sk_slice older = sk_resp_field(former, OLDER_SETTING)->text;
+    sk_slice hook = sk_resp_field(former, SK_NOTIFY_HOOK_SETTING)->text;
+    if (hook.size) sk_connector_remember(connector, SK_NOTIFY_HOOK_SETTING, sk_connector_keep(connector, hook));
     bool has_receiver = sk_resp_field(former, NEWS_SETTING)->text.size;
     if (older.size && !has_receiver)
         sk_connector_remember(connector, OLDER_SETTING, sk_connector_keep(connector, older));
     if (!sk_slice_equal(sk_resp_field(former, PREFIX_SETTING)->text, sk_slice_text(names->prefix)))
         sk_server_fail(admin, SK_EXIT_FAILED, sk_slice_text("it sends the alarms of another space: remove it first"));
     return has_receiver ? FORMER_WITH_RECEIVER : FORMER_WITH_UPLINK;
+}
+
+// Whether `set` may have led a web hook to somebody else, who knows nothing of what the former one was told.
+static bool has_new_hook(const sk_connector *connector)
+{
+    static const char *const places[] = {"--to", SK_CONNECTOR_SECRET "to", "--chat"};
+    const sk_notify_receiver *receiver = connector->state;
+    if (!connector->former || receiver->protocol == SK_NOTIFY_MAIL || receiver->protocol == SK_NOTIFY_ALERTMANAGER)
+        return false;
+    for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
+        const char *now = sk_connector_setting(connector, places[i]);
+        const char *before = sk_connector_setting(connector->former, places[i]);
+        if (strcmp(now ? now : "", before ? before : "") != 0) return true;
+    }
+    const char *file = sk_connector_setting(connector, "--credentials"); // has the URL, if no flag does
+    return file && !sk_connector_setting(connector, "--to") && !sk_connector_keeps_file(connector, file);
+}
+
+// The worker that still runs does not know the new name, and so cannot take its news. Returns the former name.
+static const char *rename_hook(sk_connector *connector)
+{
+    const char *former = sk_connector_keep(connector, sk_slice_text(sk_notify_recipient_name(connector->state, 0)));
+    char name[32];
+    (void)snprintf(name, sizeof name, "hook-%" PRIu64, (uint64_t)sk_wall_ms());
+    sk_connector_remember(connector, SK_NOTIFY_HOOK_SETTING, name);
+    return former;
 }
 
 static void drop_uplink(sk_server *admin, const sk_notify_names *names)
@@ -124,6 +152,10 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const sk_noti
     sk_server_send(admin, "UPLINK CREATE %s STREAM %s", sk_slice_text(names->queue), sk_slice_text(names->stream));
     sk_server_needed_reply(admin);
     if (former == FORMER_WITH_RECEIVER) drop_receiver(admin, names);
+    if (former == FORMER_WITH_UPLINK && has_new_hook(connector)) {
+        sk_server_send(admin, "SET %s 0.1", sk_slice_text(names->missed_key)); // the next worker catches up (N4)
+        sk_server_needed_reply(admin);
+    }
     allow_under(connector, "+uplink|next +uplink|ack +uplink|info", names->queue, "");
     allow_under(connector, "+get +set", names->summary_key, "");
     allow_under(connector, "+get +set", names->missed_key, "");
@@ -145,6 +177,8 @@ static void make_receiver(sk_connector *connector, sk_server *admin, const sk_no
     sk_words_add(&words, names->queue);
     sk_words_add_option(&words, "STREAM", names->stream);
     sk_words_add_option(&words, "PREFIX", names->prefix);
+    if (former == FORMER_WITH_RECEIVER && has_new_hook(connector) && sk_server_has_level(admin, SK_LEVEL_6))
+        sk_words_add_option(&words, "REPLACES", rename_hook(connector));
     for (size_t i = 0; i < sk_notify_recipient_count(receiver); i++)
         sk_words_add_option(&words, "TO", sk_notify_recipient_name(receiver, i));
     for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)

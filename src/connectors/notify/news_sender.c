@@ -54,7 +54,9 @@ size_t sk_notify_recipient_count(const sk_notify_receiver *receiver)
 
 const char *sk_notify_recipient_name(const sk_notify_receiver *receiver, size_t index)
 {
-    return receiver->recipient_count ? receiver->recipients[index] : "hook";
+    if (receiver->recipient_count) return receiver->recipients[index];
+    const char *name = sk_connector_setting(receiver->connector, SK_NOTIFY_HOOK_SETTING);
+    return name ? name : "hook";
 }
 
 static uint32_t bit(size_t index)

@@ -11,6 +11,8 @@
 
 #include "connectors/notify/worker.h"
 
+#define SK_NOTIFY_HOOK_SETTING "notify-hook" // the name of a web hook that has replaced another
+
 // The recipients of the connector's RECEIVER: the addresses of mail, or one that stands for the web hook.
 size_t sk_notify_recipient_count(const sk_notify_receiver *receiver);
 const char *sk_notify_recipient_name(const sk_notify_receiver *receiver, size_t index);

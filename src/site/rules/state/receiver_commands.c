@@ -49,6 +49,7 @@ static bool parse_severity(sk_command_call *call, size_t at, uint64_t *out)
 static bool parse_option(sk_command_call *call, size_t at, sk_alarm_receiver *receiver)
 {
     if (sk_call_is(call, at, "to")) return parse_text(call, at + 1, &(sk_slice){0});
+    if (sk_call_is(call, at, "replaces") && call->context->level >= SK_LEVEL_6) return true;
     if (sk_call_is(call, at, "rules")) return parse_text(call, at + 1, &receiver->rules);
     if (sk_call_is(call, at, "prefix")) return parse_text(call, at + 1, &receiver->prefix);
     if (sk_call_is(call, at, "severity")) return parse_severity(call, at + 1, &receiver->least_severity);
@@ -90,9 +91,21 @@ static bool is_given(const sk_command_call *call, sk_slice recipient)
     return false;
 }
 
+// A recipient is owed the alarms that have ended since this time. Whoever replaces another inherits that one's.
+static uint64_t time_of_newcomers(const sk_command_call *call, const sk_alarm_receiver *receiver)
+{
+    sk_recipient former;
+    for (size_t at = 5; at < call->argc; at += 2) {
+        if (sk_call_is(call, at, "replaces") && sk_recipient_get(call->keyspace, receiver, call->argv[at + 1], &former))
+            return former.added_at;
+    }
+    return call->context->clock_ms;
+}
+
 // Those who stay keep what they were told. They keep their budget too, unless that is what has been changed.
 static void set_recipients(sk_command_call *call, sk_rule_editor *editor, sk_alarm_receiver *receiver, bool refills)
 {
+    uint64_t added_at = time_of_newcomers(call, receiver);
     sk_recipients before;
     sk_recipients_get(call->keyspace, receiver, &before);
     for (size_t i = before.count; i--;) {
@@ -103,7 +116,7 @@ static void set_recipients(sk_command_call *call, sk_rule_editor *editor, sk_ala
         sk_recipient recipient;
         if (!sk_call_is(call, at, "to")) continue;
         if (!sk_recipient_get(call->keyspace, receiver, call->argv[at + 1], &recipient))
-            recipient = (sk_recipient){.number = ++receiver->last_recipient, .added_at = call->context->clock_ms};
+            recipient = (sk_recipient){.number = ++receiver->last_recipient, .added_at = added_at};
         if (refills) recipient.common_full_at = recipient.reserve_full_at = 0;
         sk_recipient_put(editor, receiver, call->argv[at + 1], &recipient);
     }
