@@ -1,11 +1,13 @@
 # all: three nodes with TLS
 """A login ends on every node and in every dialect, and its name does not bring it back."""
 import base64
+import os
 import pathlib
 import re
 import shutil
 import struct
 import subprocess
+import unittest.mock
 
 from harness import BUILD, SKEIND, check, expect, run, wait_for
 from logins import GuardedSite
@@ -81,6 +83,22 @@ def a_clock_that_is_behind(site):
     check(not site.admits(2, pair), "a machine whose clock is behind has spared the certificate")
 
 
+def a_clock_that_was_ahead(site):
+    control = pathlib.Path(site.path("ahead"))
+    control.write_bytes(struct.pack("=304xq", 3600 * 10**9).ljust(4096, b"\0"))
+    for name, ending in ("dora", "revoke"), ("emil", "remove"):
+        site.skein("user", "add", name, "--admin")
+        with unittest.mock.patch.dict(os.environ, LD_PRELOAD=f"{BUILD}/nemesis-shim.so", NEMESIS_CONTROL=str(control)):
+            pair = site.user(name)
+
+        def has_ended():  # the site's note of the certificate may still be on its way
+            site.skein("user", ending, name)
+            site.skein("user", "add", name, "--admin", "--replace")
+            return not site.admits(2, pair)
+        check(site.admits(2, pair), "a new certificate is refused")
+        wait_for(f"user {ending} ends a certificate from a clock that was ahead", has_ended)
+
+
 def deletions_are_audited(site):
     site.skein("call", "TS.ADD", "cold", 1, 5)
     for command in "ts.del cold 0 9", "ts.remove cold", "flushall":
@@ -112,7 +130,7 @@ def a_machine_leaves(site):
 def main():
     with GuardedSite(3) as site:
         site.found()
-        for step in a_new_password, a_reused_name, a_clock_that_is_behind, deletions_are_audited, a_machine_leaves:
+        for step in a_new_password, a_reused_name, a_clock_that_is_behind, a_clock_that_was_ahead, deletions_are_audited, a_machine_leaves:
             step(site)
 
 

@@ -4,46 +4,19 @@
 #include <stdio.h>
 
 #include "base/words.h"
+#include "node/access/shown.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/members/wall.h"
 #include "redis/keyspace/data.h"
 #include "resp/number.h"
 #include "server/command/command.h"
 
-#define KEY_PREFIX "certificate/"
-
-enum { KEY_SIZE = 24, HOUR_MS = 3600 * 1000 };
+enum { HOUR_MS = 3600 * 1000 };
 enum { REFRESH_MS = 6 * HOUR_MS, IN_USE_MS = 36 * HOUR_MS, ENDED_MS = 7 * 24 * HOUR_MS }; // a daily job stays in use
 
-typedef struct shown_certificates {
-    uint64_t begin_ms, end_ms; // of the newest
-    uint64_t older_end_ms, older_used_ms;
-} shown_certificates;
-
-static sk_slice key_of(uint32_t user, char room[KEY_SIZE])
+static sk_shown_certificates load(const sk_node *node, uint32_t user, uint64_t now_ms)
 {
-    (void)snprintf(room, KEY_SIZE, KEY_PREFIX "%" PRIu32, user);
-    return sk_slice_text(room);
-}
-
-static uint64_t take_number(sk_slice *text)
-{
-    sk_slice word;
-    int64_t number;
-    return text->size && sk_text_next_word(text, &word) && sk_number_parse(word, &number) ? (uint64_t)number : 0;
-}
-
-static shown_certificates load(const sk_node *node, uint32_t user, uint64_t now_ms)
-{
-    char room[KEY_SIZE];
-    sk_slice text;
-    shown_certificates shown = {0};
-    if (!sk_catalogue_machine_find(node->spaces.list[SK_SPACE_SYSTEM]->machine, key_of(user, room), &text))
-        return shown;
-    shown.begin_ms = take_number(&text);
-    shown.end_ms = take_number(&text);
-    shown.older_end_ms = take_number(&text);
-    shown.older_used_ms = take_number(&text);
+    sk_shown_certificates shown = sk_shown_load(&node->spaces, user);
     if (shown.older_used_ms + IN_USE_MS < now_ms || shown.older_used_ms > now_ms + IN_USE_MS) shown.older_end_ms = 0;
     return shown;
 }
@@ -52,22 +25,23 @@ static shown_certificates load(const sk_node *node, uint32_t user, uint64_t now_
 static void forget_a_removed_user(const sk_node *node, sk_space *system)
 {
     sk_tree_cursor cursor;
-    sk_tree_seek(&cursor, &sk_catalogue_machine_keyspace(system->machine)->keys, sk_slice_text(KEY_PREFIX));
-    for (sk_slice key; sk_tree_next(&cursor, &key, &(sk_value){0}) && sk_text_take(&key, KEY_PREFIX);) {
-        uint32_t user = (uint32_t)take_number(&key);
+    sk_tree_seek(&cursor, &sk_catalogue_machine_keyspace(system->machine)->keys, sk_slice_text(SK_SHOWN_KEY_PREFIX));
+    for (sk_slice key; sk_tree_next(&cursor, &key, &(sk_value){0}) && sk_text_take(&key, SK_SHOWN_KEY_PREFIX);) {
+        int64_t number;
+        uint32_t user = sk_number_parse(key, &number) ? (uint32_t)number : 0;
         if (user >= node->users.table.next_id || sk_user_by_id(&node->users.table, user)) continue;
-        char room[KEY_SIZE];
-        sk_slice argv[] = {sk_slice_text("DEL"), key_of(user, room)};
+        char room[SK_SHOWN_KEY_SIZE];
+        sk_slice argv[] = {sk_slice_text("DEL"), sk_shown_key(user, room)};
         sk_engine_submit(sk_engine_of(system), NULL, 0, 2, false, 2, argv);
         return;
     }
 }
 
 // False: it is nothing new.
-static bool learn(shown_certificates *shown, uint64_t begin_ms, uint64_t end_ms, uint64_t now_ms)
+static bool learn(sk_shown_certificates *shown, uint64_t begin_ms, uint64_t end_ms, uint64_t now_ms)
 {
     if (begin_ms > shown->begin_ms || (begin_ms == shown->begin_ms && end_ms > shown->end_ms)) {
-        *shown = (shown_certificates){.begin_ms = begin_ms, .end_ms = end_ms};
+        *shown = (sk_shown_certificates){.begin_ms = begin_ms, .end_ms = end_ms};
         return true;
     }
     if (end_ms == shown->end_ms || end_ms > now_ms + SK_CERTIFICATE_NOTICE_MS) return false;
@@ -86,13 +60,13 @@ bool sk_user_certificate_note(sk_node *node, const char *name, uint64_t begin_ms
         !system->status.leader || sk_space_is_loading(system))
         return false;
     uint64_t now_ms = sk_wall_look(&node->members).now_ms;
-    shown_certificates shown = load(node, user->id, now_ms);
+    sk_shown_certificates shown = load(node, user->id, now_ms);
     bool is_first = !shown.end_ms;
     if (!learn(&shown, begin_ms, end_ms, now_ms)) return false;
-    char room[KEY_SIZE], text[96];
+    char room[SK_SHOWN_KEY_SIZE], text[96];
     (void)snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64, shown.begin_ms, shown.end_ms,
                    shown.older_end_ms, shown.older_used_ms);
-    sk_slice argv[] = {sk_slice_text("SET"), key_of(user->id, room), sk_slice_text(text)};
+    sk_slice argv[] = {sk_slice_text("SET"), sk_shown_key(user->id, room), sk_slice_text(text)};
     sk_engine_submit(sk_engine_of(system), NULL, 0, 2, false, 3, argv);
     if (is_first) forget_a_removed_user(node, system);
     return true;
@@ -100,7 +74,7 @@ bool sk_user_certificate_note(sk_node *node, const char *name, uint64_t begin_ms
 
 uint64_t sk_user_certificate_ending(const sk_node *node, uint32_t user, uint64_t now_ms)
 {
-    shown_certificates shown = load(node, user, now_ms);
+    sk_shown_certificates shown = load(node, user, now_ms);
     if (shown.end_ms > now_ms + SK_CERTIFICATE_NOTICE_MS || shown.end_ms + ENDED_MS < now_ms) return shown.older_end_ms;
     return shown.older_end_ms && shown.older_end_ms < shown.end_ms ? shown.older_end_ms : shown.end_ms;
 }

@@ -1,6 +1,4 @@
-// The ends of users' certificates. They are issued without the site, so it learns of one when a client shows it.
-//
-//   certificate/USER-ID   in the system space: the newest one that the user has shown, and an older one that ends soon
+// The ends of users' certificates. The site learns of one when a client shows it (node/access/shown.h).
 //
 // The newest counts until a week after its end. An older one may have been replaced, and so counts only while it is in
 // use. Nodes may overwrite each other's news, which then come again with the next login or review.
