@@ -47,6 +47,17 @@ def only_a_restore_that_says_so_succeeds(site):
     expect(info(site, 2)["site_epoch"], "1")
 
 
+def a_write_without_a_leader_counts(site):
+    site.call(1, "SPACE", "CREATE", "edge", "PROTOCOL", "crdt", "PREFIX", "edge:")
+    site.call(1, "SET", "edge:k", "saved")
+    site.call(1, "SET", "k", "later")
+    skein("backup", site.path("backup"), "--addr", site.address(1))
+    site.call(1, "SET", "edge:k", "only here")
+    skein("restore", site.path("backup"), "--dir", site.path(4), "--succeed")
+    site.start(4)
+    await_standing(site, (1, 2, 3, 4), "contested", "two_sites")
+
+
 def a_recovered_copy_ends_no_site(site):
     site.end(3, signal.SIGTERM)
     shutil.copytree(site.path(3), site.path(4))
@@ -73,7 +84,7 @@ def a_replaced_card_stays_out(site):
 
 
 def main():
-    for part in (only_a_restore_that_says_so_succeeds, a_recovered_copy_ends_no_site, a_replaced_card_stays_out):
+    for part in (only_a_restore_that_says_so_succeeds, a_write_without_a_leader_counts, a_recovered_copy_ends_no_site, a_replaced_card_stays_out):
         with Nodes() as site:
             fill(site)
             part(site)

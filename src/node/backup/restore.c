@@ -254,7 +254,7 @@ static int restore_space(restore_job *job, restored_space *space)
     const sk_protocol *protocol = sk_protocol_find(created ? record->protocol : SK_PROTOCOL_DEFAULT);
     if (!protocol) return SK_EVERSION;
     space->info.protocol = protocol->number;
-    if (!system && sk_protocol_trusts_leader(protocol) && order->fork.count < SK_FORK_SPACES_MAX)
+    if (!system && protocol->kind == SK_KIND_KEYS && order->fork.count < SK_FORK_SPACES_MAX)
         order->fork.points[order->fork.count++] = (sk_fork_point){id, space->info.epoch, space->info.position};
 
     const sk_space_kind *kind = system ? &sk_space_kind_system : sk_space_kind_of(protocol);

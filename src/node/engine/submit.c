@@ -74,13 +74,26 @@ void sk_engine_deliver(sk_engine *engine)
     if (taken) sk_proposals_delivered(proposals);
 }
 
+// Positions in a leaderless space mean nothing to another node. So for the lineage, a write there counts as the next
+// entry of the default space. A cache promises to keep nothing.
+static void date_write(sk_engine *engine, const sk_proposal *proposal)
+{
+    sk_space *space = &engine->space;
+    if (proposal->read || proposal->control || space->protocol->kind == SK_KIND_CACHE ||
+        (proposal->row && !(proposal->row->flags & SK_COMMAND_WRITE)))
+        return;
+    const sk_space *dating = space->all->list[SK_SPACE_DEFAULT];
+    space->stored = dating->applied + 1;
+    space->stored_epoch = dating->applied_epoch;
+}
+
 // A leader orders it at once. Leaderless spaces wait for the turn, so that they can prefetch.
 static void submit(sk_engine *engine, const sk_proposal *proposal, const sk_request *request)
 {
     sk_proposals *proposals = &engine->pending.proposals;
     size_t size = sk_proposals_add(proposals, proposal, request);
-    if (!engine->space.protocol->leaderless && size < SK_ENGINE_LARGE_MIN && sk_proposals_can_hurry(proposals))
-        sk_engine_deliver(engine);
+    if (engine->space.protocol->leaderless) date_write(engine, proposal);
+    else if (size < SK_ENGINE_LARGE_MIN && sk_proposals_can_hurry(proposals)) sk_engine_deliver(engine);
 }
 
 void sk_engine_submit_request(sk_engine *engine, sk_client *client, uint64_t slot, const sk_request *request)

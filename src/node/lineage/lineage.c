@@ -101,9 +101,12 @@ static bool has_gone_on(const sk_lineage *lineage, bool with_snapshots)
     for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
         const sk_snapshot_info *snapshot = &sk_engine_of(space)->snapshot;
-        if (!sk_protocol_trusts_leader(space->protocol)) continue;
-        if (sk_site_fork_lacks(fork, (sk_fork_point){space->id, space->stored_epoch, space->stored})) return true;
-        if (with_snapshots && sk_site_fork_lacks(fork, (sk_fork_point){space->id, snapshot->epoch, snapshot->position}))
+        bool has_order = space->protocol->kind == SK_KIND_KEYS; // else see date_write in engine/submit.c
+        sk_fork_point stored = {has_order ? space->id : SK_SPACE_DEFAULT, space->stored_epoch, space->stored};
+        if (has_order && !sk_protocol_trusts_leader(space->protocol)) stored.term = 0; // a batch's requests have none
+        if (sk_site_fork_lacks(fork, stored)) return true;
+        if (with_snapshots && has_order &&
+            sk_site_fork_lacks(fork, (sk_fork_point){space->id, snapshot->epoch, snapshot->position}))
             return true;
     }
     return has_survivor(lineage);

@@ -61,8 +61,10 @@ static void run_call(sk_space *space, const sk_effect *effect, unsigned level, s
                                   .grown_max = SK_GROWN_MAX,
                                   .reply_max = SK_CALL_REPLY_MAX};
     const char *why = command_refused(sk_buffer_slice(&command), level);
+    uint64_t stored = space->machine->stored;
     if (why) sk_buffer_append_text(reply, why);
     else space->machine->ops->apply(space->machine, &context, sk_buffer_slice(&command), reply);
+    if (space->machine->stored != stored) space->stored = effect->apply.position;
     sk_buffer_deinit(&command);
     if (reply->size && reply->size <= SK_CALL_REPLY_MAX) return;
     sk_buffer_clear(reply);
