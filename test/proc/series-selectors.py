@@ -51,7 +51,7 @@ def all_agree(site):
 def uplinks_follow_devices(site):
     site.call(1, "UPLINK", "CREATE", "matched", "SERIES", "MATCH", '{kind="freezer"}')
     site.call(1, "UPLINK", "CREATE", "filtered", "SERIES", "FILTER", "kind=freezer")
-    site.pipeline(1, [("DEVICE", "SET", "f2", "KIND", "freezer"), ("DEVICE", "DEL", "f3")])
+    site.pipeline(1, [("DEVICE", "SET", "f2", "KIND", "freezer"), ("DEVICE", "SET", "f3", "KIND", "fridge")])
     site.pipeline(1, [("TS.ADD", key_of(device), NOW + 1, 1) for device in DEVICES])
     for uplink in "matched", "filtered":
         expect(drain(site, uplink), {key_of("f1"): 3, key_of("f2"): 3, key_of("f3"): 2})
@@ -73,6 +73,19 @@ def policies_follow_devices(site):
     wait_for("the policy takes the series up", lambda: samples("f1") == 2)
     say(site, "undo")
     expect([samples("f1"), samples("f2")], [3, 3])
+
+
+def removed_devices_stay_selected(site):
+    selector, key = 'temp{place="barn"}', key_of("f3")
+    site.call(1, "TS.DOWNSAMPLE", "SET", "*", "MATCH", selector, "RAW", "30d")
+    site.call(1, "UPLINK", "CREATE", "barn", "SERIES", "MATCH", selector)
+    exported = say(site, "series", "export", key)
+    say(site, "device", "remove", "f3")
+    expect(say(site, "series", "export", selector), exported)
+    expect(drain(site, "barn"), {key: 3})
+    check("found 1 series" in say(site, "series", "downsample", selector, "raw", "40d"), "the policy has it")
+    site.pipeline(1, [("DEVICE", "ADD", "f3"), ("TS.ADD", key, NOW + 2, 1)])
+    expect(drain(site, "barn"), {})
 
 
 def another_space(site):
@@ -101,7 +114,7 @@ def main():
             site.call(1, "DEVICE", "ADD", device, "KIND", kind, "PLACE", place, "NAME", f"The {device}")
             for moment in NOW - 9 * DAY, NOW:
                 site.call(1, "TS.ADD", key_of(device), moment, 1, "LABELS", "__name__", "temp", "device", device, "topic", "state")
-        for part in all_agree, uplinks_follow_devices, policies_follow_devices, another_space, refusals:
+        for part in all_agree, uplinks_follow_devices, policies_follow_devices, removed_devices_stay_selected, another_space, refusals:
             part(site)
 
 

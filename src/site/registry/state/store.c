@@ -14,6 +14,7 @@
 #include "site/registry/state/output_rows.h"
 #include "site/registry/state/presence_series.h"
 #include "site/registry/state/withdrawn.h"
+#include "site/series/state/removed_devices.h"
 #include "site/series/state/reselect.h"
 
 // ---- The index ----
@@ -119,17 +120,26 @@ static void tell_parts(sk_keyspace *keyspace, sk_slice id)
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->loss_changes(keyspace, id);
 }
 
+// `now` is NULL if the device is removed. Its series then keep their labels, so policies and uplinks have nothing to follow
+// until the id is in use again.
 static void tell_labels(sk_mqtt_change *change, sk_slice id, const sk_device *old, const sk_device *now)
 {
     static const enum sk_device_field fields[] = {SK_DEVICE_KIND, SK_DEVICE_NAME, SK_DEVICE_PLACE};
-    bool are_same = true;
-    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-        are_same &= sk_slice_equal(old->fields[fields[i]], now->fields[fields[i]]);
-    if (are_same) return;
     sk_keyspace *keyspace = change->keyspace;
-    const sk_slice former[] = {old->fields[fields[0]], old->fields[fields[1]], old->fields[fields[2]]};
-    if (change->totals.level >= SK_LEVEL_6)
-        sk_reselect_device(keyspace, id, former, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
+    sk_slice former[SK_DEVICE_LABEL_COUNT];
+    bool are_same = true;
+    for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) {
+        former[i] = old->fields[fields[i]];
+        are_same &= sk_slice_equal(former[i], now ? now->fields[fields[i]] : (sk_slice){0});
+    }
+    if (change->totals.level >= SK_LEVEL_6) {
+        sk_buffer room = {0};
+        if (now && (sk_removed_device_take(keyspace, id, former, &room) || !are_same))
+            sk_reselect_device(keyspace, id, former, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
+        if (!now && !are_same) sk_removed_device_put(keyspace, id, former);
+        sk_buffer_deinit(&room);
+    }
+    if (are_same) return;
     SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->labels_change(keyspace, id);
 }
@@ -275,7 +285,7 @@ static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(RESTORED, id));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(DEFERRED, id));
     }
-    tell_labels(change, id, &old, &(sk_device){0});
+    tell_labels(change, id, &old, NULL);
     tell_nodes(change, id);
     // A later device with this id must not inherit the queue, and the will would outlast the device.
     if (sk_device_has_login(&old)) sk_mqtt_session_discard(change, id);

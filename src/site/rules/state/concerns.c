@@ -134,7 +134,7 @@ static sk_expr narrowed(const concern_walk *walk, const sk_condition_selector *s
 
 static bool visit_inputs(const concern_walk *walk)
 {
-    sk_selector_scope scope = {.devices = sk_device_labels_of(walk->keyspace)};
+    sk_selector_scope scope = {.devices = sk_device_labels_of_registered(walk->keyspace)};
     sk_series_store store = sk_series_store_of(walk->keyspace);
     sk_condition condition;
     sk_selection selection;

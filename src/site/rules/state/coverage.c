@@ -48,7 +48,7 @@ static bool matches_sensor(const sk_keyspace *keyspace, const parsed_pattern *pa
     sk_slice device = sk_labels_own_device(labels);
     if (sk_slice_equal(pattern->text, device) || matches_name(pattern->text, key.size ? key : device)) return true;
     if (!pattern->selector) return false;
-    sk_selector_scope scope = {.devices = sk_device_labels_of(keyspace)};
+    sk_selector_scope scope = {.devices = sk_device_labels_of_registered(keyspace)};
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
     if (!key.size || !sk_series_get(&store, key, &series)) series = (sk_series){.labels = labels};

@@ -51,7 +51,7 @@ bool sk_rule_expand(sk_slice text, sk_slice labels, sk_buffer *out)
 // The registry's labels only select. They choose no key, topic or device, since claims rest on stored labels.
 static bool meets_condition(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels)
 {
-    sk_device_labels devices = sk_device_labels_of(rule->has_device_labels ? keyspace : NULL);
+    sk_device_labels devices = sk_device_labels_of_registered(rule->has_device_labels ? keyspace : NULL);
     sk_buffer room = {0};
     labels = sk_device_labels_add(&devices, SK_DEVICE_LABELS_ALL, labels, &room);
     bool meets = rule->when.size ? sk_when_selects(rule->when, rule->word, key, labels) : sk_rule_matches(rule, labels);

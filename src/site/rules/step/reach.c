@@ -73,6 +73,6 @@ bool sk_rule_misses_device_labels(const sk_rule *rule)
 sk_slice sk_rule_said_labels(const sk_rule_step *step, sk_slice labels, sk_buffer *room)
 {
     if (!step->rule->has_device_labels || !may_know_all_devices(step)) return labels;
-    sk_device_labels devices = sk_device_labels_of(step->run->keyspace);
+    sk_device_labels devices = sk_device_labels_of_registered(step->run->keyspace);
     return sk_device_labels_add(&devices, SK_DEVICE_LABELS_ALL, labels, room);
 }

@@ -3,12 +3,13 @@
 #include "acl/check.h"
 #include "base/level.h"
 
-sk_device_labels sk_device_labels_for(const sk_spaces *spaces, bool (*may_know)(const void *owner, sk_slice id),
-                                      const void *owner)
+sk_device_labels sk_device_labels_for(const sk_spaces *spaces, bool with_removed,
+                                      bool (*may_know)(const void *owner, sk_slice id), const void *owner)
 {
     const sk_space *home = spaces->list[SK_SPACE_DEFAULT];
     if (home->env->level < SK_LEVEL_5) return (sk_device_labels){0};
-    sk_device_labels devices = sk_device_labels_of(sk_keyspace_of(home->machine));
+    const sk_keyspace *keyspace = sk_keyspace_of(home->machine);
+    sk_device_labels devices = with_removed ? sk_device_labels_of(keyspace) : sk_device_labels_of_registered(keyspace);
     devices.may_know = may_know;
     devices.owner = owner;
     sk_device_labels_hold(&devices);

@@ -9,8 +9,8 @@
 #include "site/series/state/device_labels.h"
 
 // The registry of this node, already held. It has no devices below level 5.
-sk_device_labels sk_device_labels_for(const sk_spaces *spaces, bool (*may_know)(const void *owner, sk_slice id),
-                                      const void *owner);
+sk_device_labels sk_device_labels_for(const sk_spaces *spaces, bool with_removed,
+                                      bool (*may_know)(const void *owner, sk_slice id), const void *owner);
 bool sk_user_may_know_device(const sk_users *users, const sk_user *user, sk_slice id);
 
 #endif

@@ -124,7 +124,7 @@ static bool hold_spaces(series_search *self, sk_reply *reply)
                                        client->bound ? (sk_slice){0} : sk_buffer_slice(&space->prefix));
         self->held[self->held_count++] = space->id;
     }
-    sk_device_labels devices = sk_device_labels_for(self->spaces, may_know, self);
+    sk_device_labels devices = sk_device_labels_for(self->spaces, true, may_know, self);
     if (self->promql) sk_series_source_take_devices(sk_promql_answer_source(self->promql), devices);
     else sk_series_answer_take_devices(self->answer, devices);
     client->space = SK_SPACE_EVERY;

@@ -136,7 +136,7 @@ void sk_series_answer_take_devices(sk_series_answer *answer, sk_device_labels de
 {
     const sk_series_query *query = &answer->query;
     answer->devices = devices;
-    if (!devices.find || answer->remote) return;
+    if (sk_device_labels_are_empty(&devices) || answer->remote) return;
     answer->named = sk_device_labels_in(&query->filter) | sk_device_label_bit(query->group);
     for (size_t i = 0; i < query->selected_count; i++) answer->named |= sk_device_label_bit(query->selected[i]);
     sk_filter_without_device_labels(&query->filter, &answer->guide);

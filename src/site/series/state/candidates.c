@@ -20,7 +20,7 @@ static bool can_guide(const sk_promql_guide *guide)
 
 static bool is_of_devices(const sk_candidates *self, const sk_promql_guide *guide)
 {
-    return self->devices->find && sk_device_label_bit(guide->name);
+    return !sk_device_labels_are_empty(self->devices) && sk_device_label_bit(guide->name);
 }
 
 static enum sk_device_label device_label_of(const sk_promql_guide *guide)
@@ -36,8 +36,7 @@ static uint64_t weigh(sk_candidates *self, const sk_promql_guide *guide)
     for (size_t i = 0; i < guide->count; i++, self->work++) {
         uint64_t devices = 0;
         if (is_of_devices(self, guide))
-            self->devices->list(&self->devices->table, device_label_of(guide), guide->values[i], &(sk_slice){0},
-                                &devices);
+            sk_device_labels_next(self->devices, device_label_of(guide), guide->values[i], &(sk_slice){0}, &devices);
         weight += devices + sk_series_with_label(self->store, guide->name, guide->values[i], NULL, 0);
     }
     return weight;
@@ -97,8 +96,8 @@ static void try_next_device(sk_candidates *self, const sk_promql_guide *guide)
     enum sk_device_label label = device_label_of(guide);
     sk_slice wanted = guide->values[self->turn], values[SK_DEVICE_LABEL_COUNT];
     self->work++;
-    if (!devices->list(&devices->table, label, wanted, &self->device, NULL)) end_turn(self);
-    else if (devices->find(&devices->table, self->device, values) && sk_slice_equal(values[label], wanted))
+    if (!sk_device_labels_next(devices, label, wanted, &self->device, NULL)) end_turn(self);
+    else if (sk_device_labels_find(devices, self->device, values) && sk_slice_equal(values[label], wanted))
         begin_search(self, (sk_matcher){.name = sk_slice_text("device"), .values = self->device});
 }
 

@@ -7,6 +7,7 @@
 //     SCAN      a policy's name                  -> whether to prune, last key; wall time. Without a name: of the migration
 //     RELEASE   the space's clock, a series' key -> nothing; wall time then           the end of a HOLD
 //     ABSENCES  a device's id                    -> see absences.h; from level 6 on
+//     REMOVED   a device's id                    -> see removed_devices.h; from level 6 on
 //     BUCKETS   nothing                          -> nothing                           policies make buckets (level 5)
 //     KNOWN_TIME  nothing                        -> nothing                           see known_time.h (level 6)
 //     ENDING    nothing                          -> see ending.c; from level 5 on
@@ -34,6 +35,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_SCAN = 3,
     SK_SERIES_ROW_RELEASE = 4,
     SK_SERIES_ROW_ABSENCES = 'A',
+    SK_SERIES_ROW_REMOVED = 'R',
     SK_SERIES_ROW_DESCRIPTION = 'd',
     SK_SERIES_ROW_BUCKETS = 'b',
     SK_SERIES_ROW_ENDING = 'e',
