@@ -180,7 +180,7 @@ static void Z11_short_troubles_and_ends_are_told(void **state)
     succeed(s, "ALARM SET low brief t", "");
     succeed(s, "ALARM SET low shelved t", "");
     succeed(s, "ALARM SET warm dropped t", "");
-    is_told(s, "", "dropped firing firing, brief firing resolved, shelved firing firing");
+    is_told(s, "", "dropped firing firing, shelved firing firing, brief firing resolved");
     succeed(s, "ALARM SHELVE low shelved 1h", "");
     is_told(s, "", "");
     succeed(s, "ALARM SET low", "");
@@ -225,6 +225,17 @@ static void Z12_one_devices_storm_goes_behind_anothers_alarm(void **state)
     assert_ptr_equal(strstr(told, "t{device=freezer} firing"), told);
     assert_non_null(strstr(told, "n=19"));
     sk_buffer_deinit(&names);
+}
+
+static void Z12_what_holds_goes_before_what_is_over(void **state)
+{
+    site *s = *state;
+    begin(s);
+    succeed(s, "ALARM SET warm a t b t", "");
+    pass(s, 1);
+    succeed(s, "ALARM SET warm now t", "");
+    is_told(s, "COUNT 1", "now firing firing");
+    is_told(s, "", "a firing resolved, b firing resolved");
 }
 
 static void Z12_a_refused_alarm_goes_last(void **state)
@@ -297,7 +308,7 @@ static void a_new_recipient_hears_of_what_is_firing(void **state)
     pass(s, 1);
     succeed(s, "RECEIVER SET r STREAM alarms TO b TO a", "");
     is_told(s, "SKIP b", "y firing firing");
-    assert_string_equal(next(s, ""), "x firing resolved, y firing firing");
+    assert_string_equal(next(s, ""), "y firing firing, x firing resolved");
 }
 
 static void only_those_with_equal_news_share_a_message(void **state)
@@ -555,6 +566,7 @@ int main(void)
         TEST(Z12_rules_take_turns_from_message_to_message),
         TEST(Z12_rules_take_turns_within_a_message),
         TEST(Z12_one_devices_storm_goes_behind_anothers_alarm),
+        TEST(Z12_what_holds_goes_before_what_is_over),
         TEST(Z12_a_refused_alarm_goes_last),
         TEST(Z13_a_retry_is_free_and_a_repeat_is_not),
         TEST(Z13_the_reserve_serves_each_rule_once_and_ends),

@@ -152,6 +152,7 @@ typedef struct ranked_news {
     uint64_t turn_at; // when its rule last had a turn
     uint64_t payer;   // a hash; 0: nobody
     bool is_over_share;
+    bool has_ended; // a beginning that is told too late
 } ranked_news;
 
 static int compare_numbers(uint64_t one, uint64_t other)
@@ -159,8 +160,10 @@ static int compare_numbers(uint64_t one, uint64_t other)
     return (one > other) - (one < other);
 }
 
+// What still holds comes first, since somebody can do something about it, and then the oldest.
 static int compare_ages(const ranked_news *one, const ranked_news *other)
 {
+    if (one->has_ended != other->has_ended) return compare_numbers(one->has_ended, other->has_ended);
     return one->episode != other->episode ? compare_numbers(one->episode, other->episode)
                                           : compare_numbers(one->key, other->key);
 }
@@ -234,9 +237,11 @@ static void rank(sk_news_look *look, const sk_recipient *recipient, const recipi
         enum sk_news_class class = sk_news_class_of(&news, &present, recipient);
         uint64_t retry_at = retry_time_of(look, &news, recipient);
         if (class == SK_NEWS_NONE || (retry_at != 0) != of_refused || retry_at > look->clock_ms) continue;
+        bool has_ended = class <= SK_NEWS_BEGINNING && present.view.state == SK_NEWS_RESOLVED;
         // Among those that were refused, the one that was tried longest ago is the first.
         list[out->count++] = (ranked_news){.key = news.key,
                                            .episode = of_refused ? retry_at : news.episode,
+                                           .has_ended = has_ended && !of_refused,
                                            .rule = of_refused ? (sk_slice){0} : news.rule,
                                            .payer = of_refused ? 0 : payer_of(look, &news),
                                            .class = of_refused ? SK_NEWS_CHANGE : class};
