@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include "base/level.h"
+#include "base/words.h"
 #include "site/registry/format/appliance.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/series/state/series.h"
@@ -29,6 +30,16 @@ bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
 {
     return sk_slice_equal_nocase(sk_slice_text(word), "stop") &&
            appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
+}
+
+bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
+{
+    sk_entity entity;
+    if (appliance_of(change, id, key).kind != SK_APPLIANCE_MOTOR) return false;
+    sk_entity_get(change->keyspace, id, key, &entity);
+    sk_slice component = entity.fields[SK_ENTITY_COMPONENT], name = entity.fields[SK_ENTITY_NAME];
+    bool is_valve = sk_text_is_among(component.size ? component : name.size ? name : key, "valve");
+    return !is_valve || !order->is_wished;
 }
 
 static bool has_changed(const sk_series *series, uint64_t since_wall_ms)

@@ -278,7 +278,8 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     bool stores = find_series(keyspace, &store, id, key, &series), is_out = order->state == SK_ORDER_WRITING;
     sk_sample last;
     bool has_reported = find_last_report(&series, now_ms + (uint64_t)change->totals.wall_offset_ms, &last);
-    if (is_out && !order->is_spent) order->is_spent = sk_motor_has_moved(change, id, key, order->sent_ms);
+    bool is_once = sk_motor_is_told_once(change, id, key, order);
+    if (is_out && !order->is_spent) order->is_spent = is_once || sk_motor_has_moved(change, id, key, order->sent_ms);
     if (!is_out && sk_motor_is_stop(change, id, key, order->value)) { // whatever presence says
         order->state = SK_ORDER_DELIVERED;
         return true;
@@ -291,14 +292,14 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     } else if (sk_switch_is_away(keyspace, id) && !order->is_spent) {
         order->state = SK_ORDER_GIVEN;
         SAY(order->why, "the device is away");
-        return order->is_wished && try_while_away(change, id, key, order);
+        return order->is_wished && !is_once && try_while_away(change, id, key, order);
     } else if (!is_out) {
         order->state = stores ? SK_ORDER_WRITING : SK_ORDER_DELIVERED;
         order->sent_ms = now_ms;
         order->seen_ms = has_reported ? last.time : 0;
         order->former = has_reported ? sk_switch_mark(last.value) : 0;
         order->tries = 0;
-        order->is_spent = is_toggle(keyspace, id, key, order->value);
+        order->is_spent = is_once || is_toggle(keyspace, id, key, order->value);
         return true;
     } else if (now_ms >= order->sent_ms + PATIENCE_MS) {
         order->state = SK_ORDER_FAILED;

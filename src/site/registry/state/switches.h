@@ -7,7 +7,7 @@
 //     expired
 //
 // A command is repeated only while the series has not moved, so whoever acts at the device has the last word.
-// The other series of a blind or a lamp count too (motors.h).
+// The other series of a lamp or a valve count too, and most motors are told only once (motors.h).
 // An order for a rule's wish (outputs.h) does not expire, and is also sent while its device seems away.
 // No argument may be borrowed from the table. From level 5 on.
 #ifndef SK_SITE_REGISTRY_STATE_SWITCHES_H
