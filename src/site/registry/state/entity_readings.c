@@ -454,7 +454,7 @@ static void ingest(sk_mqtt_change *change, const entity_walk *all)
     (void)sk_link_write_apply(change->keyspace, &context, sk_buffer_slice(&change->command), &change->reply);
 }
 
-void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice from)
+void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice from, double number)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_series_store store = sk_series_store_of(keyspace);
@@ -464,10 +464,10 @@ void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     int64_t now_ms = (int64_t)keyspace->clock_ms + change->totals.wall_offset_ms;
     if (!sk_entity_get(keyspace, id, key, &entity) || !holds_until_changed(&entity) || now_ms < 0 ||
         entity.fields[SK_ENTITY_PROBLEM].size || !sk_entity_is_enabled(keyspace, id, key, &entity) ||
-        !sk_entity_link_get(keyspace, &row) || !sk_series_get(&store, from, &source) || !source.filled)
+        !sk_entity_link_get(keyspace, &row) || !sk_series_get(&store, from, &source))
         return;
     entity_walk all = {keyspace, &(sk_readings_link){.retention_ms = row.meta}, .time_ms = (uint64_t)now_ms};
-    entity_value value = {.kind = VALUE_READ, .number = source.newest.value};
+    entity_value value = {.kind = VALUE_READ, .number = number};
     sk_description described = sk_description_of(source.description);
     bool is_read = is(entity.fields[SK_ENTITY_TYPE], "state")
                        ? sk_state_word(described.words, value.number, &value.word)

@@ -19,8 +19,8 @@ bool sk_entity_stored_in(const sk_keyspace *keyspace, sk_slice id, sk_slice key,
 // A value that holds until it changes may not be sent again for months. So if such an entity has no series yet, it
 // begins with what its topic has retained.
 void sk_entity_take_retained(sk_mqtt_change *change, sk_slice id, sk_slice key);
-// Likewise, but it goes on with the newest value of another series, which the same hardware has had.
-void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice from);
+// Likewise, but it goes on with a value of another series, which the same hardware has had.
+void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice from, double number);
 
 // Whether a link with the option OWN stores a message. It does not if the topic has entities, or if the message is a
 // command: somebody else has sent it to a device that connects itself, or on a topic with a level such as `set`.

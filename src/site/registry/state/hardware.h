@@ -9,6 +9,7 @@
 #include "site/registry/state/table.h"
 
 // A further row of table.h. Its name is what hardware announces, and its bytes are the id that it has instead.
+// Its number is 1 if the name, as an id, is *spare*: a replacement has left it to the old hardware.
 #define SK_DEVICE_ROW_HARDWARE ((enum sk_device_row)'i')
 
 // Replaces an announced id with the one that this hardware has been given. False: it has no other.

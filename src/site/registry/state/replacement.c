@@ -12,8 +12,10 @@
 #include "site/registry/state/hardware.h"
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/order_rows.h"
+#include "site/registry/state/outputs.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/store.h"
+#include "site/series/state/series.h"
 
 enum { LISTED_MAX = 1000 };
 
@@ -22,6 +24,12 @@ enum { LISTED_MAX = 1000 };
 static bool is_announced(const sk_keyspace *keyspace, sk_slice id)
 {
     return sk_device_row_count(keyspace, SK_DEVICE_GROUP(ANNOUNCED, id)) > 0;
+}
+
+static bool is_known(const sk_keyspace *keyspace, sk_slice id)
+{
+    return sk_device_get(keyspace, id, &(sk_device){0}) || sk_announcer_finds_series(keyspace, id, &(sk_slice){0}) ||
+           sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id));
 }
 
 // Appends the device's announcements, each sized. False: one of them is not retained.
@@ -40,9 +48,9 @@ static const char *obstacle_of(const sk_keyspace *keyspace, sk_slice old, sk_sli
 {
     sk_device devices[2];
     if (!sk_device_is_word(old) || !sk_device_is_word(fresh) || !sk_device_get(keyspace, fresh, &devices[1]) ||
-        (!sk_device_get(keyspace, old, &devices[0]) && !sk_announcer_finds_series(keyspace, old, &(sk_slice){0}) &&
-         !sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, old))))
+        !is_known(keyspace, old))
         return "ERR no such device";
+    sk_device_get(keyspace, old, &devices[0]);
     if (sk_slice_equal(old, fresh)) return "ERR a device cannot replace itself";
     if (sk_device_has_credential(&devices[0]) || sk_device_has_credential(&devices[1]))
         return "ERR a device with a login is replaced by giving the new one the old one's id: see skein device secret";
@@ -55,10 +63,25 @@ static const char *obstacle_of(const sk_keyspace *keyspace, sk_slice old, sk_sli
 
 // ---- The exchange ----
 
+static bool is_spare(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_value row;
+    return sk_device_row_get(keyspace, SK_DEVICE_KEY(HARDWARE, id), &row) && row.meta;
+}
+
+static void mark_spare(sk_keyspace *keyspace, sk_slice id, bool spare)
+{
+    sk_buffer given = {0};
+    sk_buffer_set(&given, id);
+    if (sk_hardware_identify(keyspace, &given))
+        sk_device_row_put(keyspace, SK_DEVICE_KEY(HARDWARE, id), sk_buffer_slice(&given), spare);
+    sk_buffer_deinit(&given);
+}
+
 static void put_hardware(sk_keyspace *keyspace, sk_slice hardware, sk_slice id)
 {
     if (sk_slice_equal(hardware, id)) sk_device_row_remove(keyspace, SK_DEVICE_KEY(HARDWARE, hardware));
-    else sk_device_row_put(keyspace, SK_DEVICE_KEY(HARDWARE, hardware), id, 0);
+    else sk_device_row_put(keyspace, SK_DEVICE_KEY(HARDWARE, hardware), id, is_spare(keyspace, hardware));
 }
 
 static void exchange_ids(sk_keyspace *keyspace, sk_slice one, sk_slice other)
@@ -81,35 +104,45 @@ static void exchange_ids(sk_keyspace *keyspace, sk_slice one, sk_slice other)
 }
 
 // A device that was found by a further identifier is found no more once its id is gone, so each is given its id.
+// An announcement can name any identifier, so one that is another device's stays that.
 static void announce_as(sk_mqtt_change *change, sk_slice id, const sk_buffer *announcements)
 {
     sk_buffer hardware = {0};
     for (sk_reader in = sk_reader_make(sk_buffer_slice(announcements)); sk_reader_left(&in);) {
         sk_adoption_hear_as(change, sk_read_sized(&in), id, &hardware);
-        if (hardware.size) put_hardware(change->keyspace, sk_buffer_slice(&hardware), id);
+        sk_slice name = sk_buffer_slice(&hardware);
+        if (name.size && !is_known(change->keyspace, name) && !sk_hardware_identify(change->keyspace, &hardware))
+            put_hardware(change->keyspace, name, id);
     }
     sk_buffer_deinit(&hardware);
 }
 
-// A sized key and series for each entity.
-static void list_series(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
+// For each entity that has a value: its key, its series and that value, each sized.
+static void list_states(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
 {
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
     sk_buffer name = {0};
     sk_entity entity;
     for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
         sk_entity_stored_in(keyspace, id, key, &entity, &name);
+        if (!sk_series_get(&store, sk_buffer_slice(&name), &series) || !series.filled) continue;
         sk_write_sized(out, key);
         sk_write_sized(out, sk_buffer_slice(&name));
+        sk_write_sized(out, sk_slice_make(&series.newest.value, sizeof series.newest.value));
     }
     sk_buffer_deinit(&name);
 }
 
-// Otherwise the old sensor's "dry" would stand for a new one that has reported a leak already.
-static void take_states(sk_mqtt_change *change, sk_slice id, const sk_buffer *series)
+// Otherwise the old sensor's "dry" would stand for a new one that has reported a leak already, or the reverse.
+static void take_states(sk_mqtt_change *change, sk_slice id, const sk_buffer *states)
 {
-    for (sk_reader in = sk_reader_make(sk_buffer_slice(series)); sk_reader_left(&in);) {
+    for (sk_reader in = sk_reader_make(sk_buffer_slice(states)); sk_reader_left(&in);) {
         sk_slice key = sk_read_sized(&in);
-        sk_entity_take_state(change, id, key, sk_read_sized(&in));
+        sk_slice series = sk_read_sized(&in);
+        double value;
+        memcpy(&value, sk_read_sized(&in).data, sizeof value);
+        sk_entity_take_state(change, id, key, series, value);
     }
 }
 
@@ -118,7 +151,7 @@ void sk_run_device_replace(sk_command_call *call)
 {
     sk_keyspace *keyspace = call->keyspace;
     sk_slice old = call->argv[2], fresh = call->argv[3];
-    sk_buffer of_old = {0}, of_fresh = {0}, series = {0};
+    sk_buffer of_old = {0}, of_fresh = {0}, old_states = {0}, fresh_states = {0};
     if (!sk_device_call_is_home(call)) return;
     const char *error = call->context->level < SK_LEVEL_6 ? SK_ERR_NEEDS_LEVEL_6 : obstacle_of(keyspace, old, fresh);
     if (!error && !copy_announcements(keyspace, fresh, &of_fresh))
@@ -129,19 +162,24 @@ void sk_run_device_replace(sk_command_call *call)
         sk_mqtt_change change;
         sk_mqtt_change_begin_in(&change, keyspace, call->context);
         (void)copy_announcements(keyspace, old, &of_old);
-        list_series(keyspace, fresh, &series);
+        list_states(keyspace, old, &old_states);
+        list_states(keyspace, fresh, &fresh_states);
         exchange_ids(keyspace, old, fresh);
+        mark_spare(keyspace, old, false);
+        mark_spare(keyspace, fresh, true);
         (void)sk_device_remove(&change, fresh);
         sk_adoption_withdraw(&change, old);
+        sk_outputs_run_task(&change, old); // they find their switches gone, and so owe each cut-out to the new ones
         announce_as(&change, old, &of_fresh);
         announce_as(&change, fresh, &of_old);
         SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
             ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, old);
-        take_states(&change, old, &series);
+        take_states(&change, old, &fresh_states);
+        take_states(&change, fresh, &old_states);
         sk_mqtt_finish(&change);
         sk_reply_simple(&call->reply, "OK");
     }
-    sk_buffer *buffers[] = {&of_old, &of_fresh, &series};
+    sk_buffer *buffers[] = {&of_old, &of_fresh, &old_states, &fresh_states};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
 }
 
@@ -154,7 +192,7 @@ void sk_run_device_withdrawn(sk_command_call *call)
     for (sk_slice at = {0}; count < LISTED_MAX && sk_announcer_next_former(call->keyspace, &at, &former);) {
         call->steps += SK_WORK_STEPS;
         sk_keyspace_pace(call->keyspace, 1);
-        if (!former.name.size || is_announced(call->keyspace, former.id) ||
+        if (!former.name.size || is_announced(call->keyspace, former.id) || is_spare(call->keyspace, former.id) ||
             !sk_announcer_finds_series(call->keyspace, former.id, &(sk_slice){0}))
             continue;
         sk_reply_map(&call->reply, 2);
