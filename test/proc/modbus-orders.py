@@ -167,6 +167,7 @@ def on_one_machine():
             check("limt: the device has no such set-point; it has late, limit, mute" in said and "10 is outside 0..9" in said, said)
         for patch in '{"limt":1}', '{"Mute":1,"note":1}', '{"mute":10,"note":1}':
             site.skein("device", "desire", "drive", patch, code=1)
+        check("cannot write" in site.skein("rule", "add", "cut", "heat > 80", "--switch", "drive/limit=0", code=1), "this cut-out could never work")
         expect(site.skein("device", "desire", "drive", '{"limt":1}', "--unchecked"), "1\n")
         said = site.skein("device", "desire", "drive", '{"late":1,"date":1,"mute_reason":1}')
         expect(said.count("taken as a note"), 2)

@@ -42,12 +42,25 @@ static const char *patch_of(sk_arena *arena, sk_slice key, sk_slice word)
     return sk_words_last(&kept);
 }
 
+// Of the devices without switches, only one with set-points finds fault with a patch. True: the server has failed.
+static bool refuse_set_point(sk_server *server, sk_slice id, const char *patch)
+{
+    const sk_slice request[] = {sk_slice_text("DEVICE"), sk_slice_text("CHECK"), id, sk_slice_text(patch)};
+    if (sk_server_call(server, 4, request)) {
+        if (server->reply && server->code != SK_EXIT_TRY_LATER) server->code = 0;
+    } else if (server->reply->count) {
+        sk_server_fail(server, SK_EXIT_FAILED,
+                       sk_slice_text("--switch cannot write a Modbus device's set-points: see docs/manual/orders.md"));
+    }
+    return server->code != 0;
+}
+
 // A site's file has no devices, so a new site gets its rules first.
-static bool is_yet_to_come(sk_server *server, sk_slice id)
+static bool is_yet_to_come(sk_server *server, sk_slice id, const char *patch)
 {
     const sk_slice request[] = {sk_slice_text("DEVICE"), sk_slice_text("ENTITIES"), id};
     char shown[SHOWN_SIZE];
-    if (sk_server_call(server, 3, request) || server->reply->count) return false;
+    if (sk_server_call(server, 3, request) || server->reply->count || refuse_set_point(server, id, patch)) return false;
     fprintf(stderr, "skein rule: no device %s with switches is known yet, so --switch was not checked\n",
             sk_terminal_copy(shown, sizeof shown, id));
     return true;
@@ -78,7 +91,8 @@ int sk_rule_switch_spell(sk_server *server, const sk_arguments *arguments, sk_wo
     (void)sk_text_next(&values, ',', &second);
     sk_slice safe = values;
     if (!find_device(server, words->arena, sk_slice_make(given, strcspn(given, "=")), &id, &name)) return server->code;
-    if (!name.size || !is_yet_to_come(server, id)) {
+    if (!name.size || !is_yet_to_come(server, id, patch_of(words->arena, name, first))) {
+        if (name.size && server->code) return server->code;
         const char *key = sk_switch_choose(server, words->arena, id, name, first);
         if (!key || !sk_switch_patch(server, words->arena, id, key, first) ||
             (second.size && !sk_switch_patch(server, words->arena, id, key, second)) ||
