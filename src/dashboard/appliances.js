@@ -19,7 +19,7 @@ export const partsOf = ({ entity }, all) => (entity?.role === "main" ? all.filte
 /** @param {Present} [present] @returns {string | undefined} */
 function wordOf(present) {
   const word = present?.description.words?.[Number(present.value)]?.toLowerCase();
-  return STATES[word] ?? word;
+  return Object.hasOwn(STATES, word) ? STATES[word] : word;
 }
 
 /** @param {Present} [present] @returns {Child} */

@@ -110,6 +110,8 @@ async function appliances() {
   await press("Sound", row("Siren"));
   await submit("Sound");
   await sends("Siren fire");
+  await house.report("Blind", { state: "constructor", position: 70 }); // every object of JavaScript has that
+  await shows(".device", /^Blind.*constructor/);
   await house.renewBlind();
   await press("Replace an old one");
   await submit("Replace");
