@@ -1,5 +1,7 @@
 #include "kit/selection.h"
 
+#include <stdio.h>
+
 #include "kit/errors.h"
 #include "kit/series_removal.h"
 #include "site/series/format/selector.h"
@@ -63,4 +65,28 @@ void sk_select_series(sk_server *server, const char *selector, sk_word_list *key
     sk_series_find_by_labels(server, &match, keys);
     if (server->code && sk_server_failed_with(server, SK_ERROR_OF_SERIES) && spell_as_filter(selector, &conditions))
         sk_series_find_by_labels(server, &conditions, keys);
+}
+
+void sk_select_in_place_of_key(sk_server *server, const char *word, sk_word_list *keys)
+{
+    if (server->code || !sk_is_surely_selector(word) || sk_is_open_selector(word)) return;
+    if (!sk_server_ask(server, (const char *const[]){"EXISTS", word, NULL}) && !server->reply->integer)
+        sk_select_series(server, word, keys);
+    if (server->code && server->reply) (void)sk_server_open(server);
+}
+
+void sk_advise_quotes(sk_server *server, const char *word)
+{
+    sk_arena arena = {0};
+    sk_word_list keys = {.arena = &arena};
+    sk_buffer quoted = {0};
+    sk_select_in_place_of_key(server, word, &keys);
+    sk_selector_quote_all(&quoted, sk_slice_text(word));
+    if (keys.count)
+        fprintf(stderr,
+                "skein series: %s is taken as the key of a series to come. For the %zu series with these labels, "
+                "write '%.*s'\n",
+                word, keys.count, (int)quoted.size, (const char *)quoted.data);
+    sk_buffer_deinit(&quoted);
+    sk_arena_deinit(&arena);
 }

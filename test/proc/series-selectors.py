@@ -48,6 +48,18 @@ def all_agree(site):
         site.pipeline(1, [("UPLINK", "DROP", "up"), ("RULE", "DROP", "warm")])
 
 
+def without_quotes(site):
+    word, found = "temp{kind=freezer}", say(site, "series", "export", 'temp{kind="freezer"}')
+    expect(say(site, "series", "export", word), found)
+    for words, outcome in (("set", word, "--unit", "K"), "changed 0 series; new"), (("downsample", word, "raw", "forever"), "found 0"):
+        said = say(site, "series", *words)
+        check(outcome in said and """write 'temp{kind="freezer"}'""" in said, said)
+    say(site, "series", "downsample", word, "--drop")
+    site.call(1, "TS.ADD", word, NOW, 7)
+    expect(json.loads(say(site, "series", "export", word, "--json"))["key"], word)
+    site.call(1, "DEL", word)
+
+
 def uplinks_follow_devices(site):
     site.call(1, "UPLINK", "CREATE", "matched", "SERIES", "MATCH", '{kind="freezer"}')
     site.call(1, "UPLINK", "CREATE", "filtered", "SERIES", "FILTER", "kind=freezer")
@@ -114,7 +126,7 @@ def main():
             site.call(1, "DEVICE", "ADD", device, "KIND", kind, "PLACE", place, "NAME", f"The {device}")
             for moment in NOW - 9 * DAY, NOW:
                 site.call(1, "TS.ADD", key_of(device), moment, 1, "LABELS", "__name__", "temp", "device", device, "topic", "state")
-        for part in all_agree, uplinks_follow_devices, policies_follow_devices, removed_devices_stay_selected, another_space, refusals:
+        for part in all_agree, without_quotes, uplinks_follow_devices, policies_follow_devices, removed_devices_stay_selected, another_space, refusals:
             part(site)
 
 

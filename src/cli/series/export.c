@@ -11,6 +11,7 @@
 #include "cli/series/sheet.h"
 #include "cli/series/totals.h"
 #include "kit/output.h"
+#include "kit/selection.h"
 #include "kit/terminal.h"
 #include "site/series/format/duration.h"
 #include "wire/codec.h"
@@ -78,12 +79,25 @@ static bool is_downsampled(sk_slice key)
            rest.data[rest.size - 1] > '9';
 }
 
-// Appends the word, or the series that match it if it is a pattern and no key. Each gets its size before it.
+// False: the word is a key, or selects nothing.
+static bool select_keys(sk_server *server, const char *word, sk_buffer *keys, size_t *count)
+{
+    sk_arena arena = {0};
+    sk_word_list found = {.arena = &arena};
+    sk_select_in_place_of_key(server, word, &found);
+    for (size_t i = 0; i < found.count; i++) sk_write_sized(keys, sk_slice_text(found.list[i]));
+    *count += found.count;
+    sk_arena_deinit(&arena);
+    return found.count > 0;
+}
+
+// Appends the word, or the series that it means if it is no key. Each gets its size before it.
 static int find_keys(sk_series_session *session, const char *word, sk_buffer *keys, size_t *count)
 {
     const sk_resp_value *reply;
     sk_slice pattern = sk_slice_text(word);
     bool is_pattern = strpbrk(word, "*?");
+    if (select_keys(&session->server, word, keys, count)) return 0;
     int code = is_pattern ? sk_series_call(session, 2, (sk_slice[]){sk_slice_text("EXISTS"), pattern}, &reply) : 0;
     if (code) return code;
     if (!is_pattern || reply->integer) {

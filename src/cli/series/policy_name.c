@@ -48,6 +48,7 @@ void sk_policy_name_spell(sk_series_session *session, sk_word_list *out)
     sk_word_list name = {.arena = out->arena};
     sk_server server;
     sk_server_init_cluster(&server, arguments, 0);
+    if (!has_filter && arguments->count > 2) sk_advise_quotes(&server, word);
     if (!has_filter && sk_is_open_selector(word) && spell_selector(&server, word, key, &name))
         sk_words_add_list(out, name.list, name.count);
     else sk_words_add(out, key);

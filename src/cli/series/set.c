@@ -217,6 +217,7 @@ static void set(setting *job, const sk_arguments *arguments, int64_t from)
     job->prefix = sk_series_prefix_of(&job->spaces, job->pattern);
     for (size_t i = 0; i < job->spaces.ordered.count; i++)
         job->has_patterns |= !strcmp(job->spaces.ordered.list[i], job->prefix);
+    if (!sk_cli_value(arguments, "--drop")) sk_advise_quotes(job->server, job->pattern);
     // A selector describes the series that it means now, unless it is the key of one.
     if (sk_is_open_selector(job->pattern) &&
         !sk_server_ask(job->server, (const char *const[]){"EXISTS", job->pattern, NULL}))
