@@ -17,6 +17,7 @@ static struct {
     connection client;
     sk_node_host_ops ops;
     int64_t error_ms; // of the node's clock
+    bool serves_mqtt; // from its next start on
 } site;
 
 static inline int64_t true_ms(void)
@@ -59,6 +60,7 @@ static inline int site_open(void **state)
     world_prepare(&config);
     world_open(&site.w, &config);
     site.error_ms = 0;
+    site.serves_mqtt = false;
     site.ops = host_ops;
     site.ops.wall_us = running_wall_us;
     site.w.host.ops = &site.ops;
@@ -89,6 +91,7 @@ static inline void site_cut_power(sk_ns duration)
     w->now += duration;
     sim_disk_time(w->disk, w->now);
     world_prepare(&config);
+    config.mqtt.on = site.serves_mqtt;
     assert_int_equal(sk_node_open(&w->node, &config, &identity, &w->host, sim_disk_face(w->disk), &w->sink, w->now,
                                   problem, sizeof problem),
                      0);

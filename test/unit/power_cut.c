@@ -1,6 +1,7 @@
 // A node without a clock battery, through power cuts and the steps that confirm its time.
 #include "redis/keyspace/site_time.h"
 #include "server/command/command.h"
+#include "site/broker/node/mqtt.h"
 #include "test/support/timed_node.h"
 
 #define HOUR (60 * MINUTE)
@@ -150,6 +151,60 @@ static void deadlines_lose_two_outages_and_locks_none(void **state)
     assert_string_equal(say("EXISTS job"), ":1\r\n");
 }
 
+// Connects with a stored session, subscribes unless `filter` is NULL, and leaves. Returns the topics that it has got.
+static const char *visit(const char *id, const char *filter)
+{
+    static char topics[200];
+    connection device = {0};
+    device.client = sk_node_client_open_as(site.w.node, &sk_mqtt_dialect, &device, "10.0.1.1:1");
+    sk_mqtt_put_connect(
+        &device.input,
+        &(sk_mqtt_connect){.version = SK_MQTT_5, .client_id = sk_slice_text(id), .session_expiry_s = SK_MQTT_NEVER});
+    if (filter)
+        sk_mqtt_put_subscribe(&device.input, SK_MQTT_5, SK_MQTT_SUBSCRIBE, 1, (sk_slice){0},
+                              &(sk_mqtt_subscription){.text = sk_slice_text(filter), .qos = 1}, 1);
+    for (int i = 0; i < 5; i++) {
+        feed(&site.w, &device);
+        wait_ms(200);
+    }
+    assert_true(device.client && device.output.size && !device.input.size);
+    topics[0] = 0;
+    sk_mqtt_frame frame;
+    for (size_t at = 0, length = 0; at < device.output.size; at += frame.size) {
+        sk_mqtt_packet packet;
+        assert_false(sk_mqtt_frame_read(sk_buffer_part(&device.output, at, device.output.size - at), SIZE_MAX, &frame));
+        assert_false(sk_mqtt_decode(&frame, SK_MQTT_5, SK_MQTT_FROM_SERVER, &packet));
+        if (packet.type != SK_MQTT_PUBLISH) continue;
+        length += (size_t)snprintf(topics + length, sizeof topics - length, "%.*s ", (int)packet.publish.topic.size,
+                                   (const char *)packet.publish.topic.data);
+    }
+    disconnect(&site.w, &device);
+    wait_ms(500);
+    return topics;
+}
+
+static void no_message_comes_late_under_a_guess(void **state)
+{
+    site.serves_mqtt = true;
+    site_cut_power(SK_S);
+    (void)visit("early", "#");
+    (void)visit("late", "#");
+    (void)visit("member", "$share/group/#");
+    MUST("MQTT PUBLISH a-short on QOS 1 RETAIN EX 600");
+    MUST("MQTT PUBLISH b-long on QOS 1 RETAIN EX 36000");
+    MUST("MQTT PUBLISH c-endless on QOS 1 RETAIN");
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    MUST("MQTT PUBLISH d-fresh on QOS 1 RETAIN EX 600");
+    assert_true(guesses());
+    assert_string_equal(visit("early", NULL), "c-endless d-fresh ");
+    assert_string_equal(visit("member", NULL), "c-endless d-fresh ");
+    assert_string_equal(visit("new", "#"), "c-endless d-fresh ");
+    assert_null(strstr(say("MQTT GET #"), "a-short"));
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_string_equal(visit("late", NULL), "b-long c-endless d-fresh ");
+    assert_string_equal(visit("newer", "#"), "b-long c-endless d-fresh ");
+}
+
 static void a_sound_clock_is_believed_until_a_server_refutes_it(void **state)
 {
     int64_t before_ms = report(1);
@@ -195,6 +250,7 @@ int main(void)
         TEST(buckets_follow_the_move),
         TEST(a_late_confirmation_leaves_readings_marked),
         TEST(deadlines_lose_two_outages_and_locks_none),
+        TEST(no_message_comes_late_under_a_guess),
         TEST(a_sound_clock_is_believed_until_a_server_refutes_it),
         TEST(a_date_far_ahead_leaves_nothing_behind),
         TEST(other_spaces_follow),

@@ -8,6 +8,7 @@
 #include "site/broker/node/received.h"
 #include "site/broker/node/refusal.h"
 #include "site/broker/node/subscriptions.h"
+#include "site/broker/state/unknown_age.h"
 
 enum {
     PACE_BYTES = 256 * 1024,     // with more unread output than this, only QoS 0 passes the queue
@@ -269,7 +270,8 @@ static bool send_new(sk_mqtt_connection *connection, const sk_mqtt_outgoing *out
         packet->id = sequence ? id_of_sequence(connection, sequence) : free_id(connection);
         if (!packet->id) return false;
     }
-    bool sends = may_send(connection, &outgoing->message, packet, false) &&
+    bool sends = !sk_mqtt_may_have_expired(connection->broker->keyspace, &outgoing->message, sequence) &&
+                 may_send(connection, &outgoing->message, packet, false) &&
                  !sk_mqtt_has_received(connection, sequence, &outgoing->message);
     if (!sends || !packet->qos) {
         if (sends) put(connection, packet, false);
@@ -552,6 +554,7 @@ static bool step_walk(sk_mqtt_connection *connection, const sk_mqtt_item *first)
     if (walked == SK_MQTT_WALK_ENDED) sk_mqtt_item_pop(connection);
     if (!connection->sender.queue.count) sk_ring_deinit(&connection->sender.queue); // most never need it again
     if (walked != SK_MQTT_WALK_FOUND || is_newer(&found, one->sequence, one->arrivals)) return true;
+    if (sk_mqtt_may_have_expired(broker->keyspace, &found.message, found.stamp.sequence)) return true;
     sk_mqtt_outgoing outgoing = {.message = found.message, .retained = true};
     uint32_t identifier;
     sk_mqtt_publish packet = packet_of(&outgoing, first->options, &identifier);

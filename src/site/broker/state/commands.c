@@ -16,6 +16,7 @@
 #include "site/broker/state/link_options.h"
 #include "site/broker/state/readers.h"
 #include "site/broker/state/restore.h"
+#include "site/broker/state/unknown_age.h"
 #include "site/broker/state/waiting.h"
 
 enum { PAYLOAD_MAX = 8 * 1024 * 1024, LINKS_MAX = 256, COUNT_DEFAULT = 1000, COUNT_MAX = 10000 }; // decide outcomes
@@ -153,6 +154,12 @@ static sk_mqtt_local snapshot_local(const sk_command_call *call)
     return copy;
 }
 
+static bool is_current(const sk_command_call *call, const sk_mqtt_retained *one)
+{
+    return (!one->message.expires_ms || one->message.expires_ms > call->context->clock_ms) &&
+           !sk_mqtt_may_have_expired(call->keyspace, &one->message, one->stamp.sequence);
+}
+
 // MQTT GET filter [AFTER topic] [COUNT n]
 void sk_run_mqtt_get(sk_command_call *call)
 {
@@ -167,9 +174,7 @@ void sk_run_mqtt_get(sk_command_call *call)
         sk_keyspace_pace(call->keyspace, 1 + from.size / SK_WORK_STEPS);
         walked = sk_mqtt_retained_next(call->keyspace, &local, call->argv[2], &from, &found);
         call->steps += SK_WORK_STEPS;
-        if (walked != SK_MQTT_WALK_FOUND ||
-            (found.message.expires_ms && found.message.expires_ms <= call->context->clock_ms))
-            continue;
+        if (walked != SK_MQTT_WALK_FOUND || !is_current(call, &found)) continue;
         sk_reply_bulk(&body, found.message.topic);
         sk_reply_bulk(&body, found.message.payload);
         count++;
@@ -208,8 +213,7 @@ static bool reply_topic(const sk_command_call *call, sk_slice topic, bool whole,
     uint64_t now_ms = call->context->clock_ms;
     sk_mqtt_retained kept = {0};
     sk_value recent = {0};
-    bool retained = sk_mqtt_retained_get(call->keyspace, local, topic, &kept) &&
-                    (!kept.message.expires_ms || kept.message.expires_ms > now_ms);
+    bool retained = sk_mqtt_retained_get(call->keyspace, local, topic, &kept) && is_current(call, &kept);
     bool heard = local && sk_tree_get(&local->recent, topic, &recent);
     if (!retained && !heard) return false;
     const uint8_t *at = recent.bytes.data;

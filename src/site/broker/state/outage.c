@@ -1,10 +1,7 @@
 #include "site/broker/state/outage.h"
 
 #include "site/broker/state/session.h"
-
-// A message does not say when it was published. So this counter has the broker's sequence at the last return, and that
-// return's clock in its bytes.
-static const char return_row[] = "mqtt-return";
+#include "site/broker/state/unknown_age.h"
 
 static uint64_t sequence_at_return(sk_mqtt_change *change, const sk_outage *outage)
 {
@@ -13,8 +10,8 @@ static uint64_t sequence_at_return(sk_mqtt_change *change, const sk_outage *outa
     (void)sk_put_u64(bytes, outage->back_clock_ms);
     sk_slice clock = sk_slice_make(bytes, sizeof bytes);
     if (outage->kind == SK_OUTAGE_GUESSED || (outage->kind == SK_OUTAGE_MEASURED && outage->lost_ms))
-        sk_metadata_put(metadata, SK_TABLE_COUNTERS, sk_slice_text(return_row), clock, change->totals.sequence);
-    sk_value row = sk_metadata_counter(metadata, return_row);
+        sk_metadata_put(metadata, SK_TABLE_COUNTERS, sk_slice_text(SK_MQTT_RETURN_ROW), clock, change->totals.sequence);
+    sk_value row = sk_metadata_counter(metadata, SK_MQTT_RETURN_ROW);
     return sk_slice_equal(row.bytes, clock) ? row.meta : 0;
 }
 

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "site/broker/state/flood.h"
 #include "site/broker/state/readers.h"
+#include "site/broker/state/unknown_age.h"
 #include "site/series/state/excess.h"
 
 enum { TRIM_AT_LEAST = 256 }; // rows, however small the budget: finding the bound may have cost more
@@ -128,6 +129,13 @@ void sk_mqtt_enqueue_shared(sk_mqtt_change *change, uint64_t group, uint8_t qos,
     put_listed(change, group, change->totals.sequence, 0, 0);
 }
 
+// Dealing gives a message a new sequence, with which it would pass for one from after the outage.
+static bool may_have_expired(const sk_keyspace *keyspace, sk_slice bytes, uint64_t sequence)
+{
+    sk_mqtt_message message;
+    return sk_mqtt_message_read(bytes, &message) && sk_mqtt_may_have_expired(keyspace, &message, sequence);
+}
+
 bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget)
 {
     const sk_keyspace *keyspace = change->keyspace;
@@ -141,7 +149,8 @@ bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget)
             return false;
         }
         bool stays = false;
-        if (sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, next.number), &stored)) {
+        if (sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, next.number), &stored) &&
+            !may_have_expired(keyspace, stored.bytes, next.number)) {
             sk_buffer_set(&change->value, stored.bytes);
             *budget -= (int64_t)(stored.bytes.size / SK_WORK_BYTES);
             if (!deal_one(change, group, 1, sk_buffer_slice(&change->value))) {
