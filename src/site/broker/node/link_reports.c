@@ -5,6 +5,7 @@
 #include "node/members/wall.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/link_space.h"
+#include "site/broker/state/link_overflow.h"
 #include "site/broker/state/link_write.h"
 
 enum { REPORTS_MAX = 256 * SK_LINK_NEWS_KINDS }; // for as many links as there can be
@@ -101,6 +102,7 @@ void sk_mqtt_link_report(sk_broker *broker, uint64_t id, sk_link_news news)
     news = sk_link_news_cut(news);
     one->count++;
     one->waits = can_wait(broker, id, news.kind);
+    if (sk_link_is_overflow(sk_slice_make(one->reason, one->reason_size)) && !sk_link_is_overflow(news.reason)) return;
     one->topic_size = news.topic.size;
     one->reason_size = news.reason.size;
     if (news.topic.size) memcpy(one->topic, news.topic.data, news.topic.size);

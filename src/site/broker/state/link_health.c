@@ -3,9 +3,10 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/words.h"
+#include "site/broker/state/link_overflow.h"
 #include "site/series/state/share.h"
 
-enum { FAILURE_AGED_MS = 10 * 60 * 1000, LATELY_MS = 60 * 60 * 1000 }; // the first decides outcomes
+enum { FAILURE_AGED_MS = 10 * 60 * 1000, LATELY_MS = 60 * 60 * 1000 }; // they decide outcomes
 
 uint64_t sk_link_id(sk_mqtt_route_name row)
 {
@@ -82,6 +83,13 @@ bool sk_link_had_lately(const sk_link_health *health, enum sk_link_news_kind kin
 
 // ---- Changing ----
 
+static bool would_hide_overflow(const sk_link_health *health, sk_link_news news, uint64_t now_ms)
+{
+    return news.kind == SK_LINK_UNREAD && !sk_link_is_overflow(news.reason) &&
+           sk_link_is_overflow(health->tallies[SK_LINK_UNREAD].reason) &&
+           sk_link_had_lately(health, SK_LINK_UNREAD, now_ms);
+}
+
 static void note(sk_mqtt_change *change, uint64_t id, sk_link_news news, uint64_t count)
 {
     int64_t wall_ms = (int64_t)change->keyspace->clock_ms + change->totals.wall_offset_ms;
@@ -91,6 +99,8 @@ static void note(sk_mqtt_change *change, uint64_t id, sk_link_news news, uint64_
     if (news.kind == SK_LINK_STORED) {
         if (!sk_link_is_mended_by(&health, news.topic, now_ms)) return;
         health.is_failing = false;
+    } else if (change->totals.level >= SK_LEVEL_6 && would_hide_overflow(&health, news, now_ms)) {
+        health.tallies[SK_LINK_UNREAD].count += count;
     } else {
         news = sk_link_news_cut(news);
         sk_link_tally *tally = &health.tallies[news.kind];

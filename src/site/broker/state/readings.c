@@ -9,6 +9,7 @@
 #include "mqtt/topic.h"
 #include "site/broker/state/field_path.h"
 #include "site/broker/state/link_describe.h"
+#include "site/broker/state/link_overflow.h"
 #include "site/broker/state/payload.h"
 #include "site/series/format/batcher.h"
 #include "site/series/format/text.h"
@@ -212,8 +213,8 @@ static void write_batch(payload_walk *all, size_t depth, double value, sk_slice 
 static void add(payload_walk *all, size_t depth, const field_choice *chosen, double value, sk_slice word)
 {
     if (all->count == SK_READINGS_MAX || !spell_key(all, depth, chosen)) {
-        all->loss = all->count == SK_READINGS_MAX ? "it has more than 256 numbers: choose some with FIELD"
-                                                  : "the key of a series would have more than 1024 bytes";
+        all->loss =
+            all->count == SK_READINGS_MAX ? SK_LINK_OVERFLOW : "the key of a series would have more than 1024 bytes";
         return;
     }
     if (all->link->level >= SK_LEVEL_4 && has_key(all))
