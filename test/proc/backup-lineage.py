@@ -2,12 +2,16 @@
 """A machine that starts from an old image of its card leaves the newer backups alone, and a restore chooses by epoch and not by the clock."""
 import glob
 import os
+import pathlib
 import re
 import shutil
+import struct
+import time
+import unittest.mock
 
 from backups import saved
 from connectors import Machines
-from harness import check, expect, run, wait_for
+from harness import BUILD, check, expect, run, wait_for
 from nodes import fields, skein
 
 
@@ -98,6 +102,21 @@ def a_restored_older_backup_goes_on(site, vault, passphrase):
     check(set(backups(vault)) > set(before), backups(vault))
 
 
+def the_site_dates_its_backups(site: Machines, vault: str) -> None:
+    """Only the date tells a restored site's backups from the former site's, and its new machine's clock may be behind."""
+    control = pathlib.Path(site.path("control"))
+    control.write_bytes(struct.pack("=304xq", -30 * 86400 * 10**9).ljust(4096, b"\0"))  # the shim's wall_offset_ns
+    site.kill_runner(1)
+    for path in backups(vault):
+        redate(path, 2020)
+    before = set(backups(vault))
+    today = time.strftime("%Y%m%d", time.gmtime())
+    with unittest.mock.patch.dict(os.environ, LD_PRELOAD=f"{BUILD}/nemesis-shim.so", NEMESIS_CONTROL=str(control)):
+        site.start_runner(1)
+    (new,) = wait_for("the next backup", lambda: set(backups(vault)) - before, 300)
+    check(new.rpartition("-")[2] >= today, new)
+
+
 def main():
     with Machines(1) as site:
         vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", "four plain words"))
@@ -105,6 +124,8 @@ def main():
         an_old_image_changes_nothing(site, vault)
         a_successor_comes_first(site, vault, passphrase)
         a_restored_older_backup_goes_on(site, vault, passphrase)
+        if os.path.exists(f"{BUILD}/nemesis-shim.so"):  # builds with sanitizers have none
+            the_site_dates_its_backups(site, vault)
 
 
 run(main)

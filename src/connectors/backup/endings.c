@@ -3,11 +3,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include "base/level.h"
 #include "base/text.h"
 #include "base/words.h"
+#include "connectors/backup/now.h"
 #include "kit/optional.h"
 #include "resp/number.h"
 
@@ -125,7 +125,7 @@ static bool put(const sk_archive *archive, const endings_name *name, sk_endings_
     if (getrandom(&file->nonce, sizeof file->nonce, 0) != sizeof file->nonce)
         return sk_store_fail(archive->store, true, "this machine gives no random bytes");
     memcpy(file->salt, archive->salt, sizeof file->salt);
-    file->time_s = (uint64_t)time(NULL);
+    file->time_s = (uint64_t)sk_backup_now_s(archive->store->connector);
     if (!file->since_s) file->since_s = file->time_s;
     sk_buffer bytes = {0};
     sk_endings_file_write(file, &archive->key, &bytes);

@@ -1,10 +1,10 @@
 // The connector `backup`. The store itself says when the last one was made, so what counts is what could
 // really be restored.
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/numbers.h"
 #include "connectors/backup/endings.h"
+#include "connectors/backup/now.h"
 #include "connectors/backup/probe.h"
 #include "connectors/backup/save.h"
 #include "connectors/backup/settings.h"
@@ -50,6 +50,7 @@ static bool check(sk_connector *connector)
     if (without) job->saver.choice.without = sk_slice_text(without);
     sk_connector_allow(connector, "+backup");
     sk_connector_allow(connector, "+space|list");
+    sk_connector_allow(connector, "+node|clock");
     return true;
 }
 
@@ -91,10 +92,10 @@ static void expect_next(sk_connector *connector, int64_t age_s)
 }
 
 // Seconds since it was made. -1: it is dated in the future, so its age is not known.
-static int64_t age_of(const sk_backup_name *name)
+static int64_t age_of(const sk_backup_name *name, int64_t now_s)
 {
     enum { AGE_S_MAX = 50 * 366 * 86400 }; // its nanoseconds fit
-    int64_t age_s = time(NULL) - name->time_s;
+    int64_t age_s = now_s - name->time_s;
     return age_s < -CLOCKS_APART_S ? -1 : age_s < 0 ? 0 : age_s < AGE_S_MAX ? age_s : AGE_S_MAX;
 }
 
@@ -118,8 +119,10 @@ static int64_t go_round(sk_connector *connector)
     }
     bool has_endings = !saver->is_incremental || sk_endings_save(&job->endings, archive); // a failure stops no backup
     job->store.persists = true;
-    sk_backup_name next = {sk_saver_next_number(saver), time(NULL)};
-    int64_t age_s = saver->is_whole && !saver->is_outdated ? age_of(&archive->backups[archive->count - 1]) : -1;
+    sk_backup_name next = {sk_saver_next_number(saver), sk_backup_now_s(connector)};
+    sk_ns began = sk_client_now();
+    int64_t age_s =
+        saver->is_whole && !saver->is_outdated ? age_of(&archive->backups[archive->count - 1], next.time_s) : -1;
     if (saver->newest.is_partial) { // the next is due as soon as it can be complete
         sk_connector_forget_success(connector);
         if (age_s >= 0 && age_s < job->every_s && !sk_saver_could_complete(saver)) return -1;
@@ -144,7 +147,7 @@ static int64_t go_round(sk_connector *connector)
                 sk_store_fail(&job->store, false, "the last backup is partial, and is to be repeated");
             return -1;
         }
-        age_s = time(NULL) - next.time_s;
+        age_s = (int64_t)((sk_client_now() - began) / SK_S);
         if (!sk_connector_is_failing(connector)) report(connector, "saving");
         sk_connector_succeeded(connector, 0);
         expect_next(connector, 0);
