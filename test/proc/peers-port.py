@@ -25,7 +25,8 @@ def main():
             cannot_run("it needs user namespaces, and iproute2")
         os.execvp("unshare", namespace + [sys.executable, __file__, "inside"])
     with Site(3) as site:
-        site.call(1, "PING")
+        for number in 1, 2:
+            site.call(number, "PING")  # It has written its identity by then.
         site.end(1)
         site.end(2)
         site.start(1)  # first, and with the founders that its directory remembers
