@@ -36,6 +36,7 @@ struct group {
     sk_ring mail, kept;                           // of letter
     enum post (*post)(group *g, const letter *l); // NULL: all is delivered
     uint64_t seen[GROUP_MAX + 1];                 // for `post` to count in
+    uint16_t level;                               // The nodes greet as programs of this level; 0: of their own.
 };
 
 static inline void letters_drop(sk_ring *letters)
@@ -121,6 +122,7 @@ static inline void group_link(group *g, sk_node_id a, sk_node_id b)
     sk_hello from_one, from_other;
     sk_node_hello(one, &from_one);
     sk_node_hello(other, &from_other);
+    if (g->level) from_one.feature_level = from_other.feature_level = g->level;
     assert_int_equal(sk_node_peer_judge(other, &from_one, why, sizeof why), 0);
     assert_int_equal(sk_node_peer_judge(one, &from_other, why, sizeof why), 0);
     sk_node_peer_up(one, &from_other);

@@ -29,12 +29,18 @@ static int64_t ask_number(group *g, sk_node_id id, const char *line)
     return strtoll(reply + 1, NULL, 10);
 }
 
-static void open_three(group *g)
+static void open_three_at(group *g, uint16_t level)
 {
     group_prepare(g, 3);
+    g->level = level;
     group_open(g);
     GROUP_UNTIL(g, group_leader(g) == 1);
     group_run(g, SK_S);
+}
+
+static void open_three(group *g)
+{
+    open_three_at(g, SK_LEVEL);
 }
 
 static void stop_all(group *g)
@@ -318,14 +324,15 @@ static void O07_an_outage_that_nobody_could_measure(void **state)
     }
 }
 
-// Node 3 stays away, so the snapshots have an offset on which no majority has agreed.
+// Node 3 stays away, so the snapshots have an offset on which no majority has agreed. At level 6 the slow
+// clock is also doubted, so only level 5 depends on that offset alone.
 static void O08_a_wrong_clock_of_two_moves_no_time_after_a_snapshot(void **state)
 {
-    for (unsigned i = 0; i < 4; i++) {
+    for (unsigned i = 0; i < 8; i++) {
         group g;
-        open_three(&g);
+        open_three_at(&g, i < 4 ? SK_LEVEL_5 : SK_LEVEL);
         ask_node(&g, 1, "SET before v");
-        g.nodes[1 + i % 2].wall_error_ms = i / 2 ? year_ms : -year_ms;
+        g.nodes[1 + i % 2].wall_error_ms = i / 2 % 2 ? year_ms : -year_ms;
         stop_all(&g);
         for (int life = 0; life < 2; life++) {
             for (sk_node_id id = 1; id <= 2; id++) group_start(&g, id);
