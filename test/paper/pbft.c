@@ -602,6 +602,31 @@ static void B08_a_snapshot_needs_two_signatures(void **state)
     finish(c);
 }
 
+// After a restart the others have the batches only in their snapshots, and have lost the COMMITs for them.
+static void B08_the_word_of_two_shows_that_a_snapshot_is_needed(void **state)
+{
+    cluster *c = four(0);
+    for (enum sk_pbft_kind kind = SK_PBFT_BUNDLE; kind < SK_PBFT_KIND_END; kind++) only_to(c, kind, ~8u);
+    write_at(c, 0);
+    sk_pbft_certificate no_commits = {0};
+    sk_pbft_timeouts no_timeouts = {0};
+    sk_pbft_message status = {.kind = SK_PBFT_STATUS,
+                              .number = 1,
+                              .committed = 1,
+                              .lock = &replica_at(c, 0)->lock,
+                              .commit = &no_commits,
+                              .timeouts = &no_timeouts};
+    for (unsigned from = 0; from < 2; from++) {
+        inject(c, from, 3, status);
+        for (uint64_t turn = replica_at(c, 3)->fetch.turn, waited = 0; replica_at(c, 3)->fetch.turn == turn; waited++) {
+            assert_in_range(waited, 0, 1000);
+            run_for(c, 100 * SK_MS);
+        }
+        assert_int_equal(replica_at(c, 3)->transfer.needed, from == 1);
+    }
+    finish(c);
+}
+
 static void B08_fetched_batches_are_checked(void **state)
 {
     cluster *c = four(0);
@@ -805,6 +830,7 @@ int main(void)
         cmocka_unit_test(B09_a_flood_of_proposals_fills_only_the_window),
         cmocka_unit_test(B06_a_laggard_catches_up_while_nothing_can_commit),
         cmocka_unit_test(B08_a_snapshot_needs_two_signatures),
+        cmocka_unit_test(B08_the_word_of_two_shows_that_a_snapshot_is_needed),
         cmocka_unit_test(B08_fetched_batches_are_checked),
         cmocka_unit_test(B13_a_slow_primary_is_replaced_after_its_tenure),
         cmocka_unit_test(B13_slow_disks_are_not_the_fault_of_the_primary),

@@ -72,9 +72,18 @@ void sk_pbft_fetch_end(sk_pbft_replica *r)
     r->fetch.at = 0;
 }
 
+// A restart can lose the certificate for what a snapshot holds. Then only the others' word shows that we are behind.
+static bool is_behind(const sk_pbft_replica *r)
+{
+    unsigned ahead = 0;
+    for (unsigned i = 0; i < r->trust->count; i++)
+        ahead += i != r->self && r->members[i].committed > sk_pbft_committed(r);
+    return r->fetch.target.commits || ahead > sk_trust_faults(r->trust);
+}
+
 static void give_up(sk_pbft_replica *r)
 {
-    if (r->fetch.target.commits && !r->transfer.needed) r->transfer = (sk_pbft_transfer){.needed = true};
+    if (is_behind(r) && !r->transfer.needed) r->transfer = (sk_pbft_transfer){.needed = true};
     sk_pbft_fetch_end(r);
     r->fetch.turn++;
     r->fetch.at = r->now + r->timing.heartbeat_active / (r->transfer.needed ? 1 : 4);
