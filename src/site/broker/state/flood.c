@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/numbers.h"
 #include "base/pairs.h"
 
@@ -49,12 +50,14 @@ static size_t take_census(const sk_keyspace *keyspace, const sk_mqtt_flood *floo
     return sources;
 }
 
-// A source floods if it has more than an eighth of all, and nearly as much as the largest.
-static void choose(sk_mqtt_flood *flood, const sk_number_pair *pairs, size_t count)
+// A source floods if it has more than an eighth of all, and nearly as much as the largest. Source 0 is all rules and
+// commands together, so from level 6 on it floods only with more than half.
+static void choose(sk_mqtt_flood *flood, const sk_number_pair *pairs, size_t count, uint64_t level)
 {
     uint64_t total = 0, largest = 0, theirs = 0;
+    for (size_t i = 0; i < count; i++) total += pairs[i].second;
+    if (level >= SK_LEVEL_6 && count && !pairs[0].first && pairs[0].second <= total / 2) pairs++, count--;
     for (size_t i = 0; i < count; i++) {
-        total += pairs[i].second;
         if (pairs[i].second > largest) largest = pairs[i].second;
     }
     for (size_t i = 0; i < count; i++) {
@@ -74,7 +77,7 @@ static uint64_t sequence_at(const sk_keyspace *keyspace, uint64_t index)
                                                                                       : 0;
 }
 
-sk_mqtt_flood sk_mqtt_flood_find(sk_keyspace *keyspace)
+sk_mqtt_flood sk_mqtt_flood_find(sk_keyspace *keyspace, uint64_t level)
 {
     sk_mqtt_flood flood = {0};
     uint64_t stored = sk_mqtt_count(keyspace, SK_MQTT_KEY(MESSAGE));
@@ -85,9 +88,9 @@ sk_mqtt_flood sk_mqtt_flood_find(sk_keyspace *keyspace)
         flood.gap_end = sequence_at(keyspace, stored - SK_MQTT_CENSUS_END);
     }
     sk_number_pair *pairs = sk_alloc(weighed * sizeof *pairs);
-    choose(&flood, pairs, take_census(keyspace, &flood, pairs, weighed));
+    choose(&flood, pairs, take_census(keyspace, &flood, pairs, weighed), level);
     flood.by_account = !flood.count;
-    if (flood.by_account) choose(&flood, pairs, take_census(keyspace, &flood, pairs, weighed));
+    if (flood.by_account) choose(&flood, pairs, take_census(keyspace, &flood, pairs, weighed), level);
     keyspace->machine.work += weighed / MESSAGES_A_UNIT;
     sk_free(pairs);
     return flood;

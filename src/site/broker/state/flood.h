@@ -20,7 +20,7 @@ typedef struct sk_mqtt_flood {
     uint64_t gap_from, gap_end; // the sequences between the two ends, which were not weighed
 } sk_mqtt_flood;
 
-sk_mqtt_flood sk_mqtt_flood_find(sk_keyspace *keyspace); // adds to its work
+sk_mqtt_flood sk_mqtt_flood_find(sk_keyspace *keyspace, uint64_t level); // adds to its work
 bool sk_mqtt_flood_has(const sk_mqtt_flood *flood, const sk_mqtt_message *message);
 
 #endif

@@ -362,7 +362,7 @@ void sk_mqtt_make_room(sk_mqtt_change *change)
     size_t count = all.size / sizeof *list;
     change->keyspace->machine.work += count;
     cutting cut = {change, list, count, .goal = goal};
-    if (change->totals.level >= SK_LEVEL_5) cut.flood = sk_mqtt_flood_find(change->keyspace);
+    if (change->totals.level >= SK_LEVEL_5) cut.flood = sk_mqtt_flood_find(change->keyspace, change->totals.level);
     if (flood_goes_first(&cut)) cut_heaviest(&cut, true);
     cut_heaviest(&cut, false);
     sk_buffer_deinit(&all);
