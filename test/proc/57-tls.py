@@ -250,6 +250,12 @@ def A03_a_bad_pair_keeps_the_old(site):
         expect(round((expires - datetime.datetime.now().timestamp()) / 86400), 29)
         load(pair(days=(-1, 31)), b"certificate_expiring", False)
         load(good, b"certificate_refused", False)
+
+        def serves_the_good_pair():
+            with connect(site.port(1), tls) as connection:
+                return connection.getpeercert(True) == watcher.socket.getpeercert(True)
+
+        wait_for("the reload has read the key", serves_the_good_pair)  # no trouble ends with this one
         os.rename(own + "node.key", own + "elsewhere")
         wait_for("a deleted key is told without a reload", lambda: b"certificate_refused" in watcher.call("INFO"))
         os.rename(own + "elsewhere", own + "node.key")
