@@ -1,36 +1,29 @@
-"""script/bench instructions: what a linked reading costs each of three nodes, counted by callgrind. It needs no quiet machine.
-A rule watches the readings, and an uplink queues them. The kernel's work is not counted, nor the sending of the uplink.
+"""script/bench instructions: what a linked reading costs a node, counted by callgrind. It needs no quiet machine.
+First three nodes take bursts of readings, which a rule watches and an uplink queues. Then one node runs an ordinary site (paced_site.py), where
+all that it does in a period is put down to that period's readings. The kernel's work is not counted, nor that of the connectors.
 """
 import argparse
+import contextlib
+import functools
 import os
 import pathlib
-import re
 import shlex
 import shutil
-import subprocess
 import tempfile
 
+import callgrind
 import journey
+import paced_site
 import readings
-from harness import Failure, SKEIND, wait_for
+from harness import wait_for
 from measure import common_flags, Directory, finish, table
 from readings import Brokers, Client, NODES, Sensor, tests_mqtt
 
-# Valgrind slows a node down.
-SETTINGS = ("--request-timeout", "60s", "--election-min", "3s", "--election-max", "10s")
-WAYS = {"logged": ("QoS 1, in the message's entry", 1, 0), "gathered": ("QoS 0, gathered", 0, 500)}
-
-
-def under_callgrind(directory: str, *flags: str) -> str:
-    path = pathlib.Path(directory, "skeind")
-    path.write_text(f'#!/bin/sh\nexec {shlex.join(["valgrind", "--tool=callgrind", f"--callgrind-out-file={directory}/%p", *flags, SKEIND])} "$@"\n')
-    path.chmod(0o755)
-    return str(path)
-
-
-def tell_callgrind(site: Brokers, command: str) -> None:
-    for process in site.processes.values():
-        subprocess.run(["vgdb", f"--pid={process.pid}", "--max-invoke-ms=0", command], check=True, capture_output=True, timeout=120)
+BURSTS = {"logged": (1, 0), "gathered": (0, 500)}  # the QoS, and the link's GATHER
+WAYS = {"logged": "in bursts at QoS 1, in the message's entry", "gathered": "in bursts at QoS 0, gathered",
+        "paced": f"on a site of {paced_site.DEVICES} devices, each every {paced_site.PERIOD_S} s"}
+WARM_ROUNDS = 2
+Profiles = dict[str, list[pathlib.Path]]
 
 
 def publish(gateways: list[Client], sensors: list[Sensor], qos: int, rounds: int) -> None:
@@ -50,41 +43,51 @@ def wait_stored(site: Brokers, count: int) -> None:
         wait_for("all are stored", lambda: count * len(readings.FIELDS) == journey.fields(site.call(node, "UPLINK", "INFO", "cloud"))[b"depth"], 120, 0.5)
 
 
-def measure(site: Brokers, directory: str, arguments: argparse.Namespace) -> dict[str, list[float]]:
-    site.wait_all_serve()
-    site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "1gb")
-    site.call(1, "RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=air_temperature", "ABOVE", 90)
-    site.call(1, "UPLINK", "CREATE", "cloud", "SERIES")
-    sensors, gateways = [Sensor(number) for number in range(arguments.devices)], [site.connect(node, "") for node in NODES]
-    found, sent = {}, 0
-    for dump, (key, (_, qos, gather_ms)) in enumerate(WAYS.items(), 1):
-        readings.link(site, "GATHER", gather_ms)
-        wait_stored(site, sent)  # a read, by which each node has the link
-        for rounds, command in ((2, "zero"), (arguments.rounds, "dump")):
-            publish(gateways, sensors, qos, rounds)
-            sent += rounds * len(sensors)
+def measure_bursts(directory: str, arguments: argparse.Namespace) -> Profiles:
+    settings = (*callgrind.SETTINGS, *shlex.split(arguments.settings))
+    with tests_mqtt["Brokers"](len(NODES), settings, callgrind.program(directory)) as site, contextlib.ExitStack() as stack:
+        site.wait_all_serve()
+        site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "1gb")
+        site.call(1, "RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=air_temperature", "ABOVE", 90)
+        site.call(1, "UPLINK", "CREATE", "cloud", "SERIES")
+        sensors, gateways = [Sensor(number) for number in range(arguments.devices)], [site.connect(node, "") for node in NODES]
+        nodes = [(site.processes[node].pid, functools.partial(stack.enter_context(site.client(node, 60)).call, "PING")) for node in NODES]
+        found, sent = {}, 0
+        for way, (qos, gather_ms) in BURSTS.items():
+            readings.link(site, "GATHER", gather_ms)
+            wait_stored(site, sent)  # a read, by which each node has the link
+            publish(gateways, sensors, qos, WARM_ROUNDS)
+            sent += WARM_ROUNDS * len(sensors)
             wait_stored(site, sent)
-            tell_callgrind(site, command)
-        profiles = [pathlib.Path(directory, f"{process.pid}.{dump}") for process in site.processes.values()]
-        found[key] = [int(re.findall(r"^totals: (\d+)", one.read_text(), re.M)[0]) / arguments.rounds / len(sensors) for one in profiles]
-        if arguments.profiles:
-            shutil.copy(profiles[0], os.path.join(arguments.profiles, f"callgrind.{key}"))
+            for pid, wake in nodes:
+                callgrind.begin(pid, wake)
+            publish(gateways, sensors, qos, arguments.rounds)
+            sent += arguments.rounds * len(sensors)
+            wait_stored(site, sent)
+            found[way] = [callgrind.end(pid, wake, directory) for pid, wake in nodes]
     return found
 
 
 def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="script/bench instructions", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=8, help="readings of each device")
-    parser.add_argument("--devices", type=int, default=300)
+    parser.add_argument("--rounds", type=int, default=8, help="readings of each device in the bursts")
+    parser.add_argument("--devices", type=int, default=300, help="in the bursts")
+    parser.add_argument("--only", choices=("bursts", "paced"))
     parser.add_argument("--profiles", metavar="FOLDER", help="keep the first node's profiles there, for callgrind_annotate")
     common_flags(parser)
     arguments = parser.parse_args(words)
-    if not shutil.which("valgrind"):
-        raise Failure("this needs valgrind (apt install valgrind)")
+    raw: dict[str, list[float]] = {}
     with Directory(arguments.dir) as directory:
         tempfile.tempdir = directory
-        with tests_mqtt["Brokers"](len(NODES), (*SETTINGS, *shlex.split(arguments.settings)), under_callgrind(directory)) as site:
-            raw = measure(site, directory, arguments)
+        found = measure_bursts(directory, arguments) if arguments.only != "paced" else {}
+        if arguments.only != "bursts":
+            found["paced"] = [paced_site.measure(directory, arguments.settings)]
+        for way, profiles in found.items():
+            count = paced_site.DEVICES if way == "paced" else arguments.rounds * arguments.devices
+            raw[way] = [callgrind.total(one) / count for one in profiles]
+            if arguments.profiles:
+                shutil.copy(profiles[0], os.path.join(arguments.profiles, f"callgrind.{way}"))
     text = table([f"a reading of {len(readings.FIELDS)} numbers", "instructions on each node"],
-                 [[WAYS[key][0], "; ".join(f"{round(one, -2):,.0f}" for one in counts)] for key, counts in raw.items()])
+                 [[WAYS[way], "; ".join(f"{round(one, -2):,.0f}" for one in counts)] for way, counts in raw.items()])
+    arguments.dry |= bool(arguments.only)
     return int(finish(arguments, "instructions", text, raw))

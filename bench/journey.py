@@ -1,5 +1,5 @@
 """script/bench journey: the whole way of a reading. Devices publish at QoS 1 to three nodes, which keep the readings in series with history,
-under a rule and an uplink. Beside that, the same readings go through one Mosquitto and a forwarder into one InfluxDB.
+under a rule and an uplink. So does a single node. Beside that, the same readings go through one Mosquitto and a forwarder into one InfluxDB.
 """
 import argparse
 import contextlib
@@ -29,8 +29,14 @@ from measure import common_flags, dies_with_us, Directory, end, finish, machine,
 
 FORWARDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "forwarder.py")
 SAMPLES, PATIENCE_S = len(readings.FIELDS), 120  # of a reading; for a backlog
-OURS, THEIRS = "Skein, three nodes", "Mosquitto, a forwarder, InfluxDB"
+OURS, THEIRS = {3: "Skein, three nodes", 1: "Skein, one node"}, "Mosquitto, a forwarder, InfluxDB"
 Run = dict[str, Any]
+RATIOS: dict[str, Callable[[Run, Run], float]] = {
+    "readings stored a second": lambda ours, theirs: ours["stored"] / theirs["stored"],
+    "readings a second, until the uplink has sent them": lambda ours, theirs: ours["all"] / theirs["all"],
+    "processor time of the busiest node": lambda ours, theirs: max(ours["cpu_us"][:-1]) / sum(theirs["cpu_us"]),
+    "memory of the largest node": lambda ours, theirs: max(ours["mib"][:-1]) / sum(theirs["mib"]),
+    "memory of all processes": lambda ours, theirs: sum(ours["mib"]) / sum(theirs["mib"])}
 
 
 class Receiver(http.server.BaseHTTPRequestHandler):
@@ -92,12 +98,12 @@ def fields(reply: list[Any]) -> dict[bytes, Any]:
     return dict(zip(reply[::2], reply[1::2]))
 
 
-def skein(directory: str, arguments: argparse.Namespace) -> Run:
+def skein(directory: str, nodes: int, arguments: argparse.Namespace) -> Run:
     with mock.patch.dict(os.environ, mqtt.slow_disk(directory, arguments.sync_ms)):
-        site = readings.tests_mqtt["Brokers"](len(readings.NODES), ("--clients-max", "20000", *shlex.split(arguments.settings)))
+        site = readings.tests_mqtt["Brokers"](nodes, ("--clients-max", "20000", *shlex.split(arguments.settings)))
     with site:
         site.wait_all_serve()
-        addresses = [f"127.0.0.1:{site.mqtt_port(node)}" for node in readings.NODES]
+        addresses = [f"127.0.0.1:{site.mqtt_port(node)}" for node in site.processes]
         site.call(1, "SPACE", "ALTER", "default", "OPTION", "history-max", "1gb")
         site.call(1, "MQTT", "LINK", "bench/0/+", "SERIES", "air", "LABELS", "device")
         site.call(1, "RULE", "CREATE", "hot", "SERIES", "FILTER", "__name__=air_temperature", "ABOVE", 90)
@@ -140,23 +146,19 @@ def each_process(runs: list[Run], figure: str) -> str:
 
 def report(raw: dict[str, Any], arguments: argparse.Namespace) -> str:
     runs = raw["runs"]
-    rows = [[name, short(median([run["stored"] for run in some])), short(median([run["all"] for run in some])) if name == OURS else "-",
+    rows = [[name, short(median([run["stored"] for run in some])), short(median([run["all"] for run in some])) if name != THEIRS else "-",
              each_process(some, "cpu_us"), each_process(some, "mib")]
             for name, some in runs.items()]
     text = (f"{machine_text(raw['machine'])}. {arguments.devices:,} devices send readings of {SAMPLES} numbers at QoS 1 for {arguments.seconds} s, each "
-            f"with one under way; medians of {arguments.rounds} rounds in turn. Time and memory are of each process; Skein's fourth is the uplink's sender.\n\n"
+            f"with one under way; medians of {arguments.rounds} rounds in turn. Time and memory are of each process; Skein's last is the uplink's sender.\n\n"
             + table(["system", "readings stored a second", "until the uplink has sent them", "processor µs a reading", "most MiB"], rows))
+    ours = [name for name in runs if name != THEIRS]
     if arguments.sync_ms:
-        shares = [mqtt.share_of_limit(run["under_way"], run["stored"], run["lone_us"]) for run in runs[OURS]]
-        return (f"{text}\n\nWith {arguments.sync_ms:g} ms added to each sync, the rate is {ratio_text(shares, 2)} of the limit, which is the devices / "
-                "a lone reading's time.")
-    pairs = list(zip(runs[OURS], runs[THEIRS]))
-    ratios = {"readings stored a second": [ours["stored"] / theirs["stored"] for ours, theirs in pairs],
-              "readings a second, until the uplink has sent them": [ours["all"] / theirs["all"] for ours, theirs in pairs],
-              "processor time of the busiest node": [max(ours["cpu_us"][:-1]) / sum(theirs["cpu_us"]) for ours, theirs in pairs],
-              "memory of the largest node": [max(ours["mib"][:-1]) / sum(theirs["mib"]) for ours, theirs in pairs],
-              "memory of all processes": [sum(ours["mib"]) / sum(theirs["mib"]) for ours, theirs in pairs]}
-    return f"{text}\n\n" + str(table(["measure", "Skein / the others (95 % interval)"], [[name, ratio_text(some, 2)] for name, some in ratios.items()]))
+        shares = [mqtt.share_of_limit(run["under_way"], run["stored"], run["lone_us"]) for run in runs[ours[0]]]
+        return (f"{text}\n\nWith {arguments.sync_ms:g} ms added to each sync, the rate of the first row is {ratio_text(shares, 2)} of the limit, which is "
+                "the devices / a lone reading's time.")
+    rows = [[measure, *(ratio_text(list(map(ratio, runs[name], runs[THEIRS])), 2) for name in ours)] for measure, ratio in RATIOS.items()]
+    return f"{text}\n\n" + str(table(["measure", *(f"{name} / the others (95 % interval)" for name in ours)], rows))
 
 
 def main(words: list[str]) -> int:
@@ -164,6 +166,7 @@ def main(words: list[str]) -> int:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=5, help="for which the devices publish")
     parser.add_argument("--devices", type=int, default=1000)
+    parser.add_argument("--nodes", type=int, choices=OURS, help="only the site of so many nodes; prints only")
     parser.add_argument("--sync-ms", type=float, default=0, help="added to each sync; an SD card takes about 5. Skein alone, and prints only")
     common_flags(parser)
     arguments = parser.parse_args(words)
@@ -176,8 +179,11 @@ def main(words: list[str]) -> int:
         tempfile.tempdir = directory
         for at in range(arguments.rounds):
             say(f"round {at + 1} of {arguments.rounds}")
-            with Directory(directory) as home:
-                raw["runs"].setdefault(OURS, []).append(skein(home, arguments))
-                if not arguments.sync_ms:  # InfluxDB's syncs do not pass the C library, so the shim cannot slow them
+            for nodes in [arguments.nodes] if arguments.nodes else OURS:
+                with Directory(directory) as home:
+                    raw["runs"].setdefault(OURS[nodes], []).append(skein(home, nodes, arguments))
+            if not arguments.sync_ms:  # InfluxDB's syncs do not pass the C library, so the shim cannot slow them
+                with Directory(directory) as home:
                     raw["runs"].setdefault(THEIRS, []).append(others(home, program, arguments))
+    arguments.dry |= bool(arguments.nodes)
     return int(finish(arguments, "slow-journey" if arguments.sync_ms else "journey", report(raw, arguments), raw))

@@ -3,16 +3,12 @@ Each room of ten devices has a rule. The kernel's work is not counted, and it ne
 """
 import argparse
 import json
-import pathlib
-import re
 import shlex
-import shutil
-import subprocess
 import tempfile
 import time
 
-from harness import expect, Failure, wait_for
-from instructions import SETTINGS, under_callgrind
+import callgrind
+from harness import expect, wait_for
 from measure import common_flags, Directory, finish, table
 from readings import Brokers, Client, tests_mqtt
 
@@ -38,17 +34,6 @@ def report_each(gateway: Client, readings: list[tuple[int, float]], seconds: flo
             expect(gateway.wait(tests_mqtt["PUBACK"])[2:3] or b"\0", b"\0")
 
 
-def tell_callgrind(site: Brokers, first: str, second: str) -> None:
-    """Valgrind listens only while the node runs, and an idle one sleeps."""
-    words = ["vgdb", f"--pid={site.processes[1].pid}", "--max-invoke-ms=0", "-c", first, "-c", second]
-    vgdb = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        wait_for("callgrind has heard", lambda: site.call(1, "PING") and vgdb.poll() is not None, 120, 0.2)
-    finally:
-        vgdb.kill()
-    expect(vgdb.wait(), 0)
-
-
 def events(site: Brokers) -> int:
     return int(site.call(1, "XLEN", "alarms"))
 
@@ -71,12 +56,10 @@ def count(site: Brokers, directory: str, gateway: Client, devices: int, way: str
         first = at // 40 * ROOM % devices
         readings[at], readings[at + 20] = (first, 200), (first, 20)
         readings[at + 1:at + 20] = [((first + 1 + step) % devices, 20) for step in range(19)]
-    tell_callgrind(site, "instrumentation on", "zero")
+    callgrind.begin(site.processes[1].pid, lambda: site.call(1, "PING"))
     report_each(gateway, readings, PERIOD_S if way == "paced" else 0)
     wait_for("the alarms have ended", lambda: events(site) - before == (BURST // 20 if way == "alarms" else 0), 60, 0.5)
-    tell_callgrind(site, "dump", "instrumentation off")
-    profile = max(pathlib.Path(directory).glob(f"{site.processes[1].pid}.*"), key=lambda path: int(path.suffix[1:]))
-    return int(re.findall(r"^totals: (\d+)", profile.read_text(), re.M)[0]) / len(readings)
+    return callgrind.total(callgrind.end(site.processes[1].pid, lambda: site.call(1, "PING"), directory)) / len(readings)
 
 
 def main(words: list[str]) -> int:
@@ -84,14 +67,11 @@ def main(words: list[str]) -> int:
     parser.add_argument("--devices", type=int, default=200, help="of the small site")
     common_flags(parser)
     arguments = parser.parse_args(words)
-    if not shutil.which("valgrind"):
-        raise Failure("this needs valgrind (apt install valgrind)")
     sizes = (arguments.devices, 10 * arguments.devices)
     raw: dict[str, list[float]] = {way: [] for way in WAYS}
     with Directory(arguments.dir) as directory:
         tempfile.tempdir = directory
-        program = under_callgrind(directory, "--instr-atstart=no", "--vgdb-poll=500")
-        with tests_mqtt["Brokers"](1, (*SETTINGS, *shlex.split(arguments.settings)), program) as site:
+        with tests_mqtt["Brokers"](1, (*callgrind.SETTINGS, *shlex.split(arguments.settings)), callgrind.program(directory)) as site:
             site.wait_all_serve()
             site.call(1, "MQTT", "LINK", "devices/+/#", "SERIES", "", "LEAF", "SORTED", "OWN", "GATHER", 0, "LABELS", "device", "topic")
             site.call(1, "RULE", "CREATE", "health", "HEALTH", "FOR", "1h")

@@ -73,7 +73,7 @@ def main():
         check(all(one[0]["deliveries_per_second"] > 1.9 * one[0]["per_second"] > 0 for one in raw["rounds"]["devices"].values()), raw)
 
         if shutil.which("influxd"):
-            text, raw = part(folder, "journey", "--rounds", "1", "--seconds", "1", "--devices", "20")
+            text, raw = part(folder, "journey", "--nodes", "1", "--rounds", "1", "--seconds", "1", "--devices", "20")
             check([runs[0]["all"] > 0 for runs in raw["runs"].values()] == [True, True] and "| memory of all processes |" in text, raw)
 
         text, raw = part(folder, "wear", "--only", "ordinary-disks,stored1", "--rounds", "1", "--watch", "1", "--days", "1")
