@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "kit/device_names.h"
 #include "site/registry/format/template.h"
+#include "site/registry/format/wish.h"
 
 // The text goes on from the device's name. Frees it.
 static void refuse(sk_server *server, sk_arena *arena, sk_slice id, sk_buffer *why)
@@ -40,6 +41,15 @@ static sk_slice key_of_appliance(const sk_resp_value *entities, const char *word
     return main_key.size && taker.size ? taker : main_key;
 }
 
+// Only such a device finds fault with a member that it does not know.
+bool sk_switches_are_set_points(sk_server *server, sk_slice id)
+{
+    const sk_slice request[] = {sk_slice_text("DEVICE"), sk_slice_text("CHECK"), id, sk_slice_text("{\"?\":0}")};
+    if (!sk_server_call(server, 4, request)) return server->reply->count > 0;
+    if (server->reply && server->code != SK_EXIT_TRY_LATER) server->code = 0;
+    return false;
+}
+
 const char *sk_switch_choose(sk_server *server, sk_arena *arena, sk_slice id, sk_slice name, sk_slice word)
 {
     const sk_slice request[] = {sk_slice_text("DEVICE"), sk_slice_text("ENTITIES"), id};
@@ -66,8 +76,13 @@ const char *sk_switch_choose(sk_server *server, sk_arena *arena, sk_slice id, sk
     sk_slice own = key_of_appliance(server->reply, sk_words_last(&chief));
     sk_words_add_slice(&chief, own);
     if (!name.size && own.size) return sk_words_last(&chief);
+    bool has_set_points = !keys.count && sk_switches_are_set_points(server, id);
+    if (server->code) return NULL;
+    sk_words_add_slice(&chief, name);
+    if (has_set_points && name.size) return sk_words_last(&chief);
     sk_buffer why = {0};
     if (keys.count) sk_buffer_printf(&why, ": name one of its switches: %s", sk_words_quote(&keys));
+    else if (has_set_points) sk_buffer_append_text(&why, ": name one of the set-points of its map");
     else
         sk_buffer_append_text(&why, " has no switch that its profile or its announcements name: see skein device show");
     refuse(server, arena, id, &why);
@@ -78,8 +93,15 @@ const char *sk_switch_patch(sk_server *server, sk_arena *arena, sk_slice id, con
 {
     sk_word_list check = {.arena = arena};
     sk_buffer text = {0};
-    sk_buffer_printf(&text, "{\"%s\":", key);
-    sk_json_append_string(&text, word, SK_JSON_SHORTEST);
+    bool is_set_point = sk_switches_are_set_points(server, id);
+    if (server->code) return NULL;
+    sk_word_list kept = {.arena = arena};
+    sk_words_add_slice(&kept, word);
+    sk_buffer_append_byte(&text, '{');
+    sk_json_append_string(&text, sk_slice_text(key), SK_JSON_SHORTEST);
+    sk_buffer_append_byte(&text, ':');
+    if (is_set_point) sk_word_append_json(&text, sk_words_last(&kept));
+    else sk_json_append_string(&text, word, SK_JSON_SHORTEST);
     sk_buffer_append_byte(&text, '}');
     sk_words_add_each(&check, "DEVICE CHECK");
     sk_words_add_slice(&check, id);

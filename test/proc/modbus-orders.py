@@ -12,7 +12,7 @@ import signal
 
 from connectors import family
 from harness import LONG, SEED, check, expect, figure, run, wait_for
-from meters import HOLDING, INPUT, Scripted, Site
+from meters import COIL, HOLDING, INPUT, Pymodbus, Scripted, Site
 from nodes import fields, skein
 
 POINTS = {"held": 10, "once": 11, "reset": 20}
@@ -167,7 +167,6 @@ def on_one_machine():
             check("limt: the device has no such set-point; it has late, limit, mute" in said and "10 is outside 0..9" in said, said)
         for patch in '{"limt":1}', '{"Mute":1,"note":1}', '{"mute":10,"note":1}':
             site.skein("device", "desire", "drive", patch, code=1)
-        check("cannot write" in site.skein("rule", "add", "cut", "heat > 80", "--switch", "drive/limit=0", code=1), "this cut-out could never work")
         expect(site.skein("device", "desire", "drive", '{"limt":1}', "--unchecked"), "1\n")
         said = site.skein("device", "desire", "drive", '{"late":1,"date":1,"mute_reason":1}')
         expect(said.count("taken as a note"), 2)
@@ -181,6 +180,44 @@ def on_one_machine():
         site.skein("device", "desire", "drive", '{"late":null}')
         check("orders/" not in site.skein("promise", code=None), "the promise is still broken")
         expect([one["point"] for one in json.loads(site.skein("device", "orders", "--json"))["orders"]], ["limit", "mute"])
+        under_rules(site)
+
+
+def under_rules(site: Site) -> None:
+    """A rule that only informs does not start a pump against a cut-out."""
+    server = Pymodbus({1: {"co": [0], "hr": [20], "di": [0], "ir": [0]}})
+    site.add("well", server.tcp, ["run,coil,0,bit,,,0..1 once", "speed,holding,0,u16,,,0..100 hold"], *PATIENT)
+    wait_for("its set-points are known", lambda: site.call(1, "DEVICE", "CHECK", "well", '{"run":2}'), 90)
+
+    def wait_pump(run: int, speed: int) -> None:
+        wait_for((run, speed), lambda: [server.units[1].getValues(table, 0)[0] for table in (COIL, HOLDING)] == [run, speed], 90)
+
+    def measure(name: str, value: int) -> None:
+        site.call(1, "TS.ADD", name, "*", value, "ON_DUPLICATE", "LAST", "LABELS", "__name__", name)
+
+    measure("tank", 50)
+    measure("casing", 30)
+    check("outside 0..100" in site.skein("rule", "add", "fast", "tank < 5", "--switch", "well/speed=140", code=1), "that could never work")
+    site.skein("rule", "add", "overheat", "casing > 80", "--severity", "critical", "--switch", "well/run=off")
+    site.call(1, "RULE", "CREATE", "fill", "WHEN", "tank < 20", "SEVERITY", "info",
+              "DESIRE", "well", '{"run":true,"speed":60}', '{"run":false,"speed":10}')
+    measure("tank", 10)
+    wait_pump(1, 60)
+    measure("casing", 95)
+    wait_pump(0, 60)
+    measure("tank", 50)
+    wait_pump(0, 10)
+    measure("tank", 10)
+    wait_pump(0, 60)
+    expect(wait_order(site, "well", "run", "confirmed")["value"], b"false")
+    server.units[1].setValues(COIL, 0, [1])
+    wait_for("the panel is told of", lambda: "outputs/against/well/run" in str(site.call(1, "ALARM", "LIST")), 90, 0.2)
+    expect(site.skein("device", "switch", "well", "run", "off"), "well: run is off\n")
+    wait_pump(0, 60)
+    measure("casing", 30)
+    wait_for("it is latched", lambda: "overheat (latched)" in site.skein("device", "orders", "well"), 90, 0.2)
+    site.skein("device", "switch", "well", "run", "--resume")
+    wait_pump(1, 60)
 
 
 def through_a_power_cut():

@@ -3,6 +3,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/restored.h"
+#include "site/registry/state/twin.h"
 #include "test/support/registry.h"
 
 #define POINTS                                                                                                        \
@@ -118,6 +119,24 @@ static void orders_outlast_their_connector_and_the_trash(void **state)
     expect_alarms(in, 1, 0);
     tell(declared(state), "held", SK_ORDER_LACKS, SK_ORDER_OVERRIDDEN);
     tell(in, "once", SK_ORDER_LACKS, SK_ORDER_OVERRIDDEN);
+}
+
+static void a_release_brings_nothing_back_against_a_rule(void **state)
+{
+    site *in = declared(state);
+    in->context.level = SK_LEVEL_6;
+    run(in, ":", "DESIRE d1 {\"held\":5}");
+    tell(in, "held", SK_ORDER_HOLDS, SK_ORDER_CONFIRMED);
+    restore(in);
+    run(in, "+OK", "WISH cut d1 {\"first\":{\"held\":0},\"holds\":1}");
+    expect_desired(in, "d1", "{}");
+    assert_true(order_of(in, "held").is_waiting);
+    uint64_t version = sk_twin_of(in->keyspace, sk_slice_text("d1")).version[SK_TWIN_DESIRED];
+    run(in, ":0", "RELEASE");
+    pass(in, 0);
+    expect_desired(in, "d1", "{\"held\":0}");
+    assert_int_equal(sk_twin_of(in->keyspace, sk_slice_text("d1")).version[SK_TWIN_DESIRED], version + 1);
+    tell(in, "held", SK_ORDER_LACKS, SK_ORDER_WRITING);
 }
 
 static void a_rollout_takes_nothing_back_from_the_panel(void **state)
@@ -274,6 +293,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(holding_has_a_budget),
                                        TEST(orders_fail_and_expire),
+                                       TEST(a_release_brings_nothing_back_against_a_rule),
                                        TEST(orders_outlast_their_connector_and_the_trash),
                                        TEST(a_rollout_takes_nothing_back_from_the_panel),
                                        TEST(a_patch_is_checked),

@@ -1,5 +1,6 @@
 // switch ID [SWITCH] WORD: gives the order, and says what has become of it (docs/manual/switching.md).
 #include <stdio.h>
+#include "base/json_read.h"
 #include "base/words.h"
 #include "cli/device/print.h"
 #include "cli/device/words.h"
@@ -16,36 +17,44 @@ static bool is_in(const sk_resp_value *order, const char *states)
 }
 
 // NULL: the server has failed.
-static const sk_resp_value *read_order(sk_server *server, const char *id, const char *key, const char *word)
+static const sk_resp_value *read_order(sk_server *server, const char *id, const char *key, sk_slice value)
 {
     if (sk_server_ask(server, (const char *const[]){"DEVICE", "ORDERS", id, NULL})) return NULL;
     const sk_resp_value *orders = sk_resp_field(server->reply, "orders");
     for (size_t i = 0; i < orders->count; i++) {
         const sk_resp_value *one = &orders->items[i];
         if (sk_slice_equal(sk_resp_field(one, "point")->text, sk_slice_text(key)) &&
-            sk_slice_equal(sk_resp_field(one, "value")->text, sk_slice_text(word)))
+            sk_slice_equal(sk_resp_field(one, "value")->text, value))
             return one;
     }
     sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("another order has taken its place: see skein device orders"));
     return NULL;
 }
 
-static void follow(sk_device_session *session, const char *id, const char *called, const char *key, const char *word)
+// A set-point's order has the value as JSON, and is `given` until its connector asks for it.
+static void follow(sk_device_session *session, const char *id, const char *called, const char *key, const char *word,
+                   const char *patch)
 {
     sk_server *server = &session->server;
     const sk_resp_value *order;
-    for (sk_ns end = sk_client_now() + patience;
-         (order = read_order(server, id, key, word)) && is_in(order, "writing") && sk_client_now() < end;)
+    sk_slice json = sk_json_member(sk_slice_text(patch), sk_slice_text(key));
+    bool is_set_point = sk_json_type_of(json) != SK_JSON_STRING;
+    sk_slice value = is_set_point ? json : sk_slice_text(word);
+    for (sk_ns end = sk_client_now() + patience; (order = read_order(server, id, key, value)) &&
+                                                 is_in(order, is_set_point ? "given writing" : "writing") &&
+                                                 sk_client_now() < end;)
         sk_client_sleep(look_pause);
     if (!order) return;
     if (sk_device_has_flag(session, "--json")) sk_device_print_json(sk_device_json(order), "");
     else if (is_in(order, "confirmed")) printf("%s: %s is %s\n", called, key, word);
     else if (is_in(order, "delivered")) printf("%s: %s was sent; no reading can confirm it\n", called, word);
-    const char *wait = is_in(order, "given")
+    const char *wait = is_in(order, "given") && !is_set_point
                            ? "the device is away, so the order waits for ten minutes: see skein device orders"
                            : "the device has not followed yet: see skein device orders";
     if (is_in(order, "given writing")) sk_server_fail(server, SK_EXIT_TRY_LATER, sk_slice_text(wait));
     else if (is_in(order, "failed expired")) sk_server_fail(server, SK_EXIT_FAILED, sk_resp_field(order, "why")->text);
+    else if (is_in(order, "overridden"))
+        sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("it was changed at the device"));
 }
 
 // switch ID [SWITCH] --resume
@@ -91,7 +100,7 @@ int sk_device_run_switch(sk_device_session *session)
     const char *patch = key ? sk_switch_patch(server, &arena, sk_slice_text(id), key, sk_slice_text(word)) : NULL;
     if (patch &&
         !sk_server_ask(server, (const char *const[]){"DEVICE", "DESIRE", id, patch, time ? "FOR" : NULL, time, NULL}))
-        follow(session, id, called, key, word);
+        follow(session, id, called, key, word, patch);
     sk_arena_deinit(&arena);
     return server->code ? sk_server_complain(server) : sk_output_flush(arguments->verb);
 }

@@ -4,6 +4,7 @@
 
 #include "base/json_read.h"
 #include "base/json_write.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "kit/ask.h"
 #include "kit/device_names.h"
@@ -42,25 +43,22 @@ static const char *patch_of(sk_arena *arena, sk_slice key, sk_slice word)
     return sk_words_last(&kept);
 }
 
-// Of the devices without switches, only one with set-points finds fault with a patch. True: the server has failed.
-static bool refuse_set_point(sk_server *server, sk_slice id, const char *patch)
+// Below level 6 each event would give an order, and the last would win whatever its severity is.
+static bool can_rule_set_points(sk_server *server)
 {
-    const sk_slice request[] = {sk_slice_text("DEVICE"), sk_slice_text("CHECK"), id, sk_slice_text(patch)};
-    if (sk_server_call(server, 4, request)) {
-        if (server->reply && server->code != SK_EXIT_TRY_LATER) server->code = 0;
-    } else if (server->reply->count) {
-        sk_server_fail(server, SK_EXIT_FAILED,
-                       sk_slice_text("--switch cannot write a Modbus device's set-points: see docs/manual/orders.md"));
-    }
-    return server->code != 0;
+    if (sk_server_ask(server, (const char *const[]){"HELLO", NULL})) return false;
+    if (sk_resp_field(server->reply, "level")->integer >= SK_LEVEL_6) return true;
+    sk_server_fail(server, SK_EXIT_FAILED,
+                   sk_slice_text("--switch needs level 6 for a set-point: see docs/manual/upgrading.md"));
+    return false;
 }
 
 // A site's file has no devices, so a new site gets its rules first.
-static bool is_yet_to_come(sk_server *server, sk_slice id, const char *patch)
+static bool is_yet_to_come(sk_server *server, sk_slice id)
 {
     const sk_slice request[] = {sk_slice_text("DEVICE"), sk_slice_text("ENTITIES"), id};
     char shown[SHOWN_SIZE];
-    if (sk_server_call(server, 3, request) || server->reply->count || refuse_set_point(server, id, patch)) return false;
+    if (sk_server_call(server, 3, request) || server->reply->count) return false;
     fprintf(stderr, "skein rule: no device %s with switches is known yet, so --switch was not checked\n",
             sk_terminal_copy(shown, sizeof shown, id));
     return true;
@@ -91,7 +89,9 @@ int sk_rule_switch_spell(sk_server *server, const sk_arguments *arguments, sk_wo
     (void)sk_text_next(&values, ',', &second);
     sk_slice safe = values;
     if (!find_device(server, words->arena, sk_slice_make(given, strcspn(given, "=")), &id, &name)) return server->code;
-    if (!name.size || !is_yet_to_come(server, id, patch_of(words->arena, name, first))) {
+    bool has_set_points = sk_switches_are_set_points(server, id);
+    if (server->code || (has_set_points && !can_rule_set_points(server))) return server->code;
+    if (!name.size || has_set_points || !is_yet_to_come(server, id)) {
         if (name.size && server->code) return server->code;
         const char *key = sk_switch_choose(server, words->arena, id, name, first);
         if (!key || !sk_switch_patch(server, words->arena, id, key, first) ||
@@ -201,7 +201,7 @@ static bool read_switch(sk_server *server, sk_arena *arena, const sk_resp_value 
         if (sk_slice_equal(sk_resp_field(&entities.items[i], "key")->text, out->key))
             return sk_resp_field(&entities.items[i], "command")->text.size > 0;
     }
-    return false;
+    return !server->code && sk_switches_are_set_points(server, out->device);
 }
 
 const char *sk_rule_switch_flag(sk_server *server, sk_arena *arena, const sk_resp_value *info)

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include "base/words.h"
+#include "site/registry/state/actuators.h"
 #include "site/registry/state/output_replies.h"
 #include "site/registry/state/restored.h"
 
@@ -85,12 +86,13 @@ static void add_output_alarms(const sk_keyspace *keyspace, enum sk_output_troubl
         sk_buffer_clear(&text);
         sk_output_explain(keyspace, id, key, trouble, &text);
         const char *which = sk_promises_print(out, "%.*s", (int)name.size, (const char *)name.data);
-        sk_promises_add(out,
-                        (sk_promise){SK_PROMISE_BROKEN,
-                                     sk_promises_print(out, "outputs/%s/%s", sk_output_trouble_name(trouble), which),
-                                     "An output",
-                                     sk_promises_print(out, "The switch %s: %.*s", called(keyspace, id, key, out),
-                                                       (int)text.size, (const char *)text.data)});
+        sk_promises_add(
+            out,
+            (sk_promise){SK_PROMISE_BROKEN,
+                         sk_promises_print(out, "outputs/%s/%s", sk_output_trouble_name(trouble), which), "An output",
+                         sk_promises_print(out, "The %s %s: %.*s",
+                                           sk_actuator_is_set_point(keyspace, id, key) ? "set-point" : "switch",
+                                           called(keyspace, id, key, out), (int)text.size, (const char *)text.data)});
     }
     sk_buffer_deinit(&text);
 }

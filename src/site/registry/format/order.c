@@ -155,7 +155,7 @@ static void permit(sk_device_order *order, enum sk_order_state state, uint64_t t
 static void arrive(sk_device_order *order, enum sk_order_state state)
 {
     order->state = state;
-    order->expires_ms = order->delays = 0;
+    order->expires_ms = order->delays = order->is_overdue = 0;
     if (state == SK_ORDER_CONFIRMED) order->tries = 0;
     *order->why = 0;
 }

@@ -84,8 +84,9 @@ typedef struct sk_device_order {
     uint64_t seen_ms;          // the time of the last sample that was looked at
     uint64_t former;           // a mark of the value before the command; 0: there was none
     uint64_t is_spent;         // the command is not sent again, as when there has been another value since
-    uint64_t is_wished;        // by a rule; from level 6 on, as is the next
-    uint64_t is_overdue;       // it counts as failed while it is under way
+    // Of an output (site/registry/state/outputs.h), from level 6 on.
+    uint64_t is_wished;  // by a rule
+    uint64_t is_overdue; // it counts as failed while it is under way
 } sk_device_order;
 
 typedef struct sk_order_event {
@@ -100,6 +101,11 @@ const char *sk_order_mode_name(enum sk_order_mode mode);
 static inline bool sk_order_is_live(const sk_device_order *order)
 {
     return order->state >= SK_ORDER_GIVEN && order->state <= SK_ORDER_CONFIRMED && !order->is_waiting;
+}
+
+static inline bool sk_order_is_under_way(const sk_device_order *order)
+{
+    return sk_order_is_live(order) && order->state <= SK_ORDER_WRITING;
 }
 
 // A number, true or false as it is; "?" for any other JSON value; empty for none.

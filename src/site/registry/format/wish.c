@@ -2,8 +2,11 @@
 
 #include <inttypes.h>
 #include "base/json_read.h"
+#include "base/json_write.h"
 #include "base/numbers.h"
+#include "base/words.h"
 #include "resp/number.h"
+#include "site/series/format/text.h"
 
 #define NUMBER_MAX ((uint64_t)1 << 40) // sums of times do not overflow
 
@@ -68,4 +71,27 @@ sk_wish sk_wish_read(sk_slice json)
     wish.severity = sk_min(wish.severity, SK_WISH_CRITICAL);
     if (wish.refresh_ms && wish.refresh_ms < SK_WISH_REFRESH_MIN_MS) wish.refresh_ms = SK_WISH_REFRESH_MIN_MS;
     return wish;
+}
+
+static bool is_truth(sk_slice word, bool *out)
+{
+    *out = sk_text_is_among(word, "on true");
+    return *out || sk_text_is_among(word, "off false");
+}
+
+bool sk_word_number(const char *word, double *out)
+{
+    bool is_on;
+    if (!is_truth(sk_slice_text(word), &is_on)) return *word && sk_sample_parse(sk_slice_text(word), out);
+    *out = is_on;
+    return true;
+}
+
+void sk_word_append_json(sk_buffer *out, const char *word)
+{
+    sk_slice text = sk_slice_text(word), json;
+    bool is_on;
+    if (is_truth(text, &is_on)) sk_buffer_append_text(out, is_on ? "true" : "false");
+    else if (sk_json_read(text, &json) && sk_json_type_of(json) <= SK_JSON_NUMBER) sk_buffer_append_slice(out, json);
+    else sk_json_append_string(out, text, SK_JSON_SHORTEST);
 }

@@ -22,4 +22,9 @@ typedef struct sk_wish {
 void sk_wish_write(sk_buffer *out, const sk_wish *wish);
 sk_wish sk_wish_read(sk_slice json); // takes any value of base/json_read.h, and borrows from it
 
+// A *word* is the value of a patch's member as text, with on and off for true and false.
+#define SK_WORD_NULL "null"                                 // it leaves the output to its device
+bool sk_word_number(const char *word, double *out);         // on is 1, and off is 0. False: it stands for no number
+void sk_word_append_json(sk_buffer *out, const char *word); // as a set-point takes it
+
 #endif

@@ -9,7 +9,7 @@
 #include "site/registry/state/query.h"
 #include "site/registry/state/removed.h"
 #include "site/registry/state/restored.h"
-#include "site/registry/state/twin.h"
+#include "site/registry/state/twin_patch.h"
 #include "site/registry/state/visit.h"
 #include "site/broker/state/apply.h"
 #include "redis/table.h"

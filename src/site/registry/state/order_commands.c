@@ -135,7 +135,8 @@ static bool find_fault(const sk_keyspace *keyspace, sk_slice id, sk_slice name, 
     sk_device_order order;
     sk_json_append_unquoted(out, name);
     if (sk_switch_exists(keyspace, id, sk_buffer_slice(out))) {
-        if (sk_switch_takes(keyspace, id, sk_buffer_slice(out), value, order.why)) return false;
+        sk_switch_word(value, order.value);
+        if (sk_switch_has_command(keyspace, id, sk_buffer_slice(out), order.value, order.why)) return false;
         sk_buffer_printf(out, ": %s", order.why);
         return true;
     }

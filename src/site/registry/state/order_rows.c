@@ -10,7 +10,8 @@
 enum sk_order_alarm sk_order_alarm_of(const sk_device_order *order)
 {
     if (order->is_waiting) return SK_ORDER_CALM;
-    if (order->state >= SK_ORDER_FAILED || (order->is_overdue && order->look_ms)) return SK_ORDER_ALARM_FAILED;
+    if (order->state >= SK_ORDER_FAILED || (order->is_overdue && sk_order_is_under_way(order)))
+        return SK_ORDER_ALARM_FAILED;
     bool has_yielded = order->state == SK_ORDER_OVERRIDDEN && order->terms.mode != SK_ORDER_ONCE;
     return has_yielded || order->conflict_ends_ms ? SK_ORDER_ALARM_CONFLICT : SK_ORDER_CALM;
 }

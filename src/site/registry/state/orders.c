@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "base/words.h"
 #include "redis/keyspace/site_time.h"
+#include "site/registry/state/output_rows.h"
 #include "site/registry/state/store.h"
 #include "site/registry/state/switches.h"
 
@@ -14,6 +15,7 @@ static void save(sk_mqtt_change *change, sk_slice id, sk_slice point, sk_device_
     sk_buffer message = {0};
     if (is_revised) order->revision = change->totals.sequence + 1;
     sk_order_put(change, id, point, order);
+    if (is_revised) sk_outputs_wake(change, id);
     sk_buffer_append_byte(&message, '{');
     sk_json_append_string(&message, point, SK_JSON_SHORTEST);
     sk_buffer_append_byte(&message, ':');
@@ -82,6 +84,7 @@ static void declare(sk_mqtt_change *change, sk_slice id, sk_slice points)
         if (!sk_tree_get(&named, sk_buffer_slice(&point), &(sk_value){0}))
             sk_order_put(change, id, sk_buffer_slice(&point), NULL);
     }
+    sk_outputs_wake(change, id);
     sk_tree_drop(&named);
     sk_tree_garbage_deinit(&garbage);
     sk_buffer_deinit(&room);
@@ -131,7 +134,7 @@ void sk_orders_run_task(sk_mqtt_change *change, sk_slice task)
 // False: it stays as it is.
 static bool shorten(sk_device_order *order, const sk_outage *outage, uint64_t now_ms)
 {
-    if (!order->expires_ms || order->state > SK_ORDER_WRITING || order->is_wished ||
+    if (!order->expires_ms || order->state > SK_ORDER_WRITING || (order->is_wished && order->look_ms) ||
         order->given_ms >= outage->back_clock_ms)
         return false;
     order->expires_ms = outage->kind == SK_OUTAGE_GUESSED

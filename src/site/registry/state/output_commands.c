@@ -5,11 +5,11 @@
 #include "base/words.h"
 #include "redis/table.h"
 #include "site/broker/state/apply.h"
+#include "site/registry/state/actuators.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/restored.h"
-#include "site/registry/state/switches.h"
-#include "site/registry/state/twin.h"
+#include "site/registry/state/twin_patch.h"
 #include "site/series/format/duration.h"
 
 // ---- Wishes ----
@@ -79,6 +79,18 @@ static bool has_word(sk_slice patch)
     return false;
 }
 
+static void give_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch)
+{
+    sk_buffer room = {0};
+    char word[SK_ORDER_VALUE_SIZE];
+    (void)sk_json_read(patch, &patch);
+    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
+        sk_switch_word(value, word);
+        sk_actuator_give(change, id, sk_actuator_key(name, &room), word, false);
+    }
+    sk_buffer_deinit(&room);
+}
+
 static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patch, sk_slice time)
 {
     static const uint64_t year_ms = (uint64_t)366 * 24 * 60 * 60 * 1000;
@@ -90,16 +102,17 @@ static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patc
                "timer";
     if (!for_ms == has_word(patch))
         return "ERR FOR takes a word and a time, or null and 0 to hand a switch back to its rules";
-    sk_outputs_take_orders(change, id, patch, for_ms);
+    give_orders(change, id, patch);
+    sk_outputs_follow_person(change, id, patch, for_ms);
     return NULL;
 }
 
-// A rule's event changes only the twin, since its wish works the switches.
+// A rule's event changes only the twin, since its wish works the actuators.
 static const char *desire_of_twin(sk_mqtt_change *change, sk_slice id, sk_slice patch)
 {
     sk_buffer others = {0};
     const char *error = NULL;
-    if (sk_switches_are_named(change->keyspace, id, patch, &others)) patch = sk_buffer_slice(&others);
+    if (sk_actuators_are_named(change->keyspace, id, patch, &others)) patch = sk_buffer_slice(&others);
     if (!sk_restored_is_held(change->keyspace)) error = sk_twin_patch(change, id, SK_TWIN_DESIRED, patch);
     else if (!sk_slice_equal(patch, sk_slice_text("{}"))) error = sk_restored_defer(change->keyspace, id, patch);
     sk_buffer_deinit(&others);

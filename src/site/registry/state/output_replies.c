@@ -2,6 +2,7 @@
 
 #include "base/json_write.h"
 #include "resp/pairs.h"
+#include "site/registry/state/actuators.h"
 #include "site/registry/state/wanted.h"
 
 static const char *const reasons[] = {[SK_WISH_NONE] = "none",
@@ -105,7 +106,8 @@ bool sk_outputs_append_owed(const sk_keyspace *keyspace, sk_slice id, sk_buffer 
         sk_buffer_append_byte(out, out->size > begin ? ',' : '{');
         sk_json_append_string(out, sk_buffer_slice(&key), SK_JSON_SHORTEST);
         sk_buffer_append_byte(out, ':');
-        sk_json_append_string(out, sk_slice_text(output.ruled), SK_JSON_SHORTEST);
+        if (sk_actuator_is_set_point(keyspace, id, sk_buffer_slice(&key))) sk_word_append_json(out, output.ruled);
+        else sk_json_append_string(out, sk_slice_text(output.ruled), SK_JSON_SHORTEST);
     }
     if (out->size > begin) sk_buffer_append_byte(out, '}');
     return out->size > begin;

@@ -1,7 +1,7 @@
 #include "site/registry/state/output_steering.h"
 
 #include "base/assert.h"
-#include "site/registry/state/switches.h"
+#include "site/registry/state/actuators.h"
 
 // These decide outcomes.
 enum {
@@ -18,13 +18,13 @@ typedef struct output_look {
     sk_wanted wanted;
     sk_switch_report report; // held against the wanted word
     sk_device_order order;
-    bool has_returned;
+    bool is_set_point, has_returned;
 } output_look;
 
 static void read_state(output_look *look)
 {
     look->wanted = sk_output_wanted(look->change->keyspace, look->id, look->key, look->output);
-    look->report = sk_switch_report_of(look->change, look->id, look->key, look->wanted.word);
+    look->report = sk_actuator_report_of(look->change, look->id, look->key, look->wanted.word);
     sk_order_get(look->change->keyspace, look->id, look->key, &look->order);
 }
 
@@ -36,6 +36,7 @@ static bool has_come(output_look *look, uint64_t at_ms)
     return at_ms <= look->now_ms;
 }
 
+// Such an order becomes an alarm by itself. A set-point's may wait for ever.
 static bool is_unfulfilled(const sk_device_order *order)
 {
     return order->look_ms || order->state >= SK_ORDER_FAILED;
@@ -66,7 +67,7 @@ static void note_device(output_look *look)
 static void follow_order(output_look *look)
 {
     sk_device_order *order = &look->order;
-    if (!order->is_wished || !sk_words_agree(order->value, look->wanted.word)) return;
+    if (look->is_set_point || !order->is_wished || !sk_words_agree(order->value, look->wanted.word)) return;
     if (order->state >= SK_ORDER_FAILED && look->report.shows && look->report.time > order->seen_ms) {
         order->state = SK_ORDER_CONFIRMED;
         *order->why = 0;
@@ -82,8 +83,8 @@ static void follow_order(output_look *look)
 static void withdraw_order(output_look *look)
 {
     sk_device_order *order = &look->order;
-    if (!order->is_wished || !order->look_ms || sk_words_agree(order->value, look->wanted.word)) return;
-    if (*look->wanted.word) sk_order_put(look->change, look->id, look->key, NULL);
+    if (!order->is_wished || !sk_order_is_under_way(order) || sk_words_agree(order->value, look->wanted.word)) return;
+    if (*look->wanted.word) sk_actuator_give(look->change, look->id, look->key, SK_WORD_NULL, true);
     else sk_switch_disown(look->change, look->id, look->key);
     sk_order_get(look->change->keyspace, look->id, look->key, order);
 }
@@ -92,7 +93,7 @@ static void withdraw_order(output_look *look)
 static bool differs(output_look *look)
 {
     sk_device_output *output = look->output;
-    bool is_ordered = output->is_owed || look->order.look_ms;
+    bool is_ordered = output->is_owed || sk_order_is_under_way(&look->order);
     if (!*look->wanted.word || !look->report.mark || look->report.shows || is_ordered) output->differs_since_ms = 0;
     else if (!output->differs_since_ms) output->differs_since_ms = look->now_ms;
     return output->differs_since_ms && has_come(look, output->differs_since_ms + SETTLE_MS);
@@ -153,10 +154,18 @@ static bool writes_back(output_look *look)
     return true;
 }
 
+// A set-point's map bounds the writes, so only an order that has never reached the device is given again.
+static bool is_unwritten(const output_look *look)
+{
+    return look->order.state == SK_ORDER_EXPIRED && !look->order.writes && !look->output->is_passive &&
+           (is_cut_out(look) || is_kept(look));
+}
+
 static bool is_due_again(output_look *look)
 {
     sk_device_output *output = look->output;
     if (!has_failed(look)) return writes_back(look);
+    if (look->is_set_point) return is_unwritten(look) && has_come(look, output->sent_ms + RETRY_MS);
     if (!is_kept(look) && (!look->order.is_wished || look->order.is_spent)) return false; // U3
     if (look->has_returned) return true;
     if ((is_cut_out(look) || is_kept(look)) && has_come(look, output->sent_ms + RETRY_MS)) return true;
@@ -172,8 +181,8 @@ static void give(output_look *look)
     bool moves = look->report.mark ? !look->report.shows : !is_repeat;
     uint64_t least_ms = sk_word_stops(wanted->word) ? wanted->least_on_ms : wanted->least_off_ms;
     // A report lags behind a command, so the last order counts too.
-    bool waits =
-        (moves || (!is_repeat && look->order.look_ms)) && output->changed_ms && !is_cut_out(look) && !*output->person;
+    bool waits = (moves || (!is_repeat && sk_order_is_under_way(&look->order))) && output->changed_ms &&
+                 !is_cut_out(look) && !*output->person;
     SK_ASSERT(*wanted->word);
     if (waits && !has_come(look, output->changed_ms + least_ms)) return;
     output->is_owed = false;
@@ -181,7 +190,7 @@ static void give(output_look *look)
         return;
     if (moves && !is_repeat) output->changed_ms = look->now_ms;
     output->sent_ms = look->now_ms;
-    sk_switch_give(look->change, look->id, look->key, wanted->word, true);
+    sk_actuator_give(look->change, look->id, look->key, wanted->word, true);
     sk_order_get(look->change->keyspace, look->id, look->key, &look->order);
 }
 
@@ -201,14 +210,14 @@ static void refresh(output_look *look)
 static void command(output_look *look)
 {
     sk_device_output *output = look->output;
-    if (!sk_switch_can_send(look->change->keyspace, look->id, look->key, look->wanted.word)) {
+    if (!sk_actuator_can_order(look->change->keyspace, look->id, look->key, look->wanted.word)) {
         // It is sent when the switch is back.
         output->is_owed |= !output->is_passive && (is_cut_out(look) || (look->order.is_wished && has_failed(look)));
         return;
     }
     if (!output->is_owed) output->is_owed = is_due_again(look);
     if (output->is_owed) give(look);
-    refresh(look);
+    if (!look->is_set_point) refresh(look);
 }
 
 // ---- Troubles ----
@@ -234,6 +243,7 @@ static uint64_t troubles_of(output_look *look)
 void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
 {
     output_look look = {.change = change, .id = id, .key = key, .output = output, .now_ms = change->keyspace->clock_ms};
+    look.is_set_point = sk_actuator_is_set_point(change->keyspace, id, key);
     output->due_ms = output->person_ends_ms;
     output->awaits_report = false;
     read_state(&look);

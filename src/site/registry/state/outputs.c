@@ -4,8 +4,8 @@
 #include "base/json_read.h"
 #include "base/words.h"
 #include "site/registry/format/entity.h"
+#include "site/registry/state/actuators.h"
 #include "site/registry/state/output_steering.h"
-#include "site/registry/state/switches.h"
 
 enum { WISH_WORK = 8 }; // it decides outcomes
 
@@ -19,7 +19,7 @@ typedef struct wish_news {
 
 static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
 {
-    return sk_switch_report_of(change, id, key, word).shows;
+    return sk_actuator_report_of(change, id, key, word).shows;
 }
 
 static void end_person(sk_device_output *output)
@@ -79,7 +79,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
         take_cause(output, &wanted);
         // A rule that has never held switches only a device that is known to be wrong.
         if (had_none && wanted.ruled.reason == SK_WISH_RESTS && (!news->wish || !news->wish->has_held)) {
-            sk_switch_report report = sk_switch_report_of(change, id, key, output->ruled);
+            sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);
             output->is_owed &= report.mark && !report.shows;
         }
     }
@@ -87,31 +87,32 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
 
 // ---- Which outputs there are ----
 
-// A member that is no switch is for the device's twin. Nobody can tell that while the device is missing.
+// A member that is no actuator is for the device's twin. Nobody can tell that while the device is missing.
 static bool is_output(const sk_keyspace *keyspace, sk_slice id, sk_slice key, bool needs_device, bool needs_switch)
 {
-    return needs_switch || sk_switch_exists(keyspace, id, key) ||
-           (needs_device && !sk_device_get(keyspace, id, &(sk_device){0}));
+    return needs_switch || sk_actuator_exists(keyspace, id, key) ||
+           (needs_device && sk_actuators_are_unknown(keyspace, id));
 }
 
-// Appends the keys, each with a blank behind it.
+// Appends the keys, each with its size.
 static void find_new_keys(const sk_keyspace *keyspace, sk_slice id, const sk_wish *wish, sk_buffer *out)
 {
     sk_slice patches[] = {wish->first, wish->second};
+    sk_buffer room = {0};
     for (size_t i = 0; i < sizeof patches / sizeof *patches; i++) {
         for (sk_slice name, value; sk_json_next(&patches[i], &name, &value);) {
-            sk_slice key = sk_switch_key(name);
-            if (!sk_entity_key_is_valid(key) ||
+            sk_slice key = sk_actuator_key(name, &room);
+            if ((!sk_entity_key_is_valid(key) && !sk_actuator_is_set_point(keyspace, id, key)) ||
                 sk_device_row_get(keyspace, SK_DEVICE_IN(OUTPUT, id, key), &(sk_value){0}) ||
                 !is_output(keyspace, id, key, wish->needs_device, wish->needs_switches))
                 continue;
-            sk_buffer_append_slice(out, key);
-            sk_buffer_append_byte(out, ' ');
+            sk_write_sized(out, key);
         }
     }
+    sk_buffer_deinit(&room);
 }
 
-// Switches always have room. Names that may never become one are bounded.
+// Actuators always have room. Names that may never become one are bounded.
 static void add_outputs(sk_mqtt_change *change, sk_slice id)
 {
     sk_keyspace *keyspace = change->keyspace;
@@ -119,9 +120,10 @@ static void add_outputs(sk_mqtt_change *change, sk_slice id)
     sk_wish wish;
     for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL); keyspace->machine.work += WISH_WORK)
         find_new_keys(keyspace, id, &wish, &keys);
-    for (sk_slice rest = sk_buffer_slice(&keys), key; rest.size && sk_text_next(&rest, ' ', &key);) {
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&keys)); sk_reader_left(&rest);) {
+        sk_slice key = sk_read_sized(&rest);
         if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id)) < SK_ENTITIES_MAX ||
-            sk_switch_exists(keyspace, id, key))
+            sk_actuator_exists(keyspace, id, key))
             sk_output_put(change, id, key, &(sk_device_output){0});
     }
     sk_buffer_deinit(&keys);
@@ -144,7 +146,7 @@ static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_ou
     sk_keyspace *keyspace = change->keyspace;
     sk_wanted wanted = sk_output_wanted(keyspace, id, key, output);
     keyspace->machine.work += WISH_WORK * (1 + sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id)));
-    output->was_switch |= sk_switch_exists(keyspace, id, key);
+    output->was_switch |= sk_actuator_exists(keyspace, id, key);
     if (!wanted.rule_count ||
         !is_output(keyspace, id, key, wanted.needs_device, wanted.needs_switch || output->was_switch)) {
         remove_output(change, id, key, output);
@@ -187,8 +189,8 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
     if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WISH, id, rule), &row)) row = (sk_value){0};
     sk_wish old = sk_wish_read(row.bytes), wish = sk_wish_read(json);
     // A label may name any device, so such a wish takes room only where there is something to switch.
-    if (!row.bytes.size && !wish.needs_device && !sk_switches_are_named(keyspace, id, wish.first, NULL) &&
-        !sk_switches_are_named(keyspace, id, wish.second, NULL))
+    if (!row.bytes.size && !wish.needs_device && !sk_actuators_are_named(keyspace, id, wish.first, NULL) &&
+        !sk_actuators_are_named(keyspace, id, wish.second, NULL))
         return;
     bool is_redefined = old.severity != wish.severity || !sk_slice_equal(old.first, wish.first) ||
                         !sk_slice_equal(old.second, wish.second);
@@ -218,31 +220,59 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     if (!output->person_ends_ms && sk_words_agree(output->person, output->ruled)) end_person(output);
 }
 
-void sk_outputs_take_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms)
+void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms)
 {
     sk_device_output output;
-    sk_switches_give(change, id, patch);
-    if (!sk_json_read(patch, &patch)) return;
+    sk_device_order order;
+    sk_buffer room = {0};
+    if (!sk_device_row_count(change->keyspace, SK_DEVICE_GROUP(OUTPUT, id)) || !sk_json_read(patch, &patch)) return;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        sk_slice key = sk_switch_key(name);
-        if (!sk_output_get(change->keyspace, id, key, &output)) continue;
+        sk_slice key = sk_actuator_key(name, &room);
+        if (!sk_actuator_exists(change->keyspace, id, key) || !sk_output_get(change->keyspace, id, key, &output))
+            continue;
         if (sk_json_type_of(value) == SK_JSON_NULL) end_person(&output);
         else sk_switch_word(value, output.person);
         // A slip must not clear a latch.
-        if (*output.person && !sk_switch_takes(change->keyspace, id, key, value, (char[SK_ORDER_TEXT_SIZE]){0}))
+        sk_order_get(change->keyspace, id, key, &order);
+        if (*output.person && !sk_actuator_takes(change->keyspace, id, key, order.value, (char[SK_ORDER_TEXT_SIZE]){0}))
             continue;
         take_order(change, id, key, &output, for_ms);
         look(change, id, key, &output, &(wish_news){0});
     }
+    sk_buffer_deinit(&room);
+}
+
+static bool names_no_output(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+{
+    sk_buffer room = {0};
+    sk_slice key = sk_actuator_key(name, &room);
+    bool is_one = sk_actuator_exists(keyspace, id, key) && sk_output_get(keyspace, id, key, &(sk_device_output){0});
+    (void)value;
+    sk_buffer_deinit(&room);
+    return !is_one;
 }
 
 bool sk_outputs_are_all_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
 {
-    if (!sk_switches_are_named(keyspace, id, patch, NULL) || !sk_json_read(patch, &patch)) return false;
-    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        if (!sk_device_row_get(keyspace, SK_DEVICE_IN(OUTPUT, id, sk_switch_key(name)), &(sk_value){0})) return false;
+    return sk_actuators_are_named(keyspace, id, patch, NULL) &&
+           !sk_patch_names(keyspace, id, patch, names_no_output, NULL);
+}
+
+bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+{
+    sk_buffer room = {0};
+    sk_device_output output;
+    char word[SK_ORDER_VALUE_SIZE];
+    sk_slice key = sk_actuator_key(name, &room);
+    bool overrules =
+        sk_actuator_is_set_point(keyspace, id, key) && sk_output_get(keyspace, id, key, &output) && !*output.person;
+    sk_switch_word(value, word);
+    if (overrules) {
+        sk_wanted wanted = sk_output_wanted(keyspace, id, key, &output);
+        overrules = (output.is_owed || wanted.ruled.reason > SK_WISH_RESTS) && !sk_words_agree(wanted.word, word);
     }
-    return true;
+    sk_buffer_deinit(&room);
+    return overrules;
 }
 
 // ---- Restores and outages ----

@@ -1,8 +1,9 @@
-// An *output* is a switch that rules have wishes for (docs/manual/switching.md). From level 6 on.
+// An *output* is a switch or a set-point that rules have wishes for (docs/manual/switching.md). From level 6 on.
 //
 //     rules' wishes, a person's order --> the wanted state --> an order --> the device
 //                                              ^-------- compared with --------' its reports
 //
+//   actuators.h         how each of the two takes an order, and reports
 //   output_rows.h       what is stored, and what wakes an output
 //   wanted.h            the wanted state
 //   outputs.c           what changes that state
@@ -33,10 +34,12 @@ enum sk_wish_manner {
 void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk_slice json,
                           enum sk_wish_manner manner);
 
-// Gives a person's orders for the switches that the patch names. With a time of 0, outputs go back to their rules instead.
+// A person has just given the orders of this patch. With a time of 0, outputs go back to their rules instead.
 #define SK_OUTPUT_UNTIL_CHANGE UINT64_MAX
-void sk_outputs_take_orders(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms);
+void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms);
 bool sk_outputs_are_all_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch); // and it names nothing else
+// Whether the rules have a cause to want another value than this member of an older desired state has.
+bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value);
 
 void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task); // ID, or ID/KEY
 

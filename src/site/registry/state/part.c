@@ -11,7 +11,7 @@
 #include "site/registry/state/orders.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
-#include "site/registry/state/twin.h"
+#include "site/registry/state/twin_patch.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "redis/keyspace/collection.h"
 #include "site/broker/state/extension.h"

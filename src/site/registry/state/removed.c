@@ -16,7 +16,7 @@
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/restored.h"
-#include "site/registry/state/twin.h"
+#include "site/registry/state/twin_patch.h"
 
 enum { DEVICES_AT_ONCE = 64 }; // decides outcomes
 

@@ -8,7 +8,7 @@
 #include "site/registry/state/orders.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/rollout.h"
-#include "site/registry/state/twin.h"
+#include "site/registry/state/twin_patch.h"
 
 enum { PART_BYTES = 512 * 1024, DEVICE_BYTES = 512 }; // of one sk_restored_end; they decide outcomes
 

@@ -5,7 +5,7 @@
 #include "base/json_patch.h"
 #include "base/level.h"
 #include "base/words.h"
-#include "site/registry/state/twin.h"
+#include "site/registry/state/twin_patch.h"
 
 #define ERROR_MEMBER "rollout_error"
 

@@ -53,20 +53,18 @@ sk_slice sk_switch_key(sk_slice name)
     return sk_slice_make(name.data + 1, name.size - 2);
 }
 
-bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others)
+bool sk_patch_names(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_member_filter *is_meant,
+                    sk_buffer *others)
 {
-    if (!sk_device_is_word(id) ||
-        (!sk_device_row_count(keyspace, SK_DEVICE_GROUP(ENTITY, id)) && !sk_orders_are_of_switches(keyspace, id)))
-        return false;
     if (patch.size > SK_TWIN_SIZE_MAX || !sk_json_read(patch, &patch) || sk_json_type_of(patch) != SK_JSON_OBJECT)
         return false;
     sk_buffer rest = {0};
     bool names = false;
     sk_buffer_append_byte(&rest, '{');
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        bool is_switch = sk_switch_exists(keyspace, id, sk_switch_key(name));
-        names |= is_switch;
-        if (is_switch) continue;
+        bool is_one = is_meant(keyspace, id, name, value);
+        names |= is_one;
+        if (is_one) continue;
         if (rest.size > 1) sk_buffer_append_byte(&rest, ',');
         sk_buffer_append_slice(&rest, name);
         sk_buffer_append_byte(&rest, ':');
@@ -76,6 +74,19 @@ bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice pa
     if (names && others) sk_buffer_append_slice(others, sk_buffer_slice(&rest));
     sk_buffer_deinit(&rest);
     return names;
+}
+
+static bool names_switch(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+{
+    (void)value;
+    return sk_switch_exists(keyspace, id, sk_switch_key(name));
+}
+
+bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others)
+{
+    return sk_device_is_word(id) &&
+           (sk_device_row_count(keyspace, SK_DEVICE_GROUP(ENTITY, id)) || sk_orders_are_of_switches(keyspace, id)) &&
+           sk_patch_names(keyspace, id, patch, names_switch, others);
 }
 
 void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE])
@@ -134,24 +145,19 @@ static bool write_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key
     return !*why;
 }
 
-bool sk_switch_takes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice json,
-                     char why[SK_ORDER_TEXT_SIZE])
+bool sk_switch_has_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word,
+                           char why[SK_ORDER_TEXT_SIZE])
 {
-    char value[SK_ORDER_VALUE_SIZE];
     sk_buffer message = {0};
-    sk_switch_word(json, value);
-    bool takes = write_command(keyspace, id, key, value, &message, why);
+    bool has = write_command(keyspace, id, key, word, &message, why);
     sk_buffer_deinit(&message);
-    return takes;
+    return has;
 }
 
 bool sk_switch_can_send(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
 {
-    sk_buffer message = {0};
-    bool can = sk_switch_exists(keyspace, id, key) &&
-               write_command(keyspace, id, key, word, &message, (char[SK_ORDER_TEXT_SIZE]){0});
-    sk_buffer_deinit(&message);
-    return can;
+    return sk_switch_exists(keyspace, id, key) &&
+           sk_switch_has_command(keyspace, id, key, word, (char[SK_ORDER_TEXT_SIZE]){0});
 }
 
 // ---- What the device has reported ----
@@ -344,7 +350,7 @@ void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const cha
                                   .expires_ms = now_ms + (uint64_t)SK_ORDER_ONCE_WITHIN_S * 1000};
     snprintf(order.value, sizeof order.value, "%s", word);
     if (sk_switch_can_send(change->keyspace, id, key, word)) sk_motor_end_other_orders(change, id, key, is_wished);
-    if (is_wished)
+    if (!sk_orders_are_of_switches(change->keyspace, id))
         sk_device_row_put(change->keyspace, SK_DEVICE_KEY(DECLARED, id), (sk_slice){0}, SK_ORDERS_OF_SWITCHES);
     // A wish that is repeated must not put off the alarm of a device that never follows.
     if (sk_order_get(change->keyspace, id, key, &old) && old.look_ms && !old.is_spent &&

@@ -18,12 +18,16 @@
 sk_slice sk_switch_key(sk_slice name); // of a member of a patch; a key has nothing that needs an escape
 void sk_switch_word(sk_slice json, char out[SK_ORDER_VALUE_SIZE]); // of such a member's value
 
+// Whether a member of the patch is meant. If so, appends the patch without such members to `others`, unless that is NULL.
+typedef bool sk_member_filter(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value); // both as JSON
+bool sk_patch_names(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_member_filter *is_meant,
+                    sk_buffer *others);
+
 bool sk_switch_exists(const sk_keyspace *keyspace, sk_slice id, sk_slice key);
-// Whether the patch names a switch. If so, appends the patch without those members to `others`, unless that is NULL.
 bool sk_switches_are_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others);
-// False: the switch has no command for this JSON value, and `why` says so.
-bool sk_switch_takes(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice json,
-                     char why[SK_ORDER_TEXT_SIZE]);
+// False: `why` says why not.
+bool sk_switch_has_command(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word,
+                           char why[SK_ORDER_TEXT_SIZE]);
 bool sk_switch_can_send(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
 bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id);
 

@@ -3,9 +3,7 @@
 #include <inttypes.h>
 #include "base/json_patch.h"
 #include "base/level.h"
-#include "site/registry/state/orders.h"
-#include "site/registry/state/outputs.h"
-#include "site/registry/state/switches.h"
+#include "site/registry/state/output_rows.h"
 
 static sk_device_key key_of(sk_slice id, enum sk_twin_side side)
 {
@@ -50,7 +48,7 @@ const char *sk_twin_read_patch(const sk_keyspace *keyspace, sk_slice id, sk_slic
     return NULL;
 }
 
-static const char *merge(const sk_keyspace *keyspace, sk_slice id, sk_slice state, sk_slice patch, sk_buffer *out)
+const char *sk_twin_merge(const sk_keyspace *keyspace, sk_slice id, sk_slice state, sk_slice patch, sk_buffer *out)
 {
     sk_buffer normal = {0};
     const char *error = sk_twin_read_patch(keyspace, id, patch, &normal);
@@ -64,7 +62,7 @@ bool sk_twin_has(const sk_keyspace *keyspace, sk_slice id, enum sk_twin_side sid
 {
     sk_buffer merged = {0};
     sk_slice state = sk_twin_of(keyspace, id).state[side];
-    bool has = !merge(keyspace, id, state, patch, &merged) && sk_slice_equal(state, sk_buffer_slice(&merged));
+    bool has = !sk_twin_merge(keyspace, id, state, patch, &merged) && sk_slice_equal(state, sk_buffer_slice(&merged));
     sk_buffer_deinit(&merged);
     return has;
 }
@@ -112,8 +110,10 @@ static void describe_firmware(sk_mqtt_change *change, sk_slice id, sk_slice vers
     sk_buffer_deinit(&text);
 }
 
-static void replace(sk_mqtt_change *change, sk_slice id, sk_twin twin, enum sk_twin_side side, sk_slice state)
+void sk_twin_replace(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice state)
 {
+    sk_twin twin = sk_twin_of(change->keyspace, id);
+    if (sk_slice_equal(twin.state[side], state)) return;
     bool desires = side == SK_TWIN_DESIRED, by_value = change->totals.level >= SK_LEVEL_4;
     sk_slice firmware = desires || change->totals.level < SK_LEVEL_4 ? (sk_slice){0} : firmware_in(state);
     bool is_updated = firmware.size && !sk_slice_equal(firmware, firmware_in(twin.state[side]));
@@ -128,6 +128,7 @@ static void replace(sk_mqtt_change *change, sk_slice id, sk_twin twin, enum sk_t
         publish(change, id, "delta", twin.version[SK_TWIN_DESIRED], sk_buffer_slice(&delta), true);
     if (is_updated) describe_firmware(change, id, firmware);
     if (!desires) sk_device_tell_rollout(change, id);
+    if (!desires) sk_outputs_wake(change, id);
     sk_buffer_deinit(&old_delta);
     sk_buffer_deinit(&delta);
 }
@@ -154,7 +155,6 @@ static void append_others(sk_buffer *out, sk_slice old, sk_slice patch)
     sk_buffer_append_byte(out, '}');
 }
 
-// What is desired anew replaces what has waited since a restore.
 static void supersede(sk_keyspace *keyspace, const sk_device_key *waiting, sk_slice patch)
 {
     sk_value row;
@@ -168,42 +168,8 @@ static void supersede(sk_keyspace *keyspace, const sk_device_key *waiting, sk_sl
     sk_buffer_deinit(&rest);
 }
 
-static const char *apply(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch, bool is_new)
+void sk_twin_supersede(sk_keyspace *keyspace, sk_slice id, sk_slice patch)
 {
-    enum { BYTES_PER_UNIT = 32 };
-    sk_keyspace *keyspace = change->keyspace;
-    sk_twin twin = sk_twin_of(keyspace, id);
-    sk_buffer merged = {0}, others = {0};
-    bool switches = is_new && side == SK_TWIN_DESIRED && change->totals.level >= SK_LEVEL_5 &&
-                    sk_switches_are_named(keyspace, id, patch, &others);
-    const char *error = merge(keyspace, id, twin.state[side], switches ? sk_buffer_slice(&others) : patch, &merged);
-    sk_buffer_deinit(&others);
-    keyspace->machine.work += (merged.size + twin.state[0].size + twin.state[1].size) / BYTES_PER_UNIT;
-    if (!error && is_new && merged.size > twin.state[side].size) {
-        if (sk_devices_are_full(keyspace)) error = SK_ERR_DEVICES_FULL;
-        else if (side == SK_TWIN_DESIRED && change->totals.retained_bytes >= sk_mqtt_bytes_max(keyspace))
-            error = "OOM retained messages take a quarter of the default space's memory-max";
-    }
-    if (!error && side == SK_TWIN_DESIRED && change->totals.level >= SK_LEVEL_5) {
-        if (is_new) supersede(keyspace, SK_DEVICE_KEY(RESTORED, id), patch);
-        if (is_new) supersede(keyspace, SK_DEVICE_KEY(DEFERRED, id), patch);
-        sk_orders_follow(change, id, patch, sk_buffer_slice(&merged), is_new);
-        if (switches) sk_outputs_take_orders(change, id, patch, SK_OUTPUT_UNTIL_CHANGE);
-        twin = sk_twin_of(keyspace, id); // the table has changed
-    }
-    if (!error && !sk_slice_equal(twin.state[side], sk_buffer_slice(&merged)))
-        replace(change, id, twin, side, sk_buffer_slice(&merged));
-    sk_buffer_deinit(&merged);
-    return error;
-}
-
-const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch)
-{
-    if (side == SK_TWIN_REPORTED && sk_orders_take_report(change, id, patch)) return NULL;
-    return apply(change, id, side, patch, true);
-}
-
-void sk_twin_restore(sk_mqtt_change *change, sk_slice id, sk_slice patch)
-{
-    apply(change, id, SK_TWIN_DESIRED, patch, false);
+    supersede(keyspace, SK_DEVICE_KEY(RESTORED, id), patch);
+    supersede(keyspace, SK_DEVICE_KEY(DEFERRED, id), patch);
 }

@@ -24,9 +24,12 @@ const char *sk_twin_read_patch(const sk_keyspace *keyspace, sk_slice id, sk_slic
 // Whether the merge patch is valid and would change nothing.
 bool sk_twin_has(const sk_keyspace *keyspace, sk_slice id, enum sk_twin_side side, sk_slice patch);
 bool sk_twin_meets(sk_slice reported, sk_slice wanted, bool by_value); // nothing is lacking: base/json_patch.h
-// Applies a merge patch and publishes what has changed. Returns NULL, or an error reply's text; then nothing has.
-const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch);
-// The same for desired state that it had before, which a full registry takes too. It repeats no order.
-void sk_twin_restore(sk_mqtt_change *change, sk_slice id, sk_slice patch);
+
+// The steps of a change (twin_patch.h). The first appends the patched `state`, and returns NULL or an error reply's text.
+const char *sk_twin_merge(const sk_keyspace *keyspace, sk_slice id, sk_slice state, sk_slice patch, sk_buffer *out);
+// What is desired anew replaces what has waited since a restore.
+void sk_twin_supersede(sk_keyspace *keyspace, sk_slice id, sk_slice patch);
+// Stores and publishes it, if it is another. `state` is not borrowed from the table.
+void sk_twin_replace(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice state);
 
 #endif

@@ -3,16 +3,18 @@
 #include <stdio.h>
 #include "base/json_read.h"
 #include "base/words.h"
-#include "site/registry/state/switches.h"
+#include "site/registry/state/actuators.h"
 
 bool sk_words_agree(const char *one, const char *other)
 {
-    return sk_slice_equal_nocase(sk_slice_text(one), other);
+    double first, second;
+    return sk_slice_equal_nocase(sk_slice_text(one), other) ||
+           (sk_word_number(one, &first) && sk_word_number(other, &second) && first == second);
 }
 
 bool sk_word_stops(const char *word)
 {
-    static const char *const words[] = {"off", "close", "closed", "stop", "stopped", "0"};
+    static const char *const words[] = {"off", "close", "closed", "stop", "stopped"};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         if (sk_words_agree(word, words[i])) return true;
     }
@@ -28,7 +30,7 @@ bool sk_word_is_active(const sk_wished_word *said)
 
 static bool is_word(sk_slice json)
 {
-    return sk_json_type_of(json) > SK_JSON_NULL;
+    return json.size > 0;
 }
 
 // A rule that stops its output protects something, unless it is a thermostat with a least time of its own.
@@ -48,7 +50,7 @@ bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
     if (!is_word(chosen)) return is_word(first) || is_word(second);
     sk_switch_word(chosen, out->word);
     out->reason = is_safe ? SK_WISH_SAFE : wish->holds ? SK_WISH_HOLDS : SK_WISH_RESTS;
-    out->latches = out->reason == SK_WISH_HOLDS && !is_word(second);
+    out->latches = out->reason == SK_WISH_HOLDS && !is_word(second) && !sk_words_agree(out->word, SK_WORD_NULL);
     out->is_cut_out = out->reason != SK_WISH_RESTS && is_cut_out(wish, out);
     // Adding a rule against leaks must not open a valve.
     if (out->reason == SK_WISH_RESTS && !wish->has_held && !wish->keeps && !sk_word_stops(out->word))
@@ -125,17 +127,27 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE])
 {
     sk_wish wish;
-    if (!sk_switch_exists(keyspace, id, key)) {
+    sk_device_order order;
+    char word[SK_ORDER_VALUE_SIZE];
+    if (!sk_actuator_exists(keyspace, id, key)) {
         bool has_device = sk_device_get(keyspace, id, &(sk_device){0});
         snprintf(why, SK_ORDER_TEXT_SIZE, "%s",
                  has_device ? "the device has no such switch" : "there is no such device");
         return false;
     }
+    bool can_refresh = !sk_actuator_is_set_point(keyspace, id, key) ||
+                       (sk_order_get(keyspace, id, key, &order) && order.terms.mode == SK_ORDER_REFRESH);
     for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, NULL);) {
         sk_slice first = sk_json_member(wish.first, key);
+        if (wish.refresh_ms && is_word(first) && !can_refresh) {
+            snprintf(why, SK_ORDER_TEXT_SIZE, "a set-point is refreshed only if its map says so");
+            return false;
+        }
         const sk_slice words[] = {first, sk_json_member(wish.second, key), is_word(first) ? wish.safe : first};
         for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-            if (is_word(words[i]) && !sk_switch_takes(keyspace, id, key, words[i], why)) return false;
+            if (!is_word(words[i])) continue;
+            sk_switch_word(words[i], word);
+            if (!sk_actuator_takes(keyspace, id, key, word, why)) return false;
         }
     }
     return true;

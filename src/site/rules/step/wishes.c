@@ -6,7 +6,7 @@
 #include "base/level.h"
 #include "base/words.h"
 #include "site/registry/format/wish.h"
-#include "site/registry/state/switches.h"
+#include "site/registry/state/actuators.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
@@ -150,7 +150,7 @@ static void send_wish(sk_rule_step *step, sk_slice device, uint64_t state, const
 
 // ---- Which device a subject works ----
 
-// Into `out`. False: it has none, or may not work it. Only the default space knows which devices have switches.
+// Into `out`. False: it has none, or may not work it. Only the default space knows which devices have actuators.
 static bool find_device(sk_rule_step *step, const sk_rule_event *subject, sk_buffer *out)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
@@ -162,8 +162,8 @@ static bool find_device(sk_rule_step *step, const sk_rule_event *subject, sk_buf
     sk_slice device = sk_buffer_slice(out);
     const sk_slice desire[] = {sk_slice_text("device"), sk_slice_text("desire"), device, sk_slice_text("{}")};
     bool switches = !keyspace->is_default || sk_rule_row_exists(keyspace, WISH_ROW(step->rule, device)) ||
-                    sk_switches_are_named(keyspace, device, texts[SK_RULE_PATCH_FIRING], NULL) ||
-                    sk_switches_are_named(keyspace, device, texts[SK_RULE_PATCH_RESOLVED], NULL);
+                    sk_actuators_are_named(keyspace, device, texts[SK_RULE_PATCH_FIRING], NULL) ||
+                    sk_actuators_are_named(keyspace, device, texts[SK_RULE_PATCH_RESOLVED], NULL);
     return switches && sk_rule_claim_holds(step, subject, SK_CLAIM_DEVICE, sizeof desire / sizeof *desire, desire);
 }
 
