@@ -164,10 +164,12 @@ def a_broker_hangs_up(nodes):
         wait_for("it complains", lambda: "Quota exceeded" in nodes.log("large"), 60)
         check("is set aside" in skein("uplink", "skip", "large", "-p", nodes.port(1)), "skip")
         expect(counts(nodes, "large") + [nodes.pipeline(1, [("XLEN", "large"), ("PING",)])[0]], [0, 3, 3, 0, 0])
+        nodes.call(1, "XADD", "large", "*", "value", 4)  # once this has passed, no try of the skipped one is on its way
+        comes_to(nodes, "large", [0, 4, 3, 0])
         strict[0] = False
         skein("uplink", "retry", "large", "-p", nodes.port(1))
-        comes_to(nodes, "large", [0, 6, 3, 0])
-    expect("".join(dict.fromkeys(heard)), "123xyz")
+        comes_to(nodes, "large", [0, 7, 3, 0])
+    expect("".join(dict.fromkeys(heard)), "1234xyz")
     check(len(ids) == 1 and ids.pop().startswith("skein.large."), ids)
 
 
