@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "acl/category.h"
 #include "acl/foreign.h"
+#include "acl/generation.h"
 #include "acl/topics.h"
 #include "base/alloc.h"
 #include "base/text.h"
@@ -281,7 +282,7 @@ static const char *apply(sk_user_edit *edit, sk_user *user, sk_slice rule)
         user->disconnected = edit->table->version;
     } else if (is(rule, "resetcerts")) {
         if (!edit->now_ms) return needs_level_6;
-        user->revoked_ms = edit->now_ms;
+        sk_generation_end(&user->revoked_ms, edit->now_ms);
     } else if (is(rule, "clearselectors")) {
         sk_user_keep_selectors(user, 1);
     } else if (is(rule, "reset")) {

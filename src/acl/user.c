@@ -1,9 +1,9 @@
 #include "acl/user.h"
 
+#include "acl/generation.h"
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "base/hash.h"
 #include "wire/codec.h"
 
 // A table has the lowest format that can hold it.
@@ -48,11 +48,6 @@ static bool is_list(const sk_buffer *list, const char *text)
 
 // ---- Former users ----
 
-static uint64_t hash_of_name(const sk_user *user)
-{
-    return sk_hash64(0, user->name, strlen(user->name));
-}
-
 static uint64_t take_former(sk_user_table *table, size_t index)
 {
     uint64_t removed_ms = table->former[index].removed_ms;
@@ -63,13 +58,14 @@ static uint64_t take_former(sk_user_table *table, size_t index)
 static void add_former(sk_user_table *table, sk_former_user former)
 {
     if (!table->former) table->former = sk_alloc(SK_FORMER_USERS_MAX * sizeof *table->former);
-    if (table->former_count == SK_FORMER_USERS_MAX) table->forgotten_ms = take_former(table, 0);
+    uint64_t forgotten_ms = table->former_count == SK_FORMER_USERS_MAX ? take_former(table, 0) : 0;
+    if (forgotten_ms > table->forgotten_ms) table->forgotten_ms = forgotten_ms;
     table->former[table->former_count++] = former;
 }
 
 static uint64_t inherit_revocation(sk_user_table *table, const sk_user *user)
 {
-    uint64_t hash = hash_of_name(user);
+    uint64_t hash = sk_generation_owner(user->name);
     for (size_t i = 0; i < table->former_count; i++) {
         if (table->former[i].name_hash == hash) return take_former(table, i);
     }
@@ -143,7 +139,10 @@ sk_user *sk_user_add(sk_user_table *table, sk_slice name)
 
 void sk_user_remove(sk_user_table *table, sk_user *user, uint64_t now_ms)
 {
-    if (now_ms) add_former(table, (sk_former_user){hash_of_name(user), now_ms});
+    if (now_ms) {
+        sk_generation_end(&user->revoked_ms, now_ms);
+        add_former(table, (sk_former_user){sk_generation_owner(user->name), user->revoked_ms});
+    }
     sk_user_keep_selectors(user, 0);
     sk_free(user->selectors);
     sk_buffer_deinit(&user->topics);

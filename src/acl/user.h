@@ -51,7 +51,7 @@ typedef struct sk_user {
     uint32_t id;
     uint32_t changed;      // the table's version at its last change
     uint32_t disconnected; // the table's version at its last rule `disconnect`
-    uint64_t revoked_ms;   // its certificates that were issued until then have ended; 0: none
+    uint64_t revoked_ms;   // its certificates up to this generation have ended (generation.h); 0: none
     char name[SK_USER_NAME_MAX + 1];
     bool on, nopass;
     bool unrestricted; // may do everything; set by sk_user_table_read and _init

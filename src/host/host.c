@@ -100,6 +100,7 @@ static void each_port(sk_host *host, void (*act)(sk_client_port *port))
 static void on_look(sk_security *security)
 {
     sk_host *host = SK_CONTAINER(security, sk_host, security);
+    host->generations_stamp = 0;
     if (host->node) sk_renewal_look(&host->renewal);
     if (host->node) each_port(host, sk_client_port_review);
     sk_resumption_review(host);
@@ -303,6 +304,20 @@ static void finish_stop(sk_host *host, bool clean)
     uv_stop(&host->loop);
 }
 
+// This precedes the turn in which the node confirms a change of users. So a certificate that is issued here after the
+// reply to that change is of the new generation.
+static void pass_generations(sk_host *host)
+{
+    const char *dir = host->security.config.tls_dir;
+    sk_buffer text = {0};
+    sk_tls_problem problem;
+    sk_node_take_generations(host->node, &host->generations_stamp, &text);
+    if (text.size && sk_pki_can_save(dir, &problem) && !sk_pki_set_generations(dir, &text, &problem))
+        sk_log(host->sink, SK_LOG_WARN, "msg=\"users' certificates that are issued here may be refused\" why=\"%s\"",
+               problem.text);
+    sk_buffer_deinit(&text);
+}
+
 static void on_check(uv_check_t *handle)
 {
     sk_host *host = handle->data;
@@ -315,6 +330,7 @@ static void on_check(uv_check_t *handle)
     host->timed = false;
     if (host->security.tls && !host->stopping && sk_runner_take_hosts(host->node, &host->security.floating))
         sk_security_look_soon(&host->security);
+    if (host->security.issues) pass_generations(host);
     if (host->http.due) sk_http_port_turn(&host->http);
     if (host->exporter.tracer) sk_exporter_turn(&host->exporter);
     sk_streams_send(&host->streams);

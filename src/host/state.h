@@ -48,6 +48,7 @@ struct sk_host {
     sk_streams streams;
     sk_security security;
     sk_renewal renewal;
+    uint64_t generations_stamp; // see sk_node_take_generations
     sk_resumption resumption;
     sk_list ports;             // of sk_client_port
     uint32_t connection_count; // of all these

@@ -2,6 +2,7 @@
 #include "server/node.h"
 
 #include <stdio.h>
+#include "acl/generation_list.h"
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "node/access/spread.h"
@@ -513,6 +514,13 @@ void sk_node_client_encrypted(sk_client *client, uint64_t issued_ms, uint64_t ma
 {
     client->credential =
         (sk_credential){.certificate = machine ? machine : issued_ms, .is_machine = machine != 0, .is_encrypted = true};
+}
+
+void sk_node_take_generations(const sk_node *node, uint64_t *stamp, sk_buffer *out)
+{
+    uint64_t present = (uint64_t)node->users.table.version + 1;
+    if (*stamp != present) sk_user_table_list_generations(&node->users.table, out);
+    *stamp = present;
 }
 
 void sk_node_client_certified(sk_node *node, sk_client *client, const char *name)

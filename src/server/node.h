@@ -102,7 +102,9 @@ void sk_node_client_certified(sk_node *node, sk_client *client, const char *name
 // The host has turned a connection away. For NODE REFUSALS; `action` is a constant. True: it is due for the log.
 bool sk_node_note_refusal(sk_node *node, const char *action, const char *address, const char *why);
 bool sk_node_client_logged_in(const sk_client *client); // also true if no login is needed
-bool sk_node_has_users(const sk_node *node);            // it knows the users, and they give no access without a login
+// Appends sk_user_table_list_generations, unless `*stamp` shows that the caller has it. That begins as 0.
+void sk_node_take_generations(const sk_node *node, uint64_t *stamp, sk_buffer *out);
+bool sk_node_has_users(const sk_node *node); // it knows the users, and they give no access without a login
 // Pass all unconsumed input; returns how much it consumed. The rest is an unfinished request, or waits for
 // client_resume.
 size_t sk_node_client_receive(sk_node *node, sk_client *client, sk_slice input);

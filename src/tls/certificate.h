@@ -32,7 +32,7 @@ typedef struct sk_certificate {
     char name[SK_TLS_NAME_MAX];               // its one common name, if that is printable ASCII; else empty
     char fingerprint[SK_TLS_FINGERPRINT_MAX]; // the first 128 bits of its SHA-256, in hexadecimal
     int64_t not_before, not_after;            // seconds since 1970
-    uint64_t issued_ms; // since 1970. Of another authority's certificate, only its beginning is known
+    uint64_t issued_ms; // a user's generation (acl/generation.h). Without one, the time of issue as far as it is known
     uint64_t machine;   // the tag of the machine whose saved login it is; 0: none
 } sk_certificate;
 

@@ -7,9 +7,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "tls/names.h"
 
+#define GENERATIONS "generations"
+
 enum { PUBLIC_KEY_MAX = 2048, PEM_SIZE_MAX = 16 * 1024, SPREAD_DAYS = 7, URGENT_DAYS = 30 };
+enum { GENERATIONS_SIZE_MAX = 128 * 1024 };
 
 // ---- Files ----
 
@@ -327,16 +331,54 @@ bool sk_pki_make_key(sk_pki_bundle *bundle, sk_tls_problem *problem)
     return true;
 }
 
-// What decides when a user's certificate ends. Its dates have only seconds, and a script may remove a user, add it again
-// and issue its certificate within one.
-static void name_credential(const sk_pki_subject *subject, sk_buffer *names)
+// Appends a zero byte. False: see errno.
+static bool read_generations(const char *dir, sk_buffer *out)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-    if (subject->machine) sk_buffer_printf(names, "URI:" SK_TLS_MACHINE_URI "%" PRIu64, subject->machine);
-    else sk_buffer_printf(names, "URI:" SK_TLS_ISSUED_URI "%" PRIu64, now_ms);
+    char path[PATH_MAX], piece[4096];
+    FILE *file = fopen(path_of(dir, GENERATIONS, path), "re");
+    if (!file) return false;
+    for (size_t size; out->size < GENERATIONS_SIZE_MAX && (size = fread(piece, 1, sizeof piece, file));)
+        sk_buffer_append(out, piece, size);
+    sk_buffer_append_byte(out, 0);
+    fclose(file);
+    return true;
+}
+
+bool sk_pki_set_generations(const char *dir, const sk_buffer *text, sk_tls_problem *problem)
+{
+    sk_buffer had = {0};
+    bool has = read_generations(dir, &had) && had.size == text->size + 1 && !memcmp(had.data, text->data, text->size);
+    sk_buffer_deinit(&had);
+    return has || write_file(dir, GENERATIONS, text, 0644, problem);
+}
+
+// 0: see `problem`.
+static uint64_t find_generation(const char *dir, const char *user, sk_tls_problem *problem)
+{
+    if (!sk_pki_has(dir, GENERATIONS)) {
+        struct timespec now;
+        clock_gettime(CLOCK_REALTIME, &now);
+        return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    }
+    char hash[20];
+    snprintf(hash, sizeof hash, "%016" PRIx64 " ", sk_hash64(0, user, strlen(user)));
+    sk_buffer text = {0};
+    const char *line = NULL;
+    if (read_generations(dir, &text) && !(line = strstr((const char *)text.data, hash)))
+        line = strstr((const char *)text.data, "* ");
+    uint64_t generation = line ? strtoull(strchr(line, ' '), NULL, 10) : 0;
+    sk_buffer_deinit(&text);
+    if (!generation) sk_tls_fail(problem, "%s/" GENERATIONS " cannot be read: reload its node", dir);
+    return generation;
+}
+
+// What decides when a user's certificate ends.
+static bool name_credential(const char *dir, const sk_pki_subject *subject, sk_buffer *names, sk_tls_problem *problem)
+{
+    uint64_t number = subject->machine ? subject->machine : find_generation(dir, subject->user, problem);
+    sk_buffer_printf(names, "URI:%s%" PRIu64, subject->machine ? SK_TLS_MACHINE_URI : SK_TLS_ISSUED_URI, number);
     sk_buffer_append_byte(names, 0);
+    return number != 0;
 }
 
 bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *bundle, sk_tls_problem *problem)
@@ -347,7 +389,7 @@ bool sk_pki_sign(const char *dir, const sk_pki_subject *subject, sk_pki_bundle *
               (subject->node ? sk_names_of_node(subject->node, subject->hosts, &names, problem) &&
                                    sk_names_permitted(by.issuer, subject->hosts, problem)
                              : subject->is_device || check_user(subject->user, problem));
-    if (!subject->node && !subject->is_device) name_credential(subject, &names);
+    if (ok && !subject->node && !subject->is_device) ok = name_credential(dir, subject, &names, problem);
     EVP_PKEY *key = ok ? parse_public_key(&bundle->public_key, problem) : NULL;
     char node[SK_TLS_NAME_MAX];
     snprintf(node, sizeof node, SK_PKI_NODE_NAME, subject->node);

@@ -53,6 +53,11 @@ bool sk_pki_permits(const char *dir, const char *hosts, sk_tls_problem *problem)
 // or -1 for a file that is of no use.
 int sk_pki_key_rank(const char *dir, sk_tls_problem *problem);
 
+// Tells the directory with which generation (acl/generation.h) it issues each user's certificates. `text` has a line for
+// each name: its sk_hash64 in 16 hexadecimal digits, a space and the number. The last has `*`, for all other names.
+// It writes only what differs. A directory that has never been told uses the time of issue.
+bool sk_pki_set_generations(const char *dir, const sk_buffer *text, sk_tls_problem *problem);
+
 // ---- sk_pki_issue in three steps, so that a joining node's private key never leaves it ----
 
 typedef struct sk_pki_bundle {

@@ -142,12 +142,15 @@ static void copy_common_name(const X509_NAME *name, char out[SK_TLS_NAME_MAX])
         copy_text(sk_ssl.X509_NAME_ENTRY_get_data(sk_ssl.X509_NAME_get_entry(name, at)), out);
 }
 
-// Skein's own certificates begin a day before they are issued.
-static uint64_t estimate_issue_ms(const X509 *certificate, int64_t not_before)
+// For a certificate that does not say it. Skein's own begin a day before they are issued. If one of those names a user,
+// who alone has no space in the name, a release without generations has issued it, so it is of the first.
+static uint64_t estimate_issue_ms(const X509 *certificate, const char *name, int64_t not_before)
 {
     char issuer[SK_TLS_NAME_MAX] = "";
     copy_common_name(sk_ssl.X509_get_issuer_name(certificate), issuer);
-    if (!strncmp(issuer, SK_TLS_AUTHORITY_NAME, strlen(SK_TLS_AUTHORITY_NAME))) not_before += SK_TLS_DAY_S;
+    bool is_own = !strncmp(issuer, SK_TLS_AUTHORITY_NAME, strlen(SK_TLS_AUTHORITY_NAME));
+    if (is_own && !strchr(name, ' ')) return 1;
+    if (is_own) not_before += SK_TLS_DAY_S;
     return not_before > 0 ? (uint64_t)not_before * 1000 : 0;
 }
 
@@ -170,8 +173,8 @@ sk_certificate sk_x509_describe(X509 *certificate)
                           .not_before = seconds_of(sk_ssl.X509_get0_notBefore(certificate)),
                           .not_after = seconds_of(sk_ssl.X509_get0_notAfter(certificate))};
     sk_ssl.GENERAL_NAMES_free((GENERAL_NAMES *)names);
-    if (!out.issued_ms) out.issued_ms = estimate_issue_ms(certificate, out.not_before);
     copy_common_name(sk_ssl.X509_get_subject_name(certificate), out.name);
+    if (!out.issued_ms) out.issued_ms = estimate_issue_ms(certificate, out.name, out.not_before);
     uint8_t digest[EVP_MAX_MD_SIZE];
     if (sk_ssl.X509_digest(certificate, sk_ssl.EVP_sha256(), digest, NULL)) {
         for (size_t i = 0; i < SK_TLS_FINGERPRINT_MAX / 2; i++) snprintf(out.fingerprint + 2 * i, 3, "%02x", digest[i]);

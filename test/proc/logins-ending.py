@@ -75,7 +75,9 @@ def a_clock_that_is_behind(site):
     site.stop(3)
     site.start(3, environment={"LD_PRELOAD": f"{BUILD}/nemesis-shim.so", "NEMESIS_CONTROL": str(control)})
     site.skein("user", "add", "carl", "--admin")
-    pair = site.user("carl")
+    shutil.copytree(site.path("1/tls"), site.path("vault"), ignore=shutil.ignore_patterns("generations*"))
+    site.skein("pki", "client", "carl", "--dir", site.path("vault"), "--out", site.path("carl"))  # goes by its date
+    pair = site.path("carl/client")
     site.wait_log(3, "trouble=clock")
     with site.client(3, site.path("skein/client")) as node:
         check(site.admits(2, pair), "a new certificate is refused")
@@ -89,14 +91,11 @@ def a_clock_that_was_ahead(site):
     for name, ending in ("dora", "revoke"), ("emil", "remove"):
         site.skein("user", "add", name, "--admin")
         with unittest.mock.patch.dict(os.environ, LD_PRELOAD=f"{BUILD}/nemesis-shim.so", NEMESIS_CONTROL=str(control)):
-            pair = site.user(name)
-
-        def has_ended():  # the site's note of the certificate may still be on its way
-            site.skein("user", ending, name)
-            site.skein("user", "add", name, "--admin", "--replace")
-            return not site.admits(2, pair)
-        check(site.admits(2, pair), "a new certificate is refused")
-        wait_for(f"user {ending} ends a certificate from a clock that was ahead", has_ended)
+            unused = site.user(name)
+        site.skein("user", ending, name)
+        site.skein("user", "add", name, "--admin", "--replace")
+        check(not site.admits(2, unused), f"user {ending} has spared a certificate from a clock that was ahead")
+        check(site.admits(2, site.user(name)), "the next certificate is refused")
 
 
 def deletions_are_audited(site):

@@ -1,4 +1,6 @@
 // Users on three nodes: what holds while frames are late, nodes are cut off, and disks are lost.
+#include "acl/generation.h"
+#include "acl/generation_list.h"
 #include "test/support/talk.h"
 
 #define NO_KEY                    "-NOPERM No permissions to access a key"
@@ -386,6 +388,24 @@ static void a_name_inherits_the_end_of_its_certificates(void **state)
     sk_buffer_deinit(&bytes);
 }
 
+static void generations_rise_whatever_the_clock_says(void **state)
+{
+    sk_user_table table;
+    sk_buffer text = {0};
+    sk_user_table_init(&table);
+    sk_user *ann = sk_user_add(&table, sk_slice_text("ann"));
+    sk_generation_end(&ann->revoked_ms, 500);
+    sk_generation_end(&ann->revoked_ms, 100);
+    assert_int_equal(ann->revoked_ms, 501);
+    sk_user_remove(&table, ann, 100);
+    sk_user_table_list_generations(&table, &text);
+    sk_buffer_append_byte(&text, 0);
+    assert_string_equal((const char *)text.data + 16, " 503\n* 1\n");
+    assert_int_equal(sk_user_add(&table, sk_slice_text("ann"))->revoked_ms, 502);
+    sk_user_table_deinit(&table);
+    sk_buffer_deinit(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -408,6 +428,7 @@ int main(void)
         TALK_TEST(devices_that_share_a_user_cost_one_hash),
         TALK_TEST(disconnect_ends_what_a_new_password_leaves_open),
         cmocka_unit_test(a_name_inherits_the_end_of_its_certificates),
+        cmocka_unit_test(generations_rise_whatever_the_clock_says),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

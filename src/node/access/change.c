@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include "acl/rules.h"
 #include "base/alloc.h"
-#include "node/access/shown.h"
 #include "node/access/spread.h"
 #include "node/client/credential.h"
 #include "node/client/rights.h"
@@ -79,15 +78,6 @@ static sk_password_hash derive(sk_user_edit *edit, const sk_salt *salt, const sk
     return *digest;
 }
 
-// `user` may be NULL.
-static uint64_t certificates_end_ms(const user_change *change, const sk_user *user)
-{
-    const sk_access *access = change->access;
-    if (access->users->env->level < SK_LEVEL_6) return 0;
-    uint64_t now_ms = sk_certificates_end_ms(access->members);
-    return user ? sk_shown_end_ms(access->spaces, user->id, now_ms) : now_ms;
-}
-
 static bool delete_users(user_change *change, size_t count, const sk_slice *names)
 {
     change->deleted = 0;
@@ -98,7 +88,7 @@ static bool delete_users(user_change *change, size_t count, const sk_slice *name
             snprintf(change->edit.problem, sizeof change->edit.problem, "The 'default' user cannot be removed");
             return false;
         }
-        sk_user_remove(change->edit.table, user, certificates_end_ms(change, user));
+        sk_user_remove(change->edit.table, user, change->edit.now_ms);
         change->deleted++;
     }
     return true;
@@ -119,8 +109,8 @@ static bool set_password(sk_user_edit *edit, sk_slice password)
 static bool apply_arguments(user_change *change, size_t argc, const sk_slice *argv)
 {
     sk_user_edit *edit = &change->edit;
-    const sk_user *named = change->kind == SK_USERS_SET ? sk_user_by_name(edit->table, argv[0]) : NULL;
-    edit->now_ms = certificates_end_ms(change, named);
+    const sk_access *access = change->access;
+    edit->now_ms = access->env->level < SK_LEVEL_6 ? 0 : sk_certificates_end_ms(access->members);
     switch (change->kind) {
     case SK_USERS_SET: return sk_rules_apply(edit, argv[0], argc - 1, argv + 1);
     case SK_USERS_DELETE: return delete_users(change, argc, argv);

@@ -7,8 +7,6 @@
 #include "node/catalogue/catalogue_machine.h"
 #include "resp/number.h"
 
-enum { BACKDATED_MS = 24 * 3600 * 1000 }; // a certificate begins so long before its issue, and on a whole second
-
 sk_slice sk_shown_key(uint32_t user, char room[SK_SHOWN_KEY_SIZE])
 {
     (void)snprintf(room, SK_SHOWN_KEY_SIZE, SK_SHOWN_KEY_PREFIX "%" PRIu32, user);
@@ -34,11 +32,4 @@ sk_shown_certificates sk_shown_load(const sk_spaces *spaces, uint32_t user)
     shown.older_end_ms = take_number(&text);
     shown.older_used_ms = take_number(&text);
     return shown;
-}
-
-// One that has not begun yet was shown while the site's own date was wrong. It could bar the user for years.
-uint64_t sk_shown_end_ms(const sk_spaces *spaces, uint32_t user, uint64_t now_ms)
-{
-    uint64_t begin_ms = sk_shown_load(spaces, user).begin_ms, issued_ms = begin_ms + BACKDATED_MS;
-    return begin_ms <= now_ms && now_ms < issued_ms ? issued_ms + 1000 : now_ms;
 }

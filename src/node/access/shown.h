@@ -18,8 +18,4 @@ typedef struct sk_shown_certificates {
 sk_slice sk_shown_key(uint32_t user, char room[SK_SHOWN_KEY_SIZE]);
 sk_shown_certificates sk_shown_load(const sk_spaces *spaces, uint32_t user); // zeroed if it has shown none
 
-// The time of issue up to which this user's certificates end at `now_ms`. It is later than that if the user has shown one
-// from a machine whose clock was ahead.
-uint64_t sk_shown_end_ms(const sk_spaces *spaces, uint32_t user, uint64_t now_ms);
-
 #endif

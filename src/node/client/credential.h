@@ -4,7 +4,7 @@
 //   a login by                  ends when
 //   anything                    its user is removed, or is off and gets the rule `disconnect`
 //   a password                  its user gets the rule `disconnect`
-//   a user's certificate        a user of that name is removed or gets `resetcerts`, after it was issued
+//   a user's certificate        a user of that name is removed or gets `resetcerts`, after it was issued (acl/generation.h)
 //   a machine's certificate     that machine is removed, or another has joined in its place
 //   a device's own credential   its record no longer has it (site/registry/node/login.h)
 //
@@ -21,7 +21,7 @@ enum sk_credential_kind { SK_CREDENTIAL_OTHER, SK_CREDENTIAL_PASSWORD, SK_CREDEN
 // Names a machine for as long as it is this member. It is never 0, and no secret.
 uint64_t sk_machine_tag(const sk_member_record *member);
 
-// The time of issue up to which certificates end now. One clock that is behind must not spare the newest of them.
+// For sk_generation_end. One clock that is behind must not spare the newest of those that go by their date.
 uint64_t sk_certificates_end_ms(sk_members *members);
 
 // These return why it has ended, or NULL if it counts.

@@ -1,5 +1,6 @@
 #include "site/registry/node/login_list.h"
 
+#include "acl/generation.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/words.h"
@@ -73,7 +74,7 @@ static void visit_user(login_walk *walk, sk_user_table *table, sk_user *user, ui
     uint8_t since[8];
     sk_put_u64(since, user->revoked_ms);
     if (!visit(walk, USER_CERTIFICATES, name, sk_slice_make(since, sizeof since))) return;
-    if (now_ms) user->revoked_ms = now_ms;
+    if (now_ms) sk_generation_end(&user->revoked_ms, now_ms);
     else
         sk_buffer_append_text(
             walk->report,

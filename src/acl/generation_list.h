@@ -1,0 +1,10 @@
+// What whoever issues certificates needs to know of the users (generation.h).
+#ifndef SK_ACL_GENERATION_LIST_H
+#define SK_ACL_GENERATION_LIST_H
+
+#include "acl/user.h"
+
+// Appends the text that tls/pki.h describes: the generation of each name's next certificate.
+void sk_user_table_list_generations(const sk_user_table *table, sk_buffer *out);
+
+#endif
