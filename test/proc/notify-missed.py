@@ -123,6 +123,15 @@ def another_hook(site):
             site.skein("connector", "set", name, "--to", hook.url(f"{name}-2"))
             heard(f"{name}-2", b"freezer")
         heard("people-2", b"door")
+
+        def recipient():
+            return fields(fields(site.ask("RECEIVER", "INFO", "moved:notify:people"))["recipients"][0])["name"]
+        for name, recipe in ("program", ()), ("people", ("--recipe", "ntfy")):
+            site.skein("connector", "add", name, "notify", "--to", hook.url(f"{name}-3"), *recipe, *flags, "--replace")
+            heard(f"{name}-3", b"freezer")
+        before = recipient()
+        site.skein("connector", "add", "people", "notify", "--to", hook.url("people-3"), "--recipe", "ntfy", *flags, "--replace")
+        expect(recipient(), before)
         for name in "program", "people":
             site.skein("connector", "remove", name)
 

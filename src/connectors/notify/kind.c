@@ -97,20 +97,21 @@ static enum former_connector find_former(sk_connector *connector, sk_server *adm
     return has_receiver ? FORMER_WITH_RECEIVER : FORMER_WITH_UPLINK;
 }
 
-// Whether `set` may have led a web hook to somebody else, who knows nothing of what the former one was told.
-static bool has_new_hook(const sk_connector *connector)
+static bool has_same_hook(const sk_connector *connector, const sk_connector *replaced)
 {
-    static const char *const places[] = {"--to", SK_CONNECTOR_SECRET "to", "--chat"};
-    const sk_notify_receiver *receiver = connector->state;
-    if (!connector->former || receiver->protocol == SK_NOTIFY_MAIL || receiver->protocol == SK_NOTIFY_ALERTMANAGER)
-        return false;
-    for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-        const char *now = sk_connector_setting(connector, places[i]);
-        const char *before = sk_connector_setting(connector->former, places[i]);
-        if (strcmp(now ? now : "", before ? before : "") != 0) return true;
-    }
-    const char *file = sk_connector_setting(connector, "--credentials"); // has the URL, if no flag does
-    return file && !sk_connector_setting(connector, "--to") && !sk_connector_keeps_file(connector, file);
+    const sk_notify_receiver *now = connector->state, *before = replaced->state;
+    return before->protocol == now->protocol && !strcmp(before->url, now->url) && !strcmp(before->chat, now->chat);
+}
+
+// Whether a web hook may now lead to somebody else, who knows nothing of what the one that it replaces was told. In doubt
+// it does: an alarm that is told twice does less harm than one that is missed.
+static bool has_new_hook(sk_connector *connector, sk_server *admin)
+{
+    const sk_notify_receiver *now = connector->state;
+    if (now->protocol != SK_NOTIFY_HOOK) return false;
+    const char *file = sk_connector_setting(connector, "--credentials");
+    if (!sk_connector_setting(connector, "--to") && !strncmp(file, "local:", strlen("local:"))) return true;
+    return !sk_connector_is_like_replaced(connector, admin, has_same_hook);
 }
 
 // The worker that still runs does not know the new name, and so cannot take its news. Returns the former name.
@@ -152,7 +153,7 @@ static void make_uplink(sk_connector *connector, sk_server *admin, const sk_noti
     sk_server_send(admin, "UPLINK CREATE %s STREAM %s", sk_slice_text(names->queue), sk_slice_text(names->stream));
     sk_server_needed_reply(admin);
     if (former == FORMER_WITH_RECEIVER) drop_receiver(admin, names);
-    if (former == FORMER_WITH_UPLINK && has_new_hook(connector)) {
+    if (former == FORMER_WITH_UPLINK && has_new_hook(connector, admin)) {
         sk_server_send(admin, "SET %s 0.1", sk_slice_text(names->missed_key)); // the next worker catches up (N4)
         sk_server_needed_reply(admin);
     }
@@ -177,7 +178,8 @@ static void make_receiver(sk_connector *connector, sk_server *admin, const sk_no
     sk_words_add(&words, names->queue);
     sk_words_add_option(&words, "STREAM", names->stream);
     sk_words_add_option(&words, "PREFIX", names->prefix);
-    if (former == FORMER_WITH_RECEIVER && has_new_hook(connector) && sk_server_has_level(admin, SK_LEVEL_6))
+    if (former == FORMER_WITH_RECEIVER && !admin->code && sk_server_has_level(admin, SK_LEVEL_6) &&
+        has_new_hook(connector, admin))
         sk_words_add_option(&words, "REPLACES", rename_hook(connector));
     for (size_t i = 0; i < sk_notify_recipient_count(receiver); i++)
         sk_words_add_option(&words, "TO", sk_notify_recipient_name(receiver, i));

@@ -130,6 +130,10 @@ bool sk_connector_withhold_file(sk_connector *connector, const char *path);
 // `set` reads a file anew if its command line names it, or a file that was read anew. True: it uses the stored copy.
 bool sk_connector_keeps_file(const sk_connector *connector, const char *path);
 void sk_connector_inherit(sk_connector *connector, const char *name); // that field of `former`, if there is one
+// For `prepare`, in `set` and `add --replace` alike: asks `is_like` of the definition that it replaces, once that is
+// checked. False also if this login may not read its secrets, or the node is too old to tell.
+bool sk_connector_is_like_replaced(const sk_connector *connector, sk_server *admin,
+                                   bool (*is_like)(const sk_connector *connector, const sk_connector *replaced));
 // The definition of this name in a reply to CONNECTOR LIST, or NULL.
 const sk_resp_value *sk_connector_find(const sk_resp_value *definitions, const char *name);
 

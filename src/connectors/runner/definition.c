@@ -122,6 +122,25 @@ void sk_connector_remember(sk_connector *connector, const char *name, const char
     if (connector->is_new) sk_connector_set(connector, sk_slice_text(name), sk_slice_text(value));
 }
 
+bool sk_connector_is_like_replaced(const sk_connector *connector, sk_server *admin,
+                                   bool (*is_like)(const sk_connector *connector, const sk_connector *replaced))
+{
+    if (admin->code) return false;
+    if (sk_server_ask(admin, (const char *const[]){"BACKUP", "SYNC", "system", NULL}) ||
+        sk_server_ask(admin, (const char *const[]){"BACKUP", "CONNECTOR", connector->name, NULL})) {
+        (void)sk_server_open(admin);
+        return false;
+    }
+    sk_connector replaced;
+    sk_connector_init(&replaced);
+    replaced.kind = connector->kind;
+    replaced.local_files = connector->local_files;
+    bool is = sk_connector_decode(&replaced, admin->reply->text) && sk_connector_check(&replaced) &&
+              is_like(connector, &replaced);
+    sk_connector_deinit(&replaced);
+    return is;
+}
+
 void sk_connector_inherit(sk_connector *connector, const char *name)
 {
     const sk_connector_field *field = connector->former ? find_field(connector->former, sk_slice_text(name)) : NULL;

@@ -54,3 +54,26 @@ void sk_level5_alarm_help(sk_command_call *call)
     };
     sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }
+
+void sk_level5_receiver_help(sk_command_call *call)
+{
+    static const char *const lines[] = {
+        "RECEIVER <subcommand> [<arg> ...]. `skein connector add NAME notify` uses these. Subcommands are:",
+        "SET <name> STREAM <key> TO <recipient> [TO <recipient> ...] [RULES <pattern>] [PREFIX <prefix>]",
+        "    [SEVERITY <least>] [REMINDERS <n>] [BURST <n>] [DAILY <n>] [HOLD <ms>] [GATHER <ms>]",
+        "    Makes or changes a receiver of the alarms of the rules that write to that stream.",
+        "NEXT <name> [COUNT <count>] [SKIP <recipient> ...] [RETRY <recipient> ...]",
+        "    Returns the alarms of the next message and its recipients, or how long it is until there is one.",
+        "NOTE <name> TO|RETRY <recipient> [...] ALARMS <token> [...]",
+        "    Pays for a message before it is sent. Returns its key, or nil if it is not due.",
+        "CONFIRM <name> TO <recipient> [...] ALARMS <token> [...]",
+        "    Says that they have the message. Returns for how many it was the last one noted.",
+        "DEFER <name> TO <recipient> [...] ALARMS <token> [...]",
+        "    Says that these alarms were refused, so that they go behind all others.",
+        "INFO <name>",
+        "    Returns the settings, and for each recipient the budget and how many alarms wait.",
+        "DROP <name>",
+        "    Removes the receiver.",
+    };
+    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+}

@@ -5,6 +5,7 @@
 #include "redis/arguments.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
+#include "site/rules/state/help_level5.h"
 #include "site/rules/state/news_events.h"
 #include "site/rules/state/next_message.h"
 #include "site/rules/state/receiver_call.h"
@@ -206,6 +207,8 @@ void sk_run_receiver_help(sk_command_call *call)
         "SET <name> STREAM <key> TO <recipient> [TO <recipient> ...] [RULES <pattern>] [PREFIX <prefix>]",
         "    [SEVERITY <least>] [REMINDERS <n>] [BURST <n>] [DAILY <n>] [HOLD <ms>] [GATHER <ms>]",
         "    Makes or changes a receiver of the alarms of the rules that write to that stream.",
+        "SET <name> ... REPLACES <recipient>",
+        "    New recipients also hear of the unacknowledged alarms that ended in that one's time.",
         "NEXT <name> [COUNT <count>] [SKIP <recipient> ...] [RETRY <recipient> ...]",
         "    Returns the alarms of the next message and its recipients, or how long it is until there is one.",
         "NOTE <name> TO|RETRY <recipient> [...] ALARMS <token> [...]",
@@ -219,5 +222,6 @@ void sk_run_receiver_help(sk_command_call *call)
         "DROP <name>",
         "    Removes the receiver.",
     };
-    sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
+    if (sk_answers_as_level_5(call)) sk_level5_receiver_help(call);
+    else sk_reply_lines(&call->reply, lines, sizeof lines / sizeof lines[0]);
 }
