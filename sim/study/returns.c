@@ -228,6 +228,58 @@ static void broken_cable(story *run)
     require(run, stand(run, run->others, SK_STANDING_PRESENT), "the alarm outlasts the owner's choice");
 }
 
+static void set_key(story *run, uint32_t machines, const char *key, const char *value)
+{
+    bool is_set = false;
+    for (int tries = 0; tries < TRIES && !is_set; tries++) {
+        sk_slice reply = sim_owner_ask(&run->owner, one_of(run, machines), "SET %s %s", key, value);
+        is_set = sk_text_begins(reply, sk_slice_text("+OK"));
+    }
+    require(run, is_set, "a sound majority sets no key");
+}
+
+static const sk_protocol *draw_leaderless(story *run)
+{
+    for (;;) {
+        const sk_protocol *protocol = sk_protocol_at(draw(run, sk_protocol_count()));
+        if (protocol->leaderless && protocol->kind != SK_KIND_CACHE) return protocol;
+    }
+}
+
+// The others' only write since the fork is in no log that has an order, and they lose power before they meet the hero.
+static void leaderless_write(story *run)
+{
+    uint32_t hero = 1u << run->hero;
+    (void)sim_owner_ask(&run->owner, run->hero, "SPACE CREATE free PREFIX free: PROTOCOL %s",
+                        draw_leaderless(run)->name);
+    sim_owner_wait(&run->owner, settling);
+    set_key(run, run->all, "free:before", "1");
+    store(run, hero);
+    sim_owner_wait(&run->owner, settling);
+    run->owner.unplugged = hero;
+    recover(run, run->hero, false);
+    set_key(run, run->others, "free:after", "1");
+    sim_owner_wait(&run->owner, settling);
+    switch_off(run, run->others);
+    run->may_retire = run->others; // until the one that took the write has told them
+    run->owner.unplugged = 0;
+    flicker(run, run->all);
+    require(run, stand(run, run->all, SK_STANDING_CONTESTED), "two sites act unnoticed, or one has retired");
+}
+
+static void only_claims(story *run)
+{
+    run->owner.unplugged = 1u << run->hero;
+    recover(run, run->hero, false);
+    set_key(run, run->others, "float:10.0.0.9", "pi:7:0123456789abcdef");
+    set_key(run, run->others, "connector:phone:summary", "1");
+    run->may_retire = run->others;
+    run->owner.unplugged = 0;
+    flicker(run, run->all);
+    sim_owner_wait(&run->owner, 4 * settling);
+    require(run, stand(run, run->others, SK_STANDING_RETIRED), "connectors keep the old machines from retiring");
+}
+
 static void two_recoveries(story *run)
 {
     sk_node_id second = one_of(run, run->others);
@@ -275,9 +327,12 @@ static const struct {
     const char *name;
     void (*tell)(story *run);
 } stories[SIM_RETURNS_STORIES] = {
-    {"cold image", cold_image},       {"running image", running_image}, {"replaced card", replaced_card},
-    {"lost majority", lost_majority}, {"broken cable", broken_cable},   {"two recoveries", two_recoveries},
-    {"stray clone", stray_clone},     {"rehearsal", rehearsal},         {"power cuts", power_cuts},
+    {"cold image", cold_image},       {"running image", running_image},
+    {"replaced card", replaced_card}, {"lost majority", lost_majority},
+    {"broken cable", broken_cable},   {"two recoveries", two_recoveries},
+    {"stray clone", stray_clone},     {"rehearsal", rehearsal},
+    {"power cuts", power_cuts},       {"leaderless write", leaderless_write},
+    {"only claims", only_claims},
 };
 
 const char *sim_returns_story(uint64_t seed)

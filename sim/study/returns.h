@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { SIM_RETURNS_STORIES = 9 }; // so many seeds in a row tell all of them
+enum { SIM_RETURNS_STORIES = 11 }; // so many seeds in a row tell all of them
 
 const char *sim_returns_story(uint64_t seed);
 // NULL, or the first promise that was broken. `is_blind` hides the lineage from the nodes.

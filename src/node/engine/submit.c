@@ -83,7 +83,8 @@ static void date_write(sk_engine *engine, const sk_proposal *proposal)
         (proposal->row && !(proposal->row->flags & SK_COMMAND_WRITE)))
         return;
     const sk_space *dating = space->all->list[SK_SPACE_DEFAULT];
-    space->stored = dating->applied + 1;
+    bool replays = dating->applied < dating->recovered; // its log may be committed further than it knows yet
+    space->stored = (replays ? dating->recovered : dating->applied) + 1;
     space->stored_epoch = dating->applied_epoch;
 }
 

@@ -15,6 +15,8 @@ void sk_lineage_record_write(const sk_lineage_record *record, sk_buffer *out)
     sk_runs_write(&record->runs, out);
     sk_sightings_write(&record->sightings, out);
     sk_successor_write(&record->successor, out);
+    sk_write_varint(out, record->unordered.term);
+    sk_write_varint(out, record->unordered.position);
 }
 
 void sk_lineage_record_read(sk_slice bytes, sk_lineage_record *out)
@@ -24,8 +26,12 @@ void sk_lineage_record_read(sk_slice bytes, sk_lineage_record *out)
     out->is_copy = sk_read_u8(&reader) != 0;
     out->is_replaced = sk_read_u8(&reader) != 0;
     if (!sk_runs_read(&out->runs, &reader) || !sk_sightings_read(&out->sightings, &reader) ||
-        !sk_successor_read(&out->successor, &reader))
+        !sk_successor_read(&out->successor, &reader)) {
         *out = (sk_lineage_record){0};
+        return;
+    }
+    out->unordered.term = sk_read_varint(&reader);
+    out->unordered.position = sk_read_varint(&reader);
 }
 
 void sk_lineage_hello_write(const sk_lineage_hello *hello, sk_buffer *out)

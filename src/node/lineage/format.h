@@ -15,6 +15,7 @@ typedef struct sk_lineage_record {
     sk_runs runs;
     sk_sightings sightings;
     sk_successor successor;
+    sk_fork_point unordered; // the last write to a leaderless space, as a term and position of the default space
 } sk_lineage_record;
 
 typedef struct sk_lineage_hello {

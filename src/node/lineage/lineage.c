@@ -43,6 +43,7 @@ static void save(sk_lineage *lineage)
     lineage->last_save = sk_rider_append(&lineage->engines->rider, lineage->engines->wal, lineage->env->now);
     if (!lineage->first_save) lineage->first_save = lineage->last_save;
     lineage->must_save = false;
+    lineage->saved_unordered = lineage->record.unordered;
     lineage->engines->sync_at = sk_earlier(lineage->engines->sync_at, lineage->env->now);
 }
 
@@ -59,6 +60,36 @@ bool sk_lineage_needs_new_mark(const sk_lineage *lineage)
 bool sk_lineage_must_restart(const sk_lineage *lineage)
 {
     return lineage->record.is_copy && !lineage->must_save && is_durable(lineage, lineage->last_save);
+}
+
+static bool has_order(const sk_space *space)
+{
+    return space->protocol->kind == SK_KIND_KEYS; // else see date_write in engine/submit.c
+}
+
+// No replay finds the place of a write to a leaderless space, so the record keeps it. That goes along with other writes,
+// unless a fork may lie between it and the one that is saved: where a peer was lost, or where a term ended.
+static void note_unordered_writes(sk_lineage *lineage)
+{
+    const sk_spaces *spaces = lineage->engines->spaces;
+    sk_fork_point *last = &lineage->record.unordered;
+    const sk_fork_point before = *last, *saved = &lineage->saved_unordered;
+    for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
+        const sk_space *space = spaces->list[i];
+        if (!space->stored || has_order(space)) continue;
+        if (space->stored > last->position) last->position = space->stored;
+        if (space->stored_epoch > last->term) last->term = space->stored_epoch;
+    }
+    if (!last->position || !is_on(lineage)) return;
+    const sk_space *dating = spaces->list[SK_SPACE_DEFAULT];
+    size_t linked = sk_members_linked(lineage->members);
+    if (linked < lineage->linked)
+        lineage->lost_at = dating->applied > dating->recovered ? dating->applied : dating->recovered;
+    lineage->linked = linked;
+    bool may_have_forked = linked < lineage->members->peer_count && saved->position <= lineage->lost_at;
+    if (last->term != saved->term || (last->position != saved->position && may_have_forked)) lineage->must_save = true;
+    else if (last->position != before.position) save_later(lineage);
+    if (is_save_due(lineage)) save(lineage);
 }
 
 // ---- The standing ----
@@ -98,15 +129,16 @@ static bool has_gone_on(const sk_lineage *lineage, bool with_snapshots)
 {
     const sk_spaces *spaces = lineage->engines->spaces;
     const sk_site_fork *fork = &lineage->record.successor.fork;
+    const sk_fork_point *unordered = &lineage->record.unordered;
+    if (sk_site_fork_lacks(fork, (sk_fork_point){SK_SPACE_DEFAULT, unordered->term, unordered->position})) return true;
     for (size_t i = SK_SPACE_DEFAULT; i < spaces->count; i++) {
         const sk_space *space = spaces->list[i];
+        if (!has_order(space)) continue;
         const sk_snapshot_info *snapshot = &sk_engine_of(space)->snapshot;
-        bool has_order = space->protocol->kind == SK_KIND_KEYS; // else see date_write in engine/submit.c
-        sk_fork_point stored = {has_order ? space->id : SK_SPACE_DEFAULT, space->stored_epoch, space->stored};
-        if (has_order && !sk_protocol_trusts_leader(space->protocol)) stored.term = 0; // a batch's requests have none
+        sk_fork_point stored = {space->id, space->stored_epoch, space->stored};
+        if (!sk_protocol_trusts_leader(space->protocol)) stored.term = 0; // a batch's requests have none
         if (sk_site_fork_lacks(fork, stored)) return true;
-        if (with_snapshots && has_order &&
-            sk_site_fork_lacks(fork, (sk_fork_point){space->id, snapshot->epoch, snapshot->position}))
+        if (with_snapshots && sk_site_fork_lacks(fork, (sk_fork_point){space->id, snapshot->epoch, snapshot->position}))
             return true;
     }
     return has_survivor(lineage);
@@ -146,6 +178,7 @@ void sk_lineage_start(sk_lineage *lineage)
     record->is_copy = false;
     sk_runs_begin(&record->runs, identity->boot, lineage->engines->found.last_batch);
     lineage->must_save = true;
+    lineage->linked = SK_NODES_MAX; // so the first look notes those that are missing
     lineage->unsure_until = is_on(lineage) ? SK_NEVER : 0;
     lineage->members->standing = standing_of(lineage);
 }
@@ -172,6 +205,7 @@ void sk_lineage_link_up(sk_lineage *lineage, const sk_peer *peer)
 void sk_lineage_report(sk_lineage *lineage)
 {
     sk_members *members = lineage->members;
+    note_unordered_writes(lineage);
     if (!members->peer_count || !lineage->first_save || !is_durable(lineage, lineage->first_save)) return; // L1
     uint64_t batch = sk_wal_last_batch(lineage->engines->wal);
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {

@@ -32,6 +32,9 @@ typedef struct sk_lineage {
     sk_lineage_record record;
     bool must_save;                 // the record has news that cannot wait for another write
     uint64_t first_save, last_save; // sequences in the log; 0: none in this run
+    sk_fork_point saved_unordered;  // as of `last_save`
+    size_t linked;                  // peers, at the last look
+    uint64_t lost_at;               // where the default space was when that number last fell
     sk_ns successor_since;
     sk_ns contested_until;
     sk_ns unsure_until;                  // SK_NEVER: it has not reached a majority yet; 0: it is sure
@@ -44,7 +47,7 @@ void sk_lineage_init(sk_lineage *lineage, sk_engines *engines); // the replay of
 bool sk_lineage_needs_new_mark(const sk_lineage *lineage);      // after that replay
 void sk_lineage_start(sk_lineage *lineage);                     // once mark and boot are final
 void sk_lineage_turn(sk_lineage *lineage);
-void sk_lineage_report(sk_lineage *lineage); // before the peers' queues are flushed
+void sk_lineage_report(sk_lineage *lineage); // before the log and the peers' queues are flushed
 sk_ns sk_lineage_deadline(const sk_lineage *lineage);
 void sk_lineage_stop(sk_lineage *lineage);               // a clean stop begins
 bool sk_lineage_must_restart(const sk_lineage *lineage); // to draw a new mark

@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
+#include "redis/keyspace/claims.h"
 #include "redis/keyspace/collection.h"
 #include "redis/keyspace/data.h"
 #include "redis/keyspace/eviction.h"
@@ -170,6 +171,12 @@ static bool apply_all(sk_keyspace *keyspace, const sk_command_context *context, 
     return is_clients;
 }
 
+static bool is_bookkeeping(sk_slice command)
+{
+    sk_slice argv[3];
+    return sk_command_peek(command, argv, 3) == 3 && sk_sets_claim_or_note(argv);
+}
+
 static void apply(sk_machine *machine, const sk_command_context *context, sk_slice command, sk_buffer *reply)
 {
     sk_keyspace *keyspace = keyspace_of(machine);
@@ -180,7 +187,7 @@ static void apply(sk_machine *machine, const sk_command_context *context, sk_sli
         sk_buffer_append_text(reply, SK_REPLY_LOCKED);
     else if (sk_is_transaction(command)) is_clients = apply_all(keyspace, context, command, reply);
     else apply_one(keyspace, context, command, reply);
-    machine->stored += is_clients && keyspace->content != content;
+    machine->stored += is_clients && keyspace->content != content && !is_bookkeeping(command);
     sk_keyspace_report(keyspace, NULL);
     give_back_scratch(keyspace);
 }
