@@ -78,6 +78,17 @@ def an_old_image_changes_nothing(site, vault):
     saved(site, "nightly", 11)
 
 
+def the_later_connector_comes_first(site: Machines, vault: str, passphrase: tuple[str, str]) -> None:
+    site.skein("connector", "add", "second", "backup", "--to", vault, *passphrase, "--node", 1)
+    saved(site, "second", 1)
+    site.wait_state("second", "rests", lambda state: state["state"] == "waiting")
+    site.skein("connector", "remove", "second")
+    redate(backups(vault)[-1], 2020)
+    said = skein("restore", vault, "--check", *passphrase)
+    check("Taking second-" in said, said)
+    os.remove(backups(vault)[-1])
+
+
 def a_successor_comes_first(site, vault, passphrase):
     site.kill(1)
     abandoned = shutil.copytree(site.path(1), site.path("abandoned"))
@@ -107,6 +118,7 @@ def the_site_dates_its_backups(site: Machines, vault: str) -> None:
     control = pathlib.Path(site.path("control"))
     control.write_bytes(struct.pack("=304xq", -30 * 86400 * 10**9).ljust(4096, b"\0"))  # the shim's wall_offset_ns
     site.kill_runner(1)
+    site.call(1, "ACL", "SETUSER", "connector:nightly", "-node|clock")  # as release 0.5.0 has added it
     for path in backups(vault):
         redate(path, 2020)
     before = set(backups(vault))
@@ -117,15 +129,31 @@ def the_site_dates_its_backups(site: Machines, vault: str) -> None:
     check(new.rpartition("-")[2] >= today, new)
 
 
+def a_corrected_clock_makes_one_due(site: Machines, vault: str) -> None:
+    control = pathlib.Path(site.path("node-control"))
+    control.write_bytes(bytes(4096))
+    site.kill(1)
+    with unittest.mock.patch.dict(os.environ, LD_PRELOAD=f"{BUILD}/nemesis-shim.so", NEMESIS_CONTROL=str(control)):
+        site.start(1)
+    site.start_runner(1)
+    site.wait_state("nightly", "rests", lambda state: state["state"] == "waiting")
+    before = set(backups(vault))
+    with control.open("r+b") as file:
+        file.write(struct.pack("=304xq", 2 * 86400 * 10**9))
+    wait_for("the overdue backup", lambda: set(backups(vault)) - before, 300)
+
+
 def main():
     with Machines(1) as site:
         vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", "four plain words"))
         takes_over_from_level_5(site, vault, passphrase)
         an_old_image_changes_nothing(site, vault)
+        the_later_connector_comes_first(site, vault, passphrase)
         a_successor_comes_first(site, vault, passphrase)
         a_restored_older_backup_goes_on(site, vault, passphrase)
         if os.path.exists(f"{BUILD}/nemesis-shim.so"):  # builds with sanitizers have none
             the_site_dates_its_backups(site, vault)
+            a_corrected_clock_makes_one_due(site, vault)
 
 
 run(main)

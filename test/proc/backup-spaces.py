@@ -35,8 +35,16 @@ def main():
         site.skein("backup", site.path("file"), code=1)
         check("lacks the space gw3" in site.skein("backup", site.path("file"), "--partial"), "it does not say what is left out")
 
-        site.boot(3)
+        site.kill_runner(1)
+        partial, = set(glob.glob(f"{vault}/*.backup")) - {complete}
+        partial = shutil.move(partial, partial.rpartition("-")[0] + "-20200101T000000Z.backup")
+        site.start_runner(1)
         saved(site, "nightly", 3)
+        wait_for("the older partial one goes", lambda: not os.path.exists(partial), 60)
+        check(os.path.exists(complete), "a partial backup has displaced the complete one")
+
+        site.boot(3)
+        saved(site, "nightly", 4)
         wait_for("pruning goes on", lambda: len(glob.glob(f"{vault}/*.backup")) == 1)
         for number in values:
             site.kill(number)

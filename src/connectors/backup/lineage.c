@@ -73,6 +73,7 @@ static void read_lineage(sk_backup_lineage *lineage, const sk_resp_value *reply)
 {
     lineage->epoch = (uint32_t)sk_min((uint64_t)sk_resp_field(reply, "epoch")->integer, SK_BACKUP_EPOCH_MAX);
     lineage->adopted = (uint64_t)sk_resp_field(reply, "adopted")->integer;
+    lineage->position = (uint64_t)sk_resp_field(reply, "position")->integer;
     lineage->is_contested = sk_resp_field(reply, "contested")->integer;
     sk_slice rest = sk_resp_field(reply, "ancestors")->text, id;
     for (size_t at = 0;
@@ -119,7 +120,7 @@ bool sk_backup_lineage_judge(sk_backup_lineage *lineage, sk_store *store, sk_sli
     return good;
 }
 
-bool sk_backup_lineage_adopt(const sk_backup_lineage *lineage, sk_store *store, uint64_t number)
+bool sk_backup_lineage_adopt(sk_backup_lineage *lineage, sk_store *store, uint64_t number)
 {
     SK_ASSERT(!lineage->is_behind); // L2
     if (!lineage->epoch || number <= lineage->adopted) return true;
@@ -128,5 +129,5 @@ bool sk_backup_lineage_adopt(const sk_backup_lineage *lineage, sk_store *store, 
     (void)sk_server_open(&node);
     sk_server_send(&node, "BACKUP ADOPT %s %u", sk_slice_text(store->connector->name), number);
     sk_server_needed_reply(&node);
-    return hang_up(&node, store);
+    return hang_up(&node, store) && ask_node(lineage, store, false); // for the position behind that entry
 }

@@ -14,6 +14,7 @@ typedef struct sk_backup_lineage {
     uint32_t epoch; // 0: the site is below level 6
     char ancestors[SK_BACKUP_ANCESTORS_SIZE];
     uint64_t adopted;
+    uint64_t position; // of the system space
     bool is_contested; // a second site lives, and the owner has not chosen yet
     bool is_behind;
 } sk_backup_lineage;
@@ -30,6 +31,6 @@ sk_backup_origin sk_backup_tip_origin(const sk_backup_tip *tip); // points into 
 
 // Both ask the connector's node. After false, see the store's `why`.
 bool sk_backup_lineage_judge(sk_backup_lineage *lineage, sk_store *store, sk_slice lines); // false also if it is behind
-bool sk_backup_lineage_adopt(const sk_backup_lineage *lineage, sk_store *store, uint64_t number);
+bool sk_backup_lineage_adopt(sk_backup_lineage *lineage, sk_store *store, uint64_t number);
 
 #endif

@@ -140,7 +140,7 @@ void sk_manifest_write(const sk_manifest_head *head, const sk_manifest_body *bod
     sk_write_sized(&plain, body->sections);
     sk_write_sized(&plain, body->extents);
 
-    bool is_second = head->is_partial || *head->ancestors;
+    bool is_second = head->is_partial || *head->ancestors || head->position;
     sk_buffer_set(out, sk_slice_text(is_second ? magic_2 : magic));
     sk_write_u32(out, 0);
     sk_write_u32(out, (uint32_t)plain.size);
@@ -152,6 +152,7 @@ void sk_manifest_write(const sk_manifest_head *head, const sk_manifest_body *bod
     if (is_second) {
         sk_write_u8(out, head->is_partial);
         sk_write_sized(out, sk_slice_text(head->ancestors));
+        sk_write_varint(out, head->position);
     }
     for (size_t i = 0; i < head->packs.count; i++) {
         const sk_backup_pack *pack = &head->packs.list[i];
@@ -217,6 +218,7 @@ bool sk_manifest_head_read(sk_slice bytes, sk_manifest_head *out)
         sk_slice ancestors = sk_read_sized(&in);
         if (ancestors.size >= sizeof head.ancestors) return false;
         if (ancestors.size) memcpy(head.ancestors, ancestors.data, ancestors.size);
+        head.position = sk_read_varint(&in);
     }
     if (in.bad || head.body_size > BODY_SIZE_MAX || prefix.size >= sizeof head.prefix || !sk_text_is_name(prefix, "-_"))
         return false;

@@ -1,11 +1,12 @@
-// The time that dates backups and their lists of ended logins. A restore compares these dates across machines, and the
-// clock of one without a time server may be weeks behind. So it is the site's time, which never lies before its data.
+// The time that dates backups and their lists of ended logins. The clock of a machine without a time server may be weeks
+// behind, so it is the site's time, which never lies before its data.
 #ifndef SK_CONNECTORS_BACKUP_NOW_H
 #define SK_CONNECTORS_BACKUP_NOW_H
 
 #include "connectors/runner/connector.h"
+#include "kit/server.h"
 
-// Since 1970. It is the machine's if the node does not tell, as to a connector that an older release has added.
-int64_t sk_backup_now_s(sk_connector *connector);
+int64_t sk_backup_ask_time_s(sk_server *node);    // since 1970; 0: it does not tell
+int64_t sk_backup_now_s(sk_connector *connector); // that of its node, or else the machine's
 
 #endif

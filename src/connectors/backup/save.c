@@ -194,23 +194,26 @@ bool sk_saver_could_complete(sk_saver *saver)
 
 // ---- Pruning ----
 
-// The last complete backups may be all that is left of a space or a period.
+// The last complete backups may be all that is left of a space or a period, so partial ones displace only their like.
 bool sk_saver_prune(sk_saver *saver, size_t keep)
 {
     sk_archive *archive = &saver->archive;
     SK_ASSERT(keep && archive->count && !saver->lineage.is_behind);
     if (saver->lineage.is_contested) return true;
-    size_t kept = 0, complete = 0;
-    for (; kept < archive->count && complete < keep; kept++) {
+    size_t complete = 0, partial = 0, at = archive->count;
+    while (at && complete < keep) {
         char name[SK_BACKUP_NAME_SIZE];
         sk_manifest_head head = {0};
-        sk_backup_name_write(name, archive->prefix, archive->backups[archive->count - 1 - kept]);
+        sk_backup_name_write(name, archive->prefix, archive->backups[--at]);
         if (saver->is_incremental && sk_archive_read_head(archive->store, name, &head) == SK_ARCHIVE_FAILED)
             return false;
-        complete += !head.is_partial;
         sk_free(head.packs.list);
+        complete += !head.is_partial;
+        if (!head.is_partial || ++partial <= keep) continue;
+        if (!sk_store_remove(archive->store, name)) return false;
+        memmove(&archive->backups[at], &archive->backups[at + 1], (--archive->count - at) * sizeof *archive->backups);
     }
-    return sk_archive_prune(&saver->level5, keep - complete) && sk_archive_prune(archive, kept);
+    return sk_archive_prune(&saver->level5, keep - complete) && sk_archive_prune(archive, archive->count - at);
 }
 
 // ---- Saving ----
@@ -248,7 +251,7 @@ static bool save_increment(sk_saver *saver, running_backup *backup, sk_backup_na
     store->on_wait = NULL;
     store->context = NULL;
     if (backup->node.code && !backup->writer_failed) sk_store_fail(store, true, "%s", backup->node.problem);
-    sk_archive_writer_describe(backup->writer, saver->lineage.ancestors, *fetcher.lack);
+    sk_archive_writer_describe(backup->writer, &saver->lineage, *fetcher.lack);
     if (*fetcher.lack) sk_connector_log(store->connector, "this backup lacks %s", fetcher.lack);
     bool saved = !backup->node.code &&
                  sk_archive_writer_finish(backup->writer, sk_buffer_slice(&saver->authority), saver->authority_version);

@@ -14,13 +14,16 @@
 enum { KEEP_DEFAULT = 7, KEEP_MAX = 10000 };
 enum { CLOCKS_APART_S = 300, PAUSE_S_MIN = 2, PAUSE_S_MAX = 600, SAVE_PAUSE_S_MIN = 10, LOOK_S = 3600 };
 
+static const sk_ns clock_pause = 10 * SK_S;
+
 typedef struct schedule {
     sk_store store;
     sk_saver saver;
     sk_endings endings;
     int64_t every_s;
-    unsigned long keep; // 0: all
-    bool is_pruned;     // since the last backup
+    unsigned long keep;   // 0: all
+    int64_t site_ahead_s; // of sk_client_now, when the last round began
+    bool is_pruned;       // since the last backup
     bool expects;
     bool save_failed; // in the last round
 } schedule;
@@ -50,7 +53,6 @@ static bool check(sk_connector *connector)
     if (without) job->saver.choice.without = sk_slice_text(without);
     sk_connector_allow(connector, "+backup");
     sk_connector_allow(connector, "+space|list");
-    sk_connector_allow(connector, "+node|clock");
     return true;
 }
 
@@ -121,6 +123,7 @@ static int64_t go_round(sk_connector *connector)
     job->store.persists = true;
     sk_backup_name next = {sk_saver_next_number(saver), sk_backup_now_s(connector)};
     sk_ns began = sk_client_now();
+    job->site_ahead_s = next.time_s - (int64_t)(began / SK_S);
     int64_t age_s =
         saver->is_whole && !saver->is_outdated ? age_of(&archive->backups[archive->count - 1], next.time_s) : -1;
     if (saver->newest.is_partial) { // the next is due as soon as it can be complete
@@ -142,6 +145,7 @@ static int64_t go_round(sk_connector *connector)
         }
         if (saver->newest.is_partial) {
             sk_connector_forget_success(connector);
+            if (job->keep && !sk_saver_prune(saver, job->keep)) return -1;
             job->save_failed = sk_saver_could_complete(saver);
             if (job->save_failed)
                 sk_store_fail(&job->store, false, "the last backup is partial, and is to be repeated");
@@ -162,13 +166,30 @@ static int64_t least(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
+// After a power cut the site guesses the time. A backup may be overdue as soon as it learns the true one.
+static bool has_time_leapt(schedule *job, sk_server *node)
+{
+    int64_t now_s = sk_backup_ask_time_s(node), ahead_s = now_s - (int64_t)(sk_client_now() / SK_S);
+    if (!now_s || ahead_s <= job->site_ahead_s + CLOCKS_APART_S) return false;
+    job->site_ahead_s = ahead_s;
+    return true;
+}
+
 // If an ended login cannot be noted, the next round begins at once, and reports that. One that has failed keeps its pause.
 static void rest(sk_connector *connector, int64_t seconds)
 {
     schedule *job = connector->state;
     sk_ns until = sk_client_now() + (sk_ns)seconds * SK_S;
     job->store.persists = false;
-    if (job->saver.lineage.is_behind || (!sk_endings_watch(&job->endings, until) && sk_connector_is_failing(connector)))
+    sk_server node;
+    sk_server_init_node(&node, NULL, &connector->node, clock_pause);
+    bool watches = !job->saver.lineage.is_behind;
+    while (watches && sk_client_now() < until) {
+        watches = sk_endings_watch(&job->endings, sk_earlier(until, sk_client_now() + clock_pause));
+        if (watches && sk_client_now() < until && has_time_leapt(job, &node)) break;
+    }
+    sk_server_deinit(&node);
+    if (job->saver.lineage.is_behind || (!watches && sk_connector_is_failing(connector)))
         sk_client_sleep(sk_minus(until, sk_client_now()));
 }
 

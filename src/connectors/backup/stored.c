@@ -36,7 +36,17 @@ static bool is_succeeded(const backup_candidate *one, const backup_candidate *al
     return false;
 }
 
-// Only between two connectors, or two clusters of which neither has succeeded the other, is there nothing but the clock.
+// By another connector of its cluster.
+static bool is_overtaken(const backup_candidate *one, const backup_candidate *all, size_t count)
+{
+    for (const backup_candidate *other = all; one->head.position && other < all + count; other++) {
+        if (sk_slice_equal(other->origin.cluster, one->origin.cluster) && other->head.position > one->head.position)
+            return true;
+    }
+    return false;
+}
+
+// Only below level 6, and between two clusters of which neither has succeeded the other, is there nothing but the date.
 static const backup_candidate *choose(const backup_candidate *all, size_t count, sk_buffer *lines)
 {
     const backup_candidate *newest = NULL;
@@ -44,7 +54,7 @@ static const backup_candidate *choose(const backup_candidate *all, size_t count,
     for (const backup_candidate *one = all; one < all + count; one++) {
         bool is_past = is_succeeded(one, all, count);
         if (count > 1) sk_buffer_printf(lines, "    %s%s\n", one->tip->name, is_past ? " (of an earlier epoch)" : "");
-        if (is_past) continue;
+        if (is_past || is_overtaken(one, all, count)) continue;
         is_one_site &= !newest || is_same_site(newest, one);
         if (!newest || one->tip->parts.time_s > newest->tip->parts.time_s) newest = one;
     }

@@ -24,7 +24,7 @@ typedef struct sk_stored_backup {
     uint64_t fetched_offset;
 } sk_stored_backup;
 
-// Chooses the newest backup by epoch and then by number, unless those in the store may be of several sites.
+// Chooses the newest backup by epoch, and then by number or position, unless those in the store may be of several sites.
 // `candidates` gets the newest of each connector and cluster, a line each, if there are several.
 bool sk_stored_backup_find(sk_store *store, char name[SK_BACKUP_NAME_SIZE], sk_buffer *candidates);
 // The store and the name are borrowed. The passphrase may be empty.

@@ -24,7 +24,7 @@ typedef struct open_pack {
 struct sk_archive_writer {
     sk_archive *archive;
     sk_backup_name name;
-    const char *ancestors; // borrowed; may be NULL
+    sk_backup_lineage lineage;
     bool is_partial;
     uint64_t gear[256];
     sk_backup_index index;
@@ -231,9 +231,9 @@ static bool is_still_next(sk_archive_writer *writer, sk_backup_packs packs)
            sk_store_fail(archive->store, false, "another machine has made this backup meanwhile");
 }
 
-void sk_archive_writer_describe(sk_archive_writer *writer, const char *ancestors, bool is_partial)
+void sk_archive_writer_describe(sk_archive_writer *writer, const sk_backup_lineage *lineage, bool is_partial)
 {
-    writer->ancestors = ancestors;
+    writer->lineage = *lineage;
     writer->is_partial = is_partial;
 }
 
@@ -253,7 +253,8 @@ bool sk_archive_writer_finish(sk_archive_writer *writer, sk_slice authority, uin
     memcpy(head.salt, archive->salt, sizeof head.salt);
     memcpy(head.prefix, archive->prefix, sizeof head.prefix);
     head.is_partial = writer->is_partial;
-    if (writer->ancestors) (void)snprintf(head.ancestors, sizeof head.ancestors, "%s", writer->ancestors);
+    head.position = writer->lineage.position;
+    memcpy(head.ancestors, writer->lineage.ancestors, sizeof head.ancestors);
     for (uint32_t i = 1; i <= writer->packs.count; i++) {
         const known_pack *known = pack_at(writer, i);
         if (known->slot) head.packs.list[known->slot - 1] = known->pack;

@@ -69,7 +69,8 @@ void sk_node_run_backup_lineage(sk_node_call *call)
 {
     const sk_node *node = call->node;
     if (!sk_call_names_connector(call)) return;
-    sk_reply_map(&call->reply, 5);
+    sk_reply_map(&call->reply, 6);
+    sk_pair_integer(&call->reply, "position", node->spaces.list[SK_SPACE_SYSTEM]->applied);
     sk_pair_integer(&call->reply, "adopted", sk_backups_adopted(system_keys(node), call->argv[2], cluster_of(node)));
     reply_lineage(node, &call->reply);
 }
