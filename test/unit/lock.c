@@ -5,10 +5,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <cmocka.h>
 
 #include "test/support/driver.h"
-#include "redis/keyspace/gap.h"
+#include "base/list.h"
+#include "node/space/lease_orders.h"
+#include "redis/keyspace/lock.h"
 
 #define STALE              "-STALE this token does not hold the lock\r\n"
 #define NIL                "$-1\r\n"
@@ -147,35 +150,48 @@ static void bad_input_is_refused(void **state)
     driver_close(&d);
 }
 
-// Of the request that was made last.
-static bool is_reading(const driver *d)
+static sk_keyspace *keyspace_at(driver *d, uint64_t later_ms)
 {
-    return sk_reading_weight(sk_keyspace_of(d->machine), d->context.clock_ms, sk_buffer_slice(&d->command));
+    d->context.clock_ms += later_ms;
+    d->machine->ops->advance(d->machine, d->context.clock_ms);
+    return SK_CONTAINER(d->machine, sk_keyspace, machine);
 }
 
-static void a_lost_renewal_lets_no_second_copy_of_a_service_start(void **state)
+static void a_standing_lease_ends_by_order_but_not_before_its_entries_say(void **state)
 {
     SETUP;
-    long long token = take(&d, "lock service:pump 2400");
-    d.context.level = SK_LEVEL_5;
-    EXPECT(":1\r\n", "renew service:pump %lld 2400", token);
-    assert_false(is_reading(&d));
-    d.context.level = SK_LEVEL_6;
-    EXPECT(":1\r\n", "renew service:pump %lld 2400", token);
-    assert_true(is_reading(&d));
-    EXPECT(":0\r\n", "renew service:pump 1 2401");
-    assert_false(is_reading(&d));
-    EXPECT(":0\r\n", "renew other 1 2400");
-    assert_false(is_reading(&d));
+    long long token = take(&d, "lock l 2400");
+    sk_lease_stand(keyspace_at(&d, 0), sk_slice_text("l"), (uint64_t)token, 2400);
+    keyspace_at(&d, 60000);
+    EXPECT(NIL, "lock l 2400");
+    assert_non_null(strstr(ask(&d, "holders l"), ":2400\r\n"));
 
-    sk_gap_apply(d.machine, 0);
-    d.context.clock_ms += 10000; // the holder has renewed all this time
-    EXPECT(NIL, "lock service:pump 2400");
-    take(&d, "lock other 2400");
-    d.context.clock_ms += 2400;
-    EXPECT(NIL, "lock service:pump 2400");
-    d.context.clock_ms++;
-    assert_true(take(&d, "lock service:pump 2400") > token);
+    uint64_t decided_ms = d.context.clock_ms;
+    EXPECT(":1\r\n", "renew l %lld 100", token); // it overtakes the order
+    sk_lease_lapse(keyspace_at(&d, 0), (uint64_t)token, decided_ms);
+    keyspace_at(&d, 101);
+    EXPECT(NIL, "lock l 2400");
+    sk_lease_lapse(keyspace_at(&d, 0), (uint64_t)token, d.context.clock_ms);
+    assert_false(sk_standing_at(&keyspace_at(&d, 1)->metadata, 0, &(sk_standing_lease){0}));
+    assert_true(take(&d, "lock l 2400") > token);
+    driver_close(&d);
+}
+
+static void a_standing_lease_leaves_nothing_behind(void **state)
+{
+    SETUP;
+    long long token = take(&d, "lock l 2400");
+    sk_lease_stand(keyspace_at(&d, 0), sk_slice_text("l"), (uint64_t)token, 2400);
+    EXPECT(":1\r\n", "unlock l %lld", token);
+    assert_false(sk_standing_at(&keyspace_at(&d, 0)->metadata, 0, &(sk_standing_lease){0}));
+
+    token = take(&d, "lock l 2400");
+    sk_lease_stand(keyspace_at(&d, 0), sk_slice_text("l"), (uint64_t)token, 2400);
+    EXPECT("+OK\r\n", "set l text");
+    keyspace_at(&d, 2401);
+    sk_lease_lapse(keyspace_at(&d, 0), (uint64_t)token, d.context.clock_ms);
+    assert_false(sk_standing_at(&keyspace_at(&d, 1)->metadata, 0, &(sk_standing_lease){0}));
+    EXPECT("$4\r\ntext\r\n", "get l");
     driver_close(&d);
 }
 
@@ -188,7 +204,8 @@ int main(void)
         cmocka_unit_test(L07_the_time_of_day_ends_no_lease),
         cmocka_unit_test(L09_a_retry_gets_the_same_token),
         cmocka_unit_test(holders_of_a_semaphore_expire_apart),
-        cmocka_unit_test(a_lost_renewal_lets_no_second_copy_of_a_service_start),
+        cmocka_unit_test(a_standing_lease_ends_by_order_but_not_before_its_entries_say),
+        cmocka_unit_test(a_standing_lease_leaves_nothing_behind),
         cmocka_unit_test(bad_input_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -33,13 +33,19 @@ void sk_board_withdraw(sk_board *board, sk_lock_lease *link)
     *board->token = 0;
 }
 
-// LOCK by the same owner renews, and also brings back an offer that has run out or was deleted.
+// RENEW writes nothing. LOCK brings back an offer that has run out or was deleted.
 void sk_board_post(sk_board *board, sk_lock_lease *link, const sk_offer *offer, sk_ns lease)
 {
-    char text[SK_OFFER_SIZE], token[NUMBER_SIZE];
+    char text[SK_OFFER_SIZE], token[NUMBER_SIZE], ttl_ms[NUMBER_SIZE];
     sk_offer_write(offer, text);
     sk_ns now = sk_client_now(), ttl = lease < ttl_min ? ttl_min : lease > ttl_max ? ttl_max : lease;
-    if (now < board->retry_at || (*board->token && !strcmp(text, board->text) && now < board->renew_at)) return;
+    bool stands = *board->token && !strcmp(text, board->text);
+    if (now < board->retry_at || (stands && now < board->renew_at)) return;
+    const char *renewal[] = {"RENEW", SK_OFFERS_KEY, board->token, write_ms(ttl_ms, ttl), NULL};
+    if (stands && ask(link, renewal) == SK_ANSWER_YES) {
+        board->renew_at = now + ttl / 3;
+        return;
+    }
     enum sk_answer answer = lock(link, SK_OFFERS_KEY, ttl, text, "256", token);
     if (answer == SK_ANSWER_REFUSED) fprintf(stderr, "skein agent: cannot offer this machine: %s\n", link->problem);
     if (answer == SK_ANSWER_REFUSED) board->retry_at = now + refused_pause;

@@ -59,6 +59,17 @@ static void order_mending(sk_engine *engine)
     sk_buffer_deinit(&order);
 }
 
+static void order_leases(sk_engine *engine)
+{
+    sk_buffer orders = engine->pending.remote_reads.leases.orders;
+    engine->pending.remote_reads.leases.orders = (sk_buffer){0};
+    sk_reader reader = sk_reader_make(sk_buffer_slice(&orders));
+    while (sk_reader_left(&reader) && sk_space_leads(&engine->space))
+        sk_engine_order(engine,
+                        &(sk_envelope){.flags = SK_ENVELOPE_CONTROL, .number = 1, .command = sk_read_sized(&reader)});
+    sk_buffer_deinit(&orders);
+}
+
 static void turn(sk_engine *engine)
 {
     sk_space *space = &engine->space;
@@ -72,6 +83,7 @@ static void turn(sk_engine *engine)
     // Expiry comes before this turn's reads. The entry has no origin, so its number cannot clash with a client's.
     if (sk_space_clock_turn(&space->clock)) sk_engine_order(engine, &(sk_envelope){.number = 1});
     if (sk_proposals_turn(&engine->pending.proposals)) sk_engine_deliver(engine);
+    if (engine->pending.remote_reads.leases.orders.size) order_leases(engine);
     if (space->diverged) order_mending(engine);
     sk_engine_order_waiting(engine);
     for (uint64_t request; (request = sk_reads_next(&engine->pending.reads));)

@@ -7,7 +7,6 @@
 #include "node/space/rights.h"
 #include "redis/commit/prepared.h"
 #include "redis/commit/step.h"
-#include "redis/keyspace/lock.h"
 #include "redis/reply_prefix.h"
 
 enum { KEYS_MAX = 1024, NAMES_SIZE_MAX = 128 * 1024, SCRATCH_KEPT = 16 * 1024 };
@@ -159,25 +158,6 @@ static void stop_yielding(waiter *one)
     sk_list_remove(&one->yielding);
 }
 
-static void begin_yielding(waiter *one)
-{
-    if (one->yield_until) return;
-    one->yield_until = one->all->env->now + yield_max;
-    sk_list_push_back(&one->all->yielding, &one->yielding);
-}
-
-// After a gap a lock may have room and still take nobody. No key changes when that ends, so the waiter yields again and
-// again, which costs no log entry.
-static bool yields_to_delay(waiter *one)
-{
-    sk_space *space = space_of(one);
-    if (one->blocking.kind != SK_BLOCKING_LOCK || one->state != ASLEEP || !space || space->status.remote) return false;
-    if (sk_lock_delay_end(sk_keyspace_of(space->machine), key_at(one, 0)) <= sk_space_clock_now(&space->clock))
-        return false;
-    begin_yielding(one);
-    return true;
-}
-
 // Should it leave these elements to waiters of other nodes?
 static bool yields(waiter *one, const sk_topic *queue, uint64_t supply)
 {
@@ -190,7 +170,10 @@ static bool yields(waiter *one, const sk_topic *queue, uint64_t supply)
         else earlier += ticket && ticket < one->ticket;
     }
     if (earlier < supply) return false;
-    begin_yielding(one);
+    if (!one->yield_until) {
+        one->yield_until = waiters->env->now + yield_max;
+        sk_list_push_back(&waiters->yielding, &one->yielding);
+    }
     return waiters->env->now < one->yield_until;
 }
 
@@ -215,7 +198,7 @@ static void serve(sk_waiters *waiters, const sk_topic *queue)
     for (; at && supply; at = sk_interests_next(interests, queue, at)) {
         one = waiter_of(at->wait);
         if (one->state == ASLEEP) {
-            if (yields_to_delay(one) || yields(one, queue, supply)) return;
+            if (yields(one, queue, supply)) return;
             stop_yielding(one);
             submit(one, space, TAKING);
         }
@@ -693,7 +676,6 @@ void sk_waiters_turn(sk_waiters *waiters)
     for (waiter *one; (one = first_yielding(waiters)) && one->yield_until <= waiters->env->now;) {
         serve_own_queues(one);
         stop_yielding(one);
-        (void)yields_to_delay(one);
     }
     if (!waiters->due.count) return;
     sk_topic queue = {.kind = SK_TOPIC_QUEUE};

@@ -2,7 +2,6 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "node/pending/remote_reads.h"
 
 enum { ANSWER_BYTES_MAX = 1024 * 1024, ANSWER_BYTES_KEPT = 64 * 1024 };
 

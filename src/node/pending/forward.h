@@ -59,4 +59,11 @@ void sk_forward_refuse(sk_forwards *forwards, sk_node_id origin, uint64_t number
 void sk_forward_gap(sk_forwards *forwards, sk_node_id origin, uint64_t life);
 void sk_forward_flush(sk_forwards *forwards); // at the end of a turn
 
+// The largest reply that is sent to a node without a copy.
+static inline size_t sk_remote_reply_max(const sk_node_config *config)
+{
+    size_t link_max = (config->peer_output_max < SK_FRAME_SIZE_MAX ? config->peer_output_max : SK_FRAME_SIZE_MAX) / 4;
+    return config->reply_size_max < link_max ? config->reply_size_max : link_max;
+}
+
 #endif

@@ -8,7 +8,7 @@ void sk_pending_init(sk_pending *pending, sk_space *space, sk_parking *parking, 
     sk_broadcast_init(&pending->broadcast, space);
     sk_forward_init(&pending->forwards, space);
     sk_reads_init(&pending->reads, space, parking, spare_groups);
-    sk_remote_reads_init(&pending->remote_reads, &pending->reads);
+    sk_remote_reads_init(&pending->remote_reads, &pending->reads, &pending->proposals);
     sk_local_reads_init(&pending->local_reads, space, parking);
 }
 

@@ -6,6 +6,7 @@
 //   reads.h         linearizable reads, until the leader is confirmed
 //   local_reads.h   session and local reads
 //   remote_reads.h  reads at a node without a copy
+//   leases.h        on a leader: the renewals of services' locks
 //   broadcast.h     published messages, until it is their turn
 //   query.h         runs a read on the machine, whichever queue it came from
 //   parking.h       requests that must be routed again; shared by all spaces

@@ -150,6 +150,31 @@ static enum sk_route_result route_once(enum sk_route_result result, const sk_cli
     return SK_ROUTE_REFUSED;
 }
 
+// It runs alone, since the leader may send it back to go through the log.
+static bool asks_for_lease(const sk_client *client, const sk_space *space, const sk_request *request)
+{
+    if (!sk_leases_concern(space, request) || client->slots.count > 1) return false;
+    enum sk_reads_mode mode = client->read_mode == SK_READS_DEFAULT ? space->read_mode : client->read_mode;
+    return is_submitted(space, request->command) || mode == SK_READS_LINEARIZABLE;
+}
+
+static void ask_leader(sk_engine *engine, sk_client *client, uint64_t slot, const sk_request *routed)
+{
+    sk_buffer command = {0};
+    sk_command_encode(&command, routed->argc, routed->argv);
+    sk_task task = {.client = client,
+                    .slot = slot,
+                    .deadline = client->env->now + client->env->config.request_timeout,
+                    .routing = sk_space_routing(&engine->space),
+                    .command = sk_buffer_slice(&command),
+                    .caller = client->caller,
+                    .resp = client->resp};
+    client->exclusive = true;
+    sk_remote_reads_add(&engine->pending.remote_reads, &task);
+    sk_buffer_deinit(&command);
+    if (!sk_space_leads(&engine->space)) sk_engine_step(engine, (sk_event){.kind = SK_EVENT_WAITING});
+}
+
 // Hands a routed request to its space.
 static void start(sk_client *client, uint64_t slot, const sk_request *request, const sk_route *route, bool ordered,
                   const sk_once *once)
@@ -165,8 +190,10 @@ static void start(sk_client *client, uint64_t slot, const sk_request *request, c
     else if (request->command->flags & SK_COMMAND_WRITE) sk_used_spaces_add(&client->written, space->id);
     if ((space->protocol->failover_may_lose || engine->sync_every_ms) && (request->command->flags & SK_COMMAND_WRITE))
         sk_client_may_lose_write(client);
-    if (space->protocol->per_key) ordered = is_submitted(space, request->command); // it may have been parked
+    bool submitted = is_submitted(space, request->command);
+    ordered = submitted || (ordered && !space->protocol->per_key); // it may have been parked
     if (once) submit_once(engine, client, slot, &routed, once);
+    else if (asks_for_lease(client, space, request)) ask_leader(engine, client, slot, &routed);
     else if (ordered) sk_engine_submit_request(engine, client, slot, &routed);
     else sk_pending_read(&engine->pending, read_mode(client, space, request), client, slot, routed.argc, routed.argv);
 }

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "node/catalogue/internal_reply.h"
+#include "node/space/lease_orders.h"
 #include "node/space/timekeeper.h"
 #include "redis/keyspace/gap.h"
 #include "redis/keyspace/trash.h"
@@ -110,6 +111,7 @@ static void obey(sk_space *space, const sk_envelope *envelope)
     space->machine->ops->advance(space->machine, space->clock.applied_ms);
     sk_keyspace *keyspace = sk_keyspace_of(space->machine) ? SK_CONTAINER(space->machine, sk_keyspace, machine) : NULL;
     sk_keyspace_limits former = keyspace ? keyspace->limits : (sk_keyspace_limits){0};
+    if (envelope->level >= SK_LEVEL_6) sk_lease_order_apply(space, envelope->command);
     sk_controls_apply(&space->controls, space->kind, space->machine, envelope->command);
     if (keyspace && envelope->level >= SK_LEVEL_5) sk_trash_note_bounds(keyspace, &former);
     sk_buffer_append_text(&space->reply, "+OK\r\n");

@@ -69,6 +69,7 @@ static void extend(sk_command_call *call, sk_lock *lock, sk_lock_holder *holder,
     call->keyspace->deadline_given = true;
     if (deadline > holder->deadline) holder->deadline = deadline;
     sk_lock_put(call->keyspace, call->argv[1], lock->limit, holder);
+    sk_standing_note_renewal(&call->keyspace->metadata, call->argv[1], holder->token, deadline);
 }
 
 static sk_lock_holder *find_owner(sk_lock *lock, sk_slice owner)
@@ -91,7 +92,7 @@ void sk_run_lock(sk_command_call *call)
     }
     lock.limit = (uint64_t)asked.limit;
     sk_lock_holder *holder = find_owner(&lock, asked.owner);
-    if (!holder && (lock.count == lock.limit || sk_lock_is_delayed(call->keyspace, call->argv[1]))) {
+    if (!holder && lock.count == lock.limit) {
         sk_reply_null(&call->reply);
         return;
     }
@@ -121,8 +122,6 @@ void sk_run_renew(sk_command_call *call)
     sk_lock lock;
     sk_lock_holder *holder = read_ttl(call, 3, &ttl_ms) ? find_token(call, &lock) : NULL;
     if (holder) extend(call, &lock, holder, ttl_ms);
-    if (holder && call->context->level >= SK_LEVEL_6)
-        sk_lock_note_renewal(call->keyspace, call->argv[1], (uint64_t)ttl_ms);
 }
 
 // UNLOCK name token
@@ -133,6 +132,7 @@ void sk_run_unlock(sk_command_call *call)
     if (!holder) return;
     holder->deadline = 0;
     sk_lock_put(call->keyspace, call->argv[1], lock.limit, holder);
+    sk_standing_note_release(&call->keyspace->metadata, call->argv[1], holder->token);
 }
 
 // HOLDERS name
@@ -142,13 +142,7 @@ void sk_run_holders(sk_command_call *call)
     if (!sk_lock_read(call->keyspace, call->argv[1], &lock, &call->reply)) return;
     uint64_t now =
         call->context->clock_ms > call->keyspace->clock_ms ? call->context->clock_ms : call->keyspace->clock_ms;
-    sk_reply_array(&call->reply, lock.count);
-    for (const sk_lock_holder *holder = lock.holders; holder < lock.holders + lock.count; holder++) {
-        sk_reply_array(&call->reply, 3);
-        sk_reply_integer(&call->reply, (int64_t)holder->token);
-        sk_reply_bulk(&call->reply, holder->owner);
-        sk_reply_integer(&call->reply, holder->deadline > now ? (int64_t)(holder->deadline - now - 1) : 0);
-    }
+    sk_lock_reply_holders(call->keyspace, call->argv[1], &lock, now, NULL, NULL, &call->reply);
 }
 
 // IFTOKEN name token [command argument...]

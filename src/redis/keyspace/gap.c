@@ -2,7 +2,6 @@
 
 #include "base/list.h"
 #include "redis/keyspace/feed.h"
-#include "redis/keyspace/lock.h"
 #include "redis/part.h"
 #include "wire/codec.h"
 
@@ -23,7 +22,6 @@ static uint32_t weigh_command(const sk_keyspace *keyspace, sk_slice command)
     sk_request_read_begin(&read, command);
     const sk_part *part = read.request.command ? sk_part_for(read.request.command) : NULL;
     uint32_t weight = part && part->weigh ? part->weigh(keyspace, &read.request) : 0;
-    if (part && sk_lock_renewal_may_be_lost(keyspace, &read.request)) weight = 1;
     sk_request_read_end(&read);
     return weight;
 }
@@ -60,7 +58,6 @@ void sk_gap_apply(sk_machine *machine, int64_t after_ms)
     (void)sk_put_u64(sk_put_u64(bytes, gaps.after_ms), gaps.horizon_ms);
     sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(counter), sk_slice_make(bytes, sizeof bytes),
                     gaps.count + 1);
-    sk_lock_note_gap(keyspace);
     if (sk_feed_is_on(keyspace)) sk_feed_skip(keyspace, SK_GAP_SKIP);
     SK_EACH_PART (part, keyspace, gap) part->gap(keyspace);
 }

@@ -1,6 +1,5 @@
 #include "redis/keyspace/lock.h"
 
-#include "base/words.h"
 #include "redis/keyspace/hash.h"
 #include "resp/number.h"
 
@@ -26,7 +25,7 @@ static bool add_holder(sk_lock *lock, sk_slice field, const sk_value *value)
     return true;
 }
 
-static bool find(sk_keyspace *keyspace, sk_slice name, sk_lock *out)
+bool sk_lock_find(sk_keyspace *keyspace, sk_slice name, sk_lock *out)
 {
     sk_value value;
     out->limit = out->count = 0;
@@ -44,7 +43,7 @@ static bool find(sk_keyspace *keyspace, sk_slice name, sk_lock *out)
 
 bool sk_lock_read(sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *reply)
 {
-    if (find(keyspace, name, out)) return true;
+    if (sk_lock_find(keyspace, name, out)) return true;
     sk_reply_error(reply, "WRONGTYPE Key holds a value that is not a lock");
     return false;
 }
@@ -52,13 +51,13 @@ bool sk_lock_read(sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *
 uint64_t sk_lock_room(sk_keyspace *keyspace, sk_slice name)
 {
     sk_lock lock;
-    return find(keyspace, name, &lock) && lock.count ? lock.limit - lock.count : 1;
+    return sk_lock_find(keyspace, name, &lock) && lock.count ? lock.limit - lock.count : 1;
 }
 
 bool sk_lock_is_held(sk_keyspace *keyspace, sk_slice name)
 {
     sk_lock lock;
-    return keyspace->field_expiries.count && find(keyspace, name, &lock) && lock.count;
+    return keyspace->field_expiries.count && sk_lock_find(keyspace, name, &lock) && lock.count;
 }
 
 void sk_lock_put(sk_keyspace *keyspace, sk_slice name, uint64_t limit, const sk_lock_holder *holder)
@@ -97,55 +96,25 @@ bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_repl
     return false;
 }
 
-// ---- The leases of services ----
-
-enum { LOSABLE_LEASE_MS_MAX = 30 * 1000 }; // it bounds the delay after a gap, and decides outcomes
-
-static const char longest_lease[] = "service-lease", delay_end[] = "service-delay";
-static const uint64_t not_begun = UINT64_MAX;
-
-// The agents' other locks have a second colon, or a dot in front of their names.
-static bool is_lock_of_service(sk_slice key)
+void sk_lock_reply_holders(const sk_keyspace *keyspace, sk_slice name, sk_lock *lock, uint64_t now_ms,
+                           sk_standing_left *left_ms, const void *owner, sk_reply *reply)
 {
-    return sk_text_take(&key, "service:") && sk_text_is_name(key, "-_.") && key.data[0] != '.';
-}
-
-void sk_lock_note_renewal(sk_keyspace *keyspace, sk_slice lock, uint64_t ttl_ms)
-{
-    if (!is_lock_of_service(lock) || ttl_ms > LOSABLE_LEASE_MS_MAX) return;
-    if (ttl_ms > sk_metadata_counter(&keyspace->metadata, longest_lease).meta)
-        (void)sk_metadata_next(&keyspace->metadata, longest_lease, ttl_ms);
-}
-
-static void set_delay_end(sk_keyspace *keyspace, uint64_t clock_ms)
-{
-    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(delay_end), (sk_slice){0}, clock_ms);
-}
-
-// The delay begins with the first request, since just after a gap the clock still leaps over the time that was lost.
-bool sk_lock_is_delayed(sk_keyspace *keyspace, sk_slice lock)
-{
-    uint64_t end_ms = is_lock_of_service(lock) ? sk_metadata_counter(&keyspace->metadata, delay_end).meta : 0;
-    if (end_ms == not_begun)
-        set_delay_end(keyspace, keyspace->clock_ms + sk_metadata_counter(&keyspace->metadata, longest_lease).meta + 1);
-    return keyspace->clock_ms < end_ms;
-}
-
-uint64_t sk_lock_delay_end(const sk_keyspace *keyspace, sk_slice lock)
-{
-    uint64_t end_ms = sk_metadata_counter(&keyspace->metadata, delay_end).meta;
-    return end_ms != not_begun && is_lock_of_service(lock) ? end_ms : 0;
-}
-
-bool sk_lock_renewal_may_be_lost(const sk_keyspace *keyspace, const sk_request *request)
-{
-    int64_t ttl_ms;
-    return !strcmp(request->command->name, "renew") && request->argc == 4 && is_lock_of_service(request->argv[1]) &&
-           sk_number_parse(request->argv[3], &ttl_ms) && ttl_ms > 0 &&
-           (uint64_t)ttl_ms <= sk_metadata_counter(&keyspace->metadata, longest_lease).meta;
-}
-
-void sk_lock_note_gap(sk_keyspace *keyspace)
-{
-    if (sk_metadata_counter(&keyspace->metadata, longest_lease).meta) set_delay_end(keyspace, not_begun);
+    for (size_t i = 0; i < lock->count; i++) {
+        sk_lock_holder one = lock->holders[i];
+        sk_standing_lease lease;
+        if (sk_standing_of(&keyspace->metadata, name, one.token, &lease)) {
+            one.deadline = now_ms + (left_ms ? left_ms(owner, &lease) : lease.ttl_ms) + 1;
+            if (one.deadline < lease.logged_ms) one.deadline = lease.logged_ms;
+        }
+        size_t at = i;
+        for (; at && lock->holders[at - 1].deadline > one.deadline; at--) lock->holders[at] = lock->holders[at - 1];
+        lock->holders[at] = one;
+    }
+    sk_reply_array(reply, lock->count);
+    for (const sk_lock_holder *holder = lock->holders; holder < lock->holders + lock->count; holder++) {
+        sk_reply_array(reply, 3);
+        sk_reply_integer(reply, (int64_t)holder->token);
+        sk_reply_bulk(reply, holder->owner);
+        sk_reply_integer(reply, holder->deadline > now_ms ? (int64_t)(holder->deadline - now_ms - 1) : 0);
+    }
 }

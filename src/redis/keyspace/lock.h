@@ -6,6 +6,7 @@
 #define SK_REDIS_KEYSPACE_LOCK_H
 
 #include "redis/keyspace/data.h"
+#include "redis/keyspace/standing.h"
 #include "redis/request.h"
 
 enum { SK_LOCK_HOLDERS_MAX = 256, SK_LOCK_OWNER_MAX = 256 }; // decide outcomes: never change
@@ -23,6 +24,7 @@ typedef struct sk_lock {
 
 // An absent key is a lock without holders. False: the key holds something else; the error has been replied.
 bool sk_lock_read(sk_keyspace *keyspace, sk_slice name, sk_lock *out, sk_reply *reply);
+bool sk_lock_find(sk_keyspace *keyspace, sk_slice name, sk_lock *out); // the same, without a reply
 // Adds or changes a holder of a lock that has been read; a deadline that has passed removes it.
 void sk_lock_put(sk_keyspace *keyspace, sk_slice name, uint64_t limit, const sk_lock_holder *holder);
 sk_lock_holder *sk_lock_holder_of(sk_lock *lock, int64_t token); // NULL: none
@@ -31,16 +33,9 @@ bool sk_lock_is_held(sk_keyspace *keyspace, sk_slice name);
 // Does this token (as a client wrote it) hold the lock now? False: the error has been replied.
 bool sk_lock_check(sk_keyspace *keyspace, sk_slice name, sk_slice token, sk_reply *reply);
 
-// ---- The leases of services, from level 6 on ----
-//
-// Renewing a lock service:NAME is a reading (gap.h), so that an idle service causes no sync of its own. A holder may then count on
-// a renewal that a gap has lost. So after a gap no such lock gets a new holder until the longest of these leases has passed.
-// That length is on disk, since a renewal that raises it is no reading.
-
-void sk_lock_note_renewal(sk_keyspace *keyspace, sk_slice lock, uint64_t ttl_ms);
-bool sk_lock_renewal_may_be_lost(const sk_keyspace *keyspace, const sk_request *request); // of any command
-void sk_lock_note_gap(sk_keyspace *keyspace);
-bool sk_lock_is_delayed(sk_keyspace *keyspace, sk_slice lock);          // asked before it gets a new holder
-uint64_t sk_lock_delay_end(const sk_keyspace *keyspace, sk_slice lock); // on the space's clock; 0: none has begun
+// Replies as HOLDERS does. `left_ms` says how long a standing lease has left; if NULL, each counts as just renewed.
+typedef uint64_t sk_standing_left(const void *owner, const sk_standing_lease *lease);
+void sk_lock_reply_holders(const sk_keyspace *keyspace, sk_slice name, sk_lock *lock, uint64_t now_ms,
+                           sk_standing_left *left_ms, const void *owner, sk_reply *reply);
 
 #endif
