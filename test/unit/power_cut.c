@@ -205,6 +205,78 @@ static void no_message_comes_late_under_a_guess(void **state)
     assert_string_equal(visit("newer", "#"), "b-long c-endless d-fresh ");
 }
 
+// Its client leaves after so many turns.
+static void publish_expiring(const char *topic, uint32_t expiry_s, int turns)
+{
+    connection device = {0};
+    device.client = sk_node_client_open_as(site.w.node, &sk_mqtt_dialect, &device, "10.0.1.2:1");
+    sk_mqtt_put_connect(&device.input, &(sk_mqtt_connect){.version = SK_MQTT_5, .client_id = sk_slice_text("panel")});
+    feed(&site.w, &device);
+    wait_ms(200);
+    sk_mqtt_put_publish(&device.input, SK_MQTT_5,
+                        &(sk_mqtt_publish){.topic = sk_slice_text(topic),
+                                           .payload = sk_slice_text("on"),
+                                           .qos = 1,
+                                           .id = 1,
+                                           .retain = true,
+                                           .expires = true,
+                                           .expiry_s = expiry_s});
+    feed(&site.w, &device);
+    for (int i = 0; i < turns; i++) turn(&site.w, SK_MS);
+    disconnect(&site.w, &device);
+}
+
+static void make_mergeable_space(void)
+{
+    site.serves_mqtt = true;
+    site_cut_power(SK_S);
+    MUST("SPACE CREATE barn PREFIX barn/ PROTOCOL crdt OPTION mqtt yes");
+    wait_ms(3000);
+}
+
+// The power fails at each step of its way through the spool.
+static void no_spooled_message_comes_late(void **state)
+{
+    make_mergeable_space();
+    (void)visit("heater", "barn/#");
+    site.ops.clock_source = clock_source;
+    for (int turns = 0; turns < 6; turns++) {
+        publish_expiring("barn/heat", 600, turns);
+        site.error_ms -= 8 * HOUR;
+        source = SK_CLOCK_FROM_CARD;
+        site_cut_power((sk_ns)(8 * HOUR) * SK_MS);
+        assert_true(guesses());
+        assert_string_equal(visit("heater", NULL), "");
+        set_clock(SK_CLOCK_FROM_SERVER);
+    }
+    publish_expiring("barn/heat", 600, 20);
+    assert_string_equal(visit("heater", NULL), "barn/heat ");
+}
+
+static void no_message_of_a_mergeable_space_comes_late(void **state)
+{
+    make_mergeable_space();
+    publish_expiring("barn/a-short", 600, 20);
+    publish_expiring("barn/b-long", 36000, 20);
+    assert_string_equal(visit("before", "barn/#"), "barn/a-short barn/b-long ");
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    publish_expiring("barn/c-fresh", 36000, 20);
+    assert_true(guesses());
+    assert_string_equal(visit("new", "barn/#"), "barn/c-fresh ");
+    MUST("NODE SETTIME %" PRId64, true_ms());
+    wait_ms(2000);
+    assert_string_equal(visit("newer", "barn/#"), "barn/b-long barn/c-fresh ");
+    wait_ms(3 * HOUR);
+    assert_string_equal(visit("newest", "barn/#"), "barn/c-fresh ");
+}
+
+static void any_login_of_a_person_can_ask_the_time(void **state)
+{
+    MUST("ACL SETUSER flat on nopass +ts.query +@connection");
+    MUST("AUTH flat any");
+    assert_true(site_ms() > 0);
+}
+
 static void a_sound_clock_is_believed_until_a_server_refutes_it(void **state)
 {
     int64_t before_ms = report(1);
@@ -251,6 +323,9 @@ int main(void)
         TEST(a_late_confirmation_leaves_readings_marked),
         TEST(deadlines_lose_two_outages_and_locks_none),
         TEST(no_message_comes_late_under_a_guess),
+        TEST(no_spooled_message_comes_late),
+        TEST(no_message_of_a_mergeable_space_comes_late),
+        TEST(any_login_of_a_person_can_ask_the_time),
         TEST(a_sound_clock_is_believed_until_a_server_refutes_it),
         TEST(a_date_far_ahead_leaves_nothing_behind),
         TEST(other_spaces_follow),

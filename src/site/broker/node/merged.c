@@ -1,10 +1,12 @@
 #include "site/broker/node/merged.h"
 
 #include "base/level.h"
+#include "base/numbers.h"
 #include "mqtt/topic.h"
 #include "redis/mergespace/mergespace.h"
 #include "resp/number.h"
 #include "site/broker/node/deliver.h"
+#include "site/broker/node/expiry.h"
 #include "site/broker/node/links.h"
 #include "site/broker/node/replay.h"
 #include "site/broker/node/restate.h"
@@ -63,6 +65,12 @@ static void take_removal(sk_broker *broker, sk_slice topic)
 }
 
 // Its expiry is the key's: wall time, which nodes share even while they are apart.
+static uint64_t expiry_of(const sk_broker *broker, const sk_register_news *news, const sk_mqtt_message *message)
+{
+    if (!message->payload.size || !news->deadline_ms) return 0;
+    return sk_mqtt_expiry_after_wait(broker, sk_mqtt_expiry_with_wall(message->expires_ms, news->deadline_ms));
+}
+
 static void take_retained(sk_broker *broker, const sk_space *space, const sk_register_news *news, bool delivers)
 {
     sk_slice topic = {news->key.data + sizeof RETAINED - 1, news->key.size - (sizeof RETAINED - 1)};
@@ -72,7 +80,7 @@ static void take_retained(sk_broker *broker, const sk_space *space, const sk_reg
         take_removal(broker, topic);
         return;
     }
-    message.expires_ms = message.payload.size ? sk_mqtt_merged_expiry(broker, news->deadline_ms) : 0;
+    message.expires_ms = expiry_of(broker, news, &message);
     // A concurrent write that has lost changes the key too, but nothing that subscribers see.
     sk_value old;
     if (sk_tree_get(&broker->local.merged, topic, &old) && old.meta == news->winner) return;
@@ -99,6 +107,31 @@ static void load(sk_broker *broker)
         sk_mergespace_seek(space->machine, &cursor);
         for (sk_register_news news; sk_mergespace_next(space->machine, &cursor, &news);)
             take(broker, space, &news, false);
+    }
+}
+
+static void renew_expiry(sk_broker *broker, const sk_register_news *news)
+{
+    sk_slice topic = news->key;
+    sk_mqtt_message message;
+    sk_value shown;
+    if (!news->deadline_ms || !sk_text_take(&topic, RETAINED) || !sk_tree_get(&broker->local.merged, topic, &shown) ||
+        shown.meta != news->winner || !sk_mqtt_message_read(news->value, &message))
+        return;
+    message.expires_ms = expiry_of(broker, news, &message);
+    sk_tree_put(&broker->local.merged, topic,
+                (sk_value){.bytes = sk_broker_encode(broker, &message), .meta = news->winner});
+}
+
+// Retained messages are kept by the default space's clock, which takes no part in a step of the time.
+static void follow_time(sk_broker *broker)
+{
+    if (!sk_mqtt_expiry_has_changed(broker, &broker->merged.guess, &broker->merged.offset_ms)) return;
+    for (size_t i = 0; i < space_count(broker); i++) {
+        sk_space *space = space_at(broker, i);
+        sk_tree_cursor cursor;
+        sk_mergespace_seek(space->machine, &cursor);
+        for (sk_register_news news; sk_mergespace_next(space->machine, &cursor, &news);) renew_expiry(broker, &news);
     }
 }
 
@@ -170,6 +203,7 @@ void sk_mqtt_merged_turn(sk_broker *broker)
     uint64_t layout = fingerprint(spaces->cache.known.version, spaces->count, spaces->list[spaces->count - 1]->id);
     if (layout != broker->merged.layout || has_lost_sight(broker)) follow_catalogue(broker);
     broker->merged.layout = layout;
+    if (space_count(broker)) follow_time(broker);
     sk_mqtt_unrouted_turn(broker);
     sk_mqtt_replay_turn(broker);
     sk_mqtt_received_turn(broker);
@@ -199,7 +233,7 @@ void sk_mqtt_merged_deliver(sk_broker *broker)
                 take(broker, space, &news, true);
             } else if (notice.kind == SK_NOTICE_TOPIC && sk_mqtt_message_read(notice.text, &message) &&
                        sk_mqtt_topic_valid(message.topic) && message.qos < 2) {
-                message.expires_ms = sk_mqtt_merged_expiry(broker, message.expires_ms);
+                message.expires_ms = sk_mqtt_expiry_on_arrival(broker, message.expires_ms);
                 sk_mqtt_deliver(broker, &message, 0, SK_MQTT_TO_OTHERS | SK_MQTT_TO_CHANNELS);
             }
         }
@@ -281,8 +315,9 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
     if (from && from->will && message.arrived_ms > from->will->last_packet_ms)
         from->will->last_packet_ms = message.arrived_ms;
     uint64_t now_ms = sk_broker_now_ms(broker), wall_ms = sk_wall_look(broker->members).now_ms;
+    uint64_t deadline_ms = message.expires_ms ? wall_ms + sk_minus(message.expires_ms, now_ms) : 0;
     sk_mqtt_message sent = message;
-    if (message.expires_ms) sent.expires_ms = wall_ms + (message.expires_ms > now_ms ? message.expires_ms - now_ms : 0);
+    sent.expires_ms = sk_mqtt_expiry_to_send(broker, deadline_ms);
     sk_buffer bytes = {0};
     sk_mqtt_message_write(&bytes, &sent);
     bool wanted = sk_mqtt_spool_wants(broker, &message);
@@ -300,7 +335,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
             sk_mqtt_message_write(&bytes, &sent);
         }
         retain(broker, spec, sk_buffer_slice(&bytes), message.topic,
-               message.payload.size ? sent.expires_ms : wall_ms + REMOVAL_KEPT_MS);
+               message.payload.size ? deadline_ms : wall_ms + REMOVAL_KEPT_MS);
     } else {
         sk_broadcast_tell(&sk_engine_of(space)->pending.broadcast,
                           &(sk_notice){SK_NOTICE_TOPIC, .text = sk_buffer_slice(&bytes)});

@@ -13,6 +13,7 @@
 //   added.h      what they subscribe to there
 //   restate.h    a retained message that has lost by the time it is logged
 //   pace.h       more than the queues can hold
+//   expiry.h     a message that has waited through an outage
 //
 // Other messages go by the space's broadcast. Wills of attached connections and MQTT PUBLISH stay in the default space.
 // A retained one there hides the key, until a step from a publisher that knew of it removes it.

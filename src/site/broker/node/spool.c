@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "mqtt/topic.h"
+#include "site/broker/node/expiry.h"
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/pace.h"
 #include "site/broker/state/extension.h"
@@ -34,13 +35,6 @@ bool sk_mqtt_is_oldest(const sk_broker *broker)
         if (broker->peers.list[i].attachment < broker->attachment.id) return false;
     }
     return broker->attachment.id && !broker->attachment.leaving;
-}
-
-uint64_t sk_mqtt_merged_expiry(const sk_broker *broker, uint64_t wall_ms)
-{
-    if (!wall_ms) return 0;
-    uint64_t now_ms = sk_wall_look(broker->members).now_ms;
-    return wall_ms > now_ms ? sk_broker_now_ms(broker) + (wall_ms - now_ms) : 1;
 }
 
 static void spell(char key[KEY_SIZE + 1], sk_node_id node, uint64_t boot, uint64_t count)
@@ -161,7 +155,7 @@ static bool read_step(const sk_broker *broker, const moved *one, sk_mqtt_record 
     if (!sk_mqtt_record_next(&reader, step) || !sk_mqtt_message_read(step->bytes, message) || message->qos > 1 ||
         !sk_mqtt_topic_valid(message->topic) || !sk_text_begins(message->topic, sk_buffer_slice(&space->prefix)))
         return false;
-    message->expires_ms = sk_mqtt_merged_expiry(broker, message->expires_ms);
+    message->expires_ms = sk_mqtt_expiry_after_wait(broker, message->expires_ms);
     return true;
 }
 

@@ -12,7 +12,7 @@
 #include "node/members/wall.h"
 #include "site/broker/node/writes.h"
 
-// `message`: encoded, with its expiry in wall time.
+// `message`: encoded, with its expiry as expiry.h says.
 void sk_mqtt_spool_add(sk_broker *broker, sk_mqtt_write_spec spec, sk_slice message);
 // Of any key that has changed. No value: it is gone.
 void sk_mqtt_spool_note(sk_broker *broker, const sk_space *space, sk_slice key, sk_slice value);
@@ -33,7 +33,5 @@ bool sk_mqtt_spool_has_passed(const sk_broker *broker, uint64_t number);
 bool sk_mqtt_spool_next(sk_broker *broker, sk_mqtt_place *at, sk_mqtt_place end, sk_mqtt_message *out);
 
 bool sk_mqtt_is_oldest(const sk_broker *broker); // of the attached nodes
-// From wall time to the default space's clock. 0 stays 0.
-uint64_t sk_mqtt_merged_expiry(const sk_broker *broker, uint64_t wall_ms);
 
 #endif

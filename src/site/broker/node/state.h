@@ -484,6 +484,8 @@ struct sk_broker {
         sk_buffer spaces;   // the ids of the mergeable spaces that have topics
         uint64_t layout;    // a hash of the catalogue at the last look
         uint64_t links_for; // a hash of the routes whose links have been copied
+        uint64_t guess;     // what the expiries of retained messages were worked out by (expiry.h)
+        int64_t offset_ms;
     } merged;
     struct {                        // received.c
         sk_tree sessions, messages; // a note for each session; how often it has had each message

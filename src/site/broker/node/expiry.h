@@ -1,0 +1,23 @@
+// The expiry of a message in a mergeable space (merged.h), where no outage's entry can shorten it.
+//
+// It is sent as wall time. But a guess goes on from about the moment of the cut, so by a guess no message has aged in the
+// outage. From level 6 on, the bits above the time therefore name the guess under which the message was published, if any.
+// While a node guesses, a message that has waited counts as expired unless it is of that same guess, as in the default
+// space (site/broker/state/unknown_age.h).
+#ifndef SK_SITE_BROKER_NODE_EXPIRY_H
+#define SK_SITE_BROKER_NODE_EXPIRY_H
+
+#include "site/broker/node/state.h"
+
+// In all of these 0 means never, and stays 0.
+uint64_t sk_mqtt_expiry_to_send(const sk_broker *broker, uint64_t wall_ms);
+uint64_t sk_mqtt_expiry_with_wall(uint64_t sent, uint64_t wall_ms); // the same guess, and another time
+
+// From what was sent to the default space's clock.
+uint64_t sk_mqtt_expiry_on_arrival(const sk_broker *broker, uint64_t sent); // of a message that has just been published
+uint64_t sk_mqtt_expiry_after_wait(const sk_broker *broker, uint64_t sent); // of one that was stored
+
+// Would those results be others than when it last returned true? It keeps its notes in these two.
+bool sk_mqtt_expiry_has_changed(const sk_broker *broker, uint64_t *guess, int64_t *offset_ms);
+
+#endif
