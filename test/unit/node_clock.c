@@ -1,6 +1,7 @@
 // What time does to keys: over changes of leader, outages and wrong wall clocks.
 #include <stdlib.h>
 
+#include "node/members/wall.h"
 #include "test/support/group.h"
 
 static const int64_t year_ms = 31557600000;
@@ -476,6 +477,24 @@ static void P13_a_fast_clock_does_not_shorten_an_absolute_deadline(void **state)
     group_close(&g);
 }
 
+// Its turn began before the suspension, so its wall clock seems to leap ahead, and back in the next turn.
+static void a_suspension_within_a_turn_leaves_no_clock_wrong(void **state)
+{
+    group g;
+    open_three(&g);
+    sk_members *members = &g.nodes[2].w.node->members;
+    g.nodes[2].wall_error_ms = 60000;
+    for (sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
+        uint32_t sets = g.nodes[peer->id].w.node->members.wall.sets;
+        sk_wall_heard(members, peer, (uint64_t)group_wall_ms(&g) + 60000, sets, peer->wall.trust);
+    }
+    g.nodes[2].wall_error_ms = 0;
+    group_run(&g, SK_S);
+    assert_false(sk_wall_look(members).own_wrong);
+    for (size_t i = 0; i < members->peer_count; i++) near(members->peers[i].wall.ahead_ms, 0, 500);
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -492,6 +511,7 @@ int main(void)
         cmocka_unit_test(O07_an_outage_that_nobody_could_measure),
         cmocka_unit_test(O08_a_wrong_clock_of_two_moves_no_time_after_a_snapshot),
         cmocka_unit_test(L07_clocks_that_are_set_expire_nothing),
+        cmocka_unit_test(a_suspension_within_a_turn_leaves_no_clock_wrong),
         cmocka_unit_test(O08_one_wrong_clock_clears_nothing),
         cmocka_unit_test(O08_a_clock_that_is_behind_keeps_nothing),
         cmocka_unit_test(O08_a_node_alone_clears_its_own),

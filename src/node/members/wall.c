@@ -3,7 +3,8 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 
-// If our clock has jumped, the peers' offsets are corrected so that their times stay the same.
+// If our clock has jumped, the peers' offsets are corrected so that their times stay the same. That is only a stopgap: a
+// suspension within a turn looks like a jump and a jump back, and an offset heard in between would stay too great.
 uint64_t sk_wall_own_ms(sk_members *members)
 {
     uint64_t wall_ms = members->env->host->ops->wall_us(members->env->host) / 1000;
@@ -12,7 +13,10 @@ uint64_t sk_wall_own_ms(sk_members *members)
     int64_t more = ahead_ms - own->ahead_ms;
     if (own->known && (more > SK_WALL_SET_MS || more < -SK_WALL_SET_MS)) {
         own->sets++;
-        for (size_t i = 0; i < members->peer_count; i++) members->peers[i].wall.ahead_ms -= more;
+        for (size_t i = 0; i < members->peer_count; i++) {
+            members->peers[i].wall.ahead_ms -= more;
+            members->peers[i].wall.sets = 0; // its next reading replaces this one
+        }
     }
     enum sk_clock_trust trust = own->watch.trust;
     sk_clock_watch_read(&own->watch, members->env->host, members->env->now, wall_ms);
@@ -42,6 +46,7 @@ void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_
     if (wall_ms >= absurd_ms || number < wall->sets) return;
     int64_t ahead_ms = (int64_t)wall_ms - (int64_t)sk_wall_own_ms(members);
     if (number == wall->sets && ahead_ms < wall->ahead_ms) ahead_ms = wall->ahead_ms - 1; // clocks do drift apart
+    if (wall->sets && number != wall->sets) peer->told_sets = members->wall.sets - 1;     // it needs ours anew
     *wall = (sk_peer_wall){.known = true, .ahead_ms = ahead_ms, .sets = number, .trust = trust};
 }
 

@@ -14,7 +14,7 @@
 // Members that we have not heard from since our start do not count.
 //
 // For each peer we keep how far its clock is ahead of ours. A delayed frame can only make that smaller, so the greatest
-// value counts until the peer says that its clock was set.
+// value counts until either clock is set.
 #ifndef SK_NODE_WALL_H
 #define SK_NODE_WALL_H
 
