@@ -161,7 +161,8 @@ def on_one_machine():
             check(cause in site.add("drive", drive.url, [f"a,holding,1,u16,,,{cell}"], code=64), cell)
         site.skein("device", "import", site.write("list.csv", "id,place\ndrive,hall"))
         rows = ['limit,holding,10,u16,,,"0..2000,5 Refresh 1s"', "mute,holding,30,u16,,,0..9", "late,holding,40,u16,,,0..9 within 1s"]
-        check("never used" in site.add("drive", drive.url, rows, "--every", "1d", "--timeout", "20s"), "nothing is said of its secret")
+        said = site.add("drive", drive.url, rows, "--every", "1d", "--timeout", "20s")
+        check("never used" in said and "mute, like each set-point without a mode, is written back" in said, said)
         for words in ("desire", "drive"), ("all", "place", "hall", "desire"):
             said = site.skein("device", *words, '{"limt":1,"mute":10}', code=1)
             check("limt: the device has no such set-point; it has late, limit, mute" in said and "10 is outside 0..9" in said, said)

@@ -264,6 +264,23 @@ static void Z61_no_value_is_anothers_and_the_healthy_miss_nothing(void **state)
     }
 }
 
+// The unit wakes at the next request, and first answers the one that it has had for a minute.
+static void an_answer_of_any_age_is_not_anothers(void **state)
+{
+    for (uint64_t seed = 0; seed < TRANSPORTS; seed++) {
+        uint16_t values[2];
+        begin(seed, APART, 1, 10000, SK_S);
+        bus.manners[0] = ASLEEP;
+        assert_int_not_equal(sk_modbus_line_read(&bus.line, 1, SK_MODBUS_HOLDING, 10, 2, values), 0);
+        bus.now += 60 * SK_S;
+        bus.manners[0] = HEALTHY;
+        answer((const uint8_t[]){1, SK_MODBUS_HOLDING, 0, 10, 0, 2});
+        assert_int_equal(sk_modbus_line_read(&bus.line, 1, SK_MODBUS_HOLDING, 20, 2, values), 0);
+        assert_int_equal(values[0], 20);
+        end();
+    }
+}
+
 static void Z62_dusk_and_dawn_cost_the_meter_nothing(void **state)
 {
     for (uint64_t seed = 0; seed < 4 * TRANSPORTS; seed++) {
@@ -338,6 +355,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(Z61_no_value_is_anothers_and_the_healthy_miss_nothing),
+        cmocka_unit_test(an_answer_of_any_age_is_not_anothers),
         cmocka_unit_test(Z62_dusk_and_dawn_cost_the_meter_nothing),
         cmocka_unit_test(a_slow_unit_gets_a_share),
         cmocka_unit_test(a_full_line_is_shared_evenly),

@@ -255,11 +255,29 @@ static void declare_set_points(sk_server *admin, const sk_modbus_settings *setti
     sk_buffer_deinit(&report);
 }
 
+// Maps that leave the mode out must go on meaning `hold`, which restarts a pump that somebody has stopped.
+static void warn_of_holding(sk_connector *connector)
+{
+    const sk_modbus_settings *settings = connector->state;
+    for (size_t i = 0; i < settings->units.count; i++) {
+        const sk_modbus_map *map = sk_modbus_unit_at(settings, i)->map;
+        for (const sk_modbus_point *point = map->points; point < map->points + map->count; point++) {
+            if (!point->is_writable || point->has_mode || point->mode != SK_ORDER_HOLD) continue;
+            sk_connector_log(connector,
+                             "%s, like each set-point without a mode, is written back when somebody changes it at the "
+                             "device; behind its range, say once for anything that moves, or else hold",
+                             point->name);
+            return;
+        }
+    }
+}
+
 static bool prepare(sk_connector *connector, sk_server *admin)
 {
     const sk_modbus_settings *settings = connector->state;
     if (!is_understood(connector, admin) || !are_lines_free(connector, admin)) return false;
     if (!prepare_series(connector, admin) || !are_free(connector, admin)) return false;
+    warn_of_holding(connector);
     sk_slice gateway = sk_slice_text(settings->gateway);
     char label[128];
     (void)snprintf(label, sizeof label, MADE_LABEL "=%s", connector->name);

@@ -10,7 +10,7 @@ enum {
     AMBIGUOUS = -1,        // an outcome: the answer may be that of an earlier request
 };
 
-enum trait { IS_MET = 1, TAKES_SINGLE_WRITES = 2, PREFERS_MULTIPLE_WRITES = 4, GETS_IN_STEP = 8 };
+enum trait { IS_MET = 1, TAKES_SINGLE_WRITES = 2, PREFERS_MULTIPLE_WRITES = 4, GETS_IN_STEP = 8, MAY_OWE = 16 };
 
 // A device with one connection needs a moment to notice that the last has ended.
 static const sk_ns redial_pause = 100 * SK_MS;
@@ -97,8 +97,12 @@ bool sk_modbus_line_timed_out(const sk_modbus_line *line, int outcome)
 static void owe(sk_modbus_line *line, const sk_modbus_request *request)
 {
     sk_ns lasts = (OWED_TIMEOUTS + 1) * line->timeout;
-    while (line->owed.count && ((owed_answer *)sk_ring_at(&line->owed, 0))->sent_at + lasts < line->sent_at)
+    while (line->owed.count) {
+        const owed_answer *oldest = sk_ring_at(&line->owed, 0);
+        if (oldest->sent_at + lasts >= line->sent_at) break;
+        line->traits[oldest->request.unit] |= MAY_OWE;
         sk_ring_pop_front(&line->owed, 1);
+    }
     *(owed_answer *)sk_ring_push(&line->owed) =
         (owed_answer){*request, line->requests, line->sent_at, line->is_getting_in_step};
 }
@@ -299,10 +303,11 @@ int sk_modbus_line_read(sk_modbus_line *line, uint8_t unit, unsigned table, unsi
     SK_ASSERT(count && count <= (sk_modbus_has_bits(table) ? SK_MODBUS_BITS_MAX : SK_MODBUS_REGISTERS_MAX));
     sk_modbus_request request = {unit, (uint8_t)table, (uint16_t)address, (uint16_t)count, 0};
     int outcome = ask(line, request, values);
-    if (outcome || line->traits[unit] & IS_MET || line->sent_at > line->inherited_until) return outcome;
-    // What the unit owes to the last poller is not known. So its first answer must come twice, or counts as ambiguous.
+    bool is_inherited = !(line->traits[unit] & IS_MET) && line->sent_at <= line->inherited_until;
+    if (outcome || !(is_inherited || line->traits[unit] & MAY_OWE)) return outcome;
+    // Rule 4. An answer that does not come twice counts as ambiguous.
     uint16_t again[SK_MODBUS_BITS_MAX];
-    line->traits[unit] |= IS_MET;
+    line->traits[unit] = (uint8_t)((line->traits[unit] | IS_MET) & ~MAY_OWE);
     if (!ask(line, request, again) && !memcmp(values, again, count * sizeof *values)) return 0;
     owe(line, &request);
     return ask(line, request, values);

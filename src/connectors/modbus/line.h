@@ -6,6 +6,7 @@
 //   2. Units answer in order. So a frame settles the oldest request that it fits, and all of that unit before it.
 //   3. A frame counts only for the request that it settles. If it would also fit the newest, the unit is asked something
 //      with another shape of answer, which settles all, and then the request is repeated.
+//   4. What a unit owes from before that time, or to the last poller, is not known. So its next values must come twice.
 #ifndef SK_CONNECTORS_MODBUS_LINE_H
 #define SK_CONNECTORS_MODBUS_LINE_H
 

@@ -40,6 +40,7 @@ typedef struct sk_modbus_point {
     bool is_writable;
     // How it is written (writing.h).
     uint8_t mode;
+    bool has_mode; // the map names it
     uint32_t budget, refresh_s, within_s;
 } sk_modbus_point;
 

@@ -63,6 +63,7 @@ const char *sk_modbus_writing_read(sk_slice *cell, sk_modbus_point *point)
         const char *wrong = take_option(word, &words, point, &modes);
         if (wrong) return wrong;
     }
+    point->has_mode = modes > 0;
     if (point->is_write_only && !modes) point->mode = SK_ORDER_ONCE;
     if (point->is_write_only && point->mode == SK_ORDER_HOLD)
         return "what cannot be read cannot be held: say once or refresh";
