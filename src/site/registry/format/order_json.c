@@ -45,6 +45,7 @@ static const struct order_field {
     {"spent", offsetof(sk_device_order, is_spent), 0},
     {"wished", offsetof(sk_device_order, is_wished), 0},
     {"overdue", offsetof(sk_device_order, is_overdue), 0},
+    {"stamp", offsetof(sk_device_order, stamp), 0},
 };
 
 #define FIELDS_END (fields + sizeof fields / sizeof *fields)

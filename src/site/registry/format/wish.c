@@ -95,3 +95,19 @@ void sk_word_append_json(sk_buffer *out, const char *word)
     else if (sk_json_read(text, &json) && sk_json_type_of(json) <= SK_JSON_NUMBER) sk_buffer_append_slice(out, json);
     else sk_json_append_string(out, text, SK_JSON_SHORTEST);
 }
+
+bool sk_words_agree(const char *one, const char *other)
+{
+    double first, second;
+    return sk_slice_equal_nocase(sk_slice_text(one), other) ||
+           (sk_word_number(one, &first) && sk_word_number(other, &second) && first == second);
+}
+
+bool sk_word_stops(const char *word)
+{
+    static const char *const words[] = {"off", "close", "closed", "stop", "stopped"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (sk_words_agree(word, words[i])) return true;
+    }
+    return false;
+}

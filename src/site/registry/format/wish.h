@@ -26,5 +26,7 @@ sk_wish sk_wish_read(sk_slice json); // takes any value of base/json_read.h, and
 #define SK_WORD_NULL "null"                                 // it leaves the output to its device
 bool sk_word_number(const char *word, double *out);         // on is 1, and off is 0. False: it stands for no number
 void sk_word_append_json(sk_buffer *out, const char *word); // as a set-point takes it
+bool sk_words_agree(const char *one, const char *other);    // as do on and 1, or 40 and 40.0
+bool sk_word_stops(const char *word);                       // off, or what a valve, a motor or a dimmer has for that
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/words.h"
 #include "site/registry/format/appliance.h"
+#include "site/registry/format/wish.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/series/state/series.h"
 
@@ -39,7 +40,7 @@ bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice k
     sk_entity_get(change->keyspace, id, key, &entity);
     sk_slice component = entity.fields[SK_ENTITY_COMPONENT], name = entity.fields[SK_ENTITY_NAME];
     bool is_valve = sk_text_is_among(component.size ? component : name.size ? name : key, "valve");
-    return !is_valve || !order->is_wished;
+    return !is_valve || !order->is_wished || !sk_word_stops(order->value);
 }
 
 static bool has_changed(const sk_series *series, uint64_t since_wall_ms)

@@ -9,7 +9,7 @@
 // No state shows that a motor has stopped, and a repetition would stop its next run. So this word is sent once.
 bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
 // A motor that was stopped can look like one that never got its command, so that is sent once, and not while the device
-// is away. Only a rule's order for a valve is repeated, since water may be running.
+// is away. Only a rule's order to close a valve is repeated, since water may be running.
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order);
 // Whether another entity of the appliance has changed its value since that time of the space's clock.
 bool sk_motor_has_moved(const sk_mqtt_change *change, sk_slice id, sk_slice key, uint64_t since_ms);

@@ -9,6 +9,7 @@
 #include "site/series/format/description.h"
 #include "site/series/format/text.h"
 #include "site/series/state/series.h"
+#include "site/series/state/stamps.h"
 
 // These decide outcomes.
 enum {
@@ -164,7 +165,7 @@ bool sk_switch_can_send(const sk_keyspace *keyspace, sk_slice id, sk_slice key, 
 
 // Returns the hash of its key. 0: nothing is stored of the entity in this space. A series that does not exist yet is empty.
 static uint64_t find_series(const sk_keyspace *keyspace, const sk_series_store *store, sk_slice id, sk_slice key,
-                            sk_series *out)
+                            sk_series *out, uint64_t *stamp)
 {
     sk_buffer name = {0};
     sk_entity entity;
@@ -175,6 +176,7 @@ static uint64_t find_series(const sk_keyspace *keyspace, const sk_series_store *
     bool is_own = reports && sk_entity_stored_in(keyspace, id, key, &entity, &name);
     bool exists = reports && sk_series_get(store, sk_buffer_slice(&name), out);
     if (!exists) *out = (sk_series){0};
+    *stamp = exists ? sk_stamp_of_series(keyspace, sk_buffer_slice(&name)).time_ms : 0;
     uint64_t hash = exists || is_own ? sk_switch_series_hash(sk_buffer_slice(&name)) : 0;
     sk_buffer_deinit(&name);
     return hash;
@@ -247,8 +249,8 @@ sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, 
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
     sk_sample last;
-    sk_switch_report report = {.series = find_series(keyspace, &store, id, key, &series),
-                               .is_toggle = *word && is_toggle(keyspace, id, key, word)};
+    sk_switch_report report = {.is_toggle = *word && is_toggle(keyspace, id, key, word)};
+    report.series = find_series(keyspace, &store, id, key, &series, &report.stamp);
     if (!find_last_report(&series, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms, &last) ||
         isnan(last.value))
         return report;
@@ -258,12 +260,22 @@ sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, 
     return report;
 }
 
+static bool is_unheard(const sk_device_order *order, uint64_t stamp)
+{
+    return order->stamp && order->stamp == stamp;
+}
+
+bool sk_switch_has_answered(const sk_switch_report *report, const sk_device_order *order)
+{
+    return report->time > order->seen_ms && !is_unheard(order, report->stamp);
+}
+
 // Presence can be wrong, and a valve must close all the same. Only a new report shows that such a command has arrived.
 static bool try_while_away(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_order *order)
 {
     uint64_t now_ms = change->keyspace->clock_ms;
     sk_switch_report report = sk_switch_report_of(change, id, key, order->value);
-    if (order->writes && report.shows && report.time > order->seen_ms) {
+    if (order->writes && report.shows && sk_switch_has_answered(&report, order)) {
         order->state = SK_ORDER_CONFIRMED;
         *order->why = 0;
         return false;
@@ -271,6 +283,7 @@ static bool try_while_away(const sk_mqtt_change *change, sk_slice id, sk_slice k
     if (report.is_toggle || (order->writes && now_ms < order->sent_ms + (uint64_t)2 * REPEAT_MS)) return false;
     order->sent_ms = now_ms;
     order->seen_ms = report.time;
+    order->stamp = report.stamp;
     return true;
 }
 
@@ -281,7 +294,8 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
     uint64_t now_ms = keyspace->clock_ms;
     sk_series_store store = sk_series_store_of(keyspace);
     sk_series series;
-    bool stores = find_series(keyspace, &store, id, key, &series), is_out = order->state == SK_ORDER_WRITING;
+    uint64_t stamp;
+    bool stores = find_series(keyspace, &store, id, key, &series, &stamp), is_out = order->state == SK_ORDER_WRITING;
     sk_sample last;
     bool has_reported = find_last_report(&series, now_ms + (uint64_t)change->totals.wall_offset_ms, &last);
     bool is_once = sk_motor_is_told_once(change, id, key, order);
@@ -290,7 +304,7 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         order->state = SK_ORDER_DELIVERED;
         return true;
     }
-    if (is_out && has_reported && has_followed(&series, last, order, now_ms)) {
+    if (is_out && has_reported && !is_unheard(order, stamp) && has_followed(&series, last, order, now_ms)) {
         order->state = SK_ORDER_CONFIRMED;
     } else if (!is_out && !order->is_wished && now_ms >= order->expires_ms) {
         order->state = SK_ORDER_EXPIRED;
@@ -304,6 +318,7 @@ static bool advance(const sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         order->sent_ms = now_ms;
         order->seen_ms = has_reported ? last.time : 0;
         order->former = has_reported ? sk_switch_mark(last.value) : 0;
+        order->stamp = order->is_wished ? stamp : 0;
         order->tries = 0;
         order->is_spent = is_once || is_toggle(keyspace, id, key, order->value);
         return true;

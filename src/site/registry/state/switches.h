@@ -35,11 +35,15 @@ bool sk_switch_is_away(const sk_keyspace *keyspace, sk_slice id);
 typedef struct sk_switch_report {
     uint64_t series;     // sk_switch_series_hash; 0: the switch has no reading
     uint64_t mark, time; // 0: it has reported nothing
+    uint64_t stamp;      // when a gateway last heard the device; 0: none says so
     bool shows;
     bool is_toggle; // another word has the same command
 } sk_switch_report;
 
 sk_switch_report sk_switch_report_of(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
+// Whether the device has reported since the order's command. Zigbee2MQTT announces the state that it has sent, even if
+// the device has said nothing. Only the stamp shows that, since it has not moved.
+bool sk_switch_has_answered(const sk_switch_report *report, const sk_device_order *order);
 
 void sk_switch_give(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word, bool is_wished);
 void sk_switch_repeat(sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word); // once, and as no order

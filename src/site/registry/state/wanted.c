@@ -5,22 +5,6 @@
 #include "base/words.h"
 #include "site/registry/state/actuators.h"
 
-bool sk_words_agree(const char *one, const char *other)
-{
-    double first, second;
-    return sk_slice_equal_nocase(sk_slice_text(one), other) ||
-           (sk_word_number(one, &first) && sk_word_number(other, &second) && first == second);
-}
-
-bool sk_word_stops(const char *word)
-{
-    static const char *const words[] = {"off", "close", "closed", "stop", "stopped"};
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (sk_words_agree(word, words[i])) return true;
-    }
-    return false;
-}
-
 bool sk_word_is_active(const sk_wished_word *said)
 {
     return said->reason == SK_WISH_HOLDS || said->reason == SK_WISH_SAFE;

@@ -45,8 +45,6 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 // False: it cannot take some word of its rules, and `why` says so.
 bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE]);
 
-bool sk_word_is_active(const sk_wished_word *said);      // its rule holds or is blind, so it has a cause at present
-bool sk_words_agree(const char *one, const char *other); // as do on and 1, or 40 and 40.0
-bool sk_word_stops(const char *word);                    // off, or what a valve, a motor or a dimmer has for that
+bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
 
 #endif
