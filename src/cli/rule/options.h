@@ -36,7 +36,8 @@ enum sk_rule_option_kind {
     X("--keep", NULL, "KEEP", "keep", FLAG, "with --switch: switches it back after a restart or a change at the device") \
     X("--refresh", "TIME", "REFRESH", "refresh", TIME, "as --keep, and repeats the command so often, for its timer")    \
     X("--least", "TIME", "LEAST", "least", TIMES, "with --switch: it stays on, and off, at least so long; or ON,OFF")   \
-    X("--switch-only", NULL, "SWITCHONLY", "switchonly", FLAG, "with --switch: the condition makes no alarm")
+    X("--switch-only", NULL, "SWITCHONLY", "switchonly", FLAG, "with --switch: the condition makes no alarm")             \
+    X("--until-ack", NULL, "UNTILACK", "untilack", FLAG, "with --switch: acknowledging switches back, as for a siren")
 // clang-format on
 
 typedef struct sk_rule_option {

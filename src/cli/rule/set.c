@@ -23,7 +23,8 @@ static int spell_removals(const sk_arguments *arguments, sk_word_list *words)
             return sk_cli_usage(arguments->verb, "to make no alarms for the unknown, say --unknown off");
         if (option->flag) sk_words_add_option(words, "UNSET", option->word);
         else if (sk_slice_equal(name, sk_slice_text("switch")))
-            sk_words_add_each(words, "UNSET DESIRE UNSET SAFE UNSET KEEP UNSET REFRESH UNSET LEAST UNSET SWITCHONLY");
+            sk_words_add_each(
+                words, "UNSET DESIRE UNSET SAFE UNSET KEEP UNSET REFRESH UNSET LEAST UNSET SWITCHONLY UNSET UNTILACK");
         else return sk_cli_usage(arguments->verb, "--without takes flags without their dashes, such as clear,say");
     }
     return 0;

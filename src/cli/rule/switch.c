@@ -164,6 +164,7 @@ void sk_rule_switch_print(sk_server *server, const json_t *rule)
     print_time("least on", json_integer_value(json_array_get(json_object_get(rule, "least"), 0)));
     print_time("least off", json_integer_value(json_array_get(json_object_get(rule, "least"), 1)));
     if (has_flag(rule, "switchonly")) printf("%-10s only when it is blind\n", "tells");
+    if (has_flag(rule, "untilack")) printf("%-10s the alarm is acknowledged\n", "until");
 }
 
 // ---- Back to the flag ----

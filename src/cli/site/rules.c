@@ -224,6 +224,7 @@ static void spell_command(const speller *rule)
     put_time(rule, "REFRESH", "refresh", 0);
     put_times(rule, "LEAST", "least");
     if (number(rule, "switchonly")) sk_words_add(rule->out, "SWITCHONLY");
+    if (number(rule, "untilack")) sk_words_add(rule->out, "UNTILACK");
     put_text(rule, "KEYS", "keys");
     put_unknown(rule, "UNKNOWN");
     put_list(rule, "VALID", "valid", 0, 2);

@@ -18,6 +18,13 @@ typedef struct order_pause {
     uint64_t ms;
 } order_pause;
 
+// What the last look at a rule has found. A time of 0: it is to be looked at again.
+typedef struct known_rule {
+    uint64_t id;
+    sk_ns due;
+    bool of_stream;
+} known_rule;
+
 typedef struct rule_runner {
     sk_list link;
     uint32_t space;
@@ -36,8 +43,9 @@ typedef struct rule_runner {
     uint64_t outage_ms; // of which it is telling
 
     // From the last look at all rules. While these are the same, only the rules on streams can have got work.
-    uint64_t stamp;
+    uint64_t stamp; // 0: nothing is known
     int64_t offset_ms;
+    sk_buffer known; // of known_rule, by index
     sk_ns work_due;
     size_t stream_count;
     uint16_t stream_jobs[SK_STREAM_RULES_MAX];
@@ -198,10 +206,30 @@ static bool has_no_new_work(const rule_runner *runner, const sk_space *space, co
     return true;
 }
 
+// Returns what is still known of each rule, so that an alarm costs no look at the others.
+static known_rule *forget_changed(rule_runner *runner, const sk_space *space, const sk_keyspace *keyspace, size_t count)
+{
+    sk_stamped_rules changed;
+    if (!sk_rule_stamped_since(keyspace, runner->stamp, &changed) || runner->offset_ms != space->clock.offset.ms ||
+        runner->known.size != count * sizeof(known_rule)) {
+        changed.count = 0;
+        sk_buffer_clear(&runner->known);
+        for (size_t i = 0; i < count; i++) sk_buffer_append(&runner->known, &(known_rule){0}, sizeof(known_rule));
+    }
+    known_rule *known = (known_rule *)(void *)runner->known.data;
+    for (size_t at = 0; at < changed.count; at++) {
+        for (size_t i = 0; i < count; i++) {
+            if (known[i].id == changed.ids[at]) known[i].due = 0;
+        }
+    }
+    return known;
+}
+
 static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace *keyspace)
 {
     if (has_no_new_work(runner, space, keyspace)) return runner->work_due;
     size_t jobs = JOB_FIRST_RULE + (size_t)sk_rule_row_count(keyspace, SK_RULE_ROW(RULE, .id = 0));
+    known_rule *known = forget_changed(runner, space, keyspace, jobs - JOB_FIRST_RULE);
     sk_rule rule;
     rule.name = (sk_slice){0};
     rule.user = SK_USER_NODE;
@@ -212,7 +240,13 @@ static sk_ns order_work(rule_runner *runner, sk_space *space, const sk_keyspace 
     runner->stream_count = 0;
     for (size_t i = 1; i <= jobs; i++) {
         size_t job = (runner->job + i) % jobs;
+        known_rule *last = job < JOB_FIRST_RULE ? NULL : &known[job - JOB_FIRST_RULE];
+        if (last && !last->of_stream && last->due > space->env->now) {
+            runner->work_due = sk_earlier(runner->work_due, last->due);
+            continue;
+        }
         sk_ns at = job_due(runner, space, job, &rule);
+        if (last) *last = (known_rule){rule.id, at, rule.of_stream};
         if (rule.of_stream && runner->stream_count < SK_STREAM_RULES_MAX)
             runner->stream_jobs[runner->stream_count++] = (uint16_t)job;
         runner->work_due = sk_earlier(runner->work_due, at);
@@ -249,7 +283,7 @@ static void run(const sk_rules *rules, rule_runner *runner, sk_space *space, con
     uint64_t users_version = space->all->users->table.version, catalogue_version = space->all->cache.known.version;
     if (runner->level != space->env->level || runner->users_version != users_version ||
         runner->catalogue_version != catalogue_version)
-        runner->due = runner->work_due = 0;
+        runner->due = runner->stamp = 0;
     runner->users_version = users_version;
     runner->catalogue_version = catalogue_version;
     runner->level = space->env->level;
@@ -302,6 +336,7 @@ static void close_runner(rule_runner *runner)
     sk_buffer_deinit(&runner->report.reply);
     sk_buffer_deinit(&runner->receipt);
     sk_buffer_deinit(&runner->pauses);
+    sk_buffer_deinit(&runner->known);
     sk_free(runner);
 }
 
@@ -353,7 +388,7 @@ void sk_rules_turn(sk_rules *rules)
             continue;
         }
         sk_rule_watcher_stop(&runner->watcher); // a space that closes is freed in a later turn
-        runner->work_due = 0;
+        runner->stamp = 0;
         if (!runner->working && !runner->delivering && !runner->reporting) close_runner(runner);
     }
 }

@@ -249,7 +249,9 @@ static void follow_state(sk_rule_watcher *self, const sk_space *space, const sk_
     // After an outage, what it remembers may be by a guessed time.
     if (self->outage_ms != outage_ms || self->level != space->env->level) sk_rule_watcher_stop(self);
     self->level = space->env->level;
-    if (self->serial != serial_of(keyspace) || self->stamp != stamp) list_rules(self, keyspace);
+    if (self->serial != serial_of(keyspace) ||
+        (self->stamp != stamp && !sk_rule_stamped_since(keyspace, self->stamp, &(sk_stamped_rules){0})))
+        list_rules(self, keyspace);
     if (self->stamp != stamp) self->of_marks = hash_marks(keyspace, stamp);
     self->stamp = stamp;
     sk_hearing_init(&hearing, keyspace, 0, 0);

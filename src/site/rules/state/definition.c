@@ -410,12 +410,15 @@ static const char *check_switching(const sk_rule *rule)
     const sk_rule_extras *extras = &rule->extras;
     if (!sk_rule_has_switch_options(rule)) return NULL;
     if (!rule->texts[SK_RULE_DEVICE].size || !rule->severity)
-        return "ERR SAFE, KEEP, REFRESH, LEAST and SWITCHONLY are for a rule that has a SEVERITY and switches, by "
-               "DESIRE or --switch";
+        return "ERR SAFE, KEEP, REFRESH, LEAST, SWITCHONLY and UNTILACK are for a rule that has a SEVERITY and "
+               "switches, by DESIRE or --switch";
     if (extras->safe.size >= SK_ORDER_VALUE_SIZE) return "ERR SAFE takes a word such as off";
     if (extras->refresh_ms && extras->refresh_ms < SK_WISH_REFRESH_MIN_MS) return "ERR REFRESH is at least 1s";
     if (extras->only_switches && !rule->threshold && rule->watches != SK_RULE_QUERY)
         return "ERR SWITCHONLY needs a condition on a value";
+    sk_slice second = rule->texts[SK_RULE_PATCH_RESOLVED];
+    if (extras->until_ack && (extras->only_switches || !sk_json_next(&second, NULL, &(sk_slice){0})))
+        return "ERR UNTILACK needs an alarm to acknowledge, and a second word, as in siren=on,off";
     return NULL;
 }
 
@@ -660,6 +663,24 @@ bool sk_rule_at(const sk_keyspace *keyspace, size_t index, sk_rule *out)
     sk_slice key;
     sk_value row;
     return row_at(keyspace, index, &key, &row) && decode(sk_text_after(key, 1), &row, out);
+}
+
+// Each event asks this, so the other rules are not decoded.
+bool sk_rule_next_of_stream(const sk_keyspace *keyspace, size_t *index, sk_rule *out)
+{
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_value row;
+    if (*index >= sk_rule_table(keyspace)->count) return false;
+    sk_tree_seek_at(&cursor, sk_rule_table(keyspace), *index);
+    while (sk_tree_next(&cursor, &key, &row) && key.size && key.data[0] == SK_RULE_ROW_RULE) {
+        sk_reader numbers = sk_reader_make(row.bytes);
+        (void)sk_read_varint(&numbers); // its user
+        (void)sk_read_varint(&numbers); // its pause
+        ++*index;
+        if (sk_read_varint(&numbers)) return sk_rule_at(keyspace, *index - 1, out);
+    }
+    return false;
 }
 
 void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule)

@@ -97,7 +97,7 @@ static inline bool sk_rule_has_switch_options(const sk_rule *rule)
 {
     const sk_rule_extras *extras = &rule->extras;
     return extras->safe.size || extras->keeps || extras->refresh_ms || extras->least_ms[0] || extras->least_ms[1] ||
-           extras->only_switches;
+           extras->only_switches || extras->until_ack;
 }
 
 static inline bool sk_rule_tells_unknown(const sk_rule *rule)
@@ -143,6 +143,7 @@ bool sk_rule_matches(const sk_rule *rule, sk_slice labels);
 bool sk_rule_decode(sk_slice name, sk_slice bytes, sk_rule *out); // of its row, which leaves out its true id
 bool sk_rule_get(const sk_keyspace *keyspace, sk_slice name, sk_rule *out);
 bool sk_rule_at(const sk_keyspace *keyspace, size_t index, sk_rule *out); // by name; false: there are no more
+bool sk_rule_next_of_stream(const sk_keyspace *keyspace, size_t *index, sk_rule *out); // moves `index` behind it
 void sk_rule_put(sk_rule_editor *editor, const sk_rule *rule);
 
 #endif

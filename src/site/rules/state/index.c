@@ -1,6 +1,8 @@
 #include "site/rules/state/index.h"
 
 #include "base/hash.h"
+#include "base/level.h"
+#include "wire/codec.h"
 
 uint64_t sk_rule_stamp(const sk_keyspace *keyspace)
 {
@@ -11,6 +13,33 @@ void sk_rule_stamp_change(sk_rule_editor *editor)
 {
     uint64_t stamp = sk_rule_stamp(editor->keyspace);
     if (stamp) sk_rule_row_put(editor, SK_RULE_ROW(STAMP, .id = 0), (sk_slice){0}, stamp + 1);
+}
+
+void sk_rule_stamp_change_for(sk_rule_editor *editor, uint64_t id, unsigned level)
+{
+    uint8_t ids[SK_STAMPED_RULES_MAX * SK_VARINT_SIZE_MAX];
+    sk_value row;
+    if (level < SK_LEVEL_6 || !id || !sk_rule_row_get(editor->keyspace, SK_RULE_ROW(STAMP, .id = 0), &row) ||
+        !row.meta) {
+        sk_rule_stamp_change(editor);
+        return;
+    }
+    uint8_t *end = sk_put_varint(ids, id);
+    sk_reader older = sk_reader_make(row.bytes);
+    for (size_t count = 1; count < SK_STAMPED_RULES_MAX && sk_reader_left(&older) && !older.bad; count++)
+        end = sk_put_varint(end, sk_read_varint(&older));
+    sk_rule_row_put(editor, SK_RULE_ROW(STAMP, .id = 0), sk_slice_make(ids, (size_t)(end - ids)), row.meta + 1);
+}
+
+bool sk_rule_stamped_since(const sk_keyspace *keyspace, uint64_t since, sk_stamped_rules *out)
+{
+    sk_value row;
+    out->count = 0;
+    (void)sk_rule_row_get(keyspace, SK_RULE_ROW(STAMP, .id = 0), &row);
+    if (!since || row.meta < since || row.meta - since > SK_STAMPED_RULES_MAX) return false;
+    sk_reader ids = sk_reader_make(row.bytes);
+    while (out->count < row.meta - since) out->ids[out->count++] = sk_read_varint(&ids);
+    return !ids.bad;
 }
 
 static bool has_name(const sk_keyspace *keyspace, uint64_t id)

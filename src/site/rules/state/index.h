@@ -6,6 +6,7 @@
 //   I1  A rule with a NAME row has a WATCHER row for each of its tracks.
 //   I2  A rule on series is LISTED if it has no NAME row, or has not yet found all its series.
 //   I3  The stamp changes in each entry that gives a rule earlier work, unless that is an entry of the rule's stream.
+//   I4  Its bytes are the ids, newest first, for which its last changes were made, back to one that was for no single rule.
 #ifndef SK_SITE_RULES_STATE_INDEX_H
 #define SK_SITE_RULES_STATE_INDEX_H
 
@@ -13,6 +14,17 @@
 
 uint64_t sk_rule_stamp(const sk_keyspace *keyspace); // 0: the index has not begun
 void sk_rule_stamp_change(sk_rule_editor *editor);   // does nothing before it has
+// The same, if no other rule has got work, and no definition has changed. From level 6 on the stamp remembers its last few.
+void sk_rule_stamp_change_for(sk_rule_editor *editor, uint64_t id, unsigned level);
+
+enum { SK_STAMPED_RULES_MAX = 16 }; // it decides what is stored
+typedef struct sk_stamped_rules {
+    size_t count;
+    uint64_t ids[SK_STAMPED_RULES_MAX]; // one may come several times
+} sk_stamped_rules;
+
+// The rules for which the stamp has changed since it was `since`. False: anything may have changed.
+bool sk_rule_stamped_since(const sk_keyspace *keyspace, uint64_t since, sk_stamped_rules *out);
 
 void sk_rule_index_begin(sk_rule_editor *editor);
 // The rule has been stored with a new definition, or `is_new`, with a new id.

@@ -97,10 +97,11 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
         if (rule->severity)
             sk_rule_row_put(editor, SK_RULE_ROW(CHANGED, .id = rule->id, .name = event->key), (sk_slice){0}, 0);
         else sk_rule_review_begin(editor, rule->id, 0); // which only brings a step
-        sk_rule_stamp_change(editor);
+        sk_rule_stamp_change_for(editor, rule->id, event->level);
     }
     bool has_earlier_timer = track.timer && (!before->timer || track.timer < before->timer);
-    if (track.due < before->due || has_earlier_timer || track.queued > before->queued) sk_rule_stamp_change(editor);
+    if (track.due < before->due || has_earlier_timer || track.queued > before->queued)
+        sk_rule_stamp_change_for(editor, rule->id, event->level);
 }
 
 static void hear(sk_keyspace *keyspace, const sk_series_event *event)

@@ -23,6 +23,15 @@ static bool is_active(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_
     return found && (alarm.flags & SK_ALARM_ACTIVE);
 }
 
+static bool is_silenced(const sk_keyspace *keyspace, const sk_rule *rule, enum sk_alarm_cause cause, sk_slice subject)
+{
+    sk_alarm alarm;
+    if (!rule->extras.until_ack) return false;
+    bool found = sk_alarm_get(keyspace, rule->id, cause, subject, &alarm);
+    sk_alarm_deinit(&alarm);
+    return found && (alarm.flags & SK_ALARM_ACKNOWLEDGED);
+}
+
 // Silence is the very condition of a rule that compares nothing.
 static bool is_about_silence(const sk_rule *rule)
 {
@@ -33,13 +42,15 @@ enum sk_truth sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule
 {
     sk_rule_track track;
     bool has_track = sk_rule_track_get(keyspace, rule->id, subject, &track);
-    if (is_active(keyspace, rule, SK_ALARM_ABSENCE, subject))
-        return is_about_silence(rule) && has_track ? SK_TRUTH_TRUE : SK_TRUTH_UNKNOWN;
+    if (is_active(keyspace, rule, SK_ALARM_ABSENCE, subject)) {
+        if (!is_about_silence(rule) || !has_track) return SK_TRUTH_UNKNOWN;
+        return is_silenced(keyspace, rule, SK_ALARM_ABSENCE, subject) ? SK_TRUTH_FALSE : SK_TRUTH_TRUE;
+    }
     if (has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject)) return SK_TRUTH_UNKNOWN;
     if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject) || has_row(keyspace, rule, SK_RULE_ROW_STALE, subject))
         return SK_TRUTH_PENDING;
     bool holds = is_active(keyspace, rule, SK_ALARM_VALUE, subject) && !(track.flags & SK_TRACK_RAISED_LATE);
-    return holds ? SK_TRUTH_TRUE : SK_TRUTH_FALSE;
+    return holds && !is_silenced(keyspace, rule, SK_ALARM_VALUE, subject) ? SK_TRUTH_TRUE : SK_TRUTH_FALSE;
 }
 
 static bool has_live_series(const sk_keyspace *keyspace, const sk_rule *rule)
@@ -52,6 +63,12 @@ static bool has_live_series(const sk_keyspace *keyspace, const sk_rule *rule)
             return true;
     }
     return false;
+}
+
+bool sk_rule_is_unjudged(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    return has_any(keyspace, rule, SK_RULE_ROW_REVIEW) || has_any(keyspace, rule, SK_RULE_ROW_SCAN) ||
+           (sk_rule_is_found_by_leader(rule) && !has_any(keyspace, rule, SK_RULE_ROW_JUDGED));
 }
 
 enum sk_truth sk_rule_truth(const sk_keyspace *keyspace, const sk_rule *rule)

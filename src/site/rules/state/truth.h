@@ -9,7 +9,7 @@
 
 // Of several subjects, the last of these that applies to one counts.
 enum sk_truth {
-    SK_TRUTH_FALSE,   // it does not hold, or not yet for as long as FOR
+    SK_TRUTH_FALSE,   // it does not hold, or not yet for as long as FOR, or UNTILACK has ended it
     SK_TRUTH_PENDING, // it has not been judged, has nothing to judge, or is being sent old readings
     SK_TRUTH_UNKNOWN, // a value is not known, and the rule's grace for that is over
     SK_TRUTH_TRUE,
@@ -17,5 +17,7 @@ enum sk_truth {
 
 enum sk_truth sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
 enum sk_truth sk_rule_truth(const sk_keyspace *keyspace, const sk_rule *rule);
+bool sk_rule_is_unjudged(const sk_keyspace *keyspace,
+                         const sk_rule *rule); // its present definition; that passes by itself
 
 #endif

@@ -229,12 +229,22 @@ static void take_receipt(sk_eval_run *run, sk_slice receipt)
     for (size_t i = 0; sk_rule_at(run->keyspace, i, &rule); i++) sk_wishes_follow_definition(&step, &rule, &rule);
 }
 
-// I3 of site/rules/state/index.h. `entry_count` is the run's from before.
-static void stamp_if_changed(sk_eval_run *run, size_t entry_count)
+// I3 of site/rules/state/index.h. `entry_count` is the run's from before, and `id` that of the only rule concerned, or 0.
+static void stamp_if_changed(sk_eval_run *run, size_t entry_count, uint64_t id)
 {
     sk_rule_step step;
     sk_rule_step_init(&step, run);
-    if (run->entry_count != entry_count && !run->cancelled) sk_rule_stamp_change(&step.editor);
+    if (run->entry_count != entry_count && !run->cancelled)
+        sk_rule_stamp_change_for(&step.editor, id, run->setup->context.level);
+}
+
+// 0: the order is for no single rule.
+static uint64_t rule_of_order(const sk_keyspace *keyspace, int kind, sk_slice argument)
+{
+    uint64_t id;
+    if (kind == SK_RULE_ORDER_STEP) return sk_rule_row_number(keyspace, SK_RULE_ROW(RULE, .name = argument));
+    return kind == SK_RULE_ORDER_FOUND && sk_findings_read_head(&argument, &(sk_slice){0}, &id, &(sk_slice){0}) ? id
+                                                                                                                : 0;
 }
 
 static bool run_order(sk_eval_run *run, const sk_request *request, sk_reply *reply)
@@ -252,7 +262,7 @@ static bool run_order(sk_eval_run *run, const sk_request *request, sk_reply *rep
     if (kind == SK_RULE_ORDER_DELIVER) sk_rule_outbox_deliver(run, argv[3], reply);
     else if (kind == SK_RULE_ORDER_FOUND) sk_reply_integer(reply, take_findings(run, argv[3]));
     else sk_reply_integer(reply, kind == SK_RULE_ORDER_STEP ? take_step(run, argv[3]) : kind != 0);
-    stamp_if_changed(run, entry_count);
+    stamp_if_changed(run, entry_count, rule_of_order(run->keyspace, kind, argv[3]));
     return true;
 }
 
@@ -270,7 +280,7 @@ static void run_command(sk_eval_run *run, const sk_request *request, sk_reply *r
     else if (sk_slice_equal_nocase(request->argv[1], "test")) run_try(run, request, reply);
     else if (sk_slice_equal_nocase(request->argv[1], "undo")) sk_rule_run_undo(run, request, reply);
     else run_pause(run, request, reply);
-    stamp_if_changed(run, entry_count);
+    stamp_if_changed(run, entry_count, 0);
 }
 
 const sk_part_eval sk_rules_eval = {run_command, run_order, sk_rule_functions_list, sk_rule_functions_guard};

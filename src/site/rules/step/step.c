@@ -85,21 +85,14 @@ static uint64_t breadth_of(uint64_t depth)
     return depth >> 8 ? depth >> 8 : 1;
 }
 
-static bool next_of_stream(const sk_keyspace *keyspace, size_t *at, sk_rule *out)
-{
-    while (sk_rule_at(keyspace, (*at)++, out)) {
-        if (out->of_stream) return true;
-    }
-    return false;
-}
-
 // step->depth, with its breadth multiplied by the entries that each input has on average given rules to read.
 static uint64_t broadened(const sk_rule_step *step)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     uint64_t added = 0;
     sk_rule rule;
-    for (size_t i = 0, at = 0; step->inputs && i < SK_STREAM_RULES_MAX && next_of_stream(keyspace, &at, &rule); i++) {
+    for (size_t i = 0, at = 0; step->inputs && i < SK_STREAM_RULES_MAX && sk_rule_next_of_stream(keyspace, &at, &rule);
+         i++) {
         uint64_t read = sk_rule_source_end(keyspace, &rule).read;
         uint64_t before = step->sources[i].id == rule.id ? step->sources[i].read : 0;
         if (read > before) added += read - before < UINT32_MAX ? read - before : UINT32_MAX;
@@ -117,7 +110,7 @@ static void set_depth(sk_rule_step *step, uint64_t depth)
     uint64_t derived = broadened(step);
     step->inputs = 0;
     sk_rule rule;
-    for (size_t i = 0, at = 0; i < SK_STREAM_RULES_MAX && next_of_stream(keyspace, &at, &rule); i++) {
+    for (size_t i = 0, at = 0; i < SK_STREAM_RULES_MAX && sk_rule_next_of_stream(keyspace, &at, &rule); i++) {
         sk_rule_cursor end = sk_rule_source_end(keyspace, &rule);
         sk_stream_id last = end.last;
         sk_stream_id before = step->sources[i].id == rule.id ? step->sources[i].last : SK_STREAM_ID_MIN;

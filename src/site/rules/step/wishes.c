@@ -266,7 +266,8 @@ static bool send_differences(sk_rule_step *step, uint64_t marks)
         if (!marks && found.tag && truth == SK_TRUTH_UNKNOWN) last = HOLDS | HAS_HELD;
         uint64_t state = next_state(last, truth, found.tag);
         bool is_orphan = truth == SK_TRUTH_PENDING && (state & HOLDS) && (marks & HAS_DROPPED) && !found.tag;
-        if (is_orphan || (step->held && step->tally.failing)) state |= IS_BLIND;
+        if ((is_orphan && !sk_rule_is_unjudged(step->run->keyspace, step->rule)) || (step->held && step->tally.failing))
+            state |= IS_BLIND;
         waits |= is_orphan;
         if (!may_work(step, device)) give_up(step, device);
         else if (told != (terms | state))
