@@ -1,5 +1,5 @@
 // What uplinks read from outside. The first byte: even, the rest is a reply of UPLINK NEXT, which the sender puts into
-// each of its formats; odd, it is a cursor for UPLINK ACK, without the serial number that nobody could guess.
+// each of its formats; odd, it is a cursor for AFTER and ACK, without the serial number that nobody could guess.
 //
 // Beyond not crashing: a record is one line; a cursor that is refused changes nothing; after any cursor the uplink can
 // be drained, and a stream's entries are all accounted for.
@@ -99,6 +99,9 @@ static void as_cursor(sk_slice input, bool series)
     sk_buffer_printf(&cursor, "%" PRIu64 ".", uplink_of(&d).serial);
     sk_buffer_append_slice(&cursor, input);
     sk_uplink before = uplink_of(&d);
+    driver_execute(&d, 5,
+                   (sk_slice[]){sk_slice_text("UPLINK"), sk_slice_text("NEXT"), sk_slice_text("up"),
+                                sk_slice_text("AFTER"), sk_buffer_slice(&cursor)});
     bool taken = acknowledge(&d, sk_buffer_slice(&cursor));
     sk_uplink after = uplink_of(&d);
     SK_ASSERT(after.serial == before.serial + taken);

@@ -191,10 +191,13 @@ static int64_t figure(trial *run, const char *name)
     return sk_resp_field(say(run, "UPLINK INFO up"), name)->integer;
 }
 
-// False: nothing is waiting.
-static bool take_batch(trial *run, char *cursor)
+// False: nothing is waiting. With `continues`, it asks for what has come after `cursor`.
+static bool take_batch(trial *run, char *cursor, bool continues)
 {
-    const sk_resp_value *batch = say(run, "UPLINK NEXT up COUNT %d", 1 + below(run, 12));
+    const sk_resp_value *batch = say(run, "UPLINK NEXT up COUNT %d %s %s", 1 + below(run, 12), continues ? "AFTER" : "",
+                                     continues ? cursor : "");
+    assert_int_not_equal(batch->type, SK_RESP_FAILURE);
+    if (continues && batch->type == SK_RESP_NULL) return false;
     const sk_resp_value *list = sk_resp_field(batch, "records");
     sk_slice text = sk_resp_field(batch, "cursor")->text;
     snprintf(cursor, CURSOR_MAX, "%.*s", (int)text.size, text.size ? (const char *)text.data : "");
@@ -211,8 +214,10 @@ static bool take_batch(trial *run, char *cursor)
 static void send_step(trial *run)
 {
     char *cursor = run->cursors[below(run, SENDERS)];
-    if (!cursor[0] || !below(run, 4)) {
-        take_batch(run, cursor);
+    bool continues =
+        cursor[0] && strlen(cursor) < CURSOR_MAX / 2 && run->d.context.level >= SK_LEVEL_6 && below(run, 3);
+    if (continues || !cursor[0] || !below(run, 4)) {
+        take_batch(run, cursor, continues);
         return;
     }
     assert_int_equal(say(run, "UPLINK ACK up %s", cursor)->type, SK_RESP_INTEGER);
@@ -222,7 +227,7 @@ static void send_step(trial *run)
 static void drain(trial *run)
 {
     assert_true(driver_reload(&run->d));
-    for (int left = 10 * TIMES; take_batch(run, run->cursors[0]); left--) {
+    for (int left = 10 * TIMES; take_batch(run, run->cursors[0], false); left--) {
         assert_true(left > 0);
         assert_int_equal(say(run, "UPLINK ACK up %s", run->cursors[0])->type, SK_RESP_INTEGER);
     }
@@ -298,7 +303,7 @@ static void U01_every_record_arrives_or_is_counted(void **state)
         trial *run = sk_alloc_zeroed(sizeof *run);
         driver_open(&run->d, (sk_keyspace_limits){0});
         sk_prng_init(&run->prng, seed);
-        run->d.context.level = seed % 5 ? SK_LEVEL_4 : SK_LEVEL_3;
+        run->d.context.level = seed % 5 > 2 ? SK_LEVEL_6 : seed % 5 ? SK_LEVEL_4 : SK_LEVEL_3;
         (seed % 3 ? play_series : play_stream)(run, seed % 4);
         sk_resp_value_deinit(&run->reply);
         driver_close(&run->d);
@@ -377,12 +382,11 @@ static void close_trial(trial *run)
     sk_free(run);
 }
 
-// Takes a batch and acknowledges it with these further words. Returns its records as text: key@time, or an entry's ID.
-static const char *pass_batch(trial *run, int count, const char *more)
+// Returns its records as text: key@time, or an entry's ID.
+static const char *read_batch(const sk_resp_value *batch, char *cursor)
 {
     static char text[4096];
-    char cursor[CURSOR_MAX];
-    const sk_resp_value *batch = say(run, "UPLINK NEXT up COUNT %d", count), *list = sk_resp_field(batch, "records");
+    const sk_resp_value *list = sk_resp_field(batch, "records");
     sk_buffer seen = {0};
     for (const sk_resp_value *one = list->items; one && one < list->items + list->count; one++) {
         sk_slice name = one->items->text;
@@ -393,7 +397,15 @@ static const char *pass_batch(trial *run, int count, const char *more)
     snprintf(text, sizeof text, "%.*s", seen.size ? (int)seen.size - 1 : 0, seen.size ? (const char *)seen.data : "");
     sk_buffer_deinit(&seen);
     sk_slice given = sk_resp_field(batch, "cursor")->text;
-    snprintf(cursor, sizeof cursor, "%.*s", (int)given.size, given.size ? (const char *)given.data : "");
+    snprintf(cursor, CURSOR_MAX, "%.*s", (int)given.size, given.size ? (const char *)given.data : "");
+    return text;
+}
+
+// Takes a batch and acknowledges it with these further words.
+static const char *pass_batch(trial *run, int count, const char *more)
+{
+    char cursor[CURSOR_MAX];
+    const char *text = read_batch(say(run, "UPLINK NEXT up COUNT %d", count), cursor);
     if (*cursor) assert_int_equal(say(run, "UPLINK ACK up %s %s", cursor, more)->integer, 1);
     return text;
 }
@@ -502,6 +514,71 @@ static void what_is_set_aside_is_bounded(void **state)
     close_trial(run);
 }
 
+// ---- AFTER ----
+
+static void after_gives_each_record_once(void **state)
+{
+    static const char *const cases[][7] = {
+        {"UPLINK CREATE up STREAM in\r\nXADD in 1 n 1", "XADD in 2 n 2", "2-0", "XADD in 3 n 3\r\nXADD in 4 n 4", "3-0",
+         "4-0"},
+        {"UPLINK CREATE up SERIES\r\nTS.ADD a 1 1", "TS.ADD b 2 1", "b@2", "TS.ADD a 4 1\r\nTS.ADD c 3 1", "c@3",
+         "a@4"},
+        {"UPLINK CREATE up SERIES\r\nTS.ADD a 1 1", "TS.ADD a 2 1", "a@2", "TS.ADD a 3 1\r\nTS.ADD a 4 1", "a@3",
+         "a@4"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char cursor[CURSOR_MAX];
+        trial *run = open_trial(SK_LEVEL_6, cases[i][0]);
+        read_batch(say(run, "UPLINK NEXT up"), cursor);
+        driver_ask(&run->d, cases[i][1]);
+        assert_string_equal(read_batch(say(run, "UPLINK NEXT up AFTER %s", cursor), cursor), cases[i][2]);
+        driver_ask(&run->d, cases[i][3]);
+        assert_string_equal(read_batch(say(run, "UPLINK NEXT up COUNT 1 AFTER %s", cursor), cursor), cases[i][4]);
+        assert_string_equal(read_batch(say(run, "UPLINK NEXT up COUNT 10000 AFTER %s", cursor), cursor), cases[i][5]);
+        assert_int_equal(say(run, "UPLINK NEXT up AFTER %s", cursor)->type, SK_RESP_NULL);
+        assert_int_equal(say(run, "UPLINK ACK up %s", cursor)->integer, 1);
+        assert_int_equal(figure(run, "sent"), 4);
+        assert_int_equal(figure(run, "depth") + figure(run, "lost"), 0);
+        close_trial(run);
+    }
+}
+
+// The second machine has the first one's past, and then a history of its own.
+static void after_does_not_vouch_for_what_has_changed(void **state)
+{
+    static const char *const cases[][2] = {
+        {"UPLINK CREATE up STREAM in\r\nXADD in 1 n 1", "UPLINK CREATE up STREAM in\r\nXADD in 1 n 7\r\nXADD in 2 n 2"},
+        {"UPLINK CREATE up STREAM in\r\nXADD in 1 n 1",
+         "UPLINK CREATE up STREAM in\r\nXADD in 1 n 1\r\nXADD in MAXLEN 1 2 n 2"},
+        {"UPLINK CREATE up SERIES\r\nTS.ADD a 5 1", "UPLINK CREATE up SERIES\r\nTS.ADD a 5 7\r\nTS.ADD a 6 1"},
+        {"UPLINK CREATE up SERIES\r\nTS.ADD a 5 1", "UPLINK CREATE up SERIES\r\nTS.ADD a 5 1\r\nTS.MADD a 2 1 a 6 1"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char held[CURSOR_MAX], cursor[CURSOR_MAX];
+        trial *first = open_trial(SK_LEVEL_6, cases[i][0]), *second = open_trial(SK_LEVEL_6, cases[i][1]);
+        read_batch(say(first, "UPLINK NEXT up"), held);
+        assert_string_equal(read_batch(say(second, "UPLINK NEXT up AFTER %s", held), cursor), "");
+        assert_string_equal(cursor, held);
+        second->d.context.level = SK_LEVEL_5; // as in an entry, which older replicas apply too
+        assert_int_equal(say(second, "UPLINK NEXT up AFTER %s", held)->type, SK_RESP_FAILURE);
+        close_trial(first);
+        close_trial(second);
+    }
+}
+
+static void after_waits_for_newer_records(void **state)
+{
+    talk *t = *state;
+    char line[256];
+    ASK(AT1, "UPLINK CREATE up SERIES\r\nTS.ADD s 5 1", "OK 5");
+    snprintf(line, sizeof line, "UPLINK NEXT up BLOCK 0 AFTER %s",
+             strstr(talk_ask(t, AT2, "UPLINK NEXT up"), "cursor ") + strlen("cursor "));
+    BLOCKS(AT2, line);
+    ASK(AT1, "TS.ADD s 6 2", "6");
+    assert_non_null(strstr(talk_answer(t, AT2), " 6 2 cursor"));
+    talk_begins(talk_ask(t, AT2, "UPLINK NEXT up AFTER 1.x"), "-ERR this is no cursor");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -513,6 +590,9 @@ int main(void)
         TALK_TEST(series_need_the_right_to_their_space),
         TALK_TEST(series_follow_their_makers_rights),
         TALK_TEST(many_series),
+        TALK_TEST(after_waits_for_newer_records),
+        cmocka_unit_test(after_gives_each_record_once),
+        cmocka_unit_test(after_does_not_vouch_for_what_has_changed),
         TALK_TEST(a_batch_that_changes_on_its_way_is_confirmed),
         cmocka_unit_test(a_backlog_goes_in_the_order_of_time),
         cmocka_unit_test(late_samples_do_not_bring_the_whole_series),

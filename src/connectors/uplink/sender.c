@@ -10,8 +10,8 @@
 
 enum { COUNT_MAX = 2000 };
 static const sk_ns pause_min = 100 * SK_MS, pause_max = 30 * SK_S, poll_pause = 500 * SK_MS;
-static const sk_ns held_pause = 200 * SK_MS; // between looks for new records, while some are held
-#define BLOCK_MS "10000"
+static const sk_ns held_pause = 200 * SK_MS; // between batches, while some are held
+static const sk_ns block_time = 10 * SK_S;
 
 // One of the two sides. Its troubles are told when they begin and change, and when they end.
 typedef struct uplink_side {
@@ -34,8 +34,8 @@ typedef struct uplink_sender {
     sk_delivery_state delivery;
     sk_uplink_batch batch, earlier;
     sk_ack_pace pace;
-    bool holds;           // all of `batch` is confirmed, and not yet acknowledged (pace.h)
-    uint64_t depth, lost; // at the last look
+    sk_held_records held; // confirmed, and not yet acknowledged (pace.h)
+    sk_ns read_at;        // of the last batch
     uplink_side here, there;
     int code; // not 0: give up
 } uplink_sender;
@@ -91,6 +91,11 @@ static void log_refusals(const uplink_sender *sender)
 
 // ---- The node ----
 
+static bool holds(const uplink_sender *sender)
+{
+    return sender->held.cursor.size;
+}
+
 // A node of release 0.5.0 has no WITH DESCRIPTIONS. A receiver that has got words would take bare numbers for its own
 // words, so then the records wait for another node, or for the upgrade of this one.
 static void meet_old_node(uplink_sender *sender)
@@ -119,8 +124,10 @@ static const sk_resp_value *ask(uplink_sender *sender, size_t argc, const sk_sli
     bool blocked =
         !sender->polls && sk_slice_equal_nocase(argv[1], "next") && sk_slice_equal_nocase(argv[argc - 2], "block");
     bool refused = code == SK_EXIT_FAILED && sk_server_failed_with(sender->node, SK_ERROR_GENERAL);
-    if (refused && sender->asks_meaning && !sender->node_is_old && sk_server_failed_with(sender->node, SK_ERROR_SYNTAX))
-        meet_old_node(sender);
+    bool is_unknown = refused && sk_server_failed_with(sender->node, SK_ERROR_SYNTAX);
+    // A node of release 0.5.0 has no AFTER, so new records wait until the held ones are acknowledged.
+    if (is_unknown && holds(sender)) sk_client_sleep(sk_ack_pace_wait(&sender->pace, sk_client_now()));
+    else if (is_unknown && sender->asks_meaning && !sender->node_is_old) meet_old_node(sender);
     else if (refused && blocked) sender->polls = true;
     else if (refused || code == SK_EXIT_NO_PERMISSION) give_up(sender, code, sender->node->problem);
     else back_off(sender, &sender->here, SK_S, false, sender->node->problem);
@@ -151,9 +158,8 @@ static void look_at_uplink(uplink_sender *sender)
     const sk_resp_value *info = ask_with_retries(sender, 3, argv);
     if (!info) return;
     fit_kind(sender, sk_slice_equal_nocase(sk_resp_field(info, "type")->text, "series"));
-    sender->depth = (uint64_t)sk_resp_field(info, "depth")->integer;
-    sender->lost = (uint64_t)sk_resp_field(info, "lost")->integer;
-    sk_connector_waiting(sender->connector, sk_minus(sender->depth, sender->holds ? sender->batch.count : 0));
+    sk_connector_waiting(sender->connector,
+                         sk_minus((uint64_t)sk_resp_field(info, "depth")->integer, sender->held.count));
 }
 
 // ---- Batches ----
@@ -165,37 +171,47 @@ static size_t count_confirmed(const sk_uplink_batch *batch)
     return count;
 }
 
+// Its cursor is also for what is held.
 static void acknowledge(uplink_sender *sender)
 {
     log_refusals(sender);
     size_t argc;
     const sk_slice *argv = sk_uplink_batch_ack(&sender->batch, sender->name, &argc);
+    sk_buffer_deinit(&sender->held.cursor);
+    sender->held = (sk_held_records){0};
     ask_with_retries(sender, argc, argv); // 0: it was taken already, or another sender was faster
     sender->batch.count = 0;
-    sender->holds = false;
+}
+
+static void acknowledge_held(uplink_sender *sender)
+{
+    sk_buffer cursor = sender->held.cursor;
+    const sk_slice argv[] = {sk_slice_text("UPLINK"), sk_slice_text("ACK"), sk_slice_text(sender->name),
+                             sk_buffer_slice(&cursor)};
+    sender->held = (sk_held_records){0};
+    ask_with_retries(sender, 4, argv);
+    sk_buffer_deinit(&cursor);
 }
 
 // For a settled batch. One that was asked for in part has more behind it.
 static void acknowledge_or_hold(uplink_sender *sender)
 {
     if (sender->batch.count == COUNT_MAX) sender->pace = (sk_ack_pace){0}; // the end of a backlog is no trickle
-    bool may_wait = !sender->drains && sender->count == COUNT_MAX && !sk_ack_is_worth_a_sync(&sender->batch);
-    sender->holds = may_wait && !sk_ack_pace_allows(&sender->pace, sk_client_now());
-    if (sender->holds) return;
+    sk_held_records_add(&sender->held, &sender->batch);
+    bool may_wait = !sender->drains && sender->count == COUNT_MAX && !sk_ack_is_worth_a_sync(&sender->held);
+    if (may_wait && sk_ack_pace_wait(&sender->pace, sk_client_now())) return;
     if (may_wait) sk_ack_pace_spend(&sender->pace, sk_client_now());
     acknowledge(sender);
 }
 
-// UPLINK NEXT does not block while records are held. Returns when there are others, or when these are acknowledged.
+// Lets records gather, so that a trickle does not cost the receiver a request for each.
 static void hold(uplink_sender *sender)
 {
-    for (uint64_t lost = sender->lost; !sk_ack_pace_allows(&sender->pace, sk_client_now());) {
-        sk_client_sleep(held_pause);
-        look_at_uplink(sender);
-        if (sender->code || sender->depth != sender->batch.count || sender->lost != lost) return;
-    }
+    sk_client_sleep(sk_minus(sender->read_at + held_pause, sk_client_now()));
+    if (sk_ack_pace_wait(&sender->pace, sk_client_now())) return;
     sk_ack_pace_spend(&sender->pace, sk_client_now());
-    acknowledge(sender);
+    acknowledge_held(sender);
+    sender->batch.count = 0;
 }
 
 static void swap_batches(uplink_sender *sender)
@@ -203,13 +219,6 @@ static void swap_batches(uplink_sender *sender)
     sk_uplink_batch last = sender->batch;
     sender->batch = sender->earlier;
     sender->earlier = last;
-}
-
-// Whether the new batch has all that is held, and more. If a held record has been trimmed or changed, only the cursor
-// that it came with can say that it has arrived.
-static bool extends_held(const uplink_sender *sender)
-{
-    return count_confirmed(&sender->batch) == sender->earlier.count && sender->batch.count > sender->earlier.count;
 }
 
 static void send_batch(uplink_sender *sender)
@@ -223,8 +232,8 @@ static void send_batch(uplink_sender *sender)
         note_success(sender, &sender->there);
     }
     bool is_whole = settled == batch->count;
-    sender->holds = false;
     if (is_whole) acknowledge_or_hold(sender);
+    else if (holds(sender)) acknowledge_held(sender); // so the rest is read again from the start of the queue
     sender->count = settled && !is_whole ? settled : COUNT_MAX;
     if (sender->connector) look_at_uplink(sender);
     if (!sk_delivery_failed(delivery)) return;
@@ -263,20 +272,27 @@ static void rest(uplink_sender *sender)
 
 static const sk_resp_value *ask_next(uplink_sender *sender)
 {
-    char count[24];
+    char count[24], block_ms[24];
+    sk_ns block = holds(sender) ? sk_ack_pace_wait(&sender->pace, sk_client_now()) + SK_MS : block_time;
+    snprintf(block_ms, sizeof block_ms, "%u", (unsigned)(block / SK_MS));
     snprintf(count, sizeof count, "%zu", sender->count);
-    sk_slice argv[9] = {sk_slice_text("UPLINK"), sk_slice_text("NEXT"), sk_slice_text(sender->name),
-                        sk_slice_text("COUNT"), sk_slice_text(count)};
+    sk_slice argv[11] = {sk_slice_text("UPLINK"), sk_slice_text("NEXT"), sk_slice_text(sender->name),
+                         sk_slice_text("COUNT"), sk_slice_text(count)};
     size_t argc = 5;
     if (sender->asks_meaning && !sender->node_is_old) {
         argv[argc++] = sk_slice_text("WITH");
         argv[argc++] = sk_slice_text("DESCRIPTIONS");
     }
-    if (!sender->drains && !sender->polls && !sender->holds && !is_untried(sender)) {
+    if (holds(sender)) {
+        argv[argc++] = sk_slice_text("AFTER");
+        argv[argc++] = sk_buffer_slice(&sender->held.cursor);
+    }
+    if (!sender->drains && !sender->polls && !is_untried(sender)) {
         argv[argc++] = sk_slice_text("BLOCK");
-        argv[argc++] = sk_slice_text(BLOCK_MS);
+        argv[argc++] = sk_slice_text(block_ms);
     }
     const sk_resp_value *reply = ask(sender, argc, argv);
+    sender->read_at = sk_client_now();
     if (!reply) return NULL;
     sender->has_sent_meaning |= sender->asks_meaning && !sender->node_is_old && reply->type != SK_RESP_NULL;
     sender->node_is_old = false;
@@ -286,13 +302,12 @@ static const sk_resp_value *ask_next(uplink_sender *sender)
 // False: it is drained, or `code` is set.
 static bool step(uplink_sender *sender)
 {
-    if (sender->holds) hold(sender);
+    if (holds(sender)) hold(sender);
     if (sender->code) return false;
     const sk_resp_value *reply = ask_next(sender);
     if (!reply) return !sender->code;
     if (reply->type == SK_RESP_NULL) {
-        if (sender->holds) acknowledge(sender);
-        rest(sender);
+        if (!holds(sender)) rest(sender);
         return !sender->drains;
     }
     swap_batches(sender);
@@ -301,12 +316,8 @@ static bool step(uplink_sender *sender)
     else fit_kind(sender, sender->batch.series);
     if (sender->code) return false;
     sk_uplink_batch_resume(&sender->batch, &sender->earlier);
-    if (sender->holds && !extends_held(sender)) {
-        swap_batches(sender);
-        acknowledge(sender);
-    } else {
-        send_batch(sender);
-    }
+    if (holds(sender) && !sender->batch.count) acknowledge_held(sender);
+    else send_batch(sender);
     return !sender->code;
 }
 
@@ -327,6 +338,7 @@ int sk_sender_run(sk_receiver *receiver, sk_server *node, sk_connector *connecto
     look_at_uplink(&sender);
     while (!sender.code && step(&sender)) continue;
     receiver->batch = NULL;
+    sk_buffer_deinit(&sender.held.cursor);
     sk_uplink_batch_deinit(&sender.batch);
     sk_uplink_batch_deinit(&sender.earlier);
     return sender.code;

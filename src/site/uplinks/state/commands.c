@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "base/level.h"
+#include "base/numbers.h"
 #include "redis/family/stream_call.h"
 #include "redis/keyspace/feed.h"
 #include "resp/error_codes.h"
@@ -183,15 +184,38 @@ void sk_run_uplink_drop(sk_command_call *call)
 
 // ---- NEXT ----
 
-static bool parse_next(sk_command_call *call, int64_t *count)
+// The start of every cursor.
+typedef struct cursor_head {
+    uint64_t serial, count, lost;
+} cursor_head;
+
+static const char no_cursor[] = "ERR this is no cursor of UPLINK NEXT";
+
+static bool take_head(sk_slice *cursor, cursor_head *out)
 {
+    return sk_uplink_cursor_take(cursor, &out->serial) && sk_uplink_cursor_take(cursor, &out->count) &&
+           out->count <= SK_UPLINK_COUNT_MAX && sk_uplink_cursor_take(cursor, &out->lost);
+}
+
+// The batch that AFTER names. Zeroed, there is none.
+typedef struct held_batch {
+    sk_slice cursor, marks;
+    cursor_head head;
+} held_batch;
+
+static bool parse_next(sk_command_call *call, int64_t *count, held_batch *held)
+{
+    // Within an entry the reply must be what an older replica gives.
+    bool is_level_5 = call->context->level < SK_LEVEL_6 && !call->context->user_may;
     for (size_t at = 3; at < call->argc; at += 2) {
         int64_t block_ms;
         if (sk_call_option(call, at, "count", 1)) {
             if (!sk_call_at_least(call, at + 1, 1, "ERR COUNT must be positive", count)) return false;
         } else if (sk_call_option(call, at, "with", 1) && sk_call_is(call, at + 1, "descriptions")) {
-            // Within an entry the reply must be what an older replica gives.
-            if (call->context->level < SK_LEVEL_6 && !call->context->user_may) return sk_call_fail(call, SK_ERR_SYNTAX);
+            if (is_level_5) return sk_call_fail(call, SK_ERR_SYNTAX);
+        } else if (sk_call_option(call, at, "after", 1) && !is_level_5) {
+            held->cursor = held->marks = call->argv[at + 1];
+            if (!take_head(&held->marks, &held->head)) return sk_call_fail(call, no_cursor);
         } else if (!sk_call_option(call, at, "block", 1)) {
             return sk_call_fail(call, SK_ERR_SYNTAX);
         } else if (!sk_call_at_least(call, at + 1, 0, "ERR BLOCK is a number of milliseconds", &block_ms)) {
@@ -220,12 +244,32 @@ static void reply_head(sk_reply *reply, const sk_uplink *uplink)
     for (size_t i = 0; i < count; i++) sk_reply_bulk(reply, conditions[i]);
 }
 
+// As the source's `next`. If something has changed that cannot be added to the held batch, the reply has no records and
+// the same cursor, so that the sender acknowledges that one first.
+static uint64_t reply_after(sk_command_call *call, const sk_uplink *uplink, uint64_t wanted, uint64_t since_ms,
+                            const held_batch *held, sk_buffer *rest)
+{
+    const sk_uplink_source_ops *source = sk_uplink_source_of(uplink);
+    size_t begin = call->reply.out->size;
+    bool is_current = held->head.serial == uplink->serial && held->head.lost == uplink->lost;
+    if (is_current && source->backlog(call->keyspace, uplink).depth == held->head.count) return 0;
+    wanted = sk_min(wanted, SK_UPLINK_COUNT_MAX - held->head.count);
+    uint64_t count =
+        is_current && wanted ? source->after(call, uplink, wanted, since_ms, held->head.count, held->marks, rest) : 0;
+    if (count) return count;
+    call->reply.out->size = begin;
+    sk_reply_array(&call->reply, 0);
+    sk_buffer_set(rest, held->cursor);
+    return 0;
+}
+
 void sk_run_uplink_next(sk_command_call *call)
 {
     sk_reply *reply = &call->reply;
     sk_uplink uplink;
     int64_t wanted = COUNT_DEFAULT;
-    if (!parse_next(call, &wanted) || !find(call, &uplink) || !sk_uplink_maker_may(call, &uplink)) return;
+    held_batch held = {0};
+    if (!parse_next(call, &wanted, &held) || !find(call, &uplink) || !sk_uplink_maker_may(call, &uplink)) return;
     uint64_t since_ms = uplink.age_max_ms && uplink.age_max_ms < now_ms(call) ? now_ms(call) - uplink.age_max_ms : 0;
     size_t begin = reply->out->size;
     sk_buffer rest = {0}, cursor = {0};
@@ -233,12 +277,16 @@ void sk_run_uplink_next(sk_command_call *call)
     reply_head(reply, &uplink);
     sk_pair_integer(reply, "epoch", uplink.epoch);
     sk_reply_text(reply, "records");
-    uint64_t count = sk_uplink_source_of(&uplink)->next(call, &uplink, (uint64_t)wanted, since_ms, &rest);
+    uint64_t count = held.cursor.size
+                         ? reply_after(call, &uplink, (uint64_t)wanted, since_ms, &held, &rest)
+                         : sk_uplink_source_of(&uplink)->next(call, &uplink, (uint64_t)wanted, since_ms, &rest);
     if (count == SK_UPLINK_FAILED) {
         reply->out->size = begin;
         sk_reply_errorf(reply, "%.*s", (int)rest.size, (const char *)rest.data);
     } else if (rest.size) {
-        sk_buffer_printf(&cursor, "%" PRIu64 ".%" PRIu64 ".%" PRIu64, uplink.serial, count, uplink.lost);
+        if (count || !held.cursor.size)
+            sk_buffer_printf(&cursor, "%" PRIu64 ".%" PRIu64 ".%" PRIu64, uplink.serial, held.head.count + count,
+                             uplink.lost);
         sk_buffer_append_slice(&cursor, sk_buffer_slice(&rest));
         sk_reply_text(reply, "cursor");
         sk_reply_bulk(reply, sk_buffer_slice(&cursor));
@@ -314,22 +362,23 @@ void sk_run_uplink_ack(sk_command_call *call)
 {
     sk_uplink uplink;
     sk_slice cursor = call->argv[3];
-    uint64_t serial, count, lost, rejected = 0;
+    cursor_head head = {0};
+    uint64_t rejected = 0;
     for (size_t at = 4; at < call->argc; at += 3, rejected++) {
         if (!sk_call_option(call, at, "rejected", 2) && !sk_call_fail(call, SK_ERR_SYNTAX)) return;
     }
     if (!find(call, &uplink)) return;
-    bool good = sk_uplink_cursor_take(&cursor, &serial) && sk_uplink_cursor_take(&cursor, &count) &&
-                count <= SK_UPLINK_COUNT_MAX && sk_uplink_cursor_take(&cursor, &lost);
+    bool good = take_head(&cursor, &head);
+    uint64_t count = head.count;
     if (good && rejected > count && !sk_call_fail(call, "ERR more records are REJECTED than the batch had")) return;
     if (good && count > rejected) uplink.losing = false;
     bool is_retry = uplink.kind == SK_UPLINK_STREAM && uplink.depth;
     enum sk_uplink_passed passed = good ? SK_UPLINK_STALE : SK_UPLINK_MALFORMED;
-    if (good && serial == uplink.serial)
-        passed = sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count, uplink.lost > lost);
+    if (good && head.serial == uplink.serial)
+        passed = sk_uplink_source_of(&uplink)->pass(call, &uplink, cursor, count, uplink.lost > head.lost);
     if (passed != SK_UPLINK_PASSED) {
         if (passed == SK_UPLINK_STALE) sk_reply_integer(&call->reply, 0);
-        else sk_reply_error(&call->reply, "ERR this is no cursor of UPLINK NEXT");
+        else sk_reply_error(&call->reply, no_cursor);
         return;
     }
     uplink.serial++;
@@ -420,7 +469,7 @@ void sk_run_uplink_help(sk_command_call *call)
         "CREATE <name> STREAM <key> [TRIM] [MAXAGE <ms>]",
         "CREATE <name> SERIES [FILTER <condition> ...] [KEYS <pattern>] [MAXAGE <ms>]",
         "    Makes these records a queue for another system. `skein uplink run` sends them.",
-        "NEXT <name> [COUNT <count>] [BLOCK <ms>]",
+        "NEXT <name> [COUNT <count>] [BLOCK <ms>] [AFTER <cursor>]",
         "    Returns the oldest records that are not acknowledged, and a cursor.",
         "ACK <name> <cursor> [REJECTED <id> <why> ...]",
         "    Says that the receiver has these records. Returns 0 if the cursor is out of date.",

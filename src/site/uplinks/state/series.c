@@ -25,15 +25,16 @@
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
+#include "site/uplinks/state/marks.h"
 #include "site/uplinks/state/meaning.h"
 #include "site/uplinks/state/members.h"
 #include "site/uplinks/state/source.h"
+#include "site/uplinks/state/time_heap.h"
 #include "wire/codec.h"
 
 enum { BY_KEY = 'k', BY_AGE = 'q', BY_NUMBER = 'r', LATE_SPANS = 'g' };
-enum { FRESH = SK_SPANS_MAX, SPANS };               // the spans before FRESH are `again`
-enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 }; // of one UPLINK NEXT
-enum { AGAIN_END, FRESH_END, ENDS };
+enum { FRESH = SK_SPANS_MAX, SPANS };                  // the spans before FRESH are `again`
+enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 };    // of one UPLINK NEXT
 enum { CUT_SAMPLES_MAX = 64 * 1024 };                  // decoded, perhaps from flash, to choose one batch
 enum { CUT_ROWS_MIN = 32, AHEAD_MS = 10 * 60 * 1000 }; // Prometheus takes samples up to an hour behind its newest
 
@@ -87,6 +88,7 @@ typedef struct row_visit {
     uint8_t name[NAME_START + NAME_NUMBERS];
     sk_tree_guess by_number, by_age; // a batch has neighbours in both
     damaged_rows *damaged;           // NULL but in UPLINK NEXT
+    sk_held_rows *held;              // NULL but with AFTER
 } row_visit;
 
 static time_span before(uint64_t time)
@@ -215,7 +217,8 @@ static bool is_passed_over(const row_visit *visit, uint64_t number)
     for (size_t i = 0; visit->damaged && i < visit->damaged->count; i++) {
         if (visit->damaged->numbers[i] == number) return true;
     }
-    return false;
+    const sk_held_row *held = sk_held_rows_find(visit->held, number);
+    return held && !held->has_grown;
 }
 
 static bool visit_next(row_visit *visit, sk_tree_cursor *queue)
@@ -469,14 +472,10 @@ static sk_uplink_backlog backlog(const sk_keyspace *keyspace, const sk_uplink *u
     return backlog;
 }
 
-typedef struct row_mark {
-    uint64_t number, version, ends[ENDS], whole, tail;
-} row_mark;
-
 // The part of a row's span that a batch with these ends has.
 static time_span part_read(const series_row *row, int span, const uint64_t *ends)
 {
-    return sk_span_overlap(row->spans[span], before(ends[span == FRESH ? FRESH_END : AGAIN_END]));
+    return sk_span_overlap(row->spans[span], before(ends[span == FRESH ? SK_MARK_FRESH_END : SK_MARK_AGAIN_END]));
 }
 
 typedef struct row_digests {
@@ -515,32 +514,6 @@ typedef struct batch_cut {
     char room[SK_FLASH_ERROR_SIZE];
 } batch_cut;
 
-// The least times so far, the greatest of them first.
-typedef struct time_heap {
-    uint64_t *times;
-    size_t count, capacity;
-} time_heap;
-
-// False: it is not among the least.
-static bool offer_time(time_heap *heap, uint64_t time)
-{
-    uint64_t *times = heap->times;
-    size_t at = 0;
-    if (heap->count < heap->capacity) {
-        for (at = heap->count++; at && times[(at - 1) / 2] < time; at = (at - 1) / 2) times[at] = times[(at - 1) / 2];
-    } else if (time >= times[0]) {
-        return false;
-    } else {
-        for (size_t child; (child = 2 * at + 1) < heap->count; at = child) {
-            child += child + 1 < heap->count && times[child + 1] > times[child];
-            if (times[child] <= time) break;
-            times[at] = times[child];
-        }
-    }
-    times[at] = time;
-    return true;
-}
-
 static void note_damage(const row_visit *visit, const sk_series_reader *reader)
 {
     damaged_rows *damaged = visit->damaged;
@@ -548,14 +521,22 @@ static void note_damage(const row_visit *visit, const sk_series_reader *reader)
         damaged->numbers[damaged->count++] = visit->row.number;
 }
 
-static void offer_row(time_heap *heap, sk_series_reader *reader, const series_row *row, uint64_t since_ms)
+// What waits of a span, and the sender does not hold.
+static time_span unread(const series_row *row, const sk_held_row *held, int span)
 {
+    if (!held) return row->spans[span];
+    return span == FRESH ? (time_span){held->grown_at, row->spans[FRESH].to} : NO_TIME;
+}
+
+static void offer_row(sk_time_heap *heap, sk_series_reader *reader, const row_visit *visit, uint64_t since_ms)
+{
+    const sk_held_row *held = sk_held_rows_find(visit->held, visit->row.number);
     for (int i = 0; i < SPANS; i++) {
-        time_span part = sk_span_overlap(row->spans[i], (time_span){since_ms, SK_TIME_MAX});
+        time_span part = sk_span_overlap(unread(&visit->row, held, i), (time_span){since_ms, SK_TIME_MAX});
         const sk_sample *run;
         for (size_t count; !sk_span_is_empty(part) && (count = sk_series_read(reader, part.from, part.to, &run));) {
             for (size_t k = 0; k < count; k++) {
-                if (!offer_time(heap, run[k].time)) return;
+                if (!sk_time_heap_offer(heap, run[k].time)) return;
             }
             part.from = run[count - 1].time + 1;
         }
@@ -572,22 +553,23 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
         cut.rows = count;
         return cut;
     }
-    time_heap heap = {sk_alloc((size_t)count * sizeof *heap.times), 0, (size_t)count};
-    uint64_t decoded = 0, bytes = 0, ahead = 0;
+    sk_time_heap heap = {sk_alloc((size_t)count * sizeof *heap.times), 0, (size_t)count};
+    uint64_t decoded = 0, bytes = 0, ahead = 0, rows_max = count;
     sk_tree_cursor queue;
     for (seek_queue(visit, &queue); visit_next(visit, &queue); cut.rows++) {
         if (!cut.rows) ahead = sk_min(visit->row.queued + AHEAD_MS, SK_TIME_MAX);
         if (heap.count == count && visit->row.queued >= heap.times[0]) break;
         bool has_enough = cut.rows >= CUT_ROWS_MIN && heap.count == count && heap.times[0] <= ahead;
-        if (has_enough || cut.rows == count || bytes > SK_UPLINK_BATCH_BYTES || decoded > CUT_SAMPLES_MAX) {
+        if (has_enough || cut.rows == rows_max || bytes > SK_UPLINK_BATCH_BYTES || decoded > CUT_SAMPLES_MAX) {
             cut.time = visit->row.queued > ahead ? visit->row.queued : ahead;
             break;
         }
+        rows_max += sk_held_rows_find(visit->held, visit->row.number) != NULL; // its place is that of an older sample
         sk_series series;
         sk_series_reader reader;
         if (!sk_series_get(store, visit->key, &series)) continue;
         sk_series_reader_init(&reader, &series);
-        offer_row(&heap, &reader, &visit->row, since_ms);
+        offer_row(&heap, &reader, visit, since_ms);
         note_damage(visit, &reader);
         decoded += reader.work;
         bytes += visit->key.size + series.labels.size;
@@ -648,30 +630,31 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     }
     size_t start = reply->out->size;
     uint64_t wanted = cut->left;
-    sk_uplink_cursor_add(cursor, visit->row.number);
-    sk_uplink_cursor_add(cursor, visit->row.version);
-    uint64_t ends[ENDS] = {0};
+    sk_held_row *held = sk_held_rows_find(visit->held, visit->row.number);
+    sk_row_mark mark = held ? held->mark : (sk_row_mark){.number = visit->row.number, .version = visit->row.version};
+    if (held) held->is_replaced = true;
     for (int i = 0; i < SPANS; i++) {
-        uint64_t end = reply_span(reply, &reader, visit->row.spans[i], cut);
-        if (end) ends[i == FRESH ? FRESH_END : AGAIN_END] = end;
+        uint64_t end = reply_span(reply, &reader, unread(&visit->row, held, i), cut);
+        if (end) mark.ends[i == FRESH ? SK_MARK_FRESH_END : SK_MARK_AGAIN_END] = end;
     }
-    for (int i = 0; i < ENDS; i++) sk_uplink_cursor_add(cursor, ends[i]);
-    row_digests digests = digest(visit, &reader, ends, cut->since_ms, &(uint64_t){wanted});
+    row_digests digests =
+        digest(visit, &reader, mark.ends, cut->since_ms, &(uint64_t){held ? SK_UPLINK_COUNT_MAX : wanted});
     note_damage(visit, &reader);
     if (!cut->error) cut->error = sk_series_reader_error(&reader, cut->room);
-    sk_uplink_cursor_add(cursor, digests.whole);
-    sk_uplink_cursor_add(cursor, digests.tail);
+    mark.whole = digests.whole;
+    mark.tail = digests.tail;
+    sk_row_mark_add(cursor, &mark);
     sk_reply_insert_head(reply, start, sk_reply_array, (size_t)(wanted - cut->left));
     if (has_meaning) sk_uplink_reply_meaning(call, visit->uplink, series);
     sk_collection_charge(call, 1 + wanted - cut->left + reader.work / SK_SERIES_WORK_SAMPLES, 0);
 }
 
 static uint64_t reply_batch(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
-                            sk_buffer *cursor, damaged_rows *damaged)
+                            sk_buffer *cursor, damaged_rows *damaged, sk_held_rows *held)
 {
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0; // an expired series waits until it is removed, which is when its samples are lost
-    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .damaged = damaged};
+    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .damaged = damaged, .held = held};
     size_t start = call->reply.out->size, rows = 0;
     batch_cut cut = find_cut(call, &visit, &store, count, since_ms);
     sk_tree_cursor queue;
@@ -685,6 +668,7 @@ static uint64_t reply_batch(sk_command_call *call, const sk_uplink *uplink, uint
         reply_row(call, &visit, &series, &cut, cursor);
     }
     sk_reply_insert_head(&call->reply, start, sk_reply_array, rows);
+    if (held) sk_held_rows_carry(held, cursor);
     end_visit(&visit);
     if (cut.error) sk_buffer_set(cursor, sk_slice_text(cut.error));
     return cut.error ? SK_UPLINK_FAILED : count - cut.left;
@@ -693,11 +677,11 @@ static uint64_t reply_batch(sk_command_call *call, const sk_uplink *uplink, uint
 // A series that cannot be read waits, and holds up no other: the batch is made again without it. Its error is the reply
 // only when nothing else waits. In an entry all replicas must reply alike, so nothing is passed over there.
 // A period that no holder can read is not waited for. The ACK meets it too, and counts it as lost.
-static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
-                     sk_buffer *cursor)
+static uint64_t reply_readable(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
+                               sk_buffer *cursor, sk_held_rows *held)
 {
     sk_flash *flash = call->keyspace->flash;
-    if (!flash || !call->context->user_may) return reply_batch(call, uplink, count, since_ms, cursor, NULL);
+    if (!flash || !call->context->user_may) return reply_batch(call, uplink, count, since_ms, cursor, NULL, held);
     damaged_rows damaged = {0};
     sk_flash_failures earlier = flash->failures;
     size_t reply_size = call->reply.out->size;
@@ -709,7 +693,7 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
         call->reply.out->size = reply_size;
         sk_buffer_set(cursor, sk_buffer_slice(&first));
         flash->skips_lost = true;
-        result = reply_batch(call, uplink, count, since_ms, cursor, &damaged);
+        result = reply_batch(call, uplink, count, since_ms, cursor, &damaged, held);
         flash->skips_lost = false;
         if (failures != flash->failures.count) result = SK_UPLINK_FAILED;
     }
@@ -722,16 +706,54 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
     return result;
 }
 
-static bool take_mark(sk_slice *cursor, row_mark *out)
+static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
+                     sk_buffer *cursor)
 {
-    return sk_uplink_cursor_take(cursor, &out->number) && sk_uplink_cursor_take(cursor, &out->version) &&
-           sk_uplink_cursor_take(cursor, &out->ends[AGAIN_END]) &&
-           sk_uplink_cursor_take(cursor, &out->ends[FRESH_END]) && sk_uplink_cursor_take(cursor, &out->whole) &&
-           sk_uplink_cursor_take(cursor, &out->tail);
+    return reply_readable(call, uplink, count, since_ms, cursor, NULL);
+}
+
+// False: it has changed otherwise, so that only the mark that the sender has can tell what has arrived.
+static bool find_growth(sk_command_call *call, row_visit *visit, sk_held_row *held, uint64_t since_ms)
+{
+    sk_series_store store = sk_series_store_of(call->keyspace);
+    store.clock_ms = 0;
+    sk_series series;
+    const sk_row_mark *mark = &held->mark;
+    if (!visit_number(visit, mark->number) || !sk_series_get(&store, visit->key, &series)) return false;
+    time_span again = visit->row.again, fresh = visit->row.spans[FRESH];
+    if (visit->row.version != mark->version) return false;
+    if (!sk_span_is_empty(again) && again.to >= mark->ends[SK_MARK_AGAIN_END]) return false;
+    if (series.newest.time < mark->ends[SK_MARK_FRESH_END]) return true;
+    advance(&fresh, &series, mark->ends[SK_MARK_FRESH_END]);
+    held->has_grown = !sk_span_is_empty(fresh);
+    held->grown_at = fresh.from;
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, &series);
+    return digest(visit, &reader, mark->ends, since_ms, &(uint64_t){SK_UPLINK_COUNT_MAX}).whole == mark->whole;
+}
+
+// MAXAGE stays where the first batch had it. Mostly all that is new is in other rows, and no held one is looked at.
+static uint64_t after(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms, uint64_t known,
+                      sk_slice marks, sk_buffer *cursor)
+{
+    sk_held_rows held = {0};
+    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .held = &held};
+    bool good = sk_uplink_cursor_take(&marks, &since_ms) && sk_held_rows_read(&held, marks);
+    count = sk_min(count, SK_UPLINK_COUNT_MAX - held.count); // A row may have a mark and no record.
+    uint64_t others = 0;
+    sk_tree_cursor queue;
+    for (seek_queue(&visit, &queue); good && others < count && visit_next(&visit, &queue);) others += visit.row.count;
+    for (size_t i = 0; good && known + others < uplink->depth && i < held.count; i++)
+        good = find_growth(call, &visit, &held.rows[i], since_ms);
+    end_visit(&visit);
+    sk_collection_charge(call, held.count + sk_min(others, count), 0);
+    count = good && count ? reply_readable(call, uplink, count, since_ms, cursor, &held) : 0;
+    sk_held_rows_deinit(&held);
+    return count;
 }
 
 // Is this the row that NEXT has read, or what has become of it since?
-static bool is_marked(sk_command_call *call, const row_visit *visit, const sk_series *series, const row_mark *mark,
+static bool is_marked(sk_command_call *call, const row_visit *visit, const sk_series *series, const sk_row_mark *mark,
                       uint64_t since_ms, bool thinned, uint64_t *left)
 {
     sk_series_reader reader;
@@ -741,12 +763,12 @@ static bool is_marked(sk_command_call *call, const row_visit *visit, const sk_se
     if (found.whole == mark->whole) return true;
     bool touched = visit->row.version != mark->version && !sk_span_is_empty(visit->row.touched);
     if (!*left || (!touched && !thinned)) return false;
-    uint64_t end = mark->ends[FRESH_END] ? mark->ends[FRESH_END] : mark->ends[AGAIN_END];
+    uint64_t end = mark->ends[SK_MARK_FRESH_END] ? mark->ends[SK_MARK_FRESH_END] : mark->ends[SK_MARK_AGAIN_END];
     return !found.count || found.tail == mark->tail || (touched && visit->row.touched.to + 1 >= end);
 }
 
 // Returns how many of the batch's samples are still there.
-static uint64_t pass_row(sk_uplink *uplink, series_row *row, const sk_series *series, const row_mark *mark,
+static uint64_t pass_row(sk_uplink *uplink, series_row *row, const sk_series *series, const sk_row_mark *mark,
                          uint64_t since_ms, unsigned level)
 {
     uint64_t present = 0;
@@ -786,11 +808,11 @@ static bool has_met_damage(const sk_command_call *call, uint64_t failures)
 static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
                                   bool thinned)
 {
-    row_mark mark;
+    sk_row_mark mark;
     uint64_t since_ms, present = 0, rows = 0;
     if (!sk_uplink_cursor_take(&cursor, &since_ms)) return SK_UPLINK_MALFORMED;
     for (sk_slice rest = cursor; rest.size;) {
-        if (!take_mark(&rest, &mark) || ++rows > SK_UPLINK_COUNT_MAX) return SK_UPLINK_MALFORMED;
+        if (!sk_row_mark_take(&rest, &mark) || ++rows > SK_UPLINK_COUNT_MAX) return SK_UPLINK_MALFORMED;
     }
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0;
@@ -799,11 +821,11 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     bool same = true;
     uint64_t failures = sk_flash_failure_count(call->keyspace->flash);
     uint64_t left = 2 * (uint64_t)SK_UPLINK_COUNT_MAX; // with room for late samples
-    for (sk_slice rest = cursor; same && take_mark(&rest, &mark);) {
+    for (sk_slice rest = cursor; same && sk_row_mark_take(&rest, &mark);) {
         bool found = visit_number(&visit, mark.number) && sk_series_get(&store, visit.key, &series);
         same = found ? is_marked(call, &visit, &series, &mark, since_ms, thinned, &left) : thinned;
     }
-    while (same && take_mark(&cursor, &mark)) {
+    while (same && sk_row_mark_take(&cursor, &mark)) {
         if (!visit_number(&visit, mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
         present += pass_row(uplink, &visit.row, &series, &mark, since_ms, call->context->level);
         if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
@@ -816,4 +838,4 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     return same ? SK_UPLINK_PASSED : SK_UPLINK_STALE;
 }
 
-const sk_uplink_source_ops sk_uplink_series = {"series", backlog, next, pass, begin, end};
+const sk_uplink_source_ops sk_uplink_series = {"series", backlog, next, after, pass, begin, end};

@@ -44,6 +44,10 @@ typedef struct sk_uplink_source_ops {
     // how many. Older records are passed over. It leaves `cursor` alone if an ACK would have nothing to do.
     uint64_t (*next)(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
                      sk_buffer *cursor);
+    // The same for what has come since a batch of `held` records, whose own part of the cursor is `marks`. What it appends
+    // is for both batches. Returns 0, with any reply and cursor, if it can add nothing to that batch.
+    uint64_t (*after)(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms, uint64_t held,
+                      sk_slice marks, sk_buffer *cursor);
     // Moves the uplink behind a batch of `count` records, and corrects `lost`; or changes nothing. `thinned`: records
     // were lost since NEXT. The caller puts the uplink.
     enum sk_uplink_passed (*pass)(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,

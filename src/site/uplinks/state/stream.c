@@ -72,12 +72,10 @@ static uint32_t digest(sk_command_call *call, const sk_branch *stream, sk_stream
     return (uint32_t)hash;
 }
 
-static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
-                     sk_buffer *cursor)
+// Replies at most `count` entries of `span`, from the first that is not too old.
+static sk_stream_span reply_entries(sk_command_call *call, const sk_branch *stream, sk_stream_span span, uint64_t count,
+                                    uint64_t since_ms)
 {
-    if (uplink->depth) return sk_aside_next(call, uplink, count, cursor);
-    const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
-    sk_stream_span span = waiting(stream, uplink);
     uint64_t end = span.from + span.count,
              old = since_ms ? count_to(stream, (sk_stream_id){since_ms - 1, UINT64_MAX}) : 0;
     sk_stream_span batch = {SK_STREAM_ENTRIES, old > span.from ? old : span.from, 0};
@@ -94,13 +92,55 @@ static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t co
     sk_collection_charge(call, batch.count, bytes);
     sk_reply_array(&call->reply, (size_t)batch.count);
     if (batch.count) sk_reply_stream_entries(&call->reply, stream, batch);
+    return batch;
+}
+
+typedef struct stream_mark {
+    sk_stream_id last;
+    uint64_t whole, tail;
+} stream_mark;
+
+static void add_mark(sk_command_call *call, const sk_branch *stream, sk_stream_id last, uint64_t count,
+                     sk_buffer *cursor)
+{
+    sk_uplink_cursor_add(cursor, last.ms);
+    sk_uplink_cursor_add(cursor, last.sequence);
+    sk_uplink_cursor_add(cursor, digest(call, stream, last, count));
+    sk_uplink_cursor_add(cursor, digest(call, stream, last, count > 0));
+}
+
+static bool read_mark(sk_slice cursor, stream_mark *out)
+{
+    return sk_uplink_cursor_take(&cursor, &out->last.ms) && sk_uplink_cursor_take(&cursor, &out->last.sequence) &&
+           sk_uplink_cursor_take(&cursor, &out->whole) && sk_uplink_cursor_take(&cursor, &out->tail) && !cursor.size;
+}
+
+static uint64_t next(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms,
+                     sk_buffer *cursor)
+{
+    if (uplink->depth) return sk_aside_next(call, uplink, count, cursor);
+    const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
+    sk_stream_span span = waiting(stream, uplink), batch = reply_entries(call, stream, span, count, since_ms);
     if (!span.count && !trimmable(call->keyspace, uplink)) return 0;
     sk_stream_id last =
         span.count ? sk_stream_id_at(stream, span, batch.from + batch.count - 1 - span.from) : uplink->last;
-    sk_uplink_cursor_add(cursor, last.ms);
-    sk_uplink_cursor_add(cursor, last.sequence);
-    sk_uplink_cursor_add(cursor, digest(call, stream, last, batch.count));
-    sk_uplink_cursor_add(cursor, digest(call, stream, last, batch.count > 0));
+    add_mark(call, stream, last, batch.count, cursor);
+    return batch.count;
+}
+
+// The new digests must not vouch for entries that the sender has not seen, so it checks the old one first.
+static uint64_t after(sk_command_call *call, const sk_uplink *uplink, uint64_t count, uint64_t since_ms, uint64_t held,
+                      sk_slice marks, sk_buffer *cursor)
+{
+    const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
+    stream_mark mark;
+    if (uplink->depth || !stream || !read_mark(marks, &mark)) return 0;
+    uint64_t passed = count_to(stream, mark.last);
+    if (passed < waiting(stream, uplink).from + held || digest(call, stream, mark.last, held) != mark.whole) return 0;
+    sk_stream_span span = {SK_STREAM_ENTRIES, passed, sk_collection_count(stream) - passed};
+    sk_stream_span batch = reply_entries(call, stream, span, count, since_ms);
+    if (!batch.count || batch.from != passed) return 0;
+    add_mark(call, stream, sk_stream_id_at(stream, batch, batch.count - 1), held + batch.count, cursor);
     return batch.count;
 }
 
@@ -109,23 +149,21 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
 {
     if (uplink->depth) return sk_aside_pass(call, uplink, cursor, count);
     const sk_branch *stream = sk_uplink_stream_of(call->keyspace, uplink);
-    sk_stream_id last;
-    uint64_t whole, tail;
-    if (!sk_uplink_cursor_take(&cursor, &last.ms) || !sk_uplink_cursor_take(&cursor, &last.sequence) ||
-        !sk_uplink_cursor_take(&cursor, &whole) || !sk_uplink_cursor_take(&cursor, &tail) || cursor.size)
-        return SK_UPLINK_MALFORMED;
+    stream_mark mark;
+    if (!read_mark(cursor, &mark)) return SK_UPLINK_MALFORMED;
+    sk_stream_id last = mark.last;
     if (sk_stream_id_less(last, uplink->last) || sk_stream_id_less(sk_stream_get_head(stream).last, last))
         return SK_UPLINK_STALE;
     uint64_t present = count_to(stream, last) - count_to(stream, uplink->last);
-    bool same = present >= count && digest(call, stream, last, count) == whole;
-    if (!same && !(thinned && (!present || digest(call, stream, last, 1) == tail))) return SK_UPLINK_STALE;
+    bool same = present >= count && digest(call, stream, last, count) == mark.whole;
+    if (!same && !(thinned && (!present || digest(call, stream, last, 1) == mark.tail))) return SK_UPLINK_STALE;
     sk_uplink_recount(uplink, present, count);
     if (present > count) sk_uplink_lose(uplink, present - count); // too old
     uplink->last = last;
     return SK_UPLINK_PASSED;
 }
 
-const sk_uplink_source_ops sk_uplink_stream = {"stream", backlog, next, pass, NULL, NULL};
+const sk_uplink_source_ops sk_uplink_stream = {"stream", backlog, next, after, pass, NULL, NULL};
 
 // ---- Changes of the stream ----
 
