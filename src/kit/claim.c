@@ -7,10 +7,6 @@
 #include "kit/addresses.h"
 #include "resp/error_codes.h"
 
-#define RELEASED "nobody"
-
-static const sk_ns beat = 500 * SK_MS, silence = 1250 * SK_MS;
-
 void sk_claim_catch_signals(void)
 {
     sigset_t ends;
@@ -26,9 +22,9 @@ bool sk_claim_should_stop(void)
     return !sigpending(&pending) && (sigismember(&pending, SIGTERM) > 0 || sigismember(&pending, SIGINT) > 0);
 }
 
-int sk_claim_init(sk_claim *claim, const sk_arguments *arguments, const char *key)
+int sk_claim_init(sk_claim *claim, const sk_arguments *arguments, const char *key, const sk_claim_pace *pace)
 {
-    *claim = (sk_claim){.asker.name = key};
+    *claim = (sk_claim){.asker.name = key, .state = {.pace = pace, .owner = claim->asker.owner}};
     sk_lease_choose_owner(&claim->asker, NULL);
     sk_lease_init(&claim->asker, arguments);
     sk_remote_init(&claim->listener);
@@ -48,8 +44,7 @@ int sk_claim_step_aloud(sk_claim *claim, const sk_verb *verb)
 
 bool sk_claim_is_held(const sk_claim *claim)
 {
-    sk_ns now = sk_client_now();
-    return claim->named && now >= claim->from && now < claim->until;
+    return sk_claimant_may_act(&claim->state, sk_client_now());
 }
 
 static int milliseconds_until(sk_ns at)
@@ -66,7 +61,7 @@ static bool failed(enum sk_answer answer)
 static sk_ns deadline_of(const sk_claim *claim)
 {
     sk_ns now = sk_client_now();
-    return claim->named && claim->until > now ? claim->until : now + SK_CLAIM_HOLD;
+    return claim->state.named && claim->state.until > now ? claim->state.until : now + SK_CLAIM_HOLD;
 }
 
 static enum sk_answer ask(sk_claim *claim, const char *const *words)
@@ -102,10 +97,11 @@ static bool is_refusal(sk_claim *claim, const sk_resp_value *reply)
     return true;
 }
 
-// Returns when the holder has been silent for long enough (true), or has been heard. Without the channel it cannot tell.
+// Returns when it is time to read the key (true), or a message has come. Without the channel it cannot tell.
 static bool hears_nothing(sk_claim *claim)
 {
     sk_remote *listener = &claim->listener;
+    sk_claimant *state = &claim->state;
     const sk_resp_value *message;
     if (listener->state == SK_REMOTE_CLOSED) {
         sk_ns deadline = sk_client_now() + SK_CLAIM_HOLD;
@@ -113,103 +109,87 @@ static bool hears_nothing(sk_claim *claim)
         if (sk_remote_open(listener, &claim->asker.nodes[claim->asker.node_index], deadline) ||
             sk_remote_call(listener, 2, argv, deadline, &message) || is_refusal(claim, message)) {
             sk_remote_close(listener);
-            poll(NULL, 0, milliseconds_until(sk_client_now() + beat));
+            sk_client_sleep(sk_claim_steady.beat);
             return false;
         }
-        claim->quiet_since = sk_client_now();
+        sk_claimant_listen(state, sk_client_now());
     }
     struct pollfd item = {.fd = listener->socket, .events = sk_remote_events(listener)};
-    int ready = poll(&item, 1, milliseconds_until(claim->quiet_since + silence));
+    int ready = poll(&item, 1, milliseconds_until(state->next_at));
     if (ready <= 0) return ready == 0;
     if (sk_remote_ready(listener, item.revents)) return false;
-    bool released = false;
     while (listener->state != SK_REMOTE_CLOSED && sk_remote_next(listener, &message) > 0) {
         sk_slice text = message->count == 3 ? message->items[2].text : (sk_slice){0};
         const uint8_t *zero = text.size ? memchr(text.data, 0, text.size) : NULL;
         if (zero) sk_buffer_append(&claim->heard, zero + 1, text.size - (size_t)(zero + 1 - text.data));
-        released = sk_slice_equal(text, sk_slice_text(RELEASED));
-        claim->quiet_since = sk_client_now();
-        *claim->suspect = 0;
+        sk_claimant_hear(state, text, sk_client_now());
     }
-    return released;
+    return sk_client_now() >= state->next_at;
 }
 
-// `holder`: NULL if there is no key. If the outcome is unknown, the next read tells.
-static enum sk_answer replace(sk_claim *claim, const char *holder)
+static enum sk_answer send_write(sk_claim *claim, const sk_claim_write *write)
 {
-    const char *words[] = {"SET", claim->asker.name, claim->asker.owner, holder ? "IFEQ" : "NX", holder, NULL};
-    poll(NULL, 0, (int)(claim->handicap / SK_MS));
+    const char *expected = *write->expected ? write->expected : NULL;
+    const char *words[] = {"SET", claim->asker.name, write->value, expected ? "IFEQ" : "NX", expected, NULL};
+    if (write->kind == SK_CLAIM_TAKE) sk_client_sleep(claim->handicap);
+    sk_ns sent = sk_client_now();
     enum sk_answer answer = ask(claim, words);
-    if (failed(answer) || !sk_slice_equal(claim->asker.reply->text, sk_slice_text("OK"))) return answer;
-    claim->named = true;
-    claim->from = sk_client_now() + (holder && !strcmp(holder, RELEASED) ? 0 : SK_CLAIM_HOLD);
-    claim->until = claim->next_at = 0;
+    if (failed(answer)) sk_claimant_doubt(&claim->state);
+    else
+        sk_claimant_wrote(&claim->state, write, sk_slice_equal(claim->asker.reply->text, sk_slice_text("OK")), sent,
+                          sk_client_now());
     return answer;
 }
 
 void sk_claim_take(sk_claim *claim, const char *holder)
 {
-    if (failed(replace(claim, holder))) claim->next_at = 0;
+    sk_claim_write write = sk_claimant_take(&claim->state, holder);
+    if (failed(send_write(claim, &write))) claim->state.next_at = 0;
 }
 
-// A holder is replaced only if it stays silent after a read has shown that the cluster works.
 static enum sk_answer look(sk_claim *claim)
 {
+    sk_claimant *state = &claim->state;
     sk_ns sent = sk_client_now();
-    claim->next_at = sent + beat;
+    state->next_at = sent + state->pace->beat;
     enum sk_answer answer = ask(claim, (const char *[]){"GET", claim->asker.name, NULL});
     if (failed(answer)) {
-        *claim->suspect = 0;
+        sk_claimant_doubt(state);
         sk_remote_close(&claim->listener); // it follows to the next node
         return answer;
     }
-    sk_slice text = claim->asker.reply->text;
-    char holder[sizeof claim->suspect];
-    snprintf(holder, sizeof holder, "%.*s", (int)text.size, text.size ? (const char *)text.data : "");
     *claim->asker.problem = 0;
-    bool was_named = claim->named;
-    claim->named = !strcmp(holder, claim->asker.owner);
-    if (claim->named) {
-        if (!was_named) claim->from = sk_client_now() + SK_CLAIM_HOLD;
-        claim->until = sent + SK_CLAIM_HOLD;
-        sk_remote_close(&claim->listener);
-        return announce(claim, holder);
-    }
-    bool vacant = !*holder || !strcmp(holder, RELEASED) || !strcmp(holder, claim->suspect);
-    memcpy(claim->suspect, holder, sizeof holder);
-    claim->quiet_since = sk_client_now();
-    // One that has just lost it stops acting first.
-    return vacant && !was_named ? replace(claim, *holder ? holder : NULL) : answer;
+    sk_claim_write write = sk_claimant_read(state, claim->asker.reply->text, sent, sk_client_now());
+    if (state->named) sk_remote_close(&claim->listener);
+    // It beats before it answers a challenge, since disks may be slow. One that cannot write falls silent in the end.
+    if (state->named && sk_client_now() < state->until) answer = announce(claim, state->name);
+    return write.kind && !failed(answer) ? send_write(claim, &write) : answer;
 }
 
 bool sk_claim_step(sk_claim *claim)
 {
+    sk_claimant *state = &claim->state;
     sk_buffer_clear(&claim->heard);
-    if (claim->named || *claim->asker.problem) {
-        sk_ns now = sk_client_now(), at = claim->next_at;
-        if (claim->from > now && claim->from < at) at = claim->from;
-        if (claim->until > now && claim->until < at) at = claim->until;
+    if (state->named || *claim->asker.problem) {
+        sk_ns now = sk_client_now(), at = state->next_at;
+        if (state->from > now && state->from < at) at = state->from;
+        if (state->until > now && state->until < at) at = state->until;
         if (poll(NULL, 0, milliseconds_until(at)) < 0) return true;
-        if (claim->until > now && sk_client_now() >= claim->until) return true;
-    } else if (claim->next_at && !hears_nothing(claim)) {
+        if (state->until > now && sk_client_now() >= state->until) return true;
+    } else if (state->next_at && !hears_nothing(claim)) {
         if (claim->listener.state != SK_REMOTE_CLOSED) return true;
         if (claim->deaf) return false;
-        *claim->suspect = 0; // and the read moves on to another node, if this one is gone
+        sk_claimant_doubt(state); // and the read moves on to another node, if this one is gone
     }
     return look(claim) != SK_ANSWER_REFUSED;
 }
 
 void sk_claim_release(sk_claim *claim)
 {
-    const char *words[] = {"SET", claim->asker.name, RELEASED, "IFEQ", claim->asker.owner, NULL};
-    // Before `from` an earlier holder may still act, so the next one must wait too.
-    bool hands_over = claim->named && sk_client_now() >= claim->from;
-    claim->named = false;
+    sk_claim_write write = sk_claimant_release(&claim->state, sk_client_now());
     sk_buffer_clear(&claim->to_tell);
-    if (hands_over && !failed(ask(claim, words))) announce(claim, RELEASED);
+    if (write.kind && !failed(send_write(claim, &write))) announce(claim, SK_CLAIM_RELEASED);
     sk_remote_close(&claim->listener); // what it has heard would grow old
-    claim->next_at = 0;
-    *claim->suspect = 0;
 }
 
 void sk_claim_deinit(sk_claim *claim)

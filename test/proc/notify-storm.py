@@ -70,6 +70,8 @@ def main():
         site.pipeline(1, [("DEVICE", "ADD", name, "SHA256", hashlib.sha256(SECRET.encode()).hexdigest()) for name in DEVICES])
         devices = [Client(site.mqtt_port(1), name, login=(name, SECRET)) for name in DEVICES]
         wait_for("all are online", lambda: fields(site.ask("DEVICE", "STATS"))["online"] == len(DEVICES), 90, 0.2)
+        for number in 2, 3:  # A standby would take over from a sender that only stalls, which can cost a message of the budget.
+            site.kill_runner(number)
         site.notify("staff", *flags, "--burst", BURST)
         sender = site.holder("staff")
         stop = threading.Event()
@@ -79,6 +81,7 @@ def main():
             device.drop()
         check(box.holds.wait(120), "a third mail is on its way")
         site.kill_runner(sender)
+        site.start_runner(2)
         box.is_dead.set()
         wait_for("all are lost", lambda: len(site.alarms("site-lost")) == len(DEVICES), 120, 0.2)
         wait_for("the storm has used the budget up", lambda: len(box.mails) >= BURST and not account(site)["budget"], 120, 0.2)

@@ -9,12 +9,14 @@
 #include "kit/claim.h"
 #include "connectors/runner/connector.h"
 #include "connectors/address/stranger.h"
+#include "connectors/address/tenure.h"
 #include "connectors/address/tickle.h"
 
 typedef struct floating_job {
     sk_floating address;
     char text[INET6_ADDRSTRLEN];
     bool holding;
+    sk_floating_tenure tenure;
     sk_stranger_watch stranger;
     sk_connections connections; // They are the former holder's until the tickling is done.
     sk_tickling tickling;
@@ -150,10 +152,12 @@ static void close_job(sk_connector *connector)
     sk_connections_deinit(&job->connections);
 }
 
-static bool hold(sk_connector *connector, sk_buffer *news)
+static bool hold(sk_connector *connector, sk_ns until, sk_buffer *news)
 {
     floating_job *job = connector->state;
-    bool added = !sk_floating_add(&job->address, SK_CLAIM_HOLD / SK_S);
+    int result = sk_floating_renew(&job->tenure, &job->address, until);
+    if (!result) return true;
+    bool added = result > 0;
     job->holding |= added;
     if (!added || sk_floating_announce(&job->address))
         return sk_connector_refuse(connector, "cannot %s %s on %s: %s%s", added ? "announce" : "add", job->text,
@@ -173,6 +177,7 @@ static void let_go(sk_connector *connector)
         poll(NULL, 0, SK_CLAIM_HOLD / SK_MS);
     }
     job->holding = false;
+    job->tenure = (sk_floating_tenure){0};
     job->tickling = (sk_tickling){0};
     sk_stranger_close(&job->stranger);
 }
@@ -209,6 +214,7 @@ const sk_connector_kind sk_connector_kind_address = {
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .state_size = sizeof(floating_job),
+    .pace = &sk_claim_quick,
     .spread_claims = "float:*",
     .changes_network = true,
     .check = check,

@@ -4,15 +4,16 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "connectors/address/interface.h"
+#include "connectors/address/tenure.h"
 #include "kit/claim.h"
 
-enum { LIFE_S = SK_CLAIM_HOLD / SK_S, LEFTOVER_LOOKS = 50, CARRIER_LOOK_MS = 500 };
+enum { LEFTOVER_LOOKS = 50, CARRIER_LOOK_MS = 500 };
 
 typedef struct address_keeper {
     sk_floating address;
     char text[INET6_ADDRSTRLEN];
     sk_claim claim;
+    sk_floating_tenure tenure;
     bool holding;
 } address_keeper;
 
@@ -26,6 +27,7 @@ static int complain(const address_keeper *job, const char *what)
 
 static int let_go(address_keeper *job)
 {
+    job->tenure = (sk_floating_tenure){0};
     if (!job->holding) return 0;
     job->holding = false;
     if (sk_floating_remove(&job->address)) return complain(job, "remove");
@@ -35,7 +37,8 @@ static int let_go(address_keeper *job)
 
 static int hold(address_keeper *job)
 {
-    if (sk_floating_add(&job->address, LIFE_S)) return complain(job, "add");
+    int result = sk_floating_renew(&job->tenure, &job->address, job->claim.state.until);
+    if (result <= 0) return result ? complain(job, "add") : 0;
     if (!job->holding) {
         (void)fprintf(stderr, "skein float: took %s on %s\n", job->text, job->address.device);
         job->holding = true;
@@ -56,16 +59,14 @@ static int await_carrier(address_keeper *job)
 static int follow(address_keeper *job)
 {
     int code = 0;
-    for (sk_ns renewed_for = 0; !code && !sk_claim_should_stop();) {
+    while (!code && !sk_claim_should_stop()) {
         if (!sk_floating_has_carrier(&job->address)) {
             code = await_carrier(job);
             continue;
         }
         code = sk_claim_step_aloud(&job->claim, &sk_verb_float);
         if (code) break;
-        if (!sk_claim_is_held(&job->claim)) code = let_go(job);
-        else if (!job->holding || renewed_for != job->claim.until) code = hold(job);
-        renewed_for = job->claim.until;
+        code = sk_claim_is_held(&job->claim) ? hold(job) : let_go(job);
     }
     int last = let_go(job);
     return code ? code : last;
@@ -99,7 +100,7 @@ static int run(const sk_arguments *arguments)
     }
     char key[sizeof "float:" + sizeof job.text];
     (void)snprintf(key, sizeof key, "float:%s", job.text);
-    int code = sk_claim_init(&job.claim, arguments, key);
+    int code = sk_claim_init(&job.claim, arguments, key, &sk_claim_quick);
     sk_claim_catch_signals();
     if (!code) code = follow(&job);
     sk_claim_deinit(&job.claim);

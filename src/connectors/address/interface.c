@@ -228,7 +228,7 @@ static int announce(const sk_floating *address)
 // Broadcasts get lost, so it announces the address several times, and then once a minute.
 int sk_floating_announce(sk_floating *address)
 {
-    enum { FIRST = 4, THEN_EVERY = 120 };
+    enum { FIRST = 4, THEN_EVERY = 150 };
     bool due = address->renewals < FIRST || address->renewals % THEN_EVERY == 0;
     if (due && announce(address)) return -1;
     address->renewals++;

@@ -33,7 +33,7 @@ static int prepare(bridge_keeper *job, sk_sections *sections, const sk_bridge *b
 static int run_keeper(bridge_keeper *job, const sk_arguments *arguments, unsigned long port)
 {
     sk_claim claim;
-    int code = sk_claim_init(&claim, arguments, job->key);
+    int code = sk_claim_init(&claim, arguments, job->key, &sk_claim_steady);
     pid_t relay = 0; // it keeps nothing, so it may be killed at any moment
     while (!code && !sk_claim_should_stop()) {
         code = sk_claim_step_aloud(&claim, arguments->verb);

@@ -11,6 +11,7 @@
 #include "connectors/notify/locality.h"
 #include "connectors/notify/news_sender.h"
 #include "connectors/notify/queue_sender.h"
+#include "kit/claimant.h"
 #include "kit/duration.h"
 #include "kit/request.h"
 #include "connectors/notify/watch.h"
@@ -326,6 +327,7 @@ const sk_connector_kind sk_connector_kind_notify = {
     .flags = flags,
     .flag_count = sizeof flags / sizeof *flags,
     .state_size = sizeof(sk_notify_receiver),
+    .pace = &sk_claim_eager, // A message that comes twice does less harm than one that comes late.
     .check = check,
     .prepare = prepare,
     .retire = retire,

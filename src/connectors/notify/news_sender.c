@@ -259,7 +259,7 @@ static void send_next(news_sender *sender, const next_news *next)
     sk_notify_receiver *receiver = sender->receiver;
     sk_notify_message message;
     size_t size = compose(sender, next, &message);
-    if (!note(sender, &message)) return;
+    if (sk_notify_worker_is_replaced(sender->worker) || !note(sender, &message)) return;
     receiver->failures = sender->recipients[__builtin_ctz(next->to)].failures;
     enum sk_notify_result result = sk_notify_attempt(receiver, &message);
     message_fate fate = follow_outcomes(sender, next->to);

@@ -261,6 +261,7 @@ static void deliver(queue_sender *sender, sk_notify_events list, size_t entries)
     char name[NOTE_SIZE];
     name_message(sender, entries ? sender->queue.batch.events : list.events, entries, name);
     sender->first_in_doubt = true;
+    if (sk_notify_worker_is_replaced(sender->worker)) return; // N2: a successor may have given them another key
     sk_notify_events_relate(list.events, list.count);
     enum sk_notify_result result = offer(sender, list, name, 0);
     if (result <= SK_NOTIFY_PARTLY) {

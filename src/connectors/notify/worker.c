@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "connectors/notify/send.h"
+#include "kit/claimant.h"
 
 static const sk_ns node_patience = 15 * SK_S, node_pause = 200 * SK_MS, election_max = 2 * SK_S;
 static const sk_ns overdue_after = 300 * SK_S, probe_period = SK_S * 24 * 60 * 60;
@@ -65,6 +66,16 @@ bool sk_notify_worker_insist(sk_notify_worker *worker, const char *const *words)
     while (!sk_notify_worker_ask(worker, words)) {
         if (worker->node.code == SK_EXIT_FAILED) return false;
     }
+    return true;
+}
+
+bool sk_notify_worker_is_replaced(sk_notify_worker *worker)
+{
+    const sk_connector *connector = worker->connector;
+    const char *const words[] = {"GET", sk_connector_setting(connector, "claim"), NULL};
+    if (!connector->holder || sk_server_ask(&worker->node, words)) return false;
+    if (sk_claim_is_with(worker->node.reply->text, connector->holder)) return false;
+    sk_client_sleep(node_pause);
     return true;
 }
 

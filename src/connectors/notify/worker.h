@@ -44,6 +44,9 @@ bool sk_notify_worker_ask(sk_notify_worker *worker, const char *const *words);
 bool sk_notify_worker_node_answered(sk_notify_worker *worker, bool answered); // for a request that another has made
 // Repeats the request until the node has answered it. False: with an error.
 bool sk_notify_worker_insist(sk_notify_worker *worker, const char *const *words);
+// Ask just before a message goes. A worker whose machine has stalled may have a successor, and not be killed yet.
+// True, after a pause: it has. If the node cannot tell, the message goes.
+bool sk_notify_worker_is_replaced(sk_notify_worker *worker);
 
 // Probes the far side unless it has answered lately. False, after a pause: it does not answer, or refuses the login.
 bool sk_notify_worker_probe(sk_notify_worker *worker);

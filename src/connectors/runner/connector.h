@@ -24,9 +24,10 @@ typedef struct sk_connector_kind {
     const sk_flag *flags;               // administrators see their values, so secrets belong in files
     size_t flag_count;
     size_t state_size;
-    const char *spread_claims; // a pattern: connectors with such claims spread over the machines (balance.h)
-    bool may_change_claim;     // what `retire` removes does not depend on the claim
-    bool changes_network;      // it keeps CAP_NET_ADMIN and CAP_NET_RAW
+    const struct sk_claim_pace *pace; // of a takeover (kit/claimant.h); NULL: steady
+    const char *spread_claims;        // a pattern: connectors with such claims spread over the machines (balance.h)
+    bool may_change_claim;            // what `retire` removes does not depend on the claim
+    bool changes_network;             // it keeps CAP_NET_ADMIN and CAP_NET_RAW
 
     // Reads the settings and all their files, without a connection. Asks for rights and may choose the claim.
     bool (*check)(sk_connector *connector);
@@ -44,11 +45,11 @@ typedef struct sk_connector_kind {
     // by sk_connector_log and the sk_connector_watch_ functions.
     void (*watch)(sk_connector *connector);
 
-    // Optional, and called by the keeper about twice a second, so they must not block.
+    // Optional, and called by the keeper at each beat, so they must not block.
     bool (*can_serve)(sk_connector *connector); // false: this machine leaves it to the others
-    // In place of `run`: acts for SK_CLAIM_HOLD, and no longer. The standbys `hear` what it appends to `news`, if all
+    // In place of `run`: acts no longer than `until`. The standbys `hear` what it appends to `news`, if all
     // goes well.
-    bool (*hold)(sk_connector *connector, sk_buffer *news);
+    bool (*hold)(sk_connector *connector, sk_ns until, sk_buffer *news);
     void (*hear)(sk_connector *connector, sk_slice news);
     void (*let_go)(sk_connector *connector);
 } sk_connector_kind;
@@ -81,6 +82,7 @@ struct sk_connector {
     sk_endpoint node, mqtt; // `mqtt.port` is empty if the node has no port for MQTT that it can use
     uint32_t node_id;
     const char *cluster_id;
+    const char *holder;         // in a worker, the name by which its keeper holds the claim; NULL: it is pinned
     const sk_connector *former; // in `skein connector set`, the stored definition with its secrets; else NULL
 
     // private

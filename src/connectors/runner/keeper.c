@@ -64,6 +64,7 @@ static void start_worker(keeper *job)
         job->worker = 0;
         return;
     }
+    job->connector->holder = job->pinned ? NULL : job->claim.state.name;
     run_child(job, job->connector->kind->run);
 }
 
@@ -102,9 +103,10 @@ static void act(keeper *job)
         sk_connector_log(connector, "it runs on this machine");
     }
     if (!connector->kind->hold) watch_worker(job);
-    else if (job->renewed_for != job->claim.until && !connector->kind->hold(connector, &job->claim.to_tell))
+    else if (job->renewed_for != job->claim.state.until &&
+             !connector->kind->hold(connector, job->claim.state.until, &job->claim.to_tell))
         sk_connector_cannot_reach(connector, "%s", connector->said);
-    job->renewed_for = job->claim.until;
+    job->renewed_for = job->claim.state.until;
 }
 
 static void stop_acting(keeper *job)
@@ -188,7 +190,7 @@ static void keep(keeper *job)
             stand_by(job, barred);
         }
         barred = why;
-        bool could_serve = !why && !job->claim.named && !*job->claim.asker.problem && !job->status->failing_since;
+        bool could_serve = !why && !job->claim.state.named && !*job->claim.asker.problem && !job->status->failing_since;
         if (job->balance && could_serve) sk_balance_step(job->balance, &job->claim);
         else sk_balance_pause(job->balance);
     }
@@ -209,7 +211,8 @@ int sk_connector_run_keeper(const sk_arguments *arguments)
                       .pinned = sk_connector_setting(&connector, "node") && !connector.kind->hold,
                       .patience = patience_min};
         *job.status = (sk_connector_status){.success_at = job.status->success_at};
-        good = !sk_claim_init(&job.claim, arguments, key);
+        good =
+            !sk_claim_init(&job.claim, arguments, key, connector.kind->pace ? connector.kind->pace : &sk_claim_steady);
         job.claim.asker.nodes[0] = connector.node;
         const char *spread = connector.kind->spread_claims;
         if (spread) job.balance = sk_balance_open(&job.claim, spread, connector.node_id);
