@@ -18,6 +18,7 @@ SECTIONS = {
     "series": "series --rounds 3",
     "memory": "memory --rounds 2 --seconds 0.8",
     "alarm": "alarm",
+    "address": "address",
     "wear": "wear --rounds 4 --seconds 2",
     "promql": "promql",
     "modbus": "modbus",
