@@ -40,7 +40,16 @@ static sk_points points_of_buckets(sk_sample_cursor *cursor, const sk_promql_blo
     sk_promql_sample *samples = cursor->room;
     const sk_rollup **closes = (const sk_rollup **)(void *)(samples + POINTS_OF_BUCKET * cursor->room_count);
     size_t count = 0;
-    for (const sk_rollup *bucket = block->buckets; bucket < block->buckets + block->count; bucket++) {
+    for (const sk_rollup *bucket = block->buckets, *end = bucket + block->count; bucket < end; bucket++) {
+        // Nearly all buckets are whole, and these two points are all that they give.
+        if (bucket->count > 2 && !bucket->ends_ms && !bucket->missing && sk_bucket_opens(bucket)) {
+            samples[count] = bucket->first;
+            samples[count + 1] = bucket->last;
+            closes[count] = NULL;
+            closes[count + 1] = bucket;
+            count += 2;
+            continue;
+        }
         if (sk_bucket_opens(bucket)) {
             samples[count] = bucket->first;
             closes[count++] = NULL;

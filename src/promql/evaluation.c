@@ -18,13 +18,15 @@ enum { CLASHES_SIZE_MAX = 256 * 1024 }; // with more, the query fails after all
 
 void sk_evaluation_init(sk_evaluation *evaluation, sk_promql_source *source, const sk_promql_request *request)
 {
-    *evaluation = (sk_evaluation){.source = source,
-                                  .start = request->start,
-                                  .end = request->end,
-                                  .lookback_ms = request->lookback_ms,
-                                  .is_strict = request->is_strict,
-                                  .clashes = request->clashes,
-                                  .memory_max = request->memory_max};
+    memset(evaluation, 0, offsetof(sk_evaluation, open_notes));
+    evaluation->open_notes.count = evaluation->other_notes.count = 0;
+    evaluation->source = source;
+    evaluation->start = request->start;
+    evaluation->end = request->end;
+    evaluation->lookback_ms = request->lookback_ms;
+    evaluation->is_strict = request->is_strict;
+    evaluation->clashes = request->clashes;
+    evaluation->memory_max = request->memory_max;
     sk_list_init(&evaluation->allocations);
 }
 
@@ -81,47 +83,49 @@ bool sk_evaluation_matches(sk_evaluation *evaluation, const sk_regex *regex, sk_
 
 // A year's panel may cut a bucket at every step. Once the list is full, such notes lengthen the last of their kind, which
 // is much cheaper than finding the two nearest.
-static void add_note(sk_evaluation *evaluation, sk_note note)
+static inline bool lengthen_last(sk_notes *notes, enum sk_note_kind kind, unsigned fields, int64_t from, int64_t end)
 {
-    sk_notes *notes = &evaluation->open_notes;
+    if (notes->count != SK_NOTES_MAX || kind < SK_NOTE_COARSE) return false;
+    sk_note *last = &notes->items[SK_NOTES_MAX - 1];
+    while (last->kind > kind && last > notes->items) last--;
+    if (last->kind != kind || last->from > from) return false;
+    if (end > last->end) last->end = end;
+    last->fields |= fields;
+    return true;
+}
+
+static inline void add_note(sk_evaluation *evaluation, enum sk_note_kind kind, unsigned fields, int64_t from,
+                            int64_t end, const sk_doubt *doubt)
+{
     evaluation->work += NOTE_WORK;
-    if (notes->count == SK_NOTES_MAX && note.kind >= SK_NOTE_COARSE) {
-        sk_note *last = &notes->items[notes->count - 1];
-        while (last > notes->items && last->kind > note.kind) last--;
-        if (last->kind == note.kind && last->from <= note.from) {
-            if (note.end > last->end) last->end = note.end;
-            last->fields |= note.fields;
-            return;
-        }
-    }
-    sk_notes_add(notes, note);
+    if (!lengthen_last(&evaluation->open_notes, kind, fields, from, end))
+        sk_notes_add(&evaluation->open_notes, (sk_note){kind, fields, from, end, doubt ? *doubt : (sk_doubt){0}});
 }
 
 void sk_evaluation_note(sk_evaluation *evaluation, enum sk_note_kind kind, int64_t from, int64_t end)
 {
-    add_note(evaluation, (sk_note){.kind = kind, kind == SK_NOTE_GUESS ? SK_ROLLUP_LAST : 0, from, end});
+    add_note(evaluation, kind, kind == SK_NOTE_GUESS ? SK_ROLLUP_LAST : 0, from, end, NULL);
 }
 
 void sk_evaluation_note_step(sk_evaluation *evaluation, const sk_doubt *doubt, int64_t from, int64_t end)
 {
     bool is_missing = !doubt->reason || doubt->reason == SK_DOUBT_UNSETTLED;
-    add_note(evaluation,
-             (sk_note){is_missing ? SK_NOTE_MISSING : SK_NOTE_GUESS, SK_ROLLUP_RISE, from, end, .doubt = *doubt});
+    add_note(evaluation, is_missing ? SK_NOTE_MISSING : SK_NOTE_GUESS, SK_ROLLUP_RISE, from, end, doubt);
 }
 
 void sk_evaluation_note_uneven(sk_evaluation *evaluation, int64_t from, int64_t end)
 {
-    add_note(evaluation, (sk_note){.kind = SK_NOTE_GUESS, SK_ROLLUP_SAMPLES, from, end});
+    add_note(evaluation, SK_NOTE_GUESS, SK_ROLLUP_SAMPLES, from, end, NULL);
 }
 
 void sk_evaluation_note_guess(sk_evaluation *evaluation, unsigned why, int64_t from, int64_t end)
 {
-    add_note(evaluation, (sk_note){.kind = SK_NOTE_GUESS, why, from, end});
+    add_note(evaluation, SK_NOTE_GUESS, why, from, end, NULL);
 }
 
 static void note_missing(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields)
 {
-    add_note(evaluation, (sk_note){.kind = SK_NOTE_MISSING, fields, bucket->first.time, bucket->last.time + 1});
+    add_note(evaluation, SK_NOTE_MISSING, fields, bucket->first.time, bucket->last.time + 1, NULL);
 }
 
 bool sk_evaluation_uses(sk_evaluation *evaluation, const sk_rollup *bucket, unsigned fields)

@@ -47,11 +47,12 @@ typedef struct sk_evaluation {
     sk_buffer labels, text; // scratch
     sk_regex_matcher matcher;
 
-    sk_notes open_notes;   // of the open series
-    sk_promql_note *notes; // of those before it
+    int64_t bucket_ms;     // the longest that was read
+    sk_promql_note *notes; // of the series before the open one
     size_t note_count;
+    // These come last, since their room need not be cleared.
+    sk_notes open_notes;  // of the open series
     sk_notes other_notes; // those for which `notes` had no room
-    int64_t bucket_ms;    // the longest that was read
 } sk_evaluation;
 
 void sk_evaluation_init(sk_evaluation *evaluation, sk_promql_source *source, const sk_promql_request *request);

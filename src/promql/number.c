@@ -78,15 +78,31 @@ static decimal_digits shortest(double value)
     return out;
 }
 
-// Writes them so that they end before `end`, and returns where they begin.
-static inline char *put_digits(char *end, uint64_t number)
+static inline void put_pair(char *at, uint32_t number)
 {
     static const char pairs[] = "00010203040506070809101112131415161718192021222324252627282930313233343536373839"
                                 "40414243444546474849505152535455565758596061626364656667686970717273747576777879"
                                 "8081828384858687888990919293949596979899";
-    for (; number >= 100; number /= 100) memcpy(end -= 2, pairs + number % 100 * 2, 2);
-    memcpy(end - 2, pairs + number * 2, 2);
-    return end - 1 - (number >= 10);
+    memcpy(at, pairs + (size_t)number * 2, 2);
+}
+
+static inline void put_eight(char *at, uint32_t number)
+{
+    uint32_t high = number / 10000, low = number % 10000;
+    put_pair(at, high / 100);
+    put_pair(at + 2, high % 100);
+    put_pair(at + 4, low / 100);
+    put_pair(at + 6, low % 100);
+}
+
+// Writes them so that they end before `end`, and returns where they begin. Dividing 32 bits is much the cheaper.
+static inline __attribute__((always_inline)) char *put_digits(char *end, uint64_t number)
+{
+    for (; number >= 100000000; number /= 100000000) put_eight(end -= 8, (uint32_t)(number % 100000000));
+    uint32_t rest = (uint32_t)number;
+    for (; rest >= 100; rest /= 100) put_pair(end -= 2, rest % 100);
+    put_pair(end - 2, rest);
+    return end - 1 - (rest >= 10);
 }
 
 enum { DIGITS_MAX = 24 }; // copies of this fixed size are quicker than exact ones
@@ -102,6 +118,13 @@ size_t sk_promql_format_integer(char out[SK_PROMQL_NUMBER_SIZE], int64_t value)
 
 size_t sk_promql_format_seconds(char out[SK_PROMQL_NUMBER_SIZE], int64_t ms)
 {
+    // Nearly all times of an answer are whole seconds of ten digits.
+    uint64_t seconds = (uint64_t)ms / 1000;
+    if (seconds >= 1000000000 && seconds < UINT64_C(10000000000) && seconds * 1000 == (uint64_t)ms) {
+        put_pair(out, (uint32_t)(seconds / 100000000));
+        put_eight(out + 2, (uint32_t)(seconds % 100000000));
+        return 10;
+    }
     size_t size = sk_promql_format_integer(out, ms / 1000);
     int64_t rest = llabs(ms % 1000);
     if (!rest) return size;

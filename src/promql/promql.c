@@ -8,7 +8,6 @@
 enum { PIECE_MAX = 256, MOVED_OF_WORK = 8, ITEM_WORK = 12 };
 
 struct sk_promql_query {
-    sk_evaluation evaluation;
     sk_syntax syntax;
     enum sk_promql_kind kind;
     enum sk_promql_type type;
@@ -26,6 +25,7 @@ struct sk_promql_query {
     size_t at, step;
     double *column;
     sk_promql_sample *samples;
+    sk_evaluation evaluation; // last, since it clears itself
 };
 
 // ---- Opening ----
@@ -110,7 +110,8 @@ sk_promql_query *sk_promql_open(const sk_promql_request *request, sk_promql_sour
 sk_promql_query *sk_promql_open_parsed(const sk_promql_request *request, const sk_expr *parsed,
                                        sk_promql_source *source, sk_buffer *why)
 {
-    sk_promql_query *query = sk_alloc_zeroed(sizeof *query);
+    sk_promql_query *query = sk_alloc(sizeof *query);
+    memset(query, 0, offsetof(sk_promql_query, evaluation));
     bool evaluates = request->kind == SK_PROMQL_EVALUATE;
     sk_evaluation_init(&query->evaluation, source, request);
     query->kind = request->kind;

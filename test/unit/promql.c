@@ -59,6 +59,13 @@ static void numbers_have_the_fewest_digits(void **state)
     }
     ours[sk_promql_format_seconds(ours, -50)] = 0;
     assert_string_equal(ours, "-0.050");
+    for (int64_t seconds = 9; seconds < INT64_C(1000000000000); seconds = seconds * 10 + 9) {
+        for (int64_t near = seconds; near <= seconds + 2; near++) {
+            ours[sk_promql_format_seconds(ours, near * 1000)] = 0;
+            snprintf(theirs, sizeof theirs, "%lld", (long long)near);
+            assert_string_equal(ours, theirs);
+        }
+    }
 }
 
 // What `form` becomes; "no" if the text does not match, or why the pattern is refused.

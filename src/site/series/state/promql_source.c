@@ -53,7 +53,7 @@ struct sk_series_source {
     const sk_series_query *filter; // of the pinned series' samples, or NULL
     sk_buffer filtered;
     sk_flash_failures failures;
-    sk_timeline timelines[SK_TRACKS];
+    sk_timeline timelines[SK_TRACKS]; // last, since they are large and need not be cleared
 };
 
 // ---- Searching ----
@@ -225,9 +225,7 @@ static enum sk_promql_read read_stored(sk_series_source *self, enum sk_promql_tr
     *work += SEEK_WORK + timeline->work;
     timeline->work = 0;
     if (result == SK_PROMQL_READ) {
-        uint64_t bucket_ms = pieces.bucket_ms < SK_PROMQL_DURATION_MAX ? pieces.bucket_ms : SK_PROMQL_DURATION_MAX;
-        *out =
-            (sk_promql_block){pieces.samples, pieces.count, pieces.samples ? NULL : pieces.buckets, (int64_t)bucket_ms};
+        *out = sk_pieces_block(&pieces);
     } else if (result == SK_PROMQL_READ_FAILED) {
         self->failures = timeline->failures;
         char room[SK_FLASH_ERROR_SIZE];
@@ -310,7 +308,8 @@ static bool is_time_guessed(sk_promql_source *base, int64_t from, int64_t end)
 
 sk_series_source *sk_series_source_open(void)
 {
-    sk_series_source *source = sk_alloc_zeroed(sizeof *source);
+    sk_series_source *source = sk_alloc(sizeof *source);
+    memset(source, 0, offsetof(sk_series_source, timelines));
     source->base = (sk_promql_source){.name = name_label,
                                       .search = search,
                                       .next = next,

@@ -8,6 +8,7 @@
 #ifndef SK_SITE_SERIES_STATE_TIMELINE_H
 #define SK_SITE_SERIES_STATE_TIMELINE_H
 
+#include "promql/number.h"
 #include "promql/source.h"
 #include "site/series/state/tier_reader.h"
 
@@ -63,6 +64,13 @@ int64_t sk_timeline_newest(const sk_series_store *store, sk_slice key, const sk_
 
 // The index of the first piece that ends at or after `time`; their count if there is none.
 size_t sk_pieces_find(const sk_pieces *pieces, uint64_t time);
+
+static inline sk_promql_block sk_pieces_block(const sk_pieces *pieces)
+{
+    uint64_t bucket_ms = pieces->bucket_ms < SK_PROMQL_DURATION_MAX ? pieces->bucket_ms : SK_PROMQL_DURATION_MAX;
+    return (sk_promql_block){pieces->samples, pieces->count, pieces->samples ? NULL : pieces->buckets,
+                             (int64_t)bucket_ms};
+}
 
 static inline sk_rollup sk_pieces_at(const sk_pieces *pieces, size_t index)
 {
