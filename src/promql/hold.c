@@ -3,6 +3,7 @@
 #include "base/assert.h"
 
 enum { UNUSUAL_SILENCE_WORK = 64, RECEPTION_WORK = 8 };
+enum { SHORT_INTERVAL_MS = 250 }; // as when a device empties its buffer
 
 void sk_sample_hold_open(sk_sample_hold *hold, sk_evaluation *evaluation, int64_t declared_ms, int64_t least_ms,
                          bool has_presence)
@@ -15,9 +16,19 @@ void sk_sample_hold_open(sk_sample_hold *hold, sk_evaluation *evaluation, int64_
     hold->presence_end = least_ms ? INT64_MIN : INT64_MAX;
     hold->reception = sk_reception_clear();
     hold->scale = 1;
+    hold->short_count_max = 0;
     hold->has_presence = has_presence;
     if (has_presence) sk_sample_cursor_open(&hold->presence, evaluation, SK_TRACK_PRESENCE);
     sk_pace_init(&hold->pace, declared_ms, least_ms);
+}
+
+// Whether the interval that begins at `time` is left out of the lesson.
+static bool passes_over(sk_sample_hold *hold, int64_t time)
+{
+    int64_t end = hold->lesson.later.time;
+    if (end == INT64_MIN || end - time >= SHORT_INTERVAL_MS) return false;
+    hold->short_count++;
+    return hold->short_count > SK_PACE_INTERVALS / 2 && hold->short_count <= hold->short_count_max;
 }
 
 // Takes the intervals of the cursor's block, backwards. True: the pace has the rest.
@@ -27,6 +38,7 @@ static bool collect_intervals(sk_sample_hold *hold, const sk_sample_cursor *curs
     for (size_t at = cursor->at; at-- && hold->lesson.count < SK_PACE_INTERVALS;) {
         const sk_rollup *bucket = block->closes ? block->closes[at] : NULL;
         int64_t time = block->samples[at].time, start = bucket ? bucket->first.time : time;
+        if (hold->short_count_max && passes_over(hold, time)) hold->lesson.later.time = INT64_MIN;
         sk_pace_lesson_add(&hold->lesson, block->samples[at], bucket);
         if (time == hold->paced_until) return true;
         hold->back_at = start - 1;
@@ -38,6 +50,7 @@ bool sk_sample_hold_learn(sk_sample_hold *hold, sk_sample_cursor *cursor, int64_
 {
     if (!hold->learns) {
         hold->back_at = time;
+        hold->short_count = 0;
         sk_pace_lesson_begin(&hold->lesson);
     }
     // Damage in old samples must not fail a question about newer ones.

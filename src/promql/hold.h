@@ -30,11 +30,14 @@ typedef struct sk_sample_hold {
     // While it learns: the next time to look at, and what it has seen.
     bool learns, keeps_up;
     int64_t back_at;
+    size_t short_count;
+    size_t
+        short_count_max; // may be set after opening: so many short intervals are passed over, once they fill half of it
     sk_pace_lesson lesson;
     sk_pace pace;
 } sk_sample_hold;
 
-// `hold` is zeroed, or that of an earlier series. The first two numbers are those of sk_pace_init. The values
+// `hold` is zeroed up to its lesson, or is that of an earlier series. The first two numbers are those of sk_pace_init. The values
 // of a subquery have no `least_ms`, and no absences.
 void sk_sample_hold_open(sk_sample_hold *hold, sk_evaluation *evaluation, int64_t declared_ms, int64_t least_ms,
                          bool has_presence);

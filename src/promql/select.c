@@ -7,6 +7,7 @@
 //
 // With strict arithmetic a pane sums up its samples (summary.h). With sensors' it sums up its time, by a walk (walk.h).
 #include "base/assert.h"
+#include "promql/instant.h"
 #include "promql/operator.h"
 #include "promql/quantile.h"
 #include "promql/uneven.h"
@@ -42,12 +43,7 @@ typedef struct selector_state {
     sk_uneven_pass uneven;
     sk_sample_hold *hold;
     sk_sample_walk walk;
-    // The last two samples. They stay so up to `held_until`, and count for `held_ms`. If that `may_grow`, it is only the
-    // lookback so far.
-    sk_promql_sample last, before;
-    int64_t held_until, held_ms, sure_ms;
-    bool may_grow, is_noted;
-    int64_t untimed_ms; // the length of the last sample's bucket, if that does not know its samples' times. Else 0
+    sk_instant instant;
     // Each of `older` sums up its pane and the later ones of `older`. `newer` holds single panes, and their sum is kept.
     panes older, newer;
     sk_window_summary newer_sum, open_pane;
@@ -67,7 +63,9 @@ int64_t sk_select_end(const sk_evaluation *evaluation, const sk_expr *expr, int6
 
 static inline int64_t end_of(const selector_state *self, size_t step)
 {
-    return sk_select_end(self->base.evaluation, self->base.expr, sk_step_time(&self->base.steps, step));
+    const sk_expr *expr = self->base.expr;
+    int64_t time = sk_step_time(&self->base.steps, step);
+    return expr->at == SK_AT_STEP ? time - expr->offset_ms : sk_select_end(self->base.evaluation, expr, time);
 }
 
 // Of a window with a range.
@@ -250,7 +248,7 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     self->has_range = series->has_range;
     self->has_presence = evaluation->source->open(evaluation->source, &opened);
     sk_sample_cursor_open(&self->cursor, evaluation, SK_TRACK_VALUES);
-    self->cursor.shows_ends = self->holds && (self->base.expr->range_ms || series->has_range);
+    self->cursor.shows_ends = self->holds;
     self->seeks_gaps = is_for_sensors(evaluation, series) &&
                        (self->function == SK_FN_SUM_OVER_TIME || self->function == SK_FN_COUNT_OVER_TIME);
     if (self->holds || self->seeks_gaps || sk_sample_walk_has(self->function)) {
@@ -264,13 +262,26 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     if (self->seeks_gaps) sk_sample_walk_begin(&self->walk, start_of(self, 0));
 }
 
+static void open_instant(selector_state *self)
+{
+    self->instant.setup = (sk_instant_setup){.function = self->function,
+                                             .cursor = &self->cursor,
+                                             .hold = self->holds ? self->hold : NULL,
+                                             .range_ms = self->range_ms,
+                                             .end = end_of(self, self->base.steps.count - 1),
+                                             .has_window = self->base.expr->range_ms != 0,
+                                             .ends_at_nan = self->has_range};
+    sk_instant_open(&self->instant);
+}
+
 static bool open_row(selector_state *self, size_t row)
 {
     if (self->open) return true;
     if (!self->base.inputs[0]) open_series(self, &self->stored[self->base.rows[row].source]);
     else if (!open_subquery(self, row)) return false;
     self->walks = self->holds;
-    self->reached = self->held_until = INT64_MIN;
+    self->reached = INT64_MIN;
+    if (self->function > SK_FN_QUANTILE_OVER_TIME) open_instant(self);
     self->base.at = 0;
     self->base.filled = self->has_values = false;
     return self->open = true;
@@ -295,153 +306,25 @@ static inline void put(selector_state *self, bool has_value, double value)
 
 // ---- The last samples ----
 
-// The last time at which the last point is still that of `end`, if the cursor shows it; else `otherwise`.
-static inline int64_t time_before_next(const sk_sample_cursor *cursor, int64_t end, int64_t otherwise)
+// A line whose beginning has expired shows that itself. The window of a subquery would hide it.
+static void note_expired(selector_state *self, int64_t end)
 {
-    if (cursor->at == cursor->block.count) return otherwise;
-    const sk_rollup *bucket = sk_sample_cursor_closes(cursor, cursor->at);
-    return bucket && bucket->first.time >= end ? bucket->first.time : cursor->block.samples[cursor->at].time - 1;
-}
-
-static bool takes_two(const selector_state *self)
-{
-    return self->function == SK_FN_IRATE || self->function == SK_FN_IDELTA;
-}
-
-// Corrects `last` where the cursor is among buckets. Within one, its first sample is the last that is known. Two samples
-// are taken from its ends, and `before` gets the time of the first.
-static void take_last_of_buckets(selector_state *self, int64_t end)
-{
-    const sk_sample_cursor *cursor = &self->cursor;
-    sk_evaluation *evaluation = self->base.evaluation;
-    const sk_rollup *cut = sk_sample_cursor_cut(cursor, end);
-    const sk_rollup *bucket = cut ? cut : cursor->at ? cursor->block.closes[cursor->at - 1] : NULL;
-    // Prometheus's lookback would drop slow sensors from a downsampled year, which release 0.4.0 drew.
-    if (!self->base.expr->range_ms && !self->holds) self->held_ms += cursor->block.bucket_ms;
-    if (!bucket) return;
-    if (bucket->missing & SK_ROLLUP_TIMES) self->untimed_ms = cursor->block.bucket_ms;
-
-    bool takes_first = cut && !takes_two(self) && sk_rollup_has(bucket, SK_ROLLUP_FIRST);
-    unsigned fields = self->function == SK_FN_PRESENT_OVER_TIME ? 0
-                      : self->function == SK_FN_TIMESTAMP       ? SK_ROLLUP_TIMES
-                      : takes_first                             ? SK_ROLLUP_FIRST
-                                                                : SK_ROLLUP_LAST;
-    if (cut) {
-        sk_evaluation_note(evaluation, SK_NOTE_COARSE, cut->first.time, cut->last.time + 1);
-        self->last = takes_first ? cut->first : cut->last;
-        self->held_ms = cut->last.time + 1 - cut->first.time + self->range_ms;
-        self->may_grow = false;
-    }
-    if (!sk_evaluation_uses(evaluation, bucket, fields) && fields != SK_ROLLUP_TIMES) self->last.time = INT64_MIN;
-    if (!takes_two(self)) return;
-    sk_evaluation_note_samples(evaluation, bucket);
-    self->before.time = bucket->first.time - (!sk_bucket_opens(bucket) && bucket->first.time == bucket->last.time);
-    if (!cut) self->held_ms += bucket->last.time + 1 - bucket->first.time;
-}
-
-static bool find_last(selector_state *self, int64_t end)
-{
-    sk_promql_operator *base = &self->base;
-    sk_sample_cursor *cursor = &self->cursor;
-    SK_RESUME(base->line)
-    {
-        if (self->holds && end > cursor->to) SK_AWAIT(base->line, sk_sample_hold_keep_up(self->hold, cursor, end));
-        SK_AWAIT(base->line, sk_sample_cursor_seek_back(cursor, end));
-        self->last = sk_sample_cursor_behind(cursor);
-        self->before.time = INT64_MIN;
-        self->held_ms = self->range_ms;
-        self->sure_ms = INT64_MAX;
-        self->may_grow = self->holds;
-        self->untimed_ms = 0;
-        self->is_noted = false;
-        self->reached = time_before_next(cursor, end, INT64_MIN);
-        if (cursor->block.closes) take_last_of_buckets(self, end);
-        if (self->last.time != INT64_MIN && takes_two(self)) {
-            if (self->before.time == INT64_MIN) self->before.time = self->last.time - 1;
-            SK_AWAIT(base->line, sk_sample_cursor_seek_back(cursor, self->before.time));
-            self->before = sk_sample_cursor_behind(cursor);
-        }
-        // Without this, each step in a long silence would read the same block again.
-        if (self->reached == INT64_MIN && base->at + 1 < base->steps.count) {
-            if (self->holds) SK_AWAIT(base->line, sk_sample_hold_keep_up(self->hold, cursor, end + 1));
-            SK_AWAIT(base->line, sk_sample_cursor_seek(cursor, end + 1));
-            self->reached = time_before_next(cursor, end, INT64_MAX);
-        }
-        self->held_until = self->reached == INT64_MIN ? end : self->reached;
-    }
-    return sk_finished(&base->line);
-}
-
-// Finds for how long the last sample holds by its pace. May pause.
-static bool find_hold(selector_state *self)
-{
-    int64_t time = self->last.time, last_end = self->walk.setup.end;
-    int64_t silence_ms = (self->held_until < last_end ? self->held_until : last_end) + 1 - time;
-    sk_held held = {silence_ms, silence_ms};
-    if (!sk_sample_hold_is_steady(self->hold, time, silence_ms)) {
-        if (sk_sample_hold_must_learn(self->hold, time, silence_ms) &&
-            !sk_sample_hold_learn(self->hold, &self->cursor, time))
-            return false;
-        held = sk_sample_hold_of(self->hold, time, silence_ms);
-        bool looks_ahead =
-            self->held_until < last_end && self->hold->paced_until == time && time >= self->hold->steady_until;
-        if (looks_ahead && !sk_sample_hold_look_ahead(self->hold, &self->cursor)) return false;
-    }
-    // Such buckets hide a faster pace, so a whole bucket without a sample may well be an outage.
-    if (self->untimed_ms && self->hold->pace.declared_ms == SK_HOLD_OBSERVED && held.sure_ms > self->untimed_ms)
-        held.sure_ms = self->untimed_ms;
-    self->held_ms = held.held_ms;
-    self->may_grow = false;
-    self->sure_ms = held.sure_ms;
-    self->is_noted = false;
-    return true;
-}
-
-// Notes the rest of the last sample's silence, as far as it is known.
-static void note_span(selector_state *self, const sk_value_span *span, int64_t end)
-{
-    const sk_sample_hold *hold = self->hold;
-    int64_t until = (self->held_until < self->walk.setup.end ? self->held_until : self->walk.setup.end) + 1;
-    if (until > hold->presence_end) until = hold->presence_end;
-    self->is_noted = !self->may_grow;
-    if (self->may_grow) until = end + 1;
-    sk_sample_hold_note(hold, span, end, until, false);
-    if (hold->reception.is_time_guessed) sk_evaluation_note_guess(hold->evaluation, SK_GUESS_CLOCK, end, until);
-}
-
-// Whether the last sample holds at the series' own pace. May pause.
-static bool apply_hold(selector_state *self, int64_t end, bool *is_lost)
-{
-    sk_sample_hold *hold = self->hold;
-    if (self->last.time == INT64_MIN) {
-        // A line whose beginning has expired shows that itself. The window of a subquery would hide it.
-        if (self->base.steps.start < self->base.evaluation->start && sk_sample_walk_has_expired(&self->walk, end) &&
-            self->held_until < self->walk.setup.end)
-            sk_evaluation_note(self->base.evaluation, SK_NOTE_GAP, end, self->held_until + 1);
-        return true;
-    }
-    if (self->may_grow && (hold->pace.declared_ms != SK_HOLD_OBSERVED || end - self->last.time >= self->held_ms) &&
-        !find_hold(self))
-        return false;
-    self->is_noted &= end < hold->presence_end;
-    if (!sk_sample_hold_follow_presence(hold, end)) return false;
-    bool is_invalid = self->has_range && isnan(self->last.value);
-    if (self->may_grow && !is_invalid && !sk_sample_hold_is_lost(hold, self->last.time)) return true;
-    sk_held held = {self->sure_ms < self->held_ms ? self->sure_ms : self->held_ms, self->held_ms};
-    sk_value_span span = sk_sample_hold_span(hold, self->last.time, is_invalid ? (sk_held){0} : held);
-    *is_lost = end >= span.held_end;
-    if (!self->is_noted) note_span(self, &span, end);
-    return true;
+    const sk_instant *instant = &self->instant;
+    if (self->base.steps.start < self->base.evaluation->start && sk_sample_walk_has_expired(&self->walk, end) &&
+        instant->last_until < instant->setup.end)
+        sk_evaluation_note(self->base.evaluation, SK_NOTE_GAP, end, instant->last_until + 1);
 }
 
 static inline void put_last(selector_state *self, int64_t end)
 {
-    sk_promql_sample last = self->last, before = self->before;
+    const sk_instant *instant = &self->instant;
+    sk_promql_sample last = instant->last, before = instant->before;
+    bool counts = self->holds ? instant->state <= SK_VALUE_GUESSED : last.time > end - instant->held_ms;
     if (self->function == SK_FN_LAST_OVER_TIME) {
-        put(self, last.time > end - self->held_ms, last.value);
+        put(self, counts, last.value);
     } else if (self->function == SK_FN_TIMESTAMP || self->function == SK_FN_PRESENT_OVER_TIME) {
-        put(self, last.time > end - self->held_ms, self->function == SK_FN_TIMESTAMP ? (double)last.time / 1000 : 1);
-    } else if (before.time <= end - self->held_ms) {
+        put(self, counts, self->function == SK_FN_TIMESTAMP ? (double)last.time / 1000 : 1);
+    } else if (before.time <= end - instant->held_ms) {
         put(self, false, 0);
     } else if (self->function == SK_FN_IDELTA) {
         put(self, true, last.value - before.value);
@@ -453,18 +336,20 @@ static inline void put_last(selector_state *self, int64_t end)
 
 static bool take_last_samples(selector_state *self)
 {
+    sk_instant *instant = &self->instant;
     for (sk_promql_operator *base = &self->base; base->at < base->steps.count; base->at++) {
         int64_t end = end_of(self, base->at);
         if (base->steps.edges && base->expr->range_ms && self->range_ms != end - start_of(self, base->at)) {
             self->range_ms = end - start_of(self, base->at);
-            self->held_until = INT64_MIN;
+            open_instant(self);
         }
-        if (!sk_evaluation_may_go_on(base->evaluation) || (end > self->held_until && !find_last(self, end)))
+        if (!sk_evaluation_may_go_on(base->evaluation) || (end > instant->last_until && !sk_instant_seek(instant, end)))
             return false;
-        bool is_lost = false;
-        if (self->holds && !apply_hold(self, end, &is_lost)) return false;
-        if (is_lost) put(self, false, 0);
-        else put_last(self, end);
+        if (self->holds && end >= instant->until) {
+            if (!sk_instant_judge(instant, end)) return false;
+            if (instant->state == SK_VALUE_NONE) note_expired(self, end);
+        }
+        put_last(self, end);
     }
     return true;
 }

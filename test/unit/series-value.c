@@ -3,9 +3,12 @@
 
 #include "test/support/registry.h"
 
+#include "base/hash.h"
 #include "promql/promql.h"
 #include "redis/keyspace/site_time.h"
+#include "site/registry/state/store.h"
 #include "site/series/state/promql_source.h"
+#include "site/series/state/removed_devices.h"
 #include "site/series/state/table.h"
 #include "site/series/state/value.h"
 
@@ -282,6 +285,118 @@ static void level_5_stores_nothing_new(void **state)
     expect_kwh(in, 4, GAP);
 }
 
+// ---- Seeded histories ----
+
+enum { SEEDS = 60, EVENTS = 120, QUESTIONS = 150 };
+
+typedef struct history {
+    uint64_t dice;
+    bool is_declared;
+    size_t count, numbers;
+    int64_t times[EVENTS]; // of its readings
+    int64_t unpaced_until; // that of its second number
+} history;
+
+static int64_t below(history *made, int64_t end)
+{
+    made->dice = sk_hash_mix(made->dice, 1);
+    return (int64_t)(made->dice % (uint64_t)end);
+}
+
+static void add_reading(site *in, history *made, bool has_range)
+{
+    char line[64];
+    int64_t dice = below(made, 16), time = now_of(in) - START;
+    if (dice == 0) snprintf(line, sizeof line, "TS.ADD x * %s", has_range ? "-127" : "nan");
+    else snprintf(line, sizeof line, "TS.ADD x * %d", (int)(2 + dice));
+    assert_true(call(in, line));
+    made->times[made->count++] = time;
+    if (made->numbers < 2) made->unpaced_until = time;
+    made->numbers += dice != 0;
+}
+
+// A sensor of some pace, with silences, error codes and absences of every kind. Returns its end.
+static int64_t live(site *in, history *made)
+{
+    static const char *const kinds[] = {"", "", "HOLD change", "HOLD 40m", "VALID 0,50 SCALE 2", "HOLD 3h VALID 0,50"};
+    static const enum sk_presence_state states[] = {SK_PRESENCE_LOST, SK_PRESENCE_OFFLINE, SK_PRESENCE_SLEEPING,
+                                                    SK_PRESENCE_ONLINE, SK_PRESENCE_ONLINE};
+    const char *kind = kinds[below(made, in->context.level < SK_LEVEL_6 ? 4 : 6)];
+    char line[96];
+    snprintf(line, sizeof line, "TS.CREATE x %s LABELS device d1", kind);
+    assert_true(call(in, line));
+    made->is_declared = strstr(kind, "HOLD");
+    if (below(made, 2)) assert_true(call(in, "TS.DOWNSAMPLE SET x RAW 2h KEEP avg 1h forever"));
+    run(in, "+OK", "SET d1 VIA d2");
+    int64_t time = 0, pace = (1 + below(made, 30)) * MINUTE;
+    for (int64_t i = 0, count = 1 + below(made, EVENTS); i < count; i++) {
+        int64_t dice = below(made, 20), from = time;
+        time += pace + below(made, dice < 2 ? 12 * pace : MINUTE);
+        if (dice == 2 && in->context.level >= SK_LEVEL_6) go_dark(in, from + 1, time);
+        else go_to(in, time);
+        if (dice > 2 && dice < 7) set_presence(in, below(made, 3) ? "d1" : "d2", states[below(made, 5)]);
+        else if (dice != 2) add_reading(in, made, strstr(kind, "VALID"));
+    }
+    go_to(in, time + MINUTE);
+    if (!below(made, 4)) run(in, ":1", "DEL d1");
+    go_to(in, time + 4 * HOUR);
+    return time + 4 * HOUR;
+}
+
+// Returns the rule's answer.
+static enum sk_value_state compare(const site *in, const history *made, int64_t time)
+{
+    sk_series_store store = sk_series_store_of(in->keyspace);
+    sk_series series;
+    assert_true(sk_series_get(&store, sk_slice_text("x"), &series));
+    sk_value_setup setup = {in->keyspace, in->keyspace, sk_slice_text("x"), .now_ms = (uint64_t)now_of(in)};
+    sk_series_value value = sk_series_value_at(&setup, &series, (uint64_t)(START + time));
+    unsigned notes;
+    double asked = ask(in, "x", time, &notes);
+    bool holds = sk_series_value_holds(&value), may_lack_pace = (int64_t)value.time <= START + made->unpaced_until;
+    // Only a rule keeps the value of a series that has shown no pace. The query then says that it has none.
+    if (!made->is_declared && may_lack_pace && holds && isnan(asked)) {
+        assert_true(value.state == SK_VALUE_GUESSED && notes & GAP);
+        return value.state;
+    }
+    assert_true(holds ? asked == value.value : isnan(asked));
+    if (value.state == SK_VALUE_KNOWN) assert_int_equal(notes, 0);
+    if (value.state == SK_VALUE_GUESSED) assert_true(notes && !(notes & GAP));
+    if (value.state == SK_VALUE_SILENT || (value.state > SK_VALUE_INVALID && value.state < SK_VALUE_REMOVED))
+        assert_true(notes & GAP);
+
+    assert_true(value.until_ms > (uint64_t)(START + time));
+    uint64_t last = value.until_ms < (uint64_t)now_of(in) ? value.until_ms - 1 : (uint64_t)now_of(in);
+    sk_series_value later = sk_series_value_at(&setup, &series, last);
+    if (sk_series_value_holds(&later) != holds)
+        fail_msg("state %d at %lld, of a reading at %lld, but %d at %lld, of one at %lld", (int)value.state,
+                 (long long)time, (long long)value.time - START, (int)later.state, (long long)last - START,
+                 (long long)later.time - START);
+    return value.state;
+}
+
+static void a_rule_and_a_query_agree(void **unused)
+{
+    unsigned seen = 0;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        void *state;
+        open_site(&state);
+        site *in = state;
+        in->context.level = seed % 4 ? SK_LEVEL_6 : SK_LEVEL_5;
+        in->context.wall_offset_ms = START - (int64_t)in->context.clock_ms;
+        history made = {.dice = seed};
+        int64_t end = live(in, &made);
+        for (int i = 0; i < QUESTIONS; i++) {
+            bool is_near = made.count && i % 3 == 0;
+            int64_t time =
+                is_near ? made.times[below(&made, (int64_t)made.count)] + below(&made, 3) - 1 : below(&made, end);
+            seen |= 1U << compare(in, &made, time);
+        }
+        close_site(&state);
+    }
+    assert_int_equal(seen, (2U << SK_VALUE_REMOVED) - 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -295,6 +410,7 @@ int main(void)
         TEST(a_flapping_device_keeps_its_long_outages),
         TEST(an_error_code_ends_a_calibrated_value),
         TEST(level_5_stores_nothing_new),
+        cmocka_unit_test(a_rule_and_a_query_agree),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,28 +1,15 @@
 // What a series' value is at one moment, or why it is unknown.
 //
-// The answer has three parts: the calibration (format/calibration.h), the hold (promql/pace.h) and the reception
-// (promql/reception.h). A query with sensors' arithmetic asks the same three for each of its steps, and so agrees.
-// But only here, and in a rule's windows, does a series that has shown no pace hold on.
+// It asks promql/instant.h, as a query with sensors' arithmetic does at each of its steps, and only brings the readings
+// and the absences. Like a rule's windows, it lets a series that has shown no pace hold on (promql/pace.h).
 //
 // It may read a series' files, so it decides nothing at apply. The present value of a series that is not overdue takes
 // no more than the series' head.
 #ifndef SK_SITE_SERIES_STATE_VALUE_H
 #define SK_SITE_SERIES_STATE_VALUE_H
 
+#include "promql/value_state.h"
 #include "site/series/state/series.h"
-
-enum sk_value_state {
-    SK_VALUE_KNOWN,
-    SK_VALUE_GUESSED, // it holds for longer than is usual, or has been through an absence
-    // With the others it is unknown.
-    SK_VALUE_NONE,    // there has been no reading
-    SK_VALUE_SILENT,  // its hold has ended
-    SK_VALUE_INVALID, // its last reading is NaN, or outside the valid range
-    SK_VALUE_LEFT,    // its device or a gateway has said goodbye, and has stayed away
-    SK_VALUE_LOST,
-    SK_VALUE_DARK,    // the site was
-    SK_VALUE_REMOVED, // its device was, or it is retired
-};
 
 typedef struct sk_value_setup {
     const sk_keyspace *site; // the default space; NULL: devices and darkness are not known here
@@ -43,7 +30,6 @@ typedef struct sk_series_value {
     uint64_t time;     // of that reading
     uint64_t since_ms; // when it became unknown, if it is
     uint64_t until_ms; // time alone does not make it known or unknown before then; UINT64_MAX: never
-    uint64_t work;     // samples that were read
 } sk_series_value;
 
 sk_series_value sk_series_value_at(const sk_value_setup *setup, const sk_series *series, uint64_t at_ms);
