@@ -285,6 +285,48 @@ static void level_5_stores_nothing_new(void **state)
     expect_kwh(in, 4, GAP);
 }
 
+static void withdraw(site *in, const char *id)
+{
+    sk_mqtt_change change;
+    sk_mqtt_change_begin_in(&change, SK_CONTAINER(in->machine, sk_keyspace, machine), &in->context);
+    sk_device_withdraw(&change, sk_slice_text(id));
+    sk_mqtt_finish(&change);
+}
+
+// Its series may lie in any space.
+static bool is_remembered(const site *in, const char *id)
+{
+    sk_slice labels[SK_DEVICE_LABEL_COUNT];
+    sk_device_labels devices = sk_device_labels_of(in->keyspace);
+    return sk_device_labels_find(&devices, sk_slice_text(id), labels) &&
+           sk_slice_equal(labels[2], sk_slice_text("barn")) &&
+           sk_series_row_get(in->keyspace, SK_SERIES_ROW_ABSENCES, sk_slice_text(id), &(sk_value){0});
+}
+
+static void removed_devices_are_remembered_and_withdrawn_ones_give_way(void **state)
+{
+    enum { ROOM = 4096, REMOVED = 1500 };
+    site *in = heater(state);
+    SK_CONTAINER(in->machine, sk_keyspace, machine)->limits.memory_max = (uint64_t)ROOM * 1024;
+    run(in, "+OK", "SET d1 PLACE barn");
+    withdraw(in, "d1");
+    char id[16];
+    for (int i = 0; i < REMOVED + ROOM; i++) {
+        snprintf(id, sizeof id, "r%d", i);
+        run(in, "+OK", "ADD %s PLACE barn", id);
+        if (i < REMOVED) run(in, ":1", "DEL %s", id);
+        else withdraw(in, id);
+    }
+    for (int i = 0; i < REMOVED; i++) {
+        snprintf(id, sizeof id, "r%d", i);
+        assert_true(is_remembered(in, id));
+    }
+    assert_true(is_remembered(in, "d1"));
+    assert_in_range(sk_removed_devices_count(sk_series_table(in->keyspace)), ROOM / 2, ROOM * 3 / 4);
+    SK_CONTAINER(in->machine, sk_keyspace, machine)->limits.memory_max = (uint64_t)REMOVED * 1024;
+    run(in, "-OOM", "ADD more");
+}
+
 // ---- Seeded histories ----
 
 enum { SEEDS = 60, EVENTS = 120, QUESTIONS = 150 };
@@ -410,6 +452,7 @@ int main(void)
         TEST(a_flapping_device_keeps_its_long_outages),
         TEST(an_error_code_ends_a_calibrated_value),
         TEST(level_5_stores_nothing_new),
+        TEST(removed_devices_are_remembered_and_withdrawn_ones_give_way),
         cmocka_unit_test(a_rule_and_a_query_agree),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,6 +16,7 @@
 #include "site/registry/state/withdrawn.h"
 #include "site/series/state/removed_devices.h"
 #include "site/series/state/reselect.h"
+#include "site/series/state/table.h"
 
 // ---- The index ----
 
@@ -120,28 +121,45 @@ static void tell_parts(sk_keyspace *keyspace, sk_slice id)
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->loss_changes(keyspace, id);
 }
 
+static const enum sk_device_field label_fields[SK_DEVICE_LABEL_COUNT] = {SK_DEVICE_KIND, SK_DEVICE_NAME,
+                                                                         SK_DEVICE_PLACE};
+
 // `now` is NULL if the device is removed. Its series then keep their labels, so policies and uplinks have nothing to follow
 // until the id is in use again.
 static void tell_labels(sk_mqtt_change *change, sk_slice id, const sk_device *old, const sk_device *now)
 {
-    static const enum sk_device_field fields[] = {SK_DEVICE_KIND, SK_DEVICE_NAME, SK_DEVICE_PLACE};
     sk_keyspace *keyspace = change->keyspace;
     sk_slice former[SK_DEVICE_LABEL_COUNT];
     bool are_same = true;
     for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) {
-        former[i] = old->fields[fields[i]];
-        are_same &= sk_slice_equal(former[i], now ? now->fields[fields[i]] : (sk_slice){0});
+        former[i] = old->fields[label_fields[i]];
+        are_same &= sk_slice_equal(former[i], now ? now->fields[label_fields[i]] : (sk_slice){0});
     }
-    if (change->totals.level >= SK_LEVEL_6) {
+    if (now && change->totals.level >= SK_LEVEL_6) {
         sk_buffer room = {0};
-        if (now && (sk_removed_device_take(keyspace, id, former, &room) || !are_same))
+        if (sk_removed_device_take(keyspace, id, former, &room) || !are_same)
             sk_reselect_device(keyspace, id, former, keyspace->clock_ms + (uint64_t)change->totals.wall_offset_ms);
-        if (!now && !are_same) sk_removed_device_put(keyspace, id, former);
         sk_buffer_deinit(&room);
     }
     if (are_same) return;
     SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
         ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->labels_change(keyspace, id);
+}
+
+// Removed devices may take as much memory as the registry itself.
+static uint64_t removed_count_max(const sk_keyspace *keyspace)
+{
+    enum { REMOVED_BYTES = 256 }; // of its labels and absences, usually. It decides outcomes
+    return sk_mqtt_bytes_max(keyspace) / REMOVED_BYTES;
+}
+
+static void keep_labels(sk_mqtt_change *change, sk_slice id, const sk_device *device, bool is_withdrawn)
+{
+    if (change->totals.level < SK_LEVEL_6) return;
+    sk_slice labels[SK_DEVICE_LABEL_COUNT];
+    for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) labels[i] = device->fields[label_fields[i]];
+    sk_removed_devices_sweep(change->keyspace, removed_count_max(change->keyspace) / 2);
+    sk_removed_device_put(change->keyspace, id, labels, is_withdrawn);
 }
 
 static void retire(sk_mqtt_change *change, sk_slice id)
@@ -193,7 +211,8 @@ uint64_t sk_devices_bytes(const sk_keyspace *keyspace)
 
 bool sk_devices_are_full(const sk_keyspace *keyspace)
 {
-    return sk_devices_bytes(keyspace) >= sk_mqtt_bytes_max(keyspace);
+    return sk_devices_bytes(keyspace) >= sk_mqtt_bytes_max(keyspace) ||
+           sk_removed_devices_count(sk_series_table(keyspace)) > removed_count_max(keyspace);
 }
 
 // Copies the record's bytes.
@@ -285,6 +304,7 @@ static bool remove_device(sk_mqtt_change *change, sk_slice id, bool retires)
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(RESTORED, id));
         sk_device_row_remove(keyspace, SK_DEVICE_KEY(DEFERRED, id));
     }
+    keep_labels(change, id, &old, !retires);
     tell_labels(change, id, &old, NULL);
     tell_nodes(change, id);
     // A later device with this id must not inherit the queue, and the will would outlast the device.

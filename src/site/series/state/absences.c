@@ -1,17 +1,15 @@
 #include "site/series/state/absences.h"
 
-#include "base/hash.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
 #include "site/series/format/origin.h"
-#include "site/series/state/index.h"
 #include "site/series/state/table.h"
 #include "wire/codec.h"
 
 enum { ITEM_SIZE = 1 + 2 * 8, ID_SIZE_MAX = 128 };
 // These decide outcomes. Rows stop growing beyond CROWDED_MAX absences when the table has an eighth of the space's room.
-enum { CROWDED_MAX = 16, TABLE_PART = 8, ROWS_SPARED = 1024, ROWS_SWEPT = 4 };
+enum { CROWDED_MAX = 16, TABLE_PART = 8 };
 
 static size_t count_of(sk_slice row)
 {
@@ -113,33 +111,8 @@ void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absenc
         append(keyspace, device, absence);
 }
 
-static bool has_series(sk_keyspace *keyspace, sk_slice device)
-{
-    sk_filter filter = {.count = 1, .matchers = {{.name = sk_slice_text("device"), .values = device}}};
-    sk_series_store store = sk_series_store_of(keyspace);
-    sk_series_search search;
-    sk_series_search_begin(&search, &store, &filter, NULL);
-    keyspace->machine.work++;
-    return sk_series_search_next(&search);
-}
-
-// Forgets some removed devices that have no series here. Other spaces may have some, so a small site forgets nothing.
-static void sweep(sk_keyspace *keyspace, uint64_t dice)
-{
-    sk_slice device;
-    sk_value row;
-    for (size_t i = 0; i < ROWS_SWEPT && sk_series_row_at(keyspace, SK_SERIES_ROW_ABSENCES, ROWS_SPARED, &device, &row);
-         i++) {
-        uint64_t count = sk_series_table(keyspace)->count, index = sk_hash_mix(dice + i, count) % count;
-        if (sk_series_row_at(keyspace, SK_SERIES_ROW_ABSENCES, index, &device, &row) &&
-            last_of(row.bytes).end == INT64_MAX && !has_series(keyspace, device))
-            sk_series_row_remove(keyspace, SK_SERIES_ROW_ABSENCES, device);
-    }
-}
-
 void sk_absence_record_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms)
 {
-    sweep(keyspace, (uint64_t)now_ms);
     sk_absence_record(keyspace, device, (sk_absence){SK_ABSENCE_REMOVED, now_ms, INT64_MAX});
 }
 

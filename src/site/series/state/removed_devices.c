@@ -7,7 +7,7 @@
 #include "wire/codec.h"
 
 enum { ID_SIZE_MAX = 128 };
-enum { ROWS_SPARED = 1024, ROWS_SWEPT = 4 }; // these decide outcomes
+enum { ROWS_SWEPT = 4 }; // it decides outcomes
 
 // ---- Reading ----
 
@@ -53,26 +53,32 @@ bool sk_removed_device_next(const sk_tree *table, sk_slice *id)
 
 // ---- Writing ----
 
-// Only this space's series can be seen from here, which is why so many rows are spared.
-static void sweep(sk_keyspace *keyspace, uint64_t dice)
+void sk_removed_devices_sweep(sk_keyspace *keyspace, uint64_t spared)
 {
     sk_series_store store = sk_series_store_of(keyspace);
-    sk_slice id;
+    sk_buffer id = {0};
     for (uint64_t i = 0; i < ROWS_SWEPT; i++, keyspace->machine.work++) {
         uint64_t count = sk_removed_devices_count(sk_series_table(keyspace));
-        if (count <= ROWS_SPARED) return;
-        if (sk_series_row_at(keyspace, SK_SERIES_ROW_REMOVED, sk_hash_mix(dice, i) % count, &id, &(sk_value){0}) &&
-            !sk_series_with_label(&store, sk_slice_text("device"), id, NULL, 0))
-            sk_series_row_remove(keyspace, SK_SERIES_ROW_REMOVED, id);
+        if (count <= spared) break;
+        uint64_t index = sk_hash_mix(keyspace->clock_ms + i, keyspace->metadata.content[SK_TABLE_SERIES]) % count;
+        sk_slice name;
+        sk_value row;
+        if (!sk_series_row_at(keyspace, SK_SERIES_ROW_REMOVED, index, &name, &row) || !row.meta ||
+            sk_series_with_label(&store, sk_slice_text("device"), name, NULL, 0))
+            continue;
+        sk_buffer_set(&id, name);
+        sk_series_row_remove(keyspace, SK_SERIES_ROW_REMOVED, sk_buffer_slice(&id));
+        sk_series_row_remove(keyspace, SK_SERIES_ROW_ABSENCES, sk_buffer_slice(&id));
     }
+    sk_buffer_deinit(&id);
 }
 
-void sk_removed_device_put(sk_keyspace *keyspace, sk_slice id, const sk_slice labels[SK_DEVICE_LABEL_COUNT])
+void sk_removed_device_put(sk_keyspace *keyspace, sk_slice id, const sk_slice labels[SK_DEVICE_LABEL_COUNT],
+                           bool is_withdrawn)
 {
     sk_buffer row = {0};
     for (size_t i = 0; i < SK_DEVICE_LABEL_COUNT; i++) sk_write_sized(&row, labels[i]);
-    sweep(keyspace, sk_hash64(keyspace->clock_ms, id.data, id.size));
-    sk_series_row_put(keyspace, SK_SERIES_ROW_REMOVED, id, sk_buffer_slice(&row), 0);
+    sk_series_row_put(keyspace, SK_SERIES_ROW_REMOVED, id, sk_buffer_slice(&row), is_withdrawn);
     sk_buffer_deinit(&row);
 }
 
