@@ -63,35 +63,42 @@ bool sk_tree_look_near(const sk_tree *tree, sk_slice key, sk_tree_guess *guess, 
     return true;
 }
 
-// Keys are unique, so a way that ends at the key is the right one.
-static bool is_as_guessed(const sk_tree *tree, sk_slice key, const sk_tree_guess *guess, sk_tree_place *place,
-                          sk_value *out)
+// Keys are unique, so a way that ends at the key is the right one. Returns its cell, or NULL.
+static inline const uint8_t *follow_guess(const sk_tree *tree, sk_slice key, const sk_tree_guess *guess,
+                                          sk_tree_place *place)
 {
     sk_tree_node *node = tree->root;
-    if (!node || node->level >= SK_TREE_GUESSED) return false;
-    for (place->depth = 0;; node = sk_inner_of(node)->child[guess->at[node->level]]) {
-        if (guess->at[node->level] >= node->count) return false;
-        place->node[place->depth] = node;
-        place->at[place->depth++] = guess->at[node->level];
-        if (node->level == 0) break;
+    if (!node || node->level >= SK_TREE_GUESSED) return NULL;
+    uint32_t depth = 0, at;
+    for (uint32_t level = node->level;; level--, node = sk_inner_of(node)->child[at]) {
+        at = guess->at[level];
+        if (at >= node->count) return NULL;
+        place->node[depth] = node;
+        place->at[depth++] = at;
+        if (level == 0) break;
     }
-    const sk_leaf *leaf = sk_leaf_of(node);
-    if (leaf->hint[guess->at[0]] != sk_hint_of(key, node->prefix)) return false;
-    sk_slice found;
-    sk_value value;
-    sk_cell_get(sk_leaf_cell(leaf, guess->at[0]), &found, &value);
-    place->found = found.size == key.size && (!key.size || !memcmp(found.data, key.data, key.size));
-    if (place->found) *out = value;
+    place->depth = depth;
+    const uint8_t *cell = sk_leaf_cell(sk_leaf_of(node), at);
+    sk_slice found = sk_cell_key(cell);
+    return found.size == key.size && (!key.size || !memcmp(found.data, key.data, key.size)) ? cell : NULL;
+}
+
+static __attribute__((noinline)) bool look_anew(const sk_tree *tree, sk_slice key, sk_tree_guess *guess,
+                                                sk_tree_place *place, sk_value *out)
+{
+    sk_tree_look(tree, key, place, out);
+    for (uint32_t level = 0; level < place->depth && level < SK_TREE_GUESSED; level++)
+        guess->at[level] = (uint16_t)place->at[place->depth - 1 - level];
     return place->found;
 }
 
 bool sk_tree_look_again(const sk_tree *tree, sk_slice key, sk_tree_guess *guess, sk_tree_place *place, sk_value *out)
 {
-    if (is_as_guessed(tree, key, guess, place, out)) return true;
-    sk_tree_look(tree, key, place, out);
-    for (uint32_t level = 0; level < place->depth && level < SK_TREE_GUESSED; level++)
-        guess->at[level] = (uint16_t)place->at[place->depth - 1 - level];
-    return place->found;
+    const uint8_t *cell = follow_guess(tree, key, guess, place);
+    if (!cell) return look_anew(tree, key, guess, place, out);
+    sk_slice found;
+    sk_cell_get(cell, &found, out);
+    return place->found = true;
 }
 
 void sk_tree_seek_near(sk_tree_cursor *cursor, const sk_tree *tree, sk_slice from, sk_tree_guess *guess)

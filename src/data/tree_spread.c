@@ -2,18 +2,24 @@
 
 #include "data/tree_node.h"
 
-static void spread(const sk_tree_node *node, sk_slice *values, size_t count) // NOLINT(misc-no-recursion): by levels
+static inline void spread_leaf(const sk_leaf *leaf, sk_slice *values, size_t count)
 {
-    for (uint32_t i = 0; node->level && i < node->count; i++) spread(sk_inner_of(node)->child[i], values, count);
-    for (uint32_t i = 0; !node->level && i < node->count; i++) {
+    for (const uint16_t *slot = sk_leaf_slots(leaf), *end = slot + leaf->node.count; slot < end; slot++) {
         sk_entry entry;
-        sk_cell_get(sk_leaf_cell(sk_leaf_of(node), i), &entry.key, &entry.value);
+        sk_cell_get((const uint8_t *)leaf + *slot, &entry.key, &entry.value);
         SK_ASSERT(entry.key.size == 1 && entry.key.data[0] < count);
         values[entry.key.data[0]] = entry.value.bytes;
     }
 }
 
+static void spread(const sk_tree_node *node, sk_slice *values, size_t count) // NOLINT(misc-no-recursion): by levels
+{
+    if (!node->level) spread_leaf(sk_leaf_of(node), values, count);
+    for (uint32_t i = 0; node->level && i < node->count; i++) spread(sk_inner_of(node)->child[i], values, count);
+}
+
 void sk_tree_spread(const sk_tree *tree, sk_slice *values, size_t count)
 {
-    if (tree->root) spread(tree->root, values, count);
+    if (tree->root && !tree->root->level) spread_leaf(sk_leaf_of(tree->root), values, count);
+    else if (tree->root) spread(tree->root, values, count);
 }
