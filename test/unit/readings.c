@@ -87,6 +87,8 @@ static void fields_and_labels(void **state)
         {"FIELD data.a.volt", nested, "m_volt{topic=s/1/2}=230"},
         {"FIELD data.a.volt AS mains", nested, "m_mains{topic=s/1/2}=230"},
         {"FIELD data.+phase.*", nested, "m_volt{phase=a,topic=s/1/2}=230"},
+        {"FIELD p.+phase FIELD *", "{\"x\": 1, \"long\": 2, \"p\": {\"a\": 3}, \"y\": 4}",
+         "m_x{topic=s/1/2}=1 m_long{topic=s/1/2}=2 m{phase=a,topic=s/1/2}=3 m_y{topic=s/1/2}=4"},
         {"FIELD data.a.volt AS first FIELD data", nested, "m_first{topic=s/1/2}=230"},
         {"SEPARATOR :", nested, "m:data:a:volt{topic=s/1/2}=230"},
         {"FIELD a.b", "{\"a.b\": 1, \"ab\": 2}", "m_a.b{topic=s/1/2}=1"},

@@ -37,6 +37,11 @@ typedef struct payload_walk {
     const uint8_t *taken[1 + SK_LINK_TAGS_MAX]; // values in the payload that are its time, or labels
     sk_slice path[SK_FIELD_DEPTH_MAX];          // of the value that is being visited
     sk_buffer path_rooms[SK_FIELD_DEPTH_MAX], tag_rooms[SK_LINK_TAGS_MAX], key, mended, description, batch;
+
+    // What is the same for most samples of a message.
+    bool has_choices;   // its link has a FIELD or a SKIP
+    size_t labels_size; // `key` ends with so many bytes that spell `labels`; 0: it does not
+    size_t head_size;   // `batch` begins with a head of this size that describes nothing; 0: it does not
 } payload_walk;
 
 static sk_slice without_quotes(sk_slice value)
@@ -122,6 +127,15 @@ typedef struct field_choice {
     sk_field_roles roles;
 } field_choice;
 
+static bool has_choices(const sk_readings_link *link)
+{
+    sk_link_option one;
+    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
+        if (one.kind == SK_LINK_FIELD || one.kind == SK_LINK_SKIP) return true;
+    }
+    return false;
+}
+
 static enum sk_field_match choose(payload_walk *all, size_t depth, field_choice *out)
 {
     const sk_readings_link *link = all->link;
@@ -129,7 +143,7 @@ static enum sk_field_match choose(payload_walk *all, size_t depth, field_choice 
     *out = (field_choice){0};
     for (size_t i = 0; i < depth; i++) out->roles.is_named[i] = true;
     sk_link_option one;
-    for (sk_slice options = link->options; sk_link_option_next(&options, &one);) {
+    for (sk_slice options = link->options; all->has_choices && sk_link_option_next(&options, &one);) {
         bool skips = one.kind == SK_LINK_SKIP;
         if (!skips && (one.kind != SK_LINK_FIELD || best == SK_FIELD_MATCHES)) continue;
         field_choice found = {.name = one.second};
@@ -150,23 +164,10 @@ static void append_part(payload_walk *all, sk_slice part)
     sk_key_append_word(&all->key, part);
 }
 
-// False: it would be too long. That is found before it is copied, since many values may lie below one long name.
-static bool spell_key(payload_walk *all, size_t depth, const field_choice *chosen)
+// False, here and below: the key would be too long. That is found before it is copied, since many values may lie below
+// one long name.
+static bool append_labels(sk_buffer *key, const label *labels, size_t count)
 {
-    label labels[LABELS_MAX];
-    size_t count = all->label_count;
-    memcpy(labels, all->labels, count * sizeof *labels);
-    sk_buffer *key = &all->key;
-    sk_buffer_set(key, all->link->name);
-    if (chosen->name.size) append_part(all, chosen->name);
-    for (size_t i = 0; i < depth; i++) {
-        if (chosen->roles.labels[i].size)
-            count = add_label(all->link, labels, count, (label){chosen->roles.labels[i], all->path[i]});
-        if (!chosen->roles.is_named[i]) continue;
-        if (key->size + all->path[i].size > KEY_SIZE_MAX) return false;
-        append_part(all, all->path[i]);
-    }
-    if (!key->size) sk_buffer_append_text(key, "value");
     for (size_t i = 0; i < count; i++) {
         if (key->size + labels[i].value.size > KEY_SIZE_MAX) return false;
         sk_buffer_append_byte(key, i ? ',' : '{');
@@ -178,6 +179,34 @@ static bool spell_key(payload_walk *all, size_t depth, const field_choice *chose
     return key->size <= KEY_SIZE_MAX;
 }
 
+static bool spell_key(payload_walk *all, size_t depth, const field_choice *chosen)
+{
+    label labels[LABELS_MAX];
+    uint8_t spelt[KEY_SIZE_MAX];
+    sk_buffer *key = &all->key;
+    size_t count = all->label_count, spelt_size = all->labels_size;
+    if (spelt_size) memcpy(spelt, key->data + key->size - spelt_size, spelt_size);
+    all->labels_size = 0;
+    memcpy(labels, all->labels, count * sizeof *labels);
+    sk_buffer_set(key, all->link->name);
+    if (chosen->name.size) append_part(all, chosen->name);
+    for (size_t i = 0; i < depth; i++) {
+        if (chosen->roles.labels[i].size)
+            count = add_label(all->link, labels, count, (label){chosen->roles.labels[i], all->path[i]});
+        if (!chosen->roles.is_named[i]) continue;
+        if (key->size + all->path[i].size > KEY_SIZE_MAX) return false;
+        append_part(all, all->path[i]);
+    }
+    if (!key->size) sk_buffer_append_text(key, "value");
+    size_t name_size = key->size;
+    bool has_own_labels = count > all->label_count;
+    if (spelt_size && !has_own_labels) sk_buffer_append(key, spelt, spelt_size);
+    else if (!append_labels(key, labels, count)) return false;
+    if (key->size > KEY_SIZE_MAX) return false;
+    if (!has_own_labels) all->labels_size = key->size - name_size;
+    return true;
+}
+
 static bool has_key(const payload_walk *all)
 {
     sk_reader words = sk_reader_make(sk_buffer_slice(&all->out->words));
@@ -187,8 +216,8 @@ static bool has_key(const payload_walk *all)
     return false;
 }
 
-// `word`: of a state, in place of the value; else empty. A value that is NaN gives a batch without a sample.
-static void write_batch(payload_walk *all, size_t depth, double value, sk_slice word)
+// `word`: of a state, in place of the value; else empty. Returns the value, or the word's number.
+static double begin_batch(payload_walk *all, size_t depth, double value, sk_slice word)
 {
     const sk_readings_link *link = all->link;
     sk_buffer_clear(&all->description);
@@ -206,6 +235,15 @@ static void write_batch(payload_walk *all, size_t depth, double value, sk_slice 
                                                  .changed_ms = link->changed_ms,
                                                  .former_retention_ms = link->former_retention_ms,
                                                  .description = sk_buffer_slice(&all->description)});
+    all->head_size = link->describes ? 0 : all->batch.size;
+    return value;
+}
+
+// A value that is NaN gives a batch without a sample.
+static void write_batch(payload_walk *all, size_t depth, double value, sk_slice word)
+{
+    if (all->head_size) all->batch.size = all->head_size;
+    else value = begin_batch(all, depth, value, word);
     if (!isnan(value)) sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value});
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
@@ -243,6 +281,7 @@ static void add_unreadable(payload_walk *all, size_t depth, const field_choice *
         return;
     }
     sk_buffer_clear(&all->batch);
+    all->head_size = 0;
     sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
@@ -411,7 +450,7 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
                       uint64_t now_ms)
 {
     label labels[LABELS_MAX];
-    payload_walk all = {readings, link, .time_ms = now_ms, .labels = labels};
+    payload_walk all = {readings, link, .time_ms = now_ms, .labels = labels, .has_choices = has_choices(link)};
     sk_slice payload = message->payload;
     if (link->level >= SK_LEVEL_4 && sk_text_begins(payload, sk_slice_text(SK_READINGS_STORED))) payload.size = 0;
     bool fits = payload.size <= SK_READINGS_PAYLOAD_MAX;
@@ -452,18 +491,23 @@ void sk_readings_deinit(sk_readings *readings)
     sk_buffer_deinit(&readings->words);
 }
 
+// Up to SK_READINGS_MAX.
+static size_t count_of(sk_slice text, char byte)
+{
+    size_t count = 0;
+    for (const uint8_t *at; text.size && count < SK_READINGS_MAX && (at = memchr(text.data, byte, text.size)); count++)
+        text = sk_text_after(text, (size_t)(at - text.data) + 1);
+    return count;
+}
+
 // Two bytes of payload can be a write to a series of its own. Values lie between commas, or collectd's colons.
 uint64_t sk_readings_work(sk_slice payload)
 {
     enum { OF_SAMPLE = 16, PARSED_OF_UNIT = 4 };
     if (payload.size > SK_READINGS_PAYLOAD_MAX) return 0;
-    size_t commas = 0, colons = 0;
-    for (size_t i = 0; i < payload.size; i++) {
-        commas += payload.data[i] == ',';
-        colons += payload.data[i] == ':';
-    }
-    size_t further = commas ? commas : colons;
-    return payload.size / PARSED_OF_UNIT + OF_SAMPLE * (further < SK_READINGS_MAX ? further : SK_READINGS_MAX);
+    size_t further = count_of(payload, ',');
+    if (!further) further = count_of(payload, ':');
+    return payload.size / PARSED_OF_UNIT + OF_SAMPLE * further;
 }
 
 bool sk_readings_were_stored(sk_slice reply)
