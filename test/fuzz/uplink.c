@@ -108,6 +108,7 @@ static void as_cursor(sk_slice input, bool series)
     SK_ASSERT(taken || (after.depth == before.depth && !after.sent && !after.lost && !after.last.ms));
     drain(&d);
     after = uplink_of(&d);
+    driver_ask(&d, "DEL a b"); // their rows have stayed
     SK_ASSERT(!after.depth && sk_keyspace_of(d.machine)->metadata.tables[SK_TABLE_UPLINKS].count == 1);
     SK_ASSERT(series || after.sent + after.lost >= ENTRIES);
     sk_buffer_deinit(&cursor);

@@ -232,7 +232,9 @@ static void drain(trial *run)
         assert_int_equal(say(run, "UPLINK ACK up %s", run->cursors[0])->type, SK_RESP_INTEGER);
     }
     assert_int_equal(figure(run, "depth"), 0);
-    assert_int_equal(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count, 1);
+    const sk_keyspace *keyspace = sk_keyspace_of(run->d.machine);
+    uint64_t staying = run->d.context.level >= SK_LEVEL_6 ? 2 * keyspace->keys.count : 0;
+    assert_in_range(keyspace->metadata.tables[SK_TABLE_UPLINKS].count, 1, 1 + staying);
 }
 
 static void change_stream(trial *run, bool removes)
@@ -303,7 +305,7 @@ static void U01_every_record_arrives_or_is_counted(void **state)
         trial *run = sk_alloc_zeroed(sizeof *run);
         driver_open(&run->d, (sk_keyspace_limits){0});
         sk_prng_init(&run->prng, seed);
-        run->d.context.level = seed % 5 > 2 ? SK_LEVEL_6 : seed % 5 ? SK_LEVEL_4 : SK_LEVEL_3;
+        run->d.context.level = (const uint8_t[]){SK_LEVEL_3, SK_LEVEL_4, SK_LEVEL_5, SK_LEVEL_6, SK_LEVEL_6}[seed % 5];
         (seed % 3 ? play_series : play_stream)(run, seed % 4);
         sk_resp_value_deinit(&run->reply);
         driver_close(&run->d);
@@ -447,6 +449,65 @@ static void late_samples_do_not_bring_the_whole_series(void **state)
         assert_int_equal(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count, 1);
         close_trial(run);
     }
+}
+
+static uint64_t count_rows(const trial *run)
+{
+    return sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].count;
+}
+
+static void a_row_stays_until_its_series_or_its_uplink_goes(void **state)
+{
+    for (int level = SK_LEVEL_5; level <= SK_LEVEL_6; level++) {
+        uint64_t each = level == SK_LEVEL_6 ? 2 : 0;
+        trial *run =
+            open_trial((uint8_t)level, "UPLINK CREATE up SERIES\r\nTS.ADD a 1 1\r\nTS.ADD b 2 1\r\nTS.ADD c 3 1");
+        assert_string_equal(pass_batch(run, 9, ""), "a@1 b@2 c@3");
+        assert_int_equal(count_rows(run), 1 + 3 * each);
+        say(run, "TS.MADD b 5 1 a 7 1 b 8 1 c 2 1");
+        assert_int_equal(figure(run, "depth"), 4);
+        assert_string_equal(pass_batch(run, 9, ""), "c@2 b@5 b@8 a@7");
+        assert_true(driver_reload(&run->d));
+        assert_int_equal(count_rows(run), 1 + 3 * each);
+        say(run, "DEL a");
+        say(run, "TS.DEL b - +");
+        assert_int_equal(count_rows(run), 1 + 2 * each);
+        assert_int_equal(figure(run, "depth") + figure(run, "lost"), 0);
+        say(run, "TS.ADD b 4 1");
+        assert_int_equal(say(run, "UPLINK DROP up")->integer, 1);
+        assert_int_equal(count_rows(run), 0);
+        close_trial(run);
+    }
+}
+
+static bool take_cursor(trial *run)
+{
+    sk_slice text = sk_resp_field(say(run, "UPLINK NEXT up COUNT 8"), "cursor")->text;
+    snprintf(run->cursors[0], CURSOR_MAX, "%.*s", (int)text.size, text.size ? (const char *)text.data : "");
+    return text.size;
+}
+
+// Each reload forgets the memos. The long key takes the way that decodes its row.
+static void cold_and_warm_machines_reach_one_digest(void **state)
+{
+    enum { SERIES = 150, ROUNDS = 8 };
+    trial *runs[2];
+    char line[512];
+    for (int k = 0; k < 2; k++) {
+        runs[k] = open_trial(SK_LEVEL_6, "UPLINK CREATE up SERIES\r\nUPLINK CREATE behind SERIES");
+        for (int i = 0; i < SERIES * ROUNDS; i++) {
+            int number = i * 7 % SERIES;
+            snprintf(line, sizeof line, "TS.ADD sensor-%0*d %d 1 RETENTION 700", number ? 20 : 400, number, 1 + i);
+            driver_ask(&runs[k]->d, line);
+            if (i % 10 == 9 && take_cursor(runs[k]))
+                assert_int_equal(say(runs[k], "UPLINK ACK up %s", runs[k]->cursors[0])->integer, 1);
+            if (k && i % 23 == 0) assert_true(driver_reload(&runs[k]->d));
+        }
+        assert_int_equal(figure(runs[k], "depth") + figure(runs[k], "sent") + figure(runs[k], "lost"), SERIES * ROUNDS);
+    }
+    sk_machine *warm = runs[0]->d.machine, *cold = runs[1]->d.machine;
+    assert_int_equal(warm->ops->digest(warm), cold->ops->digest(cold));
+    for (int k = 0; k < 2; k++) close_trial(runs[k]);
 }
 
 static void rejected_samples_can_be_sent_again(void **state)
@@ -596,6 +657,8 @@ int main(void)
         TALK_TEST(a_batch_that_changes_on_its_way_is_confirmed),
         cmocka_unit_test(a_backlog_goes_in_the_order_of_time),
         cmocka_unit_test(late_samples_do_not_bring_the_whole_series),
+        cmocka_unit_test(a_row_stays_until_its_series_or_its_uplink_goes),
+        cmocka_unit_test(cold_and_warm_machines_reach_one_digest),
         cmocka_unit_test(rejected_samples_can_be_sent_again),
         cmocka_unit_test(rejected_entries_can_be_sent_again),
         cmocka_unit_test(what_is_set_aside_is_bounded),

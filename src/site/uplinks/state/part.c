@@ -6,6 +6,7 @@
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/claim.h"
 #include "site/uplinks/state/series.h"
+#include "site/uplinks/state/shortcut.h"
 #include "site/uplinks/state/source.h"
 
 extern const sk_uplink_source_ops sk_uplink_stream, sk_uplink_series;

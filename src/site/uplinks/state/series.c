@@ -7,6 +7,7 @@
 //     'q', epoch, oldest waiting time, number -> nothing                 the order in which rows are served
 //     'g', epoch, number -> the spans of `again`, if there are several; the row has their hull
 //
+// From level 6 on, a row that an ACK empties stays until its series goes, with a count of 0 and without its place in 'q'.
 // A cursor has the oldest time that MAXAGE allowed, and for each row its number, its version, how far `again` and `fresh` were
 // read, and the digests.
 // A sample that lands in a span after NEXT has read there changes the version and widens `touched`; ACK then makes
@@ -17,6 +18,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "data/tree_memo.h"
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
@@ -28,11 +30,12 @@
 #include "site/uplinks/state/marks.h"
 #include "site/uplinks/state/meaning.h"
 #include "site/uplinks/state/members.h"
+#include "site/uplinks/state/row.h"
 #include "site/uplinks/state/source.h"
 #include "site/uplinks/state/time_heap.h"
 #include "wire/codec.h"
 
-enum { BY_KEY = 'k', BY_AGE = 'q', BY_NUMBER = 'r', LATE_SPANS = 'g' };
+enum { BY_KEY = SK_UPLINK_BY_KEY, BY_AGE = 'q', BY_NUMBER = SK_UPLINK_BY_NUMBER, LATE_SPANS = 'g' };
 enum { FRESH = SK_SPANS_MAX, SPANS };                  // the spans before FRESH are `again`
 enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 };    // of one UPLINK NEXT
 enum { CUT_SAMPLES_MAX = 64 * 1024 };                  // decoded, perhaps from flash, to choose one batch
@@ -52,23 +55,7 @@ typedef struct series_row {
     uint64_t touched_serial; // it holds while the uplink's is the same
 } series_row;
 
-#define ROW_NUMBERS(X)   \
-    X(queued)            \
-    X(count)             \
-    X(version)           \
-    X(again.from)        \
-    X(again.to)          \
-    X(spans[FRESH].from) \
-    X(spans[FRESH].to)   \
-    X(touched.from)      \
-    X(touched.to)        \
-    X(touched_serial)
-
-#define X(field) +SK_VARINT_SIZE_MAX // NOLINT(bugprone-macro-parentheses)
-enum { ROW_NUMBERS_SIZE_MAX = ROW_NUMBERS(X) };
-#undef X
-
-enum { NAME_START = 1 + 8, NAME_NUMBERS = 2 * 8 };
+enum { NAME_START = SK_UPLINK_NAME_START, NAME_NUMBERS = 2 * 8 };
 
 // The rows that a batch passes over, since their series cannot be read where they wait.
 typedef struct damaged_rows {
@@ -81,7 +68,8 @@ typedef struct row_visit {
     const sk_keyspace *keyspace;
     const sk_uplink *uplink;
     series_row row;
-    uint64_t counted; // in the uplink's depth
+    uint64_t counted; // in the uplink's depth; 0: it is not in BY_AGE
+    bool stays;       // when nothing waits
     bool has_spans;   // under LATE_SPANS
     sk_slice key;     // the caller's, or in `read_key`
     sk_buffer read_key, bytes;
@@ -108,20 +96,20 @@ static const sk_tree *table_of(const sk_keyspace *keyspace)
     return &keyspace->metadata.tables[SK_TABLE_UPLINKS];
 }
 
-// Good until the next call. One in BY_KEY lies in `bytes`.
+// Good until the next call.
 static sk_slice name_in(row_visit *visit, uint8_t index)
 {
-    uint8_t *at = visit->name;
-    *at++ = index;
-    at += sk_time_key(at, visit->uplink->epoch).size;
+    uint8_t *at = sk_uplink_name_begin(visit->name, index, visit->uplink->epoch);
     if (index == BY_AGE) at += sk_time_key(at, visit->row.queued).size;
-    if (index != BY_KEY) at += sk_time_key(at, visit->row.number).size;
-    sk_slice name = sk_slice_make(visit->name, (size_t)(at - visit->name));
-    if (index != BY_KEY) return name;
-    sk_buffer_clear(&visit->bytes);
-    uint8_t *first = sk_buffer_reserve(&visit->bytes, ROW_NUMBERS_SIZE_MAX + visit->key.size); // as its row will need
-    sk_slice_put(sk_slice_put(first, name), visit->key);
-    return sk_slice_make(first, name.size + visit->key.size);
+    at += sk_time_key(at, visit->row.number).size;
+    return sk_slice_make(visit->name, (size_t)(at - visit->name));
+}
+
+static sk_slice name_by_key(row_visit *visit, uint8_t small[static SK_UPLINK_ROOM_SIZE])
+{
+    uint8_t *first = sk_uplink_room(&visit->bytes, small, NAME_START + visit->key.size);
+    sk_slice_put(sk_uplink_name_begin(first, BY_KEY, visit->uplink->epoch), visit->key);
+    return sk_slice_make(first, NAME_START + visit->key.size);
 }
 
 static void end_visit(row_visit *visit)
@@ -164,16 +152,17 @@ static bool read_row(row_visit *visit, sk_slice bytes)
 {
     sk_reader reader = sk_reader_make(bytes);
 #define X(field) visit->row.field = sk_read_varint(&reader);
-    ROW_NUMBERS(X)
+    SK_UPLINK_ROW_NUMBERS(X)
 #undef X
     if (visit->row.touched_serial != visit->uplink->serial) visit->row.touched = NO_TIME;
     visit->counted = visit->row.count;
     visit->key = sk_read_bytes(&reader, sk_reader_left(&reader));
     read_late_spans(visit);
+    if (!visit->counted) visit->row.spans[FRESH] = NO_TIME;
     return !reader.bad;
 }
 
-static bool visit_number(row_visit *visit, uint64_t number)
+static bool visit_row(row_visit *visit, uint64_t number)
 {
     sk_value value;
     sk_tree_place place;
@@ -187,18 +176,25 @@ static bool visit_number(row_visit *visit, uint64_t number)
     return found;
 }
 
-// False: it has no row, and the visit is of an empty one.
+// False: nothing waits in it.
+static bool visit_number(row_visit *visit, uint64_t number)
+{
+    return visit_row(visit, number) && visit->counted;
+}
+
+// False: nothing of it waits, and the visit is of an empty row.
 static bool visit_key(row_visit *visit, sk_slice key)
 {
     sk_value value;
+    uint8_t room[SK_UPLINK_ROOM_SIZE];
     visit->key = key;
     const sk_tree *table = table_of(visit->keyspace);
-    bool found = sk_tree_recall(table, name_in(visit, BY_KEY), &(sk_tree_guess){0}, &value);
+    bool found = sk_tree_recall(table, name_by_key(visit, room), &(sk_tree_guess){0}, &value);
     visit->row.number = found ? value.meta : 0;
     found = found && sk_tree_recall(table, name_in(visit, BY_NUMBER), &visit->by_number, &value) &&
             read_row(visit, value.bytes);
     visit->key = key;
-    if (found) return true;
+    if (found) return visit->counted;
     visit->row = (series_row){.touched = NO_TIME};
     wait_for_none(&visit->row);
     visit->counted = 0;
@@ -239,38 +235,51 @@ static bool visit_oldest(row_visit *visit)
     return visit_next(visit, &queue);
 }
 
-// Or removes it, if nothing waits. The caller puts the uplink.
+// Among all rows, also those in which nothing waits.
+static bool visit_first(row_visit *visit)
+{
+    sk_tree_cursor rows;
+    sk_slice name, group = sk_slice_make(name_in(visit, BY_NUMBER).data, NAME_START);
+    sk_tree_seek(&rows, table_of(visit->keyspace), group);
+    return sk_tree_next(&rows, &name, NULL) && name.size == NAME_START + SK_TIME_KEY_SIZE &&
+           sk_text_begins(name, group) && visit_row(visit, sk_time_of_key(name.data + NAME_START));
+}
+
+// Or removes it, if nothing waits and it does not stay. The caller puts the uplink.
 static void store_row(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit)
 {
     sk_metadata *metadata = &keyspace->metadata;
     series_row *row = &visit->row;
+    uint8_t room[SK_UPLINK_ROOM_SIZE];
     row->again = sk_spans_hull(row->spans);
     time_span all = sk_span_hull(row->again, row->spans[FRESH]);
-    bool stored = row->number, moves = !stored || row->queued != all.from;
-    row->count = sk_span_is_empty(all) ? 0 : row->count ? row->count : 1;
+    bool stored = row->number, waits = !sk_span_is_empty(all);
+    bool keeps_place = visit->counted && waits && row->queued == all.from;
+    row->count = !waits ? 0 : row->count ? row->count : 1;
     uplink->depth = sk_minus(uplink->depth, visit->counted) + row->count;
-    if (stored && (moves || sk_span_is_empty(all)))
+    if (visit->counted && !keeps_place)
         sk_metadata_remove_near(metadata, SK_TABLE_UPLINKS, &visit->by_age, name_in(visit, BY_AGE));
-    if (!stored && !sk_span_is_empty(all)) row->number = ++uplink->rows;
+    if (!stored && waits) row->number = ++uplink->rows;
     store_late_spans(metadata, visit);
-    if (sk_span_is_empty(all)) {
-        if (stored) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_KEY));
+    if (!waits && !visit->stays) {
+        if (stored) sk_metadata_remove(metadata, SK_TABLE_UPLINKS, name_by_key(visit, room));
         if (stored) sk_metadata_remove_near(metadata, SK_TABLE_UPLINKS, &visit->by_number, name_in(visit, BY_NUMBER));
         return;
     }
-    row->queued = all.from;
+    if (waits) row->queued = all.from;
+    else
+        row->spans[FRESH] =
+            (time_span){row->queued, SK_TIME_MAX}; // never read: it keeps the row's size, and so its cell
     row->touched_serial = uplink->serial;
-    if (!stored) sk_metadata_put(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_KEY), (sk_slice){0}, row->number);
-    if (moves) sk_metadata_put(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_AGE), (sk_slice){0}, row->number);
-    sk_buffer_clear(&visit->bytes);
-    uint8_t *first = sk_buffer_reserve(&visit->bytes, ROW_NUMBERS_SIZE_MAX + visit->key.size), *at = first;
+    if (!stored) sk_metadata_put(metadata, SK_TABLE_UPLINKS, name_by_key(visit, room), (sk_slice){0}, row->number);
+    if (waits && !keeps_place)
+        sk_metadata_put(metadata, SK_TABLE_UPLINKS, name_in(visit, BY_AGE), (sk_slice){0}, row->number);
+    uint8_t *first = sk_uplink_room(&visit->bytes, room, SK_UPLINK_ROW_NUMBERS_SIZE_MAX + visit->key.size), *at = first;
 #define X(field) at = sk_put_varint(at, row->field);
-    ROW_NUMBERS(X)
+    SK_UPLINK_ROW_NUMBERS(X)
 #undef X
-    visit->bytes.size = (size_t)(at - first);
-    sk_buffer_append_slice(&visit->bytes, visit->key);
-    sk_metadata_put_again(metadata, SK_TABLE_UPLINKS, &visit->by_number, name_in(visit, BY_NUMBER),
-                          sk_buffer_slice(&visit->bytes), 0);
+    sk_slice bytes = sk_slice_make(first, (size_t)(sk_slice_put(at, visit->key) - first));
+    sk_metadata_put_again(metadata, SK_TABLE_UPLINKS, &visit->by_number, name_in(visit, BY_NUMBER), bytes, 0);
 }
 
 // Lets a span begin with its first sample from `time` on.
@@ -359,6 +368,7 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
     }
     if (event->kind == SK_SERIES_APPEARED) sk_uplink_judge_member(keyspace, uplink, event->key, event->series);
     if (event->kind == SK_SERIES_DROPPING) sk_uplink_judge_member(keyspace, uplink, event->key, NULL);
+    if (event->kind == SK_SERIES_DROPPING && !waits) store_row(keyspace, uplink, visit); // a row that has stayed
     bool removes = event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_DROPPING;
     time_span span =
         event->kind == SK_SERIES_REMOVING ? (time_span){event->from, event->to} : (time_span){0, SK_TIME_MAX};
@@ -379,15 +389,13 @@ static void hear(sk_keyspace *keyspace, sk_uplink *uplink, row_visit *visit, con
     if (!removes) sk_uplink_announce(keyspace, uplink);
 }
 
-void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event)
+void sk_uplink_series_hear(sk_keyspace *keyspace, size_t index, const sk_series_event *event)
 {
     sk_uplink uplink;
+    // Which of them it had sent is forgotten, so if it has lost any, they all wait like late ones.
+    if (!sk_uplink_at(keyspace, index, &uplink) || (event->kind == SK_SERIES_RETURNED && !uplink.lost)) return;
     row_visit visit = {.keyspace = keyspace, .uplink = &uplink};
-    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
-        // Which of them it had sent is forgotten, so if it has lost any, they all wait like late ones.
-        if (event->kind == SK_SERIES_RETURNED && !uplink.lost) continue;
-        if (uplink.kind == SK_UPLINK_SERIES) hear(keyspace, &uplink, &visit, event);
-    }
+    hear(keyspace, &uplink, &visit, event);
     end_visit(&visit);
 }
 
@@ -453,7 +461,7 @@ static void end(sk_command_call *call, sk_uplink *uplink)
 {
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
     sk_uplink_forget_members(call->keyspace, uplink);
-    while (visit_oldest(&visit)) {
+    while (visit_first(&visit)) {
         wait_for_none(&visit.row);
         store_row(call->keyspace, uplink, &visit);
         sk_keyspace_pace(call->keyspace, 4);
@@ -816,7 +824,7 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     }
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0;
-    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
+    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .stays = call->context->level >= SK_LEVEL_6};
     sk_series series;
     bool same = true;
     uint64_t failures = sk_flash_failure_count(call->keyspace->flash);

@@ -10,6 +10,7 @@ void sk_uplinks_reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *s
 // Lets the samples in these SK_SPANS_MAX spans wait again. The caller puts the uplink.
 void sk_uplink_series_again(sk_keyspace *keyspace, sk_uplink *uplink, sk_slice key, const sk_series *series,
                             const sk_time_span *spans);
-void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event);
+// Tells the uplink at this index, which is one of series.
+void sk_uplink_series_hear(sk_keyspace *keyspace, size_t index, const sk_series_event *event);
 
 #endif

@@ -4,10 +4,11 @@
 #include "base/words.h"
 #include "redis/keyspace/collection.h"
 #include "redis/notice.h"
-#include "wire/codec.h"
+#include "site/uplinks/state/splice.h"
 
 // With FLAG_LIMITED, from level 4 on, the maker and the pattern of keys follow the source.
 enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2, FLAG_LIMITED = 4, FLAG_MEMBERS = 8 };
+enum { ROW_SIZE_MAX = 16 * SK_VARINT_SIZE_MAX + SK_UPLINK_SOURCE_MAX + SK_UPLINK_KEYS_MAX };
 
 #define NUMBERS(X)     \
     X(age_max_ms)      \
@@ -21,6 +22,8 @@ enum { HEAD = 'a', FLAG_TRIM = 1, FLAG_LOSING = 2, FLAG_LIMITED = 4, FLAG_MEMBER
     X(last.sequence)   \
     X(depth)           \
     X(rows)
+
+enum { BEFORE_EPOCH = 1, BETWEEN_SERIAL_AND_DEPTH = 6 }; // of these numbers
 
 static const sk_tree *table_of(const sk_keyspace *keyspace)
 {
@@ -85,8 +88,7 @@ bool sk_uplink_at(const sk_keyspace *keyspace, size_t index, sk_uplink *out)
 
 void sk_uplink_put(sk_keyspace *keyspace, const sk_uplink *uplink)
 {
-    uint8_t key[1 + SK_UPLINK_NAME_MAX], bytes[16 * SK_VARINT_SIZE_MAX + SK_UPLINK_SOURCE_MAX + SK_UPLINK_KEYS_MAX],
-        *at = bytes;
+    uint8_t key[1 + SK_UPLINK_NAME_MAX], bytes[ROW_SIZE_MAX], *at = bytes;
     bool is_limited = uplink->maker || uplink->keys_size;
     *at++ = (uint8_t)uplink->kind;
     *at++ = (uint8_t)((uplink->trim ? FLAG_TRIM : 0) | (uplink->losing ? FLAG_LOSING : 0) |
@@ -113,10 +115,48 @@ void sk_uplink_remove(sk_keyspace *keyspace, const sk_uplink *uplink)
     sk_metadata_remove(&keyspace->metadata, SK_TABLE_UPLINKS, key_of(sk_uplink_name(uplink), key));
 }
 
-void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink)
+static void announce(const sk_keyspace *keyspace, sk_slice name)
 {
     sk_notice_add(keyspace->machine.notices,
-                  &(sk_notice){.kind = SK_NOTICE_KEY, .name = sk_uplink_name(uplink), .text = sk_slice_text("uplink")});
+                  &(sk_notice){.kind = SK_NOTICE_KEY, .name = name, .text = sk_slice_text("uplink")});
+}
+
+void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink)
+{
+    announce(keyspace, sk_uplink_name(uplink));
+}
+
+bool sk_uplink_glance_at(const sk_keyspace *keyspace, size_t index, sk_uplink_glance *out)
+{
+    sk_slice key;
+    sk_value row;
+    if (!sk_tree_at(table_of(keyspace), index, &key, &row) || !key.size || key.data[0] != HEAD) return false;
+    if (key.size > 1 + SK_UPLINK_NAME_MAX || row.bytes.size < 2 || row.bytes.size > ROW_SIZE_MAX) return false;
+    out->index = index;
+    out->key = key;
+    out->row = row.bytes;
+    out->kind = row.bytes.data[0];
+    out->has_members = row.bytes.data[1] & FLAG_MEMBERS;
+    sk_reader reader = sk_reader_make(sk_slice_make(row.bytes.data + 2, row.bytes.size - 2));
+    sk_skip_varints(&reader, BEFORE_EPOCH);
+    out->epoch = sk_read_varint(&reader);
+    out->serial = sk_read_varint(&reader);
+    sk_skip_varints(&reader, BETWEEN_SERIAL_AND_DEPTH);
+    const uint8_t *at_depth = reader.at;
+    out->depth = sk_read_varint(&reader);
+    out->stored_depth = sk_slice_make(at_depth, (size_t)(reader.at - at_depth));
+    return !reader.bad;
+}
+
+void sk_uplink_deepen(sk_keyspace *keyspace, const sk_uplink_glance *uplink, uint64_t more)
+{
+    uint8_t bytes[ROW_SIZE_MAX + SK_VARINT_SIZE_MAX];
+    sk_slice row = uplink->row, depth = uplink->stored_depth;
+    uint8_t *at = sk_put_varint(sk_splice(bytes, row.data, depth.data), uplink->depth + more);
+    at = sk_splice(at, depth.data + depth.size, row.data + row.size);
+    announce(keyspace, sk_slice_make(uplink->key.data + 1, uplink->key.size - 1));
+    sk_metadata_put_again(&keyspace->metadata, SK_TABLE_UPLINKS, &(sk_tree_guess){{(uint16_t)uplink->index}},
+                          uplink->key, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
 }
 
 bool sk_uplink_reads(const sk_uplink *uplink, sk_slice key)

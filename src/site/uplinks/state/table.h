@@ -75,4 +75,16 @@ bool sk_uplink_is_trimmed(const sk_keyspace *keyspace, const sk_uplink *uplink);
 // Wakes those who wait in UPLINK NEXT.
 void sk_uplink_announce(const sk_keyspace *keyspace, const sk_uplink *uplink);
 
+// What a new sample needs of an uplink, which is cheaper than a copy. Good until the table is written.
+typedef struct sk_uplink_glance {
+    size_t index;
+    enum sk_uplink_kind kind;
+    bool has_members;
+    uint64_t epoch, serial, depth;
+    sk_slice key, row, stored_depth; // the last is a part of `row`
+} sk_uplink_glance;
+
+bool sk_uplink_glance_at(const sk_keyspace *keyspace, size_t index, sk_uplink_glance *out);  // as sk_uplink_at
+void sk_uplink_deepen(sk_keyspace *keyspace, const sk_uplink_glance *uplink, uint64_t more); // and announces it
+
 #endif
