@@ -533,7 +533,9 @@ static sk_ns look_at(sk_mqtt_connection *connection, sk_ns now)
     sk_ns limit = (sk_ns)connection->keep_alive_s * 1500 * SK_MS;
     sk_ns at = !limit ? SK_NEVER : (client->stalled ? now : client->active) + limit;
     if (now >= at) sk_mqtt_close(connection, SK_MQTT_KEEP_ALIVE_TIMEOUT, "it has been silent");
-    return now < client->active + SK_MQTT_IDLE_AFTER ? sk_earlier(at, client->active + SK_MQTT_IDLE_AFTER) : at;
+    sk_ns idle_at = client->active + SK_MQTT_IDLE_AFTER;
+    // Buffers can wait a little. Else a site whose devices report in turn would sweep without a rest.
+    return now < idle_at ? sk_earlier(at, idle_at < now + SK_S ? now + SK_S : idle_at) : at;
 }
 
 // One pass over all connections serves all deadlines of a quarter of a second.
