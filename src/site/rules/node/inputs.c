@@ -1,6 +1,7 @@
 #include "site/rules/node/inputs.h"
 
 #include "base/alloc.h"
+#include "base/assert.h"
 #include "site/rules/state/index.h"
 
 static sk_ordered_key reader_key(const sk_rule_inputs *inputs, const sk_watched_input *input)
@@ -64,7 +65,7 @@ void sk_inputs_clear(sk_rule_inputs *inputs)
         sk_free(input);
     }
     sk_ordered_clear(&inputs->by_group);
-    sk_ordered_clear(&inputs->by_due);
+    sk_buffer_deinit(&inputs->by_due);
     inputs->survey = 0;
 }
 
@@ -76,15 +77,56 @@ sk_watched_input *sk_inputs_next(const sk_ordered *map, sk_ordered_key *at)
     return input;
 }
 
+// ---- Deadlines ----
+
+static sk_watched_input **heap_of(const sk_rule_inputs *inputs)
+{
+    return (sk_watched_input **)(void *)inputs->by_due.data;
+}
+
+static bool is_before(const sk_watched_input *one, const sk_watched_input *other)
+{
+    return one->due != other->due ? one->due < other->due : one->identity < other->identity;
+}
+
+// Puts the input into the heap, where the place `at` is vacant.
+static void settle(sk_rule_inputs *inputs, sk_watched_input *input, size_t at)
+{
+    sk_watched_input **heap = heap_of(inputs);
+    size_t count = inputs->by_due.size / sizeof(sk_watched_input *);
+    for (; at && is_before(input, heap[(at - 1) / 2]); at = (at - 1) / 2) {
+        heap[at] = heap[(at - 1) / 2];
+        heap[at]->place = at;
+    }
+    for (size_t child; (child = 2 * at + 1) < count; at = child) {
+        child += child + 1 < count && is_before(heap[child + 1], heap[child]);
+        if (!is_before(heap[child], input)) break;
+        heap[at] = heap[child];
+        heap[at]->place = at;
+    }
+    heap[at] = input;
+    input->place = at;
+}
+
 void sk_inputs_plan(sk_rule_inputs *inputs, sk_watched_input *input, sk_ns due)
 {
     if (input->due == due) return;
-    if (due != SK_NEVER) list(&inputs->by_due, SK_ORDERED_KEY(due, input->identity, 0), input);
-    if (input->due != SK_NEVER) sk_ordered_remove(&inputs->by_due, SK_ORDERED_KEY(input->due, input->identity, 0));
+    if (input->due == SK_NEVER) {
+        input->place = inputs->by_due.size / sizeof(sk_watched_input *);
+        sk_buffer_append(&inputs->by_due, &input, sizeof(sk_watched_input *));
+    }
+    SK_ASSERT(heap_of(inputs)[input->place] == input);
     input->due = due;
+    sk_watched_input *moved = input;
+    if (due == SK_NEVER) {
+        inputs->by_due.size -= sizeof(sk_watched_input *);
+        moved = heap_of(inputs)[inputs->by_due.size / sizeof(sk_watched_input *)];
+        if (moved == input) return;
+    }
+    settle(inputs, moved, input->place);
 }
 
 sk_watched_input *sk_inputs_earliest(const sk_rule_inputs *inputs)
 {
-    return sk_inputs_next(&inputs->by_due, &(sk_ordered_key){0});
+    return inputs->by_due.size ? heap_of(inputs)[0] : NULL;
 }

@@ -15,6 +15,7 @@ typedef struct sk_watched_input {
     uint32_t space;
     uint32_t survey; // the last that has found it
     sk_ns due;
+    size_t place;               // in `by_due`
     uint64_t clock_ms, wall_ms; // when it was last judged; 0: never
     sk_series_memory memory;
     sk_input_verdict verdict;
@@ -38,7 +39,7 @@ typedef struct sk_rule_inputs {
     uint64_t rule;
     sk_ordered *readers; // of all rules: hash of the key, rule, identity
     sk_ordered by_group; // group, selector, identity
-    sk_ordered by_due;   // due, identity
+    sk_buffer by_due;    // pointers, as a binary heap by due and identity
     uint32_t survey;     // counts them
     uint64_t found;      // by the one under way
 } sk_rule_inputs;
@@ -50,7 +51,7 @@ void sk_inputs_remove_unfound(sk_rule_inputs *inputs, void (*note)(sk_ordered *g
                               sk_ordered *groups);
 void sk_inputs_clear(sk_rule_inputs *inputs);
 
-// The first entry from `at` on, in any of the three maps. `at` moves behind it. NULL: there is none.
+// The first entry from `at` on, in either map. `at` moves behind it. NULL: there is none.
 sk_watched_input *sk_inputs_next(const sk_ordered *map, sk_ordered_key *at);
 
 void sk_inputs_plan(sk_rule_inputs *inputs, sk_watched_input *input, sk_ns due);

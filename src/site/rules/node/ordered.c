@@ -63,6 +63,20 @@ bool sk_ordered_from(const sk_ordered *map, sk_ordered_key *key, void *out, size
     return true;
 }
 
+void sk_ordered_seek(const sk_ordered *map, sk_ordered_key key, sk_tree_cursor *cursor)
+{
+    uint8_t room[KEY_SIZE];
+    sk_tree_seek(cursor, &map->tree, spell(room, key));
+}
+
+bool sk_ordered_step(sk_tree_cursor *cursor, void *out, size_t size)
+{
+    sk_value value;
+    if (!sk_tree_next(cursor, NULL, &value)) return false;
+    copy(out, size, &value);
+    return true;
+}
+
 uint64_t sk_ordered_count(const sk_ordered *map, uint64_t first)
 {
     uint8_t room[KEY_SIZE];
