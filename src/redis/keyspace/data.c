@@ -97,9 +97,24 @@ uint64_t sk_entry_bytes_in_series(sk_slice key, const sk_value *value)
     return key.size + sk_collection_bytes(sk_value_branch(value)) + KEY_OVERHEAD;
 }
 
+// Each sample takes its series out of the sums and puts it back, so this does at once what the two below do step by step.
+// `sign` is 1 or -1. False: it is no series.
+static bool count_series(sk_keyspace *keyspace, sk_slice key, const sk_value *value, int sign)
+{
+    if (value->tag != SK_TYPE_SERIES) return false;
+    const sk_branch *series = sk_value_branch(value);
+    uint64_t times = (uint64_t)sign, bytes = sk_collection_bytes(series);
+    keyspace->content += times * sk_hash_mix(sk_hash64(value->tag, key.data, key.size), sk_collection_hash(series));
+    keyspace->collected += times * bytes;
+    keyspace->in_series += times * (key.size + bytes + KEY_OVERHEAD);
+    sk_history_sums_add(&keyspace->history, series, sign);
+    return true;
+}
+
 // A value enters the sums and indexes of the key space, or leaves them.
 static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
+    if (count_series(keyspace, key, value, 1)) return;
     share own = share_of(key, value);
     keyspace->content += own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;
@@ -113,6 +128,7 @@ static void count_in(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 
 static void count_out(sk_keyspace *keyspace, sk_slice key, const sk_value *value)
 {
+    if (count_series(keyspace, key, value, -1)) return;
     share own = share_of(key, value);
     keyspace->content -= own.hash;
     if ((value->tag & SK_TYPE_MASK) == SK_TYPE_STRING) return;

@@ -19,7 +19,10 @@ sk_device sk_device_read(sk_slice bytes)
 {
     sk_device device = {0};
     sk_reader reader = sk_reader_make(bytes);
-    for (size_t i = 0; i < SK_DEVICE_FIELDS && sk_reader_left(&reader); i++) device.fields[i] = sk_read_sized(&reader);
+    for (size_t i = 0; i < SK_DEVICE_FIELDS && reader.at < reader.end; i++) {
+        if (*reader.at || reader.bad) device.fields[i] = sk_read_sized(&reader);
+        else device.fields[i].data = ++reader.at; // most are empty
+    }
     return device;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/words.h"
+#include "data/tree_memo.h"
 #include "mqtt/topic.h"
 
 // ---- Rows ----
@@ -46,14 +47,16 @@ bool sk_device_row_get(const sk_keyspace *keyspace, const sk_device_key *key, sk
 bool sk_device_row_get_in(const sk_tree *table, const sk_device_key *key, sk_value *out)
 {
     key_bytes text;
+    // Rules read these two for each reading.
+    if (key->row == SK_DEVICE_ROW_RECORD || key->row == SK_DEVICE_ROW_PRESENCE)
+        return sk_tree_recall(table, spell(&text, key), &(sk_tree_guess){0}, out);
     return sk_tree_get(table, spell(&text, key), out);
 }
 
 bool sk_device_get_in(const sk_tree *table, sk_slice id, sk_device *out)
 {
-    key_bytes text;
     sk_value row;
-    bool found = sk_tree_get(table, spell(&text, SK_DEVICE_KEY(RECORD, id)), &row);
+    bool found = sk_device_row_get_in(table, SK_DEVICE_KEY(RECORD, id), &row);
     *out = found ? sk_device_read(row.bytes) : (sk_device){0};
     return found;
 }

@@ -1,6 +1,8 @@
 #include "site/rules/state/search.h"
 
+#include "base/text.h"
 #include "site/rules/state/index.h"
+#include "site/series/state/record.h"
 
 _Static_assert(SK_RULE_ROW_LISTED == SK_RULE_ROW_STAMP + 1, "the listed rules follow the stamp");
 
@@ -28,12 +30,30 @@ void sk_rule_search_begin(sk_rule_search *search, const sk_keyspace *keyspace, s
     search->found_listed = false;
 }
 
+// The next WATCHER row with the hash of the key; `rest` is its id and its series. Most series have one rule or none, so a
+// look at the row behind it saves a search.
+static bool next_watcher(sk_rule_search *search, sk_slice *rest, sk_value *row)
+{
+    const sk_tree *table = sk_rule_table(search->keyspace);
+    uint8_t bytes[1 + SK_TIME_KEY_SIZE] = {SK_RULE_ROW_WATCHER};
+    sk_slice group = sk_slice_make(bytes, 1 + sk_time_key(bytes + 1, sk_rule_index_hash(search->key)).size), behind;
+    sk_tree_cursor cursor;
+    if (search->at) sk_tree_seek_at(&cursor, table, sk_tree_rank(table, group) + search->at);
+    else sk_tree_seek(&cursor, table, group);
+    search->at++;
+    if (!sk_tree_next(&cursor, rest, row) || !sk_text_begins(*rest, group)) return false;
+    *rest = sk_text_after(*rest, group.size);
+    if (!sk_tree_next(&cursor, &behind, NULL) || !sk_text_begins(behind, group)) search->among = SK_AMONG_NONE;
+    return true;
+}
+
 // The next rule's id and name, which is borrowed from the table. The id is 0 for a row that is to be passed over.
 static bool next_candidate(sk_rule_search *search, uint64_t *id, sk_slice *name)
 {
     const sk_keyspace *keyspace = search->keyspace;
     sk_value row;
     sk_slice rest;
+    if (search->among == SK_AMONG_NONE) return false;
     if (search->among != SK_AMONG_WATCHERS) {
         bool among_all = search->among == SK_AMONG_ALL;
         const sk_rule_row group = {.kind = among_all ? SK_RULE_ROW_RULE : SK_RULE_ROW_LISTED};
@@ -44,8 +64,7 @@ static bool next_candidate(sk_rule_search *search, uint64_t *id, sk_slice *name)
         search->among = SK_AMONG_WATCHERS;
         search->at = 0;
     }
-    const sk_rule_row *group = SK_RULE_ROW(WATCHER, .count = 1, .numbers = {sk_rule_index_hash(search->key)});
-    if (!sk_rule_row_at(keyspace, group, search->at++, &rest, &row)) return false;
+    if (!next_watcher(search, &rest, &row)) return false;
     *id = sk_rule_take_number(&rest);
     *name = row.bytes;
     bool has_had_turn = search->found_listed && sk_rule_row_exists(keyspace, SK_RULE_ROW(LISTED, .name = *name));

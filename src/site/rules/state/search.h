@@ -16,7 +16,7 @@ typedef struct sk_rule_search {
     sk_rule_track track;
     bool has_track;
 
-    enum { SK_AMONG_ALL, SK_AMONG_LISTED, SK_AMONG_WATCHERS } among;
+    enum { SK_AMONG_ALL, SK_AMONG_LISTED, SK_AMONG_WATCHERS, SK_AMONG_NONE } among;
     uint64_t at;
     bool found_listed;
 } sk_rule_search;

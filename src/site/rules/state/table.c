@@ -32,6 +32,12 @@ static void key_end(row_key *key)
     if (key->large) sk_free(key->large);
 }
 
+// These are read or written for each sample, and are mostly there.
+static bool is_recalled(const sk_rule_row *row)
+{
+    return row->kind == SK_RULE_ROW_TRACK || row->kind == SK_RULE_ROW_RULE || row->kind == SK_RULE_ROW_COUNT;
+}
+
 bool sk_rule_row_get(const sk_keyspace *keyspace, const sk_rule_row *row, sk_value *out)
 {
     return sk_rule_row_get_in(sk_rule_table(keyspace), row, out);
@@ -41,8 +47,8 @@ bool sk_rule_row_get_in(const sk_tree *table, const sk_rule_row *row, sk_value *
 {
     row_key key;
     key_begin(&key, row);
-    bool found = row->kind == SK_RULE_ROW_TRACK ? sk_tree_recall(table, key.slice, &(sk_tree_guess){0}, out)
-                                                : sk_tree_get(table, key.slice, out);
+    bool found = is_recalled(row) ? sk_tree_recall(table, key.slice, &(sk_tree_guess){0}, out)
+                                  : sk_tree_get(table, key.slice, out);
     key_end(&key);
     if (!found) *out = (sk_value){0};
     return found;
@@ -116,9 +122,12 @@ static void change(sk_rule_editor *editor, const sk_rule_row *row, sk_metadata_e
     edit.table = SK_TABLE_RULES;
     edit.key = key_begin(&key, row);
     sk_metadata *metadata = &editor->keyspace->metadata;
+    sk_tree_guess guess = {0};
     if (editor->edit) editor->edit(editor, edit);
-    else if (edit.kind == SK_EDIT_PUT) sk_metadata_put(metadata, edit.table, edit.key, edit.bytes, edit.number);
-    else sk_metadata_remove(metadata, edit.table, edit.key);
+    else if (edit.kind != SK_EDIT_PUT) sk_metadata_remove(metadata, edit.table, edit.key);
+    else if (is_recalled(row) && sk_tree_recall(sk_rule_table(editor->keyspace), edit.key, &guess, &(sk_value){0}))
+        sk_metadata_put_again(metadata, edit.table, &guess, edit.key, edit.bytes, edit.number);
+    else sk_metadata_put(metadata, edit.table, edit.key, edit.bytes, edit.number);
     key_end(&key);
 }
 

@@ -9,7 +9,7 @@ void sk_labels_add(sk_buffer *labels, sk_slice name, sk_slice value)
 }
 
 // Nearly all sizes have one byte. False: not these, or the label is cut short.
-static bool next_short(sk_slice *labels, sk_slice *name, sk_slice *value)
+static inline bool next_short(sk_slice *labels, sk_slice *name, sk_slice *value)
 {
     const uint8_t *at = labels->data;
     if (labels->size < 2 || at[0] >= 0x80 || at[0] > labels->size - 2) return false;
@@ -33,9 +33,10 @@ bool sk_labels_next(sk_slice *labels, sk_slice *name, sk_slice *value)
 
 bool sk_labels_get(sk_slice labels, sk_slice name, sk_slice *value)
 {
-    for (sk_slice each; sk_labels_next(&labels, &each, value);) {
-        if (sk_slice_equal(each, name)) return true;
+    for (sk_slice each; labels.size && (next_short(&labels, &each, value) || sk_labels_next(&labels, &each, value));) {
+        if (each.size == name.size && sk_slice_equal(each, name)) return true;
     }
+    *value = (sk_slice){0};
     return false;
 }
 

@@ -1,5 +1,6 @@
 #include "site/series/state/series.h"
 
+#include "data/tree_memo.h"
 #include "redis/keyspace/data.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/record.h"
@@ -7,7 +8,7 @@
 static bool get_ordered(const sk_series_store *store, sk_slice key, sk_series *out)
 {
     sk_value value;
-    if (!sk_tree_get(&store->keys, key, &value) || !sk_is_series(&value)) return false;
+    if (!sk_tree_recall(&store->keys, key, &(sk_tree_guess){0}, &value) || !sk_is_series(&value)) return false;
     sk_series_view(sk_value_branch(&value), out);
     return !sk_expired(value.meta, store->clock_ms);
 }
