@@ -10,6 +10,7 @@
 #include "kit/terminal.h"
 
 enum { COLUMNS_MAX = 16, WIDTH_MAX = 40 }; // a wider cell pushes the rest of its row aside
+enum { SHORT_DIGITS = 15 };
 
 // ---- JSON ----
 
@@ -18,8 +19,27 @@ bool sk_output_wants_json(const sk_arguments *arguments)
     return arguments->wants_json;
 }
 
+// Whether SHORT_DIGITS give each of its numbers exactly.
+static bool has_short_numbers(json_t *value)
+{
+    if (json_is_real(value)) {
+        char text[32];
+        snprintf(text, sizeof text, "%.*g", SHORT_DIGITS, json_real_value(value));
+        return strtod(text, NULL) == json_real_value(value);
+    }
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (!has_short_numbers(json_array_get(value, i))) return false;
+    }
+    for (void *at = json_object_iter(value); at; at = json_object_iter_next(value, at)) {
+        if (!has_short_numbers(json_object_iter_value(at))) return false;
+    }
+    return true;
+}
+
+// With its 17 digits, Jansson would write 0.24 as 0.23999999999999999.
 static void print_json(const json_t *value, size_t flags)
 {
+    if (has_short_numbers((json_t *)value)) flags |= JSON_REAL_PRECISION(SHORT_DIGITS);
     char *text = json_dumps(value, flags | JSON_ENCODE_ANY | JSON_PRESERVE_ORDER);
     sk_terminal_print_json(text ? text : "null");
     free(text);

@@ -110,6 +110,16 @@ def export_and_plot(series):
     check(series("plot", "long", "--to", "2100-01-01T00:00:00Z")[0].endswith("2100-01-01T00:00:00Z\n"), "--to is not obeyed")
 
 
+def totals_for_people(series: Tool) -> None:
+    series.site.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
+    series("import", "monthly", "-", text="2023-11-30,1\n2023-12-30,1.1\n2024-01-29,1.34\n2024-03-03,1.5\n2024-04-01,2\n")
+    export = ("export", "monthly", "--by", "month", "--aggregate", "increase", "--tz", "+00:00", "--during")
+    check('"value": 0.24,' in series(*export, "2024-01", "--json")[0], "the export's number")
+    check(", 0.072]" in series("query", "increase(monthly[1d]) * 0.3", "--tz", "+00:00", "--during", "2024-01", "--json")[0], "the query's number")
+    rows, said = series(*export, "2024-02")
+    check(rows == 'time,"monthly"\n' and "guess in monthly" in said, (rows, said))
+
+
 def alarms(series):
     site = series.site
     for at, value in enumerate((20, 95, 88, 80, 20)):
@@ -166,6 +176,7 @@ def main():
         for part in (saved_forms, unclear_files, long_form, export_and_plot, alarms):
             part(series)
         topics(site, series)
+        totals_for_people(series)
 
 
 run(main)

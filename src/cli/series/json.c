@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "cli/series/periods.h"
 #include "kit/output.h"
 
 json_t *sk_series_json_value(double value)
@@ -22,7 +23,7 @@ static json_t *series_json(const sk_resp_value *entry, const uint64_t *edges, si
     for (size_t i = 0, period = 0; i < rows->count; i++) {
         sk_sample sample = sk_series_row(&rows->items[i], 1);
         while (period < count && edges[period + 1] < sample.time) period++;
-        if (period < count) sample.time = edges[period];
+        if (period < count) sample = (sk_sample){edges[period], sk_period_round(sample.value)};
         json_array_append_new(samples, json_pack("[Io]", (json_int_t)sample.time, sk_series_json_value(sample.value)));
     }
     return json_pack("{s:o, s:o}", "labels", labels, "samples", samples);

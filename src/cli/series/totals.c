@@ -164,7 +164,8 @@ static bool add_row(total_export *job, sk_window period)
 static int add_pages(total_export *job)
 {
     uint64_t from = job->session->from;
-    int code = skip_empty_periods(job, &from);
+    // The first periods that the user has chosen may have notes, even if they have no value.
+    int code = from ? 0 : skip_empty_periods(job, &from);
     while (!code && from < job->end && !ferror(stdout)) {
         size_t count_max = job->takes_edges ? PAGE_PERIODS : 1;
         job->edges[0] = from;
