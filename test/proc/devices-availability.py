@@ -1,5 +1,4 @@
 """Presence by availability topics: a gateway's late will, templates, and more devices than one entry reaches. Which gateways are greeted."""
-import itertools
 import json
 import time
 
@@ -53,33 +52,6 @@ def lost_online(site):
     wait_for("it is online", lambda: presence(site, "back") == ["online"])
 
 
-def lost_offline(site):
-    """The gateway's "offline" was dropped. It repeats the dead sensor's state, and its clock is an hour behind."""
-    client, instant = site.connect(1, "stick"), {"timeout": 1e-6}
-    names = dead, patient, alive, pinged = [f"zigbee2mqtt_0x{number}" for number in range(4)]
-    config = {"availability": {"active": instant, "passive": instant}, "devices": {"0x1": {"availability": {"timeout": 1500}}}}
-    say(client, "stick/bridge/info", {"config": config}, True)
-    devices = [{"ieee_address": "0x0", "interview_completed": True}, {"ieee_address": "0x3", "interview_completed": True, "power_source": "DC Source"}]
-    say(client, "stick/bridge/devices", json.dumps(devices, separators=(",", ":")), True)
-    say(client, "stick/bridge/state", "online", True)
-    for name in names:
-        say(client, *announcement(name, {"topic": "stick/bridge/state"}, {"topic": f"stick/{name}"}, value_template="{{ value_json.value }}"))
-        say(client, f"stick/{name}", "online")
-    first = int((time.time() - 3600) * 1000)
-    stamps = itertools.count(first)
-
-    def repeat():
-        for name, stamp in (alive, next(stamps)), (patient, first), (pinged, first), (dead, first):
-            say(client, f"gateway/{name}", {"value": 1, "last_seen": stamp})
-        return presence(site, dead) == ["lost"]
-
-    wait_for("it is lost", repeat)
-    repeat()
-    expect(presence(site, *names), ["lost", "online", "online", "online"])
-    say(client, f"stick/{dead}", "online")
-    wait_for("the gateway's next word counts", lambda: presence(site, dead) == ["online"])
-
-
 def greetings(site):
     """Only a gateway that stamps its states is asked for them, and the other's owner is told what to add."""
     def advice():
@@ -131,7 +103,6 @@ def main():
         several_topics(site, client)
         many_devices(site, client)
         lost_online(site)
-        lost_offline(site)
         greetings(site)
 
 

@@ -7,6 +7,7 @@
 #include "node/client/admission.h"
 #include "node/members/wall.h"
 #include "site/registry/format/order.h"
+#include "site/registry/node/deadlines.h"
 #include "site/registry/node/kept.h"
 #include "site/registry/node/login.h"
 #include "site/registry/node/presence.h"
@@ -18,7 +19,6 @@
 #include "site/registry/state/availability.h"
 #include "site/registry/state/rollout.h"
 #include "site/registry/state/twin.h"
-#include "site/registry/state/zigbee2mqtt.h"
 
 // ---- The broker's hooks ----
 
@@ -58,6 +58,7 @@ static enum sk_mqtt_verdict log_in(void *owner, sk_mqtt_connection *connection, 
 
 static void on_presence(void *owner, const sk_mqtt_connection *connection, bool connected)
 {
+    if (!connected) sk_deadlines_client_leaves(owner, connection->publisher);
     if (!sk_devices_exist(owner)) return;
     sk_visits_note(owner, connection, connected ? NULL : "the connection broke, without DISCONNECT");
     if (attached(owner)) sk_presence_connection(owner, connection, connected);
@@ -124,34 +125,31 @@ static uint64_t *under_way(sk_devices *devices, sk_slice topic)
     return &devices->under_way[sk_hash64(0, topic.data, topic.size) % SK_DEVICES_UNDER_WAY];
 }
 
-// What a reading shows of its device's presence, if that is news. This node has applied the word that made a device
-// lost, so the reading is later than that.
-static bool shows_presence(const sk_devices *devices, const sk_mqtt_message *message, sk_slice *id,
-                           enum sk_device_notice *notice)
-{
-    const sk_broker *broker = devices->broker;
-    bool is_stamped = sk_zigbee_may_be_stamped(message->payload), is_measured;
-    if (!is_stamped && !devices->has_lost) return false;
-    uint64_t now_ms = sk_wall_look(broker->members).now_ms;
-    if (devices->has_lost && sk_availability_is_belied(broker->keyspace, message, now_ms, id, &is_measured)) {
-        *notice = is_measured ? SK_DEVICE_MEASURES : SK_DEVICE_REPORTS;
-        return true;
-    }
-    *notice = SK_DEVICE_GIVEN_UP;
-    return is_stamped && sk_zigbee_has_given_up(broker->keyspace, message, now_ms, id);
-}
-
+// This node has applied the word that made the device lost, so the reading is later than that.
 static void notice_reading(sk_devices *devices, const sk_mqtt_message *message)
 {
     sk_broker *broker = devices->broker;
     sk_slice id;
-    enum sk_device_notice notice;
-    if (broker->env->level < SK_LEVEL_6 || !shows_presence(devices, message, &id, &notice) || !attached(devices) ||
-        *under_way(devices, message->topic) > broker->log.completed || sk_mqtt_lane_is_full(broker, &broker->log))
+    bool is_measured;
+    if (broker->env->level < SK_LEVEL_6 ||
+        !sk_availability_is_belied(broker->keyspace, message, sk_wall_look(broker->members).now_ms, &id,
+                                   &is_measured) ||
+        !attached(devices) || *under_way(devices, message->topic) > broker->log.completed ||
+        sk_mqtt_lane_is_full(broker, &broker->log))
         return;
     devices->notices++;
-    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = notice, .name = id, .bytes = message->account));
+    sk_mqtt_log_add(broker,
+                    SK_MQTT_RECORD(STEP_PRESENCE, .notice = is_measured ? SK_DEVICE_MEASURES : SK_DEVICE_REPORTS,
+                                   .name = id, .bytes = message->account));
     *under_way(devices, message->topic) = broker->log.last;
+}
+
+static void notice_gateway(sk_devices *devices, const sk_mqtt_message *message)
+{
+    if (!attached(devices) || !sk_deadlines_hear(devices, message)) return;
+    const sk_keyspace *keyspace = devices->broker->keyspace;
+    for (sk_slice id = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(WATCHER, message->topic, id), &id, NULL);)
+        sk_presence_changed(devices, id);
 }
 
 // A repeated report or "online" needs no entry, unless a different one may be under way before it.
@@ -160,7 +158,8 @@ static bool wants(void *owner, const sk_mqtt_message *message)
     sk_devices *devices = owner;
     const sk_broker *broker = devices->broker;
     if (message->topic.data[0] != '$' && !adopts(devices)) return false;
-    notice_reading(devices, message);
+    notice_gateway(devices, message);
+    if (devices->has_lost) notice_reading(devices, message);
     if (!sk_devices_want(broker->keyspace, message->topic)) return false;
     sk_presence_follow_attachment(devices);
     uint64_t *last = under_way(devices, message->topic);
@@ -176,6 +175,8 @@ void sk_devices_init(sk_devices *devices, sk_broker *broker)
     sk_tree_init(&devices->due, &devices->garbage);
     sk_tree_init(&devices->kept.rows, &devices->garbage);
     sk_tree_init(&devices->visits, &devices->garbage);
+    sk_tree_init(&devices->gateways, &devices->garbage);
+    sk_tree_init(&devices->signs, &devices->garbage);
     broker->local.visits = &devices->visits;
     broker->local.seen = &devices->notes;
     broker->hooks = (sk_mqtt_hooks){.owner = devices,
@@ -199,6 +200,8 @@ void sk_devices_deinit(sk_devices *devices)
     sk_tree_drop(&devices->notes);
     sk_tree_drop(&devices->due);
     sk_tree_drop(&devices->visits);
+    sk_tree_drop(&devices->gateways);
+    sk_tree_drop(&devices->signs);
     sk_tree_garbage_deinit(&devices->garbage);
     sk_buffer_deinit(&devices->cursor);
 }

@@ -2,6 +2,7 @@
 
 #include "site/broker/node/connection.h"
 #include "site/broker/node/lanes.h"
+#include "site/registry/node/deadlines.h"
 #include "site/registry/state/apply.h"
 
 enum { LOOKS_A_TURN = 256, GARBAGE_A_TURN = 1024 };
@@ -62,6 +63,7 @@ void sk_presence_follow_attachment(sk_devices *devices)
     devices->attachment = devices->broker->attachment.id;
     sk_tree_drop(&devices->notes);
     sk_tree_drop(&devices->due);
+    sk_tree_drop(&devices->gateways);
     sk_buffer_deinit(&devices->cursor);
     devices->scanning = devices->attachment && sk_devices_exist(devices);
     memset(devices->under_way, 0, sizeof devices->under_way);
@@ -159,6 +161,7 @@ static void look(sk_devices *devices, sk_slice id)
     sk_presence presence = sk_presence_of(keyspace, id);
     sk_ns every = (sk_ns)sk_device_every_s(&device) * SK_S, due = SK_NEVER;
     if (exists && !told) due = look_at_connection(devices, id, presence, every, &kept);
+    else due = sk_deadlines_look(devices, id);
     bool lately = kept.heard && devices->broker->env->now < kept.heard + 2 * every;
     if (lately && !told && !presence.attachment && presence.state != SK_PRESENCE_SLEEPING)
         log_notice(devices, id, SK_DEVICE_HEARD);

@@ -28,12 +28,14 @@ typedef struct sk_devices {
     sk_tree_garbage garbage;
     sk_tree notes;    // id -> what presence.c remembers; in `meta` the space's clock at its last sign of life
     sk_tree due;      // time, id: when to look at it again
+    sk_tree gateways; // state topic -> a gateway that is connected here
     bool scanning;    // for devices that were asleep when this attachment began,
     sk_buffer cursor; // behind this id
 
     // These outlast an attachment.
     sk_tree visits;   // id -> its last connections (visits.h)
     uint64_t visited; // the attachment in which the last one began here
+    sk_tree signs;    // id -> the last sign of life of a device behind a gateway (deadlines.h)
 
     uint64_t under_way[SK_DEVICES_UNDER_WAY]; // by a topic's hash: the last entry with a message for the registry
     uint64_t content;                         // the hash of the table when it last looked

@@ -7,8 +7,8 @@
 // a later live reading *outweighs* that word, for all devices behind the gateway, until the topic's next message. It must
 // come from the login that wrote there. It does not outweigh what the gateway says of one device, since gateways repeat
 // the states of dead ones, unless its stamp shows that it was just *measured*: the gateway's "online" may have been lost.
-// So may its "offline". Then a node finds that the gateway has *given up* the device (zigbee2mqtt.h), which stands for
-// that word until the topic's next message.
+// So may its "offline". Then a node finds that the gateway has *given up* the device (node/deadlines.h), which stands
+// for that word until the topic's next message.
 #ifndef SK_SITE_REGISTRY_STATE_AVAILABILITY_H
 #define SK_SITE_REGISTRY_STATE_AVAILABILITY_H
 

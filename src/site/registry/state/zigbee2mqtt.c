@@ -49,12 +49,6 @@ bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out)
     return sk_json_type_of(config) == SK_JSON_OBJECT;
 }
 
-bool sk_zigbee_may_be_stamped(sk_slice payload)
-{
-    return payload.size > strlen("\"last_seen\"") &&
-           memmem(payload.data, payload.size, "last_seen", strlen("last_seen"));
-}
-
 uint64_t sk_zigbee_stamp(sk_slice json)
 {
     sk_slice value = member(json, "last_seen");
@@ -69,21 +63,36 @@ uint64_t sk_zigbee_stamp(sk_slice json)
 
 // ---- A device's gateway ----
 
+static bool has_state_suffix(sk_slice topic)
+{
+    return topic.size > strlen(STATE_TOPIC) && is(sk_text_after(topic, topic.size - strlen(STATE_TOPIC)), STATE_TOPIC);
+}
+
+bool sk_zigbee_is_state_topic(const sk_keyspace *keyspace, sk_slice topic)
+{
+    return has_state_suffix(topic) && sk_device_row_get(keyspace, SK_DEVICE_KEY(WATCHED, topic), &(sk_value){0});
+}
+
 // Empty: none of the device's availability topics is a gateway's.
-static sk_slice find_base(const sk_keyspace *keyspace, sk_slice id)
+sk_slice sk_zigbee_state_topic(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_device device;
     sk_value row;
     sk_device_get(keyspace, id, &device);
     sk_slice topic = device.fields[SK_DEVICE_WATCHED];
     for (size_t i = 0; topic.size && i < SK_AVAILABILITY_TOPICS_MAX; i++) {
-        size_t size = topic.size - strlen(STATE_TOPIC);
-        if (topic.size > strlen(STATE_TOPIC) && is(sk_text_after(topic, size), STATE_TOPIC))
-            return sk_slice_make(topic.data, size);
+        if (has_state_suffix(topic)) return topic;
         if (!sk_device_row_get(keyspace, SK_DEVICE_IN(WATCHER, topic, id), &row)) break;
         topic = sk_availability_read(row.bytes).other;
     }
     return (sk_slice){0};
+}
+
+static sk_slice find_base(const sk_keyspace *keyspace, sk_slice id)
+{
+    sk_slice topic = sk_zigbee_state_topic(keyspace, id);
+    if (topic.size) topic.size -= strlen(STATE_TOPIC);
+    return topic;
 }
 
 static bool find_retained(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_slice base, const char *rest,
@@ -156,55 +165,46 @@ static sk_slice address_of(const sk_keyspace *keyspace, sk_slice id)
     return sk_text_begins(hardware, sk_slice_text(DEVICE_ID)) ? sk_text_after(hardware, strlen(DEVICE_ID)) : hardware;
 }
 
-static bool is_past_timeout(const sk_keyspace *keyspace, sk_slice id, uint64_t silence_ms)
+// The gateway does not watch a device that has no availability topic of its own.
+uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id)
 {
     enum { PING_MINUTES = 5 }; // After its timeout, a device on mains power still waits for its turn to be pinged.
+    enum { MINUTES_MAX = 1000 * 1000 };
     sk_mqtt_retained info;
+    sk_zigbee_settings settings;
+    sk_device device;
     sk_slice json, base = find_base(keyspace, id), address = address_of(keyspace, id);
-    sk_slice source = find_power_source(keyspace, base, address);
-    if (!find_retained(keyspace, NULL, base, "/bridge/info", &info) || info.message.payload.size > INFO_SIZE_MAX ||
+    if (!sk_device_get(keyspace, id, &device) || has_state_suffix(device.fields[SK_DEVICE_WATCHED]) ||
+        !find_retained(keyspace, NULL, base, "/bridge/info", &info) ||
+        !sk_zigbee_settings_read(info.message.payload, &settings) || !settings.has[SK_ZIGBEE_LAST_SEEN] ||
         !sk_json_read(info.message.payload, &json))
-        return false;
+        return 0;
+    sk_slice source = find_power_source(keyspace, base, address);
     bool is_pinged = source.size && !is(source, "Battery") && !is(source, "Unknown");
     sk_slice config = member(json, "config"), own = sk_json_member(member(config, "devices"), address);
-    double timeout;
-    return (read_timeout(member(own, "availability"), &timeout) ||
-            read_timeout(member(member(config, "device_options"), "availability"), &timeout) ||
-            read_timeout(member(member(config, "availability"), is_pinged ? "active" : "passive"), &timeout)) &&
-           (double)silence_ms / 60000 > timeout + (is_pinged ? PING_MINUTES : 0);
+    double minutes;
+    bool has_timeout = read_timeout(member(own, "availability"), &minutes) ||
+                       read_timeout(member(member(config, "device_options"), "availability"), &minutes) ||
+                       read_timeout(member(member(config, "availability"), is_pinged ? "active" : "passive"), &minutes);
+    return has_timeout && minutes < MINUTES_MAX ? (uint64_t)((minutes + (is_pinged ? PING_MINUTES : 0)) * 60000) : 0;
 }
 
-// When the site got this stamp, by its own clock. UINT64_MAX: no series of the topic has it.
-static uint64_t arrival_of(const sk_keyspace *keyspace, sk_slice topic, uint64_t stamp_ms)
+sk_zigbee_reading sk_zigbee_last_reading(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_series_store store = sk_series_store_of(keyspace);
+    sk_zigbee_reading last = {0};
     sk_buffer name = {0};
-    uint64_t arrival_ms = UINT64_MAX;
-    for (sk_slice feed = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(FEED, topic, feed), &feed, NULL);) {
-        sk_slice key = feed, id;
-        sk_entity entity;
-        sk_series series;
-        if (!sk_text_next(&key, '/', &id) || !sk_entity_get(keyspace, id, key, &entity)) continue;
+    sk_entity entity;
+    sk_series series;
+    for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity);) {
         sk_entity_series(&name, id, key, &entity);
-        if (sk_stamp_of_series(keyspace, sk_buffer_slice(&name)).time_ms == stamp_ms &&
-            sk_series_get(&store, sk_buffer_slice(&name), &series) && series.filled && series.newest.time < arrival_ms)
-            arrival_ms = series.newest.time;
+        uint64_t stamp_ms = sk_stamp_of_series(keyspace, sk_buffer_slice(&name)).time_ms;
+        if (stamp_ms && sk_series_get(&store, sk_buffer_slice(&name), &series) && series.filled &&
+            series.newest.time > last.arrival_ms)
+            last = (sk_zigbee_reading){stamp_ms, series.newest.time};
     }
     sk_buffer_deinit(&name);
-    return arrival_ms;
-}
-
-bool sk_zigbee_has_given_up(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t now_ms, sk_slice *id)
-{
-    enum { RECENT_MS = 30000 }; // Nearly all stamps are recent, and cost no more than this.
-    sk_slice json, feed;
-    uint64_t stamp_ms = sk_json_read(message->payload, &json) ? sk_zigbee_stamp(json) : 0;
-    if (!stamp_ms || (stamp_ms + RECENT_MS > now_ms && stamp_ms < now_ms + RECENT_MS)) return false;
-    if (!sk_device_row_from(keyspace, SK_DEVICE_GROUP(FEED, message->topic), &feed, NULL) ||
-        !sk_text_next(&feed, '/', id) || sk_presence_of(keyspace, *id).state != SK_PRESENCE_ONLINE)
-        return false;
-    uint64_t arrival_ms = arrival_of(keyspace, message->topic, stamp_ms);
-    return arrival_ms < now_ms && is_past_timeout(keyspace, *id, now_ms - arrival_ms);
+    return last;
 }
 
 // ---- All gateways ----

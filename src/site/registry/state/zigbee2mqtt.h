@@ -40,11 +40,16 @@ bool sk_zigbee_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_
 // If this client is a gateway that stamps its states, this appends the topic on which it awaits the greeting.
 void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out);
 
-// It says "offline" only once, even if it has no connection then. But it goes on repeating that device's state. This
-// finds the online device of such a message: one whose stamp the site has had for longer than the gateway's timeout.
-// It is for a node, and `id` is borrowed from the table.
-bool sk_zigbee_has_given_up(const sk_keyspace *keyspace, const sk_mqtt_message *message, uint64_t now_ms, sk_slice *id);
-bool sk_zigbee_may_be_stamped(sk_slice payload); // a quick look, which spares other messages that search
+// For a node that looks for dead devices (site/registry/node/deadlines.h).
+typedef struct sk_zigbee_reading {
+    uint64_t stamp_ms, arrival_ms; // by the gateway's clock, and by the site's
+} sk_zigbee_reading;
+
+bool sk_zigbee_is_state_topic(const sk_keyspace *keyspace, sk_slice topic); // of a gateway that has devices here
+sk_slice sk_zigbee_state_topic(const sk_keyspace *keyspace, sk_slice id);   // of its gateway; borrowed from the table
+sk_zigbee_reading sk_zigbee_last_reading(const sk_keyspace *keyspace, sk_slice id); // zeroed: none has a stamp
+// After what silence the gateway has given the device up. 0: it never does, or does not tell whenever it hears it.
+uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id);
 
 // These decide outcomes, from level 6 on.
 uint64_t sk_zigbee_stamp(sk_slice json); // in milliseconds since 1970; 0: the message has none
