@@ -7,7 +7,8 @@
 //     an older stamp    no reading: it is a message that was sent again, or a state from before a crash
 //
 // A clock that has been set back must not hide a leak. So an older stamp counts if the remembered one was in the future
-// and this one is not. It also counts in a later run of a gateway that keeps no states between its runs.
+// and this one is not. It also counts in a later run of the gateway, unless it is that of a saved state. A gateway that
+// saves states begins each run by repeating them, so any other stamp than the run's first shows that it has heard more.
 #ifndef SK_SITE_SERIES_STATE_STAMPS_H
 #define SK_SITE_SERIES_STATE_STAMPS_H
 
