@@ -7,6 +7,7 @@
 //     wait 10m
 //     quiet 1h                       waits, and nothing but the repeated commands may be written meanwhile
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
+//     retain ID TOPIC PAYLOAD        that connection publishes a retained message
 //     power-cut 10m
 //     clock +30m                     sets the node's clock, or with - sets it back
 //     level 4                        what the node takes for the cluster's level
@@ -211,6 +212,15 @@ static void connect_device(device *one)
     if (one->link.output.size != 4 || one->link.output.data[3]) FAIL("%s could not connect", one->id);
 }
 
+static void retain(char *rest)
+{
+    device *one = device_named(strsep(&rest, " "));
+    sk_slice topic = sk_slice_text(strsep(&rest, " "));
+    sk_mqtt_put_publish(&one->link.input, SK_MQTT_3_1_1,
+                        &(sk_mqtt_publish){topic, sk_slice_text(rest), .qos = 1, .id = 1, .retain = true});
+    send_packet(one, (sk_slice){0});
+}
+
 static void cut_power(sk_ns duration)
 {
     world *w = &site.w;
@@ -233,6 +243,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "quiet")) be_quiet(duration_of(rest));
     else if (!strcmp(word, "connect")) connect_device(device_named(rest));
     else if (!strcmp(word, "leave")) send_packet(device_named(rest), sk_slice_make("\xe0", 2));
+    else if (!strcmp(word, "retain")) retain(rest);
     else if (!strcmp(word, "power-cut")) cut_power(duration_of(rest));
     else if (!strcmp(word, "clock"))
         site.error_ms += (*rest == '-' ? -1 : 1) * (int64_t)(duration_of(rest + 1) / SK_MS);

@@ -255,10 +255,39 @@ void sk_adoption_set(sk_mqtt_change *change, sk_slice prefix, enum sk_convention
     sk_mqtt_plan(change, SK_MQTT_TASK_ADOPT, prefix, 0, 1);
 }
 
+// Nobody has asked for this, so it brings back no removed device, and vouches for no sender. What is left goes to a task
+// whose name has the last topic.
+static void read_known_again(sk_mqtt_change *change, sk_slice after, int64_t *budget)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_buffer last = {0}, task = {0};
+    sk_slice topic = copy(&last, after);
+    while (*budget > 0 && sk_device_row_after(keyspace, SK_DEVICE_KEY(ANNOUNCER, topic), &topic, NULL)) {
+        sk_mqtt_retained said;
+        uint64_t before = keyspace->machine.work;
+        topic = copy(&last, topic);
+        if (sk_convention_of(keyspace, topic, &(sk_slice){0}) == SK_CONVENTION_HOME_ASSISTANT &&
+            sk_mqtt_retained_get(keyspace, NULL, topic, &said) && said.message.account.size)
+            sk_adoption_hear_retained(change, said.bytes);
+        *budget -= MESSAGE_COST + (int64_t)(keyspace->machine.work - before);
+    }
+    if (*budget <= 0) {
+        sk_buffer_append_byte(&task, '#');
+        sk_buffer_append_slice(&task, sk_buffer_slice(&last));
+        sk_mqtt_plan(change, SK_MQTT_TASK_ADOPT, sk_buffer_slice(&task), 0, 1);
+    }
+    sk_buffer_deinit(&last);
+    sk_buffer_deinit(&task);
+}
+
 bool sk_adoption_walk(sk_mqtt_change *change, sk_slice prefix, int64_t *budget)
 {
     sk_keyspace *keyspace = change->keyspace;
     sk_value row;
+    if (sk_text_take(&prefix, "#")) {
+        read_known_again(change, prefix, budget);
+        return true;
+    }
     if (!sk_device_row_get(keyspace, SK_DEVICE_KEY(ADOPTION, prefix), &row)) return true;
     sk_buffer filter = {0}, from = {0};
     copy(&from, row.bytes);

@@ -284,12 +284,24 @@ static void add_aspect(const announced *in, const struct aspect *aspect, sk_slic
     sk_drafts_finish(in->out, key);
 }
 
+// Templates know only the filter, and rtl_433's script calls the function.
+static sk_slice with_filter_for_float(const announced *in, sk_slice template)
+{
+    static const char call[] = "float(value)";
+    const uint8_t *at = in->out->is_level_6 && template.size && !sk_template_is_understood(template)
+                            ? memmem(template.data, template.size, call, strlen(call))
+                            : NULL;
+    if (!at) return template;
+    sk_slice before = sk_slice_make(template.data, (size_t)(at - template.data));
+    return sk_drafts_join(in->out, before, "(value|float)", sk_text_after(template, before.size + strlen(call)));
+}
+
 static void read_aspect(announced *in, const struct aspect *aspect)
 {
     bool is_main = !*aspect->name;
     sk_slice topic = topic_of(in, aspect->topic, is_main ? in->state_topic : (sk_slice){0});
     sk_slice command = topic_of(in, aspect->command_topic, is_main ? in->command_topic : (sk_slice){0});
-    sk_slice template = option(in, aspect->template);
+    sk_slice template = with_filter_for_float(in, option(in, aspect->template));
     if (!is_main && !topic.size && !command.size) return;
     if (!is_main && !template.size && aspect != &brightness && strcmp(aspect->name, "position") != 0)
         template = option(in, "value_template val_tpl");
@@ -324,9 +336,26 @@ static void read_brightness(announced *in)
     }
 }
 
+// Zigbee2MQTT announces each kind of press by itself, but sends their names on one topic. So they are words of one state.
+static void read_trigger(const announced *in)
+{
+    sk_entity_drafts *out = in->out;
+    sk_slice payload = option(in, "payload pl"), key = sk_slice_text("button");
+    if (!sk_text_is_among(option(in, "type"), "action") || !sk_slice_equal(payload, option(in, "subtype stype")))
+        return;
+    sk_drafts_set(out, SK_ENTITY_TITLE, sk_drafts_title(out, key));
+    sk_drafts_set(out, SK_ENTITY_NAME, key);
+    sk_drafts_set(out, SK_ENTITY_COMPONENT, in->component);
+    sk_drafts_set(out, SK_ENTITY_UNIQUE, key);
+    sk_drafts_say(out, SK_ENTITY_TYPE, "state");
+    sk_drafts_feed(out, topic_of(in, "topic t", (sk_slice){0}), option(in, STATE_TEMPLATE));
+    sk_drafts_finish(out, key);
+}
+
 static void read_entity(announced in)
 {
-    // These never have a value, so nobody would miss one.
+    if (in.out->is_level_6 && sk_text_is_among(in.component, "device_automation")) read_trigger(&in);
+    // These have no value of their own, so nobody would miss one.
     if (sk_text_is_among(in.component, "button scene device_automation tag notify")) return;
     in.object = sk_drafts_key(in.out, in.object);
     in.class = option(&in, "device_class dev_cla");
