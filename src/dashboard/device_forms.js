@@ -1,5 +1,5 @@
 // Adding, naming and removing a device, and setting its desired state.
-import { ask } from "./client.js";
+import { ask, fieldsOf, literally } from "./client.js";
 import { closeForm, hex, openForm, randomSecret } from "./dialog.js";
 import { readDirectory } from "./directory.js";
 import { address, button, facts, make, nothing, problem, text } from "./elements.js";
@@ -36,6 +36,17 @@ function drawLogin({ id, secret, port, tls, profile, failure }) {
   ].filter(Boolean);
 }
 
+// `skein` takes a name in place of an id, but an id comes first. A user who may not search is let through.
+/** @param {"ID" | "NAME"} field @param {string} word @param {string} id */
+async function refuseClash(field, word, id) {
+  /** @type {["DEVICE", "FIND", ...Word[]]} */
+  const command = ["DEVICE", "FIND", field, literally(word), "FULL"];
+  /** @type {Device[]} */
+  const found = word ? await ask(command).then((list) => list.map(fieldsOf), () => []) : [];
+  if (found.some((other) => other.id !== id && (field === "ID" ? other.id : other.name) === word))
+    throw new Error(`Another device has this ${field === "ID" ? "name as its id" : "id as its name"}, so commands would mix the two up.`);
+}
+
 const addDevice = () => openForm({
   title: "Add a device", verb: "Add",
   fields: [
@@ -47,6 +58,8 @@ const addDevice = () => openForm({
     { name: "every", label: "Wakes every (seconds)", hint: "Only for a device that sleeps between its messages.", attributes: { type: "number", min: 1 } },
   ],
   async run({ id, family, ...options }, act) {
+    await refuseClash("NAME", id, id);
+    await refuseClash("ID", options.name, id);
     const { secret, hash } = await makeSecret(), plain = family && await plainPortOf(), port = plain || await portOf();
     const profile = family && await prepareProfile(family, id, act);
     await act(["DEVICE", "ADD", id, "SHA256", hash, ...Object.entries({ ...options, user: profile.user }).filter(([, value]) => value).flat()]);
@@ -68,6 +81,7 @@ export async function editDevice(device) {
     fields: [field("name", "Name"), field("place", "Place", { half: true, suggestions: places }), field("kind", "Kind", { half: true })],
     async run(values, act) {
       const changes = Object.entries(values).filter(([name, value]) => value !== (device[/** @type {DeviceText} */ (name)] ?? ""));
+      if (values.name !== device.name) await refuseClash("ID", values.name, device.id);
       if (changes.length) await act(["DEVICE", "SET", device.id, ...changes.flat()]);
       return "Saved.";
     },

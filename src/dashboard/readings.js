@@ -6,7 +6,7 @@ import { now, timeOf } from "./clock.js";
 import { descriptionOf, rounded } from "./description.js";
 import { goTo, make, problem, quiet, since, text } from "./elements.js";
 import { isAhead, presentOf } from "./present.js";
-import { drawOrder, drawSwitch, wordsToSend } from "./switches.js";
+import { drawOrders, drawSwitch, wordsToSend } from "./switches.js";
 
 const LISTED_MS = 10000, TREND_MS = 30000; // how often those are read
 const TREND_STEPS = 48, TREND_STEP_MS = 18e5;
@@ -142,6 +142,6 @@ export function drawReadings(readings, spaces, device, heading) {
       make("div", "", heading && !index ? [heading, make("small", "quiet", caption, age && " · ", dating)] : [caption, make("small", "quiet", dating)]),
       !appliance && drawTrend(one),
       make("div", "value", make("span", "", appliance ? appliance.value : drawValue(one)), appliance ? appliance.controls : drawSwitch(one, label)),
-      appliance?.below && make("div", "buttons", appliance.below), [one, ...parts].map(drawOrder), failure && problem(failure));
+      appliance?.below && make("div", "buttons", appliance.below), drawOrders([one, ...parts]), failure && problem(failure));
   });
 }

@@ -61,6 +61,13 @@ function drawWanted({ id, point, wanted, reason, rule, trouble, why, wishes }) {
 /** @param {Present} present @returns {Child} */
 export const drawOrder = ({ order, output }) => [drawProgress(order), output && drawWanted(output)];
 
+// An appliance says only once that it has followed.
+/** @param {Present[]} all @returns {Child} */
+export function drawOrders(all) {
+  const confirmed = all.filter(({ order }) => order?.state === "confirmed").sort((a, b) => b.order.given - a.order.given);
+  return all.map((one) => drawOrder(confirmed.indexOf(one) > 0 ? { ...one, order: undefined } : one));
+}
+
 /** @param {Order} order */
 function drawProgress(order) {
   if (!order) return false;
