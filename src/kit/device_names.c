@@ -1,5 +1,7 @@
 #include "kit/device_names.h"
 
+#include <stdio.h>
+
 #include "kit/terminal.h"
 
 // A refusal is an empty answer.
@@ -17,10 +19,9 @@ static const sk_resp_value *get(sk_server *server, sk_slice id)
 }
 
 // The search ignores case, but a script that removes `freezer` again must not remove the device named Freezer.
-void sk_device_ids_add(sk_server *server, sk_slice word, sk_word_list *ids)
+static void add_named(sk_server *server, sk_slice word, sk_word_list *ids)
 {
-    if (get(server, word)->count) sk_words_add_slice(ids, word);
-    if (server->code || !word.size || (ids->count && sk_slice_equal(sk_slice_text(sk_words_last(ids)), word))) return;
+    if (server->code || !word.size) return;
     sk_buffer pattern = {0};
     for (size_t i = 0; i < word.size; i++) {
         if (strchr("*?[]\\", word.data[i])) sk_buffer_append_byte(&pattern, '\\');
@@ -30,10 +31,42 @@ void sk_device_ids_add(sk_server *server, sk_slice word, sk_word_list *ids)
                              sk_buffer_slice(&pattern), sk_slice_text("FULL")};
     const sk_resp_value *found = look_up(server, sizeof find / sizeof *find, find);
     for (size_t i = 0; i < found->count; i++) {
-        if (sk_slice_equal(sk_resp_field(&found->items[i], "name")->text, word))
-            sk_words_add_slice(ids, sk_resp_field(&found->items[i], "id")->text);
+        sk_slice id = sk_resp_field(&found->items[i], "id")->text;
+        if (sk_slice_equal(sk_resp_field(&found->items[i], "name")->text, word) && !sk_slice_equal(id, word))
+            sk_words_add_slice(ids, id);
     }
     sk_buffer_deinit(&pattern);
+}
+
+bool sk_device_ids_add(sk_server *server, sk_slice word, sk_word_list *ids)
+{
+    sk_word_list others = {.arena = ids->arena};
+    bool is_id = get(server, word)->count;
+    add_named(server, word, is_id ? &others : ids);
+    if (is_id) sk_words_add_slice(ids, word);
+    if (!others.count) return false;
+    const char *id = sk_words_last(ids), *name = sk_device_name_of(server, ids->arena, word);
+    fprintf(stderr, "skein: %s means the device with that id, %s%s. For the one that is named %s, say %s\n", id,
+            *name ? "which is named " : "which has no name", name, id, sk_words_quote(&others));
+    return true;
+}
+
+const char *sk_device_clash(sk_server *server, sk_arena *arena, const char *id, const char *name)
+{
+    sk_word_list others = {.arena = arena};
+    sk_buffer why = {0};
+    if (!get(server, sk_slice_text(id))->count) add_named(server, sk_slice_text(id), &others);
+    if (others.count) sk_buffer_printf(&why, "%s is the name of the device %s", id, others.list[0]);
+    else if (name && strcmp(name, id) != 0 && !server->code && get(server, sk_slice_text(name))->count)
+        sk_buffer_printf(&why, "%s is the id of another device", name);
+    if (!why.size) return NULL;
+    sk_word_list kept = {.arena = arena};
+    sk_buffer shown = {0};
+    sk_terminal_append(&shown, sk_buffer_slice(&why));
+    sk_words_add_slice(&kept, sk_buffer_slice(&shown));
+    sk_buffer_deinit(&shown);
+    sk_buffer_deinit(&why);
+    return sk_words_last(&kept);
 }
 
 const char *sk_device_ids_choose(sk_server *server, sk_slice word, sk_word_list *ids)

@@ -1,9 +1,12 @@
 """Entities on three nodes: what announcements and DEVICE ENTITY make of messages, with links, narrow users, undo and a restart."""
 import hashlib
 import json
+import os
+import pty
+import subprocess
 
 from bought import AIR, BATTERY, DOOR, LEAK, LIGHT, LOCK, THERMOSTAT, Zigbee, say
-from harness import RespError, check, expect, run, wait_for
+from harness import SKEIN, RespError, check, expect, run, wait_for
 from mqtt import Brokers
 from nodes import fields, skein
 
@@ -121,7 +124,34 @@ def by_name(site, client):
     say(client, lamp.config_topic(*LIGHT), "", True)
     check(f"now has the id {lamp.id}" in site.skein("device", "replace", lamp.name, lamp.name), "it was not replaced")
     expect((list(site.entities(lamp.id)), site.entities(other.id)), (["light"], {}))
+    site.skein("alarm", "shelve", "dark", lamp.name, "1h")
+    check(lamp.name in site.skein("alarm", "shelve"), "a shelf lacks the name")
+    expect(site.skein("undo"), f"brought back the former hardware of {lamp.name}\n")
+    expect((site.entities(lamp.id), list(site.entities(other.id))), ({}, ["light"]))
     site.do("RULE", "DROP", "dark")
+    site.skein("device", "rollout", "add", "dusk", '{"mood":1}', "id", other.id, "timeout", "1")
+    wait_for("a rollout has the name", lambda: lamp.name in site.skein("device", "rollout", "show", "dusk"))
+    site.skein("device", "rollout", "remove", "dusk")
+
+
+def id_that_is_a_name(site, _):
+    def at_terminal(*words):
+        ours, theirs = pty.openpty()
+        os.write(ours, b"n\n")
+        done = subprocess.run([SKEIN, "device", *words, "--addr", site.address(1)], stdin=theirs, stdout=theirs, stderr=theirs, timeout=120)
+        text = os.read(ours, 4096).decode()
+        os.close(theirs)
+        os.close(ours)
+        expect(done.returncode, 1)
+        return text
+    site.skein("device", "add", "b1", "name", "boiler")
+    check("boiler is the name of the device b1" in at_terminal("add", "boiler"), "an id has hidden a name")
+    site.skein("device", "add", "boiler")
+    check("b1 is the id of another device" in at_terminal("add", "b2", "name", "b1"), "a name is hidden by an id")
+    check("For the one that is named boiler, say b1" in at_terminal("remove", "boiler"), "it does not say which is meant")
+    site.skein("device", "remove", "boiler")
+    expect([bool(site.do("DEVICE", "GET", one)) for one in ("boiler", "b1")], [False, True])
+    site.skein("device", "remove", "b1")
 
 
 def whole_devices(site, client):
@@ -266,8 +296,8 @@ def main():
     with Site(3, ["--request-timeout", "10s"]) as site:
         site.wait_all_serve()
         client = site.connect(2, "gateway")
-        for part in (turned_on_beside_a_link, odd_values, by_name, whole_devices, homie, commands_are_no_readings, narrow_announcers,
-                     neighbours, invented_devices, carried, full_registry):
+        for part in (turned_on_beside_a_link, odd_values, by_name, id_that_is_a_name, whole_devices, homie, commands_are_no_readings,
+                     narrow_announcers, neighbours, invented_devices, carried, full_registry):
             part(site, client)
 
 

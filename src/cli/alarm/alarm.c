@@ -139,7 +139,7 @@ static int list_shelves(sk_server *server, const sk_arguments *arguments)
 {
     json_t *shelves = json_array();
     bool is_read = sk_silences_read(server, "shelf", sk_cli_value(arguments, "--rule"), shelves);
-    if (is_read) sk_silences_print(shelves, arguments, "no shelves");
+    if (is_read) sk_silences_print(server, shelves, arguments, "no shelves");
     else if (!server->code)
         fputs("skein alarm: listing shelves needs cluster level 6, all spaces, and the right to ALARM SILENCES\n",
               stderr);

@@ -117,7 +117,7 @@ int sk_alarm_quiet_list(sk_server *server, const sk_arguments *arguments)
             json_array_append(all, quiet);
         }
     }
-    if (!code || json_array_size(all)) sk_silences_print(all, arguments, "no quiet times");
+    if (!code || json_array_size(all)) sk_silences_print(server, all, arguments, "no quiet times");
     json_decref(rules);
     json_decref(all);
     return code;

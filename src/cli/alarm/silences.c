@@ -47,41 +47,52 @@ static json_t *when_of(const json_t *silence)
     return json_sprintf("%s (%.*s)", sk_ask_text(silence, "during"), (int)strcspn(zone, "="), zone);
 }
 
-void sk_silences_print(const json_t *silences, const sk_arguments *arguments, const char *if_none)
+static const char *pattern_of(sk_server *server, sk_arena *arena, const json_t *silence)
+{
+    const char *pattern = sk_ask_text(silence, "pattern");
+    return strpbrk(pattern, "{*") ? pattern : sk_device_called(server, arena, pattern);
+}
+
+void sk_silences_print(sk_server *server, const json_t *silences, const sk_arguments *arguments, const char *if_none)
 {
     if (sk_output_wants_json(arguments) || !json_array_size(silences)) {
         if (sk_output_wants_json(arguments)) sk_output_json(silences);
         else puts(if_none);
         return;
     }
+    sk_arena arena = {0};
     json_t *rows = json_pack("[[sssss]]", "RULE", "PATTERN", "DURING OR UNTIL", "USER", "COMMENT");
     for (size_t i = 0; i < json_array_size(silences); i++) {
         const json_t *one = json_array_get(silences, i);
-        json_array_append_new(rows, json_pack("[ssoss]", sk_ask_text(one, "rule"), sk_ask_text(one, "pattern"),
+        json_array_append_new(rows, json_pack("[ssoss]", sk_ask_text(one, "rule"), pattern_of(server, &arena, one),
                                               when_of(one), sk_ask_text(one, "user"), sk_ask_text(one, "comment")));
     }
     sk_output_table(rows);
+    sk_arena_deinit(&arena);
 }
 
-static void print_lines(const char *label, const json_t *silences)
+static void print_lines(sk_server *server, const char *label, const json_t *silences)
 {
+    sk_arena arena = {0};
     for (size_t i = 0; i < json_array_size(silences); i++) {
         const json_t *one = json_array_get(silences, i);
         json_t *when = when_of(one);
-        printf("%-10s %s %s %s%s", label, sk_ask_text(one, "pattern"), sk_ask_number(one, "until") ? "until" : "during",
-               json_string_value(when), strchr(sk_ask_text(one, "rule"), '*') ? ", in all rules" : "");
+        printf("%-10s %s %s %s%s", label, pattern_of(server, &arena, one),
+               sk_ask_number(one, "until") ? "until" : "during", json_string_value(when),
+               strchr(sk_ask_text(one, "rule"), '*') ? ", in all rules" : "");
         if (json_string_length(json_object_get(one, "comment"))) printf(": %s", sk_ask_text(one, "comment"));
         putchar('\n');
         json_decref(when);
     }
+    sk_arena_deinit(&arena);
 }
 
 void sk_silences_print_of_rule(sk_server *server, const json_t *rule, const char *name)
 {
     json_t *quiet = json_array(), *shelves = json_array();
     bool has_table = sk_silences_read(server, "quiet", name, quiet) && sk_silences_read(server, "shelf", name, shelves);
-    print_lines("quiet", has_table ? quiet : json_object_get(rule, "quiet"));
-    print_lines("shelved", shelves);
+    print_lines(server, "quiet", has_table ? quiet : json_object_get(rule, "quiet"));
+    print_lines(server, "shelved", shelves);
     json_decref(quiet);
     json_decref(shelves);
 }

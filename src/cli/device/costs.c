@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include "cli/device/words.h"
 #include "kit/ask.h"
+#include "kit/device_names.h"
 #include "kit/output.h"
 
 static json_t *size_cell(const json_t *cost, const char *name)
@@ -23,6 +24,22 @@ static json_t *row_of(const json_t *cost)
                      sk_ask_text(cost, "over"), sk_ask_text(cost, "example"));
 }
 
+// A device's name comes last, and only if one has a name, so that no column moves.
+static void add_names(sk_server *server, const json_t *costs, json_t *rows)
+{
+    sk_arena arena = {0};
+    bool has_name = false;
+    for (size_t i = 0; i < json_array_size(costs); i++) {
+        const json_t *cost = json_array_get(costs, i);
+        if (strcmp(sk_ask_text(cost, "kind"), "device") != 0) continue;
+        const char *name = sk_device_name_of(server, &arena, sk_slice_text(sk_ask_text(cost, "name")));
+        if (*name) json_array_append_new(json_array_get(rows, 1 + i), json_string(name));
+        has_name |= *name != 0;
+    }
+    if (has_name) json_array_append_new(json_array_get(rows, 0), json_string("called"));
+    sk_arena_deinit(&arena);
+}
+
 int sk_device_run_costs(sk_device_session *session)
 {
     const sk_arguments *arguments = session->arguments;
@@ -40,6 +57,7 @@ int sk_device_run_costs(sk_device_session *session)
                                  "queued", "over", "such as");
         for (size_t i = 0; i < json_array_size(costs); i++)
             json_array_append_new(rows, row_of(json_array_get(costs, i)));
+        add_names(&session->server, costs, rows);
         sk_output_table(rows);
     }
     json_decref(costs);

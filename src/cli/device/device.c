@@ -116,19 +116,44 @@ static int convert_times(const sk_arguments *arguments, sk_word_list *numbers)
     return 0;
 }
 
-// Words that can register a device are left out, since there any word is an id.
+// An id that is another device's name would hide that one. A script may have done this before, so it is only warned.
+static int refuse_clash(sk_device_session *session, sk_arena *arena)
+{
+    const sk_arguments *arguments = session->arguments;
+    const char *name = NULL;
+    for (int i = 2; i + 1 < arguments->count; i += 2) {
+        if (sk_slice_equal_nocase(sk_slice_text(arguments->list[i]), "name")) name = arguments->list[i + 1];
+    }
+    const char *clash = sk_device_clash(&session->server, arena, arguments->list[1], name);
+    if (!clash) return sk_server_complain(&session->server);
+    bool refuses = sk_consent_is_needed(arguments);
+    fprintf(stderr, "skein device: %s%s, and a command would take that word as an id%s\n",
+            refuses ? "" : "warning: ", clash, refuses ? ". Choose another, or say --yes" : "");
+    return refuses ? SK_EXIT_FAILED : 0;
+}
+
+static int resolve_name(sk_device_session *session, sk_arena *arena)
+{
+    const sk_arguments *arguments = session->arguments;
+    char **list = arguments->list;
+    sk_word_list ids = {.arena = arena};
+    bool is_doubtful = sk_device_ids_add(&session->server, sk_slice_text(list[1]), &ids);
+    if (!sk_device_ids_choose(&session->server, sk_slice_text(list[1]), &ids))
+        return sk_server_complain(&session->server);
+    list[1] = ids.list[0];
+    bool only_reads = sk_device_is_one_of(list[0], "show get orders") || sk_is_dry_run(arguments);
+    return is_doubtful && !only_reads && !sk_consent_ask(arguments) ? SK_EXIT_FAILED : 0;
+}
+
+// Words that can register a device take no name, since there any word is an id.
 static int run_action(sk_device_session *session, const struct action *action, sk_arena *arena)
 {
-    char **list = session->arguments->list;
-    if (session->arguments->count > 1 &&
-        sk_device_is_one_of(list[0], "show get set remove del switch desire report orders reading secret revoke")) {
-        sk_word_list ids = {.arena = arena};
-        sk_device_ids_add(&session->server, sk_slice_text(list[1]), &ids);
-        if (!sk_device_ids_choose(&session->server, sk_slice_text(list[1]), &ids))
-            return sk_server_complain(&session->server);
-        list[1] = ids.list[0];
-    }
-    return action->run(session);
+    const char *word = session->arguments->count > 1 ? session->arguments->list[0] : "";
+    int code = 0;
+    if (sk_device_is_one_of(word, "show get set remove del switch desire report orders reading secret revoke"))
+        code = resolve_name(session, arena);
+    if (!code && sk_device_is_one_of(word, "add set certificate")) code = refuse_clash(session, arena);
+    return code ? code : action->run(session);
 }
 
 static int run(const sk_arguments *arguments)

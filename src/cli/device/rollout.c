@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include "cli/device/print.h"
 #include "cli/device/words.h"
+#include "kit/device_names.h"
 #include "kit/output.h"
 #include "kit/site_clock.h"
 
@@ -24,8 +25,10 @@ static void print_rollouts(const sk_resp_value *rollouts, size_t count)
     sk_output_table(rows);
 }
 
-static void print_rollout(const sk_resp_value *rollout, int64_t now_ms)
+static void print_rollout(sk_server *server, int64_t now_ms)
 {
+    sk_arena arena = {0};
+    const sk_resp_value kept = sk_resp_copy(&arena, server->reply), *rollout = &kept;
     print_rollouts(rollout, 1);
     json_t *started = sk_output_ago(now_ms, sk_resp_field(rollout, "started")->integer), *rows = json_array();
     printf("\nstarted %s: %lld at a time, %lld s for each, stops at %lld failures\n", json_string_value(started),
@@ -40,12 +43,15 @@ static void print_rollout(const sk_resp_value *rollout, int64_t now_ms)
     for (const sk_resp_value *one = listed->items; one && one < listed->items + listed->count; one++) {
         json_t *row = json_pack("[oo]", sk_device_text(sk_resp_field(one, "id")->text),
                                 sk_device_text(sk_resp_field(one, "state")->text));
-        if (sk_resp_field(one, "why")->text.size)
+        const char *name = sk_device_name_of(server, &arena, sk_resp_field(one, "id")->text);
+        if (sk_resp_field(one, "why")->text.size || *name)
             json_array_append_new(row, sk_device_text(sk_resp_field(one, "why")->text));
+        if (*name) json_array_append_new(row, json_string(name));
         json_array_append_new(rows, row);
     }
     sk_output_table(rows);
     json_decref(started);
+    sk_arena_deinit(&arena);
 }
 
 static int refuse_name(void)
@@ -68,7 +74,7 @@ static int show(sk_device_session *session, bool is_one, bool in_full)
     if (is_one && !reply->count) return refuse_name();
     if (sk_device_has_flag(session, "--json"))
         for (size_t i = 0; i < count; i++) sk_device_print_json(sk_device_json(&list[i]), "");
-    else if (in_full) print_rollout(reply, now_ms);
+    else if (in_full) print_rollout(&session->server, now_ms);
     else print_rollouts(list, count);
     return sk_output_flush(session->arguments->verb);
 }

@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "kit/ask.h"
 #include "kit/consent.h"
+#include "kit/device_names.h"
 #include "kit/output.h"
 #include "kit/request.h"
 #include "kit/site_clock.h"
@@ -65,9 +66,19 @@ static json_t *read_deletions(sk_server *server, bool *is_whole)
     return all;
 }
 
-// Returns a new string.
-static json_t *describe(const json_t *deletion)
+static json_t *describe_replacement(sk_server *server, const char *id)
 {
+    sk_arena arena = {0};
+    json_t *text = json_sprintf("the former hardware of %s", sk_device_called(server, &arena, id));
+    sk_arena_deinit(&arena);
+    return text;
+}
+
+// Returns a new string.
+static json_t *describe(sk_server *server, const json_t *deletion)
+{
+    if (is_of_cause(deletion, "replacement") && sk_ask_number(deletion, "devices"))
+        return describe_replacement(server, sk_ask_text(deletion, "first"));
     long long series = sk_ask_number(deletion, "series"), devices = sk_ask_number(deletion, "devices");
     bool has_boards = sk_ask_number(deletion, "boards");
     sk_buffer text = {0};
@@ -103,7 +114,7 @@ static void list(sk_server *server, const sk_arguments *arguments, const json_t 
         const json_t *one = json_array_get(all, i);
         json_array_append_new(rows, json_pack("[soso]", sk_ask_text(one, "name"),
                                               sk_output_ago(now_ms, sk_ask_number(one, "time")),
-                                              sk_ask_text(one, "cause"), describe(one)));
+                                              sk_ask_text(one, "cause"), describe(server, one)));
     }
     sk_output_table(rows);
 }
@@ -199,8 +210,9 @@ static void bring_back_rule(sk_server *server, const json_t *deletion)
 
 static void report(const json_t *deletion, const char *what, const json_t *skipped)
 {
-    printf("brought back %s\n", what);
-    if (json_array_size(skipped)) printf("except for %zu:\n", json_array_size(skipped));
+    bool is_all_left = json_array_size(skipped) && is_of_cause(deletion, "replacement");
+    printf("%s back %s\n", is_all_left ? "could not bring" : "brought", what);
+    if (json_array_size(skipped) && !is_all_left) printf("except for %zu:\n", json_array_size(skipped));
     for (size_t i = 0; i < json_array_size(skipped) && i < SKIPPED_SHOWN; i++)
         printf("  %s: %s\n", sk_ask_text(json_array_get(skipped, i), "name"),
                sk_ask_text(json_array_get(skipped, i), "why"));
@@ -211,11 +223,11 @@ static void report(const json_t *deletion, const char *what, const json_t *skipp
 // Series come first, so that a device finds its own when it connects.
 static int undo(sk_server *server, const sk_arguments *arguments, json_t *deletion)
 {
-    json_t *what = describe(deletion), *skipped = json_array();
+    json_t *what = describe(server, deletion), *skipped = json_array();
     bool is_dry = sk_is_dry_run(arguments), has_devices = sk_ask_number(deletion, "devices");
-    if (has_devices && !is_dry)
-        fprintf(stderr, "skein undo: this gives the login back to %s\n", json_string_value(what));
-    bool is_refused = has_devices && !is_dry && !sk_consent_ask(arguments);
+    bool gives_login = has_devices && !is_dry && !is_of_cause(deletion, "replacement");
+    if (gives_login) fprintf(stderr, "skein undo: this gives the login back to %s\n", json_string_value(what));
+    bool is_refused = gives_login && !sk_consent_ask(arguments);
     if (!is_dry && !is_refused && !select_number(server, sk_ask_number(deletion, "database"))) {
         if (sk_ask_number(deletion, "rules")) bring_back_rule(server, deletion);
         else bring_back(server, deletion, "TS.UNDO", sk_cli_value(arguments, "--force"), skipped);

@@ -15,6 +15,7 @@
 #include "site/registry/state/hooks.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/query.h"
+#include "site/registry/state/replacement.h"
 #include "site/registry/state/restored.h"
 #include "site/registry/state/twin_patch.h"
 
@@ -155,7 +156,9 @@ void sk_run_device_undo(sk_command_call *call)
                             sk_call_integer_in(call, 4, 0, INT32_MAX, &skipped)))
         return;
     uint64_t deletion = (uint64_t)number, at = (uint64_t)skipped;
-    if (!sk_deletion_get(keyspace, deletion, &(sk_deletion){0}) && !sk_call_fail(call, SK_ERR_NO_DELETION)) return;
+    sk_deletion found;
+    if (!sk_deletion_get(keyspace, deletion, &found) && !sk_call_fail(call, SK_ERR_NO_DELETION)) return;
+    bool is_replacement = found.cause == SK_BY_REPLACEMENT;
     sk_mqtt_change change;
     sk_buffer id = {0}, bytes = {0};
     sk_trash_item item;
@@ -164,7 +167,8 @@ void sk_run_device_undo(sk_command_call *call)
     sk_reply_text(&call->reply, "skipped");
     size_t begin = call->reply.out->size;
     for (int i = 0; i < DEVICES_AT_ONCE && sk_trash_at(keyspace, deletion, SK_ITEM_DEVICE, at, &item); i++) {
-        const char *obstacle = obstacle_of(keyspace, item.name);
+        const char *obstacle =
+            is_replacement ? sk_replacement_obstacle(keyspace, &item) : obstacle_of(keyspace, item.name);
         if (obstacle) {
             sk_reply_array(&call->reply, 2);
             sk_reply_bulk(&call->reply, item.name);
@@ -175,7 +179,7 @@ void sk_run_device_undo(sk_command_call *call)
         sk_buffer_set(&id, item.name);
         sk_buffer_set(&bytes, item.bytes);
         sk_trash_remove(keyspace, deletion, SK_ITEM_DEVICE, sk_buffer_slice(&id), false);
-        restore(&change, sk_buffer_slice(&id), sk_buffer_slice(&bytes));
+        (is_replacement ? sk_replacement_undo : restore)(&change, sk_buffer_slice(&id), sk_buffer_slice(&bytes));
     }
     sk_reply_insert_head(&call->reply, begin, sk_reply_array, (size_t)(at - (uint64_t)skipped));
     sk_pair_integer(&call->reply, "left", sk_minus(sk_deletion_count(keyspace, deletion, SK_ITEM_DEVICE), at));

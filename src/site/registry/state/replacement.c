@@ -1,6 +1,7 @@
 // DEVICE REPLACE and DEVICE WITHDRAWN: new hardware in the place of old (hardware.h).
 #include "base/level.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/trash.h"
 #include "redis/part.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
@@ -14,6 +15,7 @@
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/outputs.h"
 #include "site/registry/state/query.h"
+#include "site/registry/state/replacement.h"
 #include "site/registry/state/store.h"
 #include "site/series/state/series.h"
 
@@ -32,14 +34,14 @@ static bool is_known(const sk_keyspace *keyspace, sk_slice id)
            sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id));
 }
 
-// Appends the device's announcements, each sized. False: one of them is not retained.
+// Appends the device's announcements, each sized, unless `out` is NULL. False: one of them is not retained.
 static bool copy_announcements(const sk_keyspace *keyspace, sk_slice id, sk_buffer *out)
 {
     bool has_all = true;
     sk_mqtt_retained said;
     for (sk_slice topic = {0}; sk_device_row_after(keyspace, SK_DEVICE_IN(ANNOUNCED, id, topic), &topic, NULL);) {
-        if (sk_mqtt_retained_get(keyspace, NULL, topic, &said)) sk_write_sized(out, said.bytes);
-        else has_all = false;
+        if (!sk_mqtt_retained_get(keyspace, NULL, topic, &said)) has_all = false;
+        else if (out) sk_write_sized(out, said.bytes);
     }
     return has_all;
 }
@@ -146,41 +148,87 @@ static void take_states(sk_mqtt_change *change, sk_slice id, const sk_buffer *st
     }
 }
 
+// `leaves_spare`: the hardware that gets the id `fresh` has been replaced.
+static void exchange(sk_mqtt_change *change, sk_slice old, sk_slice fresh, bool leaves_spare)
+{
+    sk_keyspace *keyspace = change->keyspace;
+    sk_buffer of_old = {0}, of_fresh = {0}, old_states = {0}, fresh_states = {0};
+    (void)copy_announcements(keyspace, fresh, &of_fresh);
+    (void)copy_announcements(keyspace, old, &of_old);
+    list_states(keyspace, old, &old_states);
+    list_states(keyspace, fresh, &fresh_states);
+    exchange_ids(keyspace, old, fresh);
+    mark_spare(keyspace, old, false);
+    mark_spare(keyspace, fresh, leaves_spare);
+    (void)sk_device_remove(change, fresh);
+    sk_adoption_withdraw(change, old);
+    sk_outputs_run_task(change, old); // they find their switches gone, and so owe each cut-out to the new ones
+    announce_as(change, old, &of_fresh);
+    announce_as(change, fresh, &of_old);
+    if (of_fresh.size) {
+        SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
+            ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, old);
+    }
+    take_states(change, old, &fresh_states);
+    take_states(change, fresh, &old_states);
+    sk_buffer *buffers[] = {&of_old, &of_fresh, &old_states, &fresh_states};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+}
+
 // DEVICE REPLACE old new
 void sk_run_device_replace(sk_command_call *call)
 {
     sk_keyspace *keyspace = call->keyspace;
     sk_slice old = call->argv[2], fresh = call->argv[3];
-    sk_buffer of_old = {0}, of_fresh = {0}, old_states = {0}, fresh_states = {0};
     if (!sk_device_call_is_home(call)) return;
     const char *error = call->context->level < SK_LEVEL_6 ? SK_ERR_NEEDS_LEVEL_6 : obstacle_of(keyspace, old, fresh);
-    if (!error && !copy_announcements(keyspace, fresh, &of_fresh))
+    if (!error && !copy_announcements(keyspace, fresh, NULL))
         error = "ERR the new device's announcements are not retained";
     if (error) {
         sk_reply_error(&call->reply, error);
-    } else {
-        sk_mqtt_change change;
-        sk_mqtt_change_begin_in(&change, keyspace, call->context);
-        (void)copy_announcements(keyspace, old, &of_old);
-        list_states(keyspace, old, &old_states);
-        list_states(keyspace, fresh, &fresh_states);
-        exchange_ids(keyspace, old, fresh);
-        mark_spare(keyspace, old, false);
-        mark_spare(keyspace, fresh, true);
-        (void)sk_device_remove(&change, fresh);
-        sk_adoption_withdraw(&change, old);
-        sk_outputs_run_task(&change, old); // they find their switches gone, and so owe each cut-out to the new ones
-        announce_as(&change, old, &of_fresh);
-        announce_as(&change, fresh, &of_old);
-        SK_EACH_PART (part, keyspace, hooks[SK_PART_registry])
-            ((const sk_registry_hooks *)part->hooks[SK_PART_registry])->returns(keyspace, old);
-        take_states(&change, old, &fresh_states);
-        take_states(&change, fresh, &old_states);
-        sk_mqtt_finish(&change);
-        sk_reply_simple(&call->reply, "OK");
+        return;
     }
-    sk_buffer *buffers[] = {&of_old, &of_fresh, &old_states, &fresh_states};
-    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
+    sk_mqtt_change change;
+    sk_mqtt_change_begin_in(&change, keyspace, call->context);
+    uint64_t deletion = sk_deletion_begin(keyspace, SK_BY_REPLACEMENT, (sk_slice){0}, (sk_slice){0});
+    sk_trash_put(keyspace, &(sk_trash_item){deletion, SK_ITEM_DEVICE, old, .bytes = fresh});
+    exchange(&change, old, fresh, true);
+    sk_mqtt_finish(&change);
+    sk_reply_simple(&call->reply, "OK");
+}
+
+// ---- Taking it back ----
+
+static bool is_among(sk_slice id, const sk_trash_item *replacement)
+{
+    return sk_slice_equal(id, replacement->name) || sk_slice_equal(id, replacement->bytes);
+}
+
+// The old hardware need not be announced any more.
+const char *sk_replacement_obstacle(const sk_keyspace *keyspace, const sk_trash_item *item)
+{
+    sk_trash_item other;
+    sk_device devices[2];
+    for (sk_deletion later = {.id = UINT64_MAX};
+         sk_deletion_before(keyspace, later.id, &later) && later.id > item->id;) {
+        if (later.cause == SK_BY_REPLACEMENT && sk_trash_at(keyspace, later.id, SK_ITEM_DEVICE, 0, &other) &&
+            (is_among(other.name, item) || is_among(other.bytes, item)))
+            return "one of the two has been replaced since: undo that first";
+    }
+    sk_device_get(keyspace, item->name, &devices[0]);
+    sk_device_get(keyspace, item->bytes, &devices[1]);
+    if (sk_device_has_credential(&devices[0]) || sk_device_has_credential(&devices[1]))
+        return "one of the two ids has been given a login since";
+    if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, item->bytes)))
+        return "rules switch the old hardware under its present id: remove or change them first";
+    if (!copy_announcements(keyspace, item->name, NULL) || !copy_announcements(keyspace, item->bytes, NULL))
+        return "their announcements are not retained";
+    return NULL;
+}
+
+void sk_replacement_undo(sk_mqtt_change *change, sk_slice old, sk_slice fresh)
+{
+    exchange(change, old, fresh, false);
 }
 
 // DEVICE WITHDRAWN

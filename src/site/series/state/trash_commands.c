@@ -32,7 +32,8 @@ void sk_run_ts_remove(sk_command_call *call)
 
 static void reply_deletion(sk_command_call *call, const sk_deletion *one, uint64_t devices)
 {
-    static const char *const causes[SK_DELETION_CAUSES] = {"removal", "retention", "link", "policy", "bound", "period"};
+    static const char *const causes[SK_DELETION_CAUSES] = {"removal", "retention", "link",       "policy",
+                                                           "bound",   "period",    "replacement"};
     sk_reply *reply = &call->reply;
     sk_trash_item first = {.name = sk_slice_text("")};
     (void)sk_trash_at(call->keyspace, one->id, devices ? SK_ITEM_DEVICE : SK_ITEM_SERIES, 0, &first);
