@@ -3,6 +3,7 @@
 #include <endian.h>
 #include "base/level.h"
 #include "site/broker/state/flood.h"
+#include "site/broker/state/fresh.h"
 #include "site/broker/state/readers.h"
 #include "site/broker/state/unknown_age.h"
 #include "site/series/state/excess.h"
@@ -219,6 +220,7 @@ typedef struct backlog {
     uint64_t queue, count;
     uint64_t weight; // as if all its messages were like the one in the middle
     uint64_t passed; // no message of the flood is listed up to this sequence; UINT64_MAX: none is
+    uint64_t until;  // messages from this sequence on stay, and are not counted
     bool has_spared; // another's message was passed over
 } backlog;
 
@@ -236,7 +238,7 @@ static void weigh(const sk_keyspace *keyspace, backlog *one, uint64_t middle)
 static void measure(const sk_keyspace *keyspace, backlog *one)
 {
     uint64_t first = sk_mqtt_rank(keyspace, SK_MQTT_KEY1(LISTED, one->queue));
-    one->count = sk_mqtt_rank(keyspace, SK_MQTT_KEY1(LISTED, one->queue + 1)) - first;
+    one->count = sk_mqtt_rank(keyspace, SK_MQTT_KEY2(LISTED, one->queue, one->until)) - first;
     sk_slice key;
     bool found = sk_tree_at(sk_mqtt_table(keyspace), first + one->count / 2, &key, NULL) && key.size == 1 + 2 * 8;
     weigh(keyspace, one, found ? sk_mqtt_key_number(key.data + 1 + 8) : 0);
@@ -248,7 +250,7 @@ static void list_backlogs(const sk_keyspace *keyspace, sk_buffer *out)
     sk_mqtt_scan row;
     for (bool more = sk_mqtt_first(&row, keyspace, SK_MQTT_KEY(LISTED), 0); more;) {
         uint64_t sequences[SHORT_MAX];
-        backlog one = {.queue = row.number};
+        backlog one = {.queue = row.number, .until = UINT64_MAX};
         for (; more && row.number == one.queue && one.count < SHORT_MAX; more = sk_mqtt_scan_next(&row))
             sequences[one.count++] = row.name.size == 2 * 8 ? sk_mqtt_key_number(row.name.data + 8) : 0;
         if (more && row.number == one.queue) {
@@ -270,7 +272,7 @@ static bool drop_of_flood(sk_mqtt_change *change, const sk_mqtt_flood *flood, ba
     sk_mqtt_message message;
     for (; flood->count && one->passed != UINT64_MAX && *spared < SPARED_MAX; ++*spared, keyspace->machine.work++) {
         if (!sk_mqtt_first(&next, keyspace, SK_MQTT_KEY2(LISTED, one->queue, one->passed + 1), 1) ||
-            !sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, next.number), &stored) ||
+            next.number >= one->until || !sk_mqtt_get(keyspace, SK_MQTT_KEY1(MESSAGE, next.number), &stored) ||
             !sk_mqtt_message_read(stored.bytes, &message))
             break;
         one->passed = next.number;
@@ -350,6 +352,20 @@ static bool flood_goes_first(const cutting *cut)
     return cut->flood.count > 0;
 }
 
+static void spare_fresh(const cutting *cut)
+{
+    sk_keyspace *keyspace = cut->change->keyspace;
+    uint64_t fresh = sk_mqtt_first_fresh(keyspace);
+    for (backlog *one = cut->list; one < cut->list + cut->count; one++) {
+        sk_mqtt_scan row;
+        if (!sk_mqtt_first(&row, keyspace, SK_MQTT_KEY2(LISTED, one->queue, fresh), 1) ||
+            !sk_mqtt_queue_is_attended(keyspace, one->queue))
+            continue;
+        one->until = fresh;
+        measure(keyspace, one);
+    }
+}
+
 // Trims the queues to a little below their bound, so that it runs seldom: each run has to look at every queue.
 void sk_mqtt_make_room(sk_mqtt_change *change)
 {
@@ -363,7 +379,9 @@ void sk_mqtt_make_room(sk_mqtt_change *change)
     change->keyspace->machine.work += count;
     cutting cut = {change, list, count, .goal = goal};
     if (change->totals.level >= SK_LEVEL_5) cut.flood = sk_mqtt_flood_find(change->keyspace, change->totals.level);
-    if (flood_goes_first(&cut)) cut_heaviest(&cut, true);
+    bool flood_first = flood_goes_first(&cut);
+    if (change->totals.level >= SK_LEVEL_6) spare_fresh(&cut); // It leaves three quarters of the room to cut from.
+    if (flood_first) cut_heaviest(&cut, true);
     cut_heaviest(&cut, false);
     sk_buffer_deinit(&all);
 }

@@ -22,6 +22,7 @@ bool sk_mqtt_trim(sk_mqtt_change *change, uint64_t queue, int64_t *budget);
 bool sk_mqtt_deal(sk_mqtt_change *change, uint64_t group, int64_t *budget);
 
 // Above the bound, the longest queues lose their oldest messages: first those of a flood (flood.h), then any.
+// What is on its way to a connected subscriber stays (fresh.h).
 void sk_mqtt_make_room(sk_mqtt_change *change);
 // One entry can bring many wills, each for many queues and groups. From level 4 on, the first of these makes room
 // between its messages, and the second ends its copies for groups once they alone exceed the bound.
