@@ -79,10 +79,15 @@ def redis_py(site):
         check(client.ping(), "no pong")
         pipeline_and_lock(client, prefix)
         expect(client.publish(prefix + "news", 1), 0)
+        check("redis_version" in client.info(), "BullMQ and GLIDE would not connect")
         for line in ("SET webs 1", "GET alarms", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FUNCTION FLUSH", "SCRIPT FLUSH", "PUBLISH news 1",
                      "MQTT PUBLISH a 1", "SPACE KEY"):
             refused("permissions", client.execute_command, *line.split())
     narrow = connect(add_program(site, "cart", "shop:cart:"))
+    narrow.rpush("shop:cart:prices", 2, 1)
+    expect(narrow.sort("shop:cart:prices"), [b"1", b"2"])
+    refused("permissions", narrow.execute_command, "SORT", "shop:cart:prices", "GET", "*")
+    refused("permissions", narrow.execute_command, "SORT", "shop:cart:prices", "STORE", "shop:n")
     refused("ACL failure", narrow.eval, "return redis.call('GET', 'shop:n')", 1, "shop:cart:1")
     expect(narrow.eval("return {redis.acl_check_cmd('GET', KEYS[1]), redis.acl_check_cmd('GET', 'shop:n')}", 1, "shop:cart:1"), [1, None])
     for words in "''", "'a*'", "'a b'", "a --admin":
