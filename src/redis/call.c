@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/level.h"
+#include "redis/keyspace/admit.h"
 #include "redis/part.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -104,7 +105,7 @@ bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint6
         sk_reply_error(&call->reply, SK_ERR_OOM);
         return false;
     }
-    return true;
+    return !claimed || sk_admit_bytes(call, claimed);
 }
 
 bool sk_call_integer(sk_command_call *call, size_t index, int64_t *out)

@@ -181,13 +181,28 @@ def a_queue_grows(site):
         expect((shop.call(*push), promise(site, "programs/default")), (1, []))
 
 
+def its_results_are_large(site):
+    with program(site) as shop:
+        shop.call("DEL", "queue")
+        shop.pipeline([("ZADD", "ranks", n, f"{n:02000}") for n in range(110)])
+        refused(shop, "OOM", "COPY", "ranks", "more")
+        refused(shop, "OOM", "ZUNIONSTORE", "more", 1, "ranks")
+        refused(shop, "OOM", "ZRANGESTORE", "more", "ranks", 0, -1)
+        refused(shop, "OOM", "SETRANGE", "more", 400000, "x")
+        expect(shop.pipeline([("ZUNIONSTORE", "ranks", 1, "ranks"), ("ZRANGESTORE", "more", "ranks", 0, 9), ("DEL", "ranks", "more")]), [110, 10, 2])
+
+
 def its_series_multiply(site):
     with program(site) as shop:
-        replies = shop.pipeline([("TS.ADD", f"hits:{n}", NOW, 1, "LABELS", "user", f"{n:0500}") for n in range(1500)])
-        check("more than its share" in str(replies[-1]), replies[-1])
-        shop.call("TS.ADD", "late{device=d0}", NOW, 1, "LABELS", "__name__", "late", "device", "d0")
-        shop.call("TS.ADD", "hits:0", NOW + 1, 1)
-        shop.call("FLUSHDB")
+        site.call(1, "DEVICE", "ADD", "d0")
+        for number, labels in enumerate([(), ("device", "d0"), ("__name__", "hits")]):
+            replies = shop.pipeline([("TS.ADD", f"hits:{n}", NOW, 1, "LABELS", "user", f"{n:0500}", *labels) for n in range(1500)])
+            check("more than its share" in str(replies[-1]), (labels, replies[-1]))
+            check("more than its share" in str(shop.pipeline([("COPY", "hits:0", "hits:spare")])), "a copy passes the share")
+            shop.call("TS.ADD", f"late{number}{{device=d0}}", NOW, 1, "LABELS", "__name__", f"late{number}", "device", "d0")
+            shop.call("TS.ADD", "hits:0", NOW + 1, 1)
+            shop.call("DEL", *(f"hits:{n}" for n in range(1500)))
+        site.call(1, "TRASH", "EMPTY")
 
 
 def a_cache_evicts(site):
@@ -204,6 +219,13 @@ def databases_share_their_memory(site):
     replies = [site.call(1, "SPACE", "INFO", name) for name in ("default", "db3", "db4")]
     whole, first, second = (reply[reply.index(b"memory_max") + 1] for reply in replies)
     check(whole and (first, second) == (whole // 2, (whole - first) // 2), (whole, first, second))
+    site.call(1, "SPACE", "ALTER", "db4", "OPTION", "memory-max", "1mb")
+    with program(site) as shop:
+        shop.call("SELECT", 4)
+        wait_for("the database is full", lambda: "OOM" in str(shop.pipeline([("RPUSH", "cache", "x" * 100000)])))
+        wait_for("its promise is broken", lambda: promise(site, "programs/db4") == ["broken"])
+        expect(promise(site, "store"), ["kept"])
+        shop.call("DEL", "cache")
 
 
 def other_spaces(site):
@@ -241,8 +263,8 @@ def main():
         site.call(1, "RULE", "CREATE", "warm", "WHEN", "temperature > -15")
         site.call(1, "RULE", "CREATE", "other", "WHEN", "temperature > 50", "TO", "events")
         for part in (names_are_reserved, a_program_flushes, databases_share_their_memory, django_clears_its_cache, an_administrator_deletes,
-                     an_administrator_replaces, streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, its_series_multiply, a_cache_evicts,
-                     other_spaces, a_restart):
+                     an_administrator_replaces, streams_come_back, a_series_expires, its_own_streams_grow, a_queue_grows, its_results_are_large,
+                     its_series_multiply, a_cache_evicts, other_spaces, a_restart):
             part(site)
             is_whole(site)
         protect(site, "no")

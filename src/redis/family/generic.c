@@ -1,5 +1,6 @@
 // Keys, whatever their type. KEYS and SCAN are in keyspace/scan.c.
 #include "redis/family/generic.h"
+#include "redis/keyspace/admit.h"
 
 #include "base/prng.h"
 #include "redis/keyspace/data.h"
@@ -183,7 +184,7 @@ void sk_run_copy(sk_command_call *call)
         sk_reply_error(&call->reply, refusal);
         return;
     }
-    if (copy && !sk_site_releases(call, to, &value)) return;
+    if (copy && (!sk_admit_value(call, to, &value) || !sk_site_releases(call, to, &value))) return;
     if (copy) sk_keyspace_put(call->keyspace, to, value);
     sk_reply_integer(&call->reply, copy);
 }

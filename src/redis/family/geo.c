@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "redis/arguments.h"
 #include "redis/family/geohash.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/zset.h"
 #include "redis/table.h"
 
@@ -357,8 +358,7 @@ static void store_matches(sk_command_call *call, const geo_search *search)
         sk_zset_put(call->keyspace, result, match->member,
                     search->store_distance ? match->distance_m / search->unit_m : match->score);
     }
-    sk_collection_replace(call->keyspace, call->argv[search->destination], SK_TYPE_ZSET, result);
-    sk_reply_integer(&call->reply, (int64_t)search->count);
+    sk_admit_result(call, call->argv[search->destination], SK_TYPE_ZSET, result);
 }
 
 static void run_search(sk_command_call *call, size_t options, geo_search *search)

@@ -1,6 +1,7 @@
 // RESTORE: a value in Redis's format (rdb/item.h). It is built aside and put at its key only when all of it was good.
 #include "rdb/read.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/stream.h"
@@ -131,7 +132,7 @@ static void store(const restored_value *job, uint64_t deadline)
         sk_reply_error(&call->reply, refusal);
         return;
     }
-    if (!sk_site_releases(call, call->argv[1], &value)) return;
+    if (!sk_admit_value(call, call->argv[1], &value) || !sk_site_releases(call, call->argv[1], &value)) return;
     bool all_expired = job->type == SK_TYPE_HASH && !sk_collection_count(job->branch);
     if (all_expired) sk_keyspace_remove(call->keyspace, call->argv[1]);
     else sk_keyspace_put(call->keyspace, call->argv[1], value);

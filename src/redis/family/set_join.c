@@ -1,6 +1,7 @@
 // Sets made of several: union, intersection, difference; and SMOVE.
 #include "base/alloc.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/admit.h"
 #include "resp/number.h"
 #include "redis/table.h"
 #include "redis/values.h"
@@ -124,12 +125,8 @@ static void store_join(sk_command_call *call, enum set_operation operation)
 {
     set_joining joining = {.operation = operation, .keys = call->argv + 2, .count = call->argc - 2};
     joining.result = sk_collection_open(call->keyspace, SK_TYPE_SET);
-    if (join(call, &joining)) {
-        sk_collection_replace(call->keyspace, call->argv[1], SK_TYPE_SET, joining.result);
-        sk_reply_integer(&call->reply, (int64_t)joining.found);
-    } else {
-        sk_branch_release(joining.result);
-    }
+    if (join(call, &joining)) sk_admit_result(call, call->argv[1], SK_TYPE_SET, joining.result);
+    else sk_branch_release(joining.result);
     sk_free(joining.sizes);
 }
 

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/arena.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/list.h"
 #include "redis/keyspace/zset.h"
 #include "resp/number.h"
@@ -185,8 +186,7 @@ static void store_results(sk_command_call *call, sk_slice key, const sk_slice *r
         sk_list_insert(list, i, results[i]);
         sk_keyspace_pace(call->keyspace, 1);
     }
-    sk_collection_replace(call->keyspace, key, SK_TYPE_LIST, list);
-    sk_reply_integer(&call->reply, (int64_t)count);
+    sk_admit_result(call, key, SK_TYPE_LIST, list);
 }
 
 static void give_results(sk_command_call *call, sort_state *sort)

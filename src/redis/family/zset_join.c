@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/admit.h"
 #include "resp/number.h"
 #include "redis/table.h"
 #include "redis/keyspace/recent.h"
@@ -198,8 +199,9 @@ static bool may_join(sk_command_call *call, const zset_joining *joining)
 static void reply_result(sk_command_call *call, const zset_joining *joining, sk_branch *result)
 {
     uint64_t count = sk_collection_count(result);
-    if (joining->store) sk_collection_replace(call->keyspace, call->argv[1], SK_TYPE_ZSET, result);
-    if (joining->store || joining->count_only) {
+    if (joining->store) {
+        sk_admit_result(call, call->argv[1], SK_TYPE_ZSET, result);
+    } else if (joining->count_only) {
         sk_reply_integer(&call->reply, (int64_t)count);
     } else {
         sk_call_reply_range(call, &(sk_range){.tree = &result->tree[1],

@@ -1,5 +1,6 @@
 // Ranges of sorted sets: by rank, by score, by name.
 #include "redis/arguments.h"
+#include "redis/keyspace/admit.h"
 #include "redis/table.h"
 #include "redis/keyspace/zset.h"
 
@@ -69,8 +70,7 @@ static void store_range(sk_command_call *call, const range_request *request, sk_
         sk_zset_put(keyspace, result, sk_ranked_member(key), sk_ranked_score(key));
         sk_keyspace_pace(call->keyspace, 1);
     }
-    sk_collection_replace(keyspace, call->argv[1], SK_TYPE_ZSET, result);
-    sk_reply_integer(&call->reply, (int64_t)count);
+    sk_admit_result(call, call->argv[1], SK_TYPE_ZSET, result);
 }
 
 static void range(sk_command_call *call, range_request request)

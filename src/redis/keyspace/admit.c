@@ -1,5 +1,8 @@
 #include "redis/keyspace/admit.h"
 
+#include "base/numbers.h"
+#include "redis/keyspace/collection.h"
+#include "redis/keyspace/eviction.h"
 #include "redis/keyspace/lock.h"
 #include "redis/keyspace/watch.h"
 #include "redis/part.h"
@@ -52,4 +55,40 @@ bool sk_keyspace_admit(sk_keyspace *keyspace, const sk_command_context *context,
         }
     }
     return true;
+}
+
+// ---- Results ----
+
+bool sk_admit_bytes(sk_command_call *call, uint64_t more)
+{
+    const sk_keyspace *keyspace = call->keyspace;
+    if (!sk_keyspace_is_protected(keyspace) || sk_eviction_is_on(keyspace)) return true;
+    // As much passes as of a script, with which a worker may be draining a queue.
+    uint64_t max = keyspace->limits.memory_max;
+    uint64_t allowed = sk_keyspace_bytes(keyspace) > max - max / 16 ? 0 : max / 64;
+    if (more <= allowed || !sk_keyspace_is_crowded(keyspace, more)) return true;
+    sk_reply_error(&call->reply, SK_ERR_KEPT_FOR_SENSORS);
+    return false;
+}
+
+bool sk_admit_value(sk_command_call *call, sk_slice key, const sk_value *value)
+{
+    // Series have a share of their own.
+    if (!sk_keyspace_is_protected(call->keyspace) || (value->tag & SK_TYPE_MASK) == SK_TYPE_SERIES) return true;
+    sk_value old;
+    uint64_t freed = sk_tree_get(&call->keyspace->keys, key, &old) ? sk_value_weight(&old) : 0;
+    return sk_admit_bytes(call, sk_minus(sk_value_weight(value), freed));
+}
+
+void sk_admit_result(sk_command_call *call, sk_slice key, enum sk_key_type type, sk_branch *result)
+{
+    uint64_t count = sk_collection_count(result);
+    sk_value value = sk_branch_value(result);
+    value.tag = (uint8_t)type;
+    if (count && !sk_admit_value(call, key, &value)) {
+        sk_branch_release(result);
+        return;
+    }
+    sk_collection_replace(call->keyspace, key, type, result);
+    sk_reply_integer(&call->reply, (int64_t)count);
 }

@@ -7,10 +7,24 @@
 #define SK_REDIS_KEYSPACE_ADMIT_H
 
 #include "redis/command.h"
+#include "redis/keyspace/data.h"
 #include "redis/transaction.h"
 
 // True: its watches have been taken off `transaction`, and the rest is to run. False: the reply has been appended.
 bool sk_keyspace_admit(sk_keyspace *keyspace, const sk_command_context *context, sk_transaction *transaction,
                        sk_reply *reply);
+
+// ---- Results ----
+
+// A command that makes far more than its arguments must not take the room that a protected space keeps for sensors.
+// These decide outcomes.
+#define SK_ERR_KEPT_FOR_SENSORS \
+    SK_ERR_OOM " The rest of this space is kept for sensors: delete keys, or raise its memory-max"
+
+// False: the error has been replied.
+bool sk_admit_bytes(sk_command_call *call, uint64_t more);
+bool sk_admit_value(sk_command_call *call, sk_slice key, const sk_value *value); // in place of the key's own
+// Stores a command's result, and replies its length or the error. It takes over the reference.
+void sk_admit_result(sk_command_call *call, sk_slice key, enum sk_key_type type, sk_branch *result);
 
 #endif

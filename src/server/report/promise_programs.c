@@ -5,6 +5,7 @@
 #include "node/catalogue/services.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/lock.h"
+#include "server/report/fullness.h"
 
 enum { CRASH_LOOP_EXITS = 2 };
 
@@ -80,21 +81,22 @@ static void judge_services(sk_node *node, sk_promises *out)
 }
 
 // A write is refused if it would pass the share, so the keys stop a little short of it.
-static void judge_room(const sk_space *space, sk_promises *out)
+static void judge_room(const sk_node *node, const sk_space *space, sk_promises *out)
 {
     const sk_keyspace *keyspace = copy_of(space);
-    if (!keyspace || sk_eviction_is_on(keyspace) || !sk_keyspace_is_crowded(keyspace, keyspace->limits.memory_max / 64))
-        return;
+    if (!keyspace || sk_eviction_is_on(keyspace)) return;
+    bool is_full = sk_fullness_of(node, space) == SK_FULL_OF_PROGRAMS;
+    if (!is_full && !sk_keyspace_is_crowded(keyspace, keyspace->limits.memory_max / 64)) return;
     sk_promises_add(
-        out, (sk_promise){SK_PROMISE_BROKEN, PRINT("programs/%s", space->name), "Programs have no more room",
-                          PRINT("Programs have used up their share of the space %s, and the rest is kept for sensors: "
-                                "delete keys, or raise its memory-max",
-                                space->name)});
+        out,
+        (sk_promise){SK_PROMISE_BROKEN, PRINT("programs/%s", space->name), "Programs have no more room",
+                     PRINT("Programs have used up their share of the space %s%s: delete keys, or raise its memory-max",
+                           space->name, is_full ? "" : ", and the rest is kept for sensors")});
 }
 
 void sk_promises_judge_programs(sk_node *node, sk_promises *out)
 {
     if (node->env.identity.witness) return; // it has no locks to look at
     judge_services(node, out);
-    for (size_t i = 0; i < node->spaces.count; i++) judge_room(node->spaces.list[i], out);
+    for (size_t i = 0; i < node->spaces.count; i++) judge_room(node, node->spaces.list[i], out);
 }

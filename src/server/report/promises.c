@@ -107,7 +107,7 @@ static void judge_store(const judgement *self)
     else if (list->no_room)
         add(self, broken_if_new(self), SK_ALARM_STORE, "There is no room for readings",
             PRINT("The site has no room for readings: %s", list->no_room));
-    else add(self, SK_PROMISE_KEPT, SK_ALARM_STORE, "", "Readings can be stored, and every space has room");
+    else add(self, SK_PROMISE_KEPT, SK_ALARM_STORE, "", "Readings can be stored, and there is room for them");
     if (!list->no_writes) judge_other_spaces(self);
 }
 

@@ -5,6 +5,7 @@
 #include "server/report/shares.h"
 #include "site/broker/node/link_status.h"
 #include "server/command/runner.h"
+#include "server/report/fullness.h"
 #include "server/report/history.h"
 #include "server/report/memory_use.h"
 #include "site/uplinks/node/status.h"
@@ -88,10 +89,13 @@ static bool pins_log(const sk_space *space)
            sk_wal_pressed(engine->all->wal, space->id);
 }
 
-static bool is_full(const sk_space *space)
+static bool any_is_full(const sk_node *node)
 {
-    uint64_t most = sk_space_memory_max(space);
-    return most && space->kind->facts(space->machine).bytes >= most - most / 32;
+    for (size_t i = 0; i < node->spaces.count; i++) {
+        const sk_space *space = node->spaces.list[i];
+        if (!space->closing && sk_fullness_of(node, space) == SK_FULL) return true;
+    }
+    return false;
 }
 
 static bool any_history(const sk_node *node, bool (*is)(const sk_keyspace *keyspace))
@@ -197,7 +201,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
                (node->troubles.descriptors_at && node->env.now < node->troubles.descriptors_at + descriptors_shown);
     case SK_TROUBLE_log_unread: return node->env.sink->losing;
     case SK_TROUBLE_audit_failing: return node->env.config.audit && node->env.config.audit->failing;
-    case SK_TROUBLE_space_full: return any_space(node, is_full);
+    case SK_TROUBLE_space_full: return any_is_full(node);
     case SK_TROUBLE_mqtt_dropping: return node->env.now < node->broker.events.dropping_until;
     case SK_TROUBLE_link_failing: return sk_links_are_failing(&node->broker);
     case SK_TROUBLE_link_zoneless: return sk_links_lack_zone(&node->broker);

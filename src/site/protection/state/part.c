@@ -1,6 +1,7 @@
 // What Redis's commands may do to the site's own keys, and to the room that these need (owned.h).
 #include "base/words.h"
 #include "redis/arguments.h"
+#include "redis/keyspace/admit.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
 #include "redis/part.h"
@@ -10,6 +11,7 @@
 #include "site/series/state/copies.h"
 #include "site/series/state/events.h"
 #include "site/series/state/removed_boards.h"
+#include "site/series/state/share.h"
 #include "site/series/state/tiers.h"
 
 enum { KEYS_PER_UNIT = 16 }; // that a flush looks at in one unit of work
@@ -174,15 +176,24 @@ static bool writes_for_site(const sk_keyspace *keyspace, const sk_request *reque
     return sk_request_uses_history(request) || names_site_data(keyspace, key, &(enum sk_key_type){0});
 }
 
+// The only way to a new series that does not ask for its share.
+static bool copies_beyond_share(const sk_keyspace *keyspace, const sk_request *request)
+{
+    sk_value source;
+    return is_among(request->command, "copy") && sk_keyspace_look(keyspace, request->argv[1], &source) &&
+           sk_is_series(&source) && sk_series_exceed_share(keyspace, sk_series_programs_account(keyspace), 0);
+}
+
 static const char *rations(const sk_keyspace *keyspace, const sk_request *request)
 {
     if (sk_command_part(request->command) != SK_PART_NONE || !request->command->keys[0].first) return NULL;
+    if (copies_beyond_share(keyspace, request)) return SK_ERR_OVER_SHARE;
     // Eviction makes room at the next entry, and may be a few entries behind.
     bool evicts = sk_eviction_is_on(keyspace);
     if (evicts && sk_keyspace_bytes(keyspace) <= keyspace->limits.memory_max / 8 * 7) return NULL;
     if (!sk_keyspace_is_crowded(keyspace, evicts ? 0 : sk_request_size(request)) || writes_for_site(keyspace, request))
         return NULL;
-    return SK_ERR_OOM " The rest of this space is kept for sensors: delete keys, or raise its memory-max";
+    return SK_ERR_KEPT_FOR_SENSORS;
 }
 
 static void advance(sk_keyspace *keyspace, size_t budget)

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/series/format/foreign.h"
 #include "site/series/state/index.h"
 #include "site/series/state/share.h"
 
@@ -82,12 +83,13 @@ bool sk_announcer_finds_series(const sk_keyspace *keyspace, sk_slice id, sk_slic
     sk_slice keys[SERIES_ASKED];
     sk_series series;
     sk_series_payers payers = {0};
-    uint64_t count = sk_series_with_label(&store, sk_slice_text("device"), id, keys, SERIES_ASKED);
-    for (size_t i = 0; i < sk_min(count, SERIES_ASKED) && !payers.maker.size; i++) {
+    sk_series_sample found = sk_series_of_device(&store, id, keys, SERIES_ASKED);
+    for (size_t i = 0; i < found.count && !payers.maker.size; i++) {
         if (sk_series_get(&store, keys[i], &series)) sk_series_payers_of(&series, &payers);
+        if (sk_slice_equal(payers.maker, SK_PROGRAMS_ACCOUNT)) payers.maker = (sk_slice){0}; // It never announces.
     }
     *maker = payers.maker;
-    return count > 0;
+    return found.total > 0;
 }
 
 static sk_slice former_name(char digits[SK_DEVICE_DIGITS], sk_slice id)

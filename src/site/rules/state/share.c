@@ -23,8 +23,7 @@ sk_slice sk_alarm_payer(const sk_keyspace *keyspace, sk_slice subject, sk_series
     if (!sk_series_get(&store, subject, &series)) {
         // A gateway may have invented the device, which any of its series shows.
         sk_slice device = device_in(subject), key;
-        if (!device.size || !sk_series_with_label(&store, sk_slice_text("device"), device, &key, 1) ||
-            !sk_series_get(&store, key, &series))
+        if (!device.size || !sk_series_of_device(&store, device, &key, 1).count || !sk_series_get(&store, key, &series))
             return sk_account_make(room->room, SK_ACCOUNT_DEVICE, device);
     }
     sk_series_payers_of(&series, room);

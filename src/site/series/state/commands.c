@@ -73,7 +73,8 @@ static const char *create(const sk_command_call *call, sk_slice key, const sk_se
     sk_slice labels = sk_buffer_slice(&options->labels), over = {0};
     sk_series_payers payers;
     if (sk_site_owns(call->keyspace, key, NULL)) return SK_ERR_SITE_KEY;
-    sk_series_payers_of_new(call->keyspace, labels, options->writer, &payers);
+    sk_slice writer = sk_call_is(call, 0, "ts.ingest") ? options->writer : sk_series_programs_account(call->keyspace);
+    sk_series_payers_of_new(call->keyspace, labels, writer, &payers);
     if (call->context->level >= SK_LEVEL_5 && !call->context->within_share)
         over = sk_series_payer_over_share(call->keyspace, &payers, 0);
     if (!over.size) return sk_series_create_by(call->keyspace, key, &options->settings, labels, payers.maker);

@@ -4,6 +4,7 @@
 #include "redis/keyspace/trash.h"
 #include "redis/part.h"
 #include "site/series/format/description.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/events.h"
 #include "site/series/state/index.h"
 #include "site/series/state/resolutions.h"
@@ -108,23 +109,31 @@ static uint64_t due_of(const sk_series *series, uint64_t life_ms)
     return life_ms == NEVER ? NEVER : series->written_ms + life_ms + sk_min(life_ms / 16, DAY_MS);
 }
 
-// A door that has been shut for longer than its retention is still shut, as long as its device is there.
-static bool holds_for_device(const sk_keyspace *keyspace, const sk_series_hooks *hooks, const sk_series *series)
+// A door that has been shut for longer than its retention is still shut, as long as its device is there. Whether a
+// copy's device is, only its own site knows.
+static bool holds_for_device(const sk_keyspace *keyspace, const sk_series *series)
 {
     sk_description description = sk_description_of(series->description);
     sk_slice id, labels[SK_DEVICE_LABEL_COUNT];
-    return hooks->find_device && sk_description_hold_ms(&description) == SK_HOLD_CHANGE &&
-           sk_labels_get(series->labels, sk_slice_text("device"), &id) &&
-           hooks->find_device(&keyspace->metadata.tables[SK_TABLE_DEVICES], id, labels);
+    if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE ||
+        !sk_labels_get(series->labels, sk_slice_text("device"), &id))
+        return false;
+    if (sk_labels_are_of_copy(series->labels)) return true;
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->find_device && hooks->find_device(&keyspace->metadata.tables[SK_TABLE_DEVICES], id, labels))
+            return true;
+    }
+    return false;
 }
 
 static bool is_needed(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
 {
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
-        if ((hooks->needs && hooks->needs(keyspace, key, series)) || holds_for_device(keyspace, hooks, series))
-            return true;
+        if (hooks->needs && hooks->needs(keyspace, key, series)) return true;
     }
+    if (holds_for_device(keyspace, series)) return true;
     if (sk_trash_copy_before(keyspace, key, UINT64_MAX, &(sk_value){0})) return true; // its retention may be a slip
     uint64_t unsent = UINT64_MAX;
     sk_series_tell(keyspace,

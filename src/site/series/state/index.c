@@ -3,16 +3,33 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/numbers.h"
 #include "base/pairs.h"
+#include "site/series/format/foreign.h"
 #include "site/series/state/record.h"
 
 enum { POSTING_SIZE = 16, ALL = 0 };
-enum { AHEAD = 8 }; // keys that are prefetched
+enum { AHEAD = 8 };                 // keys that are prefetched
+enum { FOREIGN_PASSED_MAX = 1024 }; // decides outcomes
 
 // Odd, so that it is never ALL; and never the greatest number, so that its postings have an end.
 static uint64_t label_hash(sk_slice name, sk_slice value)
 {
     return sk_hash64(sk_hash64(0, name.data, name.size), value.data, value.size) >> 1 | 1;
+}
+
+// A foreign series has one more posting, by which the device's own series are told from it.
+static uint64_t foreign_hash(sk_slice device)
+{
+    return sk_hash64(1, device.data, device.size) >> 1 | 1;
+}
+
+// 0: it has no such posting.
+static uint64_t foreign_hash_of(const sk_branch *branch)
+{
+    sk_slice labels = sk_series_part(branch, SK_PART_LABELS), device;
+    bool is_foreign = sk_series_is_foreign(labels, sk_series_part(branch, SK_PART_MAKER));
+    return is_foreign && sk_labels_get(labels, sk_slice_text("device"), &device) ? foreign_hash(device) : 0;
 }
 
 static uint64_t key_hash(sk_slice key)
@@ -51,9 +68,12 @@ void sk_postings_change(sk_tree *postings, sk_slice key, sk_slice labels, bool a
         count_posting(postings, posting(room, label_hash(name, value), hash), add);
 }
 
-static void post_maker(sk_tree *postings, sk_slice key, const sk_branch *branch, bool add)
+void sk_postings_change_stored(sk_tree *postings, sk_slice key, const sk_branch *branch, bool add)
 {
     uint8_t room[POSTING_SIZE];
+    sk_postings_change(postings, key, sk_series_part(branch, SK_PART_LABELS), add);
+    uint64_t foreign = foreign_hash_of(branch);
+    if (foreign) count_posting(postings, posting(room, foreign, key_hash(key)), add);
     sk_slice maker = sk_series_part(branch, SK_PART_MAKER);
     if (maker.size) count_posting(postings, posting(room, label_hash(SK_LABEL_MAKER, maker), key_hash(key)), add);
 }
@@ -61,15 +81,13 @@ static void post_maker(sk_tree *postings, sk_slice key, const sk_branch *branch,
 void sk_series_index_add(sk_key_index *index, sk_slice key, const sk_value *value)
 {
     const sk_branch *branch = sk_value_branch(value);
-    sk_postings_change(&index->postings, key, sk_series_part(branch, SK_PART_LABELS), true);
-    post_maker(&index->postings, key, branch, true);
+    sk_postings_change_stored(&index->postings, key, branch, true);
     if (branch->form & SK_SERIES_DUE) sk_tree_put(&index->due, key, (sk_value){0});
 }
 
 void sk_series_index_remove(sk_key_index *index, sk_slice key, const sk_value *value)
 {
-    sk_postings_change(&index->postings, key, sk_series_part(sk_value_branch(value), SK_PART_LABELS), false);
-    post_maker(&index->postings, key, sk_value_branch(value), false);
+    sk_postings_change_stored(&index->postings, key, sk_value_branch(value), false);
     sk_tree_remove(&index->due, key);
 }
 
@@ -103,6 +121,7 @@ static size_t build_series(sk_tree_builder *builder, const sk_tree *keys, size_t
         pairs[i] = (sk_number_pair){key_hash(names[i]), i};
         labels += sk_labels_count(sk_series_part(branch, SK_PART_LABELS));
         labels += sk_series_part(branch, SK_PART_MAKER).size > 0;
+        labels += foreign_hash_of(branch) != 0;
         if (branch->form & SK_SERIES_DUE) sk_tree_put(due, names[i], (sk_value){0});
     }
     sk_pairs_sort(pairs, count);
@@ -133,6 +152,8 @@ static void build_labels(sk_tree_builder *builder, const sk_tree *keys, size_t c
         sk_slice labels = sk_series_part(branch, SK_PART_LABELS), maker = sk_series_part(branch, SK_PART_MAKER);
         uint64_t hash = key_hash(key);
         if (maker.size) pairs[i++] = (sk_number_pair){label_hash(SK_LABEL_MAKER, maker), hash};
+        uint64_t foreign = foreign_hash_of(branch);
+        if (foreign) pairs[i++] = (sk_number_pair){foreign, hash};
         for (sk_slice name, value; sk_labels_next(&labels, &name, &value);)
             pairs[i++] = (sk_number_pair){label_hash(name, value), hash};
     }
@@ -212,6 +233,24 @@ static bool next_key(const sk_tree *postings, uint64_t hash, const sk_slice *twi
         if (!twin || sk_slice_compare(*key, *twin) > 0) return true;
     }
     return false;
+}
+
+sk_series_sample sk_series_of_device(const sk_series_store *store, sk_slice id, sk_slice *keys, size_t room)
+{
+    const sk_tree *postings = &store->postings;
+    uint8_t bytes[POSTING_SIZE];
+    uint64_t label = label_hash(sk_slice_text("device"), id), all = count_postings(postings, label);
+    uint64_t foreign = count_postings(postings, foreign_hash(id)), passed = 0;
+    sk_series_sample sample = {.total = sk_minus(all, foreign)};
+    sk_tree_cursor cursor;
+    sk_tree_seek(&cursor, postings, posting(bytes, label, 0));
+    for (sk_slice entry; sample.count < sk_min(room, sample.total) && passed < FOREIGN_PASSED_MAX &&
+                         sk_tree_next(&cursor, &entry, NULL);) {
+        uint64_t hash = sk_time_of_key(entry.data + 8);
+        if (foreign && sk_tree_get(postings, posting(bytes, foreign_hash(id), hash), &(sk_value){0})) passed++;
+        else sample.count += next_key(postings, hash, NULL, &keys[sample.count]);
+    }
+    return sample;
 }
 
 uint64_t sk_series_with_label(const sk_series_store *store, sk_slice name, sk_slice value, sk_slice *keys, size_t room)

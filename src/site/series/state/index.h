@@ -19,12 +19,21 @@ void sk_series_index_remove(sk_key_index *index, sk_slice key, const sk_value *v
 // For an empty index: all `count` series among `keys`. Meanwhile it takes 16 bytes a label, or 32 a series.
 void sk_series_index_all(sk_key_index *index, const sk_tree *keys, size_t count);
 void sk_postings_change(sk_tree *postings, sk_slice key, sk_slice labels, bool add);
-uint64_t sk_series_total(const sk_series_store *store); // O(log n)
+void sk_postings_change_stored(sk_tree *postings, sk_slice key, const sk_branch *branch, bool add); // also its payers'
+uint64_t sk_series_total(const sk_series_store *store);                                             // O(log n)
 
 // A series' maker (share.h) is indexed as a label with this name, which no real label can have.
 #define SK_LABEL_MAKER sk_slice_text("")
 // Returns how many series have this label, and the keys of the first `room` of them, borrowed from the store.
 uint64_t sk_series_with_label(const sk_series_store *store, sk_slice name, sk_slice value, sk_slice *keys, size_t room);
+
+// The same for a device of this site, without foreign series (foreign.h). Among very many of those it may find fewer keys.
+typedef struct sk_series_sample {
+    uint64_t total;
+    size_t count; // of keys
+} sk_series_sample;
+
+sk_series_sample sk_series_of_device(const sk_series_store *store, sk_slice id, sk_slice *keys, size_t room);
 
 // Visits the series that may match a filter, in an order that depends only on their keys, but is not alphabetical.
 //

@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/part.h"
+#include "site/series/format/foreign.h"
 #include "site/series/state/events.h"
 #include "site/series/state/index.h"
 #include "site/series/state/record.h"
@@ -15,17 +16,18 @@ enum {
     POSTING_BYTES = 28,    // what each label takes in the index
 };
 
-static sk_slice device_in(sk_slice labels, sk_series_payers *out)
+static sk_slice device_in(sk_slice labels, sk_slice maker, sk_series_payers *out)
 {
     sk_slice id;
-    if (!sk_labels_get(labels, sk_slice_text("device"), &id)) return (sk_slice){0};
+    if (!sk_labels_get(labels, sk_slice_text("device"), &id) || sk_series_is_foreign(labels, maker))
+        return (sk_slice){0};
     return sk_account_make(out->room, SK_ACCOUNT_DEVICE, id);
 }
 
 void sk_series_payers_of(const sk_series *series, sk_series_payers *out)
 {
-    out->device = device_in(series->labels, out);
     out->maker = sk_series_part(series->branch, SK_PART_MAKER);
+    out->device = device_in(series->labels, out->maker, out);
 }
 
 static bool is_registered(const sk_keyspace *keyspace, sk_slice device)
@@ -38,19 +40,15 @@ static bool is_registered(const sk_keyspace *keyspace, sk_slice device)
     return false;
 }
 
-// On a protected site a series without a name is a program's. All that commands make have one account together, a
-// login's, or they could take the room of sensors. This decides outcomes.
-static sk_slice programs_account(const sk_keyspace *keyspace, sk_slice labels)
+sk_slice sk_series_programs_account(const sk_keyspace *keyspace)
 {
-    bool is_programs = keyspace && sk_keyspace_is_protected(keyspace) &&
-                       !sk_labels_get(labels, sk_slice_text("__name__"), &(sk_slice){0});
-    return is_programs ? sk_slice_text("l(programs)") : (sk_slice){0};
+    return keyspace && sk_keyspace_is_protected(keyspace) ? SK_PROGRAMS_ACCOUNT : (sk_slice){0};
 }
 
 void sk_series_payers_of_new(const sk_keyspace *keyspace, sk_slice labels, sk_slice writer, sk_series_payers *out)
 {
-    if (!writer.size) writer = programs_account(keyspace, labels);
-    out->device = device_in(labels, out);
+    if (!writer.size && !sk_labels_have_name(labels)) writer = sk_series_programs_account(keyspace);
+    out->device = device_in(labels, writer, out);
     bool pays = writer.size && !sk_slice_equal(writer, out->device) && !is_registered(keyspace, out->device);
     out->maker = pays ? writer : (sk_slice){0};
 }
@@ -60,7 +58,7 @@ uint64_t sk_series_count_of(const sk_keyspace *keyspace, sk_slice account)
     sk_series_store store = sk_series_store_of(keyspace);
     uint64_t made = sk_series_with_label(&store, SK_LABEL_MAKER, account, NULL, 0);
     if (!sk_account_is(account, SK_ACCOUNT_DEVICE)) return made;
-    return made + sk_series_with_label(&store, sk_slice_text("device"), sk_account_name(account), NULL, 0);
+    return made + sk_series_of_device(&store, sk_account_name(account), NULL, 0).total;
 }
 
 uint64_t sk_series_weight(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
@@ -75,17 +73,15 @@ uint64_t sk_series_weight(const sk_keyspace *keyspace, sk_slice key, const sk_se
 }
 
 // The index has its series in the order of their hashes, so the first few are a fair sample, and the same everywhere.
-static uint64_t memory_under(const sk_keyspace *keyspace, sk_slice name, sk_slice value)
+static uint64_t memory_of(const sk_keyspace *keyspace, const sk_slice *keys, sk_series_sample sample)
 {
     sk_series_store store = sk_series_store_of(keyspace);
-    sk_slice keys[WEIGHED_MAX];
-    uint64_t count = sk_series_with_label(&store, name, value, keys, WEIGHED_MAX);
-    uint64_t weighed = sk_min(count, WEIGHED_MAX), bytes = 0;
+    uint64_t bytes = 0;
     sk_series series;
-    for (size_t i = 0; i < weighed; i++) {
+    for (size_t i = 0; i < sample.count; i++) {
         if (sk_series_get(&store, keys[i], &series)) bytes += sk_series_weight(keyspace, keys[i], &series);
     }
-    return weighed ? bytes / weighed * count : 0;
+    return sample.count ? bytes / sample.count * sample.total : 0;
 }
 
 bool sk_series_exceed_share(const sk_keyspace *keyspace, sk_slice account, uint64_t coming)
@@ -93,9 +89,12 @@ bool sk_series_exceed_share(const sk_keyspace *keyspace, sk_slice account, uint6
     uint64_t share = sk_account_share(keyspace->limits.memory_max, sk_keyspace_bytes(keyspace) + coming);
     // A space that evicts keys is meant to be full.
     if (!account.size || share == UINT64_MAX || sk_eviction_makes_room(keyspace)) return false;
-    uint64_t held = coming + memory_under(keyspace, SK_LABEL_MAKER, account);
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_slice keys[WEIGHED_MAX];
+    uint64_t made = sk_series_with_label(&store, SK_LABEL_MAKER, account, keys, WEIGHED_MAX);
+    uint64_t held = coming + memory_of(keyspace, keys, (sk_series_sample){made, (size_t)sk_min(made, WEIGHED_MAX)});
     if (sk_account_is(account, SK_ACCOUNT_DEVICE))
-        held += memory_under(keyspace, sk_slice_text("device"), sk_account_name(account));
+        held += memory_of(keyspace, keys, sk_series_of_device(&store, sk_account_name(account), keys, WEIGHED_MAX));
     return held > share && held > SHARE_MIN;
 }
 

@@ -8,7 +8,7 @@
 //
 // The last two lines are the *reserve*. A series counts for the device that its label `device` names. Unless that one
 // is registered, it also counts for its *maker*, the account whose message or request has made it: a gateway that
-// invents a device for each passing address must not get a share for each.
+// invents a device for each passing address must not get a share for each. A foreign series (foreign.h) counts for no device.
 #ifndef SK_SITE_SERIES_STATE_SHARE_H
 #define SK_SITE_SERIES_STATE_SHARE_H
 
@@ -25,6 +25,10 @@ typedef struct sk_series_payers {
     sk_slice device, maker;
     uint8_t room[SK_ACCOUNT_SIZE_MAX];
 } sk_series_payers;
+
+// On a protected site one login pays for all series that Redis's commands make, and for those without a name, or
+// programs could take the room of sensors. Elsewhere it is empty. This decides outcomes.
+sk_slice sk_series_programs_account(const sk_keyspace *keyspace);
 
 void sk_series_payers_of(const sk_series *series, sk_series_payers *out);
 void sk_series_payers_of_new(const sk_keyspace *keyspace, sk_slice labels, sk_slice writer, sk_series_payers *out);

@@ -500,9 +500,9 @@ void sk_series_writer_note_return(sk_series_writer *writer, uint64_t from, uint6
 void sk_series_writer_set_labels(sk_series_writer *writer, sk_slice labels)
 {
     sk_tree *postings = &writer->keyspace->index.postings;
-    sk_postings_change(postings, writer->key, sk_series_part(writer->branch, SK_PART_LABELS), false);
-    sk_postings_change(postings, writer->key, labels, true);
+    sk_postings_change_stored(postings, writer->key, writer->branch, false);
     sk_series_put_part(writer->branch, SK_PART_LABELS, labels);
+    sk_postings_change_stored(postings, writer->key, writer->branch, true);
     flush(writer);
     tell(writer, (sk_series_event){.kind = SK_SERIES_APPEARED, .to = SK_TIME_MAX});
 }

@@ -1,0 +1,57 @@
+// A branch's copy of a series has nothing to do with this site's device of the same name.
+#include "server/command/command.h"
+#include "site/series/format/origin.h"
+#include "site/series/state/index.h"
+#include "site/series/state/share.h"
+#include "test/support/timed_node.h"
+
+static const sk_keyspace *keyspace(void)
+{
+    return sk_keyspace_of(site.w.node->spaces.list[SK_SPACE_DEFAULT]->machine);
+}
+
+static void copies_do_not_use_the_devices_share(void **state)
+{
+    sk_slice account = sk_slice_text("dfreezer");
+    MUST("SPACE ALTER default OPTION memory-max 1mb");
+    MUST("TS.CREATE own LABELS device freezer");
+    for (int i = 0; sk_keyspace_bytes(keyspace()) < 900 * 1024; i++)
+        MUST("TS.CREATE copy%d LABELS " SK_COPY_LABEL " yes device freezer site s%d", i, i);
+    assert_int_equal(sk_series_count_of(keyspace(), account), 1);
+    assert_false(sk_series_exceed_share(keyspace(), account, 0));
+    MUST("TS.CREATE second LABELS device freezer");
+    MUST("TS.ALTER copy0 LABELS device freezer");
+    MUST("DEL copy1");
+    assert_int_equal(sk_series_count_of(keyspace(), account), 3);
+
+    sk_key_index rebuilt = {0};
+    sk_tree_init(&rebuilt.postings, keyspace()->garbage);
+    sk_tree_init(&rebuilt.due, keyspace()->garbage);
+    sk_series_store store = sk_series_store_of(keyspace());
+    sk_series_index_all(&rebuilt, &store.keys, sk_series_total(&store));
+    assert_int_equal(rebuilt.postings.count, store.postings.count);
+    sk_tree_drop(&rebuilt.postings);
+    sk_tree_drop(&rebuilt.due);
+}
+
+static void a_copy_of_a_state_outlasts_its_retention(void **state)
+{
+    static const char *const keys[] = {"own", "copy"};
+    for (size_t i = 0; i < 2; i++) {
+        sk_batch_head head = {.labels_in_key = true, .retention_ms = MINUTE};
+        assert_string_equal(ingest(keys[i], head, true_ms(), 1, 1, 1, 1), "*1\r\n:1\r\n");
+        MUST("TS.ALTER %s HOLD change LABELS device door %s", keys[i], i ? SK_COPY_LABEL " yes" : "");
+    }
+    wait_ms(10 * MINUTE);
+    assert_string_equal(say("EXISTS %s", keys[0]), ":0\r\n"); // This site has no such device.
+    assert_string_equal(say("EXISTS %s", keys[1]), ":1\r\n");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {TEST(copies_do_not_use_the_devices_share),
+                                       TEST(a_copy_of_a_state_outlasts_its_retention)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
