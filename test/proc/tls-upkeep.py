@@ -56,6 +56,8 @@ def authority_survives():
         wait_for("all have their roles", lambda: "joining" not in skein("member", "list", "-p", site.port(1)), 60, 0.1)
         expect((os.stat(site.path("2/tls/ca.key")).st_mode & 0o777, has_key(site, 3), has_key(site, 4)), (0o600, False, False))
         check(f"--join 127.0.0.1:{site.port(1)}" in skein("member", "add", "-p", site.port(4)), "it names a node without the key")
+        skein("put", "setup:plain-port", "1883", "-p", site.port(1))
+        check("--plain-port 1883 --join" in skein("member", "add", "--learner", "-p", site.port(1)), "a learner would lack the plain port")
 
         site.pki("rotate")
         check("skein pki node 1" in site.pki("retire", code=1), "node 1 could not start again")

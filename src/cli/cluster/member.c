@@ -142,6 +142,14 @@ static bool find_issuer(const member_session *session, const member_rows *rows, 
     return found;
 }
 
+// A learner gets no login with which its set-up could ask for this. Yet it may come to hold the site's address.
+static void spell_plain_port(member_session *session, char *out, size_t size)
+{
+    if (call(session, (const char *[]){"GET", "setup:plain-port", NULL}, true)) return;
+    sk_slice port = session->node.reply->text;
+    if (port.size) snprintf(out, size, "--plain-port %.*s ", (int)port.size, (const char *)port.data);
+}
+
 // The address that we used is of no help to another machine if it is loopback. The node may know a better one.
 static void print_join(member_session *session, const char *token, const char *replaces, bool admits)
 {
@@ -151,6 +159,8 @@ static void print_join(member_session *session, const char *token, const char *r
     char address[SK_ADDRESS_TEXT_MAX];
     (void)sk_cli_number(session->node.endpoint.port, 1, 65535, &port);
     sk_address_join(session->node.endpoint.host, (uint16_t)port, address);
+    char plain_port[32] = "";
+    if (sk_cli_value(session->arguments, "--learner")) spell_plain_port(session, plain_port, sizeof plain_port);
     const member_row *self = fetch_rows(session, &rows, true) ? NULL : find_row(&rows, 0);
     if (self && sk_address_is_loopback(session->node.endpoint.host) && sk_address_parse(self->clients, &own))
         sk_address_join(sk_address_is_any(own.host) ? "THIS-HOST" : own.host, own.port, address);
@@ -166,8 +176,8 @@ static void print_join(member_session *session, const char *token, const char *r
     char place[32] = "";
     if (old && sk_cli_value(session->arguments, "--new-number")) snprintf(place, sizeof place, "--place %lu ", old->id);
     if (strchr(token, '.'))
-        printf("\nOr, with the Debian package:\n\n    sudo skein-setup ITS-ADDRESS %s%s--join %s --token %s\n", witness,
-               place, address, token);
+        printf("\nOr, with the Debian package:\n\n    sudo skein-setup ITS-ADDRESS %s%s%s--join %s --token %s\n",
+               witness, place, plain_port, address, token);
 }
 
 // `replaces` may be NULL.
