@@ -48,9 +48,13 @@ bool sk_held_rows_read(sk_held_rows *held, sk_slice marks)
 sk_held_row *sk_held_rows_find(const sk_held_rows *held, uint64_t number)
 {
     if (!held) return NULL;
-    sk_held_row wanted;
-    wanted.mark.number = number;
-    return bsearch(&wanted, held->rows, held->count, sizeof wanted, compare_numbers);
+    size_t low = 0, high = held->count;
+    while (low < high) { // each NEXT asks for each row, and bsearch would call a function at each step
+        size_t middle = (low + high) / 2;
+        if (held->rows[middle].mark.number < number) low = middle + 1;
+        else high = middle;
+    }
+    return low < held->count && held->rows[low].mark.number == number ? &held->rows[low] : NULL;
 }
 
 void sk_held_rows_carry(sk_held_rows *held, sk_buffer *cursor)

@@ -165,12 +165,10 @@ static bool read_row(row_visit *visit, sk_slice bytes)
 static bool visit_row(row_visit *visit, uint64_t number)
 {
     sk_value value;
-    sk_tree_place place;
     visit->row.number = number;
-    visit->by_number.at[0]++; // mostly it is the next
-    bool found =
-        sk_tree_look_again(table_of(visit->keyspace), name_in(visit, BY_NUMBER), &visit->by_number, &place, &value) &&
-        read_row(visit, value.bytes);
+    visit->by_number.at[0]++; // in a table that is too large for a memo, it is mostly the next
+    bool found = sk_tree_recall(table_of(visit->keyspace), name_in(visit, BY_NUMBER), &visit->by_number, &value) &&
+                 read_row(visit, value.bytes);
     sk_buffer_set(&visit->read_key, found ? visit->key : (sk_slice){0});
     visit->key = sk_buffer_slice(&visit->read_key);
     return found;

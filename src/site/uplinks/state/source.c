@@ -11,8 +11,10 @@ void sk_uplink_cursor_add(sk_buffer *cursor, uint64_t number)
 
 bool sk_uplink_cursor_take(sk_slice *cursor, uint64_t *number)
 {
-    size_t at = 0;
+    enum { SAFE_DIGITS = 19 }; // so many cannot overflow
+    size_t at = 0, safe = cursor->size < SAFE_DIGITS ? cursor->size : SAFE_DIGITS;
     uint64_t value = 0;
+    for (unsigned digit; at < safe && (digit = cursor->data[at] - (unsigned)'0') <= 9; at++) value = value * 10 + digit;
     for (; at < cursor->size && cursor->data[at] != '.'; at++) {
         unsigned digit = cursor->data[at] - (unsigned)'0';
         if (digit > 9 || (value >= UINT64_MAX / 10 && value > (UINT64_MAX - digit) / 10)) return false;
