@@ -67,12 +67,20 @@ void sk_look_begin(sk_look *look, const sk_space *space, const sk_rule *rule, sk
     inputs->found = 0;
 }
 
+static uint64_t lookback_of(const sk_look *look, uint32_t space)
+{
+    const sk_space_record *record = sk_catalogue_by_id(&look->space->all->cache.known, space);
+    uint64_t lookback_ms = record ? sk_space_options_lookback(record->options) : 0;
+    return lookback_ms ? lookback_ms : SK_PROMQL_LOOKBACK_MS;
+}
+
 void sk_look_resume(sk_look *look, const sk_rule *rule)
 {
     const sk_space *space = look->space;
     look->work = 0;
     look->clock_ms = sk_space_clock_now(&space->clock);
     look->wall_ms = sk_wall_look(space->members).now_ms;
+    look->lookback_ms = lookback_of(look, space->id);
     look->store = sk_series_store_of(keyspace_of(look));
     sk_hearing_init(&look->hearing, keyspace_of(look), look->clock_ms, look->wall_ms);
     // A step finds the silence of IDLE, and sees only its own space.
@@ -230,9 +238,7 @@ static void report_input(sk_look *look, const sk_rule *rule, sk_slice name, sk_i
 
 uint64_t sk_look_lookback(const sk_look *look, uint32_t space)
 {
-    const sk_space_record *record = sk_catalogue_by_id(&look->space->all->cache.known, space);
-    uint64_t lookback_ms = record ? sk_space_options_lookback(record->options) : 0;
-    return lookback_ms ? lookback_ms : SK_PROMQL_LOOKBACK_MS;
+    return space == look->space->id ? look->lookback_ms : lookback_of(look, space);
 }
 
 static void note_judged(sk_look *look, sk_watched_input *input, uint64_t next_ms)

@@ -25,6 +25,7 @@ typedef struct sk_look {
 
     // Of the slice under way.
     uint64_t clock_ms, wall_ms, work;
+    uint64_t lookback_ms; // of `space`
     sk_series_store store;
 
     sk_buffer links; // that are broken
