@@ -15,7 +15,7 @@ import callgrind
 import journey
 import paced_site
 import readings
-from harness import wait_for
+from harness import BUILD, wait_for
 from measure import common_flags, Directory, finish, table
 from readings import Brokers, Client, NODES, Sensor, tests_mqtt
 
@@ -87,7 +87,7 @@ def main(words: list[str]) -> int:
             raw[way] = [callgrind.total(one) / count for one in profiles]
             if arguments.profiles:
                 shutil.copy(profiles[0], os.path.join(arguments.profiles, f"callgrind.{way}"))
-    text = table([f"a reading of {len(readings.FIELDS)} numbers", "instructions on each node"],
+    text = table([f"a reading of {len(readings.FIELDS)} numbers", f"instructions on each node, with `SKEIN_BUILD={os.path.basename(BUILD)}`"],
                  [[WAYS[way], "; ".join(f"{round(one, -2):,.0f}" for one in counts)] for way, counts in raw.items()])
     arguments.dry |= bool(arguments.only)
     return int(finish(arguments, "instructions", text, raw))

@@ -31,8 +31,9 @@ SECTIONS = {
     "idle-spaces": "spaces --idle --seconds 8",
     "sizes": "sizes",
     "rules": "rules",
+    "instructions": "instructions",
 }
-UNTIMED = ("idle-spaces", "sizes", "rules")
+UNTIMED = ("idle-spaces", "sizes", "rules", "instructions")
 BESIDE_FLASHMQ = ("mqtt", "wear")
 
 
