@@ -14,7 +14,8 @@ const sk_claim_pace sk_claim_steady = {500 * SK_MS, 1250 * SK_MS, 1250 * SK_MS, 
 const sk_claim_pace sk_claim_quick = {200 * SK_MS, 400 * SK_MS, 100 * SK_MS, SK_CLAIM_WAIT};
 const sk_claim_pace sk_claim_eager = {200 * SK_MS, 400 * SK_MS, 100 * SK_MS, 400 * SK_MS};
 
-// This bounds the writes that a machine causes which stalls again and again.
+// Whoever has seen a holder that only stalled is *wary*: it keeps the steady pace until no beat has been late for so long.
+// Else machines that stall again and again would pass the claim around, and cut each other's work short.
 static const sk_ns wary_for = 60 * SK_S;
 
 // ---- Values. They end like an owner, since a full space takes only such (site/uplinks/state/claim.h) ----
@@ -136,6 +137,9 @@ void sk_claimant_hear(sk_claimant *claimant, sk_slice name, sk_ns now)
     char value[SK_CLAIM_VALUE_SIZE];
     SK_ASSERT(!claimant->named);
     copy(value, name);
+    bool is_late = !strcmp(value, claimant->seen) && now > claimant->heard_at + claimant->pace->silence;
+    if (is_late && now < claimant->wary_until) claimant->wary_until = now + wary_for;
+    claimant->heard_at = now;
     see(claimant, value, now);
     claimant->next_at = now + (strcmp(value, SK_CLAIM_RELEASED) ? patience(claimant, now)->silence : 0);
 }
@@ -181,6 +185,7 @@ sk_claim_write sk_claimant_read(sk_claimant *claimant, sk_slice text, sk_ns sent
     if (!claimant->named) return stand_by(claimant, value, now);
     if (challenges(value, claimant->name)) return write_of(SK_CLAIM_ANSWER, claimant->name, value);
     give_name_up(claimant); // It stops acting before it competes again.
+    claimant->wary_until = now + wary_for;
     return (sk_claim_write){0};
 }
 

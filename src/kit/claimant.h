@@ -60,7 +60,8 @@ typedef struct sk_claimant {
     unsigned writes;                // how many names and challenges it has made
     char seen[SK_CLAIM_VALUE_SIZE]; // the value that it last knew of
     sk_ns due_at;                   // a read has found `seen`, and one from then on may replace it; 0: none has
-    sk_ns wary_until;               // a challenge was answered, so it keeps the steady pace until then
+    sk_ns heard_at;                 // of the last beat
+    sk_ns wary_until;               // a holder has only stalled, so it keeps the steady pace until then
 } sk_claimant;
 
 enum sk_claim_move { SK_CLAIM_NO_WRITE, SK_CLAIM_CHALLENGE, SK_CLAIM_ANSWER, SK_CLAIM_TAKE, SK_CLAIM_RELEASE };

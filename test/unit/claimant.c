@@ -329,12 +329,30 @@ static void it_writes_nothing_at_rest_and_little_in_stalls(void **state)
         assert_int_equal(world.writes, 0);
     }
     begin(&world, &sk_claim_quick, 0, 0);
-    for (int i = 0; i < 25; i++) {
+    for (int i = 0; i < 100; i++) {
         world.programs[0].stalled_until = world.now + SK_S;
         run_for(&world, 2 * SK_S);
     }
     assert_int_equal(world.answers, 1);
     assert_int_equal(world.moves, 0);
+}
+
+// Each stall is too long for an answer. When they are over, a dead holder is replaced as quickly as before.
+static void machines_that_stall_do_not_pass_it_around(void **state)
+{
+    model_world world;
+    begin(&world, &sk_claim_eager, 0, 0);
+    for (int i = 0; i < 100; i++) {
+        world.actor->stalled_until = world.now + 1400 * SK_MS;
+        run_for(&world, 3 * SK_S);
+    }
+    assert_in_range(world.moves, 1, PROGRAMS - 1);
+    run_for(&world, 60 * SK_S);
+    world.moves = 0;
+    world.actor->stalled_until = SK_NEVER;
+    world.actor->state.named = false; // so that it does not count as acting
+    run_for(&world, SK_S);
+    assert_int_equal(world.moves, 1);
 }
 
 int main(void)
@@ -345,6 +363,7 @@ int main(void)
         cmocka_unit_test(a_dead_holder_is_replaced_in_time),
         cmocka_unit_test(a_stall_moves_it_no_sooner_than_it_did),
         cmocka_unit_test(it_writes_nothing_at_rest_and_little_in_stalls),
+        cmocka_unit_test(machines_that_stall_do_not_pass_it_around),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
