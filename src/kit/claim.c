@@ -97,6 +97,24 @@ static bool is_refusal(sk_claim *claim, const sk_resp_value *reply)
     return true;
 }
 
+// 1: some bytes have come; 0: none in that time; -1: it was interrupted, or has lost the channel.
+static int read_messages(sk_claim *claim, int patience_ms)
+{
+    sk_remote *listener = &claim->listener;
+    const sk_resp_value *message;
+    struct pollfd item = {.fd = listener->socket, .events = sk_remote_events(listener)};
+    int ready = poll(&item, 1, patience_ms);
+    if (ready <= 0) return ready;
+    if (sk_remote_ready(listener, item.revents)) return -1;
+    while (listener->state != SK_REMOTE_CLOSED && sk_remote_next(listener, &message) > 0) {
+        sk_slice text = message->count == 3 ? message->items[2].text : (sk_slice){0};
+        const uint8_t *zero = text.size ? memchr(text.data, 0, text.size) : NULL;
+        if (zero) sk_buffer_append(&claim->heard, zero + 1, text.size - (size_t)(zero + 1 - text.data));
+        if (!claim->state.named) sk_claimant_hear(&claim->state, text, sk_client_now());
+    }
+    return 1;
+}
+
 // Returns when it is time to read the key (true), or a message has come. Without the channel it cannot tell.
 static bool hears_nothing(sk_claim *claim)
 {
@@ -114,17 +132,8 @@ static bool hears_nothing(sk_claim *claim)
         }
         sk_claimant_listen(state, sk_client_now());
     }
-    struct pollfd item = {.fd = listener->socket, .events = sk_remote_events(listener)};
-    int ready = poll(&item, 1, milliseconds_until(state->next_at));
-    if (ready <= 0) return ready == 0;
-    if (sk_remote_ready(listener, item.revents)) return false;
-    while (listener->state != SK_REMOTE_CLOSED && sk_remote_next(listener, &message) > 0) {
-        sk_slice text = message->count == 3 ? message->items[2].text : (sk_slice){0};
-        const uint8_t *zero = text.size ? memchr(text.data, 0, text.size) : NULL;
-        if (zero) sk_buffer_append(&claim->heard, zero + 1, text.size - (size_t)(zero + 1 - text.data));
-        sk_claimant_hear(state, text, sk_client_now());
-    }
-    return sk_client_now() >= state->next_at;
+    int ready = read_messages(claim, milliseconds_until(state->next_at));
+    return !ready || (ready > 0 && sk_client_now() >= state->next_at);
 }
 
 static enum sk_answer send_write(sk_claim *claim, const sk_claim_write *write)
@@ -181,7 +190,10 @@ bool sk_claim_step(sk_claim *claim)
         if (claim->deaf) return false;
         sk_claimant_doubt(state); // and the read moves on to another node, if this one is gone
     }
-    return look(claim) != SK_ANSWER_REFUSED;
+    enum sk_answer answer = look(claim);
+    // The former holder's last news may have come while this one was asking the node.
+    if (state->named && claim->listener.state != SK_REMOTE_CLOSED) (void)read_messages(claim, 0);
+    return answer != SK_ANSWER_REFUSED;
 }
 
 void sk_claim_release(sk_claim *claim)

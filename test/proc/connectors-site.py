@@ -100,6 +100,7 @@ def follows_the_cable(site, traffic, newest):
 def ends_former_connections(site, name, address):
     """The client sends nothing, so only the address's new machine can tell it. The port is one for IPv4 and IPv6 together."""
     holder, = wait_for("a machine has it", lambda: site.holders(address), 60, 0.2)
+    wait_for("both standbys listen", lambda: site.call(holder, "PUBSUB", "NUMSUB", f"float:{address}")[1] == 2, 60, 0.1)
     serve = "import socket; port = socket.create_server(('::', 9), family=socket.AF_INET6, dualstack_ipv6=True); print(flush=True); input()"
     with subprocess.Popen([*site.inside(holder), sys.executable, "-c", serve], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as server:
         server.stdout.readline()
