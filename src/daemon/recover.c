@@ -77,8 +77,10 @@ static bool amend_users(sk_restore *restore, sk_user_table *users, unsigned leve
     uint64_t now_ms = sk_clock_wall_us() / 1000;
     if (now_ms < job->endings.time_ms) now_ms = job->endings.time_ms;
     if (level < SK_LEVEL_6) now_ms = 0;
-    if (restore->disk) sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
-    return job->endings.report.size > 0;
+    if (!restore->disk || !job->endings.time_ms) return false; // only a check, or no list of ended logins counts
+    if (now_ms) sk_login_list_end_absent_users(users, now_ms);
+    sk_login_list_end_users(users, sk_buffer_slice(&job->endings.set), now_ms, &job->endings.report);
+    return now_ms || job->endings.report.size > 0;
 }
 
 static void begin(recovery *job, const sk_options *options, sk_log_sink *log)

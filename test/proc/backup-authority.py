@@ -11,6 +11,7 @@ from backups import add_as_of_0_4, saved
 from connectors import Machines
 from harness import check, expect, run, wait_for
 from nodes import fields, skein
+from secure import TlsResp, context, works
 
 PASSPHRASE = "four plain words"
 
@@ -96,7 +97,20 @@ def rehearses(site, vault, passphrase):
     site.end(2)
 
 
+def certify(site: Machines, name: str) -> None:
+    skein("pki", "client", name, "--dir", site.path(1, "tls"), "--out", site.path(name))
+
+
+def admits(site: Machines, name: str) -> bool:
+    with TlsResp(site.port(1), context(site.path(name, "ca.crt"), site.path(name, "client"))) as client:
+        return bool(works(client, "PING"))
+
+
 def outlives_a_fire(site, vault, passphrase):
+    for name in "newcomer", "returner":  # the backup has neither
+        site.skein("user", "add", name, "--admin")
+        certify(site, name)
+        site.skein("user", "revoke", name)
     before, old = authority(site, 1), max(glob.glob(f"{vault}/*.backup"))
     site.kill(1)
     shutil.rmtree(site.path(1))
@@ -105,6 +119,12 @@ def outlives_a_fire(site, vault, passphrase):
     expect(authority(site, 1), before)
     site.boot(1)
     saved(site, "nightly", 1)
+    for name in "newcomer", "returner":
+        site.skein("user", "add", name, "--admin")
+        check(not admits(site, name), f"the restore has revived the certificate of {name}")
+        shutil.rmtree(site.path(name))
+        certify(site, name)
+        check(admits(site, name), f"the next certificate of {name} is refused")
     said = skein("restore", vault, "--check", *passphrase)
     check(fields(site.call(1, "NODE", "STATUS"))["cluster"].decode() in said and "certificate authority" in said, said)
     shutil.copy(site.path("plain"), f"{vault}/nightly-00000000-000001-20990101T000000Z.backup")
@@ -117,6 +137,8 @@ def main():
         skein("pki", "init", "--dir", site.path(1, "tls"))
         site.boot(1)
         site.call(1, "SET", "valve", "open")
+        site.skein("user", "add", "returner", "--admin")
+        site.skein("user", "remove", "returner")
         vault, passphrase = site.path("vault"), ("--passphrase-file", site.write("passphrase", PASSPHRASE))
         os.mkdir(vault)
         joins_the_promise(site, ("--to", vault, *passphrase))

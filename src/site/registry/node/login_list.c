@@ -169,6 +169,12 @@ void sk_login_list_end_users(sk_user_table *users, sk_slice set, uint64_t now_ms
     visit_users(&(login_walk){.ended = set, .report = report}, users, now_ms);
 }
 
+void sk_login_list_end_absent_users(sk_user_table *users, uint64_t now_ms)
+{
+    for (size_t i = 0; i < users->former_count; i++) sk_generation_end(&users->former[i].removed_ms, now_ms);
+    sk_generation_end(&users->forgotten_ms, now_ms);
+}
+
 void sk_login_list_end_devices(sk_keyspace *keyspace, sk_slice set, sk_buffer *report)
 {
     visit_devices(&(login_walk){.ended = set, .report = report}, keyspace);

@@ -13,6 +13,9 @@ void sk_login_list(sk_user_table *users, sk_keyspace *keyspace, sk_buffer *set);
 // These are for a state that no node runs. They end the logins of the set, and append a line for each to `report`.
 // `now_ms` is as for sk_user_remove.
 void sk_login_list_end_users(sk_user_table *users, sk_slice set, uint64_t now_ms, sk_buffer *report);
+// The set cannot name a user who came after the backup, and whose certificates may have ended since. So this ends those of
+// every name that the table lacks. Else adding that user again would revive them.
+void sk_login_list_end_absent_users(sk_user_table *users, uint64_t now_ms);
 void sk_login_list_end_devices(sk_keyspace *keyspace, sk_slice set, sk_buffer *report);
 
 #endif
