@@ -6,5 +6,7 @@
 
 // Appends the text that tls/pki.h describes: the generation of each name's next certificate.
 void sk_user_table_list_generations(const sk_user_table *table, sk_buffer *out);
+// The highest that has ended for any name; 0: none has.
+uint64_t sk_user_table_ended_generation(const sk_user_table *table);
 
 #endif

@@ -70,7 +70,7 @@ static void amend_space(sk_restore *restore, sk_machine *machine)
     sk_restore_hold_orders(restore, machine);
 }
 
-// A fresh card's clock may be far behind, so certificates end no earlier than their end was noted.
+// A fresh card's clock may be far behind, so certificates end no earlier than the list of ended logins says.
 static bool amend_users(sk_restore *restore, sk_user_table *users, unsigned level)
 {
     recovery *job = SK_CONTAINER(restore, recovery, restore);

@@ -6,10 +6,12 @@ import json
 import os
 import pathlib
 import shutil
+import struct
+import unittest.mock
 
 from backups import add_as_of_0_4, saved
 from connectors import Machines
-from harness import check, expect, run, wait_for
+from harness import BUILD, check, expect, run, wait_for
 from nodes import fields, skein
 from secure import TlsResp, context, works
 
@@ -106,11 +108,32 @@ def admits(site: Machines, name: str) -> bool:
         return bool(works(client, "PING"))
 
 
-def outlives_a_fire(site, vault, passphrase):
-    for name in "newcomer", "returner":  # the backup has neither
-        site.skein("user", "add", name, "--admin")
+def revoke_under_a_clock_that_is_ahead(site: Machines, name: str) -> None:
+    control = pathlib.Path(site.path("control"))
+    control.write_bytes(struct.pack("=304xq", 3600 * 10**9).ljust(4096, b"\0"))  # the shim's wall_offset_ns
+    site.end(1)
+    with unittest.mock.patch.dict(os.environ, LD_PRELOAD=f"{BUILD}/nemesis-shim.so", NEMESIS_CONTROL=str(control)):
+        site.start(1)
+    site.call(1, "ACL", "SETUSER", name, "resetcerts")
+    with control.open("r+b") as file:
+        file.write(bytes(4096))
+
+
+def ends_what_no_backup_has(site: Machines, vault: str) -> None:
+    site.kill_runner(1)
+    if os.path.exists(f"{BUILD}/nemesis-shim.so"):  # builds with sanitizers have none
+        revoke_under_a_clock_that_is_ahead(site, "returner")
+    for name in "newcomer", "returner":
+        site.skein("user", "add", name, "--admin", "--replace")
         certify(site, name)
         site.skein("user", "revoke", name)
+    lists = set(glob.glob(f"{vault}/*.logins"))
+    site.start_runner(1)
+    wait_for("a new list", lambda: set(glob.glob(f"{vault}/*.logins")) - lists, 60)
+
+
+def outlives_a_fire(site, vault, passphrase):
+    ends_what_no_backup_has(site, vault)
     before, old = authority(site, 1), max(glob.glob(f"{vault}/*.backup"))
     site.kill(1)
     shutil.rmtree(site.path(1))

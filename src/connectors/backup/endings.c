@@ -108,7 +108,8 @@ static sk_endings_file successor_of(const sk_endings_file *stored, const sk_resp
 {
     sk_endings_file next = {.since_s = stored->since_s,
                             .users_version = (uint64_t)sk_resp_field(logins, "users")->integer,
-                            .position = (uint64_t)sk_resp_field(logins, "position")->integer};
+                            .position = (uint64_t)sk_resp_field(logins, "position")->integer,
+                            .generation = (uint64_t)sk_resp_field(logins, "generation")->integer};
     sk_slice live = sk_resp_field(logins, "ids")->text;
     sk_buffer_set(&next.live, live);
     sk_login_set_subtract(sk_buffer_slice(&stored->ended), live, &next.ended);
@@ -167,7 +168,8 @@ static bool update(sk_endings *endings, const sk_resp_value *logins)
     size_t at = 0;
     bool good = list_names(store, name.stem, &names) && load(endings, &names, &at);
     sk_endings_file next = successor_of(&endings->stored, logins);
-    bool differs = at || !sk_slice_equal(sk_buffer_slice(&next.live), sk_buffer_slice(&endings->stored.live));
+    bool differs = at || next.generation > endings->stored.generation ||
+                   !sk_slice_equal(sk_buffer_slice(&next.live), sk_buffer_slice(&endings->stored.live));
     bool writes = good && differs && !is_behind(&next, &endings->stored);
     name.number = names.size ? name_at(&names, 0)->number + 1 : 1;
     if (writes) good = put(endings->archive, &name, &next);
@@ -198,7 +200,8 @@ static bool look(sk_endings *endings)
     if (!logins) return true;
     const sk_endings_file *stored = &endings->stored;
     sk_endings_file next = successor_of(stored, logins);
-    bool is_due = !stored->live.size || !sk_slice_equal(sk_buffer_slice(&next.ended), sk_buffer_slice(&stored->ended));
+    bool is_due = !stored->live.size || next.generation > stored->generation ||
+                  !sk_slice_equal(sk_buffer_slice(&next.ended), sk_buffer_slice(&stored->ended));
     bool good = !is_due || is_behind(&next, stored) || update(endings, logins);
     if (good && !is_behind(&next, stored)) endings->stamp = (uint64_t)sk_resp_field(logins, "stamp")->integer;
     sk_store_hang_up(endings->archive->store);
@@ -240,7 +243,8 @@ bool sk_endings_find(const sk_archive *archive, uint64_t backup_time_s, sk_found
             done = name;
             out->has_own |= is_own && file.since_s <= backup_time_s;
             if (counts) sk_buffer_append_slice(&out->set, sk_buffer_slice(&file.ended));
-            if (counts && file.time_s >= out->time_s) out->time_s = file.time_s + 1;
+            uint64_t ended_s = file.generation / 1000 > file.time_s ? file.generation / 1000 : file.time_s;
+            if (counts && ended_s >= out->time_s) out->time_s = ended_s + 1;
         } else if (result == SK_ARCHIVE_FAILED && is_own) {
             good = false;
         } else if (result == SK_ARCHIVE_FAILED || counts) {

@@ -34,7 +34,7 @@ void sk_endings_deinit(sk_endings *endings);
 typedef struct sk_found_endings {
     bool has_own; // the backup's connector has left a file that reaches back to it
     sk_buffer set;
-    uint64_t time_s;  // all of them had ended by then
+    uint64_t time_s;  // all of them had ended by then, even by a clock that was ahead
     sk_buffer unread; // a line for each file that may matter, but is damaged or has another passphrase
 } sk_found_endings;
 

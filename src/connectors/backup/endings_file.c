@@ -20,6 +20,7 @@ void sk_endings_file_write(const sk_endings_file *file, const sk_secret *key, sk
     sk_write_varint(&plain, file->since_s);
     sk_write_varint(&plain, file->users_version);
     sk_write_varint(&plain, file->position);
+    sk_write_varint(&plain, file->generation);
     sk_write_sized(&plain, sk_buffer_slice(&file->live));
     sk_write_sized(&plain, sk_buffer_slice(&file->ended));
     sk_secret_encrypt(&own, sk_buffer_slice(&plain), out);
@@ -31,11 +32,13 @@ static bool read_body(sk_endings_file *file, sk_slice plain)
     sk_reader reader = sk_reader_make(plain);
     uint64_t since_s = sk_read_varint(&reader);
     uint64_t users_version = sk_read_varint(&reader), position = sk_read_varint(&reader);
+    uint64_t generation = sk_read_varint(&reader);
     sk_slice live = sk_read_sized(&reader), ended = sk_read_sized(&reader);
     if (reader.bad || live.size % SK_LOGIN_ID_SIZE || ended.size % SK_LOGIN_ID_SIZE) return false;
     file->since_s = since_s;
     file->users_version = users_version;
     file->position = position;
+    file->generation = generation;
     sk_buffer_set(&file->live, live);
     sk_buffer_set(&file->ended, ended);
     return true;

@@ -1,7 +1,8 @@
 // The file that says which logins have ended (endings.h).
 //
 //   magic 8, salt 16, time u64, a random u64; then encrypted, by a key that depends on all of those:
-//   `since_s`, the users' version and the default space's position as varints, and the sets `live` and `ended`, sized
+//   `since_s`, the users' version, the default space's position and `generation` as varints;
+//   the sets `live` and `ended`, sized
 #ifndef SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
 #define SK_CONNECTORS_BACKUP_ENDINGS_FILE_H
 
@@ -16,6 +17,7 @@ typedef struct sk_endings_file {
     uint64_t time_s, nonce;
     uint64_t since_s;                 // when the first file was written; earlier endings are unknown
     uint64_t users_version, position; // of the state that had `live`
+    uint64_t generation;              // the highest of users' certificates that had ended (acl/generation.h)
     sk_buffer live, ended;
 } sk_endings_file;
 

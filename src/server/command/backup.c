@@ -1,6 +1,7 @@
 // BACKUP: hands a backup to a client, piece by piece (backup/export.h).
 #include "server/command/family.h"
 
+#include "acl/generation_list.h"
 #include "base/alloc.h"
 #include "base/words.h"
 #include "crypto/box.h"
@@ -165,10 +166,11 @@ void sk_node_run_backup_logins(sk_node_call *call)
     } else {
         sk_buffer ids = {0};
         sk_login_list(&node->users.table, node->broker.keyspace, &ids);
-        sk_reply_map(&call->reply, 4);
+        sk_reply_map(&call->reply, 5);
         sk_pair_integer(&call->reply, "stamp", stamp_of_logins(node));
         sk_pair_integer(&call->reply, "users", node->users.table.version);
         sk_pair_integer(&call->reply, "position", node->broker.home->applied);
+        sk_pair_integer(&call->reply, "generation", sk_user_table_ended_generation(&node->users.table));
         sk_pair_bytes(&call->reply, "ids", sk_buffer_slice(&ids));
         sk_buffer_deinit(&ids);
     }
