@@ -78,6 +78,10 @@ def publishes_beside_a_foreign_certificate(site):
     site.type(2, f"skein-setup --listeners off && rm -r {other}")
 
 
+def lacking_ports(site):
+    return set(re.findall(r"node (\d) lacks the MQTT port (\d+)", site.attempt(2, "skein status").stdout))
+
+
 def changes_options(site):
     settings = site.type(2, "cat /etc/skein/skein.conf")
     for options, words in (("--labels 'a b=?'", "nothing was changed"), ("--listeners http://:1", "nothing was changed"),
@@ -90,6 +94,8 @@ def changes_options(site):
         wait_for("the site is whole", lambda: site.attempt(2, "skein status --check").returncode == 0, 60, 0.2)
     said = site.type(2, "skein-setup --plain-port 1884 --virtual-ip 10.0.0.8")
     check("mqtt://10.0.0.8:1884" in said, said)
+    # Neither the witness nor the second machine's listener on loopback counts.
+    wait_for("the status names the port that each machine lacks", lambda: lacking_ports(site) == {("1", "1884"), ("2", "1883")}, 60, 0.2)
     site.type(2, "skein-setup --plain-port 1883 --virtual-ip off")
     expect(site.type(2, "cat /etc/skein/skein.conf"), settings)
 

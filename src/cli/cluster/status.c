@@ -18,6 +18,7 @@
 #include "cli/cluster/arithmetic_advice.h"
 #include "cli/cluster/history.h"
 #include "cli/cluster/level_advice.h"
+#include "cli/cluster/ports_advice.h"
 #include "cli/cluster/topology.h"
 #include "cli/cluster/wear.h"
 #include "cli/promise/health.h"
@@ -479,6 +480,7 @@ static int run(const sk_arguments *arguments)
         else print_table(cluster, report, partitions);
         if (!sk_cli_value(arguments, "--json")) sk_cli_wear_print(wear);
         if (!sk_cli_value(arguments, "--json")) sk_connector_states_print(connectors, "\n");
+        if (!sk_cli_value(arguments, "--json")) sk_cli_ports_advise(cluster, &entry.endpoint, connectors);
         if (!sk_cli_value(arguments, "--json")) sk_cli_level_advise(&entry.endpoint);
         if (!sk_cli_value(arguments, "--json")) sk_cli_arithmetic_advise(&entry.endpoint);
         if (!sk_cli_value(arguments, "--json")) sk_alarm_advise_unknown(&entry.endpoint);

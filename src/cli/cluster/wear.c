@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
+#include "cli/cluster/ask_member.h"
 #include "kit/ask.h"
 #include "kit/terminal.h"
-#include "kit/published_port.h"
 
 enum { SHOWN_PERCENT_MIN = 5, LIFE_DAYS_MAX = 36500 };
 
@@ -26,16 +26,10 @@ static long long life_days_of(const json_t *report)
 // NULL: it does not answer, or the user may not know.
 static json_t *ask_causes(const sk_cluster_view *cluster, const sk_endpoint *entry, long long id)
 {
-    json_t *causes = NULL;
     for (const sk_node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
-        sk_endpoint endpoint = *entry;
-        if (node->id != id || !node->answered) continue;
-        if (!node->self && sk_endpoint_parse(node->client_address, 0, &endpoint)) continue;
-        endpoint.credentials = entry->credentials;
-        sk_published_port_resolve(entry, &endpoint);
-        sk_ask_node(NULL, &endpoint, (const char *const[]){"NODE", "WEAR", NULL}, &causes);
+        if (node->id == id) return sk_cli_ask_member(node, entry, (const char *const[]){"NODE", "WEAR", NULL});
     }
-    return causes;
+    return NULL;
 }
 
 json_t *sk_cli_wear_ask(const sk_cluster_view *cluster, const sk_endpoint *entry, const json_t *report)

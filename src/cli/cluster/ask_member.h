@@ -1,0 +1,11 @@
+// Asks one of the nodes that `skein status` has reached.
+#ifndef SK_CLI_CLUSTER_ASK_MEMBER_H
+#define SK_CLI_CLUSTER_ASK_MEMBER_H
+
+#include "kit/ask.h"
+#include "kit/view.h"
+
+// `entry` is where the node that gave the list was reached. NULL: it does not answer, or the user may not know.
+json_t *sk_cli_ask_member(const sk_node_view *node, const sk_endpoint *entry, const char *const *words);
+
+#endif
