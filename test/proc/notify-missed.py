@@ -132,6 +132,11 @@ def another_hook(site):
         before = recipient()
         site.skein("connector", "add", "people", "notify", "--to", hook.url("people-3"), "--recipe", "ntfy", *flags, "--replace")
         expect(recipient(), before)
+        for number in "111", "222":
+            site.skein("connector", "add", "people", "notify", "--to", hook.url("sms"), "--type", "text/plain", "--body", number + ": {message}",
+                       *flags, "--replace")
+            wait_for(f"{number} hears", lambda to=number.encode(): any(one.body.startswith(to) and b"freezer" in one.body for one in hook.at("sms")),
+                     90, 0.1)
         for name in "program", "people":
             site.skein("connector", "remove", name)
 

@@ -98,10 +98,12 @@ static enum former_connector find_former(sk_connector *connector, sk_server *adm
     return has_receiver ? FORMER_WITH_RECEIVER : FORMER_WITH_UPLINK;
 }
 
+// A body may name the recipient, as for an SMS.
 static bool has_same_hook(const sk_connector *connector, const sk_connector *replaced)
 {
     const sk_notify_receiver *now = connector->state, *before = replaced->state;
-    return before->protocol == now->protocol && !strcmp(before->url, now->url) && !strcmp(before->chat, now->chat);
+    return before->protocol == now->protocol && !strcmp(before->url, now->url) && !strcmp(before->chat, now->chat) &&
+           !strcmp(before->body ? before->body : "", now->body ? now->body : "");
 }
 
 // Whether a web hook may now lead to somebody else, who knows nothing of what the one that it replaces was told. In doubt
