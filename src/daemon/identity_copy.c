@@ -60,5 +60,10 @@ void sk_identity_copy_keep(sk_disk *disk, const sk_identity *identity, sk_log_si
     if (whole && copy.level == identity->level) return;
     if (!whole && error != SK_ENOENT)
         sk_log(sink, SK_LOG_WARN, "msg=\"the copy of the identity file is damaged: writing it again\"");
+    sk_identity_copy_write(disk, identity);
+}
+
+void sk_identity_copy_write(sk_disk *disk, const sk_identity *identity)
+{
     (void)sk_identity_write(disk, copy_name, identity); // tried again at the next start
 }

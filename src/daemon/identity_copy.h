@@ -10,5 +10,6 @@
 void sk_identity_copy_repair(sk_disk *disk, sk_log_sink *sink);
 // Writes the copy unless it is intact, and warns if a directory with a log has lost its mark.
 void sk_identity_copy_keep(sk_disk *disk, const sk_identity *identity, sk_log_sink *sink);
+void sk_identity_copy_write(sk_disk *disk, const sk_identity *identity);
 
 #endif

@@ -19,6 +19,7 @@
 #include "daemon/notify.h"
 #include "daemon/operator.h"
 #include "daemon/options.h"
+#include "daemon/own_files.h"
 #include "daemon/sandbox.h"
 #include "daemon/start_room.h"
 #include "daemon/security_config.h"
@@ -54,6 +55,7 @@ typedef struct daemon_state {
     char problem[SK_PROBLEM_MAX];
     sk_reload reload;
     sk_setup_state setup;
+    sk_own_files own_files;
     bool has_settled;
 } daemon_state;
 
@@ -346,6 +348,7 @@ static bool after_turn(void *context)
     daemon_state *daemon = context;
     if (!daemon->has_settled) daemon->has_settled = !watch_start(daemon);
     sk_setup_turn(&daemon->setup, daemon->host, daemon->node);
+    sk_own_files_turn(&daemon->own_files);
     return true;
 }
 
@@ -524,6 +527,13 @@ static int serve(daemon_state *daemon)
     sk_runner_admit(daemon->node, &daemon->reload.runner);
     sk_start_room_reserve(daemon->options.settings.dir);
     sk_directory_write_pid(daemon->options.settings.dir);
+    daemon->own_files = (sk_own_files){.settings = settings,
+                                       .host = daemon->host,
+                                       .disk = daemon->disk,
+                                       .identity = &daemon->identity,
+                                       .login = &daemon->reload.runner,
+                                       .audit = daemon->audit,
+                                       .log = daemon->log};
     sk_notify("READY=1\nSTATUS=running\n");
     sk_host_set_watchdog(daemon->host, sk_notify_watchdog_interval(), sk_notify_alive);
     sk_host_run(daemon->host);

@@ -25,15 +25,30 @@ static bool write_file(const char *path, sk_slice text)
     return !close(file) && written;
 }
 
+static void read_file(const char *dir, char path[PATH_MAX], sk_buffer *out)
+{
+    (void)snprintf(path, PATH_MAX, "%s/" SK_CONNECTOR_LOGIN_FILE, dir);
+    (void)sk_text_file_read(path, FILE_SIZE_MAX, out);
+}
+
 void sk_runner_login_keep(sk_runner_login *login, const char *dir, const char *bind, uint16_t port, sk_log_sink *sink)
 {
-    char path[PATH_MAX], address[SK_ADDRESS_TEXT_MAX];
-    (void)snprintf(path, sizeof path, "%s/" SK_CONNECTOR_LOGIN_FILE, dir);
-    sk_buffer found = {0}, wanted = {0};
-    (void)sk_text_file_read(path, FILE_SIZE_MAX, &found);
+    char path[PATH_MAX];
+    sk_buffer found = {0};
+    read_file(dir, path, &found);
     sk_slice rest = sk_buffer_slice(&found), line;
     if (!sk_text_next_line(&rest, &line, &(size_t){0}) || !sk_text_read_hex(line, login->key, sizeof login->key))
         sk_random_bytes(login->key, sizeof login->key);
+    sk_buffer_deinit(&found);
+    sk_runner_login_write(login, dir, bind, port, sink);
+}
+
+void sk_runner_login_write(const sk_runner_login *login, const char *dir, const char *bind, uint16_t port,
+                           sk_log_sink *sink)
+{
+    char path[PATH_MAX], address[SK_ADDRESS_TEXT_MAX];
+    sk_buffer found = {0}, wanted = {0};
+    read_file(dir, path, &found);
     join_local(bind, port, address);
     sk_text_append_hex(&wanted, login->key, sizeof login->key);
     sk_buffer_printf(&wanted, "\n%s\n", address);

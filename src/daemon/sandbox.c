@@ -21,6 +21,7 @@ static const char allowed[] =
     "faccessat "
     "faccessat2 "
     "rename renameat renameat2 linkat unlink unlinkat mkdir mkdirat readlink readlinkat fchmod fchown fchown32 "
+    "inotify_add_watch "
     // sockets; a cluster of one opens its peer port when it grows
     "accept4 connect bind listen shutdown socketpair send sendto sendmsg sendmmsg recv recvfrom recvmsg "
     "getsockopt setsockopt getsockname getpeername io_uring_enter "

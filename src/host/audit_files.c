@@ -109,10 +109,16 @@ static int write_record(sk_audit_files *files, sk_slice fields)
     return error;
 }
 
-int sk_audit_files_append(sk_audit_files *files, sk_slice fields)
+bool sk_audit_files_close_deleted(sk_audit_files *files)
 {
     struct stat status;
-    if (files->fd >= 0 && !fstat(files->fd, &status) && !status.st_nlink) sk_audit_files_close(files); // it was deleted
+    bool is_deleted = files->fd >= 0 && !fstat(files->fd, &status) && !status.st_nlink;
+    if (is_deleted) sk_audit_files_close(files);
+    return is_deleted;
+}
+
+int sk_audit_files_append(sk_audit_files *files, sk_slice fields)
+{
     int error = files->fd < 0 ? resume(files) : 0;
     if (!error && (files->fd < 0 || files->size + fields.size + RECORD_OVERHEAD_MAX > files->size_max / FILES_MAX))
         error = begin_file(files);

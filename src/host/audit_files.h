@@ -18,5 +18,6 @@ typedef struct sk_audit_files {
 int sk_audit_files_append(sk_audit_files *files, sk_slice fields);
 int sk_audit_files_sync(sk_audit_files *files);
 void sk_audit_files_close(sk_audit_files *files);
+bool sk_audit_files_close_deleted(sk_audit_files *files); // true: somebody had deleted the open file
 
 #endif

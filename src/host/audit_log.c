@@ -35,7 +35,7 @@ struct sk_audit_log {
     pthread_mutex_t lock; // never held during I/O
     pthread_cond_t more;
     sk_buffer waiting; // a line of fields for each record
-    bool must_sync, ending;
+    bool must_sync, must_look, ending;
 };
 
 static void write_field(sk_buffer *out, const char *name, const char *value)
@@ -63,16 +63,23 @@ static void write_fields(const sk_audit_log *log, const sk_audit_event *event, s
 
 // ---- The thread ----
 
-static int tell_lost(sk_audit_log *log)
+static int append_lost(sk_audit_log *log, const char *what)
 {
-    size_t lost = atomic_load(&log->base.lost);
-    if (lost == log->lost_told) return 0;
-    char what[64];
-    snprintf(what, sizeof what, "%zu records were not written", lost - log->lost_told);
     sk_buffer fields = {0};
     write_fields(log, &(sk_audit_event){.event = "lost", .what = what}, &fields);
     int error = sk_audit_files_append(&log->files, sk_buffer_slice(&fields));
     sk_buffer_deinit(&fields);
+    return error;
+}
+
+static int tell_lost(sk_audit_log *log)
+{
+    int error = sk_audit_files_close_deleted(&log->files) ? append_lost(log, "the newest file was deleted") : 0;
+    size_t lost = atomic_load(&log->base.lost);
+    if (error || lost == log->lost_told) return error;
+    char what[64];
+    snprintf(what, sizeof what, "%zu records were not written", lost - log->lost_told);
+    error = append_lost(log, what);
     if (!error) log->lost_told = lost;
     return error;
 }
@@ -97,7 +104,7 @@ static void wait_for_work(sk_audit_log *log)
     struct timespec until;
     (void)clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += log->retry_s;
-    while (!log->waiting.size && !log->ending) {
+    while (!log->waiting.size && !log->must_look && !log->ending) {
         if (!log->retry_s) pthread_cond_wait(&log->more, &log->lock);
         else if (pthread_cond_timedwait(&log->more, &log->lock, &until)) return;
     }
@@ -113,7 +120,7 @@ static void *work(void *argument)
         bool sync = log->must_sync || log->retry_s;
         ending = log->ending;
         log->waiting = (sk_buffer){0};
-        log->must_sync = false;
+        log->must_sync = log->must_look = false;
         pthread_mutex_unlock(&log->lock);
         write_batch(log, sk_buffer_slice(&batch), sync || ending);
         sk_buffer_deinit(&batch);
@@ -186,6 +193,14 @@ sk_audit_log *sk_audit_log_open(const char *directory, sk_node_id node, uint64_t
 sk_audit_sink *sk_audit_log_sink(sk_audit_log *log)
 {
     return &log->base;
+}
+
+void sk_audit_log_look(sk_audit_log *log)
+{
+    pthread_mutex_lock(&log->lock);
+    log->must_look = log->started && !atomic_load(&log->base.failing); // that has its own pauses
+    pthread_cond_signal(&log->more);
+    pthread_mutex_unlock(&log->lock);
 }
 
 void sk_audit_log_close(sk_audit_log *log, sk_ns within)

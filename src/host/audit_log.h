@@ -13,6 +13,7 @@ typedef struct sk_audit_log sk_audit_log;
 
 sk_audit_log *sk_audit_log_open(const char *directory, sk_node_id node, uint64_t size_max, sk_log_sink *sink);
 sk_audit_sink *sk_audit_log_sink(sk_audit_log *log);
+void sk_audit_log_look(sk_audit_log *log); // if its file has been deleted, it begins another with a record of that
 // Writes what is left and frees the log, unless that takes longer than `within`.
 void sk_audit_log_close(sk_audit_log *log, sk_ns within);
 

@@ -271,6 +271,15 @@ static int take_lock(int directory, const char *path, int *lock_file, char *prob
     return 0;
 }
 
+int sk_host_disk_lock_again(sk_host_disk *disk)
+{
+    int former = disk->lock_file;
+    char problem[1];
+    int error = take_lock(disk->directory, "", &disk->lock_file, problem, sizeof problem);
+    if (!error) (void)close(former);
+    return error;
+}
+
 static void closed(uv_handle_t *handle)
 {
     sk_host_disk *disk = handle->data;

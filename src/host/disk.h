@@ -25,6 +25,7 @@ int sk_host_disk_open(sk_host_disk **out, uv_loop_t *loop, const char *directory
 // the loop's next iteration.
 void sk_host_disk_close(sk_host_disk *disk);
 sk_disk *sk_host_disk_interface(sk_host_disk *disk);
+int sk_host_disk_lock_again(sk_host_disk *disk); // after `lock` has been deleted. Errors as for open
 
 // Called on the loop's thread before completions are delivered, once for each run of them.
 void sk_host_disk_before(sk_host_disk *disk, void (*before)(void *context), void *context);

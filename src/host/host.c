@@ -178,7 +178,7 @@ static sk_capacity face_capacity(sk_node_host *interface)
 
 static uint64_t face_folders_stamp(sk_node_host *interface)
 {
-    return sk_sensors_folders_stamp(host_of(interface)->config.directory);
+    return sk_host_folders_stamp(host_of(interface));
 }
 
 static size_t face_memory_rss(sk_node_host *interface)
@@ -306,16 +306,37 @@ static void finish_stop(sk_host *host, bool clean)
 
 // This precedes the turn in which the node confirms a change of users. So a certificate that is issued here after the
 // reply to that change is of the new generation.
-static void pass_generations(sk_host *host)
+static bool pass_generations(sk_host *host)
 {
     const char *dir = host->security.config.tls_dir;
     sk_buffer text = {0};
     sk_tls_problem problem;
     sk_node_take_generations(host->node, &host->generations_stamp, &text);
-    if (text.size && sk_pki_can_save(dir, &problem) && !sk_pki_set_generations(dir, &text, &problem))
+    bool fails = text.size && sk_pki_can_save(dir, &problem) && !sk_pki_set_generations(dir, &text, &problem);
+    if (fails)
         sk_log(host->sink, SK_LOG_WARN, "msg=\"users' certificates that are issued here may be refused\" why=\"%s\"",
                problem.text);
     sk_buffer_deinit(&text);
+    return !fails;
+}
+
+bool sk_host_keep_generations(sk_host *host)
+{
+    const char *dir = host->security.config.tls_dir;
+    if (!host->security.issues || !sk_pki_has(dir, SK_TLS_AUTHORITY_KEY) || sk_pki_has(dir, SK_TLS_GENERATIONS))
+        return true;
+    host->generations_stamp = 0;
+    return pass_generations(host);
+}
+
+uint64_t sk_host_folders_stamp(sk_host *host)
+{
+    return sk_folder_watch_stamp(&host->folders, host->turn_at);
+}
+
+static void on_deletion(sk_folder_watch *watch)
+{
+    sk_host_input(SK_CONTAINER(watch, sk_host, folders));
 }
 
 static void on_check(uv_check_t *handle)
@@ -324,13 +345,13 @@ static void on_check(uv_check_t *handle)
     sk_streams_receive(&host->streams);
     sk_host_input(host);
     // Read the clock again: a lease must be checked with a time later than the requests it serves (R08).
-    sk_ns now = sk_clock_boot();
+    sk_ns now = host->turn_at = sk_clock_boot();
     sk_node_time(host->node, now);
     sk_ns next = sk_node_turn(host->node);
     host->timed = false;
     if (host->security.tls && !host->stopping && sk_runner_take_hosts(host->node, &host->security.floating))
         sk_security_look_soon(&host->security);
-    if (host->security.issues) pass_generations(host);
+    if (host->security.issues) (void)pass_generations(host);
     if (host->http.due) sk_http_port_turn(&host->http);
     if (host->exporter.tracer) sk_exporter_turn(&host->exporter);
     sk_streams_send(&host->streams);
@@ -464,6 +485,9 @@ int sk_host_listen(sk_host *host, const sk_host_config *config, char *problem, s
     sk_security_start(&host->security, &host->streams);
     sk_client_port_open(&host->clients, host, &sk_resp_dialect, clients);
     sk_peers_open(&host->peers, host, peers);
+    host->folders = (sk_folder_watch){
+        .directory = config->directory, .tls_dir = host->config.security.tls_dir, .wake = on_deletion};
+    sk_folder_watch_open(&host->folders, &host->loop);
     return 0;
 }
 
@@ -484,6 +508,7 @@ void sk_host_close(sk_host *host)
     if (host->listening) {
         each_port(host, sk_client_port_close);
         sk_peers_close(&host->peers);
+        sk_folder_watch_close(&host->folders);
         sk_security_stop(&host->security);
         sk_streams_close(&host->streams);
     }

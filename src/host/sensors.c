@@ -2,17 +2,13 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
-#include "base/hash.h"
 #include "host/clock.h"
-#include "store/history_format.h"
 
 // The start of a file; empty if it cannot be read.
 static void read_start(int folder, const char *name, char *out, size_t size)
@@ -169,18 +165,4 @@ sk_capacity sk_sensors_capacity(const char *directory)
         found.memory_free = strtoull(strchr(available, ':') + 1, NULL, 10) * 1024;
     }
     return found;
-}
-
-uint64_t sk_sensors_folders_stamp(const char *directory)
-{
-    static const char *const folders[] = {".", "wal", "snap", SK_HISTORY_FOLDER};
-    uint64_t stamp = 0;
-    for (size_t i = 0; directory && i < sizeof folders / sizeof *folders; i++) {
-        char path[PATH_MAX];
-        struct stat status;
-        snprintf(path, sizeof path, "%s/%s", directory, folders[i]);
-        if (stat(path, &status) != 0) continue;
-        stamp = sk_hash_mix(sk_hash_mix(stamp, (uint64_t)status.st_ctim.tv_sec), (uint64_t)status.st_ctim.tv_nsec);
-    }
-    return stamp;
 }

@@ -13,7 +13,6 @@ typedef struct sk_sensors {
 // `power_supply` is a folder like /sys/class/power_supply, or NULL. What cannot be read stays zero. The load is the
 // mean since the last call.
 sk_profile sk_sensors_read(sk_sensors *sensors, const char *power_supply);
-sk_capacity sk_sensors_capacity(const char *directory);   // by statvfs and /proc/meminfo. `directory` may be NULL
-uint64_t sk_sensors_folders_stamp(const char *directory); // by the times of their last changes. Takes NULL
+sk_capacity sk_sensors_capacity(const char *directory); // by statvfs and /proc/meminfo. `directory` may be NULL
 
 #endif

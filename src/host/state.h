@@ -3,6 +3,7 @@
 #define SK_HOST_STATE_H
 
 #include "host/clock.h"
+#include "host/folder_watch.h"
 #include "host/heap.h"
 #include "host/host.h"
 #include "host/http/exporter.h"
@@ -22,10 +23,12 @@ struct sk_host {
     sk_heap heap;
     sk_cpu_clock cpu;
     sk_sensors sensors;
+    sk_folder_watch folders;
 
     uv_check_t check;
     uv_idle_t again; // active: the next iteration does not wait
     bool timed;      // the node knows the time of this batch
+    sk_ns turn_at;   // when the latest turn began
 
     uv_poll_t deadline_poll;
     int deadline_fd;

@@ -10,8 +10,6 @@
 #include "base/hash.h"
 #include "tls/names.h"
 
-#define GENERATIONS "generations"
-
 enum { PUBLIC_KEY_MAX = 2048, PEM_SIZE_MAX = 16 * 1024, SPREAD_DAYS = 7, URGENT_DAYS = 30 };
 enum { GENERATIONS_SIZE_MAX = 128 * 1024 };
 
@@ -335,7 +333,7 @@ bool sk_pki_make_key(sk_pki_bundle *bundle, sk_tls_problem *problem)
 static bool read_generations(const char *dir, sk_buffer *out)
 {
     char path[PATH_MAX], piece[4096];
-    FILE *file = fopen(path_of(dir, GENERATIONS, path), "re");
+    FILE *file = fopen(path_of(dir, SK_TLS_GENERATIONS, path), "re");
     if (!file) return false;
     for (size_t size; out->size < GENERATIONS_SIZE_MAX && (size = fread(piece, 1, sizeof piece, file));)
         sk_buffer_append(out, piece, size);
@@ -349,13 +347,13 @@ bool sk_pki_set_generations(const char *dir, const sk_buffer *text, sk_tls_probl
     sk_buffer had = {0};
     bool has = read_generations(dir, &had) && had.size == text->size + 1 && !memcmp(had.data, text->data, text->size);
     sk_buffer_deinit(&had);
-    return has || write_file(dir, GENERATIONS, text, 0644, problem);
+    return has || write_file(dir, SK_TLS_GENERATIONS, text, 0644, problem);
 }
 
 // 0: see `problem`.
 static uint64_t find_generation(const char *dir, const char *user, sk_tls_problem *problem)
 {
-    if (!sk_pki_has(dir, GENERATIONS)) {
+    if (!sk_pki_has(dir, SK_TLS_GENERATIONS)) {
         struct timespec now;
         clock_gettime(CLOCK_REALTIME, &now);
         return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
@@ -368,7 +366,7 @@ static uint64_t find_generation(const char *dir, const char *user, sk_tls_proble
         line = strstr((const char *)text.data, "* ");
     uint64_t generation = line ? strtoull(strchr(line, ' '), NULL, 10) : 0;
     sk_buffer_deinit(&text);
-    if (!generation) sk_tls_fail(problem, "%s/" GENERATIONS " cannot be read: reload its node", dir);
+    if (!generation) sk_tls_fail(problem, "%s/" SK_TLS_GENERATIONS " cannot be read: reload its node", dir);
     return generation;
 }
 

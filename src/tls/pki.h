@@ -8,7 +8,8 @@
 #include "base/bytes.h"
 #include "tls/certificate.h"
 
-#define SK_PKI_NODE_NAME "node %u"
+#define SK_PKI_NODE_NAME   "node %u"
+#define SK_TLS_GENERATIONS "generations" // the file of sk_pki_set_generations
 
 enum {
     SK_PKI_DAYS = 5 * 365, // of a client's certificate

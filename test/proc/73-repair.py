@@ -2,14 +2,16 @@
 """Each file of a node is damaged in each of four ways, while the node is stopped and while it runs."""
 import glob
 import os
+import pathlib
 import re
 import shutil
 import signal
 import struct
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import check, expect, figure, run, wait_for
+from harness import SKEIND, check, expect, figure, run, wait_for
 from nodes import Nodes
 
 SETTINGS = ["--log-segment-size", "64kb", "--snapshot-entries", "100", "--space-memory-max", "100mb"]
@@ -105,6 +107,23 @@ def while_running(damage):
     return len(DATA)
 
 
+def while_asleep():
+    """Nobody talks to it after the deletion."""
+    with Site(1, SETTINGS) as site:
+        site.call(1, "ACL", "SETUSER", "ann")
+        wait_for("an audit record", lambda: site.file(1, "audit/*.log"), 60)
+        login = pathlib.Path(site.path(1, "connectors.login"))
+        key = login.read_text()
+        small = [site.path(1, name) for name in ("identity", "identity.copy", "boot", "began", "lock", "pid", login.name)]
+        for path in (*small, site.file(1, "audit/*.log"), site.file(1, "wal/*.wal")):
+            os.unlink(path)
+        wait_for("the log is missed", lambda: 'has been deleted" file=wal/' in site.log(1), 60)
+        wait_for("the files are back", lambda: all(map(os.path.exists, small)) and login.read_text() == key, 60)
+        check("in use by another" in subprocess.run([SKEIND, "--dir", site.path(1), "--port", str(site.port(1))], capture_output=True, text=True, timeout=60).stderr,
+              "a second daemon can open the directory")
+        wait_for("the audit log tells of it", lambda: (path := site.file(1, "audit/*.log")) and "was deleted" in pathlib.Path(path).read_text(), 60)
+
+
 def comparing():
     with Site(3, SETTINGS) as site:
         site.fill()
@@ -169,6 +188,7 @@ WITHOUT_DATA = ["began", "lock", "wal/reserve", "identity.copy", "stopped"]
 
 
 def main():
+    while_asleep()  # before the many nodes below take the user's instances of inotify
     ways = (flip, delete, truncate, swap)
     groups = (["identity", "boot"], DATA[::-1] + ["spaces"], WITHOUT_DATA)
     with ThreadPoolExecutor(16) as pool:

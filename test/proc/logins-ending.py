@@ -90,6 +90,8 @@ def a_clock_that_was_ahead(site):
     control.write_bytes(struct.pack("=304xq", 3600 * 10**9).ljust(4096, b"\0"))
     for name, ending in ("dora", "revoke"), ("emil", "remove"):
         site.skein("user", "add", name, "--admin")
+        os.unlink(site.path("1/tls/generations"))
+        wait_for("the generations are back", lambda: os.path.exists(site.path("1/tls/generations")), 60)
         with unittest.mock.patch.dict(os.environ, LD_PRELOAD=f"{BUILD}/nemesis-shim.so", NEMESIS_CONTROL=str(control)):
             unused = site.user(name)
         site.skein("user", ending, name)

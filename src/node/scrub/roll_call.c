@@ -67,7 +67,7 @@ static void on_written(sk_replacement *file, int error)
     roll->engines->members->pledge.retry_at = 0;
     roll->phase = SK_ROLL_IDLE;
     roll->calls_due = CALLS_A_CHANGE; // the other one may be gone too
-    if (error) roll->call_at += look_pause;
+    roll->call_at = error ? roll->call_at + look_pause : 0;
 }
 
 // A pledge writes `identity` too, so each waits for the other.

@@ -1,6 +1,7 @@
 // Notices within seconds that somebody has deleted a file of this node, and has it replaced as a damaged one is.
 //
 // In turns that happen anyway, the node asks its host whether its folders have changed. Only then does it list them.
+// The host causes such turns after a deletion (host/folder_watch.h).
 // A file is *gone* if the node relied on it both before and after the listing, and the listing lacks it. So files
 // that the node itself makes or removes meanwhile are never missed.
 #ifndef SK_NODE_SCRUB_ROLL_CALL_H

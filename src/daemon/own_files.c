@@ -1,0 +1,85 @@
+#include "daemon/own_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "daemon/directory.h"
+#include "daemon/identity_copy.h"
+#include "daemon/start_room.h"
+#include "host/clock.h"
+#include "wire/connectors.h"
+
+static const sk_ns retry_pause = 60 * SK_S; // a full disk is not tried at every turn
+
+static bool is_gone(const sk_own_files *files, const char *name)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/%s", files->settings->dir, name);
+    return access(path, F_OK) && errno == ENOENT;
+}
+
+static void put_lock(const sk_own_files *files)
+{
+    if (!sk_host_disk_lock_again(files->disk)) sk_start_room_reserve(files->settings->dir);
+}
+
+// The log has had its first batch before the node's first turn (store/wal.h).
+static void put_began(const sk_own_files *files)
+{
+    sk_disk *disk = sk_host_disk_interface(files->disk);
+    sk_disk_request request = {.op = SK_DISK_CREATE, .name = "began"};
+    if (sk_disk_run(disk, &request) < 0) return;
+    (void)sk_disk_run(disk, &(sk_disk_request){.op = SK_DISK_CLOSE, .file = request.file});
+    (void)sk_disk_run(disk, &(sk_disk_request){.op = SK_DISK_SYNC_FOLDER});
+}
+
+static void put_identity_copy(const sk_own_files *files)
+{
+    sk_identity_copy_write(sk_host_disk_interface(files->disk), files->identity);
+}
+
+static void put_login(const sk_own_files *files)
+{
+    sk_runner_login_write(files->login, files->settings->dir, files->settings->bind, sk_host_client_port(files->host),
+                          files->log);
+}
+
+static void put_pid(const sk_own_files *files)
+{
+    sk_directory_write_pid(files->settings->dir);
+}
+
+static const struct own_file {
+    const char *name;
+    void (*put)(const sk_own_files *files);
+} own[] = {{"lock", put_lock},
+           {"began", put_began},
+           {"identity.copy", put_identity_copy},
+           {SK_CONNECTOR_LOGIN_FILE, put_login},
+           {"pid", put_pid}};
+
+// False: it is still missing.
+static bool keep(const sk_own_files *files, const struct own_file *file)
+{
+    if (!is_gone(files, file->name)) return true;
+    file->put(files);
+    bool is_back = !is_gone(files, file->name);
+    sk_log(files->log, SK_LOG_WARN, "msg=\"a file of this node was missing, and %s\" file=%s",
+           is_back ? "has been written again" : "cannot be written", file->name);
+    return is_back;
+}
+
+void sk_own_files_turn(sk_own_files *files)
+{
+    uint64_t stamp = sk_host_folders_stamp(files->host);
+    if (files->retry_at ? sk_clock_boot() < files->retry_at : stamp == files->stamp) return;
+    if (sk_host_disk_under_way(files->disk)) return; // it takes no synchronous request meanwhile
+    bool whole = sk_host_keep_generations(files->host);
+    for (size_t i = 0; i < sizeof own / sizeof *own; i++) whole &= keep(files, &own[i]);
+    sk_audit_log_look(files->audit);
+    files->stamp = stamp;
+    files->retry_at = whole ? 0 : sk_clock_boot() + retry_pause;
+}
