@@ -85,6 +85,7 @@ static const sim_role *role_of(const sim_swarm *swarm)
     if (swarm->weights[sim_workload_find("users")]) return &sim_role_users;
     if (swarm->weights[sim_workload_find("transfers")]) return &sim_role_transfers;
     if (swarm->weights[sim_workload_find("rivals")]) return &sim_role_rivals;
+    if (swarm->weights[sim_workload_find("leases")]) return &sim_role_leases;
     if (swarm->weights[sim_workload_find("once")]) return &sim_role_once;
     if (swarm->weights[sim_workload_find("bounded")]) return &sim_role_bounded;
     if (swarm->weights[sim_workload_find("acks")]) return &sim_role_acks;

@@ -30,7 +30,7 @@ typedef struct sim_role {
 
 extern const sim_role sim_role_queue, sim_role_pubsub, sim_role_feed, sim_role_users, sim_role_transfers,
     sim_role_rivals, sim_role_acks, sim_role_queries, sim_role_edges, sim_role_uplink;
-extern const sim_role sim_role_once, sim_role_bounded, sim_role_readings;
+extern const sim_role sim_role_once, sim_role_bounded, sim_role_readings, sim_role_leases;
 extern const sim_role sim_role_series, sim_role_archive, sim_role_chatter;
 extern const sim_role sim_role_rules;
 extern const sim_role sim_role_site, sim_role_alarms, sim_role_receiver, sim_role_probes, sim_role_room;

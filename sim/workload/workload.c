@@ -59,6 +59,7 @@ static const sim_workload table[] = {
     [SIM_WORKLOADS_SITE_READINGS] = {"site-readings", "a whole site with that option", sim_workload_register},
     [SIM_WORKLOADS_SITE_ROOM] = {"site-room", "a heated room, whose heater is as it is wanted or has an alarm",
                                  sim_workload_register},
+    {"leases", "holders of a service's lock that renew it, give it back or fall silent", sim_workload_register},
 };
 
 _Static_assert(sizeof table / sizeof *table <= SIM_WORKLOADS_MAX, "the swarm has a weight for each");
