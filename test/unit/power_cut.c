@@ -261,11 +261,16 @@ static void no_message_of_a_mergeable_space_comes_late(void **state)
     assert_string_equal(visit("before", "barn/#"), "barn/a-short barn/b-long ");
     cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
     publish_expiring("barn/c-fresh", 36000, 20);
+    publish_expiring("barn/d-brief", 3600, 20);
+    publish_expiring("barn/e-over", 1, 20);
+    wait_ms(2000);
     assert_true(guesses());
-    assert_string_equal(visit("new", "barn/#"), "barn/c-fresh ");
+    assert_string_equal(visit("new", "barn/#"), "barn/c-fresh barn/d-brief ");
     MUST("NODE SETTIME %" PRId64, true_ms());
     wait_ms(2000);
-    assert_string_equal(visit("newer", "barn/#"), "barn/b-long barn/c-fresh ");
+    assert_string_equal(visit("newer", "barn/#"), "barn/b-long barn/c-fresh barn/d-brief ");
+    set_clock(SK_CLOCK_FROM_SERVER);
+    assert_string_equal(visit("later", "barn/#"), "barn/b-long barn/c-fresh barn/d-brief ");
     wait_ms(3 * HOUR);
     assert_string_equal(visit("newest", "barn/#"), "barn/c-fresh ");
 }
@@ -302,6 +307,22 @@ static void a_date_far_ahead_leaves_nothing_behind(void **state)
     assert_false(is_recorded(SK_PERIOD_DARK, report(2) + DAY));
 }
 
+// Its sensor sends nothing after the correction.
+static void a_corrected_year_shows_what_it_had_hidden(void **state)
+{
+    MUST("TS.CREATE s RETENTION %" PRId64, 7 * DAY);
+    wait_ms(2000);
+    int64_t before_ms = report(1);
+    cut_power(HOUR, 0, SK_CLOCK_FROM_CARD);
+    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms() + YEAR);
+    wait_ms(2000);
+    report(2);
+    assert_int_equal(count_near("s", before_ms), 0);
+    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms());
+    wait_ms(2000);
+    assert_int_equal(count_near("s", before_ms), 1);
+}
+
 static void other_spaces_follow(void **state)
 {
     MUST("SPACE CREATE barn PREFIX barn: PROTOCOL raft");
@@ -328,6 +349,7 @@ int main(void)
         TEST(any_login_of_a_person_can_ask_the_time),
         TEST(a_sound_clock_is_believed_until_a_server_refutes_it),
         TEST(a_date_far_ahead_leaves_nothing_behind),
+        TEST(a_corrected_year_shows_what_it_had_hidden),
         TEST(other_spaces_follow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

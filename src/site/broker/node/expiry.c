@@ -11,6 +11,7 @@ enum { WALL_BITS = 44, GUESS_BITS = 19 }; // stored. The longest expiry of MQTT,
 enum { EXPIRED = 1, STEP_MIN_MS = 1000 };
 
 static const uint64_t wall_max = ((uint64_t)1 << WALL_BITS) - 1;
+static const uint64_t outage_ms_max = (uint64_t)30 * 24 * 60 * 60 * 1000; // stored, in the deadlines of keys
 
 static uint64_t name_of(uint64_t hash)
 {
@@ -37,11 +38,22 @@ uint64_t sk_mqtt_expiry_to_send(const sk_broker *broker, uint64_t wall_ms)
 {
     if (!wall_ms) return 0;
     sk_wall wall = sk_wall_look(broker->members);
-    return sk_mqtt_expiry_with_wall(present_guess(broker, &wall) << WALL_BITS, wall_ms);
+    return present_guess(broker, &wall) << WALL_BITS | sk_min(wall_ms, wall_max);
 }
 
-uint64_t sk_mqtt_expiry_with_wall(uint64_t sent, uint64_t wall_ms)
+static uint64_t grace_ms(uint64_t sent)
 {
+    return sent >> WALL_BITS ? outage_ms_max : 0;
+}
+
+uint64_t sk_mqtt_expiry_to_key(uint64_t sent)
+{
+    return (sent & wall_max) + grace_ms(sent);
+}
+
+uint64_t sk_mqtt_expiry_from_key(uint64_t sent, uint64_t deadline_ms)
+{
+    uint64_t wall_ms = deadline_ms > grace_ms(sent) ? deadline_ms - grace_ms(sent) : EXPIRED;
     return (sent & ~wall_max) | sk_min(wall_ms, wall_max);
 }
 

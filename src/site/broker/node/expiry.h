@@ -11,7 +11,11 @@
 
 // In all of these 0 means never, and stays 0.
 uint64_t sk_mqtt_expiry_to_send(const sk_broker *broker, uint64_t wall_ms);
-uint64_t sk_mqtt_expiry_with_wall(uint64_t sent, uint64_t wall_ms); // the same guess, and another time
+
+// The deadline of a retained message's key, and back. Under a guess the key lasts a month longer than its message, or the
+// step that confirms the time would remove it.
+uint64_t sk_mqtt_expiry_to_key(uint64_t sent);
+uint64_t sk_mqtt_expiry_from_key(uint64_t sent, uint64_t deadline_ms);
 
 // From what was sent to the default space's clock.
 uint64_t sk_mqtt_expiry_on_arrival(const sk_broker *broker, uint64_t sent); // of a message that has just been published

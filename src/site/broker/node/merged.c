@@ -68,7 +68,7 @@ static void take_removal(sk_broker *broker, sk_slice topic)
 static uint64_t expiry_of(const sk_broker *broker, const sk_register_news *news, const sk_mqtt_message *message)
 {
     if (!message->payload.size || !news->deadline_ms) return 0;
-    return sk_mqtt_expiry_after_wait(broker, sk_mqtt_expiry_with_wall(message->expires_ms, news->deadline_ms));
+    return sk_mqtt_expiry_after_wait(broker, sk_mqtt_expiry_from_key(message->expires_ms, news->deadline_ms));
 }
 
 static void take_retained(sk_broker *broker, const sk_space *space, const sk_register_news *news, bool delivers)
@@ -335,7 +335,7 @@ void sk_mqtt_merged_publish(sk_broker *broker, sk_mqtt_connection *from, sk_spac
             sk_mqtt_message_write(&bytes, &sent);
         }
         retain(broker, spec, sk_buffer_slice(&bytes), message.topic,
-               message.payload.size ? deadline_ms : wall_ms + REMOVAL_KEPT_MS);
+               message.payload.size ? sk_mqtt_expiry_to_key(sent.expires_ms) : wall_ms + REMOVAL_KEPT_MS);
     } else {
         sk_broadcast_tell(&sk_engine_of(space)->pending.broadcast,
                           &(sk_notice){SK_NOTICE_TOPIC, .text = sk_buffer_slice(&bytes)});

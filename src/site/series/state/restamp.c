@@ -4,6 +4,8 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/series/state/free_time.h"
+#include "site/series/state/index.h"
+#include "site/series/state/retention.h"
 #include "site/series/state/table.h"
 #include "site/series/state/write.h"
 
@@ -63,12 +65,17 @@ static bool copy_samples(const sk_series *series, sk_window window, sk_buffer *o
     return !sk_series_reader_error(&reader, room);
 }
 
+static sk_command_context context_of(const sk_keyspace *keyspace, const sk_outage *outage)
+{
+    return (sk_command_context){.level = SK_LEVEL_6,
+                                .wall_offset_ms = (int64_t)outage->now_ms - (int64_t)keyspace->clock_ms};
+}
+
 // Deleting and adding keep buckets and downsampling rules right. Those who listen see from `step_ms` that it is a move.
 static void move_samples(sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, const sk_sample *samples,
                          size_t count)
 {
-    sk_command_context context = {.level = SK_LEVEL_6,
-                                  .wall_offset_ms = (int64_t)outage->now_ms - (int64_t)keyspace->clock_ms};
+    sk_command_context context = context_of(keyspace, outage);
     sk_free_times free_times = {.timing.step_ms = 1};
     sk_series_writes writes;
     sk_series_begin(&writes, keyspace, &context);
@@ -112,6 +119,32 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     return is_read;
 }
 
+// A date that was ahead has hidden samples (retention.h), and their sensor may never write again. A series that this
+// passes over recovers with its next write.
+static void recover_horizons(sk_keyspace *keyspace, const sk_outage *outage, uint64_t work)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series_search search;
+    sk_buffer keys = {0};
+    sk_filter all;
+    all.count = 0;
+    sk_series_search_begin(&search, &store, &all, NULL);
+    for (; work < WORK_MAX && sk_series_search_next(&search); work++) {
+        if (!search.matches || !sk_retention_recover(&search.series, outage->now_ms)) continue;
+        sk_write_sized(&keys, search.key);
+        work += SERIES_WORK;
+    }
+    sk_command_context context = context_of(keyspace, outage);
+    sk_series_writes writes;
+    sk_series_begin(&writes, keyspace, &context);
+    for (sk_reader reader = sk_reader_make(sk_buffer_slice(&keys)); sk_reader_left(&reader);) {
+        sk_slice key = sk_read_sized(&reader);
+        if (!sk_keyspace_is_locked(keyspace, key) && sk_series_open(&writes, key) == SK_FOUND) writes.altered = true;
+        sk_series_close(&writes);
+    }
+    sk_buffer_deinit(&keys);
+}
+
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
 {
     sk_buffer key = {0};
@@ -128,4 +161,5 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
                                  (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
     }
     sk_buffer_deinit(&key);
+    if (outage->step_ms <= -SK_STEP_MIN_MS) recover_horizons(keyspace, outage, work);
 }

@@ -13,6 +13,7 @@
 uint64_t sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time);
 // After a sample was put. `is_stamped`: the site has chosen its time.
 void sk_restamp_note(const sk_outage *latest, const sk_series_writer *writer, uint64_t time, bool is_stamped);
+// After a step back it also shows the samples that the wrong date has hidden.
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage);
 
 #endif
