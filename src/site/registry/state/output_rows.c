@@ -112,19 +112,19 @@ bool sk_outputs_next_troubled(const sk_keyspace *keyspace, enum sk_output_troubl
 
 // ---- Wishes ----
 
-bool sk_wish_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *rule, sk_wish *out, uint64_t *began_ms)
+bool sk_wish_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *rule, sk_wish *out, uint64_t *since_ms)
 {
     sk_value row;
     if (!sk_device_row_after(keyspace, SK_DEVICE_IN(WISH, id, *rule), rule, &row)) return false;
     *out = sk_wish_read(row.bytes);
-    if (began_ms) *began_ms = row.meta;
+    if (since_ms) *since_ms = row.meta;
     return true;
 }
 
-void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice json, uint64_t began_ms)
+void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice json, uint64_t since_ms)
 {
     if (json.size) {
-        sk_device_row_put(keyspace, SK_DEVICE_IN(WISH, id, rule), json, began_ms);
+        sk_device_row_put(keyspace, SK_DEVICE_IN(WISH, id, rule), json, since_ms);
         sk_device_row_put(keyspace, SK_DEVICE_IN(WISHED, rule, id), (sk_slice){0}, 0);
         sk_device_row_put(keyspace, SK_DEVICE_KEY(WISHED, id), (sk_slice){0}, 0);
         return;

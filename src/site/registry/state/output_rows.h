@@ -63,8 +63,9 @@ uint64_t sk_outputs_troubled(const sk_keyspace *keyspace, enum sk_output_trouble
 bool sk_outputs_next_troubled(const sk_keyspace *keyspace, enum sk_output_trouble trouble, sk_slice *name);
 
 // Moves `rule`, which begins empty, on to the next that has a wish for the device. Both are borrowed from the table.
-bool sk_wish_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *rule, sk_wish *out, uint64_t *began_ms);
-void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice json, uint64_t began_ms); // empty: removes
+// `since_ms` is when its condition last began or ended.
+bool sk_wish_after(const sk_keyspace *keyspace, sk_slice id, sk_slice *rule, sk_wish *out, uint64_t *since_ms);
+void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice json, uint64_t since_ms); // empty: removes
 
 // Something about the device has changed, so its outputs are looked at, if it has any.
 void sk_outputs_wake(sk_mqtt_change *change, sk_slice id);

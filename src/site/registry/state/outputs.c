@@ -13,7 +13,8 @@ enum { WISH_WORK = 8 }; // it decides outcomes
 typedef struct wish_news {
     sk_slice rule;
     const sk_wish *wish; // NULL: it is withdrawn
-    bool begins, is_quiet;
+    bool begins, ends;   // its condition
+    bool is_redefined, is_quiet;
     bool is_first; // the rule has had no wish that said anything
 } wish_news;
 
@@ -62,12 +63,22 @@ static void inherit_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         memcpy(output->person, order.value, sizeof output->person);
 }
 
+// A condition that begins or ends overrides what a hand has done since, even if the rules' result stays the same.
+// Changing a rule does not, since it must not start a pump that somebody has stopped.
+static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
+                      const wish_news *news, const sk_wished_word *said)
+{
+    if (!sk_words_agree(said->word, output->ruled)) return false;
+    if (said->reason == SK_WISH_HOLDS) return news->begins;
+    return said->reason == SK_WISH_RESTS && news->ends && (*output->person || !shows(change, id, key, said->word));
+}
+
 static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
                          const wish_news *news)
 {
     sk_wished_word said = {0};
-    bool begins = news->begins && sk_wish_word(news->wish, key, &said) && said.reason == SK_WISH_HOLDS;
-    if (begins) follow_latch(output, news->rule, &said);
+    if (news->wish) (void)sk_wish_word(news->wish, key, &said);
+    if ((news->begins || news->is_redefined) && said.reason == SK_WISH_HOLDS) follow_latch(output, news->rule, &said);
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
@@ -75,7 +86,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
         if (is_other) output->is_owed = false;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
         if (news->is_first) inherit_order(change, id, key, output);
-    } else if (is_other || (begins && sk_words_agree(said.word, output->ruled))) {
+    } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
         take_cause(output, &wanted);
         // A rule that has never held switches only a device that is known to be wrong.
         if (had_none && wanted.ruled.reason == SK_WISH_RESTS && (!news->wish || !news->wish->has_held)) {
@@ -196,10 +207,12 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                         !sk_slice_equal(old.second, wish.second);
     wish_news news = {.rule = rule,
                       .wish = json.size ? &wish : NULL,
-                      .begins = wish.holds && (!old.holds || is_redefined || manner == SK_WISH_BEGINS),
+                      .begins = wish.holds && (!old.holds || manner == SK_WISH_BEGINS),
+                      .ends = old.holds && !wish.holds,
+                      .is_redefined = is_redefined,
                       .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
                       .is_first = json.size && !old.holds && !old.rests};
-    sk_wish_put(keyspace, id, rule, json, news.begins ? keyspace->clock_ms : row.meta);
+    sk_wish_put(keyspace, id, rule, json, news.begins || news.ends ? keyspace->clock_ms : row.meta);
     look_at_device(change, id, &news);
 }
 

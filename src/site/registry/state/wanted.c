@@ -53,7 +53,7 @@ static bool beats(const sk_wished_word *one, const sk_wished_word *other)
     if (sk_word_stops(one->word) != sk_word_stops(other->word)) return sk_word_stops(one->word);
     if (other->reason == SK_WISH_LATCHED) return sk_words_agree(one->word, other->word);
     if (one->is_stale != other->is_stale) return other->is_stale;
-    return one->began_ms > other->began_ms;
+    return one->since_ms > other->since_ms;
 }
 
 static void copy_name(char out[SK_WISH_RULE_SIZE], sk_slice rule)
@@ -86,11 +86,11 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
     sk_wanted wanted = {0};
     sk_wish wish;
     sk_wished_word said;
-    uint64_t began_ms;
+    uint64_t since_ms;
     if (*output->latch && !output->latch_has_yielded) take_latch(&wanted, output);
-    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &began_ms);) {
+    for (sk_slice rule = {0}; sk_wish_after(keyspace, id, &rule, &wish, &since_ms);) {
         if (!sk_wish_word(&wish, key, &said)) continue;
-        said.began_ms = began_ms;
+        said.since_ms = since_ms;
         wanted.rule_count++;
         take_terms(&wanted, &wish);
         if (wish.is_blind) copy_name(wanted.blind_rule, rule);

@@ -3,7 +3,8 @@
 //   1. A person's order.
 //   2. The first word of a rule that holds, the safe word of one that is blind, or the latch. The highest severity wins.
 //      In a tie `off` does, then the latch, and then the rule that began last.
-//   3. The second word of a rule that is known not to hold. `off` wins whatever the severities are.
+//   3. The second word of a rule that is known not to hold. `off` wins whatever the severities are, and then the rule
+//      that ended last.
 //   4. Nothing: the device stays as it is.
 //
 // The *latch* is the word of a rule that has no second one. It outlasts the rule's condition, and blocks rules of lower
@@ -19,7 +20,7 @@ enum sk_wish_reason { SK_WISH_NONE, SK_WISH_RESTS, SK_WISH_HOLDS, SK_WISH_SAFE, 
 typedef struct sk_wished_word {
     enum sk_wish_reason reason;
     char word[SK_ORDER_VALUE_SIZE]; // empty without a reason
-    uint64_t severity, began_ms;
+    uint64_t severity, since_ms;
     bool latches;
     bool is_cut_out; // no least time and no budget delays it
     bool is_stale;   // the rule is blind, and this is only what it wanted last
