@@ -53,6 +53,25 @@ enum sk_truth sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule
     return holds && !is_silenced(keyspace, rule, SK_ALARM_VALUE, subject) ? SK_TRUTH_TRUE : SK_TRUTH_FALSE;
 }
 
+bool sk_rule_has_held_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)
+{
+    return (has_row(keyspace, rule, SK_RULE_ROW_FIRING, subject) ||
+            has_row(keyspace, rule, SK_RULE_ROW_CONDITION, subject)) &&
+           !is_silenced(keyspace, rule, SK_ALARM_VALUE, subject);
+}
+
+bool sk_rule_has_held(const sk_keyspace *keyspace, const sk_rule *rule)
+{
+    static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING, SK_RULE_ROW_CONDITION};
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        const sk_rule_row list = {.kind = lists[i], .id = rule->id};
+        for (sk_slice subject = {0}; sk_rule_row_after(keyspace, &list, subject, &subject, &(sk_value){0});) {
+            if (sk_rule_has_held_for(keyspace, rule, subject)) return true;
+        }
+    }
+    return false;
+}
+
 static bool has_live_series(const sk_keyspace *keyspace, const sk_rule *rule)
 {
     sk_series_store store = sk_series_store_of(keyspace);

@@ -17,6 +17,9 @@ enum sk_truth {
 
 enum sk_truth sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
 enum sk_truth sk_rule_truth(const sk_keyspace *keyspace, const sk_rule *rule);
+// Whether it held when it was last known, and UNTILACK has not ended that since.
+bool sk_rule_has_held_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
+bool sk_rule_has_held(const sk_keyspace *keyspace, const sk_rule *rule);
 bool sk_rule_is_unjudged(const sk_keyspace *keyspace,
                          const sk_rule *rule); // its present definition; that passes by itself
 

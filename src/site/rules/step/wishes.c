@@ -183,7 +183,7 @@ static void add_truth(device_truths *truths, sk_slice device, enum sk_truth trut
                 (sk_value){.meta = old.meta > truth ? old.meta : truth, .tag = old.tag || has_held});
 }
 
-static void add_subject(sk_rule_step *step, device_truths *truths, sk_slice name, bool has_held, sk_buffer *device)
+static void add_subject(sk_rule_step *step, device_truths *truths, sk_slice name, sk_buffer *device)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     sk_series_store store = sk_series_store_of(keyspace);
@@ -194,7 +194,8 @@ static void add_subject(sk_rule_step *step, device_truths *truths, sk_slice name
     if (has_track && sk_series_get(&store, name, &series)) subject.labels = series.labels;
     else truths->is_pending |= has_track;
     if (find_device(step, &subject, device))
-        add_truth(truths, sk_buffer_slice(device), sk_rule_truth_for(keyspace, step->rule, name), has_held);
+        add_truth(truths, sk_buffer_slice(device), sk_rule_truth_for(keyspace, step->rule, name),
+                  sk_rule_has_held_for(keyspace, step->rule, name));
 }
 
 // A subject that is in none of these lists is known not to hold.
@@ -205,9 +206,8 @@ static void add_subjects(sk_rule_step *step, device_truths *truths)
     sk_buffer device = {0};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         const sk_rule_row list = {.kind = lists[i], .id = step->rule->id};
-        bool has_held = lists[i] == SK_RULE_ROW_FIRING || lists[i] == SK_RULE_ROW_CONDITION;
         for (sk_slice name = {0}; sk_rule_row_after(step->run->keyspace, &list, name, &name, &(sk_value){0});)
-            add_subject(step, truths, name, has_held, &device);
+            add_subject(step, truths, name, &device);
     }
     sk_buffer_deinit(&device);
 }
@@ -224,9 +224,7 @@ static void find_truths(sk_rule_step *step, bool inherits, device_truths *truths
         truths->is_pending = sk_rule_row_exists(keyspace, SK_RULE_ROW(REVIEW, .id = rule->id));
         add_subjects(step, truths);
     } else if (sk_device_is_word(rule->texts[SK_RULE_DEVICE])) {
-        add_truth(truths, rule->texts[SK_RULE_DEVICE], sk_rule_truth(keyspace, rule),
-                  sk_rule_row_count(keyspace, SK_RULE_ROW(FIRING, .id = rule->id)) ||
-                      sk_rule_row_count(keyspace, SK_RULE_ROW(CONDITION, .id = rule->id)));
+        add_truth(truths, rule->texts[SK_RULE_DEVICE], sk_rule_truth(keyspace, rule), sk_rule_has_held(keyspace, rule));
     }
 }
 
