@@ -16,6 +16,7 @@ import { addRule } from "./rule_forms.js";
 import { readLines, readSeries } from "./samples.js";
 import { drawRuleButton } from "./series.js";
 import { drawSpans, spanOf } from "./spans.js";
+import { drawSetPoints } from "./switches.js";
 import { drawKick, drawPublish } from "./topic_forms.js";
 import { drawStoring, linksIn, notesOf } from "./topics.js";
 
@@ -54,6 +55,7 @@ async function drawAllReadings(one, state) {
       settings.length > 0 && [make("h3", "", "Settings"), list(settings)],
       others.length > 0 && [make("h3", "", "About itself"), list(others)],
       readings.length > values.length && make("p", "pager", goTo("series", { match: `*device=${one.id}[,}]*` }, `All ${count(readings.length)} series`))),
+    await drawSetPoints(one),
     await drawPlots([...telling, ...settings].filter(({ time }) => time !== undefined).slice(0, PLOTS_MAX), all, state),
     unread.length > 0 && card("full unread", "Announced, and not stored",
       unread.map((entity) => make("div", "item", make("b", "", text(entity.title || entity.key)), make("div", "words quiet", text(entity.problem))))),

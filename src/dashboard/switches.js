@@ -1,8 +1,8 @@
 // Switching a device. A press gives an order, and the switch moves only when the device reports that it has followed.
-import { fieldsOf } from "./client.js";
+import { askAll, fieldsOf, isSure } from "./client.js";
 import { now } from "./clock.js";
 import { actAtOnce, openForm } from "./dialog.js";
-import { decode, encode, make, text } from "./elements.js";
+import { card, decode, encode, make, text } from "./elements.js";
 import { action } from "./rights.js";
 
 const CONFIRMED_SHOWN_MS = 30000, FAILED_SHOWN_MS = 864e5;
@@ -48,7 +48,8 @@ export function drawSwitch(present, title) {
 /** @param {Output} output */
 function drawWanted({ id, point, wanted, reason, rule, trouble, why, wishes }) {
   const others = wishes.map(fieldsOf).filter((wish) => wish.wants && wish.wants !== wanted).map((wish) => `; ${wish.rule} wants ${wish.wants}`).join("");
-  const who = reason === "person" ? `Set to ${wanted} by hand` : `The rule ${rule} ${reason === "latched" ? "has latched" : "wants"} it ${wanted}`;
+  const verb = wanted === "null" ? "leaves it to the device" : `${reason === "latched" ? "has latched" : "wants"} it ${wanted}`;
+  const who = reason === "person" ? `Set to ${wanted} by hand` : `The rule ${rule} ${verb}`;
   const resume = /** @type {[string, Word, ...Word[]]} */ (["DEVICE", "DESIRE", id, JSON.stringify({ [point]: null }), "FOR", 0]);
   const canResume = ["person", "latched"].includes(reason) || ["against", "differs"].includes(trouble);
   return (wanted || why) && make("p", `order ${trouble ? "toned bad" : "quiet"}`,
@@ -56,6 +57,15 @@ function drawWanted({ id, point, wanted, reason, rule, trouble, why, wishes }) {
     canResume && action(resume, "Resume", () => openForm({
       title: ["Hand ", text(id), " back to its rules"], verb: "Resume", fields: [], run: (_, act) => act(resume).then(() => ""),
     }), "small"));
+}
+
+// A Modbus device's set-points have no switch among its readings, and some have no reading either.
+/** @param {Device} device @returns {Promise<Child>} */
+export async function drawSetPoints({ id, via }) {
+  if (!via.startsWith("modbus:")) return null;
+  const [reply] = await askAll([["DEVICE", "ORDERS", id]]), outputs = isSure(reply) ? (fieldsOf(reply).outputs ?? []).map(fieldsOf) : [];
+  return outputs.length > 0 && card("full set-points", "Set-points",
+    outputs.map((output) => make("div", "item", make("b", "", text(output.point)), drawWanted(output) || make("p", "order quiet", "No rule wants anything now"))));
 }
 
 /** @param {Present} present @returns {Child} */

@@ -283,9 +283,22 @@ async function alarm() {
   await look("past");
 }
 
+async function setPoints() {
+  await become("admin");
+  call("DEVICE", "ADD", "pump", "VIA", "modbus:line");
+  call("DEVICE", "REPORT", "pump", JSON.stringify({ $orders: { points: { speed: { low: "0", high: "100" } } } }));
+  call("DEVICE", "WISH", "fill", "pump", JSON.stringify({ first: { speed: 60 }, second: { speed: 10 }, holds: 1 }));
+  call("DEVICE", "DESIRE", "pump", JSON.stringify({ speed: 20 }));
+  await page.goto(`${base}#devices?id=pump`);
+  await shows(".set-points .item", /speed.*Set to 20 by hand; fill wants 60/);
+  await snap(`${devices}-set-points`);
+  await press("Resume");
+  await submit("Resume");
+  await shows(".set-points .item", "The rule fill wants it 60");
+}
+
 // dashboard-home.py makes these again with `skein`, and compares.
 async function sameAsByTheShell() {
-  await become("admin");
   await go("Devices");
   for (const [id, profile] of [["plug", "tasmota"], ["attic", "esphome"], ["shed", "esphome"]]) {
     await press("Add a device");
@@ -315,4 +328,4 @@ async function sameAsByTheShell() {
   }
 }
 
-await finish(play([presentValues, search, switches, appliances, energy, board, receivers, rules, rulesStay, users, viewer, alarm, sameAsByTheShell]).finally(() => house?.close()));
+await finish(play([presentValues, search, switches, appliances, energy, board, receivers, rules, rulesStay, users, viewer, alarm, setPoints, sameAsByTheShell]).finally(() => house?.close()));
