@@ -98,9 +98,21 @@ static void doubt_speed(const sk_meter_judge *judge, sk_meter_use *use, const sk
     use->doubt.time = sk_meter_next_exchange(judge->terms, step->before.time);
 }
 
-// Where a lower meter took over within a bucket, its extremes are the readings around the exchange.
-static double book_exchanges(const sk_meter_terms *terms, const sk_counter_move *step, sk_meter_use *use)
+static double scale_at(sk_promql_source *source, int64_t time)
 {
+    double scale = 1;
+    (void)source->reception(source, time, &scale);
+    return scale;
+}
+
+// Each meter's part has the scale of its own readings, so all are converted to that of the last one.
+// Where a lower meter took over within a bucket, its extremes are the readings around the exchange.
+static double book_exchanges(const sk_meter_terms *terms, sk_promql_source *source, const sk_counter_move *step,
+                             sk_meter_use *use)
+{
+    use->scale = scale_at(source, step->after.time);
+    double ratio = scale_at(source, step->before.time) / use->scale;
+    use->amount *= ratio; // of the step that leads to this bucket
     const sk_rollup *bucket = step->bucket;
     bool shows =
         bucket && !bucket->missing && difference_of(step) < 0 && bucket->min != 0 && terms->falls != SK_FALLS_NET;
@@ -111,7 +123,8 @@ static double book_exchanges(const sk_meter_terms *terms, const sk_counter_move 
         if (one->time <= step->before.time || one->time > step->after.time) continue;
         double part = (isnan(one->old_reading) ? old_reading : one->old_reading) - from;
         if (isnan(part)) lacks = true;
-        else amount += part;
+        else amount += part * ratio;
+        ratio = scale_at(source, one->time) / use->scale;
         from = one->new_reading;
         old_reading = NAN;
         time = one->time;
@@ -341,7 +354,7 @@ static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk
     const sk_meter_terms *terms = judge->terms;
     sk_counter_use *booked = &judge->booked;
     if (is_exchanged(terms, step)) {
-        *booked = (sk_counter_use){book_exchanges(terms, step, use), false};
+        *booked = (sk_counter_use){book_exchanges(terms, source, step, use), false};
     } else {
         *booked = book(terms, step);
         doubt_zeros(judge, step, use);

@@ -25,6 +25,7 @@ typedef struct sk_counter_move {
 
 typedef struct sk_meter_use {
     double amount;
+    double scale; // of the amount, if it spans an exchange; 0: whichever applies when it is counted
     sk_doubt doubt;
     bool is_unsettled; // a bucket has kept too little
 } sk_meter_use;

@@ -241,6 +241,7 @@ static void read_meter(sk_sample_walk *walk, const sk_rollup *piece, int64_t end
     if ((use.doubt.reason || use.is_unsettled) && end > walk->began)
         note_step(walk, &use.doubt, since, piece->last.time);
     walk->read_until = end;
+    if (use.scale != 0) use.amount *= use.scale / walk->setup.hold->scale;
     double used = use.amount, share = length ? (double)(end - start) / (double)length : 1;
     int64_t until = end == piece->last.time && has_reading && reading.time > start ? reading.time : end;
     bool is_entered = sk_bucket_opens(piece) && reading.time == piece->first.time;
@@ -301,6 +302,7 @@ void sk_sample_walk_open(sk_sample_walk *walk)
     const sk_sample_walk_setup *setup = &walk->setup;
     sk_meter_judge_open(&walk->judge, setup->is_quiet ? NULL : setup->cursor->evaluation->source->meter,
                         setup->is_quiet);
+    walk->use.scale = 0;
     walk->grain = 1;
     walk->peeked_count = 0;
 }
