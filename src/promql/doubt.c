@@ -48,6 +48,8 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
         [SK_DOUBT_UNSETTLED] = ", and that step's use lacks the readings at the exchange. To give them",
         [SK_DOUBT_MISFIT] = ", which does not fit the time or the readings of its exchange. To take that back",
         [SK_DOUBT_READING] = ", and one of these readings looks wrong. If it is",
+        [SK_DOUBT_FALL] =
+            ", which counts negatively (or see --falls net and series delete). If another meter took over",
     };
     sk_buffer_printf(out, "the meter went from %.12g to %.12g%s", doubt->before, doubt->after, texts[doubt->reason]);
     switch (doubt->reason) {
@@ -56,6 +58,7 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
         sk_buffer_printf(out, " (--most %.12g/h accepts it). If another meter took over", doubt->figure);
         append_exchange(out, key, doubt->time);
         return;
+    case SK_DOUBT_FALL: append_exchange(out, key, doubt->time); return;
     case SK_DOUBT_UNSETTLED:
         append_exchange(out, key, doubt->time);
         sk_buffer_append_text(out, " --old READING --new READING");

@@ -14,8 +14,9 @@ enum sk_doubt_reason {
     SK_DOUBT_ZEROS,     // the meter has shown zero for long
     SK_DOUBT_DISCARDED, // it exceeds the declared limit; the figure is one that would allow it
     SK_DOUBT_UNSETTLED, // a bucket or a long step does not show the readings around the exchange at `time`
-    SK_DOUBT_MISFIT,    // with the readings of the exchange at `time`, it is too fast
+    SK_DOUBT_MISFIT,    // with the readings of the exchange at `time`, it is too fast or runs backwards
     SK_DOUBT_READING,   // it is long, and the reading at `time` lies far from both of its neighbours
+    SK_DOUBT_FALL,      // it is long, and counts negatively
 };
 
 typedef struct sk_doubt {

@@ -8,7 +8,6 @@ enum {
     STARTING_MS = 5 * 60 * 1000, // zeros of up to this time never last,
     LONG_ZEROS_MS = 6 * HOUR_MS, // and those beyond this always do
     WATCHED_MS = 5 * 60 * 1000,  // a restart that takes longer may be an exchange, or hide the use before it
-    LONG_STEP_MS = 6 * HOUR_MS,  // the use of a longer step is never lost or put off without a note
     LONE_STEP_MAX = 10,          // without neighbours, or the first use of every new plug would be in doubt
 };
 
@@ -48,10 +47,9 @@ static double ms_of(const sk_counter_move *step)
     return (double)(step->after.time - step->before.time);
 }
 
-// As between the readings that somebody writes down.
 static bool is_long(const sk_counter_move *step)
 {
-    return !step->bucket && ms_of(step) > LONG_STEP_MS;
+    return !step->bucket && ms_of(step) > SK_METER_LONG_STEP_MS;
 }
 
 // The greatest power of ten up to a positive number, within what a person would type.
@@ -117,13 +115,14 @@ static double book_exchanges(const sk_meter_terms *terms, sk_promql_source *sour
     bool shows =
         bucket && !bucket->missing && difference_of(step) < 0 && bucket->min != 0 && terms->falls != SK_FALLS_NET;
     double amount = 0, from = step->before.value, old_reading = shows ? bucket->max : NAN;
-    bool lacks = false;
+    bool lacks = false, falls = false;
     int64_t time = 0;
     for (const sk_meter_exchange *one = terms->exchanges; one < terms->exchanges + terms->exchange_count; one++) {
         if (one->time <= step->before.time || one->time > step->after.time) continue;
         double part = (isnan(one->old_reading) ? old_reading : one->old_reading) - from;
         if (isnan(part)) lacks = true;
         else amount += part * ratio;
+        falls |= part < 0;
         ratio = scale_at(source, one->time) / use->scale;
         from = one->new_reading;
         old_reading = NAN;
@@ -133,6 +132,8 @@ static double book_exchanges(const sk_meter_terms *terms, sk_promql_source *sour
     if ((bucket || is_long(step)) && (lacks || isnan(from))) {
         use->is_unsettled = true;
         use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, 0};
+    } else if (is_long(step) && (falls || step->after.value < from) && terms->falls != SK_FALLS_NET) {
+        use->doubt = (sk_doubt){SK_DOUBT_MISFIT, time, step->before.value, step->after.value, 0};
     }
     return isnan(from) ? amount : amount + (step->after.value - from);
 }
@@ -211,8 +212,11 @@ static double apply_limit(const sk_meter_judge *judge, const sk_counter_move *st
     double limit = limit_of(judge, step), amount = judge->booked.amount;
     if (!is_exchanged(judge->terms, step)) {
         bool leaves = is_misread(all, SK_SIDE_AFTER, limit, 2 * limit);
-        if (leaves || is_misread(all, SK_SIDE_BEFORE, limit, 2 * limit)) {
+        bool returns = is_misread(all, SK_SIDE_BEFORE, limit, 2 * limit);
+        if (leaves || returns) {
             if (is_long(step)) doubt_reading(use, step, leaves);
+            // Between two wrong readings the right one looks wrong too, and its use is lost.
+            if (leaves && returns) doubt_speed(judge, use, step, SK_DOUBT_DISCARDED, difference_of(step));
             return leaves ? 0 : step->after.value - all->sides[SK_SIDE_BEFORE].readings[1];
         }
         if (fabs(amount) > limit && step->bucket && fabs(difference_of(step)) <= limit) return difference_of(step);
@@ -393,6 +397,9 @@ bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const 
             SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
         diagnose(judge, step, use);
     }
+    // A step of days could fall by a tenth of the reading at a usual speed.
+    if (judge->booked.amount < 0 && is_long(step) && judge->terms->falls == SK_FALLS_UNDECLARED && !judge->is_quiet)
+        doubt(use, step, SK_DOUBT_FALL, 0);
     use->amount += judge->booked.amount;
     return sk_finished(&judge->line);
 }

@@ -16,6 +16,9 @@
 #include "promql/meter_terms.h"
 #include "promql/neighbours.h"
 
+// As between the readings that somebody writes down. The use of a longer step is never lost or put off without a note.
+enum { SK_METER_LONG_STEP_MS = 6 * 3600 * 1000 };
+
 typedef struct sk_counter_move {
     sk_promql_sample before, after; // the first is zero only if the meter has never shown anything else
     bool over_zero, zeros_last;     // zeros lie between them; see sk_meter_zeros_last

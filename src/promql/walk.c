@@ -207,6 +207,7 @@ static inline bool judge_at_once(sk_sample_walk *walk, size_t at)
     if (block->closes || walk->must_recall || walk->counter.is_zero || walk->judge.terms->exchange_count) return false;
     double before = walk->counter.reading, difference = block->samples[at].value - before;
     if (!(before > 0 && difference > -before / 16 && fabs(difference) <= walk->judge.usual[0])) return false;
+    if (difference < 0 && block->samples[at].time - walk->reading_time > SK_METER_LONG_STEP_MS) return false;
     walk->piece.last = block->samples[at];
     walk->use.amount = difference;
     walk->use.doubt.reason = SK_DOUBT_NONE;
@@ -351,6 +352,7 @@ static bool begin_at_once(sk_sample_walk *walk)
     if (cursor->at < 2 || !is_judged(walk)) return false;
     sk_promql_sample before = cursor->block.samples[cursor->at - 2], last = walk->last;
     walk->counter.reading = before.value;
+    walk->reading_time = before.time;
     bool is_usual = judge_at_once(walk, cursor->at - 1);
     walk->counter = (sk_counter_state){is_usual ? last.value : 0, .has_begun = is_usual};
     if (!is_usual) return false;
