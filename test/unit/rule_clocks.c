@@ -106,6 +106,16 @@ static void a_devices_clock_is_wrong(void **state)
     }
 }
 
+// Only the second reading shows that the clock was set.
+static void an_alarm_ends_with_the_reading_that_steps_back(void **state)
+{
+    create("ABOVE 90");
+    readings(3, 0, 95);
+    readings(1, -30 * MINUTE, 20);
+    readings(1, -30 * MINUTE, 95);
+    EVENTS("frf");
+}
+
 static void seconds_of_next_year(void **state)
 {
     create(*state);
@@ -256,6 +266,7 @@ int main(void)
         TEST(a_devices_clock_is_wrong, "ABOVE 90"),
         TEST(a_devices_clock_is_wrong, "ABOVE 90 IDLE 5000"),
         TEST(a_devices_clock_is_wrong, WINDOWS),
+        TEST(an_alarm_ends_with_the_reading_that_steps_back, ""),
         TEST(seconds_of_next_year, "ABOVE 90 IDLE 30000"),
         TEST(seconds_of_next_year, WINDOWS " IDLE 30000"),
         TEST(the_clock_is_corrected_before_the_step, ""),

@@ -163,6 +163,17 @@ static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, con
     track->next = sk_rule_first_end(view->rule, last.time + 1);
 }
 
+// A step back may show only with its second write. The earlier ones then counted as late, and could end no alarm.
+static void queue_missed_end(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
+{
+    const sk_rule_track *track = view->track;
+    sk_sample last;
+    if (view->level < SK_LEVEL_6 || view->rule->window_ms || !view->rule->threshold || !event->from) return;
+    if (!track->written_at || !sk_series_last_until(view->reader, event->from - 1, &last)) return;
+    if (last.time >= track->written && last.time + NEAR_MS > event->from && sk_rule_crosses(view, true, last.value))
+        (void)enqueue(editor, view, event->key, (sk_rule_arrival){.sample = last, .after = track->seen});
+}
+
 static void set_back(const sk_rule_view *view, uint64_t time)
 {
     sk_rule_track *track = view->track;
@@ -195,6 +206,7 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
         follows = is_present ? track->seen > wall_ms : in_1970 || (paced && time + NEAR_MS < track->seen);
         if (follows) queue_unjudged(editor, view, event);
+        if (follows) queue_missed_end(editor, view, event);
         if (follows) set_back(view, event->from);
     } else if (track->flags & SK_TRACK_SET_BACK) {
         if (!single) skip_old_windows(view, event->from);
