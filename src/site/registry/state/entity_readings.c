@@ -191,16 +191,24 @@ static entity_value interpret(entity_walk *all, const sk_entity *entity, const s
     return value;
 }
 
-// The gateway's settings are long to read, and matter only for a stamp that has gone back.
-static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id)
+static bool begins_danger(const entity_walk *all, const sk_entity *entity, entity_value value)
+{
+    sk_series series;
+    return is(value.word, "on") &&
+           sk_text_is_among(entity->fields[SK_ENTITY_CLASS], "moisture smoke gas carbon_monoxide safety") &&
+           find_series(all->keyspace, &all->series, &series) && series.newest.value == 0;
+}
+
+// After a reboot, an older stamp is that of a saved state, or of a clock that is behind. A leak must not be lost in that
+// doubt, so it goes without its stamp. The gateway's settings are long to read, and matter only then.
+static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *entity, entity_value value)
 {
     sk_batch_stamp last =
         all->stamp.run ? sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series)) : (sk_batch_stamp){0};
-    if (all->stamp.time_ms < last.time_ms && all->stamp.run > last.run && !all->knows_gateway) {
-        all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
-        all->knows_gateway = true;
-    }
-    return all->stamp;
+    if (all->stamp.time_ms >= last.time_ms || all->stamp.run <= last.run) return all->stamp;
+    if (!all->knows_gateway) all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
+    all->knows_gateway = true;
+    return !all->stamp.forgets && begins_danger(all, entity, value) ? (sk_batch_stamp){0} : all->stamp;
 }
 
 // A gateway that has restarted sends null for each value that it has not heard again. That is no fault of the device.
@@ -229,7 +237,7 @@ static void write_sample(entity_walk *all, sk_slice id, const sk_entity *entity,
     if (!is_known) sk_description_write(&all->description, &wanted); // else it would go through the log for nothing
     if (value.word.size) (void)sk_description_take_word(&all->description, value.word, &value.number);
     sk_batch_begin(&all->batch, &(sk_batch_head){.timing = all->link->timing,
-                                                 .stamp = stamp_for(all, id),
+                                                 .stamp = stamp_for(all, id, entity, value),
                                                  .retention_ms = all->link->retention_ms,
                                                  .labels_in_key = true,
                                                  .changed_ms = all->link->changed_ms,
