@@ -243,7 +243,11 @@ static void write_sample(entity_walk *all, sk_slice id, const sk_entity *entity,
                                                  .changed_ms = all->link->changed_ms,
                                                  .former_retention_ms = all->link->former_retention_ms,
                                                  .description = sk_buffer_slice(&all->description)});
-    if (value.kind == VALUE_READ) sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value.number});
+    if (value.kind != VALUE_READ) return;
+    sk_batch_add(&all->batch, 0, (sk_sample){all->time_ms, value.number});
+    // A press is over at once. If it held, a rule would act on an old one, and miss the next.
+    if (is(entity->fields[SK_ENTITY_COMPONENT], "device_automation") && value.number != 0)
+        sk_batch_add(&all->batch, all->time_ms, (sk_sample){all->time_ms + 1, 0});
 }
 
 static bool is_left_to_link(entity_walk *all, const sk_entity *entity, entity_value value)
