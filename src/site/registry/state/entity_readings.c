@@ -191,24 +191,28 @@ static entity_value interpret(entity_walk *all, const sk_entity *entity, const s
     return value;
 }
 
-static bool begins_danger(const entity_walk *all, const sk_entity *entity, entity_value value)
+static bool changes_danger(const entity_walk *all, const sk_entity *entity, entity_value value)
 {
     sk_series series;
-    return is(value.word, "on") &&
-           sk_text_is_among(entity->fields[SK_ENTITY_CLASS], "moisture smoke gas carbon_monoxide safety") &&
-           find_series(all->keyspace, &all->series, &series) && series.newest.value == 0;
+    return sk_text_is_among(entity->fields[SK_ENTITY_CLASS], "moisture smoke gas carbon_monoxide safety") &&
+           sk_text_is_among(value.word, "on off") && find_series(all->keyspace, &all->series, &series) &&
+           series.newest.value != is(value.word, "on");
 }
 
-// After a reboot, an older stamp is that of a saved state, or of a clock that is behind. A leak must not be lost in that
-// doubt, so it goes without its stamp. The gateway's settings are long to read, and matter only then.
+// In a later run, a stamp that is not newer may be that of a saved state. No timer of the gateway ends a danger, so an end
+// under the same stamp is one, and counts as older. The beginning of a danger must not be lost for a clock that is
+// behind, so it goes without its stamp. The gateway's settings are long to read, and matter only here.
 static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *entity, entity_value value)
 {
     sk_batch_stamp last =
         all->stamp.run ? sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series)) : (sk_batch_stamp){0};
-    if (all->stamp.time_ms >= last.time_ms || all->stamp.run <= last.run) return all->stamp;
+    if (all->stamp.time_ms > last.time_ms || all->stamp.run <= last.run) return all->stamp;
+    bool changes = changes_danger(all, entity, value), is_on = is(value.word, "on");
+    if (all->stamp.time_ms == last.time_ms)
+        return changes && !is_on ? (sk_batch_stamp){last.time_ms - 1, .run = all->stamp.run} : all->stamp;
     if (!all->knows_gateway) all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
     all->knows_gateway = true;
-    return !all->stamp.forgets && begins_danger(all, entity, value) ? (sk_batch_stamp){0} : all->stamp;
+    return changes && is_on && !all->stamp.forgets ? (sk_batch_stamp){0} : all->stamp;
 }
 
 // A gateway that has restarted sends null for each value that it has not heard again. That is no fault of the device.
