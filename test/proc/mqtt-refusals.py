@@ -150,6 +150,17 @@ def polling_is_not(site, admin):
     expect(poll(), 1)  # a right password after a wrong one is always recorded
 
 
+def commands_are_not_stored(site, admin):
+    admin.call("MQTT", "LINK", "devices/+/#", "SERIES", "", "OWN", "LABELS", "device", "topic")
+    admin.call("DEVICE", "ADD", "boiler", "SHA256", HASH)
+    admin.call("ACL", "SETUSER", "script", "on", ">word", "topic=devices/#")
+    boiler, script = site.connect(1, "boiler", login=("boiler", SECRET)), site.connect(1, "script", login=("script", "word"))
+    wait_for("the boiler is online", lambda: fields(admin.call("DEVICE", "GET", "boiler"))["presence"] == b"online", 60)
+    boiler.publish("devices/boiler/state", "no number")
+    script.publish("devices/boiler/heat", 60)
+    expect(only(admin, "*boiler*", "action", "user", "object"), ["reading", "script", "devices/boiler/heat"])
+
+
 def main():
     with Site(2) as site:
         wait_for("a write", lambda: site.call(1, "SET", "ready", 1), 60)
@@ -159,7 +170,7 @@ def main():
             for name in ("hall", "shop"):
                 admin.call("ACL", "SETUSER", name, "on", ">word", f"topic={name}/#", "+get", "+node|query")
             for scene in (any_node_names_the_client, limits_and_handshakes, text_stays_text, floods_cost_few_records,
-                          changes_are_audited, polling_is_not):
+                          changes_are_audited, polling_is_not, commands_are_not_stored):
                 scene(site, admin)
         site.end(2)
         found = skein("refusals", "photo", "--addr", site.address(1), code=75)

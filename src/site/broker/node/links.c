@@ -9,6 +9,7 @@
 #include "site/broker/node/lanes.h"
 #include "site/broker/node/link_queue.h"
 #include "site/broker/node/link_reports.h"
+#include "site/broker/node/refusal.h"
 #include "site/broker/node/waiting.h"
 #include "site/broker/state/readings.h"
 #include "site/broker/state/waiting.h"
@@ -345,6 +346,17 @@ static enum sk_link_outcome check_write(admission *in, const linked *one, sk_sli
     return SK_LINK_WRITTEN;
 }
 
+// Whether the link would have taken the message from the device that the topic's second level names.
+static bool is_from_another(const linked *one)
+{
+    sk_slice rest = one->write.topic, id;
+    if (!sk_link_leaves_out(&one->write) || !sk_text_next(&rest, '/', &id) || !sk_text_next(&rest, '/', &id))
+        return false;
+    sk_link_write own = one->write;
+    own.publisher = &(uint64_t){sk_mqtt_publisher(id)};
+    return !sk_link_leaves_out(&own);
+}
+
 static enum sk_link_outcome check_link(admission *in, const linked *one)
 {
     sk_broker *broker = in->connection->broker;
@@ -353,6 +365,9 @@ static enum sk_link_outcome check_link(admission *in, const linked *one)
     sk_slice command;
     sk_link_made made = make_write(broker, one, &command);
     in->bytes += command.size;
+    if (!command.size && is_from_another(one))
+        sk_mqtt_refused(in->connection, SK_MQTT_ACT_READING, in->message->topic,
+                        "it is not from that device, so it is delivered as a command and not stored");
     enum sk_link_outcome outcome = command.size ? check_write(in, one, command, made.is_untimed) : SK_LINK_WRITTEN;
     if (sk_link_is_obstacle(outcome) && in->message->qos)
         sk_mqtt_link_report(broker, sk_link_id(one->write.link),

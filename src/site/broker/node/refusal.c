@@ -21,6 +21,7 @@ static const struct {
     [SK_MQTT_ACT_MESSAGE] = {"publish", "MQTT message refused", NULL, NULL},
     [SK_MQTT_ACT_FILTER] = {"subscribe", "MQTT subscription refused", NULL, NULL},
     [SK_MQTT_ACT_CONNECTION] = {"connection", "MQTT client closed", NULL, NULL},
+    [SK_MQTT_ACT_READING] = {"reading", "MQTT message not stored", NULL, NULL},
 };
 
 static bool is_login(enum sk_mqtt_act act)
@@ -35,7 +36,7 @@ static sk_refused describe(const sk_mqtt_connection *connection, enum sk_mqtt_ac
                           .address = client->address,
                           .why = why,
                           .unproven = is_login(act),
-                          .incidental = act == SK_MQTT_ACT_DELIVERY};
+                          .incidental = act == SK_MQTT_ACT_DELIVERY || act == SK_MQTT_ACT_READING};
     // An assigned id is new each time, so it would keep repeats from being counted.
     if (!connection->assigned || connection->credential) refused.id = connection->id;
     if (is_login(act)) refused.user = object;

@@ -19,6 +19,8 @@ enum sk_mqtt_act {
     SK_MQTT_ACT_MESSAGE,    // a topic, if it is known
     SK_MQTT_ACT_FILTER,     // a filter
     SK_MQTT_ACT_CONNECTION, // the text of the reason code
+    // The message itself is delivered.
+    SK_MQTT_ACT_READING, // a topic
 };
 
 // The connection has its client. `object` is the client's text.
