@@ -68,6 +68,20 @@ def pipeline_and_lock(client, prefix):
     expect(client.exists(prefix + "lock"), 0)
 
 
+def its_series_are_no_readings(site, client, name, prefix):
+    """They would join the site's rules and totals."""
+    if name == "state":  # a paxos space has no series
+        return
+    client.execute_command("TS.ADD", prefix + "own", 1, 1, "LABELS", "__name__", prefix + "own", "place", "cellar")
+    meter = "TS.ADD", prefix + "energy", 1, 1, "LABELS", "__name__", "energy"
+    for words in (meter, ("TS.ALTER", prefix + "own", *meter[4:]), ("TS.CREATE", prefix + "energy{device=a}", *meter[4:], "device", "a"),
+                  ("EVAL", "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))", 1, meter[1], meter[0], *meter[2:])):
+        refused("the label __name__ needs", client.execute_command, *words)
+    if name == "web":
+        site.type(2, "sudo skein call ACL SETUSER web +ts.ingest")
+        client.execute_command(*meter)
+
+
 def redis_py(site):
     site.type(1, "sudo skein space add shop prefix shop: protocol raft")
     site.type(1, "sudo skein space add bulk prefix bulk: protocol primary option nodes 3,4")
@@ -83,6 +97,7 @@ def redis_py(site):
         for line in ("SET webs 1", "GET alarms", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FUNCTION FLUSH", "SCRIPT FLUSH", "PUBLISH news 1",
                      "MQTT PUBLISH a 1", "SPACE KEY"):
             refused("permissions", client.execute_command, *line.split())
+        its_series_are_no_readings(site, client, name, prefix)
     narrow = connect(add_program(site, "cart", "shop:cart:"))
     narrow.rpush("shop:cart:prices", 2, 1)
     expect(narrow.sort("shop:cart:prices"), [b"1", b"2"])

@@ -218,7 +218,8 @@ static bool rules_give_login(const sk_arguments *arguments)
 }
 
 // Functions and SCRIPT FLUSH are left out, because they change what other users run. SCAN and RANDOMKEY
-// are, because they tell the names of all keys. Many libraries do not connect without INFO.
+// are, because they tell the names of all keys. Many libraries do not connect without INFO. Without TS.INGEST its
+// series cannot pass for the site's readings (site/series/node/rights.c).
 static void add_program_rights(sk_word_list *request, const char *prefix)
 {
     sk_buffer pattern = {0};
@@ -230,7 +231,7 @@ static void add_program_rights(sk_word_list *request, const char *prefix)
     sk_words_add_each(
         request,
         "+@read +@write +@connection +@transaction +@scripting +@lock -@dangerous -function -script|flush -scan "
-        "-randomkey +sort +sort_ro +info +spublish +ssubscribe +sunsubscribe "
+        "-randomkey -ts.ingest +sort +sort_ro +info +spublish +ssubscribe +sunsubscribe "
         "+publish +subscribe +unsubscribe +psubscribe +punsubscribe +time +node|list +space|route +space|info");
 }
 

@@ -1,6 +1,7 @@
 // What a write to a series needs beyond the right to its key.
 #include "acl/check.h"
 #include "acl/topics.h"
+#include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/table.h"
 #include "site/series/format/batch.h"
@@ -42,15 +43,35 @@ static bool speaks_for(const sk_user *user, const sk_key_scope *home, sk_slice n
     return speaks;
 }
 
+// Readings come by TS.INGEST. A user who has merely never got that command may name series, as in earlier releases.
+static bool is_barred_from_readings(const sk_user *user)
+{
+    bool is_barred = false;
+    for (sk_slice rest = sk_buffer_slice(&user->selectors[0].commands), word; sk_text_next_word(&rest, &word);)
+        is_barred |= sk_slice_equal_nocase(word, "-ts.ingest");
+    const sk_request ingest = {.command = sk_command_find(sk_slice_text("ts.ingest"))};
+    return is_barred && sk_acl_check(user, &(sk_key_scope){0}, &ingest).what == SK_DENIED_COMMAND;
+}
+
+// The name alone brings a series into rules and totals, and queries span all spaces. So a space's prefix counts here.
+static bool may_name(const sk_user *user, const sk_key_scope *scope, sk_slice name)
+{
+    if (!is_barred_from_readings(user)) return true;
+    return sk_acl_writes_key(user, &(sk_key_scope){.one_is_zero = scope->one_is_zero}, name);
+}
+
 static sk_denial check_labels(const sk_user *user, const sk_key_scope *scope, const sk_request *request, size_t key_at,
                               sk_slice labels)
 {
     sk_slice name, device, key = request->argv[key_at];
-    if (!sk_labels_get(labels, NAME_LABEL, &name) || !sk_labels_get(labels, DEVICE_LABEL, &device))
-        return (sk_denial){0};
-    sk_key_scope home = sk_scope_of(scope, &key);
-    if (key_spells(key, name, device) || speaks_for(user, &home, name, device)) return (sk_denial){0};
+    if (!sk_labels_get(labels, NAME_LABEL, &name)) return (sk_denial){0};
     sk_denial denial = sk_deny_argument(SK_DENIED_KEY, request, key_at);
+    denial.why = "the label __name__ needs the right to write a key of that name, or +ts.ingest";
+    if (!may_name(user, scope, name)) return denial;
+    sk_key_scope home = sk_scope_of(scope, &key);
+    if (!sk_labels_get(labels, DEVICE_LABEL, &device) || key_spells(key, name, device) ||
+        speaks_for(user, &home, name, device))
+        return (sk_denial){0};
     denial.why =
         "the labels __name__ and device need the right to write the key NAME{device=ID}, or the topics devices/ID/#";
     return denial;
