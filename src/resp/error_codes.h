@@ -16,6 +16,9 @@
 #define SK_ERR_ONLY_MAX    "ERR TSDB: a mergeable space has no order of all changes, so its only DUPLICATE_POLICY is MAX"
 #define SK_ERR_NO_WORDS    "ERR TSDB: a mergeable space has no order in which to number words"
 
+#define SK_ERR_NO_ROOM_FOR "ERR TSDB: no room for this series"
+#define SK_ERR_OVER_SHARE  SK_ERR_NO_ROOM_FOR ": its device or login has more than its share; see skein device costs"
+
 // A code may cover later ones: an SK_ERROR_NO_SERIES is also an SK_ERROR_OF_SERIES, and an SK_ERROR_GENERAL.
 #define SK_ERROR_CODES(X)                                                         \
     X(GENERAL, "ERR")                                                             \
@@ -34,6 +37,7 @@
     X(OF_SERIES, "ERR TSDB:")                                                     \
     X(ONLY_MAX, SK_ERR_ONLY_MAX)                                                  \
     X(NO_WORDS, SK_ERR_NO_WORDS)                                                  \
+    X(OVER_SHARE, SK_ERR_OVER_SHARE)                                              \
     /* The rest have the words of Redis and RedisTimeSeries. */                   \
     X(UNKNOWN_COMMAND, "ERR unknown ") /* or subcommand, as from an older node */ \
     X(SYNTAX, "ERR syntax error")                                                 \

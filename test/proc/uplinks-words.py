@@ -1,8 +1,8 @@
 """Another Skein numbers a state's words for itself. What it refuses of one series does not falsify the words of others.
 
-Nor does it take a site's devices for its own ones of the same names."""
+Nor does it take a site's devices for its own ones of the same names, or let one site take the room of all."""
 from harness import check, expect, run, wait_for
-from nodes import Nodes, skein
+from nodes import Nodes, fields, skein
 
 
 def arrives_as(site, office, name, *rights):
@@ -61,6 +61,25 @@ def namesakes_stay_apart(site, office):
     check("99" in say("series", "query", "t") and "firing" in str(alarms("warm")), "it has ended with the office's device")
 
 
+def a_branch_has_a_share(site, office):
+    def send(name, count):
+        site.pipeline(1, [("TS.ADD", f"{name}{n}", 1, 1, "LABELS", "__name__", "t", "device", f"d{n}", "of", name) for n in range(count)])
+        site.call(1, "UPLINK", "CREATE", name, "SERIES", "FILTER", f"of={name}")
+        office.call(1, "ACL", "SETUSER", name, "on", ">secret", "+ping", "+ts.add", "+ts.ingest", f"%W~{name}/*", "(%W~*{device=*})")
+        with open(site.path("login"), "w") as file:
+            file.write(f"user={name}\npassword=secret\n")
+        skein("uplink", "run", name, "--drain", "--site", name, "--to", f"redis://{office.address(1)}", "--credentials", file.name, "-p", site.port(1))
+        return len(office.call(1, "TS.QUERYINDEX", f"site={name}"))
+    office.call(1, "SPACE", "ALTER", "default", "OPTION", "memory-max", "256kb")
+    wait_for("the limit holds", lambda: fields(office.call(1, "SPACE", "INFO", "default"))["memory_max"] == 256 * 1024)
+    office.call(1, "DEL", "none")  # The space's next entry brings it the limit.
+    taken = send("large", 800)
+    check(200 < taken < 800, taken)
+    check("more than its share" in skein("uplink", "rejected", "large", "-p", site.port(1)), "the reason is not told")
+    expect(send("small", 5), 5)
+    office.call(1, "TS.ADD", "t{device=new}", 1, 1, "LABELS", "__name__", "t", "device", "new")
+
+
 def main():
     with Nodes(1) as site, Nodes(1) as office:
         site.call(1, "TS.ADD", "door", 2, "OPEN", "TYPE", "state")
@@ -69,6 +88,7 @@ def main():
         expect(arrives_as(site, office, "numbers"), 2)  # a login without TS.INGEST still gets the plain samples
         words_wait_for_the_right(site, office)
         namesakes_stay_apart(site, office)
+        a_branch_has_a_share(site, office)
 
 
 run(main)

@@ -1,5 +1,6 @@
 #include "connectors/uplink/ingest.h"
 
+#include "site/series/format/account.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/description.h"
 #include "site/series/format/labels.h"
@@ -36,21 +37,25 @@ static void write_labels(sk_buffer *out, const sk_uplink_record *record, bool wi
     }
 }
 
-void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, enum sk_ingest_form form, bool with_place)
+void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form,
+                            bool with_place)
 {
+    uint8_t room[SK_ACCOUNT_SIZE_MAX];
+    sk_slice writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""));
     sk_buffer labels = {0}, description = {0};
     write_labels(&labels, record, with_place);
     write_description(&description, record->meaning);
     sk_buffer_clear(out);
     sk_batch_begin(out, &(sk_batch_head){.labels = sk_buffer_slice(&labels),
                                          .description = sk_buffer_slice(&description),
+                                         .writer = writer,
                                          .is_copy = with_place && form == SK_INGEST_COPY});
     sk_buffer_deinit(&labels);
     sk_buffer_deinit(&description);
 }
 
-void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record)
+void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login)
 {
-    sk_ingest_write_series(out, record, SK_INGEST_DESCRIBED, false);
+    sk_ingest_write_series(out, record, login, SK_INGEST_DESCRIBED, false);
     sk_batch_add(out, 0, (sk_sample){.time = (uint64_t)record->time_ms, .value = record->value});
 }

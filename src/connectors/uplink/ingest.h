@@ -14,8 +14,10 @@ enum sk_ingest_form {
 
 bool sk_ingest_is_word(
     const sk_uplink_record *record); // other than `off` and `on`, which have the same numbers everywhere
-// These replace `out`. The first has no sample. Either creates the series if it is absent.
-void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, enum sk_ingest_form form, bool with_place);
-void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record);
+// These replace `out`. The first has no sample. Either creates the series if it is absent, and then it counts for
+// the share that `login` has at the receiver. That may be NULL.
+void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form,
+                            bool with_place);
+void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login);
 
 #endif

@@ -216,25 +216,37 @@ static bool refuses_form(const sk_resp_value *reply)
     return sk_glob_match(sk_slice_text("* to run the *"), reply->text, false);
 }
 
+// Or TS.ADD would make the series all the same, in the share of the receiver's programs.
+static void set_series_aside(sk_receiver *receiver, sk_uplink_record *records, size_t count, sk_slice why)
+{
+    sk_receiver_say(receiver, SK_DELIVERY_REFUSED, "%.*s", (int)why.size, (const char *)why.data);
+    for (sk_uplink_record *one = records; one < records + count; one++) {
+        if (one->series == records->series && !sk_uplink_record_settled(one)) sk_receiver_refuse(receiver, one, 1);
+    }
+}
+
 // Tells each series' meaning ahead of its samples, in the present form. If that is refused, it chooses the next.
-static bool describe_once(sk_receiver *receiver, const sk_uplink_record *records, size_t count, uint8_t *stages)
+static bool describe_once(sk_receiver *receiver, sk_uplink_record *records, size_t count, uint8_t *stages)
 {
     to_redis *to = receiver->state;
     enum sk_ingest_form form = to->form;
     for (const sk_uplink_record *one = records; one < records + count; one++) {
         bool has_news = receiver->sends_place || sk_resp_field(one->meaning, "type")->text.size;
         if (!has_news || sk_uplink_record_settled(one) || stages[one->series] != UNSEEN) continue;
-        sk_ingest_write_series(&receiver->payload, one, form, receiver->sends_place);
+        sk_ingest_write_series(&receiver->payload, one, receiver->user, form, receiver->sends_place);
         request_ingest(receiver, one);
         stages[one->series] = FIRST_SENT;
     }
-    for (const sk_uplink_record *one = records; one < records + count; one++) {
+    for (sk_uplink_record *one = records; one < records + count; one++) {
         if (sk_uplink_record_settled(one) || stages[one->series] != FIRST_SENT) continue;
         const sk_resp_value *reply = next_reply(receiver);
         bool is_refused = is_error(receiver, reply);
         if (!reply) return false;
         stages[one->series] = !is_refused && reply->count == 1 ? EXISTS : UNSEEN;
         to->knows_words |= !is_refused;
+        sk_slice why = sk_resp_item(reply, 3)->text;
+        if (sk_error_is(why, SK_ERROR_OVER_SHARE))
+            set_series_aside(receiver, one, (size_t)(records + count - one), why);
         if (!is_refused || sk_reply_failed_with(reply, SK_ERROR_FULL)) continue; // a full space may still take samples
         if (to->failure == SK_DELIVERY_NOT_NOW) return false;
         if (!refuses_form(reply)) continue;
@@ -309,7 +321,7 @@ static void request_sample(sk_receiver *receiver, const sk_uplink_record *record
 {
     const to_redis *to = receiver->state;
     if (goes_as_word(to, record)) {
-        sk_ingest_write_word(&receiver->payload, record);
+        sk_ingest_write_word(&receiver->payload, record, receiver->user);
         request_ingest(receiver, record);
         return;
     }

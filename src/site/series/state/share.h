@@ -12,13 +12,13 @@
 #ifndef SK_SITE_SERIES_STATE_SHARE_H
 #define SK_SITE_SERIES_STATE_SHARE_H
 
+#include "resp/error_codes.h"
 #include "site/series/state/excess.h"
 #include "site/series/state/series.h"
 
-// Neither is OOM, which would have the writer send the whole command again, and hold up its other series.
-#define SK_ERR_NO_ROOM_FOR "ERR TSDB: no room for this series"
-#define SK_ERR_OVER_SHARE  SK_ERR_NO_ROOM_FOR ": its device or login has more than its share; see skein device costs"
-#define SK_ERR_RATIONED    SK_ERR_NO_ROOM_FOR ": the space is full; remove series, or raise its memory-max"
+// Neither this nor SK_ERR_OVER_SHARE is OOM, which would have the writer send the whole command again, and hold up its
+// other series.
+#define SK_ERR_RATIONED SK_ERR_NO_ROOM_FOR ": the space is full; remove series, or raise its memory-max"
 
 // Either may be empty. `device` lies in `room`, so the struct must not be copied.
 typedef struct sk_series_payers {
