@@ -63,6 +63,11 @@ void sk_runner_login_write(const sk_runner_login *login, const char *dir, const 
 void sk_runner_login_choose_mqtt(sk_runner_login *login, const sk_port_config *ports, const uint16_t *numbers,
                                  size_t count)
 {
+    _Static_assert((int)SK_MQTT_PORTS_MAX <= (int)SK_VITALS_PORTS_MAX, "all ports are told");
+    memset(login->ports, 0, sizeof login->ports);
+    for (size_t i = 0, told = 0; i < count; i++) {
+        if (sk_address_is_any(ports[i].address.host)) login->ports[told++] = numbers[i];
+    }
     *login->mqtt = 0;
     for (size_t i = 0; i < count && !*login->mqtt; i++) {
         const sk_port_config *port = &ports[i];

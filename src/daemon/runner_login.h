@@ -14,7 +14,7 @@ void sk_runner_login_keep(sk_runner_login *login, const char *dir, const char *b
 // The same, with the key that it has.
 void sk_runner_login_write(const sk_runner_login *login, const char *dir, const char *bind, uint16_t port,
                            sk_log_sink *sink);
-// Chooses among the ports for MQTT, which are bound to `numbers`.
+// Chooses among the ports for MQTT, which are bound to `numbers`, and notes those that a virtual IP would have.
 void sk_runner_login_choose_mqtt(sk_runner_login *login, const sk_port_config *ports, const uint16_t *numbers,
                                  size_t count);
 

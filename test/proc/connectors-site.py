@@ -1,7 +1,8 @@
 # all: waits for takeovers
 """A site as skein-setup makes it, on machines that are network namespaces: TLS, an administrator, and one command each for a virtual IP
 address, a bridge and an uplink. A machine dies and is replaced by an empty one, and nothing is lost or typed. Then a cable is pulled,
-silent clients learn of a move, three addresses spread, and a gateway starts alone. SKEIN_LONG=1: before that, each machine dies in turn."""
+silent clients learn of a move, three addresses spread, the address follows a port, and a gateway starts alone.
+SKEIN_LONG=1: before that, each machine dies in turn."""
 import contextlib
 import os
 import shutil
@@ -133,6 +134,26 @@ def spreads_addresses(site):
         site.skein("connector", "remove", name)
 
 
+def follows_the_ports(site):
+    """A machine that lacks a port has the address only while no other can."""
+    def is_at(*numbers):
+        wait_for(f"one of {numbers} has the address", lambda: site.holders(VIRTUAL) in [[number] for number in numbers], 90, 0.2)
+    holder, = wait_for("a machine has it", lambda: site.holders(VIRTUAL), 60, 0.2)
+    fuller = holder % 3 + 1
+    site.kill(fuller)
+    site.boot(fuller, "--mqtt-listeners", "mqtt://:1884")
+    is_at(fuller)
+    ip(f"link set lan{fuller} down")
+    is_at(*{1, 2, 3} - {fuller})
+    ip(f"link set lan{fuller} up")
+    is_at(fuller)
+    site.kill(fuller)
+    is_at(*{1, 2, 3} - {fuller})
+    site.boot(fuller)
+    site.wait_voters()
+    site.wait_standing_by()
+
+
 def works_alone(site, far):
     site.skein("connector", "add", "own", "uplink", "--gateway", 1, "--series", "all", "--to", f"redis://{FAR}")
     kept = site.path("1.state", "definitions")
@@ -184,6 +205,7 @@ def main():
         ends_former_connections(site, "six", SIX)
         site.skein("connector", "remove", "six")
         spreads_addresses(site)
+        follows_the_ports(site)
         works_alone(site, traffic.far)
 
 

@@ -252,6 +252,17 @@ static void older_programs_read_vitals_with_a_risk(void **state)
     sk_buffer_deinit(&new);
 }
 
+static void vitals_tell_the_ports(void **state)
+{
+    sk_vitals told = {.id = 2, .address = {UINT64_MAX, {8883, 1883, 1, 2, 3, 4, 5, 6, UINT16_MAX}}}, read;
+    sk_buffer bytes = {0};
+    sk_vitals_write(&bytes, &told, 0);
+    assert_true(sk_vitals_read(sk_buffer_part(&bytes, 1, bytes.size - 1), 0, &read));
+    assert_true(read.address.ready == UINT64_MAX);
+    assert_memory_equal(read.address.ports, told.address.ports, sizeof told.address.ports);
+    sk_buffer_deinit(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -264,6 +275,7 @@ int main(void)
         cmocka_unit_test(a_step_is_no_trend_and_a_risk_outlasts_its_trend),
         cmocka_unit_test(slow_failures_are_foreseen_and_crashes_are_not),
         cmocka_unit_test(older_programs_read_vitals_with_a_risk),
+        cmocka_unit_test(vitals_tell_the_ports),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

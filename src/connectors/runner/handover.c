@@ -130,3 +130,8 @@ const char *sk_connector_dashboard(const sk_connector *connector)
 {
     return connector->status ? SK_CONTAINER(connector->status, sk_connector_handover, status)->machine.dashboard : "";
 }
+
+bool sk_handover_leaves(const sk_connector *connector)
+{
+    return SK_CONTAINER(connector->status, sk_connector_handover, status)->leaves;
+}

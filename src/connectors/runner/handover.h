@@ -15,6 +15,7 @@ typedef struct sk_connector_machine {
 typedef struct sk_connector_handover {
     sk_connector_status status; // written by the child, so the runner does not count on its texts' ends
     sk_connector_machine machine;
+    bool leaves; // the runner says that another machine would serve more, and is ready to
     size_t size;
     uint8_t definition[];
 } sk_connector_handover;
@@ -38,6 +39,7 @@ void sk_connector_child_close(sk_connector_child *child); // it is killed if it 
 // Makes the connector, drops the capabilities that its kind does not need, and checks it. False: see `said`; without
 // `status`, no runner has started this process.
 bool sk_handover_take(sk_connector *connector, const sk_arguments *arguments);
+bool sk_handover_leaves(const sk_connector *connector); // it may change at any time
 
 // The pause before a process that has ended is started again. It grows while they end soon after their start.
 sk_ns sk_restart_pause(sk_ns last_pause, sk_ns started_at);

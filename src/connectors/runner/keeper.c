@@ -152,6 +152,17 @@ static sk_ns handicap_of(const keeper *job)
     return now < job->yielded_at + handicap_own ? handicap_own : handicap_min + now / SK_US * SK_MS % handicap_spread;
 }
 
+// Unlike a failure, this raises no alert.
+static void leave_to_others(keeper *job)
+{
+    stop_acting(job);
+    sk_claim_release(&job->claim);
+    sk_balance_pause(job->balance);
+    *job->claim.asker.problem = 0; // It asks nothing meanwhile.
+    stand_by(job, true);
+    poll(NULL, 0, LOOK_MS);
+}
+
 // Blocks for a moment. NULL, or why this machine cannot run it.
 static const char *step(keeper *job)
 {
@@ -170,6 +181,7 @@ static const char *step(keeper *job)
 static void keep(keeper *job)
 {
     for (bool barred = false;;) {
+        while (sk_handover_leaves(job->connector) && !sk_claim_should_stop()) leave_to_others(job);
         keep_watcher(job);
         const char *why = step(job);
         if (sk_claim_should_stop()) break; // its user may have gone with its definition

@@ -125,6 +125,8 @@ void sk_keepers_tend(sk_keepers *keepers)
         sk_connector_child *child = &slot->child;
         int how;
         if (has_ended(child, &how)) note_end(slot, how);
+        // A node that is behind numbers other definitions, and must not stop a pinned connector.
+        if (child->shared) child->shared->leaves = (keepers->leaving >> i & 1) && !strcmp(slot->kind, "address");
         if (!slot->is_for_here || child->pid || sk_client_now() < slot->start_at) continue;
         slot->start_at = sk_client_now();
         if ((child->shared || sk_connector_child_open(child, &keepers->machine, sk_buffer_slice(&slot->definition))) &&

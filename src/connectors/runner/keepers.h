@@ -20,11 +20,12 @@ typedef struct sk_keepers {
     sk_connector_machine machine;
     sk_keeper_slot *slots;
     size_t count;
+    uint64_t leaving; // the slots whose keepers leave the work to other machines
 } sk_keepers;
 
 // Stops those that are gone or have changed, which may take some seconds. NULL: all of them.
 void sk_keepers_follow(sk_keepers *keepers, const sk_known *known);
-void sk_keepers_tend(sk_keepers *keepers); // starts those that are due, also after a crash
+void sk_keepers_tend(sk_keepers *keepers); // starts those that are due, also after a crash, and passes `leaving` on
 void sk_keepers_tell_dashboard(sk_keepers *keepers, sk_slice url);
 const sk_keeper_slot *sk_keepers_find(const sk_keepers *keepers, sk_slice name);
 // One connector's words in CONNECTOR SYNC.

@@ -7,6 +7,7 @@ enum { TAG_RISK = 2, RISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { TAG_TROUBLES = 3, TROUBLES_SIZE_MAX = 2 + SK_VARINT_SIZE_MAX };
 enum { TAG_SITE = 4, SITE_FIELDS = 10, SITE_SIZE_MAX = 2 + SITE_FIELDS * SK_VARINT_SIZE_MAX };
 enum { TAG_DISK = 8, DISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
+enum { TAG_ADDRESS = 9, ADDRESS_SIZE_MAX = 2 + (1 + SK_VITALS_PORTS_MAX) * SK_VARINT_SIZE_MAX };
 enum { HYSTERESIS = SK_PROFILE_FULL / 10, FORECAST_MINUTES = 5 };
 
 static uint8_t *put_risk(uint8_t *start, const sk_vitals *vitals)
@@ -53,6 +54,16 @@ static uint8_t *put_site(uint8_t *start, const sk_site_vitals *site)
     return any ? at : start;
 }
 
+static uint8_t *put_address(uint8_t *start, const sk_address_vitals *address)
+{
+    _Static_assert(ADDRESS_SIZE_MAX < 128, "its size takes one byte");
+    uint8_t *at = sk_put_varint(start + 2, address->ready);
+    for (size_t i = 0; i < SK_VITALS_PORTS_MAX && address->ports[i]; i++) at = sk_put_varint(at, address->ports[i]);
+    start[0] = TAG_ADDRESS;
+    start[1] = (uint8_t)(at - start - 2);
+    return at;
+}
+
 void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
 {
     const sk_profile *profile = &vitals->profile;
@@ -69,7 +80,7 @@ void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
                          vitals->loss_ppm, vitals->successor,
                          reason,           vitals->unheard_count};
     uint8_t bytes[sizeof fields / sizeof fields[0] * SK_VARINT_SIZE_MAX + SK_MEMBERS_MAX + RISK_SIZE_MAX +
-                  TROUBLES_SIZE_MAX + SITE_SIZE_MAX + DISK_SIZE_MAX];
+                  TROUBLES_SIZE_MAX + SITE_SIZE_MAX + DISK_SIZE_MAX + ADDRESS_SIZE_MAX];
     uint8_t *at = bytes;
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) at = sk_put_varint(at, fields[i]);
     memcpy(at, vitals->unheard, vitals->unheard_count);
@@ -78,6 +89,7 @@ void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
     if (vitals->troubles) at = put_troubles(at, vitals->troubles);
     at = put_site(at, &vitals->site);
     if (vitals->disk.room) at = put_disk(at, &vitals->disk);
+    if (vitals->address.ready) at = put_address(at, &vitals->address);
     sk_write_sized(out, sk_slice_make(bytes, (size_t)(at - bytes)));
 }
 
@@ -120,6 +132,17 @@ static bool read_site(sk_slice field, sk_site_vitals *out)
     return !reader.bad;
 }
 
+static bool read_address(sk_slice field, sk_address_vitals *out)
+{
+    sk_reader reader = sk_reader_make(field);
+    *out = (sk_address_vitals){.ready = sk_read_varint(&reader)};
+    for (size_t i = 0; i < SK_VITALS_PORTS_MAX && sk_reader_left(&reader); i++) {
+        out->ports[i] = (uint16_t)read_up_to(&reader, UINT16_MAX);
+        if (!out->ports[i]) return false;
+    }
+    return !reader.bad && out->ready;
+}
+
 bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
 {
     sk_reader reader = sk_reader_make(bytes);
@@ -148,6 +171,7 @@ bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
         if (tag == TAG_RISK && !read_risk(field, out)) return false;
         if (tag == TAG_DISK && !read_disk(field, &out->disk)) return false;
         if (tag == TAG_SITE && !read_site(field, &out->site)) return false;
+        if (tag == TAG_ADDRESS && !read_address(field, &out->address)) return false;
         sk_reader value = sk_reader_make(field);
         if (tag == TAG_TROUBLES) out->troubles = sk_read_varint(&value);
     }

@@ -8,6 +8,7 @@
 //     3  varint: the troubles, from level 4 on
 //     4  varints: sk_site_vitals in the order of its fields, unless all are zero
 //     8  varints: sk_disk_vitals in the order of its fields, from level 5 on
+//     9  varints: the set `ready` of sk_address_vitals, and then its ports; unless that set is empty
 #ifndef SK_NODE_HEALTH_VITALS_H
 #define SK_NODE_HEALTH_VITALS_H
 
@@ -41,6 +42,14 @@ typedef struct sk_site_vitals {
     uint64_t gap_s, gap_age_s;
 } sk_site_vitals;
 
+enum { SK_VITALS_PORTS_MAX = 9 };
+
+// What decides which machine should hold a virtual IP address (server/command/address_choice.h).
+typedef struct sk_address_vitals {
+    uint64_t ready;                      // a set as in sk_site_vitals: this machine holds that address, or could
+    uint16_t ports[SK_VITALS_PORTS_MAX]; // for MQTT, that listen on all addresses. The unused ones are 0, and come last
+} sk_address_vitals;
+
 // See node/cluster/disks.h.
 typedef struct sk_disk_vitals {
     uint64_t room;    // for the history of one space; 0: unknown
@@ -66,6 +75,7 @@ typedef struct sk_vitals {
     uint32_t unheard_count;
     sk_disk_vitals disk;
     sk_site_vitals site;
+    sk_address_vitals address;
 } sk_vitals;
 
 void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now); // with its size in front

@@ -7,6 +7,7 @@
 #include "node/client/wait.h"
 #include "node/observe/json.h"
 #include "resp/number.h"
+#include "server/command/address_choice.h"
 #include "server/command/family.h"
 #include "server/report/promise_connectors.h"
 #include "site/broker/state/queue.h"
@@ -98,8 +99,9 @@ bool sk_runner_alerts(const sk_node *node)
     return is_heard(node) && node->runner.alerts;
 }
 
-void sk_runner_tell(sk_node *node, sk_site_vitals *site)
+void sk_runner_tell(sk_node *node, sk_vitals *own)
 {
+    sk_site_vitals *site = &own->site;
     const sk_runner_link *link = look(node);
     uint64_t known = is_heard(node) && link->states_version == link->version ? UINT64_MAX : 0;
     site->version = link->count ? link->version : 0;
@@ -108,6 +110,8 @@ void sk_runner_tell(sk_node *node, sk_site_vitals *site)
     site->failing = link->failing & known;
     site->fresh = link->fresh & known;
     site->no_ca = link->no_ca & site->fresh;
+    own->address = (sk_address_vitals){.ready = link->ready & known};
+    if (own->address.ready) memcpy(own->address.ports, link->login->ports, sizeof own->address.ports);
     site->sending = 0;
     for (size_t i = 0; is_heard(node) && link->sending_until && i < link->count; i++)
         site->sending |= (uint64_t)(node->env.now < link->sending_until[i]) << i;
@@ -198,7 +202,7 @@ static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
     sk_slice all[SK_CONNECTORS_MAX];
     size_t defined = get_definitions(node, all);
     link->states_version = link->version;
-    link->holding = link->working = link->failing = link->fresh = link->no_ca = 0;
+    link->holding = link->working = link->failing = link->fresh = link->no_ca = link->ready = 0;
     for (const sk_slice *one = words; one < words + count * STATE_SIZE; one += STATE_SIZE) {
         size_t index = index_of(all, defined, one[NAME]);
         if (index == defined) continue;
@@ -209,6 +213,9 @@ static void keep_sets(sk_node *node, const sk_slice *words, size_t count)
         if (sk_text_is_among(one[KIND], "backup") && is_backup_fresh(all[index], number_of(one[SUCCESS])))
             link->fresh |= bit;
         if (link->fresh & bit && lacks_authority(node, all[index], one[STATE])) link->no_ca |= bit;
+        if (sk_text_is_among(one[KIND], "address") && sk_text_is_among(one[STATE], "standby starting holding") &&
+            !one[WORDS].size)
+            link->ready |= bit;
     }
 }
 
@@ -283,7 +290,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     link->probe.sent = true;
     sk_buffer cluster = {0};
     sk_text_append_hex(&cluster, node->env.identity.cluster.bytes, SK_CLUSTER_ID_SIZE);
-    sk_reply_map(reply, changed ? 10 : 9);
+    sk_reply_map(reply, changed ? 11 : 10);
     sk_reply_text(reply, "cluster");
     sk_reply_bulk(reply, sk_buffer_slice(&cluster));
     sk_buffer_deinit(&cluster);
@@ -295,6 +302,7 @@ static enum sk_wait_result poll_sync(sk_wait *wait, sk_reply *reply, bool late)
     sk_pair_integer(reply, "test", link->probe.id);
     sk_pair_text(reply, "tested", probes ? link->probe.name : "");
     sk_pair_integer(reply, "retired", sk_members_is_retired(&node->members));
+    sk_pair_integer(reply, "leave", sk_addresses_to_leave(node, link->login->ports));
     if (!changed) return SK_WAIT_DONE;
     sk_slice all[SK_CONNECTORS_MAX];
     size_t count = get_definitions(node, all);

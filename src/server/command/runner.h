@@ -23,7 +23,7 @@ bool sk_runner_take_hosts(sk_node *node, sk_buffer *hosts);
 void sk_runner_link_deinit(sk_runner_link *link);
 bool sk_runner_is_absent(sk_node *node); // although connectors are defined
 bool sk_runner_alerts(const sk_node *node);
-void sk_runner_tell(sk_node *node, sk_site_vitals *site); // fills in the version and the sets of connectors
+void sk_runner_tell(sk_node *node, sk_vitals *own); // fills in `address`, and the version and sets of `site`
 // This machine can reach that connector's receiver until then. Returns the connector's bit; 0: there is no such one.
 uint64_t sk_runner_note_sender(sk_node *node, sk_slice name, sk_ns until);
 void sk_runner_write_report(sk_node *node, sk_buffer *json); // members of this node's part of NODE REPORT

@@ -4,11 +4,13 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
+#include "node/health/vitals.h"
 #include "wire/connectors.h"
 
 typedef struct sk_runner_login {
     uint8_t key[SK_CONNECTOR_KEY_SIZE];
-    char mqtt[64]; // where connectors find the broker; empty: nowhere
+    char mqtt[64];                       // where connectors find the broker; empty: nowhere
+    uint16_t ports[SK_VITALS_PORTS_MAX]; // as in sk_address_vitals
 } sk_runner_login;
 
 typedef struct sk_runner_link {
@@ -18,7 +20,7 @@ typedef struct sk_runner_link {
     sk_buffer states; // objects of JSON
     bool alerts;
     // Sets of connectors as in sk_site_vitals, by the definitions of `states_version`.
-    uint64_t states_version, holding, working, failing, fresh, no_ca;
+    uint64_t states_version, holding, working, failing, fresh, no_ca, ready;
     sk_ns *sending_until; // for each definition, from CONNECTOR WATCH; NULL: none has asked
 
     uint64_t applied, version; // the system space's position when we last looked, and the definitions' version there

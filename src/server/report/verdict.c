@@ -46,7 +46,7 @@ void sk_verdict_tell_peers(sk_node *node)
         if (sk_space_leads(node->spaces.list[i])) count_alarms(node->spaces.list[i], &counts);
     }
     site->alarmed = holding(&counts) != 0;
-    sk_runner_tell(node, site);
+    sk_runner_tell(node, sk_health_own(&node->health));
     node->health.news |= site->version != before.version || site->working != before.working;
 }
 
