@@ -176,7 +176,7 @@ static uint64_t find_series(const sk_keyspace *keyspace, const sk_series_store *
     bool is_own = reports && sk_entity_stored_in(keyspace, id, key, &entity, &name);
     bool exists = reports && sk_series_get(store, sk_buffer_slice(&name), out);
     if (!exists) *out = (sk_series){0};
-    *stamp = exists ? sk_stamp_of_series(keyspace, sk_buffer_slice(&name)).time_ms : 0;
+    *stamp = exists ? sk_stamp_of_newest(keyspace, sk_buffer_slice(&name), out) : 0;
     uint64_t hash = exists || is_own ? sk_switch_series_hash(sk_buffer_slice(&name)) : 0;
     sk_buffer_deinit(&name);
     return hash;

@@ -2,10 +2,11 @@
 
 #include "site/series/state/table.h"
 
-// The number of a STAMP row is the stamp of the last reading. Its bytes are varints: that reading's run, and then
-// perhaps the run and the stamp of a later run's first message, which was passed over.
+// The number of a STAMP row is the stamp of the last reading. Its bytes are varints: that reading's run and time, and
+// then perhaps the run and the stamp of a later run's first message, which was passed over.
 typedef struct stamp_row {
     sk_batch_stamp last, repeated;
+    uint64_t arrival_ms; // of `last`
 } stamp_row;
 
 static stamp_row load_row(const sk_keyspace *keyspace, sk_slice key)
@@ -15,6 +16,7 @@ static stamp_row load_row(const sk_keyspace *keyspace, sk_slice key)
         return (stamp_row){0};
     sk_reader reader = sk_reader_make(row.bytes);
     stamp_row found = {.last = {.time_ms = row.meta, .run = sk_read_varint(&reader)}};
+    found.arrival_ms = sk_read_varint(&reader);
     if (!sk_reader_left(&reader)) return found;
     found.repeated.run = sk_read_varint(&reader);
     found.repeated.time_ms = sk_read_varint(&reader);
@@ -23,7 +25,7 @@ static stamp_row load_row(const sk_keyspace *keyspace, sk_slice key)
 
 static void store_row(sk_series_writer *writer, stamp_row row)
 {
-    uint8_t bytes[3 * SK_VARINT_SIZE_MAX], *end = sk_put_varint(bytes, row.last.run);
+    uint8_t bytes[4 * SK_VARINT_SIZE_MAX], *end = sk_put_varint(sk_put_varint(bytes, row.last.run), row.arrival_ms);
     if (row.repeated.run) end = sk_put_varint(sk_put_varint(end, row.repeated.run), row.repeated.time_ms);
     sk_series_row_put(writer->keyspace, SK_SERIES_ROW_STAMP, writer->key, sk_slice_make(bytes, (size_t)(end - bytes)),
                       row.last.time_ms);
@@ -32,6 +34,12 @@ static void store_row(sk_series_writer *writer, stamp_row row)
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key)
 {
     return load_row(keyspace, key).last;
+}
+
+uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    stamp_row row = load_row(keyspace, key);
+    return series->filled && series->newest.time <= row.arrival_ms ? row.last.time_ms : 0;
 }
 
 static bool clock_was_set_back(stamp_row row, sk_batch_stamp stamp, uint64_t arrival_ms)
@@ -52,9 +60,12 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
     if (!last.time_ms) admits = differs || stamp.time_ms > series->newest.time;
     else if (stamp.time_ms < last.time_ms) admits = clock_was_set_back(row, stamp, sample.time);
     else admits = differs || stamp.time_ms > last.time_ms;
+    uint64_t arrival_ms = series->filled && series->newest.time > sample.time ? series->newest.time : sample.time;
     if (admits || !last.time_ms)
-        store_row(writer, (stamp_row){.last = {.time_ms = stamp.time_ms, .run = stamp.run ? stamp.run : last.run}});
-    else if (stamp.run > last.run && stamp.run > row.repeated.run) store_row(writer, (stamp_row){last, stamp});
+        store_row(writer, (stamp_row){.last = {.time_ms = stamp.time_ms, .run = stamp.run ? stamp.run : last.run},
+                                      .arrival_ms = arrival_ms});
+    else if (stamp.run > last.run && stamp.run > row.repeated.run)
+        store_row(writer, (stamp_row){last, stamp, row.arrival_ms});
     return admits;
 }
 

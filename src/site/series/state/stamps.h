@@ -18,6 +18,8 @@
 enum { SK_STAMP_AHEAD_MS = 5000 }; // a stamp that is further ahead of its arrival is in the future; it decides outcomes
 
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
+// 0: its newest reading has come without one, since the gateway no longer sends them.
+uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
 // Whether the sample, which has the time of its arrival, is to be stored. Then the series takes its stamp.
 bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sample);
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key);
