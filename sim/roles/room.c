@@ -61,7 +61,7 @@ typedef struct room_state {
     uint32_t upsets; // changes at the plug
 
     enum heater_state need;
-    sk_ns steady_since, cool_since, thawed_at, served_since;
+    sk_ns steady_since, cool_since, thawed_at, wrong_at, served_since;
     bool is_done;
 } room_state;
 
@@ -221,12 +221,14 @@ static void judge(const sim_role_call *call, bool is_told)
     if (!room->is_on && room->air < FROST && !room->is_hot && !room->ordered && !is_told &&
         has_lasted(call, room->thawed_at, PATIENCE_S))
         fail(call, "the heater is off in the frost, and nobody is told");
+    if (room->need != state_of(room)) room->wrong_at = call->world->now; // its alarm takes a moment to end
     if (!room->need || (room->ordered && !room->is_hot)) return;
     bool may_differ =
         !has_recipe(call) || room->ordered || (room->upsets > BUDGET && !room->is_hot && !room->is_probe_dead);
     if (room->need == state_of(room)) {
         bool was_fought = has_recipe(call) && room->upsets > (room->is_hot ? 0 : BUDGET);
-        if (is_told && !room->is_probe_dead && !was_fought) fail(call, "the heater is right, and has an alarm");
+        if (is_told && !room->is_probe_dead && !was_fought && has_lasted(call, room->wrong_at, PATIENCE_S))
+            fail(call, "the heater is right, and has an alarm");
     } else if (!is_told || !may_differ) {
         fail(call, is_told ? "the heater is not switched back" : "the heater is wrong, and nobody is told");
     }
