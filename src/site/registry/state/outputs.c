@@ -14,7 +14,8 @@ typedef struct wish_news {
     sk_slice rule;
     const sk_wish *wish; // NULL: it is withdrawn
     bool begins, ends;   // its condition
-    bool is_redefined, is_quiet;
+    bool is_restated;    // it has other terms or another subject, though nothing need have happened
+    bool is_quiet, ends_only_to_stop;
     bool is_first; // the rule has had no wish that said anything
 } wish_news;
 
@@ -36,7 +37,7 @@ static void follow_latch(sk_device_output *output, sk_slice rule, const sk_wishe
 {
     if (*output->latch && said->severity < output->latch_severity) return;
     if (!said->latches) {
-        output->latch_has_yielded |= !sk_words_agree(said->word, output->latch);
+        output->latch_has_yielded |= !sk_words_agree(said->word, output->latch) || !sk_latch_is_cut_out(output);
         return;
     }
     SK_ASSERT(rule.size < sizeof output->latch_rule);
@@ -44,6 +45,19 @@ static void follow_latch(sk_device_output *output, sk_slice rule, const sk_wishe
     *sk_slice_put((uint8_t *)output->latch_rule, rule) = 0;
     output->latch_severity = said->severity;
     output->latch_has_yielded = false;
+}
+
+static bool owns_latch(const sk_device_output *output, sk_slice rule)
+{
+    return *output->latch && sk_slice_equal(rule, sk_slice_text(output->latch_rule));
+}
+
+// Else a latch that has started a pump would outrank each second word that is to stop it.
+static void review_latch(sk_device_output *output, sk_slice key, const wish_news *news)
+{
+    if (!owns_latch(output, news->rule) || sk_latch_is_cut_out(output)) return;
+    if (!news->wish || !sk_json_member(news->wish->first, key).size || sk_json_member(news->wish->second, key).size)
+        *output->latch = 0;
 }
 
 // Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started.
@@ -63,13 +77,17 @@ static void inherit_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         memcpy(output->person, order.value, sizeof output->person);
 }
 
+static bool begins(const wish_news *news, const sk_wished_word *said)
+{
+    return said->reason == SK_WISH_HOLDS && (news->begins || (news->is_restated && sk_word_stops(said->word))); // U5
+}
+
 // A condition that begins or ends overrides what a hand has done since, even if the rules' result stays the same.
-// Changing a rule does not, since it must not start a pump that somebody has stopped.
 static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
                       const wish_news *news, const sk_wished_word *said)
 {
     if (!sk_words_agree(said->word, output->ruled)) return false;
-    if (said->reason == SK_WISH_HOLDS) return news->begins;
+    if (begins(news, said)) return true;
     return said->reason == SK_WISH_RESTS && news->ends && (*output->person || !shows(change, id, key, said->word));
 }
 
@@ -78,11 +96,14 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
 {
     sk_wished_word said = {0};
     if (news->wish) (void)sk_wish_word(news->wish, key, &said);
-    if ((news->begins || news->is_redefined) && said.reason == SK_WISH_HOLDS) follow_latch(output, news->rule, &said);
+    review_latch(output, key, news);
+    bool may_relatch = news->is_restated && said.latches && (!*output->latch || owns_latch(output, news->rule));
+    if (may_relatch || begins(news, &said)) follow_latch(output, news->rule, &said);
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
-    if (news->is_quiet || !*output->ruled) { // U2
+    bool is_quiet = news->is_quiet || (news->ends_only_to_stop && !sk_word_stops(output->ruled));
+    if (is_quiet || !*output->ruled) { // U2
         if (is_other) output->is_owed = false;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
         if (news->is_first) inherit_order(change, id, key, output);
@@ -209,8 +230,9 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .wish = json.size ? &wish : NULL,
                       .begins = wish.holds && (!old.holds || manner == SK_WISH_BEGINS),
                       .ends = old.holds && !wish.holds,
-                      .is_redefined = is_redefined,
+                      .is_restated = is_redefined || manner == SK_WISH_AGAIN,
                       .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
+                      .ends_only_to_stop = manner == SK_WISH_AGAIN && !wish.holds,
                       .is_first = json.size && !old.holds && !old.rests};
     sk_wish_put(keyspace, id, rule, json, news.begins || news.ends ? keyspace->clock_ms : row.meta);
     look_at_device(change, id, &news);

@@ -61,13 +61,20 @@ static void copy_name(char out[SK_WISH_RULE_SIZE], sk_slice rule)
     snprintf(out, SK_WISH_RULE_SIZE, "%.*s", (int)rule.size, (const char *)rule.data);
 }
 
+bool sk_latch_is_cut_out(const sk_device_output *output)
+{
+    sk_wished_word said = {.latches = true};
+    memcpy(said.word, output->latch, sizeof said.word);
+    return is_cut_out(&(sk_wish){.severity = output->latch_severity}, &said);
+}
+
 static void take_latch(sk_wanted *wanted, const sk_device_output *output)
 {
     sk_wished_word *said = &wanted->ruled;
     *said = (sk_wished_word){.reason = SK_WISH_LATCHED, .severity = output->latch_severity, .latches = true};
     memcpy(said->word, output->latch, sizeof said->word);
     memcpy(wanted->rule, output->latch_rule, sizeof wanted->rule);
-    said->is_cut_out = is_cut_out(&(sk_wish){.severity = said->severity}, said);
+    said->is_cut_out = sk_latch_is_cut_out(output);
 }
 
 static void take_terms(sk_wanted *wanted, const sk_wish *wish)

@@ -8,7 +8,8 @@
 //   4. Nothing: the device stays as it is.
 //
 // The *latch* is the word of a rule that has no second one. It outlasts the rule's condition, and blocks rules of lower
-// severity until a person clears it. Nothing here writes, and all of it decides outcomes.
+// severity until a person clears it. One that is no cut-out also ends when its rule goes or gets a second word.
+// Nothing here writes, and all of it decides outcomes.
 #ifndef SK_SITE_REGISTRY_STATE_WANTED_H
 #define SK_SITE_REGISTRY_STATE_WANTED_H
 
@@ -47,5 +48,6 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
 bool sk_output_is_usable(const sk_keyspace *keyspace, sk_slice id, sk_slice key, char why[SK_ORDER_TEXT_SIZE]);
 
 bool sk_word_is_active(const sk_wished_word *said); // its rule holds or is blind, so it has a cause at present
+bool sk_latch_is_cut_out(const sk_device_output *output);
 
 #endif

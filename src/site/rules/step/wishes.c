@@ -22,6 +22,7 @@ enum {
     IS_FRESH = 2,    // it was given its device at level 6, so even its first wish may switch
     IS_DUE = 4,      // its next step has to look
     HAS_DROPPED = 8, // a subject that held is gone, which is no cause to switch back
+    HANDS_OVER = 16, // a subject that begins may only stand for one that held, since the rule or a label has changed
     USERS_SHIFT = 8, // above them is the version of the users by which its rights were last checked
 };
 
@@ -241,19 +242,20 @@ static uint64_t next_state(uint64_t last, enum sk_truth truth, bool has_held)
     }
 }
 
-static bool is_quiet(const sk_rule *rule, uint64_t marks, uint64_t last, uint64_t state)
+static const char *manner_of(const sk_rule *rule, uint64_t marks, uint64_t last, uint64_t state)
 {
-    if (!marks) return true;
-    if (!(state & RESTS) || (last & RESTS) || ((state & IS_BLIND) && rule->extras.safe.size)) return false;
-    return last & HOLDS ? (marks & HAS_DROPPED) != 0 : !(marks & IS_FRESH);
+    if (!marks) return "quietly";
+    if (!(state & RESTS) || (last & RESTS) || ((state & IS_BLIND) && rule->extras.safe.size)) return "";
+    if (!(last & HOLDS)) return marks & IS_FRESH ? "" : "quietly";
+    if (!(marks & HAS_DROPPED)) return "";
+    return marks & HANDS_OVER ? "again" : "quietly";
 }
 
-// Without `marks` the rule inherits. Returns whether a device that held is not judged yet.
-static bool send_differences(sk_rule_step *step, uint64_t marks)
+// Without `marks` the rule inherits. Returns the marks that must last, since a device that held is not judged yet.
+static uint64_t send_differences(sk_rule_step *step, uint64_t marks)
 {
     device_truths truths = {0};
-    uint64_t terms = hash_of_terms(step->rule);
-    bool waits = false;
+    uint64_t terms = hash_of_terms(step->rule), lasting = 0;
     sk_slice device;
     sk_value found;
     sk_tree_init(&truths.all, &truths.garbage);
@@ -262,18 +264,21 @@ static bool send_differences(sk_rule_step *step, uint64_t marks)
         uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(step->rule, device)), last = told & STATE_BITS;
         enum sk_truth truth = truths.is_pending && !found.meta ? SK_TRUTH_PENDING : (enum sk_truth)found.meta;
         if (!marks && found.tag && truth == SK_TRUTH_UNKNOWN) last = HOLDS | HAS_HELD;
+        // The new subject's FOR begins anew, though the condition has held all the while.
+        if ((marks & HANDS_OVER) && truth == SK_TRUTH_FALSE && found.tag && (last & (HOLDS | IS_BLIND)) == HOLDS)
+            truth = SK_TRUTH_PENDING;
+        if (truth == SK_TRUTH_PENDING && (last & HOLDS)) lasting |= HANDS_OVER;
         uint64_t state = next_state(last, truth, found.tag);
         bool is_orphan = truth == SK_TRUTH_PENDING && (state & HOLDS) && (marks & HAS_DROPPED) && !found.tag;
         if ((is_orphan && !sk_rule_is_unjudged(step->run->keyspace, step->rule)) || (step->held && step->tally.failing))
             state |= IS_BLIND;
-        waits |= is_orphan;
+        if (is_orphan) lasting |= HAS_DROPPED;
         if (!may_work(step, device)) give_up(step, device);
-        else if (told != (terms | state))
-            send_wish(step, device, state, is_quiet(step->rule, marks, last, state) ? "quietly" : "");
+        else if (told != (terms | state)) send_wish(step, device, state, manner_of(step->rule, marks, last, state));
     }
     sk_tree_drop(&truths.all);
     sk_tree_garbage_deinit(&truths.garbage);
-    return waits;
+    return lasting;
 }
 
 void sk_wishes_inherit(sk_rule_step *step)
@@ -303,9 +308,10 @@ void sk_wishes_update(sk_rule_step *step)
         return;
     }
     uint32_t users_version = (uint32_t)sk_rule_users_version(step->run);
-    bool waits = send_differences(step, marks) || rule->paused;
+    uint64_t lasting = send_differences(step, marks);
+    if (rule->paused) lasting |= HAS_DROPPED | HANDS_OVER;
     step->tally.recovered |= has_lacked_rights(step); // unless it has just failed again
-    marks = (marks & (HAS_BEGUN | IS_FRESH | (waits ? HAS_DROPPED : 0))) | (rule->paused ? IS_DUE : 0);
+    marks = (marks & (HAS_BEGUN | IS_FRESH | lasting)) | (rule->paused ? IS_DUE : 0);
     set_marks(step, rule, marks | (uint64_t)users_version << USERS_SHIFT);
 }
 
@@ -323,6 +329,13 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
            event->time + SK_STALE_AGE_MS >= step->now_ms;
 }
 
+void sk_wishes_hand_over(sk_rule_step *step)
+{
+    uint64_t marks =
+        wishes(step->rule, step->run->setup->context.level) ? marks_of(step->run->keyspace, step->rule) : 0;
+    if (marks) set_marks(step, step->rule, marks | HANDS_OVER);
+}
+
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
 {
     const sk_rule *rule = step->rule;
@@ -331,7 +344,8 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     if (!strcmp(event->kind, "dropped")) set_marks(step, rule, marks_of(step->run->keyspace, rule) | HAS_DROPPED);
     if (event->patch == SK_RULE_PATCH_FIRING && is_present(step, event) && find_device(step, event, &device) &&
         may_work(step, sk_buffer_slice(&device)))
-        send_wish(step, sk_buffer_slice(&device), HOLDS | HAS_HELD, "begins");
+        send_wish(step, sk_buffer_slice(&device), HOLDS | HAS_HELD,
+                  marks_of(step->run->keyspace, rule) & (HANDS_OVER | HAS_DROPPED) ? "again" : "begins");
     sk_buffer_deinit(&device);
 }
 
@@ -356,5 +370,5 @@ void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const 
     if (wishes(old, level) && !keeps_device) withdraw(step->run, old);
     if (!wishes(rule, level)) return;
     uint64_t marks = keeps_device ? marks_of(step->run->keyspace, rule) : HAS_BEGUN | IS_FRESH;
-    if (marks) set_marks(step, rule, marks | IS_DUE);
+    if (marks) set_marks(step, rule, marks | IS_DUE | HANDS_OVER);
 }

@@ -12,6 +12,8 @@ bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigne
 void sk_wishes_inherit(sk_rule_step *step);
 // Each event of the step. A leak that is over within the step must still close its valve.
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event);
+// Before the events of subjects that may take the place of others, as when a series in a query has got other labels.
+void sk_wishes_hand_over(sk_rule_step *step);
 void sk_wishes_update(sk_rule_step *step); // after its inputs, and when it is paused
 
 // Outside of a step. `rule` is NULL if it is dropped, and `old` if it is new.
