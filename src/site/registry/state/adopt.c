@@ -147,7 +147,7 @@ static void take(sk_mqtt_change *change, const sk_discovery *heard, sk_announcem
     for (enum sk_device_field field = SK_DEVICE_NAME; field <= SK_DEVICE_PLACE; field++) {
         // What an operator has set stays, except for the firmware, which the device knows better.
         bool stays = draft.fields[SK_DEVICE_KEPT].size && draft.fields[field].size && field != SK_DEVICE_FIRMWARE;
-        if (said->says.fields[field].size && !stays)
+        if (said->says.fields[field].size && !stays && !heard->is_reread)
             sk_device_draft_put(&draft, field, sk_buffer_slice(&said->says.fields[field]));
     }
     sk_device_draft_put(&draft, SK_DEVICE_ADOPTED, sk_slice_text(sk_convention_name(heard->convention)));
@@ -179,14 +179,17 @@ static void take_announcement(sk_mqtt_change *change, const sk_discovery *heard,
     take(change, heard, said, reads);
 }
 
-static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, bool is_vouched)
+enum occasion { PUBLISHED, ASKED_FOR, REREAD };
+
+static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, enum occasion occasion)
 {
     sk_slice rest, topic = message->topic, payload = message->payload;
     enum sk_convention convention = sk_convention_of(change->keyspace, topic, &rest);
     if (convention && payload.size) {
         sk_announcement said;
         if (sk_announcement_read(convention, topic, rest, payload, &said))
-            take_announcement(change, &(sk_discovery){convention, rest, message, is_vouched}, &said);
+            take_announcement(
+                change, &(sk_discovery){convention, rest, message, occasion != PUBLISHED, occasion == REREAD}, &said);
         sk_announcement_deinit(&said);
         change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
     } else if (convention) { // a Homie device ends with its state
@@ -200,17 +203,22 @@ static void hear(sk_mqtt_change *change, const sk_mqtt_message *message, bool is
 
 void sk_adoption_hear(sk_mqtt_change *change, const sk_mqtt_message *message)
 {
-    hear(change, message, false);
+    hear(change, message, PUBLISHED);
 }
 
 // ---- What was retained before ----
 
-void sk_adoption_hear_retained(sk_mqtt_change *change, sk_slice encoded)
+static void hear_retained(sk_mqtt_change *change, sk_slice encoded, enum occasion occasion)
 {
     sk_buffer kept = {0};
     sk_mqtt_message message;
-    if (sk_mqtt_message_read(copy(&kept, encoded), &message)) hear(change, &message, true);
+    if (sk_mqtt_message_read(copy(&kept, encoded), &message)) hear(change, &message, occasion);
     sk_buffer_deinit(&kept);
+}
+
+void sk_adoption_hear_retained(sk_mqtt_change *change, sk_slice encoded)
+{
+    hear_retained(change, encoded, ASKED_FOR);
 }
 
 void sk_adoption_hear_as(sk_mqtt_change *change, sk_slice encoded, sk_slice id, sk_buffer *hardware)
@@ -268,7 +276,7 @@ static void read_known_again(sk_mqtt_change *change, sk_slice after, int64_t *bu
         topic = copy(&last, topic);
         if (sk_convention_of(keyspace, topic, &(sk_slice){0}) == SK_CONVENTION_HOME_ASSISTANT &&
             sk_mqtt_retained_get(keyspace, NULL, topic, &said) && said.message.account.size)
-            sk_adoption_hear_retained(change, said.bytes);
+            hear_retained(change, said.bytes, REREAD);
         *budget -= MESSAGE_COST + (int64_t)(keyspace->machine.work - before);
     }
     if (*budget <= 0) {

@@ -155,6 +155,7 @@ typedef struct discovering {
     const sk_discovery *heard;
     sk_slice id;
     bool joins, is_apart; // see thermostats.h
+    sk_slice former;      // if it is reread: the list of drafts that level 5 makes of it
     sk_buffer key, items;
     sk_buffer taken; // the keys of this announcement so far, with blanks between them, and terminated
 } discovering;
@@ -241,6 +242,14 @@ static void drop_command(sk_buffer *items)
     sk_write_sized(items, (sk_slice){0});
 }
 
+static bool was_taken_before(const discovering *in, sk_slice wanted)
+{
+    for (sk_reader list = sk_reader_make(in->former); sk_reader_left(&list); (void)sk_read_sized(&list)) {
+        if (sk_slice_equal(sk_read_sized(&list), wanted)) return true;
+    }
+    return false;
+}
+
 static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64_t place)
 {
     sk_keyspace *keyspace = in->change->keyspace;
@@ -251,7 +260,7 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
     sk_slice key = sk_buffer_slice(&in->key);
     bool exists = sk_entity_get(keyspace, in->id, key, &old);
     others -= exists;
-    if (others > SK_ENTITIES_MAX) return;
+    if (others > SK_ENTITIES_MAX || (!exists && was_taken_before(in, wanted))) return;
     sk_buffer_set(&in->items, items);
     if (!sender_may(keyspace, in->heard, SK_TOPIC_WRITE, entity.fields[SK_ENTITY_COMMAND])) drop_command(&in->items);
     if (exists && is_orphan(keyspace, in->heard)) sk_buffer_set(&in->items, old.items); // as it was judged then
@@ -288,7 +297,9 @@ void sk_discovery_take(sk_mqtt_change *change, const sk_discovery *heard, sk_sli
     change->keyspace->machine.work += payload.size / BYTES_PER_UNIT;
     if (heard->convention == SK_CONVENTION_HOMIE) sk_homie_read(&drafts, change->keyspace, heard->rest, payload);
     else if (sk_json_read(payload, &payload)) sk_home_assistant_read(&drafts, heard->rest, payload);
-    discovering in = {change, heard, .id = id};
+    sk_entity_drafts former = {.source = drafts.source};
+    if (heard->is_reread && drafts.count) sk_home_assistant_read(&former, heard->rest, payload);
+    discovering in = {change, heard, .id = id, .former = sk_buffer_slice(&former.list)};
     in.joins = sk_adoption_joins(change->keyspace, heard->message->topic, heard->rest);
     in.is_apart = in.joins && has_thermostat_apart(&in, &drafts);
     sk_buffer_append_byte(&in.taken, 0);
@@ -303,4 +314,5 @@ void sk_discovery_take(sk_mqtt_change *change, const sk_discovery *heard, sk_sli
     sk_buffer *buffers[] = {&in.key, &in.items, &in.taken};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) sk_buffer_deinit(buffers[i]);
     sk_drafts_deinit(&drafts);
+    sk_drafts_deinit(&former);
 }

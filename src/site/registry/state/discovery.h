@@ -13,6 +13,7 @@ typedef struct sk_discovery {
     sk_slice rest;                  // from sk_convention_of
     const sk_mqtt_message *message; // not borrowed from a table
     bool is_vouched; // an administrator has asked for what is retained, so it counts even if its sender is not known
+    bool is_reread;  // for what level 6 adds to it; what the owner has taken away since stays away
 } sk_discovery;
 
 // Replaces the id that the announcement gives, if the registry has that device under another: as the login that has
