@@ -1,6 +1,11 @@
 #include "server/report/promise_gateways.h"
 
+#include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
+#include "site/rules/state/retired.h"
+#include "site/series/state/stamps.h"
+
+#define LOSES_ALARMS "Zigbee2MQTT's settings can lose alarms"
 
 static const struct {
     const char *name, *harm, *line, *section, *also;
@@ -8,20 +13,23 @@ static const struct {
     [SK_ZIGBEE_CLIENT_ID] = {"client_id", "can look offline after its machine has lost power", "client_id: zigbee2mqtt",
                              "mqtt", ", with another id for each gateway"},
     [SK_ZIGBEE_QOS] = {"qos", "loses the reports that it sends while a machine dies", "qos: 1", "device_options", ""},
+    [SK_ZIGBEE_OWN_QOS] = {"device_qos",
+                           "loses the reports of a device that has its own \"qos: 0\" while a machine dies", "qos: 1",
+                           "devices", ", in place of each such line"},
     [SK_ZIGBEE_LAST_SEEN] = {"last_seen", "cannot be asked for the reports that the site has missed",
                              "last_seen: epoch", "advanced", ""},
     [SK_ZIGBEE_NO_SAVED_STATES] = {"cache_state_persistent",
-                                   "can end an alarm with a state from before a crash, or have a report taken for one",
+                                   "can bring back a state from before a crash, or have a report taken for one",
                                    "cache_state_persistent: false", "advanced", ", delete its state.json"},
     [SK_ZIGBEE_AVAILABILITY] = {"availability", "does not say when a device has died", "enabled: true", "availability",
                                 ""},
 };
 
-void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
+static void judge_settings(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
 {
     size_t count = 0, lacking[SK_ZIGBEE_SETTINGS] = {0};
     sk_zigbee_settings settings;
-    for (sk_zigbee_walk walk = {0}; keyspace && sk_zigbee_next(keyspace, local, &walk);) {
+    for (sk_zigbee_walk walk = {0}; sk_zigbee_next(keyspace, local, &walk);) {
         if (!sk_zigbee_settings_read(walk.info.payload, &settings)) continue;
         count++;
         for (size_t i = 0; i < SK_ZIGBEE_SETTINGS; i++) lacking[i] += !settings.has[i];
@@ -33,6 +41,54 @@ void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local
             out, "Zigbee2MQTT%s %s: stop it, put \"%s\" under \"%s:\" in its configuration.yaml%s, and start it", which,
             advice[i].harm, advice[i].line, advice[i].section, advice[i].also);
         sk_promises_add(out, (sk_promise){SK_PROMISE_NOTED, sk_promises_print(out, "gateways/%s", advice[i].name),
-                                          "Zigbee2MQTT's settings can lose alarms", text});
+                                          LOSES_ALARMS, text});
     }
+}
+
+// Such a gateway does not retain its settings either, so only its "online" shows it.
+static void judge_retention(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
+{
+    bool is_unretained = false;
+    sk_buffer topic = {0};
+    sk_mqtt_retained state;
+    for (sk_slice id = {0}; !is_unretained && sk_zigbee_next_state_topic(keyspace, &id, &topic);) {
+        sk_slice name = sk_buffer_slice(&topic);
+        is_unretained =
+            sk_zigbee_is_online(sk_availability_last_word(keyspace, name)) &&
+            !(sk_mqtt_retained_get(keyspace, local, name, &state) && sk_zigbee_is_online(state.message.payload));
+    }
+    sk_buffer_deinit(&topic);
+    if (!is_unretained) return;
+    sk_promises_add(
+        out, (sk_promise){SK_PROMISE_NOTED, "gateways/force_disable_retain", LOSES_ALARMS,
+                          "Zigbee2MQTT retains nothing, so the site knows neither its settings nor its restarts: "
+                          "stop it, take \"force_disable_retain\" out of its configuration.yaml, and start it"});
+}
+
+static void judge_held_dangers(const sk_keyspace *keyspace, sk_promises *out)
+{
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_series series;
+    sk_slice key;
+    size_t count = 0;
+    for (uint64_t index = 0; sk_stamp_next_held(keyspace, &index, &key);)
+        count += sk_series_get(&store, key, &series) && series.newest.value != 0 &&
+                 !sk_series_retired_since(keyspace, key, &series);
+    if (!count) return;
+    const char *text = sk_promises_print(
+        out,
+        "Zigbee2MQTT has restarted during an alarm, and its all-clear for %zu sensor%s may be an old state: once the "
+        "danger is over, trigger each sensor whose alarm stays, and let it clear. To prevent this, stop Zigbee2MQTT, "
+        "delete its state.json, and start it",
+        count, count == 1 ? "" : "s");
+    sk_promises_add(out,
+                    (sk_promise){SK_PROMISE_NOTED, "gateways/saved_states", "An alarm waits for its sensor", text});
+}
+
+void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
+{
+    if (!keyspace) return;
+    judge_held_dangers(keyspace, out);
+    judge_settings(keyspace, local, out);
+    judge_retention(keyspace, local, out);
 }

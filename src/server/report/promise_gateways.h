@@ -1,4 +1,5 @@
 // The rows `gateways/SETTING` (promises.h): a Zigbee2MQTT has published settings with which alarms are lost.
+// `gateways/saved_states` says why a danger is held (site/series/state/stamps.h).
 #ifndef SK_SERVER_REPORT_PROMISE_GATEWAYS_H
 #define SK_SERVER_REPORT_PROMISE_GATEWAYS_H
 

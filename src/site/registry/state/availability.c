@@ -68,6 +68,12 @@ static void store_word(sk_keyspace *keyspace, sk_slice topic, const last_word *w
     sk_buffer_deinit(&bytes);
 }
 
+sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic)
+{
+    last_word word;
+    return load_word(keyspace, topic, &word) ? word.payload : (sk_slice){0};
+}
+
 // ---- One device ----
 
 typedef struct witness {

@@ -31,4 +31,7 @@ bool sk_availability_is_belied(const sk_keyspace *keyspace, const sk_mqtt_messag
 void sk_availability_outweigh(sk_mqtt_change *change, sk_slice id, sk_slice account, bool is_measured);
 void sk_availability_give_up(sk_mqtt_change *change, sk_slice id, sk_slice account);
 
+// What was last published on a watched topic, retained or not. It is borrowed from the table.
+sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic);
+
 #endif

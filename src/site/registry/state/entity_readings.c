@@ -191,28 +191,30 @@ static entity_value interpret(entity_walk *all, const sk_entity *entity, const s
     return value;
 }
 
-static bool changes_danger(const entity_walk *all, const sk_entity *entity, entity_value value)
+static bool is_danger(const sk_entity *entity, entity_value value)
 {
-    sk_series series;
     return sk_text_is_among(entity->fields[SK_ENTITY_CLASS], "moisture smoke gas carbon_monoxide safety") &&
-           sk_text_is_among(value.word, "on off") && find_series(all->keyspace, &all->series, &series) &&
-           series.newest.value != is(value.word, "on");
+           sk_text_is_among(value.word, "on off");
 }
 
-// In a later run, a stamp that is not newer may be that of a saved state. No timer of the gateway ends a danger, so an end
-// under the same stamp is one, and counts as older. The beginning of a danger must not be lost for a clock that is
-// behind, so it goes without its stamp. The gateway's settings are long to read, and matter only here.
+// The gateway's settings are long to read, and matter only for an older stamp in a later run.
 static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *entity, entity_value value)
 {
-    sk_batch_stamp last =
-        all->stamp.run ? sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series)) : (sk_batch_stamp){0};
-    if (all->stamp.time_ms > last.time_ms || all->stamp.run <= last.run) return all->stamp;
-    bool changes = changes_danger(all, entity, value), is_on = is(value.word, "on");
-    if (all->stamp.time_ms == last.time_ms)
-        return changes && !is_on ? (sk_batch_stamp){last.time_ms - 1, .run = all->stamp.run} : all->stamp;
-    if (!all->knows_gateway) all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
-    all->knows_gateway = true;
-    return changes && is_on && !all->stamp.forgets ? (sk_batch_stamp){0} : all->stamp;
+    if (!all->stamp.time_ms) return all->stamp;
+    sk_batch_stamp last = sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series));
+    if (!all->knows_gateway && all->stamp.time_ms < last.time_ms && all->stamp.run > last.run) {
+        all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
+        all->knows_gateway = true;
+    }
+    sk_batch_stamp stamp = all->stamp;
+    if (!is_danger(entity, value)) return stamp;
+    // Even a gateway that saves no states reads an old file of them. What it has not heard since its start is not new.
+    enum sk_zigbee_contact contact = sk_zigbee_contact_of(all->input.json);
+    all->input.scanned += all->input.json.size;
+    if (contact == SK_ZIGBEE_UNHEARD && last.time_ms && stamp.time_ms > last.time_ms) stamp.time_ms = last.time_ms;
+    stamp.forgets = stamp.forgets && contact == SK_ZIGBEE_HEARD;
+    stamp.run |= SK_STAMP_DANGER;
+    return stamp;
 }
 
 // A gateway that has restarted sends null for each value that it has not heard again. That is no fault of the device.

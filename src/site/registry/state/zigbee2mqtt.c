@@ -30,6 +30,15 @@ static bool is(sk_slice value, const char *json)
     return sk_slice_equal(value, sk_slice_text(json));
 }
 
+static bool has_device_at_qos_0(sk_slice devices)
+{
+    if (sk_json_type_of(devices) != SK_JSON_OBJECT) return false;
+    for (sk_slice own; sk_json_next(&devices, NULL, &own);) {
+        if (is(member(own, "qos"), "0")) return true;
+    }
+    return false;
+}
+
 // It publishes all settings, also those that have their defaults.
 bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out)
 {
@@ -40,6 +49,7 @@ bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out)
     sk_slice qos = member(member(config, "device_options"), "qos"), availability = member(config, "availability");
     out->has[SK_ZIGBEE_CLIENT_ID] = sk_json_type_of(client_id) == SK_JSON_STRING && !is(client_id, "\"\"");
     out->has[SK_ZIGBEE_QOS] = is(qos, "1") || is(qos, "2");
+    out->has[SK_ZIGBEE_OWN_QOS] = !has_device_at_qos_0(member(config, "devices"));
     out->has[SK_ZIGBEE_LAST_SEEN] = sk_json_type_of(last_seen) == SK_JSON_STRING && !is(last_seen, "\"disable\"");
     out->has[SK_ZIGBEE_NO_SAVED_STATES] = is(member(advanced, "cache_state_persistent"), "false");
     // Version 1 has no `enabled`: any such section turns it on.
@@ -59,6 +69,14 @@ uint64_t sk_zigbee_stamp(sk_slice json)
             ? sk_date_read(sk_slice_make(value.data + 1, value.size - 2), &date) && sk_date_to_ms(&date, &time_ms)
             : sk_number_parse(value, &time_ms);
     return is_time && time_ms > 0 ? (uint64_t)time_ms : 0;
+}
+
+// It does not save the quality of a link with the other values.
+enum sk_zigbee_contact sk_zigbee_contact_of(sk_slice json)
+{
+    sk_slice quality = member(json, "linkquality");
+    if (!quality.size) return SK_ZIGBEE_UNTOLD;
+    return is(quality, "null") ? SK_ZIGBEE_UNHEARD : SK_ZIGBEE_HEARD;
 }
 
 // ---- A device's gateway ----
@@ -107,13 +125,17 @@ static bool find_retained(const sk_keyspace *keyspace, const sk_mqtt_local *loca
     return found;
 }
 
+bool sk_zigbee_is_online(sk_slice word)
+{
+    return is(word, "{\"state\":\"online\"}") || is(word, "online");
+}
+
 // Messages that it sends again come before its "online", so they still belong to the run before.
 uint64_t sk_zigbee_run(const sk_keyspace *keyspace, sk_slice id)
 {
     sk_mqtt_retained state;
     if (!find_retained(keyspace, NULL, find_base(keyspace, id), STATE_TOPIC, &state)) return 0;
-    sk_slice word = state.message.payload;
-    return is(word, "{\"state\":\"online\"}") || is(word, "online") ? state.stamp.sequence : 0;
+    return sk_zigbee_is_online(state.message.payload) ? state.stamp.sequence : 0;
 }
 
 bool sk_zigbee_forgets(const sk_keyspace *keyspace, sk_slice id, uint64_t *scanned)
@@ -235,6 +257,15 @@ bool sk_zigbee_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_
         return true;
     }
     return false;
+}
+
+bool sk_zigbee_next_state_topic(const sk_keyspace *keyspace, sk_slice *id, sk_buffer *topic)
+{
+    sk_slice base;
+    if (!next_base(keyspace, id, &base)) return false;
+    sk_buffer_set(topic, base);
+    sk_buffer_append_text(topic, STATE_TOPIC);
+    return true;
 }
 
 void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out)

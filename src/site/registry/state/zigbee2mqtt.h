@@ -15,6 +15,7 @@
 enum sk_zigbee_setting {
     SK_ZIGBEE_CLIENT_ID,
     SK_ZIGBEE_QOS,
+    SK_ZIGBEE_OWN_QOS, // no device has a lower one of its own
     SK_ZIGBEE_LAST_SEEN,
     SK_ZIGBEE_NO_SAVED_STATES,
     SK_ZIGBEE_AVAILABILITY,
@@ -37,6 +38,10 @@ typedef struct sk_zigbee_walk {
 
 bool sk_zigbee_next(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_zigbee_walk *walk);
 
+// The same walk, also over those whose settings are not retained. Begin with an empty id.
+bool sk_zigbee_next_state_topic(const sk_keyspace *keyspace, sk_slice *id, sk_buffer *topic);
+bool sk_zigbee_is_online(sk_slice word); // of that topic
+
 // If this client is a gateway that stamps its states, this appends the topic on which it awaits the greeting.
 void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out);
 
@@ -53,6 +58,9 @@ uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id);
 
 // These decide outcomes, from level 6 on.
 uint64_t sk_zigbee_stamp(sk_slice json); // in milliseconds since 1970; 0: the message has none
+// Whether the gateway has heard the device of this message since its own start.
+enum sk_zigbee_contact { SK_ZIGBEE_UNTOLD, SK_ZIGBEE_UNHEARD, SK_ZIGBEE_HEARD };
+enum sk_zigbee_contact sk_zigbee_contact_of(sk_slice json);
 // A number that rises whenever the device's gateway says "online". 0: it has none, or that is not its last word.
 uint64_t sk_zigbee_run(const sk_keyspace *keyspace, sk_slice id);
 // Whether that gateway begins each run without states. It adds the bytes that it has read to `scanned`.

@@ -10,6 +10,7 @@
 #include "site/rules/step/subjects.h"
 #include "wire/codec.h"
 #include "site/rules/step/wishes.h"
+#include "site/series/state/stamps.h"
 
 enum { ALARM_WORK = 8 };
 
@@ -359,6 +360,24 @@ static bool take_first_timer(sk_rule_step *step)
     return found;
 }
 
+// D3 of stamps.h. It takes back an acknowledgement, and overrides what a hand has switched since.
+static bool follow_renewal(sk_rule_step *step, sk_rule_event event)
+{
+    sk_alarm alarm;
+    event.time = sk_stamp_renewed_ms(step->run->keyspace, event.key);
+    if (!event.time) return true;
+    (void)sk_alarm_get(step->run->keyspace, step->rule->id, SK_ALARM_VALUE, event.key, &alarm);
+    bool good = true;
+    if (has(&alarm, SK_ALARM_ACTIVE) && alarm.since < event.time) {
+        good = tell_acts(step, &alarm, event);
+        alarm.since = event.time;
+        event.value = alarm.value;
+        good = good && fire(step, &alarm, event);
+    }
+    sk_alarm_deinit(&alarm);
+    return good;
+}
+
 // False: the step is held.
 static bool follow_subject(sk_rule_step *step, sk_rule_event event, const sk_alarm_subject *subject)
 {
@@ -367,6 +386,7 @@ static bool follow_subject(sk_rule_step *step, sk_rule_event event, const sk_ala
         !sk_alarm_follow(step, &event, sk_alarm_cause_of_subjects(rule), subject->holds))
         return false;
     if (rule->watches != SK_RULE_SERIES && rule->watches != SK_RULE_QUERY) return true;
+    if (rule->watches == SK_RULE_SERIES && !subject->is_gone && !follow_renewal(step, event)) return false;
     if (subject->is_unknown) event.value = NAN;
     return sk_alarm_follow(step, &event, SK_ALARM_ABSENCE, subject->is_unknown);
 }

@@ -6,9 +6,15 @@
 //     the same stamp    a reading if the value has changed, as when the gateway's own timer ends an occupancy
 //     an older stamp    no reading: it is a message that was sent again, or a state from before a crash
 //
-// A clock that has been set back must not hide a leak. So an older stamp counts if the remembered one was in the future
+// A clock may have been set back. So an older stamp counts if the remembered one was in the future
 // and this one is not. It also counts in a later run of the gateway, unless it is that of a saved state. A gateway that
 // saves states begins each run by repeating them, so any other stamp than the run's first shows that it has heard more.
+//
+// For a danger, such as a leak, a mistake must fall on the safe side:
+//   D1  Its beginning is a reading, whatever its stamp is.
+//   D2  An end that may be a saved state is none. The gateway goes on to send that state under new stamps, so the
+//       danger is then *held*: no end counts until the gateway has itself reported the danger again.
+//   D3  That report may be of a new danger, so it *renews* the old one: its alarms fire again.
 #ifndef SK_SITE_SERIES_STATE_STAMPS_H
 #define SK_SITE_SERIES_STATE_STAMPS_H
 
@@ -17,9 +23,14 @@
 
 enum { SK_STAMP_AHEAD_MS = 5000 }; // a stamp that is further ahead of its arrival is in the future; it decides outcomes
 
+#define SK_STAMP_DANGER ((uint64_t)1 << 62) // added to a batch's `run`: its samples are the states of a danger
+
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
 // 0: its newest reading has come without one, since the gateway no longer sends them.
 uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
+uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key); // the time of that sample; 0: none
+// The series whose dangers are held. Begin with the index 0.
+bool sk_stamp_next_held(const sk_keyspace *keyspace, uint64_t *index, sk_slice *key);
 // Whether the sample, which has the time of its arrival, is to be stored. Then the series takes its stamp.
 bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sample);
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key);
