@@ -47,6 +47,14 @@ static bool is_cut_out(const output_look *look)
     return !*look->output->person && look->wanted.ruled.is_cut_out;
 }
 
+// U6: it could not switch off again, and its cause may be long over.
+static bool starts_blindly(const output_look *look)
+{
+    const sk_wished_word *ruled = &look->wanted.ruled;
+    return !*look->output->person && ruled->reason == SK_WISH_HOLDS && ruled->is_stale &&
+           sk_words_agree(ruled->word, "on");
+}
+
 // ---- What has happened ----
 
 static void note_device(output_look *look)
@@ -86,6 +94,17 @@ static void withdraw_order(output_look *look)
     if (!order->is_wished || !sk_order_is_under_way(order) || sk_words_agree(order->value, look->wanted.word)) return;
     if (*look->wanted.word) sk_actuator_give(look->change, look->id, look->key, SK_WORD_NULL, true);
     else sk_switch_disown(look->change, look->id, look->key);
+    sk_order_get(look->change->keyspace, look->id, look->key, order);
+}
+
+// A start that has not arrived is owed again, until its rule sees. One that may be sent only once is left alone.
+static void put_off_order(output_look *look)
+{
+    sk_device_order *order = &look->order;
+    if (!order->is_wished || !sk_order_is_under_way(order) || !sk_words_agree(order->value, look->wanted.word)) return;
+    if (order->state == SK_ORDER_WRITING && (look->is_set_point || order->is_spent || look->report.shows)) return;
+    look->output->is_owed = true;
+    sk_actuator_give(look->change, look->id, look->key, SK_WORD_NULL, true);
     sk_order_get(look->change->keyspace, look->id, look->key, order);
 }
 
@@ -250,7 +269,8 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     note_device(&look);
     follow_order(&look);
     yield_to_device(&look);
-    if (*look.wanted.word && !sk_restored_is_held(change->keyspace)) command(&look);
+    if (starts_blindly(&look)) put_off_order(&look);
+    else if (*look.wanted.word && !sk_restored_is_held(change->keyspace)) command(&look);
     withdraw_order(&look);
     output->troubles = troubles_of(&look);
     SK_ASSERT(!output->due_ms || output->due_ms > look.now_ms);

@@ -60,11 +60,13 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
         *output->latch = 0;
 }
 
-// Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started.
-static void take_cause(sk_device_output *output, const sk_wanted *wanted)
+// Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started, even if
+// that was at the device and during the repair.
+static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool is_shown)
 {
     if (!output->person_ends_ms || (wanted->ruled.is_cut_out && !sk_word_stops(output->person))) end_person(output);
-    output->is_owed = !*output->person;
+    output->is_owed =
+        !*output->person || (wanted->ruled.is_cut_out && !is_shown && sk_words_agree(output->person, output->ruled));
     output->is_passive = false;
 }
 
@@ -108,7 +110,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
         if (news->is_first) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
-        take_cause(output, &wanted);
+        take_cause(output, &wanted, shows(change, id, key, output->ruled));
         // A rule that has never held switches only a device that is known to be wrong.
         if (had_none && wanted.ruled.reason == SK_WISH_RESTS && (!news->wish || !news->wish->has_held)) {
             sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);

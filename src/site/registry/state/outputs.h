@@ -11,12 +11,13 @@
 //   output_replies.h    who wants what, and what is wrong, for people
 //
 // Invariants
-//   U1  Rules give no order but for their present result, and none while a person's order stands.
+//   U1  Rules give no order but for their present result, and none against a person's order that stands.
 //   U2  A wish that is withdrawn or comes QUIETLY causes no command. Neither does a site that waits since a restore.
 //   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP.
 //   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
 //       look, unless the site waits since a restore.
 //   U5  Changing a rule that holds ends no other rule's latch, and overrides a hand only to stop.
+//   U6  A rule that has gone blind while it held switches nothing on, except by its safe word.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H

@@ -107,6 +107,10 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
         bool wins = !is_blocked && beats(&said, &wanted.ruled);
         // Whichever rule is named, the word is a cut-out if it is one for any of them.
         if (sk_words_agree(said.word, wanted.ruled.word)) said.is_cut_out = wanted.ruled.is_cut_out |= said.is_cut_out;
+        // Likewise it is stale only if no rule has a cause for it at present.
+        if (sk_words_agree(said.word, wanted.ruled.word) && sk_word_is_active(&said) &&
+            sk_word_is_active(&wanted.ruled))
+            said.is_stale = wanted.ruled.is_stale &= said.is_stale;
         if (wins) wanted.ruled = said;
         if (wins || !*wanted.rule) copy_name(wanted.rule, rule);
     }
