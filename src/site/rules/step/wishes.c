@@ -247,8 +247,9 @@ static const char *manner_of(const sk_rule *rule, uint64_t marks, uint64_t last,
     if (!marks) return "quietly";
     if (!(state & RESTS) || (last & RESTS) || ((state & IS_BLIND) && rule->extras.safe.size)) return "";
     if (!(last & HOLDS)) return marks & IS_FRESH ? "" : "quietly";
-    if (!(marks & HAS_DROPPED)) return "";
-    return marks & HANDS_OVER ? "again" : "quietly";
+    // A blind rule that is changed forgets which subjects held, though none of them is known to have ended.
+    if ((marks & HANDS_OVER) && ((marks & HAS_DROPPED) || (state & IS_BLIND))) return "again";
+    return marks & HAS_DROPPED ? "quietly" : "";
 }
 
 // Without `marks` the rule inherits. Returns the marks that must last, since a device that held is not judged yet.
@@ -267,7 +268,7 @@ static uint64_t send_differences(sk_rule_step *step, uint64_t marks)
         // The new subject's FOR begins anew, though the condition has held all the while.
         if ((marks & HANDS_OVER) && truth == SK_TRUTH_FALSE && found.tag && (last & (HOLDS | IS_BLIND)) == HOLDS)
             truth = SK_TRUTH_PENDING;
-        if (truth == SK_TRUTH_PENDING && (last & HOLDS)) lasting |= HANDS_OVER;
+        if ((truth == SK_TRUTH_PENDING || truth == SK_TRUTH_UNKNOWN) && (last & HOLDS)) lasting |= HANDS_OVER;
         uint64_t state = next_state(last, truth, found.tag);
         bool is_orphan = truth == SK_TRUTH_PENDING && (state & HOLDS) && (marks & HAS_DROPPED) && !found.tag;
         if ((is_orphan && !sk_rule_is_unjudged(step->run->keyspace, step->rule)) || (step->held && step->tally.failing))
