@@ -23,6 +23,7 @@ enum {
     IS_DUE = 4,      // its next step has to look
     HAS_DROPPED = 8, // a subject that held is gone, which is no cause to switch back
     HANDS_OVER = 16, // a subject that begins may only stand for one that held, since the rule or a label has changed
+    FORGETS = 32,    // it was changed and may not know which subjects held. No sensor has come back since
     USERS_SHIFT = 8, // above them is the version of the users by which its rights were last checked
 };
 
@@ -242,12 +243,19 @@ static uint64_t next_state(uint64_t last, enum sk_truth truth, bool has_held)
     }
 }
 
+// FOR begins anew for a new subject, and for a sensor that is back, though the condition may have held all the while.
+// Neither a first word nor a safe word ends for that time.
+static bool awaits_for(const sk_rule *rule, uint64_t marks, uint64_t last)
+{
+    return ((marks & HANDS_OVER) && (last & HOLDS)) || ((last & IS_BLIND) && rule->extras.safe.size);
+}
+
 static const char *manner_of(const sk_rule *rule, uint64_t marks, uint64_t last, uint64_t state)
 {
     if (!marks) return "quietly";
     if (!(state & RESTS) || (last & RESTS) || ((state & IS_BLIND) && rule->extras.safe.size)) return "";
     if (!(last & HOLDS)) return marks & IS_FRESH ? "" : "quietly";
-    // A blind rule that is changed forgets which subjects held, though none of them is known to have ended.
+    // The subject that held may be among those that are still unknown.
     if ((marks & HANDS_OVER) && ((marks & HAS_DROPPED) || (state & IS_BLIND))) return "again";
     return marks & HAS_DROPPED ? "quietly" : "";
 }
@@ -265,11 +273,10 @@ static uint64_t send_differences(sk_rule_step *step, uint64_t marks)
         uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(step->rule, device)), last = told & STATE_BITS;
         enum sk_truth truth = truths.is_pending && !found.meta ? SK_TRUTH_PENDING : (enum sk_truth)found.meta;
         if (!marks && found.tag && truth == SK_TRUTH_UNKNOWN) last = HOLDS | HAS_HELD;
-        // The new subject's FOR begins anew, though the condition has held all the while.
-        if ((marks & HANDS_OVER) && truth == SK_TRUTH_FALSE && found.tag && (last & (HOLDS | IS_BLIND)) == HOLDS)
-            truth = SK_TRUTH_PENDING;
-        if ((truth == SK_TRUTH_PENDING || truth == SK_TRUTH_UNKNOWN) && (last & HOLDS)) lasting |= HANDS_OVER;
-        uint64_t state = next_state(last, truth, found.tag);
+        if (truth == SK_TRUTH_FALSE && found.tag && awaits_for(step->rule, marks, last)) truth = SK_TRUTH_PENDING;
+        if ((truth == SK_TRUTH_PENDING || truth == SK_TRUTH_UNKNOWN) && (last & HOLDS))
+            lasting |= HANDS_OVER | (last & IS_BLIND ? FORGETS : 0);
+        uint64_t state = next_state(last, truth, found.tag || ((marks & FORGETS) && (last & IS_BLIND)));
         bool is_orphan = truth == SK_TRUTH_PENDING && (state & HOLDS) && (marks & HAS_DROPPED) && !found.tag;
         if ((is_orphan && !sk_rule_is_unjudged(step->run->keyspace, step->rule)) || (step->held && step->tally.failing))
             state |= IS_BLIND;
@@ -343,6 +350,8 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     sk_buffer device = {0};
     if (step->trial || !wishes(rule, step->run->setup->context.level)) return;
     if (!strcmp(event->kind, "dropped")) set_marks(step, rule, marks_of(step->run->keyspace, rule) | HAS_DROPPED);
+    if (sk_text_is_among(sk_slice_text(event->kind), "present acknowledged"))
+        set_marks(step, rule, marks_of(step->run->keyspace, rule) & ~(uint64_t)FORGETS);
     if (event->patch == SK_RULE_PATCH_FIRING && is_present(step, event) && find_device(step, event, &device) &&
         may_work(step, sk_buffer_slice(&device)))
         send_wish(step, sk_buffer_slice(&device), HOLDS | HAS_HELD,
@@ -371,5 +380,5 @@ void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const 
     if (wishes(old, level) && !keeps_device) withdraw(step->run, old);
     if (!wishes(rule, level)) return;
     uint64_t marks = keeps_device ? marks_of(step->run->keyspace, rule) : HAS_BEGUN | IS_FRESH;
-    if (marks) set_marks(step, rule, marks | IS_DUE | HANDS_OVER);
+    if (marks) set_marks(step, rule, marks | IS_DUE | HANDS_OVER | (rule->paused ? 0 : FORGETS));
 }
