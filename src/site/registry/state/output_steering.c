@@ -1,7 +1,10 @@
 #include "site/registry/state/output_steering.h"
 
 #include "base/assert.h"
+#include "base/words.h"
+#include "site/registry/format/entity.h"
 #include "site/registry/state/actuators.h"
+#include "site/registry/state/entities.h"
 
 // These decide outcomes.
 enum {
@@ -47,12 +50,25 @@ static bool is_cut_out(const output_look *look)
     return !*look->output->person && look->wanted.ruled.is_cut_out;
 }
 
-// U6: it could not switch off again, and its cause may be long over.
+static bool protects(const sk_wished_word *said)
+{
+    return said->is_cut_out || sk_word_stops(said->word);
+}
+
+static bool is_siren(const output_look *look)
+{
+    sk_entity entity;
+    return sk_entity_get(look->change->keyspace, look->id, look->key, &entity) &&
+           sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "siren");
+}
+
+// U6: it could not take its word back, and its cause may be long over. A latch would not take it back anyway, and
+// the fire that a siren is to tell of may be what has silenced the sensor.
 static bool starts_blindly(const output_look *look)
 {
     const sk_wished_word *ruled = &look->wanted.ruled;
-    return !*look->output->person && ruled->reason == SK_WISH_HOLDS && ruled->is_stale &&
-           sk_words_agree(ruled->word, "on");
+    return !*look->output->person && ruled->reason == SK_WISH_HOLDS && ruled->is_stale && !ruled->latches &&
+           !protects(ruled) && !sk_words_agree(ruled->word, SK_WORD_NULL) && !is_siren(look);
 }
 
 // ---- What has happened ----
@@ -69,6 +85,19 @@ static void note_device(output_look *look)
     if (output->mark != look->report.mark && look->report.shows) output->is_passive = false;
     output->mark = look->report.mark;
     output->series = look->report.series;
+}
+
+// A person's order expires. A stop that the rules want too must not be the weaker for that, so it becomes theirs.
+static void adopt_order(output_look *look)
+{
+    sk_device_order *order = &look->order;
+    const sk_wished_word *ruled = &look->wanted.ruled;
+    if (look->is_set_point || order->is_wished || order->is_spent || !sk_order_is_under_way(order) ||
+        look->output->is_passive || !protects(ruled) || !sk_words_agree(order->value, ruled->word) ||
+        !sk_words_agree(order->value, look->wanted.word))
+        return;
+    order->is_wished = true;
+    sk_order_put(look->change, look->id, look->key, order);
 }
 
 // A rule's order that has failed is fulfilled by a later report too. One that waits goes out when its device is back.
@@ -267,6 +296,7 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     output->awaits_report = false;
     read_state(&look);
     note_device(&look);
+    adopt_order(&look);
     follow_order(&look);
     yield_to_device(&look);
     if (starts_blindly(&look)) put_off_order(&look);
