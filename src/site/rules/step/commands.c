@@ -29,10 +29,13 @@ static void run_pause(sk_eval_run *run, const sk_request *request, sk_reply *rep
     sk_rule rule;
     sk_rule_step step;
     if (!sk_rule_find(run, request, &rule, reply)) return;
+    bool was_paused = rule.paused;
     rule.paused = sk_slice_equal_nocase(request->argv[1], "pause");
     bool admitted = run->admitted;
     sk_rule_step_begin(&step, run, &rule);
     sk_rule_put(&step.editor, &rule);
+    // What was found before a pause must switch nothing after it.
+    if (was_paused) sk_rule_row_discard(&step.editor, SK_RULE_ROW(JUDGED, .id = rule.id));
     if (rule.paused) sk_wishes_update(&step);
     step.tally.recovered = true;
     (void)sk_rule_step_end(&step);
