@@ -337,6 +337,13 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
            event->time + SK_STALE_AGE_MS >= step->now_ms;
 }
 
+// A query that is changed fires anew by the last value of its dead sensor.
+static bool stays_blind(const sk_rule_step *step, const sk_rule_event *event)
+{
+    return (marks_of(step->run->keyspace, step->rule) & FORGETS) &&
+           sk_rule_row_exists(step->run->keyspace, SK_RULE_ROW(UNSEEN, .id = step->rule->id, .name = event->key));
+}
+
 void sk_wishes_hand_over(sk_rule_step *step)
 {
     uint64_t marks =
@@ -354,7 +361,7 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
         set_marks(step, rule, marks_of(step->run->keyspace, rule) & ~(uint64_t)FORGETS);
     if (event->patch == SK_RULE_PATCH_FIRING && is_present(step, event) && find_device(step, event, &device) &&
         may_work(step, sk_buffer_slice(&device)))
-        send_wish(step, sk_buffer_slice(&device), HOLDS | HAS_HELD,
+        send_wish(step, sk_buffer_slice(&device), HOLDS | HAS_HELD | (stays_blind(step, event) ? IS_BLIND : 0),
                   marks_of(step->run->keyspace, rule) & (HANDS_OVER | HAS_DROPPED) ? "again" : "begins");
     sk_buffer_deinit(&device);
 }
