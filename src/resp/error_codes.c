@@ -5,7 +5,7 @@
 
 bool sk_error_is(sk_slice error, enum sk_error_code code)
 {
-#define X(name, start) start,
+#define X(name, start) (start),
     static const char *const starts[] = {SK_ERROR_CODES(X)};
 #undef X
     SK_ASSERT((size_t)code < sizeof starts / sizeof *starts);
