@@ -115,14 +115,19 @@ bool sim_flash_other_is_harmed(const sim_computer *computer)
     return false;
 }
 
-const char *sim_flash_missing(const sim_world *world)
+// A hold must end. Under steady writes the pagers can take turns for ever, with no moment at which all nodes are free.
+// So if none comes for long, it is enough that each node has just been free.
+const char *sim_flash_missing(const sim_world *world, sim_flash_holds *holds)
 {
+    const sk_ns long_wait = 30 * SK_S, just = SK_S;
+    bool has_waited = world->up_at && world->now > world->up_at + long_wait, is_held = false;
     for (sk_node_id id = 1; id <= world->computer_count; id++) {
         const sim_computer *computer = &world->computers[id];
         const sk_history *history = computer->gone ? NULL : history_of(computer);
         if (!history) continue;
         if (sk_history_is_damaged(history) || space_of(computer)->diverged) return "a node's history is not repaired";
-        if (history->files.flash.holds.size) return "something holds on to old files of history";
+        if (!history->files.flash.holds.size) holds->free_at[id] = world->now;
+        else is_held |= !has_waited || world->now > holds->free_at[id] + just;
     }
-    return NULL;
+    return is_held ? "something holds on to old files of history" : NULL;
 }

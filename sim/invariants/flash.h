@@ -12,7 +12,12 @@ bool sim_flash_is_whole(const sim_computer *computer);
 bool sim_flash_awaits_repair(const sim_world *world);
 // Has any computer but this one files of history that were harmed, and are not repaired yet?
 bool sim_flash_other_is_harmed(const sim_computer *computer);
+
+typedef struct sim_flash_holds {
+    sk_ns free_at[SK_NODES_MAX + 1]; // by id: when that node was last seen to hold no file
+} sim_flash_holds;
+
 // Once all is healed. NULL, or what is still to come.
-const char *sim_flash_missing(const sim_world *world);
+const char *sim_flash_missing(const sim_world *world, sim_flash_holds *holds);
 
 #endif

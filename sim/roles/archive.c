@@ -24,6 +24,7 @@ typedef struct archivist {
 typedef struct archive_state {
     bool on, has_ended, has_lost_files; // has_ended: all were written and read after the healing
     archivist agents[SIM_ARCHIVISTS];
+    sim_flash_holds holds;
 } archive_state;
 
 static archivist *own(const sim_role_call *call)
@@ -165,12 +166,12 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
 
 static const char *missing(const sim_role_call *call)
 {
-    const archive_state *state = call->state;
+    archive_state *state = call->state;
     for (int i = 0; i < SIM_ARCHIVISTS; i++) {
         if (!state->agents[i].added || !state->agents[i].read) return "an archive is not written and read";
     }
     if (state->has_lost_files && sim_flash_awaits_repair(call->world)) return "lost files of history are not replaced";
-    return sim_flash_missing(call->world);
+    return sim_flash_missing(call->world, &state->holds);
 }
 
 const sim_role sim_role_archive = {sizeof(archive_state), ask, hear, NULL, missing, false};

@@ -20,9 +20,14 @@ typedef struct chatty_device {
     uint32_t stored; // samples
 } chatty_device;
 
+typedef struct chatter_state {
+    chatty_device devices[SIM_ARCHIVISTS];
+    sim_flash_holds holds;
+} chatter_state;
+
 static chatty_device *own(const sim_role_call *call)
 {
-    return (chatty_device *)call->state + call->agent;
+    return &((chatter_state *)call->state)->devices[call->agent];
 }
 
 static bool has_sent_all(const sim_role_call *call, const chatty_device *device)
@@ -69,11 +74,11 @@ static bool hear(const sim_role_call *call, const sk_resp_value *value)
 
 static const char *missing(const sim_role_call *call)
 {
-    const chatty_device *devices = call->state;
+    chatter_state *state = call->state;
     for (int i = 0; i < SIM_ARCHIVISTS; i++) {
-        if (!devices[i].has_read) return "the small disks do not take a chatty device's samples";
+        if (!state->devices[i].has_read) return "the small disks do not take a chatty device's samples";
     }
-    return sim_flash_missing(call->world);
+    return sim_flash_missing(call->world, &state->holds);
 }
 
-const sim_role sim_role_chatter = {SIM_ARCHIVISTS * sizeof(chatty_device), ask, hear, NULL, missing, false};
+const sim_role sim_role_chatter = {sizeof(chatter_state), ask, hear, NULL, missing, false};
