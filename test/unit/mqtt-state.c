@@ -15,11 +15,13 @@ typedef struct site {
     sk_keyspace *keyspace;
     sk_buffer events, steps;
     uint64_t clock_ms;
+    uint8_t level;
 } site;
 
 static void open_site(site *one, uint64_t memory_max)
 {
     *one = (site){.machine = sk_keyspace_open(&(sk_keyspace_limits){.memory_max = memory_max}), .clock_ms = 1};
+    one->level = 3;
     one->keyspace = SK_CONTAINER(one->machine, sk_keyspace, machine);
     sk_keyspace_set_default(one->machine);
     one->keyspace->part_events = &one->events;
@@ -51,7 +53,8 @@ static bool apply_steps(site *one, uint64_t attachment, uint64_t skip)
     sk_buffer_append_slice(&entry, sk_buffer_slice(&one->steps));
     sk_buffer_clear(&one->steps);
     sk_buffer_clear(&one->events);
-    one->machine->ops->apply(one->machine, &(sk_command_context){.clock_ms = one->clock_ms, .resp = 2, .level = 3},
+    one->machine->ops->apply(one->machine,
+                             &(sk_command_context){.clock_ms = one->clock_ms, .resp = 2, .level = one->level},
                              sk_buffer_slice(&entry), &reply);
     sk_mqtt_check(one->keyspace);
     bool counted = reply.data[0] == '+';
@@ -224,6 +227,33 @@ static void a_message_for_many_is_stored_once(void **state)
     close_site(&one);
 }
 
+static void a_delivered_message_goes_although_its_node_has_died(void **state)
+{
+    for (uint8_t level = 5; level <= 6; level++) {
+        site one;
+        open_site(&one, 0);
+        one.level = level;
+        uint64_t attachment = attach(&one, 1);
+        add_connect(&one, "id", 0, 0, 60, 0);
+        apply_steps(&one, attachment, 0);
+        add_step(&one, SK_MQTT_STEP_AS, session_of(&one, "id").generation, 0, "id", NULL);
+        add_step(&one, SK_MQTT_STEP_SUBSCRIBE, 1, 0, "t", NULL);
+        add_publish(&one, "t", 0);
+        apply_steps(&one, attachment, 0);
+        sk_buffer progress = {0};
+        sk_write_varint(&progress, sk_mqtt_totals_of(one.keyspace).sequence);
+        sk_write_varint(&progress, sk_mqtt_totals_of(one.keyspace).sequence);
+        add_step(&one, SK_MQTT_STEP_AS, session_of(&one, "id").generation, 0, "id", NULL);
+        add_step(&one, SK_MQTT_STEP_PROGRESS, false, 0, "", &progress); // leaves the trimming to a later one
+        apply_steps(&one, attachment, 0);
+        assert_int_equal(sk_mqtt_count(one.keyspace, SK_MQTT_KEY(MESSAGE)), 1);
+        attach(&one, 1);
+        one.machine->ops->advance(one.machine, one.clock_ms + 1000);
+        assert_int_equal(sk_mqtt_count(one.keyspace, SK_MQTT_KEY(MESSAGE)), level == 5);
+        close_site(&one);
+    }
+}
+
 static void add_random_step(site *one, sk_prng *prng)
 {
     static const char *const ids[] = {"x", "y", "z"}, *const texts[] = {"a/#", "a/+", "b", "$share/g/a/+",
@@ -317,6 +347,7 @@ int main(void)
         cmocka_unit_test(routes_are_the_filters_that_match),
         cmocka_unit_test(outdated_steps_are_void_and_wills_come_once),
         cmocka_unit_test(a_message_for_many_is_stored_once),
+        cmocka_unit_test(a_delivered_message_goes_although_its_node_has_died),
         cmocka_unit_test(random_entries_leave_nothing_behind),
         cmocka_unit_test(an_entry_has_a_writer_for_each_message_and_release),
     };

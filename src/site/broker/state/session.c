@@ -191,18 +191,22 @@ static void plan_trim(sk_mqtt_change *change, uint64_t queue, uint64_t floor)
         sk_mqtt_plan_now(change, SK_MQTT_TASK_TRIM, queue);
 }
 
+static void plan_trims(sk_mqtt_change *change, uint64_t session, uint64_t floor)
+{
+    plan_trim(change, session, floor);
+    for (subscription at = {0}; next_subscription(change->keyspace, session, "", &at);) {
+        bool shared = at.text.size > 7 && !memcmp(at.text.data, "$share/", 7);
+        if (at.queue && !shared) plan_trim(change, at.queue, floor);
+        change->keyspace->machine.work++;
+    }
+}
+
 void sk_mqtt_session_progress(sk_mqtt_change *change, uint64_t session, sk_slice bytes, bool trim)
 {
     sk_mqtt_progress progress;
     if (!sk_mqtt_progress_read(bytes, &progress) || progress.sent > change->totals.sequence) return;
     sk_mqtt_put(change, SK_MQTT_KEY1(PROGRESS, session), bytes, progress.floor);
-    if (!trim) return;
-    plan_trim(change, session, progress.floor);
-    for (subscription at = {0}; next_subscription(change->keyspace, session, "", &at);) {
-        bool shared = at.text.size > 7 && !memcmp(at.text.data, "$share/", 7);
-        if (at.queue && !shared) plan_trim(change, at.queue, progress.floor);
-        change->keyspace->machine.work++;
-    }
+    if (trim) plan_trims(change, session, progress.floor);
 }
 
 // ---- Ending ----
@@ -292,6 +296,11 @@ void sk_mqtt_session_end(sk_mqtt_change *change, sk_mqtt_loaded *loaded, enum sk
         sk_mqtt_session_remove(change, loaded);
         return;
     }
+    // Its node may have logged a progress, and died before the one that would have trimmed.
+    sk_value progress;
+    if (ending == SK_MQTT_ENDING_UNHEARD && change->totals.level >= SK_LEVEL_6 &&
+        sk_mqtt_get(change->keyspace, SK_MQTT_KEY1(PROGRESS, session->number), &progress))
+        plan_trims(change, session->number, progress.meta);
     uint64_t now_ms = change->keyspace->clock_ms;
     if (!session->will_delay_s) publish_will(change, loaded);
     if (session->will.size) session->will_ms = now_ms + (uint64_t)session->will_delay_s * 1000;
