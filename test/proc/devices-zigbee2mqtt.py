@@ -1,6 +1,6 @@
 # all: it needs Zigbee2MQTT, which waits half a minute before it repeats its states
 """The real Zigbee2MQTT on a stand-in radio, configured by the manual's recipe. A leak closes its valve although a machine dies, the site is out
-of reach, or the gateway reboots with its clock behind. No old state opens the valve, and a dead sensor gets no reading."""
+of reach, or the gateway reboots with its clock behind and an old state.json. No old state opens the valve, and a dead sensor gets no reading."""
 import json
 import os
 import re
@@ -115,6 +115,12 @@ class Site(Brokers):
     def count(self, key: str) -> int:
         return len(self.ask("TS.RANGE", key, "-", "+")) if self.ask("EXISTS", key) else 0
 
+    def newest(self, key: str) -> float | None:
+        return float(self.ask("TS.GET", key)[1]) if self.count(key) else None
+
+    def clear(self) -> str:
+        return str(skein("device", "clear", f"device{CELLAR}", "--addr", self.address(3)))
+
     def leaks_told(self) -> int:
         events = [fields(entry[1]) for entry in self.ask("XRANGE", "alarms", "-", "+")]
         return sum(event["rule"] == b"leak" and event["event"] == b"firing" for event in events)
@@ -132,6 +138,13 @@ def set_up(site: Site, gateway: Gateway) -> None:
     check(b"gateways/" not in site.ask("NODE", "REPORT"), "the status finds fault with the recipe")
 
 
+def catch_up(site: Site, gateway: Gateway) -> None:
+    """Messages keep their order, so the site has all earlier ones once it has this new value."""
+    percent = 100 - site.count(series("battery", VALVE))
+    gateway.report(VALVE, POWER, f"2100 20 {2 * percent:02x}")
+    wait_for("the valve's battery", lambda: site.newest(series("battery", VALVE)) == percent, 120, 0.2)
+
+
 def machine_dies(site: Site, gateway: Gateway, address: Link) -> None:
     """The gateway writes the report into a connection that leads nowhere."""
     since, passes = len(gateway.lines), address.edit
@@ -144,6 +157,8 @@ def machine_dies(site: Site, gateway: Gateway, address: Link) -> None:
     address.edit = passes
     gateway.wait_valve("closed")
     gateway.leak(False)
+    catch_up(site, gateway)
+    site.clear()  # That "dry" may have been the first word on the new connection, and then it waits for a person.
     gateway.wait_valve("open")
 
 
@@ -161,12 +176,13 @@ def site_is_away(site: Site, gateway: Gateway, address: Link) -> None:
 
 
 def after_reboot(site: Site, gateway: Gateway) -> None:
+    """It sends the saved "dry" at its start, and again with the battery's report, under a new stamp."""
     gateway.wait_log("Zigbee2MQTT started")
     gateway.report(CELLAR, POWER, "2100 20 c8")
-    gateway.wait_log('"water_leak":null')
-    expect(site.ask("TS.GET", series("water_leak", CELLAR))[1], "1")
+    catch_up(site, gateway)
+    expect(site.newest(series("water_leak", CELLAR)), 1)
     expect(gateway.valve, [])
-    gateway.leak(False)
+    expect(site.clear(), f"device{CELLAR} is now clear.\n")
     gateway.wait_valve("open")
     gateway.leak(True)
     gateway.wait_valve("closed")
@@ -185,6 +201,7 @@ def main() -> None:
             set_up(site, gateway)
             machine_dies(site, gateway, address)
             site_is_away(site, gateway, address)
+        (folder / "state.json").write_text(json.dumps({hardware(CELLAR): {"water_leak": False}}))
         with Gateway(folder, clock_offset_s=-3600) as gateway:
             after_reboot(site, gateway)
         expect(site.leaks_told(), 3)

@@ -86,6 +86,7 @@ static const struct action {
     {"get report stats invitations adopt adoptions", run_plain},
     {"desire", run_desire},
     {"replace", sk_device_run_replace},
+    {"clear", sk_device_run_clear},
     {"orders", sk_device_run_orders},
     {"release discard", sk_device_run_release},
     {"import", sk_device_run_import},
@@ -150,7 +151,7 @@ static int run_action(sk_device_session *session, const struct action *action, s
 {
     const char *word = session->arguments->count > 1 ? session->arguments->list[0] : "";
     int code = 0;
-    if (sk_device_is_one_of(word, "show get set remove del switch desire report orders reading secret revoke"))
+    if (sk_device_is_one_of(word, "show get set remove del switch clear desire report orders reading secret revoke"))
         code = resolve_name(session, arena);
     if (!code && sk_device_is_one_of(word, "add set certificate")) code = refuse_clash(session, arena);
     return code ? code : action->run(session);
@@ -165,7 +166,7 @@ static int run(const sk_arguments *arguments)
         return sk_cli_usage(
             arguments->verb,
             "expected add, list, show, remove, set, desire, all, rollout, import, export, "
-            "switch, replace, profile, orders, release, discard, secret, certificate, revoke, invite or adopt");
+            "switch, clear, replace, profile, orders, release, discard, secret, certificate, revoke, invite or adopt");
     if (sk_is_dry_run(arguments) && !sk_device_is_one_of(arguments->list[0], "remove del all"))
         return sk_cli_usage(arguments->verb, "--dry-run is only for removals");
     if (sk_cli_value(arguments, "--profile") && !sk_device_is_one_of(arguments->list[0], "add set"))
@@ -185,10 +186,11 @@ static int run(const sk_arguments *arguments)
 
 const sk_verb sk_verb_device = {
     .name = "device",
-    .usage = "add ID ... | list ... | show ID | remove ID | set ID ... | secret ID | replace OLD NEW | "
-             "switch ID [SWITCH] WORD | profile [NAME] | desire ID PATCH | orders [ID] | release | discard | "
-             "all ... | rollout ... | certificate ID | revoke ID | invite ... | discover | reading ... | adopt ... | "
-             "export | import FILE",
+    .usage =
+        "add ID ... | list ... | show ID | remove ID | set ID ... | secret ID | replace OLD NEW | "
+        "switch ID [SWITCH] WORD | clear ID | profile [NAME] | desire ID PATCH | orders [ID] | release | discard | "
+        "all ... | rollout ... | certificate ID | revoke ID | invite ... | discover | reading ... | adopt ... | "
+        "export | import FILE",
     .summary = "registers, finds and steers devices",
     .help =
         "  add ID [OPTION VALUE ...]   registers a device, and prints its secret: the MQTT password for user ID.\n"
@@ -198,6 +200,7 @@ const sk_verb sk_verb_device = {
         "  remove ID                   removes it; `skein undo` brings it back for a day\n"
         "  set ID OPTION VALUE ...     changes it; `disabled yes` disconnects it and keeps it out\n"
         "  switch ID [SWITCH] WORD     sends it a command such as on or off, and waits until it has followed\n"
+        "  clear ID                    says that its leak, smoke or gas is over, in place of its own report\n"
         "  replace OLD NEW             gives new hardware the old device's id, and so its history, rules and pins\n"
         "  profile [NAME]              lists the built-in profiles, or prints one to begin your own from\n"
         "  desire|report ID PATCH      applies a JSON merge patch to its twin, and prints the version\n"

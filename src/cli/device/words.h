@@ -17,6 +17,7 @@ int sk_device_run_release(sk_device_session *session);                          
 int sk_device_check_patch(sk_device_session *session, const char *id, const char *patch); // before it is desired
 int sk_device_run_switch(sk_device_session *session);                                     // switch.c
 int sk_device_run_replace(sk_device_session *session);                                    // replace.c
+int sk_device_run_clear(sk_device_session *session);                                      // clear.c
 int sk_device_run_costs(sk_device_session *session);                                      // costs.c
 
 int sk_device_run_discover(sk_device_session *session); // readings.c

@@ -1,8 +1,10 @@
 #include "server/report/promise_gateways.h"
 
 #include "site/registry/state/availability.h"
+#include "site/registry/state/called.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/rules/state/retired.h"
+#include "site/series/format/origin.h"
 #include "site/series/state/stamps.h"
 
 #define LOSES_ALARMS "Zigbee2MQTT's settings can lose alarms"
@@ -65,30 +67,31 @@ static void judge_retention(const sk_keyspace *keyspace, const sk_mqtt_local *lo
                           "stop it, take \"force_disable_retain\" out of its configuration.yaml, and start it"});
 }
 
-static void judge_held_dangers(const sk_keyspace *keyspace, sk_promises *out)
-{
-    sk_series_store store = sk_series_store_of(keyspace);
-    sk_series series;
-    sk_slice key;
-    size_t count = 0;
-    for (uint64_t index = 0; sk_stamp_next_held(keyspace, &index, &key);)
-        count += sk_series_get(&store, key, &series) && series.newest.value != 0 &&
-                 !sk_series_retired_since(keyspace, key, &series);
-    if (!count) return;
-    const char *text = sk_promises_print(
-        out,
-        "Zigbee2MQTT has restarted during an alarm, and its all-clear for %zu sensor%s may be an old state: once the "
-        "danger is over, trigger each sensor whose alarm stays, and let it clear. To prevent this, stop Zigbee2MQTT, "
-        "delete its state.json, and start it",
-        count, count == 1 ? "" : "s");
-    sk_promises_add(out,
-                    (sk_promise){SK_PROMISE_NOTED, "gateways/saved_states", "An alarm waits for its sensor", text});
-}
-
 void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
 {
     if (!keyspace) return;
-    judge_held_dangers(keyspace, out);
     judge_settings(keyspace, local, out);
     judge_retention(keyspace, local, out);
+}
+
+void sk_promises_add_danger_alarms(const sk_keyspace *keyspace, sk_promises *out)
+{
+    sk_series series;
+    sk_slice key;
+    for (uint64_t i = 0; keyspace && sk_stamp_held_at(keyspace, i, &key); i++) {
+        sk_series_store store = sk_series_store_of(keyspace);
+        if (!sk_series_get(&store, key, &series) || series.newest.value == 0 ||
+            sk_series_retired_since(keyspace, key, &series))
+            continue;
+        sk_slice id = sk_labels_own_device(series.labels), name = sk_device_called_in(keyspace, id);
+        const char *text = sk_promises_print(
+            out,
+            "%.*s: its all-clear may be an old state from Zigbee2MQTT's state.json, so its alarm stays. Look, and if "
+            "the danger is over, say skein device clear %.*s",
+            (int)name.size, (const char *)name.data, (int)id.size, (const char *)id.data);
+        sk_promises_add(
+            out, (sk_promise){SK_PROMISE_BROKEN,
+                              sk_promises_print(out, "gateways/held/%.*s", (int)key.size, (const char *)key.data),
+                              "An all-clear is in doubt", text});
+    }
 }

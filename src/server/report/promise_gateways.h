@@ -1,5 +1,4 @@
 // The rows `gateways/SETTING` (promises.h): a Zigbee2MQTT has published settings with which alarms are lost.
-// `gateways/saved_states` says why a danger is held (site/series/state/stamps.h).
 #ifndef SK_SERVER_REPORT_PROMISE_GATEWAYS_H
 #define SK_SERVER_REPORT_PROMISE_GATEWAYS_H
 
@@ -8,5 +7,7 @@
 
 // They wake nobody, and the settings are long to read. So only a report has them. `keyspace` may be NULL.
 void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out);
+// `gateways/held/SERIES`, for the rule `health` only: a danger is held (site/series/state/stamps.h).
+void sk_promises_add_danger_alarms(const sk_keyspace *keyspace, sk_promises *out);
 
 #endif

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include "base/words.h"
 #include "site/registry/state/actuators.h"
+#include "site/registry/state/called.h"
 #include "site/registry/state/output_replies.h"
 #include "site/registry/state/restored.h"
 
@@ -53,8 +54,7 @@ void sk_promises_judge_orders(const sk_keyspace *keyspace, enum sk_promise_state
 // What people call it: NAME/KEY.
 static const char *called(const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_promises *list)
 {
-    sk_device device;
-    if (sk_device_get(keyspace, id, &device) && device.fields[SK_DEVICE_NAME].size) id = device.fields[SK_DEVICE_NAME];
+    id = sk_device_called_in(keyspace, id);
     return sk_promises_print(list, "%.*s/%.*s", (int)id.size, (const char *)id.data, (int)key.size,
                              (const char *)key.data);
 }

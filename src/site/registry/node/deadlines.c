@@ -9,8 +9,6 @@
 #include "site/registry/state/apply.h"
 #include "site/registry/state/zigbee2mqtt.h"
 
-// The gateway begins to repeat its states after half a minute, and sends one at a time.
-enum { REPEATED_MS = 5 * 60 * 1000 };
 // Its settings are long to read, so its devices do not all have their turn at once.
 enum { SPREAD_MS = 4000 };
 
@@ -134,11 +132,11 @@ sk_ns sk_deadlines_look(sk_devices *devices, sk_slice id)
     if (now < first) return first;
     uint64_t timeout_ms = sk_zigbee_timeout_ms(broker->keyspace, id);
     if (!timeout_ms) return SK_NEVER;
-    uint64_t waited_ms = (now - first) / SK_MS, repeated_ms = sk_min(timeout_ms, REPEATED_MS);
+    uint64_t waited_ms = (now - first) / SK_MS, repeated_ms = sk_min(timeout_ms, SK_ZIGBEE_REPEATS_MS);
     if (waited_ms < repeated_ms) return first + repeated_ms * SK_MS;
     uint64_t silence_ms = silence_ms_of(devices, id);
     if (silence_ms < timeout_ms) return now + (timeout_ms - silence_ms) * SK_MS;
     devices->notices++;
     sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_GIVEN_UP, .name = id, .bytes = account));
-    return now + REPEATED_MS * SK_MS; // the notice may be void
+    return now + SK_ZIGBEE_REPEATS_MS * SK_MS; // the notice may be void
 }

@@ -30,7 +30,8 @@ typedef struct last_word {
     sk_slice account; // that has last written there; a will has none
     sk_slice told;    // the last device that has followed, while others have not
     enum word_correction correction;
-    uint64_t hash; // 0: the next message is news, whatever it is
+    uint64_t clock_ms; // the space's, when it was said; 0: not known
+    uint64_t hash;     // 0: the next message is news, whatever it is
 } last_word;
 
 static sk_slice if_short(sk_slice payload)
@@ -50,6 +51,7 @@ static bool load_word(const sk_keyspace *keyspace, sk_slice topic, last_word *ou
         out->account = sk_read_sized(&in);
         out->told = sk_read_sized(&in);
         out->correction = sk_read_u8(&in);
+        out->clock_ms = sk_read_varint(&in);
         out->hash = row.meta;
     } else if (is_watched && sk_mqtt_retained_get(keyspace, NULL, topic, &retained)) {
         *out = (last_word){.payload = if_short(retained.message.payload), .account = retained.message.account};
@@ -64,6 +66,7 @@ static void store_word(sk_keyspace *keyspace, sk_slice topic, const last_word *w
     sk_write_sized(&bytes, word->account);
     sk_write_sized(&bytes, word->told);
     sk_write_u8(&bytes, (uint8_t)word->correction);
+    sk_write_varint(&bytes, word->clock_ms);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), sk_buffer_slice(&bytes), word->hash);
     sk_buffer_deinit(&bytes);
 }
@@ -72,6 +75,15 @@ sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic)
 {
     last_word word;
     return load_word(keyspace, topic, &word) ? word.payload : (sk_slice){0};
+}
+
+// The space's clock does not jump when the time is set, as it often is soon after a power cut.
+bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id)
+{
+    last_word word;
+    sk_slice topic = sk_zigbee_state_topic(keyspace, id);
+    return !topic.size || !load_word(keyspace, topic, &word) || !word.clock_ms ||
+           word.clock_ms + SK_ZIGBEE_REPEATS_MS <= keyspace->clock_ms;
 }
 
 // ---- One device ----
@@ -214,6 +226,7 @@ void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message
     change_word(change, message->topic,
                 (last_word){.payload = if_short(message->payload),
                             .account = message->account.size ? message->account : old.account,
+                            .clock_ms = change->keyspace->clock_ms,
                             .hash = sk_watched_hash(message->payload)});
 }
 

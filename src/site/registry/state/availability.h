@@ -33,5 +33,7 @@ void sk_availability_give_up(sk_mqtt_change *change, sk_slice id, sk_slice accou
 
 // What was last published on a watched topic, retained or not. It is borrowed from the table.
 sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic);
+// Whether the last word of the device's Zigbee2MQTT is so old that it has repeated all its states since. True without one.
+bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id);
 
 #endif

@@ -12,7 +12,9 @@
 #include "site/broker/state/link_write.h"
 #include "site/broker/state/payload.h"
 #include "site/broker/state/publish.h"
+#include "site/registry/format/danger.h"
 #include "site/registry/format/template.h"
+#include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/description.h"
 #include "site/series/state/namesake.h"
@@ -193,28 +195,24 @@ static entity_value interpret(entity_walk *all, const sk_entity *entity, const s
 
 static bool is_danger(const sk_entity *entity, entity_value value)
 {
-    return sk_text_is_among(entity->fields[SK_ENTITY_CLASS], "moisture smoke gas carbon_monoxide safety") &&
+    return sk_text_is_among(entity->fields[SK_ENTITY_CLASS], SK_DANGER_CLASSES) &&
            sk_text_is_among(value.word, "on off");
 }
 
-// The gateway's settings are long to read, and matter only for an older stamp in a later run.
+// Even a gateway that saves no states reads an old file of them, so for a danger its settings are no proof. They are long
+// to read, and matter only for an older stamp in a later run.
 static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *entity, entity_value value)
 {
     if (!all->stamp.time_ms) return all->stamp;
+    if (is_danger(entity, value))
+        return (sk_batch_stamp){all->stamp.time_ms, all->stamp.run | SK_STAMP_DANGER,
+                                .forgets = sk_availability_has_repeated(all->keyspace, id)};
     sk_batch_stamp last = sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series));
     if (!all->knows_gateway && all->stamp.time_ms < last.time_ms && all->stamp.run > last.run) {
         all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
         all->knows_gateway = true;
     }
-    sk_batch_stamp stamp = all->stamp;
-    if (!is_danger(entity, value)) return stamp;
-    // Even a gateway that saves no states reads an old file of them. What it has not heard since its start is not new.
-    enum sk_zigbee_contact contact = sk_zigbee_contact_of(all->input.json);
-    all->input.scanned += all->input.json.size;
-    if (contact == SK_ZIGBEE_UNHEARD && last.time_ms && stamp.time_ms > last.time_ms) stamp.time_ms = last.time_ms;
-    stamp.forgets = stamp.forgets && contact == SK_ZIGBEE_HEARD;
-    stamp.run |= SK_STAMP_DANGER;
-    return stamp;
+    return all->stamp;
 }
 
 // A gateway that has restarted sends null for each value that it has not heard again. That is no fault of the device.

@@ -71,14 +71,6 @@ uint64_t sk_zigbee_stamp(sk_slice json)
     return is_time && time_ms > 0 ? (uint64_t)time_ms : 0;
 }
 
-// It does not save the quality of a link with the other values.
-enum sk_zigbee_contact sk_zigbee_contact_of(sk_slice json)
-{
-    sk_slice quality = member(json, "linkquality");
-    if (!quality.size) return SK_ZIGBEE_UNTOLD;
-    return is(quality, "null") ? SK_ZIGBEE_UNHEARD : SK_ZIGBEE_HEARD;
-}
-
 // ---- A device's gateway ----
 
 static bool has_state_suffix(sk_slice topic)

@@ -11,6 +11,9 @@
 #include "site/broker/state/publish.h"
 #include "site/registry/state/table.h"
 
+// It begins to repeat its states after half a minute, and sends one at a time. This decides outcomes.
+enum { SK_ZIGBEE_REPEATS_MS = 5 * 60 * 1000 };
+
 // The settings without which alarms are lost.
 enum sk_zigbee_setting {
     SK_ZIGBEE_CLIENT_ID,
@@ -58,9 +61,6 @@ uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id);
 
 // These decide outcomes, from level 6 on.
 uint64_t sk_zigbee_stamp(sk_slice json); // in milliseconds since 1970; 0: the message has none
-// Whether the gateway has heard the device of this message since its own start.
-enum sk_zigbee_contact { SK_ZIGBEE_UNTOLD, SK_ZIGBEE_UNHEARD, SK_ZIGBEE_HEARD };
-enum sk_zigbee_contact sk_zigbee_contact_of(sk_slice json);
 // A number that rises whenever the device's gateway says "online". 0: it has none, or that is not its last word.
 uint64_t sk_zigbee_run(const sk_keyspace *keyspace, sk_slice id);
 // Whether that gateway begins each run without states. It adds the bytes that it has read to `scanned`.

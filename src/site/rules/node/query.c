@@ -11,6 +11,7 @@
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/when.h"
+#include "site/series/state/stamps.h"
 
 enum {
     LARGE_GROUP = 64,
@@ -186,6 +187,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         judge_live_input(self, look, rule, input, series);
         follow_staleness(look, rule, input, &before);
     }
+    input->renewed_ms = !is_empty && series->newest.value == 1 ? sk_stamp_renewed_ms(keyspace, input->key) : 0;
     if (!self->is_woken || input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
     // What a missing or old value keeps from holding is not known to be false.
     bool is_needed = self->condition.selectors[input->selector].is_input && sk_rule_tells_unknown(rule);

@@ -11,6 +11,7 @@ enum { RESULT_WORK = 64 };
 typedef struct held_result {
     sk_buffer name, set;
     uint64_t evaluation; // the last that has given it
+    uint64_t renewed_ms; // as in its doubts
     bool is_late;        // a late reading has begun it, and no other has come since
 } held_result;
 
@@ -162,8 +163,11 @@ void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set,
     if (begins) result = hold(results, self->moment.group, finding.name, set);
     result->is_late = self->moment.is_late && (begins || result->is_late);
     result->evaluation = results->evaluations;
-    (void)mark_doubts(self, rule, result);
-    if (begins) sk_findings_change(self->look->findings, &finding);
+    uint64_t renewed_ms = mark_doubts(self, rule, result).renewed_ms;
+    bool renews = !begins && renewed_ms > result->renewed_ms;
+    result->renewed_ms = sk_rule_later(result->renewed_ms, renewed_ms);
+    if (renews) finding.time = renewed_ms;
+    if (begins || renews) sk_findings_change(self->look->findings, &finding);
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
 }
 

@@ -100,18 +100,19 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     if (!sk_ordered_get(&self->doubts, key, &more, sizeof more)) return;
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
+    all->renewed_ms = sk_rule_later(all->renewed_ms, more.renewed_ms);
 }
 
 static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing)
 {
-    sk_result_doubts doubts = {.flags = input->is_stale ? SK_DOUBT_STALE : 0};
+    sk_result_doubts doubts = {.renewed_ms = input->renewed_ms, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
     if (self->condition->selectors[input->selector].is_input && sk_rule_tells_unknown(rule)) {
         doubts.flags |= input->was_just_retired         ? SK_DOUBT_RETIRED
                         : is_missing && !input->is_idle ? SK_DOUBT_MISSING
                                                         : 0;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
     }
-    if (!doubts.flags) return;
+    if (!doubts.flags && !doubts.renewed_ms) return;
     sk_ordered_key key = doubts_key(self, input->selector, input->labels);
     merge_doubts(self, key, &doubts);
     sk_ordered_put(&self->doubts, key, &doubts, sizeof doubts);

@@ -30,6 +30,7 @@ void sk_rule_values_clear(sk_rule_values *values);
 // What is wrong with the inputs behind a result.
 typedef struct sk_result_doubts {
     uint64_t overdue_since_ms; // 0: none is overdue
+    uint64_t renewed_ms;       // when one has last reported a danger that may be a new one; 0: none has
     enum { SK_DOUBT_MISSING = 1, SK_DOUBT_RETIRED = 2, SK_DOUBT_STALE = 4 } flags;
 } sk_result_doubts;
 

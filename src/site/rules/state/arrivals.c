@@ -7,6 +7,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
+#include "site/series/state/stamps.h"
 #include "wire/codec.h"
 
 // All of these decide outcomes.
@@ -35,6 +36,8 @@ static uint64_t late_count(const sk_rule_view *view, const sk_series_event *even
 
 // ---- The queue ----
 
+enum { IS_LATE = 1, RENEWS = 2 }; // the number of a row
+
 bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key, sk_rule_arrival *out)
 {
     sk_value row;
@@ -44,7 +47,8 @@ bool sk_rule_arrival_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *k
     out->sample.time = sk_read_u64(&reader);
     out->sample.value = sk_double_of(sk_read_u64(&reader));
     out->after = sk_read_u64(&reader);
-    out->is_late = row.meta;
+    out->is_late = row.meta & IS_LATE;
+    out->renews = row.meta & RENEWS;
     return true;
 }
 
@@ -82,14 +86,16 @@ static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice k
 {
     uint64_t id = view->rule->id;
     bool is_behind = view->track->queued || view->track->due <= view->wall_ms; // so its flags may still change
-    if (!is_behind && !sk_rule_arrival_makes_event(view, &arrival) && !sk_rule_arrival_fires_again(view, &arrival))
+    if (!is_behind && !arrival.renews && !sk_rule_arrival_makes_event(view, &arrival) &&
+        !sk_rule_arrival_fires_again(view, &arrival))
         return true;
     if (sk_rule_row_count(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id)) >= QUEUE_MAX) return false;
     uint8_t bytes[24];
     sk_put_u64(sk_put_u64(sk_put_u64(bytes, arrival.sample.time), sk_bits_of(arrival.sample.value)), arrival.after);
     uint64_t number = sk_rule_next_serial(editor, 0);
     sk_rule_row_put(editor, SK_RULE_ROW(QUEUE, .id = id, .name = key, .count = 1, .numbers = {number}),
-                    sk_slice_make(bytes, sizeof bytes), arrival.is_late);
+                    sk_slice_make(bytes, sizeof bytes),
+                    (arrival.is_late ? IS_LATE : 0) | (arrival.renews ? RENEWS : 0));
     view->track->queued++;
     editor->keyspace->machine.work += 2;
     return true;
@@ -116,7 +122,7 @@ static bool take_sample(sk_rule_editor *editor, const sk_rule_view *view, const 
     bool is_late = !(track->flags & SK_TRACK_SET_BACK) || sample.time <= track->seen;
     if (!is_late) track->seen = sample.time;
     if (is_late && !late_one_counts(view, event, sample)) return false;
-    return enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, is_late}) && !is_late;
+    return enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, .is_late = is_late}) && !is_late;
 }
 
 // Returns how many are not late.
@@ -259,6 +265,15 @@ static void note_staleness(const sk_rule_view *view, const sk_series_event *even
         view->track->flags |= SK_TRACK_STALE;
 }
 
+static void queue_renewal(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
+                          uint64_t after)
+{
+    if (!(view->track->flags & SK_TRACK_FIRING) || !event->has_arrival_times || view->level < SK_LEVEL_6) return;
+    sk_sample sample = {sk_stamp_renewed_ms(editor->keyspace, event->key), .value = 1};
+    if (sample.time && sample.time >= event->from)
+        (void)enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, .renews = true});
+}
+
 void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
     sk_rule_track *track = view->track;
@@ -275,6 +290,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     const sk_rule_track before = *track;
     follow_clock(editor, view, event);
     note_staleness(view, event, &before);
+    queue_renewal(editor, view, event, after);
     uint64_t late = sk_rule_has_windows(view->rule) ? late_count(view, event) : 0;
     uint64_t taken = late && !view->rule->window_ms ? take_samples(editor, view, event, after) : 0;
     sk_rule_count_add(editor, view->rule->name, SK_RULE_INPUTS, taken);

@@ -26,6 +26,7 @@ typedef struct sk_rule_arrival {
     sk_sample sample;
     uint64_t after; // the samples up to this time came before it
     bool is_late;   // else it is the series' present value
+    bool renews;    // it may be of a new danger, though the series has had no end (site/series/state/stamps.h)
 } sk_rule_arrival;
 
 // The oldest in the rule's queue. `key` is borrowed from the table.

@@ -28,7 +28,7 @@ typedef struct sk_finding {
     double value;
     enum sk_finding_kind kind;
     bool is_dropped; // it does not hold because the rule no longer watches it
-    uint64_t time;   // of the reading that has begun or ended a condition; 0: the present
+    uint64_t time;   // of the reading that has begun, renewed or ended a condition; 0: the present
 } sk_finding;
 
 void sk_finding_name_of(sk_slice set, sk_buffer *out); // replaces `out` by the subject for this label set

@@ -17,7 +17,6 @@
 #include "site/rules/state/review_row.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/state/index.h"
-#include "site/series/state/stamps.h"
 
 // ---- Series ----
 
@@ -69,12 +68,6 @@ static bool may_change_truth(const sk_series_event *event, const sk_rule_track *
            (before->flags & ~track->flags & (SK_TRACK_STALE | SK_TRACK_RAISED_LATE));
 }
 
-static bool renews_alarm(const sk_keyspace *keyspace, const sk_series_event *event, const sk_rule_track *before)
-{
-    return (before->flags & SK_TRACK_FIRING) && event->has_arrival_times && event->level >= SK_LEVEL_6 &&
-           sk_stamp_renewed_ms(keyspace, event->key) >= event->from;
-}
-
 // `had`: the series has a track, which is `before`.
 static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event, bool had,
                         const sk_rule_track *before)
@@ -100,8 +93,7 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     track.depth = sk_rule_row_number(keyspace, SK_RULE_ROW(DEPTH, .id = 0));
     if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
     sk_rule_track_replace(editor, rule->id, event->key, had ? before : NULL, &track);
-    if (follows && ((sk_rule_keeps_truth(rule, event->level) && may_change_truth(event, before, &track)) ||
-                    (rule->severity && renews_alarm(keyspace, event, before)))) {
+    if (follows && sk_rule_keeps_truth(rule, event->level) && may_change_truth(event, before, &track)) {
         if (rule->severity)
             sk_rule_row_put(editor, SK_RULE_ROW(CHANGED, .id = rule->id, .name = event->key), (sk_slice){0}, 0);
         else sk_rule_review_begin(editor, rule->id, 0); // which only brings a step

@@ -10,7 +10,6 @@
 #include "site/rules/step/subjects.h"
 #include "wire/codec.h"
 #include "site/rules/step/wishes.h"
-#include "site/series/state/stamps.h"
 
 enum { ALARM_WORK = 8 };
 
@@ -111,6 +110,7 @@ static bool only_switch(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event
     alarm->flags = SK_ALARM_ACTIVE;
     alarm->id = alarm->due = alarm->lag = alarm->check_at = alarm->shelved_until = 0;
     alarm->value = event.value;
+    if (is_level_6(step)) alarm->since = event.time;
     event.patch = SK_RULE_PATCH_FIRING;
     sk_alarm_put(&step->editor, step->rule->id, alarm);
     sk_wishes_follow_event(step, &event);
@@ -149,6 +149,9 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 
 static bool begin(sk_rule_step *step, sk_alarm *alarm, const sk_rule_event *event)
 {
+    // This takes back an acknowledgement, and overrides what a hand has switched since.
+    if (event->renews && alarm->cause == SK_ALARM_VALUE && has(alarm, SK_ALARM_ACTIVE) && alarm->since < event->time)
+        return fire(step, alarm, *event);
     if (has(alarm, SK_ALARM_ACTIVE | SK_ALARM_WAITING)) return true;
     uint64_t wait_ms = sk_alarm_wait_ms(step, alarm);
     if (!wait_ms) return fire(step, alarm, *event);
@@ -360,24 +363,6 @@ static bool take_first_timer(sk_rule_step *step)
     return found;
 }
 
-// D3 of stamps.h. It takes back an acknowledgement, and overrides what a hand has switched since.
-static bool follow_renewal(sk_rule_step *step, sk_rule_event event)
-{
-    sk_alarm alarm;
-    event.time = sk_stamp_renewed_ms(step->run->keyspace, event.key);
-    if (!event.time) return true;
-    (void)sk_alarm_get(step->run->keyspace, step->rule->id, SK_ALARM_VALUE, event.key, &alarm);
-    bool good = true;
-    if (has(&alarm, SK_ALARM_ACTIVE) && alarm.since < event.time) {
-        good = tell_acts(step, &alarm, event);
-        alarm.since = event.time;
-        event.value = alarm.value;
-        good = good && fire(step, &alarm, event);
-    }
-    sk_alarm_deinit(&alarm);
-    return good;
-}
-
 // False: the step is held.
 static bool follow_subject(sk_rule_step *step, sk_rule_event event, const sk_alarm_subject *subject)
 {
@@ -386,7 +371,6 @@ static bool follow_subject(sk_rule_step *step, sk_rule_event event, const sk_ala
         !sk_alarm_follow(step, &event, sk_alarm_cause_of_subjects(rule), subject->holds))
         return false;
     if (rule->watches != SK_RULE_SERIES && rule->watches != SK_RULE_QUERY) return true;
-    if (rule->watches == SK_RULE_SERIES && !subject->is_gone && !follow_renewal(step, event)) return false;
     if (subject->is_unknown) event.value = NAN;
     return sk_alarm_follow(step, &event, SK_ALARM_ABSENCE, subject->is_unknown);
 }
@@ -403,6 +387,7 @@ static bool take_first_change(sk_rule_step *step)
     if (row.meta) event.kind = "dropped";
     sk_reader time = sk_reader_make(row.bytes);
     if (row.bytes.size) event.time = sk_read_varint(&time);
+    event.renews = row.bytes.size && step->rule->watches == SK_RULE_QUERY;
     if (subject.holds && subject.since) event.time = subject.since;
     if (follow_subject(step, event, &subject))
         sk_rule_row_remove(&step->editor, SK_RULE_ROW(CHANGED, .id = step->rule->id, .name = event.key));

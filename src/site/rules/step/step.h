@@ -95,6 +95,7 @@ typedef struct sk_rule_event {
     uint64_t time, depth;
     double value;
     enum sk_rule_text patch; // 0: none
+    bool renews;             // a condition that holds already begins again
     const char *error;       // not NULL: only this is reported
     const sk_alarm *alarm;   // as the event leaves it; NULL: it is about none
 } sk_rule_event;

@@ -147,6 +147,11 @@ static bool take_arrival(series_visit *visit, const sk_rule_arrival *arrival)
 {
     sk_rule_track *track = &visit->track;
     if (!change_presence(visit, false, arrival->sample.value) || !fire_due(visit, arrival->after + 1)) return false;
+    if (arrival->renews) {
+        sk_rule_event again = {"firing", .time = arrival->sample.time, .value = arrival->sample.value,
+                               .patch = SK_RULE_PATCH_FIRING, .renews = true};
+        return !(track->flags & SK_TRACK_FIRING) || emit_change(visit, again, SK_ALARM_VALUE, true);
+    }
     if (sk_rule_arrival_fires_again(&visit->view, arrival)) {
         sk_sample peak = arrival->sample;
         return emit(visit, (sk_rule_event){.kind = "firing", .time = peak.time, .value = peak.value});

@@ -12,9 +12,11 @@
 //
 // For a danger, such as a leak, a mistake must fall on the safe side:
 //   D1  Its beginning is a reading, whatever its stamp is.
-//   D2  An end that may be a saved state is none. The gateway goes on to send that state under new stamps, so the
-//       danger is then *held*: no end counts until the gateway has itself reported the danger again.
-//   D3  That report may be of a new danger, so it *renews* the old one: its alarms fire again.
+//   D2  The gateway may have begun its run with a saved state, which it sends under new stamps too. So an end that is the
+//       run's first word of the series counts only if the gateway has had its time to repeat such a state (`forgets`),
+//       and the stamp is newer. Otherwise the danger is *held*: no end from the gateway counts.
+//   D3  The gateway's next report of the danger ends the hold. It may be of a new danger, so it *renews* the old one: the
+//       rules fire again. A sample without a stamp, which is a person's, ends the danger at any time.
 #ifndef SK_SITE_SERIES_STATE_STAMPS_H
 #define SK_SITE_SERIES_STATE_STAMPS_H
 
@@ -28,9 +30,9 @@ enum { SK_STAMP_AHEAD_MS = 5000 }; // a stamp that is further ahead of its arriv
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
 // 0: its newest reading has come without one, since the gateway no longer sends them.
 uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
-uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key); // the time of that sample; 0: none
-// The series whose dangers are held. Begin with the index 0.
-bool sk_stamp_next_held(const sk_keyspace *keyspace, uint64_t *index, sk_slice *key);
+uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key); // the time of its report; 0: none
+// The series whose dangers are held, or were until a person ended them. False: there are no more.
+bool sk_stamp_held_at(const sk_keyspace *keyspace, uint64_t index, sk_slice *key);
 // Whether the sample, which has the time of its arrival, is to be stored. Then the series takes its stamp.
 bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sample);
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key);

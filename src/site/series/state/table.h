@@ -17,11 +17,12 @@
 //     POLICY    a policy's name                  -> its settings; the series that its scan has found
 //     SKIPPED   a policy's name                  -> the last series that it could not be applied to; their number
 //     STAMP     a series' key                    -> see stamps.c; from level 6 on
+//     DOUBTED   a series' key                    -> nothing                           a held danger (stamps.h)
 //     EXCESS    a resource in a byte, an account -> an example; the space's clock. See excess.h; from level 5 on
 //     DROPPING  nothing                          -> see drop_oldest.c and redis/keyspace/data.h
 //
 // Work comes first and in the order in which it is done, so the first row shows whether there is any. There are at most
-// seven rows for each series.
+// eight rows for each series.
 #ifndef SK_SITE_SERIES_STATE_TABLE_H
 #define SK_SITE_SERIES_STATE_TABLE_H
 
@@ -35,6 +36,7 @@ enum sk_series_row_kind {
     SK_SERIES_ROW_SCAN = 3,
     SK_SERIES_ROW_RELEASE = 4,
     SK_SERIES_ROW_ABSENCES = 'A',
+    SK_SERIES_ROW_DOUBTED = 'D',
     SK_SERIES_ROW_REMOVED = 'R',
     SK_SERIES_ROW_DESCRIPTION = 'd',
     SK_SERIES_ROW_BUCKETS = 'b',

@@ -1,0 +1,50 @@
+// clear ID (docs/manual/recipes/zigbee2mqtt.md): a person's reading ends the device's dangers.
+#include <stdio.h>
+#include "base/words.h"
+#include "cli/device/words.h"
+#include "kit/device_names.h"
+#include "kit/output.h"
+#include "site/registry/format/danger.h"
+
+static bool may_be_danger(const sk_resp_value *entity)
+{
+    return sk_text_is_among(sk_resp_field(entity, "class")->text, SK_DANGER_CLASSES) &&
+           sk_text_is_among(sk_resp_field(entity, "component")->text, "binary_sensor") &&
+           sk_resp_field(entity, "heard")->integer;
+}
+
+// False: it is off already, or the server has failed.
+static bool turn_off(sk_server *server, sk_slice series)
+{
+    const sk_slice get[] = {sk_slice_text("TS.GET"), series};
+    const sk_slice add[] = {sk_slice_text("TS.ADD"), series, sk_slice_text("*"), sk_slice_text("0")};
+    if (sk_server_call(server, sizeof get / sizeof *get, get) ||
+        !sk_slice_equal(sk_resp_item(server->reply, 1)->text, sk_slice_text("1")))
+        return false;
+    return !sk_server_call(server, sizeof add / sizeof *add, add);
+}
+
+static void clear(sk_device_session *session, sk_arena *arena, const char *id)
+{
+    sk_server *server = &session->server;
+    if (sk_server_ask(server, (const char *const[]){"DEVICE", "ENTITIES", id, NULL})) return;
+    sk_resp_value all = sk_resp_copy(arena, server->reply);
+    int count = 0;
+    for (size_t i = 0; i < all.count && !server->code; i++)
+        count += may_be_danger(&all.items[i]) && turn_off(server, sk_resp_field(&all.items[i], "series")->text);
+    if (server->code) return;
+    if (sk_device_has_flag(session, "--json")) sk_output_json_line("{sssi}", "id", id, "cleared", count);
+    else
+        printf("%s %s.\n", sk_device_called(server, arena, id),
+               count ? "is now clear" : "reports no leak, smoke or gas");
+}
+
+int sk_device_run_clear(sk_device_session *session)
+{
+    const sk_arguments *arguments = session->arguments;
+    if (arguments->count != 2) return sk_cli_usage(arguments->verb, "clear takes one device");
+    sk_arena arena = {0};
+    clear(session, &arena, arguments->list[1]);
+    sk_arena_deinit(&arena);
+    return session->server.code ? sk_server_complain(&session->server) : sk_output_flush(arguments->verb);
+}
