@@ -241,7 +241,8 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
         due_ms = sk_rule_later(due_ms, end_of_wait(hearing, input, route, wait_ms));
         verdict.spans_breaks = due_ms <= now_ms && now_ms + NEAR_MS < route->since_ms + wait_ms;
     }
-    // No valid reading could follow an invalid one while the site was dark.
+    // While the site was dark, no gateway could come back, and no valid reading could follow an invalid one.
+    if (blames_route && route->broken.size) due_ms = sk_rule_later(due_ms, hearing->since_ms + delay_ms);
     if (verdict.reason == SK_IS_INVALID) due_ms = sk_rule_later(due_ms, hearing->since_ms + wait_ms);
     verdict.knowledge = now_ms < end_ms                      ? SK_KNOWN
                         : now_ms < due_ms                    ? SK_WAITS

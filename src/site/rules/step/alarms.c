@@ -319,6 +319,15 @@ static void note_lasting(sk_rule_step *step, sk_alarm *alarm, sk_rule_event even
     sk_alarm_put(&step->editor, step->rule->id, alarm);
 }
 
+// A node that stops publishes its clients' wills, and they cannot come back while the site is dark. So a lost device
+// has its whole time again after an outage.
+static uint64_t heard_enough_at(const sk_rule_step *step, const sk_alarm *alarm)
+{
+    uint64_t resumed_ms = sk_rule_row_number(step->run->keyspace, SK_RULE_ROW(HEARD, .id = 0));
+    bool waits = step->rule->watches == SK_RULE_DEVICES && is_level_6(step) && resumed_ms;
+    return waits ? resumed_ms + sk_alarm_wait_ms(step, alarm) : 1;
+}
+
 // One thing of those that may be due together; the alarm's timer brings the next.
 static void take_timer(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 {
@@ -328,6 +337,9 @@ static void take_timer(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         check_silence(step, alarm, event);
     } else if (is_due(step, alarm->check_at)) {
         note_lasting(step, alarm, event);
+    } else if (has(alarm, SK_ALARM_WAITING) && !is_due(step, heard_enough_at(step, alarm))) {
+        alarm->due = heard_enough_at(step, alarm);
+        sk_alarm_put(&step->editor, step->rule->id, alarm);
     } else if (has(alarm, SK_ALARM_WAITING)) {
         event.time = alarm->began + sk_alarm_wait_ms(step, alarm);
         (void)fire(step, alarm, event);
