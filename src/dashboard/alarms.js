@@ -123,10 +123,12 @@ function drawAlarm(alarm) {
 // `open` is their number, which may be more than a list has.
 /** @param {OpenAlarms} openAlarms @param {number} open @param {boolean} all */
 export function drawAlarms({ alarms, failures }, open, all) {
-  const shown = all ? alarms : alarms.slice(0, SHOWN_AT_FIRST), more = Math.max(open, alarms.length) - shown.length, unseen = alarms.filter(isUnseen);
+  // Alarms that are over leave the first screen to the values. The list still has a first row, to show that they exist.
+  const first = alarms.filter(({ state }, i) => i === 0 || state !== "resolved").slice(0, SHOWN_AT_FIRST);
+  const shown = all ? alarms : first, more = Math.max(open, alarms.length) - shown.length, unseen = alarms.filter(isUnseen);
   const toggle = all ? link({ alarms: null }, "Show fewer", more > 0 && ` (${count(more)} less urgent ones are not listed)`)
     : link({ alarms: "all" }, `Show ${count(more)} more`);
   return (alarms.length > 0 || failures.length > 0) && card("full alarms", null, shown.map(drawAlarm), failures.map(problem),
-    alarms.length > SHOWN_AT_FIRST && make("p", "item row", toggle,
+    alarms.length > first.length && make("p", "item row", toggle,
       unseen.length > 1 && action(unseen.map(toAcknowledge), `Acknowledge all ${count(unseen.length)}`, () => acknowledgeAll(unseen), "small")));
 }

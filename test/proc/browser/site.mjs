@@ -37,6 +37,17 @@ async function forecasts() {
   assert.match(found, /A disk is full in 3 days.\|1 GiBof 8 GiB\|\|.*full in 2 years\|It fills the disk of node 2 first, in 3 days/);
 }
 
+// Of alarms that are over, at most one is shown at first.
+async function resolvedAlarms() {
+  const found = await page.evaluate(async (path) => {
+    const { drawAlarms } = await import(path);
+    const alarms = [1, 2, 3].map((id) => ({ id, rule: "door", series: `d${id}`, text: "Shut", state: "resolved", severity: "warning" }));
+    const card = drawAlarms({ alarms, failures: [] }, 3, false);
+    return [card.querySelectorAll(".alarm").length, card.querySelector(".item a").textContent];
+  }, "./alarms.js");
+  assert.deepEqual(found, [1, "Show 2 more"]);
+}
+
 async function deadSensor() {
   await go("freezer-001", ".lost");
   await shows("#headline", /^freezer-001Lost since/);
@@ -203,5 +214,5 @@ async function onDuty() {
   await shows(".refusals .note", /no permissions/i);
 }
 
-const scenes = [firstPage, forecasts, deadSensor, plots, downsampled, ruleFromQuery, rollout, clients, wholePayload, storm, nodeDies, narrowUser, onDuty];
+const scenes = [firstPage, forecasts, resolvedAlarms, deadSensor, plots, downsampled, ruleFromQuery, rollout, clients, wholePayload, storm, nodeDies, narrowUser, onDuty];
 await finish(atTheDesk(desk), onThePhone(phone), play(scenes));
