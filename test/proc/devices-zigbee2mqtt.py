@@ -135,6 +135,7 @@ def set_up(site: Site, gateway: Gateway) -> None:
     gateway.leak(False)
     wait_for("the first readings", lambda: site.count(series("water_leak", CELLAR)) and site.count(series("temperature", FREEZER)), every_s=0.2)
     site.ask("RULE", "CREATE", "leak", "WHEN", "water_leak == 1", "DESIRE", f"zigbee2mqtt_{hardware(VALVE)}", '{"switch":"off"}', '{"switch":"on"}')
+    skein("device", "clear", "nobody", "--addr", site.address(3), code=1)
     check(b"gateways/" not in site.ask("NODE", "REPORT"), "the status finds fault with the recipe")
 
 

@@ -27,6 +27,11 @@ static bool turn_off(sk_server *server, sk_slice series)
 static void clear(sk_device_session *session, sk_arena *arena, const char *id)
 {
     sk_server *server = &session->server;
+    if (sk_server_ask(server, (const char *const[]){"DEVICE", "GET", id, NULL})) return;
+    if (!server->reply->count) {
+        sk_server_fail(server, SK_EXIT_FAILED, sk_slice_text("no such device"));
+        return;
+    }
     if (sk_server_ask(server, (const char *const[]){"DEVICE", "ENTITIES", id, NULL})) return;
     sk_resp_value all = sk_resp_copy(arena, server->reply);
     int count = 0;
