@@ -1,5 +1,5 @@
 // A device whose "offline" its gateway has dropped becomes lost by the gateway's timeout, and a live one does not.
-#include "site/registry/state/table.h"
+#include "site/registry/state/zigbee2mqtt.h"
 #include "test/support/mqtt_site.h"
 
 #define SETTINGS                                                                     \
@@ -83,6 +83,8 @@ static void silent_devices_are_given_up(void **state)
     say(s, "stick/bridge/%s", "info", SETTINGS, true);
     say(s, "stick/bridge/%s", "devices", MAINS, true);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) announce(s, names[i]);
+    assert_int_equal(sk_zigbee_timeout_ms(node_of(s, 1)->broker.keyspace, sk_slice_text("pinged")),
+                     (6 + 300 + 25) * 1000);
 
     // An outage that outlasts the timeout of six seconds. The gateway may have heard them all meanwhile.
     drop(s, &s->devices[0]);

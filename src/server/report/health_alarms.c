@@ -94,7 +94,7 @@ bool sk_health_alarms_find(sk_health_finder *finder, const sk_keyspace *keyspace
     for (sk_excess_walk walk = {0}; sk_shares_next_excess(node, &walk);)
         sk_promises_add(&list, sk_shares_alarm(node, &walk, &list));
     sk_promises_add_order_alarms(node->broker.keyspace, &list);
-    sk_promises_add_danger_alarms(node->broker.keyspace, &list);
+    sk_promises_add_gateway_alarms(node->broker.keyspace, &list);
     // An order would wait for the log, and then raise an alarm for what is over.
     bool can_tell = !list.no_writes;
     for (size_t i = 0; can_tell && i < list.rows.count; i++) {

@@ -74,11 +74,11 @@ void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local
     judge_retention(keyspace, local, out);
 }
 
-void sk_promises_add_danger_alarms(const sk_keyspace *keyspace, sk_promises *out)
+static void add_held_dangers(const sk_keyspace *keyspace, sk_promises *out)
 {
     sk_series series;
     sk_slice key;
-    for (uint64_t i = 0; keyspace && sk_stamp_held_at(keyspace, i, &key); i++) {
+    for (uint64_t i = 0; sk_stamp_held_at(keyspace, i, &key); i++) {
         sk_series_store store = sk_series_store_of(keyspace);
         if (!sk_series_get(&store, key, &series) || series.newest.value == 0 ||
             sk_series_retired_since(keyspace, key, &series))
@@ -94,4 +94,25 @@ void sk_promises_add_danger_alarms(const sk_keyspace *keyspace, sk_promises *out
                               sk_promises_print(out, "gateways/held/%.*s", (int)key.size, (const char *)key.data),
                               "An all-clear is in doubt", text});
     }
+}
+
+static void add_old_files(const sk_keyspace *keyspace, sk_promises *out)
+{
+    sk_buffer topic = {0};
+    for (sk_slice id = {0}; sk_zigbee_next_state_topic(keyspace, &id, &topic);) {
+        if (!sk_availability_has_old_file(keyspace, sk_buffer_slice(&topic))) continue;
+        const char *name =
+            sk_promises_print(out, "gateways/state_file/%.*s", (int)topic.size, (const char *)topic.data);
+        sk_promises_add(out, (sk_promise){SK_PROMISE_BROKEN, name, "Zigbee2MQTT sends old states",
+                                          "Zigbee2MQTT sends old states as if they were new: stop it, delete the file "
+                                          "state.json beside its configuration.yaml, and start it"});
+    }
+    sk_buffer_deinit(&topic);
+}
+
+void sk_promises_add_gateway_alarms(const sk_keyspace *keyspace, sk_promises *out)
+{
+    if (!keyspace) return;
+    add_held_dangers(keyspace, out);
+    add_old_files(keyspace, out);
 }

@@ -7,7 +7,7 @@
 
 // They wake nobody, and the settings are long to read. So only a report has them. `keyspace` may be NULL.
 void sk_promises_judge_gateways(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out);
-// `gateways/held/SERIES`, for the rule `health` only: a danger is held (site/series/state/stamps.h).
-void sk_promises_add_danger_alarms(const sk_keyspace *keyspace, sk_promises *out);
+// For the rule `health` only: `gateways/held/SERIES` (site/series/state/stamps.h), and `gateways/state_file/TOPIC`.
+void sk_promises_add_gateway_alarms(const sk_keyspace *keyspace, sk_promises *out);
 
 #endif

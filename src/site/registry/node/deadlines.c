@@ -7,6 +7,7 @@
 #include "node/members/wall.h"
 #include "site/broker/node/lanes.h"
 #include "site/registry/state/apply.h"
+#include "site/registry/state/availability.h"
 #include "site/registry/state/zigbee2mqtt.h"
 
 // Its settings are long to read, so its devices do not all have their turn at once.
@@ -82,6 +83,18 @@ static bool find_device(const sk_keyspace *keyspace, sk_slice topic, sk_slice *i
            sk_device_get(keyspace, *id, &device) && sk_slice_equal(device.fields[SK_DEVICE_WATCHED], topic);
 }
 
+// A gateway that saves its states is known by its settings.
+static void notice_saved_state(sk_devices *devices, sk_slice id)
+{
+    sk_broker *broker = devices->broker;
+    if (broker->env->level < SK_LEVEL_6 || sk_mqtt_lane_is_full(broker, &broker->log) ||
+        sk_availability_has_old_file(broker->keyspace, sk_zigbee_state_topic(broker->keyspace, id)) ||
+        !sk_zigbee_forgets(broker->keyspace, id, &(uint64_t){0}))
+        return;
+    devices->notices++;
+    sk_mqtt_log_add(broker, SK_MQTT_RECORD(STEP_PRESENCE, .notice = SK_DEVICE_SAVED, .name = id));
+}
+
 bool sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message)
 {
     const sk_keyspace *keyspace = devices->broker->keyspace;
@@ -92,6 +105,9 @@ bool sk_deadlines_hear(sk_devices *devices, const sk_mqtt_message *message)
         if (is_new) begin_gateway(devices, message->topic, message->publisher, message->account);
         return is_new;
     }
+    // At its very first start, a gateway says "online" before it is known as one.
+    if (sk_zigbee_is_saved(message->payload) && find_device(keyspace, message->topic, &id))
+        notice_saved_state(devices, id);
     if (!devices->gateways.count || !find_device(keyspace, message->topic, &id)) return false;
     life_sign sign = sign_of(devices, id);
     uint64_t stamp_ms = sk_json_read(message->payload, &json) ? sk_zigbee_stamp(json) : 0;

@@ -16,6 +16,7 @@ enum sk_device_notice {
     SK_DEVICE_REPORTS = 7,  // it is lost, yet a reading has come from the account that the step has; level 6
     SK_DEVICE_MEASURES = 8, // likewise, and its stamp shows that the gateway has just heard the device
     SK_DEVICE_GIVEN_UP = 9, // it is online, yet the gateway with that account has given it up; level 6
+    SK_DEVICE_SAVED = 10,   // its gateway saves no states, yet has sent a saved one; level 6
 };
 
 enum { SK_DEVICE_HASH_SIZE = 64 }; // SK_MQTT_STEP_ENROL has two: of the invitation's token, and of the device's secret

@@ -31,6 +31,7 @@ typedef struct last_word {
     sk_slice told;    // the last device that has followed, while others have not
     enum word_correction correction;
     uint64_t clock_ms; // the space's, when it was said; 0: not known
+    bool has_old_file; // of a Zigbee2MQTT: it has sent a saved state since
     uint64_t hash;     // 0: the next message is news, whatever it is
 } last_word;
 
@@ -52,6 +53,7 @@ static bool load_word(const sk_keyspace *keyspace, sk_slice topic, last_word *ou
         out->told = sk_read_sized(&in);
         out->correction = sk_read_u8(&in);
         out->clock_ms = sk_read_varint(&in);
+        out->has_old_file = sk_read_u8(&in);
         out->hash = row.meta;
     } else if (is_watched && sk_mqtt_retained_get(keyspace, NULL, topic, &retained)) {
         *out = (last_word){.payload = if_short(retained.message.payload), .account = retained.message.account};
@@ -67,6 +69,7 @@ static void store_word(sk_keyspace *keyspace, sk_slice topic, const last_word *w
     sk_write_sized(&bytes, word->told);
     sk_write_u8(&bytes, (uint8_t)word->correction);
     sk_write_varint(&bytes, word->clock_ms);
+    sk_write_u8(&bytes, word->has_old_file);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), sk_buffer_slice(&bytes), word->hash);
     sk_buffer_deinit(&bytes);
 }
@@ -77,6 +80,8 @@ sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic)
     return load_word(keyspace, topic, &word) ? word.payload : (sk_slice){0};
 }
 
+// ---- Zigbee2MQTT's saved states ----
+
 // The space's clock does not jump when the time is set, as it often is soon after a power cut.
 bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id)
 {
@@ -84,6 +89,24 @@ bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id)
     sk_slice topic = sk_zigbee_state_topic(keyspace, id);
     return !topic.size || !load_word(keyspace, topic, &word) || !word.clock_ms ||
            word.clock_ms + SK_ZIGBEE_REPEATS_MS <= keyspace->clock_ms;
+}
+
+bool sk_availability_has_old_file(const sk_keyspace *keyspace, sk_slice topic)
+{
+    last_word word;
+    return load_word(keyspace, topic, &word) && word.has_old_file;
+}
+
+void sk_availability_note_old_file(sk_keyspace *keyspace, sk_slice id)
+{
+    last_word word;
+    sk_buffer topic = {0};
+    sk_buffer_set(&topic, sk_zigbee_state_topic(keyspace, id));
+    if (topic.size && load_word(keyspace, sk_buffer_slice(&topic), &word)) {
+        word.has_old_file = true;
+        store_word(keyspace, sk_buffer_slice(&topic), &word);
+    }
+    sk_buffer_deinit(&topic);
 }
 
 // ---- One device ----

@@ -71,6 +71,15 @@ uint64_t sk_zigbee_stamp(sk_slice json)
     return is_time && time_ms > 0 ? (uint64_t)time_ms : 0;
 }
 
+// It saves no `linkquality`, so that is null until it has heard the device. Only the device can have told of its battery.
+// Most messages are not worth parsing for this.
+bool sk_zigbee_is_saved(sk_slice payload)
+{
+    static const char unheard[] = "\"linkquality\":null";
+    return payload.size >= sizeof unheard && memmem(payload.data, payload.size, unheard, strlen(unheard)) &&
+           sk_json_read(payload, &payload) && sk_json_type_of(member(payload, "battery")) == SK_JSON_NUMBER;
+}
+
 // ---- A device's gateway ----
 
 static bool has_state_suffix(sk_slice topic)
@@ -179,10 +188,20 @@ static sk_slice address_of(const sk_keyspace *keyspace, sk_slice id)
     return sk_text_begins(hardware, sk_slice_text(DEVICE_ID)) ? sk_text_after(hardware, strlen(DEVICE_ID)) : hardware;
 }
 
+// After its timeout, a device on mains power still waits for its turn to be pinged. Each device before it may be one that
+// does not answer, which takes two attempts of ten seconds, and two pauses.
+static uint64_t ping_wait_ms(sk_slice devices)
+{
+    enum { LEAST_MS = 5 * 60 * 1000, TURN_MS = 25 * 1000 };
+    uint64_t wait_ms = LEAST_MS;
+    if (sk_json_type_of(devices) != SK_JSON_OBJECT) return wait_ms;
+    for (sk_slice own; sk_json_next(&devices, NULL, &own);) wait_ms += TURN_MS;
+    return wait_ms;
+}
+
 // The gateway does not watch a device that has no availability topic of its own.
 uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id)
 {
-    enum { PING_MINUTES = 5 }; // After its timeout, a device on mains power still waits for its turn to be pinged.
     enum { MINUTES_MAX = 1000 * 1000 };
     sk_mqtt_retained info;
     sk_zigbee_settings settings;
@@ -200,7 +219,8 @@ uint64_t sk_zigbee_timeout_ms(const sk_keyspace *keyspace, sk_slice id)
     bool has_timeout = read_timeout(member(own, "availability"), &minutes) ||
                        read_timeout(member(member(config, "device_options"), "availability"), &minutes) ||
                        read_timeout(member(member(config, "availability"), is_pinged ? "active" : "passive"), &minutes);
-    return has_timeout && minutes < MINUTES_MAX ? (uint64_t)((minutes + (is_pinged ? PING_MINUTES : 0)) * 60000) : 0;
+    if (!has_timeout || minutes >= MINUTES_MAX) return 0;
+    return (uint64_t)(minutes * 60000) + (is_pinged ? ping_wait_ms(member(config, "devices")) : 0);
 }
 
 sk_zigbee_reading sk_zigbee_last_reading(const sk_keyspace *keyspace, sk_slice id)

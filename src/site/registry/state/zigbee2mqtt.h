@@ -53,6 +53,7 @@ typedef struct sk_zigbee_reading {
     uint64_t stamp_ms, arrival_ms; // by the gateway's clock, and by the site's
 } sk_zigbee_reading;
 
+bool sk_zigbee_is_saved(sk_slice payload); // true: this state is certainly from before the gateway's start
 bool sk_zigbee_is_state_topic(const sk_keyspace *keyspace, sk_slice topic); // of a gateway that has devices here
 sk_slice sk_zigbee_state_topic(const sk_keyspace *keyspace, sk_slice id);   // of its gateway; borrowed from the table
 sk_zigbee_reading sk_zigbee_last_reading(const sk_keyspace *keyspace, sk_slice id); // zeroed: none has a stamp
