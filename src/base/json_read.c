@@ -1,5 +1,7 @@
 #include "base/json_read.h"
 
+#include <endian.h>
+
 #include "base/text.h"
 
 // ---- Checking. Each function takes what it is named after off `rest`, or returns false ----
@@ -74,12 +76,26 @@ static bool is_plain(uint8_t byte)
     return byte >= ' ' && byte < 0x80 && byte != '"' && byte != '\\';
 }
 
+// How many plain bytes it begins with. Eight at a time: a borrow can mark a byte wrongly only behind one that is marked.
+static inline size_t count_plain(sk_slice text)
+{
+    const uint64_t ones = 0x0101010101010101u;
+    size_t count = 0;
+    for (uint64_t word; text.size - count >= sizeof word; count += sizeof word) {
+        memcpy(&word, text.data + count, sizeof word);
+        word = le64toh(word);
+        uint64_t marks = word | (word - ones * ' ') | ((word ^ ones * '"') - ones) | ((word ^ ones * '\\') - ones);
+        if (marks & ones << 7) return count + (size_t)__builtin_ctzll(marks & ones << 7) / 8;
+    }
+    while (count < text.size && is_plain(text.data[count])) count++;
+    return count;
+}
+
 static bool take_string(sk_slice *rest)
 {
     if (!sk_text_take(rest, "\"")) return false;
-    size_t plain = 0;
-    while (plain < rest->size && is_plain(rest->data[plain])) plain++;
-    *rest = sk_text_after(*rest, plain);
+    *rest = sk_text_after(*rest, count_plain(*rest));
+    if (sk_text_take(rest, "\"")) return true;
     for (uint32_t point; take_character(rest, &point);) continue;
     return sk_text_take(rest, "\"");
 }

@@ -249,6 +249,31 @@ bool sk_leaf_overwrite(sk_leaf *leaf, uint32_t index, const sk_entry *entry)
     return true;
 }
 
+bool sk_leaf_lengthen(sk_leaf *leaf, uint32_t index, sk_slice bytes)
+{
+    uint16_t *slot = &sk_leaf_slots(leaf)[index];
+    uint8_t *cell = (uint8_t *)leaf + *slot;
+    sk_slice key, old;
+    if (*slot != leaf->heap || !sk_cell_is_plain(cell)) return false;
+    sk_plain_cell_get(cell, &key, &old);
+    size_t more = bytes.size - old.size;
+    if (bytes.size <= old.size || bytes.size > SK_VALUE_INLINE_MAX || (bytes.size < 128) != (old.size < 128))
+        return false;
+    if (more > room(leaf) || sk_leaf_bytes(leaf) + more > SK_LEAF_BYTES_MAX) return false;
+    *slot = leaf->heap = (uint16_t)(leaf->heap - more);
+    uint8_t *at = (uint8_t *)memmove(cell - more, cell, 2 + key.size) + 2 + key.size;
+    *at++ = (uint8_t)(bytes.size < 128 ? bytes.size : bytes.size | 0x80);
+    if (bytes.size >= 128) *at++ = (uint8_t)(bytes.size >> 7);
+    memcpy(at, bytes.data, bytes.size);
+    verify(leaf);
+    return true;
+}
+
+sk_leaf *sk_leaf_reserve(sk_leaf *leaf, size_t bytes)
+{
+    return sk_leaf_bytes(leaf) + room(leaf) < bytes ? move(leaf, bytes) : leaf;
+}
+
 sk_leaf *sk_leaf_shrink(sk_leaf *leaf)
 {
     size_t unused = room(leaf) + leaf->dead;

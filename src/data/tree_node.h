@@ -220,6 +220,20 @@ static inline sk_slice sk_cell_key(const uint8_t *cell)
     return (cell[0] & SK_CELL_KEY_MOVED) || cell[1] >= 128 ? sk_cell_any_key(cell) : sk_slice_make(cell + 2, cell[1]);
 }
 
+// A *plain* cell has no tag, meta or blob, and a key of less than 128 bytes.
+static inline bool sk_cell_is_plain(const uint8_t *cell)
+{
+    return !cell[0] && cell[1] < 128;
+}
+
+static inline void sk_plain_cell_get(const uint8_t *cell, sk_slice *key, sk_slice *bytes)
+{
+    const uint8_t *size = cell + 2 + cell[1];
+    *key = sk_slice_make(cell + 2, cell[1]);
+    *bytes = *size < 128 ? sk_slice_make(size + 1, *size)
+                         : sk_slice_make(size + 2, (size[0] & 0x7fu) | (size_t)size[1] << 7);
+}
+
 bool sk_cell_change_meta(uint8_t *cell, uint64_t meta);          // in place; false: the cell's size would change
 bool sk_cell_change_value(uint8_t *cell, const sk_value *value); // likewise; also false for a blob or another tag
 // Moves a key or value that is too large for a cell into a blob.
@@ -259,8 +273,11 @@ void sk_leaf_vacate(sk_leaf *leaf, uint32_t index, sk_entry *entry);
 void sk_leaf_close_up(sk_leaf *leaf, uint32_t index, uint32_t count);
 // The entry's cell is written anew in its place; false if it has no room there. Blobs as with cut.
 bool sk_leaf_overwrite(sk_leaf *leaf, uint32_t index, const sk_entry *entry);
-sk_leaf *sk_leaf_shrink(sk_leaf *leaf); // gives memory back when it pays; returns where the leaf is
-sk_leaf *sk_leaf_fit(sk_leaf *leaf);    // gives all back that it can
+// The same for a plain cell that is the lowest, and gets more bytes than it has. False: that is not the case.
+bool sk_leaf_lengthen(sk_leaf *leaf, uint32_t index, sk_slice bytes);
+sk_leaf *sk_leaf_reserve(sk_leaf *leaf, size_t bytes); // for slots and cells in all; returns where the leaf is
+sk_leaf *sk_leaf_shrink(sk_leaf *leaf);                // gives memory back when it pays; returns where the leaf is
+sk_leaf *sk_leaf_fit(sk_leaf *leaf);                   // gives all back that it can
 void sk_leaf_check(const sk_leaf *leaf);
 
 // ---- tree_cells.c ----

@@ -3,7 +3,6 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/numbers.h"
-#include "data/tree_memo.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/hash.h"
 #include "redis/keyspace/packed.h"
@@ -69,11 +68,6 @@ bool sk_keyspace_look(const sk_keyspace *keyspace, sk_slice key, sk_value *out)
 static bool look_again(sk_keyspace *keyspace, sk_slice key, sk_tree_place *place, sk_value *out)
 {
     return sk_tree_look_again(&keyspace->keys, key, &keyspace->guess, place, out) && is_live(keyspace, out);
-}
-
-bool sk_keyspace_look_to_take(sk_keyspace *keyspace, sk_slice key, sk_value *out)
-{
-    return sk_tree_recall(&keyspace->keys, key, &keyspace->guess, out) && is_live(keyspace, out);
 }
 
 bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out)
@@ -197,6 +191,23 @@ void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value)
     keyspace->changes += new;
 }
 
+static sk_branch *take_found(sk_keyspace *keyspace, sk_slice key, sk_tree_place *place, const sk_value *value)
+{
+    keyspace->deadline_set |= keyspace->deadline_given;
+    keyspace->content_before = keyspace->content;
+    count_out(keyspace, key, value);
+    return sk_tree_own_branch(&keyspace->keys, place);
+}
+
+void sk_collection_begin_at(sk_keyspace *keyspace, sk_slice key, sk_tree_place *place, const sk_value *value)
+{
+    SK_ASSERT(!keyspace->changing && !sk_is_packed(value));
+    sk_keyspace_touch(keyspace, key);
+    keyspace->changing = take_found(keyspace, key, place, value);
+    keyspace->changing_key = key;
+    keyspace->changing_type = value->tag & SK_TYPE_MASK;
+}
+
 sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type)
 {
     sk_keyspace_touch(keyspace, key);
@@ -208,10 +219,7 @@ sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key, enum sk_
         sk_recent_unpack(keyspace, key, &value);
         sk_tree_look(&keyspace->keys, key, &place, &value);
     }
-    keyspace->deadline_set |= keyspace->deadline_given;
-    keyspace->content_before = keyspace->content;
-    count_out(keyspace, key, &value);
-    return sk_tree_own_branch(&keyspace->keys, &place);
+    return take_found(keyspace, key, &place, &value);
 }
 
 void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch)

@@ -28,6 +28,10 @@ enum sk_string_form {
     SK_FORM_MASK = 0xf0,
 };
 
+// What parts remember of the state, so that a reading need not search for it again. Each is one block, made at its first
+// use. None may change what an entry does.
+enum sk_cache { SK_CACHE_SERIES, SK_CACHE_RULES, SK_CACHE_UPLINKS, SK_CACHES };
+
 struct sk_keyspace {
     sk_machine machine; // first
     sk_keyspace_limits limits;
@@ -66,6 +70,8 @@ struct sk_keyspace {
     sk_buffer expired_key;
     // No part of the state either.
     bool is_default, querying;
+    bool is_appending; // see site/series/state/append.h
+    void *caches[SK_CACHES];
     sk_tree_guess guess;    // where in `keys` the collection is that was opened last
     sk_buffer *part_events; // from the part that has `apply` to its share of this node; NULL: nobody listens
     const void *part_local; // and what that share lets its reads see
@@ -125,8 +131,6 @@ uint64_t sk_entry_bytes_in_series(sk_slice key, const sk_value *value); // its p
 bool sk_keyspace_find(sk_keyspace *keyspace, sk_slice key, sk_value *out);
 // the same, not counted as a hit or miss
 bool sk_keyspace_look(const sk_keyspace *keyspace, sk_slice key, sk_value *out);
-// the same, before sk_keyspace_take_branch, which then need not search
-bool sk_keyspace_look_to_take(sk_keyspace *keyspace, sk_slice key, sk_value *out);
 // Inserts or replaces value, tag and deadline. `key` and `value.bytes` may be borrowed from the key space. A deadline
 // that is not after the clock removes the key.
 void sk_keyspace_put(sk_keyspace *keyspace, sk_slice key, sk_value value);
@@ -141,6 +145,8 @@ void sk_keyspace_keep_only(sk_keyspace *keyspace, sk_tree kept);
 // Take a key's branch for writing (NULL: it is not live), and give it back afterwards. For collection.c.
 sk_branch *sk_keyspace_take_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type);
 void sk_keyspace_give_branch(sk_keyspace *keyspace, sk_slice key, enum sk_key_type type, sk_branch *branch);
+// As sk_collection_begin, for a live key that was just found at this place, and is not packed.
+void sk_collection_begin_at(sk_keyspace *keyspace, sk_slice key, sk_tree_place *place, const sk_value *value);
 uint64_t sk_value_weight(const sk_value *value); // logical bytes, of a collection all that is in it
 
 // By a transaction across spaces (commit/prepared.h).
@@ -205,6 +211,9 @@ int64_t sk_call_left_ms(const sk_command_call *call, uint64_t deadline);
 enum sk_found sk_call_string(sk_command_call *call, sk_slice key, sk_value *out);
 // False: a part forbids the command, or the space is full and it may add memory; the error has been replied.
 bool sk_call_may_run(sk_command_call *call);
+// A write that a part makes within an entry, of arguments that it has at hand. It is admitted, counted and reported like
+// a client's command, but `work` runs in place of the command's function, and need not reply. A refusal is replied.
+void sk_keyspace_apply_call(sk_command_call *call, sk_command_run *work);
 // Whether a string may grow to `size` + `more` bytes, of which `claimed` are not in the command. False after replying
 // an error. Depends only on replicated state.
 bool sk_call_may_grow(sk_command_call *call, uint64_t size, uint64_t more, uint64_t claimed);

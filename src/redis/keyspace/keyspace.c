@@ -56,6 +56,15 @@ static void give_back_scratch(sk_keyspace *keyspace)
     sk_buffer_reset(&keyspace->expired_key, SCRATCH_KEPT_MAX);
 }
 
+static void run_call(sk_command_call *call, sk_command_run *work)
+{
+    sk_keyspace *keyspace = call->keyspace;
+    keyspace->deadline_given = false;
+    sk_keyspace_report(keyspace, call);
+    sk_call_run(call, &keyspace->machine, work);
+    sk_keyspace_report(keyspace, NULL);
+}
+
 static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_context *context, const sk_request *request,
                                    uint32_t forbidden, sk_buffer *out)
 {
@@ -71,10 +80,7 @@ static sk_machine_job *run_request(sk_keyspace *keyspace, const sk_command_conte
     if (!sk_call_may_run(&call)) return NULL;
     if (forbidden & SK_COMMAND_WRITE) sk_eviction_read(keyspace, request);
     size_t before = out->size;
-    keyspace->deadline_given = false;
-    sk_keyspace_report(keyspace, &call);
-    sk_call_run(&call, &keyspace->machine, call.command->run);
-    sk_keyspace_report(keyspace, NULL);
+    run_call(&call, call.command->run);
     SK_ASSERT(call.job || out->size > before || call.reply.over);
     return call.job;
 }
@@ -188,6 +194,18 @@ static void apply(sk_machine *machine, const sk_command_context *context, sk_sli
     else if (sk_is_transaction(command)) is_clients = apply_all(keyspace, context, command, reply);
     else apply_one(keyspace, context, command, reply);
     machine->stored += is_clients && keyspace->content != content && !is_bookkeeping(command);
+    sk_keyspace_report(keyspace, NULL);
+    give_back_scratch(keyspace);
+}
+
+void sk_keyspace_apply_call(sk_command_call *call, sk_command_run *work)
+{
+    sk_keyspace *keyspace = call->keyspace;
+    uint64_t content = keyspace->content;
+    SK_ASSERT(call->context->is_part && (call->command->flags & SK_COMMAND_WRITE));
+    call->values = &sk_ordered_values;
+    if (sk_call_may_run(call)) run_call(call, work);
+    keyspace->machine.stored += keyspace->content != content;
     sk_keyspace_report(keyspace, NULL);
     give_back_scratch(keyspace);
 }
@@ -381,7 +399,7 @@ uint64_t sk_keyspace_weight(const sk_machine *machine, const sk_command *command
 
 sk_keyspace *sk_keyspace_fork(sk_keyspace *keyspace, sk_tree_garbage *garbage)
 {
-    SK_ASSERT(!keyspace->changing);
+    SK_ASSERT(!keyspace->changing && !keyspace->is_appending);
     sk_keyspace *fork = sk_alloc_zeroed(sizeof *fork);
     fork->machine.ops = keyspace->machine.ops;
     fork->garbage = garbage ? garbage : &fork->own_garbage;
@@ -429,6 +447,8 @@ void sk_keyspace_exchange(sk_keyspace *keyspace, sk_keyspace *fork)
     EXCHANGE(recent);
     EXCHANGE(index);
     EXCHANGE(metadata);
+    for (enum sk_table table = 0; table < SK_TABLES; table++) // each keeps its caches
+        keyspace->metadata.unwritten[table] = fork->metadata.unwritten[table] = 0;
     EXCHANGE(clock_ms);
     EXCHANGE(changes);
     EXCHANGE(content);
@@ -458,6 +478,7 @@ static void close_keyspace(sk_machine *machine)
     sk_tree_drop(&keyspace->index.due);
     sk_metadata_drop(&keyspace->metadata);
     sk_tree_garbage_deinit(&keyspace->own_garbage);
+    for (enum sk_cache cache = 0; cache < SK_CACHES; cache++) sk_free(keyspace->caches[cache]);
     sk_buffer_deinit(&keyspace->journal);
     sk_buffer_deinit(&keyspace->scratch);
     sk_buffer_deinit(&keyspace->name_key);

@@ -21,6 +21,7 @@ sk_metadata sk_metadata_snapshot(sk_metadata *metadata, sk_tree_garbage *garbage
     for (enum sk_table table = 0; table < SK_TABLES; table++) {
         copy.tables[table] = sk_tree_snapshot(&metadata->tables[table]);
         copy.tables[table].garbage = garbage;
+        copy.unwritten[table] = 0;
     }
     return copy;
 }
@@ -52,6 +53,11 @@ static uint64_t entry_hash(sk_slice key, const sk_value *value)
     return hash_with(sk_hash64(0, key.data, key.size), value);
 }
 
+static void unmark(sk_metadata *metadata, enum sk_table table, sk_slice key)
+{
+    if (key.size) metadata->unwritten[table] &= ~SK_LETTER(key.data[0]);
+}
+
 static bool look(const sk_tree *tree, sk_slice key, sk_tree_guess *guess, sk_tree_place *place, sk_value *out)
 {
     return guess ? sk_tree_look_near(tree, key, guess, place, out) : sk_tree_look(tree, key, place, out);
@@ -63,11 +69,12 @@ void sk_metadata_put(sk_metadata *metadata, enum sk_table table, sk_slice key, s
 }
 
 // `old` counts only if the place was found.
-static void put_at(sk_metadata *metadata, enum sk_table table, const sk_tree_place *place, const sk_value *old,
-                   sk_slice key, sk_value value)
+void sk_metadata_put_at(sk_metadata *metadata, enum sk_table table, const sk_tree_place *place, const sk_value *old,
+                        sk_slice key, sk_value value)
 {
     uint64_t of_key = sk_hash64(0, key.data, key.size);
     metadata->content[table] += hash_with(of_key, &value) - (place->found ? hash_with(of_key, old) : 0);
+    unmark(metadata, table, key);
     sk_tree_put_at(&metadata->tables[table], place, key, value);
 }
 
@@ -77,7 +84,7 @@ void sk_metadata_put_near(sk_metadata *metadata, enum sk_table table, sk_tree_gu
     sk_value old;
     sk_tree_place place;
     look(&metadata->tables[table], key, guess, &place, &old);
-    put_at(metadata, table, &place, &old, key, (sk_value){.bytes = bytes, .meta = number});
+    sk_metadata_put_at(metadata, table, &place, &old, key, (sk_value){.bytes = bytes, .meta = number});
 }
 
 void sk_metadata_put_again(sk_metadata *metadata, enum sk_table table, sk_tree_guess *guess, sk_slice key,
@@ -86,7 +93,7 @@ void sk_metadata_put_again(sk_metadata *metadata, enum sk_table table, sk_tree_g
     sk_value old;
     sk_tree_place place;
     sk_tree_look_again(&metadata->tables[table], key, guess, &place, &old);
-    put_at(metadata, table, &place, &old, key, (sk_value){.bytes = bytes, .meta = number});
+    sk_metadata_put_at(metadata, table, &place, &old, key, (sk_value){.bytes = bytes, .meta = number});
 }
 
 void sk_metadata_put_copy(sk_metadata *metadata, sk_slice name, sk_value collection)
@@ -94,7 +101,7 @@ void sk_metadata_put_copy(sk_metadata *metadata, sk_slice name, sk_value collect
     sk_value old;
     sk_tree_place place;
     sk_tree_look(&metadata->tables[SK_TABLE_COPIES], name, &place, &old);
-    put_at(metadata, SK_TABLE_COPIES, &place, &old, name, collection);
+    sk_metadata_put_at(metadata, SK_TABLE_COPIES, &place, &old, name, collection);
 }
 
 size_t sk_metadata_remove(sk_metadata *metadata, enum sk_table table, sk_slice key)
@@ -108,6 +115,7 @@ size_t sk_metadata_remove_near(sk_metadata *metadata, enum sk_table table, sk_tr
     sk_tree_place place;
     if (!look(&metadata->tables[table], key, guess, &place, &old)) return 0;
     metadata->content[table] -= entry_hash(key, &old);
+    unmark(metadata, table, key);
     sk_tree_remove_at(&metadata->tables[table], &place);
     return old.bytes.size;
 }
@@ -128,6 +136,7 @@ static void on_leaving(void *context, sk_slice key, const sk_value *value)
 sk_metadata_removed sk_metadata_sweep(sk_metadata *metadata, enum sk_table table, const sk_slice *keys, size_t count)
 {
     sweep self = {.content = &metadata->content[table]};
+    metadata->unwritten[table] = 0;
     sk_tree_sweep(&metadata->tables[table], keys, count, on_leaving, &self);
     return self.removed;
 }
@@ -135,7 +144,7 @@ sk_metadata_removed sk_metadata_sweep(sk_metadata *metadata, enum sk_table table
 void sk_metadata_clear(sk_metadata *metadata, enum sk_table table)
 {
     sk_tree_drop(&metadata->tables[table]);
-    metadata->content[table] = 0;
+    metadata->content[table] = metadata->unwritten[table] = 0;
 }
 
 void sk_metadata_move(sk_metadata *metadata, enum sk_table from, enum sk_table to)

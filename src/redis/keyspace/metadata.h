@@ -36,8 +36,9 @@ enum sk_table {
 };
 
 typedef struct sk_metadata {
-    sk_tree tables[SK_TABLES];   // read them directly, write them with the functions below
-    uint64_t content[SK_TABLES]; // sum of a hash of each entry
+    sk_tree tables[SK_TABLES];     // read them directly, write them with the functions below
+    uint64_t content[SK_TABLES];   // sum of a hash of each entry
+    uint64_t unwritten[SK_TABLES]; // no part of the state: the marks of letters, below
 } sk_metadata;
 
 void sk_metadata_init(sk_metadata *metadata, sk_tree_garbage *garbage);
@@ -57,6 +58,9 @@ size_t sk_metadata_remove_near(sk_metadata *metadata, enum sk_table table, sk_tr
 // For a key that was just looked up with this guess.
 void sk_metadata_put_again(sk_metadata *metadata, enum sk_table table, sk_tree_guess *guess, sk_slice key,
                            sk_slice bytes, uint64_t number);
+// For a key that was just found at this place, with the value `old`.
+void sk_metadata_put_at(sk_metadata *metadata, enum sk_table table, const sk_tree_place *place, const sk_value *old,
+                        sk_slice key, sk_value value);
 // Removes many keys, quickly if they ascend. Adds up the entries that had bytes, and those bytes.
 typedef struct sk_metadata_removed {
     uint64_t count, bytes;
@@ -70,6 +74,26 @@ bool sk_metadata_at(const sk_metadata *metadata, uint64_t index, enum sk_table *
 sk_value sk_metadata_counter(const sk_metadata *metadata, const char *counter); // zeroed if there is none
 // Raises a counter by one, or to `least` if that is more, and returns it.
 uint64_t sk_metadata_next(sk_metadata *metadata, const char *counter, uint64_t least);
+
+// ---- Letters: they tell whoever remembers rows of a table that those may have changed ----
+//
+// A row's *letter* is the first byte of its key. Every write unmarks its letter, and a table that was cleared, forked or
+// restored has no marks. Each letter of a table has one reader. Letters may share a mark, which only makes it look again.
+
+#define SK_LETTER(letter) ((uint64_t)1 << ((letter) & 63))
+
+static inline bool sk_letters_are_marked(const sk_metadata *metadata, enum sk_table table, uint64_t letters)
+{
+    return (metadata->unwritten[table] & letters) == letters;
+}
+
+// Whether rows with one of these letters may have changed since the last call.
+static inline bool sk_letters_changed(sk_metadata *metadata, enum sk_table table, uint64_t letters)
+{
+    bool changed = !sk_letters_are_marked(metadata, table, letters);
+    metadata->unwritten[table] |= letters;
+    return changed;
+}
 
 // ---- Edits: changes that the leader has decided, in the place of commands in a GIVEN transaction ----
 //

@@ -255,12 +255,14 @@ typedef struct admission {
 } admission;
 
 // Whether the series' times have run ahead of the clock. Several nodes may feed one series, each at the full pace.
-static bool has_run_ahead(const sk_series *series, uint64_t now_ms)
+static bool has_run_ahead(const sk_branch *stored, uint64_t now_ms)
 {
     enum { DENSE_MS = 64, FAR_MS = 60 * 1000 };
-    uint64_t newest = series->newest.time;
-    return series->filled && newest > now_ms + AHEAD_MS_MAX && newest < now_ms + FAR_MS &&
-           sk_series_count(series, newest - DENSE_MS, newest) > DENSE_MS;
+    uint64_t newest = sk_series_newest_time(stored);
+    if (newest <= now_ms + AHEAD_MS_MAX || newest >= now_ms + FAR_MS) return false;
+    sk_series series;
+    sk_series_view(stored, &series);
+    return series.filled && sk_series_count(&series, newest - DENSE_MS, newest) > DENSE_MS;
 }
 
 // `value`: what this node's copy has at the key, or NULL.
@@ -273,11 +275,7 @@ static void check_pace(admission *in, const linked *one, sk_slice key, const sk_
                  .amount = one->write.timing.step_ms * SK_MS};
     sk_buffer_append(&all->needs, &time, sizeof time);
     bool ahead = all->paces[time.pace] >= broker->env->now + AHEAD_MS_MAX * SK_MS;
-    if (value && sk_is_series(value) && !ahead) {
-        sk_series series;
-        sk_series_view(sk_value_branch(value), &series);
-        ahead = has_run_ahead(&series, one->write.time_ms);
-    }
+    if (value && sk_is_series(value) && !ahead) ahead = has_run_ahead(sk_value_branch(value), one->write.time_ms);
     if (ahead) in->pause = pace_pause;
 }
 

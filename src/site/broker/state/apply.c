@@ -10,6 +10,7 @@
 #include "site/broker/state/waiting.h"
 #include "redis/transaction.h"
 #include "site/series/state/excess.h"
+#include "site/series/state/append.h"
 
 enum { DUE_PER_ENTRY = 16 * 1024, ENDING_COST = 16 }; // rows; they decide outcomes
 
@@ -318,7 +319,7 @@ static void take_step(run *in, const sk_mqtt_record *step)
     }
 }
 
-void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply)
+static void apply_entry(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply)
 {
     sk_reader reader = sk_reader_make(entry);
     run in = {.attachment = sk_read_varint(&reader)};
@@ -335,6 +336,13 @@ void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_
     sk_mqtt_finish(&in.change);
     if (counts) sk_reply_simple(reply, "OK");
     else sk_reply_error(reply, "ERR this node is not attached any more");
+}
+
+void sk_mqtt_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice entry, sk_reply *reply)
+{
+    bool is_outermost = sk_appends_begin(keyspace);
+    apply_entry(keyspace, context, entry, reply);
+    if (is_outermost) sk_appends_end(keyspace);
 }
 
 // ---- Invariants ----

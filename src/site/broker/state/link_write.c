@@ -1,5 +1,6 @@
 #include "site/broker/state/link_write.h"
 
+#include "base/assert.h"
 #include "base/level.h"
 #include "base/text.h"
 #include "redis/commit/prepared.h"
@@ -10,7 +11,10 @@
 #include "redis/keyspace/recall.h"
 #include "redis/request.h"
 #include "resp/number.h"
+#include "redis/table.h"
 #include "site/series/format/text.h"
+#include "site/series/state/append.h"
+#include "site/series/state/handle.h"
 
 bool sk_mqtt_routes_write(sk_mqtt_routes routes)
 {
@@ -69,34 +73,60 @@ bool sk_link_leaves_out(const sk_link_write *write)
     return sk_link_makes_series(write->link.kind) && sk_readings_link_of(write->link, 0).is_own && !is_report(write);
 }
 
-static sk_link_made make_samples(const sk_link_write *write, sk_mqtt_route_name row, sk_buffer *command)
+// False: the message holds no reading. Free `readings` in either case.
+static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_readings *readings, sk_link_made *made)
 {
     sk_readings_link link = sk_readings_link_of(row, write->bound);
     if (!link.describes || write->level > link.level) link.level = write->level;
     if (write->level >= SK_LEVEL_4) link.timing = write->timing;
     if (write->level >= SK_LEVEL_5) link.keyspace = write->keyspace;
-    if (link.is_own && !is_report(write)) return (sk_link_made){.is_whole = true};
-    sk_readings readings;
+    readings->words = (sk_buffer){0};
+    *made = (sk_link_made){.is_whole = true};
+    if (link.is_own && !is_report(write)) return false;
     sk_mqtt_message message = {.topic = write->topic, .payload = write->payload};
     bool any = write->home && sk_link_is_of_entities(row)
-                   ? sk_mqtt_extension_in(NULL)->read_entities(write->home, &readings, &link, &message, write->time_ms)
-                   : sk_readings_init(&readings, &link, &message, write->time_ms);
-    sk_link_made made = {readings.news, readings.is_whole, any && !readings.has_own_time, readings.work};
+                   ? sk_mqtt_extension_in(NULL)->read_entities(write->home, readings, &link, &message, write->time_ms)
+                   : sk_readings_init(readings, &link, &message, write->time_ms);
+    *made = (sk_link_made){readings->news, readings->is_whole, any && !readings->has_own_time, readings->work};
+    return any;
+}
+
+static bool has_maker(const sk_link_write *write)
+{
+    return write->account.size && write->level >= SK_LEVEL_5;
+}
+
+// The first batch is then in `room`.
+static void name_maker(const sk_link_write *write, sk_readings *readings, sk_buffer *room)
+{
+    sk_batch_with_writer(room, readings->argv[2], write->account);
+    readings->argv[2] = sk_buffer_slice(room);
+}
+
+static sk_link_made make_samples(const sk_link_write *write, sk_mqtt_route_name row, sk_buffer *command)
+{
+    sk_readings readings;
+    sk_link_made made;
     sk_buffer first = {0};
-    if (any && write->account.size && write->level >= SK_LEVEL_5 && may_create(write->keyspace, &readings)) {
-        sk_batch_with_writer(&first, readings.argv[2], write->account);
-        readings.argv[2] = sk_buffer_slice(&first);
+    if (read_message(write, row, &readings, &made)) {
+        if (has_maker(write) && may_create(write->keyspace, &readings)) name_maker(write, &readings, &first);
+        sk_command_encode(command, readings.argc, readings.argv);
     }
-    if (any) sk_command_encode(command, readings.argc, readings.argv);
     sk_buffer_deinit(&first);
     sk_readings_deinit(&readings);
     return made;
 }
 
-sk_link_made sk_link_write_make(const sk_link_write *write, sk_buffer *command)
+static sk_mqtt_route_name row_in_space(const sk_link_write *write)
 {
     sk_mqtt_route_name row = write->link;
     row.name = sk_text_after(row.name, write->prefix_size);
+    return row;
+}
+
+sk_link_made sk_link_write_make(const sk_link_write *write, sk_buffer *command)
+{
+    sk_mqtt_route_name row = row_in_space(write);
     sk_buffer_clear(command);
     if (sk_link_makes_series(row.kind)) return make_samples(write, row, command);
     make_entry(write, row.name, command);
@@ -167,33 +197,129 @@ static void note_stream(sk_keyspace *keyspace, sk_slice command)
     SK_EACH_PART (part, keyspace, adopt) part->adopt(keyspace, words[1]);
 }
 
+// ---- Applying ----
+
+static sk_command_context context_of_part(const sk_keyspace *keyspace, const sk_command_context *context)
+{
+    return (sk_command_context){.clock_ms = keyspace->clock_ms,
+                                .wall_offset_ms = context->wall_offset_ms,
+                                .level = context->level,
+                                .resp = 2,
+                                .is_part = true,
+                                .admitted = context->admitted || !sk_keyspace_is_full(keyspace, 0),
+                                .within_share = context->within_share};
+}
+
+static enum sk_link_outcome meet_obstacle(enum sk_link_outcome obstacle, sk_buffer *reply)
+{
+    sk_buffer_set(reply, sk_link_obstacle_reply(obstacle));
+    return obstacle;
+}
+
+// Only a command's bytes can be held against a transaction's, and there is seldom one.
+static bool is_locked(const sk_keyspace *keyspace, size_t argc, const sk_slice *argv)
+{
+    if (!sk_prepared_count(keyspace)) return false;
+    sk_buffer command = {0};
+    sk_command_encode(&command, argc, argv);
+    bool blocks = sk_prepared_blocks_entry(keyspace, sk_buffer_slice(&command), SK_LEVEL_4);
+    sk_buffer_deinit(&command);
+    return blocks;
+}
+
+// As sk_link_write_check. Sets `creates` if a series is not there yet.
+static enum sk_link_outcome check_series(sk_keyspace *keyspace, size_t argc, const sk_slice *argv, bool *creates)
+{
+    if (is_locked(keyspace, argc, argv)) return SK_LINK_LOCKED;
+    sk_series_found found;
+    for (size_t i = 1; i < argc; i += 2) {
+        enum sk_found what = sk_series_find(keyspace, argv[i], &found);
+        if (what == SK_WRONG) return SK_LINK_WRONG_TYPE;
+        *creates |= what == SK_ABSENT;
+    }
+    return SK_LINK_WRITTEN;
+}
+
+// The check has found no obstacle. So any failure but a full space counts as a refusal: were it an obstacle, the write
+// would pass that check and fail again for ever.
+static enum sk_link_outcome append_checked(sk_keyspace *keyspace, const sk_command_context *context, size_t argc,
+                                           const sk_slice *argv, sk_buffer *reply)
+{
+    sk_command_context part = context_of_part(keyspace, context);
+    const sk_request ingest = {sk_command_find(argv[0]), argc, argv};
+    enum sk_appended appended;
+    // A DESCRIBE needs level 5 and a stamp level 6, but the origin may have heard of that before this space's leader.
+    while ((appended = sk_series_append(keyspace, &part, &ingest, reply)) == SK_APPENDED_UNKNOWN &&
+           part.level < SK_LEVEL_6)
+        part.level = part.level < SK_LEVEL_5 ? SK_LEVEL_5 : SK_LEVEL_6;
+    if (appended == SK_APPENDED_ALL) return SK_LINK_WRITTEN;
+    return appended == SK_APPENDED_NO_ROOM && !part.admitted ? SK_LINK_FULL : SK_LINK_REFUSED;
+}
+
+enum sk_link_outcome sk_link_append(sk_keyspace *keyspace, const sk_command_context *context, size_t argc,
+                                    const sk_slice *argv, sk_buffer *reply)
+{
+    enum sk_link_outcome outcome = check_series(keyspace, argc, argv, &(bool){false});
+    if (sk_link_is_obstacle(outcome)) return meet_obstacle(outcome, reply);
+    return append_checked(keyspace, context, argc, argv, reply);
+}
+
+static enum sk_link_outcome add_to_stream(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command,
+                                          sk_buffer *reply)
+{
+    enum sk_link_outcome outcome = sk_link_write_check(keyspace, command);
+    if (sk_link_is_obstacle(outcome)) return meet_obstacle(outcome, reply);
+    sk_command_context part = context_of_part(keyspace, context);
+    sk_buffer_clear(reply);
+    keyspace->machine.ops->apply(&keyspace->machine, &part, command, reply);
+    outcome = sk_link_outcome_of(sk_buffer_slice(reply));
+    if (outcome == SK_LINK_WRITTEN && !keyspace->is_default) note_stream(keyspace, command);
+    return outcome == SK_LINK_WRITTEN || (outcome == SK_LINK_FULL && !part.admitted) ? outcome : SK_LINK_REFUSED;
+}
+
 enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command,
                                          sk_buffer *reply)
 {
-    enum sk_link_outcome outcome = sk_link_write_check(keyspace, command);
-    sk_buffer_clear(reply);
-    if (sk_link_is_obstacle(outcome)) {
-        sk_buffer_append_slice(reply, sk_link_obstacle_reply(outcome));
-        return outcome;
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    const sk_request *request = &read.request;
+    sk_command_run *run = request->command ? request->command->run : NULL;
+    if (run != sk_run_ts_ingest && run != sk_run_xadd) sk_appends_end(keyspace); // no link has made it
+    enum sk_link_outcome outcome = run == sk_run_ts_ingest
+                                       ? sk_link_append(keyspace, context, request->argc, request->argv, reply)
+                                       : add_to_stream(keyspace, context, command, reply);
+    sk_request_read_end(&read);
+    return outcome;
+}
+
+static enum sk_link_outcome append_readings(sk_keyspace *keyspace, const sk_command_context *context,
+                                            const sk_link_write *write, sk_readings *readings, sk_buffer *reply)
+{
+    bool creates = !write->keyspace;
+    enum sk_link_outcome outcome = check_series(keyspace, readings->argc, readings->argv, &creates);
+    if (sk_link_is_obstacle(outcome)) return meet_obstacle(outcome, reply);
+    sk_buffer first = {0};
+    if (creates && has_maker(write)) name_maker(write, readings, &first);
+    outcome = append_checked(keyspace, context, readings->argc, readings->argv, reply);
+    sk_buffer_deinit(&first);
+    return outcome;
+}
+
+sk_link_done sk_link_write_now(sk_keyspace *keyspace, const sk_command_context *context, const sk_link_write *write,
+                               sk_buffer *reply)
+{
+    sk_link_done done = {.outcome = SK_LINK_WRITTEN, .was_tried = true};
+    SK_ASSERT(!write->keyspace || write->keyspace == keyspace);
+    if (sk_link_makes_series(write->link.kind)) {
+        sk_readings readings;
+        done.was_tried = read_message(write, row_in_space(write), &readings, &done.made);
+        if (done.was_tried) done.outcome = append_readings(keyspace, context, write, &readings, reply);
+        sk_readings_deinit(&readings);
+        return done;
     }
-    bool has_room = context->admitted || !sk_keyspace_is_full(keyspace, 0);
-    sk_command_context part = {.clock_ms = keyspace->clock_ms,
-                               .wall_offset_ms = context->wall_offset_ms,
-                               .level = context->level,
-                               .resp = 2,
-                               .is_part = true,
-                               .admitted = has_room,
-                               .within_share = context->within_share};
-    keyspace->machine.ops->apply(&keyspace->machine, &part, command, reply);
-    // A DESCRIBE needs level 5 and a stamp level 6, but the origin may have heard of that before this space's leader.
-    while (part.level < SK_LEVEL_6 && says(sk_buffer_slice(reply), "-" SK_ERR_BAD_BATCH)) {
-        part.level = part.level < SK_LEVEL_5 ? SK_LEVEL_5 : SK_LEVEL_6;
-        sk_buffer_clear(reply);
-        keyspace->machine.ops->apply(&keyspace->machine, &part, command, reply);
-    }
-    outcome = sk_link_outcome_of(sk_buffer_slice(reply));
-    if (outcome == SK_LINK_WRITTEN && !keyspace->is_default) note_stream(keyspace, command);
-    // The check above found no obstacle. So any failure but a full space counts as a refusal: were it an obstacle, the
-    // write would pass that check and fail again for ever.
-    return outcome == SK_LINK_WRITTEN || (outcome == SK_LINK_FULL && !has_room) ? outcome : SK_LINK_REFUSED;
+    sk_buffer command = {0};
+    done.made = sk_link_write_make(write, &command);
+    done.outcome = add_to_stream(keyspace, context, sk_buffer_slice(&command), reply);
+    sk_buffer_deinit(&command);
+    return done;
 }

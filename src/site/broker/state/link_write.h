@@ -1,4 +1,5 @@
-// What one link writes for one message: an XADD or a TS.INGEST. Every way to a link's space makes and applies it here.
+// What one link writes for one message: a stream's entry, or samples. Between nodes they travel as an XADD or a TS.INGEST.
+// Every way to a link's space makes and applies it here.
 #ifndef SK_SITE_BROKER_STATE_LINK_WRITE_H
 #define SK_SITE_BROKER_STATE_LINK_WRITE_H
 
@@ -66,8 +67,24 @@ sk_slice sk_link_obstacle_reply(enum sk_link_outcome obstacle); // and back
 
 // A lock or a wrong type; else WRITTEN.
 enum sk_link_outcome sk_link_write_check(const sk_keyspace *keyspace, sk_slice command);
-// Of the context it takes the wall offset, the level, `admitted` and `within_share`. Replaces `reply`.
+
+// These write in the space that applies the entry. Samples go straight to site/series/state/append.h. Of the context they
+// take the wall offset, the level, `admitted` and `within_share`. Unless the outcome is WRITTEN, `reply` says why.
+
+typedef struct sk_link_done {
+    sk_link_made made;
+    bool was_tried; // else the message holds no reading
+    enum sk_link_outcome outcome;
+} sk_link_done;
+
+// A message of this entry. No command is spelt for its samples.
+sk_link_done sk_link_write_now(sk_keyspace *keyspace, const sk_command_context *context, const sk_link_write *write,
+                               sk_buffer *reply);
+// What sk_link_write_make has made on some node.
 enum sk_link_outcome sk_link_write_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command,
                                          sk_buffer *reply);
+// The arguments of a TS.INGEST.
+enum sk_link_outcome sk_link_append(sk_keyspace *keyspace, const sk_command_context *context, size_t argc,
+                                    const sk_slice *argv, sk_buffer *reply);
 
 #endif

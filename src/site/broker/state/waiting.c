@@ -140,24 +140,21 @@ static unsigned level_of(const sk_mqtt_change *change)
 // `write` borrows nothing from the table, which the news change. `tells`: an obstacle is news too.
 static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_write *write, bool admitted, bool tells)
 {
-    sk_buffer *command = &change->command, *reply = &change->reply;
-    sk_link_made made = sk_link_write_make(write, command);
     sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
                                   .level = (uint8_t)write->level,
                                   .admitted = admitted,
                                   .within_share = admitted};
-    change->keyspace->machine.work += 1 + made.work;
-    enum sk_link_outcome outcome =
-        command->size ? sk_link_write_apply(change->keyspace, &context, sk_buffer_slice(command), reply)
-                      : SK_LINK_WRITTEN;
-    bool done = !sk_link_is_obstacle(outcome);
-    if (!done && (!tells || outcome == SK_LINK_LOCKED)) return outcome;
+    sk_link_done done = sk_link_write_now(change->keyspace, &context, write, &change->reply);
+    change->keyspace->machine.work += 1 + done.made.work;
+    bool is_over = !sk_link_is_obstacle(done.outcome);
+    if (!is_over && (!tells || done.outcome == SK_LINK_LOCKED)) return done.outcome;
     uint64_t id = sk_link_id(write->link);
-    if (done) sk_link_note(change, write->level, id, made.news);
-    if (command->size)
-        sk_link_note(change, write->level, id, sk_link_news_of_reply(write->topic, sk_buffer_slice(reply)));
-    change->totals.unread += done && !made.is_whole;
-    return outcome;
+    if (is_over) sk_link_note(change, write->level, id, done.made.news);
+    sk_link_news news = {.kind = SK_LINK_STORED, .topic = write->topic};
+    if (done.outcome != SK_LINK_WRITTEN) news = sk_link_news_of_reply(write->topic, sk_buffer_slice(&change->reply));
+    if (done.was_tried) sk_link_note(change, write->level, id, news);
+    change->totals.unread += is_over && !done.made.is_whole;
+    return done.outcome;
 }
 
 static bool origin_follows(const sk_mqtt_route *route, const sk_mqtt_message *message)

@@ -205,7 +205,7 @@ static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *
 {
     if (!all->stamp.time_ms) return all->stamp;
     if (is_danger(entity, value))
-        return (sk_batch_stamp){all->stamp.time_ms, all->stamp.run | SK_STAMP_DANGER,
+        return (sk_batch_stamp){all->stamp.time_ms, all->stamp.run, .is_danger = true,
                                 .forgets = sk_availability_has_repeated(all->keyspace, id)};
     sk_batch_stamp last = sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series));
     if (!all->knows_gateway && all->stamp.time_ms < last.time_ms && all->stamp.run > last.run) {
@@ -465,9 +465,7 @@ static void ingest(sk_mqtt_change *change, const entity_walk *all)
     const sk_slice argv[] = {sk_slice_text("ts.ingest"), sk_buffer_slice(&all->series), sk_buffer_slice(&all->batch)};
     sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
                                   .level = (uint8_t)change->totals.level};
-    sk_buffer_clear(&change->command);
-    sk_command_encode(&change->command, sizeof argv / sizeof *argv, argv);
-    (void)sk_link_write_apply(change->keyspace, &context, sk_buffer_slice(&change->command), &change->reply);
+    (void)sk_link_append(change->keyspace, &context, sizeof argv / sizeof *argv, argv, &change->reply);
 }
 
 void sk_entity_take_state(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_slice from, double number)

@@ -2,7 +2,6 @@
 
 #include "base/level.h"
 #include "redis/keyspace/site_time.h"
-#include "redis/request.h"
 #include "site/broker/state/link_write.h"
 #include "site/series/format/description.h"
 #include "site/series/state/presence.h"
@@ -24,18 +23,17 @@ static void write_batch(sk_buffer *batch, sk_sample sample, bool is_guess)
 // A full space takes a return all the same, since the loss before it would else last for ever. That is one sample at most.
 static void add_sample(sk_mqtt_change *change, sk_slice key, sk_sample sample)
 {
-    sk_buffer batch = {0}, command = {0}, reply = {0};
+    sk_buffer batch = {0}, reply = {0};
     write_batch(&batch, sample, !sk_site_time_is_sure(change->keyspace));
-    sk_command_encode(&command, 3, (const sk_slice[]){sk_slice_text("ts.ingest"), key, sk_buffer_slice(&batch)});
+    const sk_slice argv[] = {sk_slice_text("ts.ingest"), key, sk_buffer_slice(&batch)};
     sk_command_context context = {.wall_offset_ms = change->totals.wall_offset_ms,
                                   .level = (uint8_t)change->totals.level,
                                   .admitted = sample.value != 0,
                                   .within_share = true};
     uint64_t stored = change->keyspace->machine.stored;
-    (void)sk_link_write_apply(change->keyspace, &context, sk_buffer_slice(&command), &reply);
+    (void)sk_link_append(change->keyspace, &context, sizeof argv / sizeof *argv, argv, &reply);
     change->keyspace->machine.stored = stored; // no device has sent this sample
     sk_buffer_deinit(&batch);
-    sk_buffer_deinit(&command);
     sk_buffer_deinit(&reply);
 }
 

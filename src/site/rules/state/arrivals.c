@@ -313,12 +313,12 @@ void sk_rules_follow_move(sk_rule_editor *editor, const sk_series_event *event)
         if (track->flags & SK_TRACK_FRESH) track->next = moved(event, track->next);
         else
             track->next =
-                sk_rule_first_end(&search.rule, moved(event, sk_minus(track->next, sk_rule_every(&search.rule))));
+                sk_rule_first_end(search.rule, moved(event, sk_minus(track->next, sk_rule_every(search.rule))));
         track->seen = moved(event, track->seen);
         track->written = moved(event, track->written);
         track->pending = track->next;
         track->due = 0;
-        sk_rule_track_put(editor, search.rule.id, event->key, track);
+        sk_rule_track_put(editor, search.rule->id, event->key, track);
         sk_rule_stamp_change(editor);
     }
     editor->keyspace->machine.work += search.work;

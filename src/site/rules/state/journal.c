@@ -1,6 +1,7 @@
 #include "site/rules/state/journal.h"
 
 #include "site/rules/state/index.h"
+#include "site/series/state/handle.h"
 
 // A leader takes the journal in each turn, so this is reached mostly by a node that has ceased to lead.
 enum { JOURNAL_SIZE_MAX = 1024 * 1024 };
@@ -30,7 +31,8 @@ void sk_rule_journal_note(sk_keyspace *keyspace, const sk_series_event *event)
         keyspace->keeps_journal = false;
         return;
     }
-    sk_series_news news = {sk_rule_index_hash(event->key), event->from, event->to, newest->value, SK_SAMPLES_CHANGED};
+    uint64_t hash = event->handle ? event->handle->hash : sk_rule_index_hash(event->key);
+    sk_series_news news = {hash, event->from, event->to, newest->value, SK_SAMPLES_CHANGED};
     if (event->kind == SK_SERIES_ADDED && !event->is_history && !event->step_ms) news.kind = SK_SAMPLES_ADDED;
     append(keyspace, news);
     if (event->kind == SK_SERIES_LATE && !event->is_history && !event->step_ms) note_late(keyspace, event, news);

@@ -56,7 +56,7 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     sk_rule_arrive(editor, &view, event);
     (void)sk_rule_look(&view);
     uint64_t passed = sk_rule_plan(&view, !rule->paused && !track->depth, &work);
-    sk_rule_count_add(editor, rule->name, SK_RULE_INPUTS, passed);
+    sk_rule_count_inputs(editor->keyspace, rule, passed);
     editor->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
     sk_keyspace_pace(editor->keyspace, 1 + work / SK_SERIES_WORK_SAMPLES);
 }
@@ -68,9 +68,9 @@ static bool may_change_truth(const sk_series_event *event, const sk_rule_track *
            (before->flags & ~track->flags & (SK_TRACK_STALE | SK_TRACK_RAISED_LATE));
 }
 
-// `had`: the series has a track, which is `before`.
+// `had`: the series has a track, which is `before`. `guess` is of its place, or NULL.
 static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event, bool had,
-                        const sk_rule_track *before)
+                        const sk_rule_track *before, sk_tree_guess *guess)
 {
     const sk_keyspace *keyspace = editor->keyspace;
     sk_rule_track track = *before;
@@ -90,9 +90,9 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     }
     if ((!had || appeared) && !(track.flags & SK_TRACK_GONE))
         sk_rule_claim(editor, rule, event->series->labels, appeared, &track);
-    track.depth = sk_rule_row_number(keyspace, SK_RULE_ROW(DEPTH, .id = 0));
+    track.depth = sk_rules_known_of(editor->keyspace)->depth;
     if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
-    sk_rule_track_replace(editor, rule->id, event->key, had ? before : NULL, &track);
+    sk_rule_track_replace_again(editor, rule->id, event->key, guess, had ? before : NULL, &track);
     if (follows && sk_rule_keeps_truth(rule, event->level) && may_change_truth(event, before, &track)) {
         if (rule->severity)
             sk_rule_row_put(editor, SK_RULE_ROW(CHANGED, .id = rule->id, .name = event->key), (sk_slice){0}, 0);
@@ -119,8 +119,11 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
     }
     if (event->kind == SK_SERIES_DROPPING) sk_series_forget_marks(&editor, event->key);
     if (event->kind == SK_SERIES_LATE) sk_series_note_late(&editor, event->key, event->series, event->to);
-    sk_rule_search_begin(&search, keyspace, event->key, event->kind == SK_SERIES_APPEARED);
-    while (sk_rule_search_next(&search)) note_series(&editor, &search.rule, event, search.has_track, &search.track);
+    bool takes_all = event->kind == SK_SERIES_APPEARED;
+    if (event->handle && !takes_all) sk_rule_search_begin_by_handle(&search, keyspace, event->key, event->handle);
+    else sk_rule_search_begin(&search, keyspace, event->key, takes_all);
+    while (sk_rule_search_next(&search))
+        note_series(&editor, search.rule, event, search.has_track, &search.track, search.guess);
     keyspace->machine.work += search.work;
 }
 
@@ -131,13 +134,14 @@ static bool needs_series(const sk_keyspace *keyspace, sk_slice key, const sk_ser
     if (sk_series_retired_since(keyspace, key, series)) return false;
     for (sk_rule_search_begin(&search, keyspace, key, false); sk_rule_search_next(&search);) {
         if (search.has_track && !(search.track.flags & SK_TRACK_GONE) &&
-            ((search.track.flags & SK_TRACK_FIRING) || sk_alarm_has_cause(&search.rule, SK_ALARM_ABSENCE)))
+            ((search.track.flags & SK_TRACK_FIRING) || sk_alarm_has_cause(search.rule, SK_ALARM_ABSENCE)))
             return true;
     }
     bool has_alarm = false; // of a query, which has no tracks
-    for (size_t i = 0; !has_alarm && sk_rule_at(keyspace, i, &search.rule); i++) {
+    sk_rule rule;
+    for (size_t i = 0; !has_alarm && sk_rule_at(keyspace, i, &rule); i++) {
         sk_alarm alarm;
-        has_alarm = sk_alarm_get(keyspace, search.rule.id, SK_ALARM_ABSENCE, key, &alarm) &&
+        has_alarm = sk_alarm_get(keyspace, rule.id, SK_ALARM_ABSENCE, key, &alarm) &&
                     (alarm.flags & (SK_ALARM_ACTIVE | SK_ALARM_WAITING));
         sk_alarm_deinit(&alarm);
     }
@@ -168,7 +172,7 @@ static void look_at_device(sk_keyspace *keyspace, const sk_rule *rule, sk_slice 
         sk_rule_track track;
         if (!search.matches) continue;
         bool had = sk_rule_track_get(keyspace, rule->id, search.key, &track);
-        note_series(&(sk_rule_editor){.keyspace = keyspace}, rule, &event, had, &track);
+        note_series(&(sk_rule_editor){.keyspace = keyspace}, rule, &event, had, &track, NULL);
     }
     keyspace->machine.work += search.work;
 }
@@ -253,7 +257,8 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
 
 const sk_part sk_part_rules = {
     .hooks[SK_PART_series] =
-        &(const sk_series_hooks){.hear = hear, .needs = needs_series, .retired_since = sk_series_retired_in},
+        &(const sk_series_hooks){
+            .hear = hear, .settle = sk_rules_settle, .needs = needs_series, .retired_since = sk_series_retired_in},
     .hooks[SK_PART_registry] = &(const sk_registry_hooks){.loss_changes = device_changes,
                                                           .labels_change = device_labels_change,
                                                           .retires = device_retires,

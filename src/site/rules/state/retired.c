@@ -57,7 +57,7 @@ bool sk_series_retire(sk_rule_editor *editor, sk_slice key, const sk_series *ser
     // Each rule's next step finds the mark, and ends the alarms.
     for (sk_rule_search_begin(&search, editor->keyspace, key, false); sk_rule_search_next(&search);) {
         search.track.due = 0;
-        if (search.has_track) sk_rule_track_put(editor, search.rule.id, key, &search.track);
+        if (search.has_track) sk_rule_track_put(editor, search.rule->id, key, &search.track);
     }
     editor->keyspace->machine.work += 1 + search.work;
     sk_rule_stamp_change(editor);

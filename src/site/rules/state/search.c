@@ -1,47 +1,73 @@
 #include "site/rules/state/search.h"
 
+#include "base/assert.h"
 #include "base/text.h"
 #include "site/rules/state/index.h"
 #include "site/series/state/record.h"
 
-_Static_assert(SK_RULE_ROW_LISTED == SK_RULE_ROW_STAMP + 1, "the listed rules follow the stamp");
-
-// Mostly no rule is listed. The row behind the stamp shows that, which saves each sample a search.
-static void begin_by_index(sk_rule_search *search)
+static void begin(sk_rule_search *search, const sk_keyspace *keyspace, sk_slice key, enum sk_rules_among among)
 {
-    static const uint8_t stamp = SK_RULE_ROW_STAMP;
-    sk_tree_cursor cursor;
-    sk_slice key;
-    sk_value row;
-    sk_tree_seek(&cursor, sk_rule_table(search->keyspace), sk_slice_make(&stamp, 1));
-    if (!sk_tree_next(&cursor, &key, &row) || key.size != 1 || key.data[0] != stamp || !row.meta) return;
-    bool has_listed = sk_tree_next(&cursor, &key, &row) && key.data[0] <= SK_RULE_ROW_LISTED;
-    search->among = has_listed ? SK_AMONG_LISTED : SK_AMONG_WATCHERS;
+    search->keyspace = keyspace;
+    search->key = key;
+    search->among = among;
+    search->work = search->at = 0;
+    search->takes_all = search->found_listed = false;
 }
 
 void sk_rule_search_begin(sk_rule_search *search, const sk_keyspace *keyspace, sk_slice key, bool takes_all)
 {
-    search->keyspace = keyspace;
-    search->key = key;
+    begin(search, keyspace, key, takes_all ? SK_AMONG_ALL : sk_rules_among(keyspace));
     search->takes_all = takes_all;
-    search->among = SK_AMONG_ALL;
-    if (!takes_all) begin_by_index(search);
-    search->work = search->at = 0;
-    search->found_listed = false;
+    search->handle = NULL;
+    search->known = NULL;
+}
+
+static void verify_unwatched(const sk_keyspace *keyspace, sk_slice key)
+{
+#ifdef SK_VERIFY
+    const sk_rule_row *group = SK_RULE_ROW(WATCHER, .count = 1, .numbers = {sk_rule_index_hash(key)});
+    SK_ASSERT(!sk_rule_row_at(keyspace, group, 0, &(sk_slice){0}, &(sk_value){0}));
+#endif
+}
+
+void sk_rule_search_begin_by_handle(sk_rule_search *search, sk_keyspace *keyspace, sk_slice key,
+                                    sk_series_handle *handle)
+{
+    sk_rules_known *known = sk_rules_known_of(keyspace);
+    bool is_unwatched = known->among == SK_AMONG_WATCHERS && handle->unwatched_in == known->generation;
+    if (is_unwatched) verify_unwatched(keyspace, key);
+    begin(search, keyspace, key, is_unwatched ? SK_AMONG_NONE : known->among);
+    // While rules are listed, a sample may get its series a track, and so a WATCHER row in the middle of the search.
+    search->handle = known->among == SK_AMONG_WATCHERS ? handle : NULL;
+    search->known = known;
+}
+
+static void seek_watcher(sk_rule_search *search, sk_slice group, sk_tree_cursor *cursor)
+{
+    const sk_tree *table = sk_rule_table(search->keyspace);
+    sk_tree_guess guess = search->handle ? sk_guess_of(search->handle->watcher) : (sk_tree_guess){0};
+    if (search->at) sk_tree_seek_at(cursor, table, sk_tree_rank(table, group) + search->at);
+    else if (search->handle) sk_tree_seek_near(cursor, table, group, &guess);
+    else sk_tree_seek(cursor, table, group);
+    if (search->handle) search->handle->watcher = sk_guess_keep(guess);
 }
 
 // The next WATCHER row with the hash of the key; `rest` is its id and its series. Most series have one rule or none, so a
 // look at the row behind it saves a search.
 static bool next_watcher(sk_rule_search *search, sk_slice *rest, sk_value *row)
 {
-    const sk_tree *table = sk_rule_table(search->keyspace);
+    sk_series_handle *handle = search->handle;
     uint8_t bytes[1 + SK_TIME_KEY_SIZE] = {SK_RULE_ROW_WATCHER};
-    sk_slice group = sk_slice_make(bytes, 1 + sk_time_key(bytes + 1, sk_rule_index_hash(search->key)).size), behind;
+    uint64_t hash = handle ? handle->hash : sk_rule_index_hash(search->key);
+    sk_slice group = sk_slice_make(bytes, 1 + sk_time_key(bytes + 1, hash).size), behind;
     sk_tree_cursor cursor;
-    if (search->at) sk_tree_seek_at(&cursor, table, sk_tree_rank(table, group) + search->at);
-    else sk_tree_seek(&cursor, table, group);
-    search->at++;
-    if (!sk_tree_next(&cursor, rest, row) || !sk_text_begins(*rest, group)) return false;
+    seek_watcher(search, group, &cursor);
+    bool is_first = !search->at++;
+    if (!sk_tree_next(&cursor, rest, row) || !sk_text_begins(*rest, group)) {
+        if (handle && is_first && search->known->generation < UINT32_MAX)
+            handle->unwatched_in = search->known->generation;
+        return false;
+    }
     *rest = sk_text_after(*rest, group.size);
     if (!sk_tree_next(&cursor, &behind, NULL) || !sk_text_begins(behind, group)) search->among = SK_AMONG_NONE;
     return true;
@@ -72,6 +98,22 @@ static bool next_candidate(sk_rule_search *search, uint64_t *id, sk_slice *name)
     return true;
 }
 
+static void find_track(sk_rule_search *search, uint64_t id)
+{
+    bool is_kept = search->handle && search->at <= SK_HANDLE_TRACKS;
+    sk_kept_guess *kept = is_kept ? &search->handle->tracks[search->at - 1] : NULL;
+    search->guess = kept ? &search->track_guess : NULL;
+    if (kept) search->track_guess = sk_guess_of(*kept);
+    search->has_track = sk_rule_track_get_again(search->keyspace, id, search->key, search->guess, &search->track);
+    if (kept) *kept = sk_guess_keep(search->track_guess);
+}
+
+static const sk_rule *find_rule(sk_rule_search *search, uint64_t id, sk_slice name)
+{
+    if (search->known) return sk_rule_recall(search->known, id, name);
+    return sk_rule_get(search->keyspace, name, &search->room) && search->room.id == id ? &search->room : NULL;
+}
+
 bool sk_rule_search_next(sk_rule_search *search)
 {
     const sk_keyspace *keyspace = search->keyspace;
@@ -80,11 +122,11 @@ bool sk_rule_search_next(sk_rule_search *search)
     for (uint64_t id; next_candidate(search, &id, &name);) {
         search->work++;
         if (!id) continue;
-        search->has_track = sk_rule_track_get(keyspace, id, search->key, &search->track);
+        find_track(search, id);
         if (!search->has_track && !search->takes_all && !sk_rule_row_exists(keyspace, SK_RULE_ROW(SCAN, .id = id)))
             continue; // R2
-        if (sk_rule_get(keyspace, name, &search->rule) && search->rule.id == id && sk_rule_is_of_series(&search->rule))
-            return true;
+        search->rule = find_rule(search, id, name);
+        if (search->rule && sk_rule_is_of_series(search->rule)) return true;
     }
     return false;
 }

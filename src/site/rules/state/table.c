@@ -54,6 +54,17 @@ bool sk_rule_row_get_in(const sk_tree *table, const sk_rule_row *row, sk_value *
     return found;
 }
 
+bool sk_rule_row_get_again(const sk_keyspace *keyspace, const sk_rule_row *row, sk_tree_guess *guess, sk_value *out)
+{
+    if (!guess) return sk_rule_row_get(keyspace, row, out);
+    row_key key;
+    sk_tree_place place;
+    bool found = sk_tree_look_again(sk_rule_table(keyspace), key_begin(&key, row), guess, &place, out);
+    key_end(&key);
+    if (!found) *out = (sk_value){0};
+    return found;
+}
+
 bool sk_rule_row_exists(const sk_keyspace *keyspace, const sk_rule_row *row)
 {
     return sk_rule_row_get(keyspace, row, &(sk_value){0});
@@ -136,6 +147,17 @@ void sk_rule_row_put(sk_rule_editor *editor, const sk_rule_row *row, sk_slice by
     change(editor, row, (sk_metadata_edit){.kind = SK_EDIT_PUT, .bytes = bytes, .number = number});
 }
 
+void sk_rule_row_put_again(sk_rule_editor *editor, const sk_rule_row *row, sk_tree_guess *guess, sk_slice bytes)
+{
+    if (!guess || editor->edit) {
+        sk_rule_row_put(editor, row, bytes, 0);
+        return;
+    }
+    row_key key;
+    sk_metadata_put_again(&editor->keyspace->metadata, SK_TABLE_RULES, guess, key_begin(&key, row), bytes, 0);
+    key_end(&key);
+}
+
 void sk_rule_row_remove(sk_rule_editor *editor, const sk_rule_row *row)
 {
     change(editor, row, (sk_metadata_edit){.kind = SK_EDIT_REMOVE});
@@ -162,6 +184,15 @@ uint64_t sk_rule_count(const sk_keyspace *keyspace, sk_slice rule, enum sk_rule_
 void sk_rule_count_add(sk_rule_editor *editor, sk_slice rule, enum sk_rule_count which, uint64_t more)
 {
     if (!more) return;
-    sk_rule_row_put(editor, SK_RULE_ROW(COUNT, .name = rule, .count = 1, .numbers = {which}), (sk_slice){0},
-                    sk_rule_count(editor->keyspace, rule, which) + more);
+    const sk_rule_row *row = SK_RULE_ROW(COUNT, .name = rule, .count = 1, .numbers = {which});
+    if (editor->edit) {
+        sk_rule_row_put(editor, row, (sk_slice){0}, sk_rule_row_number(editor->keyspace, row) + more);
+        return;
+    }
+    row_key key;
+    sk_tree_guess guess = {0};
+    sk_value old;
+    if (sk_tree_recall(sk_rule_table(editor->keyspace), key_begin(&key, row), &guess, &old)) more += old.meta;
+    sk_metadata_put_again(&editor->keyspace->metadata, SK_TABLE_RULES, &guess, key.slice, (sk_slice){0}, more);
+    key_end(&key);
 }

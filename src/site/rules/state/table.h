@@ -128,6 +128,9 @@ bool sk_rule_row_after(const sk_keyspace *keyspace, const sk_rule_row *group, sk
 uint64_t sk_rule_row_count(const sk_keyspace *keyspace, const sk_rule_row *group); // which has no numbers or name
 uint64_t sk_rule_take_number(sk_slice *rest);
 void sk_rule_row_put(sk_rule_editor *editor, const sk_rule_row *row, sk_slice bytes, uint64_t number);
+// As get and put, for a caller that guesses the row's place (data/tree_near.h). The guess is put right, and may be NULL.
+bool sk_rule_row_get_again(const sk_keyspace *keyspace, const sk_rule_row *row, sk_tree_guess *guess, sk_value *out);
+void sk_rule_row_put_again(sk_rule_editor *editor, const sk_rule_row *row, sk_tree_guess *guess, sk_slice bytes);
 void sk_rule_row_remove(sk_rule_editor *editor, const sk_rule_row *row);
 void sk_rule_row_discard(sk_rule_editor *editor, const sk_rule_row *row); // makes no edit if there is none
 uint64_t sk_rule_next_serial(sk_rule_editor *editor, uint64_t least);

@@ -38,8 +38,14 @@ uint64_t sk_rule_window_due(const sk_rule *rule, uint64_t end, uint64_t newest)
 
 bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out)
 {
+    return sk_rule_track_get_again(keyspace, id, key, NULL, out);
+}
+
+bool sk_rule_track_get_again(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_tree_guess *guess,
+                             sk_rule_track *out)
+{
     sk_value row;
-    bool found = sk_rule_row_get(keyspace, SK_RULE_ROW(TRACK, .id = id, .name = key), &row);
+    bool found = sk_rule_row_get_again(keyspace, SK_RULE_ROW(TRACK, .id = id, .name = key), guess, &row);
     if (!found) {
         *out = (sk_rule_track){.due = SK_RULE_NEVER};
         return false;
@@ -73,13 +79,15 @@ void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const 
                           track);
 }
 
-void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *stored,
-                           const sk_rule_track *track)
+static bool lists_alike(const sk_rule_track *old, const sk_rule_track *new)
 {
-    static const sk_rule_track none = {.due = SK_RULE_NEVER};
-    sk_rule_track old = stored ? *stored : none, new = track ? *track : none;
-    bool had = stored;
-    if (had && track && !memcmp(&old, &new, sizeof old)) return;
+    return old->due == new->due && old->timer == new->timer && old->flags == new->flags &&
+           !memcmp(old->claims, new->claims, sizeof old->claims);
+}
+
+// The rows that follow from a track.
+static void move_listings(sk_rule_editor *editor, uint64_t id, sk_slice key, sk_rule_track old, sk_rule_track new)
+{
     sk_rule_row agenda = {SK_RULE_ROW_AGENDA, id, key, 1, {old.due}};
     list(editor, &agenda, old.due != SK_RULE_NEVER, old.due == new.due &&old.due != SK_RULE_NEVER);
     agenda.numbers[0] = new.due;
@@ -92,6 +100,23 @@ void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, co
     list(editor, SK_RULE_ROW(FIRING, .id = id, .name = key), old.flags & SK_TRACK_FIRING, new.flags &SK_TRACK_FIRING);
     list(editor, SK_RULE_ROW(ABSENT, .id = id, .name = key), old.flags & SK_TRACK_ABSENT, new.flags &SK_TRACK_ABSENT);
     list(editor, SK_RULE_ROW(STALE, .id = id, .name = key), old.flags & SK_TRACK_STALE, new.flags &SK_TRACK_STALE);
+}
+
+void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *stored,
+                           const sk_rule_track *track)
+{
+    sk_rule_track_replace_again(editor, id, key, NULL, stored, track);
+}
+
+void sk_rule_track_replace_again(sk_rule_editor *editor, uint64_t id, sk_slice key, sk_tree_guess *guess,
+                                 const sk_rule_track *stored, const sk_rule_track *track)
+{
+    static const sk_rule_track none = {.due = SK_RULE_NEVER};
+    const sk_rule_track *old = stored ? stored : &none;
+    sk_rule_track new = track ? *track : none;
+    bool had = stored;
+    if (had && track && !memcmp(old, &new, sizeof new)) return;
+    if (!lists_alike(old, &new)) move_listings(editor, id, key, *old, new);
     uint8_t bytes[16 * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)
@@ -104,7 +129,7 @@ void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, co
     }
 #undef X
     const sk_rule_row *row = SK_RULE_ROW(TRACK, .id = id, .name = key);
-    if (track) sk_rule_row_put(editor, row, sk_slice_make(bytes, (size_t)(at - bytes)), 0);
+    if (track) sk_rule_row_put_again(editor, row, guess, sk_slice_make(bytes, (size_t)(at - bytes)));
     else sk_rule_row_remove(editor, row);
     if (had != (track != NULL)) sk_rule_index_track(editor, id, key, !had);
 }

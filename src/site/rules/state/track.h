@@ -80,6 +80,11 @@ void sk_rule_track_put(sk_rule_editor *editor, uint64_t id, sk_slice key, const 
 // The same for a caller that has read the stored track, which is NULL if there is none.
 void sk_rule_track_replace(sk_rule_editor *editor, uint64_t id, sk_slice key, const sk_rule_track *stored,
                            const sk_rule_track *track);
+// As get and replace, with a guess of the track's place, or NULL.
+bool sk_rule_track_get_again(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_tree_guess *guess,
+                             sk_rule_track *out);
+void sk_rule_track_replace_again(sk_rule_editor *editor, uint64_t id, sk_slice key, sk_tree_guess *guess,
+                                 const sk_rule_track *stored, const sk_rule_track *track);
 // The series with the earliest due time.
 uint64_t sk_rule_agenda_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key);
 uint64_t sk_rule_timer_first(const sk_keyspace *keyspace, uint64_t id, sk_slice *key); // by the space's clock

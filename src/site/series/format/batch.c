@@ -14,6 +14,7 @@ enum {
     FLAG_COPY = 0x80
 };
 enum { TIMING_STAMPED = 0, TIMING_REPEATABLE = 0x80 };
+#define STAMP_DANGER ((uint64_t)1 << 63)
 enum { PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
 
 // The quotient of two exact doubles is rounded alike on every processor.
@@ -29,6 +30,10 @@ static uint64_t code_of(double value)
     if (!(value > -1e9 && value < 1e9)) return NO_DECIMAL;
     int64_t digits = (int64_t)(value * 1e6 + (value < 0 ? -0.5 : 0.5));
     uint64_t places = PLACES_MAX;
+    if (digits % 10000 == 0) {
+        digits /= 10000;
+        places -= 4;
+    }
     for (; places && digits % 10 == 0; places--) digits /= 10;
     uint64_t code = sk_zigzag((uint64_t)digits) << 3 | places;
     return sk_bits_of(decimal_of(code)) == sk_bits_of(value) ? code : NO_DECIMAL;
@@ -61,7 +66,7 @@ static void write_flags(sk_buffer *out, uint8_t flags, sk_batch_timing timing, s
     if (stamp.time_ms) {
         sk_write_u8(out, TIMING_STAMPED);
         sk_write_varint(out, stamp.time_ms);
-        sk_write_varint(out, stamp.run << 1 | stamp.forgets);
+        sk_write_varint(out, stamp.run << 1 | stamp.forgets | (stamp.is_danger ? STAMP_DANGER : 0));
     }
     sk_write_u8(out, timing.step_ms | (timing.repeatable ? TIMING_REPEATABLE : 0));
 }
@@ -70,7 +75,8 @@ static bool read_stamp(sk_reader *reader, sk_batch_stamp *out)
 {
     out->time_ms = sk_read_varint(reader);
     uint64_t code = sk_read_varint(reader);
-    out->run = code >> 1;
+    out->run = (code & ~STAMP_DANGER) >> 1;
+    out->is_danger = code & STAMP_DANGER;
     out->forgets = code & 1;
     return out->time_ms != 0;
 }
@@ -137,9 +143,8 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
     return !batch->rest.bad && flags <= FLAG_LABELS_IN_KEY && batch->head.retention_ms <= SK_TIME_MAX;
 }
 
-bool sk_batch_open(sk_batch *batch, sk_slice bytes)
+static bool count_samples(sk_batch *batch)
 {
-    if (!sk_batch_open_head(batch, bytes)) return false;
     sk_reader all = batch->rest;
     for (uint64_t time = 0; sk_reader_left(&all); batch->count++) {
         time += sk_unzigzag(read_short(&all));
@@ -149,6 +154,29 @@ bool sk_batch_open(sk_batch *batch, sk_slice bytes)
     }
     if (batch->head.is_unreadable && batch->count) return false;
     return sk_reader_done(&all);
+}
+
+bool sk_batch_open(sk_batch *batch, sk_slice bytes)
+{
+    return sk_batch_open_head(batch, bytes) && count_samples(batch);
+}
+
+bool sk_batch_list_open(sk_batch_list *list, sk_slice bytes)
+{
+    sk_batch *batch = &list->batch;
+    size_t size = list->head.size;
+    list->has_new_head = !size || size > bytes.size || memcmp(list->head.data, bytes.data, size) != 0;
+    if (list->has_new_head) {
+        list->head.size = 0;
+        if (!sk_batch_open_head(batch, bytes)) return false;
+        if (!batch->head.is_copy) // which also depends on what follows
+            list->head = sk_slice_make(bytes.data, bytes.size - sk_reader_left(&batch->rest));
+    } else {
+        batch->rest = sk_reader_make(sk_slice_make(bytes.data + size, bytes.size - size));
+        batch->count = 0;
+        batch->time = 0;
+    }
+    return count_samples(batch);
 }
 
 void sk_batch_with_writer(sk_buffer *out, sk_slice bytes, sk_slice writer)

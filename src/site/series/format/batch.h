@@ -6,7 +6,7 @@
 //     retention in two varints, a description and a writer with their sizes, if it has them; then for each sample:
 //     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
 //     A value that is no such decimal has 7 there, and then its eight bytes. A stamp comes before the timing: a zero
-//     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets
+//     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets, + 2^63 for a danger
 //
 // The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
 // index, how many of its samples were refused, and the first error as a string.
@@ -31,6 +31,7 @@ typedef struct sk_batch_stamp {
     uint64_t time_ms; // when it last heard their device, by its own clock; 0: there is no stamp
     uint64_t run;     // rises when the gateway connects; 0: not known
     bool forgets;     // the gateway is known to keep no states between its runs
+    bool is_danger;   // the samples are the states of a danger, such as a leak
 } sk_batch_stamp;
 
 typedef struct sk_batch_head {
@@ -81,5 +82,15 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes);                   // t
 void sk_batch_with_writer(sk_buffer *out, sk_slice bytes, sk_slice writer); // appends a copy of a valid batch
 bool sk_batch_next(sk_batch *batch, sk_sample *out);
 bool sk_batches_are_long(size_t argc, const sk_slice *argv); // has this TS.INGEST over SK_INGEST_SAMPLES samples?
+
+// The batches of one TS.INGEST, one after another. Those of a message mostly have the same head, which is read once.
+typedef struct sk_batch_list {
+    sk_slice head; // of `batch`, as it was spelt; begin with an empty one
+    sk_batch batch;
+    bool has_new_head;
+} sk_batch_list;
+
+// As sk_batch_open, into list->batch. What the caller changes in its head may stay for the next.
+bool sk_batch_list_open(sk_batch_list *list, sk_slice bytes);
 
 #endif

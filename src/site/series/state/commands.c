@@ -5,21 +5,17 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
-#include "site/series/format/origin.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/describe.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/ending.h"
 #include "site/series/state/events.h"
-#include "site/series/state/free_time.h"
+#include "site/series/state/opening.h"
 #include "site/series/state/options.h"
 #include "site/series/state/patterns.h"
 #include "site/series/state/query.h"
-#include "site/series/state/balance.h"
 #include "site/series/state/restamp.h"
-#include "site/series/state/share.h"
-#include "site/series/state/stamps.h"
 #include "site/series/state/tiers.h"
 #include "site/series/state/view_writes.h"
 #include "site/series/state/write.h"
@@ -40,18 +36,6 @@ static void reply_time(sk_command_call *call, const char *error, uint64_t time)
     else sk_reply_integer(&call->reply, (int64_t)time);
 }
 
-static const char *absence_of(const sk_keyspace *keyspace, sk_slice key)
-{
-    const char *refusal = sk_view_refusal(keyspace, key);
-    return refusal ? refusal : SK_ERR_NO_SERIES;
-}
-
-static const char *open_series(sk_series_writes *writes, sk_slice key)
-{
-    enum sk_found found = sk_series_open(writes, key);
-    return found == SK_FOUND ? NULL : found == SK_WRONG ? SK_ERR_WRONGTYPE : absence_of(writes->keyspace, key);
-}
-
 static const char *find(const sk_command_call *call, sk_slice key, sk_series *out)
 {
     sk_value value;
@@ -65,31 +49,7 @@ static const char *find(const sk_command_call *call, sk_slice key, sk_series *ou
 static const char *find_to_change(const sk_command_call *call, sk_slice key, sk_series *out)
 {
     return sk_keyspace_look(call->keyspace, key, &(sk_value){0}) ? find(call, key, out)
-                                                                 : absence_of(call->keyspace, key);
-}
-
-static const char *create(const sk_command_call *call, sk_slice key, const sk_series_options *options)
-{
-    sk_slice labels = sk_buffer_slice(&options->labels), over = {0};
-    sk_series_payers payers;
-    if (sk_site_owns(call->keyspace, key, NULL)) return SK_ERR_SITE_KEY;
-    sk_slice writer = sk_call_is(call, 0, "ts.ingest") ? options->writer : sk_series_programs_account(call->keyspace);
-    sk_series_payers_of_new(call->keyspace, labels, writer, &payers);
-    if (call->context->level >= SK_LEVEL_5 && !call->context->within_share)
-        over = sk_series_payer_over_share(call->keyspace, &payers, 0);
-    if (!over.size) return sk_series_create_by(call->keyspace, key, &options->settings, labels, payers.maker);
-    sk_excess_note(call->keyspace, SK_RESOURCE_SERIES, over, key);
-    return SK_ERR_OVER_SHARE;
-}
-
-static const char *open_or_create(const sk_command_call *call, sk_series_writes *writes, sk_slice key,
-                                  const sk_series_options *options)
-{
-    enum sk_found found = sk_series_open(writes, key);
-    if (found != SK_ABSENT) return found == SK_WRONG ? SK_ERR_WRONGTYPE : NULL;
-    const char *error = sk_view_refusal(writes->keyspace, key);
-    if (!error) error = create(call, key, options);
-    return error ? error : open_series(writes, key);
+                                                                 : sk_series_absence(call->keyspace, key);
 }
 
 // A sample that IGNORE drops gets the newest one's time.
@@ -156,7 +116,7 @@ void sk_run_ts_create(sk_command_call *call)
     sk_series_options options = {0};
     const char *error = sk_series_options_parse(call, 2, &options);
     if (!error && sk_keyspace_look(call->keyspace, call->argv[1], &(sk_value){0})) error = SK_ERR_SERIES_EXISTS;
-    if (!error) error = create(call, call->argv[1], &options);
+    if (!error) error = sk_series_create_for(call, call->argv[1], &options);
     if (!error && !sk_description_change_is_empty(&options.description)) {
         sk_series_writes writes;
         sk_series_begin(&writes, call->keyspace, call->context);
@@ -203,7 +163,7 @@ void sk_run_ts_add(sk_command_call *call)
     const char *error =
         read_sample(call, &writes, call->argv + 1, wrong_option ? &no_change : &options.description, &sample, &word);
     if (!error) error = wrong_option;
-    if (!error) error = open_or_create(call, &writes, call->argv[1], &options);
+    if (!error) error = sk_series_open_or_create(call, &writes, call->argv[1], &options);
     if (!error && !options.has_on_duplicate) options.on_duplicate = writes.writer.series.settings.duplicates;
     if (!error) error = put_word(&writes, word, &sample, options.on_duplicate);
     if (!error) note_time(&writes, call->argv[2], sample.time);
@@ -223,7 +183,7 @@ void sk_run_ts_madd(sk_command_call *call)
         sk_sample sample = {0};
         sk_slice word;
         const char *error = read_sample(call, &writes, call->argv + i, &no_change, &sample, &word);
-        if (!error) error = open_series(&writes, call->argv[i]);
+        if (!error) error = sk_series_open_existing(&writes, call->argv[i]);
         if (!error) error = put_word(&writes, word, &sample, writes.writer.series.settings.duplicates);
         if (!error) note_time(&writes, call->argv[i + 1], sample.time);
         reply_time(call, error, sample.time);
@@ -243,7 +203,7 @@ void sk_run_ts_incrby(sk_command_call *call)
     const char *error = sk_series_options_parse(call, 3, &options);
     if (!error) error = sk_sample_of(options.time, call->argv[2], sk_call_wall_ms(call), &sample);
     if (!error && isnan(sample.value)) error = "ERR TSDB: invalid increase/decrease value";
-    if (!error) error = open_or_create(call, &writes, call->argv[1], &options);
+    if (!error) error = sk_series_open_or_create(call, &writes, call->argv[1], &options);
     if (!error && series->filled && sample.time < series->newest.time)
         error = "ERR TSDB: timestamp must be equal to or higher than the maximum existing timestamp";
     if (!error && series->filled && isnan(series->newest.value))
@@ -258,172 +218,6 @@ void sk_run_ts_incrby(sk_command_call *call)
     sk_series_close(&writes);
     reply_time(call, error, sample.time);
     sk_buffer_deinit(&options.labels);
-}
-
-static const char *open_for_batch(const sk_command_call *call, sk_series_writes *writes, sk_slice key,
-                                  const sk_batch_head *head)
-{
-    enum sk_found found = sk_series_open(writes, key);
-    sk_series *series = &writes->writer.series;
-    if (found == SK_FOUND && sk_batch_changes_retention(head, series->settings.retention_ms, series->newest.time)) {
-        if (writes->level >= SK_LEVEL_5) {
-            sk_series_close(writes);
-            sk_series_note_link(writes->keyspace, key, head, writes->wall_ms);
-            sk_series_open(writes, key);
-        }
-        series->settings.retention_ms = head->retention_ms;
-        writes->writer.spares = false; // as after TS.ALTER: the user has moved the horizon, not a clock
-        writes->altered = true;
-    }
-    if (found != SK_ABSENT) return found == SK_WRONG ? SK_ERR_WRONGTYPE : NULL;
-    sk_series_options options = {.settings = {.retention_ms = head->retention_ms}};
-    const char *error = sk_batch_labels(head, key, &options.labels);
-    options.writer = head->writer;
-    if (!error) error = open_or_create(call, writes, key, &options);
-    if (!error && writes->level >= SK_LEVEL_5) {
-        sk_ending_renew(writes->keyspace, series, writes->wall_ms);
-        writes->altered = true;
-    }
-    sk_buffer_deinit(&options.labels);
-    return error;
-}
-
-// Appends those labels that say where a copy is from, or else all the others.
-static void pick_labels(sk_buffer *out, sk_slice labels, bool of_origin)
-{
-    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
-        if (sk_text_is_among(name, "site kind place " SK_COPY_LABEL) == of_origin) sk_labels_add(out, name, value);
-    }
-}
-
-// Gives a copy's batch the mark of origin.h, in `room`. Without a site's name, its devices count as this site's.
-static void mark_copy(sk_batch_head *head, sk_buffer *room)
-{
-    if (!sk_labels_get(head->labels, sk_slice_text("site"), &(sk_slice){0})) return;
-    sk_buffer_set(room, head->labels);
-    sk_labels_add(room, sk_slice_text(SK_COPY_LABEL), sk_slice_text("yes"));
-    if (!sk_labels_check(sk_buffer_slice(room))) head->labels = sk_buffer_slice(room);
-}
-
-static void follow_origin(sk_series_writes *writes, sk_slice given)
-{
-    sk_slice stored = writes->writer.series.labels;
-    if (sk_slice_equal(stored, given) || sk_labels_check(given)) return;
-    sk_buffer labels = {0};
-    pick_labels(&labels, stored, false);
-    pick_labels(&labels, given, true);
-    if (!sk_slice_equal(stored, sk_buffer_slice(&labels)) && !sk_labels_check(sk_buffer_slice(&labels))) {
-        sk_series_writer_set_labels(&writes->writer, sk_buffer_slice(&labels));
-        writes->altered = true;
-    }
-    sk_buffer_deinit(&labels);
-}
-
-// Returns the batch's words.
-static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head *head)
-{
-    if (!head->description.size) return (sk_slice){0};
-    sk_description given = sk_description_of(head->description);
-    sk_description_change change = sk_description_change_to(&given);
-    sk_series_describe_as(writes, SK_AUTHOR_WRITER, &change);
-    return given.words;
-}
-
-// Replaces the number that a word has in its batch by the one that it has in the series.
-static const char *renumber(sk_series_writes *writes, sk_slice words, sk_sample *sample)
-{
-    sk_slice word;
-    if (!sk_state_word(words, sample->value, &word)) return SK_ERR_BAD_BATCH;
-    sk_buffer stored = {0};
-    sk_buffer_set(&stored, writes->writer.series.description);
-    const char *error = sk_description_take_word(&stored, word, &sample->value);
-    sk_series_describe(writes, sk_buffer_slice(&stored));
-    sk_keyspace_pace(writes->keyspace, 1 + (words.size + stored.size) / 64);
-    sk_buffer_deinit(&stored);
-    return error;
-}
-
-// A batch without samples numbers all its words in their order, so that a copy of a state gets the original's numbers.
-static const char *take_words(sk_series_writes *writes, sk_slice words)
-{
-    const char *error = NULL;
-    for (unsigned number = 0; !error && sk_state_word(words, number, &(sk_slice){0}); number++)
-        error = renumber(writes, words, &(sk_sample){.value = number});
-    return error;
-}
-
-static void tell_unreadable(sk_series_writes *writes, sk_slice key)
-{
-    sk_series series;
-    sk_series_close(writes);
-    sk_series_store store = sk_series_store_of(writes->keyspace);
-    sk_series_event event = {SK_SERIES_UNREADABLE, key, &series, .wall_ms = writes->wall_ms, .level = writes->level};
-    if (sk_series_get(&store, key, &series)) sk_series_tell(writes->keyspace, &event);
-}
-
-static bool reserve_takes(sk_series_writes *writes, sk_slice key)
-{
-    sk_series_close(writes); // so that its key can be looked at
-    return sk_series_reserve_takes(writes->keyspace, key, 0);
-}
-
-void sk_run_ts_ingest(sk_command_call *call)
-{
-    sk_series_writes writes;
-    sk_ingested all = {0};
-    sk_free_times times = {0};
-    if (!sk_call_has_batches(call)) return;
-    bool is_rationed =
-        sk_series_is_rationed(call->keyspace, call->context, &(sk_request){call->command, call->argc, call->argv});
-    sk_slice writer = {0};
-    sk_outage outage = sk_outage_latest(call->keyspace);
-    sk_series_begin(&writes, call->keyspace, call->context);
-    for (size_t i = 1; i < call->argc; i += 2) {
-        sk_batch batch;
-        sk_batch_open(&batch, call->argv[i + 1]);
-        if (i == 1) writer = batch.head.writer;
-        batch.head.writer = writer;
-        if (batch.head.is_unreadable) {
-            tell_unreadable(&writes, call->argv[i]);
-            continue;
-        }
-        if (is_rationed && !reserve_takes(&writes, call->argv[i])) {
-            sk_ingested_note(&all, i / 2, batch.count, batch.count, SK_ERR_RATIONED);
-            continue;
-        }
-        sk_buffer marked = {0};
-        if (batch.head.is_copy) mark_copy(&batch.head, &marked);
-        const char *error = open_for_batch(call, &writes, call->argv[i], &batch.head), *first = error;
-        size_t refused = error ? batch.count : 0;
-        if (!error && batch.head.is_copy) follow_origin(&writes, batch.head.labels);
-        sk_buffer_deinit(&marked);
-        sk_slice words = error ? (sk_slice){0} : describe_by_batch(&writes, &batch.head);
-        if (words.size && !batch.count) first = take_words(&writes, words);
-        if (!error && batch.head.is_history) sk_downsample_hold(&writes);
-        if (!error) writes.writer.is_history = batch.head.is_history;
-        if (!error) writes.writer.has_arrival_times |= batch.head.timing.step_ms != 0;
-        sk_free_times_next_batch(&times, batch.head.timing);
-        for (sk_sample sample; !error && sk_batch_next(&batch, &sample); sk_keyspace_pace(call->keyspace, 1)) {
-            if (outage.kind && times.timing.step_ms)
-                sample.time = sk_restamp_arrival(&outage, &writes.writer, sample.time);
-            sample.time = sk_free_time(&times, &writes.writer, sample.time);
-            const char *refusal = words.size ? renumber(&writes, words, &sample) : NULL;
-            if (!refusal && batch.head.stamp.time_ms && !sk_stamp_admit(&writes.writer, batch.head.stamp, sample))
-                continue;
-            if (!refusal) refusal = sk_series_writer_put(&writes.writer, sample, SK_DUPLICATES_LAST);
-            if (outage.kind && !refusal) sk_restamp_note(&outage, &writes.writer, sample.time, times.timing.step_ms);
-            if (refusal && !refused++) first = refusal;
-        }
-        if (!error && batch.head.is_history && writes.writer.downsampled.resolutions.count) {
-            const char *reason = NULL;
-            refused += sk_series_writer_backfill(&writes.writer, &reason);
-            first = first ? first : reason;
-            writes.altered = true;
-        }
-        sk_ingested_note(&all, i / 2, batch.count, refused, first);
-    }
-    sk_series_close(&writes);
-    sk_ingested_reply(&all, &call->reply);
 }
 
 // The pages that a deletion may look at, wherever they lie.

@@ -11,3 +11,11 @@ void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event)
         if (hooks->hear) hooks->hear(keyspace, event);
     }
 }
+
+void sk_series_settle(sk_keyspace *keyspace)
+{
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->settle) hooks->settle(keyspace);
+    }
+}

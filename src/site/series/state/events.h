@@ -35,6 +35,8 @@ typedef struct sk_series_event {
     const sk_sample *list;  // of LATE: the first of them that replaced no other, as they came
     size_t listed;
 
+    struct sk_series_handle *handle; // of the series (handle.h), or NULL
+
     // Not 0: the samples only move by so much (restamp.h). That is told as REMOVING, and then as ADDED or LATE.
     int64_t step_ms;
 
@@ -42,6 +44,7 @@ typedef struct sk_series_event {
 } sk_series_event;
 
 void sk_series_tell(sk_keyspace *keyspace, const sk_series_event *event);
+void sk_series_settle(sk_keyspace *keyspace); // calls that hook
 
 // What the registry's table says of a device (device_labels.h). False: it has no such device.
 enum sk_device_label { SK_DEVICE_LABEL_KIND, SK_DEVICE_LABEL_NAME, SK_DEVICE_LABEL_PLACE, SK_DEVICE_LABEL_COUNT };
@@ -56,6 +59,8 @@ struct sk_command_call;
 // Any may be NULL.
 typedef struct sk_series_hooks {
     void (*hear)(sk_keyspace *keyspace, const sk_series_event *event);
+    // While the key space `is_appending`, a part may put off what all samples do to one row. Now it must write that.
+    void (*settle)(sk_keyspace *keyspace);
     sk_device_labels_finder *find_device;
     sk_device_lister *list_devices;
     // Its device has got another kind, name or place. From level 6 on.

@@ -107,24 +107,29 @@ bool sk_call_has_triples(sk_command_call *call)
     return call->argc % 3 == 1;
 }
 
+static bool is_known_at(const sk_batch_head *head, unsigned level)
+{
+    if ((head->is_copy || head->stamp.time_ms) && level < SK_LEVEL_6) return false;
+    if ((head->is_unreadable || head->writer.size) && level < SK_LEVEL_5) return false;
+    if ((head->is_history || head->timing.step_ms || head->changed_ms) && level < SK_LEVEL_4) return false;
+    return sk_description_level(head->description) <= level;
+}
+
 bool sk_call_has_batches(sk_command_call *call)
 {
-    sk_batch batch;
+    sk_batch_list list;
+    list.head.size = 0;
     uint64_t samples = 0;
     if (call->argc % 2 != 1) {
         sk_command_reply_arity(&call->reply, call->command);
         return false;
     }
     for (size_t i = 2; i < call->argc; i += 2) {
-        if (!sk_batch_open(&batch, call->argv[i]) ||
-            ((batch.head.is_copy || batch.head.stamp.time_ms) && call->context->level < SK_LEVEL_6) ||
-            sk_description_level(batch.head.description) > call->context->level ||
-            ((batch.head.is_unreadable || batch.head.writer.size) && call->context->level < SK_LEVEL_5) ||
-            ((batch.head.is_history || batch.head.timing.step_ms || batch.head.changed_ms) &&
-             call->context->level < SK_LEVEL_4))
+        if (!sk_batch_list_open(&list, call->argv[i]) ||
+            (list.has_new_head && !is_known_at(&list.batch.head, call->context->level)))
             return sk_call_fail(call, SK_ERR_BAD_BATCH);
-        sk_keyspace_pace(call->keyspace, 1 + batch.count / SK_SERIES_WORK_SAMPLES);
-        samples += batch.count;
+        sk_keyspace_pace(call->keyspace, 1 + list.batch.count / SK_SERIES_WORK_SAMPLES);
+        samples += list.batch.count;
     }
     // Two bytes of a batch can have a chunk coded anew, so the size of the request is no bound.
     return samples <= sk_call_steps_max(call) || sk_collection_allows(call, samples);

@@ -1,5 +1,7 @@
 #include "site/series/state/record.h"
 
+#include "base/assert.h"
+#include "base/hash.h"
 #include "data/tree_spread.h"
 #include "site/series/format/account.h"
 #include "site/series/format/description.h"
@@ -109,18 +111,67 @@ void sk_series_put_part(sk_branch *branch, enum sk_series_part part, sk_slice by
     else sk_collection_remove(branch, SK_SERIES_PARTS, sk_slice_make(&key, 1));
 }
 
+// Returns the head.
+static sk_slice view_parts(const sk_branch *branch, sk_series *out)
+{
+    sk_slice parts[SK_PARTS];
+    for (size_t i = 0; i < SK_PARTS; i++) parts[i] = (sk_slice){0};
+    sk_tree_spread(&branch->tree[SK_SERIES_PARTS], parts, SK_PARTS);
+    out->labels = parts[SK_PART_LABELS];
+    out->description = parts[SK_PART_DESCRIPTION];
+    out->rules = parts[SK_PART_RULES];
+    out->resolutions = parts[SK_PART_RESOLUTIONS];
+    out->source = parts[SK_PART_SOURCE];
+    return parts[SK_PART_HEAD];
+}
+
 void sk_series_view(const sk_branch *branch, sk_series *out)
 {
-    sk_slice parts[SK_PARTS] = {0};
-    sk_tree_spread(&branch->tree[SK_SERIES_PARTS], parts, SK_PARTS);
-    *out = (sk_series){.load = sk_series_load,
-                       .branch = branch,
-                       .labels = parts[SK_PART_LABELS],
-                       .description = parts[SK_PART_DESCRIPTION],
-                       .rules = parts[SK_PART_RULES],
-                       .resolutions = parts[SK_PART_RESOLUTIONS],
-                       .source = parts[SK_PART_SOURCE]};
-    sk_series_head_read(parts[SK_PART_HEAD], out);
+    *out = (sk_series){.load = sk_series_load, .branch = branch};
+    sk_series_head_read(view_parts(branch, out), out);
+}
+
+uint64_t sk_series_newest_time(const sk_branch *series)
+{
+    sk_slice key;
+    sk_value head;
+    bool has_head = sk_tree_at(&series->tree[SK_SERIES_PARTS], 0, &key, &head);
+    SK_ASSERT(has_head && head.bytes.size > SK_SAMPLE_SIZE);
+    return sk_sample_get(head.bytes.data + 1).time;
+}
+
+// What was not read again is what a fresh view has.
+static void verify_view(const sk_series *series)
+{
+#ifdef SK_VERIFY
+    sk_series fresh;
+    uint8_t one[SK_SERIES_HEAD_SIZE_MAX], other[SK_SERIES_HEAD_SIZE_MAX];
+    sk_series_view(series->branch, &fresh);
+    size_t size = sk_series_head_put(one, series, NULL, 0);
+    SK_ASSERT(size == sk_series_head_put(other, &fresh, NULL, 0) && !memcmp(one, other, size));
+    SK_ASSERT(series->filled == fresh.filled && series->spared_until == fresh.spared_until);
+    SK_ASSERT(series->tail.data == fresh.tail.data && series->tail.size == fresh.tail.size);
+#endif
+}
+
+void sk_series_store_head(sk_branch *branch, sk_series *series, const sk_sample *tail, size_t count)
+{
+    uint8_t bytes[SK_SERIES_HEAD_SIZE_MAX];
+    sk_slice key = sk_slice_make(&(uint8_t){SK_PART_HEAD}, 1);
+    sk_slice head = sk_slice_make(bytes, sk_series_head_put(bytes, series, tail, count));
+    sk_tree *parts = &branch->tree[SK_SERIES_PARTS];
+    sk_tree_place place;
+    sk_value old;
+    bool found = sk_tree_look_at(parts, 0, &place, &old);
+    SK_ASSERT(found && series->branch == branch);
+    uint64_t of_key = sk_hash64(0, key.data, key.size); // as in sk_element_hash
+    branch->content += sk_hash64(of_key, head.data, head.size) - sk_hash64(of_key, old.bytes.data, old.bytes.size);
+    sk_tree_put_growing(parts, &place, key, old.bytes, head);
+    head = view_parts(branch, series);
+    series->tail = sk_slice_make(head.data + head.size - count * SK_SAMPLE_SIZE, count * SK_SAMPLE_SIZE);
+    series->filled = series->stored && series->newest.time >= series->horizon;
+    if (!series->spared_ms) series->spared_until = 0;
+    verify_view(series);
 }
 
 bool sk_downsampling_next(sk_slice *rules, sk_downsampling *out)

@@ -37,9 +37,12 @@ static inline bool sk_is_series(const sk_value *value)
 }
 
 void sk_series_view(const sk_branch *branch, sk_series *out);
+uint64_t sk_series_newest_time(const sk_branch *series);                    // as in its view, with less work
 sk_slice sk_series_part(const sk_branch *branch, enum sk_series_part part); // empty: it has none
 // An empty part is removed. `bytes` may be borrowed from the branch.
 void sk_series_put_part(sk_branch *branch, enum sk_series_part part, sk_slice bytes);
+// Stores `series`, which is a view of the branch, with this tail. It is a view of the branch again afterwards.
+void sk_series_store_head(sk_branch *branch, sk_series *series, const sk_sample *tail, size_t count);
 // Writes the head that `series` describes, with this tail, and returns its size.
 size_t sk_series_head_put(uint8_t out[SK_SERIES_HEAD_SIZE_MAX], const sk_series *series, const sk_sample *tail,
                           size_t count);

@@ -90,8 +90,7 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
 {
     sk_keyspace *keyspace = writer->keyspace;
     const sk_series *series = &writer->series;
-    bool is_danger = stamp.run & SK_STAMP_DANGER, was_on = series->filled && series->newest.value != 0;
-    stamp.run &= ~SK_STAMP_DANGER;
+    bool is_danger = stamp.is_danger, was_on = series->filled && series->newest.value != 0;
     stamp_row row = load_row(keyspace, writer->key);
     bool is_on = is_danger && sample.value != 0;
     bool was_held = is_danger && sk_series_row_get(keyspace, SK_SERIES_ROW_DOUBTED, writer->key, &(sk_value){0});

@@ -25,8 +25,6 @@
 
 enum { SK_STAMP_AHEAD_MS = 5000 }; // a stamp that is further ahead of its arrival is in the future; it decides outcomes
 
-#define SK_STAMP_DANGER ((uint64_t)1 << 62) // added to a batch's `run`: its samples are the states of a danger
-
 sk_batch_stamp sk_stamp_of_series(const sk_keyspace *keyspace, sk_slice key); // zeroed: it has none
 // 0: its newest reading has come without one, since the gateway no longer sends them.
 uint64_t sk_stamp_of_newest(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);

@@ -4,6 +4,7 @@
 #include "redis/keyspace/collection.h"
 #include "site/series/state/chunks.h"
 #include "site/series/state/copies.h"
+#include "site/series/state/handle.h"
 #include "site/series/state/known_time.h"
 #include "site/series/state/options.h"
 #include "site/series/state/patterns.h"
@@ -42,10 +43,10 @@ const char *sk_series_create_by(sk_keyspace *keyspace, sk_slice key, const sk_se
 }
 
 // For new samples.
-static void open_writer(sk_series_writes *writes, sk_slice key)
+static void take_writer(sk_series_writes *writes)
 {
     sk_series_writer *writer = &writes->writer;
-    sk_series_writer_open(writer, writes->keyspace, key, writes->wall_ms);
+    sk_series_writer_take(writer, writes->keyspace, writes->wall_ms);
     if (writes->level < SK_LEVEL_4) return;
     uint64_t horizon = writer->series.horizon;
     writer->level = writes->level;
@@ -162,7 +163,8 @@ static void catch_up(sk_series_writes *writes, sk_slice key)
     for (sk_slice rest = source.rules; sk_downsampling_next(&rest, &rule);) {
         if (!feeds(keyspace, key, rule.destination)) continue;
         if (rule.stale.from < rule.stale.end && reader.work < writes->budget) {
-            open_writer(writes, rule.destination);
+            sk_collection_begin(keyspace, rule.destination, SK_TYPE_SERIES);
+            take_writer(writes);
             writer->is_history = is_history;
             refresh(&rule, &reader, writes->budget, writer);
             sk_series_writer_close(writer);
@@ -242,12 +244,14 @@ void sk_series_begin(sk_series_writes *writes, sk_keyspace *keyspace, const sk_c
 
 enum sk_found sk_series_open(sk_series_writes *writes, sk_slice key)
 {
-    sk_value value;
+    sk_series_found found;
     if (writes->is_open && sk_slice_equal(key, writes->writer.key)) return SK_FOUND;
     sk_series_close(writes);
-    if (!sk_keyspace_look_to_take(writes->keyspace, key, &value)) return SK_ABSENT;
-    if (!sk_is_series(&value)) return SK_WRONG;
-    open_writer(writes, key);
+    enum sk_found what = sk_series_find(writes->keyspace, key, &found);
+    if (what != SK_FOUND) return what;
+    sk_collection_begin_at(writes->keyspace, key, &found.place, &found.value);
+    take_writer(writes);
+    writes->writer.handle = found.handle;
     writes->keyspace->machine.work += 2;
     sk_keyspace_pace(writes->keyspace, 4);
     writes->is_open = true;

@@ -27,11 +27,17 @@ static sk_resolutions *resolutions_of(sk_series_writer *writer)
 
 void sk_series_writer_open(sk_series_writer *writer, sk_keyspace *keyspace, sk_slice key, uint64_t wall_ms)
 {
+    sk_collection_begin(keyspace, key, SK_TYPE_SERIES);
+    sk_series_writer_take(writer, keyspace, wall_ms);
+}
+
+void sk_series_writer_take(sk_series_writer *writer, sk_keyspace *keyspace, uint64_t wall_ms)
+{
     memset(writer, 0, offsetof(sk_series_writer, rules));
     writer->keyspace = keyspace;
-    writer->key = key;
+    writer->key = keyspace->changing_key;
     writer->wall_ms = wall_ms;
-    writer->branch = sk_collection_begin(keyspace, key, SK_TYPE_SERIES);
+    writer->branch = keyspace->changing;
     writer->history_bytes = sk_history_bytes_of(writer->branch);
     writer->added.kind = SK_SERIES_ADDED;
     writer->late.kind = SK_SERIES_LATE;
@@ -207,12 +213,9 @@ static void seal(sk_series_writer *writer)
 // Stores all that the writer holds, so that `series` can be read.
 static void flush(sk_series_writer *writer)
 {
-    uint8_t head[SK_SERIES_HEAD_SIZE_MAX];
     close_chunk(writer);
     while (writer->tail_count >= SK_TAIL_MAX) seal(writer);
-    size_t size = sk_series_head_put(head, &writer->series, writer->tail, writer->tail_count);
-    sk_series_put_part(writer->branch, SK_PART_HEAD, sk_slice_make(head, size));
-    sk_series_view(writer->branch, &writer->series);
+    sk_series_store_head(writer->branch, &writer->series, writer->tail, writer->tail_count);
 }
 
 // ---- Stale buckets ----
@@ -389,6 +392,7 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.is_history = writer->is_history;
     event.has_arrival_times = writer->has_arrival_times;
     event.list = writer->listed;
+    event.handle = writer->handle;
     if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;
     sk_series_tell(writer->keyspace, &event);
 }

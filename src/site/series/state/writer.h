@@ -14,7 +14,8 @@ typedef struct sk_series_writer {
     sk_keyspace *keyspace;
     sk_slice key;
     sk_branch *branch;
-    sk_series series; // its settings may be changed
+    struct sk_series_handle *handle; // for its events; NULL after opening
+    sk_series series;                // its settings may be changed
     uint64_t wall_ms;
     unsigned level;                     // of the entry; 0 after opening
     bool is_history, has_arrival_times; // see batch.h
@@ -39,6 +40,8 @@ typedef struct sk_series_writer {
 
 // The key must hold a series. A `wall_ms` of 0 leaves the horizon where it is.
 void sk_series_writer_open(sk_series_writer *writer, sk_keyspace *keyspace, sk_slice key, uint64_t wall_ms);
+// The same for a series that its caller has begun to change (redis/keyspace/collection.h).
+void sk_series_writer_take(sk_series_writer *writer, sk_keyspace *keyspace, uint64_t wall_ms);
 // NULL, or the error.
 const char *sk_series_writer_put(sk_series_writer *writer, sk_sample sample, enum sk_duplicates duplicates);
 // After a batch of history: merges the samples that only sealed buckets can take. Returns how many of them were refused

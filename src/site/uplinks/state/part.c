@@ -19,8 +19,17 @@ const sk_uplink_source_ops *sk_uplink_source_of(const sk_uplink *uplink)
 static void series_event(sk_keyspace *keyspace, const sk_series_event *event)
 {
     if (event->kind == SK_SERIES_UNREADABLE) return;
-    if (event->kind == SK_SERIES_DROPPING) sk_aside_series_goes(keyspace, event->key);
+    if (event->kind == SK_SERIES_DROPPING) {
+        sk_uplinks_settle(keyspace);
+        sk_aside_series_goes(keyspace, event->key);
+    }
     sk_uplinks_series_event(keyspace, event);
+}
+
+static void reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    sk_uplinks_settle(keyspace);
+    sk_uplinks_reselect(keyspace, key, series);
 }
 
 static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
@@ -88,19 +97,20 @@ static void outage_ends(sk_keyspace *keyspace, const sk_outage *outage)
 
 static const char *const deleting[] = {"uplink|drop", NULL};
 
-const sk_part sk_part_uplinks = {.hooks[SK_PART_series] =
-                                     &(const sk_series_hooks){.hear = series_event, .reselect = sk_uplinks_reselect},
-                                 .deleting = deleting,
-                                 .needs = "one order of all keys",
-                                 .blocks_with = "block",
-                                 .events = (const sk_event_alias[]){{"uplink|ack", "uplink-ack", NULL}, {0}},
-                                 .is_long = is_long,
-                                 .makes_room = sk_claim_may_be_set,
-                                 .has_prefix = has_prefix,
-                                 .flush = flush,
-                                 .weigh = weigh,
-                                 .gap = gap,
-                                 .outage = outage_ends,
-                                 .stream_changes = stream_changes,
-                                 .entries_leave = sk_uplinks_entries_leave,
-                                 .stream_rewinds = sk_uplinks_stream_rewinds};
+const sk_part sk_part_uplinks = {
+    .hooks[SK_PART_series] =
+        &(const sk_series_hooks){.hear = series_event, .settle = sk_uplinks_settle, .reselect = reselect},
+    .deleting = deleting,
+    .needs = "one order of all keys",
+    .blocks_with = "block",
+    .events = (const sk_event_alias[]){{"uplink|ack", "uplink-ack", NULL}, {0}},
+    .is_long = is_long,
+    .makes_room = sk_claim_may_be_set,
+    .has_prefix = has_prefix,
+    .flush = flush,
+    .weigh = weigh,
+    .gap = gap,
+    .outage = outage_ends,
+    .stream_changes = stream_changes,
+    .entries_leave = sk_uplinks_entries_leave,
+    .stream_rewinds = sk_uplinks_stream_rewinds};

@@ -1,7 +1,8 @@
 // How uplinks hear the two events of a reading. Mostly its sample only lengthens what waits already, and retention takes
-// nothing that waits. Then two counts change at most, and no row needs to be decoded.
+// nothing that waits. Then two counts change at most, and no row needs to be decoded. The series' handle
+// leads to its own count. The uplink's depth is written once for all samples of an append.
 //
-// The table ends exactly as sk_uplink_series_hear would leave it, at any level. A build that verifies checks that.
+// The table then ends exactly as sk_uplink_series_hear would leave it, at any level. A build that verifies checks that.
 #ifndef SK_SITE_UPLINKS_STATE_SHORTCUT_H
 #define SK_SITE_UPLINKS_STATE_SHORTCUT_H
 
@@ -10,5 +11,6 @@
 
 // Tells all uplinks of series, by the shortcut where it can.
 void sk_uplinks_series_event(sk_keyspace *keyspace, const sk_series_event *event);
+void sk_uplinks_settle(sk_keyspace *keyspace); // writes the depths
 
 #endif

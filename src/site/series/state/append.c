@@ -1,0 +1,293 @@
+#include "site/series/state/append.h"
+
+#include "base/level.h"
+#include "base/list.h"
+#include "base/text.h"
+#include "base/words.h"
+#include "redis/keyspace/site_time.h"
+#include "redis/table.h"
+#include "site/series/format/origin.h"
+#include "site/series/state/balance.h"
+#include "site/series/state/copies.h"
+#include "site/series/state/describe.h"
+#include "site/series/state/downsample.h"
+#include "site/series/state/ending.h"
+#include "site/series/state/free_time.h"
+#include "site/series/state/opening.h"
+#include "site/series/state/restamp.h"
+#include "site/series/state/share.h"
+#include "site/series/state/stamps.h"
+
+typedef struct appending {
+    sk_command_call *call;
+    sk_ingested all;
+    const char *obstacle; // the first error that is about room or a key's type
+    sk_free_times times;
+    sk_outage outage;
+    bool is_rationed;
+    sk_series_writes writes; // last, and not zeroed
+} appending;
+
+// ---- What a batch says of its series ----
+
+static const char *open_for_batch(const sk_command_call *call, sk_series_writes *writes, sk_slice key,
+                                  const sk_batch_head *head)
+{
+    enum sk_found found = sk_series_open(writes, key);
+    sk_series *series = &writes->writer.series;
+    if (found == SK_FOUND && sk_batch_changes_retention(head, series->settings.retention_ms, series->newest.time)) {
+        if (writes->level >= SK_LEVEL_5) {
+            sk_series_close(writes);
+            sk_series_note_link(writes->keyspace, key, head, writes->wall_ms);
+            sk_series_open(writes, key);
+        }
+        series->settings.retention_ms = head->retention_ms;
+        writes->writer.spares = false; // as after TS.ALTER: the user has moved the horizon, not a clock
+        writes->altered = true;
+    }
+    if (found != SK_ABSENT) return found == SK_WRONG ? SK_ERR_WRONGTYPE : NULL;
+    sk_series_options options = {.settings = {.retention_ms = head->retention_ms}};
+    const char *error = sk_batch_labels(head, key, &options.labels);
+    options.writer = head->writer;
+    if (!error) error = sk_series_open_or_create(call, writes, key, &options);
+    if (!error && writes->level >= SK_LEVEL_5) {
+        sk_ending_renew(writes->keyspace, series, writes->wall_ms);
+        writes->altered = true;
+    }
+    sk_buffer_deinit(&options.labels);
+    return error;
+}
+
+// Appends those labels that say where a copy is from, or else all the others.
+static void pick_labels(sk_buffer *out, sk_slice labels, bool of_origin)
+{
+    for (sk_slice name, value; sk_labels_next(&labels, &name, &value);) {
+        if (sk_text_is_among(name, "site kind place " SK_COPY_LABEL) == of_origin) sk_labels_add(out, name, value);
+    }
+}
+
+// Gives a copy's batch the mark of origin.h, in `room`. Without a site's name, its devices count as this site's.
+static void mark_copy(sk_batch_head *head, sk_buffer *room)
+{
+    if (!sk_labels_get(head->labels, sk_slice_text("site"), &(sk_slice){0})) return;
+    sk_buffer_set(room, head->labels);
+    sk_labels_add(room, sk_slice_text(SK_COPY_LABEL), sk_slice_text("yes"));
+    if (!sk_labels_check(sk_buffer_slice(room))) head->labels = sk_buffer_slice(room);
+}
+
+static void follow_origin(sk_series_writes *writes, sk_slice given)
+{
+    sk_slice stored = writes->writer.series.labels;
+    if (sk_slice_equal(stored, given) || sk_labels_check(given)) return;
+    sk_buffer labels = {0};
+    pick_labels(&labels, stored, false);
+    pick_labels(&labels, given, true);
+    if (!sk_slice_equal(stored, sk_buffer_slice(&labels)) && !sk_labels_check(sk_buffer_slice(&labels))) {
+        sk_series_writer_set_labels(&writes->writer, sk_buffer_slice(&labels));
+        writes->altered = true;
+    }
+    sk_buffer_deinit(&labels);
+}
+
+// Returns the batch's words.
+static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head *head)
+{
+    if (!head->description.size) return (sk_slice){0};
+    sk_description given = sk_description_of(head->description);
+    sk_description_change change = sk_description_change_to(&given);
+    sk_series_describe_as(writes, SK_AUTHOR_WRITER, &change);
+    return given.words;
+}
+
+// Replaces the number that a word has in its batch by the one that it has in the series.
+static const char *renumber(sk_series_writes *writes, sk_slice words, sk_sample *sample)
+{
+    sk_slice word;
+    if (!sk_state_word(words, sample->value, &word)) return SK_ERR_BAD_BATCH;
+    sk_buffer stored = {0};
+    sk_buffer_set(&stored, writes->writer.series.description);
+    const char *error = sk_description_take_word(&stored, word, &sample->value);
+    sk_series_describe(writes, sk_buffer_slice(&stored));
+    sk_keyspace_pace(writes->keyspace, 1 + (words.size + stored.size) / 64);
+    sk_buffer_deinit(&stored);
+    return error;
+}
+
+// A batch without samples numbers all its words in their order, so that a copy of a state gets the original's numbers.
+static const char *take_words(sk_series_writes *writes, sk_slice words)
+{
+    const char *error = NULL;
+    for (unsigned number = 0; !error && sk_state_word(words, number, &(sk_slice){0}); number++)
+        error = renumber(writes, words, &(sk_sample){.value = number});
+    return error;
+}
+
+static void tell_unreadable(sk_series_writes *writes, sk_slice key)
+{
+    sk_series series;
+    sk_series_close(writes);
+    sk_series_store store = sk_series_store_of(writes->keyspace);
+    sk_series_event event = {SK_SERIES_UNREADABLE, key, &series, .wall_ms = writes->wall_ms, .level = writes->level};
+    if (sk_series_get(&store, key, &series)) sk_series_tell(writes->keyspace, &event);
+}
+
+static bool reserve_takes(sk_series_writes *writes, sk_slice key)
+{
+    sk_series_close(writes); // so that its key can be looked at
+    return sk_series_reserve_takes(writes->keyspace, key, 0);
+}
+
+// ---- Samples ----
+
+static bool is_for_room(const char *error)
+{
+    return !strncmp(error, "OOM", 3);
+}
+
+static void note(appending *in, size_t index, const sk_batch *batch, size_t refused, const char *error)
+{
+    sk_ingested_note(&in->all, index, batch->count, refused, error);
+    if (!error || in->obstacle) return;
+    if (is_for_room(error)) in->obstacle = SK_ERR_OOM;
+    if (!strncmp(error, "WRONGTYPE", 9)) in->obstacle = SK_ERR_WRONGTYPE;
+}
+
+// NULL, or why the open series has refused it.
+static const char *append_sample(appending *in, const sk_batch_head *head, sk_slice words, sk_sample sample)
+{
+    sk_series_writer *writer = &in->writes.writer;
+    if (in->outage.kind && head->timing.step_ms) sample.time = sk_restamp_arrival(&in->outage, writer, sample.time);
+    sample.time = sk_free_time(&in->times, writer, sample.time);
+    const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
+    if (refusal || (head->stamp.time_ms && !sk_stamp_admit(writer, head->stamp, sample))) return refusal;
+    refusal = sk_series_writer_put(writer, sample, SK_DUPLICATES_LAST);
+    if (in->outage.kind && !refusal) sk_restamp_note(&in->outage, writer, sample.time, head->timing.step_ms);
+    return refusal;
+}
+
+static const char *open_batch(appending *in, sk_slice key, sk_batch_head *head)
+{
+    if (!head->is_copy) return open_for_batch(in->call, &in->writes, key, head);
+    sk_buffer marked = {0};
+    mark_copy(head, &marked);
+    const char *error = open_for_batch(in->call, &in->writes, key, head);
+    if (!error) follow_origin(&in->writes, head->labels);
+    sk_buffer_deinit(&marked);
+    return error;
+}
+
+static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *batch)
+{
+    sk_series_writes *writes = &in->writes;
+    sk_batch_head *head = &batch->head;
+    if (head->is_unreadable) {
+        tell_unreadable(writes, key);
+        return;
+    }
+    if (in->is_rationed && !reserve_takes(writes, key)) {
+        note(in, index, batch, batch->count, SK_ERR_RATIONED);
+        return;
+    }
+    const char *first = open_batch(in, key, head);
+    sk_free_times_next_batch(&in->times, head->timing);
+    if (first) {
+        note(in, index, batch, batch->count, first);
+        return;
+    }
+    sk_slice words = describe_by_batch(writes, head);
+    if (words.size && !batch->count) first = take_words(writes, words);
+    if (head->is_history) sk_downsample_hold(writes);
+    writes->writer.is_history = head->is_history;
+    writes->writer.has_arrival_times |= head->timing.step_ms != 0;
+    size_t refused = 0;
+    for (sk_sample sample; sk_batch_next(batch, &sample); sk_keyspace_pace(writes->keyspace, 1)) {
+        const char *refusal = append_sample(in, head, words, sample);
+        if (refusal && !refused++) first = refusal;
+    }
+    if (head->is_history && writes->writer.downsampled.resolutions.count) {
+        const char *reason = NULL;
+        refused += sk_series_writer_backfill(&writes->writer, &reason);
+        first = first ? first : reason;
+        writes->altered = true;
+    }
+    note(in, index, batch, refused, first);
+}
+
+bool sk_appends_begin(sk_keyspace *keyspace)
+{
+    bool is_outermost = !keyspace->is_appending;
+    keyspace->is_appending = true;
+    return is_outermost;
+}
+
+void sk_appends_end(sk_keyspace *keyspace)
+{
+    keyspace->is_appending = false;
+    sk_series_settle(keyspace);
+}
+
+// False: the batches are not taken, and the error has been replied.
+static bool append(appending *in, sk_command_call *call)
+{
+    sk_keyspace *keyspace = call->keyspace;
+    if (!sk_call_has_batches(call)) return false;
+    memset(in, 0, offsetof(appending, writes));
+    in->call = call;
+    in->is_rationed =
+        sk_series_is_rationed(keyspace, call->context, &(sk_request){call->command, call->argc, call->argv});
+    in->outage = sk_outage_latest(keyspace);
+    sk_series_begin(&in->writes, keyspace, call->context);
+    bool is_outermost = sk_appends_begin(keyspace);
+    sk_batch_list list;
+    sk_slice writer = list.head = (sk_slice){0};
+    for (size_t i = 1; i < call->argc; i += 2) {
+        sk_batch_list_open(&list, call->argv[i + 1]);
+        if (i == 1) writer = list.batch.head.writer;
+        list.batch.head.writer = writer;
+        append_batch(in, i / 2, call->argv[i], &list.batch);
+    }
+    sk_series_close(&in->writes);
+    if (is_outermost) sk_appends_end(keyspace);
+    return true;
+}
+
+// ---- Its two callers ----
+
+void sk_run_ts_ingest(sk_command_call *call)
+{
+    appending in;
+    if (append(&in, call)) sk_ingested_reply(&in.all, &call->reply);
+}
+
+typedef struct own_call {
+    sk_command_call call;
+    enum sk_appended result;
+} own_call;
+
+static void run_own(sk_command_call *call)
+{
+    enum sk_appended *result = &SK_CONTAINER(call, own_call, call)->result;
+    appending in;
+    if (!append(&in, call) || !in.all.troubles) return;
+    *result = in.obstacle && is_for_room(in.obstacle) ? SK_APPENDED_NO_ROOM : SK_APPENDED_NOT_ALL;
+    sk_ingested_reply(&in.all, &call->reply);
+}
+
+enum sk_appended sk_series_append(sk_keyspace *keyspace, const sk_command_context *context, const sk_request *ingest,
+                                  sk_buffer *why)
+{
+    own_call own = {{.keyspace = keyspace,
+                     .context = context,
+                     .command = ingest->command,
+                     .argc = ingest->argc,
+                     .argv = ingest->argv,
+                     .reply = {.out = why, .resp = 2}},
+                    SK_APPENDED_ALL};
+    sk_buffer_clear(why);
+    sk_keyspace_apply_call(&own.call, run_own);
+    if (own.result != SK_APPENDED_ALL || !why->size) return own.result;
+    // It was refused whole, by checks that other commands share.
+    sk_slice error = sk_buffer_slice(why);
+    if (sk_text_begins(error, sk_slice_text("-OOM"))) return SK_APPENDED_NO_ROOM;
+    return sk_text_begins(error, sk_slice_text("-" SK_ERR_BAD_BATCH)) ? SK_APPENDED_UNKNOWN : SK_APPENDED_NOT_ALL;
+}
