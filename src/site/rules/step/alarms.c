@@ -396,10 +396,10 @@ static bool take_first_change(sk_rule_step *step)
     if (!sk_rule_row_at(step->run->keyspace, SK_RULE_ROW(CHANGED, .id = step->rule->id), 0, &first, &row)) return false;
     sk_buffer_set(&name, first);
     sk_rule_event event = event_of(step, sk_buffer_slice(&name), &subject);
-    if (row.meta) event.kind = "dropped";
+    if (row.meta == SK_CHANGE_DROPS) event.kind = "dropped";
     sk_reader time = sk_reader_make(row.bytes);
     if (row.bytes.size) event.time = sk_read_varint(&time);
-    event.renews = row.bytes.size && step->rule->watches == SK_RULE_QUERY;
+    event.renews = row.meta == SK_CHANGE_RENEWS;
     if (subject.holds && subject.since) event.time = subject.since;
     if (follow_subject(step, event, &subject))
         sk_rule_row_remove(&step->editor, SK_RULE_ROW(CHANGED, .id = step->rule->id, .name = event.key));

@@ -152,13 +152,13 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
         bool held = sk_rule_row_exists(step->run->keyspace, &row);
         if (finding.holds) sk_rule_row_put(&step->editor, &row, finding.bytes, sk_bits_of(finding.value));
         else if (held) sk_rule_row_remove(&step->editor, &row);
-        bool renews = finding.holds && finding.time && finding.kind == SK_FOUND_CONDITION;
+        bool renews = held && finding.holds && finding.time && finding.kind == SK_FOUND_CONDITION;
         if ((held == finding.holds && !renews) || finding.kind >= SK_FOUND_UNSEEN) continue;
         if (row.kind == SK_RULE_ROW_CONDITION) *(finding.holds ? &has_begun : &has_ended) = true;
         uint8_t time[SK_VARINT_SIZE_MAX];
         sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = row.id, .name = row.name),
                         sk_slice_make(time, finding.time ? (size_t)(sk_put_varint(time, finding.time) - time) : 0),
-                        finding.is_dropped && step->rule->watches != SK_RULE_DEVICES);
+                        renews ? SK_CHANGE_RENEWS : finding.is_dropped && step->rule->watches != SK_RULE_DEVICES);
         if (held && finding.kind == SK_FOUND_UNKNOWN) note_end_of_unknown(step, finding.name);
     }
     if (has_begun && has_ended && step->rule->watches == SK_RULE_QUERY) sk_wishes_hand_over(step);

@@ -4,6 +4,8 @@
 
 #include "site/rules/step/step.h"
 
+enum { SK_CHANGE_DROPS = 1, SK_CHANGE_RENEWS = 2 }; // the number of a CHANGED row, unless it is 0
+
 // A subject as it is now.
 typedef struct sk_alarm_subject {
     sk_buffer labels;
