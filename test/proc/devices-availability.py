@@ -61,6 +61,10 @@ def greetings(site):
     good = {"mqtt": {"client_id": "attic"}, "device_options": {"qos": 1}, "availability": {"enabled": True},
             "advanced": {"last_seen": "epoch", "cache_state_persistent": False}}
     usual = {"mqtt": {}, "device_options": {}, "availability": {"enabled": False}, "advanced": {"last_seen": "disable", "cache_state_persistent": True}}
+    first = site.connect(1, "first")  # At its first start, a gateway subscribes before it has announced anything.
+    say(first, "zigbee2mqtt/bridge/info", {"config": good}, True)
+    first.subscribe("homeassistant/status")
+    expect(first.payloads(1), ["online"])
     clients = {}
     for base, config, lacking in ("house/attic", good, 0), ("zigbee2mqtt", usual, 5):
         clients[base] = site.connect(1, base)

@@ -280,14 +280,26 @@ bool sk_zigbee_next_state_topic(const sk_keyspace *keyspace, sk_slice *id, sk_bu
     return true;
 }
 
+// At its very first start, it sends its states and subscribes before it has announced anything.
+static bool find_own_info(const sk_keyspace *keyspace, uint64_t publisher, sk_slice *out)
+{
+    sk_mqtt_retained usual = {0};
+    sk_zigbee_walk walk = {0};
+    if (find_retained(keyspace, NULL, sk_slice_text(USUAL_BASE), "/bridge/info", &usual)) walk.info = usual.message;
+    while (!walk.info.payload.size || walk.info.publisher != publisher) {
+        if (!sk_zigbee_next(keyspace, NULL, &walk)) return false;
+    }
+    *out = walk.info.payload;
+    return true;
+}
+
 void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, sk_buffer *out)
 {
     sk_zigbee_settings settings;
-    for (sk_zigbee_walk walk = {0}; sk_zigbee_next(keyspace, NULL, &walk);) {
-        if (walk.info.publisher != publisher) continue;
-        if (!sk_zigbee_settings_read(walk.info.payload, &settings) || !settings.has[SK_ZIGBEE_LAST_SEEN]) return;
-        if (settings.status_topic.size) sk_json_append_unquoted(out, settings.status_topic);
-        else sk_buffer_append_text(out, "homeassistant/status");
+    sk_slice info;
+    if (!find_own_info(keyspace, publisher, &info) || !sk_zigbee_settings_read(info, &settings) ||
+        !settings.has[SK_ZIGBEE_LAST_SEEN])
         return;
-    }
+    if (settings.status_topic.size) sk_json_append_unquoted(out, settings.status_topic);
+    else sk_buffer_append_text(out, "homeassistant/status");
 }
