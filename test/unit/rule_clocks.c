@@ -172,6 +172,76 @@ static void a_late_sample_has_its_alarm(void **state)
     EVENTS("frf");
 }
 
+static void a_new_value_for_the_present_is_judged(void **state)
+{
+    create("ABOVE 90");
+    int64_t time = true_ms();
+    MUST("TS.ADD s %" PRId64 " 20", time);
+    if (*(const char *)*state) MUST("TS.ADD s %" PRId64 " 20", time + 10 * MINUTE);
+    EVENTS("");
+    MUST("TS.ADD s %" PRId64 " 95", time);
+    MUST("TS.ADD s %" PRId64 " 96", time);
+    EVENTS("f");
+    MUST("TS.ADD s %" PRId64 " 20", time);
+    EVENTS("fr");
+    MUST("TS.ADD s %" PRId64 " 95", time - 100);
+    EVENTS("frf");
+    MUST("TS.ADD s %" PRId64 " 95", time);
+    MUST("TS.ADD s %" PRId64 " 20", time - 50); // it could have ended the late alarm, but not the present one
+    EVENTS("frf");
+}
+
+// One write of samples 10 ms apart, of which every `period`th is warm from the one with the index `warm` on.
+static void upload(const char *key, int64_t first, int count, int warm, int period)
+{
+    sk_buffer batch = {0};
+    sk_batch_begin(&batch, &(sk_batch_head){0});
+    for (int64_t i = 0; i < count; i++)
+        sk_batch_add(&batch, i ? (uint64_t)(first + (i - 1) * 10) : 0,
+                     (sk_sample){(uint64_t)(first + i * 10), i >= warm && (i - warm) % period == 0 ? 95 : 20});
+    sk_reply request = {.out = &site.client.input, .resp = 2};
+    sk_reply_array(&request, 3);
+    sk_reply_text(&request, "TS.INGEST");
+    sk_reply_text(&request, key);
+    sk_reply_bulk(&request, sk_buffer_slice(&batch));
+    sk_buffer_deinit(&batch);
+    assert_int_not_equal(ask(&site.w, &site.client, "")[0], '-');
+}
+
+// The older peak among its samples has had its alarm. Between its own two lie more samples than the queue has places.
+static void a_long_upload_has_all_its_peaks(void **state)
+{
+    create("ABOVE 90");
+    int64_t begin = true_ms() - 10 * MINUTE;
+    MUST("TS.MADD s %" PRId64 " 95 s %" PRId64 " 20", begin + 15, true_ms());
+    EVENTS("fr");
+    upload("s", begin, 12000, 200, 11000);
+    EVENTS("frfrfr");
+}
+
+static void a_full_queue_hides_no_other_series(void **state)
+{
+    create("ABOVE 90 TO many MAXLEN 10");
+    MUST("TS.ADD other * 20 LABELS kind temp");
+    readings(1, 0, 20);
+    MUST("RULE PAUSE r");
+    upload("s", true_ms() - 10 * MINUTE, 10100, 0, 2);
+    upload("other", true_ms() - 10 * MINUTE, 10, 5, 10);
+    MUST("RULE RESUME r");
+    wait_ms(5000);
+    assert_non_null(strstr(say("XREVRANGE many + - COUNT 1"), "other"));
+}
+
+static void an_excursion_that_began_too_long_ago_has_its_alarm(void **state)
+{
+    create("ABOVE 90");
+    readings(1, 0, 20);
+    int64_t now = true_ms();
+    MUST("TS.MADD s %" PRId64 " 95 s %" PRId64 " 95 s %" PRId64 " 20", now - DAY - MINUTE, now - DAY + MINUTE,
+         now - MINUTE);
+    EVENTS("fr");
+}
+
 static void a_forecast_waits_for_its_time(void **state)
 {
     create("ABOVE 90");
@@ -273,6 +343,11 @@ int main(void)
         TEST(the_clock_is_corrected_before_the_step, "and more samples come"),
         TEST(a_late_peak_is_told_while_another_fires, ""),
         TEST(a_late_sample_has_its_alarm, ""),
+        TEST(a_new_value_for_the_present_is_judged, ""),
+        TEST(a_new_value_for_the_present_is_judged, "before a sample from the future"),
+        TEST(a_long_upload_has_all_its_peaks, ""),
+        TEST(a_full_queue_hides_no_other_series, ""),
+        TEST(an_excursion_that_began_too_long_ago_has_its_alarm, ""),
         TEST(a_forecast_waits_for_its_time, ""),
         TEST(idle_counts_from_the_arrival, ""),
         TEST(an_empty_window_counts_nothing, ""),

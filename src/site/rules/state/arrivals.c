@@ -16,6 +16,7 @@ enum {
     PACE_MS = 200,            // writes that are closer show no pace
     FIRST_SILENCE_MS = 10000, // see note_presence
     QUEUE_MAX = 10000,
+    OWN_PLACES = 4,     // of each series in a full queue, from level 6 on: enough for an alarm's beginning and end
     LOOK_BACK_MAX = 64, // samples between CLEAR and the threshold
 };
 #define DAY_MS ((uint64_t)24 * 60 * 60 * 1000)
@@ -81,15 +82,21 @@ bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival
     return true;
 }
 
+bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival)
+{
+    return view->level >= SK_LEVEL_6 && !arrival->is_late && (view->track->flags & SK_TRACK_RAISED_LATE);
+}
+
 // False: the queue is full.
 static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice key, sk_rule_arrival arrival)
 {
     uint64_t id = view->rule->id;
     bool is_behind = view->track->queued || view->track->due <= view->wall_ms; // so its flags may still change
     if (!is_behind && !arrival.renews && !sk_rule_arrival_makes_event(view, &arrival) &&
-        !sk_rule_arrival_fires_again(view, &arrival))
+        !sk_rule_arrival_fires_again(view, &arrival) && !sk_rule_arrival_outdates_late(view, &arrival))
         return true;
-    if (sk_rule_row_count(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id)) >= QUEUE_MAX) return false;
+    bool has_place = view->level >= SK_LEVEL_6 && view->track->queued < OWN_PLACES;
+    if (!has_place && sk_rule_row_count(editor->keyspace, SK_RULE_ROW(QUEUE, .id = id)) >= QUEUE_MAX) return false;
     uint8_t bytes[24];
     sk_put_u64(sk_put_u64(sk_put_u64(bytes, arrival.sample.time), sk_bits_of(arrival.sample.value)), arrival.after);
     uint64_t number = sk_rule_next_serial(editor, 0);
@@ -103,44 +110,81 @@ static bool enqueue(sk_rule_editor *editor, const sk_rule_view *view, sk_slice k
 
 // ---- Single samples that are behind the rule ----
 
-// Not if it is old and has a time of its own, or belongs to an alarm that the sample before it has had.
-static bool late_one_counts(const sk_rule_view *view, const sk_series_event *event, sk_sample sample)
+static bool is_too_old(const sk_rule_view *view, const sk_series_event *event, uint64_t time)
 {
-    const sk_rule *rule = view->rule;
-    sk_sample before;
-    if (!rule->threshold || (!event->has_arrival_times && sample.time + DAY_MS < view->track->seen)) return false;
-    if (!sk_rule_crosses(view, false, sample.value) || !sample.time) return true;
-    return !sk_series_last_until(view->reader, sample.time - 1, &before) || !sk_rule_crosses(view, false, before.value);
+    return !event->has_arrival_times && time + DAY_MS < view->track->seen;
 }
 
-// True: it is the present value, and not late.
-static bool take_sample(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
-                        sk_sample sample, uint64_t after)
+// Not if it is too old, or belongs to an alarm that the sample before it has had.
+static bool late_one_counts(const sk_rule_view *view, const sk_series_event *event, sk_sample sample)
+{
+    sk_sample before;
+    if (!view->rule->threshold || is_too_old(view, event, sample.time)) return false;
+    if (!sk_rule_crosses(view, false, sample.value) || !sample.time) return true;
+    return !sk_series_last_until(view->reader, sample.time - 1, &before) ||
+           !sk_rule_crosses(view, false, before.value) ||
+           (view->level >= SK_LEVEL_6 && is_too_old(view, event, before.time));
+}
+
+// The samples of one write on their way into the queue.
+typedef struct sample_intake {
+    const sk_series_event *event;
+    uint64_t after;
+    uint64_t taken; // how many were not late
+    bool has_ended; // the last that was queued is late, and ends an alarm
+} sample_intake;
+
+// Of an upload only the beginnings and the first end after each can make an event. The rest would fill the queue.
+static bool changes_nothing(const sk_rule_view *view, sample_intake *intake, double value)
+{
+    bool begins = sk_rule_crosses(view, false, value), ends = sk_rule_crosses(view, true, value);
+    if (view->level < SK_LEVEL_6) return false;
+    if (!begins && (!ends || intake->has_ended)) return true;
+    intake->has_ended = !begins;
+    return false;
+}
+
+static void take_sample(sk_rule_editor *editor, const sk_rule_view *view, sample_intake *intake, sk_sample sample)
 {
     sk_rule_track *track = view->track;
-    if (sample.time >= reached(view)) return false;
+    if (sample.time >= reached(view)) return;
     bool is_late = !(track->flags & SK_TRACK_SET_BACK) || sample.time <= track->seen;
     if (!is_late) track->seen = sample.time;
-    if (is_late && !late_one_counts(view, event, sample)) return false;
-    return enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, .is_late = is_late}) && !is_late;
+    if (is_late && (!late_one_counts(view, intake->event, sample) || changes_nothing(view, intake, sample.value)))
+        return;
+    sk_rule_arrival arrival = {sample, intake->after, .is_late = is_late};
+    intake->taken += enqueue(editor, view, intake->event->key, arrival) && !is_late;
+}
+
+// The present value has had its turn, but a sample with the same time has replaced it.
+static void take_replacement(sk_rule_editor *editor, const sk_rule_view *view, sample_intake *intake)
+{
+    const sk_series_event *event = intake->event;
+    sk_sample present;
+    if (view->level < SK_LEVEL_6 || !view->rule->threshold || view->track->seen != intake->after) return;
+    if (!sk_series_last_until(view->reader, intake->after, &present) || present.time >= reached(view)) return;
+    if (present.time >= event->from && present.time <= event->to)
+        intake->taken +=
+            enqueue(editor, view, event->key, (sk_rule_arrival){.sample = present, .after = intake->after});
 }
 
 // Returns how many are not late.
 static uint64_t take_samples(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
                              uint64_t after)
 {
-    uint64_t taken = 0;
-    bool listed_all = event->kind == SK_SERIES_LATE && event->listed < SK_SERIES_LISTED_MAX;
-    if (listed_all || sk_series_count(event->series, event->from, event->to) != event->count) {
+    sample_intake intake = {.event = event, .after = after};
+    bool are_few = event->kind == SK_SERIES_LATE && event->listed < SK_SERIES_LISTED_MAX;
+    if (are_few || sk_series_count(event->series, event->from, event->to) != event->count) {
         for (size_t i = 0; i < event->listed; i++)
-            taken += take_sample(editor, view, event, sk_rule_reading(view->reader->series, event->list[i]), after);
-        return taken;
+            take_sample(editor, view, &intake, sk_rule_reading(view->reader->series, event->list[i]));
+    } else {
+        uint64_t to = event->to < reached(view) ? event->to : reached(view) - 1;
+        for (sk_sample sample = {.time = event->from};
+             sk_series_first_from(view->reader, sample.time, &sample) && sample.time <= to; sample.time++)
+            take_sample(editor, view, &intake, sample);
     }
-    uint64_t to = event->to < reached(view) ? event->to : reached(view) - 1;
-    for (sk_sample sample = {.time = event->from};
-         sk_series_first_from(view->reader, sample.time, &sample) && sample.time <= to; sample.time++)
-        taken += take_sample(editor, view, event, sample, after);
-    return taken;
+    take_replacement(editor, view, &intake);
+    return intake.taken;
 }
 
 // ---- Clocks ----

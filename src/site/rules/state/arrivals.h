@@ -9,7 +9,8 @@
 //
 // Ahead of ours, the track notes by how much. After a step back, windows begin again at the stray. A rule without
 // WINDOW keeps its place instead, since old and new samples now lie among each other and none may count twice. Samples
-// behind that place wait for the leader in the rule's *queue*, if they can make an event. So do merely late ones.
+// behind that place wait for the leader in the rule's *queue*, if they can make an event. So do merely late ones,
+// and one that replaces the present value.
 #ifndef SK_SITE_RULES_STATE_ARRIVALS_H
 #define SK_SITE_RULES_STATE_ARRIVALS_H
 
@@ -37,5 +38,7 @@ bool sk_rule_arrival_makes_event(const sk_rule_view *view, const sk_rule_arrival
 // From level 5 on, a late sample that begins an excursion has its event even while the series fires for another.
 // With SEVERITY a series has one alarm, which stands already.
 bool sk_rule_arrival_fires_again(const sk_rule_view *view, const sk_rule_arrival *arrival);
+// From level 6 on, a present value takes over an alarm that a late sample has begun, even if it makes no event.
+bool sk_rule_arrival_outdates_late(const sk_rule_view *view, const sk_rule_arrival *arrival);
 
 #endif

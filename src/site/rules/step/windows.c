@@ -156,6 +156,7 @@ static bool take_arrival(series_visit *visit, const sk_rule_arrival *arrival)
         sk_sample peak = arrival->sample;
         return emit(visit, (sk_rule_event){.kind = "firing", .time = peak.time, .value = peak.value});
     }
+    if (sk_rule_arrival_outdates_late(&visit->view, arrival)) track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
     if (!sk_rule_arrival_makes_event(&visit->view, arrival)) return true;
     if (!announce(visit, arrival->sample.time, arrival->sample.value)) return false;
     track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "data/tree_fit.h"
 #include "redis/keyspace/collection.h"
 #include "site/series/state/chunks.h"
@@ -313,7 +314,10 @@ static const char *put_late(sk_series_writer *writer, sk_sample sample, enum sk_
         memmove(samples + at + 1, samples + at, (*count - at) * sizeof *samples);
         ++*count;
         writer->series.stored++;
-        if (late == &writer->late && late->listed < SK_SERIES_LISTED_MAX) writer->listed[late->listed++] = sample;
+        if (late == &writer->late && (writer->level >= SK_LEVEL_6 || late->listed < SK_SERIES_LISTED_MAX)) {
+            sk_buffer_append(&writer->listed, &sample, sizeof sample);
+            late->listed++;
+        }
     }
     samples[at] = sample;
     writer->chunk_changed |= !in_tail;
@@ -391,8 +395,8 @@ static void tell(sk_series_writer *writer, sk_series_event event)
     event.level = writer->level;
     event.is_history = writer->is_history;
     event.has_arrival_times = writer->has_arrival_times;
-    event.list = writer->listed;
     event.handle = writer->handle;
+    event.list = (const void *)writer->listed.data;
     if (event.kind != SK_SERIES_REMOVING) event.step_ms = writer->step_ms;
     sk_series_tell(writer->keyspace, &event);
 }
@@ -636,6 +640,7 @@ bool sk_series_writer_close(sk_series_writer *writer)
         tell(writer, (sk_series_event){
                          .kind = SK_SERIES_RETURNED, .from = writer->series.horizon, .to = writer->returned_end - 1});
     if (writer->late.count) note_change(writer, writer->late.from, writer->late.to);
+    if (writer->late.listed) sk_buffer_deinit(&writer->listed);
     bool may_have_copies = sk_trash_copies(writer->keyspace)->count;
     if (may_have_copies) tell_copies(writer);
     bool due = apply_retention(writer);
@@ -658,6 +663,7 @@ bool sk_series_writer_close(sk_series_writer *writer)
 void sk_series_writer_leave(sk_series_writer *writer)
 {
     sk_buffer_deinit(&writer->backfill);
+    sk_buffer_deinit(&writer->listed);
     sk_buffer_deinit(&writer->rules_read);
     sk_collection_end(writer->keyspace);
 }

@@ -25,6 +25,7 @@ typedef struct sk_series_writer {
     uint64_t returned_end;              // the horizon was here, and has moved back
     sk_series_event added, late;        // not told yet
     sk_series_event hidden;             // imported before the horizon, for buckets that are not sealed yet; never told
+    sk_buffer listed;                   // samples of `late`; below level 6 at most SK_SERIES_LISTED_MAX
     sk_buffer backfill;                 // for sealed buckets (backfill.h)
     uint64_t history_bytes;             // the most since the opening
     uint64_t front;                     // of its buckets, at the opening
@@ -35,7 +36,6 @@ typedef struct sk_series_writer {
     sk_downsampling rules[SK_DOWNSAMPLINGS_MAX];
     sk_downsampled downsampled;
     sk_sample tail[2 * SK_CHUNK_SAMPLES_MAX], chunk[SK_CHUNK_SAMPLES_MAX];
-    sk_sample listed[SK_SERIES_LISTED_MAX]; // of `late`
 } sk_series_writer;
 
 // The key must hold a series. A `wall_ms` of 0 leaves the horizon where it is.

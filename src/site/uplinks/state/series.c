@@ -334,7 +334,8 @@ static void on_samples(series_row *row, const sk_series_event *event)
         row->count += event->count;
         return;
     }
-    bool is_listed = event->level >= SK_LEVEL_4 && event->kind == SK_SERIES_LATE && event->listed == event->count;
+    bool is_listed = event->level >= SK_LEVEL_4 && event->kind == SK_SERIES_LATE && event->listed == event->count &&
+                     event->listed <= SK_SERIES_LISTED_MAX;
     for (size_t i = 0; is_listed && i < event->listed; i++)
         on_late(row, event, (time_span){event->list[i].time, event->list[i].time}, 1);
     if (!is_listed) on_late(row, event, span, event->count);
