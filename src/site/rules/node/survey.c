@@ -3,7 +3,9 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "promql/named.h"
+#include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
+#include "site/series/format/origin.h"
 #include "site/series/format/selector.h"
 #include "site/series/node/device_rights.h"
 #include "site/series/node/promql.h"
@@ -28,6 +30,7 @@ struct sk_input_survey {
     sk_series_source *source;
     surveyed_space *held; // the source's spaces
     size_t held_count;
+    enum { COPIES_UNDECIDED, COPIES_ALL, COPIES_OF_OWN_SPACE, COPIES_NONE } copies; // of other sites that it takes
 
     size_t at; // the selector
     bool is_searching;
@@ -50,10 +53,28 @@ static bool is_retired(const sk_input_survey *self, const surveyed_space *space,
            sk_series_get(&space->store, key, &series) && sk_series_retired_since(keyspace, key, &series);
 }
 
+// Another site's readings must not work the rule's device, so it takes them only where their results stay apart.
+static void choose_copies(sk_input_survey *self, const sk_rule *rule)
+{
+    bool stay_apart = !rule->extras.only_switches;
+    for (size_t i = 0; i < self->condition->count; i++)
+        stay_apart &= sk_label_choice_has(&self->condition->selectors[i].shared, sk_slice_text("site"));
+    self->copies = !sk_rule_works_for_own_site(rule) ? COPIES_ALL : stay_apart ? COPIES_OF_OWN_SPACE : COPIES_NONE;
+}
+
+static bool is_unwanted_copy(const sk_input_survey *self, const surveyed_space *space, sk_slice key)
+{
+    sk_series series;
+    if (self->copies == COPIES_ALL || (self->copies == COPIES_OF_OWN_SPACE && space->id == self->space->id))
+        return false;
+    return sk_series_get(&space->store, key, &series) && sk_labels_are_of_copy(series.labels);
+}
+
 static bool may_read(const sk_series_answer_rights *rights, size_t store, sk_slice key)
 {
     const sk_input_survey *self = SK_CONTAINER(rights, sk_input_survey, rights);
     return sk_rule_user_may_read(self->space, self->user, self->held[store].id, key) &&
+           !is_unwanted_copy(self, &self->held[store], key) &&
            (self->at < self->condition->count || !is_retired(self, &self->held[store], key));
 }
 
@@ -254,6 +275,7 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
 {
     sk_promql_source *source = sk_input_survey_history(self);
     sk_promql_found found = {0};
+    if (self->copies == COPIES_UNDECIDED) choose_copies(self, rule);
     if (self->at == self->condition->count) {
         sk_series_source_show_empty(self->source, false);
         if (rule->has_range) sk_series_source_limit(self->source, rule->valid_low, rule->valid_high);

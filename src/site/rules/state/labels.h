@@ -11,8 +11,6 @@
 
 // Replaces `out` by the text with the labels' values in it. False: the series lacks one.
 bool sk_rule_expand(sk_slice text, sk_slice labels, sk_buffer *out);
-// Whether the {device} of its DESIRE stands for a device of another site here, which the rule cannot work.
-bool sk_rule_names_foreign_device(const sk_rule *rule, sk_slice labels);
 // Is this a series of the rule, by its filter and KEYS? `keyspace` has the devices, and may be NULL.
 bool sk_rule_selects(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, sk_slice labels);
 

@@ -1,5 +1,6 @@
 #include "site/rules/state/truth.h"
 
+#include "site/rules/state/other_sites.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/unknown.h"
 
@@ -66,7 +67,8 @@ bool sk_rule_has_held(const sk_keyspace *keyspace, const sk_rule *rule)
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         const sk_rule_row list = {.kind = lists[i], .id = rule->id};
         for (sk_slice subject = {0}; sk_rule_row_after(keyspace, &list, subject, &subject, &(sk_value){0});) {
-            if (sk_rule_has_held_for(keyspace, rule, subject)) return true;
+            if (sk_rule_has_held_for(keyspace, rule, subject) && !sk_rule_subject_is_foreign(keyspace, rule, subject))
+                return true;
         }
     }
     return false;
@@ -78,7 +80,8 @@ static bool has_live_series(const sk_keyspace *keyspace, const sk_rule *rule)
     sk_series series;
     sk_slice key;
     for (uint64_t i = 0; sk_rule_row_at(keyspace, SK_RULE_ROW(TRACK, .id = rule->id), i, &key, &(sk_value){0}); i++) {
-        if (sk_series_get(&store, key, &series) && series.filled && !sk_series_retired_since(keyspace, key, &series))
+        if (sk_series_get(&store, key, &series) && series.filled && !sk_series_retired_since(keyspace, key, &series) &&
+            !sk_rule_subject_is_foreign(keyspace, rule, key))
             return true;
     }
     return false;
@@ -107,7 +110,7 @@ enum sk_truth sk_rule_truth(const sk_keyspace *keyspace, const sk_rule *rule)
         for (uint64_t at = 0; truth != SK_TRUTH_TRUE && sk_rule_row_at(keyspace, &list, at, &subject, &(sk_value){0});
              at++) {
             enum sk_truth its = sk_rule_truth_for(keyspace, rule, subject);
-            if (its > truth) truth = its;
+            if (its > truth && !sk_rule_subject_is_foreign(keyspace, rule, subject)) truth = its;
         }
     }
     return truth;

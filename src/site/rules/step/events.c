@@ -7,6 +7,7 @@
 #include "site/rules/step/rights.h"
 #include "site/rules/step/wishes.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/other_sites.h"
 #include "site/rules/state/news_events.h"
 #include "site/series/format/text.h"
 
@@ -75,6 +76,12 @@ static bool publish(sk_rule_step *step, const sk_rule_event *event, const sk_sli
     return good;
 }
 
+static bool is_foreign(const sk_rule_step *step, sk_slice subject)
+{
+    return step->run->setup->context.level >= SK_LEVEL_6 &&
+           sk_rule_subject_is_foreign(step->run->keyspace, step->rule, subject);
+}
+
 static bool holds_for_another(sk_rule_step *step, const sk_alarm *ended)
 {
     static const enum sk_alarm_state states[] = {SK_ALARM_FIRING, SK_ALARM_SEEN, SK_ALARM_SHELVED};
@@ -84,7 +91,8 @@ static bool holds_for_another(sk_rule_step *step, const sk_alarm *ended)
         for (uint64_t at = sk_alarm_count(keyspace, step->rule, states[i]); !holds && at--; keyspace->machine.work++) {
             sk_alarm other;
             holds = sk_alarm_at(keyspace, step->rule->id, states[i], at, &other) && other.id != ended->id &&
-                    other.cause == ended->cause && (other.flags & SK_ALARM_ACTIVE);
+                    other.cause == ended->cause && (other.flags & SK_ALARM_ACTIVE) &&
+                    !is_foreign(step, sk_buffer_slice(&other.subject));
             sk_alarm_deinit(&other);
         }
     }
@@ -104,7 +112,7 @@ static bool waits_for_others(sk_rule_step *step, const sk_rule_event *event)
 
 static bool desire(sk_rule_step *step, const sk_rule_event *event)
 {
-    if (waits_for_others(step, event) || sk_rule_names_foreign_device(step->rule, event->labels)) return true;
+    if (waits_for_others(step, event) || is_foreign(step, event->key)) return true;
     if (!expand(step, step->rule->texts[SK_RULE_DEVICE], event->labels)) return false;
     const sk_slice argv[] = {sk_slice_text("device"), sk_slice_text("desire"), sk_buffer_slice(&step->scratch),
                              step->rule->texts[event->patch], sk_slice_text("twin")};

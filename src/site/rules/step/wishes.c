@@ -8,6 +8,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/actuators.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/other_sites.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/step/rights.h"
@@ -157,7 +158,7 @@ static bool find_device(sk_rule_step *step, const sk_rule_event *subject, sk_buf
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     const sk_slice *texts = step->rule->texts;
-    if (sk_rule_names_foreign_device(step->rule, subject->labels)) return false;
+    if (sk_rule_subject_is_foreign(keyspace, step->rule, subject->key)) return false;
     if (!sk_rule_expand(texts[SK_RULE_DEVICE], subject->labels, out) || !sk_device_is_word(sk_buffer_slice(out)))
         return false;
     if (has_one_device(step->rule)) return true;
