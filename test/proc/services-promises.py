@@ -14,6 +14,7 @@ skein service add dosing --strategy restart --attempts 0 -- ends 3
 skein service add heating --strategy restart --attempts 100 --lease 60000 -- ends 3
 skein service add logger --lease 60000 --lock log:lock -- runs --name 'a "b"' ''
 skein service add pair --lease 60000 --replicas 2 -- runs
+skein service add pump --strategy restart --backoff 600000 --lease 60000 --lock pump:lock -- ends 3
 skein service add report --strategy once --attempts 0 -- ends 1
 """
 SPELLED_OUT = """\
@@ -24,7 +25,7 @@ skein service add report --strategy once --attempts 0 --replicas 1 -- ends 1
 """
 JUDGED = {"batch.1": "kept is done", "batch.2": "kept is done", "camera": "broken runs nowhere", "dosing": "broken has failed",
           "heating": "broken has ended twice within five minutes", "logger": "kept runs", "pair": "broken has only 1 of its 2 copies",
-          "report": "broken has failed"}
+          "pump": "broken has ended, and waits for its restart", "report": "broken has failed"}
 
 
 def say(site, *words):
@@ -61,6 +62,7 @@ def among_the_promises(site):
     site.call(1, "RULE", "CREATE", "health", "HEALTH", "FOR", 1)
     wait_for("each is judged", lambda: judged(site) == JUDGED, 120, 0.5)
     check("heating has ended twice" in say(site, "service", "list"), "the list has the same judgement")
+    check("waits for its restart" in say(site, "service", "list"), "a held lock is taken for a running program")
     wait_for("it is an alarm", lambda: "heating has ended twice" in say(site, "alarm", "list"), 60, 0.5)
     site.call(1, "SERVICE", "REGISTER", "heating", "COMMAND", "runs", "LEASE", 60000)
     wait_for("a new registration begins anew", lambda: judged(site)["heating"] == "kept runs", 120, 0.5)

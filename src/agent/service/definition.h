@@ -17,11 +17,12 @@ typedef struct sk_service {
     sk_slice encoded; // all of it, in RESP
 } sk_service;
 
-// Besides its lock a service has four keys. "service:NAME" is held along with any other lock, so that copies exclude
+// Besides its lock a service has five keys. "service:NAME" is held along with any other lock, so that copies exclude
 // each other when LOCK has been changed. "service:NAME:ended" is a lock with many holders that serves as a notice board:
 // each owner is "REVISION TEXT", an agent's word on how the program ended there. "service:NAME:moved" is held
 // while it must not move again. "service:NAME:exits" has a holder "REVISION UNIQUE" for five minutes after an exit of the
-// program, by which the nodes see a crash loop (server/report/promise_programs.h).
+// program, by which the nodes see a crash loop (server/report/promise_programs.h). While a copy waits for its
+// restart, the token of its lock is the owner of a holder of "service:NAME:paused".
 enum { SK_SERVICE_KEY_MAX = 96 };
 void sk_service_key(const sk_service *service, const char *suffix, char out[SK_SERVICE_KEY_MAX]);
 bool sk_service_has_own_lock(const sk_service *service); // other than service:NAME

@@ -128,6 +128,7 @@ static bool print_holders(sk_server *server, const sk_survey *survey, int index)
     if (copies) printf("; %zu of %u copies, ", copies, service->demand.replicas);
     if (service->placed) sk_explain_waiting(survey, index);
     else printf("waiting for an agent with its program%s%s", *service->on ? " and " : "", service->on);
+    if (!service->placed && sk_service_has_own_lock(service)) printf(", whose user has the right ~%s", service->lock);
     return false;
 }
 

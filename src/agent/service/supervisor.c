@@ -92,6 +92,23 @@ static bool keep(supervisor *self, sk_ns until)
     return true;
 }
 
+// The lock stays ours until the restart, so the nodes are told that no program runs under it. False: the lease is lost.
+static bool back_off(supervisor *self)
+{
+    sk_lock_lease *lease = &self->lease;
+    char key[SK_SERVICE_KEY_MAX], ttl_ms[24];
+    const char *token = *lease->second_token ? lease->second_token : lease->token;
+    const char *words[] = {"LOCK", key, ttl_ms, "OWNER", token, "LIMIT", "256", NULL};
+    sk_service_key(self->service, ":paused", key);
+    sk_ns now = sk_client_now(), end = now + backoff(self);
+    for (; !self->alone && !self->child.interrupted && now + look_pause < end; now = sk_client_now()) {
+        snprintf(ttl_ms, sizeof ttl_ms, "%llu", (unsigned long long)((end - now) / SK_MS));
+        if (sk_lease_ask(lease, words, now + lease->ttl / 4) != SK_ANSWER_NONE) break;
+        if (!keep(self, now + look_pause)) return false;
+    }
+    return self->child.interrupted || keep(self, end);
+}
+
 static char *variable(sk_arena *arena, const char *name, const char *value)
 {
     char *text = sk_arena_take(arena, strlen(name) + strlen(value) + 1);
@@ -157,7 +174,7 @@ static enum tenure_end run_tenure(supervisor *self)
         if (!self->alone && !has_strategy(self, "once")) post_exit(self);
         if (has_strategy(self, "failover")) return TENURE_HAND_OVER;
         if (self->shift->failures <= self->service->attempts) {
-            if (!keep(self, sk_client_now() + backoff(self))) return TENURE_OVER;
+            if (!back_off(self)) return TENURE_OVER;
             continue;
         }
         if (has_strategy(self, "replace")) return TENURE_RETIRE;

@@ -17,28 +17,44 @@ static sk_keyspace *copy_of(const sk_space *space)
     return SK_CONTAINER(space->machine, sk_keyspace, machine);
 }
 
-// Those whose owner's text begins so. A lock of which this node has no copy has none.
-static size_t count_holders(sk_node *node, sk_slice key, const char *owner)
+// A lock of which this node has no copy has no holders.
+static void read_lock(sk_node *node, sk_slice key, sk_lock *out)
 {
     const sk_space_record *record = sk_catalogue_owner(&node->spaces.cache.known, key);
     sk_keyspace *keyspace = copy_of(sk_spaces_find(&node->spaces, record ? record->id : SK_SPACE_DEFAULT));
     sk_buffer error = {0};
+    if (record) key = sk_text_after(key, record->prefix.size);
+    if (!keyspace || !sk_lock_read(keyspace, key, out, &(sk_reply){.out = &error, .resp = 2})) out->count = 0;
+    sk_buffer_deinit(&error);
+}
+
+// Those whose owner's text begins so.
+static size_t count_holders(sk_node *node, const char *key, const char *owner)
+{
     sk_lock lock;
     size_t count = 0;
-    if (record) key = sk_text_after(key, record->prefix.size);
-    bool is_lock = keyspace && sk_lock_read(keyspace, key, &lock, &(sk_reply){.out = &error, .resp = 2});
-    for (size_t i = 0; is_lock && i < lock.count; i++)
-        count += sk_text_begins(lock.holders[i].owner, sk_slice_text(owner));
-    sk_buffer_deinit(&error);
+    read_lock(node, sk_slice_text(key), &lock);
+    for (size_t i = 0; i < lock.count; i++) count += sk_text_begins(lock.holders[i].owner, sk_slice_text(owner));
     return count;
 }
 
+typedef struct service_copies {
+    size_t placed; // they hold the lock
+    size_t paused; // of those: their program has ended, and waits for its restart
+} service_copies;
+
 // An agent holds service:NAME beside any other lock, if it has the right to.
-static size_t count_copies(sk_node *node, const sk_registered_service *service, sk_promises *out)
+static service_copies count_copies(sk_node *node, const sk_registered_service *service, sk_promises *out)
 {
     const char *key = PRINT("service:%.*s", (int)service->name.size, (const char *)service->name.data);
-    size_t count = count_holders(node, sk_slice_text(key), "");
-    return count ? count : count_holders(node, service->lock, "");
+    const char *pauses = PRINT("%s:paused", key);
+    sk_lock lock;
+    read_lock(node, sk_slice_text(key), &lock);
+    if (!lock.count) read_lock(node, service->lock, &lock);
+    service_copies copies = {.placed = lock.count};
+    for (size_t i = 0; i < lock.count; i++)
+        copies.paused += count_holders(node, pauses, PRINT("%llu", (unsigned long long)lock.holders[i].token)) > 0;
+    return copies;
 }
 
 // NULL: none. A task may wait for its turn while others run.
@@ -48,11 +64,13 @@ static const char *fault_of(sk_node *node, const sk_registered_service *service,
     if (service->has_failed) return "has failed";
     if (service->is_task) return service->is_done || tasks_run ? NULL : "runs nowhere";
     const char *revision = PRINT("%.*s ", (int)service->revision.size, (const char *)service->revision.data);
-    if (count_holders(node, sk_slice_text(PRINT("service:%s:exits", name)), revision) >= CRASH_LOOP_EXITS)
+    if (count_holders(node, PRINT("service:%s:exits", name), revision) >= CRASH_LOOP_EXITS)
         return "has ended twice within five minutes";
-    size_t copies = count_copies(node, service, out);
-    if (copies >= service->copies) return NULL;
-    return copies ? PRINT("has only %zu of its %u copies", copies, (unsigned)service->copies) : "runs nowhere";
+    service_copies copies = count_copies(node, service, out);
+    size_t running = copies.placed - copies.paused;
+    if (running >= service->copies) return NULL;
+    if (running) return PRINT("has only %zu of its %u copies", running, (unsigned)service->copies);
+    return copies.paused ? "has ended, and waits for its restart" : "runs nowhere";
 }
 
 static void judge_services(sk_node *node, sk_promises *out)
@@ -63,7 +81,7 @@ static void judge_services(sk_node *node, sk_promises *out)
     sk_registered_service one;
     bool tasks_run = false;
     for (size_t i = 0; !tasks_run && sk_services_at(system, i, &one); i++)
-        tasks_run = one.is_task && count_copies(node, &one, out);
+        tasks_run = one.is_task && count_copies(node, &one, out).placed;
     for (size_t i = 0; sk_services_at(system, i, &one); i++) {
         const char *name = PRINT("%.*s", (int)one.name.size, (const char *)one.name.data);
         const char *fault = fault_of(node, &one, name, tasks_run, out);
