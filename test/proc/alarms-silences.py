@@ -45,6 +45,12 @@ def quiet_times_are_settings(site):
 
 def in_another_space(site):
     site.ask("SPACE", "CREATE", "far", "PREFIX", "far:", "PROTOCOL", "raft")
+    site.ask("TS.ADD", "far:t", "*", -20, "LABELS", "__name__", "t", "device", "c")
+    says(site, "leaves out the series of the space far", "rule", "show", "warm")
+    says(site, "begins with far:", "rule", "add", "hot", r't{device=~"\\w", kind!="oven"} > 50')
+    for condition in 't{device="a"} > 50', "t + 0 > 50":
+        check("leaves out" not in site.skein("rule", "set", "hot", condition), f"{condition} sees all that it selects")
+    site.skein("rule", "remove", "hot")
     site.skein("rule", "add", "far:low", "level < 1")
     site.skein("alarm", "quiet", "far:*", "*", "03:00-04:00", "--tz", "UTC")
     says(site, "skein alarm quiet 'far:*' '*' 03:00-04:00 --tz UTC", "site", "export")

@@ -5,6 +5,7 @@
 #include "cli/alarm/silences.h"
 #include "cli/rule/dropped.h"
 #include "cli/rule/options.h"
+#include "cli/rule/other_spaces.h"
 #include "cli/rule/replace.h"
 #include "cli/rule/set.h"
 #include "cli/rule/show.h"
@@ -169,6 +170,7 @@ static int add(sk_server *server, const sk_arguments *arguments)
     if (rule && sk_output_wants_json(arguments)) sk_output_json(rule);
     if (!code && !sk_output_wants_json(arguments)) {
         print_added(rule, arguments->list[1], before.count > 0);
+        sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
         sk_rule_switch_remark(server, rule);
         warn_of_space(server, arguments->list[1]);
         server->code = 0; // the user may lack the rights for these remarks
@@ -184,7 +186,10 @@ static int list(sk_server *server, const sk_arguments *arguments)
     json_t *rules = json_array(), *alarms = json_array();
     bool wants_json = sk_output_wants_json(arguments);
     int code = sk_listing_read(server, &rule_listing, NULL, rules);
-    if (!code && !wants_json) code = sk_listing_read(server, &alarm_listing, NULL, alarms);
+    if (!wants_json && (!code || json_array_size(rules))) {
+        int failed = sk_listing_read(server, &alarm_listing, NULL, alarms);
+        if (failed) code = failed;
+    }
     if (wants_json && (!code || json_array_size(rules))) sk_output_json(rules);
     else if (!code || json_array_size(rules)) sk_rule_print_list(rules, alarms);
     json_decref(rules);
@@ -202,6 +207,7 @@ static int show(sk_server *server, const sk_arguments *arguments)
     if (sk_output_wants_json(arguments)) sk_output_json(rule);
     else sk_rule_print(server, rule, alarms);
     if (!sk_output_wants_json(arguments)) sk_silences_print_of_rule(server, rule, arguments->list[1]);
+    if (!sk_output_wants_json(arguments)) sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
     json_decref(rule);
     json_decref(alarms);
     return code;
@@ -218,6 +224,7 @@ static int set(sk_server *server, const sk_arguments *arguments)
     sk_words_add_option(&again, "WHEN", arguments->list[2]);
     json_t *rule = read_added(server, &again, arguments->list[1]);
     warn_if_unmatched(rule);
+    sk_rule_warn_of_other_spaces(server, rule, arguments->list[1]);
     json_decref(rule);
     sk_arena_deinit(&arena);
     return server->code = 0; // the user may lack the right for this remark

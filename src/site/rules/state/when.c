@@ -1,6 +1,7 @@
 #include "site/rules/state/when.h"
 
 #include <math.h>
+#include "base/json_write.h"
 #include "promql/named.h"
 #include "site/series/format/labels.h"
 #include "site/series/format/selector.h"
@@ -236,6 +237,35 @@ void sk_when_visit_labels(sk_slice text, void (*visit)(void *context, sk_slice n
     sk_buffer why = {0};
     const sk_expr *expr = sk_promql_parse(&syntax, text, &why);
     if (expr) sk_expr_visit_labels(expr, visit, context);
+    sk_buffer_deinit(&why);
+    sk_arena_deinit(&syntax.arena);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the parser bounds the depth
+static void visit_selectors(const sk_expr *expr, void (*visit)(void *context, const char *selector), void *context)
+{
+    static const char *const signs[2][2] = {{"=", "!="}, {"=~", "!~"}};
+    for (size_t i = 0; i < expr->argument_count; i++) visit_selectors(expr->arguments[i], visit, context);
+    if (expr->kind != SK_EXPR_SELECTOR) return;
+    sk_buffer text = {0};
+    for (size_t i = 0; i < expr->matcher_count; i++) {
+        const sk_label_matcher *matcher = &expr->matchers[i];
+        sk_buffer_append_text(&text, i ? "," : "{");
+        sk_json_append_string(&text, matcher->name, SK_JSON_SHORTEST);
+        sk_buffer_append_text(&text, signs[matcher->regex != NULL][matcher->negated]);
+        sk_json_append_string(&text, matcher->value, SK_JSON_SHORTEST);
+    }
+    sk_buffer_append(&text, "}", sizeof "}");
+    visit(context, (const char *)text.data);
+    sk_buffer_deinit(&text);
+}
+
+void sk_when_visit_selectors(sk_slice text, void (*visit)(void *context, const char *selector), void *context)
+{
+    sk_syntax syntax = {0};
+    sk_buffer why = {0};
+    const sk_expr *expr = sk_promql_parse(&syntax, text, &why);
+    if (expr) visit_selectors(expr, visit, context);
     sk_buffer_deinit(&why);
     sk_arena_deinit(&syntax.arena);
 }
