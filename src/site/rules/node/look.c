@@ -255,6 +255,7 @@ void sk_look_past_input(sk_look *look, sk_watched_input *input)
     if (!input->is_idle && !look->is_survey) sk_look_needs(look, SK_SURVEY_SOON);
     input->is_idle = true;
     input->is_unknown = input->is_stale = false;
+    input->safe_until = 0;
     note_judged(look, input, SK_RULE_NEVER);
 }
 
@@ -303,6 +304,15 @@ bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *in
 
 // ---- The series of a plain rule ----
 
+// A valid reading may shorten the observed hold, but not below the lookback.
+static sk_ns safe_until(const sk_look *look, const sk_rule *rule, const sk_watched_input *input)
+{
+    const sk_input_verdict *verdict = &input->verdict;
+    if (!verdict->holds || verdict->reason != SK_IS_SILENT || input->is_unknown || rule->has_range) return 0;
+    uint64_t until_ms = sk_min(verdict->since_ms + look->lookback_ms, verdict->until_ms);
+    return look->space->env->now + sk_min(sk_minus(until_ms, look->wall_ms), SLEEP_MAX_MS) * SK_MS;
+}
+
 static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *input)
 {
     const sk_keyspace *keyspace = keyspace_of(look);
@@ -324,6 +334,7 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
         arrived = sk_min(arrived, sk_minus(track.silent_at, rule->idle_ms));
     uint64_t heard_ms = arrived ? sk_minus(look->wall_ms, sk_minus(look->clock_ms, arrived)) : 0;
     sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
+    input->safe_until = safe_until(look, rule, input);
     if (!look->is_survey || !(track.flags & SK_TRACK_FIRING)) return;
     sk_finding unseen = {true, key, .value = (double)input->verdict.since_ms, .kind = SK_FOUND_UNSEEN};
     if (input->is_unknown) (void)sk_findings_add(look->findings, keyspace, &unseen);

@@ -52,15 +52,9 @@ bool sk_ordered_from(const sk_ordered *map, sk_ordered_key *key, void *out, size
 {
     uint8_t room[KEY_SIZE];
     sk_tree_cursor cursor;
-    sk_slice found;
-    sk_value value;
     if (!map->tree.count) return false;
     sk_tree_seek(&cursor, &map->tree, spell(room, *key));
-    if (!sk_tree_next(&cursor, &found, &value)) return false;
-    *key = SK_ORDERED_KEY(sk_time_of_key(found.data), sk_time_of_key(found.data + NUMBER_SIZE),
-                          sk_time_of_key(found.data + KEY_SIZE - NUMBER_SIZE));
-    copy(out, size, &value);
-    return true;
+    return sk_ordered_step(&cursor, key, out, size);
 }
 
 void sk_ordered_seek(const sk_ordered *map, sk_ordered_key key, sk_tree_cursor *cursor)
@@ -69,10 +63,14 @@ void sk_ordered_seek(const sk_ordered *map, sk_ordered_key key, sk_tree_cursor *
     sk_tree_seek(cursor, &map->tree, spell(room, key));
 }
 
-bool sk_ordered_step(sk_tree_cursor *cursor, void *out, size_t size)
+bool sk_ordered_step(sk_tree_cursor *cursor, sk_ordered_key *key, void *out, size_t size)
 {
+    sk_slice found;
     sk_value value;
-    if (!sk_tree_next(cursor, NULL, &value)) return false;
+    if (!sk_tree_next(cursor, &found, &value)) return false;
+    if (key)
+        *key = SK_ORDERED_KEY(sk_time_of_key(found.data), sk_time_of_key(found.data + NUMBER_SIZE),
+                              sk_time_of_key(found.data + KEY_SIZE - NUMBER_SIZE));
     copy(out, size, &value);
     return true;
 }

@@ -26,7 +26,7 @@ bool sk_ordered_from(const sk_ordered *map, sk_ordered_key *key, void *out, size
 
 // Walks the entries from `key` on, while the map is not written. The second copies as these do.
 void sk_ordered_seek(const sk_ordered *map, sk_ordered_key key, sk_tree_cursor *cursor);
-bool sk_ordered_step(sk_tree_cursor *cursor, void *out, size_t size);
+bool sk_ordered_step(sk_tree_cursor *cursor, sk_ordered_key *key, void *out, size_t size); // `key` may be NULL
 
 // The least key that is greater.
 static inline sk_ordered_key sk_ordered_after(sk_ordered_key key)

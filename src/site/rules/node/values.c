@@ -165,7 +165,7 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
-         sk_ordered_step(&cursor, &input, sizeof(sk_watched_input *)) && input->group == moment.group;)
+         sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == moment.group;)
         take_value(self, look, rule, input, moment.time);
 }
 

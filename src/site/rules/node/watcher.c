@@ -1,5 +1,7 @@
 #include "site/rules/node/watcher.h"
 
+#include <math.h>
+
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/numbers.h"
@@ -191,11 +193,17 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
 {
     sk_ordered_key at = SK_ORDERED_KEY(news->series, 0, 0);
     sk_ns now = space->env->now;
-    for (sk_watched_input *input; (input = sk_inputs_next(&self->readers, &at)) && at.first == news->series;) {
+    bool is_valid = news->kind == SK_SAMPLES_ADDED && isfinite(news->value);
+    sk_tree_cursor cursor;
+    sk_ordered_seek(&self->readers, at, &cursor);
+    for (sk_watched_input *input;
+         sk_ordered_step(&cursor, &at, &input, sizeof(sk_watched_input *)) && at.first == news->series;) {
+        sk_ns safe_until = is_valid ? input->safe_until - input->safe_until % look_pause : 0;
+        if (safe_until && input->due <= safe_until) continue;
         sk_watched_rule *rule = find_rule(self, at.second);
         if (!rule || input->space != space->id || (rule->query && !sk_rule_query_is_woken(rule->query))) continue;
         // What can wait does so until a common time, so that the node wakes seldom.
-        sk_ns due = rule->query ? now - now % rule->pause + rule->pause : self->plain_due;
+        sk_ns due = rule->query ? now - now % rule->pause + rule->pause : sk_rule_later(self->plain_due, safe_until);
         if (rule->query && sk_rule_query_hear(rule->query, input, news)) due = now;
         else sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, due));
         if (due < rule->due) plan(self, rule);
