@@ -44,6 +44,7 @@ typedef struct sk_rule_inputs {
     sk_buffer by_due;    // pointers, as a binary heap by due and identity
     uint32_t survey;     // counts them
     uint64_t found;      // by the one under way
+    uint64_t polled_ms;  // the space's clock at a time when no input had a reading that is still to be judged; 0: none
 } sk_rule_inputs;
 
 // The input with the identity and key of `wanted`, which is copied if there is none. It counts as found by this survey.

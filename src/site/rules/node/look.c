@@ -118,6 +118,8 @@ static sk_series_memory recall(const sk_look *look, const sk_watched_input *inpu
         memory.heard_ms = carried_over(look, input, memory.heard_ms);
     } else {
         uint64_t earliest_ms = input->unjudged_to ? now_ms : carried_over(look, input, input->wall_ms);
+        if (look->inputs->polled_ms > input->clock_ms)
+            earliest_ms = sk_minus(now_ms, sk_minus(look->clock_ms, look->inputs->polled_ms));
         memory.heard_ms = time >= earliest_ms && time <= now_ms ? time : now_ms;
         memory.lag_ms = sk_minus(earliest_ms, time);
     }

@@ -39,6 +39,7 @@ struct sk_rule_query {
     // Of the look under way.
     enum { RESTS, SEARCHES, EVALUATES } phase;
     sk_ns began;
+    uint64_t began_ms; // by the space's clock
     sk_input_survey *survey;
     uint64_t group, taken; // the one that it has come to, and how many of its moments
     bool is_cut, is_behind;
@@ -167,6 +168,12 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     bool lacks_samples = verdict->knowledge != SK_KNOWN ||
                          (is_out_of_reach && (input->for_sensors ? !verdict->holds : !verdict->holds_on));
     input->is_missing = input->is_unknown || (selector->reads_present ? !verdict->holds : lacks_samples);
+    if (self->is_woken) return;
+    // Time alone changes a window. An input that is not plainly there is judged at each look.
+    bool is_plain = !input->is_missing && verdict->holds && series->newest.time <= look->wall_ms;
+    uint64_t left_ms = is_plain ? sk_minus(series->newest.time + how.reach_ms, look->wall_ms) : 0;
+    sk_ns due = self->began + sk_rule_later(sk_min(left_ms, LATE_MAX_MS) * SK_MS, 1);
+    sk_inputs_plan(self->inputs, input, sk_earlier(input->due, due));
 }
 
 // `series` is NULL if it has gone. True: the query may give something else now.
@@ -188,7 +195,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         follow_staleness(look, rule, input, &before);
     }
     input->renewed_ms = !is_empty && series->newest.value == 1 ? sk_stamp_renewed_ms(keyspace, input->key) : 0;
-    if (!self->is_woken || input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
+    if (input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
     // What a missing or old value keeps from holding is not known to be false.
     bool is_needed = self->condition.selectors[input->selector].is_input && sk_rule_tells_unknown(rule);
     bool is_pending = input->is_idle ? input->was_just_retired && !look->is_survey
@@ -231,7 +238,7 @@ static void end_search(sk_rule_query *self, const sk_look *look, const sk_rule *
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
     if (!self->knows_results)
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group);
-    if (!self->knows_results || !self->condition.is_momentary) sk_moments_add_present(&self->moments, 0);
+    if (!self->knows_results) sk_moments_add_present(&self->moments, 0);
     self->knows_results = true;
     sk_rule_results_wake(&self->results, &self->moments);
     for (sk_ordered_key at = {0}; sk_ordered_from(&self->troubled, &at, NULL, 0); at = sk_ordered_after(at))
@@ -244,7 +251,7 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
 {
     sk_watched_input *input;
     sk_surveyed found;
-    if (!self->survey) {
+    if (!look->is_survey) {
         input = sk_inputs_earliest(self->inputs);
         if (!input || input->due > self->began) return false;
         if (judge_alone(self, look, rule, input)) sk_moments_add_present(&self->moments, input->group);
@@ -390,16 +397,21 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
 
 static bool begin_look(sk_rule_query *self, sk_look *look, const sk_rule *rule, sk_buffer *why)
 {
-    SK_ASSERT(look->is_survey || (self->knows_results && self->is_woken));
+    SK_ASSERT(look->is_survey || self->knows_results);
     self->phase = SEARCHES;
     self->began = look->space->env->now;
+    self->began_ms = look->clock_ms;
     self->group = self->taken = 0;
     self->is_cut = self->is_behind = false;
     // What is called silent may be a set-point. A rule with a safe word has said what to do without its value.
     self->values.is_lasting = self->compares_newest && !rule->extras.safe.size;
+    if (!look->is_survey && self->condition.is_momentary) return true;
     if (!self->condition.expr) sk_buffer_set(why, sk_buffer_slice(&self->name));
-    else if (look->is_survey) self->survey = sk_input_survey_open(look, &self->condition, why);
-    return !look->is_survey || self->survey;
+    else self->survey = sk_input_survey_open(look, &self->condition, why);
+    if (!self->survey) return false;
+    if (!look->is_survey) sk_input_survey_end(self->survey, rule);
+    if (!self->condition.is_momentary) sk_moments_add_present(&self->moments, 0);
+    return true;
 }
 
 static void skip_backlog(sk_rule_query *self)
@@ -431,10 +443,21 @@ static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_
     if (!self->is_behind) self->backlog = 0;
     if (self->backlog > BACKLOG_MAX) skip_backlog(self);
     // Surveys also bring the values up to date that reminders will quote.
-    if (self->has_skipped || self->results.held.tree.count || !self->is_woken ||
-        sk_input_survey_has_other_spaces(look->space))
+    if (self->has_skipped || self->results.held.tree.count || sk_input_survey_has_other_spaces(look->space))
         sk_look_needs(look, SK_SURVEY_SOON);
     if (look->is_survey) end_survey(self, look, why);
+    else if (self->is_cut && !self->is_woken) sk_look_needs(look, SK_SURVEY_NOW);
+    if (!self->is_woken) self->inputs->polled_ms = self->began_ms;
+    rest(self);
+    return SK_QUERY_ENDED;
+}
+
+// A polled query that has something to tell of its inputs leaves the evaluation to the survey, which then follows at once.
+static enum sk_rule_query_state end_update(sk_rule_query *self, sk_look *look)
+{
+    self->phase = EVALUATES;
+    if (self->is_woken || look->is_survey || !look->needs) return SK_QUERY_GOES_ON;
+    sk_look_needs(look, SK_SURVEY_NOW);
     rest(self);
     return SK_QUERY_ENDED;
 }
@@ -448,7 +471,7 @@ enum sk_rule_query_state sk_rule_query_slice(sk_rule_query *self, sk_look *look,
         return SK_QUERY_FAILED;
     }
     while (state == SK_QUERY_GOES_ON && look->work < SK_LOOK_SLICE_WORK) {
-        if (self->phase == SEARCHES) self->phase = update_inputs(self, look, rule) ? SEARCHES : EVALUATES;
+        if (self->phase == SEARCHES) state = update_inputs(self, look, rule) ? state : end_update(self, look);
         else if (self->promql) state = evaluate(self, look, rule, why);
         else if (!find_group(self)) state = end_look(self, look, why);
         else if (!begin_evaluation(self, look, rule, why)) state = SK_QUERY_FAILED;

@@ -17,7 +17,7 @@ typedef struct sk_rule_query sk_rule_query;
 sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, unsigned level); // borrows `inputs`
 void sk_rule_query_close(sk_rule_query *query);
 
-// False: only surveys evaluate it, and its inputs are never due.
+// False: it is *polled*. It has a look each EVERY, for which the inputs that are due wait.
 bool sk_rule_query_is_woken(const sk_rule_query *query);
 // True: the readings wait to be evaluated. Else the caller makes the input due.
 bool sk_rule_query_hear(sk_rule_query *query, sk_watched_input *input, const sk_series_news *news);

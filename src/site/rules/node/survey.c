@@ -271,14 +271,20 @@ static bool take_series(sk_input_survey *self, const sk_promql_found *found, sk_
     return true;
 }
 
+void sk_input_survey_end(sk_input_survey *self, const sk_rule *rule)
+{
+    self->at = self->condition->count;
+    sk_series_source_show_empty(self->source, false);
+    if (rule->has_range) sk_series_source_limit(self->source, rule->valid_low, rule->valid_high);
+}
+
 enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_rule *rule, sk_surveyed *out)
 {
     sk_promql_source *source = sk_input_survey_history(self);
     sk_promql_found found = {0};
     if (self->copies == COPIES_UNDECIDED) choose_copies(self, rule);
     if (self->at == self->condition->count) {
-        sk_series_source_show_empty(self->source, false);
-        if (rule->has_range) sk_series_source_limit(self->source, rule->valid_low, rule->valid_high);
+        sk_input_survey_end(self, rule);
         complain_if_unmatched(self, rule);
         if (needs_retired_series(self)) sk_look_note_all_retired(self->look);
         return SK_SURVEY_ENDS;

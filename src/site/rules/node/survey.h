@@ -24,6 +24,7 @@ typedef struct sk_surveyed {
 enum sk_input_survey_step { SK_SURVEY_PASSES, SK_SURVEY_FINDS, SK_SURVEY_ENDS };
 // What it finds is valid until the next step. At its end it complains of a query that can never hold.
 enum sk_input_survey_step sk_input_survey_step(sk_input_survey *survey, const sk_rule *rule, sk_surveyed *out);
+void sk_input_survey_end(sk_input_survey *survey, const sk_rule *rule); // at once, for who wants only the history
 sk_promql_source *sk_input_survey_history(sk_input_survey *survey); // after its end: the series that are not retired
 
 #endif

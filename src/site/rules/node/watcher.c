@@ -23,7 +23,7 @@ struct sk_watched_rule {
     sk_buffer error;      // of its last survey
 
     sk_ns pause;                  // from one survey to the next
-    sk_ns surveyed_at, survey_at; // the last and the next
+    sk_ns surveyed_at, survey_at; // the last and the next. Of a polled query, any look counts as the last
     sk_ns rests_until;
     sk_ns due;       // as it is on the agenda
     bool has_inputs; // a survey has found them, so they can be judged singly
@@ -68,11 +68,17 @@ static void set_due(sk_rule_watcher *self, sk_watched_rule *rule, sk_ns due)
     (void)find_earliest(self);
 }
 
+static bool is_polled(const sk_watched_rule *rule)
+{
+    return rule->query && !sk_rule_query_is_woken(rule->query);
+}
+
 static void plan(sk_rule_watcher *self, sk_watched_rule *rule)
 {
     const sk_watched_input *input = rule->has_inputs ? sk_inputs_earliest(&rule->inputs) : NULL;
     sk_ns due = sk_earlier(rule->survey_at, input ? input->due : SK_NEVER);
     if (rule->has_inputs && rule->query && sk_rule_query_has_work(rule->query)) due = 0;
+    if (rule->has_inputs && is_polled(rule)) due = sk_earlier(rule->survey_at, rule->surveyed_at + rule->pause);
     set_due(self, rule, sk_rule_later(due, rule->rests_until));
 }
 
@@ -201,7 +207,11 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         sk_ns safe_until = is_valid ? input->safe_until - input->safe_until % look_pause : 0;
         if (safe_until && input->due <= safe_until) continue;
         sk_watched_rule *rule = find_rule(self, at.second);
-        if (!rule || input->space != space->id || (rule->query && !sk_rule_query_is_woken(rule->query))) continue;
+        if (!rule || input->space != space->id) continue;
+        if (is_polled(rule)) {
+            sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, now));
+            continue;
+        }
         // What can wait does so until a common time, so that the node wakes seldom.
         sk_ns due = rule->query ? now - now % rule->pause + rule->pause : sk_rule_later(self->plain_due, safe_until);
         if (rule->query && sk_rule_query_hear(rule->query, input, news)) due = now;
@@ -325,8 +335,8 @@ static bool begin_look(sk_rule_watcher *self, const sk_space *space, const sk_ru
         return false;
     }
     bool is_survey = turn->survey_at <= now;
+    if (is_survey || is_polled(turn)) turn->surveyed_at = now;
     if (is_survey) {
-        turn->surveyed_at = now;
         turn->survey_at = SK_NEVER;
         self->are_all_woken = false;
         sk_buffer_clear(&turn->error);
@@ -408,6 +418,7 @@ static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rul
         (has_rows(space, rule, SK_RULE_ROW_STALE) || has_rows(space, rule, SK_RULE_ROW_UNSEEN)))
         sk_look_needs(&self->look, self->look.is_survey ? SK_SURVEY_SOON : SK_SURVEY_NOW);
     want_survey(turn, self->look.needs);
+    if (is_polled(turn) && self->look.needs == SK_SURVEY_NOW && !self->look.is_survey) turn->survey_at = space->env->now;
     if (self->findings.has_told) sk_rule_watcher_follow_step(self, turn->id, space->env->now);
     end_turn(self);
     return false;
