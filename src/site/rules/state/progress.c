@@ -68,6 +68,8 @@ static uint64_t presence_due(const sk_rule_view *view)
     if (track->silent_at) return has(view, SK_TRACK_ABSENT) != sk_rule_is_silent(view) ? 0 : SK_RULE_NEVER;
     if (!has(view, SK_TRACK_ABSENT)) return track->seen + view->rule->idle_ms;
     if (!sk_rule_is_silent(view)) return 0;
+    // The samples beyond `seen` are then from before the clock was set back, and no step would pass them.
+    if (view->level >= SK_LEVEL_6 && has(view, SK_TRACK_SET_BACK)) return SK_RULE_NEVER;
     return sk_series_first_from(view->reader, track->seen + 1, &sample) ? sample.time : SK_RULE_NEVER;
 }
 
