@@ -480,6 +480,28 @@ static void a_row_stays_until_its_series_or_its_uplink_goes(void **state)
     }
 }
 
+static void rows_stay_only_while_they_are_few(void **state)
+{
+    enum { SERIES = 3000, BATCH = 500 };
+    trial *run = open_trial(SK_LEVEL_6, "UPLINK CREATE up SERIES");
+    sk_buffer line = {0};
+    for (int time = 1; time <= 2; time++) {
+        for (int i = 0; i < SERIES; i++) say(run, "TS.ADD temperature{device=sensor-%d} %d 1", i, time);
+        for (int batch = 0; batch < SERIES / BATCH; batch++) {
+            sk_slice cursor = sk_resp_field(say(run, "UPLINK NEXT up COUNT %d", BATCH), "cursor")->text;
+            sk_buffer_clear(&line);
+            sk_buffer_printf(&line, "UPLINK ACK up %.*s%c", (int)cursor.size, (const char *)cursor.data, 0);
+            driver_ask(&run->d, (const char *)line.data);
+        }
+        assert_int_equal(figure(run, "sent"), time * SERIES);
+        assert_int_equal(figure(run, "depth"), 0);
+        assert_in_range(sk_keyspace_of(run->d.machine)->metadata.tables[SK_TABLE_UPLINKS].bytes, 100 * 1024,
+                        160 * 1024);
+    }
+    sk_buffer_deinit(&line);
+    close_trial(run);
+}
+
 static bool take_cursor(trial *run)
 {
     sk_slice text = sk_resp_field(say(run, "UPLINK NEXT up COUNT 8"), "cursor")->text;
@@ -658,6 +680,7 @@ int main(void)
         cmocka_unit_test(a_backlog_goes_in_the_order_of_time),
         cmocka_unit_test(late_samples_do_not_bring_the_whole_series),
         cmocka_unit_test(a_row_stays_until_its_series_or_its_uplink_goes),
+        cmocka_unit_test(rows_stay_only_while_they_are_few),
         cmocka_unit_test(cold_and_warm_machines_reach_one_digest),
         cmocka_unit_test(rejected_samples_can_be_sent_again),
         cmocka_unit_test(rejected_entries_can_be_sent_again),

@@ -7,7 +7,7 @@
 //     'q', epoch, oldest waiting time, number -> nothing                 the order in which rows are served
 //     'g', epoch, number -> the spans of `again`, if there are several; the row has their hull
 //
-// From level 6 on, a row that an ACK empties stays until its series goes, with a count of 0 and without its place in 'q'.
+// From level 6 on, a row that an ACK empties may stay for the next sample, with a count of 0 and without its place in 'q'.
 // A cursor has the oldest time that MAXAGE allowed, and for each row its number, its version, how far `again` and `fresh` were
 // read, and the digests.
 // A sample that lands in a span after NEXT has read there changes the version and widens `touched`; ACK then makes
@@ -36,10 +36,11 @@
 #include "wire/codec.h"
 
 enum { BY_KEY = SK_UPLINK_BY_KEY, BY_AGE = 'q', BY_NUMBER = SK_UPLINK_BY_NUMBER, LATE_SPANS = 'g' };
-enum { FRESH = SK_SPANS_MAX, SPANS };                  // the spans before FRESH are `again`
-enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 };    // of one UPLINK NEXT
-enum { CUT_SAMPLES_MAX = 64 * 1024 };                  // decoded, perhaps from flash, to choose one batch
-enum { CUT_ROWS_MIN = 32, AHEAD_MS = 10 * 60 * 1000 }; // Prometheus takes samples up to an hour behind its newest
+enum { FRESH = SK_SPANS_MAX, SPANS };                   // the spans before FRESH are `again`
+enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 };     // of one UPLINK NEXT
+enum { CUT_SAMPLES_MAX = 64 * 1024 };                   // decoded, perhaps from flash, to choose one batch
+enum { STAYING_BYTES = 160 * 1024, STAYING_PART = 16 }; // decide outcomes
+enum { CUT_ROWS_MIN = 32, AHEAD_MS = 10 * 60 * 1000 };  // Prometheus takes samples up to an hour behind its newest
 
 typedef sk_time_span time_span;
 
@@ -812,6 +813,13 @@ static bool has_met_damage(const sk_command_call *call, uint64_t failures)
     return call->context->level >= SK_LEVEL_6 && failures != sk_flash_failure_count(call->keyspace->flash);
 }
 
+// Rows that stay save work, but each is a third of a young series. So they stay only while the table is small.
+static bool has_room_to_stay(const sk_keyspace *keyspace, uint64_t space_bytes)
+{
+    uint64_t bytes = table_of(keyspace)->bytes;
+    return bytes <= STAYING_BYTES || bytes <= space_bytes / STAYING_PART;
+}
+
 static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
                                   bool thinned)
 {
@@ -823,7 +831,8 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     }
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0;
-    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .stays = call->context->level >= SK_LEVEL_6};
+    row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
+    uint64_t space_bytes = sk_keyspace_bytes(call->keyspace);
     sk_series series;
     bool same = true;
     uint64_t failures = sk_flash_failure_count(call->keyspace->flash);
@@ -836,6 +845,7 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
         if (!visit_number(&visit, mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
         present += pass_row(uplink, &visit.row, &series, &mark, since_ms, call->context->level);
         if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
+        visit.stays = call->context->level >= SK_LEVEL_6 && has_room_to_stay(call->keyspace, space_bytes);
         store_row(call->keyspace, uplink, &visit);
     }
     if (has_met_damage(call, failures)) sk_uplink_lose(uplink, sk_minus(present, count));
