@@ -20,8 +20,8 @@ typedef struct sk_watched_input {
     sk_series_memory memory;
     sk_input_verdict verdict;
     sk_ns safe_until; // of a plain rule: it stays known until then, whatever valid readings come
-    bool is_idle;    // the rule passes it by until its next reading
-    bool is_unknown; // the rule's grace is over, or its alarm for the series is still open
+    bool is_idle;     // the rule passes it by until its next reading
+    bool is_unknown;  // the rule's grace is over, or its alarm for the series is still open
 
     // Of a query (state/condition.h).
     bool for_sensors;      // the arithmetic of its space

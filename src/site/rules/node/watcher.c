@@ -418,7 +418,8 @@ static bool take_turn(sk_rule_watcher *self, sk_space *space, const sk_rule *rul
         (has_rows(space, rule, SK_RULE_ROW_STALE) || has_rows(space, rule, SK_RULE_ROW_UNSEEN)))
         sk_look_needs(&self->look, self->look.is_survey ? SK_SURVEY_SOON : SK_SURVEY_NOW);
     want_survey(turn, self->look.needs);
-    if (is_polled(turn) && self->look.needs == SK_SURVEY_NOW && !self->look.is_survey) turn->survey_at = space->env->now;
+    if (is_polled(turn) && self->look.needs == SK_SURVEY_NOW && !self->look.is_survey)
+        turn->survey_at = space->env->now;
     if (self->findings.has_told) sk_rule_watcher_follow_step(self, turn->id, space->env->now);
     end_turn(self);
     return false;
