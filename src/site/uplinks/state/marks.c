@@ -1,7 +1,5 @@
 #include "site/uplinks/state/marks.h"
 
-#include <stdlib.h>
-
 #include "base/alloc.h"
 #include "site/uplinks/state/source.h"
 
@@ -16,18 +14,12 @@ void sk_row_mark_add(sk_buffer *cursor, const sk_row_mark *mark)
     sk_uplink_cursor_add(cursor, mark->tail);
 }
 
-bool sk_row_mark_take(sk_slice *cursor, sk_row_mark *out)
+static bool take_mark(sk_slice *cursor, sk_row_mark *out)
 {
     return sk_uplink_cursor_take(cursor, &out->number) && sk_uplink_cursor_take(cursor, &out->version) &&
            sk_uplink_cursor_take(cursor, &out->ends[SK_MARK_AGAIN_END]) &&
            sk_uplink_cursor_take(cursor, &out->ends[SK_MARK_FRESH_END]) && sk_uplink_cursor_take(cursor, &out->whole) &&
            sk_uplink_cursor_take(cursor, &out->tail);
-}
-
-static int compare_numbers(const void *first, const void *second)
-{
-    uint64_t a = ((const sk_held_row *)first)->mark.number, b = ((const sk_held_row *)second)->mark.number;
-    return (a > b) - (a < b);
 }
 
 bool sk_held_rows_read(sk_held_rows *held, sk_slice marks)
@@ -37,24 +29,33 @@ bool sk_held_rows_read(sk_held_rows *held, sk_slice marks)
     *held = (sk_held_rows){.rows = sk_alloc(most * sizeof *held->rows)};
     while (marks.size) {
         sk_held_row row = {.text = marks};
-        if (held->count == most || !sk_row_mark_take(&marks, &row.mark)) return false;
+        if (held->count == most || !take_mark(&marks, &row.mark)) return false;
         row.text.size -= marks.size + (marks.size > 0);
         held->rows[held->count++] = row;
     }
-    qsort(held->rows, held->count, sizeof *held->rows, compare_numbers);
     return true;
+}
+
+// The slot that has this number, or else the free one for it.
+static uint16_t *slot_of(const sk_held_rows *held, uint64_t number)
+{
+    size_t at = (size_t)(number * UINT64_C(0x9e3779b97f4a7c15) >> 48) & held->mask;
+    while (held->slots[at] && held->rows[held->slots[at] - 1].mark.number != number) at = (at + 1) & held->mask;
+    return &held->slots[at];
+}
+
+void sk_held_rows_index(sk_held_rows *held)
+{
+    _Static_assert(4 * SK_UPLINK_COUNT_MAX <= UINT16_MAX, "a slot and the hash have 16 bits");
+    while (held->mask < 2 * held->count) held->mask = 2 * held->mask + 1;
+    held->slots = sk_alloc_zeroed((held->mask + 1) * sizeof *held->slots);
+    for (size_t i = 0; i < held->count; i++) *slot_of(held, held->rows[i].mark.number) = (uint16_t)(i + 1);
 }
 
 sk_held_row *sk_held_rows_find(const sk_held_rows *held, uint64_t number)
 {
-    if (!held) return NULL;
-    size_t low = 0, high = held->count;
-    while (low < high) { // each NEXT asks for each row, and bsearch would call a function at each step
-        size_t middle = (low + high) / 2;
-        if (held->rows[middle].mark.number < number) low = middle + 1;
-        else high = middle;
-    }
-    return low < held->count && held->rows[low].mark.number == number ? &held->rows[low] : NULL;
+    uint16_t slot = held ? *slot_of(held, number) : 0;
+    return slot ? &held->rows[slot - 1] : NULL;
 }
 
 void sk_held_rows_carry(sk_held_rows *held, sk_buffer *cursor)
@@ -69,5 +70,6 @@ void sk_held_rows_carry(sk_held_rows *held, sk_buffer *cursor)
 void sk_held_rows_deinit(sk_held_rows *held)
 {
     sk_free(held->rows);
+    sk_free(held->slots);
     *held = (sk_held_rows){0};
 }

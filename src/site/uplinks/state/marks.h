@@ -1,4 +1,4 @@
-// What a cursor of an uplink of series says of each row (series.c), and the rows of a cursor that NEXT continues.
+// What a cursor of an uplink of series says of each row (series.c), and the rows of a cursor that NEXT continues or ACK passes.
 #ifndef SK_SITE_UPLINKS_STATE_MARKS_H
 #define SK_SITE_UPLINKS_STATE_MARKS_H
 
@@ -11,7 +11,6 @@ typedef struct sk_row_mark {
 } sk_row_mark;
 
 void sk_row_mark_add(sk_buffer *cursor, const sk_row_mark *mark);
-bool sk_row_mark_take(sk_slice *cursor, sk_row_mark *out);
 
 typedef struct sk_held_row {
     sk_row_mark mark;
@@ -23,12 +22,15 @@ typedef struct sk_held_row {
 
 // Zeroed, it has none.
 typedef struct sk_held_rows {
-    sk_held_row *rows; // by their numbers
+    sk_held_row *rows; // in the cursor's order
     size_t count;
+    uint16_t *slots; // a hash table by number: 1 + a row's index, or 0
+    size_t mask;
 } sk_held_rows;
 
 // It borrows from `marks`. False: they are malformed. Call deinit either way.
 bool sk_held_rows_read(sk_held_rows *held, sk_slice marks);
+void sk_held_rows_index(sk_held_rows *held);                               // once, before the next
 sk_held_row *sk_held_rows_find(const sk_held_rows *held, uint64_t number); // NULL: none; `held` may be NULL
 // Appends the marks that were not replaced, and forgets which were.
 void sk_held_rows_carry(sk_held_rows *held, sk_buffer *cursor);

@@ -747,6 +747,7 @@ static uint64_t after(sk_command_call *call, const sk_uplink *uplink, uint64_t c
     sk_held_rows held = {0};
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .held = &held};
     bool good = sk_uplink_cursor_take(&marks, &since_ms) && sk_held_rows_read(&held, marks);
+    sk_held_rows_index(&held);
     count = sk_min(count, SK_UPLINK_COUNT_MAX - held.count); // A row may have a mark and no record.
     uint64_t others = 0;
     sk_tree_cursor queue;
@@ -823,11 +824,11 @@ static bool has_room_to_stay(const sk_keyspace *keyspace, uint64_t space_bytes)
 static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
                                   bool thinned)
 {
-    sk_row_mark mark;
-    uint64_t since_ms, present = 0, rows = 0;
-    if (!sk_uplink_cursor_take(&cursor, &since_ms)) return SK_UPLINK_MALFORMED;
-    for (sk_slice rest = cursor; rest.size;) {
-        if (!sk_row_mark_take(&rest, &mark) || ++rows > SK_UPLINK_COUNT_MAX) return SK_UPLINK_MALFORMED;
+    sk_held_rows held = {0};
+    uint64_t since_ms, present = 0;
+    if (!sk_uplink_cursor_take(&cursor, &since_ms) || !sk_held_rows_read(&held, cursor)) {
+        sk_held_rows_deinit(&held);
+        return SK_UPLINK_MALFORMED;
     }
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0;
@@ -837,20 +838,21 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     bool same = true;
     uint64_t failures = sk_flash_failure_count(call->keyspace->flash);
     uint64_t left = 2 * (uint64_t)SK_UPLINK_COUNT_MAX; // with room for late samples
-    for (sk_slice rest = cursor; same && sk_row_mark_take(&rest, &mark);) {
-        bool found = visit_number(&visit, mark.number) && sk_series_get(&store, visit.key, &series);
-        same = found ? is_marked(call, &visit, &series, &mark, since_ms, thinned, &left) : thinned;
+    for (const sk_held_row *row = held.rows; same && row < held.rows + held.count; row++) {
+        bool found = visit_number(&visit, row->mark.number) && sk_series_get(&store, visit.key, &series);
+        same = found ? is_marked(call, &visit, &series, &row->mark, since_ms, thinned, &left) : thinned;
     }
-    while (same && sk_row_mark_take(&cursor, &mark)) {
-        if (!visit_number(&visit, mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
-        present += pass_row(uplink, &visit.row, &series, &mark, since_ms, call->context->level);
+    for (const sk_held_row *row = held.rows; same && row < held.rows + held.count; row++) {
+        if (!visit_number(&visit, row->mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
+        present += pass_row(uplink, &visit.row, &series, &row->mark, since_ms, call->context->level);
         if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
         visit.stays = call->context->level >= SK_LEVEL_6 && has_room_to_stay(call->keyspace, space_bytes);
         store_row(call->keyspace, uplink, &visit);
     }
     if (has_met_damage(call, failures)) sk_uplink_lose(uplink, sk_minus(present, count));
     if (same) sk_uplink_recount(uplink, present, count);
-    sk_collection_charge(call, 8 * rows, 0);
+    sk_collection_charge(call, 8 * held.count, 0);
+    sk_held_rows_deinit(&held);
     end_visit(&visit);
     return same ? SK_UPLINK_PASSED : SK_UPLINK_STALE;
 }
