@@ -26,6 +26,7 @@ typedef struct sk_held_rows {
     size_t count;
     uint16_t *slots; // a hash table by number: 1 + a row's index, or 0
     size_t mask;
+    uint64_t records; // of their batch; the caller sets it
 } sk_held_rows;
 
 // It borrows from `marks`. False: they are malformed. Call deinit either way.

@@ -561,6 +561,14 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
         cut.rows = count;
         return cut;
     }
+    sk_outage outage = sk_outage_latest(call->keyspace);
+    bool may_move = sk_outage_may_move_readings(&outage, call->context->clock_ms);
+    // A trickle goes whole, so it need not be read twice. In an entry that would change what the command is charged.
+    uint64_t waiting = sk_minus(visit->uplink->depth, visit->held ? visit->held->records : 0);
+    if (waiting < sk_min(count, CUT_ROWS_MIN) && !may_move && call->context->user_may) {
+        cut.rows = CUT_ROWS_MIN;
+        return cut;
+    }
     sk_time_heap heap = {sk_alloc((size_t)count * sizeof *heap.times), 0, (size_t)count};
     uint64_t decoded = 0, bytes = 0, ahead = 0, rows_max = count;
     sk_tree_cursor queue;
@@ -584,9 +592,7 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
     }
     if (heap.count == count && heap.times[0] < cut.time) cut.time = heap.times[0];
     if (since_ms && cut.time < since_ms) cut.time = since_ms - 1; // all that is too old is passed at once
-    sk_outage outage = sk_outage_latest(call->keyspace);
-    if (sk_outage_may_move_readings(&outage, call->context->clock_ms))
-        cut.time = sk_min(cut.time, outage.dark.from_ms - 1);
+    if (may_move) cut.time = sk_min(cut.time, outage.dark.from_ms - 1);
     for (size_t i = 0; i < heap.count; i++) cut.ties -= heap.times[i] < cut.time;
     sk_collection_charge(call, cut.rows + decoded / SK_SERIES_WORK_SAMPLES, 0);
     sk_free(heap.times);
@@ -748,6 +754,7 @@ static uint64_t after(sk_command_call *call, const sk_uplink *uplink, uint64_t c
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink, .held = &held};
     bool good = sk_uplink_cursor_take(&marks, &since_ms) && sk_held_rows_read(&held, marks);
     sk_held_rows_index(&held);
+    held.records = known;
     count = sk_min(count, SK_UPLINK_COUNT_MAX - held.count); // A row may have a mark and no record.
     uint64_t others = 0;
     sk_tree_cursor queue;
