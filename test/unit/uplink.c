@@ -191,11 +191,33 @@ static int64_t figure(trial *run, const char *name)
     return sk_resp_field(say(run, "UPLINK INFO up"), name)->integer;
 }
 
+static bool may_all(const void *owner, uint32_t user, sk_slice command)
+{
+    return true;
+}
+
+// A plain read takes a trickle in one pass, and must give the batch that an entry gives.
+static const sk_resp_value *ask_next(trial *run, unsigned count, const char *after)
+{
+    sk_buffer of_read = {0};
+    for (bool is_read = run->d.context.level >= SK_LEVEL_6;; is_read = false) {
+        run->d.context.user_may = is_read ? may_all : NULL;
+        const sk_resp_value *batch = say(run, "UPLINK NEXT up COUNT %u %s %s", count, *after ? "AFTER" : "", after);
+        sk_slice cursor = sk_resp_field(batch, "cursor")->text;
+        if (is_read) {
+            sk_buffer_set(&of_read, cursor);
+            continue;
+        }
+        assert_true(run->d.context.level < SK_LEVEL_6 || sk_slice_equal(cursor, sk_buffer_slice(&of_read)));
+        sk_buffer_deinit(&of_read);
+        return batch;
+    }
+}
+
 // False: nothing is waiting. With `continues`, it asks for what has come after `cursor`.
 static bool take_batch(trial *run, char *cursor, bool continues)
 {
-    const sk_resp_value *batch = say(run, "UPLINK NEXT up COUNT %d %s %s", 1 + below(run, 12), continues ? "AFTER" : "",
-                                     continues ? cursor : "");
+    const sk_resp_value *batch = ask_next(run, 1 + (unsigned)below(run, 12), continues ? cursor : "");
     assert_int_not_equal(batch->type, SK_RESP_FAILURE);
     if (continues && batch->type == SK_RESP_NULL) return false;
     const sk_resp_value *list = sk_resp_field(batch, "records");
