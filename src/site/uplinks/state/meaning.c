@@ -2,6 +2,7 @@
 
 #include "redis/arguments.h"
 #include "resp/pairs.h"
+#include "site/series/format/origin.h"
 #include "site/series/format/description.h"
 #include "site/series/state/device_labels.h"
 #include "site/uplinks/state/members.h"
@@ -58,4 +59,14 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, con
     if (sk_uplink_may_know_devices(uplink))
         pairs += reply_device(reply, home ? sk_keyspace_of(home) : call->keyspace, series->labels);
     sk_reply_insert_head(reply, begin, sk_reply_map, pairs);
+}
+
+void sk_uplink_reply_labels(sk_reply *reply, const sk_series *series)
+{
+    sk_reply_array(reply, 2 * (sk_labels_count(series->labels) - sk_labels_are_of_copy(series->labels)));
+    for (sk_slice rest = series->labels, name, value; sk_labels_next(&rest, &name, &value);) {
+        if (sk_label_marks_copy(name)) continue;
+        sk_reply_bulk(reply, name);
+        sk_reply_bulk(reply, value);
+    }
 }

@@ -2,6 +2,7 @@
 #ifndef SK_SITE_UPLINKS_STATE_ROW_H
 #define SK_SITE_UPLINKS_STATE_ROW_H
 
+#include "redis/keyspace/data.h"
 #include "site/series/state/chunks.h"
 #include "wire/codec.h"
 
@@ -31,6 +32,14 @@ static inline uint8_t *sk_uplink_room(sk_buffer *large, uint8_t small[static SK_
     if (size <= SK_UPLINK_ROOM_SIZE) return small;
     sk_buffer_clear(large);
     return sk_buffer_reserve(large, size);
+}
+
+// Rows that stay when nothing waits save work, but each is a third of a young series. So they stay only in a small table.
+static inline bool sk_uplink_rows_may_stay(const sk_keyspace *keyspace, uint64_t space_bytes)
+{
+    enum { STAYING_BYTES = 160 * 1024, STAYING_PART = 16 }; // decide outcomes
+    uint64_t bytes = keyspace->metadata.tables[SK_TABLE_UPLINKS].bytes;
+    return bytes <= STAYING_BYTES || bytes <= space_bytes / STAYING_PART;
 }
 
 // Returns the place behind it.

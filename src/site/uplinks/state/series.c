@@ -23,7 +23,6 @@
 #include "redis/arguments.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/keyspace/stub.h"
-#include "site/series/format/origin.h"
 #include "site/series/state/device_labels.h"
 #include "site/series/state/index.h"
 #include "site/series/format/text.h"
@@ -36,11 +35,10 @@
 #include "wire/codec.h"
 
 enum { BY_KEY = SK_UPLINK_BY_KEY, BY_AGE = 'q', BY_NUMBER = SK_UPLINK_BY_NUMBER, LATE_SPANS = 'g' };
-enum { FRESH = SK_SPANS_MAX, SPANS };                   // the spans before FRESH are `again`
-enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 };     // of one UPLINK NEXT
-enum { CUT_SAMPLES_MAX = 64 * 1024 };                   // decoded, perhaps from flash, to choose one batch
-enum { STAYING_BYTES = 160 * 1024, STAYING_PART = 16 }; // decide outcomes
-enum { CUT_ROWS_MIN = 32, AHEAD_MS = 10 * 60 * 1000 };  // Prometheus takes samples up to an hour behind its newest
+enum { FRESH = SK_SPANS_MAX, SPANS };                  // the spans before FRESH are `again`
+enum { DAMAGED_ROWS_MAX = 256, ATTEMPTS_MAX = 16 };    // of one UPLINK NEXT
+enum { CUT_SAMPLES_MAX = 64 * 1024 };                  // decoded, perhaps from flash, to choose one batch
+enum { CUT_ROWS_MIN = 32, AHEAD_MS = 10 * 60 * 1000 }; // Prometheus takes samples up to an hour behind its newest
 
 typedef sk_time_span time_span;
 
@@ -556,11 +554,8 @@ static void offer_row(sk_time_heap *heap, sk_series_reader *reader, const row_vi
 static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_series_store *store, uint64_t count,
                           uint64_t since_ms)
 {
-    batch_cut cut = {.time = SK_TIME_MAX, .ties = count, .since_ms = since_ms, .left = count};
-    if (sk_uplink_answers_as_level_3(call)) {
-        cut.rows = count;
-        return cut;
-    }
+    batch_cut cut = {.time = SK_TIME_MAX, .ties = count, .rows = count, .since_ms = since_ms, .left = count};
+    if (sk_uplink_answers_as_level_3(call)) return cut;
     sk_outage outage = sk_outage_latest(call->keyspace);
     bool may_move = sk_outage_may_move_readings(&outage, call->context->clock_ms);
     // A trickle goes whole, so it need not be read twice. In an entry that would change what the command is charged.
@@ -572,7 +567,7 @@ static batch_cut find_cut(sk_command_call *call, row_visit *visit, const sk_seri
     sk_time_heap heap = {sk_alloc((size_t)count * sizeof *heap.times), 0, (size_t)count};
     uint64_t decoded = 0, bytes = 0, ahead = 0, rows_max = count;
     sk_tree_cursor queue;
-    for (seek_queue(visit, &queue); visit_next(visit, &queue); cut.rows++) {
+    for (cut.rows = 0, seek_queue(visit, &queue); visit_next(visit, &queue); cut.rows++) {
         if (!cut.rows) ahead = sk_min(visit->row.queued + AHEAD_MS, SK_TIME_MAX);
         if (heap.count == count && visit->row.queued >= heap.times[0]) break;
         bool has_enough = cut.rows >= CUT_ROWS_MIN && heap.count == count && heap.times[0] <= ahead;
@@ -636,12 +631,7 @@ static void reply_row(sk_command_call *call, const row_visit *visit, const sk_se
     bool has_meaning = sk_uplink_wants_meaning(call);
     sk_reply_array(reply, has_meaning ? 4 : 3);
     sk_reply_bulk(reply, visit->key);
-    sk_reply_array(reply, 2 * (sk_labels_count(series->labels) - sk_labels_are_of_copy(series->labels)));
-    for (sk_slice rest = series->labels, name, value; sk_labels_next(&rest, &name, &value);) {
-        if (sk_label_marks_copy(name)) continue;
-        sk_reply_bulk(reply, name);
-        sk_reply_bulk(reply, value);
-    }
+    sk_uplink_reply_labels(reply, series);
     size_t start = reply->out->size;
     uint64_t wanted = cut->left;
     sk_held_row *held = sk_held_rows_find(visit->held, visit->row.number);
@@ -821,13 +811,6 @@ static bool has_met_damage(const sk_command_call *call, uint64_t failures)
     return call->context->level >= SK_LEVEL_6 && failures != sk_flash_failure_count(call->keyspace->flash);
 }
 
-// Rows that stay save work, but each is a third of a young series. So they stay only while the table is small.
-static bool has_room_to_stay(const sk_keyspace *keyspace, uint64_t space_bytes)
-{
-    uint64_t bytes = table_of(keyspace)->bytes;
-    return bytes <= STAYING_BYTES || bytes <= space_bytes / STAYING_PART;
-}
-
 static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_slice cursor, uint64_t count,
                                   bool thinned)
 {
@@ -840,10 +823,9 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
     sk_series_store store = sk_series_store_of(call->keyspace);
     store.clock_ms = 0;
     row_visit visit = {.keyspace = call->keyspace, .uplink = uplink};
-    uint64_t space_bytes = sk_keyspace_bytes(call->keyspace);
     sk_series series;
     bool same = true;
-    uint64_t failures = sk_flash_failure_count(call->keyspace->flash);
+    uint64_t failures = sk_flash_failure_count(call->keyspace->flash), space_bytes = sk_keyspace_bytes(call->keyspace);
     uint64_t left = 2 * (uint64_t)SK_UPLINK_COUNT_MAX; // with room for late samples
     for (const sk_held_row *row = held.rows; same && row < held.rows + held.count; row++) {
         bool found = visit_number(&visit, row->mark.number) && sk_series_get(&store, visit.key, &series);
@@ -853,7 +835,7 @@ static enum sk_uplink_passed pass(sk_command_call *call, sk_uplink *uplink, sk_s
         if (!visit_number(&visit, row->mark.number) || !sk_series_get(&store, visit.key, &series)) continue;
         present += pass_row(uplink, &visit.row, &series, &row->mark, since_ms, call->context->level);
         if (has_met_damage(call, failures)) present += recount_row(&visit.row, &series);
-        visit.stays = call->context->level >= SK_LEVEL_6 && has_room_to_stay(call->keyspace, space_bytes);
+        visit.stays = call->context->level >= SK_LEVEL_6 && sk_uplink_rows_may_stay(call->keyspace, space_bytes);
         store_row(call->keyspace, uplink, &visit);
     }
     if (has_met_damage(call, failures)) sk_uplink_lose(uplink, sk_minus(present, count));
