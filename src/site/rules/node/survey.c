@@ -273,6 +273,7 @@ static bool take_series(sk_input_survey *self, const sk_promql_found *found, sk_
 
 void sk_input_survey_end(sk_input_survey *self, const sk_rule *rule)
 {
+    choose_copies(self, rule);
     self->at = self->condition->count;
     sk_series_source_show_empty(self->source, false);
     if (rule->has_range) sk_series_source_limit(self->source, rule->valid_low, rule->valid_high);
