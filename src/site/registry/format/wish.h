@@ -14,6 +14,8 @@ typedef struct sk_wish {
     uint64_t severity;      // from 0 to SK_WISH_CRITICAL
     uint64_t holds, rests;  // by the last values that it knew; neither: it has known none
     uint64_t has_held, is_blind;
+    uint64_t
+        is_doubted; // no live input bears out that it holds. Only a first word that protects counts, and else it `rests`
     uint64_t needs_device;   // the rule names this very device, so its absence is a fault
     uint64_t needs_switches; // and no member of the patches is meant for a twin
     uint64_t keeps, refresh_ms, least_on_ms, least_off_ms;

@@ -29,11 +29,16 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out, "its rule %s is blind", is_ruling ? wanted.rule : wanted.blind_rule);
         if (*output.person) return;
         if (wanted.ruled.reason == SK_WISH_SAFE) sk_buffer_printf(out, ", and wants the safe state %s", wanted.word);
-        else if (wanted.ruled.is_stale && !output.is_owed) sk_buffer_printf(out, ", and has left it %s", wanted.word);
+        else if (wanted.ruled.is_stale && !output.is_owed && !output.is_passive)
+            sk_buffer_printf(out, ", and has left it %s", wanted.word);
     } else if (trouble == SK_OUTPUT_LATCHED) {
         sk_buffer_printf(out,
                          "the rule %s cannot switch it, since %s has latched it %s: see skein device switch --resume",
                          wanted.waiting_rule, output.latch_rule, output.latch);
+    } else if (output.is_stopped && output.is_passive && !*output.person) {
+        sk_buffer_printf(out,
+                         "the rule %s wants it %s, but somebody may have stopped it: see skein device switch --resume",
+                         wanted.rule, wanted.word);
     } else {
         sk_buffer_printf(out, "%s%s wants it %s, but the device reports otherwise",
                          *output.person ? "a person" : "the rule ", *output.person ? "" : wanted.rule, wanted.word);

@@ -32,6 +32,7 @@ typedef struct sk_device_output {
 
     uint64_t is_owed;    // the rules' result has yet to become an order
     uint64_t is_passive; // that result has come without a cause for switching, so it is not enforced
+    uint64_t is_stopped; // by a person, at the device or for all that is known, since the last edge
     uint64_t was_switch;
 
     uint64_t series;           // a hash of its key; 0: it has none

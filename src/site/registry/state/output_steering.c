@@ -50,11 +50,6 @@ static bool is_cut_out(const output_look *look)
     return !*look->output->person && look->wanted.ruled.is_cut_out;
 }
 
-static bool protects(const sk_wished_word *said)
-{
-    return said->is_cut_out || sk_word_stops(said->word);
-}
-
 static bool is_siren(const output_look *look)
 {
     sk_entity entity;
@@ -68,7 +63,7 @@ static bool starts_blindly(const output_look *look)
 {
     const sk_wished_word *ruled = &look->wanted.ruled;
     return !*look->output->person && ruled->reason == SK_WISH_HOLDS && ruled->is_stale && !ruled->latches &&
-           !protects(ruled) && !sk_words_agree(ruled->word, SK_WORD_NULL) && !is_siren(look);
+           !sk_word_protects(ruled) && !sk_words_agree(ruled->word, SK_WORD_NULL) && !is_siren(look);
 }
 
 // ---- What has happened ----
@@ -93,7 +88,7 @@ static void adopt_order(output_look *look)
     sk_device_order *order = &look->order;
     const sk_wished_word *ruled = &look->wanted.ruled;
     if (look->is_set_point || order->is_wished || order->is_spent || !sk_order_is_under_way(order) ||
-        look->output->is_passive || !protects(ruled) || !sk_words_agree(order->value, ruled->word) ||
+        look->output->is_passive || !sk_word_protects(ruled) || !sk_words_agree(order->value, ruled->word) ||
         !sk_words_agree(order->value, look->wanted.word))
         return;
     order->is_wished = true;
@@ -159,6 +154,17 @@ static void yield_to_device(output_look *look)
     read_state(look);
 }
 
+// For U5. A plug that has restarted cannot be told from one that a hand has stopped.
+static void note_stop(output_look *look)
+{
+    sk_device_output *output = look->output;
+    if (*output->person && sk_word_stops(output->person)) output->is_stopped |= !output->person_ends_ms;
+    if (!*look->wanted.word || sk_word_stops(look->wanted.word)) return;
+    if (look->report.mark ? look->report.shows : sk_words_agree(look->order.value, look->wanted.word))
+        output->is_stopped = false;
+    else if (output->differs_since_ms && !look->wanted.keeps) output->is_stopped = true;
+}
+
 // ---- Commands ----
 
 static bool pays(output_look *look)
@@ -206,7 +212,8 @@ static bool writes_back(output_look *look)
 static bool is_unwritten(const output_look *look)
 {
     return look->order.state == SK_ORDER_EXPIRED && !look->order.writes && !look->output->is_passive &&
-           (is_cut_out(look) || is_kept(look));
+           (is_kept(look) ||
+            (sk_word_protects(&look->wanted.ruled) && sk_words_agree(look->wanted.word, look->wanted.ruled.word)));
 }
 
 static bool is_due_again(output_look *look)
@@ -278,6 +285,9 @@ static uint64_t troubles_of(output_look *look)
     bool is_contested = is_critical(look) || (is_cut_out(look) && look->output->write_backs > SK_ORDER_BUDGET);
     bool is_wrong =
         (differs(look) && !has_failed(look)) || (is_contested && !has_come(look, look->output->conflict_ends_ms));
+    // A device that reports nothing cannot differ.
+    is_wrong |= !look->report.mark && look->output->is_stopped && look->output->is_passive && !*look->output->person &&
+                *ruled->word && !sk_word_protects(ruled);
     bool is_overruled = !sk_words_agree(look->wanted.word, ruled->word);
     bool is_gone = sk_word_is_active(ruled) && !is_unfulfilled(&look->order) && sk_switch_is_away(keyspace, look->id);
     uint64_t troubles = *look->wanted.blind_rule ? 1U << SK_OUTPUT_BLIND : 0;
@@ -299,6 +309,7 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     adopt_order(&look);
     follow_order(&look);
     yield_to_device(&look);
+    note_stop(&look);
     if (starts_blindly(&look)) put_off_order(&look);
     else if (*look.wanted.word && !sk_restored_is_held(change->keyspace)) command(&look);
     withdraw_order(&look);

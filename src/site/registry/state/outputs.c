@@ -13,10 +13,13 @@ enum { WISH_WORK = 8 }; // it decides outcomes
 typedef struct wish_news {
     sk_slice rule;
     const sk_wish *wish; // NULL: it is withdrawn
-    bool begins, ends;   // its condition
+    bool begins, ends;   // its condition, for whatever cause
+    bool is_edge;        // U5: a reading has done that or a sensor has failed, or the rule is new
     bool is_restated;    // it has other terms or another subject, though nothing need have happened
-    bool is_quiet, ends_only_to_stop;
-    bool is_first; // the rule has had no wish that said anything
+    bool ends_doubt;     // so a word that protects has gone out already
+    bool is_quiet;
+    bool is_first;   // the rule has had no wish that said anything
+    bool is_unknown; // and is not new, so nobody knows what has been done while it was away
 } wish_news;
 
 static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
@@ -62,9 +65,11 @@ static void review_latch(sk_device_output *output, sk_slice key, const wish_news
 
 // Nothing starts what somebody has stopped for a repair, but a cut-out stops what somebody has started, even if
 // that was at the device and during the repair.
-static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool is_shown)
+static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool ends_stop, bool is_shown)
 {
-    if (!output->person_ends_ms || (wanted->ruled.is_cut_out && !sk_word_stops(output->person))) end_person(output);
+    bool is_timed = output->person_ends_ms;
+    if (sk_word_stops(output->person) ? !is_timed && ends_stop : !is_timed || wanted->ruled.is_cut_out)
+        end_person(output);
     output->is_owed =
         !*output->person || (wanted->ruled.is_cut_out && !is_shown && sk_words_agree(output->person, output->ruled));
     output->is_passive = false;
@@ -79,9 +84,11 @@ static void inherit_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
         memcpy(output->person, order.value, sizeof output->person);
 }
 
+// U5.
 static bool begins(const wish_news *news, const sk_wished_word *said)
 {
-    return said->reason == SK_WISH_HOLDS && (news->begins || (news->is_restated && sk_word_stops(said->word))); // U5
+    if (said->reason != SK_WISH_HOLDS || (news->ends_doubt && sk_word_protects(said))) return false;
+    return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
 // A condition that begins or ends overrides what a hand has done since, even if the rules' result stays the same.
@@ -91,6 +98,13 @@ static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
     if (!sk_words_agree(said->word, output->ruled)) return false;
     if (begins(news, said)) return true;
     return said->reason == SK_WISH_RESTS && news->ends && (*output->person || !shows(change, id, key, said->word));
+}
+
+// U5. A condition that has ended on paper opens nothing, since its cause may well be there still.
+static bool may_switch(const sk_device_output *output, const wish_news *news, const sk_wished_word *ruled)
+{
+    if (news->is_quiet || !*ruled->word) return false; // U2
+    return news->is_edge || sk_word_protects(ruled) || !(news->ends || output->is_stopped);
 }
 
 static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
@@ -104,13 +118,16 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
-    bool is_quiet = news->is_quiet || (news->ends_only_to_stop && !sk_word_stops(output->ruled));
-    if (is_quiet || !*output->ruled) { // U2
+    if (news->is_edge && (news->begins || news->ends)) output->is_stopped = false;
+    else if (news->is_unknown) output->is_stopped = true;
+    if (!may_switch(output, news, &wanted.ruled)) {
         if (is_other) output->is_owed = false;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
-        if (news->is_first) inherit_order(change, id, key, output);
+        if (news->is_first && (news->is_quiet || !*output->ruled)) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
-        take_cause(output, &wanted, shows(change, id, key, output->ruled));
+        // A stop outlasts a safe word that agrees with it.
+        bool ends_stop = news->is_edge && !(output->is_stopped && sk_word_stops(output->ruled));
+        take_cause(output, &wanted, ends_stop, shows(change, id, key, output->ruled));
         // A rule that has never held switches only a device that is known to be wrong.
         if (had_none && wanted.ruled.reason == SK_WISH_RESTS && (!news->wish || !news->wish->has_held)) {
             sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);
@@ -231,11 +248,14 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
     wish_news news = {.rule = rule,
                       .wish = json.size ? &wish : NULL,
                       .begins = wish.holds && (!old.holds || manner == SK_WISH_BEGINS),
-                      .ends = old.holds && !wish.holds,
-                      .is_restated = is_redefined || manner == SK_WISH_AGAIN,
+                      .ends = old.holds && (!wish.holds || (wish.rests && !old.rests)),
+                      .ends_doubt = old.is_doubted && !wish.is_doubted && !is_redefined,
                       .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
-                      .ends_only_to_stop = manner == SK_WISH_AGAIN && !wish.holds,
                       .is_first = json.size && !old.holds && !old.rests};
+    news.is_edge =
+        !news.is_quiet && manner != SK_WISH_AGAIN && (news.begins || news.ends || (wish.is_blind && !old.is_blind));
+    news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
+    news.is_unknown = news.is_first && manner == SK_WISH_AGAIN;
     sk_wish_put(keyspace, id, rule, json, news.begins || news.ends ? keyspace->clock_ms : row.meta);
     look_at_device(change, id, &news);
 }
@@ -252,6 +272,7 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     if (*output->person && !shows(change, id, key, output->person)) output->changed_ms = now_ms;
     output->person_ends_ms = for_ms == SK_OUTPUT_UNTIL_CHANGE ? 0 : now_ms + for_ms;
     output->is_passive = !*output->person;
+    output->is_stopped = for_ms == SK_OUTPUT_UNTIL_CHANGE && sk_word_stops(output->person);
     output->is_owed = output->write_backs = output->differs_since_ms = output->conflict_ends_ms = 0;
     output->sent_ms = output->person_began_ms = now_ms;
     if (!output->person_ends_ms && sk_words_agree(output->person, output->ruled)) end_person(output);

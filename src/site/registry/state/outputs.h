@@ -16,7 +16,8 @@
 //   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP.
 //   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
 //       look, unless the site waits since a restore.
-//   U5  Changing a rule that holds ends no other rule's latch, and overrides a hand only to stop.
+//   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
+//       or ends by a reading, a sensor that fails, or a new rule. Whatever stops something needs none.
 //   U6  A rule that has gone blind while it held switches nothing on, except by its safe word.
 //
 // No argument may be borrowed from the table.
@@ -29,7 +30,7 @@
 enum sk_wish_manner {
     SK_WISH_CHANGES,
     SK_WISH_BEGINS,  // one more subject of the rule holds, which is a cause even if the wish is the same
-    SK_WISH_AGAIN,   // its subjects may only stand for earlier ones, so it is a cause only to stop
+    SK_WISH_AGAIN,   // a definition or a label may have made the change, so it is no edge
     SK_WISH_QUIETLY, // nothing has happened in the world: the site was upgraded, or a series was removed
 };
 

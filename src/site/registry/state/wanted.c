@@ -25,7 +25,12 @@ static bool is_cut_out(const sk_wish *wish, const sk_wished_word *said)
     return sk_word_stops(said->word) && (said->latches || said->reason == SK_WISH_SAFE || !wish->least_on_ms);
 }
 
-bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
+bool sk_word_protects(const sk_wished_word *said)
+{
+    return said->is_cut_out || sk_word_stops(said->word);
+}
+
+static bool choose_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
 {
     sk_slice first = sk_json_member(wish->first, key), second = sk_json_member(wish->second, key);
     bool is_safe = wish->is_blind && is_word(wish->safe) && is_word(first);
@@ -40,6 +45,15 @@ bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
     if (out->reason == SK_WISH_RESTS && !wish->has_held && !wish->keeps && !sk_word_stops(out->word))
         *out = (sk_wished_word){.severity = wish->severity};
     return true;
+}
+
+bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
+{
+    bool names_it = choose_word(wish, key, out);
+    if (!wish->is_doubted || out->reason != SK_WISH_HOLDS || sk_word_protects(out)) return names_it;
+    sk_wish resting = *wish;
+    resting.holds = false;
+    return choose_word(&resting, key, out);
 }
 
 // ---- All rules ----

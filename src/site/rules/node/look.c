@@ -334,6 +334,10 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     uint64_t arrived = track.written_at;
     if (rule->idle_ms && track.silent_at && track.silent_at != SK_RULE_NEVER)
         arrived = sk_min(arrived, sk_minus(track.silent_at, rule->idle_ms));
+    // A late reading must not bring a dead sensor's last value back to life.
+    if (track.written < track.seen && !rule->idle_ms && sk_rule_keeps_truth(rule, look->space->env->level) &&
+        sk_rule_row_exists(keyspace, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = key)))
+        arrived = 0;
     uint64_t heard_ms = arrived ? sk_minus(look->wall_ms, sk_minus(look->clock_ms, arrived)) : 0;
     sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
     input->safe_until = safe_until(look, rule, input);

@@ -195,6 +195,12 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         follow_staleness(look, rule, input, &before);
     }
     input->renewed_ms = !is_empty && series->newest.value == 1 ? sk_stamp_renewed_ms(keyspace, input->key) : 0;
+    if (self->knows_results && sk_rule_keeps_truth(rule, look->space->env->level)) {
+        // One that is back may have held all the while, though not for this definition of the rule.
+        self->results.has_gained_input |=
+            !before.wall_ms || (before.is_unknown && !input->is_unknown && self->results.held.tree.count);
+        self->results.has_lost_input |= before.wall_ms && input->is_idle && !before.is_idle;
+    }
     if (input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
     // What a missing or old value keeps from holding is not known to be false.
     bool is_needed = self->condition.selectors[input->selector].is_input && sk_rule_tells_unknown(rule);
@@ -235,6 +241,8 @@ static void recover_readings(sk_rule_query *self, const sk_look *look, sk_watche
 
 static void end_search(sk_rule_query *self, const sk_look *look, const sk_rule *rule)
 {
+    self->results.has_lost_input |=
+        self->inputs->by_group.tree.count > self->inputs->found && sk_rule_keeps_truth(rule, look->space->env->level);
     sk_inputs_remove_unfound(self->inputs, sk_moments_add_present, &self->moments);
     if (!self->knows_results)
         sk_rule_results_load(&self->results, sk_keyspace_of(look->space->machine), rule->id, &self->condition.group);
@@ -440,6 +448,7 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
 
 static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_buffer *why)
 {
+    self->results.has_gained_input = self->results.has_lost_input = false;
     if (!self->is_behind) self->backlog = 0;
     if (self->backlog > BACKLOG_MAX) skip_backlog(self);
     // Surveys also bring the values up to date that reminders will quote.

@@ -116,11 +116,14 @@ static sk_result_doubts mark_doubts(sk_result_diff *self, const sk_rule *rule, c
     sk_findings *findings = self->look->findings;
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
-    if ((self->is_past || result->is_late || (doubts.flags & SK_DOUBT_STALE)) &&
-        sk_rule_keeps_truth(rule, self->look->space->env->level))
+    bool switches = sk_rule_keeps_truth(rule, self->look->space->env->level);
+    bool is_given = result->evaluation == self->results->evaluations, is_live = doubts.flags & SK_DOUBT_LIVE;
+    mark.bytes = sk_slice_text(result->is_late ? "late" : "");
+    if ((self->is_past || result->is_late || (doubts.flags & SK_DOUBT_STALE)) && switches)
         (void)sk_findings_add(findings, keyspace_of(self), &mark);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
-    if (result->evaluation == self->results->evaluations && !self->values->is_lasting) return doubts;
+    if (is_given && !self->values->is_lasting && (is_live || !switches)) return doubts;
+    mark.bytes = sk_slice_text(is_given && is_live ? "live" : "");
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
@@ -163,6 +166,7 @@ void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set,
     if (begins) result = hold(results, self->moment.group, finding.name, set);
     result->is_late = self->moment.is_late && (begins || result->is_late);
     result->evaluation = results->evaluations;
+    finding.has_other_inputs = results->has_gained_input || results->has_lost_input;
     uint64_t renewed_ms = mark_doubts(self, rule, result).renewed_ms;
     bool renews = !begins && renewed_ms > result->renewed_ms;
     result->renewed_ms = sk_rule_later(result->renewed_ms, renewed_ms);
@@ -174,7 +178,10 @@ void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set,
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
 static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if ((doubts.flags & SK_DOUBT_MISSING) || has_clash(self, sk_buffer_slice(&result->set))) return false;
+    // The live input that can start something beside a silent set-point must be able to stop it.
+    bool has_values = self->values->is_lasting && (doubts.flags & (SK_DOUBT_LIVE | SK_DOUBT_INVALID)) == SK_DOUBT_LIVE;
+    if (((doubts.flags & SK_DOUBT_MISSING) && !has_values) || has_clash(self, sk_buffer_slice(&result->set)))
+        return false;
     return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) || !self->values->known.size;
 }
 
@@ -189,6 +196,7 @@ void sk_result_diff_end(sk_result_diff *self, const sk_rule *rule)
         if (!may_end(self, result, doubts)) continue;
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,
+                          .has_other_inputs = results->has_lost_input && !time_of(self),
                           .time = time_of(self)};
         sk_findings_change(self->look->findings, &end);
         release(results, at);

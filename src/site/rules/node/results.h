@@ -12,6 +12,7 @@
 typedef struct sk_rule_results {
     sk_ordered held; // group, hash of the name
     uint64_t evaluations;
+    bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,

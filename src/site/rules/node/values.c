@@ -103,14 +103,18 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->renewed_ms = sk_rule_later(all->renewed_ms, more.renewed_ms);
 }
 
-static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing)
+static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
+                        bool switches)
 {
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     sk_result_doubts doubts = {.renewed_ms = input->renewed_ms, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
-    if (self->condition->selectors[input->selector].is_input && sk_rule_tells_unknown(rule)) {
+    if (selector->is_input && sk_rule_tells_unknown(rule)) {
         doubts.flags |= input->was_just_retired         ? SK_DOUBT_RETIRED
                         : is_missing && !input->is_idle ? SK_DOUBT_MISSING
                                                         : 0;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
+        if (switches && !input->is_idle && (!input->is_unknown || selector->counts)) doubts.flags |= SK_DOUBT_LIVE;
+        if (switches && is_missing && isnan(input->verdict.reading.value)) doubts.flags |= SK_DOUBT_INVALID;
     }
     if (!doubts.flags && !doubts.renewed_ms) return;
     sk_ordered_key key = doubts_key(self, input->selector, input->labels);
@@ -137,7 +141,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     bool is_missing = input->is_missing;
     if (time != SK_MOMENT_PRESENT && input->space == look->space->id && (reading.time > time || is_missing))
         is_missing = !sk_look_back(look, rule, input, time, &reading);
-    note_doubts(self, rule, input, is_missing);
+    note_doubts(self, rule, input, is_missing, sk_rule_keeps_truth(rule, look->space->env->level));
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && !self->is_lasting))

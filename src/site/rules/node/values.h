@@ -31,7 +31,13 @@ void sk_rule_values_clear(sk_rule_values *values);
 typedef struct sk_result_doubts {
     uint64_t overdue_since_ms; // 0: none is overdue
     uint64_t renewed_ms;       // when one has last reported a danger that may be a new one; 0: none has
-    enum { SK_DOUBT_MISSING = 1, SK_DOUBT_RETIRED = 2, SK_DOUBT_STALE = 4 } flags;
+    enum {
+        SK_DOUBT_MISSING = 1,
+        SK_DOUBT_RETIRED = 2,
+        SK_DOUBT_STALE = 4,
+        SK_DOUBT_LIVE = 8,    // this and the next only for a rule that switches: some input still gives an answer
+        SK_DOUBT_INVALID = 16 // some input lacks even a last value
+    } flags;
 } sk_result_doubts;
 
 sk_result_doubts sk_rule_values_doubts(const sk_rule_values *values, sk_slice set);

@@ -15,8 +15,10 @@ enum { SK_FINDINGS_MAX = 10000, SK_FINDINGS_OF_ORDER = 256, SK_FINDING_NAME_MAX 
 enum sk_finding_kind {
     SK_FOUND_CONDITION, // of a query or of health
     SK_FOUND_UNKNOWN, // `bytes` are a sentence. `value` is the time of the last valid reading, or 0 if the alarm must wait
-    SK_FOUND_UNSEEN, // the subject's condition held when it was last known, at the time `value`
-    SK_FOUND_STALE,  // it rests on an old reading (stale.h). This and the next are for truth.h
+    SK_FOUND_UNSEEN, // the subject's condition held when it was last known, at the time `value`. With `bytes`,
+                     // some input behind it is live
+    SK_FOUND_STALE,  // it rests on an old reading (stale.h), or with `bytes` on a late one.
+                     // This and the next are for truth.h
     SK_FOUND_JUDGED, // it has no name, and says that the findings before it are all
     SK_FINDING_KINDS
 };
@@ -27,8 +29,9 @@ typedef struct sk_finding {
     sk_slice bytes; // of a query's condition: labels, as series store them; else a text
     double value;
     enum sk_finding_kind kind;
-    bool is_dropped; // it does not hold because the rule no longer watches it
-    uint64_t time;   // of the reading that has begun, renewed or ended a condition; 0: the present
+    bool is_dropped;       // it does not hold because the rule no longer watches it
+    bool has_other_inputs; // a series has joined or left the query, which may be all that has happened (truth.h)
+    uint64_t time;         // of the reading that has begun, renewed or ended a condition; 0: the present
 } sk_finding;
 
 void sk_finding_name_of(sk_slice set, sk_buffer *out); // replaces `out` by the subject for this label set

@@ -15,6 +15,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/review_row.h"
+#include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
 #include "site/series/state/index.h"
 
@@ -68,6 +69,14 @@ static bool may_change_truth(const sk_series_event *event, const sk_rule_track *
            (before->flags & ~track->flags & (SK_TRACK_STALE | SK_TRACK_RAISED_LATE));
 }
 
+// T2 of truth.h. The series may be long dead, which only the leader can tell.
+static void note_labels(sk_rule_editor *editor, const sk_rule *rule)
+{
+    if (!sk_rule_unsettle(editor, rule->id, SK_BY_DEFINITION)) return;
+    sk_rule_row_discard(editor, SK_RULE_ROW(JUDGED, .id = rule->id));
+    sk_rule_stamp_change_for(editor, rule->id, SK_LEVEL_6);
+}
+
 // `had`: the series has a track, which is `before`. `guess` is of its place, or NULL.
 static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_series_event *event, bool had,
                         const sk_rule_track *before, sk_tree_guess *guess)
@@ -90,6 +99,7 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     }
     if ((!had || appeared) && !(track.flags & SK_TRACK_GONE))
         sk_rule_claim(editor, rule, event->series->labels, appeared, &track);
+    if (appeared && event->series->filled && !(track.flags & SK_TRACK_GONE)) note_labels(editor, rule);
     track.depth = sk_rules_known_of(editor->keyspace)->depth;
     if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
     sk_rule_track_replace_again(editor, rule->id, event->key, guess, had ? before : NULL, &track);

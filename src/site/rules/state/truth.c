@@ -39,39 +39,36 @@ static bool is_about_silence(const sk_rule *rule)
     return rule->watches == SK_RULE_SERIES && !rule->threshold;
 }
 
-enum sk_truth sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)
+static unsigned truth_of_value(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)
+{
+    if (!has_row(keyspace, rule, SK_RULE_ROW_FIRING, subject) &&
+        !has_row(keyspace, rule, SK_RULE_ROW_CONDITION, subject))
+        return 0;
+    if (is_silenced(keyspace, rule, SK_ALARM_VALUE, subject)) return 0;
+    return is_active(keyspace, rule, SK_ALARM_VALUE, subject) ? SK_TRUTH_HELD : SK_TRUTH_WAITS;
+}
+
+unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)
 {
     sk_rule_track track;
     bool has_track = sk_rule_track_get(keyspace, rule->id, subject, &track);
-    if (is_active(keyspace, rule, SK_ALARM_ABSENCE, subject)) {
-        if (!is_about_silence(rule) || !has_track) return SK_TRUTH_UNKNOWN;
-        return is_silenced(keyspace, rule, SK_ALARM_ABSENCE, subject) ? SK_TRUTH_FALSE : SK_TRUTH_TRUE;
-    }
-    if (has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject)) return SK_TRUTH_UNKNOWN;
-    if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject) || has_row(keyspace, rule, SK_RULE_ROW_STALE, subject))
-        return SK_TRUTH_PENDING;
-    bool holds = is_active(keyspace, rule, SK_ALARM_VALUE, subject) && !(track.flags & SK_TRACK_RAISED_LATE);
-    return holds && !is_silenced(keyspace, rule, SK_ALARM_VALUE, subject) ? SK_TRUTH_TRUE : SK_TRUTH_FALSE;
+    bool is_absent = is_active(keyspace, rule, SK_ALARM_ABSENCE, subject);
+    if (is_absent && is_about_silence(rule) && has_track)
+        return is_silenced(keyspace, rule, SK_ALARM_ABSENCE, subject) ? 0 : SK_TRUTH_HOLDS;
+    sk_value stale;
+    bool is_stale = sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = subject), &stale);
+    bool is_late = (track.flags & SK_TRACK_RAISED_LATE) || stale.bytes.size; // a later reading has said otherwise
+    unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
+    if (is_absent || has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject)) return truth | SK_TRUTH_UNKNOWN;
+    if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject) || (is_stale && !stale.bytes.size))
+        return truth | SK_TRUTH_PENDING;
+    return truth == SK_TRUTH_HELD ? SK_TRUTH_HOLDS : truth;
 }
 
-bool sk_rule_has_held_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)
+bool sk_rule_subject_is_dead(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject)
 {
-    return (has_row(keyspace, rule, SK_RULE_ROW_FIRING, subject) ||
-            has_row(keyspace, rule, SK_RULE_ROW_CONDITION, subject)) &&
-           !is_silenced(keyspace, rule, SK_ALARM_VALUE, subject);
-}
-
-bool sk_rule_has_held(const sk_keyspace *keyspace, const sk_rule *rule)
-{
-    static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING, SK_RULE_ROW_CONDITION};
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-        const sk_rule_row list = {.kind = lists[i], .id = rule->id};
-        for (sk_slice subject = {0}; sk_rule_row_after(keyspace, &list, subject, &subject, &(sk_value){0});) {
-            if (sk_rule_has_held_for(keyspace, rule, subject) && !sk_rule_subject_is_foreign(keyspace, rule, subject))
-                return true;
-        }
-    }
-    return false;
+    sk_value row;
+    return sk_rule_row_get(keyspace, SK_RULE_ROW(UNSEEN, .id = rule->id, .name = subject), &row) && !row.bytes.size;
 }
 
 static bool has_live_series(const sk_keyspace *keyspace, const sk_rule *rule)
@@ -87,31 +84,48 @@ static bool has_live_series(const sk_keyspace *keyspace, const sk_rule *rule)
     return false;
 }
 
-bool sk_rule_is_unjudged(const sk_keyspace *keyspace, const sk_rule *rule)
+bool sk_rule_is_judged(const sk_keyspace *keyspace, const sk_rule *rule)
 {
-    return has_any(keyspace, rule, SK_RULE_ROW_REVIEW) || has_any(keyspace, rule, SK_RULE_ROW_SCAN) ||
-           (sk_rule_is_found_by_leader(rule) && !has_any(keyspace, rule, SK_RULE_ROW_JUDGED));
+    return !rule->paused && !has_any(keyspace, rule, SK_RULE_ROW_REVIEW) &&
+           (!sk_rule_is_found_by_leader(rule) || has_any(keyspace, rule, SK_RULE_ROW_JUDGED));
 }
 
-enum sk_truth sk_rule_truth(const sk_keyspace *keyspace, const sk_rule *rule)
+unsigned sk_rule_truth_of_whole(const sk_keyspace *keyspace, const sk_rule *rule)
 {
-    static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING,  SK_RULE_ROW_CONDITION, SK_RULE_ROW_ABSENT,
-                                                  SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN,    SK_RULE_ROW_STALE};
-    if (rule->paused || has_any(keyspace, rule, SK_RULE_ROW_REVIEW)) return SK_TRUTH_PENDING;
-    if (is_active(keyspace, rule, SK_ALARM_ABSENCE, SK_SUBJECT_RULE)) return SK_TRUTH_UNKNOWN;
-    if (sk_rule_is_found_by_leader(rule) && !has_any(keyspace, rule, SK_RULE_ROW_JUDGED)) return SK_TRUTH_PENDING;
-    bool is_pending = has_any(keyspace, rule, SK_RULE_ROW_SCAN) || has_any(keyspace, rule, SK_RULE_ROW_CHANGED) ||
-                      sk_rule_agenda_first(keyspace, rule->id, &(sk_slice){0}) == 0 ||
-                      (rule->watches == SK_RULE_SERIES && !has_live_series(keyspace, rule));
-    enum sk_truth truth = is_pending ? SK_TRUTH_PENDING : SK_TRUTH_FALSE;
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-        const sk_rule_row list = {.kind = lists[i], .id = rule->id};
-        sk_slice subject;
-        for (uint64_t at = 0; truth != SK_TRUTH_TRUE && sk_rule_row_at(keyspace, &list, at, &subject, &(sk_value){0});
-             at++) {
-            enum sk_truth its = sk_rule_truth_for(keyspace, rule, subject);
-            if (its > truth && !sk_rule_subject_is_foreign(keyspace, rule, subject)) truth = its;
-        }
-    }
-    return truth;
+    if (rule->paused || is_active(keyspace, rule, SK_ALARM_ABSENCE, SK_SUBJECT_RULE)) return SK_TRUTH_UNKNOWN;
+    if (has_any(keyspace, rule, SK_RULE_ROW_SCAN) || has_any(keyspace, rule, SK_RULE_ROW_CHANGED) ||
+        sk_rule_agenda_first(keyspace, rule->id, &(sk_slice){0}) == 0)
+        return SK_TRUTH_UNJUDGED;
+    bool is_empty = has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, SK_SUBJECT_RULE) ||
+                    (rule->watches == SK_RULE_SERIES && !has_live_series(keyspace, rule));
+    return is_empty ? SK_TRUTH_PENDING : 0;
+}
+
+// ---- Causes ----
+
+enum { HAS_BEGUN = 1, IS_INHERITED = 2, IS_DUE = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 3, USERS_SHIFT = 8 };
+
+sk_rule_wishing sk_rule_wishing_get(const sk_keyspace *keyspace, uint64_t id)
+{
+    uint64_t bits = sk_rule_row_number(keyspace, SK_RULE_ROW(WISH, .id = id));
+    return (sk_rule_wishing){bits & HAS_BEGUN, bits & IS_INHERITED, bits & IS_DUE,
+                             (enum sk_truth_cause)(bits >> CAUSE_SHIFT & CAUSE_BITS), (uint32_t)(bits >> USERS_SHIFT)};
+}
+
+void sk_rule_wishing_put(sk_rule_editor *editor, uint64_t id, sk_rule_wishing wishing)
+{
+    uint64_t bits = HAS_BEGUN | (wishing.is_inherited ? IS_INHERITED : 0) | (wishing.is_due ? IS_DUE : 0) |
+                    (uint64_t)wishing.cause << CAUSE_SHIFT | (uint64_t)wishing.users_version << USERS_SHIFT;
+    if (bits != sk_rule_row_number(editor->keyspace, SK_RULE_ROW(WISH, .id = id)))
+        sk_rule_row_put(editor, SK_RULE_ROW(WISH, .id = id), (sk_slice){0}, bits);
+}
+
+bool sk_rule_unsettle(sk_rule_editor *editor, uint64_t id, enum sk_truth_cause cause)
+{
+    sk_rule_wishing wishing = sk_rule_wishing_get(editor->keyspace, id);
+    if (!wishing.has_begun) return false;
+    wishing.is_due = true;
+    if (cause > wishing.cause) wishing.cause = cause;
+    sk_rule_wishing_put(editor, id, wishing);
+    return true;
 }

@@ -1,26 +1,50 @@
-// Whether a rule's condition holds now. An alarm also tells of the past, and stays open while its sensor is silent, so
-// whatever acts on the world asks here. It is for rules with DESIRE, from level 6 on.
+// Whether a rule's condition holds now, and why that may have changed. An alarm also tells of the past, and stays open
+// while its sensor is silent, so whatever acts on the world asks here. It is for rules with DESIRE, from level 6 on.
 //
-// Invariant: a step of the rule follows each change of the answer.
+// Invariants
+//   T1  A step of the rule follows each change of its truth.
+//   T2  Whatever but a reading or the passing of time may change that truth, calls sk_rule_unsettle first.
 #ifndef SK_SITE_RULES_STATE_TRUTH_H
 #define SK_SITE_RULES_STATE_TRUTH_H
 
 #include "site/rules/state/alarm.h"
 
-// Of several subjects, the last of these that applies to one counts.
-enum sk_truth {
-    SK_TRUTH_FALSE,   // it does not hold, or not yet for as long as FOR, or UNTILACK has ended it
-    SK_TRUTH_PENDING, // it has not been judged, has nothing to judge, or is being sent old readings
-    SK_TRUTH_UNKNOWN, // a value is not known, and the rule's grace for that is over
-    SK_TRUTH_TRUE,
+// A truth is a set of these, and that of several subjects is their union. The empty set: they are known not to hold.
+enum {
+    SK_TRUTH_HOLDS = 1,    // by a value that is known. UNTILACK ends this and the next two
+    SK_TRUTH_HELD = 2,     // when its value was last known
+    SK_TRUTH_WAITS = 4,    // it meets the condition, but not yet for as long as FOR
+    SK_TRUTH_PENDING = 8,  // there is nothing to judge, a value is missing, or old readings are coming in
+    SK_TRUTH_UNKNOWN = 16, // a value is missing, and the rule's grace for that is over
+    SK_TRUTH_UNJUDGED = 32 // the rule has work to do on its subjects; that passes by itself
 };
 
-enum sk_truth sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
-enum sk_truth sk_rule_truth(const sk_keyspace *keyspace, const sk_rule *rule);
-// Whether it held when it was last known, and UNTILACK has not ended that since.
-bool sk_rule_has_held_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
-bool sk_rule_has_held(const sk_keyspace *keyspace, const sk_rule *rule);
-bool sk_rule_is_unjudged(const sk_keyspace *keyspace,
-                         const sk_rule *rule); // its present definition; that passes by itself
+unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
+unsigned sk_rule_truth_of_whole(const sk_keyspace *keyspace, const sk_rule *rule); // what it adds to each subject's
+bool sk_rule_is_judged(const sk_keyspace *keyspace, const sk_rule *rule); // else its subjects may be of the past
+// The subject rests on no live input. One that is called UNKNOWN may have one, or may just have come back.
+bool sk_rule_subject_is_dead(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
+
+// Why the rule's truth may differ from what it has last told. Of several, the last counts. The numbers are stored.
+enum sk_truth_cause {
+    SK_BY_READING,
+    SK_BY_REMOVAL,    // of a series
+    SK_BY_DEFINITION, // or by a pause, an undo or a label
+    SK_BY_ADDITION,   // somebody has just given the rule its device
+};
+
+// What a rule remembers for all its devices, in the WISH row without a name. Zeroed: it has not wished yet.
+typedef struct sk_rule_wishing {
+    bool has_begun;
+    bool is_inherited; // it had its device below level 6
+    bool is_due;       // its next step has to look
+    enum sk_truth_cause cause;
+    uint32_t users_version; // by which its rights were last checked
+} sk_rule_wishing;
+
+sk_rule_wishing sk_rule_wishing_get(const sk_keyspace *keyspace, uint64_t id);
+void sk_rule_wishing_put(sk_rule_editor *editor, uint64_t id, sk_rule_wishing wishing);
+// The cause lasts until the rule is judged. False: the rule has no wishes.
+bool sk_rule_unsettle(sk_rule_editor *editor, uint64_t id, enum sk_truth_cause cause);
 
 #endif

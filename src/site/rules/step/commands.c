@@ -36,7 +36,7 @@ static void run_pause(sk_eval_run *run, const sk_request *request, sk_reply *rep
     sk_rule_put(&step.editor, &rule);
     // What was found before a pause must switch nothing after it.
     if (was_paused) sk_rule_row_discard(&step.editor, SK_RULE_ROW(JUDGED, .id = rule.id));
-    if (rule.paused) sk_wishes_update(&step);
+    if (rule.paused && sk_rule_unsettle(&step.editor, rule.id, SK_BY_DEFINITION)) sk_wishes_update(&step);
     step.tally.recovered = true;
     (void)sk_rule_step_end(&step);
     run->admitted = admitted;
@@ -50,7 +50,7 @@ static void run_drop(sk_eval_run *run, const sk_request *request, sk_reply *repl
     if (!sk_rule_find(run, request, &rule, reply)) return;
     sk_rule_step_init(&step, run);
     sk_rule_keep(run, rule.name);
-    sk_wishes_follow_definition(&step, NULL, &rule);
+    sk_wishes_follow_definition(&step, NULL, &rule, SK_BY_DEFINITION);
     sk_rule_forget(&step.editor, &rule);
     sk_rule_row_remove(&step.editor, SK_RULE_ROW(RULE, .name = rule.name));
     sk_rule_index_drop(&step.editor, &rule);
@@ -229,7 +229,8 @@ static void take_receipt(sk_eval_run *run, sk_slice receipt)
     sk_rule_step step;
     if (!sk_rule_outbox_sent(run, receipt)) return;
     sk_rule_step_init(&step, run);
-    for (size_t i = 0; sk_rule_at(run->keyspace, i, &rule); i++) sk_wishes_follow_definition(&step, &rule, &rule);
+    for (size_t i = 0; sk_rule_at(run->keyspace, i, &rule); i++)
+        sk_wishes_follow_definition(&step, &rule, &rule, SK_BY_DEFINITION);
 }
 
 // I3 of site/rules/state/index.h. `entry_count` is the run's from before, and `id` that of the only rule concerned, or 0.

@@ -141,7 +141,7 @@ static bool keeps_id(const sk_rule *rule, const sk_rule *old)
 }
 
 // `old` may be NULL.
-static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old)
+static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old, enum sk_truth_cause cause)
 {
     sk_rule_editor *editor = &step->editor;
     bool is_new = !keeps_id(rule, old);
@@ -150,7 +150,7 @@ static void define(sk_rule_step *step, sk_rule *rule, const sk_rule *old)
     rule->id = is_new ? serial : old->id;
     sk_rule_put(editor, rule);
     sk_rule_index_define(editor, rule, is_new);
-    sk_wishes_follow_definition(step, rule, old);
+    sk_wishes_follow_definition(step, rule, old, cause);
     sk_rule_row_discard(editor, SK_RULE_ROW(ERROR, .name = rule->name));
     sk_rule_row_discard(editor, SK_RULE_ROW(JUDGED, .id = rule->id));
     if (old && is_new) sk_rule_forget(editor, old);
@@ -171,7 +171,7 @@ const char *sk_rule_define_again(sk_rule_step *step, sk_rule *rule)
 {
     const char *error = check_new(step, rule, NULL);
     if (!error) error = check_rights(step, rule);
-    if (!error) define(step, rule, NULL);
+    if (!error) define(step, rule, NULL, SK_BY_DEFINITION);
     return error;
 }
 
@@ -201,8 +201,8 @@ void sk_rule_run_create(sk_eval_run *run, const sk_request *request, sk_reply *r
     rule.keeps_claims = is_same ? old->keeps_claims : level >= SK_LEVEL_4 && !rule.keys.size;
     rule.id = is_same ? old->id : 0;
     if (is_same) sk_rule_put(&step.editor, &rule);
-    else define(&step, &rule, old);
-    if (is_same && rule.user != old->user) sk_wishes_follow_definition(&step, &rule, old);
+    else define(&step, &rule, old, SK_BY_ADDITION);
+    if (is_same && rule.user != old->user) sk_wishes_follow_definition(&step, &rule, old, SK_BY_DEFINITION);
     sk_reply_simple(reply, "OK");
 }
 
@@ -212,7 +212,7 @@ static void alter_unknown(sk_rule_step *step, const sk_rule *old, sk_slice wait,
     (void)sk_rule_get(step->run->keyspace, old->name, &rule);
     const char *error = sk_rule_parse_unknown(&rule, wait);
     if (!error) error = sk_rule_check_unknown(&rule);
-    if (!error && !sk_rule_same_definition(&rule, old)) define(step, &rule, old);
+    if (!error && !sk_rule_same_definition(&rule, old)) define(step, &rule, old, SK_BY_DEFINITION);
     if (error) sk_reply_error(reply, error);
     else sk_reply_simple(reply, "OK");
 }

@@ -7,9 +7,9 @@
 #include "site/rules/state/findings.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/review_row.h"
+#include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
 #include "site/rules/step/reach.h"
-#include "site/rules/step/wishes.h"
 #include "site/rules/step/wording.h"
 #include "site/series/format/duration.h"
 #include "wire/codec.h"
@@ -146,7 +146,6 @@ static void note_end_of_unknown(sk_rule_step *step, sk_slice name)
 void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
 {
     sk_finding finding;
-    bool has_begun = false, has_ended = false;
     for (size_t i = 0; i < SK_FINDINGS_OF_ORDER && sk_findings_read_next(&findings, &finding); i++) {
         const sk_rule_row row = {.kind = sk_finding_row(finding.kind), .id = step->rule->id, .name = finding.name};
         bool held = sk_rule_row_exists(step->run->keyspace, &row);
@@ -154,14 +153,14 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
         else if (held) sk_rule_row_remove(&step->editor, &row);
         bool renews = held && finding.holds && finding.time && finding.kind == SK_FOUND_CONDITION;
         if ((held == finding.holds && !renews) || finding.kind >= SK_FOUND_UNSEEN) continue;
-        if (row.kind == SK_RULE_ROW_CONDITION) *(finding.holds ? &has_begun : &has_ended) = true;
+        if (finding.has_other_inputs)
+            (void)sk_rule_unsettle(&step->editor, row.id, finding.holds ? SK_BY_DEFINITION : SK_BY_REMOVAL);
         uint8_t time[SK_VARINT_SIZE_MAX];
         sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = row.id, .name = row.name),
                         sk_slice_make(time, finding.time ? (size_t)(sk_put_varint(time, finding.time) - time) : 0),
                         renews ? SK_CHANGE_RENEWS : finding.is_dropped && step->rule->watches != SK_RULE_DEVICES);
         if (held && finding.kind == SK_FOUND_UNKNOWN) note_end_of_unknown(step, finding.name);
     }
-    if (has_begun && has_ended && step->rule->watches == SK_RULE_QUERY) sk_wishes_hand_over(step);
 }
 
 // ---- Waiting ----

@@ -10,26 +10,23 @@
 #include "site/rules/state/labels.h"
 #include "site/rules/state/other_sites.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/truth.h"
 #include "site/rules/step/rights.h"
 
 _Static_assert((int)SK_SEVERITY_CRITICAL == (int)SK_WISH_CRITICAL, "a wish has its rule's severity");
 
 // The number of a device's row has these, and above them a hash of the wish's other members.
-enum { HOLDS = 1, RESTS = 2, HAS_HELD = 4, IS_BLIND = 8, STATE_BITS = 15 };
-// The number of the row without a name.
 enum {
-    HAS_BEGUN = 1,
-    IS_FRESH = 2,    // it was given its device at level 6, so even its first wish may switch
-    IS_DUE = 4,      // its next step has to look
-    HAS_DROPPED = 8, // a subject that held is gone, which is no cause to switch back
-    HANDS_OVER = 16, // a subject that begins may only stand for one that held, since the rule or a label has changed
-    FORGETS = 32,    // it was changed and may not know which subjects held. No sensor has come back since
-    USERS_SHIFT = 8, // above them is the version of the users by which its rights were last checked
+    HOLDS = 1,
+    RESTS = 2,
+    HAS_HELD = 4,
+    IS_BLIND = 8,
+    IS_DOUBTED = 16,   // see sk_wish
+    IS_UNSETTLED = 32, // its truth has outlasted the rule's cause, and is not borne out yet. The registry is not told
+    STATE_BITS = 63
 };
 
 #define WISH_ROW(rule, device) SK_RULE_ROW(WISH, .id = (rule)->id, .name = (device))
-#define MARKS_ROW(rule)        SK_RULE_ROW(WISH, .id = (rule)->id)
+#define WISH_ROWS(rule)        SK_RULE_ROW(WISH, .id = (rule)->id)
 
 static bool wishes(const sk_rule *rule, unsigned level)
 {
@@ -41,23 +38,12 @@ static bool has_one_device(const sk_rule *rule)
     return !memchr(rule->texts[SK_RULE_DEVICE].data, '{', rule->texts[SK_RULE_DEVICE].size);
 }
 
-static uint64_t marks_of(const sk_keyspace *keyspace, const sk_rule *rule)
-{
-    return sk_rule_row_number(keyspace, MARKS_ROW(rule));
-}
-
-static void set_marks(sk_rule_step *step, const sk_rule *rule, uint64_t marks)
-{
-    if (marks != marks_of(step->run->keyspace, rule))
-        sk_rule_row_put(&step->editor, MARKS_ROW(rule), (sk_slice){0}, marks);
-}
-
 bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigned level, uint64_t users_version)
 {
     if (!wishes(rule, level)) return false;
-    uint64_t marks = marks_of(keyspace, rule);
-    return (marks & (HAS_BEGUN | IS_DUE)) != HAS_BEGUN ||
-           (rule->user != SK_RULE_USER_SITE && marks >> USERS_SHIFT != (uint32_t)users_version);
+    sk_rule_wishing wishing = sk_rule_wishing_get(keyspace, rule->id);
+    return !wishing.has_begun || wishing.is_due ||
+           (rule->user != SK_RULE_USER_SITE && wishing.users_version != (uint32_t)users_version);
 }
 
 // ---- Sending ----
@@ -102,6 +88,7 @@ static void write_wish(const sk_rule *rule, uint64_t state, sk_buffer *out)
                                   .rests = (state & RESTS) != 0,
                                   .has_held = (state & HAS_HELD) != 0,
                                   .is_blind = (state & IS_BLIND) != 0,
+                                  .is_doubted = (state & IS_DOUBTED) != 0,
                                   .needs_device = has_one_device(rule),
                                   .needs_switches = sk_rule_has_switch_options(rule),
                                   .keeps = extras->keeps || extras->refresh_ms,
@@ -174,19 +161,19 @@ static bool find_device(sk_rule_step *step, const sk_rule_event *subject, sk_buf
 
 typedef struct device_truths {
     sk_tree_garbage garbage;
-    sk_tree all;     // by device: its truth, and as the tag whether some subject held when it was last known
-    bool is_pending; // a subject's series is gone, and the step has yet to see that
+    sk_tree all;    // by device
+    unsigned whole; // what the rule adds to each
 } device_truths;
 
-static void add_truth(device_truths *truths, sk_slice device, enum sk_truth truth, bool has_held)
+static void add_truth(device_truths *truths, sk_slice device, unsigned truth)
 {
     sk_value old;
     if (!sk_tree_get(&truths->all, device, &old)) old = (sk_value){0};
-    sk_tree_put(&truths->all, device,
-                (sk_value){.meta = old.meta > truth ? old.meta : truth, .tag = old.tag || has_held});
+    sk_tree_put(&truths->all, device, (sk_value){.meta = old.meta | truth});
 }
 
-static void add_subject(sk_rule_step *step, device_truths *truths, sk_slice name, sk_buffer *device)
+// Returns the subject's truth.
+static unsigned add_subject(sk_rule_step *step, device_truths *truths, sk_slice name, sk_buffer *device)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     sk_series_store store = sk_series_store_of(keyspace);
@@ -195,109 +182,126 @@ static void add_subject(sk_rule_step *step, device_truths *truths, sk_slice name
     bool has_track = sk_rule_track_get(keyspace, step->rule->id, name, &track);
     sk_rule_event subject = {.key = name, .claims = track.claims};
     if (has_track && sk_series_get(&store, name, &series)) subject.labels = series.labels;
-    else truths->is_pending |= has_track;
-    if (find_device(step, &subject, device))
-        add_truth(truths, sk_buffer_slice(device), sk_rule_truth_for(keyspace, step->rule, name),
-                  sk_rule_has_held_for(keyspace, step->rule, name));
+    if (!find_device(step, &subject, device)) return 0;
+    unsigned truth = sk_rule_truth_for(keyspace, step->rule, name);
+    add_truth(truths, sk_buffer_slice(device), truth);
+    return truth;
 }
 
-// A subject that is in none of these lists is known not to hold.
-static void add_subjects(sk_rule_step *step, device_truths *truths)
+// A subject that is in none of these lists is known not to hold. With `one_suffices` the first that holds ends the search.
+static void add_subjects(sk_rule_step *step, device_truths *truths, bool one_suffices)
 {
-    static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING, SK_RULE_ROW_CONDITION, SK_RULE_ROW_ABSENT,
-                                                  SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_STALE};
+    static const enum sk_rule_row_kind lists[] = {SK_RULE_ROW_FIRING,  SK_RULE_ROW_CONDITION, SK_RULE_ROW_ABSENT,
+                                                  SK_RULE_ROW_UNKNOWN, SK_RULE_ROW_UNSEEN,    SK_RULE_ROW_STALE};
     sk_buffer device = {0};
+    bool is_decided = false;
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         const sk_rule_row list = {.kind = lists[i], .id = step->rule->id};
-        for (sk_slice name = {0}; sk_rule_row_after(step->run->keyspace, &list, name, &name, &(sk_value){0});)
-            add_subject(step, truths, name, &device);
+        for (sk_slice name = {0};
+             !is_decided && sk_rule_row_after(step->run->keyspace, &list, name, &name, &(sk_value){0});)
+            is_decided = (add_subject(step, truths, name, &device) & SK_TRUTH_HOLDS) && one_suffices;
     }
     sk_buffer_deinit(&device);
 }
 
 // Before its first step at level 6 the rule as a whole is not judged, but its subjects are.
-static void find_truths(sk_rule_step *step, bool inherits, device_truths *truths)
+static void find_truths(sk_rule_step *step, sk_rule_wishing wishing, device_truths *truths)
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     const sk_rule *rule = step->rule;
-    for (sk_slice device = {0}; sk_rule_row_after(keyspace, MARKS_ROW(rule), device, &device, &(sk_value){0});)
-        add_truth(truths, device, rule->paused ? SK_TRUTH_UNKNOWN : SK_TRUTH_FALSE, rule->paused);
-    if (rule->paused) return;
-    if (inherits || !has_one_device(rule)) {
-        truths->is_pending = sk_rule_row_exists(keyspace, SK_RULE_ROW(REVIEW, .id = rule->id));
-        add_subjects(step, truths);
-    } else if (sk_device_is_word(rule->texts[SK_RULE_DEVICE])) {
-        add_truth(truths, rule->texts[SK_RULE_DEVICE], sk_rule_truth(keyspace, rule), sk_rule_has_held(keyspace, rule));
-    }
+    sk_slice device = rule->texts[SK_RULE_DEVICE];
+    bool is_one = wishing.has_begun && has_one_device(rule) && sk_device_is_word(device);
+    bool is_settled = !wishing.cause && !(sk_rule_row_number(keyspace, WISH_ROW(rule, device)) & IS_UNSETTLED);
+    if (is_one && !rule->paused) add_truth(truths, device, 0);
+    for (device = (sk_slice){0}; sk_rule_row_after(keyspace, WISH_ROWS(rule), device, &device, &(sk_value){0});)
+        add_truth(truths, device, 0);
+    truths->whole = wishing.has_begun ? sk_rule_truth_of_whole(keyspace, rule) : 0;
+    if (wishing.has_begun && !sk_rule_is_judged(keyspace, rule)) truths->whole |= SK_TRUTH_UNJUDGED;
+    else add_subjects(step, truths, is_one && is_settled);
 }
 
 // ---- From truth to wish ----
 
-// A blind rule keeps its last wish. But a sensor that went blind while all was well does not keep a fan running.
-static uint64_t next_state(uint64_t last, enum sk_truth truth, bool has_held)
-{
-    switch (truth) {
-    case SK_TRUTH_TRUE: return HOLDS | HAS_HELD;
-    case SK_TRUTH_FALSE: return RESTS | (last & HAS_HELD);
-    case SK_TRUTH_UNKNOWN: return IS_BLIND | ((last & HOLDS) && !has_held ? RESTS | HAS_HELD : last);
-    default: return last;
-    }
-}
-
-// FOR begins anew for a new subject, and for a sensor that is back, though the condition may have held all the while.
+// FOR begins anew for another subject, and for a sensor that is back, though the condition may have held all the while.
 // Neither a first word nor a safe word ends for that time.
-static bool awaits_for(const sk_rule *rule, uint64_t marks, uint64_t last)
+static bool awaits_for(const sk_rule *rule, uint64_t last, bool is_settled)
 {
-    return ((marks & HANDS_OVER) && (last & HOLDS)) || ((last & IS_BLIND) && rule->extras.safe.size);
+    return (!is_settled && (last & HOLDS)) || ((last & IS_BLIND) && rule->extras.safe.size);
 }
 
-static const char *manner_of(const sk_rule *rule, uint64_t marks, uint64_t last, uint64_t state)
+// W1.
+static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, bool is_settled)
 {
-    if (!marks) return "quietly";
-    if (!(state & RESTS) || (last & RESTS) || ((state & IS_BLIND) && rule->extras.safe.size)) return "";
-    if (!(last & HOLDS)) return marks & IS_FRESH ? "" : "quietly";
-    // The subject that held may be among those that are still unknown.
-    if ((marks & HANDS_OVER) && ((marks & HAS_DROPPED) || (state & IS_BLIND))) return "again";
-    return marks & HAS_DROPPED ? "quietly" : "";
+    uint64_t blind = truth & SK_TRUTH_UNKNOWN ? IS_BLIND : 0;
+    if (truth & SK_TRUTH_HOLDS) return HOLDS | HAS_HELD;
+    if (!truth || (truth == SK_TRUTH_WAITS && !awaits_for(rule, last, is_settled))) return RESTS | (last & HAS_HELD);
+    if (!(last & HOLDS) || (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED))) return last | blind;
+    // No subject holds. Unless a reading has ended the one that did, that may be among those that are not known.
+    if (!is_settled) return last | RESTS | IS_DOUBTED | IS_BLIND;
+    return blind ? RESTS | HAS_HELD | IS_BLIND : last;
 }
 
-// Without `marks` the rule inherits. Returns the marks that must last, since a device that held is not judged yet.
-static uint64_t send_differences(sk_rule_step *step, uint64_t marks)
+// W3. After this, the next change of the truth can only come from a reading.
+static bool is_borne_out(uint64_t state, unsigned truth)
+{
+    if ((truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)) || (state & IS_DOUBTED)) return false;
+    return (state & HOLDS) || ((state & RESTS) && !(truth & SK_TRUTH_HELD));
+}
+
+// W2.
+static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint64_t last, uint64_t state)
+{
+    bool comes_to_rest =
+        (state & RESTS) && ((last ^ state) & (HOLDS | RESTS)) && !((state & IS_BLIND) && rule->extras.safe.size);
+    if (!wishing.has_begun) return "quietly";
+    if (comes_to_rest && (last & HOLDS ? wishing.cause == SK_BY_REMOVAL : wishing.is_inherited)) return "quietly";
+    if (wishing.cause == SK_BY_ADDITION) return state & HOLDS ? "begins" : "";
+    return wishing.cause || (last & IS_UNSETTLED) ? "again" : "";
+}
+
+static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice device, unsigned truth, uint64_t terms)
+{
+    const sk_rule *rule = step->rule;
+    uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(rule, device)), last = told & STATE_BITS;
+    bool is_settled = !wishing.cause && !(last & IS_UNSETTLED);
+    if (!wishing.has_begun && (truth & SK_TRUTH_HELD)) last = HOLDS | HAS_HELD;
+    uint64_t state = next_state(rule, last & ~(uint64_t)IS_UNSETTLED, truth, is_settled);
+    if (step->held && step->tally.failing) state |= IS_BLIND;
+    // What a new rule finds is news, unless that rests on an unknown value.
+    bool is_news = wishing.cause == SK_BY_ADDITION && !(truth & SK_TRUTH_UNKNOWN);
+    if (!is_settled && !is_news && !is_borne_out(state, truth)) state |= IS_UNSETTLED;
+    if (!may_work(step, device)) give_up(step, device);
+    else if ((told ^ (terms | state)) & ~(uint64_t)IS_UNSETTLED)
+        send_wish(step, device, state, manner_of(rule, wishing, last, state));
+    else if (told != (terms | state))
+        sk_rule_row_put(&step->editor, WISH_ROW(rule, device), (sk_slice){0}, terms | state);
+}
+
+// False: the rule is yet to be judged.
+static bool follow_truths(sk_rule_step *step, sk_rule_wishing wishing)
 {
     device_truths truths = {0};
-    uint64_t terms = hash_of_terms(step->rule), lasting = 0;
+    uint64_t terms = hash_of_terms(step->rule);
     sk_slice device;
     sk_value found;
     sk_tree_init(&truths.all, &truths.garbage);
-    find_truths(step, !marks, &truths);
-    for (uint64_t i = 0; !step->run->cancelled && sk_tree_at(&truths.all, i, &device, &found); i++) {
-        uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(step->rule, device)), last = told & STATE_BITS;
-        enum sk_truth truth = truths.is_pending && !found.meta ? SK_TRUTH_PENDING : (enum sk_truth)found.meta;
-        if (!marks && found.tag && truth == SK_TRUTH_UNKNOWN) last = HOLDS | HAS_HELD;
-        if (truth == SK_TRUTH_FALSE && found.tag && awaits_for(step->rule, marks, last)) truth = SK_TRUTH_PENDING;
-        if ((truth == SK_TRUTH_PENDING || truth == SK_TRUTH_UNKNOWN) && (last & HOLDS))
-            lasting |= HANDS_OVER | (last & IS_BLIND ? FORGETS : 0);
-        uint64_t state = next_state(last, truth, found.tag || ((marks & FORGETS) && (last & IS_BLIND)));
-        bool is_orphan = truth == SK_TRUTH_PENDING && (state & HOLDS) && (marks & HAS_DROPPED) && !found.tag;
-        if ((is_orphan && !sk_rule_is_unjudged(step->run->keyspace, step->rule)) || (step->held && step->tally.failing))
-            state |= IS_BLIND;
-        if (is_orphan) lasting |= HAS_DROPPED;
-        if (!may_work(step, device)) give_up(step, device);
-        else if (told != (terms | state)) send_wish(step, device, state, manner_of(step->rule, marks, last, state));
-    }
+    find_truths(step, wishing, &truths);
+    for (uint64_t i = 0; !step->run->cancelled && sk_tree_at(&truths.all, i, &device, &found); i++)
+        follow_truth(step, wishing, device, (unsigned)found.meta | truths.whole, terms);
     sk_tree_drop(&truths.all);
     sk_tree_garbage_deinit(&truths.garbage);
-    return lasting;
+    return !(truths.whole & SK_TRUTH_UNJUDGED);
 }
 
 void sk_wishes_inherit(sk_rule_step *step)
 {
     const sk_rule *rule = step->rule;
-    if (!wishes(rule, step->run->setup->context.level) || marks_of(step->run->keyspace, rule)) return;
+    if (!wishes(rule, step->run->setup->context.level) || sk_rule_wishing_get(step->run->keyspace, rule->id).has_begun)
+        return;
     // After a flush it no longer knows which devices it has told.
     if (!has_one_device(rule)) (void)send_words(step, (sk_slice){0}, (sk_slice){0}, "");
-    (void)send_differences(step, 0);
-    set_marks(step, rule, HAS_BEGUN);
+    (void)follow_truths(step, (sk_rule_wishing){0});
+    sk_rule_wishing_put(&step->editor, rule->id, (sk_rule_wishing){.is_inherited = true});
 }
 
 static bool has_lacked_rights(const sk_rule_step *step)
@@ -310,19 +314,21 @@ static bool has_lacked_rights(const sk_rule_step *step)
 void sk_wishes_update(sk_rule_step *step)
 {
     const sk_rule *rule = step->rule;
-    uint64_t marks = wishes(rule, step->run->setup->context.level) ? marks_of(step->run->keyspace, rule) : 0;
-    if (!marks) return;
-    if (!step->held && !sk_rule_step_goes_on(step)) { // it may have stopped in the middle of last night
-        set_marks(step, rule, marks | IS_DUE);
-        return;
+    if (!wishes(rule, step->run->setup->context.level)) return;
+    sk_rule_wishing wishing = sk_rule_wishing_get(step->run->keyspace, rule->id);
+    if (!wishing.has_begun) return;
+    bool has_stopped = !step->held && !sk_rule_step_goes_on(step); // perhaps in the middle of last night
+    if (!has_stopped) {
+        if (follow_truths(step, wishing)) wishing.cause = SK_BY_READING;
+        wishing.users_version = (uint32_t)sk_rule_users_version(step->run);
+        step->tally.recovered |= has_lacked_rights(step); // unless it has just failed again
     }
-    uint32_t users_version = (uint32_t)sk_rule_users_version(step->run);
-    uint64_t lasting = send_differences(step, marks);
-    if (rule->paused) lasting |= HAS_DROPPED | HANDS_OVER;
-    step->tally.recovered |= has_lacked_rights(step); // unless it has just failed again
-    marks = (marks & (HAS_BEGUN | IS_FRESH | lasting)) | (rule->paused ? IS_DUE : 0);
-    set_marks(step, rule, marks | (uint64_t)users_version << USERS_SHIFT);
+    if (rule->paused) wishing.cause = SK_BY_DEFINITION; // it is no longer new when it is resumed
+    wishing.is_due = has_stopped || rule->paused;
+    sk_rule_wishing_put(&step->editor, rule->id, wishing);
 }
+
+// ---- Events ----
 
 // A sensor that is back counts as unknown for a moment longer, and the safe word would undo the first at once.
 static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
@@ -331,39 +337,35 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
     const sk_rule *rule = step->rule;
     sk_rule_track track;
     if (sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key)) ||
-        (rule->extras.safe.size && sk_rule_truth_for(keyspace, rule, event->key) == SK_TRUTH_UNKNOWN))
+        (rule->extras.safe.size && (sk_rule_truth_for(keyspace, rule, event->key) & SK_TRUTH_UNKNOWN)))
         return false;
     (void)sk_rule_track_get(keyspace, rule->id, event->key, &track);
     return !step->takes_late_sample && !(track.flags & SK_TRACK_RAISED_LATE) &&
            event->time + SK_STALE_AGE_MS >= step->now_ms;
 }
 
-// A query that is changed fires anew by the last value of its dead sensor.
-static bool stays_blind(const sk_rule_step *step, const sk_rule_event *event)
+// Unless a live reading has begun it, the subject only raises a doubt. A cut-out goes out for that too.
+static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_slice device)
 {
-    return (marks_of(step->run->keyspace, step->rule) & FORGETS) &&
-           sk_rule_row_exists(step->run->keyspace, SK_RULE_ROW(UNSEEN, .id = step->rule->id, .name = event->key));
-}
-
-void sk_wishes_hand_over(sk_rule_step *step)
-{
-    uint64_t marks =
-        wishes(step->rule, step->run->setup->context.level) ? marks_of(step->run->keyspace, step->rule) : 0;
-    if (marks) set_marks(step, step->rule, marks | HANDS_OVER);
+    const sk_keyspace *keyspace = step->run->keyspace;
+    enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
+    uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & STATE_BITS;
+    bool is_live = !cause && !sk_rule_subject_is_dead(keyspace, step->rule, event->key);
+    if (is_live && !(last & IS_UNSETTLED)) send_wish(step, device, HOLDS | HAS_HELD, "begins");
+    else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, HOLDS | HAS_HELD | IS_UNSETTLED, "again");
+    else
+        send_wish(step, device, last | HOLDS | HAS_HELD | IS_UNSETTLED | (last & HOLDS ? 0 : IS_DOUBTED),
+                  cause == SK_BY_ADDITION ? "" : "again");
 }
 
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
 {
-    const sk_rule *rule = step->rule;
     sk_buffer device = {0};
-    if (step->trial || !wishes(rule, step->run->setup->context.level)) return;
-    if (!strcmp(event->kind, "dropped")) set_marks(step, rule, marks_of(step->run->keyspace, rule) | HAS_DROPPED);
-    if (sk_text_is_among(sk_slice_text(event->kind), "present acknowledged"))
-        set_marks(step, rule, marks_of(step->run->keyspace, rule) & ~(uint64_t)FORGETS);
+    if (step->trial || !wishes(step->rule, step->run->setup->context.level)) return;
+    if (!strcmp(event->kind, "dropped")) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_REMOVAL);
     if (event->patch == SK_RULE_PATCH_FIRING && is_present(step, event) && find_device(step, event, &device) &&
         may_work(step, sk_buffer_slice(&device)))
-        send_wish(step, sk_buffer_slice(&device), HOLDS | HAS_HELD | (stays_blind(step, event) ? IS_BLIND : 0),
-                  marks_of(step->run->keyspace, rule) & (HANDS_OVER | HAS_DROPPED) ? "again" : "begins");
+        follow_beginning(step, event, sk_buffer_slice(&device));
     sk_buffer_deinit(&device);
 }
 
@@ -375,18 +377,21 @@ static void withdraw(sk_eval_run *run, const sk_rule *rule)
     bool admitted = run->admitted;
     sk_rule_step_begin(&step, run, rule);
     (void)send_words(&step, (sk_slice){0}, (sk_slice){0}, "");
-    for (sk_slice device; sk_rule_row_at(run->keyspace, MARKS_ROW(rule), 0, &device, &(sk_value){0});)
+    for (sk_slice device; sk_rule_row_at(run->keyspace, WISH_ROWS(rule), 0, &device, &(sk_value){0});)
         sk_rule_row_remove(&step.editor, WISH_ROW(rule, device));
     (void)sk_rule_step_end(&step);
     run->admitted = admitted;
 }
 
-void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const sk_rule *old)
+void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const sk_rule *old,
+                                 enum sk_truth_cause if_new)
 {
     unsigned level = step->run->setup->context.level;
     bool keeps_device = rule && old && sk_slice_equal(rule->texts[SK_RULE_DEVICE], old->texts[SK_RULE_DEVICE]);
     if (wishes(old, level) && !keeps_device) withdraw(step->run, old);
     if (!wishes(rule, level)) return;
-    uint64_t marks = keeps_device ? marks_of(step->run->keyspace, rule) : HAS_BEGUN | IS_FRESH;
-    if (marks) set_marks(step, rule, marks | IS_DUE | HANDS_OVER | (rule->paused ? 0 : FORGETS));
+    if (keeps_device) (void)sk_rule_unsettle(&step->editor, rule->id, SK_BY_DEFINITION);
+    else
+        sk_rule_wishing_put(&step->editor, rule->id,
+                            (sk_rule_wishing){.is_due = true, .cause = rule->paused ? SK_BY_DEFINITION : if_new});
 }

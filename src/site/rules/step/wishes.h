@@ -1,8 +1,17 @@
-// Tells the registry what a rule wants of its devices (site/registry/state/outputs.h), from level 6 on. A wish follows the
-// rule's truth (state/truth.h). The rule remembers in WISH rows what it has told, so only a difference is sent.
+// Tells the registry what a rule wants of its devices (site/registry/state/outputs.h), from level 6 on. For each device
+// the rule stores one truth in a WISH row: it holds, it rests, or it is in doubt. The alarms of its subjects come and go
+// with definitions and labels, and are only evidence for that truth (state/truth.h).
+//
+// Invariants
+//   W1  Only a live input makes a rule hold. What it cannot tell leaves the truth as it is. If it has lost track of the
+//       subject that held, or a subject begins without such an input, it is in doubt, and then only stops things.
+//   W2  A change of the truth is told as an *edge* only if a reading has made it, or the rule has just been added.
+//       Any other is told AGAIN, or QUIETLY if a series was removed.
+//   W3  After another cause than a reading, no change is an edge until the subjects bear out the stored truth.
 #ifndef SK_SITE_RULES_STEP_WISHES_H
 #define SK_SITE_RULES_STEP_WISHES_H
 
+#include "site/rules/state/truth.h"
 #include "site/rules/step/step.h"
 
 // They need a step. So they do after each change of the users, since a wish lasts and its user's right to it may not.
@@ -12,11 +21,10 @@ bool sk_wishes_are_due(const sk_keyspace *keyspace, const sk_rule *rule, unsigne
 void sk_wishes_inherit(sk_rule_step *step);
 // Each event of the step. A leak that is over within the step must still close its valve.
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event);
-// Before the events of subjects that may take the place of others, as when a series in a query has got other labels.
-void sk_wishes_hand_over(sk_rule_step *step);
 void sk_wishes_update(sk_rule_step *step); // after its inputs, and when it is paused
 
-// Outside of a step. `rule` is NULL if it is dropped, and `old` if it is new.
-void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const sk_rule *old);
+// Outside of a step. `rule` is NULL if it is dropped, and `old` if it is new. `if_new` is the cause if its device is.
+void sk_wishes_follow_definition(sk_rule_step *step, const sk_rule *rule, const sk_rule *old,
+                                 enum sk_truth_cause if_new);
 
 #endif

@@ -1,0 +1,441 @@
+// Two rules work a pump through random histories of readings, failures, orders and changes of definition. After each
+// mishap the commands that the pump has got are held against what the sensors have truly read.
+//
+//     test-unit-rule_switching [FIRST_SEED [COUNT]]
+#include "base/prng.h"
+#include "server/command/command.h"
+#include "test/support/timed_node.h"
+
+enum { FILL, HOT, RULES, SENSORS = 2, MISHAPS = 24, HISTORIES = 60, CONDITION_SIZE = 100 };
+enum spelling { PLAIN, CALCULATED, OF_ALL, BY_PLACE, SPELLINGS };
+enum level { CALM, BETWEEN, ALARMING }; // the middle one meets only a rule's wider limit
+
+static const struct {
+    const char *name, *metric, *comparison, *aggregation;
+    int limits[2], values[3];
+} kinds[RULES] = {{"fill", "tank", "<", "min", {20, 40}, {90, 30, 10}},
+                  {"hot", "casing", ">", "max", {80, 60}, {30, 70, 95}}};
+
+typedef struct sensor {
+    enum level level;         // of its last reading
+    bool is_dead, is_ignored; // the second: its labels match no rule
+    int place;
+} sensor;
+
+typedef struct rule {
+    sensor sensors[SENSORS];
+    bool exists, is_paused, is_wide, has_safe_word;
+    enum spelling spelling;
+    int deletion; // in the trash; 0: none
+} rule;
+
+typedef struct history {
+    uint64_t seed;
+    sk_prng random;
+    sk_buffer story;
+    bool is_set_point, is_by_label, is_upgraded, latches, keeps, waits;
+    rule rules[RULES];
+    int deletions;
+    int64_t
+        late_ms; // of the last late reading. Times that kept pace with ours would be those of a clock that is behind
+    char position[64]; // in the stream of commands
+
+    bool runs;
+    bool is_stopped;  // by a person or a hand, and no condition has begun or ended since
+    bool is_repaired; // a person has stopped it for a time
+    bool is_forced;   // a person or a hand has started it, and no rule has stopped it since
+    bool is_ordered;  // a person's order may stand
+    bool may_be_latched;
+
+    // Of the last mishap.
+    bool was_asked; // a person has started it, or handed it back
+    bool is_hasty;  // a rule was changed a moment before it, and may have had a cause in between
+    bool has_started;
+    int begun, ended; // 1 + the rule whose condition a reading has begun or ended
+} history;
+
+// ---- The site ----
+
+// The node gets a turn only when it has asked for one, so a deadline that it forgets shows.
+static void pass(int64_t ms)
+{
+    world *w = &site.w;
+    for (sk_ns end = w->now + (sk_ns)ms * SK_MS; w->now < end;) {
+        sk_ns next = sk_earlier(end, sk_node_turn(w->node));
+        next = sk_earlier(next, sim_disk_next(w->disk));
+        turn(w, next > w->now ? next - w->now : SK_MS / 10);
+    }
+}
+
+__attribute__((format(printf, 2, 3))) static void command(history *self, const char *format, ...)
+{
+    char line[500];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    sk_buffer_printf(&self->story, "> %s\n", line);
+    MUST("%s", line);
+}
+
+static int draw(history *self, int count)
+{
+    return (int)sk_prng_below(&self->random, (uint64_t)count);
+}
+
+static const char *word(const history *self, bool runs)
+{
+    return self->is_set_point ? runs ? "true" : "false" : runs ? "\"on\"" : "\"off\"";
+}
+
+static void report(history *self, bool runs)
+{
+    self->runs = runs;
+    if (self->is_set_point) command(self, "DEVICE REPORT pump '{\"run\":%s}'", word(self, runs));
+    else command(self, "MQTT PUBLISH stat/pump %s", runs ? "ON" : "OFF");
+}
+
+static void obey(history *self, bool runs)
+{
+    self->has_started |= runs && !self->runs;
+    self->is_forced &= runs;
+    report(self, runs);
+}
+
+static void take_commands(history *self)
+{
+    char request[100];
+    if (self->is_set_point) {
+        const char *twin = strstr(say("DEVICE GET pump"), "desired\r\n");
+        const char *desired = twin ? strchr(twin, '{') : NULL;
+        if (desired && desired[1] == '"' && (desired[strlen("{\"run\":")] == 't') != self->runs)
+            obey(self, !self->runs);
+        return;
+    }
+    snprintf(request, sizeof request, "XRANGE sent %s +", self->position);
+    sk_resp_value sent = ask_value(&site.w, &site.client, request);
+    for (size_t i = 0; i < sent.count; i++) {
+        sk_slice id = sk_resp_item(&sent.items[i], 0)->text;
+        snprintf(self->position, sizeof self->position, "(%.*s", (int)id.size, (const char *)id.data);
+        obey(self, sk_slice_equal_nocase(sk_resp_field(sk_resp_item(&sent.items[i], 1), "payload")->text, "on"));
+    }
+    sk_resp_value_deinit(&sent);
+}
+
+static void wait_for(history *self, int ms)
+{
+    pass(ms);
+    sk_buffer_printf(&self->story, "wait %dms\n", ms);
+    take_commands(self);
+}
+
+// Longer than a sensor's hold, the rules' grace and FOR together.
+static void let_time_pass(history *self)
+{
+    static const int seconds[] = {1, 6, 20, 8, 70, 15, 8};
+    for (size_t i = 0; i < sizeof seconds / sizeof *seconds; i++) wait_for(self, seconds[i] * 1000);
+}
+
+static bool is_told(void)
+{
+    const char *trouble = strstr(say("DEVICE ORDERS pump"), "trouble\r\n$");
+    return trouble && trouble[strlen("trouble\r\n$")] != '0';
+}
+
+// ---- The truth ----
+
+static bool meets(const rule *one, const sensor *its)
+{
+    return its->level >= (one->is_wide ? BETWEEN : ALARMING);
+}
+
+typedef struct census {
+    int holding, clear, dead, dead_holding; // the first two are live
+} census;
+
+// All 0 if the rule does not run.
+static census census_of(const history *self, int which)
+{
+    const rule *one = &self->rules[which];
+    census count = {0};
+    for (const sensor *its = one->sensors; one->exists && !one->is_paused && its < one->sensors + SENSORS; its++) {
+        if (its->is_ignored) continue;
+        if (its->is_dead) count.dead_holding += meets(one, its);
+        *(its->is_dead ? &count.dead : meets(one, its) ? &count.holding : &count.clear) += 1;
+    }
+    return count;
+}
+
+static bool is_clear(census count)
+{
+    return count.clear && !count.holding && !count.dead;
+}
+
+// NULL: none is broken.
+static const char *broken_promise(const history *self)
+{
+    census fill = census_of(self, FILL), hot = census_of(self, HOT);
+    bool is_cut_out = self->rules[HOT].exists && (!is_clear(hot) || self->may_be_latched);
+    if (self->has_started && !self->was_asked && !self->is_forced) {
+        if (!fill.holding && (self->latches || !hot.clear) && !self->is_hasty)
+            return "it was started without a live cause";
+        if (hot.holding && !self->is_hasty) return "it was started against the cut-out";
+        if (self->is_repaired) return "it was started during a repair";
+        if (self->is_stopped) return "it was started though somebody had stopped it";
+    }
+    if (self->runs && self->begun == 1 + HOT) return "the cut-out has not gone out";
+    if (self->runs && hot.holding && !self->is_forced) return "it runs while the cut-out holds";
+    if (self->runs && self->ended == 1 + FILL && !fill.holding && !fill.dead_holding && !self->is_forced)
+        return "a full tank has not stopped it";
+    if (!self->runs && self->begun == 1 + FILL && !self->is_hasty && !is_cut_out && !self->may_be_latched &&
+        !self->is_repaired && !fill.dead)
+        return "an empty tank has not started it";
+    // No connector answers for the set-point, so its orders stay under way.
+    if (self->is_set_point || is_told()) return NULL;
+    if (self->runs && hot.holding) return "nobody is told that it runs against the cut-out";
+    if ((fill.dead && !fill.holding) || (hot.dead && !hot.holding)) return "nobody is told that a rule is blind";
+    if (self->is_ordered || self->is_repaired) return NULL;
+    // A label names its device only once the rule has held.
+    if (self->runs && is_clear(fill) && !self->is_by_label) return "nobody is told that it runs on";
+    return !self->runs && fill.holding && !hot.holding ? "nobody is told that it stands" : NULL;
+}
+
+// ---- Mishaps ----
+
+static void draw_condition(history *self, int which, char out[CONDITION_SIZE])
+{
+    static const char *const around[SPELLINGS][2] = {{"", ""}, {"", " + 0"}, {"(", ")"}, {" by (place) (", ")"}};
+    rule *one = &self->rules[which];
+    one->spelling = self->is_by_label ? PLAIN : (enum spelling)draw(self, SPELLINGS);
+    one->is_wide = !draw(self, 3);
+    snprintf(out, CONDITION_SIZE, "%s%s%s{used=\"yes\"}%s %s %d",
+             one->spelling >= OF_ALL ? kinds[which].aggregation : "", around[one->spelling][0], kinds[which].metric,
+             around[one->spelling][1], kinds[which].comparison, kinds[which].limits[one->is_wide]);
+}
+
+static void create(history *self, int which)
+{
+    rule *one = &self->rules[which];
+    char when[CONDITION_SIZE], second[32] = "{}";
+    draw_condition(self, which, when);
+    if (which == FILL || !self->latches) snprintf(second, sizeof second, "{\"run\":%s}", word(self, which == HOT));
+    command(self, "RULE CREATE %s WHEN '%s' UNKNOWN 30s SEVERITY %s DESIRE %s '{\"run\":%s}' '%s' %s%s%s%s%s",
+            kinds[which].name, when, which == HOT ? "critical" : "warning", self->is_by_label ? "{plug}" : "pump",
+            word(self, which == FILL), second, self->is_upgraded ? "TO events" : "SWITCHONLY",
+            self->waits ? " FOR 20s" : "", one->has_safe_word ? " SAFE off" : "",
+            self->keeps && which == FILL ? " KEEP" : "", one->exists ? " REPLACE" : "");
+    if (!one->exists) self->is_stopped = one->is_paused = false;
+    one->exists = true;
+}
+
+static void label(history *self, int which, int index)
+{
+    const sensor *its = &self->rules[which].sensors[index];
+    command(self, "TS.ALTER %s%d LABELS __name__ %s place p%d%d plug pump used %s", kinds[which].metric, index,
+            kinds[which].metric, index, its->place, its->is_ignored ? "no" : "yes");
+}
+
+static void read_sensor(history *self, int which, int index, enum level level)
+{
+    rule *one = &self->rules[which];
+    sensor *its = &one->sensors[index];
+    census before = census_of(self, which);
+    bool has_met = meets(one, its);
+    command(self, "TS.ADD %s%d * %d", kinds[which].metric, index, kinds[which].values[level]);
+    if (its->is_dead) command(self, "TS.ALTER %s%d HOLD 10d", kinds[which].metric, index);
+    its->level = level;
+    its->is_dead = false;
+    if (has_met == meets(one, its) || its->is_ignored) return;
+    self->is_stopped = false;
+    if (!one->exists || one->is_paused) return;
+    // Beside a dead sensor, a rule knows only of subjects that it has seen hold.
+    bool tells_apart = one->spelling != OF_ALL && !self->is_hasty;
+    if (has_met && !(self->is_hasty && self->is_by_label) &&
+        (!census_of(self, which).dead || (before.holding && tells_apart)))
+        self->ended = 1 + which;
+    bool may_hold =
+        before.holding || before.dead_holding || (before.dead && (which == FILL || one->spelling == OF_ALL));
+    if (!has_met && !may_hold) self->begun = 1 + which;
+}
+
+static void disturb_sensor(history *self, int which)
+{
+    int index = draw(self, SENSORS), kind = draw(self, 12);
+    sensor *its = &self->rules[which].sensors[index];
+    if (kind < 6) {
+        // The casing is mostly cool, or the pump would seldom run.
+        read_sensor(self, which, index, which == HOT && draw(self, 2) ? CALM : (enum level)draw(self, 3));
+    } else if (kind < 9 && its->is_dead) {
+        read_sensor(self, which, index, its->level);
+    } else if (kind < 9) {
+        command(self, "TS.ALTER %s%d HOLD 1m", kinds[which].metric, index);
+        its->is_dead = true;
+    } else if (kind == 9) {
+        command(self, "TS.ADD %s%d %" PRId64 " %d", kinds[which].metric, index, self->late_ms -= MINUTE,
+                kinds[which].values[its->level ? CALM : ALARMING]);
+    } else {
+        if (draw(self, 2)) its->is_ignored = !its->is_ignored;
+        else its->place++;
+        label(self, which, index);
+    }
+}
+
+static void change_rule(history *self, int which)
+{
+    rule *one = &self->rules[which];
+    const char *name = kinds[which].name;
+    char when[CONDITION_SIZE];
+    int kind = draw(self, 8);
+    if (!one->exists && kind < 5) {
+        command(self, "RULE UNDO %s %d", name, one->deletion);
+        one->exists = true;
+    } else if (!one->exists || kind == 0) {
+        create(self, which);
+    } else if (kind < 4) {
+        draw_condition(self, which, when);
+        command(self, "RULE ALTER %s WHEN '%s'", name, when);
+    } else if (kind < 6 || one->is_paused) {
+        one->is_paused = !one->is_paused;
+        command(self, "RULE %s %s", one->is_paused ? "PAUSE" : "RESUME", name);
+    } else {
+        command(self, "RULE DROP %s", name);
+        one->deletion = ++self->deletions;
+        one->exists = false;
+    }
+}
+
+static void give_order(history *self)
+{
+    int kind = draw(self, 6);
+    if (kind >= 4 && !strstr(say("DEVICE ORDERS pump"), "wishes")) return;
+    if (kind == 5) command(self, "DEVICE DESIRE pump '{\"run\":null}' FOR 0");
+    else command(self, "DEVICE DESIRE pump '{\"run\":%s}'%s", word(self, kind == 3), kind == 4 ? " FOR 9h" : "");
+    self->is_stopped = kind < 3;
+    self->is_repaired = kind == 4;
+    self->is_ordered = kind != 5;
+    self->was_asked = kind == 3 || kind == 5;
+    take_commands(self);
+    self->is_forced = kind == 3 || (self->is_forced && self->runs);
+}
+
+// A plug that restarts looks the same as a hand that stops it.
+static void switch_at_device(history *self)
+{
+    bool has_run = self->runs;
+    if (self->is_set_point) return;
+    self->is_stopped = has_run && !self->keeps && !self->is_forced && census_of(self, FILL).holding;
+    self->is_forced = !has_run;
+    report(self, !has_run);
+}
+
+static void note_latch(history *self)
+{
+    census hot = census_of(self, HOT);
+    self->may_be_latched |= self->latches && (hot.holding || hot.dead_holding);
+}
+
+static void make_mishap(history *self)
+{
+    int kind = draw(self, 40), which = draw(self, 3) ? FILL : HOT;
+    self->was_asked = self->has_started = false;
+    self->begun = self->ended = 0;
+    self->is_hasty = kind < 32 && !draw(self, 5);
+    if (self->is_hasty) {
+        change_rule(self, which);
+        note_latch(self);
+        wait_for(self, draw(self, 2) ? 1 + draw(self, 200) : 10000);
+    }
+    if (kind < 19) disturb_sensor(self, which);
+    else if (kind < 32) change_rule(self, which);
+    else if (kind < 37) give_order(self);
+    else if (kind < 39) switch_at_device(self);
+    else {
+        sk_buffer_append_text(&self->story, "power-cut 1m\n");
+        site_cut_power(60 * SK_S);
+    }
+    note_latch(self);
+}
+
+// ---- A history ----
+
+static void prepare(history *self)
+{
+    self->is_set_point = !draw(self, 4);
+    self->is_by_label = !draw(self, 4);
+    self->latches = draw(self, 2);
+    self->is_upgraded = !draw(self, 5);
+    self->keeps = !self->is_upgraded && !draw(self, 4);
+    self->waits = !draw(self, 3);
+    command(self, "MQTT LINK cmnd/pump STREAM sent MAXLEN 1000");
+    command(self, "DEVICE ADD pump%s", self->is_set_point ? " VIA modbus:line" : "");
+    if (self->is_set_point)
+        command(self,
+                "DEVICE REPORT pump '{\"$orders\":{\"points\":{\"run\":{\"bit\":1,\"low\":\"0\",\"high\":\"1\"}}}}'");
+    else command(self, "DEVICE ENTITY pump run TYPE state TOPIC stat/pump COMMAND cmnd/pump SEND on ON SEND off OFF");
+    report(self, false);
+    for (int which = 0; which < RULES; which++) {
+        for (int i = 0; i < SENSORS; i++) {
+            command(self, "TS.CREATE %s%d HOLD 10d", kinds[which].metric, i);
+            label(self, which, i);
+            read_sensor(self, which, i, which == FILL && !i ? ALARMING : CALM);
+        }
+        self->rules[which].has_safe_word = !self->is_upgraded && !draw(self, 3);
+    }
+    self->begun = 0;
+}
+
+static void add_rules(history *self)
+{
+    create(self, FILL);
+    create(self, HOT);
+}
+
+static void set_level(history *self, uint8_t level)
+{
+    site.w.node->env.level = site.w.node->spaces.cache.known.level = level;
+    sk_buffer_printf(&self->story, "level %d\n", level);
+}
+
+// The rules are from the last release, under which somebody has stopped the pump.
+static void upgrade(history *self)
+{
+    set_level(self, 5);
+    add_rules(self);
+    let_time_pass(self);
+    command(self, "DEVICE DESIRE pump '{\"run\":%s}'", word(self, false));
+    let_time_pass(self);
+    self->is_stopped = self->is_ordered = true;
+    self->has_started = false;
+    set_level(self, 6);
+}
+
+static void promises_are_kept(void **state)
+{
+    history *self = *state;
+    const char *broken = NULL;
+    prepare(self);
+    (self->is_upgraded ? upgrade : add_rules)(self);
+    for (int i = 0; !broken && i <= MISHAPS; i++) {
+        if (i) make_mishap(self);
+        let_time_pass(self);
+        broken = broken_promise(self);
+    }
+    // As a case of test/script/alarms.
+    if (broken) fprintf(stderr, "%.*s", (int)self->story.size, (const char *)self->story.data);
+    sk_buffer_deinit(&self->story);
+    if (broken) fail_msg("seed %" PRIu64 ": %s", self->seed, broken);
+}
+
+int main(int argc, char **argv)
+{
+    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
+    uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : HISTORIES;
+    int failed = 0;
+    for (uint64_t seed = first; seed < first + count; seed++) {
+        history one = {.seed = seed, .late_ms = EPOCH - DAY / 4, .position = "-"};
+        sk_prng_init(&one.random, seed);
+        const struct CMUnitTest tests[] = {{"promises_are_kept", promises_are_kept, site_open, site_close, &one}};
+        failed += cmocka_run_group_tests(tests, NULL, NULL);
+    }
+    return failed != 0;
+}
