@@ -156,7 +156,14 @@ void sk_space_clock_apply(sk_space_clock *clock, uint64_t position, uint64_t epo
         clock->keeper.found.dark.from_ms = clock->applied_ms + (uint64_t)clock->offset.ms + 1;
     if (envelope->clock_ms > clock->applied_ms) clock->applied_ms = envelope->clock_ms;
     if (clock->offset.source == SK_OFFSET_AGREED) clock->agreed = clock->offset;
-    if (envelope->flags & SK_ENVELOPE_OFFSET) clock->offset = offset_of(envelope);
+    if (envelope->flags & SK_ENVELOPE_OFFSET) {
+        int64_t step_ms = envelope->wall_offset_ms - clock->offset.ms;
+        if (clock->offset.source != SK_OFFSET_NONE && step_ms < -SK_WALL_APART_MS) {
+            clock->keeper.found.kind = SK_OUTAGE_CONFIRMED; // for timekeeper.c; an outage's own entry clears it
+            clock->keeper.found.step_ms = step_ms;
+        }
+        clock->offset = offset_of(envelope);
+    }
     forget_offsets_to(clock, position);
     // An entry of our term is applied, and so is the offset that it used.
     if (clock->leading && epoch == clock->heard_epoch && !clock->whole) {

@@ -7,6 +7,7 @@
 
 enum {
     DARK_MIN_MS = 10 * 1000,              // an election or a restart is no outage
+    STEP_BACK_MIN_MS = 60 * 1000,         // a smaller one has hidden no history
     PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a later step may be the clocks' drift
 };
 
@@ -96,6 +97,19 @@ static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, co
     return correction_of(space, dark.to_ms, wall->true_ms);
 }
 
+// Clocks that were ahead have been set back. The parts must undo what that date has done, such as hiding history. On a
+// busy site an ordinary entry has taken the log's time back already.
+static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
+{
+    const sk_outage *found = &space->clock.keeper.found;
+    uint64_t now_ms = logged_now_ms(space);
+    if (space->clock.is_guess) return (sk_outage){0};
+    if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -STEP_BACK_MIN_MS)
+        return correction_of(space, plus(now_ms, -found->step_ms), now_ms);
+    if (!wall->true_ms || wall->true_ms + STEP_BACK_MIN_MS >= now_ms) return (sk_outage){0};
+    return correction_of(space, now_ms, wall->true_ms);
+}
+
 static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
     const sk_timekeeper *keeper = &space->clock.keeper;
@@ -105,7 +119,8 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
         return confirmation_of(*latest, now_ms, wall->true_ms ? wall->true_ms : owners_ms);
     if (keeper->has_owners_step) return correction_of(space, now_ms, owners_ms);
     sk_outage outage = find_refutation(space, wall);
-    if (!outage.kind) outage = keeper->found;
+    if (!outage.kind) outage = find_step_back(space, wall);
+    if (!outage.kind && keeper->found.kind == SK_OUTAGE_MEASURED) outage = keeper->found;
     return outage.kind ? outage : find_dark_future(space, wall, latest);
 }
 
