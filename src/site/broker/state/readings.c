@@ -248,11 +248,22 @@ static void write_batch(payload_walk *all, size_t depth, double value, sk_slice 
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
 
+static bool has_series(const payload_walk *all)
+{
+    sk_series_store store = sk_series_store_of(all->link->keyspace);
+    all->out->work++;
+    return sk_series_get(&store, sk_buffer_slice(&all->key), &(sk_series){0});
+}
+
 static void add(payload_walk *all, size_t depth, const field_choice *chosen, double value, sk_slice word)
 {
-    if (all->count == SK_READINGS_MAX || !spell_key(all, depth, chosen)) {
-        all->loss =
-            all->count == SK_READINGS_MAX ? SK_LINK_OVERFLOW : "the key of a series would have more than 1024 bytes";
+    bool is_full = all->count == sk_readings_max(all->link);
+    if (!is_full && !spell_key(all, depth, chosen)) {
+        all->loss = "the key of a series would have more than 1024 bytes";
+        return;
+    }
+    if (is_full || (all->count >= SK_READINGS_MAX && !has_series(all))) {
+        all->loss = SK_LINK_OVERFLOW;
         return;
     }
     if (all->link->level >= SK_LEVEL_4 && has_key(all))
@@ -266,11 +277,10 @@ static void add(payload_walk *all, size_t depth, const field_choice *chosen, dou
 // error may make it, but not the word by which a device says that it is there.
 static void add_unreadable(payload_walk *all, size_t depth, const field_choice *chosen, sk_slice text)
 {
-    if (!all->link->keyspace || all->count == SK_READINGS_MAX || !spell_key(all, depth, chosen)) return;
-    sk_series_store store = sk_series_store_of(all->link->keyspace);
-    all->out->work++;
+    if (!all->link->keyspace || all->count == sk_readings_max(all->link) || !spell_key(all, depth, chosen)) return;
     sk_slice key = sk_buffer_slice(&all->key);
-    bool exists = sk_series_get(&store, key, &(sk_series){0});
+    bool exists = has_series(all);
+    if (!exists && all->count >= SK_READINGS_MAX) return;
     bool is_presence = sk_slice_equal_nocase(text, "online") || sk_slice_equal_nocase(text, "offline");
     if (!(exists || (!is_presence && sk_series_is_expected(all->link->keyspace, key))) || has_key(all)) return;
     all->count++;

@@ -9,21 +9,29 @@
 #ifndef SK_SITE_BROKER_STATE_READINGS_H
 #define SK_SITE_BROKER_STATE_READINGS_H
 
+#include "base/level.h"
 #include "site/broker/state/link_health.h"
 #include "site/broker/state/link_options.h"
 #include "site/broker/state/record.h"
 
 enum { SK_READINGS_MAX = 256, SK_READINGS_PAYLOAD_MAX = 64 * 1024 };
+// From level 6 on, series that exist get their samples up to this number. So new fields never displace old ones.
+enum { SK_READINGS_KNOWN_MAX = 1024 };
 
 typedef struct sk_readings {
     size_t argc;
-    sk_slice argv[1 + 2 * SK_READINGS_MAX]; // a TS.INGEST
-    bool is_whole;                          // it gave samples and lost none, or has none to give
-    bool has_own_time;                      // else Skein chose it, mostly as `now_ms`: it must replace no sample
-    sk_link_news news;                      // what its link's owner should know; borrows from the message
+    sk_slice argv[1 + 2 * SK_READINGS_KNOWN_MAX]; // a TS.INGEST
+    bool is_whole;                                // it gave samples and lost none, or has none to give
+    bool has_own_time;                            // else Skein chose it, mostly as `now_ms`: it must replace no sample
+    sk_link_news news;                            // what its link's owner should know; borrows from the message
     uint64_t work;
     sk_buffer words;
 } sk_readings;
+
+static inline size_t sk_readings_max(const sk_readings_link *link)
+{
+    return link->level >= SK_LEVEL_6 && link->keyspace ? SK_READINGS_KNOWN_MAX : SK_READINGS_MAX;
+}
 
 // False: there is no sample. Call deinit in either case.
 bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const sk_mqtt_message *message,

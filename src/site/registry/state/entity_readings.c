@@ -10,6 +10,7 @@
 #include "redis/request.h"
 #include "site/broker/state/entity_link.h"
 #include "site/broker/state/link_write.h"
+#include "site/broker/state/link_overflow.h"
 #include "site/broker/state/payload.h"
 #include "site/broker/state/publish.h"
 #include "site/registry/format/danger.h"
@@ -293,6 +294,10 @@ static void read_entity(entity_walk *all, sk_slice id, sk_slice key, const sk_en
     if (value.kind == VALUE_NONE ||
         (!exists && (!makes_series(all, entity, value) || is_left_to_link(all, entity, value))))
         return;
+    if (!exists && all->count >= SK_READINGS_MAX) {
+        all->loss = SK_LINK_OVERFLOW;
+        return;
+    }
     sk_buffer_clear(&all->batch);
     if (value.kind == VALUE_READ || !exists) write_sample(all, id, entity, stored, value);
     else sk_batch_begin(&all->batch, &(sk_batch_head){.is_unreadable = true});
@@ -317,7 +322,7 @@ static bool is_of_others(const sk_entity *entity)
 static bool is_spent(entity_walk *all, bool adds)
 {
     all->input.scanned += SCANNED_FOR_ROW;
-    if (all->input.scanned <= SCANNED_MAX && !(adds && all->count == SK_READINGS_MAX)) return false;
+    if (all->input.scanned <= SCANNED_MAX && !(adds && all->count == sk_readings_max(all->link))) return false;
     all->loss = "its topic has too many readings for one message of this size";
     return true;
 }
