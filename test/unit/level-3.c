@@ -116,6 +116,9 @@ static void a_full_space_keeps_its_claims(void **state)
     const char *const takeover = "SET float:a gw2:7:0123456789abcdef IFEQ nobody";
     assert_string_equal(run(SK_LEVEL_3, takeover), "-" SK_ERR_OOM "\r\n");
     assert_string_equal(run(SK_LEVEL_4, takeover), "+OK\r\n");
+    assert_string_equal(run(SK_LEVEL_5, "LOCK service:pump 1000"), "-" SK_ERR_OOM "\r\n");
+    assert_int_equal(*run(SK_LEVEL_6, "LOCK service:pump 1000"), ':');
+    assert_string_equal(run(SK_LEVEL_6, "LOCK other 1000"), "-" SK_ERR_OOM "\r\n");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_machine, close_machine)
