@@ -133,7 +133,7 @@ client_dep = declare_dependency(link_with: client, include_directories: include,
 library_sources = run_command(sources, 'src/library', check: true).stdout().split()
 library_needs = [threads, cc.find_library('dl', required: false)]
 library_map = meson.project_source_root() / 'src/library/libskein.map'
-libskein = both_libraries('skein', library_sources, 'src/tls/blocking.c', 'src/tls/context.c', 'src/tls/openssl.c', 'src/tls/verify.c',
+libskein = both_libraries('skein', library_sources, 'src/tls/blocking.c', 'src/tls/context.c', 'src/tls/dates.c', 'src/tls/openssl.c', 'src/tls/verify.c',
                           'src/tls/x509.c', soversion: '0', install: true, include_directories: include,
                           dependencies: library_needs + [openssl], c_args: ['-fasynchronous-unwind-tables', '-fno-semantic-interposition'],
                           link_args: [packed, '-Wl,--version-script=' + library_map], link_depends: library_map,

@@ -9,6 +9,12 @@
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
 
+void sk_key_file_encode(const sk_signer *signer, sk_buffer *out)
+{
+    sk_text_append_hex(out, signer->pair.seed, SK_SEED_SIZE);
+    sk_buffer_append_byte(out, '\n');
+}
+
 const char *sk_key_file_create(const char *path, sk_signer *out)
 {
     if (!(out->scheme = sk_ed25519())) return SK_ED25519_MISSING;
@@ -17,8 +23,7 @@ const char *sk_key_file_create(const char *path, sk_signer *out)
     int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (file < 0) return strerror(errno);
     sk_buffer text = {0};
-    sk_text_append_hex(&text, out->pair.seed, SK_SEED_SIZE);
-    sk_buffer_append_byte(&text, '\n');
+    sk_key_file_encode(out, &text);
     bool written = write(file, text.data, text.size) == (ssize_t)text.size && fsync(file) == 0;
     sk_buffer_deinit(&text);
     close(file);

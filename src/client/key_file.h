@@ -8,4 +8,6 @@
 const char *sk_key_file_create(const char *path, sk_signer *out); // never overwrites
 const char *sk_key_file_load(const char *path, sk_signer *out);
 
+void sk_key_file_encode(const sk_signer *signer, sk_buffer *out); // appends the file's text
+
 #endif

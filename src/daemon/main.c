@@ -528,6 +528,8 @@ static int serve(daemon_state *daemon)
     sk_start_room_reserve(daemon->options.settings.dir);
     sk_directory_write_pid(daemon->options.settings.dir);
     daemon->own_files = (sk_own_files){.settings = settings,
+                                       .setup = &daemon->setup,
+                                       .node = daemon->node,
                                        .host = daemon->host,
                                        .disk = daemon->disk,
                                        .identity = &daemon->identity,

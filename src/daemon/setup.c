@@ -78,7 +78,8 @@ static void read_setup(sk_setup_state *setup, sk_host *host)
         if (!strcmp(line.key, "others") && host) sk_moving_try(host, sk_buffer_slice(&line.value));
     }
     sk_buffer_deinit(&line.value);
-    sk_buffer_deinit(&text);
+    sk_buffer_deinit(&setup->text);
+    setup->text = text;
     sk_address advertised;
     if (!*setup->present && sk_address_parse(setup->settings->advertise, &advertised) &&
         !strcmp(advertised.host, setup->address))

@@ -21,6 +21,7 @@
 typedef struct sk_setup_state {
     sk_settings *settings;
     bool exists, inherits, is_unfinished;
+    sk_buffer text; // of `setup`, as it was read
     bool has_told_places;
     char address[SK_HOST_NAME_MAX];
     char present[SK_HOST_NAME_MAX]; // `address`, or what has followed it; empty: the node follows no address

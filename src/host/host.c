@@ -14,6 +14,7 @@
 #include "host/state.h"
 #include "host/zone_file.h"
 #include "node/observe/metric.h"
+#include "server/command/command.h"
 #include "server/command/runner.h"
 #include "tls/pki.h"
 
@@ -108,7 +109,6 @@ static void on_look(sk_security *security)
 
 static void face_tls_facts(sk_node_host *interface, sk_tls_facts *out)
 {
-    sk_security_look_at_files(&host_of(interface)->security);
     sk_security_describe(&host_of(interface)->security, out);
 }
 
@@ -320,9 +320,10 @@ static bool pass_generations(sk_host *host)
     return !fails;
 }
 
-bool sk_host_keep_generations(sk_host *host)
+bool sk_host_keep_tls_files(sk_host *host)
 {
     const char *dir = host->security.config.tls_dir;
+    if (!host->stopping && !sk_security_keep_files(&host->security)) return false;
     if (!host->security.issues || !sk_pki_has(dir, SK_TLS_AUTHORITY_KEY) || sk_pki_has(dir, SK_TLS_GENERATIONS))
         return true;
     host->generations_stamp = 0;
@@ -351,6 +352,7 @@ static void on_check(uv_check_t *handle)
     host->timed = false;
     if (host->security.tls && !host->stopping && sk_runner_take_hosts(host->node, &host->security.floating))
         sk_security_look_soon(&host->security);
+    if (!host->stopping) sk_security_follow_site(&host->security, &host->node->members);
     if (host->security.issues) (void)pass_generations(host);
     if (host->http.due) sk_http_port_turn(&host->http);
     if (host->exporter.tracer) sk_exporter_turn(&host->exporter);

@@ -64,7 +64,7 @@ void sk_host_serve(sk_host *host, sk_node *node);
 void sk_host_trace(sk_host *host, const char *url, uint64_t one_in);
 
 uint64_t sk_host_folders_stamp(sk_host *host); // as in folder_watch.h
-bool sk_host_keep_generations(sk_host *host);  // writes that file of the certificates if it is gone. False: it cannot
+bool sk_host_keep_tls_files(sk_host *host);    // writes those that are gone. False: it cannot
 
 // Called after every turn, until it returns false.
 typedef bool sk_host_watch(void *context);

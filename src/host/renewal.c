@@ -94,6 +94,8 @@ static bool is_due(const sk_renewal *renewal, sk_buffer *hosts)
     char name[SK_TLS_NAME_MAX];
     snprintf(name, sizeof name, SK_PKI_NODE_NAME, own->node);
     if (strcmp(own->name, name) != 0 || now >= own->not_after) return false; // another's work, or a clock to doubt
+    if (sk_security_clock_may_be_ahead(renewal->security))
+        return false; // devices that have the site's time would refuse it
     if (renewal->renewed_at && sk_clock_boot() < renewal->renewed_at + renewal_pause) return false;
     list_missing(renewal->security, hosts);
     bool due = renewal->hurries || hosts->size || sk_pki_is_aging(own, now) || now < own->not_before ||

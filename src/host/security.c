@@ -7,6 +7,7 @@
 #include "crypto/sha256.h"
 #include "host/clock.h"
 #include "net/socket.h"
+#include "node/members/wall.h"
 #include "node/observe/metric.h"
 #include "tls/pki.h"
 #include "wire/codec.h"
@@ -14,6 +15,11 @@
 enum { REVIEW_MS = 3600 * 1000, OTHER_HANDSHAKE_PERCENT = 10 };
 
 static const sk_ns look_pause = 3 * SK_S, aging_pause = 60 * SK_S;
+
+static int64_t wall_s(void)
+{
+    return (int64_t)(sk_clock_wall_us() / 1000000);
+}
 
 // ---- Certificates ----
 
@@ -57,9 +63,23 @@ static bool load_into(const sk_security *security, const sk_port_config *port, b
         config.ciphersuites = *port->ciphersuites ? port->ciphersuites : NULL;
         config.record_size = port->record_size;
     }
+    // No date keeps a node from starting. But a reload does not replace a valid certificate by one that has ended.
+    config.may_have_ended = !security->tls || wall_s() >= sk_tls_valid_until(security->tls);
+    config.site_ahead_s = &security->site_ahead_s;
     if (*tls) return sk_tls_reload(*tls, &config, problem);
     *tls = sk_tls_open(&config, problem);
     return *tls != NULL;
+}
+
+static const char *const needed[SK_SECURITY_FILES] = {SK_TLS_AUTHORITIES, SK_TLS_NODE_CERT, SK_TLS_NODE_KEY};
+
+static void forget_copies(sk_security *security)
+{
+    for (sk_buffer *copy = security->copies; copy < security->copies + SK_SECURITY_FILES; copy++) {
+        if (copy->data) explicit_bzero(copy->data, copy->size);
+        sk_buffer_deinit(copy);
+        *copy = (sk_buffer){0};
+    }
 }
 
 static bool load(sk_security *security, sk_tls_problem *problem)
@@ -69,13 +89,22 @@ static bool load(sk_security *security, sk_tls_problem *problem)
     const sk_tls *tls = security->tls;
     if (strcmp(before.fingerprint, tls->authority.fingerprint) != 0) security->authority_since = sk_clock_boot();
     sk_security_find_key(security);
-    int64_t now = (int64_t)(sk_clock_wall_us() / 1000000);
+    forget_copies(security);
+    for (size_t i = 0; i < SK_SECURITY_FILES; i++)
+        sk_pki_copy(security->config.tls_dir, needed[i], &security->copies[i]);
+    security->lacks = NULL;
+    int64_t now = wall_s();
     sk_log(security->sink, SK_LOG_INFO, "msg=\"certificates loaded\" certificate=%s authority=%s days_left=%" PRId64,
            tls->own.fingerprint, tls->authority.fingerprint, (tls->own.not_after - now) / SK_TLS_DAY_S);
     if (now < tls->time_min)
         sk_log(security->sink, SK_LOG_WARN,
                "msg=\"the clock is earlier than this node's certificate: until it is set, expiry is judged by that "
                "certificate's first day\"");
+    if (sk_pki_is_absurd(&tls->own, now))
+        sk_log(
+            security->sink, SK_LOG_WARN,
+            "msg=\"the clock is over five years past the end of this node's certificate, so it is taken for wrong. If "
+            "it is right, the node needs a new certificate: see skein help pki\"");
     return true;
 }
 
@@ -180,23 +209,44 @@ uint64_t sk_security_seal_authority(const sk_security *security, const uint8_t *
     return version;
 }
 
-// The node runs on without them, so their loss would show only at the next power cut.
-void sk_security_look_at_files(sk_security *security)
+// The authority's key is not kept in memory, since its owner may take it away on purpose. A peer's copy replaces it.
+static void look_at_authority_key(sk_security *security)
 {
-    static const char *const needed[] = {SK_TLS_AUTHORITIES, SK_TLS_NODE_CERT, SK_TLS_NODE_KEY};
-    const sk_ns pause = 2 * SK_S;
-    if (!security->tls || sk_clock_boot() < security->files_seen_at + pause) return;
-    security->files_seen_at = sk_clock_boot();
-    const char *gone = NULL;
-    for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
-        if (!sk_pki_has(security->config.tls_dir, needed[i])) gone = needed[i];
-    }
-    if (gone && !security->lacks_file)
+    bool has = sk_pki_has(security->config.tls_dir, SK_TLS_AUTHORITY_KEY);
+    if (has == (security->key_rank != SK_PKI_NO_KEY)) return;
+    bool issued = security->issues;
+    sk_security_find_key(security);
+    uv_timer_start(&security->look, on_look, 0, 0);
+    if (has || !issued) return;
+    security->lacks = SK_TLS_AUTHORITY_KEY;
+    sk_log(security->sink, SK_LOG_ERROR,
+           "msg=\"the authority's key has been deleted. If no peer sends its copy, put it back, or reload to go on "
+           "without it\" file=%s/" SK_TLS_AUTHORITY_KEY,
+           security->config.tls_dir);
+}
+
+// The node runs on without them, so their loss would show only at the next power cut.
+bool sk_security_keep_files(sk_security *security)
+{
+    const char *dir = security->config.tls_dir;
+    if (!security->tls) return true;
+    look_at_authority_key(security);
+    for (size_t i = 0; i < SK_SECURITY_FILES; i++) {
+        sk_tls_problem problem = {"it could not be read"};
+        if (sk_pki_has(dir, needed[i])) continue;
+        if (security->copies[i].size && sk_pki_put_back(dir, needed[i], &security->copies[i], &problem)) {
+            sk_log(security->sink, SK_LOG_WARN,
+                   "msg=\"a file of this node was missing, and has been written again\" file=%s/%s", dir, needed[i]);
+            continue;
+        }
+        security->lacks = needed[i];
         sk_log(security->sink, SK_LOG_ERROR,
                "msg=\"this node cannot start again without a file that has been deleted. Put it back, or run 'skein "
-               "member replace %u' on another machine, and its line here with --anew\" file=%s/%s",
-               security->self, security->config.tls_dir, gone);
-    security->lacks_file = gone != NULL;
+               "member replace %u' on another machine, and its line here with --anew\" file=%s/%s why=\"%s\"",
+               security->self, dir, needed[i], problem.text);
+        return false;
+    }
+    return true;
 }
 
 void sk_security_describe(const sk_security *security, sk_tls_facts *out)
@@ -204,13 +254,35 @@ void sk_security_describe(const sk_security *security, sk_tls_facts *out)
     const sk_tls *tls = security->tls;
     *out = (sk_tls_facts){0};
     if (!tls) return;
+    bool lacks_file = security->lacks && !sk_pki_has(security->config.tls_dir, security->lacks);
     *out = (sk_tls_facts){.on = true,
                           .issues = security->issues,
-                          .reload_failed = security->reload_failed || security->lacks_file,
+                          .reload_failed = security->reload_failed || lacks_file,
                           .certificate_expires = tls->own.not_after,
                           .authority_expires = tls->authority.not_after,
                           .authority_age = sk_clock_boot() - security->authority_since,
                           .authority = tls->authority.fingerprint};
+}
+
+bool sk_security_clock_may_be_ahead(const sk_security *security)
+{
+    return !security->site_seen_at || security->site_ahead_s < 0;
+}
+
+void sk_security_follow_site(sk_security *security, sk_members *members)
+{
+    if (!security->tls || (security->site_seen_at && members->env->now < security->site_seen_at + SK_S)) return;
+    bool waited = sk_security_clock_may_be_ahead(security);
+    security->site_seen_at = members->env->now;
+    int64_t ahead_s = (int64_t)(sk_wall_look(members).now_ms / 1000) - wall_s();
+    if (ahead_s > -SK_TLS_DAY_S && ahead_s < SK_TLS_DAY_S) ahead_s = 0;
+    security->site_ahead_s = ahead_s;
+    bool was_set = security->clock_sets != members->wall.sets; // so the peers may confirm it now
+    security->clock_sets = members->wall.sets;
+    if ((!waited && !was_set) || sk_security_clock_may_be_ahead(security)) return;
+    if (waited) uv_timer_start(&security->look, on_look, 0, 0);
+    else if (!uv_is_active((uv_handle_t *)&security->look)) // a renewal that has just taken place puts off the next
+        uv_timer_start(&security->look, on_look, look_pause / SK_MS, 0);
 }
 
 // ---- Connections ----
@@ -227,12 +299,11 @@ void sk_security_notice(sk_security *security, int fd)
 {
     if (!security->tls) return;
     const sk_certificate *own = &security->tls->own;
-    int64_t wall_s = (int64_t)(sk_clock_wall_us() / 1000000);
+    int64_t date = wall_s();
     sk_ns now = sk_clock_boot();
     // One that is not valid yet was made while the clock was ahead.
-    bool is_invalid =
-        wall_s >= own->not_after || (wall_s < own->not_before && wall_s >= security->tls->authority.not_before);
-    bool aging = is_invalid || (sk_pki_is_aging(own, wall_s) && now >= security->noticed_at + aging_pause);
+    bool is_invalid = date >= own->not_after || (date < own->not_before && date >= security->tls->authority.not_before);
+    bool aging = is_invalid || (sk_pki_is_aging(own, date) && now >= security->noticed_at + aging_pause);
     sk_socket_address local = {.size = sizeof local.bytes};
     char text[SK_ADDRESS_TEXT_MAX];
     sk_address address = {0};
@@ -359,16 +430,18 @@ int sk_security_open(sk_security *security, const sk_security_config *config, sk
     for (int port = 0; port < SK_PORT_COUNT; port++)
         sk_budget_init(&security->budgets[port], limits[port], sk_random_u64());
     sk_tls_problem why = {0};
-    if (!*config->tls_dir || load(security, &why)) return 0;
-    if (why.by_clock && sk_security_extend(security) && load(security, &why)) return 0;
-    snprintf(problem, problem_size, "tls-dir: %s%s", why.text,
-             why.by_clock ? " (if this machine's clock is right)" : "");
+    if (!*config->tls_dir) return 0;
+    if (load(security, &why)) {
+        if (wall_s() >= security->tls->own.not_after && sk_security_extend(security)) (void)load(security, &why);
+        return 0;
+    }
+    snprintf(problem, problem_size, "tls-dir: %s", why.text);
     size_t used = strlen(problem);
-    if (!why.by_clock && sk_pki_has(config->tls_dir, SK_TLS_AUTHORITY_KEY))
+    if (sk_pki_has(config->tls_dir, SK_TLS_AUTHORITY_KEY))
         snprintf(problem + used, problem_size - used,
                  " (for a new node.crt and node.key: skein pki node %u ADDRESS --dir %s --out %s)", self,
                  config->tls_dir, config->tls_dir);
-    return why.by_clock ? SK_EBUSY : SK_EINVAL;
+    return SK_EINVAL;
 }
 
 void sk_security_start(sk_security *security, sk_streams *streams)
@@ -390,5 +463,6 @@ void sk_security_stop(sk_security *security)
 void sk_security_close(sk_security *security)
 {
     sk_tls_close(security->tls);
+    forget_copies(security);
     sk_buffer_deinit(&security->floating);
 }

@@ -9,8 +9,10 @@
 #include "net/stream.h"
 #include "node/env/host.h"
 
+struct sk_members;
+
 enum sk_port { SK_PORT_CLIENT, SK_PORT_PEER, SK_PORT_HTTP, SK_PORT_MQTT, SK_PORT_COUNT };
-enum { SK_SECURITY_HOSTS = 3 };
+enum { SK_SECURITY_HOSTS = 3, SK_SECURITY_FILES = 3 };
 enum { SK_PORT_PENDING_MAX = 32 }; // connections before login, on the peer port and on the HTTP port
 
 typedef struct sk_security_config {
@@ -34,8 +36,12 @@ typedef struct sk_security {
     sk_streams *streams;
     sk_log_sink *sink;
     sk_tls *tls; // NULL: off
-    bool reload_failed, lacks_file, issues, ports_have_tls;
-    sk_ns files_seen_at;
+    bool reload_failed, issues, ports_have_tls;
+    sk_buffer copies[SK_SECURITY_FILES]; // of the files that a start needs, as they were loaded
+    const char *lacks;                   // the name of a deleted file that could not be put back; NULL: none
+    int64_t site_ahead_s;                // the site's time minus this machine's clock; 0 if that is less than a day
+    sk_ns site_seen_at;
+    uint64_t clock_sets;               // how often the clock had been set by then
     int key_rank;                      // sk_pki_key_rank
     char reached_at[SK_HOST_NAME_MAX]; // the own address of the latest connection with another machine
     sk_buffer floating;                // addresses that it may come to have, each with a zero byte
@@ -46,16 +52,19 @@ typedef struct sk_security {
     sk_budget budgets[SK_PORT_COUNT];
 } sk_security;
 
-// 0, or with `problem` SK_EINVAL, or SK_EBUSY if a clock that is yet to be set may be the cause.
+// 0, or SK_EINVAL with `problem`. No date makes it fail.
 int sk_security_open(sk_security *security, const sk_security_config *config, sk_node_id self, sk_log_sink *sink,
                      char *problem, size_t problem_size);
 void sk_security_start(sk_security *security, sk_streams *streams);
 void sk_security_stop(sk_security *security);
 void sk_security_close(sk_security *security); // once the loop has released all streams
 void sk_security_reload(sk_security *security);
-void sk_security_find_key(sk_security *security);       // only the authority's
-bool sk_security_extend(const sk_security *security);   // sk_pki_extend, with a line in the log
-void sk_security_look_soon(sk_security *security);      // after a change of `floating`
+void sk_security_find_key(sk_security *security);     // only the authority's
+bool sk_security_extend(const sk_security *security); // sk_pki_extend, with a line in the log
+void sk_security_follow_site(sk_security *security, struct sk_members *members); // after each turn of the node
+bool sk_security_keep_files(sk_security *security);               // puts deleted ones back. False: it cannot
+bool sk_security_clock_may_be_ahead(const sk_security *security); // of the site's time. A look follows when that ends
+void sk_security_look_soon(sk_security *security);                // after a change of `floating`
 void sk_security_notice(sk_security *security, int fd); // a new connection may show a new address, or a new date
 
 // Puts a stream that was just accepted under the port's budget until sk_stream_trust, and starts TLS if the node has
@@ -77,7 +86,6 @@ bool sk_security_load_port(sk_security *security, const sk_port_config *config, 
 bool sk_security_certify(sk_security *security, sk_node_id node, int days, sk_slice public_key, sk_slice hosts,
                          sk_buffer *certificate, sk_buffer *authorities);
 uint64_t sk_security_seal_authority(const sk_security *security, const uint8_t *public_key, sk_buffer *box);
-void sk_security_look_at_files(sk_security *security); // every few seconds at most, however often it is called
 void sk_security_describe(const sk_security *security, sk_tls_facts *out);
 void sk_security_metrics(const sk_security *security, sk_buffer *out);
 

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 #include <string.h>
+#include "tls/dates.h"
 #include "tls/verify.h"
 
 static pthread_mutex_t loading = PTHREAD_MUTEX_INITIALIZER; // of sk_ssl
@@ -28,10 +29,12 @@ static long on_control(BIO *bio, int command, long number, void *pointer)
 static int on_verify(X509_STORE_CTX *context, void *argument)
 {
     sk_tls_blocking *self = argument;
-    sk_trust_rules rules = {
-        .authorities = self->tls->authorities, .server = true, .host = self->host, .time_min = self->tls->time_min};
-    int error = sk_verify_chain(&rules, sk_ssl.X509_STORE_CTX_get0_cert(context),
-                                sk_ssl.X509_STORE_CTX_get0_untrusted(context), NULL);
+    X509 *leaf = sk_ssl.X509_STORE_CTX_get0_cert(context);
+    sk_trust_rules rules = {.authorities = self->tls->authorities,
+                            .server = true,
+                            .host = self->host,
+                            .time = sk_dates_of_server(self->tls, self->host, leaf)};
+    int error = sk_verify_chain(&rules, leaf, sk_ssl.X509_STORE_CTX_get0_untrusted(context), NULL);
     sk_ssl.X509_STORE_CTX_set_error(context, error);
     if (error) self->failure = sk_verify_text(error);
     return !error;

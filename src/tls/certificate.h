@@ -39,7 +39,6 @@ typedef struct sk_certificate {
 // What went wrong, for the operator.
 typedef struct sk_tls_problem {
     char text[480];
-    bool by_clock; // set if a node's own certificate is outside its dates
 } sk_tls_problem;
 
 #endif

@@ -72,13 +72,14 @@ static bool load_authorities(sk_tls *tls, const char *path, sk_tls_problem *prob
 static bool check_own(sk_tls *tls, const sk_tls_config *config, sk_x509_list **chain, sk_tls_problem *problem)
 {
     tls->own = sk_x509_describe(sk_x509_at(*chain, 0));
-    // A reload keeps the old bound for this check, so that a certificate from the future does not replace a good one.
-    sk_trust_rules rules = {
-        .authorities = tls->authorities, .server = true, .node = true, .time_min = tls->own.not_before};
-    if (tls->time_min && tls->time_min < rules.time_min) rules.time_min = tls->time_min;
+    // A certificate from the future does not replace a good one.
+    int64_t now = time(NULL), first = tls->own.not_before;
+    if (tls->time_min && first > tls->time_min && first > now)
+        return sk_tls_fail(problem, "%s: %s", config->certificate, sk_verify_text(X509_V_ERR_CERT_NOT_YET_VALID));
+    sk_trust_rules rules = {.authorities = tls->authorities, .server = true, .node = true};
+    rules.time = config->may_have_ended || now < first ? first : now;
     sk_x509_list *path = NULL;
     int error = sk_verify_chain(&rules, sk_x509_at(*chain, 0), *chain, &path);
-    problem->by_clock = error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;
     if (error) return sk_tls_fail(problem, "%s: %s", config->certificate, sk_verify_text(error));
     sk_x509_list_free(*chain);
     *chain = path;
@@ -129,6 +130,7 @@ bool sk_tls_reload(sk_tls *tls, const sk_tls_config *config, sk_tls_problem *pro
                    .common_name = config->common_name,
                    .revokes = config->revoked != NULL,
                    .record_size = config->record_size,
+                   .site_ahead_s = config->site_ahead_s,
                    .time_min = tls->time_min};
     bool ok = make_context(&next, config, problem) &&
               (config->pin || load_authorities(&next, config->authorities, problem)) &&

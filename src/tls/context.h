@@ -13,6 +13,8 @@ typedef struct sk_tls_config {
     const char *pin;               // instead: the fingerprint of the authority of the node that is dialled
     const char *certificate, *key; // PEM files; NULL: none
     uint32_t node;                 // the certificate must be this node's, and trusted; 0: it is not checked
+    bool may_have_ended;           // that check leaves out the clock, which may be wrong
+    const int64_t *site_ahead_s;   // the site's time minus the clock, or 0; it must outlive the context. NULL: unknown
     bool allow_1_2;
     const char *revoked;                // a PEM file of revocation lists, for the other side's certificate; NULL: none
     const char *ciphers, *ciphersuites; // OpenSSL's lists for TLS 1.2 and 1.3; NULL: ECDHE with AEAD
@@ -32,10 +34,17 @@ typedef struct sk_tls {
     const char *alpn;
     bool revokes, common_name;
     uint16_t record_size;
-    uint32_t loads;                // how often it was reloaded
-    int64_t time_min;              // see verify.h
+    uint32_t loads;   // how often it was reloaded
+    int64_t time_min; // a time that is known to have passed (dates.h)
+    const int64_t *site_ahead_s;
     sk_certificate own, authority; // of a node: its certificate and the root above it
 } sk_tls;
+
+// When a node's certificate or its root ends.
+static inline int64_t sk_tls_valid_until(const sk_tls *tls)
+{
+    return tls->own.not_after < tls->authority.not_after ? tls->own.not_after : tls->authority.not_after;
+}
 
 // NULL with `problem`. config->pin must outlive it.
 sk_tls *sk_tls_open(const sk_tls_config *config, sk_tls_problem *problem);

@@ -11,7 +11,7 @@
 #include "tls/names.h"
 
 enum { PUBLIC_KEY_MAX = 2048, PEM_SIZE_MAX = 16 * 1024, SPREAD_DAYS = 7, URGENT_DAYS = 30 };
-enum { GENERATIONS_SIZE_MAX = 128 * 1024 };
+enum { GENERATIONS_SIZE_MAX = 128 * 1024, COPY_SIZE_MAX = 1024 * 1024 };
 
 // ---- Files ----
 
@@ -79,6 +79,24 @@ static bool write_file(const char *dir, const char *name, const sk_buffer *text,
     if (fd >= 0) close(fd);
     close(parent);
     return ok;
+}
+
+void sk_pki_copy(const char *dir, const char *name, sk_buffer *out)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    int fd = open(path_of(dir, name, path), O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return;
+    if (!fstat(fd, &status) && status.st_size > 0 && status.st_size <= COPY_SIZE_MAX) {
+        sk_buffer_reserve(out, (size_t)status.st_size);
+        if (read(fd, out->data, (size_t)status.st_size) == status.st_size) out->size = (size_t)status.st_size;
+    }
+    close(fd);
+}
+
+bool sk_pki_put_back(const char *dir, const char *name, const sk_buffer *text, sk_tls_problem *problem)
+{
+    return write_file(dir, name, text, strcmp(name, SK_TLS_NODE_KEY) ? 0644 : 0600, problem);
 }
 
 // ---- PEM text ----
@@ -151,6 +169,9 @@ static bool certify(const authority *by, const profile *what, EVP_PKEY *key, sk_
 {
     if (time(NULL) < (by->issuer ? sk_x509_describe(by->issuer).not_before : SK_TLS_CLOCK_MIN))
         return sk_tls_fail(problem, "set this machine's clock before it issues certificates");
+    // It would never be valid, and might replace one that is.
+    if (by->issuer && time(NULL) - (int64_t)what->days_back * SK_TLS_DAY_S >= sk_x509_describe(by->issuer).not_after)
+        return sk_tls_fail(problem, "the authority has expired, if this machine's clock is right");
     X509 *made = sk_ssl.X509_new();
     X509 *issuer = by->issuer ? by->issuer : made;
     uint64_t serial;
@@ -545,15 +566,13 @@ bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificat
 
 bool sk_pki_extend(const char *dir, uint32_t node, sk_tls_problem *problem)
 {
-    enum { OFF_DAYS_MAX = 5 * 365 }; // beyond that, a wrong clock is more likely
     sk_certificate own = {0};
     char name[SK_TLS_NAME_MAX];
     snprintf(name, sizeof name, SK_PKI_NODE_NAME, node);
     if (!sk_pki_describe(dir, SK_TLS_NODE_CERT, &own, &(size_t){1}, problem)) return false;
     int64_t now = time(NULL);
     *problem->text = 0;
-    if (strcmp(own.name, name) != 0 || now < own.not_after || (now - own.not_after) / SK_TLS_DAY_S > OFF_DAYS_MAX)
-        return false;
+    if (strcmp(own.name, name) != 0 || now < own.not_after || sk_pki_is_absurd(&own, now)) return false;
     sk_buffer hosts = {0};
     sk_pki_list_hosts(dir, &hosts);
     sk_buffer_append_byte(&hosts, 0);

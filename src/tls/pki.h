@@ -33,6 +33,9 @@ typedef struct sk_pki_subject {
 bool sk_pki_has(const char *dir, const char *name);             // whether the file exists
 bool sk_pki_can_save(const char *dir, sk_tls_problem *problem); // it may be written to, or made
 bool sk_pki_check_hosts(const char *hosts, sk_tls_problem *problem);
+// Of a node's file, in case it is deleted. `out` must be empty, and stays so if the file cannot be read whole.
+void sk_pki_copy(const char *dir, const char *name, sk_buffer *out);
+bool sk_pki_put_back(const char *dir, const char *name, const sk_buffer *text, sk_tls_problem *problem);
 
 // Makes the first authority, and in the same directory the certificate of the first node.
 bool sk_pki_init(const char *dir, const sk_pki_subject *node, sk_tls_problem *problem);
@@ -80,8 +83,14 @@ bool sk_pki_own_public_key(const char *dir, sk_pki_bundle *bundle, sk_tls_proble
 bool sk_pki_take_certificate(const char *dir, uint32_t node, sk_slice certificate, bool wants_newest,
                              sk_tls_problem *problem);
 // Gives the node's certificate, which has expired, another month. It keeps its first day, so it is valid whether or not
-// the clock is right, and is due for a proper renewal. False with an empty `problem`: it is no such certificate of ours.
+// the clock is right, and is due for a proper renewal. False with an empty `problem`: it is no such certificate of ours,
+// or the clock is absurd.
 bool sk_pki_extend(const char *dir, uint32_t node, sk_tls_problem *problem);
+// So long after the end of a node's certificate, a wrong clock is more likely than a machine that was off.
+static inline bool sk_pki_is_absurd(const sk_certificate *certificate, int64_t now)
+{
+    return (now - certificate->not_after) / SK_TLS_DAY_S > (int64_t)5 * 365;
+}
 // In the last third of its life. One of full length has over a year left, so its machine can be off for that long.
 bool sk_pki_is_aging(const sk_certificate *certificate, int64_t now);
 bool sk_pki_export_authority(const char *dir, sk_pki_bundle *bundle, sk_tls_problem *problem); // key and authorities

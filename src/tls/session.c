@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "tls/names.h"
+#include "tls/dates.h"
 #include "tls/verify.h"
 
 enum { RECORD_MAX = 16 * 1024 };
@@ -67,7 +68,9 @@ static int verify(const sk_tls_session *session, X509 *leaf, sk_x509_list *other
                             .revokes = tls->revokes,
                             .host = tls->pin ? NULL : session->host,
                             .common_name = tls->common_name,
-                            .time_min = tls->time_min};
+                            .time = between_nodes(session) ? sk_dates_of_peer(tls)
+                                    : dials(session)       ? sk_dates_of_server(tls, session->host, leaf)
+                                                           : sk_dates_of_client(tls)};
     return sk_verify_chain(&rules, leaf, others, NULL);
 }
 

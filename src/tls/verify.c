@@ -34,8 +34,8 @@ static bool set_rules(X509_STORE_CTX *context, const sk_trust_rules *rules, cons
     sk_ssl.X509_VERIFY_PARAM_set_auth_level(parameters, SECURITY_LEVEL);
     sk_ssl.X509_VERIFY_PARAM_set_hostflags(parameters, by_subject ? 0 : X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     if (rules->revokes) sk_ssl.X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_CRL_CHECK);
-    if (time(NULL) < rules->time_min) {
-        sk_ssl.X509_VERIFY_PARAM_set_time(parameters, (time_t)rules->time_min);
+    if (rules->time) {
+        sk_ssl.X509_VERIFY_PARAM_set_time(parameters, (time_t)rules->time);
         sk_ssl.X509_STORE_CTX_set_verify_cb(context, allow_too_new);
     }
     // A fresh card has the date of its image, which may be before the site was made. The token vouches for the present.

@@ -13,9 +13,8 @@ typedef struct sk_trust_rules {
     bool revokes;     // `authorities` must have a valid revocation list of its issuer, and that must not name it
     const char *host; // if set, it must have this name or address
     bool common_name; // which may be its common name, if it has no alternative names
-    // A time that is known to have passed. While the clock is earlier, expiry is judged by this time instead, and no
-    // certificate is too new.
-    int64_t time_min;
+    // From dates.h. 0: the clock judges. Else expiry is judged by this time instead, and no certificate is too new.
+    int64_t time;
 } sk_trust_rules;
 
 // X509_V_OK or the error. If `path` is given, success stores there the chain from `leaf` to its root, for the caller to

@@ -137,7 +137,9 @@ def A02_only_nodes_are_peers(site, hello):
     for name in ("of another authority", "expired", "a client's", "only for servers", "two numbers"):
         must_refuse(f"dialling: {name}", hello_of(site, 1, 2, {**invalid, **no_nodes}[name]))
     site.start(1)
-    for name, pair in {"none": None, **invalid, **no_nodes}.items():
+    of_no_peer = {"none": None, **invalid, **no_nodes}
+    too_new = of_no_peer.pop("not yet valid")  # made while its node's clock was ahead, and renewed only over a link
+    for name, pair in of_no_peer.items():
         must_refuse(f"peer port: {name}", answer(site.peer_port(1), context(site.authorities, pair), hello))
     must_refuse("peer port: no TLS", answer(site.peer_port(1), None, hello))
     with connect(site.peer_port(1), context(site.authorities, site.path("3/tls/node"))) as impostor:
@@ -146,6 +148,7 @@ def A02_only_nodes_are_peers(site, hello):
     check("peer linked" not in site.log(1), "one of them was linked")
     check(answer(site.peer_port(1), context(site.authorities, forge(site)), hello), "the unchanged forgery is accepted")
     site.wait_log(1, "peer linked")
+    check(answer(site.peer_port(1), context(site.authorities, too_new), hello), "a peer's certificate from the future is accepted")
     for name, pair in invalid.items():
         must_refuse(f"client port: {name}", answer(site.port(1), context(site.authorities, pair), b"QUIT\r\n"))
     expect(site.stop(1), 0)
@@ -256,10 +259,15 @@ def A03_a_bad_pair_keeps_the_old(site):
                 return connection.getpeercert(True) == watcher.socket.getpeercert(True)
 
         wait_for("the reload has read the key", serves_the_good_pair)  # no trouble ends with this one
-        os.rename(own + "node.key", own + "elsewhere")
-        wait_for("a deleted key is told without a reload", lambda: b"certificate_refused" in watcher.call("INFO"))
-        os.rename(own + "elsewhere", own + "node.key")
-        wait_for("the key is back", lambda: b"certificate_refused" not in watcher.call("INFO"))
+        os.mkdir(site.path("elsewhere"))
+        for name in (*good, "ca.key"):
+            os.rename(own + name, site.path(f"elsewhere/{name}"))
+        wait_for("deleted files are put back", lambda: all(os.path.exists(own + name) for name in good))
+        expect({name: read(own + name) for name in good}, good)
+        expect(os.stat(own + "node.key").st_mode & 0o777, 0o600)
+        wait_for("the authority's key is missed", lambda: b"certificate_refused" in watcher.call("INFO"))
+        os.rename(site.path("elsewhere/ca.key"), own + "ca.key")
+        wait_for("that key is back", lambda: b"certificate_refused" not in watcher.call("INFO"))
     expect(site.stop(1), 0)
     os.chmod(own + "node.key", 0o644)
     site.refuses_to_start(1, "open to all users")

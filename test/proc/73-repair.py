@@ -112,13 +112,13 @@ def while_asleep():
     with Site(1, SETTINGS) as site:
         site.call(1, "ACL", "SETUSER", "ann")
         wait_for("an audit record", lambda: site.file(1, "audit/*.log"), 60)
-        login = pathlib.Path(site.path(1, "connectors.login"))
-        key = login.read_text()
-        small = [site.path(1, name) for name in ("identity", "identity.copy", "boot", "began", "lock", "pid", login.name)]
+        site.call(1, "SPACE", "KEY")
+        texts = {name: pathlib.Path(site.path(1, name)).read_text() for name in ("connectors.login", "signing.key")}
+        small = [site.path(1, name) for name in ("identity", "identity.copy", "boot", "began", "lock", "pid", *texts)]
         for path in (*small, site.file(1, "audit/*.log"), site.file(1, "wal/*.wal")):
             os.unlink(path)
         wait_for("the log is missed", lambda: 'has been deleted" file=wal/' in site.log(1), 60)
-        wait_for("the files are back", lambda: all(map(os.path.exists, small)) and login.read_text() == key, 60)
+        wait_for("the files are back", lambda: all(map(os.path.exists, small)) and all(pathlib.Path(site.path(1, name)).read_text() == texts[name] for name in texts), 60)
         check("in use by another" in subprocess.run([SKEIND, "--dir", site.path(1), "--port", str(site.port(1))], capture_output=True, text=True, timeout=60).stderr,
               "a second daemon can open the directory")
         wait_for("the audit log tells of it", lambda: (path := site.file(1, "audit/*.log")) and "was deleted" in pathlib.Path(path).read_text(), 60)

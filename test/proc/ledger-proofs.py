@@ -258,6 +258,8 @@ def alone():
         append(nodes, "b:l", 10, 20)
         ledger(nodes, "watch", policy, "--state", state)
         ledger(nodes, "export", "b:l", nodes.path("export"))
+        os.unlink(signed)
+        wait_for("a deleted file is put back", lambda: os.path.exists(signed), 60)
         nodes.end(1)
 
         for name in "ledgers", "identity", "boot":  # only the data goes back, as by a lying leader's snapshot

@@ -115,13 +115,16 @@ def register(site):
     site.call(1, "DEVICE", "SET", "banned", "DISABLED", "yes")
     site.call(1, "DEVICE", "ADD", "leaf", "VIA", "gate")
 
+    path = os.path.join(site.ground.directory, "node-3", "logins")
+
     def kept():
-        path = os.path.join(site.ground.directory, "node-3", "logins")
         if not os.path.exists(path):
             return False
         with open(path, "rb") as file:
             return b"leaf" in file.read()
     wait_for("the gateway has kept the logins", kept, 60)
+    os.unlink(path)
+    wait_for("a deleted file is put back", kept, 60)
 
 
 def devices_are_served(site):

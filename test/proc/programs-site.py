@@ -145,7 +145,7 @@ def pbft(site):
     expect(pids(), before)
     site.type(1, "sudo skein space add pair prefix pair: protocol chain option members 3,2 memory-max 8mb block-ms 5000")  # not a member
     its_file_makes_them_anew(site)
-    site.type(4, "mv /var/lib/skein/signing.key /var/lib/kept.key && sudo systemctl restart skein.service")
+    site.type(4, "sudo systemctl stop skein.service && mv /var/lib/skein/signing.key /var/lib/kept.key && sudo systemctl restart skein.service")
     wait_for("the others tell of the lost key", misses_key, 90, 0.3)
     wait_for("its backup takes the space from them", lambda: not site.attempt(4, "sudo skein backup /var/lib/b.skb --without pair").returncode, 90, 0.3)
     site.type(4, "mv /var/lib/kept.key /var/lib/skein/signing.key && sudo systemctl restart skein.service")

@@ -1,14 +1,15 @@
 # all: restarts a cluster at several dates
 """No date keeps a site from starting: after years without power, with a clock far ahead, on a fresh card, or in 1970."""
 import os
+import subprocess
 import sys
 import time
 from pathlib import Path
 
 from cryptography import x509
 
-from harness import BUILD, ROOT, Resp, check, expect, run, wait_for
-from secure import Site, skein, works
+from harness import BUILD, ROOT, SKEIN, ConnectionLost, Resp, check, expect, run, wait_for
+from secure import Site, TlsResp, context, skein, works
 
 sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
 import control  # noqa: E402
@@ -50,6 +51,7 @@ def years_pass():
         clock, shimmed = clock_at(site, 1000)  # only this clock is ahead, and is then set
         site.start(2, environment=shimmed)
         site.wait_log(2, "is extended")
+        site.wait_log(2, "peer linked")
         clock.set_wall(0)
         await_certificate(site, 2, 0)
         for day in 430, 1400:  # a year is still left; it has expired
@@ -65,6 +67,49 @@ def years_pass():
         clock.set_wall(1500 * DAY)  # that server was wrong, and the certificates are not valid yet
         for number in 1, 2:
             await_certificate(site, number, 1500)
+
+
+def lets_in(site, pair):
+    try:
+        with TlsResp(site.port(1), context(site.authorities, pair)) as client:
+            return client.call("PING") == "PONG"
+    except (OSError, ConnectionLost):
+        return False
+
+
+def decades_ahead():
+    """Past the end of the authority too. Node 2 is like a witness, and cannot extend its certificate."""
+    with Site(2) as site:
+        good = site.user("ann")
+        site.pki("client", "bob", "--days", 1, "--out", site.path("bob"))  # it may have ended, for all that a node can tell
+        files = [Path(site.path(f"{number}/tls/node.crt")) for number in (1, 2)]
+        before = [file.read_bytes() for file in files]
+        clock, shimmed = clock_at(site, 26000)
+        for number in 1, 2:
+            site.start(number, "--tls-share-key", "no", environment=shimmed)
+        for number in 1, 2:
+            wait_for(f"node {number} serves", lambda: serves(site, number), 60, 0.1)
+        expect([lets_in(site, good), lets_in(site, site.path("bob/client"))], [True, False])
+        subprocess.run([SKEIN, "put", "k", "v", "-p", str(site.port(1)), "--cacert", site.authorities], env={**os.environ, **shimmed}, check=True, timeout=60)
+        await_trouble(site, "certificate_expiring", True)
+        clock.set_wall(0)
+        await_trouble(site, "certificate_expiring", False)
+        expect([file.read_bytes() for file in files], before)
+
+
+def only_the_clock_is_ahead():
+    """A lone machine without a clock battery goes by its log, and devices have the true date."""
+    with Site() as site:
+        pair = site.user("ann")
+        site.start_all()
+        with Resp(site.port(1), 30) as client:
+            wait_for("its catalogue has the level", lambda: works(client, "NODE", "LEVEL", "RAISE"))
+            wait_for("it stores", lambda: works(client, "TS.ADD", "s", "*", 1))
+        expect(site.stop(1), 0)
+        site.start(1, "--clock-battery", "no", environment=clock_at(site, 2200)[1])
+        site.wait_log(1, "is extended")
+        wait_for("it serves", lambda: serves(site, 1), 60, 0.1)
+        wait_for("each trusts the other", lambda: lets_in(site, pair), 60, 0.1)
 
 
 def fresh_card():
@@ -88,13 +133,15 @@ def alerts():
         clock.set("skipped_ns", 100 * 10**9)
         await_trouble(site, "setup_unfinished", True)
         check("sudo skein-setup --finish" in skein("status", "-p", site.port(1)), "it names no command")
+        notes.unlink()
+        wait_for("a deleted file is put back", lambda: notes.exists() and notes.read_text() == "unfinished = join\n", 60)
         notes.write_text("")
         site.reload(1)
         await_trouble(site, "setup_unfinished", False)
 
 
 def main():
-    for part in years_pass, fresh_card, alerts:
+    for part in years_pass, decades_ahead, only_the_clock_is_ahead, fresh_card, alerts:
         part()
 
 

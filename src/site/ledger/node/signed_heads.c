@@ -89,16 +89,20 @@ static void on_written(sk_replacement *file, int error)
     }
 }
 
+void sk_signed_heads_encode(const sk_signed_heads *heads, sk_buffer *out)
+{
+    sk_buffer_clear(out);
+    sk_buffer_append(out, magic, sizeof magic);
+    sk_buffer_append_slice(out, sk_buffer_slice(&heads->records));
+    sk_write_u32(out, sk_crc32c(0, out->data, out->size));
+}
+
 void sk_signed_heads_write(sk_signed_heads *heads, sk_future *future)
 {
     SK_ASSERT(!heads->unreadable);
     sk_list_push_back(&heads->waiting, &future->link);
     if (heads->writing) return;
-    sk_buffer *out = &heads->file.bytes;
-    sk_buffer_clear(out);
-    sk_buffer_append(out, magic, sizeof magic);
-    sk_buffer_append_slice(out, sk_buffer_slice(&heads->records));
-    sk_write_u32(out, sk_crc32c(0, out->data, out->size));
+    sk_signed_heads_encode(heads, &heads->file.bytes);
     heads->writing = heads->version;
     heads->file.done = on_written;
     sk_replacement_begin(&heads->file);

@@ -28,6 +28,7 @@ void sk_signed_heads_close(sk_signed_heads *heads);
 
 bool sk_signed_heads_find(const sk_signed_heads *heads, sk_slice origin, sk_merkle_head *out);
 bool sk_signed_heads_raise(sk_signed_heads *heads, sk_slice origin, const sk_merkle_head *head); // false: too many
+void sk_signed_heads_encode(const sk_signed_heads *heads, sk_buffer *out); // replaces `out` by the file's bytes
 // Begins a write unless one is under way. The future is resolved when that has ended.
 void sk_signed_heads_write(sk_signed_heads *heads, sk_future *future);
 

@@ -99,6 +99,34 @@ static void write_rows(const sk_keyspace *keyspace, sk_buffer *out)
     sk_buffer_deinit(&fields);
 }
 
+static void encode(const sk_devices *devices, sk_buffer *out)
+{
+    bool ahead = file_is_ahead(devices);
+    write_owner(devices, out);
+    sk_write_u64(out, ahead ? devices->kept.position : devices->broker->home->applied);
+    if (!ahead) {
+        write_rows(devices->broker->keyspace, out);
+        return;
+    }
+    sk_tree_cursor cursor;
+    sk_slice id;
+    sk_tree_seek_at(&cursor, &devices->kept.rows, 0);
+    for (sk_value row; sk_tree_next(&cursor, &id, &row);) {
+        sk_write_sized(out, id);
+        sk_write_sized(out, row.bytes);
+    }
+}
+
+void sk_kept_logins_write_anew(sk_devices *devices, sk_buffer *out)
+{
+    sk_kept_logins *kept = &devices->kept;
+    if (!kept->hash || kept->writing || !devices->broker->home || !devices->broker->keyspace) return;
+    encode(devices, out);
+    kept->hash = hash_of_rows(out->data + HEAD_SIZE, out->size - HEAD_SIZE);
+    kept->looked = false;
+    sk_write_u32(out, sk_crc32c(0, out->data, out->size));
+}
+
 static void on_written(sk_replacement *file, int error)
 {
     sk_kept_logins *kept = SK_CONTAINER(file, sk_kept_logins, file);
@@ -128,9 +156,7 @@ void sk_kept_logins_turn(sk_devices *devices)
     }
     if (broker->env->now < sk_kept_logins_deadline(devices)) return;
     sk_buffer bytes = {0};
-    write_owner(devices, &bytes);
-    sk_write_u64(&bytes, broker->home->applied);
-    write_rows(broker->keyspace, &bytes);
+    encode(devices, &bytes);
     kept->looked = true;
     kept->looked_last = broker->stopping;
     kept->content = broker->keyspace->metadata.content[SK_TABLE_DEVICES];

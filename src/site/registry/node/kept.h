@@ -14,6 +14,8 @@
 void sk_kept_logins_load(sk_devices *devices); // at the start, synchronously
 void sk_kept_logins_turn(sk_devices *devices);
 sk_ns sk_kept_logins_deadline(const sk_devices *devices);
+// For the caller to write, when the file has been deleted. `out` must be empty, and stays so if there was no file.
+void sk_kept_logins_write_anew(sk_devices *devices, sk_buffer *out);
 
 // As sk_device_get, but only the login and VIA are sure to be there.
 bool sk_device_last_known(const sk_devices *devices, sk_slice id, sk_device *out);

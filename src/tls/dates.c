@@ -1,0 +1,49 @@
+#include "tls/dates.h"
+
+#include <string.h>
+#include <time.h>
+#include "tls/pki.h"
+
+static int64_t not_before_time_min(const sk_tls *tls, int64_t now)
+{
+    return now < tls->time_min ? tls->time_min : 0;
+}
+
+// 0: it agrees with the clock, or the node's certificate contradicts it.
+static int64_t site_time(const sk_tls *tls, int64_t now)
+{
+    int64_t site = now + (tls->site_ahead_s ? *tls->site_ahead_s : 0);
+    return site != now && site >= tls->time_min && site < sk_tls_valid_until(tls) ? site : 0;
+}
+
+// Until a peer confirms the clock, one that sk_pki_extend has made lasts longer than any other of the site's authority.
+static bool is_extended(const sk_tls *tls)
+{
+    return tls->own.not_after - tls->own.not_before > (int64_t)SK_PKI_NODE_LIFE_DAYS_MAX * SK_TLS_DAY_S &&
+           !strncmp(tls->authority.name, SK_TLS_AUTHORITY_NAME, strlen(SK_TLS_AUTHORITY_NAME));
+}
+
+int64_t sk_dates_of_peer(const sk_tls *tls)
+{
+    int64_t now = time(NULL), site = site_time(tls, now);
+    if (!tls->own.node) return not_before_time_min(tls, now);
+    if (now < tls->time_min || now >= sk_tls_valid_until(tls) || is_extended(tls)) return tls->time_min;
+    return site && site < now ? site : now;
+}
+
+int64_t sk_dates_of_client(const sk_tls *tls)
+{
+    int64_t now = time(NULL), site = site_time(tls, now);
+    if (site) return site;
+    if (tls->own.node && sk_pki_is_absurd(&tls->own, now)) return sk_tls_valid_until(tls) - 1;
+    return not_before_time_min(tls, now);
+}
+
+int64_t sk_dates_of_server(const sk_tls *tls, const char *host, X509 *leaf)
+{
+    int64_t now = time(NULL);
+    bool is_here = host && (!strcmp(host, "127.0.0.1") || !strcmp(host, "::1") || !strcmp(host, "localhost"));
+    sk_certificate shown = is_here ? sk_x509_describe(leaf) : (sk_certificate){0};
+    if (shown.node && sk_pki_is_absurd(&shown, now)) return shown.not_before;
+    return not_before_time_min(tls, now);
+}
