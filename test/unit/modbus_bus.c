@@ -351,6 +351,20 @@ static void points_have_their_own_periods(void **state)
     end();
 }
 
+static void a_slow_round_has_the_time_of_its_hour(void **state)
+{
+    enum { HOUR_MS = 3600 * 1000 };
+    begin(SERIAL, APART, UNITS_MAX, HOUR_MS, SK_S);
+    bus.now += 6 * SK_S;
+    for (sk_modbus_place *place; (place = sk_modbus_queue_next(&bus.queue, bus.now, bus.now / SK_MS, &(sk_ns){0}));) {
+        sk_ns began = bus.now;
+        (void)sk_modbus_unit_step(place->unit, &bus.clock);
+        sk_modbus_queue_stepped(&bus.queue, place, began, bus.now);
+    }
+    for (size_t i = 0; i < UNITS_MAX; i++) assert_int_equal(bus.units[i].readings[2].time_ms, UINT64_C(1800000000000));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -362,6 +376,7 @@ int main(void)
         cmocka_unit_test(a_busy_unit_is_asked_until_it_answers),
         cmocka_unit_test(a_silent_block_is_halved),
         cmocka_unit_test(points_have_their_own_periods),
+        cmocka_unit_test(a_slow_round_has_the_time_of_its_hour),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

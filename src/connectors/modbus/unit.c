@@ -6,7 +6,8 @@
 #include "connectors/modbus/sunspec.h"
 
 // A reading this near to the beginning of its period has that time, so that those of all devices fall together.
-enum { NEAR_MS = 5000, SECOND_MS = 1000 };
+// A long period allows a slow bus more. Rules take a reading for stale after a minute.
+enum { NEAR_MS = 5000, NEAR_PART = 30, NEAR_MS_MAX = 45000, SECOND_MS = 1000 };
 
 // An inverter may refuse at night what it answers by day.
 static const sk_ns split_lasts = 3600 * SK_S;
@@ -123,7 +124,8 @@ static void take_block(sk_modbus_unit *unit, const block *asked, int outcome, co
         reading->has_failed_alone = outcome && asked->points == 1;
         if (is_ailing || sent_ms < reading->due_ms) continue;
         uint64_t period_ms = period_of(unit, i), late_ms = sent_ms % period_ms;
-        reading->time_ms = sent_ms - (late_ms <= NEAR_MS ? late_ms : late_ms % SECOND_MS);
+        bool is_near = late_ms <= NEAR_MS || (late_ms <= period_ms / NEAR_PART && late_ms <= NEAR_MS_MAX);
+        reading->time_ms = sent_ms - (is_near ? late_ms : late_ms % SECOND_MS);
         reading->due_ms = sent_ms - late_ms + period_ms;
         if (!unit->time_ms) unit->time_ms = reading->time_ms;
     }
