@@ -55,6 +55,7 @@ def saved_forms(series):
 def unclear_files(series):
     for text, cause, hint, wanted in (("t,v\n01/02/2024,1\n", "line 2: the date '01/02/2024' is ambiguous", ("--dates", "dmy"), (1706745600000, 1)),
                                       ("t;v\n2024-02-01;1.234\n", "line 2: the number '1.234' is ambiguous", ("--decimal", "comma"), (1706745600000, 1234)),
+                                      ("t,v\n01.02.2024,1.234\n", "the number '1.234' is ambiguous", ("--decimal", "comma"), (1706745600000, 1234)),
                                       ("t,v\n5,1\n", "--time-unit", ("--time-unit", "s"), (5000, 1))):
         check(cause in series("import", "unclear", "-", text=text, code=1)[1], cause)
         expect(series.site.call(1, "EXISTS", "unclear"), 0)

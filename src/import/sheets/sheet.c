@@ -39,6 +39,6 @@ bool sk_sheet_survey(sk_sheet *sheet, sk_csv table, sk_buffer *why)
         sk_sources_note(sheet, &sheet->row, times.repeats_last);
     }
     sk_sheet_rows_deinit(&rows);
-    return sk_times_decide(&times, sheet, why) && sk_values_decide(sheet, why) &&
+    return sk_times_decide(&times, sheet, why) && sk_values_decide(sheet, times.usual == SK_DMY, why) &&
            sk_sources_are_apart(sheet, times.rows, times.repeats, why);
 }

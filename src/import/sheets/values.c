@@ -83,8 +83,10 @@ static void set_text_aside(sk_sheet *sheet)
     }
 }
 
-static bool choose_marks(sk_sheet *sheet, sk_buffer *why)
+static bool choose_marks(sk_sheet *sheet, bool has_dotted_dates, sk_buffer *why)
 {
+    // Commas between the cells suggest a decimal point, but most who write dates with dots also group digits with them.
+    bool suggests_point = sheet->data.separator == ',' && !has_dotted_dates;
     size_t votes[SK_COMMA + 1] = {0};
     for (size_t i = 0; i < sheet->width; i++) {
         votes[SK_POINT] += sheet->columns[i].votes[SK_POINT];
@@ -99,7 +101,7 @@ static bool choose_marks(sk_sheet *sheet, sk_buffer *why)
         if (column->mark) continue;
         column->mark = SK_POINT;
         sk_slice text = column->unclear;
-        if (!text.size || (sheet->data.separator == ',' && memchr(text.data, '.', text.size))) continue;
+        if (!text.size || (suggests_point && memchr(text.data, '.', text.size))) continue;
         sk_buffer_printf(
             why,
             "line %zu: the number '%.*s' is ambiguous, and no other line shows which mark is the decimal one: "
@@ -125,10 +127,10 @@ static bool has_no_placeholder(const sk_sheet *sheet, sk_buffer *why)
     return true;
 }
 
-bool sk_values_decide(sk_sheet *sheet, sk_buffer *why)
+bool sk_values_decide(sk_sheet *sheet, bool has_dotted_dates, sk_buffer *why)
 {
     set_text_aside(sheet);
-    if (!choose_marks(sheet, why)) return false;
+    if (!choose_marks(sheet, has_dotted_dates, why)) return false;
     if (sheet->has_values || sheet->is_influx) return has_no_placeholder(sheet, why); // InfluxDB has tables of text
     sk_buffer_append_text(why, "no column beside the times has a number in a row that fits the header. A number has no "
                                "unit, and a decimal comma needs another separator or quotes");
