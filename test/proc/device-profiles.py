@@ -108,6 +108,12 @@ def shelly(site):
     others = {key.split(b"{")[0]: (float(site.call(1, "TS.GET", key)[1]), b"change" in site.call(1, "TS.INFO", key, "DESCRIPTION"))
               for key in site.call(1, "TS.QUERYINDEX", "entity=others", "device=heater")}
     expect(others, {b"voltmeter_100_voltage": (4.5, True), b"boolean_200_value": (1, True)})
+    # What is fed in counts in aenergy too.
+    flat = add(site, "flat", "shelly", [])
+    both = {"aenergy": {"total": 1600}, "ret_aenergy": {"total": 600}}
+    send(flat, "flat/events/rpc", {"method": "NotifyStatus", "params": {"pm1:0": both, "switch:1": both}})
+    send(flat, "flat/events/rpc", {"method": "NotifyStatus", "params": {"pm1:0": {"ret_aenergy": {"total": 700}}}})
+    has(site, "flat", energy="1 kWh", energy_export="0.7 kWh", energy_2="1 kWh", energy_export_2="0.6 kWh")
     old = add(site, "old", "shelly-gen1", ["shellies/command", "shellies/old/relay/0/command"])
     for topic, payload in ("relay/0", "overpower"), ("relay/0/power", "8.46"), ("relay/0/energy", "120000"), ("sensor/state", "close"):
         send(old, f"shellies/old/{topic}", payload)

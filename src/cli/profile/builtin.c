@@ -56,6 +56,13 @@ static const char *const tasmota[] = {
     NULL,
 };
 
+// The rest of a template whose `m` is a relay or a PM. Their aenergy also counts what is fed in. Firmware that reports the two
+// totals apart has both only in its full status, which must not put a value of another kind among the rest.
+#define SHELLY_ENERGY_USED \
+    "{% set fed = m.ret_aenergy.total if m.ret_aenergy.total is defined else 0 %}\\", \
+    "{{ (m.aenergy.total - fed) | round(3) \\", \
+    "if m.aenergy.total is defined and (fed == 0 or value_json.method != 'NotifyFullStatus') else '' }}\""
+
 static const char *const shelly[] = {
     "# Shelly from the second generation on. It reports only what has changed, and counts energy in Wh.",
     "allow {id}/#",
@@ -75,15 +82,19 @@ static const char *const shelly[] = {
     "  reading power_{n} name power title 'Power {n}' hold change \\",
     "      path params.switch:{i}.apower path params.em1:{i}.act_power",
     "  reading energy_{n} name energy title 'Energy {n}' scale 0.001 \\",
-    "      path params.switch:{i}.aenergy.total path params.em1data:{i}.total_act_energy",
+    "      path params.em1data:{i}.total_act_energy template \"{% set m = value_json.params['switch:{i}'] %}\\",
+    SHELLY_ENERGY_USED,
+    "  reading energy_export_{n} name energy_export title 'Energy fed in {n}' scale 0.001 \\",
+    "      path params.switch:{i}.ret_aenergy.total path params.em1data:{i}.total_act_ret_energy",
     "end",
     "reading power hold change path params.switch:0.apower path params.pm1:0.apower path params.cover:0.apower \\",
     "    path params.light:0.apower path params.em1:0.act_power path params.em:0.total_act_power \\",
     "    path params.rgb:0.apower path params.rgbw:0.apower",
-    "reading energy scale 0.001 path params.switch:0.aenergy.total path params.pm1:0.aenergy.total \\",
-    "    path params.cover:0.aenergy.total path params.light:0.aenergy.total \\",
+    "reading energy scale 0.001 path params.cover:0.aenergy.total path params.light:0.aenergy.total \\",
     "    path params.em1data:0.total_act_energy path params.emdata:0.total_act \\",
-    "    path params.rgb:0.aenergy.total path params.rgbw:0.aenergy.total",
+    "    path params.rgb:0.aenergy.total path params.rgbw:0.aenergy.total \\",
+    "    template \"{% set m = value_json.params['switch:0'] | default(value_json.params['pm1:0']) %}\\",
+    SHELLY_ENERGY_USED,
     "reading energy_export scale 0.001 path params.switch:0.ret_aenergy.total path params.pm1:0.ret_aenergy.total \\",
     "    path params.em1data:0.total_act_ret_energy path params.emdata:0.total_act_ret",
     "for key in voltage current",
