@@ -237,9 +237,21 @@ def calibrations_have_dates(site):
     says(site, "probe1", offset="-0.5,1@2000", scale="2@3000", valid="-55,84")
     expect([float(site.call(1, "TS.QUERY", "probe1", "AT", second * 1000)[0][1][0][1]) for second in (1, 2, 3)], [19.5, 21, 41])
     expect(values(site, "probe1"), [20, 20, 20])
-    for pattern in "probe1", "probe*":
+    said = shell(site, "series", "export", "probe1")
+    check(said.endswith("skein series set KEY --valid -55,84 --offset -0.5,1@2000 --scale 2@3000\n"), said)
+    # Each series keeps its own past, and a change that a more exact pattern outranks is not called one.
+    said = shell(site, "series", "set", "prob*", "--scale", "3", "--from", "4000")
+    check(said.startswith("changed 0 series") and "--scale is not changed for 1 series, such as probe1" in said, said)
+    for key, scale in ("ratio1", 40), ("ratio2", 50):
+        site.call(1, "TS.CREATE", key)
+        site.call(1, "TS.ALTER", key, "SCALE", scale)
+    shell(site, "series", "set", "ratio*", "--scale", "80", "--from", "4000", code=1)
+    shell(site, "series", "set", "ratio1*", "--scale", "80", "--from", "4000")
+    says(site, "ratio1", scale="40,80@4000")
+    says(site, "ratio2", scale="50")
+    for pattern in "probe1", "probe*", "prob*", "ratio1*":
         shell(site, "series", "set", pattern, "--drop")
-    site.call(1, "DEL", "probe1")
+    site.call(1, "DEL", "probe1", "ratio1", "ratio2")
 
 
 def main():

@@ -8,6 +8,7 @@
 #include "cli/series/periods.h"
 #include "cli/series/range.h"
 #include "cli/series/series.h"
+#include "cli/series/set.h"
 #include "cli/series/sheet.h"
 #include "cli/series/totals.h"
 #include "kit/output.h"
@@ -129,27 +130,49 @@ static int find_keys(sk_series_session *session, const char *word, sk_buffer *ke
     return SK_EXIT_FAILED;
 }
 
-// A state's samples are the numbers of its words, which differ from series to series. Older nodes know no states.
-static void print_words(sk_series_session *session, sk_slice key)
+// A state's samples are the numbers of its words, which differ from series to series.
+static void append_words(sk_buffer *line, sk_slice key, const sk_resp_value *words)
+{
+    if (!words->count) return;
+    sk_buffer_append_text(line, "skein series: the words of ");
+    sk_terminal_append(line, key);
+    for (size_t i = 0; i < words->count; i++) {
+        sk_buffer_printf(line, "%s %zu=", i ? "," : " are", i);
+        sk_terminal_append(line, words->items[i].text);
+    }
+    sk_buffer_append_byte(line, '\n');
+}
+
+static void append_corrections(sk_buffer *line, sk_slice key, const sk_resp_value *description)
+{
+    sk_arena arena = {0};
+    sk_word_list flags = {.arena = &arena};
+    sk_series_corrections_spell(&flags, description);
+    if (flags.count) {
+        sk_buffer_append_text(line, "skein series: the samples of ");
+        sk_terminal_append(line, key);
+        sk_buffer_append_text(line, " are as they were sent. Where you import them, also say: skein series set KEY ");
+        sk_terminal_append(line, sk_slice_text(sk_words_quote(&flags)));
+        sk_buffer_append_byte(line, '\n');
+    }
+    sk_arena_deinit(&arena);
+}
+
+// Says what the file's numbers do not. Older nodes know no descriptions.
+static void print_description(sk_series_session *session, sk_slice key)
 {
     const sk_resp_value *info;
     session->is_optional = true;
     int code =
         sk_series_call(session, 3, (sk_slice[]){sk_slice_text("TS.INFO"), key, sk_slice_text("DESCRIPTION")}, &info);
     session->is_optional = false;
-    const sk_resp_value *words = code ? NULL : sk_resp_field(info, "words");
-    if (!words || !words->count) return;
-    sk_buffer line = {0};
-    sk_buffer_append_text(&line, "skein series: the words of ");
-    sk_terminal_append(&line, key);
-    for (size_t i = 0; i < words->count; i++) {
-        sk_buffer_printf(&line, "%s %zu=", i ? "," : " are", i);
-        sk_terminal_append(&line, words->items[i].text);
-    }
-    sk_buffer_append_byte(&line, '\n');
+    if (code) return;
+    sk_buffer lines = {0};
+    append_words(&lines, key, sk_resp_field(info, "words"));
+    if (!sk_cli_value(session->arguments, "--by")) append_corrections(&lines, key, info);
     fflush(stdout);
-    fwrite(line.data, 1, line.size, stderr);
-    sk_buffer_deinit(&line);
+    if (lines.size) fwrite(lines.data, 1, lines.size, stderr);
+    sk_buffer_deinit(&lines);
 }
 
 static int export_samples(sk_series_session *session, sk_reader keys, size_t count)
@@ -198,7 +221,7 @@ int sk_series_export_csv(sk_series_session *session)
     if (!code)
         code =
             (sk_cli_value(session->arguments, "--by") ? sk_series_export_totals : export_samples)(session, all, count);
-    while (!code && sk_reader_left(&all)) print_words(session, sk_read_sized(&all));
+    while (!code && sk_reader_left(&all)) print_description(session, sk_read_sized(&all));
     sk_buffer_deinit(&keys);
     return code;
 }

@@ -6,6 +6,7 @@
 #include "cli/series/list.h"
 #include "kit/output.h"
 #include "kit/selection.h"
+#include "kit/terminal.h"
 #include "site/series/format/calibration_text.h"
 #include "site/series/format/description_pattern.h"
 
@@ -22,15 +23,26 @@ static sk_description fields_of(const sk_resp_value *row)
     return description;
 }
 
+static void spell_fields(sk_word_list *out, const sk_resp_value *fields, enum sk_description_field first,
+                         enum sk_description_field end)
+{
+    for (enum sk_description_field field = first; field < end; field++) {
+        sk_slice text = sk_resp_field(fields, sk_description_field_name(field))->text;
+        if (!text.size) continue;
+        sk_words_add(out, flag_names[field]);
+        sk_words_add_slice(out, text);
+    }
+}
+
 void sk_series_pattern_spell(sk_word_list *out, const char *prefix, const sk_resp_value *row)
 {
-    sk_description description = fields_of(row);
     sk_words_add_joined(out, prefix, sk_resp_item(row, 0)->text);
-    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
-        if (!sk_description_get(&description, field).size) continue;
-        sk_words_add(out, flag_names[field]);
-        sk_words_add_slice(out, sk_description_get(&description, field));
-    }
+    spell_fields(out, sk_resp_item(row, 1), 0, SK_DESCRIPTION_FIELDS);
+}
+
+void sk_series_corrections_spell(sk_word_list *out, const sk_resp_value *description)
+{
+    spell_fields(out, description, SK_FIELD_VALID, SK_FIELD_BEGAN);
 }
 
 typedef struct setting {
@@ -42,6 +54,10 @@ typedef struct setting {
     bool has_patterns;  // that space is ordered
     sk_description_change change;
     sk_resp_value patterns; // of that space
+    struct {
+        size_t count;
+        const char *key;           // the first
+    } kept[SK_DESCRIPTION_FIELDS]; // series to which a more exact pattern gives that field
 } setting;
 
 static void read_patterns(setting *job)
@@ -100,32 +116,54 @@ static sk_pattern_choice choose(const setting *job, const char *key)
     return choice;
 }
 
-// Earlier readings keep the offset and scale that this pattern, or a wider one, has given them.
-static void date_calibration(setting *job, int64_t from)
+static sk_slice former_of_pattern(const setting *job, enum sk_description_field field)
 {
-    read_patterns(job);
-    if (!job->has_patterns && !job->server->code)
-        sk_server_fail(
-            job->server, SK_EXIT_FAILED,
-            sk_slice_text(
-                "--from needs one series or a pattern, in a space that keeps patterns. Else give all dates as "
-                "NUMBER@MILLISECONDS,..."));
-    sk_pattern_choice former = choose(job, job->pattern);
     for (size_t i = 0; i < job->patterns.count; i++) {
         const sk_resp_value *row = &job->patterns.items[i];
-        if (!is_own(job, row)) continue;
         sk_description own = fields_of(row); // a pattern with brackets does not match itself
-        for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
-            if (sk_description_get(&own, field).size) former.fields.texts[field] = sk_description_get(&own, field);
+        if (is_own(job, row) && sk_description_get(&own, field).size) return sk_description_get(&own, field);
+    }
+    return choose(job, job->pattern).fields.texts[field];
+}
+
+// Whether no more exact pattern gives the series this field.
+static bool will_follow(const setting *job, const char *key, enum sk_description_field field)
+{
+    sk_description given = {0};
+    sk_pattern_choice own = {0};
+    given.given[field][SK_AUTHOR_OWNER] = job->change.texts[field];
+    sk_pattern_choice_offer(&own, sk_slice_text(key + strlen(job->prefix)),
+                            sk_slice_text(job->pattern + strlen(job->prefix)), &given);
+    return choose(job, key).ranks[field] <= own.ranks[field];
+}
+
+// Earlier readings keep the offset or scale that their series have, wherever it came from. One text is given to all.
+static void date_calibration(setting *job, const sk_word_list *keys, enum sk_description_field field, int64_t from)
+{
+    sk_server *server = job->server;
+    sk_buffer text = {0}, other = {0};
+    const char *first = NULL;
+    for (size_t i = 0; i < keys->count && !server->code; i++) {
+        const char *key = keys->list[i];
+        if (!will_follow(job, key, field) ||
+            sk_server_ask(server, (const char *const[]){"TS.INFO", key, "DESCRIPTION", NULL}))
+            continue;
+        sk_buffer_clear(&other);
+        sk_calibration_amend(first ? &other : &text,
+                             sk_resp_field(server->reply, sk_description_field_name(field))->text,
+                             job->change.texts[field], from);
+        if (first && !sk_slice_equal(sk_buffer_slice(&text), sk_buffer_slice(&other))) {
+            sk_buffer_clear(&other);
+            sk_buffer_printf(&other, "%s and %s differ in their earlier %s, so set each by itself", first, key,
+                             sk_description_field_name(field));
+            sk_server_fail(server, SK_EXIT_FAILED, sk_buffer_slice(&other));
         }
+        if (!first) first = key;
     }
-    for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
-        if (!job->change.texts[field].size) continue;
-        sk_buffer text = {0};
-        sk_calibration_amend(&text, former.fields.texts[field], job->change.texts[field], from);
-        job->change.texts[field] = sk_arena_copy(&job->arena, sk_buffer_slice(&text));
-        sk_buffer_deinit(&text);
-    }
+    if (!first) sk_calibration_amend(&text, former_of_pattern(job, field), job->change.texts[field], from);
+    job->change.texts[field] = sk_arena_copy(&job->arena, sk_buffer_slice(&text));
+    sk_buffer_deinit(&text);
+    sk_buffer_deinit(&other);
 }
 
 // It gets what a new series with its key would get, so a more exact pattern keeps its say.
@@ -137,7 +175,21 @@ static void alter(const setting *job, const char *key)
     sk_server_request(job->server, add_fields(job, values, argv, 2), argv);
 }
 
-// Returns how many it has altered.
+// Counts the fields that the series has from a more exact pattern instead. False: it has taken none of the change.
+static bool takes_change(setting *job, const char *key)
+{
+    sk_pattern_choice choice = choose(job, key);
+    bool takes = false;
+    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        sk_slice given = job->change.texts[field];
+        bool keeps = job->has_patterns && given.size && !sk_slice_equal(given, choice.fields.texts[field]);
+        takes |= job->change.has[field] && !keeps;
+        if (keeps && !job->kept[field].count++) job->kept[field].key = key;
+    }
+    return takes;
+}
+
+// Returns how many have taken the change.
 static size_t alter_all(setting *job, const sk_word_list *keys)
 {
     sk_server *server = job->server;
@@ -146,32 +198,65 @@ static size_t alter_all(setting *job, const sk_word_list *keys)
         for (size_t i = from; i < sk_series_pipeline_end(keys, from); i++) alter(job, keys->list[i]);
         for (size_t i = from; i < sk_series_pipeline_end(keys, from) && !server->code; i++) {
             const sk_resp_value *reply = sk_server_reply(server);
-            if (reply->type != SK_RESP_FAILURE) altered++;
+            if (reply->type != SK_RESP_FAILURE) altered += takes_change(job, keys->list[i]);
             else if (!sk_series_is_gone(reply) && !server->code) sk_server_fail(server, SK_EXIT_FAILED, reply->text);
         }
     }
     return altered;
 }
 
+static void print_kept(const setting *job)
+{
+    sk_buffer line = {0};
+    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        if (!job->kept[field].count) continue;
+        sk_buffer_printf(&line, "skein series: %s is not changed for %zu series, such as ", flag_names[field],
+                         job->kept[field].count);
+        sk_terminal_append(&line, sk_slice_text(job->kept[field].key));
+        sk_buffer_append_text(&line, ", since a more exact pattern gives it. skein series set lists the patterns\n");
+    }
+    fflush(stdout);
+    if (line.size) fwrite(line.data, 1, line.size, stderr);
+    sk_buffer_deinit(&line);
+}
+
+// Appends the series of the pattern's space. Returns how many others match.
+static size_t find_present(setting *job, sk_word_list *own)
+{
+    sk_word_list found = {.arena = &job->arena};
+    if (!job->server->code) sk_series_find(job->server, &job->spaces, job->pattern, &found);
+    for (size_t i = 0; i < found.count; i++) {
+        if (sk_series_prefix_of(&job->spaces, found.list[i]) == job->prefix) sk_words_add(own, found.list[i]);
+    }
+    return found.count - own->count;
+}
+
 static void set_present(setting *job, const sk_arguments *arguments)
 {
-    sk_word_list found = {.arena = &job->arena}, own = {.arena = &job->arena};
-    sk_series_find(job->server, &job->spaces, job->pattern, &found);
-    for (size_t i = 0; i < found.count; i++) {
-        if (sk_series_prefix_of(&job->spaces, found.list[i]) == job->prefix) sk_words_add(&own, found.list[i]);
-    }
-    size_t altered = alter_all(job, &own);
+    sk_word_list own = {.arena = &job->arena};
+    size_t elsewhere = find_present(job, &own), altered = alter_all(job, &own);
     bool is_kept = job->has_patterns && !sk_cli_value(arguments, "--drop");
     if (job->server->code) return;
     if (sk_output_wants_json(arguments))
         sk_output_json_line("{s:I, s:b, s:I}", "series", (json_int_t)altered, "future", is_kept, "elsewhere",
-                            (json_int_t)(found.count - own.count));
+                            (json_int_t)elsewhere);
     else printf("changed %zu series%s\n", altered, is_kept ? "; new ones that match will follow" : "");
-    if (own.count < found.count)
+    print_kept(job);
+    if (elsewhere)
         fprintf(
             stderr,
             "skein series: %zu series of other spaces match too: to set them, begin the pattern with their prefix\n",
-            found.count - own.count);
+            elsewhere);
+}
+
+static void date_calibrations(setting *job, int64_t from)
+{
+    sk_word_list keys = {.arena = &job->arena};
+    read_patterns(job);
+    (void)find_present(job, &keys);
+    for (enum sk_description_field field = SK_FIELD_OFFSET; field <= SK_FIELD_SCALE; field++) {
+        if (job->change.texts[field].size) date_calibration(job, &keys, field, from);
+    }
 }
 
 static void print_patterns(setting *job, bool wants_json)
@@ -226,7 +311,7 @@ static void set(setting *job, const sk_arguments *arguments, int64_t from)
     if (!job->server->code && sk_description_change_is_empty(&job->change))
         sk_server_fail(job->server, SK_EXIT_FAILED,
                        sk_slice_text("there is no such pattern: skein series set lists them"));
-    if (sk_cli_value(arguments, "--from")) date_calibration(job, from);
+    if (sk_cli_value(arguments, "--from")) date_calibrations(job, from);
     store_pattern(job);
     if (!job->server->code) set_present(job, arguments);
 }
