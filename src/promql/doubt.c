@@ -45,11 +45,13 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
         [SK_DOUBT_BACKWARDS] = ", which counts as a restart (--falls restart confirms that). If it runs backwards",
         [SK_DOUBT_WRAP] = ". If its register wraps",
         [SK_DOUBT_ZEROS] = " for long, and those zeros are skipped. If it restarts, as a daily counter does",
-        [SK_DOUBT_UNSETTLED] = ", and that step's use lacks the readings at the exchange. To give them",
+        [SK_DOUBT_UNSETTLED] = ", and that step's use lacks the readings at an exchange or a new scale. To give them",
         [SK_DOUBT_MISFIT] = ", which does not fit the time or the readings of its exchange. To take that back",
         [SK_DOUBT_READING] = ", and one of these readings looks wrong. If it is",
         [SK_DOUBT_FALL] =
             ", which counts negatively (or see --falls net and series delete). If another meter took over",
+        [SK_DOUBT_UNSEEN] =
+            ", and is read too rarely to show each restart. Have it report its zero, or a running total",
     };
     sk_buffer_printf(out, "the meter went from %.12g to %.12g%s", doubt->before, doubt->after, texts[doubt->reason]);
     switch (doubt->reason) {
@@ -58,6 +60,7 @@ void sk_doubt_explain(const sk_doubt *doubt, sk_slice key, sk_buffer *out)
         sk_buffer_printf(out, " (--most %.12g/h accepts it). If another meter took over", doubt->figure);
         append_exchange(out, key, doubt->time);
         return;
+    case SK_DOUBT_UNSEEN: return;
     case SK_DOUBT_FALL: append_exchange(out, key, doubt->time); return;
     case SK_DOUBT_UNSETTLED:
         append_exchange(out, key, doubt->time);

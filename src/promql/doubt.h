@@ -17,6 +17,7 @@ enum sk_doubt_reason {
     SK_DOUBT_MISFIT,    // with the readings of the exchange at `time`, it is too fast or runs backwards
     SK_DOUBT_READING,   // it is long, and the reading at `time` lies far from both of its neighbours
     SK_DOUBT_FALL,      // it is long, and counts negatively
+    SK_DOUBT_UNSEEN,    // it is long, and the meter restarts without showing a low reading
 };
 
 typedef struct sk_doubt {

@@ -3,6 +3,9 @@
 enum {
     HOUR_MS = 3600 * 1000,
     TIMES_AS_FAST = 32,          // as its neighbours, and a step is in doubt
+    WRAP_STEPS = 4,              // a register wraps from within so many of its steps below the top
+    GOES_ON_TIMES = 8,           // a rise goes on if it is neither so much greater nor so much smaller
+    RESTARTS_SEARCHED = 8,       // readings on each side, for a restart that was not seen
     WITNESSES = 2,               // that make a step usual. One alone could be a second mishap
     SEARCHES_MAX = 64,           // in vain, after which the series is hardly a meter, and a glance must do
     STARTING_MS = 5 * 60 * 1000, // zeros of up to this time never last,
@@ -24,6 +27,13 @@ void sk_meter_judge_open(sk_meter_judge *judge, const sk_meter_terms *terms, boo
 bool sk_meter_zeros_last(int64_t ms, int64_t interval_ms)
 {
     return ms > LONG_ZEROS_MS || (ms > STARTING_MS && ms * 2 / 5 > interval_ms);
+}
+
+bool sk_meter_begins_at_zero(const sk_meter_terms *terms, int64_t read, int64_t time)
+{
+    size_t count = terms->exchange_count;
+    while (count && terms->exchanges[count - 1].time > time) count--;
+    return count && terms->exchanges[count - 1].time > read && terms->exchanges[count - 1].new_reading == 0;
 }
 
 static double difference_of(const sk_counter_move *step)
@@ -151,12 +161,11 @@ static bool book_wrap(double size, const sk_counter_move *step, double *out)
 }
 
 // It is a guess if the meter has fallen in a way that nobody has declared.
-static sk_counter_use book(const sk_meter_terms *terms, const sk_counter_move *step)
+static sk_counter_use book_without_wrap(const sk_meter_terms *terms, const sk_counter_move *step)
 {
     double before = step->before.value, after = step->after.value;
     sk_counter_use use = {after - before, false};
     if (before == 0 || terms->falls == SK_FALLS_NET) return use;
-    if (terms->falls == SK_FALLS_WRAP && book_wrap(terms->wrap, step, &use.amount)) return use;
     bool restarts = terms->falls == SK_FALLS_RESTART;
     if (step->bucket) {
         use.amount = step->bucket->rise;
@@ -166,11 +175,20 @@ static sk_counter_use book(const sk_meter_terms *terms, const sk_counter_move *s
     }
     bool is_possible = terms->most == 0 || after <= terms->most * hours_of(ms_of(step));
     if (terms->zeros_restart && step->zeros_last && is_possible) return (sk_counter_use){after, false};
-    if (terms->zeros_restart) return (sk_counter_use){before > 0 && after < 0.9 * before ? after : use.amount, false};
+    // A small fall between close readings is jitter.
+    double kept = is_long(step) ? before : 0.9 * before;
+    if (terms->zeros_restart) return (sk_counter_use){before > 0 && after < kept ? after : use.amount, false};
     use = sk_counter_step(before, after, step->over_zero);
     use.is_guess |= before > 0 && ms_of(step) > WATCHED_MS;
     use.is_guess &= (before < 0 || use.amount != after - before) && !(restarts && use.amount == after);
     return use;
+}
+
+static sk_counter_use book(const sk_meter_terms *terms, const sk_counter_move *step)
+{
+    sk_counter_use use = {0};
+    bool wraps = terms->falls == SK_FALLS_WRAP && step->before.value != 0 && book_wrap(terms->wrap, step, &use.amount);
+    return wraps ? use : book_without_wrap(terms, step);
 }
 
 static bool is_plain(const sk_meter_judge *judge, const sk_counter_move *step)
@@ -190,6 +208,22 @@ static void doubt_zeros(const sk_meter_judge *judge, const sk_counter_move *step
         doubt(use, step, SK_DOUBT_ZEROS, 0);
 }
 
+// No reading tells how much of a long step was counted before its scale changed. An exchange at that time would.
+static void doubt_scale(sk_promql_source *source, const sk_counter_move *step, sk_meter_use *use)
+{
+    if (!is_long(step) || !source->reception || difference_of(step) == 0 || use->doubt.reason) return;
+    double first = scale_at(source, step->before.time);
+    for (int64_t time = step->before.time; time < step->after.time;) {
+        double scale = 1;
+        int64_t end = source->reception(source, time, &scale).end;
+        if (scale != first) {
+            use->doubt = (sk_doubt){SK_DOUBT_UNSETTLED, time, step->before.value, step->after.value, 0};
+            return;
+        }
+        time = end;
+    }
+}
+
 // ---- A declared limit ----
 
 // Whether the step's reading on this side lies far from both of its neighbours, which agree.
@@ -204,6 +238,25 @@ static bool is_misread(const sk_neighbours *all, size_t index, double far, doubl
 static double limit_of(const sk_meter_judge *judge, const sk_counter_move *step)
 {
     return judge->terms->most * hours_of(ms_of(step));
+}
+
+// Whether the meter also rises beyond its limit right before or after the step, and by about as much. No misreading does
+// that, and no exchange. Among buckets it takes two neighbours to cover an hour.
+static bool goes_on(const sk_meter_judge *judge, double amount)
+{
+    for (size_t index = 0; index < SK_SIDES; index++) {
+        const sk_neighbour_side *side = &judge->neighbours.sides[index];
+        double sign = index == SK_SIDE_AFTER ? 1 : -1, ms = 0;
+        for (size_t at = 1; at < side->count && at < 3; at++) {
+            if (side->readings[at] == 0 || sign * (side->readings[at] - side->readings[at - 1]) < 0) break;
+            double rise = sign * (side->readings[at] - side->readings[0]);
+            ms += (double)side->intervals_ms[at];
+            if (rise > judge->terms->most * hours_of(ms) && rise < amount * GOES_ON_TIMES &&
+                amount < rise * GOES_ON_TIMES)
+                return true;
+        }
+    }
+    return false;
 }
 
 static double apply_limit(const sk_meter_judge *judge, const sk_counter_move *step, sk_meter_use *use)
@@ -225,8 +278,9 @@ static double apply_limit(const sk_meter_judge *judge, const sk_counter_move *st
         if (judge->booked.is_guess) doubt(use, step, SK_DOUBT_RESTART, 0);
         return amount;
     }
-    doubt_speed(judge, use, step, SK_DOUBT_DISCARDED, amount);
-    return 0;
+    bool counts = step->before.value != 0 && is_plain(judge, step) && goes_on(judge, amount);
+    doubt_speed(judge, use, step, counts ? SK_DOUBT_JUMP : SK_DOUBT_DISCARDED, amount);
+    return counts ? amount : 0;
 }
 
 // ---- Speed ----
@@ -278,9 +332,48 @@ static bool is_usual(const sk_meter_judge *judge, const sk_counter_move *step, d
     return fabs(amount) <= LONE_STEP_MAX || fabs(amount) * SK_COUNTER_GROWTH_MAX <= fabs(step->after.value);
 }
 
-// Runs take a rise as it is, so it must not be large enough for a register that wraps backwards.
+static bool may_hide_restart(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    return judge->terms->zeros_restart && is_long(step) && !step->over_zero && step->before.value > 0 &&
+           step->after.value >= 0.9 * step->before.value && !is_exchanged(judge->terms, step);
+}
+
+// Whether the meter has been back at over half of its reading when it was first read after a restart. Then a rise may
+// hide one too.
+static bool restarts_unseen(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    for (size_t index = 0; index < SK_SIDES; index++) {
+        const sk_neighbour_side *side = &judge->neighbours.sides[index];
+        for (size_t at = 1; at < side->count && at < RESTARTS_SEARCHED; at++) {
+            double from = side->readings[at - index], to = side->readings[at - !index];
+            if (to < from && to > from / 2 && side->intervals_ms[at] > SK_METER_LONG_STEP_MS) return true;
+        }
+    }
+    return difference_of(step) < 0;
+}
+
+// Whether the step counts as a wrap, although nothing shows that the register came near its top.
+static bool may_not_wrap(const sk_meter_judge *judge, const sk_counter_move *step)
+{
+    const sk_meter_terms *terms = judge->terms;
+    double amount;
+    if (terms->falls != SK_FALLS_WRAP || is_exchanged(terms, step) || (step->bucket && step->bucket->missing))
+        return false;
+    if (step->before.value == 0 || !book_wrap(terms->wrap, step, &amount) || amount <= difference_of(step))
+        return false;
+    // A meter that shows zero has come to its top before, however long the zeros last.
+    const sk_neighbour_side *side = &judge->neighbours.sides[SK_SIDE_BEFORE];
+    sk_counter_move climb = *step;
+    if (step->over_zero && side->count > 1) climb.after.time = climb.before.time + side->intervals_ms[1];
+    double rest = terms->wrap - (step->bucket ? step->bucket->max : step->before.value);
+    testimony said = hear(judge, &climb, fmax(rest, 0) * TIMES_AS_FAST / WRAP_STEPS);
+    return !said.agreeing && (said.heard || rest > terms->wrap / 100);
+}
+
+// Runs take a rise as it is, so it must not be large enough for a register that wraps backwards, or hide a restart.
 static void remember_usual(sk_meter_judge *judge, const sk_counter_move *step, double usual)
 {
+    if (may_hide_restart(judge, step)) usual = 0;
     if (judge->terms->falls == SK_FALLS_WRAP && usual > judge->terms->wrap / 2) usual = judge->terms->wrap / 2;
     judge->usual[step->among_buckets] = usual;
 }
@@ -359,8 +452,10 @@ static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk
     sk_counter_use *booked = &judge->booked;
     if (is_exchanged(terms, step)) {
         *booked = (sk_counter_use){book_exchanges(terms, source, step, use), false};
+        if (step->zeros_last && step->after.value != 0) doubt(use, step, SK_DOUBT_ZEROS, 0);
     } else {
         *booked = book(terms, step);
+        if (!judge->is_quiet) doubt_scale(source, step, use);
         doubt_zeros(judge, step, use);
         double wrap = terms->falls == SK_FALLS_NET ? 0 : likely_wrap(judge, step);
         if (wrap != 0) doubt(use, step, SK_DOUBT_WRAP, wrap);
@@ -368,7 +463,9 @@ static bool begin_step(sk_meter_judge *judge, sk_promql_source *source, const sk
     if (terms->most != 0 || judge->is_quiet)
         remember_usual(judge, step, judge->is_quiet ? fabs(step->after.value) : terms->most);
     double size = terms->most != 0 ? fmax(fabs(booked->amount), fabs(difference_of(step))) : fabs(booked->amount);
-    if (judge->is_quiet || (!booked->is_guess && size <= judge->usual[step->among_buckets])) return false;
+    bool needs_neighbours =
+        booked->is_guess || may_hide_restart(judge, step) || (terms->falls == SK_FALLS_WRAP && !is_plain(judge, step));
+    if (judge->is_quiet || (!needs_neighbours && size <= judge->usual[step->among_buckets])) return false;
     if (!source->is_time_guessed || !source->is_time_guessed(source, step->before.time, step->after.time)) return true;
     if (booked->is_guess) doubt(use, step, SK_DOUBT_RESTART, 0);
     return false;
@@ -381,8 +478,18 @@ bool sk_meter_judge_step(sk_meter_judge *judge, sk_sample_cursor *cursor, const 
     {
         if (!begin_step(judge, cursor->evaluation->source, step, use)) break;
         sk_neighbours_glance(&judge->neighbours, cursor, step->before, step->after);
+        if (may_hide_restart(judge, step)) {
+            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, RESTARTS_SEARCHED));
+            if (restarts_unseen(judge, step)) doubt(use, step, SK_DOUBT_UNSEEN, 0);
+        }
+        if (may_not_wrap(judge, step))
+            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, SK_NEIGHBOURS_MAX));
+        if (may_not_wrap(judge, step)) {
+            judge->booked = (sk_counter_use){book_without_wrap(judge->terms, step).amount, true};
+            doubt(use, step, SK_DOUBT_RESTART, 0);
+        }
         if (judge->terms->most != 0) {
-            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, 2));
+            SK_AWAIT(judge->line, sk_neighbours_read(&judge->neighbours, cursor, 3));
             judge->booked.amount = apply_limit(judge, step, use);
             break;
         }

@@ -1,9 +1,11 @@
 // What a meter's step counts, and whether that is in doubt. A *step* leads from one reading to the next that is not zero,
-// or through a downsampled bucket. The first of these rules that applies decides:
+// or to the zero at which a recorded new meter begins, or through a downsampled bucket. The first of these rules that applies decides:
 //
 //   1. A recorded exchange counts only what its readings show.
-//   2. A step beyond a declared limit counts nothing. A single wrong reading is passed over.
-//   3. Any other counts as the meter's falls are declared, or else as sk_counter_step takes them.
+//   2. A step beyond a declared limit counts nothing. A single wrong reading is passed over. But a rise that
+//      goes on in the next or the previous step is use, as from a burst pipe.
+//   3. Any other counts as the meter's falls are declared, or else as sk_counter_step takes them. A register wraps only
+//      from near its top.
 //
 // Without a limit, a step that is far faster than its neighbours is doubted. It still counts, since a wallbox that starts
 // to charge looks like an exchange. So is a fall that nobody has declared, unless the meter was watched as it restarted.
@@ -58,6 +60,9 @@ static inline int64_t sk_meter_next_exchange(const sk_meter_terms *terms, int64_
     }
     return INT64_MAX;
 }
+
+// Whether the last exchange after the time `read`, and up to `time`, was for a meter that begins at zero.
+bool sk_meter_begins_at_zero(const sk_meter_terms *terms, int64_t read, int64_t time);
 
 // Whether zeros that fill this time are more than those of a meter that starts up. It is read at about this interval.
 bool sk_meter_zeros_last(int64_t ms, int64_t interval_ms);

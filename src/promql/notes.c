@@ -96,6 +96,7 @@ static void explain_guess(unsigned fields, sk_buffer *out)
         {SK_ROLLUP_SAMPLES, "samples come unevenly but count alike; a subquery such as [1d:1m] weighs them by time"},
         {SK_ROLLUP_TIMES, "hours and dates are in UTC; hour(vector(time() + 3600)) is one hour east of it"},
         {SK_GUESS_FAR_EDGE, "the meter was not read near the edge of a period, so some use counts for a later one"},
+        {SK_GUESS_CHANGED, "the value at the period's start counts, but it has changed within the period"},
         {SK_GUESS_RESUMED, "a value has not been reported again since its device or the site was away"},
         {SK_GUESS_CLOCK, "the site was not sure of the time after a power cut"},
     };

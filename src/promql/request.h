@@ -36,7 +36,7 @@ typedef struct sk_promql_request {
     int64_t start, end;
     int64_t step_ms; // 0: an instant query, at `end`
     // In place of those three: a step at each of these times but the first. They ascend. Every range that is not within a
-    // subquery then reaches back to the edge before.
+    // subquery then reaches back to the edge before, and a selector without a range is read at that edge.
     const int64_t *edges;
     size_t edge_count;
     int64_t lookback_ms; // 0: as the source says for each series

@@ -38,7 +38,7 @@ typedef struct selector_state {
     // that need it.
     bool holds, walks, has_presence, has_range;
     bool has_values; // and at most a second pass is left, which is one of these
-    bool seeks_gaps, checks_spacing;
+    bool seeks_gaps, checks_spacing, seeks_changes;
     size_t second_step;
     sk_uneven_pass uneven;
     sk_sample_hold *hold;
@@ -61,10 +61,16 @@ int64_t sk_select_end(const sk_evaluation *evaluation, const sk_expr *expr, int6
            expr->offset_ms;
 }
 
+// A period is named by its start, so that is when a price or a reading is meant.
+static inline bool reads_starts(const selector_state *self)
+{
+    return self->base.steps.edges && !self->base.expr->range_ms;
+}
+
 static inline int64_t end_of(const selector_state *self, size_t step)
 {
     const sk_expr *expr = self->base.expr;
-    int64_t time = sk_step_time(&self->base.steps, step);
+    int64_t time = reads_starts(self) ? self->base.steps.edges[step] : sk_step_time(&self->base.steps, step);
     return expr->at == SK_AT_STEP ? time - expr->offset_ms : sk_select_end(self->base.evaluation, expr, time);
 }
 
@@ -258,6 +264,8 @@ static void open_series(selector_state *self, const sk_promql_stored *series)
     }
     self->checks_spacing = is_for_sensors(evaluation, series) && sk_uneven_matters(self->function);
     if (self->checks_spacing) sk_uneven_begin(&self->uneven);
+    self->seeks_changes = reads_starts(self) && self->base.expr->at == SK_AT_STEP && !series->is_counter &&
+                          self->function == SK_FN_LAST_OVER_TIME;
     self->second_step = 0;
     if (self->seeks_gaps) sk_sample_walk_begin(&self->walk, start_of(self, 0));
 }
@@ -587,12 +595,29 @@ static bool check_spacing(selector_state *self)
     return true;
 }
 
+// One value stands for a whole period, which is true only if it lasts.
+static bool note_changes(selector_state *self)
+{
+    for (; self->seeks_changes && self->second_step < self->base.steps.count; self->second_step++) {
+        int64_t start = end_of(self, self->second_step), end = end_of(self, self->second_step + 1) - 1;
+        double value = self->base.out[self->second_step];
+        if (self->reached < start) self->reached = start;
+        for (bool differs = false; !differs && self->reached < end;) {
+            sk_points points;
+            if (!sk_sample_cursor_take(&self->cursor, &self->reached, end, &points)) return false;
+            for (size_t i = 0; i < points.count; i++) differs |= points.samples[i].value != value;
+            if (differs) sk_evaluation_note_guess(self->base.evaluation, SK_GUESS_CHANGED, start, end + 1);
+        }
+    }
+    return true;
+}
+
 static bool compute(sk_promql_operator *base, size_t row)
 {
     selector_state *self = (selector_state *)base;
     if (!open_row(self, row)) return false;
     if (!self->has_values) self->has_values = take_values(self);
-    if (!self->has_values || !note_gaps(self) || !check_spacing(self)) return false;
+    if (!self->has_values || !note_gaps(self) || !check_spacing(self) || !note_changes(self)) return false;
     close_row(self, row);
     return true;
 }

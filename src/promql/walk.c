@@ -3,8 +3,9 @@
 #include "base/assert.h"
 
 enum { STEP_WORK = 4, HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
-// An edge is far from its reading if that is older than a day, and than this part of the window.
-enum { FAR_EDGE_PART = 16 };
+// An edge is far from its reading if that is older than a day and than the small part of the window. In a window of an hour
+// or more, the large part is enough.
+enum { SMALL_PART = 16, LARGE_PART = 4 };
 enum { ZEROS_SEARCHED_DAYS = 32 }; // for a reading that shows them to be false
 
 static int64_t earlier(int64_t a, int64_t b)
@@ -165,6 +166,16 @@ static bool is_judged(const sk_sample_walk *walk)
     return walk->setup.function == SK_FN_INCREASE || walk->setup.function == SK_FN_RATE;
 }
 
+// Whether these zeros are a reading, since a new meter was recorded to begin so. Before a recall: whether they may be.
+static bool shows_new_meter(const sk_sample_walk *walk, const sk_rollup *piece)
+{
+    if (!is_judged(walk) || !piece->count || !sk_rollup_has(piece, SK_ROLLUP_RISE) || piece->tail.value != 0)
+        return false;
+    return (walk->must_recall || walk->counter.reading != 0) &&
+           sk_meter_begins_at_zero(walk->judge.terms, walk->must_recall ? INT64_MIN : walk->reading_time,
+                                   piece->last.time);
+}
+
 // From the last reading to the head of the piece. False: that is the very first, or has been entered already.
 static bool find_entry(sk_sample_walk *walk)
 {
@@ -207,7 +218,7 @@ static inline bool judge_at_once(sk_sample_walk *walk, size_t at)
     if (block->closes || walk->must_recall || walk->counter.is_zero || walk->judge.terms->exchange_count) return false;
     double before = walk->counter.reading, difference = block->samples[at].value - before;
     if (!(before > 0 && difference > -before / 16 && fabs(difference) <= walk->judge.usual[0])) return false;
-    if (difference < 0 && block->samples[at].time - walk->reading_time > SK_METER_LONG_STEP_MS) return false;
+    if (block->samples[at].time - walk->reading_time > SK_METER_LONG_STEP_MS) return false;
     walk->piece.last = block->samples[at];
     walk->use.amount = difference;
     walk->use.doubt.reason = SK_DOUBT_NONE;
@@ -236,6 +247,8 @@ static void read_meter(sk_sample_walk *walk, const sk_rollup *piece, int64_t end
     sk_promql_sample reading;
     bool has_reading = find_reading(walk, piece, &reading);
     SK_ASSERT(!has_reading || !walk->must_recall);
+    if (!walk->must_recall && shows_new_meter(walk, piece))
+        has_reading = true, reading = piece->last, counter.reading = 0;
     int64_t start = later_of(walk->reached, piece->first.time), length = piece->last.time - piece->first.time;
     int64_t since = walk->counter.has_begun ? walk->reading_time : piece->first.time;
     sk_meter_use use = use_of(walk, piece, &counter);
@@ -277,9 +290,12 @@ static bool recall(sk_sample_walk *walk, int64_t earliest)
             walk->recall_at = piece.first.time - 1;
             walk->counter.is_zero |= piece.count && piece.last.value == 0;
             if (find_reading(walk, &piece, &reading)) {
+                walk->must_recall = false;
+                if (walk->counter.has_begun && is_judged(walk) &&
+                    sk_meter_begins_at_zero(walk->judge.terms, reading.time, walk->reading_time))
+                    break;
                 walk->counter = (sk_counter_state){reading.value, true, walk->counter.is_zero};
                 walk->reading_time = reading.time;
-                walk->must_recall = false;
             } else if (piece.count && sk_rollup_has(&piece, fields_of_reading(walk)) && !walk->counter.has_begun) {
                 walk->counter.has_begun = true;
                 walk->reading_time = piece.last.time;
@@ -509,7 +525,14 @@ static bool can_run(const sk_sample_walk *walk)
     if (sk_sample_hold_is_lost(walk->setup.hold, last->time) || sk_sample_cursor_cut(walk->setup.cursor, walk->reached))
         return false;
     if (!sk_sample_walk_is_for_meters(walk->setup.function)) return true;
+    bool is_long = sk_sample_cursor_ahead(walk->setup.cursor).time - last->time > SK_METER_LONG_STEP_MS;
+    if (is_long && is_judged(walk) && !sk_sample_cursor_closes(walk->setup.cursor, walk->setup.cursor->at))
+        return false;
     bool is_skipped = last->value == 0 && walk->setup.function != SK_FN_DELTA;
+    if (is_skipped && walk->judge.terms->exchange_count) {
+        sk_rollup zero = sk_rollup_of(*last);
+        if (shows_new_meter(walk, &zero)) return false;
+    }
     return walk->counter.has_begun && (is_skipped || (!walk->must_recall && walk->reading_time == last->time));
 }
 
@@ -712,7 +735,9 @@ static void step(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 
     if (of_meter && (is_inside || arrives) && walk->piece.last.time != point.time && !judge_at_once(walk, cursor->at)) {
         sk_rollup piece = piece_at(&cursor->block, cursor->at);
-        if (find_reading(walk, &piece, &(sk_promql_sample){0}) && (walk->must_recall || is_judged(walk))) {
+        bool is_new = shows_new_meter(walk, &piece);
+        if (is_new) piece.head = piece.tail = piece.last;
+        if ((is_new || find_reading(walk, &piece, &(sk_promql_sample){0})) && (walk->must_recall || is_judged(walk))) {
             walk->task = walk->must_recall ? SK_WALK_RECALLS : SK_WALK_JUDGES;
             if (!walk->must_recall) walk->piece = piece;
             return;
@@ -736,7 +761,10 @@ static void step(sk_sample_walk *walk, int64_t end, sk_window_summary *pane)
 
 static void note_if_far(const sk_sample_walk *walk, int64_t read, int64_t edge)
 {
-    if (read == INT64_MIN || edge - read <= DAY_MS || edge - read <= walk->setup.range_ms / FAR_EDGE_PART) return;
+    int64_t range_ms = walk->setup.range_ms;
+    int64_t near_ms =
+        range_ms < HOUR_MS ? DAY_MS : later_of(range_ms / SMALL_PART, earlier(range_ms / LARGE_PART, DAY_MS));
+    if (read == INT64_MIN || edge - read <= near_ms) return;
     if (walk->gap_end <= read && walk->setup.hold->pace.declared_ms != SK_HOLD_CHANGE && edge < present_of(walk))
         sk_evaluation_note_guess(walk->setup.hold->evaluation, SK_GUESS_FAR_EDGE, read, edge + 1);
 }

@@ -143,6 +143,16 @@ def bills(site):
     for end in "2025-03-31T23:59:59", "2025-04-01":
         expect(export("--from", "2025-02-01", "--to", end)[1:], ["2025-02-01T00:00:00Z,1.76", "2025-03-01T00:00:00Z,3"])
     expect(say("query", "sum(increase(heat[1d])) * 0.1", "--during", "2025-03", "--tz", "UTC")[1:], ['"{}",2025-03-01T00:00:00Z,0.3'])
+    for date, price in ((2025, 1, 1), 1), ((2025, 2, 9), 1), ((2025, 3, 1), 2), ((2025, 3, 9), 3):
+        site.call(1, "TS.ADD", "price", calendar.timegm((*date, 0, 0, 0)) * 1000, price, "HOLD", "change")
+    costs = say("query", "increase(heat[1d]) * on() price", "--by", "month", "--from", "2025-02-01", "--to", "2025-04-01", "--tz", "UTC")
+    expect(costs[1], '"{}",2025-02-01T00:00:00Z,1.76,')
+    check(costs[2].startswith('"{}",2025-03-01T00:00:00Z,6,') and "changed within the period" in costs[2], costs)
+    for flat, hours in ("a", range(25)), ("b", range(3)):
+        site.pipeline(1, [("TS.ADD", f"share{{flat={flat}}}", hour * 60 * MINUTE, 10 + hour, "HOLD", "2h", "LABELS", "__name__", "share", "flat", flat)
+                          for hour in hours])
+    for expression, is_noted in ("increase(share[1d]) / scalar(sum(increase(share[1d])))", True), ("increase(share[1d]) * 2", False):
+        expect("gap in" in say("query", expression, "--during", "1970-01-01", "--tz", "UTC")[1], is_noted)
     rows = list(map(json.loads, export("--during", "2025", "--json")))
     asked = json.loads("".join(say("query", "increase(heat[1d])", "--by", "month", "--during", "2025", "--tz", "UTC", "--json")))
     expect(asked[0]["samples"][:len(rows)], [[row["time"], row["value"]] for row in rows])

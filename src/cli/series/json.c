@@ -5,6 +5,7 @@
 
 #include "cli/series/periods.h"
 #include "kit/output.h"
+#include "promql/labels.h"
 
 json_t *sk_series_json_value(double value)
 {
@@ -50,23 +51,41 @@ static bool labels_agree(const sk_resp_value *some, const sk_resp_value *others)
     return true;
 }
 
-bool sk_series_note_is_about(const sk_resp_value *note, const sk_resp_value *entry)
+void sk_series_read_labels(sk_buffer *set, const sk_resp_value *pairs)
 {
-    return labels_agree(sk_resp_item(note, 4), sk_resp_item(entry, 0));
+    for (size_t i = 0; i < pairs->count; i++) {
+        sk_slice texts[] = {sk_resp_item(&pairs->items[i], 0)->text, sk_resp_item(&pairs->items[i], 1)->text};
+        if (!texts[0].size || !texts[1].size || memchr(texts[0].data, 0, texts[0].size) ||
+            memchr(texts[1].data, 0, texts[1].size))
+            continue;
+        sk_label_set_put(set, texts[0], texts[1]);
+    }
 }
 
-void sk_series_json_print_result(const sk_resp_value *result, const sk_resp_value *notes, const uint64_t *edges,
-                                 size_t count)
+bool sk_series_note_is_about(const sk_shared_series *shared, const sk_resp_value *note, const sk_resp_value *entry)
+{
+    if (labels_agree(sk_resp_item(note, 4), sk_resp_item(entry, 0))) return true;
+    sk_buffer set = {0};
+    sk_series_read_labels(&set, sk_resp_item(note, 4));
+    bool is_shared = sk_shared_series_has(shared, sk_buffer_slice(&set));
+    sk_buffer_deinit(&set);
+    return is_shared;
+}
+
+void sk_series_json_print_result(sk_slice expression, const sk_resp_value *result, const sk_resp_value *notes,
+                                 const uint64_t *edges, size_t count)
 {
     if (result->type == SK_RESP_BULK) {
         sk_output_json_line("o", sk_output_bytes(result->text));
         return;
     }
+    sk_shared_series shared;
+    sk_shared_series_init(&shared, expression);
     putchar('[');
     for (size_t i = 0; i < result->count; i++) {
         json_t *series = series_json(&result->items[i], edges, count);
         for (size_t k = 0; k < notes->count; k++) {
-            if (sk_series_note_is_about(&notes->items[k], &result->items[i]))
+            if (sk_series_note_is_about(&shared, &notes->items[k], &result->items[i]))
                 sk_series_json_add_note(series, &notes->items[k]);
         }
         fputs(i ? ",\n  " : "\n  ", stdout);
@@ -74,4 +93,5 @@ void sk_series_json_print_result(const sk_resp_value *result, const sk_resp_valu
         json_decref(series);
     }
     puts(result->count ? "\n]" : "]");
+    sk_shared_series_deinit(&shared);
 }

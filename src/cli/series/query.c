@@ -23,13 +23,7 @@ enum { PERIODS_MAX = 11000 }; // as the node allows
 static void append_labels(sk_buffer *out, const sk_resp_value *pairs)
 {
     sk_buffer set = {0};
-    for (size_t i = 0; i < pairs->count; i++) {
-        sk_slice texts[] = {sk_resp_item(&pairs->items[i], 0)->text, sk_resp_item(&pairs->items[i], 1)->text};
-        if (!texts[0].size || !texts[1].size || memchr(texts[0].data, 0, texts[0].size) ||
-            memchr(texts[1].data, 0, texts[1].size))
-            continue;
-        sk_label_set_put(&set, texts[0], texts[1]);
-    }
+    sk_series_read_labels(&set, pairs);
     sk_label_set_spell(out, sk_buffer_slice(&set));
     sk_buffer_deinit(&set);
 }
@@ -161,8 +155,8 @@ static int ask(sk_series_session *session, size_t argc, sk_slice *argv, const sk
 // ---- Periods ----
 
 // The node names a period by its end, and a row does by its start.
-static void add_periods(sk_series_sheet *sheet, const sk_resp_value *entry, const sk_resp_value *notes,
-                        const uint64_t *edges, size_t count)
+static void add_periods(sk_series_sheet *sheet, const sk_shared_series *shared, const sk_resp_value *entry,
+                        const sk_resp_value *notes, const uint64_t *edges, size_t count)
 {
     const sk_resp_value *rows = sk_resp_item(entry, 1);
     sk_buffer labels = {0}, about = {0};
@@ -178,7 +172,7 @@ static void add_periods(sk_series_sheet *sheet, const sk_resp_value *entry, cons
         for (size_t k = 0; k < notes->count; k++) {
             const sk_resp_value *note = &notes->items[k];
             if (!sk_series_note_concerns(note, (sk_window){edges[i], edges[i + 1]}) ||
-                !sk_series_note_is_about(note, entry))
+                !sk_series_note_is_about(shared, note, entry))
                 continue;
             sk_buffer_clear(&about);
             if (sk_resp_item(note, 4)->count) append_labels(&about, sk_resp_item(note, 4));
@@ -194,10 +188,11 @@ static int ask_for_periods(sk_series_session *session, const uint64_t *edges, si
 {
     sk_arena arena = {0};
     char text[SK_TIME_TEXT_MAX];
+    sk_slice expression = sk_slice_text(session->arguments->list[1]);
     sk_slice *argv = sk_alloc((count + WORDS_MAX) * sizeof *argv);
     size_t argc = 0;
     argv[argc++] = sk_slice_text("TS.QUERY");
-    argv[argc++] = sk_slice_text(session->arguments->list[1]);
+    argv[argc++] = expression;
     argv[argc++] = sk_slice_text("EDGES");
     for (size_t i = 0; i <= count; i++) argv[argc++] = sk_arena_copy(&arena, sk_series_number(text, edges[i]));
     const sk_resp_value *reply = NULL, *notes;
@@ -206,14 +201,17 @@ static int ask_for_periods(sk_series_session *session, const uint64_t *edges, si
     sk_arena_deinit(&arena);
     if (code || !reply) return code;
     if (sk_output_wants_json(session->arguments)) {
-        sk_series_json_print_result(reply, notes, edges, count);
+        sk_series_json_print_result(expression, reply, notes, edges, count);
     } else {
         sk_series_sheet sheet = {0};
+        sk_shared_series shared;
+        sk_shared_series_init(&shared, expression);
         sk_buffer_append_text(&sheet.cells, "series,time,value");
         sk_series_sheet_end_row(&sheet);
-        for (size_t i = 0; i < reply->count; i++) add_periods(&sheet, &reply->items[i], notes, edges, count);
+        for (size_t i = 0; i < reply->count; i++) add_periods(&sheet, &shared, &reply->items[i], notes, edges, count);
         sk_series_sheet_print(&sheet);
         sk_series_sheet_deinit(&sheet);
+        sk_shared_series_deinit(&shared);
     }
     sk_series_print_notes(notes);
     return 0;
@@ -267,7 +265,7 @@ int sk_series_evaluate(sk_series_session *session)
     const sk_resp_value *reply = NULL, *notes;
     if ((code = ask(session, argc, argv, &reply, &notes)) || !reply) return code;
     if (sk_output_wants_json(arguments) && !as_csv) {
-        sk_series_json_print_result(reply, notes, NULL, 0);
+        sk_series_json_print_result(argv[1], reply, notes, NULL, 0);
         if (reply->type != SK_RESP_BULK && !reply->count) code = SK_EXIT_FAILED;
     } else if (reply->type == SK_RESP_BULK) {
         sk_buffer line = {0};
