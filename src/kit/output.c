@@ -9,7 +9,7 @@
 #include "kit/duration.h"
 #include "kit/terminal.h"
 
-enum { COLUMNS_MAX = 16, WIDTH_MAX = 40 }; // a wider cell pushes the rest of its row aside
+enum { COLUMNS_MAX = 16, WIDTH_MAX = 40, NAME_WIDTH_MAX = 72 }; // a wider cell pushes the rest of its row aside
 enum { SHORT_DIGITS = 15 };
 
 // ---- JSON ----
@@ -107,7 +107,7 @@ void sk_output_table(json_t *rows)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         for (size_t k = 0; k < COLUMNS_MAX; k++) {
             size_t width = width_of(cell_of(json_array_get(rows, i), k));
-            if (width > widths[k] && width <= WIDTH_MAX) widths[k] = width;
+            if (width > widths[k] && width <= (k ? WIDTH_MAX : NAME_WIDTH_MAX)) widths[k] = width;
         }
     }
     for (size_t i = 0; i < json_array_size(rows); i++) {
