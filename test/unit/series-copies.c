@@ -47,11 +47,43 @@ static void a_copy_of_a_state_outlasts_its_retention(void **state)
     assert_string_equal(say("EXISTS %s", keys[1]), ":1\r\n");
 }
 
+static const char *claim(const char *token)
+{
+    sk_buffer labels = {0};
+    sk_labels_add(&labels, sk_slice_text("site"), sk_slice_text("north"));
+    sk_labels_add(&labels, sk_slice_text(SK_COPY_LABEL), sk_slice_text(token));
+    const char *reply =
+        ingest("claim", (sk_batch_head){.labels = sk_buffer_slice(&labels), .is_copy = true}, 0, 0, 0, 0, 0);
+    sk_buffer_deinit(&labels);
+    return reply;
+}
+
+static bool last_event_has(const char *word)
+{
+    return strstr(say("XREVRANGE alarms + - COUNT 1"), word);
+}
+
+static void copies_end_while_their_site_is_overdue(void **state)
+{
+    MUST("TS.ADD leak * 0 HOLD change LABELS __name__ leak device pump site north " SK_COPY_LABEL " yes");
+    MUST("RULE CREATE plain WHEN leak==1");
+    MUST("RULE CREATE query WHEN leak+0==1");
+    for (int i = 0; i < 12; i++, wait_ms(5 * MINUTE)) assert_string_equal(claim("first"), "*1\r\n:0\r\n");
+    assert_string_equal(say("EXISTS alarms"), ":0\r\n");
+    for (int i = 0; i < 3; i++, wait_ms(5 * MINUTE)) assert_non_null(strstr(claim("second"), "OTHERSITE"));
+    assert_true(last_event_has("firing"));
+    assert_string_equal(claim("first"), "*1\r\n:0\r\n");
+    wait_ms(MINUTE);
+    assert_true(last_event_has("resolved"));
+    assert_string_equal(say("XLEN alarms"), ":4\r\n");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_open, site_close)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(copies_do_not_use_the_devices_share),
-                                       TEST(a_copy_of_a_state_outlasts_its_retention)};
+                                       TEST(a_copy_of_a_state_outlasts_its_retention),
+                                       TEST(copies_end_while_their_site_is_overdue)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

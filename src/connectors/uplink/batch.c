@@ -114,17 +114,29 @@ static uint64_t take_marks(batch_reading *reading, int count)
     return sk_number_parse(digits, &number) ? (uint64_t)number : 0;
 }
 
-static const sk_resp_value *with_site(sk_uplink_batch *batch, const sk_resp_value *labels)
+static void add_label(sk_resp_value *labels, sk_slice name, sk_slice value)
 {
-    if (!batch->site) return labels;
-    for (size_t i = 0; i < labels->count; i += 2) {
-        if (sk_slice_equal(labels->items[i].text, sk_slice_text("site"))) return labels;
-    }
+    labels->items[labels->count++] = (sk_resp_value){.type = SK_RESP_BULK, .text = name};
+    labels->items[labels->count++] = (sk_resp_value){.type = SK_RESP_BULK, .text = value};
+}
+
+// A copy keeps the name of the site that it is from. Another series' own label `site` is renamed, as Prometheus does.
+static const sk_resp_value *with_site(sk_uplink_batch *batch, const sk_resp_value *labels, const sk_resp_value *meaning)
+{
+    if (!batch->site || sk_uplink_means_copy(meaning) || labels->count % 2) return labels;
+    const sk_slice label = sk_slice_text("site"), renamed = sk_slice_text("exported_site");
     sk_resp_value *all = sk_arena_take(&batch->arena, (labels->count + 3) * sizeof *all);
     *all = (sk_resp_value){.type = SK_RESP_ARRAY, .items = all + 1};
-    for (size_t i = 0; i < labels->count; i++) all->items[all->count++] = labels->items[i];
-    all->items[all->count++] = (sk_resp_value){.type = SK_RESP_BULK, .text = sk_slice_text("site")};
-    all->items[all->count++] = (sk_resp_value){.type = SK_RESP_BULK, .text = sk_slice_text(batch->site)};
+    sk_slice own = {0};
+    bool may_rename = true;
+    for (const sk_resp_value *pair = labels->items; pair && pair < labels->items + labels->count; pair += 2) {
+        may_rename &= !sk_slice_equal(pair[0].text, renamed);
+        if (sk_slice_equal(pair[0].text, label)) own = pair[1].text;
+        else add_label(all, pair[0].text, pair[1].text);
+    }
+    if (own.size && !sk_slice_equal(own, sk_slice_text(batch->site)))
+        add_label(all, may_rename ? renamed : sk_slice_text("exported_exported_site"), own);
+    add_label(all, label, sk_slice_text(batch->site));
     return all;
 }
 
@@ -132,7 +144,7 @@ static const sk_resp_value *with_site(sk_uplink_batch *batch, const sk_resp_valu
 static bool add_series(batch_reading *reading, const sk_resp_value *series)
 {
     sk_uplink_record record = {.key = whole_key(reading, sk_resp_item(series, 0)->text),
-                               .fields = with_site(reading->batch, sk_resp_item(series, 1)),
+                               .fields = with_site(reading->batch, sk_resp_item(series, 1), sk_resp_item(series, 3)),
                                .meaning = sk_resp_item(series, 3),
                                .series = reading->batch->series_count++};
     // A sample that is changed, and changed back, must not look like a repeat. Each change gives its series' row another

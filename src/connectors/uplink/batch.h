@@ -25,9 +25,15 @@ static inline bool sk_uplink_record_settled(const sk_uplink_record *record)
     return record->confirmed || record->refusal;
 }
 
+// Whether another site has sent the series to this one.
+static inline bool sk_uplink_means_copy(const sk_resp_value *meaning)
+{
+    return sk_resp_field(meaning, "copy")->integer;
+}
+
 // It borrows from the reply.
 typedef struct sk_uplink_batch {
-    const char *site; // NULL, or the label `site` for series that have none. Reading keeps it
+    const char *site; // NULL, or the label `site` for this site's own series. Reading keeps it
     bool series;
     sk_slice cursor;
     sk_uplink_record *records;

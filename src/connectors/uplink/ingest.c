@@ -3,7 +3,9 @@
 #include "site/series/format/account.h"
 #include "site/series/format/batch.h"
 #include "site/series/format/description.h"
-#include "site/series/format/labels.h"
+#include "site/series/format/origin.h"
+
+#define CLAIM_METRIC "skein_site"
 
 bool sk_ingest_is_word(const sk_uplink_record *record)
 {
@@ -12,14 +14,18 @@ bool sk_ingest_is_word(const sk_uplink_record *record)
 }
 
 // All is given as the writer's, so that the receiver's owner has the last word.
-static void write_description(sk_buffer *out, const sk_resp_value *meaning)
+static void write_description(sk_buffer *out, const sk_resp_value *meaning, enum sk_ingest_form form)
 {
     const sk_resp_value *list = sk_resp_field(meaning, "words");
     sk_buffer words = {0};
     for (size_t i = SK_STATE_WORD_FIRST; i < list->count; i++) sk_write_sized(&words, list->items[i].text);
     sk_description description = {.words = sk_buffer_slice(&words)};
-    for (enum sk_description_field field = 0; field < SK_BASIC_FIELDS; field++)
-        description.given[field][SK_AUTHOR_WRITER] = sk_resp_field(meaning, sk_description_field_name(field))->text;
+    for (enum sk_description_field field = 0; field < SK_DESCRIPTION_FIELDS; field++) {
+        sk_slice text = sk_resp_field(meaning, sk_description_field_name(field))->text;
+        if (form == SK_INGEST_COPY || field < SK_BASIC_FIELDS) description.given[field][SK_AUTHOR_WRITER] = text;
+        else if (text.size && (field == SK_FIELD_OFFSET || field == SK_FIELD_SCALE))
+            description.given[SK_FIELD_UNIT][SK_AUTHOR_WRITER] = (sk_slice){0}; // It is that of the corrected number.
+    }
     sk_description_write(out, &description);
     sk_buffer_deinit(&words);
 }
@@ -44,7 +50,7 @@ void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, cons
     sk_slice writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""));
     sk_buffer labels = {0}, description = {0};
     write_labels(&labels, record, with_place);
-    write_description(&description, record->meaning);
+    write_description(&description, record->meaning, form);
     sk_buffer_clear(out);
     sk_batch_begin(out, &(sk_batch_head){.labels = sk_buffer_slice(&labels),
                                          .description = sk_buffer_slice(&description),
@@ -54,8 +60,34 @@ void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, cons
     sk_buffer_deinit(&description);
 }
 
-void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login)
+void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form)
 {
-    sk_ingest_write_series(out, record, login, SK_INGEST_DESCRIBED, false);
+    sk_ingest_write_series(out, record, login, form, false);
     sk_batch_add(out, 0, (sk_sample){.time = (uint64_t)record->time_ms, .value = record->value});
+}
+
+void sk_ingest_append_claim_key(sk_buffer *key, const char *site)
+{
+    sk_buffer_printf(key, CLAIM_METRIC "{site=%s}", site);
+}
+
+void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login)
+{
+    uint8_t room[SK_ACCOUNT_SIZE_MAX];
+    sk_slice writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""));
+    sk_buffer labels = {0}, stored = {0};
+    sk_labels_add(&labels, sk_slice_text("__name__"), sk_slice_text(CLAIM_METRIC));
+    sk_labels_add(&labels, sk_slice_text("site"), sk_slice_text(site));
+    sk_labels_add(&labels, sk_slice_text(SK_COPY_LABEL), sk_slice_text(token));
+    sk_description description = {0};
+    description.given[SK_FIELD_TITLE][SK_AUTHOR_WRITER] = sk_slice_text("keeps this name for one site");
+    description.given[SK_FIELD_HOLD][SK_AUTHOR_WRITER] = sk_slice_text("change"); // So no retention ends it.
+    sk_description_write(&stored, &description);
+    sk_buffer_clear(out);
+    sk_batch_begin(out, &(sk_batch_head){.labels = sk_buffer_slice(&labels),
+                                         .description = sk_buffer_slice(&stored),
+                                         .writer = writer,
+                                         .is_copy = true});
+    sk_buffer_deinit(&labels);
+    sk_buffer_deinit(&stored);
 }

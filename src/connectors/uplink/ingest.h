@@ -7,8 +7,8 @@
 
 // How much a batch says. A receiver that refuses one form gets the next.
 enum sk_ingest_form {
-    SK_INGEST_COPY,      // a series that exists also takes the labels site, kind and place; it needs level 6
-    SK_INGEST_DESCRIBED, // only a new one gets them
+    SK_INGEST_COPY,      // all fields, and a series that exists takes the labels site, kind and place; it needs level 6
+    SK_INGEST_DESCRIBED, // the basic fields, and only a new series gets those labels
     SK_INGEST_NONE,      // it is no Skein, or the login lacks the command
 };
 
@@ -18,6 +18,11 @@ bool sk_ingest_is_word(
 // the share that `login` has at the receiver. That may be NULL.
 void sk_ingest_write_series(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form,
                             bool with_place);
-void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login);
+void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const char *login, enum sk_ingest_form form);
+
+// A site *claims* its name by an empty series, whose mark of a copy is the site's random token. The receiver refuses that
+// batch with SK_ERROR_OTHER_SITE if the series has another token. Repeated, it shows that the site is still there.
+void sk_ingest_append_claim_key(sk_buffer *key, const char *site);
+void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login);
 
 #endif

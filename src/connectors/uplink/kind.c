@@ -1,6 +1,8 @@
 // The connector of the kind `uplink`: makes the uplink, and sends it.
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/random.h>
 
 #include "base/level.h"
 #include "base/words.h"
@@ -12,6 +14,8 @@
 #define NAME_SETTING  "uplink-name"  // with its space's prefix
 #define MADE_SETTING  "uplink-made"  // by the connector, and so it goes with it
 #define PLACE_SETTING "uplink-place" // kind and place are sent; a connector of an earlier release keeps its labels
+#define TOKEN_SETTING "uplink-site"  // the site's token (ingest.h)
+#define TOKEN_KEY     "connector:uplink:site"
 
 enum { NAME_SIZE = 512, WORDS_MAX = 48, SPACE_NAME_SIZE = 128 };
 enum { COPY_DAYS = 30, COPY_DAYS_MAX = 36500 };
@@ -80,6 +84,7 @@ static bool check(sk_connector *connector)
     }
     receiver->name = setting(connector, NAME_SETTING);
     receiver->site = setting(connector, "--site");
+    receiver->site_token = receiver->site ? setting(connector, TOKEN_SETTING) : NULL;
     receiver->sends_place = !receiver->numbers_only && (receiver->site || setting(connector, PLACE_SETTING));
     receiver->timeout = (timeout ? strtoul(timeout, NULL, 10) : SK_SENDER_TIMEOUT_S) * SK_S;
     if (!sk_receiver_parse(receiver, connector, url, setting(connector, "--credentials"),
@@ -267,6 +272,28 @@ static bool choose_labels(sk_connector *connector, sk_server *admin)
     return true;
 }
 
+// The token lies in a key, so it outlasts a connector and comes back from a backup, but is in no site file. The cluster's
+// id would not do: a restore changes it, and sites with equal addresses have the same.
+static bool find_token(sk_connector *connector, sk_server *admin)
+{
+    const sk_receiver *receiver = connector->state;
+    if (!receiver->site || !receiver->kind->takes_meaning || admin->code) return true;
+    uint64_t random;
+    char drawn[17];
+    if (getrandom(&random, sizeof random, 0) != sizeof random)
+        return sk_connector_refuse(connector, "this machine gives no random numbers");
+    (void)snprintf(drawn, sizeof drawn, "%016" PRIx64, random);
+    sk_server_send(admin, "GET %s", sk_slice_text(TOKEN_KEY)); // A full space refuses even a SET that changes nothing.
+    sk_slice stored = sk_server_needed_reply(admin)->text;
+    if (!stored.size) {
+        sk_server_send(admin, "SET %s %s NX GET", sk_slice_text(TOKEN_KEY), sk_slice_text(drawn));
+        stored = sk_server_needed_reply(admin)->text;
+    }
+    sk_connector_remember(connector, TOKEN_SETTING,
+                          sk_connector_keep(connector, stored.size ? stored : sk_slice_text(drawn)));
+    return true;
+}
+
 static bool prepare(sk_connector *connector, sk_server *admin)
 {
     const char *existing = setting(connector, "--uplink"), *stream = setting(connector, "--stream");
@@ -280,7 +307,8 @@ static bool prepare(sk_connector *connector, sk_server *admin)
         return sk_connector_refuse(connector, "the space %s has no prefix, by which an uplink is found", space);
     size_t size = existing ? 0 : strlen(name);
     (void)snprintf(name + size, sizeof name - size, "%s", existing ? existing : connector->name);
-    if (!is_free(connector, admin, name) || !choose_labels(connector, admin)) return false;
+    if (!is_free(connector, admin, name) || !choose_labels(connector, admin) || !find_token(connector, admin))
+        return false;
     if (copies && !make_merged_space(connector, admin, copies, space)) return false;
     if (!existing) make_uplink(connector, admin, name);
     else if (!fits_uplink(connector, admin, name)) return false;

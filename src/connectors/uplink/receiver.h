@@ -66,10 +66,11 @@ struct sk_receiver {
     size_t extra_count;
     const char *compression; // NULL: none
     sk_packer *packer;
-    const char *name;  // of the uplink
-    const char *site;  // of --site; may be NULL
-    bool sends_place;  // another Skein gets a device's kind and place as labels
-    bool numbers_only; // and not even descriptions
+    const char *name;       // of the uplink
+    const char *site;       // of --site; may be NULL
+    const char *site_token; // which tells this site from another of that name (ingest.h); may be NULL
+    bool sends_place;       // another Skein gets a device's kind and place as labels
+    bool numbers_only;      // and not even descriptions
     sk_ns timeout;
     uint64_t retention_ms;  // for the series that redis:// makes; 0: as the receiver likes
     unsigned silences;      // time-outs since the last confirmation

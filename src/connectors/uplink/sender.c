@@ -326,7 +326,8 @@ int sk_sender_run(sk_receiver *receiver, sk_server *node, sk_connector *connecto
     uplink_sender sender = {.name = receiver->name,
                             .connector = connector,
                             .drains = drains,
-                            .asks_meaning = receiver->kind->takes_meaning && !receiver->numbers_only,
+                            .asks_meaning =
+                                receiver->site || (receiver->kind->takes_meaning && !receiver->numbers_only),
                             .count = COUNT_MAX,
                             .batch.site = receiver->site,
                             .earlier.site = receiver->site,

@@ -13,6 +13,8 @@
 #include "kit/errors.h"
 
 enum { LOOK_PAUSE_MS = 250 };
+// A site repeats its claim, and the receiver misses it after three periods (site/series/state/absences.c).
+static const sk_ns claim_period = 300 * SK_S, idle_retry = 30 * SK_S;
 
 // How errors begin that any write would get. See Redis's server.c, createSharedObjects; the last is Skein's.
 static const char passing_errors[] = "OOM LOADING READONLY MISCONF BUSY MASTERDOWN NOREPLICAS NOAUTH WRONGPASS "
@@ -28,6 +30,8 @@ typedef struct to_redis {
     bool merges;                   // a crdt or causal space has said that the greater value wins there
     enum sk_ingest_form form;      // the fullest that it has not refused on this connection
     bool is_forbidden, has_warned; // it knows TS.INGEST, which this login may not run
+    sk_ns claim_at, idle_at;       // when this site's name is to be claimed again, and when an idle sender may try that
+    bool has_told_of_copies;
     bool knows_words; // it has taken a description, so it would read this site's numbers as words of its own
 } to_redis;
 
@@ -116,6 +120,7 @@ static bool connect_redis(sk_receiver *receiver)
     if (to->remote.state != SK_REMOTE_CLOSED) return true;
     to->progress = (sk_progress){0};
     to->form = SK_INGEST_COPY;
+    to->claim_at = 0;
     if (sk_remote_open(&to->remote, &receiver->endpoint, sk_client_now() + receiver->timeout))
         return fail(receiver, SK_DELIVERY_UNREACHED, to->remote.problem);
     if (!to->database.size) return true;
@@ -214,6 +219,45 @@ static bool refuses_form(const sk_resp_value *reply)
 {
     if (!sk_reply_failed_with(reply, SK_ERROR_NO_PERMISSION)) return sk_reply_failed_with(reply, SK_ERROR_GENERAL);
     return sk_glob_match(sk_slice_text("* to run the *"), reply->text, false);
+}
+
+// False: the name is another site's, or it cannot be told now. A receiver that cannot keep the claim gets the samples.
+static bool claim_name(sk_receiver *receiver)
+{
+    to_redis *to = receiver->state;
+    if (!receiver->site_token || sk_client_now() < to->claim_at) return true;
+    sk_buffer key = {0};
+    sk_ingest_append_claim_key(&key, receiver->site);
+    sk_ingest_write_claim(&receiver->payload, receiver->site, receiver->site_token, receiver->user);
+    request_ingest(receiver, &(sk_uplink_record){.key = sk_buffer_slice(&key)});
+    sk_buffer_deinit(&key);
+    const sk_resp_value *reply = next_reply(receiver);
+    if (!reply) return false;
+    // A full space may still take samples.
+    if (is_error(receiver, reply) && to->failure == SK_DELIVERY_NOT_NOW && !sk_reply_failed_with(reply, SK_ERROR_FULL))
+        return false;
+    if (!sk_error_is(sk_resp_item(reply, 3)->text, SK_ERROR_OTHER_SITE)) {
+        to->claim_at = sk_client_now() + claim_period;
+        return true;
+    }
+    to->failure = sk_receiver_say(receiver, SK_DELIVERY_NOT_NOW,
+                                  "another site is called %s there: choose another --site, or if this site replaces "
+                                  "it, remove the series %.*s there",
+                                  receiver->site, (int)receiver->plain.size, (const char *)receiver->plain.data);
+    return false;
+}
+
+// What goes under this site's name is this site's. So no copy returns to its origin, or reaches a site by two ways.
+static void pass_over_copies(sk_receiver *receiver, sk_uplink_record *records, size_t count)
+{
+    to_redis *to = receiver->state;
+    for (sk_uplink_record *one = records; receiver->site && one < records + count; one++) {
+        if (!sk_uplink_means_copy(one->meaning)) continue;
+        one->confirmed = true;
+        if (!to->has_told_of_copies)
+            fprintf(stderr, "skein uplink: %s: with --site, other sites' series are not passed on\n", receiver->name);
+        to->has_told_of_copies = true;
+    }
 }
 
 // Or TS.ADD would make the series all the same, in the share of the receiver's programs.
@@ -321,7 +365,7 @@ static void request_sample(sk_receiver *receiver, const sk_uplink_record *record
 {
     const to_redis *to = receiver->state;
     if (goes_as_word(to, record)) {
-        sk_ingest_write_word(&receiver->payload, record, receiver->user);
+        sk_ingest_write_word(&receiver->payload, record, receiver->user, to->form);
         request_ingest(receiver, record);
         return;
     }
@@ -365,6 +409,8 @@ static bool settle_sample(sk_receiver *receiver, sk_uplink_record *record)
 // goes without them until one has been taken.
 static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t count)
 {
+    if (!claim_name(receiver)) return false;
+    pass_over_copies(receiver, records, count);
     size_t series_count = receiver->batch->series_count;
     uint8_t *stages = sk_alloc_zeroed(series_count + count), *is_sent = stages + series_count;
     bool good = describe(receiver, records, count, stages);
@@ -408,6 +454,17 @@ static enum sk_delivery probe_redis(sk_receiver *receiver)
                            (const char *)reply->text.data);
 }
 
+// A failure is told once there are records to send. Until then, it is the receiver that misses this site.
+static void idle_redis(sk_receiver *receiver)
+{
+    to_redis *to = receiver->state;
+    if (!receiver->site_token || sk_client_now() < to->claim_at || sk_client_now() < to->idle_at) return;
+    to->bytes = 0;
+    if (connect_redis(receiver) && claim_name(receiver)) return;
+    disconnect_redis(receiver);
+    to->idle_at = sk_client_now() + idle_retry;
+}
+
 const sk_receiver_kind sk_to_redis = {
     .scheme = "redis",
     .port = 6379,
@@ -419,6 +476,7 @@ const sk_receiver_kind sk_to_redis = {
     .check = check_redis,
     .send = send_redis,
     .probe = probe_redis,
+    .idle = idle_redis,
     .disconnect = disconnect_redis,
     .close = close_redis,
 };

@@ -2,6 +2,7 @@
 
 #include "site/rules/state/index.h"
 #include "site/series/state/handle.h"
+#include "site/series/state/presence.h"
 
 // A leader takes the journal in each turn, so this is reached mostly by a node that has ceased to lead.
 enum { JOURNAL_SIZE_MAX = 1024 * 1024 };
@@ -27,7 +28,9 @@ void sk_rule_journal_note(sk_keyspace *keyspace, const sk_series_event *event)
     if (!keyspace->journal.capacity || event->kind == SK_SERIES_ASKING) return;
     const sk_sample *newest = &event->series->newest;
     if (event->kind == SK_SERIES_REMOVING && event->to < newest->time) return;
-    if (event->kind == SK_SERIES_APPEARED || event->kind == SK_SERIES_DROPPING) {
+    // The loss or return of another site's device concerns all its series, as a change of the registry does.
+    if (event->kind == SK_SERIES_APPEARED || event->kind == SK_SERIES_DROPPING ||
+        sk_presence_is_copy(event->series->labels)) {
         keyspace->keeps_journal = false;
         return;
     }

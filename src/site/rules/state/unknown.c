@@ -187,7 +187,8 @@ sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule,
 static sk_series_value present_value(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                      const input_facts *facts, const sk_reading_route *route)
 {
-    sk_hearing own = {.registry = route->device.size ? hearing->registry : NULL, .now_ms = hearing->now_ms};
+    bool has_presence = route->device.size || sk_labels_are_of_copy(input->series->labels);
+    sk_hearing own = {.registry = has_presence ? hearing->registry : NULL, .now_ms = hearing->now_ms};
     uint64_t newest = input->series->newest.time;
     bool is_present = input->reach_ms ? newest <= hearing->now_ms + SK_PRESENT_SLACK_MS : facts->newest_time == newest;
     return sk_rule_value_at(&own, rule, input, hearing->now_ms, is_present ? input->memory->heard_ms : 0);

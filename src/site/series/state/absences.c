@@ -10,6 +10,7 @@
 enum { ITEM_SIZE = 1 + 2 * 8, ID_SIZE_MAX = 128 };
 // These decide outcomes. Rows stop growing beyond CROWDED_MAX absences when the table has an eighth of the space's room.
 enum { CROWDED_MAX = 16, TABLE_PART = 8 };
+enum { SITE_PATIENCE_MS = 15 * 60 * 1000 }; // It is three of a sender's periods, and decides outcomes too.
 
 static size_t count_of(sk_slice row)
 {
@@ -34,6 +35,14 @@ static sk_slice row_of(const sk_tree *rows, sk_slice device)
     if (!rows->count || device.size > ID_SIZE_MAX) return (sk_slice){0};
     memcpy(name + 1, device.data, device.size);
     return sk_tree_get(rows, sk_slice_make(name, 1 + device.size), &row) ? row.bytes : (sk_slice){0};
+}
+
+// No device's id begins with a zero byte.
+static sk_slice id_of_site(uint8_t room[static ID_SIZE_MAX], sk_slice site)
+{
+    room[0] = 0;
+    if (site.size >= ID_SIZE_MAX) site.size = ID_SIZE_MAX - 1;
+    return sk_slice_make(room, (size_t)(sk_slice_put(room + 1, site) - room));
 }
 
 // Nothing happens in the dark. So such a time was a guess of the site's, whose readings have since moved to their true times.
@@ -123,6 +132,18 @@ void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_
     if (last.end == INT64_MAX) append(keyspace, device, (sk_absence){SK_ABSENCE_LOST, last.from, now_ms});
 }
 
+bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms)
+{
+    uint8_t room[ID_SIZE_MAX];
+    sk_slice id = id_of_site(room, site);
+    bool was_overdue = last_of(row_of(sk_series_table(keyspace), id)).from <= now_ms;
+    sk_buffer row = {0};
+    write_item(&row, (sk_absence){SK_ABSENCE_LOST, now_ms + SITE_PATIENCE_MS, INT64_MAX});
+    sk_series_row_put(keyspace, SK_SERIES_ROW_ABSENCES, id, sk_buffer_slice(&row), 0);
+    sk_buffer_deinit(&row);
+    return was_overdue;
+}
+
 // ---- The records ----
 
 sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms)
@@ -159,10 +180,22 @@ void sk_absence_records_release(sk_absence_records *records)
 
 // ---- One series ----
 
+static sk_absence absence_of_site(const sk_absence_records *records, sk_slice labels)
+{
+    uint8_t room[ID_SIZE_MAX];
+    sk_slice site;
+    if (!records->rows.count || !sk_labels_are_of_copy(labels) || !sk_labels_get(labels, sk_slice_text("site"), &site))
+        return (sk_absence){0};
+    sk_absence absence = last_of(row_of(&records->rows, id_of_site(room, site)));
+    if (absence.kind) absence.from = true_time(&records->time, absence.from - SITE_PATIENCE_MS) + SITE_PATIENCE_MS;
+    return absence;
+}
+
 void sk_series_absences_init(sk_series_absences *absences, const sk_absence_records *records, sk_slice key,
                              const sk_series *series, int64_t declared_ms)
 {
     sk_slice id = sk_labels_own_device(series->labels);
+    absences->of_site = id.size ? (sk_absence){0} : absence_of_site(records, series->labels);
     absences->records = records;
     absences->patience_ms = sk_goodbye_patience_ms(declared_ms);
     absences->retired_ms = records->retired_since ? (int64_t)records->retired_since(&records->rules, key, series) : 0;
@@ -233,6 +266,7 @@ sk_reception sk_series_reception(const sk_series_absences *absences, int64_t tim
         take_past(absences, absences->devices[i].past, time, &reception);
         take(absences, absences->devices[i].present, time, &reception);
     }
+    if (absences->of_site.kind) take(absences, absences->of_site, time, &reception);
     if (absences->retired_ms)
         take(absences, (sk_absence){SK_ABSENCE_REMOVED, absences->retired_ms, INT64_MAX}, time, &reception);
     if (absences->records->time.count) take_site_time(absences, time, &reception);

@@ -1,14 +1,15 @@
-// When a series could not be heard (promql/reception.h). That is gathered from four records:
+// When a series could not be heard (promql/reception.h). That is gathered from five records:
 //
 //     the registry's presence   the absence that lasts now, of the device in the label `device` and of its gateways
 //     an ABSENCES row           a device's earlier ones, and its removal; from level 6 on
+//     the row of another site   for its copies (origin.h): from when that site is overdue
 //     the site's time           darkness (redis/keyspace/site_time.h)
 //     the rules' table          that the owner has retired the series
 //
 // None lies in the series, so a loss costs the same for any number of series in any space, and no retention takes it.
 //
 // A row is a list of a kind in a byte and two times of eight bytes. Invariants: the absences ascend and do not overlap,
-// and only a removal at the end may be open. A full row makes one PATCHY absence of the two that span the least time.
+// and only a removal at the end, or a site's one absence, may be open. A full row makes one PATCHY absence of the two that span the least time.
 #ifndef SK_SITE_SERIES_STATE_ABSENCES_H
 #define SK_SITE_SERIES_STATE_ABSENCES_H
 
@@ -25,6 +26,9 @@ enum {
 void sk_absence_record(sk_keyspace *keyspace, sk_slice device, sk_absence absence); // which has ended
 void sk_absence_record_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms);
 void sk_absence_end_removal(sk_keyspace *keyspace, sk_slice device, int64_t now_ms); // the id is in use again
+// A site's sender shows every few minutes that it is there. Once it returns, its backlog tells what has happened
+// meanwhile, so no absence is kept of that time. True: it was overdue.
+bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 
 // ---- Reading ----
 
@@ -46,6 +50,7 @@ void sk_absence_records_release(sk_absence_records *records);
 typedef struct sk_series_absences {
     const sk_absence_records *records;
     int64_t patience_ms, retired_ms;
+    sk_absence of_site; // that has sent it
     size_t count;
     struct {
         sk_slice past;

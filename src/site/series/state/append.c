@@ -7,6 +7,7 @@
 #include "redis/keyspace/site_time.h"
 #include "redis/table.h"
 #include "site/series/format/origin.h"
+#include "site/series/state/absences.h"
 #include "site/series/state/balance.h"
 #include "site/series/state/copies.h"
 #include "site/series/state/describe.h"
@@ -69,10 +70,18 @@ static void pick_labels(sk_buffer *out, sk_slice labels, bool of_origin)
 // Gives a copy's batch the mark of origin.h, in `room`. Without a site's name, its devices count as this site's.
 static void mark_copy(sk_batch_head *head, sk_buffer *room)
 {
-    if (!sk_labels_get(head->labels, sk_slice_text("site"), &(sk_slice){0})) return;
+    if (!sk_labels_get(head->labels, sk_slice_text("site"), &(sk_slice){0}) || sk_labels_are_of_copy(head->labels))
+        return;
     sk_buffer_set(room, head->labels);
     sk_labels_add(room, sk_slice_text(SK_COPY_LABEL), sk_slice_text("yes"));
     if (!sk_labels_check(sk_buffer_slice(room))) head->labels = sk_buffer_slice(room);
+}
+
+// A sender that brings its own mark thereby claims the series (connectors/uplink/ingest.h).
+static bool have_other_marks(sk_slice stored, sk_slice given)
+{
+    sk_slice name = sk_slice_text(SK_COPY_LABEL), old, new;
+    return sk_labels_get(stored, name, &old) && sk_labels_get(given, name, &new) && !sk_slice_equal(old, new);
 }
 
 static void follow_origin(sk_series_writes *writes, sk_slice given)
@@ -92,7 +101,8 @@ static void follow_origin(sk_series_writes *writes, sk_slice given)
 // Returns the batch's words.
 static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head *head)
 {
-    if (!head->description.size) return (sk_slice){0};
+    // A copy's batch tells all that its original has, so without a description it takes the last one back.
+    if (!head->description.size && !(head->is_copy && writes->writer.series.description.size)) return (sk_slice){0};
     sk_description given = sk_description_of(head->description);
     sk_description_change change = sk_description_change_to(&given);
     sk_series_describe_as(writes, SK_AUTHOR_WRITER, &change);
@@ -122,13 +132,22 @@ static const char *take_words(sk_series_writes *writes, sk_slice words)
     return error;
 }
 
-static void tell_unreadable(sk_series_writes *writes, sk_slice key)
+static void tell(sk_series_writes *writes, sk_slice key, enum sk_series_event_kind kind)
 {
     sk_series series;
     sk_series_close(writes);
     sk_series_store store = sk_series_store_of(writes->keyspace);
-    sk_series_event event = {SK_SERIES_UNREADABLE, key, &series, .wall_ms = writes->wall_ms, .level = writes->level};
+    sk_series_event event = {kind, key, &series, .wall_ms = writes->wall_ms, .level = writes->level};
     if (sk_series_get(&store, key, &series)) sk_series_tell(writes->keyspace, &event);
+}
+
+// A claim also shows that its site is there. After an absence the claim appears anew, so that the rules look again.
+static void hear_claim(sk_series_writes *writes, sk_slice key, sk_slice labels)
+{
+    sk_slice site;
+    if (!sk_labels_are_of_copy(labels) || !sk_labels_get(labels, sk_slice_text("site"), &site)) return;
+    sk_series_close(writes);
+    if (sk_absence_hear_site(writes->keyspace, site, (int64_t)writes->wall_ms)) tell(writes, key, SK_SERIES_APPEARED);
 }
 
 static bool reserve_takes(sk_series_writes *writes, sk_slice key)
@@ -169,9 +188,13 @@ static const char *open_batch(appending *in, sk_slice key, sk_batch_head *head)
 {
     if (!head->is_copy) return open_for_batch(in->call, &in->writes, key, head);
     sk_buffer marked = {0};
+    sk_slice given = head->labels;
     mark_copy(head, &marked);
     const char *error = open_for_batch(in->call, &in->writes, key, head);
+    if (!error && have_other_marks(in->writes.writer.series.labels, head->labels))
+        error = "OTHERSITE another site has sent this series";
     if (!error) follow_origin(&in->writes, head->labels);
+    head->labels = given;
     sk_buffer_deinit(&marked);
     return error;
 }
@@ -181,7 +204,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
     sk_series_writes *writes = &in->writes;
     sk_batch_head *head = &batch->head;
     if (head->is_unreadable) {
-        tell_unreadable(writes, key);
+        tell(writes, key, SK_SERIES_UNREADABLE);
         return;
     }
     if (in->is_rationed && !reserve_takes(writes, key)) {
@@ -210,6 +233,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         first = first ? first : reason;
         writes->altered = true;
     }
+    if (head->is_copy) hear_claim(writes, key, head->labels);
     note(in, index, batch, refused, first);
 }
 

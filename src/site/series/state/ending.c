@@ -110,15 +110,14 @@ static uint64_t due_of(const sk_series *series, uint64_t life_ms)
 }
 
 // A door that has been shut for longer than its retention is still shut, as long as its device is there. Whether a
-// copy's device is, only its own site knows.
+// copy's original is, only its own site knows.
 static bool holds_for_device(const sk_keyspace *keyspace, const sk_series *series)
 {
     sk_description description = sk_description_of(series->description);
     sk_slice id, labels[SK_DEVICE_LABEL_COUNT];
-    if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE ||
-        !sk_labels_get(series->labels, sk_slice_text("device"), &id))
-        return false;
+    if (sk_description_hold_ms(&description) != SK_HOLD_CHANGE) return false;
     if (sk_labels_are_of_copy(series->labels)) return true;
+    if (!sk_labels_get(series->labels, sk_slice_text("device"), &id)) return false;
     SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
         const sk_series_hooks *hooks = part->hooks[SK_PART_series];
         if (hooks->find_device && hooks->find_device(&keyspace->metadata.tables[SK_TABLE_DEVICES], id, labels))

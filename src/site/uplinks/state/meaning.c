@@ -20,7 +20,7 @@ static size_t reply_description(sk_reply *reply, sk_slice stored)
 {
     sk_description description = sk_description_of(stored);
     size_t pairs = 0, count = 0;
-    for (enum sk_description_field field = 0; stored.size && field < SK_BASIC_FIELDS; field++) {
+    for (enum sk_description_field field = 0; stored.size && field < SK_DESCRIPTION_FIELDS; field++) {
         sk_slice text = sk_description_get(&description, field);
         if (field == SK_FIELD_TYPE) text = sk_slice_text(sk_quantity_name(sk_description_type(&description)));
         if (text.size) sk_pair_bytes(reply, sk_description_field_name(field), text);
@@ -58,7 +58,9 @@ void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, con
     sk_machine *home = uplink->maker ? NULL : call->context->site;
     if (sk_uplink_may_know_devices(uplink))
         pairs += reply_device(reply, home ? sk_keyspace_of(home) : call->keyspace, series->labels);
-    sk_reply_insert_head(reply, begin, sk_reply_map, pairs);
+    bool is_copy = sk_labels_are_of_copy(series->labels);
+    if (is_copy) sk_pair_integer(reply, "copy", 1);
+    sk_reply_insert_head(reply, begin, sk_reply_map, pairs + is_copy);
 }
 
 void sk_uplink_reply_labels(sk_reply *reply, const sk_series *series)

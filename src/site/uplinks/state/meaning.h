@@ -6,7 +6,7 @@
 #include "site/uplinks/state/table.h"
 
 bool sk_uplink_wants_meaning(const sk_command_call *call); // whose options are valid
-// A map of type, unit, title, hold, words, kind and place, without those that the series lacks.
+// A map of the description's fields, words, kind, place and copy, without those that the series lacks.
 void sk_uplink_reply_meaning(sk_command_call *call, const sk_uplink *uplink, const sk_series *series);
 void sk_uplink_reply_labels(sk_reply *reply, const sk_series *series); // but not the mark of a copy
 

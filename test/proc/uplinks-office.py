@@ -1,0 +1,76 @@
+"""At a head office a copy means what its original means, goes no further under that site's name, and comes from one site only."""
+import time
+
+from connectors import Machines
+from harness import check, expect, run, wait_for
+from nodes import Nodes, fields, skein
+
+HOUR, NOW = 3600 * 1000, int(time.time()) * 1000
+
+
+def send(site: Nodes, name: str, office: Nodes) -> None:
+    site.call(1, "UPLINK", "CREATE", name, "SERIES")
+    skein("uplink", "run", name, "--drain", "--site", name, "--to", f"redis://{office.address(1)}", "-p", site.port(1))
+
+
+def values(site: Nodes, query: str) -> list[str]:
+    return [line.split()[-1] for line in skein("series", "query", query, "-p", site.port(1)).splitlines() if line.startswith("{")]
+
+
+def corrections_cross(shop: Nodes, office: Nodes) -> None:
+    for key, value, given in ("cellar", 10, ("SCALE", 1.8, "OFFSET", 32)), ("probe", -127, ("VALID", "-55,84")):
+        shop.call(1, "TS.ADD", key, "*", value, "LABELS", "__name__", "t", "site", "barn", "at", key)
+        shop.call(1, "TS.ALTER", key, *given)
+    shop.call(1, "TS.CREATE", "meter", "TYPE", "counter", "EXCHANGES", f"{NOW - HOUR - 1}:11:5000", "LABELS", "__name__", "energy")
+    shop.call(1, "TS.MADD", "meter", NOW - 2 * HOUR, 10, "meter", NOW - HOUR, 5001, "meter", NOW, 5003)
+    send(shop, "north", office)
+    for site in shop, office:
+        expect(values(site, "sum(t)"), ["50"])
+        wait_for("the exchange counts", lambda: values(site, "sum(increase(energy[1d]))") == ["4"], 30)
+    expect(values(office, 'sum(t{site="north", exported_site="barn"})'), ["50"])
+    office.call(1, "TS.CREATE", "north/temperature{device=freezer,topic=state}")
+    expect(len({line.index(" gauge") for line in skein("series", "list", "--long", "-p", office.port(1)).splitlines() if " gauge" in line}), 1)
+    shop.call(1, "TS.ALTER", "cellar", "SCALE", "", "OFFSET", "")
+    shop.call(1, "TS.ADD", "cellar", "*", 11)
+    send(shop, "north", office)
+    expect(values(office, "sum(t)"), ["11"])
+
+
+def nothing_comes_back(shop: Nodes, office: Nodes) -> None:
+    office.call(1, "TS.ADD", "own", 1, 1)
+    send(office, "main", shop)
+    expect(shop.call(1, "KEYS", "main/*"), [b"main/own"])
+    expect(fields(office.call(1, "UPLINK", "INFO", "main"))["depth"], 0)
+
+
+def a_name_has_one_site(office: Nodes) -> None:
+    def join(site: Machines, at: int) -> None:
+        site.call(1, "TS.ADD", "freezer", at, at)
+        site.skein("connector", "add", "main", "uplink", "--series", "all", "--site", "west", "--to", f"redis://{office.address(1)}")
+
+    def arrived() -> list[int]:
+        return [at for at, _ in office.call(1, "TS.RANGE", "west/freezer", "-", "+")] if office.call(1, "EXISTS", "west/freezer") else []
+    with Machines(1) as first, Machines(1) as second:
+        join(first, 1)
+        wait_for("the first site's sample arrives", lambda: arrived() == [1], 90)
+        join(second, 3)
+        second.wait_state("main", "is refused", lambda one: "west/skein_site{site=west}" in str(one))
+        first.skein("connector", "remove", "main")
+        join(first, 2)
+        wait_for("the name outlasts its connector", lambda: 2 in arrived(), 90)
+        expect(arrived(), [1, 2])
+        check("uplink-site" not in first.skein("site", "export"), "the token is in the site's file")
+        skein("series", "remove", "west/skein_site{site=west}", "--yes", "-p", office.port(1))
+        wait_for("the successor's sample has waited", lambda: arrived() == [1, 2, 3], 90)
+
+
+def main() -> None:
+    with Nodes(1) as shop, Nodes(1) as office:
+        for site in shop, office:
+            site.call(1, "SPACE", "ALTER", "default", "OPTION", "promql", "sensors")
+        corrections_cross(shop, office)
+        nothing_comes_back(shop, office)
+        a_name_has_one_site(office)
+
+
+run(main)
