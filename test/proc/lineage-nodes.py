@@ -2,6 +2,7 @@
 """Real nodes meet their past: after a restore, a recovery and a replacement. sim/study/returns.c has the power cuts and images."""
 import contextlib
 import os
+import pathlib
 import shutil
 import signal
 
@@ -83,7 +84,29 @@ def a_replaced_card_stays_out(site):
     site.call(4, "SET", "k", "v")
 
 
+def an_image_wins_no_tie() -> None:
+    with Nodes(2, ("--two-node-tie-break", "yes")) as site:
+        wait_for("level 6", lambda: all("older programs can no longer be members" in site.log(number) for number in (1, 2)), 60)
+        site.call(1, "SET", "season", "spring")
+        site.end(1, signal.SIGTERM)
+        # As on a card, the files keep their inodes. By others the node would know a copy itself.
+        contents = pathlib.Path(shutil.copytree(site.path(1), site.path("contents")))
+        image = pathlib.Path(shutil.copytree(site.path(1), site.path("image"), copy_function=os.link))
+        site.start(1)
+        # Node 1 reports its run once that is on its disk, so before it answers the second write.
+        for season in "summer", "autumn":
+            site.call(2, "SET", "season", season)
+        site.end(1, signal.SIGTERM)
+        for path in filter(pathlib.Path.is_file, contents.rglob("*")):
+            shutil.copy2(path, image / path.relative_to(contents))
+        shutil.rmtree(site.path(1))
+        image.rename(site.path(1))
+        site.start(1)
+        wait_for("the image knows what it is", lambda: "this directory is an outdated copy" in site.log(1), 60)
+
+
 def main():
+    an_image_wins_no_tie()
     for part in (only_a_restore_that_says_so_succeeds, a_write_without_a_leader_counts, a_recovered_copy_ends_no_site, a_replaced_card_stays_out):
         with Nodes() as site:
             fill(site)

@@ -7,12 +7,13 @@
 // A successor dials its former members several times within this.
 static const sk_ns rival_memory = 60 * SK_S;
 
-// Of two voters neither can pass the other's seat on, so a new mark would stop the site. Nor is one needed: the sound
-// node has every committed entry, and its vote decides.
-static const sk_sightings *evidence(const sk_lineage *lineage)
+// Of two voters neither can pass the other's seat on, so a new mark stops the site. Nor is one needed while the sound
+// node's vote decides. But the winner of a tie asks for no vote, and would overwrite the only good copy.
+static bool must_be_current(const sk_lineage *lineage, sk_node_id node, sk_node_id other)
 {
-    static const sk_sightings none;
-    return sk_members_count_voters(lineage->members, 0, true).all >= 3 ? &lineage->record.sightings : &none;
+    size_t voters = sk_members_count_voters(lineage->members, 0, true).all;
+    bool wins_tie = node == lineage->env->identity.node && lineage->env->config.tie_break && node < other;
+    return voters >= 3 || (voters == 2 && wins_tie);
 }
 
 void sk_lineage_greet(const sk_lineage *lineage, sk_hello *hello)
@@ -21,7 +22,7 @@ void sk_lineage_greet(const sk_lineage *lineage, sk_hello *hello)
     sk_lineage_hello own = {.acts = !sk_members_is_retired(lineage->members),
                             .knows_successor = lineage->record.successor.successions != 0,
                             .runs = lineage->record.runs,
-                            .sightings = *evidence(lineage),
+                            .sightings = lineage->record.sightings,
                             .replaced = sk_lineage_past(lineage)->replaced,
                             .ancestry = sk_lineage_past(lineage)->ancestry};
     sk_buffer bytes = {0};
@@ -48,7 +49,7 @@ static void meet_other_site(sk_lineage *lineage, uint64_t founding, const sk_hel
 
 static bool is_outdated(const sk_lineage *lineage, const sk_hello *hello, const sk_lineage_hello *said)
 {
-    return sk_runs_have_forgotten(&said->runs, hello->mark, sk_sightings_find(evidence(lineage), hello->node));
+    return sk_runs_have_forgotten(&said->runs, hello->mark, sk_sightings_find(&lineage->record.sightings, hello->node));
 }
 
 // Clones of all cards may have run together elsewhere. One of them has then seen runs that the originals never had. So
@@ -60,6 +61,7 @@ static void meet_member(sk_lineage *lineage, const sk_hello *hello, const sk_lin
     sk_lineage_record *record = &lineage->record;
     if (is_outdated(lineage, hello, said) || record->is_copy) return;
     sk_lineage_learn_replaced(lineage, &said->replaced);
+    if (!must_be_current(lineage, identity->node, hello->node)) return;
     const sk_seat *seat = sk_catalogue_seat(&lineage->engines->spaces->cache.known, hello->node);
     const sk_runs *runs = identity->level >= SK_LEVEL_6 ? &record->runs : &no_runs;
     if (record->is_replaced || (seat && seat->mark != hello->mark) ||
@@ -91,7 +93,7 @@ int sk_lineage_judge(const sk_lineage *lineage, const sk_hello *hello, char *why
     if (record->is_replaced || sk_replaced_is_over(&sk_lineage_past(lineage)->replaced, hello->mark))
         (void)snprintf(why, why_size, "node %u runs on a disk that has been replaced: switch that machine off",
                        record->is_replaced ? self : hello->node);
-    else if (record->is_copy || is_outdated(lineage, hello, &said))
+    else if (record->is_copy || (must_be_current(lineage, hello->node, self) && is_outdated(lineage, hello, &said)))
         (void)snprintf(why, why_size,
                        "node %u runs on an outdated copy of its disk: if a restart does not mend that, start it on an "
                        "empty directory",
