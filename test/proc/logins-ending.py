@@ -107,6 +107,19 @@ def deletions_are_audited(site):
         wait_for(command, lambda: re.search(f'user="admin".*what="{command}"', site.audit(1)))
 
 
+def a_token_ends_with_its_maker(site: GuardedSite) -> None:
+    for ending in ("remove", "installer"), ("add", "installer", "--viewer", "--replace"):
+        secret = os.urandom(16).hex()
+        with by_password(site, "installer", site.skein("user", "add", "installer", "--admin")) as client:
+            client.call("NODE", "TOKEN", secret)
+            # The small disk keeps it from joining, and is looked at only if the token counts.
+            join = ("NODE", "JOIN", secret, "nonce", "127.0.0.1:1", "DISK", 0)
+            check("too small" in str(client.pipeline([join])[0]), "the token does not count at first")
+        site.skein("user", *ending)
+        with site.client(2) as client:
+            wait_for("the token ends", lambda client=client, join=join: "token" in str(client.pipeline([join])[0]))
+
+
 def a_machine_leaves(site):
     old = site.saved_login(3, "old")
     check(site.admits(2, old), "a machine's login does not count on another")
@@ -131,7 +144,8 @@ def a_machine_leaves(site):
 def main():
     with GuardedSite(3) as site:
         site.found()
-        for step in a_new_password, a_reused_name, a_clock_that_is_behind, a_clock_that_was_ahead, deletions_are_audited, a_machine_leaves:
+        for step in (a_new_password, a_reused_name, a_clock_that_is_behind, a_clock_that_was_ahead, deletions_are_audited,
+                     a_token_ends_with_its_maker, a_machine_leaves):
             step(site)
 
 

@@ -2,7 +2,9 @@
 // the change. The spaces follow by themselves, and NODE LIST shows how far they are.
 #include "server/command/family.h"
 
+#include "base/level.h"
 #include "node/client/credential.h"
+#include "node/client/rights.h"
 #include "node/cluster/voters.h"
 #include "node/engine/byzantine.h"
 #include "node/members/wall.h"
@@ -120,6 +122,35 @@ static bool is_in_genesis(const sk_node *node, sk_node_id id)
     return false;
 }
 
+// ---- Tokens. From level 6 on, the stored hash includes the token's maker, so that a token ends with that login ----
+
+// The default user is left out, since a new site switches it off.
+static void bind_token(sk_join_token *token, const sk_user *maker)
+{
+    if (!maker || maker->id == SK_USER_DEFAULT) return;
+    uint8_t bytes[SK_SHA256_SIZE + 2 * sizeof(uint64_t)];
+    memcpy(bytes, token->hash, SK_SHA256_SIZE);
+    sk_put_u64(sk_put_u64(bytes + SK_SHA256_SIZE, maker->id), maker->revoked_ms);
+    sk_sha256(sk_slice_make(bytes, sizeof bytes), token->hash);
+}
+
+// Gives `join` the hash that is stored. NULL: the token is unknown or over, or its maker could no longer make one.
+static const sk_join_token *find_token(sk_node *node, sk_member_change *join)
+{
+    const sk_catalogue *known = &node->spaces.cache.known;
+    const sk_user_table *users = &node->spaces.users->table;
+    const sk_slice words[] = {sk_slice_text("node"), sk_slice_text("token"), sk_slice_text("")};
+    const sk_request making = {&sk_node_command_find_sub(node->commands, "node", words[1])->row, 3, words};
+    const sk_join_token given = join->token, *found = sk_join_token_for(&known->members, &known->tokens, join);
+    for (const sk_user *user = users->users; !found && user < users->users + users->count; user++) {
+        if (!user->on || sk_acl_check(user, &(sk_key_scope){0}, &making).what) continue;
+        join->token = given;
+        bind_token(&join->token, user);
+        found = sk_join_token_for(&known->members, &known->tokens, join);
+    }
+    return found;
+}
+
 // NODE TOKEN secret [TTL seconds] [USES count] [ID number] [REPLACES number] [LEARNER]
 void sk_node_run_node_token(sk_node_call *call)
 {
@@ -144,6 +175,7 @@ void sk_node_run_node_token(sk_node_call *call)
     ok = ok && require(call, token->node == token->replaces || !is_in_genesis(call->node, token->replaces),
                        "ERR that node is in the genesis of a space: its replacement needs its number and signing key");
     token->uses = (uint8_t)uses;
+    if (call->node->env.level >= SK_LEVEL_6) bind_token(token, sk_client_user(call->client));
     token->expires_ms = sk_wall_look(&call->node->members).now_ms + (uint64_t)ttl_s * 1000;
     if (ok) submit(call, &change);
 }
@@ -184,7 +216,7 @@ void sk_node_run_node_join(sk_node_call *call)
     if (!require(call, call->argv[3].size <= SECRET_SIZE_MAX, "ERR the nonce is too long")) return;
     if (!require(call, sk_member_address_set(change.address, call->argv[4]), "ERR that is not an address")) return;
     change.number = hash_nonce(&change.token, call->argv[3]);
-    const sk_join_token *token = sk_join_token_for(&known->members, &known->tokens, &change);
+    const sk_join_token *token = find_token(call->node, &change);
     if (!require(call, token != NULL, SK_ERR_JOIN_TOKEN)) return;
     bool is_repeated = sk_member_joined_with(&known->members, change.number);
     if (has_disk && !is_repeated && !has_room(call, (uint64_t)free_bytes)) return;
@@ -221,7 +253,7 @@ void sk_node_run_node_certify(sk_node_call *call)
     if (!require(call, call->argv[3].size <= SECRET_SIZE_MAX, "ERR the nonce is too long")) return;
     join.number = hash_nonce(&join.token, call->argv[3]);
     sk_node_id id = sk_member_joined_with(&known->members, join.number);
-    if (!require(call, sk_join_token_for(&known->members, &known->tokens, &join) != NULL, SK_ERR_JOIN_TOKEN) ||
+    if (!require(call, find_token(call->node, &join) != NULL, SK_ERR_JOIN_TOKEN) ||
         !require(call, id, "TRYAGAIN this node has not seen that join yet") ||
         !require(call, sk_node_host_tls(host).issues, "ERR this node does not have the authority's key"))
         return;
