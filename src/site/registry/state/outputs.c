@@ -352,6 +352,23 @@ static void amend_all(sk_mqtt_change *change, void (*amend)(sk_device_output *ou
     sk_buffer_deinit(&id);
 }
 
+// The rules may have switched since the backup, so its reports prove nothing, and their result is owed once more. A
+// start is not if the device was stopped even then, or if it is a latch's, whose cause may be long over.
+static void amend_for_hold(sk_device_output *output, const void *unused)
+{
+    bool stops = sk_word_stops(output->ruled);
+    bool is_latched = sk_words_agree(output->ruled, output->latch) && !sk_latch_is_cut_out(output);
+    (void)unused;
+    output->is_owed |= *output->ruled && !*output->person && !output->is_passive &&
+                       (stops || !(output->differs_since_ms || is_latched));
+    output->is_passive = true;
+}
+
+void sk_outputs_hold(sk_mqtt_change *change)
+{
+    amend_all(change, amend_for_hold, NULL);
+}
+
 static void amend_for_restore(sk_device_output *output, const void *gives)
 {
     output->is_passive = !*(const bool *)gives;

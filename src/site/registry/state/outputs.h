@@ -47,7 +47,8 @@ bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name
 
 void sk_outputs_run_task(sk_mqtt_change *change, sk_slice task); // ID, or ID/KEY
 
-// A restore begins to hold orders, or its owner ends that (restored.h). Unless it `gives`, what is owed is dropped.
+// A restore begins to hold orders, and its owner ends that (restored.h). Unless that `gives`, what is owed is dropped.
+void sk_outputs_hold(sk_mqtt_change *change);
 void sk_outputs_follow_restore(sk_mqtt_change *change, bool gives);
 void sk_outputs_follow_outage(sk_mqtt_change *change, const sk_outage *outage);
 

@@ -112,7 +112,7 @@ void sk_restored_hold(sk_keyspace *keyspace, bool has_rules)
     }
     for (sk_buffer id = {0}; next_name(keyspace, SK_DEVICE_ROW_DESIRED, &id);) hold_twin(&change, sk_buffer_slice(&id));
     drop_queued_orders(&change);
-    sk_outputs_follow_restore(&change, false);
+    sk_outputs_hold(&change);
     sk_mqtt_change_end(&change);
 }
 
