@@ -78,8 +78,7 @@ def revives_no_old_authority(site, vault, passphrase):
     site.skein("connector", "set", "nightly", "--keep", "all")
     old, before = max(glob.glob(f"{vault}/*.backup")), authority(site, 1)
     skein("pki", "rotate", "--dir", site.path(1, "tls"))
-    look_again(site)
-    saved(site, "nightly", 8)
+    saved(site, "nightly", 8)  # without waiting for its hourly look
     for folder, flags, wanted in ("renewed", (), authority(site, 1)), ("revived", ("--revive-logins",), before):
         skein("restore", old, "--dir", site.path(folder), *passphrase, *flags)
         expect(authority(site, folder), wanted)

@@ -114,6 +114,11 @@ def goes_back_with_its_authority(site):
     site.type(4, "systemctl stop skein.service; cd /var/lib/skein; rm tls/node.crt; echo unfinished = restore >>setup")
     site.type(4, "skein-setup 10.0.0.4 --restore own && skein device show pump")
     expect(site.type(4, "cat /etc/skein/ca.crt"), authority)
+    secret = "--passphrase-file secret"
+    site.type(4, f"echo sesame >secret; skein backup whole --authority /var/lib/skein/tls {secret} && skein ca replace --now")
+    authority = site.type(4, "cat /etc/skein/ca.crt")
+    site.type(4, f"skein-setup 10.0.0.4 --restore whole --anew {secret} && skein device show pump")
+    expect(site.type(4, "cat /etc/skein/ca.crt"), authority)
 
 
 def keeps_its_administrator(site):

@@ -11,7 +11,7 @@ from connectors import Machines
 from harness import check, expect, free_port, run, wait_for
 from nodes import fields, skein
 
-USERS, DEVICES = ("removed", "changed", "off", "kept"), ("door", "sold", "undone", "freezer")
+USERS, DEVICES = ("removed", "changed", "off", "demoted", "kept"), ("door", "sold", "undone", "freezer")
 
 
 def admitted(port, passwords):
@@ -28,7 +28,7 @@ def end_logins(site, vault):
     """First while no connector runs, and then while one does."""
     site.kill_runner(1)
     for line in ("user remove removed", "user password changed", "user add off off --replace", "user revoke kept", "device revoke meter",
-                 "device remove sold --yes", "device remove undone --yes"):
+                 "call ACL SETUSER demoted -@write", "device remove sold --yes", "device remove undone --yes"):
         site.skein(*line.split())
     noted(vault, lambda: site.start_runner(1))
     noted(vault, lambda: site.skein("undo"))
@@ -66,6 +66,7 @@ def main():
         said = restore()
         expect(admitted(port, passwords), {"kept", "undone", "freezer"})
         check("VALID AGAIN" not in said and "user kept: its certificates" in said and "device door: its secret" in said, said)
+        check("user demoted: off" in said, said)
         check(b"ab" * 16 not in fields(site.call(1, "DEVICE", "GET", "meter")).values(), "the certificate is back")
         check(site.call(1, "NODE", "MACHINE") != machine, "the lost machine's login counts")
         site.skein("user", "password", "changed")

@@ -9,7 +9,7 @@
 #include "cli/setup/steps.h"
 #include "tls/pki.h"
 
-enum { CLUSTER_ID_SIZE = 16, IDENTITY_START_SIZE = 256 };
+enum { CLUSTER_ID_SIZE = 16, IDENTITY_START_SIZE = 256, AUTHORITIES_MAX = 8 };
 
 // Prints what skeind has to tell the owner, and returns the facts that come before it.
 static const char *pass_on(const sk_setup_job *job, const char *output)
@@ -34,18 +34,37 @@ static bool was_node_of(const sk_setup_job *job, const char *cluster)
            memmem(start, (size_t)size, id, sizeof id);
 }
 
+// Whether the folder `one` has gone further than `other` in replacing the CA: it has a later one, or has retired more.
+static bool has_later_authority(const char *one, const char *other)
+{
+    sk_certificate its[AUTHORITIES_MAX], others[AUTHORITIES_MAX];
+    size_t count = AUTHORITIES_MAX, other_count = AUTHORITIES_MAX;
+    sk_tls_problem problem;
+    if (!sk_pki_describe(one, SK_TLS_AUTHORITIES, its, &count, &problem) || !count) return false;
+    if (!sk_pki_describe(other, SK_TLS_AUTHORITIES, others, &other_count, &problem) || !other_count) return true;
+    if (!strcmp(its->fingerprint, others->fingerprint)) return count < other_count;
+    return its->not_before >= others->not_before;
+}
+
+// The key of a CA that has been replaced may be a thief's. But an old image of a card has an older CA than the backup.
 static void keep_authority(sk_setup_job *job, const char *cluster)
 {
     const char *old = sk_setup_format(job->arena, "%s/tls", job->aside);
     sk_pki_bundle bundle = {0};
     sk_tls_problem problem;
     sk_setup_act_as_node(job, true);
-    if (sk_pki_has(old, SK_TLS_AUTHORITY_KEY) && was_node_of(job, cluster)) {
+    bool has_one = sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY);
+    bool is_wanted = !has_one || (!job->asked.revive_logins && has_later_authority(old, job->tls_dir));
+    if (is_wanted && sk_pki_has(old, SK_TLS_AUTHORITY_KEY) && was_node_of(job, cluster)) {
         if (!sk_pki_export_authority(old, &bundle, &problem) ||
             !sk_pki_import_authority(job->tls_dir, sk_buffer_slice(&bundle.authorities), sk_buffer_slice(&bundle.key),
                                      &problem))
             sk_setup_fail(job, "%s", problem.text);
-        sk_setup_say(job, "The backup has no CA, so the site keeps the one that this machine had.");
+        sk_setup_say(job, "%s, so the site keeps the one that this machine had.",
+                     has_one ? "The CA has been replaced since the backup" : "The backup has no CA");
+    } else if (is_wanted && has_one) {
+        sk_setup_say(job, "This machine had a later CA than the backup, whose CA counts now. If you have replaced that "
+                          "one, replace it again: sudo skein ca replace --now");
     }
     sk_setup_act_as_node(job, false);
     sk_pki_bundle_deinit(&bundle);
@@ -84,7 +103,7 @@ const char *sk_setup_restore(sk_setup_job *job)
             job,
             "The site keeps the CA that was in %s. If that is another than the backup's, run this again with --anew.",
             job->tls_dir);
-    if (job->aside && !sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY)) keep_authority(job, cluster);
+    if (job->aside) keep_authority(job, cluster);
     if (!sk_pki_has(job->tls_dir, SK_TLS_AUTHORITY_KEY))
         sk_setup_say(job, "THE BACKUP HAS NO CA, so the site gets a new authority. Every device with TLS needs the "
                           "new " SK_SETUP_AUTHORITY ".");
@@ -129,6 +148,9 @@ void sk_setup_recover(sk_setup_job *job)
             job->address);
     sk_setup_say(job, "The site will go on with this machine's data. Writes that only the others had are lost, and "
                       "none of them can come back as it is.");
+    sk_setup_say(job,
+                 "IF THIS MACHINE HAS BEEN OFF, all changes of that time are undone, and removed users and devices "
+                 "can log in again. A newer backup is then the better choice: --restore with --anew.");
     sk_setup_say(job, "From here, a broken cable looks the same. SWITCH THE OTHERS OFF FIRST: if they still run, there "
                       "will be two sites.");
     sk_setup_say(job, "If several machines live, do this only on the one that sudo skein status shows furthest ahead.");

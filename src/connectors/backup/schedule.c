@@ -21,9 +21,10 @@ typedef struct schedule {
     sk_saver saver;
     sk_endings endings;
     int64_t every_s;
-    unsigned long keep;   // 0: all
-    int64_t site_ahead_s; // of sk_client_now, when the last round began
-    bool is_pruned;       // since the last backup
+    unsigned long keep;         // 0: all
+    int64_t site_ahead_s;       // of sk_client_now, when the last round began
+    uint64_t authority_version; // the last that has ended a rest
+    bool is_pruned;             // since the last backup
     bool expects;
     bool save_failed; // in the last round
 } schedule;
@@ -175,6 +176,17 @@ static bool has_time_leapt(schedule *job, sk_server *node)
     return true;
 }
 
+// Until a backup has the new one, a restore would bring back a CA that may have been stolen.
+static bool has_authority_changed(schedule *job, sk_server *node)
+{
+    const char *const words[] = {"BACKUP", "AUTHORITY", job->store.connector->name, NULL};
+    if (!job->saver.authority_version || sk_server_ask(node, words)) return false;
+    uint64_t version = (uint64_t)sk_resp_field(node->reply, "version")->integer;
+    if (!version || version == job->saver.authority_version || version == job->authority_version) return false;
+    job->authority_version = version;
+    return true;
+}
+
 // If an ended login cannot be noted, the next round begins at once, and reports that. One that has failed keeps its pause.
 static void rest(sk_connector *connector, int64_t seconds)
 {
@@ -186,7 +198,8 @@ static void rest(sk_connector *connector, int64_t seconds)
     bool watches = !job->saver.lineage.is_behind;
     while (watches && sk_client_now() < until) {
         watches = sk_endings_watch(&job->endings, sk_earlier(until, sk_client_now() + clock_pause));
-        if (watches && sk_client_now() < until && has_time_leapt(job, &node)) break;
+        if (watches && sk_client_now() < until && (has_time_leapt(job, &node) || has_authority_changed(job, &node)))
+            break;
     }
     sk_server_deinit(&node);
     if (job->saver.lineage.is_behind || (!watches && sk_connector_is_failing(connector)))

@@ -21,6 +21,7 @@ enum login_kind {
     DEVICE_SECRET,
     DEVICE_CERTIFICATE,
     INVITATION,
+    USER_RIGHTS,
 };
 
 static const struct {
@@ -34,6 +35,7 @@ static const struct {
     [DEVICE_SECRET] = {"device", "its secret; skein device secret makes a new one"},
     [DEVICE_CERTIFICATE] = {"device", "a certificate; skein device certificate issues a new one"},
     [INVITATION] = {"invitation", "withdrawn"},
+    [USER_RIGHTS] = {"user", "off, since its rights have changed; skein user add --replace gives it the right ones"},
 };
 
 typedef struct login_walk {
@@ -56,6 +58,20 @@ static bool visit(login_walk *walk, enum login_kind kind, sk_slice owner, sk_sli
 
 // ---- Users ----
 
+// The list cannot say what the rights have become, so a user whose rights have changed gets none.
+static void visit_rights(login_walk *walk, sk_user *user)
+{
+    sk_buffer rights = {0};
+    for (const sk_selector *one = user->selectors; one < user->selectors + user->selector_count; one++) {
+        const sk_buffer *lists[] = {&one->commands, &one->keys, &one->channels, &one->spaces};
+        for (size_t i = 0; i < sizeof lists / sizeof(sk_buffer *); i++)
+            sk_write_sized(&rights, sk_buffer_slice(lists[i]));
+    }
+    sk_write_sized(&rights, sk_buffer_slice(&user->topics));
+    if (user->on && visit(walk, USER_RIGHTS, sk_slice_text(user->name), sk_buffer_slice(&rights))) user->on = false;
+    sk_buffer_deinit(&rights);
+}
+
 static void visit_user(login_walk *walk, sk_user_table *table, sk_user *user, uint64_t now_ms)
 {
     sk_slice name = sk_slice_text(user->name), none = sk_slice_text("");
@@ -66,6 +82,7 @@ static void visit_user(login_walk *walk, sk_user_table *table, sk_user *user, ui
         return;
     }
     if (user->on && visit(walk, USER_ON, name, none)) user->on = false;
+    visit_rights(walk, user);
     if (user->nopass && visit(walk, USER_PASSWORD, name, none)) user->nopass = false;
     for (size_t i = user->password_count; i--;) {
         if (visit(walk, USER_PASSWORD, name, sk_slice_make(user->passwords[i].bytes, SK_SHA256_SIZE)))
