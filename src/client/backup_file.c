@@ -122,11 +122,11 @@ const char *sk_backup_file_init_served(sk_backup_file *file, int socket)
     return take_authority(file);
 }
 
-const char *sk_backup_file_read_endings(sk_backup_file *file, sk_buffer *set, bool *are_known, uint64_t *time_ms)
+const char *sk_backup_file_read_endings(sk_backup_file *file, sk_buffer *set, uint8_t *flags, uint64_t *time_ms)
 {
     if (!read_served(file->descriptor, SK_BACKUP_ENDINGS_OFFSET, SIZE_MAX, set) || set->size < 1 + sizeof *time_ms)
         return "its ended logins cannot be read";
-    *are_known = set->data[0];
+    *flags = set->data[0];
     memcpy(time_ms, set->data + 1, sizeof *time_ms);
     sk_buffer_consume(set, 1 + sizeof *time_ms);
     return NULL;

@@ -8,9 +8,13 @@
 #include "crypto/sealed.h"
 #include "wire/backup.h"
 
-// At this offset it serves the logins that have ended since the backup: a byte that is 1 if all are known, the time
+// At this offset it serves the logins that have ended since the backup: a byte of these flags, the time
 // by which they had ended as a uint64_t of milliseconds, and their set.
 #define SK_BACKUP_ENDINGS_OFFSET UINT64_MAX
+enum {
+    SK_SERVED_KNOWS_ENDINGS = 1, // all of them
+    SK_SERVED_PASSES_OVER = 2,   // the owner has named this backup, though its place has a newer one
+};
 
 typedef struct sk_backup_request {
     uint64_t offset, size;
@@ -37,7 +41,7 @@ const char *sk_backup_file_init_from(sk_backup_file *file, sk_backup_source *byt
 const char *sk_backup_file_init_served(sk_backup_file *file, int socket);
 const char *sk_backup_file_unlock(sk_backup_file *file, sk_slice passphrase);
 // Only a served file has them.
-const char *sk_backup_file_read_endings(sk_backup_file *file, sk_buffer *set, bool *are_known, uint64_t *time_ms);
+const char *sk_backup_file_read_endings(sk_backup_file *file, sk_buffer *set, uint8_t *flags, uint64_t *time_ms);
 void sk_backup_file_deinit(sk_backup_file *file); // also after a failure, or if it is only zeroed
 
 #endif

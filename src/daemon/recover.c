@@ -27,6 +27,7 @@
 #include "node/backup/salvage.h"
 #include "server/command/command.h"
 #include "site/registry/node/login_list.h"
+#include "site/rules/state/inherited.h"
 #include "server/node.h"
 #include "server/restored_orders.h"
 #include "store/history_format.h"
@@ -51,7 +52,8 @@ typedef struct recovery {
     char old_files[48];  // where they go, in the directory
     char own_backup[64]; // a recovery's, in the directory; empty for a restore
     bool keeps_authority;
-    sk_buffer text; // for standard output
+    uint64_t untold_alarms; // that hold in a backup from below level 6
+    sk_buffer text;         // for standard output
     struct {
         bool are_known;
         uint64_t time_ms;
@@ -64,9 +66,12 @@ typedef struct recovery {
 static void amend_space(sk_restore *restore, sk_machine *machine)
 {
     recovery *job = SK_CONTAINER(restore, recovery, restore);
-    if (restore->disk && sk_keyspace_of(machine))
-        sk_login_list_end_devices(SK_CONTAINER(machine, sk_keyspace, machine), sk_buffer_slice(&job->endings.set),
-                                  &job->endings.report);
+    if (restore->disk && sk_keyspace_of(machine)) {
+        sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
+        sk_login_list_end_devices(keyspace, sk_buffer_slice(&job->endings.set), &job->endings.report);
+        if (restore->level >= SK_LEVEL_6) sk_alarms_inherit(keyspace);
+        else job->untold_alarms += sk_alarms_holding(keyspace);
+    }
     sk_restore_hold_orders(restore, machine);
 }
 
@@ -238,9 +243,10 @@ static int decrypt_backup(recovery *job, const char *path)
 static int open_served(recovery *job, const char *name)
 {
     const char *why = sk_backup_file_init_served(&job->file, STDIN_FILENO);
-    if (!why)
-        why =
-            sk_backup_file_read_endings(&job->file, &job->endings.set, &job->endings.are_known, &job->endings.time_ms);
+    uint8_t flags = 0;
+    if (!why) why = sk_backup_file_read_endings(&job->file, &job->endings.set, &flags, &job->endings.time_ms);
+    job->endings.are_known = flags & SK_SERVED_KNOWS_ENDINGS;
+    job->restore.passes_over = flags & SK_SERVED_PASSES_OVER;
     job->restore.file = &job->file.source;
     return why ? FAIL(SK_EXIT_FAILED, "%s: %s", name, why) : 0;
 }
@@ -381,6 +387,12 @@ static int found_cluster(recovery *job, const char *path, const char *event)
     else if (job->options->succeed)
         sk_buffer_append_text(&job->text,
                               "This backup is from before level 6, so its machines cannot retire: keep them off.\n");
+    if (job->untold_alarms)
+        sk_buffer_printf(&job->text,
+                         "Alarms that were open then (%" PRIu64
+                         ") are NOT TOLD AGAIN, even if their trouble has ended and\n"
+                         "returned since. Check what 'skein alarm list' names.\n",
+                         job->untold_alarms);
     sk_restore_tell_orders(&job->restore, &job->text);
     int status = restore_authority(job);
     if (!job->restore.is_brief) advise_on_certificates(job);
@@ -419,11 +431,12 @@ static void tell_of_logins(recovery *job)
             &job->text, "These logins have ended since the backup, and stay ended (--revive-logins keeps them):\n");
     else if (job->endings.are_known) sk_buffer_append_text(&job->text, "No login has ended since the backup.\n");
     sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));
-    if (!job->endings.are_known)
-        sk_buffer_append_text(&job->text,
-                              "No whole list of ended logins was found beside the backup, or none was wanted.\n"
-                              "Revoked certificates, old passwords, and removed devices and users are VALID AGAIN.\n"
-                              "Repeat those changes first: skein device revoke, skein user remove.\n");
+    if (job->endings.are_known) return;
+    sk_buffer_printf(&job->text,
+                     "No whole list of ended logins was found beside the backup, or none was wanted.\n"
+                     "%s certificates, old passwords, and removed devices and users are VALID AGAIN.\n"
+                     "Repeat those changes first: skein device revoke, skein user remove.\n",
+                     job->endings.report.size ? "Any other revoked" : "Revoked");
 }
 
 // No backup knows what came after it.

@@ -111,6 +111,33 @@ def a_restored_older_backup_goes_on(site, vault, passphrase):
     expect(site.call(1, "GET", "season"), b"summer")
     site.wait_state("nightly", "saves", lambda state: state["state"] == "waiting")
     check(set(backups(vault)) > set(before), backups(vault))
+    for path in before:
+        os.remove(path)
+
+
+def old_data_hides_no_newer_backup(site: Machines, vault: str, passphrase: tuple[str, str]) -> None:
+    """It comes from a machine that was long off, and then from an old copy of the folder."""
+    site.kill(1)
+    drawer, disk = shutil.copytree(site.path(1), site.path("drawer")), shutil.copytree(vault, site.path("disk"))
+    site.start(1)
+    site.call(1, "SET", "season", "autumn")
+    for path in backups(vault):
+        redate(path, 2020)
+    before = set(backups(vault))
+    site.start_runner(1)
+    wait_for("the next backup", lambda: set(backups(vault)) - before, 300)
+    site.wait_state("nightly", "rests", lambda state: state["state"] == "waiting")
+    write_back(site, drawer)
+    skein("recover", "--dir", site.path(1), "--force")
+    wait_until_behind(site, vault)
+    site.kill(1)
+    skein("restore", disk, "--dir", site.path(1), "--force", *passphrase)
+    wait_until_behind(site, vault)
+    site.kill(1)
+    skein("restore", vault, "--dir", site.path(1), "--force", *passphrase)
+    site.boot(1)
+    expect(site.call(1, "GET", "season"), b"autumn")
+    site.wait_state("nightly", "saves", lambda state: state["state"] == "waiting")
 
 
 def the_site_dates_its_backups(site: Machines, vault: str) -> None:
@@ -151,6 +178,7 @@ def main():
         the_later_connector_comes_first(site, vault, passphrase)
         a_successor_comes_first(site, vault, passphrase)
         a_restored_older_backup_goes_on(site, vault, passphrase)
+        old_data_hides_no_newer_backup(site, vault, passphrase)
         if os.path.exists(f"{BUILD}/nemesis-shim.so"):  # builds with sanitizers have none
             the_site_dates_its_backups(site, vault)
             a_corrected_clock_makes_one_due(site, vault)

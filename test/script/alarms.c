@@ -9,6 +9,7 @@
 //     connect ID, lose ID, leave ID  a device's MQTT connection begins, breaks, or ends with a goodbye
 //     retain ID TOPIC PAYLOAD        that connection publishes a retained message
 //     power-cut 10m
+//     restore 10m                    a power cut, after which the data is as a restore leaves it
 //     clock +30m                     sets the node's clock, or with - sets it back
 //     level 4                        what the node takes for the cluster's level
 //     told PATTERN                   half a minute later, the message of the receiver `phone` (phone.h), or "nothing"
@@ -23,6 +24,8 @@
 #include "base/words.h"
 #include "server/command/command.h"
 #include "site/broker/node/mqtt.h"
+#include "site/registry/state/restored.h"
+#include "site/rules/state/inherited.h"
 #include "site/series/format/duration.h"
 #include "test/support/phone.h"
 
@@ -229,6 +232,19 @@ static void cut_power(sk_ns duration)
     for (repeat *one = run.repeats; one < run.repeats + REPEATS_MAX; one++) one->due = w->now + one->period;
 }
 
+// No entry makes these changes, so a snapshot has to keep them.
+static void restore(sk_ns duration)
+{
+    sk_node *node = site.w.node;
+    sk_keyspace *keyspace = SK_CONTAINER(node->spaces.list[SK_SPACE_DEFAULT]->machine, sk_keyspace, machine);
+    command((char[]){"INCR restores"}, NULL);
+    sk_alarms_inherit(keyspace);
+    sk_restored_hold(keyspace, true);
+    command((char[]){"BGSAVE"}, NULL);
+    pass(SK_S);
+    cut_power(duration);
+}
+
 // ---- A case ----
 
 static void follow(const char *word, char *rest)
@@ -245,6 +261,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "leave")) send_packet(device_named(rest), sk_slice_make("\xe0", 2));
     else if (!strcmp(word, "retain")) retain(rest);
     else if (!strcmp(word, "power-cut")) cut_power(duration_of(rest));
+    else if (!strcmp(word, "restore")) restore(duration_of(rest));
     else if (!strcmp(word, "clock"))
         site.error_ms += (*rest == '-' ? -1 : 1) * (int64_t)(duration_of(rest + 1) / SK_MS);
     else if (!strcmp(word, "level"))

@@ -28,6 +28,7 @@ typedef struct store_restore {
     sk_connector connector; // only reads the credentials, and keeps them out of messages
     sk_store store;
     char name[NAME_MAX + 1]; // of the backup; empty until it is known
+    bool is_named;           // by the owner
     sk_stored_backup backup;
     sk_buffer endings; // as they are served
 } store_restore;
@@ -60,6 +61,7 @@ static bool parse_place(store_restore *job, const char *place)
             return sk_connector_refuse(&job->connector,
                                        "the name of a backup in a URL has only letters, digits and . - _");
         (void)snprintf(job->name, sizeof job->name, "%.*s", NAME_MAX, name);
+        job->is_named = true;
         *name = 0;
     }
     return sk_store_parse(&job->store, &job->connector, "the place", folder);
@@ -84,6 +86,18 @@ static bool choose_newest(store_restore *job)
     return found;
 }
 
+// The restored site then saves beside the newer backups. Otherwise it stops where it finds any (connectors/backup/lineage.h).
+static bool passes_newer_over(store_restore *job)
+{
+    char newest[SK_BACKUP_NAME_SIZE];
+    sk_buffer candidates = {0};
+    if (!job->is_named || !job->backup.head.size) return false;
+    bool is_newest = sk_stored_backup_find(&job->store, newest, &candidates) && !strcmp(newest, job->name);
+    sk_buffer_deinit(&candidates);
+    *job->store.why = 0;
+    return !is_newest;
+}
+
 static bool find_endings(store_restore *job, const sk_arguments *arguments)
 {
     sk_archive archive = job->backup.archive;
@@ -96,7 +110,8 @@ static bool find_endings(store_restore *job, const sk_arguments *arguments)
     if (found.unread.size)
         (void)fprintf(stderr, "These lists of ended logins cannot be read, or have another passphrase:\n%.*s",
                       (int)found.unread.size, (const char *)found.unread.data);
-    sk_buffer_append_byte(&job->endings, found.has_own && !found.unread.size);
+    sk_buffer_append_byte(&job->endings, (found.has_own && !found.unread.size ? SK_SERVED_KNOWS_ENDINGS : 0) |
+                                             (good && passes_newer_over(job) ? SK_SERVED_PASSES_OVER : 0));
     sk_buffer_append(&job->endings, &(uint64_t){found.time_s * 1000}, sizeof(uint64_t));
     sk_buffer_append_slice(&job->endings, sk_buffer_slice(&found.set));
     sk_buffer_deinit(&found.set);

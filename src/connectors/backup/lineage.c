@@ -45,7 +45,9 @@ static bool is_newer(const sk_backup_lineage *lineage, sk_store *store, const sk
     sk_backup_origin origin = sk_backup_tip_origin(tip);
     if (!origin.epoch || !sk_slice_equal(origin.connector, sk_slice_text(connector->name))) return false;
     if (sk_slice_equal(origin.cluster, own)) return tip->parts.number > lineage->adopted;
-    if (origin.epoch <= lineage->epoch || lineage->is_contested) return false;
+    if (lineage->is_contested) return false;
+    if (sk_slice_equal(origin.cluster, sk_slice_text(lineage->parent))) return tip->parts.number > lineage->inherited;
+    if (origin.epoch <= lineage->epoch) return false;
     sk_manifest_head head;
     (void)sk_archive_read_head(store, tip->name, &head);
     sk_free(head.packs.list);
@@ -75,7 +77,9 @@ static void read_lineage(sk_backup_lineage *lineage, const sk_resp_value *reply)
     lineage->adopted = (uint64_t)sk_resp_field(reply, "adopted")->integer;
     lineage->position = (uint64_t)sk_resp_field(reply, "position")->integer;
     lineage->is_contested = sk_resp_field(reply, "contested")->integer;
-    sk_slice rest = sk_resp_field(reply, "ancestors")->text, id;
+    lineage->inherited = (uint64_t)sk_resp_field(reply, "inherited")->integer;
+    sk_slice rest = sk_resp_field(reply, "ancestors")->text, id = sk_resp_field(reply, "parent")->text;
+    if (id.size >= SK_BACKUP_CLUSTER_DIGITS) memcpy(lineage->parent, id.data, SK_BACKUP_CLUSTER_DIGITS);
     for (size_t at = 0;
          at < sizeof lineage->ancestors && sk_text_next(&rest, ',', &id) && id.size >= SK_BACKUP_CLUSTER_DIGITS;
          at += SK_BACKUP_CLUSTER_DIGITS + 1) {
@@ -114,7 +118,7 @@ bool sk_backup_lineage_judge(sk_backup_lineage *lineage, sk_store *store, sk_sli
         good =
             sk_store_fail(store, false,
                           "the backups are newer than this site, so it neither saves nor deletes there. Restore %s, or "
-                          "go on with this older data: skein connector set %s --to ANOTHER-PLACE",
+                          "go on with this older data and its old logins: skein connector set %s --to ANOTHER-PLACE",
                           newer->name, store->connector->name);
     sk_ring_deinit(&tips);
     return good;

@@ -4,7 +4,8 @@
 // Invariants
 //   L1  From level 6, the site adopts a backup's number before any file has it (node/catalogue/backups.h).
 //   L2  A site is *behind* a store that has a higher number of its own connector and cluster, or that connector's backup
-//       of a cluster which has succeeded its own. It then changes nothing there.
+//       of a cluster which has succeeded its own. So is a restored or recovered site, if its parent has saved there since
+//       the state that it comes from. It then changes nothing there.
 #ifndef SK_CONNECTORS_BACKUP_LINEAGE_H
 #define SK_CONNECTORS_BACKUP_LINEAGE_H
 
@@ -14,8 +15,10 @@ typedef struct sk_backup_lineage {
     uint32_t epoch; // 0: the site is below level 6
     char ancestors[SK_BACKUP_ANCESTORS_SIZE];
     uint64_t adopted;
-    uint64_t position; // of the system space
-    bool is_contested; // a second site lives, and the owner has not chosen yet
+    char parent[SK_BACKUP_CLUSTER_DIGITS + 1]; // empty once this cluster has adopted a number
+    uint64_t inherited;                        // the parent's highest number that this site's data has
+    uint64_t position;                         // of the system space
+    bool is_contested;                         // a second site lives, and the owner has not chosen yet
     bool is_behind;
 } sk_backup_lineage;
 

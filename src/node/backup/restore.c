@@ -87,6 +87,7 @@ static int read_cluster(restore_job *job)
     if (!sk_member_table_find(&members, order->node) || sk_catalogue_decode(&job->catalogue, catalogue))
         return SK_ECORRUPT;
     order->old_members = members;
+    order->level = job->catalogue.level;
     memcpy(order->old_cluster.bytes, cluster.data, cluster.size);
     job->identity =
         (sk_identity){.cluster = order->cluster, .node = order->node, .mark = order->mark, .founder_count = 1};
@@ -265,6 +266,7 @@ static int restore_space(restore_job *job, restored_space *space)
     error = load_image(job, space);
     if (!error && system) sk_catalogue_machine_set(machine, &job->catalogue);
     if (!error && system && order->is_rehearsal) sk_catalogue_machine_remove_connectors(machine);
+    if (!error && system && order->passes_over) sk_catalogue_machine_forget_backups(machine);
     if (!error && system && order->amend_users) amend_users(job, machine);
     if (!error && !system && order->amend) order->amend(order, machine);
     if (!error && !system) skip_feed(job, machine);

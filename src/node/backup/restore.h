@@ -23,6 +23,7 @@ typedef struct sk_restore {
     sk_buffer *report;     // gets a table of the spaces; may be NULL
     bool is_brief;         // that table has only the spaces which the backup lacks
     bool is_rehearsal;     // it gets no connectors, so it takes nothing from a site that still runs
+    bool passes_over;      // the owner knows of newer backups, and wants this one
     // The new site succeeds the backup's, if that has level 6. This needs the `fork` that a run without a disk finds.
     bool succeeds;
     uint32_t successions_known; // of an earlier successor of the backup's site; 0: none
@@ -37,6 +38,7 @@ typedef struct sk_restore {
     sk_member_table old_members;
     uint32_t node;
     uint64_t taken_ms;
+    unsigned level;
     sk_site_fork fork;
     bool has_succeeded;
     bool has_stubs; // skein recover made it, and its history is in the files of that directory

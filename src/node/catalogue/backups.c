@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include "base/level.h"
+#include "node/catalogue/connectors.h"
 #include "resp/number.h"
 #include "wire/codec.h"
 #include "wire/connectors.h"
@@ -15,13 +16,30 @@ static sk_slice key_of(sk_slice connector, char room[KEY_SIZE])
     return sk_slice_text(room);
 }
 
-uint64_t sk_backups_adopted(const sk_keyspace *keyspace, sk_slice connector, sk_slice cluster)
+uint64_t sk_backups_record(const sk_keyspace *keyspace, sk_slice connector, sk_slice *cluster)
 {
     char room[KEY_SIZE];
     sk_value value;
-    if (!sk_tree_get(&keyspace->keys, key_of(connector, room), &value)) return 0;
+    *cluster = sk_slice_text("");
+    if (!sk_tree_get(&keyspace->keys, key_of(connector, room), &value) || value.bytes.size < sizeof(uint64_t)) return 0;
     sk_reader in = sk_reader_make(value.bytes);
-    return sk_slice_equal(sk_read_bytes(&in, cluster.size), cluster) ? sk_read_u64(&in) : 0;
+    *cluster = sk_read_bytes(&in, value.bytes.size - sizeof(uint64_t));
+    return sk_read_u64(&in);
+}
+
+uint64_t sk_backups_adopted(const sk_keyspace *keyspace, sk_slice connector, sk_slice cluster)
+{
+    sk_slice adopter;
+    uint64_t number = sk_backups_record(keyspace, connector, &adopter);
+    return sk_slice_equal(adopter, cluster) ? number : 0;
+}
+
+void sk_backups_forget(sk_keyspace *keyspace)
+{
+    sk_slice all[SK_CONNECTORS_MAX];
+    char room[KEY_SIZE];
+    for (size_t i = 0; i < sk_connectors_get(keyspace, all); i++)
+        sk_keyspace_remove(keyspace, key_of(sk_connectors_field(all[i], "name"), room));
 }
 
 bool sk_backups_apply(sk_keyspace *keyspace, const sk_command_context *context, sk_slice command, sk_buffer *out)

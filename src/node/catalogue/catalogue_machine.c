@@ -217,6 +217,11 @@ void sk_catalogue_machine_remove_connectors(sk_machine *base)
     sk_connectors_remove_all(SK_CONTAINER(own(base)->keyspace, sk_keyspace, machine));
 }
 
+void sk_catalogue_machine_forget_backups(sk_machine *base)
+{
+    sk_backups_forget(keyspace_of(own(base)));
+}
+
 const sk_catalogue *sk_catalogue_machine_get(const sk_machine *base, uint64_t *changes)
 {
     const catalogue_machine *machine = own_const(base);

@@ -12,6 +12,7 @@ sk_machine *sk_catalogue_machine_open(void);
 sk_keyspace_facts sk_catalogue_machine_facts(const sk_machine *machine);
 const sk_keyspace *sk_catalogue_machine_keyspace(const sk_machine *machine);
 void sk_catalogue_machine_remove_connectors(sk_machine *machine); // in a restore
+void sk_catalogue_machine_forget_backups(sk_machine *machine);    // see backups.h
 // The applied catalogue. `*changes` counts changes since the start, including installed snapshots.
 const sk_catalogue *sk_catalogue_machine_get(const sk_machine *machine, uint64_t *changes);
 

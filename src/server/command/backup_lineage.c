@@ -65,12 +65,24 @@ static void reply_lineage(const sk_node *node, sk_reply *reply)
     sk_buffer_deinit(&ids);
 }
 
+static void reply_parent(const sk_node *node, sk_slice connector, sk_reply *reply)
+{
+    sk_slice parent;
+    sk_buffer id = {0};
+    uint64_t number = sk_backups_record(system_keys(node), connector, &parent);
+    if (!sk_slice_equal(parent, cluster_of(node))) sk_text_append_hex(&id, parent.data, parent.size);
+    sk_pair_bytes(reply, "parent", sk_buffer_slice(&id));
+    sk_pair_integer(reply, "inherited", id.size ? number : 0);
+    sk_buffer_deinit(&id);
+}
+
 void sk_node_run_backup_lineage(sk_node_call *call)
 {
     const sk_node *node = call->node;
     if (!sk_call_names_connector(call)) return;
-    sk_reply_map(&call->reply, 6);
+    sk_reply_map(&call->reply, 8);
     sk_pair_integer(&call->reply, "position", node->spaces.list[SK_SPACE_SYSTEM]->applied);
     sk_pair_integer(&call->reply, "adopted", sk_backups_adopted(system_keys(node), call->argv[2], cluster_of(node)));
     reply_lineage(node, &call->reply);
+    reply_parent(node, call->argv[2], &call->reply);
 }

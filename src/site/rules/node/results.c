@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "promql/clashes.h"
+#include "site/rules/state/inherited.h"
 
 enum { RESULT_WORK = 64 };
 // Of a row whose labels were too long to store. It ends after all other groups, unless one of those has given it again.
@@ -13,6 +14,7 @@ typedef struct held_result {
     uint64_t evaluation; // the last that has given it
     uint64_t renewed_ms; // as in its doubts
     bool is_late;        // a late reading has begun it, and no other has come since
+    bool is_inherited;   // so is its alarm, which the next reading renews
 } held_result;
 
 static sk_ordered_key key_of(uint64_t group, sk_slice name)
@@ -71,8 +73,9 @@ void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace,
         for (sk_slice name, value; sk_labels_next(&row.bytes, &name, &value);) sk_label_set_put(&set, name, value);
         sk_finding_name_of(sk_buffer_slice(&set), &spelled);
         bool is_whole = sk_slice_equal(subject, sk_buffer_slice(&spelled)) || (group->keeps && !group->list.count);
-        (void)hold(results, is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP, subject,
-                   sk_buffer_slice(&set));
+        uint64_t its_group = is_whole ? sk_label_choice_hash(group, sk_buffer_slice(&set)) : LAST_GROUP;
+        hold(results, its_group, subject, sk_buffer_slice(&set))->is_inherited =
+            sk_alarm_is_inherited(keyspace, rule, subject);
     }
     sk_buffer_deinit(&set);
     sk_buffer_deinit(&spelled);
@@ -168,6 +171,10 @@ void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set,
     result->evaluation = results->evaluations;
     finding.has_other_inputs = results->has_gained_input || results->has_lost_input;
     uint64_t renewed_ms = mark_doubts(self, rule, result).renewed_ms;
+    if (result->is_inherited && finding.time && !self->moment.is_late) {
+        renewed_ms = finding.time;
+        result->is_inherited = false;
+    }
     bool renews = !begins && renewed_ms > result->renewed_ms;
     result->renewed_ms = sk_rule_later(result->renewed_ms, renewed_ms);
     if (renews) finding.time = renewed_ms;

@@ -31,8 +31,9 @@ enum {
     SK_ALARM_ROUTINE = 64, // it has been in a quiet time since it opened, and so closes when it ends
     // From level 6 on, of its last episode (site/rules/step/silencing.h):
     SK_ALARM_UNANNOUNCED = 128,
-    SK_ALARM_POSTPONED = 256, // it was shelved after its acknowledgement
-    SK_ALARM_RETURNED = 512,  // an earlier one has had the same id, and any acknowledgement may mean that one
+    SK_ALARM_POSTPONED = 256,  // it was shelved after its acknowledgement
+    SK_ALARM_RETURNED = 512,   // an earlier one has had the same id, and any acknowledgement may mean that one
+    SK_ALARM_INHERITED = 1024, // it is from a backup, and no reading has borne it out (inherited.h)
 };
 
 // In the order of their urgency.

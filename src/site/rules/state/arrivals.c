@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
@@ -312,7 +313,15 @@ static void note_staleness(const sk_rule_view *view, const sk_series_event *even
 static void queue_renewal(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event,
                           uint64_t after)
 {
-    if (!(view->track->flags & SK_TRACK_FIRING) || !event->has_arrival_times || view->level < SK_LEVEL_6) return;
+    if (!(view->track->flags & SK_TRACK_FIRING) || view->level < SK_LEVEL_6) return;
+    sk_sample newest = event->series->newest;
+    if (newest.time == event->to && sk_rule_is_valid(view->rule, newest.value) &&
+        sk_alarm_is_inherited(editor->keyspace, view->rule->id, event->key)) {
+        // The reading is judged first, since it may end the alarm.
+        (void)enqueue(editor, view, event->key, (sk_rule_arrival){newest, newest.time, .renews = true});
+        return;
+    }
+    if (!event->has_arrival_times) return;
     sk_sample sample = {sk_stamp_renewed_ms(editor->keyspace, event->key), .value = 1};
     if (sample.time && sample.time >= event->from)
         (void)enqueue(editor, view, event->key, (sk_rule_arrival){sample, after, .renews = true});

@@ -5,7 +5,7 @@
 //   progress.h     which window of a series is next, and what comes of it
 //   labels.h       {room} in a topic or device, and who may choose it
 //   part.c         what writes to series and streams do to that
-//   alarm.h        alarms that are acknowledged, reminded of and shelved
+//   alarm.h        alarms that are acknowledged, reminded of and shelved; inherited.h has those of a backup
 //   news.h         what people were told of alarms, and are to be told; receiver.h has who they are
 //   when.h         a condition in PromQL
 //   condition.h    which series are behind a query's results; concerns.h has those behind any alarm

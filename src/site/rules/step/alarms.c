@@ -124,7 +124,7 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     bool is_new = sk_alarm_state_of(alarm) == SK_ALARM_CLOSED;
     if (is_new) alarm->id = sk_rule_row_number(step->run->keyspace, serial) + 1;
     alarm->remind_at = resumed_reminder(step, alarm);
-    bool goes_on = alarm->remind_at;
+    bool goes_on = alarm->remind_at, is_inherited = has(alarm, SK_ALARM_INHERITED);
     if (has(alarm, SK_ALARM_COVERED)) alarm->shelved_until = 0;
     alarm->flags = SK_ALARM_ACTIVE;
     alarm->lag = 0;
@@ -141,7 +141,8 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     sk_alarm_describe(step, alarm, event.labels);
     if (goes_on) alarm->due = alarm->remind_at;
     else plan_reminder(step, alarm);
-    event.patch = patch_of(step->rule, alarm, SK_RULE_PATCH_FIRING);
+    // For all that is known, an inherited alarm has held all the time. So it is no cause for switching.
+    event.patch = is_inherited ? 0 : patch_of(step->rule, alarm, SK_RULE_PATCH_FIRING);
     if (!tell(step, alarm, event, alarm->cause == SK_ALARM_VALUE ? "firing" : "absent")) return false;
     if (is_new) sk_rule_row_put(&step->editor, serial, (sk_slice){0}, alarm->id);
     return true;
@@ -202,7 +203,7 @@ static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
         if (!leave_silence(step, alarm, earlier)) return false;
     }
     if (was_active && alarm->changed_at) alarm->changed_at = sk_rule_later(clock_of(step), 1);
-    alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING);
+    alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING | SK_ALARM_INHERITED);
     alarm->due = alarm->lag = alarm->check_at = 0;
     if (was_active && !alarm->id) sk_wishes_follow_event(step, &event);
     if (!was_active || !alarm->id) {

@@ -1,0 +1,16 @@
+// What a restore does about the backup's alarms. They may have ended since, and people may have been told so. Each one
+// that still holds is therefore told again, and its acknowledgement lapses.
+//
+// An alarm on a value is marked as *inherited*, and fires again with the first reading that keeps it up. Any other gets
+// a shelf that ends at once, since the end of a shelf is told like a beginning.
+#ifndef SK_SITE_RULES_STATE_INHERITED_H
+#define SK_SITE_RULES_STATE_INHERITED_H
+
+#include "site/rules/state/alarm.h"
+
+void sk_alarms_inherit(sk_keyspace *keyspace); // on a key space of level 6 that no node runs
+uint64_t sk_alarms_holding(
+    const sk_keyspace *keyspace); // those of an older one stay as they are, and the owner is told
+bool sk_alarm_is_inherited(const sk_keyspace *keyspace, uint64_t rule, sk_slice subject);
+
+#endif
