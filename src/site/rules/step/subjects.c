@@ -259,7 +259,7 @@ static void append_result(sk_buffer *out, const sk_rule *rule, const sk_alarm *a
     sk_buffer_append_slice(out, rule->when);
 }
 
-static void append_gap(sk_buffer *out, const sk_rule_step *step, uint64_t since_ms)
+static void append_age(sk_buffer *out, const sk_rule_step *step, const char *what, uint64_t since_ms)
 {
     uint64_t ms = sk_minus(step->now_ms, since_ms), hour_ms = (uint64_t)60 * MINUTE_MS;
     uint64_t unit_ms = ms >= 48 * hour_ms  ? 24 * hour_ms
@@ -267,7 +267,7 @@ static void append_gap(sk_buffer *out, const sk_rule_step *step, uint64_t since_
                        : ms >= MINUTE_MS   ? MINUTE_MS
                                            : 1000;
     if (!since_ms || ms < unit_ms) return;
-    sk_buffer_append_text(out, " (no data for ");
+    sk_buffer_printf(out, " (%s ", what);
     sk_duration_append(out, ms - ms % unit_ms);
     sk_buffer_append_byte(out, ')');
 }
@@ -303,6 +303,18 @@ static void append_found(sk_buffer *out, const sk_alarm_wording *wording, sk_sli
     sk_buffer_append_slice(out, sk_text_after(found, renames ? wording->key.size : 0));
 }
 
+// A query shows another value then, so the text has to say why.
+static bool is_of_late_sample(const sk_rule_step *step, const sk_alarm *alarm)
+{
+    sk_rule_track track;
+    if (step->run->setup->context.level < SK_LEVEL_6 || step->rule->watches != SK_RULE_SERIES ||
+        alarm->cause != SK_ALARM_VALUE)
+        return false;
+    return step->takes_late_sample ||
+           (sk_rule_track_get(step->run->keyspace, step->rule->id, sk_buffer_slice(&alarm->subject), &track) &&
+            (track.flags & SK_TRACK_RAISED_LATE));
+}
+
 void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice labels)
 {
     const sk_rule *rule = step->rule;
@@ -316,7 +328,7 @@ void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice label
     sk_buffer_clear(text);
     if (is_unknown && rule->watches != SK_RULE_DEVICES) {
         append_found(text, &wording, unknown.bytes);
-        append_gap(text, step, (uint64_t)sk_double_of(unknown.meta));
+        append_age(text, step, "no data for", (uint64_t)sk_double_of(unknown.meta));
     } else if (rule->say.size && (alarm->cause == SK_ALARM_VALUE || !rule->threshold)) {
         // With a threshold, SAY is about that.
         sk_buffer room = {0};
@@ -335,7 +347,9 @@ void sk_alarm_describe(const sk_rule_step *step, sk_alarm *alarm, sk_slice label
             sk_buffer_printf(text, " (%.*s)", (int)sk_min(given.size, SK_ALARM_TEXT_MAX), (const char *)given.data);
         append_condition(text, &wording, alarm, unknown.bytes);
     }
+    if (is_of_late_sample(step, alarm)) append_age(text, step, "an earlier reading, late by", alarm->since);
     if (alarm->cause == SK_ALARM_VALUE)
-        append_gap(text, step, sk_alarm_unknown_since(step->run->keyspace, rule->id, sk_buffer_slice(&alarm->subject)));
+        append_age(text, step, "no data for",
+                   sk_alarm_unknown_since(step->run->keyspace, rule->id, sk_buffer_slice(&alarm->subject)));
     cut(text);
 }
