@@ -5,7 +5,7 @@ import time
 from bought import say
 from harness import check, expect, run, wait_for
 from mqtt import Brokers
-from nodes import fields
+from nodes import fields, skein
 
 GATEWAY = {"topic": "gateway/state", "value_template": "{{ value_json['state'] }}"}
 WILL = ("gateway/state", '{"state":"offline"}', 1, True, {})
@@ -72,12 +72,28 @@ def greetings(site):
         say(clients[base], f"{base}/bridge/info", {"config": config}, True)
         expect(len(advice()), lacking)
     check('(1 of 2)' in advice()["gateways/qos"] and '"qos: 1" under "device_options:"' in advice()["gateways/qos"], advice())
+    site.call(1, "ACL", "SETUSER", "narrow", "on", ">its password", "topic=zigbee2mqtt/#", "topic=homeassistant/#")
+    narrow = site.connect(1, "narrow", login=("narrow", "its password"))
+    for section, lacking in ({"status_topic": "hass/status"}, ["gateways/status_topic"]), ({"enabled": False}, ["gateways/homeassistant"]), ({}, []):
+        say(narrow, "zigbee2mqtt/bridge/info", {"config": {**good, "homeassistant": section}}, True)
+        wait_for(f"the advice is {lacking}", lambda lacking=lacking: list(advice()) == lacking)
+    say(clients["zigbee2mqtt"], "zigbee2mqtt/bridge/info", {"config": usual}, True)
     clients["other"] = site.connect(1, "other")
     for name in "other", "zigbee2mqtt", "house/attic":
         clients[name].subscribe("homeassistant/status")
     site.call(1, "MQTT", "PUBLISH", "homeassistant/status", "end")
     expect(clients.pop("house/attic").payloads(2), ["online", "end"])
     expect([client.payloads(1) for client in clients.values()], [["end"]] * 2)
+
+
+def clearing(site, client):
+    """A leak that its sensor still reports is cleared only on purpose."""
+    say(client, "homeassistant/binary_sensor/wet/config", {"dev": {"ids": "wet"}, "state_topic": "wet", "device_class": "moisture"})
+    wait_for("it is announced", lambda: site.call(1, "DEVICE", "ENTITIES", "wet"))
+    say(client, "wet", "ON")
+    wait_for("it is heard", lambda: fields(site.call(1, "DEVICE", "ENTITIES", "wet")[0])["heard"])
+    skein("device", "clear", "wet", "--addr", site.address(1), code=1)
+    expect(skein("device", "clear", "wet", "--yes", "--addr", site.address(1)), "wet is now clear.\n")
 
 
 def several_topics(site, client):
@@ -108,6 +124,7 @@ def main():
         many_devices(site, client)
         lost_online(site)
         greetings(site)
+        clearing(site, client)
 
 
 run(main)

@@ -13,15 +13,29 @@ static bool may_be_danger(const sk_resp_value *entity)
            sk_resp_field(entity, "heard")->integer;
 }
 
-// False: it is off already, or the server has failed.
+// False also if the server has failed.
+static bool is_on(sk_server *server, const sk_resp_value *entity)
+{
+    const sk_slice get[] = {sk_slice_text("TS.GET"), sk_resp_field(entity, "series")->text};
+    return may_be_danger(entity) && !sk_server_call(server, sizeof get / sizeof *get, get) &&
+           sk_slice_equal(sk_resp_item(server->reply, 1)->text, sk_slice_text("1"));
+}
+
 static bool turn_off(sk_server *server, sk_slice series)
 {
-    const sk_slice get[] = {sk_slice_text("TS.GET"), series};
     const sk_slice add[] = {sk_slice_text("TS.ADD"), series, sk_slice_text("*"), sk_slice_text("0")};
-    if (sk_server_call(server, sizeof get / sizeof *get, get) ||
-        !sk_slice_equal(sk_resp_item(server->reply, 1)->text, sk_slice_text("1")))
-        return false;
     return !sk_server_call(server, sizeof add / sizeof *add, add);
+}
+
+// To end a danger that the device still reports would open its valve.
+static void refuse_if_reported(sk_server *server, const sk_resp_value *entities)
+{
+    for (size_t i = 0; i < entities->count && !server->code; i++) {
+        if (sk_resp_field(&entities->items[i], "doubted")->integer || !is_on(server, &entities->items[i])) continue;
+        sk_server_fail(server, SK_EXIT_FAILED,
+                       sk_slice_text("the device still reports the danger, so nothing is cleared. If you have looked "
+                                     "and it is over, say --yes: the rules then switch back"));
+    }
 }
 
 static void clear(sk_device_session *session, sk_arena *arena, const char *id)
@@ -35,8 +49,9 @@ static void clear(sk_device_session *session, sk_arena *arena, const char *id)
     if (sk_server_ask(server, (const char *const[]){"DEVICE", "ENTITIES", id, NULL})) return;
     sk_resp_value all = sk_resp_copy(arena, server->reply);
     int count = 0;
+    if (!sk_device_has_flag(session, "--yes")) refuse_if_reported(server, &all);
     for (size_t i = 0; i < all.count && !server->code; i++)
-        count += may_be_danger(&all.items[i]) && turn_off(server, sk_resp_field(&all.items[i], "series")->text);
+        count += is_on(server, &all.items[i]) && turn_off(server, sk_resp_field(&all.items[i], "series")->text);
     if (server->code) return;
     if (sk_device_has_flag(session, "--json")) sk_output_json_line("{sssi}", "id", id, "cleared", count);
     else

@@ -200,7 +200,7 @@ const sk_verb sk_verb_device = {
         "  remove ID                   removes it; `skein undo` brings it back for a day\n"
         "  set ID OPTION VALUE ...     changes it; `disabled yes` disconnects it and keeps it out\n"
         "  switch ID [SWITCH] WORD     sends it a command such as on or off, and waits until it has followed\n"
-        "  clear ID                    says that its leak, smoke or gas is over, in place of its own report\n"
+        "  clear ID                    says that its leak, smoke or gas is over; --yes if it still reports one\n"
         "  replace OLD NEW             gives new hardware the old device's id, and so its history, rules and pins\n"
         "  profile [NAME]              lists the built-in profiles, or prints one to begin your own from\n"
         "  desire|report ID PATCH      applies a JSON merge patch to its twin, and prints the version\n"

@@ -7,7 +7,8 @@
 #include "site/series/format/origin.h"
 #include "site/series/state/stamps.h"
 
-#define LOSES_ALARMS "Zigbee2MQTT's settings can lose alarms"
+#define LOSES_ALARMS    "Zigbee2MQTT's settings can lose alarms"
+#define CANNOT_BE_ASKED "cannot be asked for the reports that the site has missed"
 
 static const struct {
     const char *name, *harm, *line, *section, *also;
@@ -18,13 +19,16 @@ static const struct {
     [SK_ZIGBEE_OWN_QOS] = {"device_qos",
                            "loses the reports of a device that has its own \"qos: 0\" while a machine dies", "qos: 1",
                            "devices", ", in place of each such line"},
-    [SK_ZIGBEE_LAST_SEEN] = {"last_seen", "cannot be asked for the reports that the site has missed",
-                             "last_seen: epoch", "advanced", ""},
+    [SK_ZIGBEE_LAST_SEEN] = {"last_seen", CANNOT_BE_ASKED, "last_seen: epoch", "advanced", ""},
     [SK_ZIGBEE_NO_SAVED_STATES] = {"cache_state_persistent",
                                    "can bring back a state from before a crash, or have a report taken for one",
                                    "cache_state_persistent: false", "advanced", ", delete its state.json"},
     [SK_ZIGBEE_AVAILABILITY] = {"availability", "does not say when a device has died", "enabled: true", "availability",
                                 ""},
+    [SK_ZIGBEE_HOMEASSISTANT] = {"homeassistant", CANNOT_BE_ASKED, "enabled: true", "homeassistant", ""},
+    [SK_ZIGBEE_STATUS_TOPIC] = {"status_topic", CANNOT_BE_ASKED ", since its login may not read its status topic",
+                                "status_topic: homeassistant/status", "homeassistant",
+                                ", see that its login has the right topic=homeassistant/#"},
 };
 
 static void judge_settings(const sk_keyspace *keyspace, const sk_mqtt_local *local, sk_promises *out)
@@ -32,7 +36,7 @@ static void judge_settings(const sk_keyspace *keyspace, const sk_mqtt_local *loc
     size_t count = 0, lacking[SK_ZIGBEE_SETTINGS] = {0};
     sk_zigbee_settings settings;
     for (sk_zigbee_walk walk = {0}; sk_zigbee_next(keyspace, local, &walk);) {
-        if (!sk_zigbee_settings_read(walk.info.payload, &settings)) continue;
+        if (!sk_zigbee_settings_judge(keyspace, &walk.info, &settings)) continue;
         count++;
         for (size_t i = 0; i < SK_ZIGBEE_SETTINGS; i++) lacking[i] += !settings.has[i];
     }
@@ -84,11 +88,12 @@ static void add_held_dangers(const sk_keyspace *keyspace, sk_promises *out)
             sk_series_retired_since(keyspace, key, &series))
             continue;
         sk_slice id = sk_labels_own_device(series.labels), name = sk_device_called_in(keyspace, id);
-        const char *text = sk_promises_print(
-            out,
-            "%.*s: its all-clear may be an old state from Zigbee2MQTT's state.json, so its alarm stays. Look, and if "
-            "the danger is over, say skein device clear %.*s",
-            (int)name.size, (const char *)name.data, (int)id.size, (const char *)id.data);
+        const char *text =
+            sk_promises_print(out,
+                              "%.*s: its all-clear may be an old state, since Zigbee2MQTT has reconnected. So its "
+                              "alarm stays. Look, and if "
+                              "the danger is over, say skein device clear %.*s",
+                              (int)name.size, (const char *)name.data, (int)id.size, (const char *)id.data);
         sk_promises_add(
             out, (sk_promise){SK_PROMISE_BROKEN,
                               sk_promises_print(out, "gateways/held/%.*s", (int)key.size, (const char *)key.data),

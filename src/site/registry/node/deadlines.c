@@ -88,7 +88,7 @@ static void notice_saved_state(sk_devices *devices, sk_slice id)
 {
     sk_broker *broker = devices->broker;
     if (broker->env->level < SK_LEVEL_6 || sk_mqtt_lane_is_full(broker, &broker->log) ||
-        sk_availability_has_old_file(broker->keyspace, sk_zigbee_state_topic(broker->keyspace, id)) ||
+        sk_availability_has_noted_old_file(broker->keyspace, id) ||
         !sk_zigbee_forgets(broker->keyspace, id, &(uint64_t){0}))
         return;
     devices->notices++;

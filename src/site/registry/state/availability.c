@@ -3,6 +3,8 @@
 #include "base/hash.h"
 #include "base/json_read.h"
 #include "site/broker/state/publish.h"
+#include "site/registry/format/danger.h"
+#include "site/registry/state/entities.h"
 #include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/account.h"
 #include "site/series/state/stamps.h"
@@ -25,14 +27,17 @@ sk_slice sk_retained_payload(const sk_keyspace *keyspace, sk_slice topic)
 // What has been learnt since the word. The numbers are stored.
 enum word_correction { UNCORRECTED = 0, OUTWEIGHED = 1, GIVEN_UP = 2 };
 
+// Whether a Zigbee2MQTT has sent a saved state. The file can only go while it is stopped. The numbers are stored.
+enum old_file { NO_FILE = 0, FILE_SEEN = 1, SEEN_BEFORE_STOP = 2 };
+
 typedef struct last_word {
     sk_slice payload;
     sk_slice account; // that has last written there; a will has none
     sk_slice told;    // the last device that has followed, while others have not
     enum word_correction correction;
     uint64_t clock_ms; // the space's, when it was said; 0: not known
-    bool has_old_file; // of a Zigbee2MQTT: it has sent a saved state since
-    uint64_t hash;     // 0: the next message is news, whatever it is
+    enum old_file file;
+    uint64_t hash; // 0: the next message is news, whatever it is
 } last_word;
 
 static sk_slice if_short(sk_slice payload)
@@ -53,7 +58,7 @@ static bool load_word(const sk_keyspace *keyspace, sk_slice topic, last_word *ou
         out->told = sk_read_sized(&in);
         out->correction = sk_read_u8(&in);
         out->clock_ms = sk_read_varint(&in);
-        out->has_old_file = sk_read_u8(&in);
+        out->file = sk_read_u8(&in);
         out->hash = row.meta;
     } else if (is_watched && sk_mqtt_retained_get(keyspace, NULL, topic, &retained)) {
         *out = (last_word){.payload = if_short(retained.message.payload), .account = retained.message.account};
@@ -69,7 +74,7 @@ static void store_word(sk_keyspace *keyspace, sk_slice topic, const last_word *w
     sk_write_sized(&bytes, word->told);
     sk_write_u8(&bytes, (uint8_t)word->correction);
     sk_write_varint(&bytes, word->clock_ms);
-    sk_write_u8(&bytes, word->has_old_file);
+    sk_write_u8(&bytes, (uint8_t)word->file);
     sk_device_row_put(keyspace, SK_DEVICE_KEY(WATCHED, topic), sk_buffer_slice(&bytes), word->hash);
     sk_buffer_deinit(&bytes);
 }
@@ -91,10 +96,24 @@ bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id)
            word.clock_ms + SK_ZIGBEE_REPEATS_MS <= keyspace->clock_ms;
 }
 
+// The file is gone once a new start has had its time to show it.
+static enum old_file file_by(const sk_keyspace *keyspace, const last_word *word)
+{
+    bool has_repeated =
+        sk_zigbee_is_online(word->payload) && word->clock_ms + SK_ZIGBEE_REPEATS_MS <= keyspace->clock_ms;
+    return word->file == SEEN_BEFORE_STOP && has_repeated ? NO_FILE : word->file;
+}
+
 bool sk_availability_has_old_file(const sk_keyspace *keyspace, sk_slice topic)
 {
     last_word word;
-    return load_word(keyspace, topic, &word) && word.has_old_file;
+    return load_word(keyspace, topic, &word) && file_by(keyspace, &word) != NO_FILE;
+}
+
+bool sk_availability_has_noted_old_file(const sk_keyspace *keyspace, sk_slice id)
+{
+    last_word word;
+    return load_word(keyspace, sk_zigbee_state_topic(keyspace, id), &word) && word.file == FILE_SEEN;
 }
 
 void sk_availability_note_old_file(sk_keyspace *keyspace, sk_slice id)
@@ -103,7 +122,7 @@ void sk_availability_note_old_file(sk_keyspace *keyspace, sk_slice id)
     sk_buffer topic = {0};
     sk_buffer_set(&topic, sk_zigbee_state_topic(keyspace, id));
     if (topic.size && load_word(keyspace, sk_buffer_slice(&topic), &word)) {
-        word.has_old_file = true;
+        word.file = FILE_SEEN;
         store_word(keyspace, sk_buffer_slice(&topic), &word);
     }
     sk_buffer_deinit(&topic);
@@ -156,10 +175,8 @@ static size_t find_witnesses(const sk_keyspace *keyspace, sk_slice id, witness o
 }
 
 // UNKNOWN: the topics do not say. A gateway that is up says nothing about the device behind it.
-static enum sk_presence_state presence_by_topics(const sk_keyspace *keyspace, sk_slice id)
+static enum sk_presence_state presence_by(const witness *all, size_t count)
 {
-    witness all[SK_AVAILABILITY_TOPICS_MAX];
-    size_t count = find_witnesses(keyspace, id, all);
     bool is_lost = false;
     for (size_t i = 0; i < count; i++) {
         if (all[i].how.is_enough && all[i].says == SK_PRESENCE_ONLINE) return SK_PRESENCE_ONLINE;
@@ -168,9 +185,25 @@ static enum sk_presence_state presence_by_topics(const sk_keyspace *keyspace, sk
     return is_lost ? SK_PRESENCE_LOST : count ? all[0].says : SK_PRESENCE_UNKNOWN;
 }
 
+// A device that its gateway does not hear may report the end of a danger to nobody.
+static void note_gaps(sk_keyspace *keyspace, sk_slice id)
+{
+    sk_buffer series = {0};
+    sk_entity entity;
+    for (sk_slice key = {0}; sk_entity_after(keyspace, id, &key, &entity); keyspace->machine.work++) {
+        if (!sk_text_is_among(entity.fields[SK_ENTITY_CLASS], SK_DANGER_CLASSES)) continue;
+        sk_entity_series(&series, id, key, &entity);
+        sk_stamp_note_gap(keyspace, sk_buffer_slice(&series));
+    }
+    sk_buffer_deinit(&series);
+}
+
 void sk_availability_follow(sk_mqtt_change *change, sk_slice id)
 {
-    enum sk_presence_state state = presence_by_topics(change->keyspace, id);
+    witness all[SK_AVAILABILITY_TOPICS_MAX];
+    size_t count = find_witnesses(change->keyspace, id, all);
+    enum sk_presence_state state = presence_by(all, count);
+    if (count > 1 && all[0].says == SK_PRESENCE_LOST) note_gaps(change->keyspace, id);
     if (state) sk_presence_set(change, id, state, 0);
 }
 
@@ -246,10 +279,13 @@ void sk_availability_hear(sk_mqtt_change *change, const sk_mqtt_message *message
 {
     last_word old;
     if (!load_word(change->keyspace, message->topic, &old)) return;
+    enum old_file file = file_by(change->keyspace, &old);
+    bool is_stopped = message->account.size && !sk_zigbee_is_online(message->payload);
     change_word(change, message->topic,
                 (last_word){.payload = if_short(message->payload),
                             .account = message->account.size ? message->account : old.account,
                             .clock_ms = change->keyspace->clock_ms,
+                            .file = file && is_stopped ? SEEN_BEFORE_STOP : file,
                             .hash = sk_watched_hash(message->payload)});
 }
 

@@ -35,8 +35,10 @@ void sk_availability_give_up(sk_mqtt_change *change, sk_slice id, sk_slice accou
 sk_slice sk_availability_last_word(const sk_keyspace *keyspace, sk_slice topic);
 // Whether the last word of the device's Zigbee2MQTT is so old that it has repeated all its states since. True without one.
 bool sk_availability_has_repeated(const sk_keyspace *keyspace, sk_slice id);
-// That gateway has read a state.json which it no longer writes. This is remembered until the next word on its topic.
+// That gateway has read a state.json which it no longer writes. This is remembered until it has been stopped, and has
+// then started without a saved state.
 void sk_availability_note_old_file(sk_keyspace *keyspace, sk_slice id);
+bool sk_availability_has_noted_old_file(const sk_keyspace *keyspace, sk_slice id); // since its last stop
 bool sk_availability_has_old_file(const sk_keyspace *keyspace, sk_slice topic);
 
 #endif

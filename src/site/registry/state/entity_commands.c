@@ -1,15 +1,19 @@
 // DEVICE ENTITY and DEVICE ENTITIES (docs/programming/bought-devices.md).
 #include "base/level.h"
+#include "base/words.h"
 #include "redis/arguments.h"
 #include "redis/table.h"
 #include "resp/pairs.h"
 #include "site/broker/state/apply.h"
 #include "site/registry/format/appliance.h"
+#include "site/registry/format/danger.h"
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/query.h"
 #include "site/registry/state/store.h"
+#include "site/registry/state/zigbee2mqtt.h"
 #include "site/series/format/description.h"
 #include "site/series/state/series.h"
+#include "site/series/state/stamps.h"
 
 enum { ID_AT = 2, KEY_AT = 3, OPTIONS_AT = 4 };
 enum { DEVICES_DEFAULT = 1000, PAGE_ENTITIES = 10000 }; // they decide outcomes
@@ -123,7 +127,7 @@ static void reply_entity(sk_command_call *call, sk_slice id, sk_slice key, sk_en
     if (!fields[SK_ENTITY_NAME].size) fields[SK_ENTITY_NAME] = key;
     // A read in a transaction is applied by every replica, and below level 6 some may run release 0.5.0.
     bool has_appliance = call->keyspace->querying || call->context->level >= SK_LEVEL_6;
-    sk_reply_map(reply, 4 + (SK_ENTITY_FIELDS - 1) + 3 + (has_appliance ? 5U : 0U));
+    sk_reply_map(reply, 4 + (SK_ENTITY_FIELDS - 1) + 3 + (has_appliance ? 6U : 0U));
     sk_pair_bytes(reply, "device", id);
     sk_pair_bytes(reply, "key", key);
     sk_pair_bytes(reply, "series", sk_buffer_slice(&name));
@@ -137,7 +141,14 @@ static void reply_entity(sk_command_call *call, sk_slice id, sk_slice key, sk_en
     reply_pairs(reply, "topics", entity->items, SK_ENTITY_FEED);
     reply_pairs(reply, "words", entity->items, SK_ENTITY_WORD);
     reply_pairs(reply, "sends", entity->items, SK_ENTITY_SEND);
-    if (has_appliance) reply_appliance(reply, key, entity);
+    if (has_appliance) {
+        reply_appliance(reply, key, entity);
+        bool is_on = is_heard && series.filled && series.newest.value != 0 &&
+                     sk_text_is_among(fields[SK_ENTITY_CLASS], SK_DANGER_CLASSES);
+        sk_pair_integer(
+            reply, "doubted",
+            is_on && sk_stamp_is_doubted(call->keyspace, sk_buffer_slice(&name), sk_zigbee_run(call->keyspace, id)));
+    }
     sk_buffer_deinit(&name);
     call->steps += (size_t)UNITS * SK_WORK_STEPS;
     sk_keyspace_pace(call->keyspace, UNITS);

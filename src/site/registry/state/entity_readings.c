@@ -200,20 +200,29 @@ static bool is_danger(const sk_entity *entity, entity_value value)
            sk_text_is_among(value.word, "on off");
 }
 
-// Even a gateway that saves no states reads an old file of them, so for a danger its settings are no proof. They are long
-// to read, and matter only for an older stamp in a later run.
+// The settings are long to read, so they are asked only if the answer matters.
+static bool gateway_forgets(entity_walk *all, sk_slice id)
+{
+    if (!all->knows_gateway) all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
+    all->knows_gateway = true;
+    return all->stamp.forgets;
+}
+
+// Even a gateway that saves no states reads an old file of them, so for a danger's end its settings are no proof.
 static sk_batch_stamp stamp_for(entity_walk *all, sk_slice id, const sk_entity *entity, entity_value value)
 {
-    if (!all->stamp.time_ms) return all->stamp;
-    if (is_danger(entity, value))
-        return (sk_batch_stamp){all->stamp.time_ms, all->stamp.run, .is_danger = true,
-                                .forgets = sk_availability_has_repeated(all->keyspace, id)};
-    sk_batch_stamp last = sk_stamp_of_series(all->keyspace, sk_buffer_slice(&all->series));
-    if (!all->knows_gateway && all->stamp.time_ms < last.time_ms && all->stamp.run > last.run) {
-        all->stamp.forgets = sk_zigbee_forgets(all->keyspace, id, &all->input.scanned);
-        all->knows_gateway = true;
-    }
-    return all->stamp;
+    sk_batch_stamp stamp = all->stamp;
+    if (!stamp.time_ms) return stamp;
+    const sk_keyspace *keyspace = all->keyspace;
+    sk_batch_stamp last = sk_stamp_of_series(keyspace, sk_buffer_slice(&all->series));
+    bool settings_matter = stamp.run > last.run && stamp.time_ms <= last.time_ms;
+    stamp.is_danger = is_danger(entity, value);
+    if (stamp.is_danger)
+        stamp.forgets = sk_availability_has_repeated(keyspace, id) ||
+                        (settings_matter && is(value.word, "on") && gateway_forgets(all, id) &&
+                         !sk_availability_has_old_file(keyspace, sk_zigbee_state_topic(keyspace, id)));
+    else if (settings_matter && stamp.time_ms < last.time_ms) stamp.forgets = gateway_forgets(all, id);
+    return stamp;
 }
 
 // A gateway that has restarted sends null for each value that it has not heard again. That is no fault of the device.

@@ -3,7 +3,9 @@
 #include "base/calendar.h"
 #include "base/json_read.h"
 #include "base/words.h"
+#include "mqtt/topic.h"
 #include "resp/number.h"
+#include "site/broker/state/readers.h"
 #include "site/registry/format/template.h"
 #include "site/registry/state/announcement.h"
 #include "site/registry/state/entities.h"
@@ -55,8 +57,30 @@ bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out)
     // Version 1 has no `enabled`: any such section turns it on.
     out->has[SK_ZIGBEE_AVAILABILITY] =
         sk_json_type_of(availability) > SK_JSON_FALSE && !is(member(availability, "enabled"), "false");
-    out->status_topic = member(member(config, "homeassistant"), "status_topic");
+    sk_slice homeassistant = member(config, "homeassistant");
+    out->has[SK_ZIGBEE_HOMEASSISTANT] = !is(homeassistant, "false") && !is(member(homeassistant, "enabled"), "false");
+    out->has[SK_ZIGBEE_STATUS_TOPIC] = true;
+    out->status_topic = member(homeassistant, "status_topic");
     return sk_json_type_of(config) == SK_JSON_OBJECT;
+}
+
+static void append_status_topic(sk_buffer *out, const sk_zigbee_settings *settings)
+{
+    if (settings->status_topic.size) sk_json_append_unquoted(out, settings->status_topic);
+    else sk_buffer_append_text(out, "homeassistant/status");
+}
+
+// An imported message has no sender.
+bool sk_zigbee_settings_judge(const sk_keyspace *keyspace, const sk_mqtt_message *info, sk_zigbee_settings *out)
+{
+    if (!sk_zigbee_settings_read(info->payload, out)) return false;
+    sk_buffer topic = {0};
+    append_status_topic(&topic, out);
+    out->has[SK_ZIGBEE_STATUS_TOPIC] =
+        sk_mqtt_topic_valid(sk_buffer_slice(&topic)) &&
+        (!info->account.size || sk_mqtt_sender_may(keyspace, info, SK_TOPIC_READ, sk_buffer_slice(&topic)));
+    sk_buffer_deinit(&topic);
+    return true;
 }
 
 uint64_t sk_zigbee_stamp(sk_slice json)
@@ -297,9 +321,7 @@ void sk_zigbee_greeting_topic(const sk_keyspace *keyspace, uint64_t publisher, s
 {
     sk_zigbee_settings settings;
     sk_slice info;
-    if (!find_own_info(keyspace, publisher, &info) || !sk_zigbee_settings_read(info, &settings) ||
-        !settings.has[SK_ZIGBEE_LAST_SEEN])
-        return;
-    if (settings.status_topic.size) sk_json_append_unquoted(out, settings.status_topic);
-    else sk_buffer_append_text(out, "homeassistant/status");
+    if (find_own_info(keyspace, publisher, &info) && sk_zigbee_settings_read(info, &settings) &&
+        settings.has[SK_ZIGBEE_LAST_SEEN])
+        append_status_topic(out, &settings);
 }

@@ -22,6 +22,8 @@ enum sk_zigbee_setting {
     SK_ZIGBEE_LAST_SEEN,
     SK_ZIGBEE_NO_SAVED_STATES,
     SK_ZIGBEE_AVAILABILITY,
+    SK_ZIGBEE_HOMEASSISTANT, // else it awaits no greeting
+    SK_ZIGBEE_STATUS_TOPIC,  // its login may read the greeting; only sk_zigbee_settings_judge finds fault with that
     SK_ZIGBEE_SETTINGS
 };
 
@@ -31,6 +33,9 @@ typedef struct sk_zigbee_settings {
 } sk_zigbee_settings;
 
 bool sk_zigbee_settings_read(sk_slice info, sk_zigbee_settings *out); // false: that message has no settings
+
+// The same for a gateway's own message, whose sender's rights count too.
+bool sk_zigbee_settings_judge(const sk_keyspace *keyspace, const sk_mqtt_message *info, sk_zigbee_settings *out);
 
 // A walk over the gateways that have devices here. Begin with zeros; the results are borrowed from the tables.
 // `local` may be NULL.

@@ -205,6 +205,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
     sk_batch_head *head = &batch->head;
     if (head->is_unreadable) {
         tell(writes, key, SK_SERIES_UNREADABLE);
+        sk_stamp_note_gap(writes->keyspace, key);
         return;
     }
     if (in->is_rationed && !reserve_takes(writes, key)) {

@@ -15,8 +15,11 @@
 //   D2  The gateway may have begun its run with a saved state, which it sends under new stamps too. So an end that is the
 //       run's first word of the series counts only if the gateway has had its time to repeat such a state (`forgets`),
 //       and the stamp is newer. Otherwise the danger is *held*: no end from the gateway counts.
-//   D3  The gateway's next report of the danger ends the hold. It may be of a new danger, so it *renews* the old one: the
-//       rules fire again. A sample without a stamp, which is a person's, ends the danger at any time.
+//   D3  The site may have missed an end if the danger is held, if its value has been unknown, or if the gateway has
+//       begun another run. Then the next reading of the danger may be of a new one, so it *renews* the old one: the
+//       rules fire again, and a hold ends. A run in which the gateway repeats the last reading, and cannot have saved
+//       it, has hidden no end.
+//   D4  A sample without a stamp, which is a person's, ends the danger at any time. A repetition does not bring it back.
 #ifndef SK_SITE_SERIES_STATE_STAMPS_H
 #define SK_SITE_SERIES_STATE_STAMPS_H
 
@@ -33,6 +36,9 @@ uint64_t sk_stamp_renewed_ms(const sk_keyspace *keyspace, sk_slice key); // the 
 bool sk_stamp_held_at(const sk_keyspace *keyspace, uint64_t index, sk_slice *key);
 // Whether the sample, which has the time of its arrival, is to be stored. Then the series takes its stamp.
 bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sample);
+void sk_stamp_note_gap(sk_keyspace *keyspace, sk_slice key); // its value is unknown; only a danger remembers that
+// For a danger that is on: whether it may be over, for all that its gateway, now in this run, has said.
+bool sk_stamp_is_doubted(const sk_keyspace *keyspace, sk_slice key, uint64_t run);
 void sk_stamp_forget(sk_keyspace *keyspace, sk_slice key);
 
 #endif
