@@ -69,7 +69,7 @@ const char *sk_series_prefix_of(const sk_series_spaces *spaces, const char *key)
     return longest;
 }
 
-void sk_series_find(sk_server *server, const sk_series_spaces *spaces, const char *pattern, sk_word_list *keys)
+void sk_series_find_keys(sk_server *server, const sk_series_spaces *spaces, const char *pattern, sk_word_list *keys)
 {
     sk_word_list found = {.arena = keys->arena};
     for (size_t i = 0; i < spaces->list.count && !server->code; i++) {
@@ -112,7 +112,7 @@ int sk_series_list(sk_series_session *session)
     sk_series_spaces spaces;
     sk_word_list keys = {.arena = &arena};
     if (!sk_series_spaces_read(server, &arena, &spaces))
-        sk_series_find(server, &spaces, arguments->count > 1 ? arguments->list[1] : "*", &keys);
+        sk_series_find_keys(server, &spaces, arguments->count > 1 ? arguments->list[1] : "*", &keys);
     if (sk_cli_value(arguments, "--long")) sk_series_print_descriptions(server, &keys, sk_output_wants_json(arguments));
     else print_keys(server, &keys, sk_output_wants_json(arguments));
     sk_arena_deinit(&arena);

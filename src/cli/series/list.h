@@ -15,7 +15,7 @@ int sk_series_spaces_read(sk_server *server, sk_arena *arena, sk_series_spaces *
 // Of the space that a key or a pattern is routed to. The same space gives the same pointer.
 const char *sk_series_prefix_of(const sk_series_spaces *spaces, const char *key);
 // Adds the keys that match a pattern or a selector, with their prefixes, in order and once each. Leaves the server open, with no space selected.
-void sk_series_find(sk_server *server, const sk_series_spaces *spaces, const char *pattern, sk_word_list *keys);
+void sk_series_find_keys(sk_server *server, const sk_series_spaces *spaces, const char *pattern, sk_word_list *keys);
 
 int sk_series_list(sk_series_session *session); // skein series list [PATTERN]; returns an exit code
 

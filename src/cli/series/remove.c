@@ -23,7 +23,7 @@ static bool find(sk_server *server, const sk_series_spaces *spaces, const char *
     if (sk_server_ask(server, (const char *const[]){"TYPE", word, NULL})) return true;
     if (sk_slice_equal_nocase(server->reply->text, "tsdb-type")) sk_words_add(keys, word);
     else if (strpbrk(word, "*?") && !strpbrk(word, "\"'") && !sk_is_surely_selector(word))
-        sk_series_find(server, spaces, word, keys);
+        sk_series_find_keys(server, spaces, word, keys);
     else if (sk_is_selector(word) || lacks_only_name(word, keys->arena)) sk_select_series(server, word, keys);
     else return false;
     return true;

@@ -224,7 +224,7 @@ static void print_kept(const setting *job)
 static size_t find_present(setting *job, sk_word_list *own)
 {
     sk_word_list found = {.arena = &job->arena};
-    if (!job->server->code) sk_series_find(job->server, &job->spaces, job->pattern, &found);
+    if (!job->server->code) sk_series_find_keys(job->server, &job->spaces, job->pattern, &found);
     for (size_t i = 0; i < found.count; i++) {
         if (sk_series_prefix_of(&job->spaces, found.list[i]) == job->prefix) sk_words_add(own, found.list[i]);
     }

@@ -1,0 +1,5 @@
+// rule: function-name
+int sk_same_function(void)
+{
+    return 0;
+}
