@@ -34,10 +34,15 @@ function tableOf({ lines, range, notes = [] }) {
   /** @param {number} start @param {number} end */
   const noteOf = (start, end) => [...new Set(all.filter(({ from, to }) => from < end && to > start).map(({ kind }) => kind))].join(" ");
   const timeCell = ["day", "month"].includes(range.unit) ? localDate : (/** @type {number} */ time) => localTime(time).slice(0, range.step < 1000 ? 23 : 19);
+  // Spreadsheets read no time with an offset, so a further column tells the two 02:30 at the end of summer time apart.
+  /** @param {number} time */
+  const offsetOf = (time) => -new Date(time).getTimezoneOffset() / 60;
+  const hasOffsets = timeCell !== localDate && periods.some(([start]) => offsetOf(start) !== offsetOf(periods[0][0]));
   return [
-    [`${range.unit ?? "time"} (${zone})`, ...parts.flatMap(({ columns }) => columns.map(([title]) => title)), "note"].map(textCell),
+    [`${range.unit ?? "time"} (${zone})`, ...parts.flatMap(({ columns }) => columns.map(([title]) => title)), "note", ...hasOffsets ? ["hours ahead of UTC"] : []].map(textCell),
     ...periods.map(([start, end]) => [timeCell(start),
-      ...parts.flatMap(({ columns, byTime }) => columns.map(([, cellOf]) => (byTime.has(start) ? cellOf(byTime.get(start)) : ""))), textCell(noteOf(start, end))]),
+      ...parts.flatMap(({ columns, byTime }) => columns.map(([, cellOf]) => (byTime.has(start) ? cellOf(byTime.get(start)) : ""))), textCell(noteOf(start, end)),
+      ...hasOffsets ? [numberCell(offsetOf(start))] : []]),
   ];
 }
 
