@@ -44,7 +44,9 @@ static const char *length_text(sk_promises *texts, sk_ns length)
     uint64_t seconds = length / SK_S;
     if (seconds < 120) return sk_promises_print(texts, "%" PRIu64 " s", seconds);
     if (seconds < 3 * 3600) return sk_promises_print(texts, "%" PRIu64 " min", (seconds + 59) / 60);
-    return sk_promises_print(texts, "%" PRIu64 " h", (seconds + 3599) / 3600);
+    uint64_t minutes = (seconds + 59) / 60;
+    if (minutes % 60) return sk_promises_print(texts, "%" PRIu64 " h %" PRIu64 " min", minutes / 60, minutes % 60);
+    return sk_promises_print(texts, "%" PRIu64 " h", minutes / 60);
 }
 
 // These two return an empty period if there is nothing new since `told_ms`.
