@@ -24,6 +24,11 @@ sk_keyspace *sk_mqtt_link_copy(const sk_space *space)
     return SK_CONTAINER(space->machine, sk_keyspace, machine);
 }
 
+sk_link_present sk_mqtt_link_present(const sk_broker *broker, sk_wall wall)
+{
+    return broker->env->level >= SK_LEVEL_6 ? (sk_link_present){wall.now_ms, wall.is_guess} : (sk_link_present){0};
+}
+
 bool sk_mqtt_takes_link_entries(const sk_space *space)
 {
     return is_ordered(space) && space->env->level >= SK_LEVEL_4;

@@ -2,11 +2,14 @@
 #ifndef SK_SITE_BROKER_NODE_LINK_SPACE_H
 #define SK_SITE_BROKER_NODE_LINK_SPACE_H
 
+#include "node/members/wall.h"
 #include "site/broker/node/state.h"
+#include "site/broker/state/link_options.h"
 
 // The space of a link's key or name, and the size of its prefix. NULL: it is not open.
 sk_space *sk_mqtt_link_space(const sk_broker *broker, sk_mqtt_route_name link, size_t *prefix_size);
 sk_keyspace *sk_mqtt_link_copy(const sk_space *space); // this node's, of an ordered space; else NULL
 bool sk_mqtt_takes_link_entries(const sk_space *space);
+sk_link_present sk_mqtt_link_present(const sk_broker *broker, sk_wall wall);
 
 #endif

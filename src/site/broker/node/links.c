@@ -48,15 +48,17 @@ static uint32_t gather_ms_of(const sk_broker *broker, sk_mqtt_route_name link)
 
 static linked linked_of(sk_broker *broker, const sk_mqtt_message *message, sk_mqtt_route_name link, uint64_t bound)
 {
+    sk_wall wall = sk_wall_look(broker->members);
     linked one = {.write = {.link = link,
                             .bound = bound,
                             .topic = message->topic,
                             .payload = message->payload,
-                            .time_ms = message->arrived_ms ? message->arrived_ms : sk_wall_look(broker->members).now_ms,
+                            .time_ms = message->arrived_ms ? message->arrived_ms : wall.now_ms,
                             .timing.step_ms = 1,
                             .level = broker->env->level,
                             .home = broker->keyspace,
-                            .publisher = &message->publisher}};
+                            .publisher = &message->publisher,
+                            .present = sk_mqtt_link_present(broker, wall)}};
     one.space = sk_mqtt_link_space(broker, link, &one.write.prefix_size);
     if (one.space) one.write.keyspace = sk_mqtt_link_copy(one.space);
     if (one.space && !one.space->machine->mergeable) one.write.account = message->account;

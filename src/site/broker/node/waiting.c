@@ -124,6 +124,7 @@ static bool take_outcome(sk_broker *broker, forwarder *one, uint64_t sequence, s
     }
     if (there && !sk_link_is_obstacle(outcome)) {
         sk_mqtt_link_space(broker, row.write.link, &row.write.prefix_size);
+        row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         tell(broker, one, &row.write, sk_link_write_make(&row.write, &broker->command).news);
         if (broker->command.size) tell(broker, one, &row.write, sk_link_news_of_reply(row.write.topic, reply));
     }
@@ -178,6 +179,7 @@ static void send_run(sk_broker *broker, forwarder *one, sk_mqtt_waiting row)
     do {
         row.write.prefix_size = prefix_size;
         row.write.timing.repeatable = one->singly;
+        row.write.present = sk_mqtt_link_present(broker, sk_wall_look(broker->members));
         sk_link_write_make(&row.write, command);
         if (!one->sequences.size) outcome = foresee(space, sk_buffer_slice(command));
         sk_buffer_append(&one->sequences, &row.sequence, sizeof row.sequence);

@@ -33,13 +33,20 @@ typedef struct sk_link_option {
 
 bool sk_link_option_next(sk_slice *options, sk_link_option *out); // takes the first off
 
+// The site's time when a message is read, which may be long after its arrival. Zeroed below level 6.
+typedef struct sk_link_present {
+    uint64_t now_ms;
+    bool is_guess; // the true time may be much later (redis/keyspace/site_time.h)
+} sk_link_present;
+
 typedef struct sk_readings_link {
     sk_slice filter, name, time, labels;
     uint64_t retention_ms;
     uint64_t changed_ms, former_retention_ms; // see sk_batch_head
-    unsigned level;         // by which its messages are read: the caller raises it to the entry's, or to the cluster's
-    uint32_t gather_ms;     // how long its readings may wait to share a write; 0: not at all
-    sk_batch_timing timing; // for samples that bring no time: the caller sets it, from level 4 on
+    unsigned level;          // by which its messages are read: the caller raises it to the entry's, or to the cluster's
+    uint32_t gather_ms;      // how long its readings may wait to share a write; 0: not at all
+    sk_batch_timing timing;  // for samples that bring no time: the caller sets it, from level 4 on
+    sk_link_present present; // the caller sets it
     sk_slice options, zone, separator;
     bool has_options; // it was made at level 4
     bool is_sorted;   // its labels are

@@ -80,6 +80,7 @@ static bool read_message(const sk_link_write *write, sk_mqtt_route_name row, sk_
     if (!link.describes || write->level > link.level) link.level = write->level;
     if (write->level >= SK_LEVEL_4) link.timing = write->timing;
     if (write->level >= SK_LEVEL_5) link.keyspace = write->keyspace;
+    link.present = write->present;
     readings->words = (sk_buffer){0};
     *made = (sk_link_made){.is_whole = true};
     if (link.is_own && !is_report(write)) return false;

@@ -4,6 +4,7 @@
 #define SK_SITE_BROKER_STATE_LINK_WRITE_H
 
 #include "site/broker/state/link_health.h"
+#include "site/broker/state/link_options.h"
 #include "site/series/format/batch.h"
 
 typedef struct sk_link_write {
@@ -18,6 +19,7 @@ typedef struct sk_link_write {
     const sk_keyspace *keyspace; // a copy of its space, or NULL; see sk_readings_link
     const sk_keyspace *home;     // the default space, which knows the devices, or NULL
     const uint64_t *publisher;   // of the message. NULL: the write has waited, and was not left out before that
+    sk_link_present present;
 } sk_link_write;
 
 bool sk_link_leaves_out(const sk_link_write *write); // by its option OWN

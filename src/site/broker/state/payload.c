@@ -7,6 +7,8 @@
 
 // Clocks that have not been set begin in 1970, 1980 or 2000. Tomorrow's prices and forecasts are no mistake.
 static const int64_t year_2001_ms = INT64_C(978307200000), ahead_ms_max = INT64_C(48) * 3600 * 1000;
+// A guess is only a lower bound, and a site may have been off for a season. A clock with the wrong year is beyond this.
+static const int64_t ahead_of_guess_ms_max = INT64_C(360) * 24 * 3600 * 1000;
 
 // ---- Almost JSON ----
 
@@ -75,14 +77,33 @@ static bool names_zone(sk_slice date)
     return false;
 }
 
-// In the repeated hour a message that was not delayed tells by its arrival which of the two times it means.
-static int64_t choose(sk_tz_times times, int64_t arrival_ms, sk_payload_time *out)
+// In the repeated hour this takes the time that is nearer to the arrival. That is certain only for a message which has
+// come at the earlier one. From level 6 on, the series of any other may therefore choose its twin.
+static int64_t choose(sk_tz_times times, int64_t arrival_ms, sk_link_present present, sk_payload_time *out)
 {
     int64_t half_ms = (times.late_ms - times.early_ms) / 2;
-    out->is_guess = half_ms && (arrival_ms < times.early_ms - half_ms || arrival_ms > times.late_ms + half_ms);
+    if (!half_ms) return times.late_ms;
+    bool is_early = arrival_ms < times.early_ms + half_ms;
+    out->is_guess = present.is_guess || arrival_ms < times.early_ms - half_ms || arrival_ms > times.late_ms + half_ms;
+    if (present.now_ms && (out->is_guess || !is_early)) {
+        int32_t length_ms = (int32_t)(times.late_ms - times.early_ms);
+        out->twin = (sk_batch_twin){is_early ? length_ms : -length_ms, .is_live = !out->is_guess};
+    }
     if (out->is_guess)
-        out->reason = "its time is in the hour that the end of summer time repeats: the nearer one was taken";
-    return arrival_ms < times.early_ms + half_ms ? times.early_ms : times.late_ms;
+        out->reason = present.now_ms
+                          ? "its time is in the hour that the end of summer time repeats, so it may be an hour off"
+                          : "its time is in the hour that the end of summer time repeats: the nearer one was taken";
+    return is_early ? times.early_ms : times.late_ms;
+}
+
+// NULL, or why the time cannot be right. The arrival may be a guess that has ended since, so the present counts too.
+static const char *check_ahead(int64_t ms, uint64_t arrival_ms, sk_link_present present)
+{
+    uint64_t now_ms = present.now_ms > arrival_ms ? present.now_ms : arrival_ms;
+    uint64_t limit_ms = now_ms + (uint64_t)(present.is_guess ? ahead_of_guess_ms_max : ahead_ms_max);
+    if (arrival_ms < (uint64_t)year_2001_ms || (uint64_t)ms <= limit_ms) return NULL;
+    return present.is_guess ? "its time is more than 360 days ahead of the site's guess"
+                            : "its time is more than two days ahead";
 }
 
 sk_payload_time sk_payload_time_of(const sk_readings_link *link, sk_slice text, uint64_t arrival_ms)
@@ -97,12 +118,13 @@ sk_payload_time sk_payload_time_of(const sk_readings_link *link, sk_slice text, 
     if (ms < year_2001_ms)
         return unknown(SK_LINK_UNTIMED, "its time is before 2001, or is neither RFC 3339 nor a count since 1970");
     if (is_date && !names_zone(text)) {
-        if (sk_tz_read(link->zone, &zone)) ms = choose(sk_tz_to_utc(&zone, ms), (int64_t)arrival_ms, &time);
+        if (sk_tz_read(link->zone, &zone))
+            ms = choose(sk_tz_to_utc(&zone, ms), (int64_t)arrival_ms, link->present, &time);
         else if (link->has_options) return unknown(SK_LINK_ZONELESS, "its time names no zone: give the link a ZONE");
         else time.reason = "its time names no zone and was taken for UTC: give the link a ZONE";
     }
-    if (arrival_ms >= (uint64_t)year_2001_ms && (uint64_t)ms > arrival_ms + (uint64_t)ahead_ms_max)
-        return unknown(SK_LINK_UNTIMED, "its time is more than two days ahead");
+    const char *reason = check_ahead(ms, arrival_ms, link->present);
+    if (reason) return unknown(SK_LINK_UNTIMED, reason);
     time.ms = (uint64_t)ms;
     return time;
 }

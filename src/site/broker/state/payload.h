@@ -15,6 +15,7 @@ typedef struct sk_payload_time {
     bool is_known;
     bool is_guess; // it is one of two, and another reading may have the same
     uint64_t ms;
+    sk_batch_twin twin;
     enum sk_link_news_kind doubt; // if there is a `reason`
     const char *reason;           // why it is not known, or may be wrong
 } sk_payload_time;

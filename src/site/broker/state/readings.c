@@ -28,6 +28,7 @@ typedef struct payload_walk {
     sk_readings *out;
     const sk_readings_link *link;
     uint64_t time_ms;
+    sk_batch_twin twin;
     size_t count, unreadable_count;
     const char *loss;                           // why some or all of the payload gave no sample
     bool has_comma;                             // in a value that would have given one
@@ -230,6 +231,7 @@ static double begin_batch(payload_walk *all, size_t depth, double value, sk_slic
     SK_ASSERT(!error);
     sk_buffer_clear(&all->batch);
     sk_batch_begin(&all->batch, &(sk_batch_head){.timing = all->out->has_own_time ? (sk_batch_timing){0} : link->timing,
+                                                 .twin = all->twin,
                                                  .retention_ms = link->retention_ms,
                                                  .labels_in_key = true,
                                                  .changed_ms = link->changed_ms,
@@ -398,6 +400,7 @@ static bool take_time(payload_walk *all, sk_slice json, sk_slice text)
     }
     sk_payload_time time = sk_payload_time_of(link, without_quotes(text), all->time_ms);
     if (time.is_known) all->time_ms = time.ms;
+    all->twin = time.twin;
     if (time.reason) all->out->news = (sk_link_news){time.doubt, .reason = sk_slice_text(time.reason)};
     all->out->has_own_time = time.is_known && !time.is_guess;
     return time.is_known || link->level >= SK_LEVEL_4;

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "redis/keyspace/site_time.h"
 #include "site/series/state/free_time.h"
 
 enum { WRITE_COST = 16 };                          // of a budget that counts rows; it decides outcomes
@@ -137,6 +138,13 @@ static unsigned level_of(const sk_mqtt_change *change)
     return change->totals.level > SK_LEVEL_4 ? (unsigned)change->totals.level : SK_LEVEL_4;
 }
 
+static sk_link_present present_of(const sk_mqtt_change *change)
+{
+    int64_t now_ms = (int64_t)change->keyspace->clock_ms + change->totals.wall_offset_ms;
+    if (level_of(change) < SK_LEVEL_6 || now_ms <= 0) return (sk_link_present){0};
+    return (sk_link_present){(uint64_t)now_ms, !sk_site_time_is_sure(change->keyspace)};
+}
+
 // `write` borrows nothing from the table, which the news change. `tells`: an obstacle is news too.
 static enum sk_link_outcome try_write(sk_mqtt_change *change, const sk_link_write *write, bool admitted, bool tells)
 {
@@ -182,7 +190,8 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
                            .level = level_of(change),
                            .keyspace = sk_link_is_foreign(route->kind) ? NULL : keyspace,
                            .home = keyspace,
-                           .publisher = &message->publisher};
+                           .publisher = &message->publisher,
+                           .present = present_of(change)};
     uint32_t queue = queue_for(write.link, message->admitted);
     bool behind = change->totals.waiting_bytes && sk_mqtt_waiting_after(keyspace, queue, 0, &(sk_mqtt_waiting){0});
     bool owed = message->arrived_ms && message->qos;
@@ -262,6 +271,7 @@ static bool write_first(sk_mqtt_change *change, uint32_t queue)
     read_row(queue, scan.number, &(sk_value){.bytes = sk_buffer_slice(&change->link), .meta = scan.value.meta}, &first);
     first.write.level = level_of(change);
     first.write.home = change->keyspace;
+    first.write.present = present_of(change);
     if (must_wait(change->keyspace, &first, try_write(change, &first.write, first.admitted, false))) return false;
     remove_row(change, queue, first.sequence);
     return true;

@@ -13,7 +13,7 @@ enum {
     FLAG_HISTORY = 0x40,
     FLAG_COPY = 0x80
 };
-enum { TIMING_STAMPED = 0, TIMING_REPEATABLE = 0x80 };
+enum { TIMING_STAMPED = 0, TIMING_TWIN = 0x80, TIMING_REPEATABLE = 0x80 }; // the first two have no step
 #define STAMP_DANGER ((uint64_t)1 << 63)
 enum { PLACES_MAX = 6, NO_DECIMAL = 7, SAMPLE_SIZE_MAX = 2 * SK_VARINT_SIZE_MAX + 8 };
 
@@ -59,9 +59,16 @@ static inline uint64_t read_short(sk_reader *reader)
     return value;
 }
 
-static void write_flags(sk_buffer *out, uint8_t flags, sk_batch_timing timing, sk_batch_stamp stamp)
+static void write_flags(sk_buffer *out, uint8_t flags, const sk_batch_head *head)
 {
-    sk_write_u8(out, flags | (timing.step_ms ? FLAG_TIMING : 0));
+    sk_batch_timing timing = head->timing;
+    sk_batch_stamp stamp = head->stamp;
+    sk_batch_twin twin = head->twin;
+    sk_write_u8(out, flags | (timing.step_ms || twin.other_ms ? FLAG_TIMING : 0));
+    if (twin.other_ms) {
+        sk_write_u8(out, TIMING_TWIN);
+        sk_write_varint(out, sk_zigzag((uint64_t)twin.other_ms) << 2 | (twin.is_live ? 2u : 0) | (timing.step_ms != 0));
+    }
     if (!timing.step_ms) return;
     if (stamp.time_ms) {
         sk_write_u8(out, TIMING_STAMPED);
@@ -81,6 +88,23 @@ static bool read_stamp(sk_reader *reader, sk_batch_stamp *out)
     return out->time_ms != 0;
 }
 
+// False: it is malformed.
+static bool read_timing(sk_reader *reader, sk_batch_head *out)
+{
+    uint8_t timing = sk_read_u8(reader);
+    if (timing == TIMING_TWIN) {
+        uint64_t code = sk_read_varint(reader);
+        if (!(code >> 2) || code >> 2 > UINT32_MAX) return false;
+        out->twin = (sk_batch_twin){(int32_t)(int64_t)sk_unzigzag(code >> 2), code & 2};
+        if (!(code & 1)) return true;
+        timing = sk_read_u8(reader);
+    } else if (timing == TIMING_STAMPED && read_stamp(reader, &out->stamp)) {
+        timing = sk_read_u8(reader);
+    }
+    out->timing = (sk_batch_timing){timing & (TIMING_REPEATABLE - 1), timing & TIMING_REPEATABLE};
+    return out->timing.step_ms != 0;
+}
+
 void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
 {
     uint8_t flags = (head->labels_in_key ? FLAG_LABELS_IN_KEY : 0) | (head->is_history ? FLAG_HISTORY : 0);
@@ -88,7 +112,7 @@ void sk_batch_begin(sk_buffer *out, const sk_batch_head *head)
     if (head->is_unreadable) flags |= FLAG_UNREADABLE;
     if (head->description.size) flags |= FLAG_DESCRIBED;
     if (head->writer.size) flags |= FLAG_WRITER;
-    write_flags(out, flags | (head->changed_ms ? FLAG_CHANGED : 0), head->timing, head->stamp);
+    write_flags(out, flags | (head->changed_ms ? FLAG_CHANGED : 0), head);
     sk_write_varint(out, head->retention_ms);
     sk_write_sized(out, head->labels);
     if (head->changed_ms) sk_write_varint(out, head->changed_ms);
@@ -115,10 +139,7 @@ bool sk_batch_open_head(sk_batch *batch, sk_slice bytes)
     batch->head.is_unreadable = flags & FLAG_UNREADABLE;
     flags &= (uint8_t)~(FLAG_HISTORY | FLAG_UNREADABLE);
     if (flags & FLAG_TIMING) {
-        uint8_t timing = sk_read_u8(&batch->rest);
-        if (timing == TIMING_STAMPED && read_stamp(&batch->rest, &batch->head.stamp)) timing = sk_read_u8(&batch->rest);
-        batch->head.timing = (sk_batch_timing){timing & (TIMING_REPEATABLE - 1), timing & TIMING_REPEATABLE};
-        if (!batch->head.timing.step_ms) return false;
+        if (!read_timing(&batch->rest, &batch->head)) return false;
         flags &= (uint8_t)~FLAG_TIMING;
     }
     batch->head.retention_ms = sk_read_varint(&batch->rest);

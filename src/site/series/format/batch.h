@@ -6,7 +6,8 @@
 //     retention in two varints, a description and a writer with their sizes, if it has them; then for each sample:
 //     its time less the one before, zigzagged in a varint; a varint of 8 * its digits, zigzagged, + its decimal places.
 //     A value that is no such decimal has 7 there, and then its eight bytes. A stamp comes before the timing: a zero
-//     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets, + 2^63 for a danger
+//     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets, + 2^63 for a danger. In its
+//     place may be the byte 0x80 and a varint of 4 * `other_ms`, zigzagged, + 2 if it is live, + 1 if a timing follows
 //
 // The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
 // index, how many of its samples were refused, and the first error as a string.
@@ -34,9 +35,17 @@ typedef struct sk_batch_stamp {
     bool is_danger;   // the samples are the states of a danger, such as a leak
 } sk_batch_stamp;
 
+// From level 6 on, and not with a stamp: the samples have brought local times that come twice. An ordered space chooses
+// between the two (site/series/state/repeated_hour.h). A mergeable one takes the samples' times with their timing.
+typedef struct sk_batch_twin {
+    int32_t other_ms; // from a sample's time to the other that it may mean; 0: there is none
+    bool is_live;     // the samples have arrived at about the later of the two
+} sk_batch_twin;
+
 typedef struct sk_batch_head {
     sk_batch_timing timing;
     sk_batch_stamp stamp;
+    sk_batch_twin twin;
     // What a series gets if it is new.
     uint64_t retention_ms;
     sk_slice labels;    // see labels.h

@@ -15,6 +15,7 @@
 #include "site/series/state/ending.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/opening.h"
+#include "site/series/state/repeated_hour.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/share.h"
 #include "site/series/state/stamps.h"
@@ -175,6 +176,7 @@ static void note(appending *in, size_t index, const sk_batch *batch, size_t refu
 static const char *append_sample(appending *in, const sk_batch_head *head, sk_slice words, sk_sample sample)
 {
     sk_series_writer *writer = &in->writes.writer;
+    if (head->twin.other_ms) sample.time = sk_repeated_hour_choose(writer, head->twin, sample);
     if (in->outage.kind && head->timing.step_ms) sample.time = sk_restamp_arrival(&in->outage, writer, sample.time);
     sample.time = sk_free_time(&in->times, writer, sample.time);
     const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
@@ -213,6 +215,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         return;
     }
     const char *first = open_batch(in, key, head);
+    if (head->twin.other_ms) head->timing = (sk_batch_timing){0}; // either time is the device's own
     sk_free_times_next_batch(&in->times, head->timing);
     if (first) {
         note(in, index, batch, batch->count, first);

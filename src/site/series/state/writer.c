@@ -335,6 +335,14 @@ bool sk_series_writer_has(sk_series_writer *writer, uint64_t time)
     return at < count && samples[at].time == time;
 }
 
+bool sk_series_writer_last_until(sk_series_writer *writer, uint64_t time, sk_sample *out)
+{
+    sk_series_reader reader;
+    flush(writer);
+    sk_series_reader_init(&reader, &writer->series);
+    return writer->series.filled && sk_series_last_until(&reader, time, out);
+}
+
 // A reading is not too old if it is the horizon that a wrong clock has put too late.
 static bool takes_reading(sk_series_writer *writer, uint64_t time)
 {
