@@ -69,7 +69,7 @@ def repeated_hour(site):
     for value in (1, 2):
         expect(device.publish("tele/late/SENSOR", '{"Time": "2024-10-27T02:30:00", "Level": %d}' % value), 0)
     found = samples(site, "tasmota_Level{device=late}")
-    expect([(at // 1000, value) for at, value in found], [(1729992600, 1), (1729992600, 2)])
+    expect([(at // 1000, value) for at, value in found], [(1729989000, 1), (1729992600, 2)])
 
 
 def retention(site):
