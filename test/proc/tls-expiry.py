@@ -17,8 +17,8 @@ import control  # noqa: E402
 DAY = 86400
 
 
-def clock_at(site, day):
-    clock = control.Control(site.path("clock"))
+def clock_at(site, day, name="clock"):
+    clock = control.Control(site.path(name))
     clock.set_wall(day * DAY)
     return clock, {"LD_PRELOAD": os.path.join(BUILD, "nemesis-shim.so"), **control.environment(clock)}
 
@@ -90,7 +90,8 @@ def decades_ahead():
         for number in 1, 2:
             wait_for(f"node {number} serves", lambda: serves(site, number), 60, 0.1)
         expect([lets_in(site, good), lets_in(site, site.path("bob/client"))], [True, False])
-        subprocess.run([SKEIN, "put", "k", "v", "-p", str(site.port(1)), "--cacert", site.authorities], env={**os.environ, **shimmed}, check=True, timeout=60)
+        for environment in shimmed, clock_at(site, 1100, "other-clock")[1]:  # that is only just past the node's certificate
+            subprocess.run([SKEIN, "put", "k", "v", "-p", str(site.port(1)), "--cacert", site.authorities], env={**os.environ, **environment}, check=True, timeout=60)
         await_trouble(site, "certificate_expiring", True)
         clock.set_wall(0)
         await_trouble(site, "certificate_expiring", False)
