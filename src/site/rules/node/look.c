@@ -124,6 +124,7 @@ static sk_series_memory recall(const sk_look *look, const sk_watched_input *inpu
         memory.lag_ms = sk_minus(earliest_ms, time);
     }
     memory.astray_ms = carried_over(look, input, input->memory.astray_ms);
+    memory.future = input->memory.future;
     return memory;
 }
 
@@ -299,7 +300,7 @@ bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *in
     look->work += SUBJECT_WORK;
     if (!sk_series_get(&look->store, input->key, &series)) return false;
     sk_rule_input how = {&series, .lookback_ms = sk_look_lookback(look, input->space)};
-    sk_series_value value = sk_rule_value_at(&look->hearing, rule, &how, time, 0);
+    sk_series_value value = sk_rule_value_at(&look->hearing, rule, &how, time);
     *out = (sk_sample){value.time, value.value};
     return sk_series_value_holds(&value) || (value.time == time && !isnan(value.value));
 }

@@ -161,6 +161,7 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     const sk_input_verdict *verdict = &input->verdict;
     uint64_t range_ms = (uint64_t)selector->expr->range_ms;
     sk_rule_input how = {series, .holds_values = input->for_sensors && !range_ms, .reach_ms = SK_TIME_MAX};
+    how.reads_present = selector->reads_present;
     if (range_ms || !(selector->reads_present || self->compares_newest))
         how.reach_ms = (range_ms ? range_ms : sk_look_lookback(look, input->space)) + selector->extra_reach_ms;
     sk_look_at_input(look, rule, input, selector->is_input ? sk_buffer_slice(&self->name) : (sk_slice){0}, 0, how);

@@ -208,6 +208,8 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         if (safe_until && input->due <= safe_until) continue;
         sk_watched_rule *rule = find_rule(self, at.second);
         if (!rule || input->space != space->id) continue;
+        if (news->kind == SK_SAMPLES_LATE && news->to >= input->memory.future.from)
+            input->memory.future.late_time = news->to;
         if (is_polled(rule)) {
             sk_inputs_plan(&rule->inputs, input, sk_earlier(input->due, now));
             continue;

@@ -111,23 +111,65 @@ typedef struct input_facts {
     uint64_t invalid_ms;  // that of the first invalid one behind it; 0: none
     uint64_t valid_time;  // that reading's own time
     bool is_ahead;
+    bool is_by_arrival; // that sample is the present value, though it or others lie in the future
 } input_facts;
 
-// A query reads up to the present. One stray sample from the future does not disturb it, but a clock that is ahead does.
-// A plain rule follows the series' clock. Neither minds what a clock has left far ahead before it was set right.
+// A forecast goes on from the present. A clock that is ahead has left a gap, and then keeps its lead.
+static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, sk_sample before, sk_sample after)
+{
+    sk_series_future *future = &input->memory->future;
+    uint64_t newest = input->series->newest.time, lead_ms = sk_minus(newest, hearing->now_ms);
+    uint64_t slack_ms = NEAR_MS + sk_minus(newest, future->newest) / 2;
+    bool keeps_lead = future->lead_ms && lead_ms <= future->lead_ms + slack_ms && future->lead_ms <= lead_ms + slack_ms;
+    bool has_gap = after.time < newest && after.time - before.time > 2 * (newest - after.time);
+    *future = (sk_series_future){newest + 1, lead_ms, .is_clocks = keeps_lead && (future->is_clocks || has_gap)};
+}
+
+// The newest sample is the same as at the last look. Others may have come since, which lie before it.
+static void note_others(const sk_hearing *hearing, const sk_rule_input *input, sk_sample before)
+{
+    sk_series_future *future = &input->memory->future;
+    uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms;
+    if (future->count && sk_series_count(input->series, future->from, newest) <= future->count) return;
+    // Without a count, it was a present reading until the site's time went back.
+    uint64_t from = future->count ? future->from : input->memory->heard_ms;
+    uint64_t time =
+        future->late_time >= from && future->late_time <= now_ms + NEAR_MS ? future->late_time : before.time;
+    future->present = time >= from && time + input->lookback_ms >= now_ms ? time : 0;
+    future->is_clocks = !future->count && !future->present;
+    if (future->is_clocks) future->lead_ms = sk_minus(newest, input->memory->heard_ms);
+}
+
+// The last sample to have arrived counts, however far others lie in the future. But a forecast is read by its times, one
+// stray sample disturbs no query, and a window cannot follow a clock that is ahead.
 static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_input *input, input_facts *facts)
 {
-    uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms;
-    sk_sample before, after;
+    sk_series_future *future = &input->memory->future;
+    uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms, near_ms = now_ms + NEAR_MS;
+    bool is_same = future->newest == newest + 1;
+    if (newest <= near_ms && !(is_same && future->present)) {
+        *future = (sk_series_future){.newest = newest + 1};
+        return newest;
+    }
+    sk_sample before = {0}, after = input->series->newest;
+    bool has_before = sk_series_last_until(&facts->reader, sk_min(near_ms, newest - 1), &before);
+    if (!has_before) before.time = 0;
+    if (newest > near_ms && !sk_series_first_from(&facts->reader, near_ms + 1, &after)) after = input->series->newest;
+    if (is_same) note_others(hearing, input, before);
+    else note_newest(hearing, input, before, after);
+    future->from = sk_rule_later(future->present, sk_min(before.time, now_ms - 1)) + 1;
+    future->count = sk_series_count(input->series, future->from, newest);
+    future->late_time = 0;
+
+    bool is_forecast = has_before && input->reach_ms && declared_hold(input->series);
+    facts->is_by_arrival = future->present ? !is_forecast : future->is_clocks && input->reads_present;
+    if (facts->is_by_arrival) return future->present ? future->present : newest;
     if (newest <= now_ms + (input->reach_ms ? AHEAD_MS : FAR_AHEAD_MS)) return newest;
-    bool has_before = sk_series_last_until(&facts->reader, now_ms + NEAR_MS, &before);
-    bool has_after = sk_series_first_from(&facts->reader, now_ms + NEAR_MS + 1, &after);
-    bool is_set_right = has_before && has_after && after.time > now_ms + FAR_AHEAD_MS &&
-                        before.time + AHEAD_MS >= input->memory->heard_ms;
-    if (is_set_right) return before.time;
+    // A new leader has seen nothing arrive.
+    if (has_before && after.time > now_ms + FAR_AHEAD_MS && before.time + AHEAD_MS >= input->memory->heard_ms)
+        return before.time;
     if (!input->reach_ms) return newest;
-    bool is_stray = has_before && has_after && after.time == newest && newest > now_ms + input->lookback_ms;
-    bool is_forecast = has_before && declared_hold(input->series);
+    bool is_stray = has_before && after.time == newest && newest > now_ms + input->lookback_ms;
     facts->is_ahead = !is_stray && !is_forecast;
     return facts->is_ahead ? newest : before.time;
 }
@@ -169,17 +211,21 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     return sk_min(sk_rule_later(input->memory->pace_ms, least_ms) + sk_min(ignored_ms, FOR_EVER), FOR_EVER);
 }
 
-sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
-                                 uint64_t at_ms, uint64_t heard_ms)
+static sk_value_setup setup_of(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input)
 {
-    sk_value_setup setup = {.site = hearing->registry,
+    return (sk_value_setup){.site = hearing->registry,
                             .now_ms = hearing->now_ms,
                             .lookback_ms = input->lookback_ms,
                             .hold_ms = rule->idle_ms,
-                            .heard_ms = heard_ms,
                             .has_range = rule->has_range,
                             .low = rule->valid_low,
                             .high = rule->valid_high};
+}
+
+sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
+                                 uint64_t at_ms)
+{
+    sk_value_setup setup = setup_of(hearing, rule, input);
     return sk_series_value_at(&setup, input->series, at_ms);
 }
 
@@ -191,7 +237,14 @@ static sk_series_value present_value(const sk_hearing *hearing, const sk_rule *r
     sk_hearing own = {.registry = has_presence ? hearing->registry : NULL, .now_ms = hearing->now_ms};
     uint64_t newest = input->series->newest.time;
     bool is_present = input->reach_ms ? newest <= hearing->now_ms + SK_PRESENT_SLACK_MS : facts->newest_time == newest;
-    return sk_rule_value_at(&own, rule, input, hearing->now_ms, is_present ? input->memory->heard_ms : 0);
+    sk_value_setup setup = setup_of(&own, rule, input);
+    if (facts->is_by_arrival && facts->newest_time != newest) {
+        setup.heard_time = facts->newest_time;
+        setup.heard_ms = sk_min(facts->newest_time, hearing->now_ms);
+    } else if (is_present || facts->is_by_arrival) {
+        setup.heard_ms = input->memory->heard_ms;
+    }
+    return sk_series_value_at(&setup, input->series, hearing->now_ms);
 }
 
 // When the value stops being known, and why.
@@ -226,7 +279,7 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                                      const sk_reading_route *route)
 {
     input_facts facts;
-    facts.is_ahead = false;
+    facts.is_ahead = facts.is_by_arrival = false;
     sk_series_reader_init(&facts.reader, sk_rule_readings_of(&facts.readings, rule, input->series));
     gather_facts(hearing, rule, input, &facts);
     uint64_t hold_ms = hold_of(hearing, rule, input, &facts), now_ms = hearing->now_ms;

@@ -49,6 +49,16 @@ sk_reading_route sk_reading_route_of_series(const sk_hearing *hearing, const sk_
 
 // ---- One series ----
 
+// Of a series whose newest sample lies in the future. The order of their times does not tell which sample came last.
+typedef struct sk_series_future {
+    uint64_t newest;      // as in sk_series_memory, at the last look
+    uint64_t lead_ms;     // how far ahead that was at its arrival
+    uint64_t from, count; // so many samples were still to come then, from that time on
+    uint64_t late_time;   // of the last sample that the journal has called late
+    uint64_t present;     // the time of a present reading that has come after the newest sample; 0: none has
+    bool is_clocks;       // the newest sample is a present reading, by a clock that is ahead of the site's
+} sk_series_future;
+
 // What the leader remembers of a series from one look to the next. Zeroed: it has not seen it.
 typedef struct sk_series_memory {
     uint64_t newest;    // the time of its newest sample, plus 1
@@ -58,6 +68,7 @@ typedef struct sk_series_memory {
     uint64_t pace_ms;   // its observed hold without any floor; 0: not yet calculated
     uint64_t waited_ms; // for how long its route has been whole since the first return after that sample
     bool is_awaited;    // that time was running at the look
+    sk_series_future future;
 } sk_series_memory;
 
 typedef struct sk_rule_input {
@@ -66,6 +77,7 @@ typedef struct sk_rule_input {
     uint64_t lookback_ms; // the least hold that is observed
     uint64_t reach_ms;    // of a query: it reads no older sample. 0: the rule follows the series' clock
     bool holds_values;    // the query also reads an older one, for as long as its value holds
+    bool reads_present;   // the query gets its value from the verdict, and not from the samples
     sk_series_memory *memory;
 } sk_rule_input;
 
@@ -84,9 +96,9 @@ typedef struct sk_input_verdict {
     uint64_t until_ms; // time alone does not change these two before then
 } sk_input_verdict;
 
-// With the rule's VALID and IDLE. `heard_ms` is as in sk_value_setup.
+// With the rule's VALID and IDLE.
 sk_series_value sk_rule_value_at(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
-                                 uint64_t at_ms, uint64_t heard_ms);
+                                 uint64_t at_ms);
 sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input,
                                      const sk_reading_route *route);
 // A sentence without its subject, such as " sends no valid readings".

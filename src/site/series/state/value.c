@@ -119,9 +119,11 @@ sk_series_value sk_series_value_at(const sk_value_setup *setup, const sk_series 
     bool by_arrival = setup->heard_ms && setup->heard_ms <= (uint64_t)time;
 
     // Nothing pauses, since the source does not and the work has no limit.
-    bool is_done = sk_instant_seek(&instant, by_arrival ? INT64_MAX : time);
+    int64_t last = setup->heard_time ? (int64_t)setup->heard_time : INT64_MAX;
+    bool is_done = sk_instant_seek(&instant, by_arrival ? last : time);
     double *reading = &instant.last.value;
     if (by_arrival) instant.heard = (int64_t)setup->heard_ms;
+    if (by_arrival && setup->heard_time) instant.last_until = INT64_MAX; // the samples behind it do not replace it
     if (setup->has_range && !(*reading >= setup->low && *reading <= setup->high)) *reading = NAN;
     is_done = is_done && sk_instant_judge(&instant, time);
     SK_ASSERT(is_done);

@@ -20,7 +20,8 @@ typedef struct sk_value_setup {
     uint64_t hold_ms;     // in place of the series' own; 0: none
     uint64_t
         heard_ms; // when its newest sample arrived. That one then counts from there, whatever its time; 0: from its time
-    bool has_range; // calibrated values must also lie from `low` to `high`
+    uint64_t heard_time; // of the sample that has arrived then, if that is not the newest; else 0
+    bool has_range;      // calibrated values must also lie from `low` to `high`
     double low, high;
 } sk_value_setup;
 
