@@ -91,7 +91,8 @@ def decades_ahead():
             wait_for(f"node {number} serves", lambda: serves(site, number), 60, 0.1)
         expect([lets_in(site, good), lets_in(site, site.path("bob/client"))], [True, False])
         for environment in shimmed, clock_at(site, 1100, "other-clock")[1]:  # that is only just past the node's certificate
-            subprocess.run([SKEIN, "put", "k", "v", "-p", str(site.port(1)), "--cacert", site.authorities], env={**os.environ, **environment}, check=True, timeout=60)
+            subprocess.run([SKEIN, "put", "k", "v", "-p", str(site.port(1)), "--cacert", site.authorities],
+                           env={**os.environ, **environment}, check=True, timeout=60)
         await_trouble(site, "certificate_expiring", True)
         clock.set_wall(0)
         await_trouble(site, "certificate_expiring", False)

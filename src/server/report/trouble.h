@@ -40,7 +40,8 @@
     X(clock_wrong, "its clock is wrong according to most other nodes: set it, preferably with NTP")                    \
     X(clocks_differ, "the nodes' clocks differ and no majority says which is right: set them, preferably with NTP")    \
     X(certificate_expiring, "its certificate or its authority expires within 30 days: renew it (skein help pki)")      \
-    X(certificate_refused, "it could not reload its certificates and uses the old ones: its log says why")             \
+    X(certificate_refused,                                                                                             \
+      "one of its TLS files is missing or of no use, so it keeps what it has: its log says which")                     \
     X(clients_memory,                                                                                                  \
       "its clients are close to their memory limit: find them with CLIENT LIST, or raise clients-memory-max")          \
     X(clients_max, "it has reached its connection limit: close some, or raise clients-max")                            \
@@ -85,8 +86,9 @@
                      "--anew. Its files are kept: see 'Retired machines' in docs/manual/recovery.md")                  \
     X(two_sites, "it runs twice since a recovery or a restore, and devices may reach either. Choose one, and switch "  \
                  "the other's machines off: see 'Two sites' in docs/manual/recovery.md")                               \
-    X(disk_filling, "its disk is about 90 % full: remove other programs' files, but none in Skein's directory; see "   \
-                    "docs/manual/full-disk.md")                                                                        \
+    X(disk_filling,                                                                                                    \
+      "its disk is at least 90 % full: remove other programs' files, but none in Skein's directory; see "              \
+      "docs/manual/full-disk.md")                                                                                      \
     X(signing_key_missing,                                                                                             \
       "it lacks its signing key, so a pbft or chain space counts it as faulty, and may not survive "                   \
       "another loss: see 'A lost key' in docs/programming/pbft.md")
