@@ -7,7 +7,7 @@
 #include "test/support/timed_node.h"
 
 enum { FILL, HOT, RULES, SENSORS = 2, MISHAPS = 24, HISTORIES = 60, CONDITION_SIZE = 100 };
-enum spelling { PLAIN, CALCULATED, OF_ALL, BY_PLACE, SPELLINGS };
+enum spelling { PLAIN, CALCULATED, WINDOW, OF_ALL, BY_PLACE, SPELLINGS };
 enum level { CALM, BETWEEN, ALARMING }; // the middle one meets only a rule's wider limit
 
 static const struct {
@@ -19,12 +19,16 @@ static const struct {
 typedef struct sensor {
     enum level level;         // of its last reading
     bool is_dead, is_ignored; // the second: its labels match no rule
-    int place;
+    bool was_seen_holding;    // by this rule, when it was last alive
+    int place, offset;
 } sensor;
 
 typedef struct rule {
     sensor sensors[SENSORS];
-    bool exists, is_paused, is_wide, has_safe_word;
+    bool exists, is_paused, is_wide;
+    bool tells_nothing;    // UNKNOWN OFF
+    const char *safe_word; // or NULL
+    int backlogs;          // a further sensor has sent so many. All its readings are calm, and hours old
     enum spelling spelling;
     int deletion; // in the trash; 0: none
 } rule;
@@ -52,6 +56,8 @@ typedef struct history {
     bool is_hasty;  // a rule was changed a moment before it, and may have had a cause in between
     bool has_started;
     int begun, ended; // 1 + the rule whose condition a reading has begun or ended
+    int lagged;       // or that has got a backlog
+    int failed;       // or that was clear, and has lost a sensor
 } history;
 
 // ---- The site ----
@@ -151,6 +157,8 @@ static bool meets(const rule *one, const sensor *its)
 
 typedef struct census {
     int holding, clear, dead, dead_holding; // the first two are live
+    int known_holding;                      // of the dead ones
+    bool lags;
 } census;
 
 // All 0 if the rule does not run.
@@ -159,7 +167,9 @@ static census census_of(const history *self, int which)
     const rule *one = &self->rules[which];
     census count = {0};
     for (const sensor *its = one->sensors; one->exists && !one->is_paused && its < one->sensors + SENSORS; its++) {
+        count.lags = one->backlogs;
         if (its->is_ignored) continue;
+        if (its->is_dead) count.known_holding += meets(one, its) && its->was_seen_holding;
         if (its->is_dead) count.dead_holding += meets(one, its);
         *(its->is_dead ? &count.dead : meets(one, its) ? &count.holding : &count.clear) += 1;
     }
@@ -168,7 +178,22 @@ static census census_of(const history *self, int which)
 
 static bool is_clear(census count)
 {
-    return count.clear && !count.holding && !count.dead;
+    return count.clear && !count.holding && !count.dead && !count.lags;
+}
+
+static bool may_start_blindly(const history *self)
+{
+    const rule *one = &self->rules[FILL];
+    census fill = census_of(self, FILL);
+    if (one->tells_nothing) return fill.dead_holding;
+    return one->exists && one->safe_word && !strcmp(one->safe_word, "on") && !is_clear(fill);
+}
+
+static bool is_blind(const history *self, int which)
+{
+    census count = census_of(self, which);
+    bool lags = count.lags && self->lagged == 1 + which;
+    return (count.dead || lags) && !count.holding && !self->rules[which].tells_nothing;
 }
 
 // NULL: none is broken.
@@ -177,23 +202,26 @@ static const char *broken_promise(const history *self)
     census fill = census_of(self, FILL), hot = census_of(self, HOT);
     bool is_cut_out = self->rules[HOT].exists && (!is_clear(hot) || self->may_be_latched);
     if (self->has_started && !self->was_asked && !self->is_forced) {
-        if (!fill.holding && (self->latches || !hot.clear) && !self->is_hasty)
+        if (!fill.holding && (self->latches || !(hot.clear || hot.lags)) && !self->is_hasty && !may_start_blindly(self))
             return "it was started without a live cause";
         if (hot.holding && !self->is_hasty) return "it was started against the cut-out";
+        if (hot.known_holding && !self->is_hasty) return "the cut-out has ended without a reading";
         if (self->is_repaired) return "it was started during a repair";
         if (self->is_stopped) return "it was started though somebody had stopped it";
     }
     if (self->runs && self->begun == 1 + HOT) return "the cut-out has not gone out";
     if (self->runs && hot.holding && !self->is_forced) return "it runs while the cut-out holds";
-    if (self->runs && self->ended == 1 + FILL && !fill.holding && !fill.dead_holding && !self->is_forced)
+    if (self->runs && self->ended == 1 + FILL && !fill.holding && !fill.dead_holding && !self->is_forced &&
+        !may_start_blindly(self))
         return "a full tank has not stopped it";
     if (!self->runs && self->begun == 1 + FILL && !self->is_hasty && !is_cut_out && !self->may_be_latched &&
-        !self->is_repaired && !fill.dead)
+        !self->is_repaired)
         return "an empty tank has not started it";
+    if (self->runs && self->failed == 1 + HOT && self->rules[HOT].safe_word) return "the safe word has not stopped it";
     // No connector answers for the set-point, so its orders stay under way.
     if (self->is_set_point || is_told()) return NULL;
     if (self->runs && hot.holding) return "nobody is told that it runs against the cut-out";
-    if ((fill.dead && !fill.holding) || (hot.dead && !hot.holding)) return "nobody is told that a rule is blind";
+    if (is_blind(self, FILL) || is_blind(self, HOT)) return "nobody is told that a rule is blind";
     if (self->is_ordered || self->is_repaired) return NULL;
     // A label names its device only once the rule has held.
     if (self->runs && is_clear(fill) && !self->is_by_label) return "nobody is told that it runs on";
@@ -204,7 +232,8 @@ static const char *broken_promise(const history *self)
 
 static void draw_condition(history *self, int which, char out[CONDITION_SIZE])
 {
-    static const char *const around[SPELLINGS][2] = {{"", ""}, {"", " + 0"}, {"(", ")"}, {" by (place) (", ")"}};
+    static const char *const around[SPELLINGS][2] = {
+        {"", ""}, {"", " + 0"}, {"avg_over_time(", "[20s])"}, {"(", ")"}, {" by (place) (", ")"}};
     rule *one = &self->rules[which];
     one->spelling = self->is_by_label ? PLAIN : (enum spelling)draw(self, SPELLINGS);
     one->is_wide = !draw(self, 3);
@@ -219,10 +248,11 @@ static void create(history *self, int which)
     char when[CONDITION_SIZE], second[32] = "{}";
     draw_condition(self, which, when);
     if (which == FILL || !self->latches) snprintf(second, sizeof second, "{\"run\":%s}", word(self, which == HOT));
-    command(self, "RULE CREATE %s WHEN '%s' UNKNOWN 30s SEVERITY %s DESIRE %s '{\"run\":%s}' '%s' %s%s%s%s%s",
-            kinds[which].name, when, which == HOT ? "critical" : "warning", self->is_by_label ? "{plug}" : "pump",
-            word(self, which == FILL), second, self->is_upgraded ? "TO events" : "SWITCHONLY",
-            self->waits ? " FOR 20s" : "", one->has_safe_word ? " SAFE off" : "",
+    command(self, "RULE CREATE %s WHEN '%s'%s UNKNOWN %s SEVERITY %s DESIRE %s '{\"run\":%s}' '%s' %s%s%s%s%s%s",
+            kinds[which].name, when, self->is_upgraded ? "" : " VALID 0 200", one->tells_nothing ? "OFF" : "30s",
+            which == HOT ? "critical" : "warning", self->is_by_label ? "{plug}" : "pump", word(self, which == FILL),
+            second, self->is_upgraded ? "TO events" : "SWITCHONLY", self->waits ? " FOR 20s" : "",
+            one->safe_word ? " SAFE " : "", one->safe_word ? one->safe_word : "",
             self->keeps && which == FILL ? " KEEP" : "", one->exists ? " REPLACE" : "");
     if (!one->exists) self->is_stopped = one->is_paused = false;
     one->exists = true;
@@ -240,27 +270,57 @@ static void read_sensor(history *self, int which, int index, enum level level)
     rule *one = &self->rules[which];
     sensor *its = &one->sensors[index];
     census before = census_of(self, which);
-    bool has_met = meets(one, its);
-    command(self, "TS.ADD %s%d * %d", kinds[which].metric, index, kinds[which].values[level]);
+    bool has_met = meets(one, its), was_alive = !its->is_dead;
+    command(self, "TS.ADD %s%d * %d", kinds[which].metric, index, kinds[which].values[level] - its->offset);
     if (its->is_dead) command(self, "TS.ALTER %s%d HOLD 10d", kinds[which].metric, index);
     its->level = level;
     its->is_dead = false;
     if (has_met == meets(one, its) || its->is_ignored) return;
     self->is_stopped = false;
     if (!one->exists || one->is_paused) return;
-    // Beside a dead sensor, a rule knows only of subjects that it has seen hold.
-    bool tells_apart = one->spelling != OF_ALL && !self->is_hasty;
-    if (has_met && !(self->is_hasty && self->is_by_label) &&
-        (!census_of(self, which).dead || (before.holding && tells_apart)))
+    // A rule that is new to a sensor need not know that it has held.
+    bool knows = was_alive ? !self->is_hasty : its->was_seen_holding && !self->is_hasty;
+    if (has_met && (knows || (!census_of(self, which).dead && !before.lags && !(self->is_hasty && self->is_by_label))))
         self->ended = 1 + which;
-    bool may_hold =
-        before.holding || before.dead_holding || (before.dead && (which == FILL || one->spelling == OF_ALL));
-    if (!has_met && !may_hold) self->begun = 1 + which;
+    if (!has_met && !before.holding && !before.dead_holding) self->begun = 1 + which;
+}
+
+static void fail_sensor(history *self, int which, int index)
+{
+    if (is_clear(census_of(self, which)) && !self->rules[which].sensors[index].is_ignored && !self->is_hasty &&
+        !self->is_by_label)
+        self->failed = 1 + which;
+    command(self, "TS.ALTER %s%d HOLD 1m", kinds[which].metric, index);
+    if (!self->is_upgraded && !draw(self, 3)) command(self, "TS.ADD %s%d * -999", kinds[which].metric, index);
+    self->rules[which].sensors[index].is_dead = true;
+}
+
+static void correct_sensor(history *self, int which, int index)
+{
+    sensor *its = &self->rules[which].sensors[index];
+    enum level level = (enum level)draw(self, 3);
+    if (its->is_dead) return;
+    its->offset += kinds[which].values[level] - kinds[which].values[its->level];
+    command(self, "TS.ALTER %s%d OFFSET %d", kinds[which].metric, index, its->offset);
+    its->level = level;
+    wait_for(self, 15000);
+    read_sensor(self, which, index, level);
+}
+
+static void send_backlog(history *self, int which)
+{
+    const char *metric = kinds[which].metric;
+    for (int i = 0; i < 2; i++) {
+        command(self, "TS.ADD %sx %" PRId64 " %d HOLD 10d LABELS __name__ %s place px plug pump used yes", metric,
+                EPOCH - DAY + self->rules[which].backlogs++ * 10 * MINUTE, kinds[which].values[CALM], metric);
+        wait_for(self, 11000);
+    }
+    self->lagged = 1 + which;
 }
 
 static void disturb_sensor(history *self, int which)
 {
-    int index = draw(self, SENSORS), kind = draw(self, 12);
+    int index = draw(self, SENSORS), kind = draw(self, 14);
     sensor *its = &self->rules[which].sensors[index];
     if (kind < 6) {
         // The casing is mostly cool, or the pump would seldom run.
@@ -268,14 +328,18 @@ static void disturb_sensor(history *self, int which)
     } else if (kind < 9 && its->is_dead) {
         read_sensor(self, which, index, its->level);
     } else if (kind < 9) {
-        command(self, "TS.ALTER %s%d HOLD 1m", kinds[which].metric, index);
-        its->is_dead = true;
+        fail_sensor(self, which, index);
+    } else if (kind == 12) {
+        send_backlog(self, which);
+    } else if (kind == 13) {
+        correct_sensor(self, which, index);
     } else if (kind == 9) {
         command(self, "TS.ADD %s%d %" PRId64 " %d", kinds[which].metric, index, self->late_ms -= MINUTE,
                 kinds[which].values[its->level ? CALM : ALARMING]);
     } else {
         if (draw(self, 2)) its->is_ignored = !its->is_ignored;
         else its->place++;
+        its->was_seen_holding = false;
         label(self, which, index);
     }
 }
@@ -334,11 +398,21 @@ static void note_latch(history *self)
     self->may_be_latched |= self->latches && (hot.holding || hot.dead_holding);
 }
 
+static void note_holding(history *self)
+{
+    for (rule *one = self->rules; one < self->rules + RULES; one++) {
+        for (sensor *its = one->sensors; its < one->sensors + SENSORS; its++) {
+            bool holds = one->exists && !its->is_ignored && meets(one, its);
+            its->was_seen_holding = holds && (its->is_dead ? its->was_seen_holding : !one->is_paused);
+        }
+    }
+}
+
 static void make_mishap(history *self)
 {
     int kind = draw(self, 40), which = draw(self, 3) ? FILL : HOT;
     self->was_asked = self->has_started = false;
-    self->begun = self->ended = 0;
+    self->begun = self->ended = self->lagged = self->failed = 0;
     self->is_hasty = kind < 32 && !draw(self, 5);
     if (self->is_hasty) {
         change_rule(self, which);
@@ -366,6 +440,7 @@ static void prepare(history *self)
     self->is_upgraded = !draw(self, 5);
     self->keeps = !self->is_upgraded && !draw(self, 4);
     self->waits = !draw(self, 3);
+    command(self, "SPACE ALTER default OPTION promql sensors");
     command(self, "MQTT LINK cmnd/pump STREAM sent MAXLEN 1000");
     command(self, "DEVICE ADD pump%s", self->is_set_point ? " VIA modbus:line" : "");
     if (self->is_set_point)
@@ -379,9 +454,13 @@ static void prepare(history *self)
             label(self, which, i);
             read_sensor(self, which, i, which == FILL && !i ? ALARMING : CALM);
         }
-        self->rules[which].has_safe_word = !self->is_upgraded && !draw(self, 3);
+        rule *one = &self->rules[which];
+        if (!self->is_upgraded && !draw(self, 3)) one->safe_word = which == FILL && draw(self, 2) ? "on" : "off";
+        else one->tells_nothing = !draw(self, 4);
+        if (!self->is_upgraded && !draw(self, 4)) fail_sensor(self, which, draw(self, SENSORS));
     }
     self->begun = 0;
+    wait_for(self, 90000);
 }
 
 static void add_rules(history *self)
@@ -419,6 +498,7 @@ static void promises_are_kept(void **state)
         if (i) make_mishap(self);
         let_time_pass(self);
         broken = broken_promise(self);
+        note_holding(self);
     }
     // As a case of test/script/alarms.
     if (broken) fprintf(stderr, "%.*s", (int)self->story.size, (const char *)self->story.data);

@@ -14,12 +14,13 @@ typedef struct wish_news {
     sk_slice rule;
     const sk_wish *wish; // NULL: it is withdrawn
     bool begins, ends;   // its condition, for whatever cause
-    bool is_edge;        // U5: a reading has done that or a sensor has failed, or the rule is new
-    bool is_restated;    // it has other terms or another subject, though nothing need have happened
-    bool ends_doubt;     // so a word that protects has gone out already
+    bool is_edge;        // U5: a reading has done that, or the rule is new
+    bool goes_blind;
+    bool is_restated; // it has other terms or another subject, though nothing need have happened
+    bool ends_doubt;  // so a word that protects has gone out already
     bool is_quiet;
     bool is_first;   // the rule has had no wish that said anything
-    bool is_unknown; // and is not new, so nobody knows what has been done while it was away
+    bool is_unknown; // it has had none at all and is not new, so nobody knows what has been done while it was away
 } wish_news;
 
 static bool shows(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
@@ -85,19 +86,23 @@ static void inherit_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_
 }
 
 // U5.
-static bool begins(const wish_news *news, const sk_wished_word *said)
+static bool begins(const sk_device_output *output, const wish_news *news, const sk_wished_word *said)
 {
-    if (said->reason != SK_WISH_HOLDS || (news->ends_doubt && sk_word_protects(said))) return false;
+    bool is_out = news->ends_doubt && sk_word_protects(said) && !*output->person && !output->differs_since_ms;
+    if (said->reason != SK_WISH_HOLDS || is_out) return false;
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
-// A condition that begins or ends overrides what a hand has done since, even if the rules' result stays the same.
+// A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the
+// rules' result stays the same.
 static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output,
                       const wish_news *news, const sk_wished_word *said)
 {
     if (!sk_words_agree(said->word, output->ruled)) return false;
-    if (begins(news, said)) return true;
-    return said->reason == SK_WISH_RESTS && news->ends && (*output->person || !shows(change, id, key, said->word));
+    if (begins(output, news, said)) return true;
+    bool is_new = said->reason == SK_WISH_SAFE ? news->goes_blind && sk_word_protects(said)
+                                               : said->reason == SK_WISH_RESTS && news->ends;
+    return is_new && (*output->person || !shows(change, id, key, said->word));
 }
 
 // U5. A condition that has ended on paper opens nothing, since its cause may well be there still.
@@ -114,20 +119,18 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     if (news->wish) (void)sk_wish_word(news->wish, key, &said);
     review_latch(output, key, news);
     bool may_relatch = news->is_restated && said.latches && (!*output->latch || owns_latch(output, news->rule));
-    if (may_relatch || begins(news, &said)) follow_latch(output, news->rule, &said);
+    if (may_relatch || begins(output, news, &said)) follow_latch(output, news->rule, &said);
     sk_wanted wanted = sk_output_wanted(change->keyspace, id, key, output);
     bool had_none = !*output->ruled, is_other = !sk_words_agree(output->ruled, wanted.ruled.word);
     memcpy(output->ruled, wanted.ruled.word, sizeof output->ruled);
-    if (news->is_edge && (news->begins || news->ends)) output->is_stopped = false;
+    if (news->is_edge) output->is_stopped = false;
     else if (news->is_unknown) output->is_stopped = true;
     if (!may_switch(output, news, &wanted.ruled)) {
         if (is_other) output->is_owed = false;
         if (is_other) output->is_passive = !shows(change, id, key, output->ruled);
         if (news->is_first && (news->is_quiet || !*output->ruled)) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
-        // A stop outlasts a safe word that agrees with it.
-        bool ends_stop = news->is_edge && !(output->is_stopped && sk_word_stops(output->ruled));
-        take_cause(output, &wanted, ends_stop, shows(change, id, key, output->ruled));
+        take_cause(output, &wanted, news->is_edge, shows(change, id, key, output->ruled));
         // A rule that has never held switches only a device that is known to be wrong.
         if (had_none && wanted.ruled.reason == SK_WISH_RESTS && (!news->wish || !news->wish->has_held)) {
             sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);
@@ -250,12 +253,13 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .begins = wish.holds && (!old.holds || manner == SK_WISH_BEGINS),
                       .ends = old.holds && (!wish.holds || (wish.rests && !old.rests)),
                       .ends_doubt = old.is_doubted && !wish.is_doubted && !is_redefined,
+                      .goes_blind = wish.is_blind && !old.is_blind,
                       .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
                       .is_first = json.size && !old.holds && !old.rests};
-    news.is_edge =
-        !news.is_quiet && manner != SK_WISH_AGAIN && (news.begins || news.ends || (wish.is_blind && !old.is_blind));
+    news.is_edge = !news.is_quiet && manner != SK_WISH_AGAIN && (news.begins || news.ends);
     news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
-    news.is_unknown = news.is_first && manner == SK_WISH_AGAIN;
+    news.is_unknown =
+        json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));
     sk_wish_put(keyspace, id, rule, json, news.begins || news.ends ? keyspace->clock_ms : row.meta);
     look_at_device(change, id, &news);
 }

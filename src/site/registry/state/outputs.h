@@ -17,7 +17,7 @@
 //   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
 //       look, unless the site waits since a restore.
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
-//       or ends by a reading, a sensor that fails, or a new rule. Whatever stops something needs none.
+//       or ends by a reading, or a new rule. A sensor that fails is none. Whatever stops something needs none.
 //   U6  A rule that has gone blind while it held switches nothing on, except by its safe word.
 //
 // No argument may be borrowed from the table.

@@ -19,21 +19,31 @@ typedef struct sk_watched_input {
     uint64_t clock_ms, wall_ms; // when it was last judged; 0: never
     sk_series_memory memory;
     sk_input_verdict verdict;
-    sk_ns safe_until; // of a plain rule: it stays known until then, whatever valid readings come
-    bool is_idle;     // the rule passes it by until its next reading
-    bool is_unknown;  // the rule's grace is over, or its alarm for the series is still open
+    sk_ns safe_until;        // of a plain rule: it stays known until then, whatever valid readings come
+    bool is_idle;            // the rule passes it by until its next reading
+    bool is_unknown;         // the rule's grace is over, or its alarm for the series is still open
+    bool is_stale;           // see state/stale.h
+    uint64_t stale_since_ms; // by the space's clock
 
     // Of a query (state/condition.h).
     bool for_sensors;      // the arithmetic of its space
     bool was_just_retired; // results that go with it are dropped, and not resolved
     bool is_missing;       // the query does not get its value
-    bool is_stale;         // see state/stale.h
     uint64_t renewed_ms;   // see site/series/state/stamps.h
     unsigned word;         // as in sk_promql_stored
     size_t selector;
     sk_slice labels; // a set
     uint64_t group;
     uint64_t unjudged_to; // 1 + the time of the last reading that waits to be evaluated (moments.h); 0: none does
+
+    // Of a query that switches (gaps.h).
+    double last_value;     // the last valid one; NaN: it has none
+    bool was_present;      // ever, for this definition and this leader
+    uint64_t turned_in;    // 1 + the number of the look in which it last went missing or came back
+    uint64_t corrected_in; // likewise, in which `correction` last changed
+    uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
+    uint64_t pace_ms;      // its longest usual pause, if its window drains; else 0
+    uint64_t refilled_ms;  // until then that window lacks the readings of a longer one
 } sk_watched_input;
 
 // Set the first two, and zero the rest.

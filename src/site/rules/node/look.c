@@ -7,6 +7,7 @@
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/retired.h"
+#include "site/rules/state/stale.h"
 #include "site/rules/step/reach.h"
 
 enum { SLEEP_MAX_MS = 24 * 60 * 60 * 1000, SUBJECT_WORK = 32, LINKS_MAX = 256, NAME_SHOWN_MAX = SK_ALARM_TEXT_MAX / 2 };
@@ -294,6 +295,18 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
                 sk_min(verdict.next_ms, rule->watches == SK_RULE_QUERY ? verdict.until_ms : SK_RULE_NEVER));
 }
 
+void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name)
+{
+    if (!input->is_stale) input->stale_since_ms = 0;
+    if (!input->is_stale || !sk_rule_tells_unknown(rule)) return;
+    if (!input->stale_since_ms) input->stale_since_ms = look->clock_ms;
+    sk_finding unseen = {true, name, sk_slice_text("live"), (double)input->verdict.reading.time,
+                         .kind = SK_FOUND_UNSEEN};
+    if (input->stale_since_ms + SK_STALE_SETTLES_MS + rule->unknown_ms <= look->clock_ms)
+        (void)sk_findings_add(look->findings, keyspace_of(look), &unseen);
+    else sk_look_needs(look, SK_SURVEY_SOON);
+}
+
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out)
 {
     sk_series series;
@@ -341,6 +354,8 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
         arrived = 0;
     uint64_t heard_ms = arrived ? sk_minus(look->wall_ms, sk_minus(look->clock_ms, arrived)) : 0;
     sk_look_at_input(look, rule, input, key, heard_ms, (sk_rule_input){.series = &series});
+    input->is_stale = track.flags & SK_TRACK_STALE;
+    sk_look_at_staleness(look, rule, input, key);
     input->safe_until = safe_until(look, rule, input);
     if (!look->is_survey || !(track.flags & SK_TRACK_FIRING)) return;
     sk_finding unseen = {true, key, .value = (double)input->verdict.since_ms, .kind = SK_FOUND_UNSEEN};

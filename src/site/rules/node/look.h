@@ -54,6 +54,8 @@ static inline void sk_look_needs(sk_look *look, enum sk_survey_need need)
 // looks can tell that.
 void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name, uint64_t heard_ms,
                       sk_rule_input how);
+// After `is_stale` is set. A rule that gets nothing but old readings of an input is blind after its grace.
+void sk_look_at_staleness(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name);
 void sk_look_past_input(sk_look *look, sk_watched_input *input); // makes it idle
 // The reading of an input of the rule's own space that counted at `time`. False: its value was not known then.
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out);

@@ -48,6 +48,8 @@ struct sk_rule_query {
     // Of the evaluation under way.
     sk_promql_query *promql;
     sk_result_diff comparison;
+    uint64_t time;     // of the values
+    unsigned tried;    // trials that are over, or are not needed
     bool looks_before; // at the time before a late reading. What held then has had its alarm
     sk_ordered held_before;
 };
@@ -57,7 +59,7 @@ sk_rule_query *sk_rule_query_open(const sk_rule *rule, sk_rule_inputs *inputs, u
     sk_rule_query *self = sk_alloc_zeroed(sizeof *self);
     sk_condition *condition = &self->condition;
     self->inputs = inputs;
-    self->values = (sk_rule_values){.condition = condition, .inputs = inputs};
+    self->values = (sk_rule_values){.condition = condition, .inputs = inputs, .gaps = sk_rule_gaps_of(rule, level)};
     if (!sk_condition_init(condition, rule->when, &self->name)) return self;
     if (!condition->is_momentary) condition->group = (sk_label_choice){.keeps = true};
     self->is_woken = condition->is_momentary && rule->every_ms <= SK_RULE_QUERY_EVERY_MS && level >= SK_LEVEL_6;
@@ -184,6 +186,7 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     const sk_keyspace *keyspace =
         series ? sk_keyspace_of(sk_spaces_find(look->space->all, input->space)->machine) : NULL;
     const sk_watched_input before = *input;
+    const sk_condition_selector *selector = &self->condition.selectors[input->selector];
     uint64_t retired_ms = keyspace ? sk_series_retired_since(keyspace, input->key, series) : 0;
     // An empty series counts only if its sensor sends errors.
     bool is_empty = !series || (!series->filled && !(keyspace && sk_series_unread_since(keyspace, input->key, series)));
@@ -194,17 +197,19 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
     } else {
         judge_live_input(self, look, rule, input, series);
         follow_staleness(look, rule, input, &before);
+        sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
+        sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
     }
     input->renewed_ms = !is_empty && series->newest.value == 1 ? sk_stamp_renewed_ms(keyspace, input->key) : 0;
     if (self->knows_results && sk_rule_keeps_truth(rule, look->space->env->level)) {
-        // One that is back may have held all the while, though not for this definition of the rule.
+        // A window that is filled for the first time may have held all the while, for this definition of the rule.
         self->results.has_gained_input |=
-            !before.wall_ms || (before.is_unknown && !input->is_unknown && self->results.held.tree.count);
+            !before.wall_ms || (!selector->reads_present && input->was_present && !before.was_present);
         self->results.has_lost_input |= before.wall_ms && input->is_idle && !before.is_idle;
     }
     if (input->space != look->space->id) sk_inputs_plan(self->inputs, input, SK_NEVER);
     // What a missing or old value keeps from holding is not known to be false.
-    bool is_needed = self->condition.selectors[input->selector].is_input && sk_rule_tells_unknown(rule);
+    bool is_needed = sk_gaps_matter(&self->values.gaps, rule, selector);
     bool is_pending = input->is_idle ? input->was_just_retired && !look->is_survey
                                      : input->is_stale || (input->is_missing && is_needed);
     sk_finding stale = {true, sk_buffer_slice(&self->name), .kind = SK_FOUND_STALE};
@@ -282,8 +287,12 @@ static bool update_inputs(sk_rule_query *self, sk_look *look, const sk_rule *rul
 static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *rule, uint64_t time, sk_buffer *why)
 {
     sk_moment moment = {self->comparison.moment.group, .time = time};
-    sk_rule_values_gather(&self->values, look, rule, moment,
-                          self->survey ? sk_input_survey_history(self->survey) : NULL);
+    sk_promql_source *history = self->survey ? sk_input_survey_history(self->survey) : NULL;
+    self->values.trial = SK_TRIAL_NONE;
+    sk_rule_values_gather(&self->values, look, rule, moment, history);
+    unsigned left = self->values.trials & ~self->tried;
+    self->values.trial = left & SK_TRIAL_FILLED ? SK_TRIAL_FILLED : (enum sk_values_trial)left;
+    if (left) sk_rule_values_gather(&self->values, look, rule, moment, history);
     sk_promql_request request = {.texts = &rule->when,
                                  .text_count = 1,
                                  .start = (int64_t)look->wall_ms,
@@ -300,8 +309,9 @@ static void take_result(sk_rule_query *self, const sk_rule *rule, sk_slice set, 
 {
     sk_ordered_key key = SK_ORDERED_KEY(sk_hash64(0, set.data, set.size), 0, 0);
     bool is_beyond = !rule->clears_query || sk_when_holds(&self->limits, value);
-    if (!self->looks_before)
-        sk_result_diff_add(&self->comparison, rule, set, value,
+    if (self->values.trial) sk_result_diff_add_tried(&self->comparison, set);
+    else if (!self->looks_before)
+        sk_result_diff_add(&self->comparison, set, value,
                            is_beyond && !sk_ordered_get(&self->held_before, key, NULL, 0));
     else if (is_beyond) sk_ordered_put(&self->held_before, key, NULL, 0);
 }
@@ -327,7 +337,13 @@ static bool end_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *ru
         close_evaluation(self);
         return open_evaluation(self, look, rule, comparison->moment.time, why);
     }
-    sk_result_diff_end(comparison, rule);
+    if (self->values.trial) {
+        self->tried |= self->values.trial;
+        if (!comparison->clashes.size) comparison->trials |= self->values.trial;
+        close_evaluation(self);
+        return open_evaluation(self, look, rule, self->time, why);
+    }
+    sk_result_diff_end(comparison);
     if (look->is_survey) report_clashes(self, look, rule, why);
     if (comparison->is_cut || comparison->clashes.size) {
         sk_ordered_put(&self->troubled, SK_ORDERED_KEY(comparison->moment.group, 0, 0), NULL, 0);
@@ -399,7 +415,9 @@ static bool begin_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *
     if (!is_last && !moment.is_late) sk_moments_add_present(&self->moments, self->group);
     self->comparison = (sk_result_diff){&self->results, &self->values, look, moment, .is_past = is_past};
     self->looks_before = moment.is_late && moment.time;
-    return open_evaluation(self, look, rule, is_last ? SK_MOMENT_PRESENT : moment.time - self->looks_before, why);
+    self->tried = moment.is_late ? SK_TRIALS_ALL : 0;
+    self->time = is_last ? SK_MOMENT_PRESENT : moment.time - self->looks_before;
+    return open_evaluation(self, look, rule, self->time, why);
 }
 
 // ---- A look ----
@@ -450,6 +468,7 @@ static void end_survey(sk_rule_query *self, sk_look *look, sk_buffer *why)
 static enum sk_rule_query_state end_look(sk_rule_query *self, sk_look *look, sk_buffer *why)
 {
     self->results.has_gained_input = self->results.has_lost_input = false;
+    self->values.gaps.looks++;
     if (!self->is_behind) self->backlog = 0;
     if (self->backlog > BACKLOG_MAX) skip_backlog(self);
     // Surveys also bring the values up to date that reminders will quote.

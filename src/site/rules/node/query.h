@@ -3,6 +3,7 @@
 //
 //     survey.h, inputs.h     which series it reads     moments.h   for which times it must be evaluated
 //     values.h               what an evaluation sees   results.h   what becomes of its results
+//     gaps.h                 what a rule that switches makes of missing inputs
 //
 // From level 6 on a momentary condition is evaluated for each reading, unless the rule's EVERY is longer than usual. Since that costs as
 // much as the reading's group, a large group is evaluated only each EVERY, and when a contact changes.

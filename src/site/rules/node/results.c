@@ -13,6 +13,11 @@ typedef struct held_result {
     sk_buffer name, set;
     uint64_t evaluation; // the last that has given it
     uint64_t renewed_ms; // as in its doubts
+    uint64_t given_ms;   // the wall time of that evaluation
+    bool is_beside_gap;  // an input was missing then
+    bool needs_gap;      // and its last value would not have given it
+    bool is_fresh;       // an input was stale then, but the others gave it too
+    bool is_old;         // it is marked as stale
     bool is_late;        // a late reading has begun it, and no other has come since
     bool is_inherited;   // so is its alarm, which the next reading renews
 } held_result;
@@ -58,6 +63,9 @@ void sk_rule_results_clear(sk_rule_results *results)
     held_result *result;
     for (sk_ordered_key at = {0}; (result = first_from(results, &at)); at = sk_ordered_after(at)) free_result(result);
     sk_ordered_clear(&results->held);
+    sk_ordered_clear(&results->filled);
+    sk_ordered_clear(&results->fresh);
+    sk_ordered_clear(&results->filled_before);
 }
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -114,24 +122,25 @@ static bool has_clash(const sk_result_diff *self, sk_slice set)
 }
 
 // This comes before the result's own finding, so that no step sees that one without it.
-static sk_result_doubts mark_doubts(sk_result_diff *self, const sk_rule *rule, const held_result *result)
+static void mark_doubts(sk_result_diff *self, held_result *result, sk_result_doubts doubts, bool ends)
 {
     sk_findings *findings = self->look->findings;
-    sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     sk_finding mark = {true, sk_buffer_slice(&result->name), .kind = SK_FOUND_STALE};
-    bool switches = sk_rule_keeps_truth(rule, self->look->space->env->level);
+    bool switches = self->values->gaps.switches;
     bool is_given = result->evaluation == self->results->evaluations, is_live = doubts.flags & SK_DOUBT_LIVE;
     mark.bytes = sk_slice_text(result->is_late ? "late" : "");
-    if ((self->is_past || result->is_late || (doubts.flags & SK_DOUBT_STALE)) && switches)
-        (void)sk_findings_add(findings, keyspace_of(self), &mark);
+    bool ends_by_old = ends && self->moment.input && self->moment.input->is_stale;
+    bool is_fresh = result->is_fresh && (doubts.flags & SK_DOUBT_FRESH) && !ends_by_old; // G5
+    bool is_stale = (doubts.flags & SK_DOUBT_STALE) && !is_fresh;
+    result->is_old = (self->is_past || result->is_late || is_stale) && switches;
+    if (result->is_old) (void)sk_findings_add(findings, keyspace_of(self), &mark);
     // What the known inputs give is true. Otherwise one dead probe would blind a cut-out on the hottest of several.
-    if (is_given && !self->values->is_lasting && (is_live || !switches)) return doubts;
+    if ((ends && switches) || (is_given && !self->values->is_lasting && (is_live || !switches))) return;
     mark.bytes = sk_slice_text(is_given && is_live ? "live" : "");
     mark.kind = SK_FOUND_UNSEEN;
     mark.value = (double)doubts.overdue_since_ms;
     if (doubts.overdue_since_ms) (void)sk_findings_add(findings, keyspace_of(self), &mark);
     else if (doubts.flags & SK_DOUBT_MISSING) (void)sk_findings_keep(findings, keyspace_of(self), mark.kind, mark.name);
-    return doubts;
 }
 
 static uint64_t time_of(const sk_result_diff *self)
@@ -151,7 +160,37 @@ static sk_finding finding_of(sk_result_diff *self, sk_slice set, double value)
                         .time = time_of(self)};
 }
 
-void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set, double value, bool may_begin)
+void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set)
+{
+    sk_finding_name_of(set, &self->name);
+    self->look->work += RESULT_WORK;
+    sk_ordered *tried = self->values->trial == SK_TRIAL_FILLED ? &self->results->filled : &self->results->fresh;
+    sk_ordered_put(tried, key_of(self->moment.group, sk_buffer_slice(&self->name)), NULL, 0);
+}
+
+static bool is_among(const sk_result_diff *self, const sk_ordered *set, const held_result *result)
+{
+    return sk_ordered_get(set, key_of(self->moment.group, sk_buffer_slice(&result->name)), NULL, 0);
+}
+
+// G4.
+static enum sk_truth_cause cause_of_beginning(const sk_result_diff *self, const held_result *result,
+                                              sk_result_doubts doubts)
+{
+    const sk_rule_results *results = self->results;
+    bool is_by_gap = (doubts.flags & (SK_DOUBT_GONE | SK_DOUBT_CORRECTED)) ||
+                     ((doubts.flags & SK_DOUBT_BACK) && is_among(self, &results->filled_before, result));
+    return is_by_gap || results->has_gained_input || results->has_lost_input ? SK_BY_DEFINITION : SK_BY_READING;
+}
+
+static enum sk_truth_cause cause_of_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    if (self->results->has_lost_input && !time_of(self)) return SK_BY_REMOVAL;
+    bool is_by_gap = result->needs_gap && (doubts.flags & (SK_DOUBT_BACK | SK_DOUBT_GONE));
+    return is_by_gap || (doubts.flags & SK_DOUBT_CORRECTED) ? SK_BY_DEFINITION : SK_BY_READING;
+}
+
+void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
 {
     sk_rule_results *results = self->results;
     sk_finding finding = finding_of(self, set, value);
@@ -169,8 +208,14 @@ void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set,
     if (begins) result = hold(results, self->moment.group, finding.name, set);
     result->is_late = self->moment.is_late && (begins || result->is_late);
     result->evaluation = results->evaluations;
-    finding.has_other_inputs = results->has_gained_input || results->has_lost_input;
-    uint64_t renewed_ms = mark_doubts(self, rule, result).renewed_ms;
+    sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
+    result->given_ms = self->look->wall_ms;
+    result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
+    result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
+    result->is_fresh = is_among(self, &results->fresh, result);
+    bool was_old = result->is_old; // for a device, it begins only when that ends
+    mark_doubts(self, result, doubts, false);
+    uint64_t renewed_ms = doubts.renewed_ms;
     if (result->is_inherited && finding.time && !self->moment.is_late) {
         renewed_ms = finding.time;
         result->is_inherited = false;
@@ -178,36 +223,61 @@ void sk_result_diff_add(sk_result_diff *self, const sk_rule *rule, sk_slice set,
     bool renews = !begins && renewed_ms > result->renewed_ms;
     result->renewed_ms = sk_rule_later(result->renewed_ms, renewed_ms);
     if (renews) finding.time = renewed_ms;
-    if (begins || renews) sk_findings_change(self->look->findings, &finding);
+    if (begins || renews || (was_old && !result->is_old)) finding.cause = cause_of_beginning(self, result, doubts);
+    if (finding.cause && !begins && !renews) finding.time = 0; // which would renew its alarm
+    if (begins || renews || finding.cause) sk_findings_change(self->look->findings, &finding);
     else if (!finding.time) sk_findings_refresh(self->look->findings, keyspace_of(self), &finding);
+}
+
+// G1 to G3: what is missing may be all that keeps the query from giving it.
+static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
+{
+    if (doubts.unheard_ms && doubts.unheard_ms <= result->given_ms) return true;
+    if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
+    if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
+    bool has_all =
+        !(doubts.flags & SK_DOUBT_UNFILLED) && ((self->trials & SK_TRIAL_FILLED) || self->values->is_lasting);
+    return !has_all && (self->values->gaps.protects || !result->is_beside_gap);
 }
 
 // As in a plain rule, a late reading ends only what a late one has begun, and that lasts until the next reading.
 static bool may_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    // The live input that can start something beside a silent set-point must be able to stop it.
-    bool has_values = self->values->is_lasting && (doubts.flags & (SK_DOUBT_LIVE | SK_DOUBT_INVALID)) == SK_DOUBT_LIVE;
-    if (((doubts.flags & SK_DOUBT_MISSING) && !has_values) || has_clash(self, sk_buffer_slice(&result->set)))
-        return false;
+    if (is_hidden(self, result, doubts) || has_clash(self, sk_buffer_slice(&result->set))) return false;
     return !result->is_late || time_of(self) || (doubts.flags & SK_DOUBT_RETIRED) || !self->values->known.size;
 }
 
-void sk_result_diff_end(sk_result_diff *self, const sk_rule *rule)
+static void end_trials(sk_rule_results *results, uint64_t group)
+{
+    for (sk_ordered_key at = SK_ORDERED_KEY(group, 0, 0);
+         sk_ordered_from(&results->filled_before, &at, NULL, 0) && at.first == group;)
+        sk_ordered_remove(&results->filled_before, at);
+    for (sk_ordered_key at = {0}; sk_ordered_from(&results->filled, &at, NULL, 0); at = sk_ordered_after(at))
+        sk_ordered_put(&results->filled_before, at, NULL, 0);
+    sk_ordered_clear(&results->filled);
+    sk_ordered_clear(&results->fresh);
+}
+
+void sk_result_diff_end(sk_result_diff *self)
 {
     sk_rule_results *results = self->results;
     held_result *result;
     for (sk_ordered_key at = SK_ORDERED_KEY(self->moment.group, 0, 0);
          (result = first_from(results, &at)) && at.first == self->moment.group; at = sk_ordered_after(at)) {
         if (result->evaluation == results->evaluations || (self->moment.is_late && !result->is_late)) continue;
-        sk_result_doubts doubts = mark_doubts(self, rule, result);
-        if (!may_end(self, result, doubts)) continue;
+        sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
+        if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
+        bool ends = may_end(self, result, doubts);
+        mark_doubts(self, result, doubts, ends);
+        if (!ends) continue;
         sk_finding end = {.name = sk_buffer_slice(&result->name),
                           .is_dropped = doubts.flags & SK_DOUBT_RETIRED,
-                          .has_other_inputs = results->has_lost_input && !time_of(self),
+                          .cause = cause_of_end(self, result, doubts),
                           .time = time_of(self)};
         sk_findings_change(self->look->findings, &end);
         release(results, at);
     }
+    if (self->values->gaps.switches && !self->moment.is_late) end_trials(results, self->moment.group);
     results->evaluations++;
 }
 

@@ -2,7 +2,7 @@
 // evaluation of a group is compared with them, and the difference becomes findings.
 //
 // A result that the query gives is true. One that it no longer gives is false, unless an input behind it is missing. Then
-// it is unknown, and its alarm stays as it is.
+// it is unknown, and its alarm stays as it is. A rule that switches asks more closely (gaps.h).
 #ifndef SK_SITE_RULES_NODE_RESULTS_H
 #define SK_SITE_RULES_NODE_RESULTS_H
 
@@ -13,6 +13,9 @@ typedef struct sk_rule_results {
     sk_ordered held; // group, hash of the name
     uint64_t evaluations;
     bool has_gained_input, has_lost_input; // since the last look that evaluated, if the rule switches
+    // What the trials give (values.h), with the keys of `held`.
+    sk_ordered filled, fresh; // in the evaluation under way
+    sk_ordered filled_before; // in each group's last
 } sk_rule_results;
 
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
@@ -26,7 +29,8 @@ typedef struct sk_result_diff {
     const sk_rule_values *values;
     sk_look *look;
     sk_moment moment;
-    bool is_past; // the moment says nothing of the present
+    bool is_past;    // the moment says nothing of the present
+    unsigned trials; // that have run, and whose results had no clashes
 
     sk_buffer clashes; // see promql/clashes.h
     bool is_cut;       // a result has found no room
@@ -34,8 +38,9 @@ typedef struct sk_result_diff {
 } sk_result_diff;
 
 // The query gives this label set. Without `may_begin` that only keeps a result which holds already.
-void sk_result_diff_add(sk_result_diff *comparison, const sk_rule *rule, sk_slice set, double value, bool may_begin);
-void sk_result_diff_end(sk_result_diff *comparison, const sk_rule *rule);
+void sk_result_diff_add(sk_result_diff *comparison, sk_slice set, double value, bool may_begin);
+void sk_result_diff_add_tried(sk_result_diff *comparison, sk_slice set); // a trial gives it; these come first
+void sk_result_diff_end(sk_result_diff *comparison);
 void sk_result_diff_deinit(sk_result_diff *comparison);
 
 #endif

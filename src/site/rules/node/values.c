@@ -101,20 +101,38 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
     all->renewed_ms = sk_rule_later(all->renewed_ms, more.renewed_ms);
+    if (more.unheard_ms && (!all->unheard_ms || more.unheard_ms < all->unheard_ms)) all->unheard_ms = more.unheard_ms;
 }
 
-static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing,
-                        bool switches)
+static bool can_fill(const sk_rule_values *self, const sk_watched_input *input)
+{
+    const sk_condition_selector *selector = &self->condition->selectors[input->selector];
+    return selector->is_input && selector->reads_present && !input->is_idle && !isnan(input->last_value);
+}
+
+static void note_gap(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input, bool is_missing,
+                     sk_result_doubts *doubts)
+{
+    if (!input->is_unknown || self->condition->selectors[input->selector].counts) doubts->flags |= SK_DOUBT_LIVE;
+    if (!is_missing) doubts->flags |= SK_DOUBT_PRESENT;
+    else if (!can_fill(self, input)) doubts->flags |= SK_DOUBT_UNFILLED;
+    if (!is_missing && !input->is_stale) doubts->flags |= SK_DOUBT_FRESH;
+    if (input->corrected_in > self->gaps.looks) doubts->flags |= SK_DOUBT_CORRECTED;
+    if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
+    if (!is_missing) doubts->unheard_ms = sk_gaps_unheard_since(&self->gaps, input, look->wall_ms);
+}
+
+static void note_doubts(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input,
+                        bool is_missing)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     sk_result_doubts doubts = {.renewed_ms = input->renewed_ms, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
-    if (selector->is_input && sk_rule_tells_unknown(rule)) {
+    if (sk_gaps_matter(&self->gaps, rule, selector)) {
         doubts.flags |= input->was_just_retired         ? SK_DOUBT_RETIRED
                         : is_missing && !input->is_idle ? SK_DOUBT_MISSING
                                                         : 0;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
-        if (switches && !input->is_idle && (!input->is_unknown || selector->counts)) doubts.flags |= SK_DOUBT_LIVE;
-        if (switches && is_missing && isnan(input->verdict.reading.value)) doubts.flags |= SK_DOUBT_INVALID;
+        if (self->gaps.switches && !input->is_idle) note_gap(self, look, input, is_missing, &doubts);
     }
     if (!doubts.flags && !doubts.renewed_ms) return;
     sk_ordered_key key = doubts_key(self, input->selector, input->labels);
@@ -141,13 +159,28 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     bool is_missing = input->is_missing;
     if (time != SK_MOMENT_PRESENT && input->space == look->space->id && (reading.time > time || is_missing))
         is_missing = !sk_look_back(look, rule, input, time, &reading);
-    note_doubts(self, rule, input, is_missing, sk_rule_keeps_truth(rule, look->space->env->level));
+    note_doubts(self, look, rule, input, is_missing);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && !self->is_lasting))
         return;
     known_value value = {input, {(int64_t)sk_min(reading.time, look->wall_ms), reading.value}};
     if (input->word) value.sample.value = sk_promql_word_value(reading.value, input->word);
+    sk_buffer_append(&self->known, &value, sizeof value);
+}
+
+// `size` is that of the known values before the input's was taken.
+static void try_value(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
+{
+    bool is_taken = self->known.size > size;
+    enum sk_values_trial trial = is_taken ? SK_TRIAL_FRESH : SK_TRIAL_FILLED;
+    if (is_taken ? !input->is_stale : !can_fill(self, input)) return;
+    self->trials |= trial;
+    if (self->trial != trial) return;
+    self->known.size = size;
+    if (is_taken) return;
+    known_value value = {input, {(int64_t)look->wall_ms, input->last_value}};
+    if (input->word) value.sample.value = sk_promql_word_value(input->last_value, input->word);
     sk_buffer_append(&self->known, &value, sizeof value);
 }
 
@@ -164,13 +197,17 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
                                     .is_time_guessed = is_time_guessed,
                                     .for_sensors = history && history->for_sensors};
     self->history = history;
+    self->trials = 0;
     sk_buffer_clear(&self->known);
     sk_ordered_clear(&self->doubts);
     sk_tree_cursor cursor;
     sk_ordered_seek(&self->inputs->by_group, SK_ORDERED_KEY(moment.group, 0, 0), &cursor);
     for (const sk_watched_input *input;
-         sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == moment.group;)
+         sk_ordered_step(&cursor, NULL, &input, sizeof(sk_watched_input *)) && input->group == moment.group;) {
+        size_t size = self->known.size;
         take_value(self, look, rule, input, moment.time);
+        if (self->gaps.switches) try_value(self, look, input, size);
+    }
 }
 
 void sk_rule_values_clear(sk_rule_values *self)

@@ -3,16 +3,28 @@
 #ifndef SK_SITE_RULES_NODE_VALUES_H
 #define SK_SITE_RULES_NODE_VALUES_H
 
+#include "site/rules/node/gaps.h"
 #include "site/rules/node/moments.h"
 #include "site/rules/node/look.h"
 #include "site/rules/state/condition.h"
 
-// Set `condition` and `inputs`, and zero the rest.
+// A query that switches is also evaluated with other values than it has (gaps.h). These are bits.
+enum sk_values_trial {
+    SK_TRIAL_NONE,
+    SK_TRIAL_FILLED, // each missing input has its last valid value
+    SK_TRIAL_FRESH,  // those with old readings are left out
+    SK_TRIALS_ALL
+};
+
+// Set `condition`, `inputs` and `gaps`, and zero the rest.
 typedef struct sk_rule_values {
     sk_promql_source base; // first
     const sk_condition *condition;
     const sk_rule_inputs *inputs;
+    sk_rule_gaps gaps;
     bool is_lasting; // a value that has run out still counts
+    enum sk_values_trial trial;
+    unsigned trials; // those that would change the values
 
     sk_buffer known;   // the group's values, by selector
     sk_ordered doubts; // selector, hash of shared labels: what is wrong with the inputs that have them
@@ -31,12 +43,18 @@ void sk_rule_values_clear(sk_rule_values *values);
 typedef struct sk_result_doubts {
     uint64_t overdue_since_ms; // 0: none is overdue
     uint64_t renewed_ms;       // when one has last reported a danger that may be a new one; 0: none has
+    uint64_t unheard_ms;       // the earliest last reading of those whose silence may have emptied a window; 0: none
     enum {
         SK_DOUBT_MISSING = 1,
         SK_DOUBT_RETIRED = 2,
         SK_DOUBT_STALE = 4,
-        SK_DOUBT_LIVE = 8,    // this and the next only for a rule that switches: some input still gives an answer
-        SK_DOUBT_INVALID = 16 // some input lacks even a last value
+        SK_DOUBT_LIVE = 8,        // from here on only for a rule that switches: some input still gives an answer
+        SK_DOUBT_PRESENT = 16,    // some input is not even missing
+        SK_DOUBT_UNFILLED = 32,   // no last value can stand for some input that is
+        SK_DOUBT_GONE = 64,       // in this look, one has gone missing
+        SK_DOUBT_BACK = 128,      // or has come back
+        SK_DOUBT_CORRECTED = 256, // or has got another offset or scale
+        SK_DOUBT_FRESH = 512      // some input is present, and not stale
     } flags;
 } sk_result_doubts;
 

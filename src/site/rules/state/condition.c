@@ -73,12 +73,20 @@ static bool counts_samples(enum sk_function_code code)
            code == SK_FN_CHANGES || code == SK_FN_RESETS;
 }
 
+static bool measures_change(enum sk_function_code code)
+{
+    return code == SK_FN_RATE || code == SK_FN_IRATE || code == SK_FN_INCREASE || code == SK_FN_DELTA ||
+           code == SK_FN_IDELTA || code == SK_FN_DERIV || code == SK_FN_PREDICT_LINEAR ||
+           code == SK_FN_STDDEV_OVER_TIME || code == SK_FN_STDVAR_OVER_TIME;
+}
+
 static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_selector *role)
 {
     enum sk_function_code code = call->function->code;
     const sk_label_choice grouping = {call->grouping, call->keeps};
     const sk_slice bound = sk_slice_text("le");
     role->counts |= counts_samples(code);
+    role->drains |= counts_samples(code) || measures_change(code);
     if (code >= SK_FN_SUM) role->join = NULL;
     if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) role->is_input = false;
     if (code >= SK_FN_ABSENT && code <= SK_FN_VECTOR) {

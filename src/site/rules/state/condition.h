@@ -27,6 +27,7 @@ typedef struct sk_condition_selector {
     bool is_input;            // the rule cannot know its answer without these series
     bool is_required;         // nor can it hold if there are none
     bool counts;              // a window without samples is an answer
+    bool drains;              // its window measures a change or an amount, so silence looks like calm
     const sk_expr *join;      // whose side it is, with its labels as they are; NULL: none
     uint64_t extra_reach_ms;  // of subqueries around it
 } sk_condition_selector;

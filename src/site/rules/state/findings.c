@@ -9,7 +9,7 @@
 #include "site/rules/state/share.h"
 #include "wire/codec.h"
 
-enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4, HAS_OTHER_INPUTS = 8 };
+enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 3 };
 enum { HASH_TEXT_SIZE = 20 };
 
 static uint64_t hash_of(sk_slice name)
@@ -76,8 +76,7 @@ void sk_findings_change(sk_findings *findings, const sk_finding *finding)
 {
     sk_write_u8(&findings->changes, (uint8_t)finding->kind);
     uint8_t change = finding->holds ? HOLDS : finding->is_dropped ? IS_DROPPED : HAS_ENDED;
-    sk_write_u8(&findings->changes,
-                change | (finding->time ? HAS_TIME : 0) | (finding->has_other_inputs ? HAS_OTHER_INPUTS : 0));
+    sk_write_u8(&findings->changes, (uint8_t)(change | (finding->time ? HAS_TIME : 0) | finding->cause << CAUSE_SHIFT));
     sk_write_sized(&findings->changes, finding->name);
     sk_write_sized(&findings->changes, finding->bytes);
     sk_write_u64(&findings->changes, sk_bits_of(finding->value));
@@ -248,7 +247,7 @@ bool sk_findings_read_next(sk_slice *argument, sk_finding *out)
     out->kind = kind;
     out->holds = change & HOLDS;
     out->is_dropped = change & IS_DROPPED;
-    out->has_other_inputs = change & HAS_OTHER_INPUTS;
+    out->cause = (enum sk_truth_cause)(change >> CAUSE_SHIFT & CAUSE_BITS);
     out->name = sk_read_sized(&reader);
     out->bytes = sk_read_sized(&reader);
     out->value = sk_double_of(sk_read_u64(&reader));

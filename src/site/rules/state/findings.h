@@ -6,7 +6,7 @@
 #ifndef SK_SITE_RULES_STATE_FINDINGS_H
 #define SK_SITE_RULES_STATE_FINDINGS_H
 
-#include "site/rules/state/definition.h"
+#include "site/rules/state/truth.h"
 
 enum { SK_FINDINGS_MAX = 10000, SK_FINDINGS_OF_ORDER = 256, SK_FINDING_NAME_MAX = 512, SK_FINDING_LABELS_MAX = 1024 };
 #define SK_FINDINGS_ERROR "ERR its query fails: " // begins the errors that a later evaluation takes back
@@ -29,9 +29,9 @@ typedef struct sk_finding {
     sk_slice bytes; // of a query's condition: labels, as series store them; else a text
     double value;
     enum sk_finding_kind kind;
-    bool is_dropped;       // it does not hold because the rule no longer watches it
-    bool has_other_inputs; // a series has joined or left the query, which may be all that has happened (truth.h)
-    uint64_t time;         // of the reading that has begun, renewed or ended a condition; 0: the present
+    bool is_dropped;           // it does not hold because the rule no longer watches it
+    enum sk_truth_cause cause; // a series that has joined or left the query may be all that has happened
+    uint64_t time;             // of the reading that has begun, renewed or ended a condition; 0: the present
 } sk_finding;
 
 void sk_finding_name_of(sk_slice set, sk_buffer *out); // replaces `out` by the subject for this label set

@@ -62,19 +62,32 @@ static void follow_samples(sk_rule_editor *editor, const sk_rule *rule, const sk
     sk_keyspace_pace(editor->keyspace, 1 + work / SK_SERIES_WORK_SAMPLES);
 }
 
-// A reading that makes no event may still be the first that tells of the present (truth.h).
+// A reading that makes no event may still be the first that tells of the present, or of the past (truth.h).
 static bool may_change_truth(const sk_series_event *event, const sk_rule_track *before, const sk_rule_track *track)
 {
-    return event->are_first || !before->written_at ||
-           (before->flags & ~track->flags & (SK_TRACK_STALE | SK_TRACK_RAISED_LATE));
+    return event->are_first || !before->written_at || ((before->flags ^ track->flags) & SK_TRACK_STALE) ||
+           (before->flags & ~track->flags & SK_TRACK_RAISED_LATE);
 }
 
-// T2 of truth.h. The series may be long dead, which only the leader can tell.
-static void note_labels(sk_rule_editor *editor, const sk_rule *rule)
+// T2 of truth.h. The series may be long dead, which only the leader can tell. False: the rule has no wishes.
+static bool unsettle(sk_rule_editor *editor, const sk_rule *rule)
 {
-    if (!sk_rule_unsettle(editor, rule->id, SK_BY_DEFINITION)) return;
+    if (!sk_rule_unsettle(editor, rule->id, SK_BY_DEFINITION)) return false;
     sk_rule_row_discard(editor, SK_RULE_ROW(JUDGED, .id = rule->id));
     sk_rule_stamp_change_for(editor, rule->id, SK_LEVEL_6);
+    return true;
+}
+
+// A rule that switches judges its last reading again, so that the next is not taken for the cause. For queries, see
+// node/gaps.h.
+static void correct(sk_keyspace *keyspace, sk_slice key)
+{
+    sk_rule_editor editor = {.keyspace = keyspace};
+    sk_rule_search search;
+    for (sk_rule_search_begin(&search, keyspace, key, false); sk_rule_search_next(&search);) {
+        if (search.has_track && unsettle(&editor, search.rule))
+            sk_rule_review_begin(&editor, search.rule->id, SK_REVIEW_DEFINITION);
+    }
 }
 
 // `had`: the series has a track, which is `before`. `guess` is of its place, or NULL.
@@ -99,7 +112,7 @@ static void note_series(sk_rule_editor *editor, const sk_rule *rule, const sk_se
     }
     if ((!had || appeared) && !(track.flags & SK_TRACK_GONE))
         sk_rule_claim(editor, rule, event->series->labels, appeared, &track);
-    if (appeared && event->series->filled && !(track.flags & SK_TRACK_GONE)) note_labels(editor, rule);
+    if (appeared && event->series->filled && !(track.flags & SK_TRACK_GONE)) (void)unsettle(editor, rule);
     track.depth = sk_rules_known_of(editor->keyspace)->depth;
     if (follows && !(track.flags & SK_TRACK_GONE)) follow_samples(editor, rule, event, &track);
     sk_rule_track_replace_again(editor, rule->id, event->key, guess, had ? before : NULL, &track);
@@ -265,15 +278,17 @@ static bool has_prefix(const sk_keyspace *keyspace, sk_slice prefix)
            sk_rule_row_at(keyspace, SK_RULE_ROW(RECEIVER, .name = prefix), 0, &(sk_slice){0}, &(sk_value){0});
 }
 
-const sk_part sk_part_rules = {
-    .hooks[SK_PART_series] =
-        &(const sk_series_hooks){
-            .hear = hear, .settle = sk_rules_settle, .needs = needs_series, .retired_since = sk_series_retired_in},
-    .hooks[SK_PART_registry] = &(const sk_registry_hooks){.loss_changes = device_changes,
-                                                          .labels_change = device_labels_change,
-                                                          .retires = device_retires,
-                                                          .returns = device_returns},
-    .has_prefix = has_prefix,
-    .flush = flush,
-    .outage = follow_outage,
-    .stream_changes = stream_changes};
+const sk_part sk_part_rules = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = hear,
+                                                                                 .correct = correct,
+                                                                                 .settle = sk_rules_settle,
+                                                                                 .needs = needs_series,
+                                                                                 .retired_since = sk_series_retired_in},
+                               .hooks[SK_PART_registry] =
+                                   &(const sk_registry_hooks){.loss_changes = device_changes,
+                                                              .labels_change = device_labels_change,
+                                                              .retires = device_retires,
+                                                              .returns = device_returns},
+                               .has_prefix = has_prefix,
+                               .flush = flush,
+                               .outage = follow_outage,
+                               .stream_changes = stream_changes};

@@ -3,6 +3,7 @@
 #include <math.h>
 #include "base/level.h"
 #include "base/numbers.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
 #include "site/series/format/shown.h"
@@ -73,11 +74,22 @@ static uint64_t presence_due(const sk_rule_view *view)
     return sk_series_first_from(view->reader, track->seen + 1, &sample) ? sample.time : SK_RULE_NEVER;
 }
 
+uint64_t sk_rule_first_judged(const sk_rule_view *view, uint64_t time)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample valid, last;
+    if (sk_rule_keeps_truth(rule, view->level) && rule->threshold && !rule->window_ms && view->reader->series->filled &&
+        sk_series_last_until(view->reader, time, &last) && !sk_rule_is_valid(rule, last.value) &&
+        sk_rule_last_valid(view->reader, rule, time, &valid))
+        time = valid.time;
+    return sk_rule_first_end(rule, sk_minus(time, rule->late_ms));
+}
+
 static void begin_track(const sk_rule_view *view)
 {
     sk_rule_track *track = view->track;
     uint64_t now_ms = view->wall_ms, from = track->next < now_ms ? track->next : now_ms;
-    track->next = sk_rule_first_end(view->rule, sk_minus(from, view->rule->late_ms));
+    track->next = sk_rule_first_judged(view, from);
     // A series that has never had a sample is given IDLE from now on.
     bool filled = sk_series_last_until(view->reader, now_ms, &(sk_sample){0});
     track->seen = filled || has(view, SK_TRACK_ABSENT) ? 0 : now_ms;

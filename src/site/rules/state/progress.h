@@ -27,6 +27,9 @@ bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 uint64_t sk_rule_patience(const sk_rule_view *view);
 bool sk_rule_is_silent(const sk_rule_view *view); // for a rule with IDLE
 
+// The first window that a new or changed rule judges, if the series has come as far as `time`. One that switches goes
+// back to the last valid reading, so that a sensor which comes back unchanged begins nothing.
+uint64_t sk_rule_first_judged(const sk_rule_view *view, uint64_t time);
 // Ends SK_TRACK_FRESH, and brings `seen` up to date. Returns that sample's value, or NaN.
 double sk_rule_look(const sk_rule_view *view);
 // The first window from `next` on that may make an event.

@@ -1,5 +1,7 @@
 #include "site/rules/state/readings.h"
 
+enum { INVALID_SAMPLES_MAX = 256 }; // it decides outcomes
+
 static sk_sample convert(const sk_rule_readings *self, sk_sample sample)
 {
     double value = sk_calibrated(&self->calibration, sample.time, sample.value);
@@ -30,4 +32,14 @@ const sk_series *sk_rule_readings_of(sk_rule_readings *room, const sk_rule *rule
 sk_sample sk_rule_reading(const sk_series *readings, sk_sample stored)
 {
     return readings->load == load ? convert((const sk_rule_readings *)readings, stored) : stored;
+}
+
+bool sk_rule_last_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t until, sk_sample *out)
+{
+    for (size_t i = 0; i < INVALID_SAMPLES_MAX && sk_series_last_until(reader, until, out); i++) {
+        if (sk_rule_is_valid(rule, out->value)) return true;
+        if (!out->time) break;
+        until = out->time - 1;
+    }
+    return false;
 }

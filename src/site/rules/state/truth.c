@@ -44,7 +44,7 @@ static unsigned truth_of_value(const sk_keyspace *keyspace, const sk_rule *rule,
     if (!has_row(keyspace, rule, SK_RULE_ROW_FIRING, subject) &&
         !has_row(keyspace, rule, SK_RULE_ROW_CONDITION, subject))
         return 0;
-    if (is_silenced(keyspace, rule, SK_ALARM_VALUE, subject)) return 0;
+    if (is_silenced(keyspace, rule, SK_ALARM_VALUE, subject)) return SK_TRUTH_ACKED;
     return is_active(keyspace, rule, SK_ALARM_VALUE, subject) ? SK_TRUTH_HELD : SK_TRUTH_WAITS;
 }
 
@@ -54,14 +54,15 @@ unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_
     bool has_track = sk_rule_track_get(keyspace, rule->id, subject, &track);
     bool is_absent = is_active(keyspace, rule, SK_ALARM_ABSENCE, subject);
     if (is_absent && is_about_silence(rule) && has_track)
-        return is_silenced(keyspace, rule, SK_ALARM_ABSENCE, subject) ? 0 : SK_TRUTH_HOLDS;
+        return is_silenced(keyspace, rule, SK_ALARM_ABSENCE, subject) ? SK_TRUTH_ACKED : SK_TRUTH_HOLDS;
     sk_value stale;
     bool is_stale = sk_rule_row_get(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = subject), &stale);
     bool is_late = (track.flags & SK_TRACK_RAISED_LATE) || stale.bytes.size; // a later reading has said otherwise
     unsigned truth = is_late ? 0 : truth_of_value(keyspace, rule, subject);
-    if (is_absent || has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject)) return truth | SK_TRUTH_UNKNOWN;
-    if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject) || (is_stale && !stale.bytes.size))
-        return truth | SK_TRUTH_PENDING;
+    if (is_absent) return truth | SK_TRUTH_UNKNOWN;
+    if (is_stale && !stale.bytes.size) truth |= SK_TRUTH_PENDING;
+    if (has_row(keyspace, rule, SK_RULE_ROW_UNSEEN, subject)) return truth | SK_TRUTH_UNKNOWN;
+    if (has_row(keyspace, rule, SK_RULE_ROW_UNKNOWN, subject)) truth |= SK_TRUTH_PENDING;
     return truth == SK_TRUTH_HELD ? SK_TRUTH_HOLDS : truth;
 }
 

@@ -11,12 +11,13 @@
 
 // A truth is a set of these, and that of several subjects is their union. The empty set: they are known not to hold.
 enum {
-    SK_TRUTH_HOLDS = 1,    // by a value that is known. UNTILACK ends this and the next two
-    SK_TRUTH_HELD = 2,     // when its value was last known
-    SK_TRUTH_WAITS = 4,    // it meets the condition, but not yet for as long as FOR
-    SK_TRUTH_PENDING = 8,  // there is nothing to judge, a value is missing, or old readings are coming in
-    SK_TRUTH_UNKNOWN = 16, // a value is missing, and the rule's grace for that is over
-    SK_TRUTH_UNJUDGED = 32 // the rule has work to do on its subjects; that passes by itself
+    SK_TRUTH_HOLDS = 1,     // by a value that is known
+    SK_TRUTH_HELD = 2,      // when its value was last known
+    SK_TRUTH_WAITS = 4,     // it meets the condition, but not yet for as long as FOR
+    SK_TRUTH_PENDING = 8,   // there is nothing to judge, a value is missing, or old readings are coming in
+    SK_TRUTH_UNKNOWN = 16,  // a value is missing, and the rule's grace for that is over
+    SK_TRUTH_UNJUDGED = 32, // the rule has work to do on its subjects; that passes by itself
+    SK_TRUTH_ACKED = 64     // UNTILACK has ended it. This alone is as good as the empty set
 };
 
 unsigned sk_rule_truth_for(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice subject);
@@ -29,7 +30,7 @@ bool sk_rule_subject_is_dead(const sk_keyspace *keyspace, const sk_rule *rule, s
 enum sk_truth_cause {
     SK_BY_READING,
     SK_BY_REMOVAL,    // of a series
-    SK_BY_DEFINITION, // or by a pause, an undo or a label
+    SK_BY_DEFINITION, // or by a pause, an undo, a label, or an input of a query that has failed or is back
     SK_BY_ADDITION,   // somebody has just given the rule its device
 };
 

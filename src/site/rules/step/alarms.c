@@ -205,6 +205,7 @@ static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     if (was_active && alarm->changed_at) alarm->changed_at = sk_rule_later(clock_of(step), 1);
     alarm->flags &= ~(uint64_t)(SK_ALARM_ACTIVE | SK_ALARM_WAITING | SK_ALARM_INHERITED);
     alarm->due = alarm->lag = alarm->check_at = 0;
+    event.patch = is_dropped ? 0 : patch_of(step->rule, alarm, SK_RULE_PATCH_RESOLVED);
     if (was_active && !alarm->id) sk_wishes_follow_event(step, &event);
     if (!was_active || !alarm->id) {
         sk_alarm_put(&step->editor, step->rule->id, alarm);
@@ -212,7 +213,6 @@ static bool end(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
     }
     if (has(alarm, SK_ALARM_ROUTINE)) alarm->flags |= SK_ALARM_ACKNOWLEDGED;
     if (!is_dropped && step->run->setup->context.level >= SK_LEVEL_5) sk_alarm_describe_end(step, alarm, event.value);
-    event.patch = is_dropped ? 0 : patch_of(step->rule, alarm, SK_RULE_PATCH_RESOLVED);
     if (!tell(step, alarm, event, is_dropped ? "dropped" : alarm->cause == SK_ALARM_VALUE ? "resolved" : "present"))
         return false;
     forget_oldest_resolved(step);

@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/progress.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/step/alarms.h"
 #include "site/rules/step/silencing.h"
 
@@ -54,11 +55,14 @@ static void review_flags(sk_rule_step *step, sk_slice key, sk_rule_track *track)
 }
 
 // The rule goes on at the series' newest sample, or at earlier ones that it has yet to judge.
-static void review_progress(const sk_rule_step *step, sk_rule_track *track)
+static void review_progress(const sk_rule_step *step, const sk_series *series, sk_rule_track *track)
 {
     const sk_rule *rule = step->rule;
-    sk_rule_view view = {.rule = rule, .level = step->run->setup->context.level};
-    uint64_t next = sk_rule_first_end(rule, sk_minus(track->seen, rule->late_ms)), patience = sk_rule_patience(&view);
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
+    sk_rule_view view = {.rule = rule, .reader = &reader, .level = step->run->setup->context.level};
+    uint64_t next = sk_rule_first_judged(&view, track->seen), patience = sk_rule_patience(&view);
     bool keeps_place =
         !rule->window_ms && ((track->flags & SK_TRACK_SET_BACK) || (track->due <= step->now_ms && track->next < next));
     if (!(track->flags & SK_TRACK_FRESH) && !keeps_place) track->next = next;
@@ -84,7 +88,7 @@ static void review_track(sk_rule_step *step, uint64_t reasons, sk_slice key)
         bool matches =
             sk_series_get(&store, key, &series) && sk_rule_selects(step->run->keyspace, rule, key, series.labels);
         review_flags(step, key, &track);
-        review_progress(step, &track);
+        review_progress(step, matches ? &series : &(sk_series){0}, &track);
         if (!rule->keeps_claims) memset(track.claims, 0, sizeof track.claims);
         if (matches) sk_rule_claim(&step->editor, rule, series.labels, false, &track);
         track.flags = matches ? track.flags & ~(uint64_t)SK_TRACK_GONE : track.flags | SK_TRACK_GONE;

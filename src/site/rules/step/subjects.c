@@ -151,10 +151,9 @@ void sk_alarm_take_findings(sk_rule_step *step, sk_slice findings)
         bool held = sk_rule_row_exists(step->run->keyspace, &row);
         if (finding.holds) sk_rule_row_put(&step->editor, &row, finding.bytes, sk_bits_of(finding.value));
         else if (held) sk_rule_row_remove(&step->editor, &row);
+        if (finding.cause) (void)sk_rule_unsettle(&step->editor, row.id, finding.cause);
         bool renews = held && finding.holds && finding.time && finding.kind == SK_FOUND_CONDITION;
         if ((held == finding.holds && !renews) || finding.kind >= SK_FOUND_UNSEEN) continue;
-        if (finding.has_other_inputs)
-            (void)sk_rule_unsettle(&step->editor, row.id, finding.holds ? SK_BY_DEFINITION : SK_BY_REMOVAL);
         uint8_t time[SK_VARINT_SIZE_MAX];
         sk_rule_row_put(&step->editor, SK_RULE_ROW(CHANGED, .id = row.id, .name = row.name),
                         sk_slice_make(time, finding.time ? (size_t)(sk_put_varint(time, finding.time) - time) : 0),

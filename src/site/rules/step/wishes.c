@@ -21,8 +21,11 @@ enum {
     HAS_HELD = 4,
     IS_BLIND = 8,
     IS_DOUBTED = 16,   // see sk_wish
-    IS_UNSETTLED = 32, // its truth has outlasted the rule's cause, and is not borne out yet. The registry is not told
-    STATE_BITS = 63
+    IS_UNSETTLED = 32, // its truth has outlasted the rule's cause, and is not borne out yet
+    IS_AWAITED = 64,   // and a subject that may owe its beginning to that cause waits for FOR
+    HAS_ENDED = 128,   // since it was last known to hold, a live reading or UNTILACK has ended that for a subject
+    UNTOLD_BITS = IS_UNSETTLED | IS_AWAITED | HAS_ENDED, // the registry does not get these
+    STATE_BITS = 255
 };
 
 #define WISH_ROW(rule, device) SK_RULE_ROW(WISH, .id = (rule)->id, .name = (device))
@@ -229,23 +232,25 @@ static bool awaits_for(const sk_rule *rule, uint64_t last, bool is_settled)
     return (!is_settled && (last & HOLDS)) || ((last & IS_BLIND) && rule->extras.safe.size);
 }
 
-// W1.
+// W1 and W4.
 static uint64_t next_state(const sk_rule *rule, uint64_t last, unsigned truth, bool is_settled)
 {
+    bool has_ended = last & HAS_ENDED;
+    last &= ~(uint64_t)(IS_UNSETTLED | IS_AWAITED);
     uint64_t blind = truth & SK_TRUTH_UNKNOWN ? IS_BLIND : 0;
     if (truth & SK_TRUTH_HOLDS) return HOLDS | HAS_HELD;
     if (!truth || (truth == SK_TRUTH_WAITS && !awaits_for(rule, last, is_settled))) return RESTS | (last & HAS_HELD);
     if (!(last & HOLDS) || (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED))) return last | blind;
     // No subject holds. Unless a reading has ended the one that did, that may be among those that are not known.
     if (!is_settled) return last | RESTS | IS_DOUBTED | IS_BLIND;
-    return blind ? RESTS | HAS_HELD | IS_BLIND : last;
+    return has_ended || !(truth & SK_TRUTH_PENDING) ? RESTS | HAS_HELD | blind : last | blind;
 }
 
 // W3. After this, the next change of the truth can only come from a reading.
 static bool is_borne_out(uint64_t state, unsigned truth)
 {
     if ((truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)) || (state & IS_DOUBTED)) return false;
-    return (state & HOLDS) || ((state & RESTS) && !(truth & SK_TRUTH_HELD));
+    return (state & HOLDS) || !(truth & SK_TRUTH_HELD);
 }
 
 // W2.
@@ -265,13 +270,19 @@ static void follow_truth(sk_rule_step *step, sk_rule_wishing wishing, sk_slice d
     uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(rule, device)), last = told & STATE_BITS;
     bool is_settled = !wishing.cause && !(last & IS_UNSETTLED);
     if (!wishing.has_begun && (truth & SK_TRUTH_HELD)) last = HOLDS | HAS_HELD;
-    uint64_t state = next_state(rule, last & ~(uint64_t)IS_UNSETTLED, truth, is_settled);
+    if ((truth & SK_TRUTH_ACKED) && (last & HOLDS)) last |= HAS_ENDED;
+    truth &= ~(unsigned)SK_TRUTH_ACKED;
+    uint64_t state = next_state(rule, last, truth, is_settled);
     if (step->held && step->tally.failing) state |= IS_BLIND;
     // What a new rule finds is news, unless that rests on an unknown value.
-    bool is_news = wishing.cause == SK_BY_ADDITION && !(truth & SK_TRUTH_UNKNOWN);
+    bool is_news =
+        wishing.cause == SK_BY_ADDITION && !((truth & SK_TRUTH_UNKNOWN) && (truth & (SK_TRUTH_HELD | SK_TRUTH_WAITS)));
     if (!is_settled && !is_news && !is_borne_out(state, truth)) state |= IS_UNSETTLED;
+    if ((state & IS_UNSETTLED) && (wishing.cause || (last & IS_AWAITED)) &&
+        (truth & (SK_TRUTH_WAITS | SK_TRUTH_UNJUDGED)))
+        state |= IS_AWAITED;
     if (!may_work(step, device)) give_up(step, device);
-    else if ((told ^ (terms | state)) & ~(uint64_t)IS_UNSETTLED)
+    else if ((told ^ (terms | state)) & ~(uint64_t)UNTOLD_BITS)
         send_wish(step, device, state, manner_of(rule, wishing, last, state));
     else if (told != (terms | state))
         sk_rule_row_put(&step->editor, WISH_ROW(rule, device), (sk_slice){0}, terms | state);
@@ -349,13 +360,20 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
 {
     const sk_keyspace *keyspace = step->run->keyspace;
     enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
-    uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & STATE_BITS;
+    uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED);
     bool is_live = !cause && !sk_rule_subject_is_dead(keyspace, step->rule, event->key);
-    if (is_live && !(last & IS_UNSETTLED)) send_wish(step, device, HOLDS | HAS_HELD, "begins");
+    if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, HOLDS | HAS_HELD, "begins");
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, HOLDS | HAS_HELD | IS_UNSETTLED, "again");
     else
         send_wish(step, device, last | HOLDS | HAS_HELD | IS_UNSETTLED | (last & HOLDS ? 0 : IS_DOUBTED),
                   cause == SK_BY_ADDITION ? "" : "again");
+}
+
+static void follow_end(sk_rule_step *step, sk_slice device)
+{
+    uint64_t told = sk_rule_row_number(step->run->keyspace, WISH_ROW(step->rule, device));
+    if ((told & HOLDS) && !sk_rule_wishing_get(step->run->keyspace, step->rule->id).cause)
+        sk_rule_row_put(&step->editor, WISH_ROW(step->rule, device), (sk_slice){0}, told | HAS_ENDED);
 }
 
 void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
@@ -363,9 +381,10 @@ void sk_wishes_follow_event(sk_rule_step *step, const sk_rule_event *event)
     sk_buffer device = {0};
     if (step->trial || !wishes(step->rule, step->run->setup->context.level)) return;
     if (!strcmp(event->kind, "dropped")) (void)sk_rule_unsettle(&step->editor, step->rule->id, SK_BY_REMOVAL);
-    if (event->patch == SK_RULE_PATCH_FIRING && is_present(step, event) && find_device(step, event, &device) &&
-        may_work(step, sk_buffer_slice(&device)))
-        follow_beginning(step, event, sk_buffer_slice(&device));
+    if (event->patch && is_present(step, event) && find_device(step, event, &device)) {
+        if (event->patch == SK_RULE_PATCH_RESOLVED) follow_end(step, sk_buffer_slice(&device));
+        else if (may_work(step, sk_buffer_slice(&device))) follow_beginning(step, event, sk_buffer_slice(&device));
+    }
     sk_buffer_deinit(&device);
 }
 

@@ -4,13 +4,20 @@
 #include "base/words.h"
 #include "site/series/state/patterns.h"
 
+static bool keeps(const sk_description *old, const sk_description *now, enum sk_description_field field)
+{
+    return sk_slice_equal(sk_description_get(old, field), sk_description_get(now, field));
+}
+
 void sk_series_describe(sk_series_writes *writes, sk_slice description)
 {
     if (sk_slice_equal(description, writes->writer.series.description)) return;
     sk_description old = sk_description_of(writes->writer.series.description), now = sk_description_of(description);
-    bool keeps_range =
-        sk_slice_equal(sk_description_get(&old, SK_FIELD_VALID), sk_description_get(&now, SK_FIELD_VALID));
+    bool keeps_range = keeps(&old, &now, SK_FIELD_VALID);
+    bool keeps_values = keeps(&old, &now, SK_FIELD_OFFSET) && keeps(&old, &now, SK_FIELD_SCALE);
     sk_series_writer_set_description(&writes->writer, description);
+    if (!keeps_values && writes->writer.series.filled)
+        sk_series_tell_correction(writes->writer.keyspace, writes->writer.key);
     // Buckets leave invalid readings out, so those that still have their samples are calculated again.
     if (!keeps_range) sk_downsampled_note(&writes->writer.downsampled, 0, (sk_window){0, SK_TIME_END});
     writes->altered = true;

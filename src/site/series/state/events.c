@@ -19,3 +19,11 @@ void sk_series_settle(sk_keyspace *keyspace)
         if (hooks->settle) hooks->settle(keyspace);
     }
 }
+
+void sk_series_tell_correction(sk_keyspace *keyspace, sk_slice key)
+{
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->correct) hooks->correct(keyspace, key);
+    }
+}
