@@ -116,14 +116,15 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
     if (was_held) sk_series_row_remove(keyspace, SK_SERIES_ROW_DOUBTED, writer->key);
     bool repeats = is_on && (row.flags & IS_ON) && stamp.time_ms == row.last.time_ms;
     bool was_cleared = series->filled && !was_on && series->newest.time > row.arrival_ms;
-    bool admits =
-        !(repeats && was_cleared) && ((is_on && (!was_on || was_held)) || is_reading(series, row, stamp, sample));
+    // What was under way in an outage comes again before the gateway's "online", and may be of any run.
+    bool may_be_new = may_have_missed_end(row, stamp.run, was_held) || (!stamp.run && row.last.run);
+    bool begins = is_on && (!was_on || was_held || (!repeats && (row.flags & HAS_GAP)));
+    bool admits = !(repeats && was_cleared) && (begins || is_reading(series, row, stamp, sample));
     if (admits || !row.last.time_ms) {
         stamp_row next = {.last = {.time_ms = stamp.time_ms, .run = stamp.run ? stamp.run : row.last.run},
                           .flags = is_on ? IS_ON : 0};
         next.arrival_ms = series->filled && series->newest.time > sample.time ? series->newest.time : sample.time;
-        if (admits && was_on && is_on)
-            next.renewed_ms = may_have_missed_end(row, stamp.run, was_held) ? sample.time : row.renewed_ms;
+        if (admits && was_on && is_on) next.renewed_ms = may_be_new ? sample.time : row.renewed_ms;
         store_row(keyspace, writer->key, next);
     } else if (repeats && stamp.forgets && stamp.run > row.last.run) {
         row.last.run = stamp.run; // it has been running all the while, and has heard no end
@@ -132,6 +133,7 @@ bool sk_stamp_admit(sk_series_writer *writer, sk_batch_stamp stamp, sk_sample sa
         row.repeated = stamp;
         store_row(keyspace, writer->key, row);
     }
+    if (!admits && is_danger && !is_on) sk_stamp_note_gap(keyspace, writer->key); // its clock may have been set back
     return admits;
 }
 

@@ -16,9 +16,9 @@
 //       run's first word of the series counts only if the gateway has had its time to repeat such a state (`forgets`),
 //       and the stamp is newer. Otherwise the danger is *held*: no end from the gateway counts.
 //   D3  The site may have missed an end if the danger is held, if its value has been unknown, or if the gateway has
-//       begun another run. Then the next reading of the danger may be of a new one, so it *renews* the old one: the
-//       rules fire again, and a hold ends. A run in which the gateway repeats the last reading, and cannot have saved
-//       it, has hidden no end.
+//       begun another run, or may have. Then the next reading of the danger may be of a new one, so it *renews* the old
+//       one: the rules fire again, and a hold ends. A run in which the gateway repeats the last reading, and cannot
+//       have saved it, has hidden no end.
 //   D4  A sample without a stamp, which is a person's, ends the danger at any time. A repetition does not bring it back.
 #ifndef SK_SITE_SERIES_STATE_STAMPS_H
 #define SK_SITE_SERIES_STATE_STAMPS_H
