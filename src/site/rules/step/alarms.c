@@ -10,6 +10,7 @@
 #include "site/rules/step/subjects.h"
 #include "wire/codec.h"
 #include "site/rules/step/wishes.h"
+#include "site/series/state/stamps.h"
 
 enum { ALARM_WORK = 8 };
 
@@ -151,7 +152,8 @@ static bool fire(sk_rule_step *step, sk_alarm *alarm, sk_rule_event event)
 static bool begin(sk_rule_step *step, sk_alarm *alarm, const sk_rule_event *event)
 {
     // This takes back an acknowledgement, and overrides what a hand has switched since.
-    if (event->renews && alarm->cause == SK_ALARM_VALUE && has(alarm, SK_ALARM_ACTIVE) && alarm->since < event->time)
+    bool is_later = alarm->since < event->time || alarm->since > step->now_ms + SK_STAMP_AHEAD_MS; // a clock set back
+    if (event->renews && is_later && alarm->cause == SK_ALARM_VALUE && has(alarm, SK_ALARM_ACTIVE))
         return fire(step, alarm, *event);
     if (has(alarm, SK_ALARM_ACTIVE | SK_ALARM_WAITING)) return true;
     uint64_t wait_ms = sk_alarm_wait_ms(step, alarm);

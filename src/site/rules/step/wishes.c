@@ -361,7 +361,8 @@ static void follow_beginning(sk_rule_step *step, const sk_rule_event *event, sk_
     const sk_keyspace *keyspace = step->run->keyspace;
     enum sk_truth_cause cause = sk_rule_wishing_get(keyspace, step->rule->id).cause;
     uint64_t last = sk_rule_row_number(keyspace, WISH_ROW(step->rule, device)) & (STATE_BITS - HAS_ENDED);
-    bool is_live = !cause && !sk_rule_subject_is_dead(keyspace, step->rule, event->key);
+    // A renewal is itself a reading, and may come before its sensor's absence has ended.
+    bool is_live = !cause && (event->renews || !sk_rule_subject_is_dead(keyspace, step->rule, event->key));
     if (is_live && !(last & (IS_AWAITED | IS_DOUBTED))) send_wish(step, device, HOLDS | HAS_HELD, "begins");
     else if (is_live && (last & IS_DOUBTED)) send_wish(step, device, HOLDS | HAS_HELD | IS_UNSETTLED, "again");
     else
