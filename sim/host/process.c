@@ -212,8 +212,9 @@ static enum sk_clock_source host_clock_source(sk_node_host *host)
 {
     const sim_computer *computer = computer_of(host);
     bool is_set_right = computer->wall_set && !computer->wall_error_ms && !computer->wall_strobe_ms;
-    if (is_set_right || computer->world->swarm.one_stays_away) return SK_CLOCK_FROM_SERVER;
-    return computer->lacks_clock_battery ? SK_CLOCK_FROM_CARD : SK_CLOCK_FROM_BATTERY;
+    bool is_served = is_set_right || computer->has_old_date_served || computer->world->swarm.one_stays_away;
+    enum sk_clock_source first = computer->lacks_clock_battery ? SK_CLOCK_FROM_CARD : SK_CLOCK_FROM_BATTERY;
+    return is_served ? first | SK_CLOCK_FROM_SERVER : first;
 }
 
 static uint64_t host_wall_us(sk_node_host *host)

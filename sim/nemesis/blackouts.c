@@ -15,7 +15,18 @@
 enum { BLACKOUTS_A_RUN = 2, CONSOLE_OWNER = 1, CONSOLE_SENSOR = 2, HOUR_MS = 3600 * 1000, SLACK_MS = 3000 };
 
 // The steps of one blackout.
-enum { PUBLISH = 1, CUT = 4, LEASE = 14, WAIT = 16, CORRECT = 22, ALL_CORRECT = 28, CHECK = 34, CLEAR = 35, END = 37 };
+enum {
+    PUBLISH = 1,
+    CUT = 4,
+    OLD_DATE = 12,
+    LEASE = 14,
+    WAIT = 16,
+    CORRECT = 22,
+    ALL_CORRECT = 28,
+    CHECK = 34,
+    CLEAR = 35,
+    END = 37
+};
 
 enum correction { AFTER_SECONDS, AFTER_HOURS, BY_THE_OWNER, CORRECTIONS };
 
@@ -28,6 +39,7 @@ struct sim_blackouts {
     uint64_t cut_ms, length_ms;
     uint32_t acknowledged, acknowledged_before;
     bool has_asked;
+    uint32_t old_date_at[SK_NODES_MAX + 1]; // the step at which a router serves it a date before the cut; 0: never
 };
 
 #define FAIL(format, ...) sim_world_fail(self->world, SIM_VERDICT_WRONG, "blackout: " format, __VA_ARGS__)
@@ -83,6 +95,7 @@ static void cut_power(sim_blackouts *self)
         is_told && sk_prng_chance(&self->prng, 1, 2) ? 0 : sk_prng_between(&self->prng, 60000, HOUR_MS);
     uint64_t spread_ms = sk_prng_chance(&self->prng, 1, 2) ? 1 : HOUR_MS;
     self->correction = (enum correction)sk_prng_below(&self->prng, CORRECTIONS);
+    bool has_router = is_told && sk_prng_chance(&self->prng, 2, 3);
     self->cut_ms = sim_world_wall_ms(self->world);
     self->length_ms = sk_prng_between(&self->prng, 4 * HOUR_MS, 9 * HOUR_MS);
     self->acknowledged_before = self->acknowledged;
@@ -95,6 +108,7 @@ static void cut_power(sim_blackouts *self)
         one->wall_error_ms = -(int64_t)(self->length_ms + common_ms + sk_prng_below(&self->prng, spread_ms));
         bool is_set = self->correction != BY_THE_OWNER && (one->id == 1 || sk_prng_chance(&self->prng, 2, 3));
         self->set_at[one->id] = is_set ? (uint32_t)sk_prng_between(&self->prng, CORRECT, ALL_CORRECT) : CLEAR;
+        self->old_date_at[one->id] = has_router ? (uint32_t)sk_prng_between(&self->prng, CUT + 1, OLD_DATE) : 0;
         sim_computer_restart_at(one, self->world->now + sk_prng_below(&self->prng, 3 * SK_S));
     }
     pass(self, self->length_ms);
@@ -104,10 +118,15 @@ static void set_clocks(const sim_blackouts *self)
 {
     EACH_COMPUTER(one)
     {
+        if (self->step == CLEAR) one->lacks_clock_battery = false;
+        if (self->step == self->old_date_at[one->id]) {
+            one->wall_error_ms = -(int64_t)(self->length_ms + 24 * HOUR_MS);
+            one->has_old_date_served = true;
+        }
         if (self->step != self->set_at[one->id]) continue;
         one->wall_error_ms = 0;
         one->wall_set = self->world->now;
-        one->lacks_clock_battery = false;
+        one->has_old_date_served = false;
     }
 }
 

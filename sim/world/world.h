@@ -96,6 +96,7 @@ typedef struct sim_computer {
     int64_t wall_strobe_ms; // added at every other look; 0: none
     bool wall_odd;
     bool lacks_clock_battery; // and its node has been told so
+    bool has_old_date_served; // a time server vouches for its wrong clock
     sk_ns wall_set;           // when it was last set right; 0: never
 
     // For the damage policy: what its log held when its process died, by space; and whether its disk has lost some of

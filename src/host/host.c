@@ -161,8 +161,9 @@ static uint64_t face_wall_us(sk_node_host *interface)
 
 static enum sk_clock_source face_clock_source(sk_node_host *interface)
 {
-    if (sk_clock_is_synchronised()) return SK_CLOCK_FROM_SERVER;
-    return host_of(interface)->config.lacks_clock_battery ? SK_CLOCK_FROM_CARD : SK_CLOCK_FROM_BATTERY;
+    enum sk_clock_source first =
+        host_of(interface)->config.lacks_clock_battery ? SK_CLOCK_FROM_CARD : SK_CLOCK_FROM_BATTERY;
+    return sk_clock_is_synchronised() ? first | SK_CLOCK_FROM_SERVER : first;
 }
 
 static sk_profile face_profile(sk_node_host *interface)

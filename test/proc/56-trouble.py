@@ -40,6 +40,7 @@ ELSEWHERE |= {"site_succeeded", "disk_replaced", "two_sites"}  # lineage-nodes
 ELSEWHERE |= {"signing_key_missing"}  # programs-site
 ELSEWHERE |= {"address_lost"}  # install-life
 ELSEWHERE |= {"clock_unset", "setup_unfinished"}  # tls-expiry
+ELSEWHERE |= {"clock_behind"}  # test/unit/power_cut.c
 ELSEWHERE |= {"audit_failing"}  # 56-audit-trouble
 
 

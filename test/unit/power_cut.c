@@ -6,6 +6,8 @@
 
 #define HOUR (60 * MINUTE)
 
+static const enum sk_clock_source served_pi = SK_CLOCK_FROM_CARD | SK_CLOCK_FROM_SERVER;
+
 static enum sk_clock_source source;
 
 static enum sk_clock_source clock_source(sk_node_host *host)
@@ -23,11 +25,16 @@ static void cut_power(int64_t length_ms, int64_t saved_ms, enum sk_clock_source 
     site_cut_power((sk_ns)length_ms * SK_MS);
 }
 
-static void set_clock(enum sk_clock_source by)
+static void set_wrong_clock(enum sk_clock_source by, int64_t error_ms)
 {
-    site.error_ms = 0;
+    site.error_ms = error_ms;
     source = by;
     wait_ms(2000);
+}
+
+static void set_clock(enum sk_clock_source by)
+{
+    set_wrong_clock(by, 0);
 }
 
 static bool guesses(void)
@@ -296,6 +303,92 @@ static void a_sound_clock_is_believed_until_a_server_refutes_it(void **state)
     assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && !strstr(say("MQTT CLIENTS *"), "visitor"));
 }
 
+// The router has no clock battery either. It answers after the start, or before it. Its second date soon passes the cut.
+// The third machine has not been told that it lacks a battery.
+static void an_old_date_confirms_nothing(void **state)
+{
+    const enum sk_clock_source at_start[] = {SK_CLOCK_FROM_CARD, served_pi, SK_CLOCK_FROM_BATTERY};
+    for (int i = 0; i < 3; i++) {
+        enum sk_clock_source served = at_start[i] | SK_CLOCK_FROM_SERVER;
+        MUST("MQTT RESTORE \"\" SESSION visitor 3600");
+        int64_t before_ms = report(1);
+        cut_power(8 * HOUR, 3 * MINUTE, at_start[i]);
+        set_wrong_clock(served, -8 * HOUR - (i == 1 ? 3 * MINUTE : DAY));
+        wait_ms(5 * MINUTE);
+        assert_true(guesses() && site_ms() > before_ms);
+        int64_t during_ms = report(2);
+        set_clock(served);
+        assert_true(!guesses() && count_near("s", during_ms) == 1 && is_recorded(SK_PERIOD_DARK, before_ms + HOUR));
+        assert_null(strstr(say("MQTT CLIENTS *"), "visitor"));
+        wait_ms(DAY);
+    }
+}
+
+// Nothing speaks against this router's date, which lies after the cut.
+static void a_second_step_belongs_to_the_outage(void **state)
+{
+    for (int i = 0; i < 2; i++) {
+        MUST("MQTT RESTORE \"\" SESSION visitor 3600");
+        MUST("MQTT RESTORE \"\" SESSION resident %d", 8 * 3600 + 300);
+        int64_t before_ms = report(1);
+        cut_power(8 * HOUR, i ? -10 * MINUTE : 0, i ? served_pi : SK_CLOCK_FROM_CARD);
+        set_wrong_clock(served_pi, -8 * HOUR + 10 * MINUTE);
+        int64_t stamp_ms = site_ms();
+        assert_true(!guesses() && strstr(say("MQTT CLIENTS *"), "visitor"));
+        set_clock(served_pi);
+        const char *reply = say("MQTT CLIENTS *");
+        assert_true(!strstr(reply, "visitor") && strstr(reply, "resident"));
+        assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms) && is_recorded(SK_PERIOD_DARK, before_ms + 7 * HOUR));
+        wait_ms(DAY);
+    }
+}
+
+static bool is_behind(void)
+{
+    return strstr(say("INFO everything"), "clock_behind");
+}
+
+static void the_owners_word_outlasts_an_old_date(void **state)
+{
+    report(1);
+    cut_power(8 * HOUR, DAY, served_pi);
+    MUST("NODE SETTIME %" PRId64, true_ms());
+    wait_ms(2 * DAY);
+    assert_true(!guesses() && is_behind() && count_near("s", report(2)) == 1);
+    set_clock(served_pi);
+    assert_true(!is_behind() && count_near("s", report(3)) == 1);
+}
+
+// Only a machine without a battery that was put right while it was off needs the owner.
+static void a_site_that_was_ahead_finds_its_time(void **state)
+{
+    const int64_t ahead_ms[] = {3 * HOUR, YEAR};
+    for (int i = 0; i < 2; i++) {
+        cut_power(HOUR, -HOUR - ahead_ms[i], SK_CLOCK_FROM_CARD);
+        set_clock(served_pi);
+        assert_true(!guesses() && !is_behind() && count_near("s", report(1)) == 1);
+
+        set_wrong_clock(served_pi, ahead_ms[i]);
+        report(2);
+        set_clock(served_pi);
+        assert_true(!guesses() && !is_behind() && count_near("s", report(3)) == 1);
+
+        set_wrong_clock(SK_CLOCK_FROM_BATTERY, ahead_ms[i]);
+        cut_power(HOUR, ahead_ms[i] - HOUR, i ? SK_CLOCK_FROM_SERVER : SK_CLOCK_FROM_BATTERY);
+        set_clock(SK_CLOCK_FROM_SERVER);
+        assert_true(!guesses() && !is_behind() && count_near("s", report(4)) == 1);
+
+        set_wrong_clock(SK_CLOCK_FROM_CARD, ahead_ms[i]);
+        cut_power(HOUR, ahead_ms[i] - HOUR, served_pi);
+        report(5);
+        assert_true(guesses() && is_behind());
+        MUST("NODE SETTIME %" PRId64 " FORCE", true_ms());
+        wait_ms(2000);
+        assert_true(!guesses() && !is_behind() && count_near("s", report(6)) == 1);
+        assert_false(field_of("NODE CLOCK", "counted"));
+    }
+}
+
 static void a_date_far_ahead_leaves_nothing_behind(void **state)
 {
     report(1);
@@ -377,6 +470,10 @@ int main(void)
         TEST(no_message_of_a_mergeable_space_comes_late),
         TEST(any_login_of_a_person_can_ask_the_time),
         TEST(a_sound_clock_is_believed_until_a_server_refutes_it),
+        TEST(an_old_date_confirms_nothing),
+        TEST(a_second_step_belongs_to_the_outage),
+        TEST(the_owners_word_outlasts_an_old_date),
+        TEST(a_site_that_was_ahead_finds_its_time),
         TEST(a_date_far_ahead_leaves_nothing_behind),
         TEST(a_corrected_year_shows_what_it_had_hidden),
         TEST(a_clock_that_comes_back_shows_what_it_had_hidden),

@@ -18,7 +18,7 @@ typedef struct sk_tls_facts {
     sk_ns authority_age;                            // for how long this process has shown a certificate of that one
 } sk_tls_facts;
 
-// Where the machine's clock has its time from. CARD: it has no battery, and went on from the date that it last saved.
+// Where the machine's clock has its time from. CARD: it has no battery, and saves its date. SERVER is a bit added to either.
 enum sk_clock_source { SK_CLOCK_FROM_BATTERY, SK_CLOCK_FROM_CARD, SK_CLOCK_FROM_SERVER };
 
 typedef struct sk_node_host_ops {

@@ -2,7 +2,7 @@
 //
 // A machine without a clock battery starts with the date that it last saved: fake-hwclock does that once an hour. Such
 // machines agree with each other, so a majority of them proves nothing. A clock is *doubtful* if its machine has no
-// battery, or if it starts before the last entry of the log. It stays so until a time server or a person sets it.
+// battery, or if it starts before the last entry of the log. It stays so until it is set to a time after that.
 #ifndef SK_NODE_MEMBERS_CLOCK_TRUST_H
 #define SK_NODE_MEMBERS_CLOCK_TRUST_H
 
@@ -17,7 +17,7 @@ enum sk_clock_trust {
 
 typedef struct sk_clock_watch {
     enum sk_clock_trust trust;
-    uint64_t floor_ms; // a clock before this is wrong
+    uint64_t floor_ms; // the log's last time at the start, counted on: a clock before this is wrong
     sk_ns read_at, stepped_at, ask_at;
     int64_t read_ms, steady_ms; // wall clock minus monotonic clock: last time, and when two readings last agreed
     bool is_started, was_steady;

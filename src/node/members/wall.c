@@ -3,6 +3,11 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 
+static uint64_t logged_now_ms(const sk_members *members)
+{
+    return (uint64_t)(members->wall.logged_ms + (int64_t)(members->env->now / SK_MS));
+}
+
 // If our clock has jumped, the peers' offsets are corrected so that their times stay the same. That is only a stopgap: a
 // suspension within a turn looks like a jump and a jump back, and an offset heard in between would stay too great.
 uint64_t sk_wall_own_ms(sk_members *members)
@@ -20,15 +25,12 @@ uint64_t sk_wall_own_ms(sk_members *members)
     }
     enum sk_clock_trust trust = own->watch.trust;
     sk_clock_watch_read(&own->watch, members->env->host, members->env->now, wall_ms);
+    // The site may have been ahead, and have been put right since our start.
+    if (own->is_back) own->watch.floor_ms = sk_min(own->watch.floor_ms, logged_now_ms(members) - SK_WALL_APART_MS);
     own->sets += trust != own->watch.trust; // so that the peers are told at once
     own->known = true;
     own->ahead_ms = ahead_ms;
     return wall_ms;
-}
-
-static uint64_t logged_now_ms(const sk_members *members)
-{
-    return (uint64_t)(members->wall.logged_ms + (int64_t)(members->env->now / SK_MS));
 }
 
 void sk_wall_start(sk_members *members)
@@ -36,6 +38,12 @@ void sk_wall_start(sk_members *members)
     sk_node_host *host = members->env->host;
     uint64_t floor_ms = members->wall.is_logged ? logged_now_ms(members) - SK_WALL_APART_MS : SK_WALL_BEGIN_MS;
     sk_clock_watch_start(&members->wall.watch, host, members->env->now, host->ops->wall_us(host) / 1000, floor_ms);
+}
+
+bool sk_wall_is_from(const sk_members *members, enum sk_clock_source source)
+{
+    sk_node_host *host = members->env->host;
+    return host->ops->clock_source && (host->ops->clock_source(host) & source);
 }
 
 void sk_wall_heard(sk_members *members, sk_peer *peer, uint64_t wall_ms, uint32_t sets, enum sk_clock_trust trust)

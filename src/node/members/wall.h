@@ -54,6 +54,7 @@ typedef struct sk_wall {
 void sk_wall_start(sk_members *members);      // once the log has been read
 uint64_t sk_wall_own_ms(sk_members *members); // this machine's clock, right or wrong
 sk_wall sk_wall_look(sk_members *members);
+bool sk_wall_is_from(const sk_members *members, enum sk_clock_source source); // this machine's: CARD or SERVER
 // The time by which a mergeable space removes keys: settled_ms, but in the hour after a start none that is a day overdue.
 uint64_t sk_wall_erases_until(const sk_members *members, sk_wall wall, uint64_t first_deadline_ms);
 void sk_wall_logged(sk_members *members, int64_t wall_ms); // the present, by the default space

@@ -8,6 +8,7 @@
 enum {
     DARK_MIN_MS = 10 * 1000,              // an election or a restart is no outage
     STEP_BACK_MIN_MS = 60 * 1000,         // a smaller one has hidden no history
+    SECOND_STEP_MIN_MS = 60 * 1000,       // a smaller one may be drift
     PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a later step may be the clocks' drift
 };
 
@@ -87,6 +88,23 @@ static sk_outage find_refutation(const sk_space *space, const sk_wall *wall)
     return confirmation_of(*presumed, presumed->now_ms + age_ms, wall->true_ms);
 }
 
+// A router's old date may lie after the cut, so that nothing spoke against it. Its step to the true one is the rest of
+// the outage.
+static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk_outage latest)
+{
+    uint64_t age_ms = sk_minus(sk_space_clock_now(&space->clock), latest.back_clock_ms);
+    if (space->clock.is_guess || latest.dark.from_ms == latest.dark.to_ms || age_ms > PRESUMPTION_MS)
+        return (sk_outage){0};
+    latest.dark.to_ms = plus(latest.dark.to_ms, latest.step_ms);
+    latest.leap_ms = 0; // the deadlines have lost it already
+    uint64_t believed_ms = latest.dark.to_ms + age_ms, step_ms = sk_minus(wall->true_ms, believed_ms);
+    if (!wall->is_set || step_ms < SECOND_STEP_MIN_MS || step_ms > SK_WALL_LEAP_MAX_MS) return (sk_outage){0};
+    // A clock that has never been in doubt more likely leaps because its machine has slept.
+    if (latest.kind != SK_OUTAGE_CONFIRMED && !sk_wall_is_from(space->members, SK_CLOCK_FROM_CARD))
+        return (sk_outage){0};
+    return confirmation_of(latest, believed_ms, wall->true_ms);
+}
+
 // Clocks that were ahead at a return have made the outage reach into the future.
 static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, const sk_outage *latest)
 {
@@ -119,6 +137,7 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
         return confirmation_of(*latest, now_ms, wall->true_ms ? wall->true_ms : owners_ms);
     if (keeper->has_owners_step) return correction_of(space, now_ms, owners_ms);
     sk_outage outage = find_refutation(space, wall);
+    if (!outage.kind) outage = find_second_step(space, wall, *latest);
     if (!outage.kind) outage = find_step_back(space, wall);
     if (!outage.kind && keeper->found.kind == SK_OUTAGE_MEASURED) outage = keeper->found;
     return outage.kind ? outage : find_dark_future(space, wall, latest);
