@@ -195,8 +195,7 @@ def disk_refuses():
             site.pipeline(1, [packed_batch("a", number)[0] for number in range(60)])
             wait_for("the trouble shows", lambda: "history_unwritten" in site.troubles(1), 60)
         wanted = site.call(1, "TS.RANGE", "a", "-", "+")
-        os.unlink(folder)
-        os.mkdir(folder)
+        os.unlink(folder)  # the node makes the folder again
         wait_for("the samples are written", lambda: site.files(1) and "history_unwritten" not in site.troubles(1), 90)
         check(wanted and site.call(1, "TS.RANGE", "a", "-", "+") == wanted, "samples are lost")
 

@@ -171,7 +171,7 @@ def wrong_clock():
         rules, environment = site.shimmed()
         rules.set_wall(10 * 365 * 86400)
         site.start_with(environment, 1)
-        expect((site.processes.pop(1).wait(60), "clock" in site.log(1)), (69, True))
+        wait_for("it starts all the same, and names the clock", lambda: 'msg="ready"' in site.log(1) and "clock" in site.log(1), 60)
 
 
 def has_file_in(pid, folder):
