@@ -55,13 +55,18 @@ def saved_forms(series):
 def unclear_files(series):
     for text, cause, hint, wanted in (("t,v\n01/02/2024,1\n", "line 2: the date '01/02/2024' is ambiguous", ("--dates", "dmy"), (1706745600000, 1)),
                                       ("t;v\n2024-02-01;1.234\n", "line 2: the number '1.234' is ambiguous", ("--decimal", "comma"), (1706745600000, 1234)),
-                                      ("t,v\n01.02.2024,1.234\n", "the number '1.234' is ambiguous", ("--decimal", "comma"), (1706745600000, 1234)),
                                       ("t,v\n5,1\n", "--time-unit", ("--time-unit", "s"), (5000, 1))):
         check(cause in series("import", "unclear", "-", text=text, code=1)[1], cause)
         expect(series.site.call(1, "EXISTS", "unclear"), 0)
         series("import", "unclear", "-", *hint, text=text)
         expect(series.samples("unclear"), [wanted])
         series.site.call(1, "DEL", "unclear")
+    dotted = "t,v\n01.02.2024,1.234\n"
+    check("'1.234' is taken for a decimal one" in series("import", "dotted", "-", text=dotted)[1], "it names its guess")
+    expect(series.samples("dotted"), [(1706745600000, 1.234)])
+    series("import", "dotted", "-", "--decimal", "comma", text=dotted)
+    expect(series.samples("dotted"), [(1706745600000, 1234)])
+    series.site.call(1, "DEL", "dotted")
     check("line 1 cannot" in series("import", "unclear", "-", text="13/01/2024,1\n01/13/2024,2\n", code=1)[1], "both orders")
     text = 't,v\n2024-02-30 00:00,0\n2024-03-14 09:30,1\n2024-03-14 09:31,"2\n2024-03-14 09:32,3,5\n2024-03-14 09:30,4\n2024-03-14 09:33,5\n'
     said = series("import", "bad", "-", text=text, code=1)[1]

@@ -298,6 +298,12 @@ static void give_notes(import *job)
         if (!sheet->columns[i].mark && sheet->columns[i].others)
             sk_report_say(&job->report, "column %zu '%.*s' has no numbers, and is left out", i + 1, (int)title.size,
                           title.size ? (const char *)title.data : "");
+        sk_slice number = sheet->columns[i].unclear;
+        if (sheet->columns[i].is_mark_doubted)
+            sk_report_say(&job->report,
+                          "the point in '%.*s' is taken for a decimal one; if it marks thousands, import the file "
+                          "again with --decimal comma",
+                          (int)number.size, (const char *)number.data);
     }
     if (!sheet->needs_zone || job->hints.has_zone) return;
     if (*sheet->zone) sk_report_say(&job->report, "its times are in the zone %s, as it says", sheet->zone);

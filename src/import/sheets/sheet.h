@@ -47,6 +47,7 @@ typedef struct sk_column {
     sk_slice first, last; // of the cells that are not empty
     bool differs, recurs; // one is not the first; one is the first or the last again
     size_t splits;        // rows with the time of the row before, and another cell here
+    bool is_mark_doubted; // its points count as decimal, though they may group digits
 } sk_column;
 
 typedef struct sk_sheet {

@@ -85,8 +85,6 @@ static void set_text_aside(sk_sheet *sheet)
 
 static bool choose_marks(sk_sheet *sheet, bool has_dotted_dates, sk_buffer *why)
 {
-    // Commas between the cells suggest a decimal point, but most who write dates with dots also group digits with them.
-    bool suggests_point = sheet->data.separator == ',' && !has_dotted_dates;
     size_t votes[SK_COMMA + 1] = {0};
     for (size_t i = 0; i < sheet->width; i++) {
         votes[SK_POINT] += sheet->columns[i].votes[SK_POINT];
@@ -101,7 +99,12 @@ static bool choose_marks(sk_sheet *sheet, bool has_dotted_dates, sk_buffer *why)
         if (column->mark) continue;
         column->mark = SK_POINT;
         sk_slice text = column->unclear;
-        if (!text.size || (suggests_point && memchr(text.data, '.', text.size))) continue;
+        if (!text.size) continue;
+        // Commas between the cells suggest a decimal point, but many who write dates with dots group digits with them.
+        if (sheet->data.separator == ',' && memchr(text.data, '.', text.size)) {
+            column->is_mark_doubted = has_dotted_dates;
+            continue;
+        }
         sk_buffer_printf(
             why,
             "line %zu: the number '%.*s' is ambiguous, and no other line shows which mark is the decimal one: "
