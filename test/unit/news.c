@@ -532,6 +532,8 @@ static void live_through(site *s, bool is_swamped)
         turn(&s->w, began + days->now * SK_S - s->w.now);
         if (days->now < DAY + HOUR) make_troubles(days);
         for (unsigned rule = 0; rule < RULES; rule++) set_conditions(days, rule, waits);
+        // A tick is a single turn, and the node may need several for the rules' steps.
+        for (int i = 0; i < 20; i++) turn(&s->w, 10 * SK_MS);
         if (days->now >= days->ask_at) waits = send_message(days);
         judge_delays(days);
     }
