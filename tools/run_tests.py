@@ -60,6 +60,7 @@ class Test:
         self.builds = builds
         self.limit_s = limit_s * 6 if LONG else limit_s
         self.status = None
+        self.last_lines = []
         self.stage = name if name.startswith("ci/") else "alone" if alone else name.split("/")[0]
 
 
@@ -213,6 +214,7 @@ class Runner:
                 if test.status == 77 and self.strict and not may_skip(test, lines):
                     test.status = 1
                     lines.append("FAILED: it could not run, and test/may-skip does not allow that")
+                test.last_lines = lines[-20 if test.name == BARE else -12:]
                 self.times.add(test.stage, test.name, began, usage.ru_utime + usage.ru_stime)
                 report(test, lines, time.monotonic() - began, usage.ru_utime + usage.ru_stime)
 
@@ -330,11 +332,13 @@ def main():
         runner.times.remember()
         print(runner.times.report())
     lacking = [test.name for test in tests if test.status == 77]
-    failed = [test.name for test in tests if test.status not in (0, 77)]
+    failed = [test for test in tests if test.status not in (0, 77)]
+    for test in failed[:5]:  # again, since a long output is often kept only from its end
+        print(f"{test.name} ended with:", *(line[:200] for line in test.last_lines), sep="\n    ")
     if lacking:
         print("could not run: " + " ".join(lacking))
     if failed:
-        print("failed: " + " ".join(failed))
+        print("failed: " + " ".join(test.name for test in failed))
     print(f"{len(tests) - len(failed) - len(lacking)} passed, {len(failed)} failed")
     return 1 if failed else 0
 
