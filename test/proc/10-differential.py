@@ -314,15 +314,15 @@ def same_decimal(ours, theirs):
     return abs(a - b) <= max(abs(a), abs(b)) * decimal.Decimal(2) ** -60 + decimal.Decimal("1e-17")
 
 
-def same(request, ours, theirs):
+def same(request, ours, theirs, skew_s):
     """True, False, or "set it again": the meaning is the same, the state no longer."""
     if ours == theirs:
         return True
     name = request[0].lower()
     if name in (b"ttl", b"expiretime"):
-        return close_number(ours, theirs, 1)
+        return close_number(ours, theirs, 1 + skew_s)
     if name in (b"pttl", b"pexpiretime"):
-        return close_number(ours, theirs, 5000)
+        return close_number(ours, theirs, max(5000, 1000 + 1000 * skew_s))
     if name == b"object" and len(request) > 1 and request[1].lower() == b"idletime":
         return ours == b":0\r\n" and number_of(theirs) is not None  # Redis's shared integers grow old in a long run
     if name.endswith(b"scan") and b"count" not in [word.lower() for word in request]:
@@ -371,6 +371,7 @@ def deviation(request, ours, theirs, subtracted):
 def compare(ours, theirs, requests, report):
     """Both get the requests; each pair of replies is judged."""
     data = b"".join(encode(r) for r in requests)
+    sent = time.monotonic()
     ours.send(data)
     theirs.send(data)
     bad = 0
@@ -379,7 +380,9 @@ def compare(ours, theirs, requests, report):
         a = ours.replies.next(b)
         if request[0].lower() == b"sdiffstore" and b[:1] == b":":
             report.subtracted = request[1]
-        verdict = same(request, a, b)
+        # The two may have set a deadline, and may now read it, as far apart as the slowest batch took.
+        report.slowest_s = max(report.slowest_s, time.monotonic() - sent)
+        verdict = same(request, a, b, int(2 * report.slowest_s))
         if verdict == "again":
             for side in (ours, theirs):
                 side.again = True
@@ -401,6 +404,7 @@ class Report:
         self.again = []
         self.requests = 0
         self.subtracted = None  # the key that SDIFFSTORE wrote last
+        self.slowest_s = 0.0  # of all batches so far
 
 
 def settle(ours, theirs, keys):

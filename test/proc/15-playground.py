@@ -135,7 +135,11 @@ def cuts():
         check(code != 0 and ("CLUSTERDOWN" in said or "UNKNOWN" in said), f"who is cut off takes no write: {code} {said}")
         wait_for("it knows", lambda: not any(space["name"] == "stale" and space["serving"] for node in ground.status()["nodes"]
                                              if node["id"] == leader for space in node["spaces"]))
-        code, said, _ = skein("status", "-p", ground.port(leader))
+
+        def with_leaders():  # the majority may be electing one
+            code, said, _ = skein("status", "-p", ground.port(leader))
+            return said.count("(raft): writable on 2") + said.count("s/): writable on 2") == 2 and (code, said)
+        code, said = wait_for("the majority leads both spaces", with_leaders)
         check(code == 0 and "3 of 3 nodes answer" in said, f"clients reach all of them: {said}")
         check("space default (raft): writable on 2, readable on 2 of 3 nodes" in said and f"at node {leader} unavailable: no leader" in said,
               f"and it says what serves where: {said}")

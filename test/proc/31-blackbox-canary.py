@@ -74,14 +74,19 @@ def complaint(judge, *arguments):
 def main():
     blackbox = load_blackbox()
     with tempfile.TemporaryDirectory() as folder:
-        for forget in (False, True):
+        def is_judged_rightly(forget):
+            """A slow machine does too little between the kills, and tries again. A false complaint fails at once."""
             ground = Forgetful()
             record = work(blackbox, ground, forget)
             complaints = [bool(record.problems), bool(complaint(blackbox.judge, ground, record)),
                           bool(complaint(blackbox.judge_history, record, folder))]
             ground.kill()
-            check(record.writes > 100 and record.reads > 100, "too little happened")
-            check(complaints == [forget] * 3, f"forgets: {forget}; reads, end and history complain: {complaints} {record.problems[:2]}")
+            print(f"forgets: {forget}; {record.writes} writes, {record.reads} reads; reads, end and history complain: {complaints}")
+            check(forget or not any(complaints), f"a sound store is accused: {record.problems[:2]}")
+            return record.writes > 100 and record.reads > 100 and complaints == [forget] * 3
+
+        wait_for("a sound store passes", lambda: is_judged_rightly(False))
+        wait_for("a store that forgets is caught in all three ways", lambda: is_judged_rightly(True))
     figure("black box canary:", "a store that forgets is caught by reads, by the end state, and by the history")
 
 

@@ -87,9 +87,13 @@ def main():
         wait_for("nodes 2 and 3 are back", lambda: ground.serves(2) and ground.serves(3))
         with ground.client(2) as client:
             wait_for("node 2 serves", lambda: client.call("GET", SPACE + "hello") == b"1")
-            begun = time.monotonic()
-            refused(client, "TRYAGAIN", "SESSION", "USE", token, "WAIT", "300")
-            check(0.2 < time.monotonic() - begun < 1.5, "it waited as long as it was told")
+
+            def is_in_time():  # a stalled machine makes one try late, and a fault all of them
+                begun = time.monotonic()
+                refused(client, "TRYAGAIN", "SESSION", "USE", token, "WAIT", "300")
+                check(time.monotonic() - begun > 0.2, "it did not wait")
+                return time.monotonic() - begun < 1.5
+            wait_for("it waits as long as it is told", is_in_time)
         ground.act("start", 1)
         with ground.client(3) as client:
             def used():

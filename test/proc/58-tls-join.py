@@ -49,7 +49,7 @@ def logging_in(site, admin, login):
     # After a refused password, the request must not run as the certificate's user.
     check("WRONGPASS" in skein("del", "valve/7", *by_certificate, "--pass", "wrong", code=77), "the refusal is shown")
     expect(admin.call("GET", "valve/7"), b"open")
-    expect(skein("status", "--json", *login).replace(" ", "").count('"reachable":true'), 3)
+    wait_for("status reaches all three", lambda: skein("status", "--json", *login).replace(" ", "").count('"reachable":true') == 3)
     with site.client(1, sensor) as client:
         client.call("PING")
         admin.call("ACL", "DELUSER", "sensor")

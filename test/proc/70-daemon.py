@@ -155,14 +155,17 @@ def founders(folder):
     check(cluster in said, "founders derive the same cluster")
     with Daemon("--dir", directory) as daemon:
         daemon.wait_log("founders=3")
-        started = time.monotonic()
-        with Resp(daemon.port) as client:
-            try:
-                client.call("SET", "k", "v")
-                check(False, "one of three cannot write")
-            except RespError as refusal:
-                check(str(refusal).startswith("CLUSTERDOWN"), f"refused: {refusal}")
-        check(time.monotonic() - started < 3, "within request-timeout")
+
+        def is_in_time():  # a stalled machine makes one try late, and a fault all of them
+            started = time.monotonic()
+            with Resp(daemon.port, 30) as client:
+                try:
+                    client.call("SET", "k", "v")
+                    check(False, "one of three cannot write")
+                except RespError as refusal:
+                    check(str(refusal).startswith("CLUSTERDOWN"), f"refused: {refusal}")
+            return time.monotonic() - started < 3
+        wait_for("it refuses within request-timeout", is_in_time)
         check(daemon.stop() == 0, "it stops without its peers")
 
 

@@ -13,8 +13,12 @@ good "written on one node, read on another: linearizable, not eventually"
 say "3. The leader is killed (kill -9) in the middle of work"
 count=1000
 for i in $(seq $count); do echo "SET order:$i accepted-$i"; done >"$directory/orders"
-acknowledged=$(feed 2 <"$directory/orders" | grep -c '^OK$')
-[ "$acknowledged" = $count ] || fail "only $acknowledged of $count writes were acknowledged"
+# A request may fail during an election, so they are sent again. An error is not a lost write.
+all_answer() { # node file pattern
+    found=$(feed "$1" <"$directory/$2" | grep -c "$3")
+    [ "$found" = $count ]
+}
+until_ok 60 all_answer 2 orders '^OK$' || fail "only $found of $count writes were acknowledged"
 good "$count writes acknowledged"
 until_ok 10 has_leader 1 || fail "no leader"
 dead=$lead
@@ -28,8 +32,7 @@ took=$(($(now_ms) - started))
 good "the next acknowledged write: ${took} ms later, on node $alive"
 until_ok 10 has_leader $alive || fail "no new leader"
 for i in $(seq $count); do echo "GET order:$i"; done >"$directory/questions"
-found=$(feed $alive <"$directory/questions" | grep -c '^accepted-')
-[ "$found" = $count ] || fail "only $found of $count acknowledged writes are there"
+until_ok 60 all_answer $alive questions '^accepted-' || fail "only $found of $count acknowledged writes are there"
 good "node $lead leads now; all $found acknowledged writes are there"
 act start "$dead"
 until_ok 20 accepts "$dead" || fail "node $dead did not come back"
@@ -62,8 +65,7 @@ show "$last" SET valve/7 closed
 [ "$answer" = OK ] || fail "the write was not acknowledged"
 show $((last % 3 + 1)) GET valve/7
 [ "$answer" = closed ] || fail "the other node did not return the write"
-found=$(feed 1 <"$directory/questions" | grep -c '^accepted-')
-[ "$found" = $count ] || fail "only $found of $count acknowledged writes are there"
+until_ok 60 all_answer 1 questions '^accepted-' || fail "only $found of $count acknowledged writes are there"
 good "all $count writes of the beginning are still there"
 build/skein status -p $((base + 1)) | sed 's/^/  /'
 
