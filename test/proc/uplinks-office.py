@@ -64,6 +64,32 @@ def a_name_has_one_site(office: Nodes) -> None:
         wait_for("the successor's sample has waited", lambda: arrived() == [1, 2, 3], 90)
 
 
+def absences_cross(office: Nodes) -> None:
+    with Machines(1) as shop:
+        shop.pipeline(1, [("DEVICE", "ADD", f"idle{number}") for number in range(200)])  # The pump is in the second part.
+        for device in "pump", "fan":
+            shop.call(1, "DEVICE", "ADD", device)
+            shop.call(1, "TS.ADD", device, NOW - HOUR, 2000, "HOLD", "change", "LABELS", "__name__", "power", "device", device)
+        shop.call(1, "DEVICE", "DEL", "pump")
+        shop.skein("connector", "add", "main", "uplink", "--series", "all", "--site", "east", "--to", f"redis://{office.address(1)}")
+        wait_for("both arrive", lambda: office.call(1, "EXISTS", "east/pump", "east/fan") == 2, 90)
+        wait_for("only the fan uses power", lambda: values(office, "sum(power)") == ["2000"], 30)
+        expect(office.call(1, "KEYS", "east/skein_presence*"), [b"east/skein_presence{id=pump}"])
+
+
+def an_echo_ends(shop: Nodes, office: Nodes) -> None:
+    """Without --site."""
+    def send_back(site: Nodes, name: str, other: Nodes) -> None:
+        site.call(1, "UPLINK", "CREATE", "echo", "SERIES", "FILTER", "__name__=echo")
+        skein("uplink", "run", "echo", "--drain", "--to", f"redis://{other.address(1)}?prefix={name}/", "-p", site.port(1))
+    shop.call(1, "TS.ADD", "shop/x", 1, 1, "LABELS", "__name__", "echo")
+    for _ in range(4):
+        send_back(shop, "shop", office)
+        send_back(office, "office", shop)
+    expect(sorted(shop.call(1, "TS.QUERYINDEX", "__name__=echo")), [b"office/shop/shop/x", b"shop/x"])
+    check("give both connectors --site" in str(office.call(1, "UPLINK", "REJECTED", "echo")), "nobody is told")
+
+
 def main() -> None:
     with Nodes(1) as shop, Nodes(1) as office:
         for site in shop, office:
@@ -71,6 +97,8 @@ def main() -> None:
         corrections_cross(shop, office)
         nothing_comes_back(shop, office)
         a_name_has_one_site(office)
+        absences_cross(office)
+        an_echo_ends(shop, office)
 
 
 run(main)

@@ -1,9 +1,11 @@
 // What ends a value. Each moment is asked of sk_series_value_at and of a query, which must agree.
 #include <math.h>
+#include <stdlib.h>
 
 #include "test/support/registry.h"
 
 #include "base/hash.h"
+#include "base/text.h"
 #include "promql/promql.h"
 #include "redis/keyspace/site_time.h"
 #include "site/registry/state/store.h"
@@ -439,6 +441,41 @@ static void a_rule_and_a_query_agree(void **unused)
     assert_int_equal(seen, (2U << SK_VALUE_REMOVED) - 1);
 }
 
+// The times of UPLINK NEXT ABSENCES, for d1 alone, in hours.
+static void expect_absences(site *in, const char *uplink, const char *wanted)
+{
+    char line[64];
+    (void)snprintf(line, sizeof line, "UPLINK NEXT %s ABSENCES a", uplink);
+    assert_true(call(in, line));
+    sk_buffer hours = {0};
+    for (sk_slice rest = sk_buffer_slice(&in->reply), one; sk_text_next_line(&rest, &one, &(size_t){0});) {
+        if (one.size && one.data[0] == ':')
+            sk_buffer_printf(&hours, "%d ", (int)((strtoll((const char *)one.data + 1, NULL, 10) - START) / HOUR));
+    }
+    sk_buffer_append_byte(&hours, 0);
+    assert_string_equal(hours.data, wanted);
+    sk_buffer_deinit(&hours);
+}
+
+static void an_uplink_tells_what_has_ended_its_values(void **state)
+{
+    site *in = heater(state);
+    assert_true(call(in, "UPLINK CREATE all SERIES") && call(in, "UPLINK CREATE other SERIES FILTER device=d2"));
+    assert_true(call(in, "TS.ADD paced * 1 LABELS device d2"));
+    stay(in, "d1", SK_PRESENCE_OFFLINE, HOUR, HOUR + MINUTE);
+    expect_absences(in, "all", "");
+    stay(in, "d1", SK_PRESENCE_OFFLINE, 2 * HOUR, 4 * HOUR);
+    go_dark(in, 4 * HOUR, 5 * HOUR);
+    go_dark(in, 7 * HOUR, 8 * HOUR);
+    go_to(in, 9 * HOUR);
+    set_presence(in, "d1", SK_PRESENCE_OFFLINE);
+    go_to(in, 10 * HOUR - 1);
+    expect_absences(in, "all", "2 5 7 8 ");
+    go_to(in, 11 * HOUR);
+    expect_absences(in, "all", "2 5 7 8 9 ");
+    expect_absences(in, "other", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -451,6 +488,7 @@ int main(void)
         TEST(a_bucket_leaves_out_an_outage_within_it),
         TEST(a_flapping_device_keeps_its_long_outages),
         TEST(an_error_code_ends_a_calibrated_value),
+        TEST(an_uplink_tells_what_has_ended_its_values),
         TEST(level_5_stores_nothing_new),
         TEST(removed_devices_are_remembered_and_withdrawn_ones_give_way),
         cmocka_unit_test(a_rule_and_a_query_agree),

@@ -91,3 +91,34 @@ void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, 
     sk_buffer_deinit(&labels);
     sk_buffer_deinit(&stored);
 }
+
+void sk_ingest_append_absences(sk_buffer *out, const sk_resp_value *devices, const char *site, const char *login)
+{
+    uint8_t room[SK_ACCOUNT_SIZE_MAX];
+    sk_buffer labels = {0}, stored = {0}, batch = {0};
+    sk_description description = {0};
+    description.given[SK_FIELD_TYPE][SK_AUTHOR_WRITER] = sk_slice_text("state");
+    description.given[SK_FIELD_TITLE][SK_AUTHOR_WRITER] = sk_slice_text("0 while the device is not heard, else 1");
+    sk_description_write(&stored, &description);
+    sk_batch_head head = {.description = sk_buffer_slice(&stored),
+                          .writer = sk_account_make(room, SK_ACCOUNT_LOGIN, sk_slice_text(login ? login : ""))};
+    for (size_t i = 0; i < devices->count; i++) {
+        const sk_resp_value *device = sk_resp_item(devices, i), *times = sk_resp_item(device, 2);
+        sk_buffer_clear(&labels);
+        sk_labels_add(&labels, sk_slice_text("__name__"), sk_slice_text(SK_PRESENCE_METRIC));
+        sk_labels_add(&labels, sk_slice_text("id"), sk_resp_item(device, 1)->text);
+        sk_labels_add(&labels, sk_slice_text("site"), sk_slice_text(site));
+        sk_labels_add(&labels, sk_slice_text(SK_COPY_LABEL), sk_slice_text(SK_COPY_MARK));
+        head.labels = sk_buffer_slice(&labels);
+        sk_buffer_clear(&batch);
+        sk_batch_begin(&batch, &head);
+        for (size_t k = 0; k < times->count; k++)
+            sk_batch_add(&batch, k ? (uint64_t)times->items[k - 1].integer : 0,
+                         (sk_sample){(uint64_t)times->items[k].integer, (double)(k % 2)});
+        sk_write_sized(out, sk_resp_item(device, 0)->text);
+        sk_write_sized(out, sk_buffer_slice(&batch));
+    }
+    sk_buffer_deinit(&labels);
+    sk_buffer_deinit(&stored);
+    sk_buffer_deinit(&batch);
+}

@@ -25,4 +25,8 @@ void sk_ingest_write_word(sk_buffer *out, const sk_uplink_record *record, const 
 void sk_ingest_append_claim_key(sk_buffer *key, const char *site);
 void sk_ingest_write_claim(sk_buffer *out, const char *site, const char *token, const char *login);
 
+// Appends a sized key and a sized batch for each device in a list of UPLINK NEXT ABSENCES. The batch adds them to the
+// copy of the device's presence (site/series/state/presence.h), which ends its values at the receiver.
+void sk_ingest_append_absences(sk_buffer *out, const sk_resp_value *devices, const char *site, const char *login);
+
 #endif

@@ -76,6 +76,8 @@ struct sk_receiver {
     unsigned silences;      // time-outs since the last confirmation
     sk_uplink_batch *batch; // that is being sent; NULL in a probe
     void *state;            // the kind's, zeroed at first
+    sk_ns claim_at;         // when the kind is to claim the name `site` again
+    sk_buffer absences;     // from sk_ingest_append_absences. The kind sends them with its claim, and clears this
     sk_buffer why, plain, payload;
     sk_arena texts;
 };

@@ -3,15 +3,17 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "base/numbers.h"
 #include "connectors/uplink/delivery.h"
+#include "connectors/uplink/ingest.h"
 #include "connectors/uplink/pace.h"
 #include "kit/errors.h"
 
 enum { COUNT_MAX = 2000 };
 static const sk_ns pause_min = 100 * SK_MS, pause_max = 30 * SK_S, poll_pause = 500 * SK_MS;
 static const sk_ns held_pause = 200 * SK_MS; // between batches, while some are held
-static const sk_ns block_time = 10 * SK_S;
+static const sk_ns block_time = 10 * SK_S, absences_period = 60 * SK_S;
 
 // One of the two sides. Its troubles are told when they begin and change, and when they end.
 typedef struct uplink_side {
@@ -34,8 +36,10 @@ typedef struct uplink_sender {
     sk_delivery_state delivery;
     sk_uplink_batch batch, earlier;
     sk_ack_pace pace;
-    sk_held_records held; // confirmed, and not yet acknowledged (pace.h)
-    sk_ns read_at;        // of the last batch
+    sk_held_records held;   // confirmed, and not yet acknowledged (pace.h)
+    sk_ns read_at;          // of the last batch
+    sk_ns absences_at;      // when they are next asked for
+    uint64_t absences_hash; // of the last answer
     uplink_side here, there;
     int code; // not 0: give up
 } uplink_sender;
@@ -160,6 +164,40 @@ static void look_at_uplink(uplink_sender *sender)
     fit_kind(sender, sk_slice_equal_nocase(sk_resp_field(info, "type")->text, "series"));
     sk_connector_waiting(sender->connector,
                          sk_minus((uint64_t)sk_resp_field(info, "depth")->integer, sender->held.count));
+}
+
+static bool ask_for_absences(uplink_sender *sender, sk_buffer *out)
+{
+    const sk_receiver *receiver = sender->receiver;
+    sk_server *node = sender->node;
+    sk_buffer after = {0};
+    do {
+        const sk_slice argv[] = {sk_slice_text("UPLINK"), sk_slice_text("NEXT"), sk_slice_text(sender->name),
+                                 sk_slice_text("ABSENCES"), sk_buffer_slice(&after)};
+        if (sk_server_call(node, 5, argv)) break;
+        sk_ingest_append_absences(out, sk_resp_item(node->reply, 0), receiver->site, receiver->user);
+        sk_buffer_set(&after, sk_resp_item(node->reply, 1)->text);
+    } while (after.size);
+    sk_buffer_deinit(&after);
+    return !node->code;
+}
+
+// Ends the last reply. A node that cannot tell now is asked again before the next batch.
+static void look_for_absences(uplink_sender *sender)
+{
+    sk_receiver *receiver = sender->receiver;
+    if (!receiver->site_token || !sender->asks_meaning || sk_client_now() < sender->absences_at) return;
+    sk_buffer all = {0};
+    if (ask_for_absences(sender, &all)) {
+        uint64_t hash = sk_hash64(0, all.data, all.size);
+        if (all.size && hash != sender->absences_hash) {
+            sk_buffer_set(&receiver->absences, sk_buffer_slice(&all));
+            receiver->claim_at = 0;
+        }
+        sender->absences_hash = hash;
+        sender->absences_at = sk_client_now() + absences_period;
+    }
+    sk_buffer_deinit(&all);
 }
 
 // ---- Batches ----
@@ -304,6 +342,7 @@ static bool step(uplink_sender *sender)
 {
     if (holds(sender)) hold(sender);
     if (sender->code) return false;
+    look_for_absences(sender);
     const sk_resp_value *reply = ask_next(sender);
     if (!reply) return !sender->code;
     if (reply->type == SK_RESP_NULL) {

@@ -11,6 +11,7 @@
 #include "connectors/uplink/receiver.h"
 #include "client/progress.h"
 #include "kit/errors.h"
+#include "wire/codec.h"
 
 enum { LOOK_PAUSE_MS = 250 };
 // A site repeats its claim, and the receiver misses it after three periods (site/series/state/absences.c).
@@ -30,7 +31,7 @@ typedef struct to_redis {
     bool merges;                   // a crdt or causal space has said that the greater value wins there
     enum sk_ingest_form form;      // the fullest that it has not refused on this connection
     bool is_forbidden, has_warned; // it knows TS.INGEST, which this login may not run
-    sk_ns claim_at, idle_at;       // when this site's name is to be claimed again, and when an idle sender may try that
+    sk_ns idle_at;                 // when an idle sender may try its claim again
     bool has_told_of_copies;
     bool knows_words; // it has taken a description, so it would read this site's numbers as words of its own
 } to_redis;
@@ -120,7 +121,7 @@ static bool connect_redis(sk_receiver *receiver)
     if (to->remote.state != SK_REMOTE_CLOSED) return true;
     to->progress = (sk_progress){0};
     to->form = SK_INGEST_COPY;
-    to->claim_at = 0;
+    receiver->claim_at = 0;
     if (sk_remote_open(&to->remote, &receiver->endpoint, sk_client_now() + receiver->timeout))
         return fail(receiver, SK_DELIVERY_UNREACHED, to->remote.problem);
     if (!to->database.size) return true;
@@ -221,24 +222,47 @@ static bool refuses_form(const sk_resp_value *reply)
     return sk_glob_match(sk_slice_text("* to run the *"), reply->text, false);
 }
 
+// A full space may still take samples.
+static bool must_wait(sk_receiver *receiver, const sk_resp_value *reply)
+{
+    const to_redis *to = receiver->state;
+    return !reply || (is_error(receiver, reply) && to->failure == SK_DELIVERY_NOT_NOW &&
+                      !sk_reply_failed_with(reply, SK_ERROR_FULL));
+}
+
+// Those that are refused, as for lack of room, are sent again with the next claim.
+static bool send_absences(sk_receiver *receiver)
+{
+    size_t count = 0;
+    for (sk_reader rest = sk_reader_make(sk_buffer_slice(&receiver->absences)); sk_reader_left(&rest); count++) {
+        sk_uplink_record record = {.key = sk_read_sized(&rest)};
+        request(receiver, "TS.INGEST", &record, (sk_slice[]){sk_read_sized(&rest)}, 1, 0);
+    }
+    bool are_taken = true;
+    while (count--) {
+        const sk_resp_value *reply = next_reply(receiver);
+        if (must_wait(receiver, reply)) return false;
+        are_taken &= reply->count == 1;
+    }
+    if (are_taken) sk_buffer_clear(&receiver->absences);
+    return true;
+}
+
 // False: the name is another site's, or it cannot be told now. A receiver that cannot keep the claim gets the samples.
 static bool claim_name(sk_receiver *receiver)
 {
     to_redis *to = receiver->state;
-    if (!receiver->site_token || sk_client_now() < to->claim_at) return true;
+    if (!receiver->site_token || sk_client_now() < receiver->claim_at) return true;
     sk_buffer key = {0};
     sk_ingest_append_claim_key(&key, receiver->site);
     sk_ingest_write_claim(&receiver->payload, receiver->site, receiver->site_token, receiver->user);
     request_ingest(receiver, &(sk_uplink_record){.key = sk_buffer_slice(&key)});
     sk_buffer_deinit(&key);
     const sk_resp_value *reply = next_reply(receiver);
-    if (!reply) return false;
-    // A full space may still take samples.
-    if (is_error(receiver, reply) && to->failure == SK_DELIVERY_NOT_NOW && !sk_reply_failed_with(reply, SK_ERROR_FULL))
-        return false;
+    if (must_wait(receiver, reply)) return false;
     if (!sk_error_is(sk_resp_item(reply, 3)->text, SK_ERROR_OTHER_SITE)) {
-        to->claim_at = sk_client_now() + claim_period;
-        return true;
+        receiver->claim_at = sk_client_now() + claim_period;
+        return reply->count != 1 || send_absences(receiver);
     }
     to->failure = sk_receiver_say(receiver, SK_DELIVERY_NOT_NOW,
                                   "another site is called %s there: choose another --site, or if this site replaces "
@@ -257,6 +281,30 @@ static void pass_over_copies(sk_receiver *receiver, sk_uplink_record *records, s
         if (!to->has_told_of_copies)
             fprintf(stderr, "skein uplink: %s: with --site, other sites' series are not passed on\n", receiver->name);
         to->has_told_of_copies = true;
+    }
+}
+
+// Whether the key with its prefix begins twice in the same way. The least lengths rule out chance.
+static bool has_gone_round(sk_slice key, size_t prefix_size)
+{
+    enum { REPEATED_MIN = 12 };
+    const uint8_t *again = memmem(key.data + prefix_size, key.size - prefix_size, key.data, prefix_size);
+    if (!again) return false;
+    size_t round = (size_t)(again - key.data), size = round == prefix_size ? 3 * round : 2 * round;
+    if (size < REPEATED_MIN) size = REPEATED_MIN;
+    return key.size >= size && !memcmp(key.data, again, size - round);
+}
+
+// Without --site nothing marks a copy. Two sites that send to each other would add their prefixes in turn, without end.
+static void set_echoes_aside(sk_receiver *receiver, sk_uplink_record *records, size_t count)
+{
+    const to_redis *to = receiver->state;
+    for (sk_uplink_record *one = records; to->prefix.size && one < records + count; one++) {
+        sk_buffer_set(&receiver->plain, to->prefix);
+        sk_buffer_append_slice(&receiver->plain, one->key);
+        if (sk_uplink_record_settled(one) || !has_gone_round(sk_buffer_slice(&receiver->plain), to->prefix.size))
+            continue;
+        one->refusal = "two sites send this series to each other, and count it twice: give both connectors --site";
     }
 }
 
@@ -411,6 +459,7 @@ static bool add_samples(sk_receiver *receiver, sk_uplink_record *records, size_t
 {
     if (!claim_name(receiver)) return false;
     pass_over_copies(receiver, records, count);
+    set_echoes_aside(receiver, records, count);
     size_t series_count = receiver->batch->series_count;
     uint8_t *stages = sk_alloc_zeroed(series_count + count), *is_sent = stages + series_count;
     bool good = describe(receiver, records, count, stages);
@@ -458,7 +507,7 @@ static enum sk_delivery probe_redis(sk_receiver *receiver)
 static void idle_redis(sk_receiver *receiver)
 {
     to_redis *to = receiver->state;
-    if (!receiver->site_token || sk_client_now() < to->claim_at || sk_client_now() < to->idle_at) return;
+    if (!receiver->site_token || sk_client_now() < receiver->claim_at || sk_client_now() < to->idle_at) return;
     to->bytes = 0;
     if (connect_redis(receiver) && claim_name(receiver)) return;
     disconnect_redis(receiver);

@@ -146,6 +146,18 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms)
 
 // ---- The records ----
 
+sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id)
+{
+    const sk_tree *rows = sk_series_table(keyspace);
+    uint8_t first[2 + ID_SIZE_MAX] = {SK_SERIES_ROW_ABSENCES};
+    if (!rows->count || id.size > ID_SIZE_MAX) return (sk_slice){0};
+    *sk_slice_put(first + 1, id) = 1; // No id has a zero byte, and the rows of sites begin with one.
+    sk_slice name;
+    bool found = sk_tree_at(rows, sk_tree_rank(rows, sk_slice_make(first, 2 + id.size)), &name, &(sk_value){0});
+    return found && name.data[0] == SK_SERIES_ROW_ABSENCES ? sk_slice_make(name.data + 1, name.size - 1)
+                                                           : (sk_slice){0};
+}
+
 sk_absence_records sk_absence_records_of(const sk_keyspace *site, const sk_keyspace *own, int64_t now_ms)
 {
     sk_absence_records records = {.now_ms = now_ms};

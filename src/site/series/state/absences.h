@@ -32,6 +32,8 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 
 // ---- Reading ----
 
+sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // the next that has a row; empty: none
+
 // Borrowed until a space is written. Zeroed, they have no absences.
 typedef struct sk_absence_records {
     sk_tree rows, devices, time, rules;

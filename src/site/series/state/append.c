@@ -74,7 +74,7 @@ static void mark_copy(sk_batch_head *head, sk_buffer *room)
     if (!sk_labels_get(head->labels, sk_slice_text("site"), &(sk_slice){0}) || sk_labels_are_of_copy(head->labels))
         return;
     sk_buffer_set(room, head->labels);
-    sk_labels_add(room, sk_slice_text(SK_COPY_LABEL), sk_slice_text("yes"));
+    sk_labels_add(room, sk_slice_text(SK_COPY_LABEL), sk_slice_text(SK_COPY_MARK));
     if (!sk_labels_check(sk_buffer_slice(room))) head->labels = sk_buffer_slice(room);
 }
 

@@ -4,13 +4,12 @@
 //
 // The label is not `device`, so that a filter or a rule that names a device finds only what the device has measured.
 // An uplink sends that series like any other, so a copy (origin.h) has the presence that has come from its own site.
+// Its sender adds the other absences to it (site/uplinks/state/absent.h).
 #ifndef SK_SITE_SERIES_STATE_PRESENCE_H
 #define SK_SITE_SERIES_STATE_PRESENCE_H
 
 #include "site/series/format/origin.h"
 #include "site/series/state/series.h"
-
-#define SK_PRESENCE_METRIC "skein_presence"
 
 void sk_presence_append_key(sk_buffer *key, sk_slice device);
 // The presence of the device that the label `device` among `labels` names. False: it has none.

@@ -11,6 +11,7 @@
 #include "site/series/format/labels.h"
 #include "redis/table.h"
 #include "site/series/state/stored_selector.h"
+#include "site/uplinks/state/absent.h"
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/maker.h"
 #include "site/uplinks/state/members.h"
@@ -203,6 +204,11 @@ typedef struct held_batch {
     cursor_head head;
 } held_batch;
 
+static bool asks_for_absences(const sk_command_call *call)
+{
+    return call->argc == 5 && sk_call_is(call, 3, "absences");
+}
+
 static bool parse_next(sk_command_call *call, int64_t *count, held_batch *held)
 {
     // Within an entry the reply must be what an older replica gives.
@@ -211,7 +217,8 @@ static bool parse_next(sk_command_call *call, int64_t *count, held_batch *held)
         int64_t block_ms;
         if (sk_call_option(call, at, "count", 1)) {
             if (!sk_call_at_least(call, at + 1, 1, "ERR COUNT must be positive", count)) return false;
-        } else if (sk_call_option(call, at, "with", 1) && sk_call_is(call, at + 1, "descriptions")) {
+        } else if (asks_for_absences(call) ||
+                   (sk_call_option(call, at, "with", 1) && sk_call_is(call, at + 1, "descriptions"))) {
             if (is_level_5) return sk_call_fail(call, SK_ERR_SYNTAX);
         } else if (sk_call_option(call, at, "after", 1) && !is_level_5) {
             held->cursor = held->marks = call->argv[at + 1];
@@ -271,6 +278,10 @@ void sk_run_uplink_next(sk_command_call *call)
     held_batch held = {0};
     if (!parse_next(call, &wanted, &held) || !find(call, &uplink) || !sk_uplink_maker_may(call, &uplink)) return;
     uint64_t since_ms = uplink.age_max_ms && uplink.age_max_ms < now_ms(call) ? now_ms(call) - uplink.age_max_ms : 0;
+    if (asks_for_absences(call)) {
+        sk_uplink_reply_absences(call, &uplink, since_ms, call->argv[4]);
+        return;
+    }
     size_t begin = reply->out->size;
     sk_buffer rest = {0}, cursor = {0};
     sk_reply_map(reply, 6);

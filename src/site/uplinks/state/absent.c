@@ -1,0 +1,118 @@
+#include "site/uplinks/state/absent.h"
+
+#include "base/assert.h"
+#include "base/numbers.h"
+#include "redis/arguments.h"
+#include "redis/keyspace/site_time.h"
+#include "site/registry/state/table.h"
+#include "site/series/format/description.h"
+#include "site/series/state/absences.h"
+#include "site/series/state/index.h"
+#include "site/series/state/presence.h"
+#include "site/uplinks/state/members.h"
+
+// A sender asks every minute, so older absences have gone out before its last ACK. The rest is for a guessed time.
+enum { OVERLAP_MS = 60 * 60 * 1000 };
+enum { DEVICES_MAX = 128 }; // that one call looks at
+
+typedef struct absence_walk {
+    sk_command_call *call;
+    const sk_uplink *uplink;
+    sk_absence_records records;
+    int64_t since_ms;
+    size_t count; // of devices in the reply
+} absence_walk;
+
+static bool sends_held_value(const absence_walk *walk, sk_slice id)
+{
+    const sk_keyspace *keyspace = walk->call->keyspace;
+    sk_series_store store = sk_series_store_of(keyspace);
+    sk_filter filter = {1, {{.name = sk_slice_text("device"), .values = id}}};
+    sk_series_search search;
+    for (sk_series_search_begin(&search, &store, &filter, NULL); sk_series_search_next(&search);) {
+        if (!search.matches || sk_labels_are_of_copy(search.series.labels)) continue;
+        sk_description description = sk_description_of(search.series.description);
+        if (sk_description_hold_ms(&description) == SK_HOLD_CHANGE &&
+            sk_uplink_selects(keyspace, walk->uplink, search.key, &search.series))
+            return true;
+    }
+    return false;
+}
+
+// Of the earliest absence that lasts. INT64_MAX: there is none.
+static int64_t beginning_of(const sk_reception *reception)
+{
+    int64_t from = INT64_MAX;
+    for (size_t kind = SK_ABSENCE_LEFT; kind < SK_ABSENCE_KINDS; kind++) {
+        if (reception->since[kind] != INT64_MIN && reception->since[kind] < from) from = reception->since[kind];
+    }
+    return from;
+}
+
+// Absences that touch become one. Returns how many times it has replied.
+static size_t reply_times(const absence_walk *walk, sk_slice id)
+{
+    sk_buffer labels = {0};
+    sk_labels_add(&labels, sk_slice_text("device"), id);
+    sk_series_absences absences;
+    sk_series_absences_init(&absences, &walk->records, (sk_slice){0}, &(sk_series){.labels = sk_buffer_slice(&labels)},
+                            SK_HOLD_CHANGE);
+    size_t count = 0;
+    for (int64_t time = walk->since_ms; time <= walk->records.now_ms;) {
+        sk_reception reception = sk_series_reception(&absences, time);
+        int64_t from = beginning_of(&reception);
+        bool is_absent = from != INT64_MAX;
+        if (is_absent != count % 2) sk_reply_integer(&walk->call->reply, count++ ? time : from);
+        SK_ASSERT(reception.end > time);
+        time = reception.end;
+    }
+    sk_buffer_deinit(&labels);
+    return count;
+}
+
+static void reply_device(absence_walk *walk, sk_slice id)
+{
+    sk_reply *reply = &walk->call->reply;
+    size_t begin = reply->out->size;
+    sk_buffer key = {0};
+    sk_presence_append_key(&key, id);
+    sk_reply_array(reply, 3);
+    sk_reply_bulk(reply, sk_buffer_slice(&key));
+    sk_reply_bulk(reply, id);
+    sk_buffer_deinit(&key);
+    size_t times = reply->out->size, count = reply_times(walk, id);
+    if (count && sends_held_value(walk, id)) {
+        sk_reply_insert_head(reply, times, sk_reply_array, count);
+        walk->count++;
+    } else {
+        reply->out->size = begin;
+    }
+}
+
+// Empty behind the last. A removed device has only its absences.
+static sk_slice device_after(const sk_keyspace *site, sk_slice id)
+{
+    sk_slice known = {0}, away = sk_absence_device_after(site, id);
+    if (!sk_device_row_after(site, SK_DEVICE_KEY(RECORD, id), &known, NULL)) return away;
+    return away.size && sk_slice_compare(away, known) < 0 ? away : known;
+}
+
+void sk_uplink_reply_absences(sk_command_call *call, const sk_uplink *uplink, uint64_t since_ms, sk_slice after)
+{
+    sk_machine *home = uplink->maker ? NULL : call->context->site;
+    const sk_keyspace *site = home ? sk_keyspace_of(home) : call->keyspace;
+    int64_t now_ms = sk_call_wall_ms(call);
+    uint64_t told_ms = sk_minus(sk_min(uplink->acknowledged_ms, (uint64_t)now_ms), OVERLAP_MS);
+    if (since_ms < told_ms) since_ms = told_ms;
+    absence_walk walk = {call, uplink, sk_absence_records_of(site, NULL, now_ms), (int64_t)since_ms, 0};
+    // While readings may still move, the end of the power cut may too.
+    sk_outage outage = sk_outage_latest(call->keyspace);
+    bool tells = uplink->kind == SK_UPLINK_SERIES && sk_uplink_may_know_devices(uplink) &&
+                 !sk_outage_may_move_readings(&outage, call->context->clock_ms);
+    sk_slice id = tells ? after : (sk_slice){0};
+    sk_reply_array(&call->reply, 2);
+    size_t begin = call->reply.out->size;
+    for (size_t i = 0; tells && i < DEVICES_MAX && (id = device_after(site, id)).size; i++) reply_device(&walk, id);
+    sk_reply_insert_head(&call->reply, begin, sk_reply_array, walk.count);
+    sk_reply_bulk(&call->reply, id);
+}
