@@ -28,6 +28,13 @@ def keeps_exit_codes(site):
     site.type(1, "skein call ACL SETUSER admin +@all")
 
 
+def joins_before_it_says_so(site, flags):
+    """A lost terminal ends the run at its next line. The node must have its last settings, such as the plain port, by then."""
+    site.type(2, """printf '#!/bin/sh\\nskein-setup "$@" && echo did $2\\n' >units; chmod +x units""")
+    said = site.type(2, f"skein setup 10.0.0.2 --units ./units {flags}")
+    check(0 <= said.find("did reload") < said.find("Dashboard:"), said)
+
+
 def main():
     enter_namespace()
     with Namespaces() as site:
@@ -38,7 +45,7 @@ def main():
         said = site.type(1, "skein setup 10.0.0.1 --nodes 2 --virtual-ip 10.0.0.5 && skein status")
         check("nowhere" not in said, f"the virtual IP is not up when the set-up ends: {said}")
         keeps_exit_codes(site)
-        site.type(2, re.search("skein-setup ITS-ADDRESS .*", said)[0].replace("ITS-ADDRESS", "10.0.0.2"))
+        joins_before_it_says_so(site, re.search("skein-setup ITS-ADDRESS (.*)", said)[1])
         wait_for("both vote", lambda: site.attempt(1, "skein member list").stdout.count("voter") == 2, 60, 0.2)
         site.type(1, "skein put valve open; echo node = 1 >>/etc/skein/skein.conf")
         site.switch_off(2)

@@ -212,7 +212,6 @@ static const char *not_moved(sk_setup_job *job)
 
 static void await_move(sk_setup_job *job)
 {
-    sk_setup_units_must(job, "reload");
     sk_ns deadline = sk_setup_deadline(MOVE_S);
     const char *missing;
     do {
@@ -258,6 +257,7 @@ void sk_setup_finish(sk_setup_job *job)
         sk_setup_save_settings(job);
         if (!strcmp(task, "restore") || !strcmp(task, "recover")) sk_setup_end_lost_agents(job);
         sk_setup_note(job, "unfinished", NULL);
+        sk_setup_units_must(job, "reload"); // at once, since a lost terminal ends this at its next line of output
         if (asked->moved) await_move(job);
         change_site(job);
         if (!sk_setup_has_role(job, "self", "witness")) show_site(job, task);
