@@ -1,6 +1,7 @@
 #include "node/members/handshake.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 void sk_handshake_hello(const sk_members *members, uint64_t founding, sk_hello *out)
 {
@@ -99,4 +100,11 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
         return SK_EPROTOCOL;
     }
     return 0;
+}
+
+sk_node_id sk_handshake_outdated_node(const sk_peer *peer)
+{
+    const char *name = peer && !peer->linked ? strstr(peer->why, "node ") : NULL;
+    if (!name || !strstr(name, " runs on an outdated copy of its disk")) return 0;
+    return (sk_node_id)strtoul(name + strlen("node "), NULL, 10);
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include "base/calendar.h"
 #include "node/cluster/voters.h"
+#include "node/members/handshake.h"
 #include "node/members/wall.h"
 #include "redis/keyspace/site_time.h"
 #include "server/report/outage.h"
@@ -131,6 +132,12 @@ static const char *remedy_for_absence(const judgement *self, sk_node_id id)
     const sk_members *members = &self->node->members;
     const sk_member_record *member = sk_member_table_find(&members->table, id);
     if (self->node->troubles.address_lost || sk_members_is_retired(members)) return ""; // which have their own
+    sk_node_id image = sk_handshake_outdated_node(sk_members_peer(&self->node->members, id));
+    if (!sk_members_reach_majority(members) && image)
+        return PRINT(". Node %u runs on an old image of its card. Switch it off, and if no other machine returns, run "
+                     "on node %u: "
+                     "sudo skein-setup --recover",
+                     image, image == id ? self->node->env.identity.node : id);
     if (!sk_members_reach_majority(members))
         return ". If most machines are dead for good, run on one that lives: sudo skein-setup --recover";
     // The witness makes a majority, but elects nobody, so no member can be replaced.

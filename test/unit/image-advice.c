@@ -1,0 +1,44 @@
+// Of two machines, one is refused as an old image. A recovery on that one would lose all that came after it.
+#include "server/report/promises.h"
+#include "test/support/group.h"
+
+static bool advises(sk_node *node, const char *text)
+{
+    sk_promises list;
+    sk_promises_judge(node, 0, &list);
+    bool found = false;
+    for (size_t i = 0; i < list.rows.count; i++) found |= strstr(sk_promises_at(&list, i)->text, text) != NULL;
+    sk_promises_deinit(&list);
+    return found;
+}
+
+static void both_advise_to_recover_on_the_sound_one(void **state)
+{
+    group g;
+    char why[160], heard[200];
+    sk_hello old;
+    group_prepare(&g, 2);
+    group_open(&g);
+    sk_node_hello(g.nodes[1].w.node, &old);
+    group_stop(&g, 1);
+    group_start(&g, 1);
+    group_unlink(&g, 1, 2);
+    group_run(&g, 20 * SK_S);
+    assert_true(advises(g.nodes[1].w.node, "run on one that lives"));
+
+    assert_int_equal(sk_node_peer_judge(g.nodes[2].w.node, &old, why, sizeof why), SK_EPROTOCOL);
+    (void)snprintf(heard, sizeof heard, "it refuses us: %s", why);
+    sk_node_peer_absent(g.nodes[2].w.node, 1, why);
+    sk_node_peer_absent(g.nodes[1].w.node, 2, heard);
+    for (sk_node_id id = 1; id <= 2; id++) {
+        assert_true(advises(g.nodes[id].w.node, "Node 1 runs on an old image"));
+        assert_true(advises(g.nodes[id].w.node, "run on node 2: sudo skein-setup --recover"));
+    }
+    group_close(&g);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(both_advise_to_recover_on_the_sound_one)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
