@@ -188,7 +188,7 @@ static bool take_recovery_word(sk_options *options, int argc, char *const *argv,
     else if (restore && is(word, "--succeed", NULL)) options->succeed = true;
     else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--rehearse", NULL)) options->rehearse = true;
     else if (restore && is(word, "--if-gone", NULL)) options->if_gone = true;
-    else if (restore && is(word, "--served", NULL)) options->served = true;
+    else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--served", NULL)) options->served = true;
     else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--force", NULL)) options->force = true;
     else if ((restore || options->verb == SK_VERB_RECOVER) && is(word, "--for-setup", NULL)) options->for_setup = true;
     else return false;

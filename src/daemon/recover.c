@@ -16,6 +16,7 @@
 #include "client/remote.h"
 #include "client/text_file.h"
 #include "daemon/directory.h"
+#include "daemon/ended_logins.h"
 #include "daemon/found.h"
 #include "daemon/identity_copy.h"
 #include "daemon/node_config.h"
@@ -52,13 +53,10 @@ typedef struct recovery {
     char old_files[48];  // where they go, in the directory
     char own_backup[64]; // a recovery's, in the directory; empty for a restore
     bool keeps_authority;
-    uint64_t untold_alarms; // that hold in a backup from below level 6
-    sk_buffer text;         // for standard output
-    struct {
-        bool are_known;
-        uint64_t time_ms;
-        sk_buffer set, report;
-    } endings; // the logins that have ended since the backup
+    uint64_t untold_alarms;      // that hold in a backup from below level 6
+    sk_buffer text;              // for standard output
+    sk_buffer backup_connectors; // of a recovery
+    sk_ended_logins endings;
 } recovery;
 
 #define FAIL(status, format, ...) (fprintf(stderr, "skeind: " format "\n", __VA_ARGS__), (status))
@@ -113,6 +111,7 @@ static int end(recovery *job, int status)
     if (job->options->for_setup) print_facts(job);
     if (job->text.size) fwrite(job->text.data, 1, job->text.size, stdout);
     sk_buffer_deinit(&job->text);
+    sk_buffer_deinit(&job->backup_connectors);
     sk_buffer_deinit(&job->endings.set);
     sk_buffer_deinit(&job->endings.report);
     if (job->restore.file) close(job->file.descriptor);
@@ -268,7 +267,7 @@ static int open_backup(recovery *job, const char *path)
 static int check_backup(recovery *job, const char *path)
 {
     sk_restore *restore = &job->restore;
-    int status = job->options->served ? open_served(job, path) : open_backup(job, path);
+    int status = job->options->served && !*job->own_backup ? open_served(job, path) : open_backup(job, path);
     if (status) return status;
     sk_buffer table = {0};
     restore->report = &table;
@@ -528,6 +527,21 @@ static int back_up_directory(recovery *job, const char *path)
     return status;
 }
 
+static int recover_cluster(recovery *job, const char *path)
+{
+    if (job->options->served) sk_ended_logins_ask(&job->endings, STDIN_FILENO, &job->restore);
+    int status = found_cluster(job, path, "recover");
+    if (status || job->options->rehearse) return status;
+    if (job->endings.report.size)
+        sk_buffer_append_text(&job->text, "These logins have ended while this machine was away, and stay ended:\n");
+    sk_buffer_append_slice(&job->text, sk_buffer_slice(&job->endings.report));
+    if (!job->endings.are_known)
+        sk_buffer_append_text(
+            &job->text, "No list of ended logins was read beside the backups. If this machine has been off, users\n"
+                        "and devices that were removed meanwhile are valid again: see skein user list.\n");
+    return 0;
+}
+
 int sk_run_recover(const sk_options *options, sk_log_sink *log)
 {
     const char *dir = options->settings.dir;
@@ -536,6 +550,7 @@ int sk_run_recover(const sk_options *options, sk_log_sink *log)
     begin(&job, options, log);
     snprintf(job.own_backup, sizeof job.own_backup, "%s.backup", job.old_files);
     job.restore.is_same_machine = true;
+    job.restore.backup_connectors = &job.backup_connectors;
     int status = open_directory(&job);
     bool resumes = !status && sk_restore_is_unfinished(&job.disk.disk);
     if (resumes && !read_marker(&job))
@@ -546,7 +561,7 @@ int sk_run_recover(const sk_options *options, sk_log_sink *log)
     snprintf(path, sizeof path, "%s/%s", dir, job.own_backup);
     if (!status && !resumes) status = back_up_directory(&job, path);
     if (!status) status = check_backup(&job, path);
-    if (!status && options->force) return end(&job, found_cluster(&job, path, "recover"));
+    if (!status && options->force) return end(&job, recover_cluster(&job, path));
     if (!resumes) (void)unlink(path); // else it is the only whole copy
     if (!status)
         sk_buffer_append_text(

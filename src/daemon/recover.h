@@ -7,6 +7,8 @@
 // With --for-setup, the output begins with `key = value` lines and an empty one, and lacks the advice on steps that
 // skein setup takes itself. A recovery then renames `restoring` to `recovered`, which the set-up removes (setup.h).
 //
+// With --served, a recovery asks on standard input which logins have ended (ended_logins.h).
+//
 // The backup of a recovery has stubs in place of history, whose files stay where they are. So it needs no room for a
 // second copy, and works although some of them are lost.
 #ifndef SK_DAEMON_RECOVER_H

@@ -1,5 +1,5 @@
 # all: many slow key derivations
-"""A restore keeps ended what has ended since its backup, and nothing else."""
+"""A restore keeps ended what has ended since its backup, and nothing else. So does the recovery of a machine that was away."""
 import glob
 import json
 import os
@@ -49,11 +49,35 @@ def main():
         site.skein("connector", "add", "nightly", "backup", "--to", vault, *passphrase)
         saved(site, "nightly", 1)
         site.skein("user", "password", "kept", "--password-file", site.write("same", passwords["kept"]))
+        site.kill(1)
+        shutil.copytree(site.path(1), site.path("drawer"))
+        site.boot(1)
+        site.call(1, "DBSIZE")
         end_logins(site, vault)
         site.kill(1)
-        skein("recover", "--dir", site.path(1), "--force")
+        said = skein("recover", "--dir", site.path(1), "--force")
+        check("ended" not in said, said)
         site.start(1)
         expect(site.call(1, "NODE", "MACHINE"), machine)
+
+        def recover(*flags):
+            site.end(1)
+            shutil.rmtree(site.path(1))
+            shutil.copytree(site.path("drawer"), site.path(1))
+            said = skein("recover", "--dir", site.path(1), "--force", *flags)
+            site.start(1)
+            site.call(1, "DBSIZE")
+            return said
+
+        said = recover()
+        check("user removed: removed" in said and "valid again" not in said, said)
+        expect(admitted(port, passwords), {"kept", "undone", "freezer"})
+        check("valid again" in recover("--revive-logins"), "it does not warn")
+        expect(admitted(port, passwords), set(passwords))
+        os.rename(vault, vault + ".away")
+        said = recover()
+        check("valid again" in said, said)
+        os.rename(vault + ".away", vault)
 
         def restore(*flags):
             site.end(1)

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/words.h"
+#include "cli/cluster/recover.h"
 #include "cli/cluster/restore.h"
 #include "kit/backup.h"
 #include "kit/consent.h"
@@ -82,12 +83,18 @@ static int run_backup(const sk_arguments *arguments)
     return code ? code : node.code;
 }
 
+static bool wants_endings(const sk_arguments *arguments)
+{
+    return sk_cli_value(arguments, "--force") && !sk_cli_value(arguments, "--rehearse") &&
+           !sk_cli_value(arguments, "--revive-logins");
+}
+
 static int run_in_skeind(const sk_arguments *arguments)
 {
     const sk_verb *verb = arguments->verb;
     bool restore = verb == &sk_verb_restore;
     if (arguments->count != restore ||
-        !(sk_cli_value(arguments, "--dir") || (restore && sk_cli_value(arguments, "--check"))))
+        !(sk_cli_value(arguments, "--dir") || sk_cli_value(arguments, restore ? "--check" : "--config")))
         return sk_cli_usage(verb, "this is wanted: %s", verb->usage);
     char skeind[PATH_MAX];
     const char *argv[4 + 2 * SK_FLAGS_MAX] = {skeind, verb->name}, **at = argv + 2;
@@ -99,6 +106,7 @@ static int run_in_skeind(const sk_arguments *arguments)
     }
     if (!sk_find_program("skeind", skeind, sizeof skeind)) {
         if (restore && sk_restore_needs_store(arguments)) return sk_restore_from_store(arguments, argv);
+        if (!restore && wants_endings(arguments) && sk_recover_serve_endings()) *at = "--served";
         execv(skeind, (char **)(uintptr_t)argv);
     }
     fprintf(stderr, "skein %s: needs skeind, beside this program or in PATH\n", verb->name);
@@ -158,6 +166,10 @@ static const sk_flag recover_flags[] = {
     {"--dir", NULL, "DIR", "the data directory of a stopped node"},
     {"--force", NULL, NULL, "do it; without this it only shows what the node has"},
     {"--rehearse", NULL, NULL, "make an unrelated cluster without connectors, to read a retired node's data"},
+    {"--revive-logins", NULL, NULL, "do not ask the backups' places which logins have ended while it was away"},
+    {"--config", NULL, "FILE", "the node's settings, which may name DIR"},
+    {"--log-level", NULL, "LEVEL", "as for skeind"},
+    {"--for-setup", NULL, NULL, "for skein setup: print the facts that it reads, and no advice on the next steps"},
 };
 
 const sk_verb sk_verb_recover = {

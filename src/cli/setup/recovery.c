@@ -148,9 +148,8 @@ void sk_setup_recover(sk_setup_job *job)
             job->address);
     sk_setup_say(job, "The site will go on with this machine's data. Writes that only the others had are lost, and "
                       "none of them can come back as it is.");
-    sk_setup_say(job,
-                 "IF THIS MACHINE HAS BEEN OFF, all changes of that time are undone, and removed users and devices "
-                 "can log in again. A newer backup is then the better choice: --restore with --anew.");
+    sk_setup_say(job, "IF THIS MACHINE HAS BEEN OFF, all changes of that time are undone. A newer backup is then the "
+                      "better choice: --restore with --anew.");
     sk_setup_say(job, "From here, a broken cable looks the same. SWITCH THE OTHERS OFF FIRST: if they still run, there "
                       "will be two sites.");
     sk_setup_say(job, "If several machines live, do this only on the one that sudo skein status shows furthest ahead.");
@@ -164,8 +163,9 @@ void sk_setup_resume_recovery(sk_setup_job *job)
     // A lost terminal must not leave the site without a running node.
     sighandler_t on_hangup = signal(SIGHUP, SIG_IGN), on_interrupt = signal(SIGINT, SIG_IGN);
     sk_setup_units_must(job, "stop");
-    sk_word_list words = sk_setup_words(job, SK_WORDS(job->skeind, "recover", "--config", SK_SETUP_CONFIG,
-                                                      "--log-level", "error", "--force", "--for-setup"));
+    sk_word_list words = sk_setup_words(job, SK_WORDS(job->skein, "recover", "--config", SK_SETUP_CONFIG, "--log-level",
+                                                      "error", "--force", "--for-setup"));
+    if (job->asked.revive_logins) sk_words_add(&words, "--revive-logins");
     sk_setup_result result = {.output = ""};
     if (sk_setup_has(job, "restoring") || !sk_setup_has(job, "recovered"))
         result = sk_setup_run(job, SK_SETUP_AS_NODE | SK_SETUP_TAKE_OUTPUT, words);

@@ -100,7 +100,8 @@ static const char *check_usage(const sk_setup_request *asked)
     if (!asked->join && (asked->witness || asked->place)) return "--witness and --place need --join";
     if (asked->force && !asked->recover) return "--force needs --recover";
     if (asked->anew && !asked->join && !asked->backup) return "--anew needs --join or --restore";
-    if (asked->revive_logins && !asked->backup) return "--revive-logins needs --restore";
+    if (asked->revive_logins && !asked->backup && !asked->recover)
+        return "--revive-logins needs --restore or --recover";
     if (asked->succeed && (!asked->backup || asked->rehearse)) return "--succeed needs --restore, without --rehearse";
     if (asked->rehearse && !asked->backup) return "--rehearse needs --restore";
     if (asked->rehearse && (asked->virtual_ip || asked->anew))

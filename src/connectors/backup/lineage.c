@@ -118,7 +118,7 @@ bool sk_backup_lineage_judge(sk_backup_lineage *lineage, sk_store *store, sk_sli
         good =
             sk_store_fail(store, false,
                           "the backups are newer than this site, so it neither saves nor deletes there. Restore %s, or "
-                          "go on with this older data and its old logins: skein connector set %s --to ANOTHER-PLACE",
+                          "go on with this older data: skein connector set %s --to ANOTHER-PLACE",
                           newer->name, store->connector->name);
     sk_ring_deinit(&tips);
     return good;

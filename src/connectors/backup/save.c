@@ -137,6 +137,21 @@ static bool read_newest(sk_saver *saver)
     return true;
 }
 
+void sk_saver_name_archive(sk_saver *saver, uint32_t epoch)
+{
+    sk_archive *archive = &saver->archive;
+    const sk_connector *connector = archive->store->connector;
+    (void)snprintf(archive->prefix, sizeof archive->prefix, "%.63s-%.8s-e%" PRIu32 "-", connector->name,
+                   connector->cluster_id, epoch % (SK_BACKUP_EPOCH_MAX + 1));
+}
+
+void sk_saver_derive_key(sk_saver *saver)
+{
+    if (saver->passphrase.size)
+        saver->archive.key = sk_backup_keys_derive(sk_buffer_slice(&saver->passphrase), saver->archive.salt).data;
+    sk_buffer_deinit(&saver->passphrase);
+}
+
 // The store is asked before the node, so that the node knows of every backup that a sound site has put there (L1).
 bool sk_saver_list(sk_saver *saver)
 {
@@ -146,8 +161,7 @@ bool sk_saver_list(sk_saver *saver)
     bool good = sk_store_list(store, store->connector->name, &lines) &&
                 sk_backup_lineage_judge(&saver->lineage, store, sk_buffer_slice(&lines));
     if (good && saver->lineage.epoch) {
-        (void)snprintf(archive->prefix, sizeof archive->prefix, "%.63s-%.8s-e%" PRIu32 "-", store->connector->name,
-                       store->connector->cluster_id, saver->lineage.epoch % (SK_BACKUP_EPOCH_MAX + 1));
+        sk_saver_name_archive(saver, saver->lineage.epoch);
         sk_archive_take_list(&saver->level5, sk_buffer_slice(&lines));
     }
     if (good) sk_archive_take_list(archive, sk_buffer_slice(&lines));
@@ -161,9 +175,7 @@ bool sk_saver_look(sk_saver *saver)
     if (!sk_saver_list(saver)) return false;
     saver->is_whole = archive->count;
     if (!saver->is_incremental) return true;
-    if (saver->passphrase.size)
-        archive->key = sk_backup_keys_derive(sk_buffer_slice(&saver->passphrase), archive->salt).data;
-    sk_buffer_deinit(&saver->passphrase);
+    sk_saver_derive_key(saver);
     sk_free(saver->newest.packs.list);
     saver->newest = (sk_manifest_head){0};
     if ((archive->count && !read_newest(saver)) || !ask_for_authority(saver)) return false;

@@ -29,6 +29,9 @@ typedef struct sk_saver {
 bool sk_saver_check(sk_saver *saver, sk_connector *connector);
 bool sk_saver_prepare(sk_saver *saver, sk_connector *connector, sk_server *admin);
 void sk_saver_deinit(sk_saver *saver);
+// A look does both. They are for an incremental saver, and give its archive its prefix of level 6 and its key.
+void sk_saver_name_archive(sk_saver *saver, uint32_t epoch);
+void sk_saver_derive_key(sk_saver *saver);
 
 // After a failure of these, see the store's `why`.
 bool sk_saver_list(sk_saver *saver); // lists the archives, and fails if the site is behind them

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include "node/backup/restored_history.h"
 #include "node/catalogue/catalogue_machine.h"
+#include "node/catalogue/connectors.h"
 #include "node/engine/snapshot_job.h"
 #include "node/users/users.h"
 #include "redis/keyspace/feed.h"
@@ -88,6 +89,7 @@ static int read_cluster(restore_job *job)
         return SK_ECORRUPT;
     order->old_members = members;
     order->level = job->catalogue.level;
+    order->epoch = job->catalogue.past.ancestry.successions + 1;
     memcpy(order->old_cluster.bytes, cluster.data, cluster.size);
     job->identity =
         (sk_identity){.cluster = order->cluster, .node = order->node, .mark = order->mark, .founder_count = 1};
@@ -131,6 +133,15 @@ static void amend_users(restore_job *job, sk_machine *system)
         sk_catalogue_machine_put(system, sk_slice_text(SK_USERS_KEY), job->users);
     }
     sk_user_table_deinit(&table);
+}
+
+static void list_backup_connectors(const sk_machine *system, sk_buffer *out)
+{
+    sk_slice all[SK_CONNECTORS_MAX];
+    sk_buffer_clear(out);
+    for (size_t i = 0, count = sk_connectors_get(sk_catalogue_machine_keyspace(system), all); i < count; i++) {
+        if (sk_slice_equal(sk_connectors_field(all[i], "kind"), sk_slice_text("backup"))) sk_write_sized(out, all[i]);
+    }
 }
 
 // ---- A space ----
@@ -266,6 +277,7 @@ static int restore_space(restore_job *job, restored_space *space)
     error = load_image(job, space);
     if (!error && system) sk_catalogue_machine_set(machine, &job->catalogue);
     if (!error && system && order->is_rehearsal) sk_catalogue_machine_remove_connectors(machine);
+    if (!error && system && order->backup_connectors) list_backup_connectors(machine, order->backup_connectors);
     if (!error && system && order->passes_over) sk_catalogue_machine_forget_backups(machine);
     if (!error && system && order->amend_users) amend_users(job, machine);
     if (!error && !system && order->amend) order->amend(order, machine);

@@ -31,7 +31,8 @@ typedef struct sk_restore {
     void (*amend)(struct sk_restore *restore, sk_machine *machine);
     // May change the users of a backup of that level, and says whether it has. May be NULL.
     bool (*amend_users)(struct sk_restore *restore, sk_user_table *users, unsigned level);
-    bool is_same_machine; // as the one that had the backup's node, so its saved login goes on
+    sk_buffer *backup_connectors; // gets their definitions, each sized; may be NULL
+    bool is_same_machine;         // as the one that had the backup's node, so its saved login goes on
 
     // What the backup says of itself.
     sk_cluster_id old_cluster;
@@ -39,6 +40,7 @@ typedef struct sk_restore {
     uint32_t node;
     uint64_t taken_ms;
     unsigned level;
+    uint32_t epoch;
     sk_site_fork fork;
     bool has_succeeded;
     bool has_stubs; // skein recover made it, and its history is in the files of that directory

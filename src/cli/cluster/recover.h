@@ -1,0 +1,12 @@
+// A machine that has been off does not know which logins have ended meanwhile, but the lists beside the site's backups do
+// (connectors/backup/endings.h). Only skeind can read the directory, and only skein can reach a store. So skein leaves a
+// child behind, which answers one question of `skeind recover --served` (daemon/ended_logins.h).
+#ifndef SK_CLI_CLUSTER_RECOVER_H
+#define SK_CLI_CLUSTER_RECOVER_H
+
+#include <stdbool.h>
+
+// Starts that child, and makes its socket this process's standard input. False: see errno.
+bool sk_recover_serve_endings(void);
+
+#endif

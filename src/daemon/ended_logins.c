@@ -1,0 +1,35 @@
+#include "daemon/ended_logins.h"
+
+#include <sys/socket.h>
+#include <sys/time.h>
+
+#include "base/words.h"
+#include "client/socket_message.h"
+#include "wire/codec.h"
+
+enum { PATIENCE_S = 60 }; // A store that hangs must not keep the site down.
+
+void sk_ended_logins_ask(sk_ended_logins *logins, int socket, const sk_restore *restore)
+{
+    sk_buffer cluster = {0}, question = {0}, answer = {0};
+    sk_text_append_hex(&cluster, restore->old_cluster.bytes, SK_CLUSTER_ID_SIZE);
+    sk_write_sized(&question, sk_buffer_slice(&cluster));
+    sk_write_u32(&question, restore->epoch);
+    sk_buffer_append_slice(&question, sk_buffer_slice(restore->backup_connectors));
+    struct timeval patience = {.tv_sec = PATIENCE_S};
+    bool has_answer = !setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) &&
+                      sk_socket_message_send(socket, sk_buffer_slice(&question)) &&
+                      sk_socket_message_receive(socket, &answer);
+    sk_reader fields = sk_reader_make(sk_buffer_slice(&answer));
+    bool are_known = sk_read_u8(&fields);
+    uint64_t time_ms = sk_read_u64(&fields);
+    sk_slice set = sk_read_sized(&fields);
+    if (has_answer && !fields.bad) {
+        logins->are_known = are_known;
+        logins->time_ms = time_ms;
+        sk_buffer_set(&logins->set, set);
+    }
+    sk_buffer_deinit(&cluster);
+    sk_buffer_deinit(&question);
+    sk_buffer_deinit(&answer);
+}

@@ -1,0 +1,19 @@
+// The logins that have ended since the state that is being restored or recovered. They stay ended.
+#ifndef SK_DAEMON_ENDED_LOGINS_H
+#define SK_DAEMON_ENDED_LOGINS_H
+
+#include "node/backup/restore.h"
+
+typedef struct sk_ended_logins {
+    bool are_known;   // all of them
+    uint64_t time_ms; // by which they had ended; 0: no list was found
+    sk_buffer set;    // see wire/login_set.h
+    sk_buffer report; // a line for each that the state had
+} sk_ended_logins;
+
+// For a recovery that has been checked: asks skein, at the socket (cli/cluster/recover.h). The question has the old cluster's
+// id in hex, its epoch, and the definitions of its backups' connectors. The answer has the first three fields.
+// Without one in time, nothing is known.
+void sk_ended_logins_ask(sk_ended_logins *logins, int socket, const sk_restore *restore);
+
+#endif
