@@ -29,6 +29,7 @@
 #include "server/command/command.h"
 #include "site/registry/node/login_list.h"
 #include "site/rules/state/inherited.h"
+#include "site/series/state/absences.h"
 #include "server/node.h"
 #include "server/restored_orders.h"
 #include "store/history_format.h"
@@ -56,6 +57,7 @@ typedef struct recovery {
     uint64_t untold_alarms;      // that hold in a backup from below level 6
     sk_buffer text;              // for standard output
     sk_buffer backup_connectors; // of a recovery
+    sk_buffer branches;          // the names of the sites that send here
     sk_ended_logins endings;
 } recovery;
 
@@ -67,6 +69,7 @@ static void amend_space(sk_restore *restore, sk_machine *machine)
     if (restore->disk && sk_keyspace_of(machine)) {
         sk_keyspace *keyspace = SK_CONTAINER(machine, sk_keyspace, machine);
         sk_login_list_end_devices(keyspace, sk_buffer_slice(&job->endings.set), &job->endings.report);
+        sk_absence_append_sites(keyspace, &job->branches);
         if (restore->level >= SK_LEVEL_6) sk_alarms_inherit(keyspace);
         else job->untold_alarms += sk_alarms_holding(keyspace);
     }
@@ -112,6 +115,7 @@ static int end(recovery *job, int status)
     if (job->text.size) fwrite(job->text.data, 1, job->text.size, stdout);
     sk_buffer_deinit(&job->text);
     sk_buffer_deinit(&job->backup_connectors);
+    sk_buffer_deinit(&job->branches);
     sk_buffer_deinit(&job->endings.set);
     sk_buffer_deinit(&job->endings.report);
     if (job->restore.file) close(job->file.descriptor);
@@ -447,6 +451,11 @@ static void tell_what_is_undone(recovery *job)
             ? "This is a rehearsal, so it has no connectors: no virtual IP, messages, uplinks, Modbus or backups.\n"
             : "What changed after the backup's time is undone. Newer devices, logins, rules and readings are "
               "missing.\n");
+    if (job->branches.size && !job->options->rehearse)
+        sk_buffer_printf(&job->text,
+                         "These sites count their newer readings as sent:%.*s\n"
+                         "To get them again, remove the connector to this site there, and add it again.\n",
+                         (int)job->branches.size, (const char *)job->branches.data);
     tell_of_logins(job);
 }
 

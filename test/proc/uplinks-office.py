@@ -77,6 +77,12 @@ def absences_cross(office: Nodes) -> None:
         expect(office.call(1, "KEYS", "east/skein_presence*"), [b"east/skein_presence{id=pump}"])
 
 
+def a_restore_names_the_branches(office: Nodes) -> None:
+    skein("backup", office.path("backup"), "-p", office.port(1))
+    said = skein("restore", office.path("backup"), "--dir", office.path("restored"))
+    check("as sent: east west\n" in said, said)
+
+
 def an_echo_ends(shop: Nodes, office: Nodes) -> None:
     """Without --site."""
     def send_back(site: Nodes, name: str, other: Nodes) -> None:
@@ -98,6 +104,7 @@ def main() -> None:
         nothing_comes_back(shop, office)
         a_name_has_one_site(office)
         absences_cross(office)
+        a_restore_names_the_branches(office)
         an_echo_ends(shop, office)
 
 

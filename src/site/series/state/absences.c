@@ -1,5 +1,6 @@
 #include "site/series/state/absences.h"
 
+#include "base/log.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
@@ -145,6 +146,16 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms)
 }
 
 // ---- The records ----
+
+void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out)
+{
+    sk_slice id;
+    for (uint64_t i = 0;
+         sk_series_row_at(keyspace, SK_SERIES_ROW_ABSENCES, i, &id, &(sk_value){0}) && id.size && !id.data[0]; i++) {
+        char name[4 * ID_SIZE_MAX];
+        sk_buffer_printf(out, " %s", sk_log_escape(name, sizeof name, sk_slice_make(id.data + 1, id.size - 1)));
+    }
+}
 
 sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id)
 {

@@ -32,6 +32,7 @@ bool sk_absence_hear_site(sk_keyspace *keyspace, sk_slice site, int64_t now_ms);
 
 // ---- Reading ----
 
+void sk_absence_append_sites(const sk_keyspace *keyspace, sk_buffer *out);  // all that were heard, each after a blank
 sk_slice sk_absence_device_after(const sk_keyspace *keyspace, sk_slice id); // the next that has a row; empty: none
 
 // Borrowed until a space is written. Zeroed, they have no absences.
