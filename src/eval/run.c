@@ -307,7 +307,12 @@ static void on_call(void *context, uint8_t resp, size_t argc, const sk_slice *ar
     sk_reply reply = {.out = out, .resp = resp};
     const sk_command *row = find_keyless(argc, argv);
     if (!row) row = sk_command_select_scripted(argc, argv, &reply);
-    if (row) (run->prefix.size ? run_routed_call : run_call)(run, row, argc, argv, reply);
+    if (!row) return;
+    const char *word = run->last_word ? run->last_word(argc, argv) : NULL;
+    sk_slice *longer = word ? memcpy(sk_alloc((argc + 1) * sizeof *argv), argv, argc * sizeof *argv) : NULL;
+    if (word) longer[argc++] = sk_slice_text(word);
+    (run->prefix.size ? run_routed_call : run_call)(run, row, argc, word ? longer : argv, reply);
+    sk_free(longer);
 }
 
 static void on_log(void *context, int level, sk_slice text)

@@ -29,6 +29,8 @@ typedef struct sk_eval_run {
     sk_buffer error;         // and this is the reply
     sk_buffer library;       // the record of one that is being loaded
     sk_slice prefix;         // that the running script sees before each key (routed_script.h)
+    // A word that the script's caller appends to one of its commands, or NULL. The function may be NULL too.
+    const char *(*last_word)(size_t argc, const sk_slice *argv);
     sk_buffer scratch;
 } sk_eval_run;
 

@@ -372,6 +372,11 @@ static void give_order(history *self)
 {
     int kind = draw(self, 6);
     if (kind >= 4 && !strstr(say("DEVICE ORDERS pump"), "wishes")) return;
+    if (kind < 4 && self->is_repaired) { // neither ends the repair
+        (void)say("DEVICE DESIRE pump '{\"run\":%s}'", word(self, kind == 3));
+        take_commands(self);
+        return;
+    }
     if (kind == 5) command(self, "DEVICE DESIRE pump '{\"run\":null}' FOR 0");
     else command(self, "DEVICE DESIRE pump '{\"run\":%s}'%s", word(self, kind == 3), kind == 4 ? " FOR 9h" : "");
     self->is_stopped = kind < 3;

@@ -31,6 +31,18 @@ static const sk_resp_value *read_order(sk_server *server, const char *id, const 
     return NULL;
 }
 
+// Of the reply that read_order has left. Somebody may expect the device to start again when the time is over.
+static bool is_stopped_without_rules(const sk_server *server, const char *key)
+{
+    const sk_resp_value *outputs = sk_resp_field(server->reply, "outputs");
+    for (size_t i = 0; i < outputs->count; i++) {
+        const sk_resp_value *one = &outputs->items[i];
+        if (sk_slice_equal(sk_resp_field(one, "point")->text, sk_slice_text(key)))
+            return !sk_resp_field(one, "wishes")->count;
+    }
+    return false;
+}
+
 // A set-point's order has the value as JSON, and is `given` until its connector asks for it.
 static void follow(sk_device_session *session, const char *id, const char *called, const char *key, const char *word,
                    const char *patch)
@@ -48,6 +60,8 @@ static void follow(sk_device_session *session, const char *id, const char *calle
     if (sk_device_has_flag(session, "--json")) sk_device_print_json(sk_device_json(order), "");
     else if (is_in(order, "confirmed")) printf("%s: %s is %s\n", called, key, word);
     else if (is_in(order, "delivered")) printf("%s: %s was sent; no reading can confirm it\n", called, word);
+    if (is_stopped_without_rules(server, key))
+        fprintf(stderr, "%s: no rule works %s, so none will start it when the time is over\n", called, key);
     const char *wait = is_in(order, "given") && !is_set_point
                            ? "the device is away, so the order waits for ten minutes: see skein device orders"
                            : "the device has not followed yet: see skein device orders";

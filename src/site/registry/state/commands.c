@@ -114,9 +114,9 @@ static void patch(sk_command_call *call, enum sk_twin_side side)
     }
     sk_mqtt_change change;
     sk_mqtt_change_begin_in(&change, call->keyspace, call->context);
-    const char *error = is_automatic && sk_restored_is_held(call->keyspace)
-                            ? sk_restored_defer(call->keyspace, id, call->argv[3])
-                            : sk_twin_patch(&change, id, side, call->argv[3]);
+    const char *error = !is_automatic                         ? sk_twin_patch(&change, id, side, call->argv[3])
+                        : sk_restored_is_held(call->keyspace) ? sk_restored_defer(call->keyspace, id, call->argv[3])
+                                                              : sk_twin_patch_automatic(&change, id, call->argv[3]);
     if (error) { // it holds nothing, and ending it would write
         sk_reply_error(&call->reply, error);
         return;

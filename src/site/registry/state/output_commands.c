@@ -98,7 +98,7 @@ static const char *desire_for(sk_mqtt_change *change, sk_slice id, sk_slice patc
     uint64_t for_ms;
     if (!sk_duration_parse(time, &for_ms) || for_ms > year_ms)
         return "ERR FOR takes a time such as 30m, of a year at most";
-    if (!sk_outputs_are_all_named(change->keyspace, id, patch))
+    if (!sk_outputs_take_time(change->keyspace, id, patch))
         return "ERR no rule works this switch, so there is nothing to override; for a time limit, use the device's own "
                "timer";
     if (!for_ms == has_word(patch))

@@ -75,12 +75,21 @@ static void write_output(sk_buffer *out, const sk_device_output *output)
 #undef X
 }
 
+// A repair lists its device too, although no rule need have a wish for it.
+static void list_device(sk_keyspace *keyspace, sk_slice id)
+{
+    if (sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id)) ||
+        sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id)))
+        sk_device_row_put(keyspace, SK_DEVICE_KEY(WISHED, id), (sk_slice){0}, 0);
+    else sk_device_row_remove(keyspace, SK_DEVICE_KEY(WISHED, id));
+}
+
 void sk_output_put(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
 {
     static const sk_device_output none;
     sk_device_output old;
     sk_buffer text = {0};
-    sk_output_get(change->keyspace, id, key, &old);
+    bool existed = sk_output_get(change->keyspace, id, key, &old);
     sk_buffer_append_slice(&text, id);
     sk_buffer_append_byte(&text, '/');
     sk_buffer_append_slice(&text, key);
@@ -89,6 +98,7 @@ void sk_output_put(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_d
     if (output) write_output(&text, output);
     if (output) sk_device_row_put(change->keyspace, SK_DEVICE_IN(OUTPUT, id, key), sk_buffer_slice(&text), 0);
     else sk_device_row_remove(change->keyspace, SK_DEVICE_IN(OUTPUT, id, key));
+    if (existed != (output != NULL)) list_device(change->keyspace, id);
     sk_buffer_deinit(&text);
 }
 
@@ -126,13 +136,11 @@ void sk_wish_put(sk_keyspace *keyspace, sk_slice id, sk_slice rule, sk_slice jso
     if (json.size) {
         sk_device_row_put(keyspace, SK_DEVICE_IN(WISH, id, rule), json, since_ms);
         sk_device_row_put(keyspace, SK_DEVICE_IN(WISHED, rule, id), (sk_slice){0}, 0);
-        sk_device_row_put(keyspace, SK_DEVICE_KEY(WISHED, id), (sk_slice){0}, 0);
-        return;
+    } else {
+        sk_device_row_remove(keyspace, SK_DEVICE_IN(WISH, id, rule));
+        sk_device_row_remove(keyspace, SK_DEVICE_IN(WISHED, rule, id));
     }
-    sk_device_row_remove(keyspace, SK_DEVICE_IN(WISH, id, rule));
-    sk_device_row_remove(keyspace, SK_DEVICE_IN(WISHED, rule, id));
-    if (!sk_device_row_count(keyspace, SK_DEVICE_GROUP(WISH, id)))
-        sk_device_row_remove(keyspace, SK_DEVICE_KEY(WISHED, id));
+    list_device(keyspace, id);
 }
 
 // ---- Waking ----

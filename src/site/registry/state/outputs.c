@@ -34,6 +34,11 @@ static void end_person(sk_device_output *output)
     output->person_ends_ms = 0;
 }
 
+static bool is_repaired(const sk_keyspace *keyspace, const sk_device_output *output)
+{
+    return output->person_ends_ms > keyspace->clock_ms && sk_word_stops(output->person);
+}
+
 // ---- The rules' result ----
 
 // Two rules of one word each, for on and for off, make a thermostat. So a latch yields to its equals.
@@ -183,16 +188,15 @@ static void add_outputs(sk_mqtt_change *change, sk_slice id)
     sk_buffer_deinit(&keys);
 }
 
-// A repair outlasts the output's rules, so that one which is added meanwhile starts nothing.
+// A repair needs no rule, since it also holds against programs, and against a rule that is added meanwhile.
 static void remove_output(sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_output *output)
 {
     sk_device_output repair = {.person_began_ms = output->person_began_ms,
                                .person_ends_ms = output->person_ends_ms,
                                .due_ms = output->person_ends_ms};
-    bool is_repaired = output->person_ends_ms > change->keyspace->clock_ms && sk_word_stops(output->person);
     memcpy(repair.person, output->person, sizeof repair.person);
     sk_switch_disown(change, id, key);
-    sk_output_put(change, id, key, is_repaired ? &repair : NULL);
+    sk_output_put(change, id, key, is_repaired(change->keyspace, output) ? &repair : NULL);
 }
 
 static void look(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, const wish_news *news)
@@ -264,7 +268,12 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
     look_at_device(change, id, &news);
 }
 
-// ---- People ----
+// ---- People and programs ----
+
+static bool has_outputs(const sk_keyspace *keyspace, sk_slice id)
+{
+    return sk_device_row_count(keyspace, SK_DEVICE_GROUP(OUTPUT, id)) > 0;
+}
 
 // An order that clears the latch uncovers the other rules' result, which must not count as a change of it.
 static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output, uint64_t for_ms)
@@ -287,11 +296,13 @@ void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patc
     sk_device_output output;
     sk_device_order order;
     sk_buffer room = {0};
-    if (!sk_device_row_count(change->keyspace, SK_DEVICE_GROUP(OUTPUT, id)) || !sk_json_read(patch, &patch)) return;
+    bool is_timed = for_ms != SK_OUTPUT_UNTIL_CHANGE;
+    if ((!is_timed && !has_outputs(change->keyspace, id)) || !sk_json_read(patch, &patch)) return;
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_slice key = sk_actuator_key(name, &room);
-        if (!sk_actuator_exists(change->keyspace, id, key) || !sk_output_get(change->keyspace, id, key, &output))
-            continue;
+        if (!sk_actuator_exists(change->keyspace, id, key)) continue;
+        bool is_known = sk_output_get(change->keyspace, id, key, &output);
+        if (!is_timed && (!is_known || is_repaired(change->keyspace, &output))) continue; // U7
         if (sk_json_type_of(value) == SK_JSON_NULL) end_person(&output);
         else sk_switch_word(value, output.person);
         // A slip must not clear a latch.
@@ -304,20 +315,65 @@ void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patc
     sk_buffer_deinit(&room);
 }
 
-static bool names_no_output(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+// A member of a patch, with what it meets. Without an output, `output` and `wanted` are zeroed.
+typedef struct patch_member {
+    char word[SK_ORDER_VALUE_SIZE];
+    bool is_actuator;
+    sk_device_output output;
+    sk_wanted wanted;
+} patch_member;
+
+static patch_member member_of(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
 {
     sk_buffer room = {0};
     sk_slice key = sk_actuator_key(name, &room);
-    bool is_one = sk_actuator_exists(keyspace, id, key) && sk_output_get(keyspace, id, key, &(sk_device_output){0});
-    (void)value;
+    patch_member member = {.is_actuator = sk_actuator_exists(keyspace, id, key)};
+    sk_switch_word(value, member.word);
+    if (member.is_actuator && sk_output_get(keyspace, id, key, &member.output))
+        member.wanted = sk_output_wanted(keyspace, id, key, &member.output);
     sk_buffer_deinit(&room);
-    return !is_one;
+    return member;
 }
 
-bool sk_outputs_are_all_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
+// Without a rule, nothing would end a start.
+static bool takes_no_time(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+{
+    patch_member member = member_of(keyspace, id, name, value);
+    bool ends_repair = sk_json_type_of(value) == SK_JSON_NULL && *member.output.person;
+    return !member.is_actuator || !(member.wanted.rule_count || sk_word_stops(member.word) || ends_repair);
+}
+
+bool sk_outputs_take_time(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
 {
     return sk_actuators_are_named(keyspace, id, patch, NULL) &&
-           !sk_patch_names(keyspace, id, patch, names_no_output, NULL);
+           !sk_patch_names(keyspace, id, patch, takes_no_time, NULL);
+}
+
+static bool breaks_repair(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+{
+    patch_member member = member_of(keyspace, id, name, value);
+    return is_repaired(keyspace, &member.output) && !sk_word_stops(member.word);
+}
+
+bool sk_outputs_refuse(const sk_keyspace *keyspace, sk_slice id, sk_slice patch)
+{
+    return has_outputs(keyspace, id) && sk_patch_names(keyspace, id, patch, breaks_repair, NULL);
+}
+
+// A latch that is not critical yields, as it does to a rule: a function that fills a tank may be the other half of a
+// rule that stops the pump when it is full.
+static bool is_outranked(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)
+{
+    patch_member member = member_of(keyspace, id, name, value);
+    const sk_wished_word *ruled = &member.wanted.ruled;
+    if (member.output.person_ends_ms > keyspace->clock_ms && !sk_word_stops(member.word)) return true;
+    return ruled->is_cut_out && (sk_word_is_active(ruled) || ruled->severity == SK_WISH_CRITICAL) &&
+           !sk_words_agree(member.word, ruled->word);
+}
+
+bool sk_outputs_outrank(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others)
+{
+    return has_outputs(keyspace, id) && sk_patch_names(keyspace, id, patch, is_outranked, others);
 }
 
 bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value)

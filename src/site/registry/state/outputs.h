@@ -19,6 +19,8 @@
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
 //       or ends by a reading, or a new rule. A sensor that fails is none. Whatever stops something needs none.
 //   U6  A rule that has gone blind while it held switches nothing on, except by its safe word.
+//   U7  A *repair* is a person's stop with a time. Only that time or an order with FOR ends it, and no other order starts
+//       the output meanwhile. Nobody can tell whether a plain order is a person's or a program's.
 //
 // No argument may be borrowed from the table.
 #ifndef SK_SITE_REGISTRY_STATE_OUTPUTS_H
@@ -41,7 +43,11 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
 // A person has just given the orders of this patch. With a time of 0, outputs go back to their rules instead.
 #define SK_OUTPUT_UNTIL_CHANGE UINT64_MAX
 void sk_outputs_follow_person(sk_mqtt_change *change, sk_slice id, sk_slice patch, uint64_t for_ms);
-bool sk_outputs_are_all_named(const sk_keyspace *keyspace, sk_slice id, sk_slice patch); // and it names nothing else
+bool sk_outputs_take_time(const sk_keyspace *keyspace, sk_slice id, sk_slice patch); // each member may have FOR
+bool sk_outputs_refuse(const sk_keyspace *keyspace, sk_slice id, sk_slice patch);    // a plain order, by U7
+// Whether a member of an AUTOMATIC patch yields to an order with a time, or to a cut-out. If so, appends the patch
+// without such members to `others`.
+bool sk_outputs_outrank(const sk_keyspace *keyspace, sk_slice id, sk_slice patch, sk_buffer *others);
 // Whether the rules have a cause to want another value than this member of an older desired state has.
 bool sk_output_overrules(const sk_keyspace *keyspace, sk_slice id, sk_slice name, sk_slice value);
 

@@ -36,7 +36,19 @@ static const char *apply(sk_mqtt_change *change, sk_slice id, enum sk_twin_side 
 const char *sk_twin_patch(sk_mqtt_change *change, sk_slice id, enum sk_twin_side side, sk_slice patch)
 {
     if (side == SK_TWIN_REPORTED && sk_orders_take_report(change, id, patch)) return NULL;
+    if (side == SK_TWIN_DESIRED && sk_outputs_refuse(change->keyspace, id, patch))
+        return "ERR it is stopped for a repair: resume it first, with skein device switch --resume";
     return apply(change, id, side, patch, true);
+}
+
+// The other members still count, since one of them may stop something.
+const char *sk_twin_patch_automatic(sk_mqtt_change *change, sk_slice id, sk_slice patch)
+{
+    sk_buffer rest = {0};
+    bool is_cut = sk_outputs_outrank(change->keyspace, id, patch, &rest);
+    const char *error = sk_twin_patch(change, id, SK_TWIN_DESIRED, is_cut ? sk_buffer_slice(&rest) : patch);
+    sk_buffer_deinit(&rest);
+    return error;
 }
 
 void sk_twin_restore(sk_mqtt_change *change, sk_slice id, sk_slice patch)

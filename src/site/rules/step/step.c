@@ -243,6 +243,13 @@ static bool must_wait(const sk_rule_step *step)
            (lacks_lua || sk_slice_equal(reply, sk_slice_text("-" SK_PHRASE_NO_FUNCTION "\r\n")));
 }
 
+// What a rule's function desires of a device is no person's order.
+static const char *mark_automatic(size_t argc, const sk_slice *argv)
+{
+    bool desires = argc == 4 && sk_slice_equal_nocase(argv[0], "device") && sk_slice_equal_nocase(argv[1], "desire");
+    return desires ? "automatic" : NULL;
+}
+
 bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk_slice *arguments)
 {
     sk_eval_run *run = step->run;
@@ -253,7 +260,9 @@ bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk
     sk_reply reply = {.out = &step->reply, .resp = step->trial ? step->trial->resp : 2};
     sk_buffer_clear(&step->reply);
     run->admitted = false;
+    if (run->setup->context.level >= SK_LEVEL_6) run->last_word = mark_automatic;
     sk_eval_fcall(run, &call, &reply);
+    run->last_word = NULL;
     renew_limits(run);
     if (run->cancelled) sk_buffer_set(&step->reply, sk_buffer_slice(&run->error));
     if (!is_error(&step->reply)) return true;
