@@ -18,7 +18,7 @@ typedef struct wish_news {
     bool goes_blind;
     bool is_restated; // it has other terms or another subject, though nothing need have happened
     bool ends_doubt;  // so a word that protects has gone out already
-    bool is_quiet;
+    bool is_quiet, is_gentle;
     bool is_first;   // the rule has had no wish that said anything
     bool is_unknown; // it has had none at all and is not new, so nobody knows what has been done while it was away
 } wish_news;
@@ -114,7 +114,7 @@ static bool asks_anew(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
 static bool may_switch(const sk_device_output *output, const wish_news *news, const sk_wished_word *ruled)
 {
     if (news->is_quiet || !*ruled->word) return false; // U2
-    return news->is_edge || sk_word_protects(ruled) || !(news->ends || output->is_stopped);
+    return news->is_edge || sk_word_protects(ruled) || !((news->ends && !news->is_gentle) || output->is_stopped);
 }
 
 static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output,
@@ -136,6 +136,11 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
         if (news->is_first && (news->is_quiet || !*output->ruled)) inherit_order(change, id, key, output);
     } else if (is_other || asks_anew(change, id, key, output, news, &said)) {
         take_cause(output, &wanted, news->is_edge, shows(change, id, key, output->ruled));
+        // The device stays stopped, but without the order its owner is told when the rules want it on again.
+        if (news->is_gentle && !output->person_ends_ms && sk_words_agree(output->person, output->ruled)) {
+            end_person(output);
+            output->is_owed = !shows(change, id, key, output->ruled);
+        }
         // A rule that has never held switches only a device that is known to be wrong.
         if (had_none && wanted.ruled.reason == SK_WISH_RESTS && (!news->wish || !news->wish->has_held)) {
             sk_switch_report report = sk_actuator_report_of(change, id, key, output->ruled);
@@ -259,8 +264,9 @@ void sk_outputs_take_wish(sk_mqtt_change *change, sk_slice id, sk_slice rule, sk
                       .ends_doubt = old.is_doubted && !wish.is_doubted && !is_redefined,
                       .goes_blind = wish.is_blind && !old.is_blind,
                       .is_quiet = !json.size || manner == SK_WISH_QUIETLY,
+                      .is_gentle = manner == SK_WISH_GENTLY,
                       .is_first = json.size && !old.holds && !old.rests};
-    news.is_edge = !news.is_quiet && manner != SK_WISH_AGAIN && (news.begins || news.ends);
+    news.is_edge = !news.is_quiet && !news.is_gentle && manner != SK_WISH_AGAIN && (news.begins || news.ends);
     news.is_restated = is_redefined || (manner == SK_WISH_AGAIN && (news.begins || !wish.is_blind));
     news.is_unknown =
         json.size && !row.bytes.size && (manner == SK_WISH_AGAIN || (news.is_quiet && !wish.holds && !wish.rests));

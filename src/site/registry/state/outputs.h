@@ -33,6 +33,7 @@ enum sk_wish_manner {
     SK_WISH_CHANGES,
     SK_WISH_BEGINS,  // one more subject of the rule holds, which is a cause even if the wish is the same
     SK_WISH_AGAIN,   // a definition or a label may have made the change, so it is no edge
+    SK_WISH_GENTLY,  // the condition is over, but may never have held. That is no edge, yet brings the second word
     SK_WISH_QUIETLY, // nothing has happened in the world: the site was upgraded, or a series was removed
 };
 

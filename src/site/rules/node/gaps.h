@@ -5,9 +5,8 @@
 //   G1  A result does not end while the last values of its missing inputs still give it.
 //   G2  If those values are not to be had, as for a window, a cut-out stays. Another result ends only if the inputs that
 //       are left have given it, and give it no longer.
-//   G3  A window that measures a change or an amount ends no cut-out without a new reading, and no other result while a
-//       reading is overdue. Nor does it while it fills again. A count that only starts something may run out, as that of
-//       a motion sensor has to.
+//   G3  What looks back in time is believed as state/evidence.h says. Only a count of events that starts something may run
+//       out, as that of a motion sensor has to.
 //   G4  A result that begins or ends only because an input has gone, is back or has got another offset, makes no edge
 //       (state/truth.h).
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
@@ -30,7 +29,7 @@ bool sk_gaps_matter(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_cond
 // After each judgement of an input that is not idle.
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
                           const sk_series *series, const sk_watched_input *before, sk_watched_input *input);
-// G3: a result that the query has given at this time or later must not end. 0: the input keeps none from ending.
-uint64_t sk_gaps_unheard_since(const sk_rule_gaps *gaps, const sk_watched_input *input, uint64_t now_ms);
+void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,
+                         const sk_series *series, sk_outranked outranked, sk_watched_input *input); // likewise; G3
 
 #endif

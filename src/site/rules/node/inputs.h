@@ -7,6 +7,7 @@
 
 #include "base/time.h"
 #include "site/rules/node/ordered.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/unknown.h"
 
 typedef struct sk_watched_input {
@@ -42,8 +43,7 @@ typedef struct sk_watched_input {
     uint64_t turned_in;    // 1 + the number of the look in which it last went missing or came back
     uint64_t corrected_in; // likewise, in which `correction` last changed
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
-    uint64_t pace_ms;      // its longest usual pause, if its window drains; else 0
-    uint64_t refilled_ms;  // until then that window lacks the readings of a longer one
+    sk_evidence evidence;  // if its selector looks back
 } sk_watched_input;
 
 // Set the first two, and zero the rest.

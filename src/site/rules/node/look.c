@@ -6,6 +6,7 @@
 #include "promql/request.h"
 #include "site/registry/state/gateway.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/outranked.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/reach.h"
@@ -275,6 +276,10 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     how.memory = &input->memory;
     how.lookback_ms = sk_look_lookback(look, input->space);
     how.unread_ms = keyspace ? sk_series_unread_since(keyspace, input->key, how.series) : 0;
+    if (keyspace && sk_rule_keeps_truth(rule, look->space->env->level)) {
+        sk_outranked outranked = sk_outranked_of(keyspace, input->key);
+        if (sk_is_outranked(&outranked, how.series->newest.time)) how.present_time = outranked.present;
+    }
     sk_input_verdict verdict = sk_rule_judge_input(&look->hearing, rule, &how, &route);
     if (!had_pace && input->memory.pace_ms) look->work += 8 * SUBJECT_WORK;
 

@@ -199,6 +199,9 @@ static bool judge_input(sk_rule_query *self, sk_look *look, const sk_rule *rule,
         follow_staleness(look, rule, input, &before);
         sk_look_at_staleness(look, rule, input, sk_buffer_slice(&self->name));
         sk_gaps_follow_input(&self->values.gaps, rule, selector, series, &before, input);
+        if (self->values.gaps.switches && selector->is_evidence && selector->look_back_ms)
+            sk_gaps_weigh_input(&self->values.gaps, rule, selector, series,
+                                keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0}, input);
     }
     input->renewed_ms = !is_empty && series->newest.value == 1 ? sk_stamp_renewed_ms(keyspace, input->key) : 0;
     if (self->knows_results && sk_rule_keeps_truth(rule, look->space->env->level)) {

@@ -11,15 +11,16 @@ enum { RESULT_WORK = 64 };
 
 typedef struct held_result {
     sk_buffer name, set;
-    uint64_t evaluation; // the last that has given it
-    uint64_t renewed_ms; // as in its doubts
-    uint64_t given_ms;   // the wall time of that evaluation
-    bool is_beside_gap;  // an input was missing then
-    bool needs_gap;      // and its last value would not have given it
-    bool is_fresh;       // an input was stale then, but the others gave it too
-    bool is_old;         // it is marked as stale
-    bool is_late;        // a late reading has begun it, and no other has come since
-    bool is_inherited;   // so is its alarm, which the next reading renews
+    uint64_t evaluation;          // the last that has given it
+    uint64_t renewed_ms;          // as in its doubts
+    uint64_t given_ms;            // the wall time of that evaluation
+    bool is_beside_gap;           // an input was missing then
+    bool needs_gap;               // and its last value would not have given it
+    bool is_fresh;                // an input was stale then, but the others gave it too
+    bool is_old;                  // it is marked as stale
+    bool is_late;                 // a late reading has begun it, and no other has come since
+    bool is_inherited;            // so is its alarm, which the next reading renews
+    enum sk_truth_cause on_paper; // why it is no longer given, while its end waits for evidence
 } held_result;
 
 static sk_ordered_key key_of(uint64_t group, sk_slice name)
@@ -178,16 +179,37 @@ static enum sk_truth_cause cause_of_beginning(const sk_result_diff *self, const 
                                               sk_result_doubts doubts)
 {
     const sk_rule_results *results = self->results;
-    bool is_by_gap = (doubts.flags & (SK_DOUBT_GONE | SK_DOUBT_CORRECTED)) ||
-                     ((doubts.flags & SK_DOUBT_BACK) && is_among(self, &results->filled_before, result));
-    return is_by_gap || results->has_gained_input || results->has_lost_input ? SK_BY_DEFINITION : SK_BY_READING;
+    if (results->has_gained_input || results->has_lost_input || (doubts.flags & SK_DOUBT_CORRECTED))
+        return SK_BY_DEFINITION;
+    bool has_held = (doubts.flags & SK_DOUBT_BACK) && is_among(self, &results->filled_before, result);
+    if (result->needs_gap || has_held || (doubts.flags & SK_DOUBT_GONE)) return SK_BY_GAP;
+    return sk_evidence_cause_of_beginning(&doubts.evidence, self->look->wall_ms);
+}
+
+// Something other than readings may be why a result is no longer given.
+static enum sk_truth_cause cause_on_paper(const sk_result_diff *self, sk_result_doubts doubts)
+{
+    if (self->results->has_lost_input && !time_of(self)) return SK_BY_REMOVAL;
+    return doubts.flags & SK_DOUBT_CORRECTED ? SK_BY_DEFINITION : SK_BY_READING;
+}
+
+// Or the reading for which the end waits would be taken for its cause.
+static void remember_cause(const sk_result_diff *self, held_result *result, sk_result_doubts doubts)
+{
+    if (result->on_paper || !(doubts.evidence.heard_ms || doubts.evidence.whole_ms)) return;
+    bool is_redefined = sk_rule_wishing_get(keyspace_of(self), self->look->findings->rule).cause > SK_BY_REMOVAL;
+    result->on_paper = is_redefined ? SK_BY_DEFINITION : cause_on_paper(self, doubts);
 }
 
 static enum sk_truth_cause cause_of_end(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (self->results->has_lost_input && !time_of(self)) return SK_BY_REMOVAL;
-    bool is_by_gap = result->needs_gap && (doubts.flags & (SK_DOUBT_BACK | SK_DOUBT_GONE));
-    return is_by_gap || (doubts.flags & SK_DOUBT_CORRECTED) ? SK_BY_DEFINITION : SK_BY_READING;
+    if (cause_on_paper(self, doubts)) return cause_on_paper(self, doubts);
+    if (result->on_paper) return result->on_paper;
+    if (result->needs_gap) return SK_BY_GAP;
+    uint64_t began_ms = doubts.evidence.whole_ms ? sk_rule_holds_since(keyspace_of(self), self->look->findings->rule,
+                                                                       sk_buffer_slice(&result->name))
+                                                 : 0;
+    return sk_evidence_cause_of_end(&doubts.evidence, began_ms, result->given_ms, self->look->wall_ms);
 }
 
 void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool may_begin)
@@ -210,6 +232,7 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
     result->evaluation = results->evaluations;
     sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
     result->given_ms = self->look->wall_ms;
+    result->on_paper = SK_BY_READING;
     result->is_beside_gap = doubts.flags & SK_DOUBT_MISSING;
     result->needs_gap = (self->trials & SK_TRIAL_FILLED) && !is_among(self, &results->filled, result);
     result->is_fresh = is_among(self, &results->fresh, result);
@@ -232,7 +255,9 @@ void sk_result_diff_add(sk_result_diff *self, sk_slice set, double value, bool m
 // G1 to G3: what is missing may be all that keeps the query from giving it.
 static bool is_hidden(const sk_result_diff *self, const held_result *result, sk_result_doubts doubts)
 {
-    if (doubts.unheard_ms && doubts.unheard_ms <= result->given_ms) return true;
+    if (self->values->gaps.protects &&
+        !sk_evidence_witnesses_end(&doubts.evidence, result->on_paper ? 0 : result->given_ms, self->look->wall_ms))
+        return true;
     if (!(doubts.flags & SK_DOUBT_MISSING)) return false;
     if (!(doubts.flags & SK_DOUBT_PRESENT) || is_among(self, &self->results->filled, result)) return true;
     bool has_all =
@@ -267,6 +292,7 @@ void sk_result_diff_end(sk_result_diff *self)
         if (result->evaluation == results->evaluations || (self->moment.is_late && !result->is_late)) continue;
         sk_result_doubts doubts = sk_rule_values_doubts(self->values, sk_buffer_slice(&result->set));
         if (!result->given_ms) result->given_ms = self->look->wall_ms; // it was loaded
+        remember_cause(self, result, doubts);
         bool ends = may_end(self, result, doubts);
         mark_doubts(self, result, doubts, ends);
         if (!ends) continue;

@@ -291,7 +291,8 @@ enum sk_input_survey_step sk_input_survey_step(sk_input_survey *self, const sk_r
         return SK_SURVEY_ENDS;
     }
     const sk_condition_selector *selector = &self->condition->selectors[self->at];
-    if (selector->is_input || selector->reads_present) {
+    bool is_evidence = selector->is_evidence && sk_rule_keeps_truth(rule, self->space->env->level);
+    if (selector->is_input || selector->reads_present || is_evidence) {
         if (!self->is_searching) source->search(source, selector->expr->guides, selector->expr->guide_count);
         self->is_searching = source->next(source, &found, &self->look->work);
     }

@@ -101,16 +101,16 @@ static void merge_doubts(const sk_rule_values *self, sk_ordered_key key, sk_resu
     all->flags |= more.flags;
     all->overdue_since_ms = sk_rule_later(all->overdue_since_ms, more.overdue_since_ms);
     all->renewed_ms = sk_rule_later(all->renewed_ms, more.renewed_ms);
-    if (more.unheard_ms && (!all->unheard_ms || more.unheard_ms < all->unheard_ms)) all->unheard_ms = more.unheard_ms;
+    sk_evidence_merge(&all->evidence, &more.evidence);
 }
 
 static bool can_fill(const sk_rule_values *self, const sk_watched_input *input)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
-    return selector->is_input && selector->reads_present && !input->is_idle && !isnan(input->last_value);
+    return selector->reads_present && !input->is_idle && !isnan(input->last_value);
 }
 
-static void note_gap(const sk_rule_values *self, const sk_look *look, const sk_watched_input *input, bool is_missing,
+static void note_gap(const sk_rule_values *self, const sk_watched_input *input, bool is_missing,
                      sk_result_doubts *doubts)
 {
     if (!input->is_unknown || self->condition->selectors[input->selector].counts) doubts->flags |= SK_DOUBT_LIVE;
@@ -119,11 +119,9 @@ static void note_gap(const sk_rule_values *self, const sk_look *look, const sk_w
     if (!is_missing && !input->is_stale) doubts->flags |= SK_DOUBT_FRESH;
     if (input->corrected_in > self->gaps.looks) doubts->flags |= SK_DOUBT_CORRECTED;
     if (input->turned_in > self->gaps.looks) doubts->flags |= input->is_missing ? SK_DOUBT_GONE : SK_DOUBT_BACK;
-    if (!is_missing) doubts->unheard_ms = sk_gaps_unheard_since(&self->gaps, input, look->wall_ms);
 }
 
-static void note_doubts(sk_rule_values *self, const sk_look *look, const sk_rule *rule, const sk_watched_input *input,
-                        bool is_missing)
+static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watched_input *input, bool is_missing)
 {
     const sk_condition_selector *selector = &self->condition->selectors[input->selector];
     sk_result_doubts doubts = {.renewed_ms = input->renewed_ms, .flags = input->is_stale ? SK_DOUBT_STALE : 0};
@@ -132,9 +130,10 @@ static void note_doubts(sk_rule_values *self, const sk_look *look, const sk_rule
                         : is_missing && !input->is_idle ? SK_DOUBT_MISSING
                                                         : 0;
         if (input->is_unknown) doubts.overdue_since_ms = input->verdict.since_ms;
-        if (self->gaps.switches && !input->is_idle) note_gap(self, look, input, is_missing, &doubts);
+        if (self->gaps.switches && !input->is_idle) note_gap(self, input, is_missing, &doubts);
     }
-    if (!doubts.flags && !doubts.renewed_ms) return;
+    if (!input->is_idle) doubts.evidence = input->evidence;
+    if (!doubts.flags && !doubts.renewed_ms && !doubts.evidence.heard_ms && !doubts.evidence.whole_ms) return;
     sk_ordered_key key = doubts_key(self, input->selector, input->labels);
     merge_doubts(self, key, &doubts);
     sk_ordered_put(&self->doubts, key, &doubts, sizeof doubts);
@@ -159,7 +158,7 @@ static void take_value(sk_rule_values *self, sk_look *look, const sk_rule *rule,
     bool is_missing = input->is_missing;
     if (time != SK_MOMENT_PRESENT && input->space == look->space->id && (reading.time > time || is_missing))
         is_missing = !sk_look_back(look, rule, input, time, &reading);
-    note_doubts(self, look, rule, input, is_missing);
+    note_doubts(self, rule, input, is_missing);
     look->work++;
     if (!self->condition->selectors[input->selector].reads_present || input->is_idle || isnan(reading.value) ||
         (is_missing && !self->is_lasting))

@@ -73,22 +73,14 @@ static bool counts_samples(enum sk_function_code code)
            code == SK_FN_CHANGES || code == SK_FN_RESETS;
 }
 
-static bool measures_change(enum sk_function_code code)
-{
-    return code == SK_FN_RATE || code == SK_FN_IRATE || code == SK_FN_INCREASE || code == SK_FN_DELTA ||
-           code == SK_FN_IDELTA || code == SK_FN_DERIV || code == SK_FN_PREDICT_LINEAR ||
-           code == SK_FN_STDDEV_OVER_TIME || code == SK_FN_STDVAR_OVER_TIME;
-}
-
 static void enter_call(sk_condition *self, const sk_expr *call, sk_condition_selector *role)
 {
     enum sk_function_code code = call->function->code;
     const sk_label_choice grouping = {call->grouping, call->keeps};
     const sk_slice bound = sk_slice_text("le");
     role->counts |= counts_samples(code);
-    role->drains |= counts_samples(code) || measures_change(code);
     if (code >= SK_FN_SUM) role->join = NULL;
-    if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) role->is_input = false;
+    if (code == SK_FN_ABSENT || code == SK_FN_ABSENT_OVER_TIME) role->is_input = role->is_evidence = false;
     if (code >= SK_FN_ABSENT && code <= SK_FN_VECTOR) {
         relabel(self, role, no_labels);
         self->group = no_labels;
@@ -145,6 +137,8 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
 {
     if (expr->has_offset || expr->at) role.is_input = role.reads_present = false;
     if (expr->range_ms) role.reads_present = self->is_momentary = false;
+    if (expr->at) role.is_evidence = false;
+    role.look_back_ms += (uint64_t)expr->range_ms + (expr->offset_ms > 0 ? (uint64_t)expr->offset_ms : 0);
     if (expr->kind == SK_EXPR_SELECTOR) add_selector(self, expr, role);
     if (expr->kind == SK_EXPR_SUBQUERY) role.extra_reach_ms += (uint64_t)expr->range_ms;
     if (expr->kind == SK_EXPR_CALL) enter_call(self, expr, &role);
@@ -153,7 +147,7 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
     for (size_t i = 0; i < expr->argument_count; i++) {
         sk_condition_selector its = role;
         if (joins) enter_join(self, expr, i == 1, &its);
-        its.reads_present &= !asks_for_existence(expr, i);
+        if (asks_for_existence(expr, i)) its.reads_present = its.is_evidence = false;
         collect(self, expr->arguments[i], its);
     }
 }
@@ -163,8 +157,9 @@ bool sk_condition_init(sk_condition *self, sk_slice text, sk_buffer *why)
     *self = (sk_condition){.is_momentary = true};
     self->expr = sk_promql_parse(&self->syntax, text, why);
     if (self->expr)
-        collect(self, self->expr,
-                (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true});
+        collect(
+            self, self->expr,
+            (sk_condition_selector){.reads_present = true, .is_input = true, .is_required = true, .is_evidence = true});
     return self->expr != NULL;
 }
 

@@ -9,7 +9,7 @@
 #include "site/rules/state/share.h"
 #include "wire/codec.h"
 
-enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 3 };
+enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 7 };
 enum { HASH_TEXT_SIZE = 20 };
 
 static uint64_t hash_of(sk_slice name)

@@ -11,6 +11,7 @@
 #include "site/rules/state/journal.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/labels.h"
+#include "site/rules/state/outranked.h"
 #include "site/rules/state/silence.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
@@ -132,6 +133,7 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
     sk_rule_editor editor = {.keyspace = keyspace};
     sk_rule_search search;
     sk_rule_journal_note(keyspace, event);
+    if (event->kind == SK_SERIES_REMOVING) sk_outranked_follow_removal(&editor, event);
     if (event->step_ms && event->kind == SK_SERIES_REMOVING) sk_rules_follow_move(&editor, event);
     if (event->step_ms) return;
     if (event->kind == SK_SERIES_REMOVING || event->kind == SK_SERIES_RETURNED || event->kind == SK_SERIES_ASKING)
@@ -142,6 +144,7 @@ static void hear(sk_keyspace *keyspace, const sk_series_event *event)
     }
     if (event->kind == SK_SERIES_DROPPING) sk_series_forget_marks(&editor, event->key);
     if (event->kind == SK_SERIES_LATE) sk_series_note_late(&editor, event->key, event->series, event->to);
+    if (event->kind == SK_SERIES_LATE) sk_outranked_note(&editor, event);
     bool takes_all = event->kind == SK_SERIES_APPEARED;
     if (event->handle && !takes_all) sk_rule_search_begin_by_handle(&search, keyspace, event->key, event->handle);
     else sk_rule_search_begin(&search, keyspace, event->key, takes_all);

@@ -40,9 +40,7 @@ bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value)
 // To a threshold on a count, a window without samples is worth 0.
 static bool counts_empty(const sk_rule_view *view)
 {
-    enum sk_aggregator how = view->rule->aggregator;
-    return view->level >= SK_LEVEL_4 && view->rule->threshold &&
-           (how == SK_AGGREGATE_COUNT || how == SK_AGGREGATE_COUNT_NAN || how == SK_AGGREGATE_COUNT_ALL);
+    return view->level >= SK_LEVEL_4 && view->rule->threshold && sk_rule_counts_samples(view->rule);
 }
 
 // ---- Silence ----
@@ -184,7 +182,7 @@ static uint64_t pass_quiet(const sk_rule_view *view, uint64_t *passed, uint64_t 
         if (!passes) continue;
         track->next = next;
         track->pending = end;
-        track->flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+        track->flags &= ~(uint64_t)(SK_TRACK_RAISED_LATE | SK_TRACK_REDEFINED);
         ++*passed;
     }
     return due;

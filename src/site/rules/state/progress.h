@@ -21,6 +21,12 @@ static inline uint64_t sk_rule_series_now(const sk_rule_view *view)
     return view->wall_ms + view->track->ahead;
 }
 
+static inline bool sk_rule_counts_samples(const sk_rule *rule)
+{
+    enum sk_aggregator how = rule->aggregator;
+    return how == SK_AGGREGATE_COUNT || how == SK_AGGREGATE_COUNT_NAN || how == SK_AGGREGATE_COUNT_ALL;
+}
+
 // Does this value begin or end an alarm? One that is not valid does neither.
 bool sk_rule_crosses(const sk_rule_view *view, bool firing, double value);
 // How long a series must be silent for its windows to close. 0: they wait for its next sample.

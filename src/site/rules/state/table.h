@@ -12,6 +12,8 @@
 //   truth.h        whether a rule holds now: true, false or unknown
 //   findings.h     what the leader has found for a query, or of the nodes' health
 //   arrivals.h     silence, late samples, and clocks that are wrong
+//   outranked.h    samples that are stamped ahead, and older than the present value
+//   evidence.h     whether a window can be believed, for a rule that switches
 //   unknown.h      series whose value is not known, and whose fault that is
 //   retired.h      series that rules pass by
 //   silence.h      shelves and quiet times; coverage.h says which alarms they cover
@@ -56,6 +58,7 @@ enum sk_rule_row_kind {
     // From level 6 on:
     SK_RULE_ROW_SPARED = 'p',     //                      a number in the outbox up to which it holds only wishes
     SK_RULE_ROW_WISHER = 'f',     //             rule     its space     (it has delivered wishes under this name)
+    SK_RULE_ROW_OUTRANKED = 'j',  //             series   its newest    see outranked.h
     // With an id:
     SK_RULE_ROW_NAME = 'R',       //                                    the rule's; see index.h
     SK_RULE_ROW_REVIEW = 'W',     //                      its reasons   the last row that it has seen (step/review.h)

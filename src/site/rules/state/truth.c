@@ -104,7 +104,7 @@ unsigned sk_rule_truth_of_whole(const sk_keyspace *keyspace, const sk_rule *rule
 
 // ---- Causes ----
 
-enum { HAS_BEGUN = 1, IS_INHERITED = 2, IS_DUE = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 3, USERS_SHIFT = 8 };
+enum { HAS_BEGUN = 1, IS_INHERITED = 2, IS_DUE = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 7, USERS_SHIFT = 8 };
 
 sk_rule_wishing sk_rule_wishing_get(const sk_keyspace *keyspace, uint64_t id)
 {

@@ -29,8 +29,9 @@ bool sk_rule_subject_is_dead(const sk_keyspace *keyspace, const sk_rule *rule, s
 // Why the rule's truth may differ from what it has last told. Of several, the last counts. The numbers are stored.
 enum sk_truth_cause {
     SK_BY_READING,
+    SK_BY_GAP,        // in the readings (evidence.h)
     SK_BY_REMOVAL,    // of a series
-    SK_BY_DEFINITION, // or by a pause, an undo, a label, or an input of a query that has failed or is back
+    SK_BY_DEFINITION, // or by a pause, an undo, a label or an offset
     SK_BY_ADDITION,   // somebody has just given the rule its device
 };
 

@@ -147,6 +147,8 @@ static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_inpu
     sk_series_future *future = &input->memory->future;
     uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms, near_ms = now_ms + NEAR_MS;
     bool is_same = future->newest == newest + 1;
+    facts->is_by_arrival = input->present_time;
+    if (input->present_time) return input->present_time;
     if (newest <= near_ms && !(is_same && future->present)) {
         *future = (sk_series_future){.newest = newest + 1};
         return newest;

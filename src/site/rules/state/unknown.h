@@ -73,11 +73,12 @@ typedef struct sk_series_memory {
 
 typedef struct sk_rule_input {
     const sk_series *series;
-    uint64_t unread_ms;   // see retired.h
-    uint64_t lookback_ms; // the least hold that is observed
-    uint64_t reach_ms;    // of a query: it reads no older sample. 0: the rule follows the series' clock
-    bool holds_values;    // the query also reads an older one, for as long as its value holds
-    bool reads_present;   // the query gets its value from the verdict, and not from the samples
+    uint64_t unread_ms;    // see retired.h
+    uint64_t present_time; // of the reading that outranks the newest sample (outranked.h); 0: none is known to
+    uint64_t lookback_ms;  // the least hold that is observed
+    uint64_t reach_ms;     // of a query: it reads no older sample. 0: the rule follows the series' clock
+    bool holds_values;     // the query also reads an older one, for as long as its value holds
+    bool reads_present;    // the query gets its value from the verdict, and not from the samples
     sk_series_memory *memory;
 } sk_rule_input;
 

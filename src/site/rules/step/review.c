@@ -92,6 +92,8 @@ static void review_track(sk_rule_step *step, uint64_t reasons, sk_slice key)
         if (!rule->keeps_claims) memset(track.claims, 0, sizeof track.claims);
         if (matches) sk_rule_claim(&step->editor, rule, series.labels, false, &track);
         track.flags = matches ? track.flags & ~(uint64_t)SK_TRACK_GONE : track.flags | SK_TRACK_GONE;
+        if (rule->window_ms && rule->threshold && sk_rule_keeps_truth(rule, step->run->setup->context.level))
+            track.flags |= SK_TRACK_REDEFINED;
         track.due = 0;
     }
     sk_rule_track_put(&step->editor, rule->id, key, &track);

@@ -1,6 +1,8 @@
 #include <math.h>
+#include "base/numbers.h"
 #include "site/rules/step/alarms.h"
 #include "site/rules/state/arrivals.h"
+#include "site/rules/state/evidence.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/labels.h"
 #include "site/rules/state/readings.h"
@@ -92,6 +94,53 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     return true;
 }
 
+// Up to the sample that has closed the window, so that a pause at its end shows.
+static sk_evidence evidence_of(series_visit *visit, uint64_t end)
+{
+    const sk_rule *rule = visit->rule;
+    sk_sample closing, last;
+    if (!sk_series_first_from(&visit->reader, end, &closing) || closing.time > sk_rule_series_now(&visit->view))
+        closing.time = end;
+    sk_evidence_question question = {&visit->series, sk_outranked_of(visit->step->run->keyspace, visit->key),
+                                     closing.time, rule->window_ms, .every_ms = sk_rule_every(rule)};
+    if (sk_rule_last_valid(&visit->reader, rule, end - 1, &last)) question.heard_ms = last.time;
+    sk_evidence evidence = sk_evidence_of(rule, &question);
+    bool counts = rule->aggregator == SK_AGGREGATE_SUM || sk_rule_counts_samples(rule);
+    return counts && evidence.is_of_events && !sk_rule_protects(rule) ? (sk_evidence){0} : evidence;
+}
+
+// A window of a rule that switches has crossed its limit (evidence.h). False: the step is held.
+static bool announce_window(series_visit *visit, uint64_t end, double value)
+{
+    sk_rule_step *step = visit->step;
+    sk_evidence evidence = evidence_of(visit, end);
+    enum sk_truth_cause cause = sk_evidence_cause_of_beginning(&evidence, end);
+    if (visit->track.flags & SK_TRACK_FIRING) {
+        uint64_t held_ms = sk_minus(end, sk_rule_every(visit->rule) + 1),
+                 began_ms = sk_rule_holds_since(step->run->keyspace, visit->rule->id, visit->key);
+        if (sk_rule_protects(visit->rule) && !sk_evidence_witnesses_end(&evidence, held_ms, end)) return true;
+        cause = sk_evidence_cause_of_end(&evidence, began_ms, held_ms, end);
+    }
+    if (visit->track.flags & SK_TRACK_REDEFINED) cause = SK_BY_DEFINITION;
+    if (cause) (void)sk_rule_unsettle(&step->editor, visit->rule->id, cause);
+    if (!announce(visit, end, value)) return false;
+    visit->track.flags &= ~(uint64_t)SK_TRACK_REDEFINED;
+    return true;
+}
+
+// Like a late sample, an outranked one raises an alarm, but ends none and switches nothing. False: the step is held.
+static bool announce_sample(series_visit *visit, uint64_t time, double value)
+{
+    sk_outranked outranked = sk_outranked_of(visit->step->run->keyspace, visit->key);
+    if (!sk_is_outranked(&outranked, time)) return announce(visit, time, value);
+    if (visit->track.flags & SK_TRACK_FIRING) return true;
+    visit->step->takes_late_sample = true;
+    bool is_done = announce(visit, time, value);
+    visit->step->takes_late_sample = false;
+    if (is_done) visit->track.flags |= SK_TRACK_RAISED_LATE;
+    return is_done;
+}
+
 // False: the step is held.
 static bool fire(series_visit *visit, uint64_t end)
 {
@@ -99,6 +148,10 @@ static bool fire(series_visit *visit, uint64_t end)
     double value;
     enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
     visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
+    if (verdict == SK_RULE_QUIET) visit->track.flags &= ~(uint64_t)SK_TRACK_REDEFINED;
+    if (verdict == SK_RULE_EVENT && visit->rule->threshold && !visit->step->trial &&
+        sk_rule_keeps_truth(visit->rule, visit->view.level))
+        return (visit->rule->window_ms ? announce_window : announce_sample)(visit, time, value);
     if (verdict != SK_RULE_TOO_LARGE) return verdict == SK_RULE_QUIET || announce(visit, time, value);
     const char *error = "ERR the window has more than a million samples";
     return emit(visit, (sk_rule_event){.kind = "window", .time = time, .value = NAN, .error = error});
@@ -113,7 +166,11 @@ static bool fire_due(series_visit *visit, uint64_t last)
         if (end > last || sk_rule_closes(&visit->view, end) > step->now_ms) return true;
         if (!sk_rule_step_goes_on(step) || !fire(visit, end)) return false;
         visit->track.next = end + sk_rule_every(visit->rule);
-        visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
+        sk_outranked outranked = visit->track.flags & SK_TRACK_RAISED_LATE
+                                     ? sk_outranked_of(step->run->keyspace, visit->key)
+                                     : (sk_outranked){0};
+        if (!sk_is_outranked(&outranked, end - 1) || !sk_rule_keeps_truth(visit->rule, visit->view.level))
+            visit->track.flags &= ~(uint64_t)SK_TRACK_RAISED_LATE;
     }
 }
 

@@ -261,6 +261,7 @@ static const char *manner_of(const sk_rule *rule, sk_rule_wishing wishing, uint6
     if (!wishing.has_begun) return "quietly";
     if (comes_to_rest && (last & HOLDS ? wishing.cause == SK_BY_REMOVAL : wishing.is_inherited)) return "quietly";
     if (wishing.cause == SK_BY_ADDITION) return state & HOLDS ? "begins" : "";
+    if (comes_to_rest && wishing.cause == SK_BY_GAP && !(last & IS_UNSETTLED)) return "gently";
     return wishing.cause || (last & IS_UNSETTLED) ? "again" : "";
 }
 

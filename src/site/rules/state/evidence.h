@@ -1,0 +1,56 @@
+// When a rule that switches may believe a condition that looks back in time, from level 6 on. Plain windows and queries
+// both ask here, and it does not matter what they calculate. All is found from stored samples, so a new leader agrees.
+//
+//     x  x  x  x              x  x  x  x  x  x  x        x a reading
+//              |---- gap -----|--- look-back ---|------ whole
+//
+// A *gap* is a pause that is unusual for its series, and more than a tenth of the look-back. Invalid readings do not end
+// one, and an outranked sample (outranked.h) is one. A series that reports only changes has no pauses.
+//
+// Invariants
+//   E1  An end is *witnessed* if no input has a gap in the look-back, and each has been heard since the condition last
+//       held. A dead meter looks like a closed tap, so time alone proves nothing.
+//   E2  A rule that *protects* goes on holding until its end is witnessed. Any other ends, but that is no edge.
+//   E3  A beginning is no edge if its look-back has a gap, or a reading is late. Nor is the end of what has held only
+//       beside a gap.
+#ifndef SK_SITE_RULES_STATE_EVIDENCE_H
+#define SK_SITE_RULES_STATE_EVIDENCE_H
+
+#include "site/rules/state/outranked.h"
+#include "site/rules/state/truth.h"
+
+// Of one input, or of several. Zeroed: there is no doubt.
+typedef struct sk_evidence {
+    uint64_t heard_ms;     // the last reading of the one that has been silent longest; 0: silence means no change
+    uint64_t expected_ms;  // the next reading, of the one that is first; 0: none is
+    uint64_t due_ms;       // then a gap begins, unless a reading comes first; 0: never
+    uint64_t gap_ms;       // the last reading before the recent gaps
+    uint64_t whole_ms;     // then the look-back is clear of them
+    uint64_t borne_out_ms; // a condition that still holds then does not rest on them
+    bool is_of_events;     // the readings come at no fixed pace, or only say that something has happened
+} sk_evidence;
+
+typedef struct sk_evidence_question {
+    const sk_series *series; // as it is stored
+    sk_outranked outranked;
+    uint64_t until;        // later samples do not count
+    uint64_t look_back_ms; // not 0
+    uint64_t every_ms;     // from one judgement of the condition to the next
+    uint64_t heard_ms;     // the arrival of the last valid reading; 0: its own time
+    bool runs_empty;       // a window without samples has no value, though the series' last one may hold
+} sk_evidence_question;
+
+// It may read the series' files, so it decides nothing at apply.
+sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *question);
+void sk_evidence_merge(sk_evidence *all, const sk_evidence *more);
+
+bool sk_rule_protects(const sk_rule *rule); // its first word stops something, or it is critical
+
+enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, uint64_t now_ms);
+// The condition was last seen to hold at `held_ms`.
+bool sk_evidence_witnesses_end(const sk_evidence *evidence, uint64_t held_ms, uint64_t now_ms);
+enum sk_truth_cause sk_evidence_cause_of_end(const sk_evidence *evidence, uint64_t began_ms, uint64_t held_ms,
+                                             uint64_t now_ms);
+uint64_t sk_rule_holds_since(const sk_keyspace *keyspace, uint64_t rule, sk_slice subject); // 0: not known
+
+#endif

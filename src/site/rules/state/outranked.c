@@ -1,0 +1,55 @@
+#include "site/rules/state/outranked.h"
+
+#include "base/level.h"
+#include "base/numbers.h"
+#include "site/rules/state/stale.h"
+#include "site/series/state/stamps.h"
+#include "wire/codec.h"
+
+sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_value row;
+    if (!sk_rule_row_get(keyspace, SK_RULE_ROW(OUTRANKED, .name = key), &row)) return (sk_outranked){0};
+    sk_reader reader = sk_reader_make(row.bytes);
+    uint64_t present = sk_read_u64(&reader);
+    return (sk_outranked){present, row.meta, sk_read_u64(&reader)};
+}
+
+static void put(sk_rule_editor *editor, sk_slice key, sk_outranked marks)
+{
+    uint8_t bytes[16];
+    sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed);
+    sk_rule_row_put(editor, SK_RULE_ROW(OUTRANKED, .name = key), sk_slice_make(bytes, sizeof bytes), marks.newest);
+}
+
+// 0: there is none.
+static uint64_t time_before(const sk_series_event *event)
+{
+    sk_series_reader reader;
+    sk_sample before;
+    sk_series_reader_init(&reader, event->series);
+    return event->from && sk_series_last_until(&reader, event->from - 1, &before) ? before.time : 0;
+}
+
+// A forecast that is renewed replaces its samples, or adds some in the future. Neither is a present reading.
+void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late)
+{
+    uint64_t time = late->to, newest = late->series->newest.time, near_ms = late->wall_ms + SK_STAMP_AHEAD_MS;
+    if (late->level < SK_LEVEL_6) return;
+    sk_outranked marks = sk_outranked_of(editor->keyspace, late->key);
+    bool outranks = late->listed && newest > near_ms && time <= near_ms && time + SK_STALE_AGE_MS >= late->wall_ms;
+    if (!outranks && !sk_is_outranked(&marks, time)) return;
+    uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
+    put(editor, late->key, (sk_outranked){time, outranks ? newest : marks.newest, passed});
+}
+
+// Or the readings that take the place of the removed samples would seem to be outranked.
+void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *removing)
+{
+    if (removing->to < removing->series->newest.time) return;
+    sk_outranked marks = sk_outranked_of(editor->keyspace, removing->key);
+    if (!marks.newest) return;
+    marks.newest = sk_min(marks.newest, time_before(removing));
+    if (marks.newest > marks.present) put(editor, removing->key, marks);
+    else sk_rule_row_remove(editor, SK_RULE_ROW(OUTRANKED, .name = removing->key));
+}

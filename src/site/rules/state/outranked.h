@@ -1,0 +1,29 @@
+// A sample that is stamped ahead is *outranked* once a present reading has come after it. It says nothing of the present,
+// even when its time has come. Times do not show the order of arrival, so from level 6 on such a series has a row.
+//
+//     ----x------x---------o----------o----->    x a reading, o outranked
+//              present              newest
+#ifndef SK_SITE_RULES_STATE_OUTRANKED_H
+#define SK_SITE_RULES_STATE_OUTRANKED_H
+
+#include "site/rules/state/table.h"
+#include "site/series/state/events.h"
+
+// Times of samples. Zeroed: none is outranked.
+typedef struct sk_outranked {
+    uint64_t present; // the last of those that have come after `newest`
+    uint64_t newest;
+    uint64_t passed; // the last outranked one before `present`; 0: none
+} sk_outranked;
+
+// These two decide outcomes.
+void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late);
+void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *removing);
+sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key);
+
+static inline bool sk_is_outranked(const sk_outranked *outranked, uint64_t time)
+{
+    return time > outranked->present && time <= outranked->newest;
+}
+
+#endif
