@@ -60,7 +60,7 @@ static inline void on_client_resume(sk_node_host *host, void *handle)
 
 static inline uint64_t on_wall_us(sk_node_host *host)
 {
-    return 1700000000123456;
+    return 1700000000123456 + (SK_CONTAINER(host, world, host)->now - SK_S) / SK_US;
 }
 
 static inline size_t on_memory_rss(sk_node_host *host)

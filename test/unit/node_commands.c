@@ -456,7 +456,10 @@ static void a_blocked_client_that_leaves_was_not_slow(void **state)
 static void server(void **state)
 {
     SETUP;
-    EXPECT("TIME", "*2\r\n$10\r\n1700000000\r\n$6\r\n123456\r\n");
+    EXPECT("EXISTS a", ":0\r\n"); // the node has started
+    char time[64];
+    snprintf(time, sizeof time, "*2\r\n$10\r\n1700000000\r\n$6\r\n%d\r\n", (int)(on_wall_us(&w.host) % 1000000));
+    EXPECT("TIME", time);
     CONTAINS("ROLE", "*3\r\n$6\r\nmaster\r\n:");
     EXPECT("SLOWLOG LEN", ":0\r\n");
     EXPECT("SLOWLOG RESET", "+OK\r\n");
