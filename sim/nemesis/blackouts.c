@@ -28,6 +28,9 @@ enum {
     END = 37
 };
 
+// The steps of the wrong dates. Each clock changes within SPREAD steps of these.
+enum { BEHIND = 5, NOT_BEHIND = 12, AHEAD = 18, NOT_AHEAD = 26, SPREAD = 4 };
+
 enum correction { AFTER_SECONDS, AFTER_HOURS, BY_THE_OWNER, CORRECTIONS };
 
 struct sim_blackouts {
@@ -39,6 +42,7 @@ struct sim_blackouts {
     uint64_t cut_ms, length_ms;
     uint32_t acknowledged, acknowledged_before;
     bool has_asked;
+    int64_t behind_ms, ahead_ms;
     uint32_t old_date_at[SK_NODES_MAX + 1]; // the step at which a router serves it a date before the cut; 0: never
 };
 
@@ -130,6 +134,28 @@ static void set_clocks(const sim_blackouts *self)
     }
 }
 
+// set_at has each clock's delay.
+static void set_wrong_dates(sim_blackouts *self)
+{
+    const uint64_t least_ms = HOUR_MS / 6, year_ms = (uint64_t)365 * 24 * HOUR_MS;
+    if (!self->step) {
+        self->behind_ms = (int64_t)sk_prng_between(&self->prng, least_ms, 30 * HOUR_MS);
+        self->ahead_ms =
+            (int64_t)sk_prng_between(&self->prng, least_ms, sk_prng_chance(&self->prng, 1, 2) ? HOUR_MS : year_ms);
+        EACH_COMPUTER(one) self->set_at[one->id] = (uint32_t)sk_prng_below(&self->prng, SPREAD);
+    }
+    EACH_COMPUTER(one)
+    {
+        uint32_t step = self->step - self->set_at[one->id];
+        if (step != BEHIND && step != NOT_BEHIND && step != AHEAD && step != NOT_AHEAD) continue;
+        one->wall_error_ms = step == BEHIND ? -self->behind_ms : step == AHEAD ? self->ahead_ms : 0;
+        one->has_old_date_served = one->wall_error_ms && self->behind_ms % 2;
+        one->wall_set = self->world->now;
+        SIM_TRACE(&self->world->trace, "node %" PRIu32 ": its date is off by %" PRId64 " s", one->id,
+                  one->wall_error_ms / 1000);
+    }
+}
+
 // ---- Checking ----
 
 static void check_nodes(const sim_blackouts *self)
@@ -209,13 +235,22 @@ static bool take_step(sim_blackouts *self)
     }
 }
 
+static bool take_step_of_wrong_dates(sim_blackouts *self)
+{
+    if ((self->step >= BEHIND && self->step <= AHEAD) || self->step == CHECK) check_nodes(self);
+    set_wrong_dates(self);
+    if (self->step == CHECK) EACH_COMPUTER(one) check_readings(self, one->node->broker.keyspace);
+    return self->step != CLEAR || ask_as_owner(self, "DEL blackout");
+}
+
 bool sim_blackouts_step(sim_blackouts *self)
 {
-    if (self->step >= LEASE) check_nodes(self);
-    if (self->step > CUT) set_clocks(self);
-    if (!take_step(self)) return false;
+    bool is_blackout = self->done > 0;
+    if (is_blackout && self->step >= LEASE) check_nodes(self);
+    if (is_blackout && self->step > CUT) set_clocks(self);
+    if (!(is_blackout ? take_step(self) : take_step_of_wrong_dates(self))) return false;
     report(self);
     if (++self->step < END) return false;
     self->step = self->acknowledged = 0;
-    return ++self->done == BLACKOUTS_A_RUN;
+    return ++self->done > BLACKOUTS_A_RUN;
 }

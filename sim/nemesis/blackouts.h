@@ -9,6 +9,9 @@
 //  3. A reading has its true time. Only after a late confirmation it may lie in a period that is recorded as guessed.
 //  4. The record has as much darkness as there was.
 //  5. A message that should have expired in the dark is gone, and a lease that was taken under the guess is not.
+//
+// Before them come *wrong dates* on the running machines: all clocks go back and come right again, and then go ahead and come right,
+// each at another moment. Every node keeps the true time while they are behind, and in the end every reading has its own.
 #ifndef SIM_NEMESIS_BLACKOUTS_H
 #define SIM_NEMESIS_BLACKOUTS_H
 

@@ -262,8 +262,7 @@ static void follow(const char *word, char *rest)
     else if (!strcmp(word, "retain")) retain(rest);
     else if (!strcmp(word, "power-cut")) cut_power(duration_of(rest));
     else if (!strcmp(word, "restore")) restore(duration_of(rest));
-    else if (!strcmp(word, "clock"))
-        site.error_ms += (*rest == '-' ? -1 : 1) * (int64_t)(duration_of(rest + 1) / SK_MS);
+    else if (!strcmp(word, "clock")) site_step_time((*rest == '-' ? -1 : 1) * (int64_t)(duration_of(rest + 1) / SK_MS));
     else if (!strcmp(word, "level"))
         site.w.node->env.level = site.w.node->spaces.cache.known.level = (uint8_t)(*rest - '0');
     else if (strcmp(word, "lose") != 0) FAIL("'%s %s' means nothing", word, rest);

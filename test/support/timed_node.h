@@ -4,6 +4,8 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include "node/space/timekeeper.h"
+#include "server/command/command.h"
 #include "site/series/format/batch.h"
 #include "test/support/one_node.h"
 
@@ -53,6 +55,15 @@ __attribute__((format(printf, 1, 2))) static inline const char *say(const char *
         const char *said = say(__VA_ARGS__);                   \
         if (said[0] == '-') fail_msg("the reply is %s", said); \
     } while (0)
+
+// Steps the node's clock. Where the site does not follow it back by itself, the owner confirms the time.
+static inline void site_step_time(int64_t step_ms)
+{
+    site.error_ms += step_ms;
+    if (!sk_timekeeper_refuses_clocks(site.w.node->spaces.list[SK_SPACE_DEFAULT])) return;
+    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms() + site.error_ms);
+    wait_ms(10);
+}
 
 static inline int site_open(void **state)
 {

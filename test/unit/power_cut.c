@@ -1,6 +1,7 @@
 // A node without a clock battery, through power cuts and the steps that confirm its time.
 #include "redis/keyspace/site_time.h"
 #include "server/command/command.h"
+#include "server/report/promises.h"
 #include "site/broker/node/mqtt.h"
 #include "test/support/timed_node.h"
 
@@ -359,10 +360,11 @@ static void the_owners_word_outlasts_an_old_date(void **state)
     assert_true(!is_behind() && count_near("s", report(3)) == 1);
 }
 
-// Only a machine without a battery that was put right while it was off needs the owner.
+// The record knows each of these dates ahead, so nobody need confirm their ends.
 static void a_site_that_was_ahead_finds_its_time(void **state)
 {
     const int64_t ahead_ms[] = {3 * HOUR, YEAR};
+    report(0);
     for (int i = 0; i < 2; i++) {
         cut_power(HOUR, -HOUR - ahead_ms[i], SK_CLOCK_FROM_CARD);
         set_clock(served_pi);
@@ -373,20 +375,145 @@ static void a_site_that_was_ahead_finds_its_time(void **state)
         set_clock(served_pi);
         assert_true(!guesses() && !is_behind() && count_near("s", report(3)) == 1);
 
-        set_wrong_clock(SK_CLOCK_FROM_BATTERY, ahead_ms[i]);
-        cut_power(HOUR, ahead_ms[i] - HOUR, i ? SK_CLOCK_FROM_SERVER : SK_CLOCK_FROM_BATTERY);
-        set_clock(SK_CLOCK_FROM_SERVER);
-        assert_true(!guesses() && !is_behind() && count_near("s", report(4)) == 1);
-
-        set_wrong_clock(SK_CLOCK_FROM_CARD, ahead_ms[i]);
-        cut_power(HOUR, ahead_ms[i] - HOUR, served_pi);
-        report(5);
-        assert_true(guesses() && is_behind());
-        MUST("NODE SETTIME %" PRId64 " FORCE", true_ms());
-        wait_ms(2000);
-        assert_true(!guesses() && !is_behind() && count_near("s", report(6)) == 1);
-        assert_false(field_of("NODE CLOCK", "counted"));
+        const enum sk_clock_source at_start[] = {SK_CLOCK_FROM_BATTERY, SK_CLOCK_FROM_SERVER, served_pi};
+        for (int j = 0; j < 3; j++) {
+            set_wrong_clock(SK_CLOCK_FROM_BATTERY, ahead_ms[i]);
+            int64_t stamp_ms = site_ms();
+            cut_power(HOUR, ahead_ms[i] - HOUR, at_start[j]);
+            set_clock(at_start[j] | SK_CLOCK_FROM_SERVER);
+            assert_true(!guesses() && !is_behind() && count_near("s", report(4)) == 1);
+            assert_true(is_recorded(SK_PERIOD_GUESSED, stamp_ms));
+            wait_ms(2 * YEAR);
+        }
     }
+}
+
+static bool has_warning(void)
+{
+    sk_promises list;
+    bool has = is_behind();
+    sk_promises_judge(site.w.node, 0, &list);
+    for (size_t i = 0; i < list.rows.count; i++) has |= !strcmp(sk_promises_at(&list, i)->name, "time");
+    sk_promises_deinit(&list);
+    return has;
+}
+
+// By hand, by a router on a Pi, and by a router on a PC whose node then restarts.
+static void clocks_that_step_back_are_not_followed(void **state)
+{
+    const enum sk_clock_source by[] = {SK_CLOCK_FROM_BATTERY, served_pi, SK_CLOCK_FROM_SERVER};
+    report(1);
+    for (int i = 0; i < 3; i++) {
+        cut_power(8 * HOUR, -8 * HOUR, by[i] | SK_CLOCK_FROM_SERVER);
+        site.error_ms = -HOUR;
+        source = by[i];
+        assert_int_equal(count_near("s", report(2)), 1);
+        wait_ms(2 * HOUR);
+        assert_true(is_behind() && !guesses() && count_near("s", report(3)) == 1);
+        if (i == 2) cut_power(0, 0, by[i]);
+        int64_t during_ms = report(4);
+        assert_true(is_behind());
+        set_clock(by[i]);
+        assert_true(!has_warning() && count_near("s", during_ms) == 1 && count_near("s", report(5)) == 1);
+        assert_false(field_of("NODE CLOCK", "counted") || is_recorded(SK_PERIOD_GUESSED, during_ms));
+    }
+}
+
+static void a_small_step_back_is_followed_in_silence(void **state)
+{
+    report(1);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, -50 * 1000);
+    report(2);
+    assert_true(!has_warning() && llabs(site_ms() - true_ms() - site.error_ms) < 1000);
+}
+
+static void clocks_may_fall_where_there_is_no_site(void **state)
+{
+    MUST("SET plain key");
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, -HOUR);
+    assert_true(!has_warning() && llabs(site_ms() - true_ms() + HOUR) < 1000);
+}
+
+// It was founded ahead, so its record knows nothing of that.
+static void only_the_owner_takes_a_site_back_among_its_readings(void **state)
+{
+    int64_t stamp_ms = report(1);
+    set_wrong_clock(SK_CLOCK_FROM_SERVER, -HOUR);
+    assert_true(is_behind());
+    assert_non_null(strstr(say("NODE SETTIME %" PRId64, true_ms() - HOUR), "stored later times"));
+    MUST("NODE SETTIME %" PRId64 " FORCE", true_ms() - HOUR);
+    wait_ms(3000);
+    assert_true(!is_behind() && has_warning() && is_recorded(SK_PERIOD_GUESSED, stamp_ms));
+    assert_int_equal(count_near("s", report(2) - HOUR), 1);
+}
+
+// The date goes ahead while the site runs, or at a start. One hour ahead lasts for three, so the readings overlap.
+static void readings_under_a_date_ahead_get_their_true_times(void **state)
+{
+    const int64_t ahead_ms[] = {HOUR, DAY, YEAR};
+    MUST("TS.CREATE s RETENTION %" PRId64, 30 * DAY);
+    MUST("TS.DOWNSAMPLE SET sum RAW 1d KEEP sum 1m 30d");
+    for (int i = 0; i < 6; i++) {
+        int64_t times_ms[4] = {report(1)}, error_ms = ahead_ms[i / 2];
+        MUST("TS.ADD sum * 1");
+        if (i % 2) cut_power(HOUR, -HOUR - error_ms, error_ms == YEAR ? served_pi : SK_CLOCK_FROM_BATTERY);
+        else site.error_ms = error_ms;
+        int64_t price_ms = site_ms() + MINUTE;
+        for (int j = 1; j < 4; j++) {
+            times_ms[j] = report(2);
+            MUST("TS.ADD sum * 1");
+            wait_ms(HOUR);
+        }
+        MUST("TS.ADD price %" PRId64 " 30", price_ms);
+        set_clock(i < 2 ? SK_CLOCK_FROM_SERVER : SK_CLOCK_FROM_BATTERY);
+        for (int j = 0; j < 4; j++) assert_int_equal(count_near("s", times_ms[j]), 1);
+        assert_true(!has_warning() && count_near("price", price_ms) == 1);
+        assert_string_equal(say("TS.RANGE s %" PRId64 " +", true_ms()), "*0\r\n");
+    }
+    assert_int_equal(field_of("TS.INFO s", "totalSamples"), 24);
+    assert_non_null(strstr(say("TS.RANGE sum - + AGGREGATION sum 31536000000"), "24\r"));
+}
+
+static void readings_that_stay_ahead_are_told_and_marked(void **state)
+{
+    report(1);
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, 30 * DAY);
+    int64_t stamp_ms = report(2) + 30 * DAY;
+    wait_ms(2 * DAY);
+    set_clock(SK_CLOCK_FROM_BATTERY);
+    assert_true(has_warning() && !is_behind() && count_near("s", report(3)) == 1);
+    cut_power(HOUR, 0, SK_CLOCK_FROM_CARD);
+    set_clock(served_pi);
+    assert_true(!has_warning() && count_near("s", stamp_ms) == 1);
+    assert_non_null(strstr(say("TS.RANGE s %" PRId64 " + NOTES", true_ms()), "not sure of the time"));
+}
+
+static void readings_that_an_uplink_has_sent_stay_ahead(void **state)
+{
+    MUST("UPLINK CREATE up SERIES FILTER kind=temp");
+    report(1);
+    set_wrong_clock(SK_CLOCK_FROM_BATTERY, DAY);
+    int64_t added_ms = true_ms();
+    MUST("TS.ADD local * 1");
+    int64_t stamp_ms = report(77) + DAY;
+    assert_non_null(strstr(say("UPLINK NEXT up"), "\n77\r"));
+    set_clock(SK_CLOCK_FROM_BATTERY);
+    assert_true(has_warning() && count_near("s", stamp_ms) == 1 && is_recorded(SK_PERIOD_GUESSED, stamp_ms));
+    assert_int_equal(count_near("local", added_ms), 1);
+}
+
+// The outage was real, and its length proven.
+static void an_outage_excuses_no_step_back(void **state)
+{
+    report(1);
+    cut_power(8 * HOUR, 0, SK_CLOCK_FROM_CARD);
+    MUST("NODE SETTIME %" PRId64, true_ms());
+    wait_ms(2000);
+    set_wrong_clock(served_pi, -8 * HOUR + 10 * MINUTE);
+    assert_true(is_behind() && count_near("s", report(2)) == 1);
+    set_clock(served_pi);
+    set_wrong_clock(served_pi, -HOUR);
+    assert_true(is_behind() && count_near("s", report(3)) == 1);
 }
 
 static void a_date_far_ahead_leaves_nothing_behind(void **state)
@@ -474,6 +601,14 @@ int main(void)
         TEST(a_second_step_belongs_to_the_outage),
         TEST(the_owners_word_outlasts_an_old_date),
         TEST(a_site_that_was_ahead_finds_its_time),
+        TEST(clocks_that_step_back_are_not_followed),
+        TEST(a_small_step_back_is_followed_in_silence),
+        TEST(clocks_may_fall_where_there_is_no_site),
+        TEST(only_the_owner_takes_a_site_back_among_its_readings),
+        TEST(readings_under_a_date_ahead_get_their_true_times),
+        TEST(readings_that_stay_ahead_are_told_and_marked),
+        TEST(readings_that_an_uplink_has_sent_stay_ahead),
+        TEST(an_outage_excuses_no_step_back),
         TEST(a_date_far_ahead_leaves_nothing_behind),
         TEST(a_corrected_year_shows_what_it_had_hidden),
         TEST(a_clock_that_comes_back_shows_what_it_had_hidden),

@@ -64,7 +64,7 @@ static void the_nodes_clock_is_set_back(void **state)
     readings(6, 0, 95);
     readings(30, 0, 20);
     EVENTS("fr");
-    site.error_ms = -20 * MINUTE;
+    site_step_time(-20 * MINUTE);
     readings(6, site.error_ms, 120);
     EVENTS("frf");
     readings(6, site.error_ms, 20);

@@ -29,6 +29,7 @@ static void a_clock_that_is_ahead_erases_nothing(void **state)
     assert_int_equal(samples(), 3);
     site.error_ms = 0;
     MUST("TS.ADD s * 22");
+    wait_ms(1000); // the step back is an entry of its own
     assert_int_equal(samples(), 4004);
 }
 

@@ -25,7 +25,8 @@ static void expect_periods(const sk_keyspace *keyspace, enum sk_time_period_kind
 {
     sk_buffer text = {0};
     for (sk_time_period one = {0}; sk_time_period_after(sk_time_record(keyspace), kind, one.to_ms, &one);)
-        sk_buffer_printf(&text, "[%d %d)", (int)((one.from_ms - cut_ms) / 1000), (int)((one.to_ms - cut_ms) / 1000));
+        sk_buffer_printf(&text, "[%d %d)", (int)((int64_t)(one.from_ms - cut_ms) / 1000),
+                         (int)((one.to_ms - cut_ms) / 1000));
     sk_buffer_append_byte(&text, 0);
     assert_string_equal((const char *)text.data, expected);
     sk_buffer_deinit(&text);
@@ -40,7 +41,7 @@ static void a_confirmation_corrects_the_record(void **state)
                  {HOUR, HOUR, "[0 60)[3660 7260)", "[60 3660)"},
                  {HOUR, 300, "[0 60)", ""},
                  {MINUTE, -20000, "[0 40)", ""},
-                 {MINUTE, -HOUR, "", "[60 120)"}};
+                 {MINUTE, -HOUR, "", "[-3480 120)"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         sk_keyspace *keyspace = guess_for((uint64_t)cases[i].length_ms, cases[i].step_ms);
         expect_periods(keyspace, SK_PERIOD_DARK, cases[i].dark);

@@ -2,26 +2,12 @@
 
 #include <stdlib.h>
 
-enum { JITTER_MS = 500, STEP_MS = 5000, DRIFT_MS = 60 * 1000 };
+enum { JITTER_MS = 500, STEP_MS = 5000 };
 static const sk_ns ask_pause = 250 * SK_MS;
 
 static enum sk_clock_source source_of(sk_node_host *host)
 {
     return host->ops->clock_source ? host->ops->clock_source(host) : SK_CLOCK_FROM_BATTERY;
-}
-
-// A router without a clock battery serves an old date until its line is back. So a server's date before the log counts
-// only if a battery bears it out, which a clock that had to be stepped does not.
-static bool vouches(const sk_clock_watch *watch, enum sk_clock_source source, uint64_t wall_ms)
-{
-    bool is_alone = (source & SK_CLOCK_FROM_CARD) || (watch->trust == SK_TRUST_DOUBTFUL && watch->stepped_at);
-    return (source & SK_CLOCK_FROM_SERVER) && (!is_alone || wall_ms + DRIFT_MS >= watch->floor_ms);
-}
-
-// The time that we have counted has passed for certain, but for a thousandth by which our count may be fast.
-static void raise_floor(sk_clock_watch *watch, sk_ns now)
-{
-    watch->floor_ms += (now / SK_MS - now / SK_S) - (watch->read_at / SK_MS - watch->read_at / SK_S);
 }
 
 void sk_clock_watch_start(sk_clock_watch *watch, sk_node_host *host, sk_ns now, uint64_t wall_ms, uint64_t floor_ms)
@@ -30,8 +16,16 @@ void sk_clock_watch_start(sk_clock_watch *watch, sk_node_host *host, sk_ns now, 
     enum sk_clock_source source = source_of(host);
     *watch = (sk_clock_watch){
         .floor_ms = floor_ms, .read_at = now, .read_ms = ahead_ms, .steady_ms = ahead_ms, .is_started = true};
-    if (vouches(watch, source, wall_ms)) watch->trust = SK_TRUST_SET;
+    watch->peak_ms = (int64_t)floor_ms - (int64_t)(now / SK_MS);
+    if (source & SK_CLOCK_FROM_SERVER) watch->trust = SK_TRUST_SET;
     else if ((source & SK_CLOCK_FROM_CARD) || wall_ms < floor_ms) watch->trust = SK_TRUST_DOUBTFUL;
+}
+
+void sk_clock_watch_compare(sk_clock_watch *watch, int64_t own_ms, int64_t site_ms)
+{
+    if (watch->trust == SK_TRUST_DOUBTFUL || watch->has_fallen || site_ms < watch->peak_ms) watch->peak_ms = site_ms;
+    if (own_ms > watch->peak_ms) watch->peak_ms = own_ms;
+    watch->has_fallen = own_ms + SK_CLOCK_FALL_MS < watch->peak_ms;
 }
 
 // `now` is the start of the turn, so within a long turn the clock seems to leap ahead, and back afterwards. A true step
@@ -51,7 +45,6 @@ void sk_clock_watch_read(sk_clock_watch *watch, sk_node_host *host, sk_ns now, u
 {
     if (!watch->is_started || now == watch->read_at) return;
     int64_t ahead_ms = (int64_t)wall_ms - (int64_t)(now / SK_MS);
-    raise_floor(watch, now);
     watch->read_at = now;
     if (llabs(ahead_ms - watch->steady_ms) > STEP_MS) watch->stepped_at = watch->ask_at = now;
     if (has_stepped(watch, ahead_ms)) {
@@ -62,7 +55,7 @@ void sk_clock_watch_read(sk_clock_watch *watch, sk_node_host *host, sk_ns now, u
     if (now < watch->ask_at || (watch->trust != SK_TRUST_DOUBTFUL && !has_just_stepped)) return;
     watch->ask_at = now + ask_pause;
     // The step may fall between the caller's reading and this question, and the old time must not pass for the server's.
-    if (vouches(watch, source_of(host), wall_ms) &&
+    if ((source_of(host) & SK_CLOCK_FROM_SERVER) &&
         llabs((int64_t)(host->ops->wall_us(host) / 1000) - (int64_t)wall_ms) <= JITTER_MS)
         watch->trust = SK_TRUST_SET;
 }

@@ -33,6 +33,7 @@ typedef struct sk_own_wall {
     sk_clock_watch watch;
     bool is_back;  // since its start, this node has had the default space's time from a leader
     bool is_guess; // as that space says
+    bool is_bare;  // that space has no readings or other state of a site, so clocks may fall
 } sk_own_wall;
 
 typedef struct sk_peer_wall {

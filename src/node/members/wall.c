@@ -23,11 +23,12 @@ uint64_t sk_wall_own_ms(sk_members *members)
             members->peers[i].wall.sets = 0; // its next reading replaces this one
         }
     }
-    enum sk_clock_trust trust = own->watch.trust;
+    enum sk_clock_trust trust = sk_clock_watch_verdict(&own->watch);
+    sk_clock_watch_compare(&own->watch, ahead_ms, own->is_logged ? own->logged_ms : own->watch.peak_ms);
     sk_clock_watch_read(&own->watch, members->env->host, members->env->now, wall_ms);
     // The site may have been ahead, and have been put right since our start.
     if (own->is_back) own->watch.floor_ms = sk_min(own->watch.floor_ms, logged_now_ms(members) - SK_WALL_APART_MS);
-    own->sets += trust != own->watch.trust; // so that the peers are told at once
+    own->sets += trust != sk_clock_watch_verdict(&own->watch); // so that the peers are told at once
     own->known = true;
     own->ahead_ms = ahead_ms;
     return wall_ms;
@@ -135,6 +136,7 @@ static uint64_t settle(sk_members *members, uint64_t sure_ms)
 // ---- Doubtful clocks ----
 
 typedef struct clock_tally {
+    uint64_t floor_ms; // a clock that says it has fallen is doubtful before this
     size_t doubtful, sound;
     uint64_t least_ms, most_ms;  // of the sound ones
     uint64_t set_ms;             // of one that has been set; 0: none has
@@ -143,6 +145,7 @@ typedef struct clock_tally {
 
 static void add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust, bool votes)
 {
+    if (trust & SK_TRUST_FALLEN) trust = ms < tally->floor_ms ? SK_TRUST_DOUBTFUL : trust ^ SK_TRUST_FALLEN;
     if (ms > tally->guess_ms && ms <= tally->limit_ms) tally->guess_ms = ms;
     if (trust == SK_TRUST_DOUBTFUL || ms < SK_WALL_BEGIN_MS) {
         tally->doubtful++;
@@ -153,10 +156,11 @@ static void add_clock(clock_tally *tally, uint64_t ms, enum sk_clock_trust trust
     }
 }
 
-static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms)
+static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms, uint64_t floor_ms)
 {
-    clock_tally tally = {.guess_ms = logged_now_ms(members), .limit_ms = logged_now_ms(members) + SK_WALL_LEAP_MAX_MS};
-    add_clock(&tally, own_ms, members->wall.watch.trust, sk_member_is_voting(members->self));
+    uint64_t logged_ms = logged_now_ms(members);
+    clock_tally tally = {.floor_ms = floor_ms, .guess_ms = logged_ms, .limit_ms = logged_ms + SK_WALL_LEAP_MAX_MS};
+    add_clock(&tally, own_ms, sk_clock_watch_verdict(&members->wall.watch), sk_member_is_voting(members->self));
     for (const sk_peer *peer = members->peers; peer < members->peers + members->peer_count; peer++) {
         int64_t ms = (int64_t)own_ms + peer->wall.ahead_ms;
         if (peer->wall.known && peer->votes) add_clock(&tally, ms > 0 ? (uint64_t)ms : 0, peer->wall.trust, true);
@@ -164,14 +168,29 @@ static clock_tally tally_clocks(const sk_members *members, uint64_t own_ms)
     return tally;
 }
 
+static bool is_in_doubt(const sk_members *members, const clock_tally *tally)
+{
+    return tally->doubtful && tally->sound < sk_members_majority(members);
+}
+
+// 0: none.
+static uint64_t confirmed_ms(const sk_members *members, const clock_tally *tally, const sk_wall *wall)
+{
+    if (!is_in_doubt(members, tally)) return wall->agreed ? wall->most_ms : 0;
+    return tally->most_ms - tally->least_ms <= SK_WALL_APART_MS ? tally->set_ms : 0;
+}
+
 static void weigh_doubts(const sk_members *members, uint64_t own_ms, sk_wall *wall)
 {
     const sk_own_wall *own = &members->wall;
-    clock_tally tally = tally_clocks(members, own_ms);
-    wall->in_doubt = tally.doubtful && tally.sound < sk_members_majority(members);
+    clock_tally tally = tally_clocks(members, own_ms, own->is_bare ? 0 : logged_now_ms(members) - SK_CLOCK_FALL_MS);
+    wall->in_doubt = is_in_doubt(members, &tally);
     wall->is_set = tally.set_ms != 0;
-    if (!wall->in_doubt) wall->true_ms = wall->agreed ? wall->most_ms : 0;
-    else if (tally.most_ms - tally.least_ms <= SK_WALL_APART_MS) wall->true_ms = tally.set_ms;
+    wall->true_ms = confirmed_ms(members, &tally, wall);
+    if (wall->in_doubt && !wall->true_ms) {
+        clock_tally with_fallen = tally_clocks(members, own_ms, 0);
+        wall->fallen_ms = confirmed_ms(members, &with_fallen, wall);
+    }
     wall->is_guess = own->is_back ? own->is_guess : wall->in_doubt && !wall->true_ms;
     if (!wall->in_doubt && !wall->is_guess) return;
 

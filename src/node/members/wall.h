@@ -11,6 +11,9 @@
 // contradicts it. Without that, and for as long as the site's time is a guess (redis/keyspace/site_time.h), `now` is
 // *counted* on from the default space's log. Below level 6 that is done only while `now` would be before 2020.
 //
+// The site's time never goes back by itself among what is stored. So a clock that has fallen is doubtful too, at a start or
+// later. Only an entry of the timekeeper (node/space/timekeeper.h) brings the site down to such clocks.
+//
 // Members that we have not heard from since our start do not count.
 //
 // For each peer we keep how far its clock is ahead of ours. A delayed frame can only make that smaller, so the greatest
@@ -45,10 +48,11 @@ typedef struct sk_wall {
     bool is_counted;      // now_ms is the running site's, and no majority of clocks confirms it
 
     // What the clocks are worth.
-    uint64_t true_ms; // the time that they confirm; 0: none
-    bool are_apart;   // a majority is known, doubtful or not, and allows times that are not close
-    bool in_doubt;    // some are doubtful, and the others are no majority
-    bool is_set;      // one of them has been
+    uint64_t true_ms;   // the time that they confirm; 0: none
+    uint64_t fallen_ms; // the time that they would confirm, had they not fallen; 0: none, or there is a true one
+    bool are_apart;     // a majority is known, doubtful or not, and allows times that are not close
+    bool in_doubt;      // some are doubtful, and the others are no majority
+    bool is_set;        // one of them has been
 } sk_wall;
 
 void sk_wall_start(sk_members *members);      // once the log has been read

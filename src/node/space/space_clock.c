@@ -342,7 +342,7 @@ void sk_space_clock_tell(sk_space_clock *clock, sk_peer *peer, bool now)
     *at++ = clock->whole;
     at = sk_put_varint(at, clock->heard_epoch);
     at = sk_put_varint(at, sk_space_clock_now(clock));
-    if (clock->env->level >= SK_LEVEL_6) *at++ = (uint8_t)clock->members->wall.watch.trust;
+    if (clock->env->level >= SK_LEVEL_6) *at++ = (uint8_t)sk_clock_watch_verdict(&clock->members->wall.watch);
     peer->told_sets = clock->members->wall.sets;
     sk_peer_queue(clock->members, peer->id, SK_FRAME_CLOCK, clock->id, sk_slice_make(bytes, (size_t)(at - bytes)),
                   true);
@@ -356,8 +356,8 @@ void sk_space_clock_told(sk_space_clock *clock, sk_peer *peer, sk_slice payload)
     uint64_t epoch = sk_read_varint(&reader), clock_ms = sk_read_varint(&reader);
     uint8_t trust = sk_reader_left(&reader) ? sk_read_u8(&reader) : SK_TRUST_ORDINARY;
     const uint64_t absurd_ms = (uint64_t)1 << 52;
-    if (!sk_reader_done(&reader) || sets > UINT32_MAX || whole > 1 || trust > SK_TRUST_SET || clock_ms >= absurd_ms)
-        return;
+    bool is_known = (trust & ~SK_TRUST_FALLEN) <= SK_TRUST_SET;
+    if (!sk_reader_done(&reader) || sets > UINT32_MAX || whole > 1 || !is_known || clock_ms >= absurd_ms) return;
     sk_wall_heard(clock->members, peer, wall_ms, (uint32_t)sets, (enum sk_clock_trust)trust);
     if (!clock->machine->mergeable && hear(clock, epoch, clock_ms)) clock->whole |= whole;
     if (clock->whole) tell_members(clock);

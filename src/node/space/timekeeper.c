@@ -1,13 +1,11 @@
 #include "node/space/timekeeper.h"
 
 #include "base/numbers.h"
-#include "node/members/wall.h"
 #include "redis/keyspace/site_time.h"
 #include "redis/part.h"
 
 enum {
     DARK_MIN_MS = 10 * 1000,              // an election or a restart is no outage
-    STEP_BACK_MIN_MS = 60 * 1000,         // a smaller one has hidden no history
     SECOND_STEP_MIN_MS = 60 * 1000,       // a smaller one may be drift
     PRESUMPTION_MS = 24 * 60 * 60 * 1000, // a later step may be the clocks' drift
 };
@@ -47,6 +45,7 @@ static sk_outage confirmation_of(sk_outage guess, uint64_t guessed_ms, uint64_t 
     guess.now_ms = true_ms;
     guess.step_ms = (int64_t)true_ms - (int64_t)guessed_ms;
     guess.lost_ms = plus(guess.leap_ms, guess.step_ms);
+    guess.leap_ms = 0;
     return guess;
 }
 
@@ -57,6 +56,29 @@ static sk_outage correction_of(const sk_space *space, uint64_t wrong_ms, uint64_
     none = confirmation_of(none, wrong_ms, true_ms);
     none.lost_ms = 0;
     return none;
+}
+
+// The readings that the site has stamped since it went ahead count as a guess, which this ends.
+static sk_outage way_back(const sk_space *space, uint64_t wrong_ms, uint64_t true_ms)
+{
+    sk_outage outage = correction_of(space, wrong_ms, true_ms);
+    if (true_ms + SK_STEP_MIN_MS < wrong_ms)
+        outage.dark.from_ms = outage.dark.to_ms = sk_time_step_back(keyspace_of(space), wrong_ms, true_ms).since_ms;
+    return outage;
+}
+
+// The time of fallen clocks, if they merely undo what the site has taken from clocks before. Else 0.
+static uint64_t excused_ms(const sk_space *space, const sk_wall *wall)
+{
+    bool is_excused =
+        wall->fallen_ms && sk_time_step_back(keyspace_of(space), logged_now_ms(space), wall->fallen_ms).undoes_leaps;
+    return is_excused ? wall->fallen_ms : 0;
+}
+
+bool sk_timekeeper_refuses_clocks(const sk_space *home)
+{
+    sk_wall wall = sk_wall_look(home->members);
+    return wall.is_counted && wall.fallen_ms && keyspace_of(home) && !excused_ms(home, &wall);
 }
 
 static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outage *latest)
@@ -75,6 +97,7 @@ static sk_outage find_return(sk_space *space, const sk_wall *wall, const sk_outa
     }
     if (wall->true_ms) outage.lost_ms = sk_minus(now_ms, counted_ms);
     if (!wall->is_set) clock->keeper.presumed = outage;
+    if (!wall->is_set) outage.leap_ms = sk_minus(now_ms, cut_ms);
     return now_ms >= cut_ms + DARK_MIN_MS ? outage : (sk_outage){0};
 }
 
@@ -102,7 +125,9 @@ static sk_outage find_second_step(const sk_space *space, const sk_wall *wall, sk
     // A clock that has never been in doubt more likely leaps because its machine has slept.
     if (latest.kind != SK_OUTAGE_CONFIRMED && !sk_wall_is_from(space->members, SK_CLOCK_FROM_CARD))
         return (sk_outage){0};
-    return confirmation_of(latest, believed_ms, wall->true_ms);
+    latest = confirmation_of(latest, believed_ms, wall->true_ms);
+    latest.leap_ms = step_ms; // the first date may have been the true one
+    return latest;
 }
 
 // Clocks that were ahead at a return have made the outage reach into the future.
@@ -115,16 +140,16 @@ static sk_outage find_dark_future(const sk_space *space, const sk_wall *wall, co
     return correction_of(space, dark.to_ms, wall->true_ms);
 }
 
-// Clocks that were ahead have been set back. The parts must undo what that date has done, such as hiding history. On a
-// busy site an ordinary entry has taken the log's time back already.
+// Clocks that were ahead have been set back. The parts must undo what that date has done, such as hiding history. If too
+// few of them have fallen to hold the site up, an ordinary entry may have taken the log's time back already.
 static sk_outage find_step_back(const sk_space *space, const sk_wall *wall)
 {
     const sk_outage *found = &space->clock.keeper.found;
     uint64_t now_ms = logged_now_ms(space);
     if (space->clock.is_guess) return (sk_outage){0};
-    if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -STEP_BACK_MIN_MS)
+    if (found->kind == SK_OUTAGE_CONFIRMED && found->step_ms < -SK_CLOCK_FALL_MS)
         return correction_of(space, plus(now_ms, -found->step_ms), now_ms);
-    if (!wall->true_ms || wall->true_ms + STEP_BACK_MIN_MS >= now_ms) return (sk_outage){0};
+    if (!wall->true_ms || wall->true_ms + SK_CLOCK_FALL_MS >= now_ms) return (sk_outage){0};
     return correction_of(space, now_ms, wall->true_ms);
 }
 
@@ -133,13 +158,17 @@ static sk_outage find_own(sk_space *space, const sk_wall *wall, const sk_outage 
     const sk_timekeeper *keeper = &space->clock.keeper;
     uint64_t now_ms = logged_now_ms(space), owners_ms = plus(now_ms, keeper->owners_step_ms);
     if (keeper->returns) return find_return(space, wall, latest);
-    if (space->clock.is_guess && (wall->true_ms || keeper->has_owners_step))
-        return confirmation_of(*latest, now_ms, wall->true_ms ? wall->true_ms : owners_ms);
-    if (keeper->has_owners_step) return correction_of(space, now_ms, owners_ms);
+    uint64_t said_ms = keeper->has_owners_step ? owners_ms : excused_ms(space, wall);
+    if (space->clock.is_guess && (wall->true_ms || said_ms))
+        return confirmation_of(*latest, now_ms, wall->true_ms ? wall->true_ms : said_ms);
+    if (said_ms) return way_back(space, now_ms, said_ms);
     sk_outage outage = find_refutation(space, wall);
     if (!outage.kind) outage = find_second_step(space, wall, *latest);
     if (!outage.kind) outage = find_step_back(space, wall);
-    if (!outage.kind && keeper->found.kind == SK_OUTAGE_MEASURED) outage = keeper->found;
+    if (!outage.kind && keeper->found.kind == SK_OUTAGE_MEASURED) {
+        outage = keeper->found;
+        if (!wall->is_set) outage.leap_ms = outage.dark.to_ms - outage.dark.from_ms;
+    }
     return outage.kind ? outage : find_dark_future(space, wall, latest);
 }
 
@@ -199,13 +228,15 @@ static bool has_just_stepped(const sk_space *space)
 void sk_timekeeper_watch_clock(sk_space *space)
 {
     (void)sk_wall_own_ms(space->members);
-    if (keeps_time(space) && has_just_stepped(space)) sk_space_touch(space);
+    bool may_have_site = keyspace_of(space) && (has_site(space) || space->applied < space->recovered);
+    space->members->wall.is_bare = !may_have_site || !sk_protocol_trusts_leader(space->protocol);
+    if (keeps_time(space) && (has_just_stepped(space) || sk_wall_look(space->members).fallen_ms)) sk_space_touch(space);
 }
 
 void sk_timekeeper_turn(sk_space *space)
 {
     sk_timekeeper *keeper = &space->clock.keeper;
-    if (space->env->now < keeper->look_at || keeper->pauses || !keeps_time(space)) return;
+    if ((space->env->now < keeper->look_at && !has_just_stepped(space)) || keeper->pauses || !keeps_time(space)) return;
     keeper->pauses = find_due(space).kind != SK_OUTAGE_NONE;
     if (!keeper->pauses) keeper->look_at = space->env->now + look_pause;
 }
@@ -253,6 +284,22 @@ void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_
 }
 
 // ---- Every replica ----
+
+sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *envelope)
+{
+    const sk_space_clock *clock = &space->clock;
+    if (envelope->level < SK_LEVEL_6 || !keyspace_of(space) || !sk_part_below(keyspace_of(space), NULL))
+        return (sk_time_period){0};
+    uint64_t clock_ms = envelope->clock_ms > clock->applied_ms ? envelope->clock_ms : clock->applied_ms;
+    int64_t offset_ms = envelope->flags & SK_ENVELOPE_OFFSET ? envelope->wall_offset_ms : clock->offset.ms;
+    sk_time_period leap = {plus(clock->applied_ms, clock->offset.ms), plus(clock_ms, offset_ms)};
+    if (leap.from_ms < SK_WALL_BEGIN_MS) return (sk_time_period){0};
+    if (leap.to_ms > leap.from_ms + SK_WALL_LEAP_MAX_MS) return leap;
+    bool is_outage = (envelope->flags & SK_ENVELOPE_CONTROL) && envelope->command.size &&
+                     envelope->command.data[0] == SK_CONTROL_OUTAGE; // which says itself what is unproven
+    leap.from_ms = plus(clock_ms, clock->offset.ms);
+    return !is_outage && leap.to_ms > leap.from_ms ? leap : (sk_time_period){0};
+}
 
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms)
 {

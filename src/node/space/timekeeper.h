@@ -7,6 +7,7 @@
 #ifndef SK_NODE_SPACE_TIMEKEEPER_H
 #define SK_NODE_SPACE_TIMEKEEPER_H
 
+#include "node/members/wall.h"
 #include "node/space/space.h"
 
 void sk_timekeeper_office(sk_space *space);      // after sk_space_clock_office
@@ -17,6 +18,17 @@ sk_ns sk_timekeeper_deadline(const sk_space *space);
 bool sk_timekeeper_next(sk_space *space, sk_buffer *order, sk_envelope *envelope);
 // The default space took no writes for so long, until `age_ms` ago. It may be told of one outage many times.
 void sk_timekeeper_found_dark(sk_space *space, uint64_t length_ms, uint64_t age_ms);
+
+// The clocks agree on a time before the site's, and no leap explains that. So only the owner can say which is right.
+bool sk_timekeeper_refuses_clocks(const sk_space *home);
+
+// Of an entry that has not been applied yet. No time server proves a step of a month, so that is a leap whatever brings it.
+static inline bool sk_timekeeper_may_leap(const sk_space *space, const sk_envelope *envelope)
+{
+    return (envelope->flags & SK_ENVELOPE_OFFSET) || envelope->clock_ms > space->clock.applied_ms + SK_WALL_LEAP_MAX_MS;
+}
+
+sk_time_period sk_timekeeper_leap_of(const sk_space *space, const sk_envelope *envelope); // all zero: none
 
 // The order by which the owner says what time it is.
 void sk_timekeeper_write_owners_time(sk_buffer *order, uint64_t now_ms);

@@ -1,6 +1,7 @@
 // The rows, in SK_TABLE_COUNTERS:
 //
 //     "outage"                                            -> the latest, as sk_outage_write makes it; its kind
+//     "leapt"                                             -> since when series note their stamps, 8 bytes; until when
 //     "time", a period's kind, its end in 8 sorting bytes -> nothing; its beginning
 #include "redis/keyspace/site_time.h"
 
@@ -9,9 +10,10 @@
 #include "redis/part.h"
 #include "wire/codec.h"
 
-static const char latest_row[] = "outage";
+static const char latest_row[] = "outage", watch_row[] = "leapt";
 
 enum { PREFIX_SIZE = 5, NAME_SIZE = PREFIX_SIZE + 8 };
+enum { UNDER_WAY_MS = 5000 }; // readings are stamped before the entry that shows a leap; it decides outcomes
 
 bool sk_site_time_is_sure(const sk_keyspace *keyspace)
 {
@@ -100,9 +102,62 @@ static void end_periods_at(sk_keyspace *keyspace, enum sk_time_period_kind kind,
     }
 }
 
-void sk_time_note_guessed(sk_keyspace *keyspace, sk_time_period period)
+void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_time_period period)
 {
     add_period(keyspace, SK_PERIOD_GUESSED, period);
+    if (period.to_ms > outage->now_ms) add_period(keyspace, SK_PERIOD_AHEAD, period);
+}
+
+// A guess that lasts has swallowed all later periods.
+static void end_guess(sk_keyspace *keyspace, uint64_t from_ms)
+{
+    end_periods_at(keyspace, SK_PERIOD_GUESSED, from_ms);
+    for (sk_time_period one = {0, from_ms};
+         sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_AHEAD, one.to_ms, &one);)
+        add_period(keyspace, SK_PERIOD_GUESSED, one);
+}
+
+// ---- Leaps ----
+
+// Empty if the series note nothing.
+static sk_time_period watched_period(const sk_keyspace *keyspace)
+{
+    sk_value row = sk_metadata_counter(&keyspace->metadata, watch_row);
+    return row.bytes.size == 8 ? (sk_time_period){sk_get_u64(row.bytes.data), row.meta} : (sk_time_period){0};
+}
+
+void sk_time_note_leap(sk_keyspace *keyspace, sk_time_period leap)
+{
+    if (leap.to_ms < leap.from_ms + SK_LEAP_MIN_MS) return;
+    add_period(keyspace, SK_PERIOD_LEAPT, leap);
+    sk_time_period watched = watched_period(keyspace);
+    uint8_t from[8];
+    (void)sk_put_u64(from, watched.to_ms ? sk_min(watched.from_ms, leap.from_ms) : leap.from_ms);
+    sk_metadata_put(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(watch_row), sk_slice_make(from, sizeof from),
+                    leap.to_ms + SK_LEAP_WATCH_MS);
+}
+
+sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, uint64_t true_ms)
+{
+    const sk_tree *record = sk_time_record(keyspace);
+    uint64_t step_ms = sk_minus(wrong_ms, true_ms + SK_LEAP_MIN_MS), sum_ms = 0;
+    sk_time_period one = {wrong_ms + UNDER_WAY_MS, 0};
+    while (step_ms && sk_time_period_before(record, SK_PERIOD_LEAPT, one.from_ms, &one)) {
+        uint64_t length_ms = one.to_ms - one.from_ms, age_ms = sk_minus(wrong_ms, one.to_ms + sum_ms);
+        if (age_ms > SK_LEAP_MEMORY_MS && age_ms > length_ms) continue;
+        sum_ms += length_ms;
+        if (sum_ms >= step_ms) return (sk_step_back){true, length_ms >= step_ms, one.to_ms - UNDER_WAY_MS};
+    }
+    bool is_dark = sk_time_period_after(record, SK_PERIOD_DARK, true_ms + SK_LEAP_MIN_MS, &one) &&
+                   one.from_ms <= true_ms + SK_LEAP_MIN_MS;
+    return (sk_step_back){.since_ms = is_dark ? sk_min(one.to_ms, wrong_ms) : true_ms};
+}
+
+uint64_t sk_time_movable_from(const sk_keyspace *keyspace, const sk_outage *latest, uint64_t now_ms)
+{
+    if (sk_outage_may_move_readings(latest, keyspace->clock_ms)) return latest->dark.from_ms;
+    sk_time_period watched = watched_period(keyspace);
+    return now_ms < watched.to_ms ? watched.from_ms : UINT64_MAX;
 }
 
 // ---- Outages ----
@@ -160,24 +215,46 @@ static void record_confirmation(sk_keyspace *keyspace, sk_outage *outage)
     bool is_early = !sk_site_time_is_sure(keyspace) && keyspace->clock_ms < outage->back_clock_ms + SK_GUESS_WAIT_MS;
     // Readings never move among those from before the outage.
     outage->moves_readings = !was_right && is_early && back_ms > outage->dark.from_ms;
-    end_periods_at(keyspace, SK_PERIOD_GUESSED, guess.from_ms);
+    end_guess(keyspace, guess.from_ms);
     if (was_right) return;
+    if (outage->step_ms < 0 && back_ms < outage->dark.from_ms) // the site was ahead before it went off
+        guess.from_ms = sk_min(guess.from_ms, sk_time_step_back(keyspace, guess.to_ms, outage->now_ms).since_ms);
     end_periods_at(keyspace, SK_PERIOD_DARK, back_ms);
+    end_periods_at(keyspace, SK_PERIOD_LEAPT, back_ms);
     if (outage->moves_readings) {
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){outage->dark.from_ms, back_ms});
     } else {
-        add_period(keyspace, SK_PERIOD_GUESSED, guess);
+        sk_time_note_guessed(keyspace, outage, guess);
         add_period(keyspace, SK_PERIOD_DARK, (sk_time_period){guess.to_ms, outage->now_ms});
     }
+}
+
+// The site was sure, but ahead since the outage's empty period.
+static void record_step_back(sk_keyspace *keyspace, sk_outage *outage)
+{
+    sk_time_period ahead = {outage->dark.to_ms, outage->now_ms - (uint64_t)outage->step_ms};
+    sk_time_period watched = watched_period(keyspace);
+    sk_step_back step = sk_time_step_back(keyspace, ahead.to_ms, outage->now_ms);
+    outage->moves_readings = step.is_one_leap && ahead.from_ms < ahead.to_ms && watched.from_ms <= step.since_ms &&
+                             ahead.to_ms < sk_min(watched.to_ms, step.since_ms + SK_LEAP_WATCH_MS);
+    uint64_t back_ms = sk_minus(outage->now_ms, sk_minus(ahead.to_ms, ahead.from_ms));
+    end_periods_at(keyspace, SK_PERIOD_DARK, outage->moves_readings ? back_ms : outage->now_ms);
+    end_periods_at(keyspace, SK_PERIOD_LEAPT, step.undoes_leaps ? back_ms : outage->now_ms);
+    if (!outage->moves_readings) sk_time_note_guessed(keyspace, outage, ahead);
 }
 
 void sk_outage_apply(sk_keyspace *keyspace, sk_outage outage)
 {
     outage.moves_readings = false;
-    if (outage.kind == SK_OUTAGE_CONFIRMED) record_confirmation(keyspace, &outage);
-    else add_period(keyspace, SK_PERIOD_DARK, outage.dark);
+    if (outage.kind != SK_OUTAGE_CONFIRMED) add_period(keyspace, SK_PERIOD_DARK, outage.dark);
+    else if (outage.step_ms <= -SK_STEP_MIN_MS && sk_site_time_is_sure(keyspace)) record_step_back(keyspace, &outage);
+    else record_confirmation(keyspace, &outage);
     if (outage.kind == SK_OUTAGE_GUESSED)
         add_period(keyspace, SK_PERIOD_GUESSED, (sk_time_period){outage.dark.to_ms, UINT64_MAX});
+    uint64_t landed_ms = outage.kind == SK_OUTAGE_CONFIRMED ? outage.now_ms : outage.dark.to_ms;
+    sk_time_note_leap(keyspace, (sk_time_period){sk_minus(landed_ms, outage.leap_ms), landed_ms});
+    if (!sk_outage_keeps_notes(&outage))
+        (void)sk_metadata_remove(&keyspace->metadata, SK_TABLE_COUNTERS, sk_slice_text(watch_row));
     // A majority that is lost for a while ends no guess.
     if (outage.kind != SK_OUTAGE_MEASURED || sk_site_time_is_sure(keyspace)) {
         sk_buffer bytes = {0};

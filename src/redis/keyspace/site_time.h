@@ -9,6 +9,9 @@
 // After an early confirmation the guess's readings move to their true times, as in the second line. After a late one they
 // stay: their period is recorded as guessed, and the time that the step has skipped as dark.
 //
+// A *leap* is a step forward that the site has taken from its clocks unproven, while it ran or at its return. They may be
+// ahead from then on, so the site follows them back by that much, and treats the readings since as those of a guess.
+//
 // The space's clock takes no part in the step, so no lock ends early. A part whose deadlines mean real time learns of it
 // by sk_part.outage. A node that stamps something outside an entry asks node/members/wall.h, which follows this state.
 #ifndef SK_REDIS_KEYSPACE_SITE_TIME_H
@@ -21,7 +24,10 @@
 enum {
     SK_GUESS_WAIT_MS = 10 * 60 * 1000, // a confirmation within this time is early
     SK_STEP_MIN_MS = 2000,             // a smaller step shows that the guess was right
-    SK_TIME_PERIODS_MAX = 16384,       // of each kind, which is a power cut a day for 44 years; then the shortest goes
+    SK_LEAP_MIN_MS = 60 * 1000,        // a smaller step is no leap, and a person who undoes one may miss by as much
+    SK_LEAP_WATCH_MS = 24 * 60 * 60 * 1000,   // for so long the readings after a leap can move
+    SK_LEAP_MEMORY_MS = 7 * SK_LEAP_WATCH_MS, // for so long it can be undone, or for its own length
+    SK_TIME_PERIODS_MAX = 16384, // of each kind, which is a power cut a day for 44 years; then the shortest goes
 };
 
 typedef struct sk_site_time {
@@ -34,7 +40,13 @@ bool sk_site_time_is_sure(const sk_keyspace *keyspace);
 
 // ---- The record. It outlasts samples and buckets, and no flush touches it ----
 
-enum sk_time_period_kind { SK_PERIOD_DARK = 'd', SK_PERIOD_GUESSED = 'g' }; // stored
+// The letters are stored.
+enum sk_time_period_kind {
+    SK_PERIOD_DARK = 'd',
+    SK_PERIOD_GUESSED = 'g',
+    SK_PERIOD_AHEAD = 'a', // guessed, and left in the future by a step back
+    SK_PERIOD_LEAPT = 'l',
+};
 
 // A reader that outlasts writes takes a snapshot of it. An empty tree is an empty record.
 static inline const sk_tree *sk_time_record(const sk_keyspace *keyspace)
@@ -47,7 +59,21 @@ bool sk_time_period_after(const sk_tree *record, enum sk_time_period_kind kind, 
 // The last that has ended by then.
 bool sk_time_period_before(const sk_tree *record, enum sk_time_period_kind kind, uint64_t time_ms, sk_time_period *out);
 
-void sk_time_note_guessed(sk_keyspace *keyspace, sk_time_period period); // readings that should move have stayed there
+// Readings that `outage` should move have stayed there.
+void sk_time_note_guessed(sk_keyspace *keyspace, const sk_outage *outage, sk_time_period period);
+
+// ---- Leaps ----
+
+typedef struct sk_step_back {
+    bool undoes_leaps;
+    bool is_one_leap;  // so all readings since are wrong by the same
+    uint64_t since_ms; // from this time on the site's stamps are wrong; without a leap, those that lie in the future
+} sk_step_back;
+
+void sk_time_note_leap(sk_keyspace *keyspace, sk_time_period leap);
+sk_step_back sk_time_step_back(const sk_keyspace *keyspace, uint64_t wrong_ms, uint64_t true_ms);
+// The time from which on a step may yet move the readings that the site stamps. UINT64_MAX: none can.
+uint64_t sk_time_movable_from(const sk_keyspace *keyspace, const sk_outage *latest, uint64_t now_ms);
 
 // ---- Outages ----
 
@@ -55,6 +81,12 @@ void sk_time_note_guessed(sk_keyspace *keyspace, sk_time_period period); // read
 static inline bool sk_outage_may_move_readings(const sk_outage *latest, uint64_t clock_ms)
 {
     return latest->kind == SK_OUTAGE_GUESSED && clock_ms < latest->back_clock_ms + SK_GUESS_WAIT_MS;
+}
+
+// No readings move with it, and those since an earlier leap still can.
+static inline bool sk_outage_keeps_notes(const sk_outage *outage)
+{
+    return outage->kind == SK_OUTAGE_MEASURED || (outage->kind == SK_OUTAGE_CONFIRMED && outage->leap_ms);
 }
 
 sk_outage sk_outage_latest(const sk_keyspace *keyspace); // all zero if there was none

@@ -114,10 +114,32 @@ static void judge_store(const judgement *self)
 
 // ---- time ----
 
+// The alarm lasts for an hour, since the readings may lie years ahead. Answers about them have a note for good.
+static bool judge_readings_ahead(const judgement *self, const sk_keyspace *keyspace)
+{
+    const uint64_t told_for_ms = 60 * 60 * 1000;
+    char from[SK_MINUTE_TEXT_SIZE], until[SK_MINUTE_TEXT_SIZE];
+    sk_outage latest = sk_outage_latest(keyspace);
+    sk_time_period ahead;
+    if (latest.step_ms > -SK_LEAP_MIN_MS || sk_wall_look(&self->node->members).now_ms > latest.now_ms + told_for_ms ||
+        !sk_time_period_after(sk_time_record(keyspace), SK_PERIOD_AHEAD, latest.now_ms + SK_LEAP_MIN_MS, &ahead) ||
+        ahead.from_ms > latest.now_ms - (uint64_t)latest.step_ms || ahead.to_ms < ahead.from_ms + SK_STEP_MIN_MS)
+        return false;
+    add(self, SK_PROMISE_BROKEN, "time", "The site's date was ahead",
+        PRINT("The site's date was ahead, and the readings of that time still lie between %s and %s UTC. New ones will "
+              "land among them: see 'Clocks' in docs/manual/network.md",
+              sk_date_minute_text(ahead.from_ms, from), sk_date_minute_text(ahead.to_ms, until)));
+    return true;
+}
+
 static void judge_time(const judgement *self)
 {
     const sk_keyspace *keyspace = self->node->broker.keyspace;
     char date[SK_MINUTE_TEXT_SIZE];
+    for (size_t i = SK_SPACE_DEFAULT; keyspace && sk_site_time_is_sure(keyspace) && i < self->node->spaces.count; i++) {
+        const sk_keyspace *one = sk_keyspace_of(self->node->spaces.list[i]->machine);
+        if (one && judge_readings_ahead(self, one)) return;
+    }
     if (!keyspace || sk_site_time_is_sure(keyspace)) return;
     add(self, SK_PROMISE_BROKEN, "time", "The site was off, and its time is a guess",
         PRINT("The site was off for an unknown time after %s UTC, and no time server has set its clocks since. "

@@ -17,6 +17,7 @@
 #include "node/env/audit_sink.h"
 #include "node/history/history.h"
 #include "node/members/wall.h"
+#include "node/space/timekeeper.h"
 #include "protocol/mining.h"
 #include "redis/keyspace/history.h"
 #include "site/series/state/drop_oldest.h"
@@ -154,15 +155,6 @@ static bool clocks_differ(sk_node *node)
     return sk_wall_look(&node->members).are_apart && !node->members.wall.is_guess;
 }
 
-// Only the owner can say whether the server has an old date, or the site was ahead.
-static bool is_clock_behind(sk_node *node)
-{
-    sk_members *members = &node->members;
-    const sk_clock_watch *watch = &members->wall.watch;
-    return sk_wall_own_ms(members) < watch->floor_ms && watch->trust == SK_TRUST_DOUBTFUL &&
-           sk_wall_is_from(members, SK_CLOCK_FROM_SERVER) && sk_wall_look(members).is_counted;
-}
-
 static bool certificate_expiring(sk_node *node)
 {
     sk_tls_facts tls = sk_node_host_tls(node->env.host);
@@ -225,7 +217,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_peer_behind: return any_space(node, keeps_log);
     case SK_TROUBLE_rollout_stopped: return sk_devices_have_stopped_rollout(&node->devices);
     case SK_TROUBLE_over_share: return sk_shares_next_excess(node, &(sk_excess_walk){0});
-    case SK_TROUBLE_clock_behind: return is_clock_behind(node);
+    case SK_TROUBLE_clock_behind: return sk_timekeeper_refuses_clocks(node->spaces.list[SK_SPACE_DEFAULT]);
     case SK_TROUBLE_clock_unset:
         return sk_wall_own_ms(&node->members) < SK_WALL_BEGIN_MS && !sk_wall_look(&node->members).own_wrong;
     case SK_TROUBLE_address_lost: return node->troubles.address_lost;

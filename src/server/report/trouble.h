@@ -92,9 +92,8 @@
     X(signing_key_missing,                                                                                             \
       "it lacks its signing key, so a pbft or chain space counts it as faulty, and may not survive "                   \
       "another loss: see 'A lost key' in docs/programming/pbft.md")                                                    \
-    X(clock_behind,                                                                                                    \
-      "the time server's date lies before the site's last write, so the site counts on by itself. Check "              \
-      "it with date. Only if it is right, run: sudo skein time confirm --force now")
+    X(clock_behind, "the clocks show a date before the site's last write, so the site counts on by itself. Check "     \
+                    "it with date. Only if it is right, run: sudo skein time confirm --force now")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,

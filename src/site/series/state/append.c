@@ -26,6 +26,7 @@ typedef struct appending {
     const char *obstacle; // the first error that is about room or a key's type
     sk_free_times times;
     sk_outage outage;
+    uint64_t movable_ms;
     bool is_rationed;
     sk_series_writes writes; // last, and not zeroed
 } appending;
@@ -182,7 +183,7 @@ static const char *append_sample(appending *in, const sk_batch_head *head, sk_sl
     const char *refusal = words.size ? renumber(&in->writes, words, &sample) : NULL;
     if (refusal || (head->stamp.time_ms && !sk_stamp_admit(writer, head->stamp, sample))) return refusal;
     refusal = sk_series_writer_put(writer, sample, SK_DUPLICATES_LAST);
-    if (in->outage.kind && !refusal) sk_restamp_note(&in->outage, writer, sample.time, head->timing.step_ms);
+    if (sample.time >= in->movable_ms && !refusal) sk_restamp_note(writer, sample.time, head->timing.step_ms);
     return refusal;
 }
 
@@ -265,6 +266,7 @@ static bool append(appending *in, sk_command_call *call)
         sk_series_is_rationed(keyspace, call->context, &(sk_request){call->command, call->argc, call->argv});
     in->outage = sk_outage_latest(keyspace);
     sk_series_begin(&in->writes, keyspace, call->context);
+    in->movable_ms = sk_time_movable_from(keyspace, &in->outage, in->writes.wall_ms);
     bool is_outermost = sk_appends_begin(keyspace);
     sk_batch_list list;
     sk_slice writer = list.head = (sk_slice){0};

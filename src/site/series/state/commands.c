@@ -64,9 +64,10 @@ static const char *put(sk_series_writer *writer, sk_sample *sample, enum sk_dupl
 // `asked` is the time as the command has it.
 static void note_time(const sk_series_writes *writes, sk_slice asked, uint64_t time)
 {
-    if (sk_site_time_is_sure(writes->keyspace)) return;
+    if (!sk_time_record(writes->keyspace)->count) return;
     sk_outage outage = sk_outage_latest(writes->keyspace);
-    sk_restamp_note(&outage, &writes->writer, time, !asked.size || sk_slice_equal(asked, sk_slice_text("*")));
+    if (time < sk_time_movable_from(writes->keyspace, &outage, writes->wall_ms)) return;
+    sk_restamp_note(&writes->writer, time, !asked.size || sk_slice_equal(asked, sk_slice_text("*")));
 }
 
 static const sk_description_change no_change;

@@ -70,6 +70,7 @@ typedef struct sk_series_hooks {
     // TS.UNDO: brings back what the part has put into this deletion. Replies [key, why] for each that stays, and returns
     // their number. It is called even if the part has no state.
     size_t (*undo)(struct sk_command_call *call, uint64_t deletion);
+    bool (*forwards)(const sk_keyspace *keyspace, sk_slice key, const sk_series *series); // an uplink selects it
     // True: the series must not end yet (ending.h).
     bool (*needs)(const sk_keyspace *keyspace, sk_slice key, const sk_series *series);
     bool (*keeps_device)(const sk_keyspace *keyspace, sk_slice id); // it is registered, and not merely announced

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
+#include "redis/part.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/index.h"
 #include "site/series/state/retention.h"
@@ -38,9 +39,8 @@ uint64_t sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *wri
     return is_guessed ? sk_min(time + (uint64_t)latest->step_ms, SK_TIME_MAX) : time;
 }
 
-void sk_restamp_note(const sk_outage *latest, const sk_series_writer *writer, uint64_t time, bool is_stamped)
+void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stamped)
 {
-    if (!sk_outage_may_move_readings(latest, writer->keyspace->clock_ms) || time < latest->dark.from_ms) return;
     sk_value row = {0};
     (void)sk_series_row_get(writer->keyspace, SK_SERIES_ROW_GUESSED, writer->key, &row);
     guessed_times times = times_in(row.bytes);
@@ -95,6 +95,17 @@ static void move_samples(sk_keyspace *keyspace, const sk_outage *outage, sk_slic
     sk_series_close(&writes);
 }
 
+// Uplinks wait for a guess, but not after a leap. Their receivers would get the same readings again, under other times.
+static bool may_have_left(const sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, const sk_series *series)
+{
+    if (outage->dark.from_ms != outage->dark.to_ms) return false;
+    SK_EACH_PART (part, keyspace, hooks[SK_PART_series]) {
+        const sk_series_hooks *hooks = part->hooks[SK_PART_series];
+        if (hooks->forwards && hooks->forwards(keyspace, key, series)) return true;
+    }
+    return false;
+}
+
 // False: its readings stay where they are.
 static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice key, guessed_times times,
                         uint64_t *work)
@@ -103,6 +114,7 @@ static bool move_series(sk_keyspace *keyspace, const sk_outage *outage, sk_slice
     sk_series series;
     sk_window window = times.stamped;
     if (!sk_series_get(&store, key, &series) || sk_keyspace_is_locked(keyspace, key)) return false;
+    if (may_have_left(keyspace, outage, key, &series)) return false;
     if (window.from < series.horizon || (times.brought.from < window.end && window.from < times.brought.end))
         return false;
     // What the site itself has added behind them, such as the mark of a lost device, goes along.
@@ -150,14 +162,15 @@ void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage)
     sk_buffer key = {0};
     sk_slice name;
     uint64_t work = 0;
-    if (outage->kind == SK_OUTAGE_MEASURED) return;
+    if (sk_outage_keeps_notes(outage)) return;
     for (sk_value row; sk_series_row_at(keyspace, SK_SERIES_ROW_GUESSED, 0, &name, &row);) {
         guessed_times times = times_in(row.bytes);
+        if (times.stamped.from < outage->dark.from_ms) times.stamped.from = outage->dark.from_ms; // an earlier leap's
         sk_buffer_set(&key, name);
         sk_series_row_remove(keyspace, SK_SERIES_ROW_GUESSED, name);
         if (!outage->moves_readings || sk_window_is_empty(times.stamped)) continue;
         if (!move_series(keyspace, outage, sk_buffer_slice(&key), times, &work))
-            sk_time_note_guessed(keyspace,
+            sk_time_note_guessed(keyspace, outage,
                                  (sk_time_period){sk_min(outage->dark.to_ms, times.stamped.from), times.stamped.end});
     }
     sk_buffer_deinit(&key);

@@ -1,6 +1,6 @@
-// Gives the readings that the site has stamped under a guess their true times (redis/keyspace/site_time.h).
+// Gives the readings that the site has stamped under a guess or a date ahead their true times (redis/keyspace/site_time.h).
 //
-// While a guess is young, each series that is written notes which of its times the site has chosen, and which its writers
+// While a guess or a leap is young, each series that is written notes which of its times the site has chosen, and which its writers
 // have brought. The confirming entry moves the former, all at once, so that no rule or query sees the site half moved.
 // Readings stay, and their period counts as guessed, where both kinds of times lie among each other.
 #ifndef SK_SITE_SERIES_STATE_RESTAMP_H
@@ -11,8 +11,8 @@
 
 // The time of arrival that a node has given a reading, corrected if the confirmation has overtaken that reading.
 uint64_t sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *writer, uint64_t time);
-// After a sample was put. `is_stamped`: the site has chosen its time.
-void sk_restamp_note(const sk_outage *latest, const sk_series_writer *writer, uint64_t time, bool is_stamped);
+// After a sample was put at or after sk_time_movable_from. `is_stamped`: the site has chosen its time.
+void sk_restamp_note(const sk_series_writer *writer, uint64_t time, bool is_stamped);
 // After a step back it also shows the samples that the wrong date has hidden.
 void sk_restamp_outage(sk_keyspace *keyspace, const sk_outage *outage);
 

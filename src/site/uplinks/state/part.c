@@ -5,6 +5,7 @@
 #include "redis/part.h"
 #include "site/uplinks/state/aside.h"
 #include "site/uplinks/state/claim.h"
+#include "site/uplinks/state/members.h"
 #include "site/uplinks/state/series.h"
 #include "site/uplinks/state/shortcut.h"
 #include "site/uplinks/state/source.h"
@@ -30,6 +31,15 @@ static void reselect(sk_keyspace *keyspace, sk_slice key, const sk_series *serie
 {
     sk_uplinks_settle(keyspace);
     sk_uplinks_reselect(keyspace, key, series);
+}
+
+static bool forwards(const sk_keyspace *keyspace, sk_slice key, const sk_series *series)
+{
+    sk_uplink uplink;
+    for (size_t i = 0; sk_uplink_at(keyspace, i, &uplink); i++) {
+        if (uplink.kind == SK_UPLINK_SERIES && sk_uplink_selects(keyspace, &uplink, key, series)) return true;
+    }
+    return false;
 }
 
 static void stream_changes(sk_keyspace *keyspace, sk_slice key, const sk_branch *gone, bool stays)
@@ -97,20 +107,21 @@ static void outage_ends(sk_keyspace *keyspace, const sk_outage *outage)
 
 static const char *const deleting[] = {"uplink|drop", NULL};
 
-const sk_part sk_part_uplinks = {
-    .hooks[SK_PART_series] =
-        &(const sk_series_hooks){.hear = series_event, .settle = sk_uplinks_settle, .reselect = reselect},
-    .deleting = deleting,
-    .needs = "one order of all keys",
-    .blocks_with = "block",
-    .events = (const sk_event_alias[]){{"uplink|ack", "uplink-ack", NULL}, {0}},
-    .is_long = is_long,
-    .makes_room = sk_claim_may_be_set,
-    .has_prefix = has_prefix,
-    .flush = flush,
-    .weigh = weigh,
-    .gap = gap,
-    .outage = outage_ends,
-    .stream_changes = stream_changes,
-    .entries_leave = sk_uplinks_entries_leave,
-    .stream_rewinds = sk_uplinks_stream_rewinds};
+const sk_part sk_part_uplinks = {.hooks[SK_PART_series] = &(const sk_series_hooks){.hear = series_event,
+                                                                                   .settle = sk_uplinks_settle,
+                                                                                   .reselect = reselect,
+                                                                                   .forwards = forwards},
+                                 .deleting = deleting,
+                                 .needs = "one order of all keys",
+                                 .blocks_with = "block",
+                                 .events = (const sk_event_alias[]){{"uplink|ack", "uplink-ack", NULL}, {0}},
+                                 .is_long = is_long,
+                                 .makes_room = sk_claim_may_be_set,
+                                 .has_prefix = has_prefix,
+                                 .flush = flush,
+                                 .weigh = weigh,
+                                 .gap = gap,
+                                 .outage = outage_ends,
+                                 .stream_changes = stream_changes,
+                                 .entries_leave = sk_uplinks_entries_leave,
+                                 .stream_rewinds = sk_uplinks_stream_rewinds};
