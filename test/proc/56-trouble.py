@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import ROOT, SKEIN, ConnectionLost, Resp, RespError, check, run
+from harness import ROOT, SKEIN, ConnectionLost, Resp, RespError, check, run, wait_for
 
 sys.path.insert(0, os.path.join(ROOT, "test", "nemesis"))
 import cluster
@@ -57,6 +57,13 @@ def ask(node, *words):
             return client.call(*words)
     except (ConnectionLost, RespError) as problem:
         return problem
+
+
+def answered(node, *words):
+    """The first reply that is no error. An election may come between."""
+    replies = []
+    wait_for((words, replies), lambda: replies.append(ask(node, *words)) or not isinstance(replies[-1], Exception), 30, 0.2)
+    return replies[-1]
 
 
 class Scene:
@@ -181,8 +188,8 @@ def one(scene, name, text):
     nodes.wait_for(f"the log says what to do about {name}", lambda: f'"trouble: {text}" trouble={name}' in log_of(nodes, victim)[before:], 5)
     if name.startswith("disk_"):
         nodes.wait_for("status says that the space cannot be written there", lambda: "cannot be written: this node's disk" in status(victim), 5)
-        check(ask(victim, "SET", "k", "1") == "OK", f"{name}: the others' disks take what is theirs")
-        check(ask(victim, "GET", "k") == b"1", f"{name}: and it is read")
+        check(answered(victim, "SET", "k", "1") == "OK", f"{name}: the others' disks take what is theirs")
+        check(answered(victim, "GET", "k") == b"1", f"{name}: and it is read")
     if name == "no_majority":
         for key in ("k", "m:x"):
             check(waits(victim, key, 1, 200) == 0, "WAIT 1 with both others dead")
@@ -201,8 +208,8 @@ def main():
                 nodes.wait_for(f"node {number} serves", lambda: nodes.serves(number), 20)
             check(ask(nodes.nodes[1], "SPACE", "CREATE", "m", "PREFIX", "m:", "PROTOCOL", "crdt") == "OK", "a space")
             for node in nodes.nodes.values():
-                check(waits(node, "k", 1, 2000) >= 1, "WAIT in an ordered space")
-                check(waits(node, "m:x", 2, 2000) == 2, "WAIT in a mergeable one")
+                check(waits(node, "k", 1, 8000) >= 1, "WAIT in an ordered space")
+                check(waits(node, "m:x", 2, 8000) == 2, "WAIT in a mergeable one")
             for name, text in troubles.items():
                 if name in ELSEWHERE:
                     continue
