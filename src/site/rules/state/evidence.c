@@ -110,13 +110,16 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
     series_rhythm rhythm = rhythm_of(&reader, rule, last);
     sk_evidence evidence = {.is_of_events = !rhythm.is_regular || !rhythm.has_other};
     uint64_t span_ms = question->look_back_ms, back_ms = 0, pause_ms = 0;
-    if (!reports_only_changes(question->series, last.time, &rhythm)) {
+    bool is_paced = !reports_only_changes(question->series, last.time, &rhythm);
+    if (is_paced || (rhythm.is_regular && rhythm.has_other)) {
         pause_ms = sk_rule_later(rhythm.usual_ms + rhythm.usual_ms / 2, span_ms / LOOK_BACK_PARTS);
+        back_ms = find_gaps(&reader, rule, last.time, pause_ms, span_ms + 2 * pause_ms + 2 * question->every_ms,
+                            &evidence.gap_ms);
+    }
+    if (is_paced) {
         evidence.heard_ms = question->heard_ms ? question->heard_ms : sk_rule_later(last.time, 1);
         evidence.expected_ms = evidence.heard_ms + rhythm.usual_ms;
         evidence.due_ms = evidence.heard_ms + pause_ms;
-        back_ms = find_gaps(&reader, rule, last.time, pause_ms, span_ms + 2 * pause_ms + 2 * question->every_ms,
-                            &evidence.gap_ms);
     } else if (question->runs_empty && last.time + span_ms <= question->until) {
         // What has held by the last reading alone needs another to end.
         sk_sample before;
@@ -133,7 +136,7 @@ sk_evidence sk_evidence_of(const sk_rule *rule, const sk_evidence_question *ques
     }
     if (!back_ms) return evidence;
     // By the site's clock, from which that of the series may differ.
-    if (pause_ms && evidence.heard_ms > last.time) back_ms += evidence.heard_ms - last.time;
+    if (is_paced && evidence.heard_ms > last.time) back_ms += evidence.heard_ms - last.time;
     evidence.whole_ms = sk_is_outranked(outranked, last.time) ? SK_TIME_MAX : back_ms + span_ms + 1;
     evidence.borne_out_ms = evidence.whole_ms + pause_ms + question->every_ms;
     return evidence;

@@ -5,7 +5,8 @@
 //              |---- gap -----|--- look-back ---|------ whole
 //
 // A *gap* is a pause that is unusual for its series, and more than a tenth of the look-back. Invalid readings do not end
-// one, and an outranked sample (outranked.h) is one. A series that reports only changes has no pauses.
+// one, and an outranked sample (outranked.h) is one. A series that reports only changes is never awaited, and has
+// gaps only between readings that have been regular.
 //
 // Invariants
 //   E1  An end is *witnessed* if no input has a gap in the look-back, and each has been heard since the condition last

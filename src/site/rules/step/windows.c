@@ -105,6 +105,7 @@ static sk_evidence evidence_of(series_visit *visit, uint64_t end)
                                      closing.time, rule->window_ms, .every_ms = sk_rule_every(rule)};
     if (sk_rule_last_valid(&visit->reader, rule, end - 1, &last)) question.heard_ms = last.time;
     sk_evidence evidence = sk_evidence_of(rule, &question);
+    evidence.due_ms = evidence.expected_ms; // a window that lacks its last reading is not judged again
     bool counts = rule->aggregator == SK_AGGREGATE_SUM || sk_rule_counts_samples(rule);
     return counts && evidence.is_of_events && !sk_rule_protects(rule) ? (sk_evidence){0} : evidence;
 }
