@@ -10,10 +10,12 @@
 #include "site/registry/state/entity_readings.h"
 #include "site/registry/state/home_assistant.h"
 #include "site/registry/state/homie.h"
+#include "site/registry/state/meter_names.h"
 #include "site/registry/state/order_rows.h"
 #include "site/registry/state/hardware.h"
 #include "site/registry/state/store.h"
 #include "site/registry/state/thermostats.h"
+#include "site/registry/state/units.h"
 #include "site/registry/state/withdrawn.h"
 #include "site/series/format/account.h"
 
@@ -273,7 +275,11 @@ static void take_entity(discovering *in, sk_slice wanted, sk_slice items, uint64
         refuse(in, &entity, "a device has at most 256 readings, and any further ones are not listed");
     if (in->joins && !in->is_apart) sk_thermostat_join(keyspace, in->id, key, &in->items);
     if (in->joins) sk_thermostat_drop_doubles(in->change, in->id, key, &in->items);
+    bool is_level_6 = in->change->totals.level >= SK_LEVEL_6;
+    if (is_level_6) sk_meter_name_choose(keyspace, in->id, key, &in->items);
+    if (is_level_6) sk_unit_keep(keyspace, in->id, key, &in->items);
     sk_entity_save(in->change, in->id, key, sk_buffer_slice(&in->items));
+    if (is_level_6) sk_meter_name_parts(in->change, in->id, key);
     sk_entity_take_retained(in->change, in->id, key);
     in->taken.data[in->taken.size - 1] = ' ';
     sk_buffer_append_slice(&in->taken, key);

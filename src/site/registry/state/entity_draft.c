@@ -3,6 +3,7 @@
 #include "base/json_read.h"
 #include "base/text.h"
 #include "site/registry/format/template.h"
+#include "site/registry/state/units.h"
 #include "wire/codec.h"
 
 void sk_drafts_deinit(sk_entity_drafts *drafts)
@@ -55,6 +56,14 @@ sk_slice sk_drafts_key(sk_entity_drafts *drafts, sk_slice text)
     return keep(drafts, &key);
 }
 
+bool sk_drafts_key_mentions(sk_slice key, const char *words)
+{
+    for (sk_slice part; sk_text_next(&key, '_', &part);) {
+        if (sk_text_is_among(part, words)) return true;
+    }
+    return false;
+}
+
 sk_slice sk_drafts_title(sk_entity_drafts *drafts, sk_slice key)
 {
     sk_buffer title = {0};
@@ -90,14 +99,7 @@ void sk_drafts_feed(sk_entity_drafts *drafts, sk_slice topic, sk_slice template)
 
 void sk_drafts_unit(sk_entity_drafts *drafts, sk_slice unit)
 {
-    static const char units[][3][6] = {
-        {"kW", "W", "1000"}, {"mW", "W", "0.001"}, {"Wh", "kWh", "0.001"}, {"MWh", "kWh", "1000"}};
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
-        if (!sk_slice_equal(unit, sk_slice_text(units[i][0]))) continue;
-        unit = sk_slice_text(units[i][1]);
-        sk_drafts_say(drafts, SK_ENTITY_SCALE, units[i][2]);
-    }
-    sk_drafts_set(drafts, SK_ENTITY_UNIT, unit);
+    sk_unit_put(&drafts->items, unit, drafts->is_level_6);
 }
 
 void sk_drafts_limit(sk_entity_drafts *drafts, sk_slice low, sk_slice high, sk_slice step)

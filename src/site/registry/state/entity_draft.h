@@ -29,6 +29,7 @@ sk_slice sk_drafts_member(sk_slice object, const char *names);
 sk_slice sk_drafts_text(sk_entity_drafts *drafts, sk_slice value); // of a string, number or truth value; else empty
 sk_slice sk_drafts_join(sk_entity_drafts *drafts, sk_slice first, const char *between, sk_slice second); // or only one
 sk_slice sk_drafts_key(sk_entity_drafts *drafts, sk_slice text);
+bool sk_drafts_key_mentions(sk_slice key, const char *words);     // one of them, between its underscores
 sk_slice sk_drafts_title(sk_entity_drafts *drafts, sk_slice key); // water_leak becomes Water leak
 
 void sk_drafts_set(sk_entity_drafts *drafts, enum sk_entity_option field, sk_slice text);

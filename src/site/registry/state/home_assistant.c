@@ -96,20 +96,12 @@ static sk_slice topic_of(const announced *in, const char *names, sk_slice otherw
 
 // ---- Names ----
 
-static bool mentions(sk_slice key, const char *words)
-{
-    for (sk_slice part; sk_text_next(&key, '_', &part);) {
-        if (sk_text_is_among(part, words)) return true;
-    }
-    return false;
-}
-
 // A class that sensors have too must not share their name.
 static sk_slice name_binary_sensor(const announced *in)
 {
     if (sk_text_is_among(in->class, "battery")) return sk_slice_text("battery_low");
     if (sk_text_is_among(in->class, "moisture"))
-        return mentions(in->object, "rain raining soil") ? in->object : sk_slice_text("water_leak");
+        return sk_drafts_key_mentions(in->object, "rain raining soil") ? in->object : sk_slice_text("water_leak");
     if (sk_text_is_among(in->class, "power light gas carbon_monoxide"))
         return sk_drafts_join(in->out, in->class, "_", sk_slice_text("detected"));
     if (sk_text_is_among(in->class, "lock")) return sk_slice_text("unlocked");
@@ -142,7 +134,8 @@ static sk_slice describe(const announced *in, const struct aspect *aspect)
     sk_slice part = sk_slice_text(aspect->name), name = sk_drafts_key(out, name_of(in, aspect));
     sk_slice title = option(in, "name"), unique = option(in, "unique_id uniq_id");
     if (sk_description_check(SK_FIELD_TITLE, title)) title.size = 0;
-    sk_slice called = part.size || (in->class.size && !in->category.size) ? name : in->object;
+    bool is_one_of_many = out->is_level_6 && sk_text_is_among(name, "energy power"); // see meter_names.h
+    sk_slice called = part.size || (in->class.size && !in->category.size && !is_one_of_many) ? name : in->object;
     sk_drafts_set(out, SK_ENTITY_TITLE,
                   title.size ? sk_drafts_join(out, title, " ", part) : sk_drafts_title(out, called));
     sk_drafts_set(out, SK_ENTITY_NAME, name);
