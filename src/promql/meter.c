@@ -57,6 +57,14 @@ static double ms_of(const sk_counter_move *step)
     return (double)(step->after.time - step->before.time);
 }
 
+// The time in which the meter has counted this amount. After a restart that begins at its last zero, however long it
+// has shown zero before.
+static double counting_ms(const sk_meter_terms *terms, const sk_counter_move *step, double amount)
+{
+    bool restarts = terms->falls == SK_FALLS_RESTART && step->zeros_last && amount == step->after.value;
+    return restarts ? (double)step->after_zero_ms : ms_of(step);
+}
+
 static bool is_long(const sk_counter_move *step)
 {
     return !step->bucket && ms_of(step) > SK_METER_LONG_STEP_MS;
@@ -100,7 +108,7 @@ static void doubt_speed(const sk_meter_judge *judge, sk_meter_use *use, const sk
                         enum sk_doubt_reason reason, double amount)
 {
     if (use->doubt.reason) return;
-    doubt(use, step, reason, 10 * round_figure(fabs(amount) / hours_of(ms_of(step))));
+    doubt(use, step, reason, 10 * round_figure(fabs(amount) / hours_of(counting_ms(judge->terms, step, amount))));
     if (!is_exchanged(judge->terms, step)) return;
     use->doubt.reason = SK_DOUBT_MISFIT;
     use->doubt.time = sk_meter_next_exchange(judge->terms, step->before.time);
@@ -173,7 +181,7 @@ static sk_counter_use book_without_wrap(const sk_meter_terms *terms, const sk_co
             (step->bucket->rise_is_guess || step->bucket->pause_ms > WATCHED_MS) && surplus_of(step) != 0 && !restarts;
         return use;
     }
-    bool is_possible = terms->most == 0 || after <= terms->most * hours_of(ms_of(step));
+    bool is_possible = terms->most == 0 || after <= terms->most * hours_of(counting_ms(terms, step, after));
     if (terms->zeros_restart && step->zeros_last && is_possible) return (sk_counter_use){after, false};
     // A small fall between close readings is jitter.
     double kept = is_long(step) ? before : 0.9 * before;
@@ -204,8 +212,7 @@ static void doubt_zeros(const sk_meter_judge *judge, const sk_counter_move *step
     bool hides_zeros =
         bucket && !bucket->missing && bucket->min == 0 && bucket->first.value != 0 && bucket->last.value != 0;
     if (terms->zeros_restart) use->is_unsettled |= hides_zeros;
-    else if (terms->falls <= SK_FALLS_RESTART && (step->zeros_last || (hides_zeros && ms_of(step) > LONG_ZEROS_MS)))
-        doubt(use, step, SK_DOUBT_ZEROS, 0);
+    else if (step->zeros_last || (hides_zeros && ms_of(step) > LONG_ZEROS_MS)) doubt(use, step, SK_DOUBT_ZEROS, 0);
 }
 
 // No reading tells how much of a long step was counted before its scale changed. An exchange at that time would.
@@ -237,7 +244,7 @@ static bool is_misread(const sk_neighbours *all, size_t index, double far, doubl
 
 static double limit_of(const sk_meter_judge *judge, const sk_counter_move *step)
 {
-    return judge->terms->most * hours_of(ms_of(step));
+    return judge->terms->most * hours_of(counting_ms(judge->terms, step, judge->booked.amount));
 }
 
 // Whether the meter also rises beyond its limit right before or after the step, and by about as much. No misreading does
@@ -300,23 +307,34 @@ static bool is_undone(const sk_neighbours *all, size_t index, size_t at)
            (at + 1 < side->count && fabs(readings[at + 1] - readings[at - 1]) < near);
 }
 
+// Whether the meter comes back from a zero at about the reading that it had before. Then that zero may be false.
+static bool resumes(const sk_neighbours *all, size_t index, size_t at)
+{
+    const sk_neighbour_side *side = &all->sides[index];
+    if (index == SK_SIDE_AFTER ? at < 2 : at + 1 >= side->count) return false;
+    double to = side->readings[at - !index], before = side->readings[index == SK_SIDE_AFTER ? at - 2 : at + 1];
+    return to > before && (to - before) * TIMES_AS_FAST < to;
+}
+
 // Asks the ordinary steps among the neighbours whether the meter could have counted this much.
 static testimony hear(const sk_meter_judge *judge, const sk_counter_move *step, double amount)
 {
     testimony said = {.usual = INFINITY};
+    double own_ms = counting_ms(judge->terms, step, amount);
     for (size_t index = 0; index < SK_SIDES; index++) {
         const sk_neighbour_side *side = &judge->neighbours.sides[index];
         for (size_t at = 1; at < side->count && said.agreeing < WITNESSES; at++) {
             double from = side->readings[at - index], to = side->readings[at - !index];
-            bool is_restart = from == 0 && judge->terms->zeros_restart && step->over_zero;
+            bool is_restart =
+                from == 0 && judge->terms->zeros_restart && step->over_zero && !resumes(&judge->neighbours, index, at);
             bool is_odd =
                 from == 0 || to == 0 || (from > 0 && to < from / 2) || is_undone(&judge->neighbours, index, at);
             if (is_odd && !is_restart) continue;
             double ms = (double)side->intervals_ms[at], size = TIMES_AS_FAST * fabs(to - from);
-            if (ms > ms_of(step)) size *= hours_of(ms_of(step)) / hours_of(ms);
-            bool is_longer = ms_of(step) > ms && (to > from) == (amount > 0); // no outage explains a fall
+            if (ms > own_ms) size *= hours_of(own_ms) / hours_of(ms);
+            bool is_longer = own_ms > ms && (to > from) == (amount > 0); // no outage explains a fall
             said.heard++;
-            if (!(fabs(amount) <= (is_longer ? size * ms_of(step) / ms : size))) continue;
+            if (!(fabs(amount) <= (is_longer ? size * own_ms / ms : size))) continue;
             said.agreeing++;
             if (size < said.usual) said.usual = size;
         }
@@ -435,9 +453,10 @@ static void diagnose(sk_meter_judge *judge, const sk_counter_move *step, sk_mete
     const sk_neighbour_side *after = &judge->neighbours.sides[SK_SIDE_AFTER];
     bool is_back_at_zero = step->before.value == 0 && after->count > 1 && after->readings[1] == 0;
     bool leaves = is_misread(&judge->neighbours, SK_SIDE_AFTER, size / 2, size / 8);
+    double surplus = step->zeros_last && !is_exchanged(judge->terms, step) ? amount - difference : surplus_of(step);
     bool is_spike = leaves || is_misread(&judge->neighbours, SK_SIDE_BEFORE, size / 2, size / 8);
     if (is_spike && is_long(step)) doubt_reading(use, step, leaves);
-    else if (is_fast && (is_spike || (difference >= 0 && size < fabs(surplus_of(step)) / 8)))
+    else if (is_fast && (is_spike || (difference >= 0 && size < fabs(surplus) / 8)))
         doubt(use, step, SK_DOUBT_MISREAD, round_figure(fmax(size, fabs(amount)) / 2 / hours_of(ms_of(step))));
     else if (judge->booked.is_guess && size < fabs(amount) && is_usual(judge, step, difference))
         doubt(use, step, SK_DOUBT_BACKWARDS, 0);

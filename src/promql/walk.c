@@ -4,8 +4,8 @@
 
 enum { STEP_WORK = 4, HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
 // An edge is far from its reading if that is older than a day and than the small part of the window. In a window of an hour
-// or more, the large part is enough.
-enum { SMALL_PART = 16, LARGE_PART = 4 };
+// or more, the large part is enough. Two days always are, so that a year is judged as its months are.
+enum { SMALL_PART = 16, LARGE_PART = 4, FAR_MS = 2 * DAY_MS };
 enum { ZEROS_SEARCHED_DAYS = 32 }; // for a reading that shows them to be false
 
 static int64_t earlier(int64_t a, int64_t b)
@@ -188,8 +188,8 @@ static bool find_entry(sk_sample_walk *walk)
                               .over_zero = counter->is_zero || piece->first.value == 0,
                               .among_buckets = walk->setup.cursor->block.closes};
     if (move->over_zero && counter->has_begun) {
-        int64_t interval_ms = begins_in_zero ? piece->pause_ms : piece->head.time - walk->last.time;
-        move->zeros_last = sk_meter_zeros_last(piece->head.time - walk->reading_time, interval_ms);
+        move->after_zero_ms = begins_in_zero ? piece->pause_ms : piece->head.time - walk->last.time;
+        move->zeros_last = sk_meter_zeros_last(piece->head.time - walk->reading_time, move->after_zero_ms);
     }
     return counter->has_begun ? walk->reading_time < piece->head.time : begins_in_zero;
 }
@@ -629,6 +629,10 @@ static bool pass_silence(sk_sample_walk *walk, int64_t next, int64_t end, sk_win
     sk_value_span span = sk_sample_hold_span(walk->setup.hold, last->time, isnan(last->value) ? (sk_held){0} : held);
     if (from < earlier(end, span.held_end)) hold_last(walk, pane, from, earlier(end, span.held_end));
     if (span.held_end < end) walk->gap_end = end;
+    // Nobody misses a removed series. But its meter may count on, so the total in which it ends is too low.
+    bool is_total = walk->setup.function == SK_FN_INCREASE || walk->setup.function == SK_FN_INTEGRATE;
+    if (is_total && span.absence == SK_ABSENCE_REMOVED && span.held_end > walk->stretch_from && span.held_end < end)
+        note(walk, SK_NOTE_GAP, span.held_end, end);
     if (!walk->setup.is_quiet) sk_sample_hold_note(walk->setup.hold, &span, from, end, walk->setup.seeks_gaps);
     return true;
 }
@@ -764,7 +768,7 @@ static void note_if_far(const sk_sample_walk *walk, int64_t read, int64_t edge)
     int64_t range_ms = walk->setup.range_ms;
     int64_t near_ms =
         range_ms < HOUR_MS ? DAY_MS : later_of(range_ms / SMALL_PART, earlier(range_ms / LARGE_PART, DAY_MS));
-    if (read == INT64_MIN || edge - read <= near_ms) return;
+    if (read == INT64_MIN || edge - read <= earlier(near_ms, FAR_MS)) return;
     if (walk->gap_end <= read && walk->setup.hold->pace.declared_ms != SK_HOLD_CHANGE && edge < present_of(walk))
         sk_evaluation_note_guess(walk->setup.hold->evaluation, SK_GUESS_FAR_EDGE, read, edge + 1);
 }
