@@ -140,7 +140,7 @@ def bills(site):
     for month, value in enumerate((48211, 48211.24, 48213, 48216, 90000, 90002), 1):
         read(f"2025-{month:02}-01", value)
     expect(export("--during", "2025-01"), [f'time,"{key}"', "2025-01-01T00:00:00Z,0.24"])
-    for end in "2025-03-31T23:59:59", "2025-04-01":
+    for end in "2025-03-31T23:59:59", "2025-03-31T23:59", "2025-04-01":
         expect(export("--from", "2025-02-01", "--to", end)[1:], ["2025-02-01T00:00:00Z,1.76", "2025-03-01T00:00:00Z,3"])
     expect(say("query", "sum(increase(heat[1d])) * 0.1", "--during", "2025-03", "--tz", "UTC")[1:], ['"{}",2025-03-01T00:00:00Z,0.3'])
     for date, price in ((2025, 1, 1), 1), ((2025, 2, 9), 1), ((2025, 3, 1), 2), ((2025, 3, 9), 3):
@@ -151,6 +151,11 @@ def bills(site):
     for flat, hours in ("a", range(25)), ("b", range(3)):
         site.pipeline(1, [("TS.ADD", f"share{{flat={flat}}}", hour * 60 * MINUTE, 10 + hour, "HOLD", "2h", "LABELS", "__name__", "share", "flat", flat)
                           for hour in hours])
+    site.pipeline(1, [("TS.ADD", "handed", quarter * 15 * MINUTE, 100 + quarter) for quarter in range(97)])
+    for end, start in ("10:29:59", "10:30"), ("10:59", "11:00"), ("10:59", "10:59"):
+        bills = [say("export", "handed", "--by", "day", "--aggregate", "increase", "--from", f"1970-01-01T{first}", "--to", f"1970-01-01T{last}")[1]
+                 for first, last in (("00:00", end), (start, "23:59"))]
+        expect(sum(float(bill.split(",")[1]) for bill in bills), 96)
     for expression, is_noted in ("increase(share[1d]) / scalar(sum(increase(share[1d])))", True), ("increase(share[1d]) * 2", False):
         expect("gap in" in say("query", expression, "--during", "1970-01-01", "--tz", "UTC")[1], is_noted)
     rows = list(map(json.loads, export("--during", "2025", "--json")))
@@ -171,6 +176,10 @@ def bills(site):
     april = say("export", "typed", "--by", "month", "--aggregate", "increase", "--tz", "UTC", "--during", "2025-04", "--json")
     say(*shlex.split(json.loads(april[0])["notes"][0]["text"].partition(": skein series ")[2]), "--yes")
     expect([float(value) for _, value in site.call(1, "TS.RANGE", "typed", "-", "+")], [8500, 8800, 9100, 9700, 10000])
+    for year, is_mistyped in (2025, False), (2099, True):
+        sheet = pathlib.Path(site.folder, "typed.csv")
+        sheet.write_text(f"Datum;Stand\n13.01.2025;540\n13.02.{year};569\n13.03.2025;580\n")
+        expect("mistyped" in skein(site, "series", "import", "typed", sheet, "--dry-run").stderr, is_mistyped)
     read("2025-06-27", 90003)
     read("2025-08-03", 90005)
     check("not read near the edge" in export("--during", "2025-06")[1], "June lacks four days, and has no note")
@@ -182,11 +191,29 @@ def bills(site):
     check(all(isinstance(refusal, RespError) for refusal in refusals), refusals)
 
 
+def a_retired_meter(site):
+    """The total in which its readings end is too low. Later ones do not miss it."""
+    now, day = int(time.time()) * 1000, 24 * 60 * MINUTE
+    site.pipeline(1, [("TS.ADD", "gone", now - hours * 60 * MINUTE, 100 - hours, "HOLD", "3h") for hours in range(60, 0, -1)])
+    site.call(1, "RULE", "RETIRE", "gone")
+
+    def kinds(end):
+        return [note[0] for note in site.call(1, "TS.QUERY", "increase(gone[1d])", "AT", end, "NOTES")[1]]
+    expect(kinds(now - MINUTE), [])
+    wait_for("the day has a gap", lambda: kinds(int(time.time() * 1000)) == ["gap"])
+    later = int(time.time() * 1000)
+    expect(site.call(1, "TS.QUERY", "increase(gone[1d])", "EDGES", later, later + day, "NOTES"), [[], []])
+
+
 def pulses(site):
     """A rain gauge sends its tips of 0.25 mm, and once an error code. The export's sum is that of a query."""
     def daily_sum():
         done = skein(site, "series", "export", "tips", "--by", "day", "--aggregate", "sum", "--during", "1970-01-01", "--tz", "UTC")
         return float(done.stdout.splitlines()[1].split(",")[1])
+    for minute, is_on_edge in (59, False), (60, True):
+        site.call(1, "TS.ADD", "amounts", minute * MINUTE, 3)
+        done = skein(site, "series", "export", "amounts", "--by", "hour", "--aggregate", "sum")
+        expect("sum_over_time" in done.stderr, is_on_edge)
     site.pipeline(1, [("TS.ADD", "tips", minute * MINUTE, tips) for minute, tips in ((10, 3), (20, 65535), (30, 5), (3000, 0))])
     site.call(1, "TS.ALTER", "tips", "SCALE", 0.25, "VALID", "0,1000")
     expect(daily_sum(), 2)
@@ -249,6 +276,7 @@ def main():
         choice(site, port)
         notes(site, port)
         bills(site)
+        a_retired_meter(site)
         pulses(site)
         held_values(site)
         rules_on_a_single_sample(site)

@@ -6,7 +6,7 @@
 
 #include "import/sheets/zones.h"
 
-enum { HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
+enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
 
 // When the clocks first show this time, or skip it.
 static uint64_t utc_of(uint64_t local)
@@ -61,11 +61,17 @@ bool sk_period_read(const char *text, sk_window *out)
     return true;
 }
 
-uint64_t sk_period_last_edge(uint64_t to)
+uint64_t sk_period_edge(uint64_t bound)
 {
-    if (to > SK_TIME_MAX - HOUR_MS) return to;
-    uint64_t end = hour_of(to).end;
-    return end - to <= 1000 ? end : to + (to % 1000 == 999);
+    if (bound > SK_TIME_MAX - HOUR_MS) return bound;
+    uint64_t end = hour_of(bound).end;
+    if (end - bound <= 1000 || end - bound == MINUTE_MS) return end;
+    return bound + (bound % MINUTE_MS == MINUTE_MS - 1000 ? 1000 : bound % 1000 == 999);
+}
+
+uint64_t sk_period_first_edge(uint64_t from, uint64_t end)
+{
+    return sk_period_edge(from) < end ? sk_period_edge(from) : from;
 }
 
 // With its offset, so that the hour that a change of the clocks repeats stays apart.

@@ -10,6 +10,7 @@
 #include "cli/series/range.h"
 #include "cli/series/sheet.h"
 #include "kit/output.h"
+#include "kit/terminal.h"
 
 // The node joins notes when it has more than 64, and they would then cover sound periods.
 enum { PAGE_PERIODS = 48 };
@@ -19,13 +20,15 @@ typedef struct total_column {
     sk_resp_value rows, page_notes;
     size_t at;
     sk_range_notes notes;
+    bool has_amount_on_edge;
 } total_column;
 
 typedef struct total_export {
     sk_series_session *session;
     const char *aggregator;
-    bool takes_edges; // release 0.5.0 does not, and is asked for one period at a time
-    uint64_t end;
+    bool takes_edges;   // release 0.5.0 does not, and is asked for one period at a time
+    bool watches_edges; // for a reading that a sum may count for the wrong period
+    uint64_t from, end;
     total_column *columns;
     size_t count, period_count;
     uint64_t edges[PAGE_PERIODS + 1];
@@ -52,8 +55,10 @@ static int choose_question(total_export *job)
     bool has_edge = false;
     for (size_t i = 0; job->takes_edges && i < sizeof walked / sizeof *walked; i++)
         has_edge |= sk_slice_equal_nocase(sk_slice_text(job->aggregator), walked[i]);
-    job->end = sk_period_last_edge(session->to);
+    job->end = sk_period_edge(session->to);
     job->end += job->end == session->to && !has_edge;
+    job->from = has_edge ? sk_period_first_edge(session->from, job->end) : session->from;
+    job->watches_edges = job->takes_edges && sk_slice_equal_nocase(sk_slice_text(job->aggregator), "sum");
     return code;
 }
 
@@ -91,24 +96,61 @@ static int skip_empty_periods(total_export *job, uint64_t *from)
     return 0;
 }
 
-static int read_page(total_export *job, total_column *column)
+// `shift` is added to each edge.
+static int ask_for_page(total_export *job, const total_column *column, uint64_t shift, sk_range_notes *notes,
+                        const sk_resp_value **rows)
 {
     sk_slice argv[SK_RANGE_ARGUMENTS_MAX];
     char text[SK_TIME_TEXT_MAX];
-    const sk_resp_value *rows;
-    size_t argc = begin_request(job, column, (sk_window){job->edges[0], job->edges[job->period_count]}, argv);
+    sk_window span = {job->edges[0] + shift, job->edges[job->period_count] + shift};
+    size_t argc = begin_request(job, column, span, argv);
     argv[argc++] = job->takes_edges ? sk_slice_text("EDGES") : sk_series_number(text, SK_TIME_MAX);
     for (size_t i = 1; i < job->period_count; i++)
-        argv[argc++] = sk_arena_copy(&job->page, sk_series_number(text, job->edges[i]));
+        argv[argc++] = sk_arena_copy(&job->page, sk_series_number(text, job->edges[i] + shift));
     if (job->takes_edges && !sk_slice_equal_nocase(sk_slice_text(job->aggregator), "twa"))
         argv[argc++] = sk_slice_text("CALIBRATED");
-    int code = sk_range_ask(job->session, argc, argv, NULL, &column->notes, &rows);
+    return sk_range_ask(job->session, argc, argv, NULL, notes, rows);
+}
+
+// A sheet dates an amount at the start of its time, and a logger at the end. Nothing in the series tells which it is.
+static int watch_edges(total_export *job, total_column *column)
+{
+    sk_range_notes notes = {0};
+    const sk_resp_value *rows;
+    int code = ask_for_page(job, column, 1, &notes, &rows);
+    if (code) return code;
+    // A downsampled bucket that is cut only now begins on an edge.
+    column->has_amount_on_edge = rows->count != column->rows.count || (notes.count && !column->page_notes.count);
+    for (size_t i = 0; !column->has_amount_on_edge && i < rows->count; i++) {
+        sk_sample shifted = sk_series_row(&rows->items[i], 1), given = sk_series_row(&column->rows.items[i], 1);
+        column->has_amount_on_edge = shifted.time != given.time + 1 || shifted.value != given.value;
+    }
+    return 0;
+}
+
+static void tell_of_edges(const total_column *column)
+{
+    sk_buffer line = {0};
+    sk_buffer_append_text(&line, "skein series: guess in ");
+    sk_terminal_append(&line, column->key);
+    sk_buffer_append_text(&line, ": an amount on the edge of two periods counts for the later one. If each is dated at "
+                                 "the end of its time, use: skein series query 'sum_over_time(SERIES[1d])' --by ...\n");
+    fflush(stdout);
+    fwrite(line.data, 1, line.size, stderr);
+    sk_buffer_deinit(&line);
+}
+
+static int read_page(total_export *job, total_column *column)
+{
+    const sk_resp_value *rows;
+    int code = ask_for_page(job, column, 0, &column->notes, &rows);
     if (code) return code;
     column->rows = sk_resp_copy(&job->page, rows);
     if (!column->notes.is_old_node)
         column->page_notes = sk_resp_copy(&job->page, sk_resp_item(job->session->server.reply, 1));
     column->at = 0;
-    return 0;
+    bool watches = job->watches_edges && !column->has_amount_on_edge && job->edges[job->period_count] <= SK_TIME_MAX;
+    return watches ? watch_edges(job, column) : 0;
 }
 
 static bool has_total(const total_column *column, sk_window period)
@@ -163,7 +205,7 @@ static bool add_row(total_export *job, sk_window period)
 
 static int add_pages(total_export *job)
 {
-    uint64_t from = job->session->from;
+    uint64_t from = job->from;
     // The first periods that the user has chosen may have notes, even if they have no value.
     int code = from ? 0 : skip_empty_periods(job, &from);
     while (!code && from < job->end && !ferror(stdout)) {
@@ -194,7 +236,10 @@ int sk_series_export_totals(sk_series_session *session, sk_reader keys, size_t c
     int code = choose_question(&job);
     if (!code) code = add_pages(&job);
     if (!code && !sk_output_wants_json(session->arguments)) sk_series_sheet_print(&job.sheet);
-    for (size_t i = 0; !code && i < count; i++) sk_range_notes_print(&job.columns[i].notes, job.columns[i].key);
+    for (size_t i = 0; !code && i < count; i++) {
+        sk_range_notes_print(&job.columns[i].notes, job.columns[i].key);
+        if (job.columns[i].has_amount_on_edge) tell_of_edges(&job.columns[i]);
+    }
     sk_series_sheet_deinit(&job.sheet);
     sk_arena_deinit(&job.page);
     sk_free(job.columns);

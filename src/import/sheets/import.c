@@ -346,6 +346,8 @@ static int take_tables(import *job, sk_slice text)
     for (rest = (sk_csv){.rest = text}; !code && sk_sheet_next_table(&rest, &table);) {
         if (tables == 1 || survey(job, table)) code = take_table(job);
     }
+    if (job->report.all.last_ms > (uint64_t)job->hints.future_ms)
+        sk_report_say(&job->report, "its last time lies more than a month ahead; is a date mistyped?");
     sk_report_finish(&job->report);
     printf("%llu samples %s in %zu series; %zu problems, %zu repeated times\n", (unsigned long long)job->stored,
            job->is_dry ? "would be stored" : "stored", job->report.series, job->report.problems, job->report.repeats);
