@@ -252,6 +252,32 @@ static void a_forecast_waits_for_its_time(void **state)
     EVENTS("fr");
 }
 
+static void a_renewed_forecast_is_no_clock(void **state)
+{
+    create("ABOVE 90");
+    MUST("TS.ALTER s HOLD 1h");
+    for (int day = 0; day < 3; day++) {
+        int64_t noon = true_ms();
+        for (int hour = 12; hour < 36; hour++)
+            MUST("TS.ADD s %" PRId64 " %d", noon + hour * MINUTE, hour == 30 ? 95 : 20);
+        wait_ms(5 * MINUTE);
+        EVENTS(day == 2 ? "fr" : "");
+        wait_ms(19 * MINUTE);
+    }
+    EVENTS("frfr");
+}
+
+static void a_clock_with_a_hold_is_followed(void **state)
+{
+    create("ABOVE 90");
+    MUST("TS.ALTER s HOLD 1h");
+    for (int i = 0; i < 3; i++) {
+        MUST("TS.ADD s %" PRId64 " %d", true_ms() + 60 * MINUTE, i == 2 ? 95 : 20);
+        wait_ms(MINUTE);
+    }
+    EVENTS("f");
+}
+
 static void idle_counts_from_the_arrival(void **state)
 {
     create("WINDOW 600000 AGGREGATION max ABOVE 0 IDLE 1800000");
@@ -349,6 +375,8 @@ int main(void)
         TEST(a_full_queue_hides_no_other_series, ""),
         TEST(an_excursion_that_began_too_long_ago_has_its_alarm, ""),
         TEST(a_forecast_waits_for_its_time, ""),
+        TEST(a_renewed_forecast_is_no_clock, ""),
+        TEST(a_clock_with_a_hold_is_followed, ""),
         TEST(idle_counts_from_the_arrival, ""),
         TEST(an_empty_window_counts_nothing, ""),
         TEST(an_import_raises_no_alarm, "ABOVE 90"),

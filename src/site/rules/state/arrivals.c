@@ -8,6 +8,7 @@
 #include "site/rules/state/readings.h"
 #include "site/rules/state/search.h"
 #include "site/rules/state/stale.h"
+#include "site/series/format/description.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
 
@@ -198,6 +199,16 @@ static bool keeps_pace(const sk_rule_view *view, uint64_t time)
            moved <= 2 * passed;
 }
 
+// A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples. The
+// lead of a clock that is followed already may still grow.
+static bool renews_forecast(const sk_rule_view *view, const sk_series_event *event)
+{
+    const sk_rule_track *track = view->track;
+    sk_description description = sk_description_of(event->series->description);
+    return view->level >= SK_LEVEL_6 && sk_description_hold_ms(&description) && !track->ahead &&
+           event->to > track->written + NEAR_MS && sk_series_count(event->series, track->written + 1, event->to) > 1;
+}
+
 // Samples that only waited for the leader's step, or a moment for their time, would now wait for the wrong time to come again.
 static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
@@ -252,7 +263,7 @@ static void follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     bool single = !view->rule->window_ms, paced = keeps_pace(view, time);
     bool is_present = time <= wall_ms + NEAR_MS && wall_ms <= time + NEAR_MS;
     bool is_ahead = time > sk_rule_series_now(view) + NEAR_MS;
-    bool follows = is_ahead && (paced || (single && time > wall_ms + 31 * DAY_MS));
+    bool follows = is_ahead && ((paced && !renews_forecast(view, event)) || (single && time > wall_ms + 31 * DAY_MS));
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
         follows = is_present ? track->seen > wall_ms : in_1970 || (paced && time + NEAR_MS < track->seen);
